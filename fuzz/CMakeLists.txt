@@ -16,6 +16,7 @@ function(etalon_fuzz)
   set_property(GLOBAL APPEND PROPERTY ETALON_FUZZ_TARGETS ${target})
 endfunction()
 
+etalon_fuzz(NAME elements DEPS proto wire)
 etalon_fuzz(NAME http DEPS kube_http)
 etalon_fuzz(NAME log DEPS log)
 etalon_fuzz(NAME entry DEPS bucket)

@@ -2,10 +2,9 @@
 // written in place, so that nobody on the way copies each element.
 #pragma once
 
+#include <cstdint>
 #include <protozero/exception.hpp>
 #include <protozero/pbf_reader.hpp>
-
-#include <cstdint>
 #include <string>
 #include <string_view>
 

@@ -74,7 +74,8 @@ class FrameStream : public Base {
 
   void WriteNowLocked() {
     if (!HasToWriteLocked()) return;
-    // Of calls, whichever end this is: each message of one side is answered by one of the other.
+    // Of calls, whichever end this is: each message of one side is answered by one of the other. Of
+    // what is no call it says little, but frames are bounded in bytes, too.
     const std::uint64_t unanswered = sent_ > received_ ? sent_ - received_ : received_ - sent_;
     Frame frame = outbox_.Take((unanswered + outbox_.messages()) / kFramesAtWork);
     sent_ += frame.messages();

@@ -9,8 +9,8 @@
 
 namespace etalon::rpc {
 
-// So many frames of a stream's calls go round: enough to keep client, router and storage at work, and
-// no more, since a frame costs each of them as much as dozens of calls.
+// So many frames of a stream's calls go round: enough to keep client, router and storage at work,
+// and no more, since a frame costs each of them as much as dozens of calls.
 inline constexpr std::size_t kFramesAtWork = 4;
 
 struct Limits {

@@ -63,8 +63,7 @@ void OutgoingStream::Received(Frame frame, std::size_t bytes) {
     peer_closes_ = true;
     IdleLocked();
   }
-  options_.on_frame(std::move(frame),
-                    [self = shared_from_this(), bytes] { self->Handled(bytes); });
+  options_.on_frame(std::move(frame), [self = shared_from_this(), bytes] { self->Handled(bytes); });
 }
 
 void OutgoingStream::MalformedLocked() {

@@ -89,16 +89,15 @@ TEST_F(ServerTest, AStreamThatTheServerClosesIsOpenedAgainAtOnce) {
   int opened = 0;
   const Link::Opener open = [&] {
     ++opened;
-    return pool->Open(
-        {.loop = process_.endpoint()->loop(),
-         .channel = channel,
-         .method = GrpcTransport::kStoragePipe,
-         .metadata = {},
-         .queue_bound = 1u << 20,
-         .limits = {},
-         .counters = std::make_shared<Counters>(),
-         .on_frame = [](const Frame&, UniqueFunction<void()> handled) { handled(); },
-         .on_end = [](const std::shared_ptr<OutgoingStream>&, const Status&) {}});
+    return pool->Open({.loop = process_.endpoint()->loop(),
+                       .channel = channel,
+                       .method = GrpcTransport::kStoragePipe,
+                       .metadata = {},
+                       .queue_bound = 1u << 20,
+                       .limits = {},
+                       .counters = std::make_shared<Counters>(),
+                       .on_frame = [](const Frame&, UniqueFunction<void()> handled) { handled(); },
+                       .on_end = [](const std::shared_ptr<OutgoingStream>&, const Status&) {}});
   };
   Random random(1);
   Link link;

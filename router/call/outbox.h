@@ -4,8 +4,9 @@
 // A frame costs both ends far more than a call in it, so few calls wait for others as long as many
 // are on their way: a frame leaves with at least as many reads, or writes, as the peer has not
 // answered, and in any case when it has some tens, and a quarter of all that the peer has not
-// answered, or waited for a millisecond. A call that is alone leaves at the end of the turn. Without it
-// calls that come back one by one leave one by one, the more so the more shards they are for.
+// answered, or waited for a millisecond. A call that is alone leaves at the end of the turn.
+// Without it calls that come back one by one leave one by one, the more so the more shards they are
+// for.
 //
 // Usage: HasRoom before a call is accepted; Queue for each try; Release when the try has ended,
 // answered or not; Flush at the end of a turn with either, and at flush_at().

@@ -12,8 +12,8 @@
 
 namespace etalon::router {
 
-// Nearly every alarm is cleared before its time, soon after it was set, by the call that it was for:
-// so it is only forgotten then, and its place in the order goes when it comes to the front.
+// Nearly every alarm is cleared before its time, soon after it was set, by the call that it was
+// for: so it is only forgotten then, and its place in the order goes when it comes to the front.
 template <typename Key>
 class Alarms {
  public:

@@ -60,7 +60,9 @@ TEST(Alarms, AreDueInOrderWhateverWasClearedOrSetAnew) {
       model.Clear(key);
     }
     ASSERT_EQ(alarms.next(), model.next());
-    if (random.Chance(1, 5)) ASSERT_EQ(alarms.TakeDue(At(now)), model.TakeDue(At(now)));
+    if (random.Chance(1, 5)) {
+      ASSERT_EQ(alarms.TakeDue(At(now)), model.TakeDue(At(now)));
+    }
   }
   EXPECT_EQ(alarms.TakeDue(SteadyTime::max()), model.TakeDue(SteadyTime::max()));
   EXPECT_EQ(alarms.next(), SteadyTime::max());

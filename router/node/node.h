@@ -1,9 +1,10 @@
 // One router, without gRPC: the composition of table, feeds, calls and health on one serial
 // executor.
 //
-// Speaks etalon.v1.NodeMessage with everybody: clients (client_request -> client_reply, client_calls
-// -> client_replies, to the address that it came from), storages (call_frame, subscribe, ping, map_run, fetch_topology
-// and their answers) and the operator (client_request.apply_topology).
+// Speaks etalon.v1.NodeMessage with everybody: clients (client_request -> client_reply,
+// client_calls
+// -> client_replies, to the address that it came from), storages (call_frame, subscribe, ping,
+// map_run, fetch_topology and their answers) and the operator (client_request.apply_topology).
 //
 // Owns no durable state: a crash loses calls under way, whose clients see their streams end.
 // Threads: everything runs on env.core; nothing blocks. The node may be destroyed at any time; what
@@ -156,7 +157,7 @@ class Node final : private Host {
   Maps maps_;
   Syncs syncs_;
   Troubles troubles_;
-  std::uint64_t turn_ = 0;  // of balanced reads that have none of their own
+  std::uint64_t turn_ = 0;                         // of balanced reads that have none of their own
   std::map<NodeName, v1::ClientReplies> replies_;  // of this turn, to calls that came in frames
 
   // News that Settle hands out; collected so that no part is called while it calls.

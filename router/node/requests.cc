@@ -20,8 +20,9 @@ namespace etalon::router {
 namespace {
 
 constexpr std::uint32_t kDefaultPage = 1000;
-constexpr std::size_t kReplyFrameBytes = 4u << 20;  // to one client; as many wait for the turn's end
-constexpr std::size_t kListedBuckets = 16;  // of one kind, in the texts of alerts
+constexpr std::size_t kReplyFrameBytes = 4u
+                                         << 20;  // to one client; as many wait for the turn's end
+constexpr std::size_t kListedBuckets = 16;       // of one kind, in the texts of alerts
 
 Status Disabled(const char* why) { return Unavailable(Reason::kRouterIsDisabled, why); }
 

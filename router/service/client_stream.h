@@ -21,9 +21,7 @@ class ClientStream final : public rpc::ServerStream {
   rpc::Frame ForNode(rpc::Frame calls) override;
   SendResult AnswerLocked(std::string_view message) override;
   bool BusyLocked() const override;
-  bool QuietLocked() const override {
-    return unanswered_ == 0 && ServerStream::QuietLocked();
-  }
+  bool QuietLocked() const override { return unanswered_ == 0 && ServerStream::QuietLocked(); }
 
   const CollectionId collection_;
   std::size_t unanswered_ = 0;  // calls
