@@ -25,7 +25,8 @@ struct PersistentMap::Key {
 
 PersistentMap::Record* PersistentMap::NewRecord(std::string_view key, std::string_view value,
                                                 bool tombstone) {
-  void* memory = ::operator new(sizeof(Record) + key.size() + value.size());
+  const std::size_t size = sizeof(Record) + key.size() + value.size();
+  void* memory = arena_ ? arena_->allocate(size, alignof(Record)) : ::operator new(size);
   auto* record = new (memory) Record(key, value, tombstone);
   char* bytes = reinterpret_cast<char*>(record + 1);
   key.copy(bytes, key.size());
@@ -42,17 +43,23 @@ std::uint64_t PersistentMap::BytesOf(const Slot& slot) {
 }
 
 void PersistentMap::Retain(const Slot& slot) {
-  ++(slot.child == nullptr ? slot.record->references_ : slot.child->references);
+  if (slot.child != nullptr) {
+    ++slot.child->references;
+  } else if (!arena_) {
+    ++slot.record->references_;
+  }
 }
 
 void PersistentMap::Release(const Slot& slot) {
   if (slot.child != nullptr) return Release(slot.child);
-  if (--slot.record->references_ == 0) ::operator delete(slot.record);
+  if (!arena_ && --slot.record->references_ == 0) ::operator delete(slot.record);
 }
 
 void PersistentMap::Release(Node* node) {
   if (node == nullptr || --node->references > 0) return;
-  for (std::size_t i = 0; i < node->size; ++i) Release(node->slots[i]);
+  if (!node->leaf || !arena_) {
+    for (std::size_t i = 0; i < node->size; ++i) Release(node->slots[i]);
+  }
   delete node;
 }
 
@@ -66,7 +73,12 @@ void PersistentMap::Own(Node** node) {
   *node = copy;
 }
 
-PersistentMap::PersistentMap(const PersistentMap& other) : root_(other.root_) {
+PersistentMap::PersistentMap(Frees frees) {
+  if (frees == Frees::kAtTheEnd) arena_ = std::make_shared<std::pmr::monotonic_buffer_resource>();
+}
+
+PersistentMap::PersistentMap(const PersistentMap& other)
+    : arena_(other.arena_), root_(other.root_) {
   if (root_ != nullptr) ++root_->references;
 }
 
@@ -79,20 +91,30 @@ int PersistentMap::Compare(const Slot& slot, const Key& key) {
   return slot.record->key().compare(key.text);
 }
 
+// The slots that only their records tell from `key`; without any, the place for it. They are
+// counted: a processor guesses half of the steps of a binary search wrong.
+std::span<const PersistentMap::Slot> PersistentMap::WithPrefix(const Node& node, const Key& key) {
+  std::size_t from = 0;
+  for (std::size_t i = 0; i < node.size; ++i) from += node.slots[i].prefix < key.prefix;
+  std::size_t to = from;
+  while (to < node.size && node.slots[to].prefix == key.prefix) ++to;
+  return {node.slots + from, node.slots + to};
+}
+
 // The first slot that is not below `key`.
 std::size_t PersistentMap::LowerBound(const Node& node, const Key& key) {
+  const auto same = WithPrefix(node, key);
   const Slot* found =
-      std::partition_point(node.slots, node.slots + node.size,
+      std::partition_point(same.data(), same.data() + same.size(),
                            [&key](const Slot& slot) { return Compare(slot, key) < 0; });
   return static_cast<std::size_t>(found - node.slots);
 }
 
 // The child that has `key`, or would have it.
 std::size_t PersistentMap::ChildFor(const Node& node, const Key& key) {
-  const Slot* after =
-      std::partition_point(node.slots + 1, node.slots + node.size,
-                           [&key](const Slot& slot) { return Compare(slot, key) <= 0; });
-  return static_cast<std::size_t>(after - node.slots) - 1;
+  const std::size_t at = LowerBound(node, key);
+  const bool begins_with_it = at < node.size && Compare(node.slots[at], key) == 0;
+  return begins_with_it || at == 0 ? at : at - 1;
 }
 
 const PersistentMap::Record* PersistentMap::Find(std::string_view key) const {
@@ -116,6 +138,9 @@ void PersistentMap::ReadAhead(std::span<const std::string_view> keys) const {
       const char* bytes = reinterpret_cast<const char*>(node);
       for (std::size_t at = 0; at < sizeof(Node); at += kCacheLine) __builtin_prefetch(bytes + at);
     }
+  }
+  for (const auto& [leaf, key] : paths) {
+    for (const Slot& slot : WithPrefix(*leaf, key)) __builtin_prefetch(slot.record);
   }
 }
 
@@ -294,7 +319,12 @@ void PersistentMap::Cursor::Settle() {
     if (!path_.empty()) ++path_.back().at;
   }
   while (!path_.empty() && !path_.back().node->leaf) {
-    path_.push_back({path_.back().node->slots[path_.back().at].child, 0});
+    const Node* node = path_.back().node->slots[path_.back().at].child;
+    path_.push_back({node, 0});
+    // Records lie in the order in which they came, not in that of their keys.
+    for (std::size_t i = 0; node->leaf && i < node->size; ++i) {
+      __builtin_prefetch(node->slots[i].record);
+    }
   }
 }
 
