@@ -2,6 +2,7 @@
 // written in place, so that nobody on the way copies each element.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <protozero/exception.hpp>
 #include <protozero/pbf_reader.hpp>
@@ -9,6 +10,9 @@
 #include <string_view>
 
 namespace etalon {
+
+// Bytes before an element, at most: the tag of a field below 16, and a length.
+inline constexpr std::size_t kElementOverhead = 6;
 
 // Adds an element to the list in `field` of a serialized message.
 void AddElement(std::string* message, std::uint32_t field, std::string_view element);

@@ -1,16 +1,27 @@
 // What the functions of calls do to records, as far as routers and clients must know it.
 #pragma once
 
+#include <cstdint>
 #include <string_view>
 
 #include "etalon/v1/router.pb.h"
 
 namespace etalon {
 
+enum class Function : std::uint8_t { kDelete, kGet, kInsert, kPut, kScan, kTxn, kUpdate, kOther };
+
+// kOther: not built in.
+Function FunctionNamed(std::string_view name);
+// "put"; "other" for all that are not built in: clients choose these, and every name would be a
+// series of the metrics.
+std::string_view FunctionName(Function function);
+
 // Built in and changing nothing.
-bool IsRead(std::string_view function);
+inline bool IsRead(Function f) { return f == Function::kGet || f == Function::kScan; }
+inline bool IsRead(std::string_view function) { return IsRead(FunctionNamed(function)); }
 // Built in and changing something.
-bool IsWrite(std::string_view function);
+inline bool IsWrite(Function f) { return f != Function::kOther && !IsRead(f); }
+inline bool IsWrite(std::string_view function) { return IsWrite(FunctionNamed(function)); }
 
 // Whether it may be sent again when nobody tells what became of it: it changes nothing, or it has a
 // request ID and is applied once.

@@ -19,11 +19,14 @@ Status TooLarge(std::string_view what, std::size_t bytes, std::size_t limit) {
 // Builds the Txn of one call.
 class Compiler {
  public:
-  Compiler(const v1::Call& call, const ShardState& state)
-      : call_(call), state_(state), bucket_(state.BucketAt(RoutingValue(call.routing_value()))) {}
+  Compiler(const v1::Call& call, const ShardState& state, Txn* txn)
+      : call_(call), state_(state), txn_(*txn) {}
 
-  Result<Txn> Run() {
-    const std::string& function = call_.function();
+  Status Run() {
+    txn_.conditions.clear();
+    txn_.mutations.clear();
+    txn_.failure = Reason::kConditionFailed;
+    const std::string_view function = call_.function();
     if (function == "put") {
       ETALON_RETURN_IF_ERROR(Put());
     } else if (function == "insert") {
@@ -38,11 +41,11 @@ class Compiler {
       ETALON_RETURN_IF_ERROR(Transaction());
     } else {
       return Status(Code::kUnimplemented, Reason::kUnknownFunction,
-                    "\"" + function.substr(0, 64) +
+                    "\"" + call_.function().substr(0, 64) +
                         "\" is no function that writes; there are put, insert, update, delete and "
                         "txn");
     }
-    return std::move(txn_);
+    return OkStatus();
   }
 
  private:
@@ -53,7 +56,7 @@ class Compiler {
   }
 
   Status Put(std::optional<Txn::Test> test = std::nullopt) {
-    v1::PutArgs args;
+    v1::PutArgs& args = txn_.put_args;
     ETALON_RETURN_IF_ERROR(Parse(&args));
     if (test) ETALON_RETURN_IF_ERROR(AddCondition(args.space(), args.key(), {}, *test, {}));
     return AddMutation(args.space(), args.key(), {}, std::move(*args.mutable_value()));
@@ -108,7 +111,8 @@ class Compiler {
     bytes_ += key.size() + value_bytes + kTxnItemBytes;
     if (bytes_ > kMaxTxnBytes) return TooLarge("a transaction", bytes_, kMaxTxnBytes);
     const RoutingValue at(routing_value.value_or(call_.routing_value()));
-    if (state_.BucketAt(at) != bucket_) {
+    if (routing_value &&
+        state_.BucketAt(at) != state_.BucketAt(RoutingValue(call_.routing_value()))) {
       return InvalidArgument("a transaction is of one bucket; routing value " +
                              std::to_string(at.value()) + " is of another one than the call's");
     }
@@ -134,15 +138,14 @@ class Compiler {
 
   const v1::Call& call_;
   const ShardState& state_;
-  const std::uint32_t bucket_;
   std::size_t bytes_ = 0;
-  Txn txn_;
+  Txn& txn_;
 };
 
 }  // namespace
 
-Result<Txn> Compile(const v1::Call& call, const ShardState& state) {
-  return Compiler(call, state).Run();
+Status Compile(const v1::Call& call, const ShardState& state, Txn* txn) {
+  return Compiler(call, state, txn).Run();
 }
 
 Status ConditionFailure(Reason failure, std::uint64_t number) {
@@ -249,9 +252,8 @@ Result<CallOutcome> Calls::Apply(const v1::Call& call) {
     if (first) return *std::move(first);
   }
 
-  Result<Txn> compiled = Compile(call, state_);
-  if (!compiled.ok()) return CallOutcome{compiled.status(), {}};
-  Txn& txn = compiled.value();
+  Txn& txn = txn_;
+  if (Status bad = Compile(call, state_, &txn); !bad.ok()) return CallOutcome{std::move(bad), {}};
   ETALON_ASSIGN_OR_RETURN(const std::optional<std::size_t> failed, FirstFailed(txn));
 
   const std::uint32_t bucket = state_.BucketAt(value);
@@ -270,14 +272,16 @@ Result<CallOutcome> Calls::Apply(const v1::Call& call) {
     }
   }
   if (request) {
-    v1::RequestResult result;
-    result.set_reason(static_cast<v1::Reason>(outcome.status.reason()));
-    if (failed && txn.failure == Reason::kConditionFailed) result.set_number(*failed);
-    result.set_result(outcome.result);
+    std::string result;  // that of a write that was applied is an empty message
+    if (failed) {
+      v1::RequestResult failure;
+      failure.set_reason(static_cast<v1::Reason>(outcome.status.reason()));
+      if (txn.failure == Reason::kConditionFailed) failure.set_number(*failed);
+      result = failure.SerializeAsString();
+    }
     const std::uint64_t asked = call.request().ttl_millis();
     const std::uint64_t life = asked == 0 ? kDefaultLifeMillis : std::min(asked, kMaxLifeMillis);
-    requests_.Put(*request, EndOfLife(state_.log_time(), life), result.SerializeAsString(),
-                  changes_);
+    requests_.Put(*request, EndOfLife(state_.log_time(), life), result, changes_);
     if (captured) TellKey(bucket, StoreKey(*request));
   }
   return outcome;

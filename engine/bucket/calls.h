@@ -39,11 +39,13 @@ struct Txn {
   std::vector<Condition> conditions;
   std::vector<Mutation> mutations;
   Reason failure = Reason::kConditionFailed;  // what a failed condition is called
+  v1::PutArgs put_args;                       // what Compile parses into
 };
 
+// Replaces what `txn` held; one that is used again keeps its memory.
 // Errors: UNIMPLEMENTED/UNKNOWN_FUNCTION, INVALID_ARGUMENT/MALFORMED (two buckets, too),
 // INVALID_ARGUMENT/TOO_LARGE, NOT_FOUND/UNKNOWN_SPACE.
-Result<Txn> Compile(const v1::Call& call, const ShardState& state);
+Status Compile(const v1::Call& call, const ShardState& state, Txn* txn);
 
 // The status of a write whose condition did not hold. Built from what a request's record keeps, so
 // that a retry gets the same words.
@@ -73,6 +75,7 @@ class Calls {
   Changes& changes_;
   RequestIds& requests_;
   std::vector<v1::Call> calls_;  // of the entry under way; reused: they keep their memory
+  Txn txn_;                      // the same, of the call under way
 };
 
 }  // namespace etalon::bucket

@@ -47,9 +47,8 @@ std::uint64_t PlaceOf(std::string_view bound) {
 
 std::optional<RequestKey> KeyOfRequest(const v1::Call& call, std::uint32_t bucket_count) {
   if (call.request().client() == 0) return std::nullopt;
-  const std::string key =
-      store::DataKey(RoutingValue(call.routing_value()), bucket_count, store::kRequestSpace, {});
-  return RequestKey{PlaceOf(key), call.request().client(), call.request().sequence()};
+  return RequestKey{store::PlaceOf(RoutingValue(call.routing_value()), bucket_count),
+                    call.request().client(), call.request().sequence()};
 }
 
 std::optional<RequestKey> ParseRequestKey(std::string_view in) {

@@ -42,6 +42,8 @@ class StateMachine::Impl {
   Result<std::vector<EntryOutcome>> Apply(std::span<const consensus::Entry> entries,
                                           const MembersAfter& members_after);
 
+  Status CheckArguments(const v1::Call& call) { return Compile(call, state_, &checked_); }
+
   const ShardState& state() const { return state_; }
   const store::Store& store() const { return store_; }
   LogIndex written() const { return written_; }
@@ -70,6 +72,7 @@ class StateMachine::Impl {
   std::vector<EntryOutcome> outcomes_;  // of the group under way
   Status stopped_;                      // why nothing can be applied any more
   v1::LogEntry entry_;                  // reused: it keeps its memory
+  Txn checked_;                         // the same
 };
 
 Status StateMachine::Impl::Understand(const consensus::Entry& entry, bool* malformed) {
@@ -256,7 +259,7 @@ Status StateMachine::CheckLevel(const v1::Call& call) const {
   return impl_->state().CheckLevel(call);
 }
 Status StateMachine::CheckArguments(const v1::Call& call) const {
-  return Compile(call, impl_->state()).status();
+  return impl_->CheckArguments(call);
 }
 Result<SpaceId> StateMachine::FindSpace(std::string_view name) const {
   return impl_->state().FindSpace(name);

@@ -254,6 +254,7 @@ std::uint64_t RecordBytes(std::uint64_t payload_size) {
 void AppendRecord(std::string* out, std::uint32_t salt_crc, std::uint64_t sequence,
                   std::uint64_t durable, std::string_view payload) {
   const std::size_t begin = out->size();
+  out->reserve(begin + RecordBytes(payload.size()));
   PutLe32(out, kRecordMagic);
   PutLe32(out, static_cast<std::uint32_t>(payload.size()));
   PutLe64(out, sequence);

@@ -52,14 +52,15 @@ std::string MetaKey(std::string_view name) {
   return out;
 }
 
+std::uint64_t PlaceOf(RoutingValue value, std::uint32_t bucket_count) {
+  ETALON_CHECK(bucket_count > 0, "a collection has buckets");
+  return (value.value() % bucket_count) << kHighBits |
+         Reverse(static_cast<std::uint32_t>(value.value() / bucket_count));
+}
+
 std::string DataKey(RoutingValue value, std::uint32_t bucket_count, SpaceId space,
                     std::string_view key) {
-  ETALON_CHECK(bucket_count > 0, "a collection has buckets");
-  std::string out;
-  out.reserve(1 + 4 + 4 + 2 + key.size());
-  out.push_back(kDataPrefix);
-  PutBe32(&out, static_cast<std::uint32_t>(value.value() % bucket_count));
-  PutBe32(&out, Reverse(static_cast<std::uint32_t>(value.value() / bucket_count)));
+  std::string out = Prefixed(PlaceOf(value, bucket_count));
   PutBe16(&out, space.value());
   out.append(key);
   return out;

@@ -45,6 +45,9 @@ struct DataKeyParts {
 
 std::string MetaKey(std::string_view name);
 
+// The eight bytes of a data key that the routing value decides, as a big-endian number.
+std::uint64_t PlaceOf(RoutingValue value, std::uint32_t bucket_count);
+
 // bucket_count must not be 0, here and below.
 std::string DataKey(RoutingValue value, std::uint32_t bucket_count, SpaceId space,
                     std::string_view key);

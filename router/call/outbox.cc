@@ -104,8 +104,11 @@ std::vector<Outbox::NotSent> Outbox::Flush(
       while (end < calls.size() &&
              (end == begin || size + calls[end].bytes.size() <= options_.frame_bytes)) {
         size += calls[end].bytes.size();
-        AddElement(&frame, v1::CallFrame::kCallsFieldNumber, calls[end].bytes);
         ++end;
+      }
+      frame.reserve(frame.size() + size + (end - begin) * kElementOverhead);
+      for (std::size_t i = begin; i < end; ++i) {
+        AddElement(&frame, v1::CallFrame::kCallsFieldNumber, calls[i].bytes);
       }
       const SendResult result = send(name, std::move(frame));
       if (result != SendResult::kQueued) {

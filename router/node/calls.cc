@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <protozero/pbf_writer.hpp>
 #include <utility>
 
 #include "placement/modulus.h"
@@ -33,14 +34,20 @@ Outbox::Kind KindOf(const CallMachine& call) {
 std::uint64_t CostOf(const Caller& caller) { return caller.bytes + kOverhead; }
 
 std::string FieldsOfAllTries(const v1::ClientCall& client, RoutingValue value) {
-  v1::Call call;
-  call.set_routing_value(value.value());
-  call.set_mode(client.mode());
-  call.set_function(client.function());
-  call.set_args(client.args());
-  if (client.request().client() != 0) *call.mutable_request() = client.request();
-  call.set_max_staleness_millis(client.max_staleness_millis());
-  return call.SerializeAsString();
+  std::string bytes;
+  bytes.reserve(kOverhead + client.args().size());
+  protozero::pbf_writer call(bytes);
+  call.add_uint64(v1::Call::kRoutingValueFieldNumber, value.value());
+  if (client.mode() != v1::MODE_RW) call.add_enum(v1::Call::kModeFieldNumber, client.mode());
+  call.add_string(v1::Call::kFunctionFieldNumber, client.function());
+  call.add_bytes(v1::Call::kArgsFieldNumber, client.args());
+  if (client.request().client() != 0) {
+    call.add_message(v1::Call::kRequestFieldNumber, client.request().SerializeAsString());
+  }
+  if (client.max_staleness_millis() != 0) {
+    call.add_uint32(v1::Call::kMaxStalenessMillisFieldNumber, client.max_staleness_millis());
+  }
+  return bytes;
 }
 
 Status Unreachable(const NodeName& peer) {
@@ -50,13 +57,14 @@ Status Unreachable(const NodeName& peer) {
 }  // namespace
 
 void Calls::Refuse(const Caller& caller, const v1::ClientCall& call, const Status& why) {
-  counters_.Finished(call.mode(), call.function(), why.code(), Duration::zero());
+  counters_.Finished(call.mode(), FunctionNamed(call.function()), why.code(), Duration::zero());
   host_.Answer(caller, why, {});
 }
 
 void Calls::Admit(SteadyTime now, Caller caller, const v1::ClientCall& call, RoutingValue value,
                   std::uint32_t bucket_count) {
-  if (IsWrite(call.function()) && call.mode() != v1::MODE_RW) {
+  const Function function = FunctionNamed(call.function());
+  if (IsWrite(function) && call.mode() != v1::MODE_RW) {
     return Refuse(caller, call, InvalidArgument(call.function() + " changes records: use mode rw"));
   }
   if (!v1::Mode_IsValid(call.mode())) {
@@ -74,15 +82,15 @@ void Calls::Admit(SteadyTime now, Caller caller, const v1::ClientCall& call, Rou
   CallMachine::Traits traits;
   traits.value = value;
   traits.mode = call.mode();
-  traits.read = IsRead(call.function()) || call.mode() != v1::MODE_RW;
+  traits.read = IsRead(function) || call.mode() != v1::MODE_RW;
   traits.safe = IsRepeatable(call);
-  if (call.function() == "scan") traits.turn = value.value();  // its pages are at one replica
+  if (function == Function::kScan) traits.turn = value.value();  // its pages are at one replica
   traits.deadline =
       now + (call.timeout_millis() == 0 ? options_.default_timeout
                                         : std::chrono::milliseconds(call.timeout_millis()));
   // Random, so that what storages still answer to an earlier life of this router does not match.
   if (last_ == 0) last_ = host_.random().NextId() >> 16;
-  const auto it = calls_.try_emplace(calls_.end(), ++last_, traits, options_.call);
+  const auto it = calls_.try_emplace(++last_, traits, options_.call).first;
   Pending& pending = it->second;
   auto output = pending.machine.Start(now, host_, host_.random());
   if (const auto* send = std::get_if<CallMachine::Send>(&output.action);
@@ -95,7 +103,7 @@ void Calls::Admit(SteadyTime now, Caller caller, const v1::ClientCall& call, Rou
   client_bytes_[caller.client] += cost;
   bytes_ += cost;
   pending.caller = std::move(caller);
-  pending.function = call.function();
+  pending.function = function;
   pending.fields = FieldsOfAllTries(call, value);
   pending.started = now;
   pending.base_bucket = static_cast<std::uint32_t>(value.value() % bucket_count);
@@ -124,7 +132,7 @@ void Calls::Perform(SteadyTime now, Number number, CallMachine::Output output) {
     if (const auto* wait = std::get_if<CallMachine::Wait>(&output.action)) {
       return Wait(number, pending, *wait);
     }
-    const auto send = std::get<CallMachine::Send>(output.action);
+    const auto& send = std::get<CallMachine::Send>(output.action);
     if (Send(now, number, pending, send)) return;
     output = pending.machine.OnNotSent(
         now, ResourceExhausted(send.to + " has too many bytes of unanswered calls"), host_,
@@ -134,16 +142,15 @@ void Calls::Perform(SteadyTime now, Number number, CallMachine::Output output) {
 
 bool Calls::Send(SteadyTime now, Number number, Pending& pending, const CallMachine::Send& send) {
   pending.wire_id = (number << kTryBits) | (pending.machine.tries() & ((1u << kTryBits) - 1));
-  v1::Call call;
-  call.set_id(pending.wire_id);
-  call.set_epoch(send.owner.epoch.value());
   // A read that is given up goes elsewhere; a write goes on until it is known what became of it.
   const SteadyTime until =
       pending.machine.traits().read ? send.until : pending.machine.traits().deadline;
-  call.set_timeout_millis(MillisLeft(now, until));
   std::string bytes;
   bytes.reserve(kOverhead + pending.fields.size());
-  call.AppendToString(&bytes);
+  protozero::pbf_writer call(bytes);
+  call.add_uint64(v1::Call::kIdFieldNumber, pending.wire_id);
+  call.add_uint64(v1::Call::kEpochFieldNumber, send.owner.epoch.value());
+  call.add_uint32(v1::Call::kTimeoutMillisFieldNumber, MillisLeft(now, until));
   bytes += pending.fields;  // serialized messages in a row are one
   if (!outbox_.HasRoom(send.to, bytes.size())) return false;
   pending.queued_bytes = bytes.size();
@@ -283,6 +290,7 @@ void Calls::OnPeerLost(SteadyTime now, const NodeName& peer, Loss why) {
   for (const auto& [number, pending] : calls_) {
     if (pending.queued_bytes != 0 && pending.machine.peer() == peer) lost.push_back(number);
   }
+  std::sort(lost.begin(), lost.end());  // as they came
   for (Number number : lost) {
     Pending& pending = calls_.at(number);
     EndTry(pending);

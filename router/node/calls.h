@@ -6,6 +6,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -65,7 +66,7 @@ class Calls {
         : machine(traits, options) {}
     CallMachine machine;
     Caller caller;
-    std::string function;
+    Function function = Function::kOther;
     std::string fields;  // of the v1::Call, serialized: those that all tries have in common
     SteadyTime started;
     std::uint32_t base_bucket = 0;   // level 0
@@ -90,7 +91,7 @@ class Calls {
   Counters& counters_;
   Outbox outbox_;
   Number last_ = 0;
-  std::map<Number, Pending> calls_;
+  std::unordered_map<Number, Pending> calls_;
   std::map<NodeName, std::uint64_t> client_bytes_;
   std::uint64_t bytes_ = 0;
   Alarms<Number> alarms_;

@@ -27,9 +27,8 @@ std::string ModeName(v1::Mode mode) {
 
 }  // namespace
 
-void Counters::Finished(v1::Mode mode, const std::string& function, Code code, Duration took) {
-  const std::string name = IsRead(function) || IsWrite(function) ? function : "other";
-  ++calls_[{mode, name, code}];
+void Counters::Finished(v1::Mode mode, Function function, Code code, Duration took) {
+  ++calls_[{mode, function, code}];
   call_seconds_.Add(took);
 }
 
@@ -37,7 +36,7 @@ void Counters::FillIn(v1::RouterInfoResponse* info) const {
   for (const auto& [key, count] : calls_) {
     v1::CallCounter& out = *info->add_calls();
     out.set_mode(ModeName(std::get<0>(key)));
-    out.set_function(std::get<1>(key));
+    out.set_function(std::string(FunctionName(std::get<1>(key))));
     out.set_code(std::string(CodeName(std::get<2>(key))));
     out.set_count(count);
   }

@@ -132,7 +132,7 @@ class Node final : private Host {
   void OnClientCalls(const NodeName& client, const std::string& frame);
   // Why a call of a client is not even looked at.
   Status Serves() const;
-  void StartCall(const Caller& caller, const v1::ClientCall& call);
+  void StartCall(SteadyTime arrived, Caller caller, const v1::ClientCall& call);
   void SendReplies(const NodeName& client, v1::ClientReplies replies);
   Status StartMap(const NodeName& client, std::uint64_t id, v1::MapCallRequest call);
   Status Serve(const v1::ClientRequest& request, v1::ClientResponse* response);

@@ -10,6 +10,7 @@
 #include "placement/modulus.h"
 #include "proto/elements.h"
 #include "proto/functions.h"
+#include "proto/replies.h"
 #include "proto/wire.h"
 #include "router/call/target.h"
 #include "router/node/node.h"
@@ -67,8 +68,9 @@ void Node::OnClientCalls(const NodeName& client, const std::string& frame) {
         ToProto(InvalidArgument("a call of this stream is no ClientCall"));
     return SendReplies(client, std::move(replies));
   }
+  const SteadyTime arrived = now();
   for (const auto& [call, bytes] : calls) {
-    StartCall({.client = client, .id = call->id(), .bytes = bytes}, *call);
+    StartCall(arrived, {.client = client, .id = call->id(), .bytes = bytes}, *call);
   }
 }
 
@@ -78,27 +80,26 @@ Status Node::Serves() const {
   return OkStatus();
 }
 
-void Node::StartCall(const Caller& caller, const v1::ClientCall& call) {
+void Node::StartCall(SteadyTime arrived, Caller caller, const v1::ClientCall& call) {
   if (const Status disabled = Serves(); !disabled.ok()) return Answer(caller, disabled, {});
   const auto value = RoutingValueOf(call.target(), *directory_, ownership_->table().modulus());
   if (!value.ok()) return Answer(caller, value.status(), {});
-  calls_.Admit(now(), caller, call, *value, directory_->bucket_count());
+  calls_.Admit(arrived, std::move(caller), call, *value, directory_->bucket_count());
 }
 
 void Node::Answer(const Caller& caller, const Status& status, std::string result) {
-  v1::ClientReply reply;
-  reply.set_id(caller.id);
-  if (!status.ok()) *reply.mutable_status() = ToProto(status);
-  reply.set_result(std::move(result));
   if (caller.request) {
     v1::ClientResponse response;
     response.set_id(*caller.request);
-    *response.mutable_call() = std::move(reply);
+    v1::ClientReply& reply = *response.mutable_call();
+    reply.set_id(caller.id);
+    if (!status.ok()) *reply.mutable_status() = ToProto(status);
+    reply.set_result(std::move(result));
     return Reply(caller.client, response);
   }
   v1::ClientReplies& replies = replies_[caller.client];
   AddElement(replies.mutable_frame(), v1::ClientReplyFrame::kRepliesFieldNumber,
-             reply.SerializeAsString());
+             EncodeReply(caller.id, status, result));
   replies.set_call_bytes(replies.call_bytes() + caller.bytes);
   if (replies.frame().size() < kReplyFrameBytes) return ScheduleFlush();
   SendReplies(caller.client, std::exchange(replies, {}));
@@ -114,7 +115,8 @@ void Node::SendReplies(const NodeName& client, v1::ClientReplies replies) {
 
 void Node::OnRequest(const NodeName& client, v1::ClientRequest request) {
   if (request.has_call()) {
-    return StartCall({.client = client,
+    return StartCall(now(),
+                     {.client = client,
                       .request = request.id(),
                       .id = request.call().id(),
                       .bytes = request.call().ByteSizeLong()},

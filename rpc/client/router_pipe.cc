@@ -36,7 +36,8 @@ class RouterPipe::State : public std::enable_shared_from_this<State> {
 
   Status Call(v1::ClientCall call, Duration timeout, Done done) {
     std::lock_guard lock(mutex_);
-    const auto stream = link_.Get(Now(), random_, [this] { return Open(); });
+    const SteadyTime now = Now();
+    const auto stream = link_.Get(now, random_, [this] { return Open(); });
     if (!stream)
       return Unavailable(Reason::kUnreachableReplicaset,
                          "no connection to the router: try again later");
@@ -53,9 +54,8 @@ class RouterPipe::State : public std::enable_shared_from_this<State> {
         return Unavailable(Reason::kUnreachableReplicaset,
                            "the connection to the router broke: try again");
     }
-    const SteadyTime expires = Now() + millis + kGrace;
+    const SteadyTime expires = now + millis + kGrace;
     pending_.emplace(id, Pending{std::move(done), generation_, expires, IsRepeatable(call)});
-    expiries_.emplace(expires, id);
     if (!sweeps_) Arm();
     return OkStatus();
   }
@@ -111,26 +111,28 @@ class RouterPipe::State : public std::enable_shared_from_this<State> {
     std::vector<std::pair<std::uint64_t, bool>> lost;
     {
       std::lock_guard lock(mutex_);
-      for (const auto& [expires, id] : expiries_) {
-        const Pending& pending = pending_.at(id);
+      for (const auto& [id, pending] : pending_) {
         if (pending.generation == generation) lost.emplace_back(id, pending.repeatable);
       }
     }
+    std::sort(lost.begin(), lost.end());
     for (const auto& [id, repeatable] : lost) {
       Fail(id, Unavailable(repeatable ? Reason::kUnreachableReplicaset : Reason::kOutcomeUnknown,
                            "the connection to the router broke: " + why.ToString()));
     }
   }
 
+  // Looks at all calls: few live to see a sweep, so that is cheaper than an order by deadline.
   void Sweep() {
     std::vector<std::uint64_t> expired;
     {
       std::lock_guard lock(mutex_);
-      for (const auto& [expires, id] : expiries_) {
-        if (expires > Now()) break;
-        expired.push_back(id);
+      const SteadyTime now = Now();
+      for (const auto& [id, pending] : pending_) {
+        if (pending.expires <= now) expired.push_back(id);
       }
     }
+    std::sort(expired.begin(), expired.end());
     for (const std::uint64_t id : expired) {
       Fail(id,
            DeadlineExceeded("the router did not answer in time: the call may still take effect"));
@@ -163,7 +165,6 @@ class RouterPipe::State : public std::enable_shared_from_this<State> {
     const auto found = pending_.find(id);
     if (found == pending_.end()) return {};
     Done done = std::move(found->second.done);
-    expiries_.erase({found->second.expires, id});
     pending_.erase(found);
     return done;
   }
@@ -181,8 +182,7 @@ class RouterPipe::State : public std::enable_shared_from_this<State> {
   std::uint64_t generation_ = 0;
   std::uint64_t next_id_ = 1;
   std::unordered_map<std::uint64_t, Pending> pending_;
-  std::set<std::pair<SteadyTime, std::uint64_t>> expiries_;  // of all pending calls
-  bool sweeps_ = false;                                      // while calls are pending
+  bool sweeps_ = false;  // while calls are pending
 };
 
 RouterPipe::RouterPipe(const std::string& address, std::uint64_t seed, const Limits& limits,

@@ -375,9 +375,10 @@ v1::InfoResponse Admin::Info() const {
   out.set_lag_entries(shard_.lag_entries());
   for (const auto& [key, count] : stats_.calls) {
     v1::CallCounter& c = *out.add_calls();
-    c.set_mode(std::get<0>(key));
-    c.set_function(std::get<1>(key));
-    c.set_code(std::string(CodeName(std::get<2>(key))));
+    const auto& [function, code] = key;
+    c.set_mode(IsRead(function) ? "read" : "write");
+    c.set_function(std::string(FunctionName(function)));
+    c.set_code(std::string(CodeName(code)));
     c.set_count(count);
   }
   *out.mutable_call_seconds() = stats_.call_seconds.ToProto();

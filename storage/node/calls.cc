@@ -36,13 +36,27 @@ void Calls::Handle(const NodeName& from, std::string bytes, TopologyVersion topo
   ticket.arrived = host_.Now();
   if (sink) ticket.sink = std::make_shared<CallTicket::Sink>(std::move(sink));
   v1::Call call;
-  if (!call.ParseFromString(bytes)) {
+  Admit(std::move(ticket), std::move(bytes), &call);
+}
+
+void Calls::Handle(const NodeName& from, v1::CallFrame frame) {
+  CallTicket ticket;
+  ticket.from = from;
+  ticket.topology = TopologyVersion(frame.topology_version());
+  ticket.arrived = host_.Now();
+  v1::Call call;  // one for all, which keeps its memory
+  for (std::string& bytes : *frame.mutable_calls()) Admit(ticket, std::move(bytes), &call);
+}
+
+void Calls::Admit(CallTicket ticket, std::string bytes, v1::Call* parsed) {
+  if (!parsed->ParseFromString(bytes)) {
     // Without an ID there is nobody to answer on a stream; a sink is answered all the same.
     host_.Reply(ticket, InvalidArgument("the call cannot be parsed"), {});
     return;
   }
+  const v1::Call& call = *parsed;
   ticket.id = call.id();
-  ticket.function = IsRead(call.function()) || IsWrite(call.function()) ? call.function() : "other";
+  ticket.function = FunctionNamed(call.function());
   ticket.value = RoutingValue(call.routing_value());
   const Duration timeout = call.timeout_millis() == 0
                                ? kDefaultTimeout
@@ -56,9 +70,9 @@ void Calls::Handle(const NodeName& from, std::string bytes, TopologyVersion topo
   }
   queued_bytes_ += size;
   ticket.bytes = std::move(bytes);
-  if (IsRead(call.function())) {
-    HandleRead(std::move(ticket), std::move(call));
-  } else if (IsWrite(call.function())) {
+  if (IsRead(ticket.function)) {
+    HandleRead(std::move(ticket), call);
+  } else if (IsWrite(ticket.function)) {
     ++open_writes_;
     HandleWrite(std::move(ticket), call);
   } else {
@@ -108,6 +122,7 @@ void Calls::Flush() {
   flush_scheduled_ = false;
   while (!writes_.empty()) {
     std::vector<CallTicket> batch;
+    batch.reserve(std::min(writes_.size(), kMaxEntryCalls));
     std::uint64_t bytes = 0;
     const SteadyTime now = host_.Now();
     while (!writes_.empty()) {
@@ -151,7 +166,7 @@ void Calls::Resume(const NodeName& peer) {
     if (ticket.deadline.Passed(host_.Now())) {
       Finish(ticket, ReadTooLate());
     } else {
-      HandleRead(std::move(ticket), std::move(call));
+      HandleRead(std::move(ticket), call);
     }
   }
   if (tickets.empty()) return;
@@ -169,16 +184,15 @@ void Calls::Forget(const NodeName& peer) {
     Finish(ticket, Status(Code::kCancelled, Reason::kNone, "whoever asked is gone"));
 }
 
-void Calls::HandleRead(CallTicket ticket, v1::Call call) {
+void Calls::HandleRead(CallTicket ticket, const v1::Call& call) {
   if (PutOff(ticket)) return;
   if (call.mode() == v1::MODE_RW) {
     if (!host_.IsLeader()) return Finish(ticket, host_.NotLeader());
+    if (host_.HasLease()) return Read(std::move(ticket), call);
     const Deadline deadline = ticket.deadline;
-    auto shared =
-        std::make_shared<std::pair<CallTicket, v1::Call>>(std::move(ticket), std::move(call));
-    host_.ReadBarrier(deadline, [this, shared](Status status) {
-      if (!status.ok()) return Finish(shared->first, status);
-      Read(std::move(shared->first), shared->second);
+    host_.ReadBarrier(deadline, [this, ticket = std::move(ticket), call](Status status) mutable {
+      if (!status.ok()) return Finish(ticket, status);
+      Read(std::move(ticket), call);
     });
     return;
   }
@@ -195,7 +209,7 @@ void Calls::Read(CallTicket ticket, const v1::Call& call) {
   if (PutOff(ticket)) return;
   const SteadyTime now = host_.Now();
   if (ticket.deadline.Passed(now)) return Finish(ticket, ReadTooLate());
-  const bool next_page = call.function() == "scan";
+  const bool next_page = ticket.function == Function::kScan;
   v1::ScanArgs scan;
   if (next_page && !scan.ParseFromString(call.args())) {
     return Finish(ticket, InvalidArgument("the arguments of 'scan' cannot be parsed"));
@@ -297,7 +311,7 @@ void Calls::Finish(const CallTicket& ticket, const Status& status, std::string r
   queued_bytes_ -= ticket.bytes.size();
   stats_.call_seconds.Add(host_.Now() - ticket.arrived);
   if (IsWrite(ticket.function)) --open_writes_;
-  ++stats_.calls[{IsRead(ticket.function) ? "read" : "write", ticket.function, status.code()}];
+  ++stats_.calls[{ticket.function, status.code()}];
   host_.Reply(ticket, WithTopology(ticket, status), std::move(result));
 }
 

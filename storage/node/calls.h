@@ -44,6 +44,8 @@ class CallHost {
   virtual Status WritesAllowed() const = 0;
   // How far this replica may be behind its leader; 0 on a leader with a lease.
   virtual Duration Staleness() const = 0;
+  // Of a leader: a read of applied state is linearizable now.
+  virtual bool HasLease() const = 0;
   // Done when a read of applied state is linearizable, or with a failure at the deadline.
   virtual void ReadBarrier(Deadline deadline, UniqueFunction<void(Status)> done) = 0;
   // Proposes one entry. On success the tickets are taken, and OnOutcome or OnLost follows for each
@@ -73,6 +75,8 @@ class Calls {
   // answer instead of Host::Reply.
   void Handle(const NodeName& from, std::string bytes, TopologyVersion topology,
               CallTicket::Sink sink = nullptr);
+  // The same for all calls of a frame, in order.
+  void Handle(const NodeName& from, v1::CallFrame frame);
 
   // ---- told by the owner ----
   void OnOutcome(CallTicket ticket, bucket::CallOutcome outcome);
@@ -101,8 +105,9 @@ class Calls {
   const Scans& scans() const { return scans_; }
 
  private:
+  void Admit(CallTicket ticket, std::string bytes, v1::Call* parsed);
   void HandleWrite(CallTicket ticket, const v1::Call& call);
-  void HandleRead(CallTicket ticket, v1::Call call);
+  void HandleRead(CallTicket ticket, const v1::Call& call);
   void Read(CallTicket ticket, const v1::Call& call);
   Status CheckLevel(const v1::Call& call) const;
   Status WithTopology(const CallTicket& ticket, const Status& status) const;

@@ -6,6 +6,7 @@
 #include "common/check.h"
 #include "engine/bucket/meta_codec.h"
 #include "engine/consensus/base.h"
+#include "proto/replies.h"
 #include "proto/wire.h"
 #include "storage/node/map_runs.h"
 
@@ -325,7 +326,7 @@ void Node::OnMessage(const NodeName& from, Lane, std::string_view bytes) {
         shard_->OnRaft(from, message.raft());
       return;
     case v1::NodeMessage::kTransfer:
-      if (shard_) shard_->OnTransfer(from, message.transfer());
+      if (shard_) shard_->OnTransfer(from, std::move(*message.mutable_transfer()));
       return;
     case v1::NodeMessage::kBalance:
       if (shard_) shard_->OnBalance(from, message.balance());
@@ -382,19 +383,12 @@ void Node::OnCalls(const NodeName& from, std::string_view bytes) {
     stats_.Count("malformed_messages");
     return;
   }
-  for (std::string& call_bytes : *frame.mutable_calls()) {
-    if (shard_ && shard_->formed()) {
-      shard_->calls().Handle(from, std::move(call_bytes),
-                             TopologyVersion(frame.topology_version()));
-      continue;
-    }
+  if (shard_ && shard_->formed()) return shard_->calls().Handle(from, std::move(frame));
+  const Status disabled = Unavailable(Reason::kStorageIsDisabled,
+                                      "replica " + identity_.replica + " does not serve yet");
+  for (const std::string& call_bytes : frame.calls()) {
     v1::Call call;
-    if (!call.ParseFromString(call_bytes)) continue;
-    v1::CallReply reply;
-    reply.set_id(call.id());
-    *reply.mutable_status() = ToProto(Unavailable(
-        Reason::kStorageIsDisabled, "replica " + identity_.replica + " does not serve yet"));
-    SendReply(from, std::move(reply));
+    if (call.ParseFromString(call_bytes)) SendReply(from, EncodeReply(call.id(), disabled, {}));
   }
 }
 
@@ -479,8 +473,8 @@ void Node::Send(const NodeName& to, Lane lane, v1::NodeMessage message) {
                       Serialize(message));  // may be lost anyway: every protocol above asks again
 }
 
-void Node::SendReply(const NodeName& to, v1::CallReply reply) {
-  replies_.Add(to, reply.SerializeAsString());
+void Node::SendReply(const NodeName& to, std::string reply) {
+  replies_.Add(to, std::move(reply));
   if (std::exchange(flush_scheduled_, true)) return;
   env_.core.Post(Guarded([this] { FlushReplies(); }));
 }

@@ -48,7 +48,7 @@ class Node final : private Shard::Host {
  private:
   // Shard::Host
   void Send(const NodeName& to, Lane lane, v1::NodeMessage message) override;
-  void SendReply(const NodeName& to, v1::CallReply reply) override;
+  void SendReply(const NodeName& to, std::string reply) override;
   bool MayReply(const NodeName& to) const override { return !replies_.Enough(to); }
   void Fatal(const Status& status) override;
 

@@ -13,6 +13,7 @@
 #include "common/unique_function.h"
 #include "engine/bucket/state_machine.h"
 #include "env/transport.h"
+#include "proto/functions.h"
 
 namespace etalon::storage {
 
@@ -23,7 +24,7 @@ struct CallTicket {
   NodeName from;
   std::uint64_t id = 0;
   std::string bytes;  // the serialized v1::Call, as it stands in the log
-  std::string function;
+  Function function = Function::kOther;
   RoutingValue value;
   TopologyVersion topology;  // of the caller; 0: not known
   Deadline deadline;

@@ -5,6 +5,7 @@
 
 #include "common/check.h"
 #include "proto/elements.h"
+#include "proto/replies.h"
 #include "proto/wire.h"
 #include "storage/node/snapshot_io.h"
 
@@ -217,13 +218,19 @@ void Shard::ReadBarrier(Deadline deadline, UniqueFunction<void(Status)> done) {
 
 // ---- proposing ----------------------------------------------------------------------------------
 
-Result<consensus::Proposed> Shard::ProposeEntry(std::string commands) {
-  v1::LogEntry head;
-  head.set_version(state().version());
+Result<consensus::Proposed> Shard::ProposeEntry(v1::LogEntry entry,
+                                                std::span<const CallTicket> calls) {
+  entry.set_version(state().version());
   const auto elapsed = std::chrono::duration_cast<std::chrono::milliseconds>(Now() - log_time_at_);
-  head.set_log_time_millis(log_time_base_.value() + static_cast<std::uint64_t>(elapsed.count()));
-  head.AppendToString(&commands);  // serialized messages in a row are one
-  auto proposed = replica_->Propose(commands);
+  entry.set_log_time_millis(log_time_base_.value() + static_cast<std::uint64_t>(elapsed.count()));
+  std::size_t size = entry.ByteSizeLong();
+  for (const CallTicket& call : calls) size += kElementOverhead + call.bytes.size();
+  std::string bytes;
+  bytes.reserve(size);
+  entry.AppendToString(&bytes);
+  for (const CallTicket& call : calls)
+    AddElement(&bytes, v1::LogEntry::kCallsFieldNumber, call.bytes);
+  auto proposed = replica_->Propose(bytes);
   if (proposed.ok()) return proposed;
   Status status = proposed.status();
   WithLeader(&status);
@@ -231,11 +238,7 @@ Result<consensus::Proposed> Shard::ProposeEntry(std::string commands) {
 }
 
 Status Shard::ProposeCalls(std::vector<CallTicket>& tickets) {
-  std::string calls;
-  for (const CallTicket& ticket : tickets) {
-    AddElement(&calls, v1::LogEntry::kCallsFieldNumber, ticket.bytes);
-  }
-  ETALON_ASSIGN_OR_RETURN(const consensus::Proposed proposed, ProposeEntry(std::move(calls)));
+  ETALON_ASSIGN_OR_RETURN(const consensus::Proposed proposed, ProposeEntry({}, tickets));
   proposals_.Add(proposed.index, {proposed.term, std::move(tickets), nullptr});
   return OkStatus();
 }
@@ -244,7 +247,7 @@ void Shard::ProposeControl(v1::Control control, ControlDone done) {
   if (!is_leader()) return done(NotLeader());
   v1::LogEntry entry;
   *entry.mutable_control() = std::move(control);
-  auto proposed = ProposeEntry(entry.SerializeAsString());
+  auto proposed = ProposeEntry(std::move(entry));
   if (!proposed.ok()) return done(proposed.status());
   proposals_.Add(proposed->index, {proposed->term, {}, std::move(done)});
 }
@@ -469,11 +472,7 @@ void Shard::Reply(const CallTicket& ticket, const Status& outcome, std::string r
     if (auto& sink = *ticket.sink) std::exchange(sink, nullptr)(status, std::move(result));
     return;
   }
-  v1::CallReply reply;
-  reply.set_id(ticket.id);
-  if (!status.ok()) *reply.mutable_status() = ToProto(status);
-  reply.set_result(std::move(result));
-  host_.SendReply(ticket.from, std::move(reply));
+  host_.SendReply(ticket.from, EncodeReply(ticket.id, status, result));
 }
 
 void Shard::OnSubscribe(const NodeName& from, const v1::FeedSubscribe& request) {

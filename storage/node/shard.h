@@ -46,8 +46,8 @@ class Shard final : private consensus::Replica::Owner,
     virtual ~Host() = default;
     virtual void Send(const NodeName& to, Lane lane, v1::NodeMessage message) = 0;
     // Queues an answer to a call; answers of one turn to one peer leave in one frame.
-    virtual void SendReply(const NodeName& to, v1::CallReply reply) = 0;
-    virtual bool MayReply(const NodeName& to) const = 0;  // as in CallHost
+    virtual void SendReply(const NodeName& to, std::string reply) = 0;  // a serialized CallReply
+    virtual bool MayReply(const NodeName& to) const = 0;                // as in CallHost
     // This replica cannot go on: the process must end.
     virtual void Fatal(const Status& status) = 0;
   };
@@ -81,7 +81,7 @@ class Shard final : private consensus::Replica::Owner,
 
   // ---- messages ----
   void OnRaft(const NodeName& from, const v1::RaftMessage& message);
-  void OnTransfer(const NodeName& from, const v1::TransferMessage& message);
+  void OnTransfer(const NodeName& from, v1::TransferMessage message);
   void OnBalance(const NodeName& from, const v1::BalanceMessage& message);
   void OnSuspicion(const v1::Suspicion& suspicion);
   void OnSubscribe(const NodeName& from, const v1::FeedSubscribe& request);
@@ -100,6 +100,7 @@ class Shard final : private consensus::Replica::Owner,
   void HandOver(std::optional<MemberId> to, Deadline deadline, ControlDone done);
   void Checkpoint(ControlDone done);
   void StartMove(const v1::SendRequest& request, UniqueFunction<void(Result<TransferId>)> done);
+  bool HasLease() const override { return replica_->HasLease(); }
   void ReadBarrier(Deadline deadline, UniqueFunction<void(Status)> done) override;
 
   // Another content of this version was seen: an alert until a newer one is applied.
@@ -200,7 +201,7 @@ class Shard final : private consensus::Replica::Owner,
   void Act(Machine machine, transfer::Action action);
   void Act(Machine machine, balance::Action action);
   void ProposeFor(Machine machine, transfer::Propose propose);
-  void SendTransfer(ShardUid to, Lane lane, const v1::TransferMessage& message);
+  void SendTransfer(ShardUid to, Lane lane, v1::TransferMessage message);
   void SendBalance(const balance::Send& send);
   void WakeAt(Machine machine, SteadyTime when);
   void WantConfirmation(Machine machine);
@@ -221,7 +222,8 @@ class Shard final : private consensus::Replica::Owner,
   std::uint64_t SpareBytes() const;  // on the disk, above what is kept for writes
   void MaybeCheckpoint();
   void BeginCheckpoint(ControlDone done);
-  Result<consensus::Proposed> ProposeEntry(std::string commands);
+  Result<consensus::Proposed> ProposeEntry(v1::LogEntry entry,
+                                           std::span<const CallTicket> calls = {});
   void Complete(bucket::EntryOutcome outcome);
   void Lose(Proposals::Pending pending, const Status& status);
   void WithLeader(Status* status) const;

@@ -68,7 +68,7 @@ void Shard::AfterApply() {
   StepBalance(Machine::kRebalancer, balance::Applied{});
 }
 
-void Shard::OnTransfer(const NodeName& from, const v1::TransferMessage& message) {
+void Shard::OnTransfer(const NodeName& from, v1::TransferMessage message) {
   if (!formed() || message.to_shard() != identity_.shard.value()) return;
   const ShardUid peer(message.from_shard());
   if (message.body_case() == v1::TransferMessage::kNotLeader) {
@@ -92,14 +92,14 @@ void Shard::OnTransfer(const NodeName& from, const v1::TransferMessage& message)
     if (engine_->store->Health().reason() == Reason::kOverloaded) return;
     stats_.Count("transfers_in_bytes", message.chunk().chunk().payload().size());
   }
-  const auto deliver = [this](const v1::TransferMessage& m, bool confirmed) {
+  const auto deliver = [this](v1::TransferMessage m, bool confirmed) {
     if (transfer::IsForSource(m, identity_.shard))
       StepTransfer(Machine::kSource, {confirmed, transfer::Message{m}});
     if (transfer::IsForTarget(m, identity_.shard))
-      StepTransfer(Machine::kTarget, {confirmed, transfer::Message{m}});
+      StepTransfer(Machine::kTarget, {confirmed, transfer::Message{std::move(m)}});
   };
   if (!transfer::NeedsConfirmation(message) || replica_->HasLease())
-    return deliver(message, replica_->HasLease());
+    return deliver(std::move(message), replica_->HasLease());
   ReadBarrier(Deadline::After(Now(), kConfirmWithin), [deliver, message](Status status) {
     if (status.ok()) deliver(message, true);
   });
@@ -151,7 +151,7 @@ void Shard::Act(Machine machine, transfer::Action action) {
   if (auto* propose = std::get_if<transfer::Propose>(&action)) {
     ProposeFor(machine, std::move(*propose));
   } else if (auto* send = std::get_if<transfer::Send>(&action)) {
-    SendTransfer(send->to, send->lane, send->message);
+    SendTransfer(send->to, send->lane, std::move(send->message));
   } else if (auto* hold = std::get_if<transfer::HoldWrites>(&action)) {
     StartHold(*hold);
   } else if (auto* release = std::get_if<transfer::ReleaseWrites>(&action)) {
@@ -195,7 +195,7 @@ void Shard::ProposeFor(Machine machine, transfer::Propose propose) {
       step == v1::TransferStep::REMOVE ? BytesOf(FromProto(propose.control.step().id())) : 0;
   v1::LogEntry entry;
   *entry.mutable_control() = std::move(propose.control);
-  auto proposed = ProposeEntry(entry.SerializeAsString());
+  auto proposed = ProposeEntry(std::move(entry));
   if (!proposed.ok()) {
     result.status = proposed.status();
     return tell(result);
@@ -237,13 +237,13 @@ std::uint64_t Shard::BytesOf(const TransferId& id) const {
   return bytes;
 }
 
-void Shard::SendTransfer(ShardUid to, Lane lane, const v1::TransferMessage& message) {
+void Shard::SendTransfer(ShardUid to, Lane lane, v1::TransferMessage message) {
   const auto name = peers_.LeaderOf(to, Now(), Asks(message));
   if (!name) return;  // the newer topology will name it, and the machine sends again
   if (message.has_chunk())
     stats_.Count("transfers_out_bytes", message.chunk().chunk().payload().size());
   v1::NodeMessage out;
-  *out.mutable_transfer() = message;
+  *out.mutable_transfer() = std::move(message);
   host_.Send(*name, lane, std::move(out));
 }
 

@@ -4,9 +4,10 @@
 #include <cstdint>
 #include <map>
 #include <string>
-#include <tuple>
+#include <utility>
 
 #include "common/status.h"
+#include "proto/functions.h"
 #include "proto/latency_histogram.h"
 
 namespace etalon::storage {
@@ -15,8 +16,7 @@ struct Stats {
   LatencyHistogram call_seconds;
   LatencyHistogram fsync_seconds;      // the disk's time for each group of the log, with its sync
   LatencyHistogram freeze_seconds{2};  // people want 5 ms: 6.4 would say little
-  std::map<std::tuple<std::string, std::string, Code>, std::uint64_t>
-      calls;  // mode, function, code
+  std::map<std::pair<Function, Code>, std::uint64_t> calls;
   // Transfers and their bytes are counted by the replica that leads; bytes as often as they are
   // sent, gc_bytes when a bucket that left, or was given up, is deleted.
   std::map<std::string, std::uint64_t> counters = {

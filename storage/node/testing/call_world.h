@@ -98,6 +98,7 @@ class CallWorld final : public CallHost {
   }
   Status WritesAllowed() const override { return writes; }
   Duration Staleness() const override { return staleness; }
+  bool HasLease() const override { return barriers_open; }
   void ReadBarrier(Deadline, UniqueFunction<void(Status)> done) override {
     if (!barriers_open) return barriers.push_back(std::move(done));
     done(OkStatus());
