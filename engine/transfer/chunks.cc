@@ -112,6 +112,7 @@ Result<std::optional<Piece>> ChunkReader::Next() {
       }
     }
     const std::size_t size = key.size() + (value ? value->size() : 0);
+    if (payload.records_size() == kChunkRecords) break;
     if (payload.records_size() > 0 && bytes + size > chunk_bytes_) break;
     v1::ChunkRecord& record = *payload.add_records();
     record.set_key(key.data(), key.size());

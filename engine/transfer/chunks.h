@@ -17,7 +17,9 @@ namespace etalon::transfer {
 
 // Of keys and values, at most; a larger record is a chunk of its own. Calls wait while one is read
 // or applied.
-inline constexpr std::size_t kChunkBytes = 64 << 10;
+inline constexpr std::size_t kChunkBytes = 256 << 10;
+// At most. Small ones take their time by their number, not by their bytes.
+inline constexpr int kChunkRecords = 1024;
 
 struct Piece {
   std::string payload;  // serialized v1::ChunkPayload

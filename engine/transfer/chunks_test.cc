@@ -60,7 +60,8 @@ TEST_F(Chunks, TheSnapshotOfExactlyTheBucketsOfTheSet) {
 }
 
 TEST_F(Chunks, AreBoundedAndALargeRecordIsOneOfItsOwn) {
-  for (int i = 0; i < 10; ++i) Put(1, "a" + std::to_string(i), std::string(25 << 10, 'a'));
+  for (int i = 0; i < 10; ++i)
+    Put(1, "a" + std::to_string(i), std::string(kChunkBytes * 2 / 5, 'a'));
   Put(1, "b", std::string(1 << 20, 'b'));
   Put(1, "c", "small");
   ChunkReader reader(store_->NewSnapshot(), RangesOf(0, {1}, kBuckets), LogTime(0));
@@ -70,6 +71,15 @@ TEST_F(Chunks, AreBoundedAndALargeRecordIsOneOfItsOwn) {
   EXPECT_EQ(chunks[5].records_size(), 1);
   EXPECT_EQ(chunks[5].records(0).value().size(), 1u << 20);
   EXPECT_EQ(chunks[6].records(0).value(), "small");
+}
+
+TEST_F(Chunks, OfSmallRecordsAreBoundedByTheirNumber) {
+  for (int i = 0; i <= kChunkRecords; ++i) Put(1, std::to_string(i), "");
+  ChunkReader reader(store_->NewSnapshot(), RangesOf(0, {1}, kBuckets), LogTime(0));
+  const auto chunks = Read(reader);
+  ASSERT_EQ(chunks.size(), 2u);
+  EXPECT_EQ(chunks[0].records_size(), kChunkRecords);
+  EXPECT_EQ(chunks[1].records_size(), 1);
 }
 
 TEST_F(Chunks, ARoundCarriesPresentValuesAndTombstones) {

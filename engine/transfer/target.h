@@ -29,7 +29,7 @@ struct TargetOptions {
   std::size_t chunks_in_log = 4;      // proposed and not applied yet, for each transfer
   // Of all transfers: whatever else is written waits behind them, the ends of moves too, which
   // writes of whole buckets wait for.
-  std::size_t all_bytes_in_log = 128 << 10;
+  std::size_t all_bytes_in_log = 512 << 10;
   // For so long other transfers wait once the last chunk of one is here.
   Duration close_first = std::chrono::milliseconds(100);
 };
