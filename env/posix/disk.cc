@@ -21,6 +21,8 @@ constexpr std::uint64_t kZeroChunk = 1u << 20;
 // changes the file system's own records, which the next sync has to make durable as well: on ext4
 // with a journal a sync took three times as long.
 constexpr std::uint64_t kZerosAhead = 256u << 10;
+// Writes of this size would use the zeros up at once: the disk would write everything twice.
+constexpr std::uint64_t kLargeWrite = kZerosAhead / 4;
 
 // The root itself is ".", for the *at family.
 std::string AtPath(std::string_view path) { return path.empty() ? "." : std::string(path); }
@@ -221,7 +223,8 @@ Status PosixDisk::Write(const DiskOp& op) {
   ETALON_RETURN_IF_ERROR(WriteAll(fd, op.bytes, op.offset, op.path));
   const std::uint64_t end = op.offset + op.bytes.size();
   if (end <= file->written_end) return OkStatus();
-  file->written_end = std::max(end, std::min(end + kZerosAhead, file->reserved_end));
+  const std::uint64_t ahead = op.bytes.size() < kLargeWrite ? kZerosAhead : 0;
+  file->written_end = std::max(end, std::min(end + ahead, file->reserved_end));
   // They only save time: the data is written.
   (void)WriteZeros(fd, end, file->written_end, op.path);
   return OkStatus();
