@@ -185,6 +185,7 @@ void RequestIds::Expire(LogTime now, std::size_t enough, Changes& changes) {
   while (removed < enough && !lists_.empty() && lists_.begin()->first.first <= now) {
     const auto list = lists_.extract(lists_.begin());
     const auto& [end, entry] = list.key();
+    ReadAhead(list.mapped());
     for (const RequestKey& key : list.mapped()) {
       if (const LogTime* known = Find(key); known != nullptr && *known == end) Erase(key, changes);
     }

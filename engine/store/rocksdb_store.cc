@@ -428,7 +428,8 @@ rocksdb::Options ToRocks(const RocksDbOptions& options,
   out.strict_bytes_per_sync = true;
 
   // Nothing is written to RocksDB but whole files; the memtable stays empty.
-  out.level0_file_num_compaction_trigger = 4;
+  // Keys are hashed, so each compaction of these files writes all of the next level again.
+  out.level0_file_num_compaction_trigger = 8;
   out.level0_slowdown_writes_trigger = kTooManyFiles;
   out.level0_stop_writes_trigger = kTooManyFiles;
   out.soft_pending_compaction_bytes_limit = 0;
