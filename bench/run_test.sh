@@ -24,7 +24,7 @@ scenario replacement 'kind: replacement
 system: {replicas: 3, buckets: 30}
 bucketBytes: 10Ki'
 
-"$here/run" --bin "$1" --scenarios "$dir/scenarios" --systems etalon "$dir/out" || exit 1
+"$here/run" --bin "$1" --scenarios "$dir/scenarios" --systems etalon --no-profiles "$dir/out" || exit 1
 for part in "put, 8 outstanding" "get:put:txn 1:0:1, 8 unary callers" "Latency by load" "Until balanced" \
   "<td>3k</td>" "until the storage serves" "Until the new disk is level"; do
   grep -qF "$part" "$dir/out/report.html" || { echo "the page lacks: $part"; exit 1; }

@@ -320,7 +320,7 @@ std::string RenderPage(const Results& results) {
     if (scenario.kind == "discovery") out += Discovery(scenario);
     out += Metrics(scenario) + Timelines(scenario);
   }
-  if (!results.profiles.empty()) out += "<h2>Where CPU time goes, putting</h2>\n";
+  if (!results.profiles.empty()) out += "<h2>Where CPU time goes</h2>\n";
   for (const auto& [process, stacks] : results.profiles) out += ToSvg(FlameGraph{process, stacks});
   return out + "</body></html>\n";
 }
