@@ -13,6 +13,8 @@ using std::chrono::milliseconds;
 using std::chrono::minutes;
 using std::chrono::seconds;
 
+constexpr std::uint64_t kLargeBucket = kSetBytes * 11 / 20;  // bytes; it moves alone
+
 ClusterOptions Options(int shards, std::uint32_t buckets,
                        std::vector<std::pair<std::uint32_t, std::uint32_t>> ranges) {
   ClusterOptions options;
@@ -299,11 +301,10 @@ TEST(Rebalancer, DisabledAndBackItCountsFromNothing) {
 }
 
 TEST(Rebalancer, ProgressIsShownInTheMiddleOfARun) {
-  constexpr std::uint64_t kBucketBytes = 1'200'000;  // each goes alone
   ClusterOptions options = Options(2, 40, {{0, 39}});
-  options.settings.set_max_transfer_bytes_per_second(kBucketBytes);  // one in a second
+  options.settings.set_max_transfer_bytes_per_second(kLargeBucket);  // one in a second
   Balanced b(options, false);
-  for (std::uint32_t n = 0; n < 40; ++n) b.cluster().Fill(0, n, 10, kBucketBytes / 10);
+  for (std::uint32_t n = 0; n < 40; ++n) b.cluster().Fill(0, n, 10, kLargeBucket / 10);
   b.shard(0).refs[0] = 1;  // a stored function writes to bucket 0 for ever
   b.Begin();
   std::set<std::uint64_t> planned;  // at any moment
@@ -322,8 +323,8 @@ TEST(Rebalancer, ProgressIsShownInTheMiddleOfARun) {
   ASSERT_EQ(state.failed_size(), 1);
   EXPECT_EQ(state.failed().at("BUCKET_IS_LOCKED"), 1u);
   // What has moved, and the copy that was made in vain.
-  EXPECT_GE(state.bytes(), (state.moved() + 1) * kBucketBytes);
-  EXPECT_LE(state.bytes(), (state.moved() + 2) * kBucketBytes);
+  EXPECT_GE(state.bytes(), (state.moved() + 1) * kLargeBucket);
+  EXPECT_LE(state.bytes(), (state.moved() + 2) * kLargeBucket);
   const SteadyTime then = b.cluster().now();
   ASSERT_TRUE(b.cluster().RunUntil([&] { return b.State().remaining() == 0; }, minutes(1)));
   const Duration took = b.cluster().now() - then;
@@ -398,9 +399,9 @@ TEST(Rebalancer, WeightsThatChangeBackAndForthQuicklyLeaveNothingBehind) {
 TEST(Rebalancer, AChangedNumberOfSlotsCountsInTheMiddleOfARun) {
   ClusterOptions options = Options(2, 60, {{0, 59}});
   options.settings.set_max_sending(1);
-  options.settings.set_max_transfer_bytes_per_second(60'000'000);
+  options.settings.set_max_transfer_bytes_per_second(50 * kLargeBucket);
   Balanced b(options, false);
-  for (std::uint32_t n = 0; n < 60; ++n) b.cluster().Fill(0, n, 2, 600'000);  // each goes alone
+  for (std::uint32_t n = 0; n < 60; ++n) b.cluster().Fill(0, n, 2, kLargeBucket / 2);
   b.Begin();
   std::size_t most = 0;
   b.cluster().probe = [&](transfer::testing::Shard& shard, const v1::Control&, bool) {

@@ -10,7 +10,6 @@ namespace {
 
 constexpr std::uint32_t kDefaultMaxSending = 4;
 constexpr std::uint64_t kSetBuckets = 32;
-constexpr std::uint64_t kSetBytes = 4u << 20;
 constexpr std::size_t kMaxAvoided = 1024;
 constexpr Duration kLockedRetry = std::chrono::seconds(1);
 constexpr Duration kRebaseWish = std::chrono::seconds(5);

@@ -17,6 +17,10 @@
 
 namespace etalon::balance {
 
+// Small buckets move in sets of about so many bytes: a transfer costs the same log entries whatever
+// its size.
+inline constexpr std::uint64_t kSetBytes = 4u << 20;
+
 struct OrderTakerOptions {
   Duration report_delay = std::chrono::milliseconds(50);  // from a change to the report of it
   Duration full_backoff =

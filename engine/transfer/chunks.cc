@@ -75,22 +75,18 @@ class ChunkReader::KeyCursor final : public Cursor {
 };
 
 ChunkReader::ChunkReader(std::unique_ptr<store::Snapshot> snapshot,
-                         std::vector<store::KeyRange> ranges, LogTime log_time,
-                         std::size_t chunk_bytes)
+                         std::vector<store::KeyRange> ranges, LogTime log_time)
     : log_time_(log_time),
-      chunk_bytes_(chunk_bytes),
       cursor_(std::make_unique<RangeCursor>(std::move(snapshot), std::move(ranges))) {}
 
 ChunkReader::ChunkReader(std::unique_ptr<store::Snapshot> snapshot,
-                         std::set<std::string, std::less<>> keys, LogTime log_time,
-                         std::size_t chunk_bytes)
+                         std::set<std::string, std::less<>> keys, LogTime log_time)
     : log_time_(log_time),
-      chunk_bytes_(chunk_bytes),
       cursor_(std::make_unique<KeyCursor>(std::move(snapshot), std::move(keys))) {}
 
 ChunkReader::~ChunkReader() = default;
 
-Result<std::optional<Piece>> ChunkReader::Next() {
+Result<std::optional<Piece>> ChunkReader::Next(std::size_t chunk_bytes) {
   v1::ChunkPayload payload;
   std::size_t bytes = 0;
   for (;; cursor_->Next()) {
@@ -113,7 +109,7 @@ Result<std::optional<Piece>> ChunkReader::Next() {
     }
     const std::size_t size = key.size() + (value ? value->size() : 0);
     if (payload.records_size() == kChunkRecords) break;
-    if (payload.records_size() > 0 && bytes + size > chunk_bytes_) break;
+    if (payload.records_size() > 0 && bytes + size > chunk_bytes) break;
     v1::ChunkRecord& record = *payload.add_records();
     record.set_key(key.data(), key.size());
     if (value) {

@@ -33,14 +33,14 @@ struct Piece {
 class ChunkReader {
  public:
   ChunkReader(std::unique_ptr<store::Snapshot> snapshot, std::vector<store::KeyRange> ranges,
-              LogTime log_time, std::size_t chunk_bytes = kChunkBytes);
+              LogTime log_time);
   ChunkReader(std::unique_ptr<store::Snapshot> snapshot, std::set<std::string, std::less<>> keys,
-              LogTime log_time, std::size_t chunk_bytes = kChunkBytes);
+              LogTime log_time);
   ~ChunkReader();
 
   // The next payload, never empty of records; nullopt: everything was read. Not OK: the store
   // failed.
-  Result<std::optional<Piece>> Next();
+  Result<std::optional<Piece>> Next(std::size_t chunk_bytes);
   // The last piece was the last: the next call of Next would return nullopt.
   bool exhausted() const { return exhausted_; }
 
@@ -50,7 +50,6 @@ class ChunkReader {
   class KeyCursor;
 
   LogTime log_time_;
-  std::size_t chunk_bytes_;
   std::unique_ptr<Cursor> cursor_;
   bool exhausted_ = false;
 };

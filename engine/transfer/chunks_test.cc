@@ -32,7 +32,7 @@ class Chunks : public ::testing::Test {
   std::vector<v1::ChunkPayload> Read(ChunkReader& reader) {
     std::vector<v1::ChunkPayload> all;
     while (true) {
-      auto piece = reader.Next();
+      auto piece = reader.Next(kChunkBytes);
       EXPECT_TRUE(piece.ok());
       if (!*piece) break;
       EXPECT_TRUE(all.emplace_back().ParseFromString((*piece)->payload));

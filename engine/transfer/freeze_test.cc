@@ -24,7 +24,7 @@ TEST(Freeze, BucketsFreezeWhenTheirCopyHasArrived) {
   ClusterOptions options = FreezeOptions();
   options.settings.set_max_freeze_millis(500);
   Cluster cluster(options);
-  cluster.Fill(0, 1, 30, 30'000);
+  cluster.Fill(0, 1, 30, kChunkBytes / 3);
   Shard& source = cluster.shard(0);
   int chunks = 0;
   cluster.tap = [&](Shard&, transfer::Send& send) {

@@ -28,9 +28,9 @@
 namespace etalon::transfer {
 
 struct StreamOptions {
-  std::size_t chunk_bytes = kChunkBytes;
-  std::uint64_t window_bytes = 2 << 20;  // most that may be under way to one shard
-  std::uint64_t dirty_bytes = 64 << 20;  // of noted keys
+  std::size_t chunk_bytes = kChunkBytes;  // of the largest
+  std::uint64_t window_bytes = 2 << 20;   // most that may be under way to one shard
+  std::uint64_t dirty_bytes = 64 << 20;   // of noted keys
   Duration resend_after = std::chrono::milliseconds(200);
   Duration resend_cap = std::chrono::seconds(2);
   double assumed_rate = 16 << 20;  // bytes per second, until measured

@@ -12,17 +12,22 @@ constexpr Duration kPeriod = std::chrono::minutes(1);
 
 }  // namespace
 
-Window::Window(std::uint64_t chunk, std::uint64_t most)
-    : chunk_(static_cast<double>(chunk)),
-      most_(std::max(static_cast<double>(most), 2 * chunk_)),
-      size_(2 * chunk_) {}
+Window::Window(std::uint64_t largest_chunk, std::uint64_t most)
+    : largest_chunk_(static_cast<double>(largest_chunk)),
+      least_(2 * std::max(largest_chunk_ / 4, 1.0)),
+      most_(std::max(static_cast<double>(most), least_)),
+      size_(least_) {}
+
+std::uint64_t Window::chunk() const {
+  return static_cast<std::uint64_t>(std::min(size_ / 2, largest_chunk_));
+}
 
 void Window::Acknowledge(std::uint64_t bytes, SteadyTime now) {
   under_way_ -= bytes;
   acknowledged_at_ = now;
 }
 
-void Window::OnSilence() { size_ = std::max(size_ / 2, 2 * chunk_); }
+void Window::OnSilence() { size_ = std::max(size_ / 2, least_); }
 
 void Window::OnDelay(std::uint64_t bytes, Duration took, SteadyTime now) {
   if (now >= period_end_) {
@@ -34,10 +39,10 @@ void Window::OnDelay(std::uint64_t bytes, Duration took, SteadyTime now) {
   const Duration queueing = took - std::min(shortest_, shortest_before_);
   const double off =
       1.0 - static_cast<double>(queueing.count()) / static_cast<double>(kQueueing.count());
-  // Up by a chunk in the time of a window at most, down by half of it.
+  // Up by the smallest chunk in the time of a window at most, down by half of it.
   const double acknowledged = static_cast<double>(bytes);
-  const double change = std::max(off * acknowledged * chunk_ / size_, -acknowledged / 2);
-  size_ = std::clamp(size_ + change, 2 * chunk_, most_);
+  const double change = std::max(off * acknowledged * (least_ / 2) / size_, -acknowledged / 2);
+  size_ = std::clamp(size_ + change, least_, most_);
 }
 
 }  // namespace etalon::transfer

@@ -14,9 +14,12 @@ namespace etalon::transfer {
 
 class Window {
  public:
-  // `chunk` and `most` in bytes. Never less than two chunks: one is written while the next one
-  // comes.
-  Window(std::uint64_t chunk, std::uint64_t most);
+  // In bytes. Never less than two chunks: one is written while the next one comes.
+  Window(std::uint64_t largest_chunk, std::uint64_t most);
+
+  // Bytes of the next chunk, from a quarter of the largest to all of it. Large ones cost less for
+  // each byte; small ones hold others up for less where the way is slow.
+  std::uint64_t chunk() const;
 
   // The last chunk may go beyond it, so that one of any size passes.
   bool HasRoom() const { return under_way_ < static_cast<std::uint64_t>(size_); }
@@ -33,7 +36,8 @@ class Window {
   std::uint64_t size() const { return static_cast<std::uint64_t>(size_); }
 
  private:
-  const double chunk_;
+  const double largest_chunk_;
+  const double least_;
   const double most_;
   double size_;
   std::uint64_t under_way_ = 0;

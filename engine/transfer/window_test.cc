@@ -6,13 +6,13 @@
 #include <chrono>
 #include <deque>
 
+#include "engine/transfer/chunks.h"
+
 namespace etalon::transfer {
 namespace {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
-
-constexpr std::uint64_t kChunk = 64 << 10;
 
 // A shard far away that takes so many bytes a second, one chunk after the other.
 struct Line {
@@ -24,6 +24,7 @@ struct Line {
   struct Chunk {
     SteadyTime sent;
     SteadyTime back;
+    std::uint64_t bytes;
   };
   std::deque<Chunk> chunks{};
 
@@ -32,25 +33,27 @@ struct Line {
     Duration longest{};
     for (const SteadyTime end = now + time; now < end;) {
       while (window.HasRoom()) {
-        window.Add(kChunk);
+        const std::uint64_t bytes = window.chunk();
+        window.Add(bytes);
         free = std::max(free, now + way / 2) +
-               Duration(static_cast<Duration::rep>(1e9 * static_cast<double>(kChunk) / rate));
-        chunks.push_back({now, free + way / 2});
+               Duration(static_cast<Duration::rep>(1e9 * static_cast<double>(bytes) / rate));
+        chunks.push_back({now, free + way / 2, bytes});
       }
       now = chunks.front().back;
       const Duration took = now - chunks.front().sent;
       longest = std::max(longest, took);
+      const std::uint64_t bytes = chunks.front().bytes;
       chunks.pop_front();
-      window.Acknowledge(kChunk, now);
-      window.OnDelay(kChunk, took, now);
-      arrived += kChunk;
+      window.Acknowledge(bytes, now);
+      window.OnDelay(bytes, took, now);
+      arrived += bytes;
     }
     return longest;
   }
 };
 
 TEST(Window, FillsALongLine) {
-  Window window(kChunk, 64 << 20);
+  Window window(kChunkBytes, 64 << 20);
   Line line{milliseconds(40), 100e6, {}, {}};
   line.Run(window, seconds(5));
   line.arrived = 0;
@@ -59,25 +62,35 @@ TEST(Window, FillsALongLine) {
 }
 
 TEST(Window, LeavesNoQueueAtASlowShard) {
-  Window window(kChunk, 64 << 20);
+  Window window(kChunkBytes, 64 << 20);
   Line line{milliseconds(1), 20e6, {}, {}};  // 3.3 ms a chunk
   EXPECT_LT(line.Run(window, seconds(5)), milliseconds(1 + 4 + 10));
   EXPECT_GT(static_cast<double>(line.arrived), 0.9 * 5 * line.rate);
 }
 
 TEST(Window, GoesDownWhenOthersNeedTheShard) {
-  Window window(kChunk, 64 << 20);
+  Window window(kChunkBytes, 64 << 20);
   Line line{milliseconds(1), 500e6, {}, {}};
   line.Run(window, seconds(2));
   const std::uint64_t before = window.size();
   line.rate = 10e6;
   line.Run(window, seconds(5));
   EXPECT_LT(window.size(), before / 4);
-  EXPECT_GE(window.size(), 2 * kChunk);
+  EXPECT_GE(window.size(), kChunkBytes / 2);
+}
+
+TEST(Window, ChunksAreLargeOnlyWhereTheWayIsQuick) {
+  Window window(kChunkBytes, 64 << 20);
+  Line line{milliseconds(1), 500e6, {}, {}};
+  line.Run(window, seconds(2));
+  EXPECT_EQ(window.chunk(), kChunkBytes);
+  line.rate = 1e6;
+  line.Run(window, seconds(30));
+  EXPECT_EQ(window.chunk(), kChunkBytes / 4);
 }
 
 TEST(Window, LearnsThatTheWayBecameLonger) {
-  Window window(kChunk, 64 << 20);
+  Window window(kChunkBytes, 64 << 20);
   Line line{milliseconds(1), 100e6, {}, {}};
   line.Run(window, seconds(5));
   line.way = milliseconds(40);
@@ -88,22 +101,22 @@ TEST(Window, LearnsThatTheWayBecameLonger) {
 }
 
 TEST(Window, GoesDownWhenNothingIsHeard) {
-  Window window(kChunk, 64 << 20);
+  Window window(kChunkBytes, 64 << 20);
   Line line{milliseconds(1), 500e6, {}, {}};
   line.Run(window, seconds(2));
   const std::uint64_t before = window.size();
   window.OnSilence();
   EXPECT_EQ(window.size(), before / 2);
   for (int i = 0; i < 100; ++i) window.OnSilence();
-  EXPECT_EQ(window.size(), 2 * kChunk);
+  EXPECT_EQ(window.size(), kChunkBytes / 2);
 }
 
 TEST(Window, AChunkOfAnySizePasses) {
-  Window window(kChunk, kChunk);
+  Window window(kChunkBytes, kChunkBytes);
   EXPECT_TRUE(window.HasRoom());
-  window.Add(100 * kChunk);
+  window.Add(100 * kChunkBytes);
   EXPECT_FALSE(window.HasRoom());
-  window.Drop(100 * kChunk);
+  window.Drop(100 * kChunkBytes);
   EXPECT_TRUE(window.HasRoom());
 }
 
