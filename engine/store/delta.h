@@ -13,8 +13,7 @@
 
 namespace etalon::store {
 
-// Copies are free and independent of each other. All that was applied stays in memory until the
-// last one ends. Threads: as PersistentMap.
+// Copies are free and independent of each other. Threads: as PersistentMap.
 class Delta {
  public:
   void Apply(std::span<const Batch::Op> ops);
@@ -33,7 +32,7 @@ class Delta {
   void Apply(const Batch::Op& op);
   void Drop(const std::string& begin, const std::string& end);
 
-  PersistentMap records_{PersistentMap::Frees::kAtTheEnd};
+  PersistentMap records_;
   PersistentMap dropped_;
 };
 

@@ -25,8 +25,7 @@ struct PersistentMap::Key {
 
 PersistentMap::Record* PersistentMap::NewRecord(std::string_view key, std::string_view value,
                                                 bool tombstone) {
-  const std::size_t size = sizeof(Record) + key.size() + value.size();
-  void* memory = arena_ ? arena_->allocate(size, alignof(Record)) : ::operator new(size);
+  void* memory = ::operator new(sizeof(Record) + key.size() + value.size());
   auto* record = new (memory) Record(key, value, tombstone);
   char* bytes = reinterpret_cast<char*>(record + 1);
   key.copy(bytes, key.size());
@@ -43,23 +42,17 @@ std::uint64_t PersistentMap::BytesOf(const Slot& slot) {
 }
 
 void PersistentMap::Retain(const Slot& slot) {
-  if (slot.child != nullptr) {
-    ++slot.child->references;
-  } else if (!arena_) {
-    ++slot.record->references_;
-  }
+  ++(slot.child == nullptr ? slot.record->references_ : slot.child->references);
 }
 
 void PersistentMap::Release(const Slot& slot) {
   if (slot.child != nullptr) return Release(slot.child);
-  if (!arena_ && --slot.record->references_ == 0) ::operator delete(slot.record);
+  if (--slot.record->references_ == 0) ::operator delete(slot.record);
 }
 
 void PersistentMap::Release(Node* node) {
   if (node == nullptr || --node->references > 0) return;
-  if (!node->leaf || !arena_) {
-    for (std::size_t i = 0; i < node->size; ++i) Release(node->slots[i]);
-  }
+  for (std::size_t i = 0; i < node->size; ++i) Release(node->slots[i]);
   delete node;
 }
 
@@ -73,12 +66,7 @@ void PersistentMap::Own(Node** node) {
   *node = copy;
 }
 
-PersistentMap::PersistentMap(Frees frees) {
-  if (frees == Frees::kAtTheEnd) arena_ = std::make_shared<std::pmr::monotonic_buffer_resource>();
-}
-
-PersistentMap::PersistentMap(const PersistentMap& other)
-    : arena_(other.arena_), root_(other.root_) {
+PersistentMap::PersistentMap(const PersistentMap& other) : root_(other.root_) {
   if (root_ != nullptr) ++root_->references;
 }
 

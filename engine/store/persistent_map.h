@@ -7,8 +7,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <memory>
-#include <memory_resource>
 #include <span>
 #include <string_view>
 #include <utility>
@@ -20,21 +18,10 @@ namespace etalon::store {
 // its copies; others may read one that stays as it is.
 class PersistentMap {
  public:
-  // When the memory of a record that was replaced or erased is given back.
-  enum class Frees : unsigned char {
-    kEachRecord,  // as soon as no copy has it
-    // With that of all others, when the last copy ends: for a map that takes a bounded number of
-    // bytes in its life. Neither a change after a copy nor the end reads any record then.
-    kAtTheEnd,
-  };
-
-  PersistentMap() = default;  // kEachRecord
-  explicit PersistentMap(Frees frees);
+  PersistentMap() = default;
   PersistentMap(const PersistentMap& other);
-  PersistentMap(PersistentMap&& other) noexcept
-      : arena_(std::move(other.arena_)), root_(std::exchange(other.root_, nullptr)) {}
+  PersistentMap(PersistentMap&& other) noexcept : root_(std::exchange(other.root_, nullptr)) {}
   PersistentMap& operator=(PersistentMap other) noexcept {
-    std::swap(arena_, other.arena_);
     std::swap(root_, other.root_);
     return *this;
   }
@@ -98,13 +85,13 @@ class PersistentMap {
   };
   struct Key;
 
-  Record* NewRecord(std::string_view key, std::string_view value, bool tombstone);
+  static Record* NewRecord(std::string_view key, std::string_view value, bool tombstone);
   static std::uint64_t BytesOf(const Record& record);
   static std::uint64_t BytesOf(const Slot& slot);
-  void Retain(const Slot& slot);
-  void Release(const Slot& slot);
-  void Release(Node* node);
-  void Own(Node** node);
+  static void Retain(const Slot& slot);
+  static void Release(const Slot& slot);
+  static void Release(Node* node);
+  static void Own(Node** node);
 
   static int Compare(const Slot& slot, const Key& key);
   static std::span<const Slot> WithPrefix(const Node& node, const Key& key);
@@ -113,17 +100,16 @@ class PersistentMap {
 
   static Slot SlotOf(Node* child);
   static void InsertSlot(Node* node, std::size_t at, const Slot& slot);
-  void RemoveSlots(Node* node, std::size_t from, std::size_t to);
+  static void RemoveSlots(Node* node, std::size_t from, std::size_t to);
   static Node* Split(Node* node, std::size_t keep);
-  void Join(Node* node, std::size_t at);
+  static void Join(Node* node, std::size_t at);
 
   void Insert(Record* record);
-  Node* Insert(Node* node, Record* record, const Key& key);
-  void EraseRange(Node* node, const Key& begin, const Key& end);
-  void EraseInChild(Node* node, std::size_t at, const Key& begin, const Key& end);
+  static Node* Insert(Node* node, Record* record, const Key& key);
+  static void EraseRange(Node* node, const Key& begin, const Key& end);
+  static void EraseInChild(Node* node, std::size_t at, const Key& begin, const Key& end);
   std::uint64_t BytesBelow(std::string_view key) const;
 
-  std::shared_ptr<std::pmr::monotonic_buffer_resource> arena_;  // of records; null: kEachRecord
   Node* root_ = nullptr;
 
  public:

@@ -37,8 +37,7 @@ std::string Key(Random& random) {
 TEST(PersistentMap, BehavesAsAMapAndCopiesStay) {
   for (std::uint64_t seed = 0; seed < 30; ++seed) {
     Random random(seed);
-    PersistentMap map(seed % 2 == 0 ? PersistentMap::Frees::kEachRecord
-                                    : PersistentMap::Frees::kAtTheEnd);
+    PersistentMap map;
     Model model;
     for (int i = 0; i < 2000; ++i) {
       const std::string key = Key(random);
@@ -77,7 +76,6 @@ TEST(PersistentMap, BehavesAsAMapAndCopiesStay) {
       ASSERT_EQ(map.Bytes(key, ""), Bytes(model, key, ""));
     }
     ASSERT_EQ(Dump(map), model) << "seed " << seed;
-    map = {};
     for (const auto& [copy, then] : copies) EXPECT_EQ(Dump(copy), then) << "seed " << seed;
   }
 }

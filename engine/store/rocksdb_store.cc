@@ -185,6 +185,18 @@ rocksdb::Status RemoveNewTable(rocksdb::Env& env, const std::string& dir) {
   return removed.IsNotFound() || removed.IsPathNotFound() ? rocksdb::Status::OK() : removed;
 }
 
+// Frees a map in pieces of less than a millisecond: a large one at once would hold the core up.
+void FreeInPieces(Executor& core, PersistentMap map) {
+  core.Post([&core, map = std::move(map)]() mutable {
+    PersistentMap::Cursor piece(map);
+    piece.Seek("");
+    for (int i = 0; i < 1000 && piece.Valid(); ++i) piece.Next();
+    if (!piece.Valid()) return;
+    map.EraseRange("", std::string(piece.key()));
+    FreeInPieces(core, std::move(map));
+  });
+}
+
 class RocksDbStore final : public Store {
  public:
   RocksDbStore(Executor& core, const RocksDbOptions& options, std::shared_ptr<Database> database,
@@ -299,7 +311,7 @@ class RocksDbStore final : public Store {
 
   void Written(bool last, const rocksdb::Status& status) {
     if (status.ok()) {
-      changes_.frozen = {};
+      FreeInPieces(core_, std::exchange(changes_.frozen, {}).records());
       frozen_bytes_ = 0;
       if (!last) {
         Freeze();
