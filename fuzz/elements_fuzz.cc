@@ -1,4 +1,5 @@
-// Random bytes as a frame: what is read in place is what the generated parser reads.
+// Random bytes as a frame: where both take it, what is read in place is what the generated parser
+// reads. They differ in what they take: groups, reserved field numbers, lengths above 32 bits.
 
 #include <cstddef>
 #include <cstdint>

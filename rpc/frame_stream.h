@@ -139,7 +139,6 @@ class FrameStream : public Base {
     }
     if (wanted) {
       ++counters_.frames_received;
-      counters_.messages_received += frame->messages();
       Received(*std::move(frame), bytes);  // before the next read starts: frames stay in order
     }
     std::lock_guard lock(mutex_);

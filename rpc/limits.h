@@ -43,7 +43,6 @@ struct Counters {
   std::atomic<std::uint64_t> frames_sent = 0;
   std::atomic<std::uint64_t> messages_sent = 0;
   std::atomic<std::uint64_t> frames_received = 0;
-  std::atomic<std::uint64_t> messages_received = 0;
   std::atomic<std::uint64_t> malformed = 0;     // frames and messages that could not be understood
   std::atomic<std::uint64_t> refused_full = 0;  // messages refused by a full queue
   std::atomic<std::uint64_t> streams_cut = 0;   // by this side: full reply queue or malformed frame

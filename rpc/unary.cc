@@ -72,7 +72,6 @@ void UnaryCall::Post(const v1::NodeMessage& message, std::chrono::milliseconds t
   }
   Hold();
   alarm_.Set(queue(), std::chrono::system_clock::now() + timeout, expired_.tag());
-  ++endpoint_->counters().messages_received;
   endpoint_->Deliver(address_, Lane::kControl, Frame(message.SerializeAsString()), [] {});
 }
 

@@ -2,9 +2,9 @@
 // executor.
 //
 // Speaks etalon.v1.NodeMessage with everybody: clients (client_request -> client_reply,
-// client_calls
-// -> client_replies, to the address that it came from), storages (call_frame, subscribe, ping,
-// map_run, fetch_topology and their answers) and the operator (client_request.apply_topology).
+// client_calls -> client_replies, to the address that it came from), storages (call_frame,
+// subscribe, ping, map_run, fetch_topology and their answers) and the operator
+// (client_request.apply_topology).
 //
 // Owns no durable state: a crash loses calls under way, whose clients see their streams end.
 // Threads: everything runs on env.core; nothing blocks. The node may be destroyed at any time; what

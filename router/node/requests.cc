@@ -21,9 +21,9 @@ namespace etalon::router {
 namespace {
 
 constexpr std::uint32_t kDefaultPage = 1000;
-constexpr std::size_t kReplyFrameBytes = 4u
-                                         << 20;  // to one client; as many wait for the turn's end
-constexpr std::size_t kListedBuckets = 16;       // of one kind, in the texts of alerts
+// To one client; as many wait for the turn's end.
+constexpr std::size_t kReplyFrameBytes = 4u << 20;
+constexpr std::size_t kListedBuckets = 16;  // of one kind, in the texts of alerts
 
 Status Disabled(const char* why) { return Unavailable(Reason::kRouterIsDisabled, why); }
 
@@ -102,7 +102,7 @@ void Node::Answer(const Caller& caller, const Status& status, std::string result
              EncodeReply(caller.id, status, result));
   replies.set_call_bytes(replies.call_bytes() + caller.bytes);
   if (replies.frame().size() < kReplyFrameBytes) return ScheduleFlush();
-  SendReplies(caller.client, std::exchange(replies, {}));
+  SendReplies(caller.client, std::move(replies_.extract(caller.client).mapped()));
 }
 
 void Node::SendReplies(const NodeName& client, v1::ClientReplies replies) {

@@ -125,12 +125,12 @@ class FakeRouter {
   }
 
   // What was asked last.
-  void Answer(const NodeName& to, const v1::NodeMessage& answer) {
+  void Answer(const NodeName& to, const v1::NodeMessage& message) {
     const v1::ClientCall& call = asked.call();
     if (call.function() == "hold" || call.args() == "hold" || asked.map_call().args() == "hold") {
-      held_.emplace_back(to, answer.SerializeAsString());
+      held_.emplace_back(to, message.SerializeAsString());
     } else {
-      process.net().Send(to, Lane::kControl, answer.SerializeAsString());
+      process.net().Send(to, Lane::kControl, message.SerializeAsString());
     }
   }
 

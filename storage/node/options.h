@@ -22,7 +22,7 @@ struct NodeOptions {
   consensus::Replica::Options raft;   // `self` is filled in from the disk
   transfer::SourceOptions transfers;  // those that leave
   std::uint64_t log_segment_bytes = 16u << 20;
-  std::uint64_t log_cache_bytes = 8u << 20;  // twice what may be under way to a follower
+  std::uint64_t log_cache_bytes = 8u << 20;  // as much as may be under way to a follower
   // A checkpoint is taken after so many bytes of applied log, or after so long if anything was
   // applied.
   std::uint64_t checkpoint_bytes = 32u << 20;
