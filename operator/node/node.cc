@@ -58,6 +58,7 @@ void Node::BeginRound() {
   const bool called = std::exchange(called_, false);
   doubts_ = rests_ && !called;
   round_began_ = clock_.Now();
+  unseen_ = in_flight_;
   seen_ = platform_.Observe(round_began_);
   open_questions_ = 1;  // this function's own
   AskEverybody();
@@ -191,7 +192,7 @@ void Node::EndRound() {
   SteadyTime next = plan.wake_at;
   for (const Action& action : plan.actions) {
     const std::string key = Key(action);
-    if (in_flight_.contains(key)) continue;
+    if (unseen_.contains(key) || in_flight_.contains(key)) continue;
     if (const auto pause = pauses_.find(key); pause != pauses_.end() && now < pause->second.until) {
       next = std::min(next, pause->second.until);
       continue;

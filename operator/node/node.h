@@ -110,6 +110,7 @@ class Node {
   Duration pause_{};     // to the next round, unless all is at rest
   std::size_t open_questions_ = 0;
   std::set<std::string> in_flight_;  // keys of actions under way
+  std::set<std::string> unseen_;     // those when this round began: `seen_` may lack their effect
   std::map<std::string, Pause> pauses_;
   std::map<ShardUid, SteadyTime> led_;
   std::map<std::string, SteadyTime> silent_since_;  // routers, as their processes now are

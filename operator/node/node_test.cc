@@ -7,6 +7,8 @@
 
 #include <algorithm>
 #include <map>
+#include <utility>
+#include <vector>
 
 #include "operator/plan/testing/fake_cluster.h"
 #include "proto/wire.h"
@@ -14,9 +16,12 @@
 namespace etalon::controller {
 namespace {
 
+using ::testing::_;
+using ::testing::Each;
 using testing::FakeCluster;
 using testing::Faults;
 using ::testing::IsEmpty;
+using ::testing::Pair;
 
 class ManualExecutor final : public Executor, public Clock {
  public:
@@ -57,6 +62,7 @@ class FakePorts final : public Platform, public AdminPort {
 
   Observed Observe(SteadyTime) override {
     seen_ = cluster_.Observe();
+    for (auto& [action, done] : std::exchange(under_way_, {})) done(cluster_.Execute(action));
     Observed out = seen_;
     if (out.storages.get() != nullptr) {
       for (auto& [name, storage] : *out.storages.get()) storage.info = {};
@@ -72,7 +78,9 @@ class FakePorts final : public Platform, public AdminPort {
   }
   void Carry(SteadyTime, const Action& action, Done done) override {
     if (const auto* restart = std::get_if<RestartRouter>(&action)) ++restarts[restart->name];
-    done(cluster_.Execute(action));
+    ++carried[Key(action)];
+    if (!slow) return done(cluster_.Execute(action));
+    under_way_.emplace_back(action, std::move(done));
   }
 
   void AskStorage(const std::string& address, v1::AdminRequest request, Duration,
@@ -108,6 +116,8 @@ class FakePorts final : public Platform, public AdminPort {
   std::string mute_shard;
   std::size_t refused = 0;              // by it
   std::map<std::string, int> restarts;  // of routers
+  std::map<std::string, int> carried;   // by the platform
+  bool slow = false;                    // its actions take effect right after the next look
 
  private:
   Result<v1::AdminResponse> Answer(const std::string& address, const v1::AdminRequest& request) {
@@ -182,6 +192,7 @@ class FakePorts final : public Platform, public AdminPort {
   FakeCluster& cluster_;
   ManualExecutor& executor_;
   Observed seen_;
+  std::vector<std::pair<Action, Done>> under_way_;
 };
 
 CollectionSpec Spec(std::uint32_t shards) {
@@ -233,6 +244,22 @@ TEST(Node, UpAndDownWithFaults) {
   faults.lost_reply_percent = 10;
   faults.abort_split_percent = 30;
   for (std::uint64_t seed = 1; seed <= 5; ++seed) UpAndDown(faults, seed);
+}
+
+// What that round saw is older than the action, which it therefore plans once more.
+TEST(Node, AnActionThatEndsDuringARoundIsNotCarriedOutAgain) {
+  FakeCluster cluster(120, 1);
+  ManualExecutor executor;
+  FakePorts ports(cluster, executor);
+  ports.slow = true;
+  NullLogger log;
+  Report report;
+  Node node(executor, executor, Random(1), log, ports, ports, {},
+            [&](const Report& r) { report = r; });
+  node.SetSpec(Spec(2));
+  ASSERT_TRUE(Until(cluster, executor, report, 2));
+  ASSERT_GT(ports.carried.size(), 6u);
+  EXPECT_THAT(ports.carried, Each(Pair(_, 1)));
 }
 
 TEST(Node, FailuresAreCountedAndTriedAgainLater) {
