@@ -90,7 +90,7 @@ void Calls::Admit(SteadyTime now, Caller caller, const v1::ClientCall& call, Rou
                                         : std::chrono::milliseconds(call.timeout_millis()));
   // Random, so that what storages still answer to an earlier life of this router does not match.
   if (last_ == 0) last_ = host_.random().NextId() >> 16;
-  const auto it = calls_.try_emplace(++last_, traits, options_.call).first;
+  const auto it = calls_.try_emplace(calls_.end(), ++last_, traits, options_.call);
   Pending& pending = it->second;
   auto output = pending.machine.Start(now, host_, host_.random());
   if (const auto* send = std::get_if<CallMachine::Send>(&output.action);
@@ -290,7 +290,6 @@ void Calls::OnPeerLost(SteadyTime now, const NodeName& peer, Loss why) {
   for (const auto& [number, pending] : calls_) {
     if (pending.queued_bytes != 0 && pending.machine.peer() == peer) lost.push_back(number);
   }
-  std::sort(lost.begin(), lost.end());  // as they came
   for (Number number : lost) {
     Pending& pending = calls_.at(number);
     EndTry(pending);

@@ -6,7 +6,6 @@
 #include <map>
 #include <set>
 #include <string>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -91,7 +90,7 @@ class Calls {
   Counters& counters_;
   Outbox outbox_;
   Number last_ = 0;
-  std::unordered_map<Number, Pending> calls_;
+  std::map<Number, Pending> calls_;  // as they came
   std::map<NodeName, std::uint64_t> client_bytes_;
   std::uint64_t bytes_ = 0;
   Alarms<Number> alarms_;
