@@ -93,6 +93,17 @@ TEST(Outbox, FramesAreCappedButNeverEmpty) {
   EXPECT_EQ(counts, (std::vector<std::size_t>{2, 1, 1, 3, 1}));
 }
 
+TEST(Outbox, WholeFramesJoinWithinBothCaps) {
+  Outbox outbox(1 << 20, 2200, 2);
+  for (const char* message : {"a", "b", "c", "d", "e", "f"}) EXPECT_TRUE(outbox.Push(message));
+  for (int i = 0; i < 4; ++i) EXPECT_TRUE(outbox.Push(std::string(1000, 'x')));
+  EXPECT_EQ(MessagesOf(outbox.Take(5)), (std::vector<std::string>{"a", "b", "c", "d"}));
+  EXPECT_EQ(outbox.messages(), 6u);
+  EXPECT_EQ(outbox.Take(100).messages(), 4u);
+  EXPECT_EQ(outbox.Take(100).messages(), 2u);
+  EXPECT_EQ(outbox.bytes(), 0u);
+}
+
 TEST(Outbox, IsBoundedInBytesOfEvenEmptyMessages) {
   Outbox outbox(1000, 1 << 20, 1 << 20);
   EXPECT_TRUE(outbox.Push(std::string(5000, 'x')));  // alone: any size

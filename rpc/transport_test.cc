@@ -108,8 +108,11 @@ TEST(Transport, WhatIsSentInOneTurnGoesInFewFramesInOrder) {
   ASSERT_EQ(got.size(), static_cast<std::size_t>(kMessages));
   for (int i = 0; i < kMessages; ++i) ASSERT_EQ(got[i].bytes, std::to_string(i));
   EXPECT_EQ(client.counters().messages_sent, static_cast<std::uint64_t>(kMessages));
-  const std::uint64_t frames = (kMessages + Limits{}.frame_messages - 1) / Limits{}.frame_messages;
-  EXPECT_EQ(client.counters().frames_sent, frames);
+  // Each has a quarter of what is unanswered: 5 if no echo comes meanwhile, 16 if each does at
+  // once.
+  const std::uint64_t frames = client.counters().frames_sent;
+  EXPECT_GE(frames, 5u);
+  EXPECT_LE(frames, 16u);
   EXPECT_EQ(server.process.counters().frames_received, frames);
 }
 

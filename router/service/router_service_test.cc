@@ -316,9 +316,10 @@ TEST(RouterPipe, ManyCallsInFewFrames) {
               i % 10 == 0 ? "UNAVAILABLE/NO_ROUTE_TO_BUCKET: nobody has it" : std::to_string(i));
   }
   EXPECT_EQ(pipe.counters().messages_sent, static_cast<std::uint64_t>(kCalls));
-  // All that queued until there was a connection.
-  const std::uint64_t most = rpc::Limits{}.frame_messages;
-  EXPECT_EQ(pipe.counters().frames_sent, (kCalls + most - 1) / most);
+  // All that queued until there was a connection: each frame has a quarter of what is unanswered.
+  // That makes 5 frames if no answer comes meanwhile, and 18 if each comes at once.
+  EXPECT_GE(pipe.counters().frames_sent, 5u);
+  EXPECT_LE(pipe.counters().frames_sent, 18u);
 }
 
 TEST(RouterPipe, RepliesComeInAnyOrder) {
