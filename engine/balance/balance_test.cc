@@ -401,7 +401,7 @@ TEST(Rebalancer, AChangedNumberOfSlotsCountsInTheMiddleOfARun) {
   options.settings.set_max_sending(1);
   options.settings.set_max_transfer_bytes_per_second(50 * kLargeBucket);
   Balanced b(options, false);
-  for (std::uint32_t n = 0; n < 60; ++n) b.cluster().Fill(0, n, 2, kLargeBucket / 2);
+  for (std::uint32_t n = 0; n < 60; ++n) b.cluster().Fill(0, n, 4, kLargeBucket / 4);
   b.Begin();
   std::size_t most = 0;
   b.cluster().probe = [&](transfer::testing::Shard& shard, const v1::Control&, bool) {
