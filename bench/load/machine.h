@@ -5,8 +5,9 @@
 
 namespace etalon::bench {
 
-// Cores, kernel, processor, what else ran in the last minute, and the median time of a small
-// fdatasync in the directory of temporary files, measured now.
+// Cores, kernel, processor, what else ran in the last minute; and, measured now, the median time of
+// a small fdatasync in the directory of temporary files, and for how long all cores stand still
+// when they and that disk are busy.
 Json DescribeMachine();
 
 }  // namespace etalon::bench

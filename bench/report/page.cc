@@ -288,10 +288,12 @@ std::string Machine(const Results& results) {
   const Json& m = results.machine;
   return fmt::format(
       "<p>{} cores ({}), Linux {}; a small fdatasync takes {} µs (median, measured between the "
-      "scenarios); load before a scenario {}; {} round{}.</p>\n",
+      "scenarios); with cores and disk busy the machine stands still for up to {} ms; load before "
+      "a scenario {}; {} round{}.</p>\n",
       Figure(m.value("cores", 0.0)), EscapeXml(m.value("processor", "unknown")),
       EscapeXml(m.value("kernel", "unknown")), Figure(m.value("fdatasyncP50Micros", 0.0)),
-      Figure(m.value("loadBefore", 0.0)), results.rounds, results.rounds == 1 ? "" : "s, medians");
+      Figure(m.value("standstillMillis", 0.0)), Figure(m.value("loadBefore", 0.0)), results.rounds,
+      results.rounds == 1 ? "" : "s, medians");
 }
 
 constexpr char kHead[] = R"(<!doctype html>

@@ -101,7 +101,7 @@ TEST(Page, HasRoundsRatiosAndErrors) {
   const auto write = [&](const std::string& name, const Json& json) {
     std::ofstream(dir.path() + "/" + name) << json;
   };
-  const Json machine = {{"cores", 2}, {"fdatasyncP50Micros", 75}};
+  const Json machine = {{"cores", 2}, {"fdatasyncP50Micros", 75}, {"standstillMillis", 18}};
   for (const int round : {1, 2, 3}) {
     for (const char* system : {"etalon", "vshard"}) {
       const double rate = (system[0] == 'e' ? 30'000 : 10'000) + round;
@@ -124,8 +124,8 @@ TEST(Page, HasRoundsRatiosAndErrors) {
   EXPECT_EQ(results->rounds, 3u);
   const std::string page = RenderPage(*results);
   for (const char* part :
-       {"3 rounds", "75.0 µs", "<td>30002</td><td>10002</td><td>3.00×</td>", "Until balanced",
-        "4.00 calls failed with UNAVAILABLE", "Longest write in each"}) {
+       {"3 rounds", "75.0 µs", "up to 18.0 ms", "<td>30002</td><td>10002</td><td>3.00×</td>",
+        "Until balanced", "4.00 calls failed with UNAVAILABLE", "Longest write in each"}) {
     EXPECT_NE(page.find(part), std::string::npos) << part;
   }
   EXPECT_EQ(page.find("Where CPU time goes"), std::string::npos);
