@@ -6,6 +6,7 @@
 // third shard, which serves it.
 
 #include <algorithm>
+#include <cstdint>
 #include <functional>
 #include <optional>
 #include <string>
@@ -26,6 +27,8 @@ namespace {
 using bucket::RowStatus;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
+
+constexpr std::uint64_t kWitnessClient = 0x3177;
 
 enum class Story {
   kComplete,   // the survivor has everything
@@ -124,9 +127,12 @@ class Recovery {
     put.set_space("rows");
     put.set_key("witness");
     put.set_value(value);
+    // Without an ID, a try that some router still holds would overwrite the next value.
+    v1::ClientRequest request = Witness("put", put.SerializeAsString());
+    request.mutable_call()->mutable_request()->set_client(kWitnessClient);
+    request.mutable_call()->mutable_request()->set_sequence(++witness_writes_);
     for (int attempt = 0; attempt < 10; ++attempt) {
-      const auto answer = cluster_.AskRouter(cluster_.AnyRouter(),
-                                             Witness("put", put.SerializeAsString()), seconds(10));
+      const auto answer = cluster_.AskRouter(cluster_.AnyRouter(), request, seconds(10));
       if (answer && answer->has_call() && answer->call().status().code() == 0) return true;
     }
     return run_.Fail("a record cannot be written");
@@ -320,6 +326,7 @@ class Recovery {
   NodeName survivor_;
   Term highest_term_;
   std::optional<Move> moved_;
+  std::uint64_t witness_writes_ = 0;
 };
 
 }  // namespace
