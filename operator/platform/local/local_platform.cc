@@ -54,7 +54,7 @@ Observed LocalPlatform::Observe(SteadyTime now) {
   for (const auto& [name, record] : records_.processes()) {
     const Life& life = lives_[name];
     Process process;
-    process.state = IsAlive(record.process) ? ProcessState::kUp : ProcessState::kDown;
+    process.state = life.state;
     if (record.port != 0) process.address = AddressOf(record.port);
     process.node = kNode;
     if (const auto zone = zones_.find(name); zone != zones_.end()) process.zone = zone->second;
@@ -90,7 +90,7 @@ void LocalPlatform::Look(SteadyTime now) {
   for (const auto& [name, record] : records) {
     Life& life = lives_[name];
     if (IsAlive(record.process)) {
-      life.seen_up = true;
+      life.state = ProcessState::kUp;
       if (record.ending == Ending::kNone) continue;
       if (life.kill_at == SteadyTime::max()) {  // begun by an operator before this one
         SendSignal(record.process, SIGTERM);
@@ -102,8 +102,7 @@ void LocalPlatform::Look(SteadyTime now) {
     }
     if (record.process) NoteEnd(now, record);
     if (record.ending == Ending::kNone) continue;
-    ProcessRecord ended = records_.processes().at(name);
-    if (Status status = FinishEnding(now, ended); !status.ok()) {
+    if (Status status = FinishEnding(now, records_.processes().at(name)); !status.ok()) {
       log_.Warning("ending_failed", {{"process", name}, {"why", status.message()}});
     }
   }
@@ -111,6 +110,7 @@ void LocalPlatform::Look(SteadyTime now) {
 
 void LocalPlatform::NoteEnd(SteadyTime now, const ProcessRecord& record) {
   Life& life = lives_[record.name];
+  life.state = ProcessState::kDown;
   const std::optional<Exit> exit = Reap(record.process);
   const std::string line = LastLine(records_.LogPath(record.name));
   life.last_words = (exit ? exit->words : std::string("it is gone")) +
@@ -232,6 +232,7 @@ Status LocalPlatform::Start(SteadyTime now, ProcessRecord record) {
     SendSignal(record.process, SIGKILL);
     return status;
   }
+  life.state = ProcessState::kUp;
   log_.Info(
       "process_started",
       {{"process", record.name}, {"pid", record.process.pid}, {"address", AddressOf(record.port)}});
@@ -271,7 +272,10 @@ Status LocalPlatform::BeginEnding(SteadyTime now, const std::string& name, Endin
   if (record.ending == ending) return OkStatus();
   record.ending = ending;
   ETALON_RETURN_IF_ERROR(records_.PutProcess(record));
-  if (!IsAlive(record.process)) return FinishEnding(now, record);
+  if (!IsAlive(record.process)) {
+    if (record.process) NoteEnd(now, record);  // since the last look
+    return FinishEnding(now, records_.processes().at(name));
+  }
   SendSignal(record.process, SIGTERM);
   lives_[name].kill_at =
       now + (record.kind == ProcessKind::kRouter ? options_.router_grace : options_.storage_grace);

@@ -62,12 +62,13 @@ class LocalPlatform final : public Platform {
 
  private:
   struct Life {  // what is not worth writing down
+    // As of the last look: one that is asked again may have ended, and nobody knows how yet.
+    ProcessState state = ProcessState::kDown;
     SteadyTime started;
     SteadyTime restart_at;
     SteadyTime kill_at = SteadyTime::max();
     std::optional<Backoff> backoff;
     std::string last_words;
-    bool seen_up = false;
     bool disk_lost = false;
     bool disk_foreign = false;
   };

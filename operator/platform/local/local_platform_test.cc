@@ -7,6 +7,7 @@
 #include <signal.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -144,6 +145,34 @@ TEST_F(LocalPlatformTest, OneThatEndsWaitsLongerAndLonger) {
     before = std::max(before, Find(seen)->process.restart_at - now_);
   }
   EXPECT_LE(before, std::chrono::milliseconds(800));
+}
+
+// It is looked at without a pause, so it mostly ends in the middle of a look.
+TEST_F(LocalPlatformTest, OneThatIsSeenDownIsSeenWithItsEnd) {
+  Program("exit 4");
+  Open();
+  for (int i = 0; i < 50; ++i) {
+    ASSERT_TRUE(Start().ok());
+    now_ += std::chrono::minutes(1);
+    const auto limit = std::chrono::steady_clock::now() + std::chrono::seconds(20);
+    Observed seen = platform_->Observe(now_);
+    while (Find(seen)->process.state == ProcessState::kUp) {
+      ASSERT_LT(std::chrono::steady_clock::now(), limit);
+      seen = platform_->Observe(now_);
+    }
+    ASSERT_GT(Find(seen)->process.restart_at, now_);
+    ASSERT_EQ(Find(seen)->process.last_words, "exit code 4");
+  }
+}
+
+TEST_F(LocalPlatformTest, OneThatEndedSinceTheLastLookLeavesNoZombieWhenItIsStopped) {
+  Open();
+  ASSERT_TRUE(Start().ok());
+  const pid_t pid = platform_->Endpoints().at(0).pid;
+  ::kill(pid, SIGKILL);
+  for (int i = 0; i < 20000 && !platform_->HasNews(); ++i) ::usleep(1000);
+  ASSERT_TRUE(platform_->Do(now_, StopStorage{"o-shard-0-0", false}).ok());
+  EXPECT_EQ(::waitpid(pid, nullptr, WNOHANG), -1);
 }
 
 TEST_F(LocalPlatformTest, AnEndIsNewsUntilItWasObserved) {
