@@ -5,11 +5,15 @@
 #include <grpcpp/create_channel.h>
 #include <grpcpp/security/credentials.h>
 
+#include <chrono>
+
 namespace etalon::rpc {
 namespace {
 
 constexpr int kKeepaliveMillis = 5000;
 constexpr int kKeepaliveTimeoutMillis = 3000;
+// What a call to a process that is away takes longer. A way that needs more is gone in several.
+constexpr std::chrono::milliseconds kReconnectWait{10};
 
 // gRPC takes many locks of Abseil.
 void PrepareLocks() {
@@ -38,6 +42,12 @@ std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, const Lim
   args.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
   args.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);  // retrying is the caller's decision
   return grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), args);
+}
+
+void Reconnect(grpc::Channel& channel) {
+  if (channel.GetState(/*try_to_connect=*/false) != GRPC_CHANNEL_TRANSIENT_FAILURE) return;
+  grpc::experimental::ChannelResetConnectionBackoff(&channel);
+  channel.WaitForConnected(std::chrono::system_clock::now() + kReconnectWait);
 }
 
 void ConfigureServer(grpc::ServerBuilder& builder, const Limits& limits) {

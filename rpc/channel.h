@@ -17,6 +17,11 @@ namespace etalon::rpc {
 // that is back should not stand idle.
 std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, const Limits& limits = {});
 
+// Before a blocking call: a channel that has failed tries again, and is waited for a moment.
+// Connecting goes on only while a thread waits for the channel, and calls on one that has failed
+// end without waiting: a process that is back would seem to be away for seconds.
+void Reconnect(grpc::Channel& channel);
+
 // The server's side of the same: message sizes, permitted keep-alive, and no sharing of the port
 // with another process.
 void ConfigureServer(grpc::ServerBuilder& builder, const Limits& limits = {});

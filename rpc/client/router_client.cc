@@ -8,7 +8,6 @@
 #include "etalon/v1/services.grpc.pb.h"
 #include "proto/functions.h"
 #include "proto/wire.h"
-#include "rpc/channel.h"
 #include "rpc/client/unary_client.h"
 
 namespace etalon::rpc {
@@ -30,7 +29,7 @@ constexpr std::chrono::seconds kStands{1};
 }  // namespace
 
 struct RouterClient::Impl {
-  explicit Impl(const std::string& address) : stub(MakeChannel(address)) {}
+  explicit Impl(const std::string& address) : connection(address) {}
 
   // A call that may change records. One that must not be repeated is sent over a connection that
   // stands: without one it surely did not go out, and of all that fails later nobody knows.
@@ -38,6 +37,7 @@ struct RouterClient::Impl {
   Result<Response> Run(grpc::Status (RouterStub::*method)(grpc::ClientContext*, const Request&,
                                                           Response*),
                        const Request& request, Duration timeout) {
+    RouterStub& stub = connection.stub();
     if (IsRepeatable(request)) return AskUnary(stub, method, request, timeout);
     const auto deadline = std::chrono::steady_clock::now() + timeout;
     if (std::chrono::steady_clock::now() - answered_at.load() > kStands) {
@@ -57,7 +57,7 @@ struct RouterClient::Impl {
                            answer.status().message());
   }
 
-  RouterStub stub;
+  Connection<RouterStub> connection;
   std::atomic<std::chrono::steady_clock::time_point> answered_at{};
 };
 
@@ -76,34 +76,34 @@ Result<v1::MapCallResponse> RouterClient::MapCall(const v1::MapCallRequest& requ
 Result<v1::RouteResponse> RouterClient::Route(const v1::Target& target, Duration timeout) {
   v1::RouteRequest request;
   *request.mutable_target() = target;
-  return CallUnary(impl_->stub, &RouterStub::Route, request, timeout);
+  return CallUnary(impl_->connection.stub(), &RouterStub::Route, request, timeout);
 }
 Result<v1::RouteAllResponse> RouterClient::RouteAll(Duration timeout) {
-  return CallUnary(impl_->stub, &RouterStub::RouteAll, v1::RouteAllRequest(), timeout);
+  return CallUnary(impl_->connection.stub(), &RouterStub::RouteAll, v1::RouteAllRequest(), timeout);
 }
 Result<v1::BucketIdResponse> RouterClient::BucketId(const v1::Target& target, Duration timeout) {
   v1::BucketIdRequest request;
   *request.mutable_target() = target;
-  return CallUnary(impl_->stub, &RouterStub::BucketId, request, timeout);
+  return CallUnary(impl_->connection.stub(), &RouterStub::BucketId, request, timeout);
 }
 Result<v1::RouterBucketsResponse> RouterClient::BucketsInfo(const v1::RouterBucketsRequest& request,
                                                             Duration timeout) {
-  return CallUnary(impl_->stub, &RouterStub::BucketsInfo, request, timeout);
+  return CallUnary(impl_->connection.stub(), &RouterStub::BucketsInfo, request, timeout);
 }
 Result<v1::RouterInfoResponse> RouterClient::Info(Duration timeout, const std::string& zone) {
   v1::RouterInfoRequest request;
   request.set_zone(zone);
-  return AskUnary(impl_->stub, &RouterStub::Info, request, timeout);
+  return AskUnary(impl_->connection.stub(), &RouterStub::Info, request, timeout);
 }
 Status RouterClient::Sync(Duration timeout) {
-  return Unwrapped(CallUnary(impl_->stub, &RouterStub::Sync, v1::SyncRequest(), timeout)).status();
+  return Unwrapped(CallUnary(impl_->connection.stub(), &RouterStub::Sync, v1::SyncRequest(), timeout)).status();
 }
 Result<v1::DescribeCollectionResponse> RouterClient::DescribeCollection(Duration timeout) {
-  return Unwrapped(CallUnary(impl_->stub, &RouterStub::DescribeCollection,
+  return Unwrapped(CallUnary(impl_->connection.stub(), &RouterStub::DescribeCollection,
                              v1::DescribeCollectionRequest(), timeout));
 }
 Status RouterClient::ApplyTopology(const v1::Topology& topology, Duration timeout) {
-  return CallUnary(impl_->stub, &RouterStub::ApplyTopology, topology, timeout).status();
+  return CallUnary(impl_->connection.stub(), &RouterStub::ApplyTopology, topology, timeout).status();
 }
 
 }  // namespace etalon::rpc

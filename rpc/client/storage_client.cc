@@ -1,7 +1,6 @@
 #include "rpc/client/storage_client.h"
 
 #include "etalon/v1/services.grpc.pb.h"
-#include "rpc/channel.h"
 #include "rpc/client/unary_client.h"
 
 namespace etalon::rpc {
@@ -9,74 +8,74 @@ namespace etalon::rpc {
 using AdminStub = v1::Admin::Stub;
 
 struct StorageClient::Impl {
-  AdminStub stub;
+  Connection<AdminStub> connection;
 };
 
 StorageClient::StorageClient(const std::string& address)
-    : impl_(new Impl{.stub = AdminStub(MakeChannel(address))}) {}
+    : impl_(new Impl{Connection<AdminStub>(address)}) {}
 StorageClient::~StorageClient() = default;
 
 Result<v1::InfoResponse> StorageClient::Info(Duration timeout, const v1::InfoRequest& request) {
-  return AskUnary(impl_->stub, &AdminStub::Info, request, timeout);
+  return AskUnary(impl_->connection.stub(), &AdminStub::Info, request, timeout);
 }
 Result<v1::BucketsInfoResponse> StorageClient::BucketsInfo(const v1::BucketsInfoRequest& request,
                                                            Duration timeout) {
-  return CallUnary(impl_->stub, &AdminStub::BucketsInfo, request, timeout);
+  return CallUnary(impl_->connection.stub(), &AdminStub::BucketsInfo, request, timeout);
 }
 Status StorageClient::Form(const v1::FormRequest& request, Duration timeout) {
-  return CallUnary(impl_->stub, &AdminStub::Form, request, timeout).status();
+  return CallUnary(impl_->connection.stub(), &AdminStub::Form, request, timeout).status();
 }
 Status StorageClient::ChangeMembers(const v1::ChangeMembersRequest& request, Duration timeout) {
-  return CallUnary(impl_->stub, &AdminStub::ChangeMembers, request, timeout).status();
+  return CallUnary(impl_->connection.stub(), &AdminStub::ChangeMembers, request, timeout).status();
 }
 Status StorageClient::TransferLeader(const v1::TransferLeaderRequest& request, Duration timeout) {
-  return CallUnary(impl_->stub, &AdminStub::TransferLeader, request, timeout).status();
+  return CallUnary(impl_->connection.stub(), &AdminStub::TransferLeader, request, timeout).status();
 }
 Status StorageClient::ApplyTopology(const v1::ApplyTopologyRequest& request, Duration timeout) {
-  return CallUnary(impl_->stub, &AdminStub::ApplyTopology, request, timeout).status();
+  return CallUnary(impl_->connection.stub(), &AdminStub::ApplyTopology, request, timeout).status();
 }
 Status StorageClient::ApplySettings(const v1::ApplySettingsRequest& request, Duration timeout) {
-  return CallUnary(impl_->stub, &AdminStub::ApplySettings, request, timeout).status();
+  return CallUnary(impl_->connection.stub(), &AdminStub::ApplySettings, request, timeout).status();
 }
 Status StorageClient::Recover(const v1::RecoverRequest& request, Duration timeout) {
-  return CallUnary(impl_->stub, &AdminStub::Recover, request, timeout).status();
+  return CallUnary(impl_->connection.stub(), &AdminStub::Recover, request, timeout).status();
 }
 Status StorageClient::ReleaseQuarantine(const v1::ReleaseQuarantineRequest& request,
                                         Duration timeout) {
-  return CallUnary(impl_->stub, &AdminStub::ReleaseQuarantine, request, timeout).status();
+  return CallUnary(impl_->connection.stub(), &AdminStub::ReleaseQuarantine, request, timeout).status();
 }
 Result<v1::SplitTask> StorageClient::Split(const v1::SplitRequest& request, Duration timeout) {
-  return CallUnary(impl_->stub, &AdminStub::Split, request, timeout);
+  return CallUnary(impl_->connection.stub(), &AdminStub::Split, request, timeout);
 }
 Result<v1::SplitStatusResponse> StorageClient::SplitStatus(const v1::SplitStatusRequest& request,
                                                            Duration timeout) {
-  return CallUnary(impl_->stub, &AdminStub::SplitStatus, request, timeout);
+  return CallUnary(impl_->connection.stub(), &AdminStub::SplitStatus, request, timeout);
 }
 Result<v1::SplitTask> StorageClient::AbortSplit(const v1::AbortSplitRequest& request,
                                                 Duration timeout) {
-  return CallUnary(impl_->stub, &AdminStub::AbortSplit, request, timeout);
+  return CallUnary(impl_->connection.stub(), &AdminStub::AbortSplit, request, timeout);
 }
 Status StorageClient::Retire(Duration timeout) {
-  return CallUnary(impl_->stub, &AdminStub::Retire, v1::RetireRequest(), timeout).status();
+  return CallUnary(impl_->connection.stub(), &AdminStub::Retire, v1::RetireRequest(), timeout).status();
 }
 Status StorageClient::Pin(const v1::PinRequest& request, Duration timeout) {
-  return CallUnary(impl_->stub, &AdminStub::Pin, request, timeout).status();
+  return CallUnary(impl_->connection.stub(), &AdminStub::Pin, request, timeout).status();
 }
 Status StorageClient::Unpin(const v1::PinRequest& request, Duration timeout) {
-  return CallUnary(impl_->stub, &AdminStub::Unpin, request, timeout).status();
+  return CallUnary(impl_->connection.stub(), &AdminStub::Unpin, request, timeout).status();
 }
 Result<v1::SendResponse> StorageClient::Send(const v1::SendRequest& request, Duration timeout) {
-  return CallUnary(impl_->stub, &AdminStub::Send, request, timeout);
+  return CallUnary(impl_->connection.stub(), &AdminStub::Send, request, timeout);
 }
 Result<v1::RebalancerStateResponse> StorageClient::RebalancerState(Duration timeout) {
-  return AskUnary(impl_->stub, &AdminStub::RebalancerState, v1::RebalancerStateRequest(), timeout);
+  return AskUnary(impl_->connection.stub(), &AdminStub::RebalancerState, v1::RebalancerStateRequest(), timeout);
 }
 Status StorageClient::Checkpoint(Duration timeout) {
-  return CallUnary(impl_->stub, &AdminStub::Checkpoint, v1::CheckpointRequest(), timeout).status();
+  return CallUnary(impl_->connection.stub(), &AdminStub::Checkpoint, v1::CheckpointRequest(), timeout).status();
 }
 Result<v1::ChecksumResponse> StorageClient::Checksum(const v1::ChecksumRequest& request,
                                                      Duration timeout) {
-  return CallUnary(impl_->stub, &AdminStub::Checksum, request, timeout);
+  return CallUnary(impl_->connection.stub(), &AdminStub::Checksum, request, timeout);
 }
 
 }  // namespace etalon::rpc

@@ -4,12 +4,33 @@
 #include <grpcpp/client_context.h>
 
 #include <chrono>
+#include <memory>
+#include <string>
 
 #include "common/status.h"
 #include "common/time.h"
+#include "rpc/channel.h"
 #include "rpc/status_mapping.h"
 
 namespace etalon::rpc {
+
+// Threads: any.
+template <class Stub>
+class Connection {
+ public:
+  explicit Connection(const std::string& address)
+      : channel_(MakeChannel(address)), stub_(channel_) {}
+
+  // For one call; may wait for a moment (see Reconnect).
+  Stub& stub() {
+    Reconnect(*channel_);
+    return stub_;
+  }
+
+ private:
+  const std::shared_ptr<grpc::Channel> channel_;
+  Stub stub_;
+};
 
 template <class Stub, class Request, class Response>
 Result<Response> CallUnary(Stub& stub,

@@ -224,6 +224,26 @@ TEST_F(StorageServices, AdminFailuresArriveWhole) {
   EXPECT_EQ(got.hint(), status.hint());
 }
 
+// Calls that only fail at once would all be over before gRPC tries again by itself.
+TEST_F(StorageServices, AdminIsReachedAsSoonAsItIsBack) {
+  server_->Stop(std::chrono::seconds(5));
+  rpc::StorageClient client(address_);
+  for (int i = 0; i < 3; ++i) ASSERT_EQ(client.Info(kLong).status().code(), Code::kUnavailable);
+  Process again{"s-0"};
+  AdminService admin(again.endpoint(), kCollection);
+  auto server = rpc::Server::Start({.listen = address_, .health_listen = "", .limits = {}},
+                                   again.endpoint()->loop(), {&admin});
+  ASSERT_TRUE(server.ok()) << server.status().ToString();
+  Status asked;
+  for (int i = 0; i < 200; ++i) {
+    asked = client.Retire(std::chrono::milliseconds(100));
+    if (asked.code() != Code::kUnavailable) break;
+  }
+  EXPECT_EQ(asked.code(), Code::kDeadlineExceeded) << "its node is mute";
+  EXPECT_EQ(again.Wait(1).size(), 1u);
+  (*server)->Stop(std::chrono::seconds(1));
+}
+
 TEST_F(StorageServices, AdminIsAnsweredAtTheDeadline) {
   storage_.OnCore([&] { answer_.mute = true; });
   const Status got = rpc::StorageClient(address_).Retire(std::chrono::milliseconds(100));
