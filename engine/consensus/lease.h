@@ -51,6 +51,8 @@ class Lease {
   void GiveUp();
 
   bool Has(SteadyTime now) const { return applied_ && !given_up_ && until_ && now < *until_; }
+  // Only a round is missing for the first lease of this term: it need not wait for a heartbeat.
+  bool WantsFirstRound() const { return applied_ && !given_up_ && !until_ && sent_.empty(); }
   bool given_up() const { return given_up_; }
   std::size_t rounds_open() const { return sent_.size(); }
 

@@ -34,6 +34,22 @@ TEST(Lease, LastsForTheBoundAfterTheRoundWasSent) {
   EXPECT_FALSE(lease.Has(At(1405)));
 }
 
+TEST(Lease, WantsOneRoundOutOfTurnInATerm) {
+  Lease lease(kOptions);
+  lease.Observe(true, Term(5));
+  EXPECT_FALSE(lease.WantsFirstRound());
+  lease.Applied(Term(5));
+  EXPECT_TRUE(lease.WantsFirstRound());
+  lease.RoundSent(1, At(0));
+  EXPECT_FALSE(lease.WantsFirstRound());
+  lease.RoundConfirmed(1);
+  EXPECT_FALSE(lease.WantsFirstRound());
+
+  Lease handing_over = Leading();
+  handing_over.GiveUp();
+  EXPECT_FALSE(handing_over.WantsFirstRound());
+}
+
 TEST(Lease, IsCountedFromTheSendingHoweverLateTheAnswer) {
   Lease lease = Leading();
   lease.RoundSent(1, At(1000));

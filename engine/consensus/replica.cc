@@ -134,7 +134,7 @@ void Replica::Pump() {
     const Output* out = consensus_->Take();
     if (out == nullptr) {
       OnDrained();
-      if (reads_.WantsRound() && StartRound()) continue;
+      if ((reads_.WantsRound() || lease_.WantsFirstRound()) && StartRound()) continue;
       break;
     }
     if (out->number != 0) appended_ = out->number;
