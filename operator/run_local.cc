@@ -1,6 +1,7 @@
 #include <chrono>
 #include <cstdio>
 #include <functional>
+#include <optional>
 
 #include "env/posix/clock.h"
 #include "env/posix/logger.h"
@@ -17,7 +18,8 @@ namespace etalon::controller {
 namespace {
 
 constexpr std::size_t kAdminThreads = 16;
-constexpr Duration kLookAgain = std::chrono::milliseconds(200);  // at manifest and processes
+constexpr Duration kLookAtManifest = std::chrono::milliseconds(50);  // one system call
+constexpr Duration kLookAtProcesses = std::chrono::milliseconds(200);  // a file for each
 // No API server has to be spared here, and a new shard takes half a dozen rounds.
 constexpr NodeOptions kNodeOptions{.after_action = std::chrono::milliseconds(20)};
 
@@ -39,7 +41,7 @@ int RunLocal(LocalFlags flags, LogLevel level, rpc::Signals* signals) {
   LoopExecutor loop(clock);
   StderrLogger log(level);
   LocalPlatform platform(flags.platform, *std::move(records), Random(OsSeed()), log);
-  GrpcAdminPort admin(loop, kAdminThreads);
+  std::optional<GrpcAdminPort> admin(std::in_place, loop, kAdminThreads);
   ManifestFile manifest(flags.manifest, flags.platform.data_dir);
 
   StatusContext context;
@@ -60,7 +62,7 @@ int RunLocal(LocalFlags flags, LogLevel level, rpc::Signals* signals) {
     write("status.json", StatusJson(shown, context));
   };
   Node node(
-      clock, loop, Random(OsSeed()), log, platform, admin, kNodeOptions, [&](const Report& report) {
+      clock, loop, Random(OsSeed()), log, platform, *admin, kNodeOptions, [&](const Report& report) {
         std::string now =
             EndpointsJson(context.collection_name, platform.collection(), platform.Endpoints());
         if (now != endpoints) write("endpoints.json", endpoints = std::move(now));
@@ -81,13 +83,18 @@ int RunLocal(LocalFlags flags, LogLevel level, rpc::Signals* signals) {
       // Until this operator has looked around, the last one's conditions say more than none.
       if (!shown.conditions.empty() || !manifest.errors().empty()) show();
     }
+    loop.PostAt(clock.Now() + kLookAtManifest, [&] { follow(); });
+  };
+  std::function<void()> watch = [&] {
     if (platform.HasNews()) node.Wake();
-    loop.PostAt(clock.Now() + kLookAgain, [&] { follow(); });
+    loop.PostAt(clock.Now() + kLookAtProcesses, [&] { watch(); });
   };
   follow();
+  watch();
   signals->Watch([&] { loop.Post([&] { loop.Stop(); }); });
   log.Info("started", {{"manifest", flags.manifest}, {"data", flags.platform.data_dir}});
   loop.Run();
+  admin.reset();  // a process that stops waits for connections that nobody looks after
   if (flags.platform.stop_children_on_exit) platform.StopAll();
   log.Info("stopped");
   return 0;
