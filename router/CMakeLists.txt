@@ -16,8 +16,8 @@ etalon_library(
   DEPS common env placement proto wire
   TESTS call/call_test.cc call/choose_test.cc call/outbox_test.cc call/target_test.cc
         feed/feed_test.cc
-        node/alarms_test.cc node/alerts_test.cc node/calls_test.cc node/feeds_test.cc node/health_test.cc
-        node/map_failures_test.cc node/maps_test.cc node/node_test.cc node/reads_test.cc
+        node/alarms_test.cc node/alerts_test.cc node/calls_bulk_test.cc node/calls_test.cc node/feeds_test.cc
+        node/health_test.cc node/map_failures_test.cc node/maps_test.cc node/node_test.cc node/reads_test.cc
         table/bucket_table_test.cc table/describe_test.cc table/directory_test.cc
         table/ownership_test.cc
         testing/cluster.cc testing/cluster.h testing/fake_storage.cc testing/fake_storage.h testing/maps.h
