@@ -63,6 +63,7 @@ OWN = ("common/", "env/", "placement/", "proto/", "engine/", "storage/", "router
 GRPC_OK = ("rpc/", "storage/service/", "storage/main.cc", "router/service/", "router/main.cc", "ctl/", "bench/",
            "operator/admin/", "operator/main.cc", "sidecar/")
 UNORDERED = r"(?:unordered|flat_hash|node_hash)_(?:map|set)<[^;{}]*>\s+(\w+)\s*[;={]"
+ANY_ORDER = "// In any order: "  # and why, in the line above a walk whose order cannot show
 # Compiled as one with others, or after a precompiled header, a source finds names whose header it forgot.
 NEEDS = {
     "algorithm": "sort stable_sort find_if any_of all_of none_of count_if min_element max_element lower_bound "
@@ -142,8 +143,10 @@ def check(path, text, headers=""):
                 problems.append((text.count("\n", 0, m.start()) + 1, f"decision code uses {what}: {m.group(0)}"))
         unordered = set(re.findall(UNORDERED, code + code_of(headers)))
         for m in (m for walk in WALKS for m in re.finditer(walk, code)):
-            if m.group(1) in unordered:
-                problems.append((text.count("\n", 0, m.start()) + 1, f"walks the unordered container {m.group(1)}"))
+            line = text.count("\n", 0, m.start()) + 1
+            excused = ANY_ORDER in text.split("\n")[max(line - 2, 0)]
+            if m.group(1) in unordered and not excused:
+                problems.append((line, f"walks the unordered container {m.group(1)}"))
     given = standard_headers(text)
     for m in re.finditer(r"\bstd::(\w+)", code):
         header = HEADER_OF.get(m.group(1))
@@ -206,6 +209,7 @@ def self_test():
             "engine/bucket/a.cc": '// steady_clock is not used\nauto s = "std::thread";\n#include "engine/store/store.h"\n',
             "env/posix/b.cc": "#include <thread>\nstd::thread t;\n", "engine/bucket/c_test.cc": '#include "sim/world/world.h"\n',
             "router/node/d.cc": "bool b = seen_.contains(1);\nauto it = other_.begin();\n",
+            "router/node/f.cc": "// In any order: it is a sum.\nfor (int x : seen_) sum += x;\n",
             "storage/main.cc": '#include <unistd.h>\n#include "env/posix/os.h"\n#include "rpc/program.h"\n',
             "proto/e.proto": "service S {\n  // Said.\n  rpc A(B) returns (C);\n}\n"}
     wrong = [path for path, text in good.items() if check(path, text, declared)]
