@@ -79,8 +79,8 @@ void DropBucket(benchmark::State& state) {
   state.SetItemsProcessed(state.iterations());
 }
 
-// Applies 64 calls at a time. A call with a request ID puts a record, its first result, and where
-// that result is found when it is to be forgotten; and an old result is forgotten with it.
+// Applies 64 calls at a time. Each puts a record, all together a list of their request IDs, and an
+// old list goes with it.
 template <typename Kind>
 void Calls(benchmark::State& state) {
   constexpr int kCalls = 64;
@@ -89,29 +89,18 @@ void Calls(benchmark::State& state) {
   Kind kind;
   Random random(3);
   const std::string value(kValueBytes, 'v');
-  const auto result_key = [](std::uint64_t call) {
-    std::string id;
-    PutBe64(&id, call * 0xBF58476D1CE4E5B9u);
-    PutBe64(&id, call);
-    return DataKey(RoutingValue(call * 0x9E3779B97F4A7C15u), kBucketCount, kRequestSpace, id);
+  const auto list_key = [](std::uint64_t number) {
+    std::string name = "results/";
+    PutBe64(&name, number);
+    return MetaKey(name);
   };
-  const auto age_key = [&result_key](std::uint64_t call) {
-    std::string name = "age/";
-    PutBe64(&name, call / 1000);
-    return MetaKey(name + result_key(call));
-  };
-  std::uint64_t call = 0;
+  std::uint64_t entry = 0;
   std::size_t bytes = 0;
   for (auto _ : state) {
     Batch batch;
-    for (int i = 0; i < kCalls; ++i, ++call) {
-      batch.Put(KeyOf(random.Below(kKeys)), value);
-      batch.Put(result_key(call), std::string(20, 'r'));
-      batch.Put(age_key(call), "");
-      if (call < kRemembered) continue;
-      batch.Delete(result_key(call - kRemembered));
-      batch.Delete(age_key(call - kRemembered));
-    }
+    for (int i = 0; i < kCalls; ++i) batch.Put(KeyOf(random.Below(kKeys)), value);
+    batch.Put(list_key(++entry), std::string(kCalls * 25, 'r'));
+    if (entry > kRemembered / kCalls) batch.Delete(list_key(entry - kRemembered / kCalls));
     bytes += batch.bytes();
     MustWrite(kind, std::move(batch));
     if (bytes < kCheckpointBytes) continue;

@@ -16,6 +16,18 @@ Status TooLarge(std::string_view what, std::size_t bytes, std::size_t limit) {
                          Reason::kTooLarge);
 }
 
+Result<CallOutcome> OutcomeOf(std::string_view kept) {
+  v1::RequestResult result;
+  if (!result.ParseFromArray(kept.data(), static_cast<int>(kept.size()))) {
+    return DataLoss("the result of a request ID is damaged");
+  }
+  CallOutcome outcome;
+  const auto reason = static_cast<Reason>(result.reason());
+  if (reason != Reason::kNone) outcome.status = ConditionFailure(reason, result.number());
+  outcome.result = std::move(*result.mutable_result());
+  return outcome;
+}
+
 // Builds the Txn of one call.
 class Compiler {
  public:
@@ -186,23 +198,6 @@ Result<std::optional<std::size_t>> Calls::FirstFailed(const Txn& txn) {
   return std::optional<std::size_t>();
 }
 
-Result<std::optional<CallOutcome>> Calls::FirstResult(const RequestKey& key) {
-  ETALON_ASSIGN_OR_RETURN(const std::optional<std::string> value, Read(StoreKey(key)));
-  if (!value) return std::optional<CallOutcome>();
-  std::string_view bytes;
-  ETALON_ASSIGN_OR_RETURN(const LogTime end, ParseRequestValue(*value, &bytes));
-  if (end <= state_.log_time()) return std::optional<CallOutcome>();
-  v1::RequestResult result;
-  if (!result.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
-    return DataLoss("the result of a request ID is damaged");
-  }
-  CallOutcome outcome;
-  const auto reason = static_cast<Reason>(result.reason());
-  if (reason != Reason::kNone) outcome.status = ConditionFailure(reason, result.number());
-  outcome.result = std::move(*result.mutable_result());
-  return std::optional(std::move(outcome));
-}
-
 void Calls::TellKey(std::uint32_t bucket, const std::string& key) {
   changes_.Tell({.kind = Event::Kind::kDataKey, .bucket = bucket, .text = key});
 }
@@ -247,9 +242,9 @@ Result<CallOutcome> Calls::Apply(const v1::Call& call) {
     return CallOutcome{std::move(refused), {}};
   }
   const std::optional<RequestKey> request = KeyOfRequest(call, state_.bucket_count());
-  if (request && requests_.MayBeLive(*request, state_.log_time())) {
-    ETALON_ASSIGN_OR_RETURN(std::optional<CallOutcome> first, FirstResult(*request));
-    if (first) return *std::move(first);
+  if (request) {
+    const auto first = requests_.Find(*request, state_.log_time());
+    if (first) return OutcomeOf(first->result);
   }
 
   Txn& txn = txn_;
@@ -281,7 +276,7 @@ Result<CallOutcome> Calls::Apply(const v1::Call& call) {
     }
     const std::uint64_t asked = call.request().ttl_millis();
     const std::uint64_t life = asked == 0 ? kDefaultLifeMillis : std::min(asked, kMaxLifeMillis);
-    requests_.Put(*request, EndOfLife(state_.log_time(), life), result, changes_);
+    requests_.Put(*request, EndOfLife(state_.log_time(), life), result);
     if (captured) TellKey(bucket, StoreKey(*request));
   }
   return outcome;

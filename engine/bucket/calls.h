@@ -47,7 +47,7 @@ struct Txn {
 // INVALID_ARGUMENT/TOO_LARGE, NOT_FOUND/UNKNOWN_SPACE.
 Status Compile(const v1::Call& call, const ShardState& state, Txn* txn);
 
-// The status of a write whose condition did not hold. Built from what a request's record keeps, so
+// The status of a write whose condition did not hold. Built from what is kept of a request, so
 // that a retry gets the same words.
 Status ConditionFailure(Reason failure, std::uint64_t number);
 
@@ -64,8 +64,6 @@ class Calls {
  private:
   Result<CallOutcome> Apply(const v1::Call& call);
   Result<std::optional<std::string>> Read(const std::string& key);
-  // nullopt: it has none that still counts.
-  Result<std::optional<CallOutcome>> FirstResult(const RequestKey& key);
   // The number of the first condition that does not hold.
   Result<std::optional<std::size_t>> FirstFailed(const Txn& txn);
   void TellKey(std::uint32_t bucket, const std::string& key);

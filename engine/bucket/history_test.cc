@@ -344,7 +344,6 @@ class ModelCheck {
     for (auto it = store.lower_bound(range.begin); it != store.lower_bound(range.end); ++it) {
       const auto parts = store::ParseDataKey(it->first, kManyBuckets);
       ASSERT_TRUE(parts.ok());
-      if (parts->space == store::kRequestSpace) continue;
       records[{parts->value.value(), parts->space.value(), std::string(parts->key)}] = it->second;
     }
     EXPECT_EQ(records, model.records);

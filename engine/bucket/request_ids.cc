@@ -1,6 +1,7 @@
 #include "engine/bucket/request_ids.h"
 
 #include <algorithm>
+#include <functional>
 #include <limits>
 #include <utility>
 
@@ -9,38 +10,66 @@
 namespace etalon::bucket {
 namespace {
 
-constexpr std::string_view kIndex = "state/request/";
+constexpr std::string_view kJournal = "state/results/";
+constexpr std::string_view kIndexOfRecords = "state/request/";
 constexpr std::size_t kMaxGroups = 1u << 20;  // bucketCount is not above it
 
-std::string IndexKey(LogTime end, LogIndex entry) {
-  std::string out = store::MetaKey(kIndex);
+// The first byte of an item of a list (docs/formats.md).
+constexpr char kSuccess = 's';
+constexpr char kResult = 'r';
+constexpr char kForgotten = 'f';
+
+std::string ListKey(std::string_view kind, LogTime end, LogIndex entry) {
+  std::string out = store::MetaKey(kind);
   PutBe64(&out, end.value());
   PutBe64(&out, entry.value());
   return out;
 }
 
-std::string EncodeList(const std::vector<RequestKey>& keys) {
-  std::string out;
-  out.reserve(keys.size() * sizeof(RequestKey));
-  for (const RequestKey& key : keys) {
-    PutBe64(&out, key.place);
-    PutBe64(&out, key.client);
-    PutBe64(&out, key.sequence);
-  }
-  return out;
+void PutKey(std::string* out, const RequestKey& key) {
+  PutBe64(out, key.place);
+  PutBe64(out, key.client);
+  PutBe64(out, key.sequence);
+}
+
+bool GetKey(std::string_view* in, RequestKey* key) {
+  return GetBe64(in, &key->place) && GetBe64(in, &key->client) && GetBe64(in, &key->sequence) &&
+         key->place >> 32 < kMaxGroups;
 }
 
 Status Damaged() {
   return DataLoss(
-      "the index of request IDs is damaged. This replica must be built anew from the others");
+      "the journal of request IDs is damaged. This replica must be built anew from the others");
 }
 
-// The place that a bound of a range of store keys stands for.
-std::uint64_t PlaceOf(std::string_view bound) {
-  std::uint64_t place = 0;
-  bound.remove_prefix(1);
-  GetBe64(&bound, &place);
-  return place;
+// The lists of one kind, in the order in which they were written.
+using StoredLists = std::map<std::pair<LogIndex, LogTime>, std::string>;
+
+Result<StoredLists> ReadLists(const store::Snapshot& snapshot, std::string_view kind) {
+  StoredLists lists;
+  const std::string begin = store::MetaKey(kind);
+  const auto it = snapshot.NewIterator(begin, PrefixEnd(begin));
+  for (; it->Valid(); it->Next()) {
+    std::string_view name = it->key().substr(begin.size());
+    std::uint64_t end = 0;
+    std::uint64_t entry = 0;
+    if (!GetBe64(&name, &end) || !GetBe64(&name, &entry) || !name.empty()) return Damaged();
+    lists[{LogIndex(entry), LogTime(end)}] = it->value();
+  }
+  ETALON_RETURN_IF_ERROR(it->status());
+  return lists;
+}
+
+Places PlacesOf(const store::KeyRange& range) {
+  const auto place_of = [](std::string_view bound) {
+    std::uint64_t place = 0;
+    bound.remove_prefix(1);
+    GetBe64(&bound, &place);
+    return place;
+  };
+  return {place_of(range.begin), range.end.front() == store::kDataPrefix
+                                     ? place_of(range.end) - 1
+                                     : std::numeric_limits<std::uint64_t>::max()};
 }
 
 }  // namespace
@@ -91,90 +120,116 @@ LogTime EndOfLife(LogTime now, std::uint64_t life_millis) {
   return LogTime(now.value() + std::min(left, life_millis));
 }
 
+// ---- in memory
+
+RequestIds::Group* RequestIds::FindGroup(std::uint64_t place) const {
+  return GroupOf(place) < groups_.size() ? groups_[GroupOf(place)].get() : nullptr;
+}
+
 void RequestIds::ReadAhead(std::span<const RequestKey> keys) const {
-  std::vector<std::pair<const Ends*, const RequestKey*>> known;
-  known.reserve(keys.size());
+  for (const RequestKey& key : keys) __builtin_prefetch(FindGroup(key.place));
   for (const RequestKey& key : keys) {
-    const std::size_t group = GroupOf(key.place);
-    if (group >= groups_.size() || !groups_[group]) continue;
-    known.emplace_back(groups_[group].get(), &key);
-    __builtin_prefetch(known.back().first);
+    if (const Group* group = FindGroup(key.place)) group->ends.prefetch(key);
   }
-  for (const auto& [ends, key] : known) ends->prefetch(*key);
 }
 
-const LogTime* RequestIds::Find(const RequestKey& key) const {
-  const std::size_t group = GroupOf(key.place);
-  if (group >= groups_.size() || !groups_[group]) return nullptr;
-  const auto it = groups_[group]->find(key);
-  return it == groups_[group]->end() ? nullptr : &it->second;
+std::optional<RequestIds::Kept> RequestIds::Find(const RequestKey& key, LogTime now) const {
+  const Group* group = FindGroup(key.place);
+  if (group == nullptr) return std::nullopt;
+  const auto end = group->ends.find(key);
+  if (end == group->ends.end() || end->second <= now) return std::nullopt;
+  const auto result = group->results.find(key);
+  if (result == group->results.end()) return Kept{end->second, {}};
+  return Kept{end->second, result->second};
 }
 
-void RequestIds::Remember(const RequestKey& key, LogTime end) {
-  const std::size_t group = GroupOf(key.place);
-  if (group >= groups_.size()) groups_.resize(group + 1);
-  if (!groups_[group]) groups_[group] = std::make_unique<Ends>();
-  size_ += groups_[group]->insert_or_assign(key, end).second;
+LogTime RequestIds::Remember(const RequestKey& key, LogTime end, std::string_view result) {
+  if (GroupOf(key.place) >= groups_.size()) groups_.resize(GroupOf(key.place) + 1);
+  std::unique_ptr<Group>& group = groups_[GroupOf(key.place)];
+  if (!group) group = std::make_unique<Group>();
+  const auto [known, is_new] = group->ends.try_emplace(key, end);
+  size_ += is_new;
+  if (!is_new) group->results.erase(key);
+  if (!result.empty()) group->results.emplace(key, result);
+  // Else the list of the older result would outlast that of the newer, and a start bring it back.
+  return known->second = std::max(known->second, end);
 }
 
-bool RequestIds::Drop(const RequestKey& key) {
-  if (Find(key) == nullptr) return false;
-  std::unique_ptr<Ends>& group = groups_[GroupOf(key.place)];
-  group->erase(key);
+void RequestIds::Drop(const RequestKey& key, LogTime end) {
+  Group* group = FindGroup(key.place);
+  if (group == nullptr) return;
+  const auto known = group->ends.find(key);
+  if (known == group->ends.end() || known->second != end) return;
+  group->ends.erase(known);
+  group->results.erase(key);
   --size_;
-  if (group->empty()) group.reset();
-  return true;
+  if (group->ends.empty()) groups_[GroupOf(key.place)].reset();
 }
 
-Status RequestIds::Load(const store::Store& store) {
-  const std::string begin = store::MetaKey(kIndex);
-  const auto it = store.NewSnapshot()->NewIterator(begin, PrefixEnd(begin));
-  for (; it->Valid(); it->Next()) {
-    std::string_view name = it->key().substr(begin.size());
-    std::uint64_t end = 0;
-    std::uint64_t entry = 0;
-    if (!GetBe64(&name, &end) || !GetBe64(&name, &entry) || !name.empty()) return Damaged();
-    std::vector<RequestKey>& keys = lists_[{LogTime(end), LogIndex(entry)}];
-    for (std::string_view in = it->value(); !in.empty();) {
-      RequestKey key;
-      if (!GetBe64(&in, &key.place) || !GetBe64(&in, &key.client) || !GetBe64(&in, &key.sequence) ||
-          GroupOf(key.place) >= kMaxGroups) {
-        return Damaged();
-      }
-      keys.push_back(key);
-      LogTime lives_until(end);
-      if (Find(key) != nullptr) {  // it got a result a second time: the one that is there counts
-        ETALON_ASSIGN_OR_RETURN(const std::optional<std::string> value, store.Get(StoreKey(key)));
-        if (!value) continue;
-        std::string_view result;
-        ETALON_ASSIGN_OR_RETURN(lives_until, ParseRequestValue(*value, &result));
-      }
-      Remember(key, lives_until);
-    }
+void RequestIds::Drop(Places places) {
+  const auto goes = [places](const auto& id) { return places.Contains(id.first); };
+  for (std::size_t i = GroupOf(places.first); i < groups_.size() && i <= GroupOf(places.last);
+       ++i) {
+    if (!groups_[i]) continue;
+    size_ -= absl::erase_if(groups_[i]->ends, goes);
+    std::erase_if(groups_[i]->results, goes);
+    if (groups_[i]->ends.empty()) groups_[i].reset();
   }
-  return it->status();
 }
 
-bool RequestIds::MayBeLive(const RequestKey& key, LogTime now) const {
-  const LogTime* end = Find(key);
-  return end != nullptr && *end > now;
+RequestIds::Walk::Walk(const RequestIds& ids, const store::KeyRange& range)
+    : ids_(ids), places_(PlacesOf(range)), next_group_(GroupOf(places_.first)) {}
+
+std::optional<RequestKey> RequestIds::Walk::Next() {
+  while (left_.empty()) {
+    if (next_group_ >= ids_.groups_.size() || next_group_ > GroupOf(places_.last)) {
+      return std::nullopt;
+    }
+    const Group* group = ids_.groups_[next_group_++].get();
+    if (group == nullptr) continue;
+    // In any order: they leave the heap in theirs.
+    for (const auto& [key, end] : group->ends) {
+      if (places_.Contains(key)) left_.push_back(key);
+    }
+    std::make_heap(left_.begin(), left_.end(), std::greater<>());
+  }
+  std::pop_heap(left_.begin(), left_.end(), std::greater<>());
+  const RequestKey next = left_.back();
+  left_.pop_back();
+  return next;
 }
 
-void RequestIds::Put(const RequestKey& key, LogTime end, std::string_view result,
-                     Changes& changes) {
-  Remember(key, end);
-  fresh_[end].push_back(key);
-  changes.batch().Put(StoreKey(key), EncodeRequestValue(end, result));
+// ---- the journal
+
+void RequestIds::Put(const RequestKey& key, LogTime end, std::string_view result) {
+  Fresh& fresh = fresh_[Remember(key, end, result)];
+  fresh.list.keys.push_back(key);
+  fresh.bytes += result.empty() ? kSuccess : kResult;
+  PutKey(&fresh.bytes, key);
+  if (result.empty()) return;
+  PutBe32(&fresh.bytes, static_cast<std::uint32_t>(result.size()));
+  fresh.bytes += result;
 }
 
-void RequestIds::Erase(const RequestKey& key, Changes& changes) {
-  if (Drop(key)) changes.batch().Delete(StoreKey(key));
+void RequestIds::Forget(const store::KeyRange& range) {
+  if (lists_.empty() && fresh_.empty()) return;
+  const Places places = PlacesOf(range);
+  Drop(places);
+  // It must be there as long as any list that it takes something back from.
+  LogTime end;
+  if (!lists_.empty()) end = lists_.rbegin()->first.first;
+  if (!fresh_.empty()) end = std::max(end, fresh_.rbegin()->first);
+  std::string& bytes = fresh_[end].bytes;
+  bytes += kForgotten;
+  PutBe64(&bytes, places.first);
+  PutBe64(&bytes, places.last);
 }
 
 void RequestIds::EndEntry(LogIndex index, Changes& changes) {
-  for (auto& [end, keys] : fresh_) {
-    changes.batch().Put(IndexKey(end, index), EncodeList(keys));
-    lists_.emplace(std::pair(end, index), std::move(keys));
+  for (auto& [end, fresh] : fresh_) {
+    changes.batch().Put(ListKey(kJournal, end, index), std::move(fresh.bytes));
+    fresh.list.keys.shrink_to_fit();
+    lists_.emplace_hint(lists_.end(), std::pair(end, index), std::move(fresh.list));
   }
   fresh_.clear();
 }
@@ -183,29 +238,72 @@ void RequestIds::Expire(LogTime now, std::size_t enough, Changes& changes) {
   // Lists are counted as they are written: all replicas remove the same ones.
   std::size_t removed = 0;
   while (removed < enough && !lists_.empty() && lists_.begin()->first.first <= now) {
-    const auto list = lists_.extract(lists_.begin());
-    const auto& [end, entry] = list.key();
-    ReadAhead(list.mapped());
-    for (const RequestKey& key : list.mapped()) {
-      if (const LogTime* known = Find(key); known != nullptr && *known == end) Erase(key, changes);
+    const auto oldest = lists_.extract(lists_.begin());
+    const auto& [end, entry] = oldest.key();
+    const List& list = oldest.mapped();
+    ReadAhead(list.keys);
+    for (const RequestKey& key : list.keys) {
+      Drop(key, end);
+      if (list.of_records) changes.batch().Delete(StoreKey(key));
     }
-    changes.batch().Delete(IndexKey(end, entry));
-    removed += list.mapped().size();
+    changes.batch().Delete(ListKey(list.of_records ? kIndexOfRecords : kJournal, end, entry));
+    removed += std::max<std::size_t>(list.keys.size(), 1);
   }
 }
 
-void RequestIds::Forget(const store::KeyRange& range) {
-  const std::uint64_t first = PlaceOf(range.begin);
-  const std::uint64_t last = range.end.front() == store::kDataPrefix
-                                 ? PlaceOf(range.end) - 1
-                                 : std::numeric_limits<std::uint64_t>::max();
-  for (std::size_t i = GroupOf(first); i < groups_.size() && i <= GroupOf(last); ++i) {
-    if (!groups_[i]) continue;
-    size_ -= absl::erase_if(*groups_[i], [&](const auto& id) {
-      return first <= id.first.place && id.first.place <= last;
-    });
-    if (groups_[i]->empty()) groups_[i].reset();
+Status RequestIds::Load(const store::Store& store) {
+  const auto snapshot = store.NewSnapshot();
+  ETALON_RETURN_IF_ERROR(LoadRecords(*snapshot));
+  ETALON_ASSIGN_OR_RETURN(StoredLists lists, ReadLists(*snapshot, kJournal));
+  while (!lists.empty()) {
+    const auto first = lists.extract(lists.begin());
+    ETALON_RETURN_IF_ERROR(Replay(first.key().second, first.key().first, first.mapped()));
   }
+  return OkStatus();
+}
+
+Status RequestIds::Replay(LogTime end, LogIndex entry, std::string_view in) {
+  List& list = lists_[{end, entry}];
+  while (!in.empty()) {
+    const char kind = in.front();
+    in.remove_prefix(1);
+    if (kind == kForgotten) {
+      Places places;
+      if (!GetBe64(&in, &places.first) || !GetBe64(&in, &places.last)) return Damaged();
+      Drop(places);
+      continue;
+    }
+    RequestKey key;
+    std::uint32_t size = 0;
+    if ((kind != kSuccess && kind != kResult) || !GetKey(&in, &key)) return Damaged();
+    if (kind == kResult && (!GetBe32(&in, &size) || size > in.size())) return Damaged();
+    Remember(key, end, in.substr(0, size));
+    in.remove_prefix(size);
+    list.keys.push_back(key);
+  }
+  return OkStatus();
+}
+
+// An older program kept each result as the record that it travels as, and lists of their IDs.
+// These count until they expire (docs/decisions/0009).
+Status RequestIds::LoadRecords(const store::Snapshot& snapshot) {
+  ETALON_ASSIGN_OR_RETURN(const StoredLists lists, ReadLists(snapshot, kIndexOfRecords));
+  for (const auto& [name, bytes] : lists) {
+    List& list = lists_[{name.second, name.first}];
+    list.of_records = true;
+    for (std::string_view in = bytes; !in.empty();) {
+      RequestKey key;
+      if (!GetKey(&in, &key)) return Damaged();
+      ETALON_ASSIGN_OR_RETURN(const std::optional<std::string> value, snapshot.Get(StoreKey(key)));
+      if (!value) continue;  // it has gone with its bucket
+      std::string_view result;
+      ETALON_ASSIGN_OR_RETURN(const LogTime end, ParseRequestValue(*value, &result));
+      if (end != name.second) continue;  // a later result, of another list
+      Remember(key, end, result);
+      list.keys.push_back(key);
+    }
+  }
+  return OkStatus();
 }
 
 }  // namespace etalon::bucket

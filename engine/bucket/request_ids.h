@@ -1,10 +1,8 @@
 // First results of writes with a request ID (docs/protocols/buckets.md, "Request IDs").
 //
-// A result is a record of its bucket in space 0xFFFF, so it moves with the bucket, divides at a
-// rebase and goes with the range delete. For their removal each log entry leaves one index record
-// for each end of life, with the IDs that it gave a result. Such a list stays as it is when a
-// result goes earlier; what counts is the result itself. The IDs are in memory, so a write whose ID
-// is new reads nothing.
+// They are in memory. The store has a journal of them: each log entry leaves one list for each end
+// of life, of the results that it gave and the ranges that it forgot. A list is never changed, and
+// goes when that end has come; a start replays those that are there.
 #pragma once
 
 #include <absl/container/flat_hash_map.h>
@@ -45,9 +43,16 @@ struct RequestKey {
   }
 };
 
+// Of a range of store keys; both are in it.
+struct Places {
+  std::uint64_t first = 0;
+  std::uint64_t last = 0;
+  bool Contains(const RequestKey& key) const { return first <= key.place && key.place <= last; }
+};
+
 // nullopt: no ID is named.
 std::optional<RequestKey> KeyOfRequest(const v1::Call& call, std::uint32_t bucket_count);
-// nullopt: no key of a result.
+// A result travels as a record of its bucket in space 0xFFFF. nullopt: no key of such a record.
 std::optional<RequestKey> ParseRequestKey(std::string_view store_key);
 std::string StoreKey(const RequestKey& key);
 
@@ -60,40 +65,73 @@ LogTime EndOfLife(LogTime now, std::uint64_t life_millis);
 
 class RequestIds {
  public:
+  struct Kept {
+    LogTime end;
+    std::string_view result;  // a serialized v1::RequestResult; good until the next change
+  };
+
+  // The IDs of a range of store keys, ascending, while they change: those of one bucket of level 0
+  // are as they were when the walk came to it.
+  class Walk {
+   public:
+    Walk(const RequestIds& ids, const store::KeyRange& range);
+    std::optional<RequestKey> Next();  // nullopt: that was all
+
+   private:
+    const RequestIds& ids_;
+    const Places places_;
+    std::size_t next_group_;
+    // A heap: to sort millions of one bucket at once would hold the calls up.
+    std::vector<RequestKey> left_;
+  };
+
   Status Load(const store::Store& store);
 
   // Has the memory read that these will be looked for in: for all at the same time, where each by
   // itself waits several times.
   void ReadAhead(std::span<const RequestKey> keys) const;
-  // No: there is no result that counts. Yes: there may be one, which its record tells.
-  bool MayBeLive(const RequestKey& key, LogTime now) const;
-  std::size_t size() const { return size_; }  // after Load perhaps with some that are gone
+  // nullopt: there is none, or its life is over.
+  std::optional<Kept> Find(const RequestKey& key, LogTime now) const;
+  std::size_t size() const { return size_; }  // with some whose life is over
 
-  // Puts the result, replacing what the ID had before.
-  void Put(const RequestKey& key, LogTime end, std::string_view result, Changes& changes);
-  void Erase(const RequestKey& key, Changes& changes);
-  // What Put was told since the last time belongs to this entry. After each one.
+  // Replaces what the ID had before, and lives at least as long as that.
+  void Put(const RequestKey& key, LogTime end, std::string_view result);
+  // The results of this range of store keys go with its records.
+  void Forget(const store::KeyRange& range);
+  // What Put and Forget were told since the last time belongs to this entry. After each one.
   void EndEntry(LogIndex index, Changes& changes);
   // Removes results whose life is over, the oldest first: those of one entry after the other, until
   // they are `enough`.
   void Expire(LogTime now, std::size_t enough, Changes& changes);
-  // The records of this range are removed by a range delete of the same batch.
-  void Forget(const store::KeyRange& range);
 
  private:
-  using Ends = absl::flat_hash_map<RequestKey, LogTime>;
+  // Those of one bucket of level 0. Nearly every write asks whether its ID is known, and a minute
+  // has millions of them: hence a hash table.
+  struct Group {
+    absl::flat_hash_map<RequestKey, LogTime> ends;
+    std::map<RequestKey, std::string> results;  // but those of successes, which are empty
+  };
+  struct List {
+    std::vector<RequestKey> keys;
+    bool of_records = false;  // see LoadRecords
+  };
+  struct Fresh {
+    List list;
+    std::string bytes;
+  };
 
   static std::size_t GroupOf(std::uint64_t place) { return place >> 32; }
-  const LogTime* Find(const RequestKey& key) const;  // null: not known
-  void Remember(const RequestKey& key, LogTime end);
-  bool Drop(const RequestKey& key);  // whether it was known
+  Group* FindGroup(std::uint64_t place) const;  // null: it would be empty
+  LogTime Remember(const RequestKey& key, LogTime end, std::string_view result);  // its end
+  void Drop(const RequestKey& key, LogTime end);  // if that is its end
+  void Drop(Places places);
+  Status LoadRecords(const store::Snapshot& snapshot);
+  Status Replay(LogTime end, LogIndex entry, std::string_view bytes);
 
-  // Nearly every write asks whether its ID is known, and a minute has millions of them: hence hash
-  // tables. One for each bucket of level 0, since ranges are forgotten; null: none.
-  std::vector<std::unique_ptr<Ends>> groups_;
+  std::vector<std::unique_ptr<Group>> groups_;
   std::size_t size_ = 0;
-  std::map<LogTime, std::vector<RequestKey>> fresh_;  // of the entry under way, by end of life
-  std::map<std::pair<LogTime, LogIndex>, std::vector<RequestKey>> lists_;  // of all others
+  std::map<LogTime, Fresh> fresh_;                      // of the entry under way, by end of life
+  std::map<std::pair<LogTime, LogIndex>, List> lists_;  // of all others
 };
 
 }  // namespace etalon::bucket

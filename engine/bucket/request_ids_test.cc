@@ -1,14 +1,30 @@
 #include "engine/bucket/request_ids.h"
 
+#include "common/bytes.h"
 #include "engine/bucket/testing.h"
 
 namespace etalon::bucket::testing {
 namespace {
 
-std::size_t Results(const Shard& s) {
+std::size_t Results(const Shard& s) { return LiveResults(*s.sm).size(); }
+
+// Keys of the store that have to do with request IDs.
+std::size_t Stored(const Shard& s) {
   std::size_t n = 0;
-  for (const auto& [key, value] : s.store.map) n += ParseRequestKey(key).has_value();
+  for (const auto& [key, value] : s.store.map) {
+    n += ParseRequestKey(key) || key.starts_with(store::MetaKey("state/results/")) ||
+         key.starts_with(store::MetaKey("state/request/"));
+  }
   return n;
+}
+
+void SendAway(Shard& s, std::uint32_t bucket, std::uint64_t epoch) {
+  ASSERT_TRUE(s.Do(OpenCommand(kB, 0, {{bucket, epoch}})).ok());
+  const TransferId x = s.Opened();
+  for (const auto kind : {v1::TransferStep::SENDING, v1::TransferStep::SENT,
+                          v1::TransferStep::SOURCE_GARBAGE, v1::TransferStep::REMOVE}) {
+    ASSERT_TRUE(s.Do(StepCommand(kind, x)).ok());
+  }
 }
 
 TEST(RequestIdsTest, ARetryReturnsTheFirstResult) {
@@ -92,7 +108,7 @@ TEST(RequestIdsTest, LifeIsCountedInLogTime) {
   t.now = 1000 + kMaxLifeMillis;
   t.DoAll({});
   EXPECT_EQ(t.sm->live_request_ids(), 0u);
-  EXPECT_EQ(Results(t), 0u);
+  EXPECT_EQ(Stored(t), 0u);
 }
 
 TEST(RequestIdsTest, LogTimeNeverGoesBack) {
@@ -123,7 +139,7 @@ TEST(RequestIdsTest, ExpiryIsBoundedPerEntryAndComesToAnEnd) {
   s.now += 50;  // to the millisecond
   s.DoAll({});
   EXPECT_EQ(s.sm->live_request_ids(), 120u) << "two entries of 40: no less than 64";
-  EXPECT_EQ(Results(s), 120u);
+  EXPECT_EQ(Stored(s), 3u) << "a list an entry";
   s.Restart();
   // What is over but still there does not count.
   EXPECT_EQ(s.Do(WithId(PutCall(199, "k", "v", "insert"), 7, 200)).status.reason(),
@@ -144,13 +160,9 @@ TEST(RequestIdsTest, TheyTravelWithTheirBucketAndItsRemainingLife) {
   v1::ChunkPayload payload = a.Copy({1});
   ASSERT_EQ(payload.records_size(), 2);
   int results = 0;
-  for (v1::ChunkRecord& record : *payload.mutable_records()) {
+  for (const v1::ChunkRecord& record : payload.records()) {
     if (!ParseRequestKey(record.key())) continue;
     ++results;
-    std::string_view result;
-    const auto end = ParseRequestValue(record.value(), &result);
-    ASSERT_TRUE(end.ok());
-    record.set_life_millis(end->value() - a.sm->log_time().value());
     EXPECT_EQ(record.life_millis(), 600u);
   }
   EXPECT_EQ(results, 1);
@@ -212,18 +224,17 @@ TEST(RequestIdsTest, WhatLeftWithItsBucketIsNotWaitedFor) {
   EXPECT_EQ(a.sm->live_request_ids(), 0u);
 }
 
-// The lists that a restart reads still name what left; its record is gone.
+// The lists that a restart reads still name what left; a later one takes it back.
 TEST(RequestIdsTest, WhatLeftDoesNotComeBackWithARestart) {
   Shard a;
   const v1::Call call = WithId(PutCall(1, "k", "v", "insert"), 7, 1, 1000);
   ASSERT_TRUE(a.Do(call).status.ok());
-  ASSERT_TRUE(a.Do(OpenCommand(kB, 0, {{1, 1}})).ok());
-  const TransferId x = a.Opened();
-  for (const auto kind : {v1::TransferStep::SENDING, v1::TransferStep::SENT,
-                          v1::TransferStep::SOURCE_GARBAGE, v1::TransferStep::REMOVE}) {
-    ASSERT_TRUE(a.Do(StepCommand(kind, x)).ok());
-  }
+  ASSERT_TRUE(a.Do(WithId(PutCall(2, "k", "v"), 7, 2, 10)).status.ok());
+  SendAway(a, 1, 1);
+  a.now += 999;
+  a.DoAll({});
   a.Restart();
+  EXPECT_EQ(Results(a), 0u);
   const TransferId back{kB, Term(1), LogIndex(9)};
   ASSERT_TRUE(a.Do(ReceivingCommand(back, 0, {{1, 2}})).ok());
   ASSERT_TRUE(a.Do(ChunkCutter(back).Cut({}, true)).ok());
@@ -235,31 +246,108 @@ TEST(RequestIdsTest, WhatLeftDoesNotComeBackWithARestart) {
   a.now += 1000;
   a.DoAll({});
   EXPECT_EQ(a.sm->live_request_ids(), 0u);
-  EXPECT_EQ(Results(a), 0u);
+  EXPECT_EQ(Stored(a), 0u);
 }
 
-TEST(RequestIdsTest, ATombstoneOrADeadOneRemovesItAtTheTarget) {
-  Shard a;
-  a.DoAll({WithId(PutCall(1, "k", "v"), 7, 1), WithId(PutCall(1, "k", "v"), 7, 2)});
-  const TransferId x{kA, Term(1), LogIndex(9)};
+v1::ChunkPayload OneResult(const v1::Call& call, std::uint64_t life_millis, Reason reason) {
+  v1::RequestResult result;
+  result.set_reason(static_cast<v1::Reason>(reason));
   v1::ChunkPayload payload;
-  const v1::ChunkPayload all = a.Copy({1});
-  for (v1::ChunkRecord record : all.records()) {
-    if (!ParseRequestKey(record.key())) continue;
-    record.set_life_millis(10);
-    *payload.add_records() = record;
-  }
+  v1::ChunkRecord& record = *payload.add_records();
+  record.set_key(StoreKey(*KeyOfRequest(call, kBuckets)));
+  record.set_value(EncodeRequestValue(LogTime(1), result.SerializeAsString()));
+  record.set_life_millis(life_millis);
+  return payload;
+}
+
+// Each apply is compared with a restart: the older list must not bring the older result back.
+TEST(RequestIdsTest, OneThatArrivesAgainReplacesTheFirstAndLivesAsLong) {
+  const v1::Call call = WithId(PutCall(1, "k", "v"), 7, 1);
+  const TransferId x{kA, Term(1), LogIndex(9)};
   Shard b(kB);
   ChunkCutter cutter(x);
   ASSERT_TRUE(b.Do(ReceivingCommand(x, 0, {{1, 1}})).ok());
-  ASSERT_TRUE(b.Do(cutter.Cut(payload)).ok());
-  EXPECT_EQ(b.sm->live_request_ids(), 2u);
-  payload.mutable_records(0)->set_tombstone(true);
-  payload.mutable_records(0)->clear_value();
-  payload.mutable_records(1)->set_life_millis(0);
-  ASSERT_TRUE(b.Do(cutter.Cut(payload)).ok());
-  EXPECT_EQ(b.sm->live_request_ids(), 0u);
-  EXPECT_EQ(Results(b), 0u);
+  ASSERT_TRUE(b.Do(cutter.Cut(OneResult(call, 0, Reason::kNone))).ok());
+  EXPECT_EQ(Stored(b), 0u) << "its life was over";
+  ASSERT_TRUE(b.Do(cutter.Cut(OneResult(call, 1000, Reason::kKeyExists))).ok());
+  ASSERT_TRUE(b.Do(cutter.Cut(OneResult(call, 10, Reason::kNone), true)).ok());
+  ASSERT_TRUE(b.Do(StepCommand(v1::TransferStep::ACTIVATE, x)).ok());
+  b.now += 999;
+  EXPECT_TRUE(b.Do(call).status.ok());
+  EXPECT_EQ(b.Get(1, "k"), std::nullopt) << "it is not applied again";
+}
+
+TEST(RequestIdsTest, AnEntryWritesOneListAndNoRecordForItsResults) {
+  Shard s;
+  std::vector<v1::Call> calls;
+  for (std::uint64_t i = 1; i <= 64; ++i) calls.push_back(WithId(PutCall(i, "k", "v"), 7, i));
+  s.DoAll(calls);
+  EXPECT_EQ(Results(s), 64u);
+  EXPECT_EQ(Stored(s), 1u);
+}
+
+TEST(RequestIdsTest, AWalkIsInOrderAndEndsThoughResultsKeepComing) {
+  RequestIds ids;
+  const auto key = [](std::uint64_t value, std::uint64_t sequence) {
+    return RequestKey{store::PlaceOf(RoutingValue(value), kBuckets), 7, sequence};
+  };
+  std::vector<RequestKey> wanted;
+  for (std::uint64_t i = 0; i < 100; ++i) {
+    for (const std::uint64_t value : {0u, 1u, 1 + kBuckets, 2u}) {
+      ids.Put(key(value, i), LogTime(5), "");
+    }
+    wanted.push_back(key(1, i));
+  }
+  RequestIds::Walk walk(ids, store::BucketRange({1, 1}, kBuckets));
+  std::vector<RequestKey> found;
+  while (const auto next = walk.Next()) {
+    found.push_back(*next);
+    ASSERT_LE(found.size(), wanted.size());
+    ids.Put(key(1, 100 + found.size()), LogTime(5), "");
+  }
+  EXPECT_EQ(found, wanted);
+}
+
+TEST(RequestIdsTest, ResultsThatAnOlderProgramKeptAsRecordsCountUntilTheyExpire) {
+  Shard s;
+  const v1::Call call = WithId(PutCall(1, "k", "v"), 7, 1);
+  const v1::Call left = WithId(PutCall(2, "k", "v"), 7, 2);  // its record went with its bucket
+  v1::RequestResult result;
+  result.set_reason(static_cast<v1::Reason>(Reason::kKeyExists));
+  s.store.map[StoreKey(*KeyOfRequest(call, kBuckets))] =
+      EncodeRequestValue(LogTime(2000), result.SerializeAsString());
+  for (const std::uint64_t end : {1500u, 2000u}) {  // it had a result before
+    std::string name = store::MetaKey("state/request/");
+    PutBe64(&name, end);
+    PutBe64(&name, 1);
+    for (const v1::Call* each : {&call, &left}) {
+      const RequestKey key = *KeyOfRequest(*each, kBuckets);
+      for (const std::uint64_t n : {key.place, key.client, key.sequence}) {
+        PutBe64(&s.store.map[name], n);
+      }
+    }
+  }
+  s.Restart();
+  EXPECT_EQ(Results(s), 1u);
+  s.now = 1999;
+  EXPECT_EQ(s.Do(call).status.reason(), Reason::kKeyExists);
+  s.now = 2000;
+  s.DoAll({});
+  EXPECT_EQ(s.sm->live_request_ids(), 0u);
+  EXPECT_EQ(Stored(s), 0u);
+}
+
+TEST(RequestIdsTest, AListThatIsCutOrOfAnUnknownKindIsDamage) {
+  Shard s;
+  s.Do(WithId(PutCall(1, "k", "v", "update"), 7, 1));
+  const auto list = s.store.map.lower_bound(store::MetaKey("state/results/"));
+  const std::string whole = list->second;
+  std::vector<std::string> damaged = {"x" + whole.substr(1), whole + "f1234"};
+  for (std::size_t size = 1; size < whole.size(); ++size) damaged.push_back(whole.substr(0, size));
+  for (const std::string& bytes : damaged) {
+    list->second = bytes;
+    EXPECT_EQ(StateMachine::Load(s.store, s.observer).status().code(), Code::kDataLoss);
+  }
 }
 
 TEST(RequestIdsTest, ARebaseDividesThemByRoutingValue) {

@@ -48,7 +48,7 @@ class StateMachine::Impl {
   const store::Store& store() const { return store_; }
   LogIndex written() const { return written_; }
   Term written_term() const { return written_term_; }
-  std::size_t live_request_ids() const { return requests_.size(); }
+  const RequestIds& requests() const { return requests_; }
 
  private:
   // Whether this program can apply the entry; parses it. `malformed`: it is of a known kind, but
@@ -226,7 +226,8 @@ const std::map<std::string, SplitTask>& StateMachine::splits() const {
   return impl_->state().splits();
 }
 bool StateMachine::locked() const { return impl_->state().locked(); }
-std::size_t StateMachine::live_request_ids() const { return impl_->live_request_ids(); }
+const RequestIds& StateMachine::requests() const { return impl_->requests(); }
+std::size_t StateMachine::live_request_ids() const { return requests().size(); }
 
 v1::BucketCounts StateMachine::counts() const {
   const ShardState& state = impl_->state();

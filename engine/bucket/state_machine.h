@@ -29,6 +29,8 @@
 
 namespace etalon::bucket {
 
+class RequestIds;
+
 // The newest version of the state machine that this program can run, and the one a new shard starts
 // with.
 inline constexpr std::uint32_t kStateVersion = 1;
@@ -131,8 +133,8 @@ class StateMachine {
   // Source or target of a split task that is not Done or Aborted (the target: while it
   // arrives).
   bool busy_with_split() const;
-  std::size_t live_request_ids()
-      const;  // about 80 bytes of memory each; after Load perhaps too many
+  const RequestIds& requests() const;    // lives as long as this machine
+  std::size_t live_request_ids() const;  // about 80 bytes of memory each; with some that are over
 
   // ---- checks that a leader makes before it proposes; the same ones decide at apply ----
   // OK, or why a write of this routing value cannot be applied now: WRONG_BUCKET (with the

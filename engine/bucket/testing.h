@@ -17,6 +17,7 @@
 
 #include "common/crc32c.h"
 #include "engine/bucket/map_store.h"
+#include "engine/bucket/request_ids.h"
 #include "engine/bucket/state_machine.h"
 #include "engine/store/keys.h"
 #include "proto/wire.h"
@@ -290,6 +291,17 @@ inline v1::BucketCounts Recount(const BucketTable::Rows& rows) {
   return counts;
 }
 
+// End of life and result of each request ID that counts.
+inline std::map<RequestKey, std::pair<LogTime, std::string>> LiveResults(const StateMachine& sm) {
+  std::map<RequestKey, std::pair<LogTime, std::string>> all;
+  RequestIds::Walk walk(sm.requests(), store::DataRange());
+  while (const auto key = walk.Next()) {
+    const auto kept = sm.requests().Find(*key, sm.log_time());
+    if (kept) all[*key] = {kept->end, std::string(kept->result)};
+  }
+  return all;
+}
+
 // What memory holds must be what a restart would load.
 inline void ExpectMirrored(const StateMachine& memory, store::Store& store) {
   Recorder nobody;
@@ -307,7 +319,7 @@ inline void ExpectMirrored(const StateMachine& memory, store::Store& store) {
   EXPECT_EQ(memory.outgoing(), disk.outgoing());
   EXPECT_EQ(memory.incoming(), disk.incoming());
   EXPECT_EQ(memory.splits(), disk.splits());
-  EXPECT_LE(memory.live_request_ids(), disk.live_request_ids());
+  EXPECT_EQ(LiveResults(memory), LiveResults(disk));
   EXPECT_EQ(memory.topology().SerializeAsString(), disk.topology().SerializeAsString());
   EXPECT_EQ(memory.settings().SerializeAsString(), disk.settings().SerializeAsString());
   const std::string counted = Recount(memory.rows()).SerializeAsString();
@@ -409,6 +421,15 @@ class Shard {
         v1::ChunkRecord& record = *payload.add_records();
         record.set_key(it->first);
         record.set_value(it->second);
+      }
+      RequestIds::Walk results(sm->requests(), range);
+      while (const auto key = results.Next()) {
+        const auto kept = sm->requests().Find(*key, sm->log_time());
+        if (!kept) continue;
+        v1::ChunkRecord& record = *payload.add_records();
+        record.set_key(StoreKey(*key));
+        record.set_value(EncodeRequestValue(kept->end, kept->result));
+        record.set_life_millis(kept->end.value() - sm->log_time().value());
       }
     }
     return payload;

@@ -188,14 +188,11 @@ Status Commands::CheckRecords(const v1::ChunkPayload& payload, const TransferId&
 void Commands::PutRecords(v1::ChunkPayload payload) {
   for (v1::ChunkRecord& record : *payload.mutable_records()) {
     if (const std::optional<RequestKey> request = ParseRequestKey(record.key())) {
-      if (record.tombstone() || record.life_millis() == 0) {
-        requests_.Erase(*request, changes_);
-        continue;
-      }
+      if (record.tombstone() || record.life_millis() == 0) continue;  // a copy here ends by itself
       std::string_view result;
       ETALON_CHECK(ParseRequestValue(record.value(), &result).ok(), "records are checked before");
       // Life goes on in our own log time.
-      requests_.Put(*request, EndOfLife(state_.log_time(), record.life_millis()), result, changes_);
+      requests_.Put(*request, EndOfLife(state_.log_time(), record.life_millis()), result);
     } else if (record.tombstone()) {
       changes_.batch().Delete(std::move(*record.mutable_key()));
     } else {

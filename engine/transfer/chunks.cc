@@ -9,7 +9,14 @@
 
 namespace etalon::transfer {
 
-// Walks what is to be sent; a deleted key has no value.
+namespace {
+
+// The target journals the results of a chunk by their end of life, so there had better be few.
+std::uint64_t WholeSeconds(std::uint64_t millis) { return (millis + 999) / 1000 * 1000; }
+
+}  // namespace
+
+// Walks what is to be sent; a deleted key has no value, and that of a result is not asked for.
 class ChunkReader::Cursor {
  public:
   virtual ~Cursor() = default;
@@ -20,31 +27,44 @@ class ChunkReader::Cursor {
   virtual void Next() = 0;
 };
 
+// Of each range the records, then the results.
 class ChunkReader::RangeCursor final : public Cursor {
  public:
-  RangeCursor(std::unique_ptr<store::Snapshot> snapshot, std::vector<store::KeyRange> ranges)
-      : snapshot_(std::move(snapshot)), ranges_(std::move(ranges)) {}
+  RangeCursor(std::unique_ptr<store::Snapshot> snapshot, const bucket::RequestIds& requests,
+              std::vector<store::KeyRange> ranges)
+      : snapshot_(std::move(snapshot)), requests_(requests), ranges_(std::move(ranges)) {}
 
   Result<bool> Valid() override {
-    while (true) {
+    while (result_key_.empty()) {
       if (iterator_ != nullptr) {
         if (iterator_->Valid()) return true;
         ETALON_RETURN_IF_ERROR(iterator_->status());
+        if (const auto request = results_->Next()) {
+          result_key_ = bucket::StoreKey(*request);
+          break;
+        }
       }
       if (next_range_ == ranges_.size()) return false;
       const store::KeyRange& range = ranges_[next_range_++];
       iterator_ = snapshot_->NewIterator(range.begin, range.end);
+      results_.emplace(requests_, range);
     }
+    return true;
   }
-  std::string_view key() const override { return iterator_->key(); }
+  std::string_view key() const override {
+    return result_key_.empty() ? iterator_->key() : std::string_view(result_key_);
+  }
   std::optional<std::string_view> value() const override { return iterator_->value(); }
-  void Next() override { iterator_->Next(); }
+  void Next() override { result_key_.empty() ? iterator_->Next() : result_key_.clear(); }
 
  private:
   std::unique_ptr<store::Snapshot> snapshot_;
+  const bucket::RequestIds& requests_;
   std::vector<store::KeyRange> ranges_;
   std::size_t next_range_ = 0;
   std::unique_ptr<store::Iterator> iterator_;
+  std::optional<bucket::RequestIds::Walk> results_;
+  std::string result_key_;  // empty: it stands on none
 };
 
 class ChunkReader::KeyCursor final : public Cursor {
@@ -54,7 +74,7 @@ class ChunkReader::KeyCursor final : public Cursor {
 
   Result<bool> Valid() override {
     if (keys_.empty()) return false;
-    if (!read_) {
+    if (!read_ && !bucket::ParseRequestKey(key())) {
       ETALON_ASSIGN_OR_RETURN(value_, snapshot_->Get(*keys_.begin()));
       read_ = true;
     }
@@ -75,13 +95,17 @@ class ChunkReader::KeyCursor final : public Cursor {
 };
 
 ChunkReader::ChunkReader(std::unique_ptr<store::Snapshot> snapshot,
-                         std::vector<store::KeyRange> ranges, LogTime log_time)
-    : log_time_(log_time),
-      cursor_(std::make_unique<RangeCursor>(std::move(snapshot), std::move(ranges))) {}
+                         const bucket::RequestIds& requests, std::vector<store::KeyRange> ranges,
+                         LogTime log_time)
+    : requests_(requests),
+      log_time_(log_time),
+      cursor_(std::make_unique<RangeCursor>(std::move(snapshot), requests, std::move(ranges))) {}
 
 ChunkReader::ChunkReader(std::unique_ptr<store::Snapshot> snapshot,
+                         const bucket::RequestIds& requests,
                          std::set<std::string, std::less<>> keys, LogTime log_time)
-    : log_time_(log_time),
+    : requests_(requests),
+      log_time_(log_time),
       cursor_(std::make_unique<KeyCursor>(std::move(snapshot), std::move(keys))) {}
 
 ChunkReader::~ChunkReader() = default;
@@ -96,16 +120,16 @@ Result<std::optional<Piece>> ChunkReader::Next(std::size_t chunk_bytes) {
       break;
     }
     const std::string_view key = cursor_->key();
-    std::optional<std::string_view> value = cursor_->value();
+    std::optional<std::string_view> value;
+    std::string result;
     std::uint64_t life = 0;
-    if (value && bucket::ParseRequestKey(key)) {
-      std::string_view result;
-      ETALON_ASSIGN_OR_RETURN(const LogTime end, bucket::ParseRequestValue(*value, &result));
-      if (end > log_time_) {
-        life = end.value() - log_time_.value();
-      } else {
-        value.reset();  // dead: gone, as far as the target is concerned
-      }
+    if (const auto request = bucket::ParseRequestKey(key)) {
+      const auto kept = requests_.Find(*request, log_time_);
+      if (!kept) continue;
+      value = result = bucket::EncodeRequestValue(kept->end, kept->result);
+      life = WholeSeconds(kept->end.value() - log_time_.value());
+    } else {
+      value = cursor_->value();
     }
     const std::size_t size = key.size() + (value ? value->size() : 0);
     if (payload.records_size() == kChunkRecords) break;

@@ -13,6 +13,10 @@
 #include "engine/store/keys.h"
 #include "engine/store/store.h"
 
+namespace etalon::bucket {
+class RequestIds;
+}
+
 namespace etalon::transfer {
 
 // Of keys and values, at most; a larger record is a chunk of its own. Calls wait while one is read
@@ -28,14 +32,15 @@ struct Piece {
 };
 
 // One pass: all records of ranges, or the present value (or tombstone) of each of some keys.
-// Results of request IDs travel with what is left of their life at `log_time`; dead ones stay
-// behind.
+// Results of request IDs are read from `requests`, which outlives the reader, when their turn
+// comes. They travel with what is left of their life at `log_time`, rounded up to seconds; dead
+// ones stay behind.
 class ChunkReader {
  public:
-  ChunkReader(std::unique_ptr<store::Snapshot> snapshot, std::vector<store::KeyRange> ranges,
-              LogTime log_time);
-  ChunkReader(std::unique_ptr<store::Snapshot> snapshot, std::set<std::string, std::less<>> keys,
-              LogTime log_time);
+  ChunkReader(std::unique_ptr<store::Snapshot> snapshot, const bucket::RequestIds& requests,
+              std::vector<store::KeyRange> ranges, LogTime log_time);
+  ChunkReader(std::unique_ptr<store::Snapshot> snapshot, const bucket::RequestIds& requests,
+              std::set<std::string, std::less<>> keys, LogTime log_time);
   ~ChunkReader();
 
   // The next payload, never empty of records; nullopt: everything was read. Not OK: the store
@@ -49,6 +54,7 @@ class ChunkReader {
   class RangeCursor;
   class KeyCursor;
 
+  const bucket::RequestIds& requests_;
   LogTime log_time_;
   std::unique_ptr<Cursor> cursor_;
   bool exhausted_ = false;

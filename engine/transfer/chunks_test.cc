@@ -46,11 +46,12 @@ class Chunks : public ::testing::Test {
   sim::SimDisk disk_;
   store::MemoryStoreFactory factory_;
   std::unique_ptr<store::Store> store_;
+  bucket::RequestIds requests_;
 };
 
 TEST_F(Chunks, TheSnapshotOfExactlyTheBucketsOfTheSet) {
   for (std::uint64_t b = 0; b < 4; ++b) Put(b, "k", "of " + std::to_string(b));
-  ChunkReader reader(store_->NewSnapshot(), RangesOf(0, {1, 3}, kBuckets), LogTime(0));
+  ChunkReader reader(store_->NewSnapshot(), requests_, RangesOf(0, {1, 3}, kBuckets), LogTime(0));
   Put(1, "later", "x");
   const auto chunks = Read(reader);
   ASSERT_EQ(chunks.size(), 1u);
@@ -64,7 +65,7 @@ TEST_F(Chunks, AreBoundedAndALargeRecordIsOneOfItsOwn) {
     Put(1, "a" + std::to_string(i), std::string(kChunkBytes * 2 / 5, 'a'));
   Put(1, "b", std::string(1 << 20, 'b'));
   Put(1, "c", "small");
-  ChunkReader reader(store_->NewSnapshot(), RangesOf(0, {1}, kBuckets), LogTime(0));
+  ChunkReader reader(store_->NewSnapshot(), requests_, RangesOf(0, {1}, kBuckets), LogTime(0));
   const auto chunks = Read(reader);
   ASSERT_EQ(chunks.size(), 7u);
   for (int i = 0; i < 5; ++i) EXPECT_EQ(chunks[i].records_size(), 2);
@@ -75,7 +76,7 @@ TEST_F(Chunks, AreBoundedAndALargeRecordIsOneOfItsOwn) {
 
 TEST_F(Chunks, OfSmallRecordsAreBoundedByTheirNumber) {
   for (int i = 0; i <= kChunkRecords; ++i) Put(1, std::to_string(i), "");
-  ChunkReader reader(store_->NewSnapshot(), RangesOf(0, {1}, kBuckets), LogTime(0));
+  ChunkReader reader(store_->NewSnapshot(), requests_, RangesOf(0, {1}, kBuckets), LogTime(0));
   const auto chunks = Read(reader);
   ASSERT_EQ(chunks.size(), 2u);
   EXPECT_EQ(chunks[0].records_size(), kChunkRecords);
@@ -86,8 +87,8 @@ TEST_F(Chunks, ARoundCarriesPresentValuesAndTombstones) {
   Put(1, "kept", "new");
   const std::string kept = store::DataKey(RoutingValue(1), kBuckets, kSpace, "kept");
   const std::string gone = store::DataKey(RoutingValue(1), kBuckets, kSpace, "gone");
-  ChunkReader reader(store_->NewSnapshot(), std::set<std::string, std::less<>>{kept, gone},
-                     LogTime(0));
+  ChunkReader reader(store_->NewSnapshot(), requests_,
+                     std::set<std::string, std::less<>>{kept, gone}, LogTime(0));
   const auto chunks = Read(reader);
   ASSERT_EQ(chunks.size(), 1u);
   std::map<std::string, v1::ChunkRecord> records;
@@ -97,25 +98,50 @@ TEST_F(Chunks, ARoundCarriesPresentValuesAndTombstones) {
   EXPECT_TRUE(records[gone].tombstone());
 }
 
+bucket::RequestKey Request(std::uint64_t bucket, std::uint64_t sequence) {
+  return {store::PlaceOf(RoutingValue(bucket), kBuckets), 7, sequence};
+}
+
 TEST_F(Chunks, ResultsOfRequestIdsCarryWhatIsLeftOfTheirLife) {
+  Put(1, "k", "v");
   for (const std::uint64_t end : {400u, 1000u, 2500u}) {
-    const std::string key = bucket::StoreKey({1, 7, end});
-    store::Batch batch;
-    batch.Put(key, bucket::EncodeRequestValue(LogTime(end), "result"));
-    ASSERT_TRUE(store_->Write(std::move(batch)).ok());
+    for (const std::uint64_t b : {1u, 2u, 3u}) requests_.Put(Request(b, end), LogTime(end), "r");
   }
-  const store::KeyRange all = store::DataRange();
-  ChunkReader reader(store_->NewSnapshot(), std::vector<store::KeyRange>{all}, LogTime(1000));
+  ChunkReader reader(store_->NewSnapshot(), requests_, RangesOf(0, {1, 3}, kBuckets),
+                     LogTime(1000));
   const auto chunks = Read(reader);
   ASSERT_EQ(chunks.size(), 1u);
-  ASSERT_EQ(chunks[0].records_size(), 3);
-  EXPECT_TRUE(chunks[0].records(0).tombstone()) << "its life is over";
-  EXPECT_TRUE(chunks[0].records(1).tombstone());
-  EXPECT_EQ(chunks[0].records(2).life_millis(), 1500u);
+  ASSERT_EQ(chunks[0].records_size(), 3) << "the dead stay behind";
+  EXPECT_EQ(chunks[0].records(0).value(), "v");
+  EXPECT_EQ(chunks[0].records(1).key(), bucket::StoreKey(Request(1, 2500)));
+  EXPECT_EQ(chunks[0].records(1).value(), bucket::EncodeRequestValue(LogTime(2500), "r"));
+  EXPECT_EQ(chunks[0].records(1).life_millis(), 2000u) << "in whole seconds";
+  EXPECT_EQ(chunks[0].records(2).key(), bucket::StoreKey(Request(3, 2500)));
+}
+
+TEST_F(Chunks, NoResultIsLostBetweenTwo) {
+  for (int i = 0; i <= kChunkRecords; ++i) requests_.Put(Request(1, i), LogTime(1), "");
+  ChunkReader reader(store_->NewSnapshot(), requests_, RangesOf(0, {1}, kBuckets), LogTime(0));
+  const auto chunks = Read(reader);
+  ASSERT_EQ(chunks.size(), 2u);
+  ASSERT_EQ(chunks[1].records_size(), 1);
+  EXPECT_EQ(chunks[1].records(0).key(), bucket::StoreKey(Request(1, kChunkRecords)));
+}
+
+TEST_F(Chunks, ARoundCarriesTheResultsThatItNames) {
+  for (const std::uint64_t sequence : {1u, 2u}) requests_.Put(Request(1, sequence), LogTime(9), "");
+  std::set<std::string, std::less<>> keys{bucket::StoreKey(Request(1, 2)),
+                                          bucket::StoreKey(Request(1, 3))};
+  ChunkReader reader(store_->NewSnapshot(), requests_, std::move(keys), LogTime(0));
+  const auto chunks = Read(reader);
+  ASSERT_EQ(chunks.size(), 1u);
+  ASSERT_EQ(chunks[0].records_size(), 1);
+  EXPECT_EQ(chunks[0].records(0).key(), bucket::StoreKey(Request(1, 2)));
+  EXPECT_FALSE(chunks[0].records(0).tombstone());
 }
 
 TEST_F(Chunks, NothingIsNoChunk) {
-  ChunkReader reader(store_->NewSnapshot(), RangesOf(0, {1}, kBuckets), LogTime(0));
+  ChunkReader reader(store_->NewSnapshot(), requests_, RangesOf(0, {1}, kBuckets), LogTime(0));
   EXPECT_TRUE(Read(reader).empty());
 }
 

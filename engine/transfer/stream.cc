@@ -16,7 +16,7 @@ Stream::Stream(const bucket::StateMachine& state, const store::Store& store,
       options_(options),
       id_(transfer.id),
       reader_(std::make_unique<ChunkReader>(
-          store.NewSnapshot(),
+          store.NewSnapshot(), state.requests(),
           RangesOf(transfer.level, Numbers(transfer.set), state.bucket_count()), state.log_time())),
       window_(window),
       meter_(options.assumed_rate),
@@ -62,8 +62,8 @@ Status Stream::BeginRound() {
   round_records_ = 0;
   ++rounds_;
   last_round_ = finishing_;
-  reader_ = std::make_unique<ChunkReader>(store_.NewSnapshot(), std::exchange(dirty_, {}),
-                                          state_.log_time());
+  reader_ = std::make_unique<ChunkReader>(store_.NewSnapshot(), state_.requests(),
+                                          std::exchange(dirty_, {}), state_.log_time());
   dirty_key_bytes_ = 0;
   return OkStatus();
 }

@@ -6,22 +6,10 @@ namespace etalon::sim {
 
 namespace {
 
-// Steps over the results of request IDs: they end by the log time of each shard.
-void SkipResults(store::Iterator& it, std::uint32_t bucket_count) {
-  while (it.Valid()) {
-    const auto parts = store::ParseDataKey(it.key(), bucket_count);
-    if (!parts.ok() || parts->space != store::kRequestSpace) return;
-    it.Next();
-  }
-}
-
 bool SameRecords(const storage::Shard& a, const storage::Shard& b, const store::KeyRange& range) {
-  const std::uint32_t count = a.state().bucket_count();
   const auto one = a.store().NewSnapshot()->NewIterator(range.begin, range.end);
   const auto other = b.store().NewSnapshot()->NewIterator(range.begin, range.end);
   for (;; one->Next(), other->Next()) {
-    SkipResults(*one, count);
-    SkipResults(*other, count);
     if (!one->Valid() || !other->Valid()) return one->Valid() == other->Valid();
     if (one->key() != other->key() || one->value() != other->value()) return false;
   }

@@ -291,7 +291,7 @@ std::size_t Shard::RecordsInStore() const {
   for (auto it = snapshot->NewIterator(all.begin, all.end); it->Valid(); it->Next()) {
     const auto parts = store::ParseDataKey(it->key(), state_->bucket_count());
     ETALON_CHECK(parts.ok(), "a key in the store is damaged");
-    if (parts->space != store::kRequestSpace) ++records;
+    ++records;
   }
   return records;
 }
