@@ -12,7 +12,7 @@ warmUpSeconds: 0.1
 keys: 1000
 points: [{outstanding: 8}, {outstanding: 8, transport: unary, gets: 1, txns: 1}, {outstanding: 8, rate: 200}]'
 scenario reshard 'kind: reshard
-system: {shards: 2, buckets: 30}
+system: {shards: 2, buckets: 30, maxTransferBytesPerSecond: 10Mi}
 bucketBytes: 10Ki
 secondsBefore: 0.5'
 scenario discovery 'kind: discovery

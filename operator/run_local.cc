@@ -18,7 +18,7 @@ namespace etalon::controller {
 namespace {
 
 constexpr std::size_t kAdminThreads = 16;
-constexpr Duration kLookAtManifest = std::chrono::milliseconds(50);  // one system call
+constexpr Duration kLookAtManifest = std::chrono::milliseconds(50);    // one system call
 constexpr Duration kLookAtProcesses = std::chrono::milliseconds(200);  // a file for each
 // No API server has to be spared here, and a new shard takes half a dozen rounds.
 constexpr NodeOptions kNodeOptions{.after_action = std::chrono::milliseconds(20)};
@@ -61,15 +61,15 @@ int RunLocal(LocalFlags flags, LogLevel level, rpc::Signals* signals) {
     context.collection = platform.collection();
     write("status.json", StatusJson(shown, context));
   };
-  Node node(
-      clock, loop, Random(OsSeed()), log, platform, *admin, kNodeOptions, [&](const Report& report) {
-        std::string now =
-            EndpointsJson(context.collection_name, platform.collection(), platform.Endpoints());
-        if (now != endpoints) write("endpoints.json", endpoints = std::move(now));
-        if (report == shown) return;
-        shown = report;
-        show();
-      });
+  Node node(clock, loop, Random(OsSeed()), log, platform, *admin, kNodeOptions,
+            [&](const Report& report) {
+              std::string now = EndpointsJson(context.collection_name, platform.collection(),
+                                              platform.Endpoints());
+              if (now != endpoints) write("endpoints.json", endpoints = std::move(now));
+              if (report == shown) return;
+              shown = report;
+              show();
+            });
   std::function<void()> follow = [&] {
     if (manifest.Poll()) {
       context.manifest_errors = manifest.errors();

@@ -132,7 +132,7 @@ Status Collection::SetShards(int shards) {
 Status Collection::WriteManifest() const {
   // Routers learn a new topology while they run: a client that knows but one would miss it while it
   // starts again, and that would be all that a resharding shows.
-  const std::string text = fmt::format(
+  std::string text = fmt::format(
       "apiVersion: sharding.etalon.dev/v1alpha1\n"
       "kind: ShardedCollection\n"
       "metadata: {{name: bench}}\n"
@@ -145,6 +145,10 @@ Status Collection::WriteManifest() const {
       "  spaces: [{{name: load}}]\n"
       "  router: {{replicas: {}, configUpdate: Live}}\n",
       spec_.shards, spec_.buckets, spec_.replicas, spec_.routers);
+  if (spec_.transfer_bytes_per_second != 0) {
+    text += fmt::format("  rebalancing: {{maxTransferBytesPerSecond: {}}}\n",
+                        spec_.transfer_bytes_per_second);
+  }
   return controller::ReplaceFile(dir_ + "/collection.yaml", text);
 }
 

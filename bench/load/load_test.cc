@@ -118,6 +118,17 @@ TEST(Report, SaysWhatACallCosts) {
   EXPECT_EQ(ToJson(report)["processes"]["router-0"]["cpuMicrosPerCall"], 1000.0);
 }
 
+TEST(Report, SumsWhatStoragesCost) {
+  Report report;
+  report.measured.seconds = 1;
+  for (int i = 0; i < 1000; ++i) report.measured.by_kind[1].Add(microseconds(1));
+  for (const char* name : {"b-shard-0-0", "b-shard-0-1", "b-router-0"}) {
+    report.before[name] = {10, 0};
+    report.after[name] = {11, 0};
+  }
+  EXPECT_EQ(ToJson(report)["cpuMicrosPerCall"], Json({{"storages", 2000.0}, {"router", 1000.0}}));
+}
+
 TEST(Report, ALoadIsNamedByWhatItIs) {
   CallsPoint point;
   EXPECT_EQ(point.Name(), "put, 64 outstanding");

@@ -62,6 +62,13 @@ std::string Load(const DriverOptions& d) {
          (d.transport == Transport::kUnary ? " unary callers" : " outstanding");
 }
 
+// Rounds are compared by these: which replica leads differs from one to the next.
+const char* PartOf(const std::string& process) {
+  if (process == "etalon-bench") return "load generator";
+  if (process == "operator") return "operator";
+  return process.find("router") != std::string::npos ? "router" : "storages";
+}
+
 }  // namespace
 
 std::string CallsPoint::Name() const { return Mix(workload) + ", " + Load(driver); }
@@ -137,6 +144,8 @@ Json ToJson(const Report& r) {
     out["processes"][name] = {{"cores", cost.cores},
                               {"cpuMicrosPerCall", cost.micros_a_call},
                               {"residentBytes", cost.resident_bytes}};
+    Json& part = out["cpuMicrosPerCall"][PartOf(name)];
+    part = (part.is_null() ? 0 : part.get<double>()) + cost.micros_a_call;
   }
   return out;
 }

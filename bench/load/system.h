@@ -16,6 +16,7 @@ struct SystemSpec {
   int replicas = 1;  // a shard; peers have one
   int routers = 1;   // where there are any
   std::uint32_t buckets = 3000;
+  std::uint64_t transfer_bytes_per_second = 0;  // of each shard of ours; 0: the default
 };
 
 struct Moves {

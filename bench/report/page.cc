@@ -141,15 +141,9 @@ BarChart CpuByProcess(const ScenarioResults& scenario) {
     for (const std::string& system : SystemsOf(scenario)) {
       const Json* point = FindPoint(scenario.by_system.at(system), name);
       if (point == nullptr || (*point)["rate"] != 0) continue;
-      BarChart::Bar bar{system + ": " + name, {0, 0, 0, 0}};
-      const Json processes = point->value("processes", Json::object());
-      for (const auto& [process, cost] : processes.items()) {
-        const std::size_t part = process == "etalon-bench"                     ? 2
-                                 : process == "operator"                       ? 3
-                                 : process.find("router") != std::string::npos ? 0
-                                                                               : 1;
-        bar.parts[part] += cost["cpuMicrosPerCall"].get<double>();
-      }
+      BarChart::Bar bar{system + ": " + name, {}};
+      const Json costs = point->value("cpuMicrosPerCall", Json::object());
+      for (const std::string& part : chart.parts) bar.parts.push_back(costs.value(part, 0.0));
       chart.bars.push_back(std::move(bar));
     }
   }

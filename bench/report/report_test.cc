@@ -93,7 +93,7 @@ Json Point(double rate) {
       {"all",
        {{"callsPerSecond", rate}, {"p50Micros", 1000}, {"p99Micros", 2000}, {"p999Micros", 3000}}},
       {"errors", Json::object()},
-      {"processes", {{"bench-router-0", {{"cpuMicrosPerCall", 5}}}}}};
+      {"cpuMicrosPerCall", {{"router", 5}}}};
 }
 
 TEST(Page, HasRoundsRatiosAndErrors) {

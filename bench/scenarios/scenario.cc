@@ -24,6 +24,7 @@ SystemSpec ReadSystem(YamlReader reader) {
   out.replicas = static_cast<int>(reader.Number("replicas", 1, 1, 5));
   out.routers = static_cast<int>(reader.Number("routers", 1, 1, 64));
   out.buckets = static_cast<std::uint32_t>(reader.Number("buckets", 3000, 1, 1 << 20));
+  out.transfer_bytes_per_second = reader.Quantity("maxTransferBytesPerSecond", 0);
   reader.Finish();
   return out;
 }

@@ -96,14 +96,17 @@ Result<v1::RouterInfoResponse> RouterClient::Info(Duration timeout, const std::s
   return AskUnary(impl_->connection.stub(), &RouterStub::Info, request, timeout);
 }
 Status RouterClient::Sync(Duration timeout) {
-  return Unwrapped(CallUnary(impl_->connection.stub(), &RouterStub::Sync, v1::SyncRequest(), timeout)).status();
+  return Unwrapped(
+             CallUnary(impl_->connection.stub(), &RouterStub::Sync, v1::SyncRequest(), timeout))
+      .status();
 }
 Result<v1::DescribeCollectionResponse> RouterClient::DescribeCollection(Duration timeout) {
   return Unwrapped(CallUnary(impl_->connection.stub(), &RouterStub::DescribeCollection,
                              v1::DescribeCollectionRequest(), timeout));
 }
 Status RouterClient::ApplyTopology(const v1::Topology& topology, Duration timeout) {
-  return CallUnary(impl_->connection.stub(), &RouterStub::ApplyTopology, topology, timeout).status();
+  return CallUnary(impl_->connection.stub(), &RouterStub::ApplyTopology, topology, timeout)
+      .status();
 }
 
 }  // namespace etalon::rpc

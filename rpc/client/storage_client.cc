@@ -42,7 +42,8 @@ Status StorageClient::Recover(const v1::RecoverRequest& request, Duration timeou
 }
 Status StorageClient::ReleaseQuarantine(const v1::ReleaseQuarantineRequest& request,
                                         Duration timeout) {
-  return CallUnary(impl_->connection.stub(), &AdminStub::ReleaseQuarantine, request, timeout).status();
+  return CallUnary(impl_->connection.stub(), &AdminStub::ReleaseQuarantine, request, timeout)
+      .status();
 }
 Result<v1::SplitTask> StorageClient::Split(const v1::SplitRequest& request, Duration timeout) {
   return CallUnary(impl_->connection.stub(), &AdminStub::Split, request, timeout);
@@ -56,7 +57,8 @@ Result<v1::SplitTask> StorageClient::AbortSplit(const v1::AbortSplitRequest& req
   return CallUnary(impl_->connection.stub(), &AdminStub::AbortSplit, request, timeout);
 }
 Status StorageClient::Retire(Duration timeout) {
-  return CallUnary(impl_->connection.stub(), &AdminStub::Retire, v1::RetireRequest(), timeout).status();
+  return CallUnary(impl_->connection.stub(), &AdminStub::Retire, v1::RetireRequest(), timeout)
+      .status();
 }
 Status StorageClient::Pin(const v1::PinRequest& request, Duration timeout) {
   return CallUnary(impl_->connection.stub(), &AdminStub::Pin, request, timeout).status();
@@ -68,10 +70,13 @@ Result<v1::SendResponse> StorageClient::Send(const v1::SendRequest& request, Dur
   return CallUnary(impl_->connection.stub(), &AdminStub::Send, request, timeout);
 }
 Result<v1::RebalancerStateResponse> StorageClient::RebalancerState(Duration timeout) {
-  return AskUnary(impl_->connection.stub(), &AdminStub::RebalancerState, v1::RebalancerStateRequest(), timeout);
+  return AskUnary(impl_->connection.stub(), &AdminStub::RebalancerState,
+                  v1::RebalancerStateRequest(), timeout);
 }
 Status StorageClient::Checkpoint(Duration timeout) {
-  return CallUnary(impl_->connection.stub(), &AdminStub::Checkpoint, v1::CheckpointRequest(), timeout).status();
+  return CallUnary(impl_->connection.stub(), &AdminStub::Checkpoint, v1::CheckpointRequest(),
+                   timeout)
+      .status();
 }
 Result<v1::ChecksumResponse> StorageClient::Checksum(const v1::ChecksumRequest& request,
                                                      Duration timeout) {
