@@ -230,17 +230,21 @@ TEST_F(StorageServices, AdminIsReachedAsSoonAsItIsBack) {
   rpc::StorageClient client(address_);
   for (int i = 0; i < 3; ++i) ASSERT_EQ(client.Info(kLong).status().code(), Code::kUnavailable);
   Process again{"s-0"};
+  again.on_message = [&again](const Process::Message& message) {
+    v1::NodeMessage in;
+    ASSERT_TRUE(in.ParseFromString(message.bytes));
+    v1::NodeMessage out;
+    out.mutable_admin_reply()->set_id(in.admin_call().id());
+    out.mutable_admin_reply()->mutable_response()->mutable_done();
+    again.net().Send(message.from, message.lane, out.SerializeAsString());
+  };
   AdminService admin(again.endpoint(), kCollection);
   auto server = rpc::Server::Start({.listen = address_, .health_listen = "", .limits = {}},
                                    again.endpoint()->loop(), {&admin});
   ASSERT_TRUE(server.ok()) << server.status().ToString();
-  Status asked;
-  for (int i = 0; i < 200; ++i) {
-    asked = client.Retire(std::chrono::milliseconds(100));
-    if (asked.code() != Code::kUnavailable) break;
-  }
-  EXPECT_EQ(asked.code(), Code::kDeadlineExceeded) << "its node is mute";
-  EXPECT_EQ(again.Wait(1).size(), 1u);
+  Status asked = client.Retire(kLong);
+  for (int i = 0; i < 300 && !asked.ok(); ++i) asked = client.Retire(kLong);
+  EXPECT_TRUE(asked.ok()) << asked.ToString();
   (*server)->Stop(std::chrono::seconds(1));
 }
 
