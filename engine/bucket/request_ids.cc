@@ -151,15 +151,14 @@ LogTime RequestIds::Remember(const RequestKey& key, LogTime end, std::string_vie
   size_ += is_new;
   if (!is_new) group->results.erase(key);
   if (!result.empty()) group->results.emplace(key, result);
-  // Else the list of the older result would outlast that of the newer, and a start bring it back.
-  return known->second = std::max(known->second, end);
+  return is_new ? LogTime() : std::exchange(known->second, end);
 }
 
 void RequestIds::Drop(const RequestKey& key, LogTime end) {
   Group* group = FindGroup(key.place);
   if (group == nullptr) return;
   const auto known = group->ends.find(key);
-  if (known == group->ends.end() || known->second != end) return;
+  if (known == group->ends.end() || known->second > end) return;
   group->ends.erase(known);
   group->results.erase(key);
   --size_;
@@ -180,7 +179,7 @@ void RequestIds::Drop(Places places) {
 RequestIds::Walk::Walk(const RequestIds& ids, const store::KeyRange& range)
     : ids_(ids), places_(PlacesOf(range)), next_group_(GroupOf(places_.first)) {}
 
-std::optional<RequestKey> RequestIds::Walk::Next() {
+std::optional<RequestKey> RequestIds::Walk::Next(LogTime now) {
   while (left_.empty()) {
     if (next_group_ >= ids_.groups_.size() || next_group_ > GroupOf(places_.last)) {
       return std::nullopt;
@@ -189,7 +188,7 @@ std::optional<RequestKey> RequestIds::Walk::Next() {
     if (group == nullptr) continue;
     // In any order: they leave the heap in theirs.
     for (const auto& [key, end] : group->ends) {
-      if (places_.Contains(key)) left_.push_back(key);
+      if (places_.Contains(key) && end > now) left_.push_back(key);
     }
     std::make_heap(left_.begin(), left_.end(), std::greater<>());
   }
@@ -202,11 +201,20 @@ std::optional<RequestKey> RequestIds::Walk::Next() {
 // ---- the journal
 
 void RequestIds::Put(const RequestKey& key, LogTime end, std::string_view result) {
-  Fresh& fresh = fresh_[Remember(key, end, result)];
+  // Its list stays as long as what it replaces lives, or a start would bring that back.
+  LogTime listed_until = std::max(end, Remember(key, end, result));
+  // And the lists of one entry are replayed by their ends.
+  if (const auto it = listed_later_.find(key); it != listed_later_.end()) {
+    listed_until = std::max(listed_until, it->second);
+  }
+  if (listed_until != end) listed_later_[key] = listed_until;
+  Fresh& fresh = fresh_[listed_until];
   fresh.list.keys.push_back(key);
-  fresh.bytes += result.empty() ? kSuccess : kResult;
+  const bool plain = result.empty() && end == listed_until;
+  fresh.bytes += plain ? kSuccess : kResult;
   PutKey(&fresh.bytes, key);
-  if (result.empty()) return;
+  if (plain) return;
+  PutBe64(&fresh.bytes, end.value());
   PutBe32(&fresh.bytes, static_cast<std::uint32_t>(result.size()));
   fresh.bytes += result;
 }
@@ -232,6 +240,7 @@ void RequestIds::EndEntry(LogIndex index, Changes& changes) {
     lists_.emplace_hint(lists_.end(), std::pair(end, index), std::move(fresh.list));
   }
   fresh_.clear();
+  listed_later_.clear();
 }
 
 void RequestIds::Expire(LogTime now, std::size_t enough, Changes& changes) {
@@ -244,10 +253,10 @@ void RequestIds::Expire(LogTime now, std::size_t enough, Changes& changes) {
     ReadAhead(list.keys);
     for (const RequestKey& key : list.keys) {
       Drop(key, end);
-      if (list.of_records) changes.batch().Delete(StoreKey(key));
+      if (list.records != 0) changes.batch().Delete(StoreKey(key));
     }
-    changes.batch().Delete(ListKey(list.of_records ? kIndexOfRecords : kJournal, end, entry));
-    removed += std::max<std::size_t>(list.keys.size(), 1);
+    changes.batch().Delete(ListKey(list.records != 0 ? kIndexOfRecords : kJournal, end, entry));
+    removed += std::max<std::size_t>({list.keys.size(), list.records, 1});
   }
 }
 
@@ -274,10 +283,12 @@ Status RequestIds::Replay(LogTime end, LogIndex entry, std::string_view in) {
       continue;
     }
     RequestKey key;
+    std::uint64_t own_end = end.value();
     std::uint32_t size = 0;
     if ((kind != kSuccess && kind != kResult) || !GetKey(&in, &key)) return Damaged();
-    if (kind == kResult && (!GetBe32(&in, &size) || size > in.size())) return Damaged();
-    Remember(key, end, in.substr(0, size));
+    if (kind == kResult && (!GetBe64(&in, &own_end) || !GetBe32(&in, &size))) return Damaged();
+    if (own_end > end.value() || size > in.size()) return Damaged();
+    Remember(key, LogTime(own_end), in.substr(0, size));
     in.remove_prefix(size);
     list.keys.push_back(key);
   }
@@ -290,8 +301,8 @@ Status RequestIds::LoadRecords(const store::Snapshot& snapshot) {
   ETALON_ASSIGN_OR_RETURN(const StoredLists lists, ReadLists(snapshot, kIndexOfRecords));
   for (const auto& [name, bytes] : lists) {
     List& list = lists_[{name.second, name.first}];
-    list.of_records = true;
-    for (std::string_view in = bytes; !in.empty();) {
+    // All are counted: which of them are left depends on when this replica has started.
+    for (std::string_view in = bytes; !in.empty(); ++list.records) {
       RequestKey key;
       if (!GetKey(&in, &key)) return Damaged();
       ETALON_ASSIGN_OR_RETURN(const std::optional<std::string> value, snapshot.Get(StoreKey(key)));

@@ -70,12 +70,12 @@ class RequestIds {
     std::string_view result;  // a serialized v1::RequestResult; good until the next change
   };
 
-  // The IDs of a range of store keys, ascending, while they change: those of one bucket of level 0
-  // are as they were when the walk came to it.
+  // The IDs of a range of store keys, ascending, while they change: of one bucket of level 0 those
+  // that were live when the walk came to it.
   class Walk {
    public:
     Walk(const RequestIds& ids, const store::KeyRange& range);
-    std::optional<RequestKey> Next();  // nullopt: that was all
+    std::optional<RequestKey> Next(LogTime now);  // nullopt: that was all
 
    private:
     const RequestIds& ids_;
@@ -94,9 +94,9 @@ class RequestIds {
   std::optional<Kept> Find(const RequestKey& key, LogTime now) const;
   std::size_t size() const { return size_; }  // with some whose life is over
 
-  // Replaces what the ID had before, and lives at least as long as that.
+  // Replaces what the ID had before.
   void Put(const RequestKey& key, LogTime end, std::string_view result);
-  // The results of this range of store keys go with its records.
+  // The results of this range of store keys go with its records. No Put follows in the same entry.
   void Forget(const store::KeyRange& range);
   // What Put and Forget were told since the last time belongs to this entry. After each one.
   void EndEntry(LogIndex index, Changes& changes);
@@ -113,7 +113,7 @@ class RequestIds {
   };
   struct List {
     std::vector<RequestKey> keys;
-    bool of_records = false;  // see LoadRecords
+    std::size_t records = 0;  // not 0: it is of LoadRecords, and names so many
   };
   struct Fresh {
     List list;
@@ -122,8 +122,9 @@ class RequestIds {
 
   static std::size_t GroupOf(std::uint64_t place) { return place >> 32; }
   Group* FindGroup(std::uint64_t place) const;  // null: it would be empty
-  LogTime Remember(const RequestKey& key, LogTime end, std::string_view result);  // its end
-  void Drop(const RequestKey& key, LogTime end);  // if that is its end
+  // Returns the end that the ID had before, if any.
+  LogTime Remember(const RequestKey& key, LogTime end, std::string_view result);
+  void Drop(const RequestKey& key, LogTime end);  // unless it lives longer
   void Drop(Places places);
   Status LoadRecords(const store::Snapshot& snapshot);
   Status Replay(LogTime end, LogIndex entry, std::string_view bytes);
@@ -132,6 +133,7 @@ class RequestIds {
   std::size_t size_ = 0;
   std::map<LogTime, Fresh> fresh_;                      // of the entry under way, by end of life
   std::map<std::pair<LogTime, LogIndex>, List> lists_;  // of all others
+  std::map<RequestKey, LogTime> listed_later_;  // in `fresh_`, under another end than their own
 };
 
 }  // namespace etalon::bucket

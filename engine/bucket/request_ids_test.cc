@@ -1,6 +1,7 @@
 #include "engine/bucket/request_ids.h"
 
 #include "common/bytes.h"
+#include "common/random.h"
 #include "engine/bucket/testing.h"
 
 namespace etalon::bucket::testing {
@@ -261,7 +262,7 @@ v1::ChunkPayload OneResult(const v1::Call& call, std::uint64_t life_millis, Reas
 }
 
 // Each apply is compared with a restart: the older list must not bring the older result back.
-TEST(RequestIdsTest, OneThatArrivesAgainReplacesTheFirstAndLivesAsLong) {
+TEST(RequestIdsTest, OneThatArrivesAgainReplacesTheFirst) {
   const v1::Call call = WithId(PutCall(1, "k", "v"), 7, 1);
   const TransferId x{kA, Term(1), LogIndex(9)};
   Shard b(kB);
@@ -272,9 +273,78 @@ TEST(RequestIdsTest, OneThatArrivesAgainReplacesTheFirstAndLivesAsLong) {
   ASSERT_TRUE(b.Do(cutter.Cut(OneResult(call, 1000, Reason::kKeyExists))).ok());
   ASSERT_TRUE(b.Do(cutter.Cut(OneResult(call, 10, Reason::kNone), true)).ok());
   ASSERT_TRUE(b.Do(StepCommand(v1::TransferStep::ACTIVATE, x)).ok());
-  b.now += 999;
+  b.now += 9;
   EXPECT_TRUE(b.Do(call).status.ok());
   EXPECT_EQ(b.Get(1, "k"), std::nullopt) << "it is not applied again";
+  b.now += 1;
+  b.DoAll({});
+  EXPECT_EQ(Results(b), 0u);
+  b.now += 990;
+  b.DoAll({});
+  EXPECT_EQ(b.sm->live_request_ids() + Stored(b), 0u);
+}
+
+TEST(RequestIdsTest, ATombstoneOrADeadOneRemovesItAtTheTarget) {
+  const v1::Call call = WithId(PutCall(1, "k", "v"), 7, 1);
+  const TransferId x{kA, Term(1), LogIndex(9)};
+  Shard b(kB);
+  ChunkCutter cutter(x);
+  ASSERT_TRUE(b.Do(ReceivingCommand(x, 0, {{1, 1}})).ok());
+  for (const bool tombstone : {false, true}) {
+    v1::ChunkPayload payload = OneResult(call, 10, Reason::kNone);
+    ASSERT_TRUE(b.Do(cutter.Cut(payload)).ok());
+    EXPECT_EQ(Results(b), 1u);
+    payload.mutable_records(0)->set_tombstone(tombstone);
+    if (!tombstone) payload.mutable_records(0)->set_life_millis(0);
+    ASSERT_TRUE(b.Do(cutter.Cut(payload)).ok());
+    EXPECT_EQ(Results(b), 0u);
+  }
+}
+
+// Whatever is put, forgotten and expired in whatever order: a map says what is live, and a replica
+// that starts anew before every entry writes what one does that never stops.
+TEST(RequestIdsTest, TheJournalIsAsGoodAsMemory) {
+  for (std::uint64_t seed = 0; seed < 100; ++seed) {
+    Random random(seed);
+    MapStore stores[2];
+    RequestIds replicas[2];
+    std::map<RequestKey, std::pair<LogTime, std::string>> model;
+    std::uint64_t now = 1;
+    for (std::uint64_t entry = 1; entry < 100; ++entry) {
+      replicas[1] = RequestIds();
+      ASSERT_TRUE(replicas[1].Load(stores[1]).ok());
+      now += random.Below(5);
+      Changes changes[2];
+      const std::size_t enough = random.Below(4);
+      for (int r : {0, 1}) replicas[r].Expire(LogTime(now), enough, changes[r]);
+      for (std::uint64_t n = random.Below(4); n > 0; --n) {
+        const RoutingValue value(random.Below(2));
+        const RequestKey key{store::PlaceOf(value, kBuckets), 7, random.Below(3)};
+        const LogTime end(now + random.Below(40));
+        const std::string result(random.Below(2), 'r');
+        model[key] = {end, result};
+        for (RequestIds& ids : replicas) ids.Put(key, end, result);
+      }
+      if (random.Below(10) == 0) {
+        const store::KeyRange range = store::BucketRange({0, 1}, kBuckets);
+        std::erase_if(model, [&](const auto& id) { return range.Contains(StoreKey(id.first)); });
+        for (RequestIds& ids : replicas) ids.Forget(range);
+      }
+      for (int r : {0, 1}) {
+        replicas[r].EndEntry(LogIndex(entry), changes[r]);
+        ASSERT_TRUE(stores[r].Write(std::move(changes[r].batch())).ok());
+        std::map<RequestKey, std::pair<LogTime, std::string>> live;
+        RequestIds::Walk walk(replicas[r], store::DataRange());
+        while (const auto key = walk.Next(LogTime(now))) {
+          const auto kept = replicas[r].Find(*key, LogTime(now));
+          live[*key] = {kept->end, std::string(kept->result)};
+        }
+        std::erase_if(model, [&](const auto& id) { return id.second.first <= LogTime(now); });
+        ASSERT_EQ(live, model) << "seed " << seed << ", entry " << entry << ", replica " << r;
+      }
+      ASSERT_EQ(stores[0].map, stores[1].map) << "seed " << seed << ", entry " << entry;
+    }
+  }
 }
 
 TEST(RequestIdsTest, AnEntryWritesOneListAndNoRecordForItsResults) {
@@ -300,7 +370,7 @@ TEST(RequestIdsTest, AWalkIsInOrderAndEndsThoughResultsKeepComing) {
   }
   RequestIds::Walk walk(ids, store::BucketRange({1, 1}, kBuckets));
   std::vector<RequestKey> found;
-  while (const auto next = walk.Next()) {
+  while (const auto next = walk.Next(LogTime(0))) {
     found.push_back(*next);
     ASSERT_LE(found.size(), wanted.size());
     ids.Put(key(1, 100 + found.size()), LogTime(5), "");
@@ -335,6 +405,21 @@ TEST(RequestIdsTest, ResultsThatAnOlderProgramKeptAsRecordsCountUntilTheyExpire)
   s.DoAll({});
   EXPECT_EQ(s.sm->live_request_ids(), 0u);
   EXPECT_EQ(Stored(s), 0u);
+}
+
+// Or it would matter whether a replica has started before or after their bucket left.
+TEST(RequestIdsTest, ListsOfAnOlderProgramAreCountedWithWhatIsGone) {
+  Shard s;
+  for (const std::uint64_t entry : {1u, 2u}) {
+    std::string name = store::MetaKey("state/request/");
+    PutBe64(&name, 1500);
+    PutBe64(&name, entry);
+    s.store.map[name] = std::string(100 * sizeof(RequestKey), '\0');
+  }
+  s.Restart();
+  s.now = 1500;
+  s.DoAll({});
+  EXPECT_EQ(Stored(s), 1u);
 }
 
 TEST(RequestIdsTest, AListThatIsCutOrOfAnUnknownKindIsDamage) {

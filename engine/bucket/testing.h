@@ -295,9 +295,9 @@ inline v1::BucketCounts Recount(const BucketTable::Rows& rows) {
 inline std::map<RequestKey, std::pair<LogTime, std::string>> LiveResults(const StateMachine& sm) {
   std::map<RequestKey, std::pair<LogTime, std::string>> all;
   RequestIds::Walk walk(sm.requests(), store::DataRange());
-  while (const auto key = walk.Next()) {
+  while (const auto key = walk.Next(sm.log_time())) {
     const auto kept = sm.requests().Find(*key, sm.log_time());
-    if (kept) all[*key] = {kept->end, std::string(kept->result)};
+    all[*key] = {kept->end, std::string(kept->result)};
   }
   return all;
 }
@@ -423,9 +423,8 @@ class Shard {
         record.set_value(it->second);
       }
       RequestIds::Walk results(sm->requests(), range);
-      while (const auto key = results.Next()) {
+      while (const auto key = results.Next(sm->log_time())) {
         const auto kept = sm->requests().Find(*key, sm->log_time());
-        if (!kept) continue;
         v1::ChunkRecord& record = *payload.add_records();
         record.set_key(StoreKey(*key));
         record.set_value(EncodeRequestValue(kept->end, kept->result));

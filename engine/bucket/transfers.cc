@@ -188,7 +188,11 @@ Status Commands::CheckRecords(const v1::ChunkPayload& payload, const TransferId&
 void Commands::PutRecords(v1::ChunkPayload payload) {
   for (v1::ChunkRecord& record : *payload.mutable_records()) {
     if (const std::optional<RequestKey> request = ParseRequestKey(record.key())) {
-      if (record.tombstone() || record.life_millis() == 0) continue;  // a copy here ends by itself
+      if (record.tombstone() || record.life_millis() == 0) {
+        const LogTime now = state_.log_time();
+        if (requests_.Find(*request, now)) requests_.Put(*request, now, {});  // its life ends here
+        continue;
+      }
       std::string_view result;
       ETALON_CHECK(ParseRequestValue(record.value(), &result).ok(), "records are checked before");
       // Life goes on in our own log time.

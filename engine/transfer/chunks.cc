@@ -21,7 +21,7 @@ class ChunkReader::Cursor {
  public:
   virtual ~Cursor() = default;
   // Stands on a record, or is at the end; not OK: the store failed.
-  virtual Result<bool> Valid() = 0;
+  virtual Result<bool> Valid(LogTime now) = 0;
   virtual std::string_view key() const = 0;
   virtual std::optional<std::string_view> value() const = 0;
   virtual void Next() = 0;
@@ -34,12 +34,12 @@ class ChunkReader::RangeCursor final : public Cursor {
               std::vector<store::KeyRange> ranges)
       : snapshot_(std::move(snapshot)), requests_(requests), ranges_(std::move(ranges)) {}
 
-  Result<bool> Valid() override {
+  Result<bool> Valid(LogTime now) override {
     while (result_key_.empty()) {
       if (iterator_ != nullptr) {
         if (iterator_->Valid()) return true;
         ETALON_RETURN_IF_ERROR(iterator_->status());
-        if (const auto request = results_->Next()) {
+        if (const auto request = results_->Next(now)) {
           result_key_ = bucket::StoreKey(*request);
           break;
         }
@@ -72,7 +72,7 @@ class ChunkReader::KeyCursor final : public Cursor {
   KeyCursor(std::unique_ptr<store::Snapshot> snapshot, std::set<std::string, std::less<>> keys)
       : snapshot_(std::move(snapshot)), keys_(std::move(keys)) {}
 
-  Result<bool> Valid() override {
+  Result<bool> Valid(LogTime) override {
     if (keys_.empty()) return false;
     if (!read_ && !bucket::ParseRequestKey(key())) {
       ETALON_ASSIGN_OR_RETURN(value_, snapshot_->Get(*keys_.begin()));
@@ -95,26 +95,23 @@ class ChunkReader::KeyCursor final : public Cursor {
 };
 
 ChunkReader::ChunkReader(std::unique_ptr<store::Snapshot> snapshot,
-                         const bucket::RequestIds& requests, std::vector<store::KeyRange> ranges,
-                         LogTime log_time)
+                         const bucket::RequestIds& requests, std::vector<store::KeyRange> ranges)
     : requests_(requests),
-      log_time_(log_time),
       cursor_(std::make_unique<RangeCursor>(std::move(snapshot), requests, std::move(ranges))) {}
 
 ChunkReader::ChunkReader(std::unique_ptr<store::Snapshot> snapshot,
                          const bucket::RequestIds& requests,
-                         std::set<std::string, std::less<>> keys, LogTime log_time)
+                         std::set<std::string, std::less<>> keys)
     : requests_(requests),
-      log_time_(log_time),
       cursor_(std::make_unique<KeyCursor>(std::move(snapshot), std::move(keys))) {}
 
 ChunkReader::~ChunkReader() = default;
 
-Result<std::optional<Piece>> ChunkReader::Next(std::size_t chunk_bytes) {
+Result<std::optional<Piece>> ChunkReader::Next(std::size_t chunk_bytes, LogTime now) {
   v1::ChunkPayload payload;
   std::size_t bytes = 0;
   for (;; cursor_->Next()) {
-    ETALON_ASSIGN_OR_RETURN(const bool valid, cursor_->Valid());
+    ETALON_ASSIGN_OR_RETURN(const bool valid, cursor_->Valid(now));
     if (!valid) {
       exhausted_ = true;
       break;
@@ -124,10 +121,10 @@ Result<std::optional<Piece>> ChunkReader::Next(std::size_t chunk_bytes) {
     std::string result;
     std::uint64_t life = 0;
     if (const auto request = bucket::ParseRequestKey(key)) {
-      const auto kept = requests_.Find(*request, log_time_);
-      if (!kept) continue;
-      value = result = bucket::EncodeRequestValue(kept->end, kept->result);
-      life = WholeSeconds(kept->end.value() - log_time_.value());
+      if (const auto kept = requests_.Find(*request, now)) {
+        value = result = bucket::EncodeRequestValue(kept->end, kept->result);
+        life = WholeSeconds(kept->end.value() - now.value());
+      }
     } else {
       value = cursor_->value();
     }

@@ -33,19 +33,19 @@ struct Piece {
 
 // One pass: all records of ranges, or the present value (or tombstone) of each of some keys.
 // Results of request IDs are read from `requests`, which outlives the reader, when their turn
-// comes. They travel with what is left of their life at `log_time`, rounded up to seconds; dead
-// ones stay behind.
+// comes. They travel with what is left of their life then, rounded up to seconds; one that has died
+// since it was found, as a tombstone.
 class ChunkReader {
  public:
   ChunkReader(std::unique_ptr<store::Snapshot> snapshot, const bucket::RequestIds& requests,
-              std::vector<store::KeyRange> ranges, LogTime log_time);
+              std::vector<store::KeyRange> ranges);
   ChunkReader(std::unique_ptr<store::Snapshot> snapshot, const bucket::RequestIds& requests,
-              std::set<std::string, std::less<>> keys, LogTime log_time);
+              std::set<std::string, std::less<>> keys);
   ~ChunkReader();
 
   // The next payload, never empty of records; nullopt: everything was read. Not OK: the store
   // failed.
-  Result<std::optional<Piece>> Next(std::size_t chunk_bytes);
+  Result<std::optional<Piece>> Next(std::size_t chunk_bytes, LogTime now);
   // The last piece was the last: the next call of Next would return nullopt.
   bool exhausted() const { return exhausted_; }
 
@@ -55,7 +55,6 @@ class ChunkReader {
   class KeyCursor;
 
   const bucket::RequestIds& requests_;
-  LogTime log_time_;
   std::unique_ptr<Cursor> cursor_;
   bool exhausted_ = false;
 };

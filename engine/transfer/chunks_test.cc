@@ -29,10 +29,10 @@ class Chunks : public ::testing::Test {
     ASSERT_TRUE(store_->Write(std::move(batch)).ok());
   }
   // All chunks of a reader; the last one says that it is.
-  std::vector<v1::ChunkPayload> Read(ChunkReader& reader) {
+  std::vector<v1::ChunkPayload> Read(ChunkReader& reader, LogTime now = {}) {
     std::vector<v1::ChunkPayload> all;
     while (true) {
-      auto piece = reader.Next(kChunkBytes);
+      auto piece = reader.Next(kChunkBytes, now);
       EXPECT_TRUE(piece.ok());
       if (!*piece) break;
       EXPECT_TRUE(all.emplace_back().ParseFromString((*piece)->payload));
@@ -51,7 +51,7 @@ class Chunks : public ::testing::Test {
 
 TEST_F(Chunks, TheSnapshotOfExactlyTheBucketsOfTheSet) {
   for (std::uint64_t b = 0; b < 4; ++b) Put(b, "k", "of " + std::to_string(b));
-  ChunkReader reader(store_->NewSnapshot(), requests_, RangesOf(0, {1, 3}, kBuckets), LogTime(0));
+  ChunkReader reader(store_->NewSnapshot(), requests_, RangesOf(0, {1, 3}, kBuckets));
   Put(1, "later", "x");
   const auto chunks = Read(reader);
   ASSERT_EQ(chunks.size(), 1u);
@@ -65,7 +65,7 @@ TEST_F(Chunks, AreBoundedAndALargeRecordIsOneOfItsOwn) {
     Put(1, "a" + std::to_string(i), std::string(kChunkBytes * 2 / 5, 'a'));
   Put(1, "b", std::string(1 << 20, 'b'));
   Put(1, "c", "small");
-  ChunkReader reader(store_->NewSnapshot(), requests_, RangesOf(0, {1}, kBuckets), LogTime(0));
+  ChunkReader reader(store_->NewSnapshot(), requests_, RangesOf(0, {1}, kBuckets));
   const auto chunks = Read(reader);
   ASSERT_EQ(chunks.size(), 7u);
   for (int i = 0; i < 5; ++i) EXPECT_EQ(chunks[i].records_size(), 2);
@@ -76,7 +76,7 @@ TEST_F(Chunks, AreBoundedAndALargeRecordIsOneOfItsOwn) {
 
 TEST_F(Chunks, OfSmallRecordsAreBoundedByTheirNumber) {
   for (int i = 0; i <= kChunkRecords; ++i) Put(1, std::to_string(i), "");
-  ChunkReader reader(store_->NewSnapshot(), requests_, RangesOf(0, {1}, kBuckets), LogTime(0));
+  ChunkReader reader(store_->NewSnapshot(), requests_, RangesOf(0, {1}, kBuckets));
   const auto chunks = Read(reader);
   ASSERT_EQ(chunks.size(), 2u);
   EXPECT_EQ(chunks[0].records_size(), kChunkRecords);
@@ -88,7 +88,7 @@ TEST_F(Chunks, ARoundCarriesPresentValuesAndTombstones) {
   const std::string kept = store::DataKey(RoutingValue(1), kBuckets, kSpace, "kept");
   const std::string gone = store::DataKey(RoutingValue(1), kBuckets, kSpace, "gone");
   ChunkReader reader(store_->NewSnapshot(), requests_,
-                     std::set<std::string, std::less<>>{kept, gone}, LogTime(0));
+                     std::set<std::string, std::less<>>{kept, gone});
   const auto chunks = Read(reader);
   ASSERT_EQ(chunks.size(), 1u);
   std::map<std::string, v1::ChunkRecord> records;
@@ -107,9 +107,8 @@ TEST_F(Chunks, ResultsOfRequestIdsCarryWhatIsLeftOfTheirLife) {
   for (const std::uint64_t end : {400u, 1000u, 2500u}) {
     for (const std::uint64_t b : {1u, 2u, 3u}) requests_.Put(Request(b, end), LogTime(end), "r");
   }
-  ChunkReader reader(store_->NewSnapshot(), requests_, RangesOf(0, {1, 3}, kBuckets),
-                     LogTime(1000));
-  const auto chunks = Read(reader);
+  ChunkReader reader(store_->NewSnapshot(), requests_, RangesOf(0, {1, 3}, kBuckets));
+  const auto chunks = Read(reader, LogTime(1000));
   ASSERT_EQ(chunks.size(), 1u);
   ASSERT_EQ(chunks[0].records_size(), 3) << "the dead stay behind";
   EXPECT_EQ(chunks[0].records(0).value(), "v");
@@ -121,7 +120,7 @@ TEST_F(Chunks, ResultsOfRequestIdsCarryWhatIsLeftOfTheirLife) {
 
 TEST_F(Chunks, NoResultIsLostBetweenTwo) {
   for (int i = 0; i <= kChunkRecords; ++i) requests_.Put(Request(1, i), LogTime(1), "");
-  ChunkReader reader(store_->NewSnapshot(), requests_, RangesOf(0, {1}, kBuckets), LogTime(0));
+  ChunkReader reader(store_->NewSnapshot(), requests_, RangesOf(0, {1}, kBuckets));
   const auto chunks = Read(reader);
   ASSERT_EQ(chunks.size(), 2u);
   ASSERT_EQ(chunks[1].records_size(), 1);
@@ -132,16 +131,31 @@ TEST_F(Chunks, ARoundCarriesTheResultsThatItNames) {
   for (const std::uint64_t sequence : {1u, 2u}) requests_.Put(Request(1, sequence), LogTime(9), "");
   std::set<std::string, std::less<>> keys{bucket::StoreKey(Request(1, 2)),
                                           bucket::StoreKey(Request(1, 3))};
-  ChunkReader reader(store_->NewSnapshot(), requests_, std::move(keys), LogTime(0));
+  ChunkReader reader(store_->NewSnapshot(), requests_, std::move(keys));
   const auto chunks = Read(reader);
   ASSERT_EQ(chunks.size(), 1u);
-  ASSERT_EQ(chunks[0].records_size(), 1);
+  ASSERT_EQ(chunks[0].records_size(), 2);
   EXPECT_EQ(chunks[0].records(0).key(), bucket::StoreKey(Request(1, 2)));
   EXPECT_FALSE(chunks[0].records(0).tombstone());
+  EXPECT_TRUE(chunks[0].records(1).tombstone()) << "it is gone";
+}
+
+TEST_F(Chunks, LifeIsWhatIsLeftWhenTheChunkIsCut) {
+  for (const std::uint64_t end : {9000u, 9001u, 9002u})
+    requests_.Put(Request(1, end), LogTime(end), "");
+  ChunkReader reader(store_->NewSnapshot(), requests_, RangesOf(0, {1}, kBuckets));
+  const auto next = [&](std::uint64_t now) {
+    v1::ChunkPayload payload;
+    EXPECT_TRUE(payload.ParseFromString(reader.Next(1, LogTime(now)).value().value().payload));
+    return payload.records(0);
+  };
+  EXPECT_EQ(next(0).life_millis(), 9000u);
+  EXPECT_EQ(next(7001).life_millis(), 2000u);
+  EXPECT_TRUE(next(9002).tombstone());
 }
 
 TEST_F(Chunks, NothingIsNoChunk) {
-  ChunkReader reader(store_->NewSnapshot(), requests_, RangesOf(0, {1}, kBuckets), LogTime(0));
+  ChunkReader reader(store_->NewSnapshot(), requests_, RangesOf(0, {1}, kBuckets));
   EXPECT_TRUE(Read(reader).empty());
 }
 

@@ -17,7 +17,7 @@ Stream::Stream(const bucket::StateMachine& state, const store::Store& store,
       id_(transfer.id),
       reader_(std::make_unique<ChunkReader>(
           store.NewSnapshot(), state.requests(),
-          RangesOf(transfer.level, Numbers(transfer.set), state.bucket_count()), state.log_time())),
+          RangesOf(transfer.level, Numbers(transfer.set), state.bucket_count()))),
       window_(window),
       meter_(options.assumed_rate),
       resend_(options.resend_after, options.resend_cap) {}
@@ -63,13 +63,14 @@ Status Stream::BeginRound() {
   ++rounds_;
   last_round_ = finishing_;
   reader_ = std::make_unique<ChunkReader>(store_.NewSnapshot(), state_.requests(),
-                                          std::exchange(dirty_, {}), state_.log_time());
+                                          std::exchange(dirty_, {}));
   dirty_key_bytes_ = 0;
   return OkStatus();
 }
 
 Status Stream::Cut() {
-  ETALON_ASSIGN_OR_RETURN(std::optional<Piece> piece, reader_->Next(window_.chunk()));
+  ETALON_ASSIGN_OR_RETURN(std::optional<Piece> piece,
+                          reader_->Next(window_.chunk(), state_.log_time()));
   const bool last = last_round_ && reader_->exhausted();
   if (reader_->exhausted()) reader_.reset();
   if (!piece) {
