@@ -105,21 +105,27 @@ class Whole {
     world_.net().HealAll();
     world_.net().options() = NetworkOptions{};
     user_.MakeUpHisMind(world_.random());
+    if (!TakePinsOff()) return false;
+    bool soon = false;
+    if (!run_.Until([this] { return kube_.IsReady(User::kName); }, minutes(2), &soon)) return false;
+    if (!soon) {
+      chains_.Stop();                    // what takes long costs little with few clients
+      if (!TakePinsOff()) return false;  // those of a shard that had no pod the first time
+    }
+    // Clients that could do nothing so far get their turn.
+    return UntilReady(kReadyWithin) && run_.For(seconds(10));
+  }
+
+  bool TakePinsOff() {
     std::string pins;
     const auto unpinned = Every(world_, seconds(1), [&] {
       pins = Unpin(collection_);
       return pins.empty();
     });
-    bool soon = false;
-    if (!run_.Until(unpinned, minutes(5), &soon)) return false;
-    if (!soon) {
-      return run_.Fail("pins cannot be taken off: " + pins + "; " +
-                       kube_.Condition(User::kName, "Ready"));
-    }
-    if (!run_.Until([this] { return kube_.IsReady(User::kName); }, minutes(2), &soon)) return false;
-    if (!soon) chains_.Stop();  // what takes long costs little with few clients
-    // Clients that could do nothing so far get their turn.
-    return UntilReady(kReadyWithin) && run_.For(seconds(10));
+    bool reached = false;
+    if (!run_.Until(unpinned, minutes(5), &reached)) return false;
+    return reached || run_.Fail("pins cannot be taken off: " + pins + "; " +
+                                kube_.Condition(User::kName, "Ready"));
   }
 
   bool UntilReady(Duration limit) {
