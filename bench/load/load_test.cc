@@ -126,7 +126,9 @@ TEST(Report, SumsWhatStoragesCost) {
     report.before[name] = {10, 0};
     report.after[name] = {11, 0};
   }
-  EXPECT_EQ(ToJson(report)["cpuMicrosPerCall"], Json({{"storages", 2000.0}, {"router", 1000.0}}));
+  const Json costs = ToJson(report)["cpuMicrosPerCall"];
+  EXPECT_EQ(costs["storages"], 2000.0);
+  EXPECT_EQ(costs["router"], 1000.0);
 }
 
 TEST(Report, ALoadIsNamedByWhatItIs) {

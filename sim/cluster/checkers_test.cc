@@ -169,7 +169,10 @@ TEST_F(Checkers, ChainsFindALostWriteAtTheEnd) {
   Delete(OfKey("key-1"), "rows", "key-1");
   Delete(OfKey("key-1"), "other", "key-1");
   Delete(OfKey("key-1"), "other", "key-1-mark");
-  EXPECT_THAT(Verdict(chains), HasSubstr("key-1: holds 0 at the end, acknowledged is"));
+  // The scan at the end notices it too, and may be answered first.
+  EXPECT_FALSE(chains.Verify(seconds(60)));
+  EXPECT_THAT(chains.failures(),
+              ::testing::Contains(HasSubstr("key-1: holds 0 at the end, acknowledged is")));
 }
 
 TEST_F(Checkers, ChainsFindAWriteThatWasRevertedInTheMiddle) {

@@ -120,7 +120,7 @@ TEST_F(ScansTest, AWholeBucketIsSearchedForASpaceInBoundedSteps) {
   v1::PutArgs rare;
   rare.set_space("accounts");
   rare.set_key("rare");
-  for (std::uint64_t i = 0; i < Scans::kMaxPassed; ++i) {
+  for (std::uint64_t i = 0; i <= Scans::kMaxPassed; ++i) {  // one more than a page passes
     Put(1 + 4 * i, "common");
     if (i % 1000 != 0) continue;
     v1::Call call = PutCall(1 + 4 * i, "", "");

@@ -95,7 +95,7 @@ TEST_F(LostDiskTest, DamagedTable) {
   ASSERT_NO_FATAL_FAILURE(collection_.Start());
   Load load(collection_);
   load.Start();
-  load.AwaitProgress(50);
+  load.AwaitProgress(100);  // several blocks of records
   load.Stop();
   const Process replica = collection_.Leader("shard-0");
   const std::uint64_t disk = DiskNumber(replica.name);
@@ -106,7 +106,15 @@ TEST_F(LostDiskTest, DamagedTable) {
   const std::string file = *std::max_element(
       tables.begin(), tables.end(),
       [](const auto& a, const auto& b) { return fs::file_size(a) < fs::file_size(b); });
-  Damage(file, fs::file_size(file) * 3 / 5, 1);
+  // Among the last records: the state before them and the index behind them are read at a start.
+  const std::string whole = ReadText(file);
+  std::size_t last_value = 0;
+  for (std::size_t writer = 0; writer < load.writers(); ++writer) {
+    const std::size_t at = whole.rfind(load.Customer(writer));
+    if (at != std::string::npos) last_value = std::max(last_value, at);
+  }
+  ASSERT_GT(last_value, 0u);
+  Damage(file, last_value, 1);
   const std::string bytes = ReadText(file);
   collection_.Signal(replica, SIGKILL);
   // What it reads at its start is whole.
