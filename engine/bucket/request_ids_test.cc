@@ -7,7 +7,9 @@
 namespace etalon::bucket::testing {
 namespace {
 
-std::size_t Results(const Shard& s) { return LiveResults(*s.sm).size(); }
+std::size_t Results(const Shard& s) {
+  return LiveResults(s.sm->requests(), s.sm->log_time()).size();
+}
 
 // Keys of the store that have to do with request IDs.
 std::size_t Stored(const Shard& s) {
@@ -19,9 +21,8 @@ std::size_t Stored(const Shard& s) {
   return n;
 }
 
-void SendAway(Shard& s, std::uint32_t bucket, std::uint64_t epoch) {
-  ASSERT_TRUE(s.Do(OpenCommand(kB, 0, {{bucket, epoch}})).ok());
-  const TransferId x = s.Opened();
+// The source's steps of an open transfer, until nothing is left of it.
+void SendAway(Shard& s, const TransferId& x) {
   for (const auto kind : {v1::TransferStep::SENDING, v1::TransferStep::SENT,
                           v1::TransferStep::SOURCE_GARBAGE, v1::TransferStep::REMOVE}) {
     ASSERT_TRUE(s.Do(StepCommand(kind, x)).ok());
@@ -181,10 +182,7 @@ TEST(RequestIdsTest, TheyTravelWithTheirBucketAndItsRemainingLife) {
   EXPECT_EQ(b.Do(call).status.reason(), Reason::kKeyExists);
 
   // The source forgets those of the bucket, and only those.
-  for (const auto kind : {v1::TransferStep::SENDING, v1::TransferStep::SENT,
-                          v1::TransferStep::SOURCE_GARBAGE, v1::TransferStep::REMOVE}) {
-    ASSERT_TRUE(a.Do(StepCommand(kind, x)).ok());
-  }
+  ASSERT_NO_FATAL_FAILURE(SendAway(a, x));
   EXPECT_EQ(a.sm->live_request_ids(), 1u);
   EXPECT_EQ(Results(a), 1u);
   EXPECT_TRUE(a.Do(other).status.ok());
@@ -214,10 +212,7 @@ TEST(RequestIdsTest, WhatLeftWithItsBucketIsNotWaitedFor) {
   ASSERT_TRUE(a.Do(OpenCommand(kB, 0, {{1, 1}})).ok());
   const TransferId x = a.Opened();
   a.DoAll(calls);
-  for (const auto kind : {v1::TransferStep::SENDING, v1::TransferStep::SENT,
-                          v1::TransferStep::SOURCE_GARBAGE, v1::TransferStep::REMOVE}) {
-    ASSERT_TRUE(a.Do(StepCommand(kind, x)).ok());
-  }
+  ASSERT_NO_FATAL_FAILURE(SendAway(a, x));
   EXPECT_EQ(a.sm->live_request_ids(), 1u);
   a.now += 20;
   a.DoAll({});  // the list of those that left
@@ -231,7 +226,8 @@ TEST(RequestIdsTest, WhatLeftDoesNotComeBackWithARestart) {
   const v1::Call call = WithId(PutCall(1, "k", "v", "insert"), 7, 1, 1000);
   ASSERT_TRUE(a.Do(call).status.ok());
   ASSERT_TRUE(a.Do(WithId(PutCall(2, "k", "v"), 7, 2, 10)).status.ok());
-  SendAway(a, 1, 1);
+  ASSERT_TRUE(a.Do(OpenCommand(kB, 0, {{1, 1}})).ok());
+  ASSERT_NO_FATAL_FAILURE(SendAway(a, a.Opened()));
   a.now += 999;
   a.DoAll({});
   a.Restart();
@@ -333,12 +329,7 @@ TEST(RequestIdsTest, TheJournalIsAsGoodAsMemory) {
       for (int r : {0, 1}) {
         replicas[r].EndEntry(LogIndex(entry), changes[r]);
         ASSERT_TRUE(stores[r].Write(std::move(changes[r].batch())).ok());
-        std::map<RequestKey, std::pair<LogTime, std::string>> live;
-        RequestIds::Walk walk(replicas[r], store::DataRange());
-        while (const auto key = walk.Next(LogTime(now))) {
-          const auto kept = replicas[r].Find(*key, LogTime(now));
-          live[*key] = {kept->end, std::string(kept->result)};
-        }
+        const auto live = LiveResults(replicas[r], LogTime(now));
         std::erase_if(model, [&](const auto& id) { return id.second.first <= LogTime(now); });
         ASSERT_EQ(live, model) << "seed " << seed << ", entry " << entry << ", replica " << r;
       }
@@ -442,10 +433,7 @@ TEST(RequestIdsTest, ARebaseDividesThemByRoutingValue) {
   ASSERT_TRUE(s.Do(OpenCommand(kB, 1, {{1 + kBuckets, 1}})).ok());
   const TransferId x = s.Opened();
   EXPECT_EQ(s.Copy({1 + kBuckets}).records_size(), 2);
-  for (const auto kind : {v1::TransferStep::SENDING, v1::TransferStep::SENT,
-                          v1::TransferStep::SOURCE_GARBAGE, v1::TransferStep::REMOVE}) {
-    ASSERT_TRUE(s.Do(StepCommand(kind, x)).ok());
-  }
+  ASSERT_NO_FATAL_FAILURE(SendAway(s, x));
   EXPECT_EQ(s.sm->live_request_ids(), 1u);
   EXPECT_TRUE(s.Do(WithId(PutCall(1, "k", "v", "insert"), 7, 1)).status.ok());
 }

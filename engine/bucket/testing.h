@@ -292,11 +292,12 @@ inline v1::BucketCounts Recount(const BucketTable::Rows& rows) {
 }
 
 // End of life and result of each request ID that counts.
-inline std::map<RequestKey, std::pair<LogTime, std::string>> LiveResults(const StateMachine& sm) {
+inline std::map<RequestKey, std::pair<LogTime, std::string>> LiveResults(const RequestIds& ids,
+                                                                         LogTime now) {
   std::map<RequestKey, std::pair<LogTime, std::string>> all;
-  RequestIds::Walk walk(sm.requests(), store::DataRange());
-  while (const auto key = walk.Next(sm.log_time())) {
-    const auto kept = sm.requests().Find(*key, sm.log_time());
+  RequestIds::Walk walk(ids, store::DataRange());
+  while (const auto key = walk.Next(now)) {
+    const auto kept = ids.Find(*key, now);
     all[*key] = {kept->end, std::string(kept->result)};
   }
   return all;
@@ -319,7 +320,8 @@ inline void ExpectMirrored(const StateMachine& memory, store::Store& store) {
   EXPECT_EQ(memory.outgoing(), disk.outgoing());
   EXPECT_EQ(memory.incoming(), disk.incoming());
   EXPECT_EQ(memory.splits(), disk.splits());
-  EXPECT_EQ(LiveResults(memory), LiveResults(disk));
+  EXPECT_EQ(LiveResults(memory.requests(), memory.log_time()),
+            LiveResults(disk.requests(), disk.log_time()));
   EXPECT_EQ(memory.topology().SerializeAsString(), disk.topology().SerializeAsString());
   EXPECT_EQ(memory.settings().SerializeAsString(), disk.settings().SerializeAsString());
   const std::string counted = Recount(memory.rows()).SerializeAsString();
