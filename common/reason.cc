@@ -108,6 +108,10 @@ std::string_view ReasonName(Reason reason) {
       return "SPLIT_ABORTED";
     case Reason::kLogTooShort:
       return "LOG_TOO_SHORT";
+    case Reason::kAmbiguousKey:
+      return "AMBIGUOUS_KEY";
+    case Reason::kFormatTooOld:
+      return "FORMAT_TOO_OLD";
   }
   return "UNKNOWN";
 }

@@ -63,6 +63,10 @@ enum class Reason : std::uint16_t {
   kUnknownTransfer = 129,
   kSplitAborted = 130,  // this task ID was aborted: use a new one
   kLogTooShort = 131,   // what was asked for has been trimmed away
+  // A call without a sharding key matches the records of several sharding keys.
+  kAmbiguousKey = 132,
+  // The request needs a higher data format than the one in force or supported.
+  kFormatTooOld = 133,
 };
 
 // "WRONG_BUCKET"; "UNKNOWN" for a number that this program does not know.

@@ -7,7 +7,7 @@ etalon_proto(
 etalon_library(
   NAME wire
   SOURCES elements.cc functions.cc json.cc latency_histogram.cc replies.cc wire.cc
-  HEADERS elements.h functions.h json.h latency_histogram.h replies.h wire.h
+  HEADERS elements.h format.h functions.h json.h latency_histogram.h replies.h wire.h
   DEPS common proto
   TESTS latency_histogram_test.cc replies_test.cc wire_test.cc
   ALONE wire_test.cc)

@@ -76,6 +76,8 @@ v1::AdminResponse Ask(rpc::StorageClient& client, const v1::AdminRequest& reques
     case v1::AdminRequest::kSend:
     case v1::AdminRequest::kCheckpoint:
     case v1::AdminRequest::kChecksum:
+    case v1::AdminRequest::kRaiseFormat:
+    case v1::AdminRequest::kApplyAddresses:
     case v1::AdminRequest::REQUEST_NOT_SET:
       done(Status(Code::kUnimplemented, Reason::kNone, "the operator never asks that"));
       break;

@@ -24,6 +24,8 @@ Result<RoutingValue> RoutingValueOf(const v1::Target& target, const Directory& d
                                   modulus - 1));
       }
       return RoutingValue(target.bucket());
+    case v1::Target::kRoutingValue:
+      return RoutingValue(target.routing_value());
     case v1::Target::TARGET_NOT_SET:
       break;
   }

@@ -93,6 +93,8 @@ Verdict Judge(const Status& status) {
     case Reason::kUnknownTransfer:
     case Reason::kSplitAborted:
     case Reason::kLogTooShort:
+    case Reason::kAmbiguousKey:
+    case Reason::kFormatTooOld:
       return Verdict::kFinal;
     case Reason::kNone:
       break;

@@ -124,6 +124,8 @@ void Admin::Handle(const v1::AdminRequest& request, Done done) {
     }
     case v1::AdminRequest::kForm:
     case v1::AdminRequest::kRecover:
+    case v1::AdminRequest::kRaiseFormat:
+    case v1::AdminRequest::kApplyAddresses:
     case v1::AdminRequest::REQUEST_NOT_SET:
       break;
   }

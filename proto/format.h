@@ -1,0 +1,22 @@
+// Data formats: what replicas store, log and send to each other. A shard has one format in force,
+// which only an entry of its log raises. Programs choose their behaviour by that format, never by
+// their own version.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+
+namespace etalon {
+
+// A record is identified by routing value, space and key.
+inline constexpr std::uint32_t kFirstFormat = 1;
+// The sharding key is part of a record's identity.
+inline constexpr std::uint32_t kShardingKeyFormat = 2;
+
+// The highest format that this program supports.
+inline constexpr std::uint32_t kMaxFormat = kShardingKeyFormat;
+
+// The format that a message field states. Programs of the first format leave these fields unset.
+constexpr std::uint32_t StatedFormat(std::uint32_t field) { return std::max(field, kFirstFormat); }
+
+}  // namespace etalon
