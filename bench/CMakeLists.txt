@@ -1,5 +1,3 @@
-add_subdirectory(local)
-add_subdirectory(show)
 add_subdirectory(load)
 add_subdirectory(peers)
 add_subdirectory(scenarios)
@@ -9,5 +7,5 @@ add_subdirectory(micro)
 etalon_program(NAME etalon-bench SOURCES main.cc DEPS bench_load bench_report bench_scenarios operator_local)
 
 # Each kind of scenario for a second, and the report: they are run by people only now and then, and must not rot.
-add_test(NAME programs.bench COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run_test.sh ${PROJECT_BINARY_DIR}/bin)
+add_test(NAME programs.bench COMMAND ${PROJECT_SOURCE_DIR}/tests/scripts/bench.sh ${PROJECT_BINARY_DIR}/bin)
 set_tests_properties(programs.bench PROPERTIES LABELS program TIMEOUT 600 COST 90)

@@ -5,3 +5,4 @@ etalon_library(
   DEPS common)
 
 add_subdirectory(posix)
+add_subdirectory(sim)

@@ -7,9 +7,9 @@
 #include <string_view>
 
 #include "common/check.h"
+#include "env/sim/world.h"
 #include "kube/informer/informer.h"
 #include "kube/testing/fake_transport.h"
-#include "sim/world/world.h"
 
 namespace etalon::kube {
 namespace {

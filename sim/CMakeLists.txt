@@ -1,5 +1,4 @@
 # Test-only: nothing in a program links it.
-add_subdirectory(world)
 add_subdirectory(kube)
 
 # A collection, whoever keeps it: its clients, and what must hold.

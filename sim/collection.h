@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
+#include "env/sim/world.h"
 #include "etalon/v1/admin.pb.h"
 #include "etalon/v1/router.pb.h"
-#include "sim/world/world.h"
 #include "storage/node/node.h"
 
 namespace etalon::sim {

@@ -9,7 +9,7 @@
 #include <filesystem>
 #include <thread>
 
-#include "bench/local/view.h"
+#include "launcher/view.h"
 #include "operator/platform/local/child_process.h"
 #include "operator/platform/local/files.h"
 

@@ -7,8 +7,8 @@
 #include <string>
 
 #include "bench/load/system.h"
-#include "bench/local/operator_process.h"
 #include "common/status.h"
+#include "launcher/operator_process.h"
 
 namespace etalon::bench {
 

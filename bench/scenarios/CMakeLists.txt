@@ -2,7 +2,7 @@ etalon_library(
   NAME bench_scenarios
   SOURCES discovery.cc recovery.cc run.cc scenario.cc
   HEADERS run.h scenario.h
-  DEPS bench_load bench_local bench_peers common operator_local operator_manifest proto rpc_client
+  DEPS bench_load launcher bench_peers common operator_local operator_manifest proto rpc_client
   LIBS nlohmann_json::nlohmann_json fmt::fmt
   TESTS scenario_test.cc)
 target_compile_definitions(bench_scenarios_test PRIVATE ETALON_SCENARIOS="${CMAKE_CURRENT_SOURCE_DIR}")

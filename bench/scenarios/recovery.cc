@@ -7,8 +7,8 @@
 #include <nlohmann/json.hpp>
 #include <thread>
 
-#include "bench/local/view.h"
 #include "bench/scenarios/run.h"
+#include "launcher/view.h"
 
 namespace etalon::bench {
 namespace {

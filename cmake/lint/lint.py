@@ -59,8 +59,9 @@ ARROWS = {
     "ctl": ["common", "env", "placement", "proto", "rpc", "operator/manifest", "operator/plan"],
 }
 OWN = ("common/", "env/", "placement/", "proto/", "engine/", "storage/", "router/", "operator/", "rpc/", "ctl/", "sim/",
-       "bench/", "fuzz/", "sidecar/", "kube/")
+       "bench/", "demo/", "launcher/", "fuzz/", "sidecar/", "kube/")
 GRPC_OK = ("rpc/", "storage/service/", "storage/main.cc", "router/service/", "router/main.cc", "ctl/", "bench/",
+           "demo/", "launcher/",
            "operator/admin/", "operator/main.cc", "sidecar/")
 UNORDERED = r"(?:unordered|flat_hash|node_hash)_(?:map|set)<[^;{}]*>\s+(\w+)\s*[;={]"
 ANY_ORDER = "// In any order: "  # and why, in the line above a walk whose order cannot show
@@ -163,10 +164,12 @@ def check(path, text, headers=""):
             continue
         if name.endswith(".grpc.pb.h") and not path.startswith(GRPC_OK):
             problems.append((line, "generated services belong to rpc/, services and programs"))
+        if name.startswith("sim/") and not path.startswith(("sim/", "fuzz/", "tests/")):
+            problems.append((line, "sim/ depends on this code, so not even its tests may include sim/"))
         if not name.startswith(OWN) or is_test(path):
             continue
-        if name.startswith("sim/") and not path.startswith(("sim/", "fuzz/", "tests/")):
-            problems.append((line, "nothing in a program uses sim/"))
+        if name.startswith("env/sim/") and not path.startswith(("env/sim/", "sim/", "fuzz/", "tests/")):
+            problems.append((line, "env/sim/ is for tests only"))
         home = max((d for d in ARROWS if path.startswith(d + "/")), key=len, default=None)
         if home and not name.startswith(home + "/"):
             allowed = [d for d in ARROWS[home] if name.startswith(d if d.endswith(".h") else d + "/")]
@@ -186,7 +189,8 @@ def self_test():
         "engine/store/g.h": '#include "engine/bucket/rows.h"\n',
         "storage/node/h.h": "#include <grpcpp/grpcpp.h>\n",
         "engine/bucket/i.h": "#include <rocksdb/db.h>\n",
-        "router/node/j.cc": '#include "sim/world/world.h"\n',
+        "router/node/j.cc": '#include "env/sim/world.h"\n',
+        "router/node/j_test.cc": '#include "sim/cluster/cluster.h"\n',
         "engine/bucket/k.cc": "#include <unordered_map>\nstd::unordered_map<int, int> seen_;\nfor (auto& x : seen_) {}\n",
         "engine/bucket/u.cc": "absl::flat_hash_map<int, int> seen_;\nfor (auto& x : seen_) {}\n",
         "common/l.cc": "// TODO\n",
@@ -207,7 +211,7 @@ def self_test():
             missed.append("router/node/t.cc: " + walk.strip())
     good = {"ctl/v.cc": '#include "env/disk.h"\nstd::string s;\n',
             "engine/bucket/a.cc": '// steady_clock is not used\nauto s = "std::thread";\n#include "engine/store/store.h"\n',
-            "env/posix/b.cc": "#include <thread>\nstd::thread t;\n", "engine/bucket/c_test.cc": '#include "sim/world/world.h"\n',
+            "env/posix/b.cc": "#include <thread>\nstd::thread t;\n", "engine/bucket/c_test.cc": '#include "env/sim/world.h"\n',
             "router/node/d.cc": "bool b = seen_.contains(1);\nauto it = other_.begin();\n",
             "router/node/f.cc": "// In any order: it is a sum.\nfor (int x : seen_) sum += x;\n",
             "storage/main.cc": '#include <unistd.h>\n#include "env/posix/os.h"\n#include "rpc/program.h"\n',

@@ -12,7 +12,7 @@
 
 #include "engine/consensus/base.h"
 #include "engine/consensus/replica.h"
-#include "sim/world/world.h"
+#include "env/sim/world.h"
 
 namespace etalon::consensus {
 

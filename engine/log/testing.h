@@ -12,7 +12,7 @@
 
 #include "common/check.h"
 #include "engine/log/log.h"
-#include "sim/world/world.h"
+#include "env/sim/world.h"
 
 namespace etalon::log {
 

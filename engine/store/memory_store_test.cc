@@ -6,8 +6,8 @@
 #include "common/crc32c.h"
 #include "engine/store/memory_checkpoint.h"
 #include "engine/store/testing/model.h"
+#include "env/sim/world.h"
 #include "gmock/gmock.h"
-#include "sim/world/world.h"
 
 namespace etalon::store {
 namespace {

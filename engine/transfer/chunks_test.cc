@@ -7,9 +7,9 @@
 
 #include "engine/bucket/request_ids.h"
 #include "engine/store/memory_store.h"
+#include "env/sim/disk.h"
+#include "env/sim/events.h"
 #include "etalon/v1/log.pb.h"
-#include "sim/world/disk.h"
-#include "sim/world/events.h"
 
 namespace etalon::transfer {
 namespace {

@@ -8,7 +8,7 @@
 #include "env/posix/disk.h"
 #include "env/posix/loop_executor.h"
 #include "env/posix/temp_dir.h"
-#include "sim/world/world.h"
+#include "env/sim/world.h"
 
 namespace etalon {
 namespace {

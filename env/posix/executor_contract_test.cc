@@ -6,7 +6,7 @@
 
 #include "env/posix/clock.h"
 #include "env/posix/loop_executor.h"
-#include "sim/world/world.h"
+#include "env/sim/world.h"
 
 namespace etalon {
 namespace {

@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
+#include "env/sim/world.h"
 #include "kube/informer/event.h"
 #include "kube/informer/informer.h"
-#include "sim/world/world.h"
 
 namespace etalon::kube {
 namespace {

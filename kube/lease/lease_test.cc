@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "env/sim/world.h"
 #include "kube/testing/fake_transport.h"
-#include "sim/world/world.h"
 
 namespace etalon::kube {
 namespace {

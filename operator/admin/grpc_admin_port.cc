@@ -68,6 +68,12 @@ v1::AdminResponse Ask(rpc::StorageClient& client, const v1::AdminRequest& reques
     case v1::AdminRequest::kRebalancerState:
       put(client.RebalancerState(timeout), out.mutable_rebalancer_state());
       break;
+    case v1::AdminRequest::kRaiseFormat:
+      done(client.RaiseFormat(request.raise_format(), timeout));
+      break;
+    case v1::AdminRequest::kApplyAddresses:
+      done(client.ApplyAddresses(request.apply_addresses(), timeout));
+      break;
     case v1::AdminRequest::kBucketsInfo:
     case v1::AdminRequest::kRecover:
     case v1::AdminRequest::kReleaseQuarantine:
@@ -76,8 +82,6 @@ v1::AdminResponse Ask(rpc::StorageClient& client, const v1::AdminRequest& reques
     case v1::AdminRequest::kSend:
     case v1::AdminRequest::kCheckpoint:
     case v1::AdminRequest::kChecksum:
-    case v1::AdminRequest::kRaiseFormat:
-    case v1::AdminRequest::kApplyAddresses:
     case v1::AdminRequest::REQUEST_NOT_SET:
       done(Status(Code::kUnimplemented, Reason::kNone, "the operator never asks that"));
       break;

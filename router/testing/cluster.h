@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
+#include "env/sim/world.h"
 #include "router/node/node.h"
 #include "router/testing/fake_storage.h"
-#include "sim/world/world.h"
 
 namespace etalon::router::testing {
 

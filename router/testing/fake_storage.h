@@ -14,9 +14,9 @@
 #include "common/ids.h"
 #include "common/status.h"
 #include "env/env.h"
+#include "env/sim/world.h"
 #include "etalon/v1/call.pb.h"
 #include "etalon/v1/peer.pb.h"
-#include "sim/world/world.h"
 
 namespace etalon::router::testing {
 

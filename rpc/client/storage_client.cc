@@ -82,5 +82,11 @@ Result<v1::ChecksumResponse> StorageClient::Checksum(const v1::ChecksumRequest& 
                                                      Duration timeout) {
   return CallUnary(impl_->connection.stub(), &AdminStub::Checksum, request, timeout);
 }
+Status StorageClient::RaiseFormat(const v1::RaiseFormatRequest& request, Duration timeout) {
+  return CallUnary(impl_->connection.stub(), &AdminStub::RaiseFormat, request, timeout).status();
+}
+Status StorageClient::ApplyAddresses(const v1::ApplyAddressesRequest& request, Duration timeout) {
+  return CallUnary(impl_->connection.stub(), &AdminStub::ApplyAddresses, request, timeout).status();
+}
 
 }  // namespace etalon::rpc

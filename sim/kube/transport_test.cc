@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "sim/world/world.h"
+#include "env/sim/world.h"
 
 namespace etalon::sim {
 namespace {

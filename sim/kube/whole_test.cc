@@ -1,10 +1,10 @@
 // The real client and informer over a bad line to a cluster in which much happens.
 #include <gtest/gtest.h>
 
+#include "env/sim/world.h"
 #include "kube/informer/informer.h"
 #include "sim/kube/transport.h"
 #include "sim/kube/workloads.h"
-#include "sim/world/world.h"
 
 namespace etalon::sim {
 namespace {

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "sim/world/world.h"
+#include "env/sim/world.h"
 
 namespace etalon::sim {
 namespace {

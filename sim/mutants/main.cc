@@ -5,9 +5,9 @@
 #include <cstdlib>
 #include <string>
 
+#include "env/sim/world.h"
 #include "sim/mutants/switch.h"
 #include "sim/scenarios/scenario.h"
-#include "sim/world/world.h"
 
 namespace {
 

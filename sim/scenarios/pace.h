@@ -3,7 +3,7 @@
 // the seeds that find a deliberate fault, calm ones take half the CPU time that busy ones take.
 #pragma once
 
-#include "sim/world/world.h"
+#include "env/sim/world.h"
 
 namespace etalon::sim {
 

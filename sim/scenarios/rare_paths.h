@@ -2,7 +2,7 @@
 // world: it can be left out.
 #pragma once
 
-#include "sim/world/world.h"
+#include "env/sim/world.h"
 #include "storage/node/options.h"
 
 namespace etalon::sim {

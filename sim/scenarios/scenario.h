@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "sim/world/world.h"
+#include "env/sim/world.h"
 
 namespace etalon::sim {
 

@@ -4,7 +4,7 @@
 
 #include "common/bytes.h"
 #include "common/crc32c.h"
-#include "sim/world/world.h"
+#include "env/sim/world.h"
 
 namespace etalon::storage {
 namespace {

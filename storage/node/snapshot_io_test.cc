@@ -8,7 +8,7 @@
 
 #include "engine/store/memory_store.h"
 #include "engine/store/testing/wrapped_store.h"
-#include "sim/world/world.h"
+#include "env/sim/world.h"
 
 namespace etalon::storage {
 namespace {

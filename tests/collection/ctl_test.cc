@@ -1,4 +1,4 @@
-// etalonctl on a real collection: what scripts/tests/docs.sh does not try.
+// etalonctl on a real collection: what tests/scripts/docs.sh does not try.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <signal.h>

@@ -5,10 +5,10 @@
 
 #include <map>
 
-#include "bench/show/client.h"
-#include "bench/show/import.h"
-#include "bench/show/load.h"
-#include "bench/show/verify.h"
+#include "demo/client.h"
+#include "demo/import.h"
+#include "demo/load.h"
+#include "demo/verify.h"
 #include "tests/collection/calls.h"
 #include "tests/collection/collection.h"
 

@@ -2,7 +2,7 @@
 //
 // preload.cc, loaded into the process that works there, writes down what it does to the files.
 // After its death the same is done to a sim::Platter, and when the power goes the files are made to
-// hold what is left there. What that may take: see sim/world/platter.h. A call that was under way
+// hold what is left there. What that may take: see env/sim/platter.h. A call that was under way
 // is part of it: the last write may be torn, a rename is all or nothing.
 #pragma once
 
@@ -12,7 +12,7 @@
 
 #include "common/random.h"
 #include "common/status.h"
-#include "sim/world/platter.h"
+#include "env/sim/platter.h"
 #include "tests/powercut/journal.h"
 
 namespace etalon::powercut {

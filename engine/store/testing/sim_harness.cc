@@ -2,7 +2,7 @@
 #include "common/check.h"
 #include "engine/store/memory_store.h"
 #include "engine/store/testing/harness.h"
-#include "sim/world/world.h"
+#include "env/sim/world.h"
 
 namespace etalon::store {
 namespace {

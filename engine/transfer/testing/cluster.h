@@ -21,8 +21,8 @@
 #include "engine/store/memory_store.h"
 #include "engine/transfer/source.h"
 #include "engine/transfer/target.h"
-#include "sim/world/disk.h"
-#include "sim/world/events.h"
+#include "env/sim/disk.h"
+#include "env/sim/events.h"
 
 namespace etalon::transfer::testing {
 

@@ -1,9 +1,0 @@
-etalon_library(
-  NAME show
-  SOURCES client.cc import.cc load.cc package_index.cc story.cc verify.cc
-  HEADERS client.h import.h latency.h load.h package_index.h screen.h story.h verify.h
-  DEPS bench_local common env_posix operator_local proto rpc_client
-  LIBS nlohmann_json::nlohmann_json
-  TESTS package_index_test.cc)
-
-etalon_program(NAME etalon-show SOURCES main.cc DEPS show)

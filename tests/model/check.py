@@ -1,0 +1,117 @@
+#!/usr/bin/env python3
+"""Searches the model of the transfer: the protocol must be clean, and what goes wrong without each rule must be found.
+
+    tests/model/check.py            what the test runs, about half a minute
+    tests/model/check.py --large    larger bounds as well: some minutes, a gigabyte
+    tests/model/check.py RULE       a shortest way to what goes wrong without that rule (names: rules.py)
+"""
+
+import sys
+import time
+
+from protocol import Protocol
+from rules import Rules
+from search import search
+from world import Bounds, describe
+
+# A set goes to the second shard, which gives its buckets to two others and is removed before the first one hears of it.
+SCATTERED = Bounds(shards=4, buckets=2, transfers=3, retirements=1, timers=False,
+                   orders=((0, (0, 1), 1), (1, (0,), 2), (1, (1,), 3)))
+COPIED = Bounds(keys=2, writes=2, rounds=3)
+
+CLEAN = {
+    "one transfer, two changes of leaders": Bounds(changes=2, writes=1, proposals=2, rounds=3),
+    "two transfers, a change of leaders, a write": Bounds(transfers=2, changes=1, writes=1),
+    "two keys written during the copy": COPIED._replace(changes=1),
+    "three transfers": Bounds(transfers=3),
+    "three shards, one is removed": Bounds(shards=3, transfers=2, retirements=1),
+    "buckets that move alone and as a set": Bounds(buckets=2, transfers=2),
+    "a set that is scattered": SCATTERED,
+    "a loss of disks": Bounds(losses=1),
+}
+
+LARGE = {
+    "two transfers, two entries in a log": Bounds(transfers=2, changes=1, writes=1, proposals=2, rounds=3),
+    "two transfers, two changes of leaders": Bounds(transfers=2, changes=2, writes=1, proposals=2),
+    "three transfers, a change of leaders, a write": Bounds(transfers=3, changes=1, writes=1),
+    "three shards, a change of leaders, a write": Bounds(shards=3, transfers=2, changes=1, writes=1, retirements=1),
+    "sets, a change of leaders": Bounds(buckets=2, transfers=2, changes=1, proposals=2),
+    "a set that is scattered, with timers": SCATTERED._replace(timers=True),
+}
+
+USUAL = Bounds(changes=1, writes=1, proposals=2)
+# Rules that are taken away together, and where that shows. The hash catches what the two rules before it let through.
+WITHOUT = {
+    ("newer_only",): Bounds(transfers=2),
+    ("whole_sets",): Bounds(buckets=2, transfers=2, proposals=2),
+    ("sent_is_final",): USUAL,
+    ("freeze",): USUAL,
+    ("marks_stay",): Bounds(losses=1),
+    ("capture",): USUAL,
+    ("chunks_in_order", "hash_of_the_whole"): COPIED,
+    ("same_bytes_again", "hash_of_the_whole"): COPIED,
+    ("stream_ends_with_leader",): USUAL,
+    ("sent_after_prepared",): USUAL,
+    ("gives_up_removed",): Bounds(retirements=1),
+    ("names_transfer",): Bounds(transfers=3),
+    ("prepared_on_apply",): USUAL,
+    ("activate_on_apply",): USUAL,
+    ("active_on_apply",): USUAL,
+    ("lease_to_answer",): USUAL,
+    ("lease_to_judge",): USUAL,
+    ("own_entry_to_judge",): USUAL,
+    ("answers_repeat_question",): USUAL,
+    ("each_bucket",): SCATTERED,
+}
+
+
+def print_way(title, result, nothing_wrong):
+    print(f"{title}:")
+    for number, step in enumerate(result.way, 1):
+        print(f"{number:4} {describe(*step)}")
+    print(f"  -> {result.wrong or nothing_wrong}")
+
+
+def without(names):
+    return search(Protocol(WITHOUT[names], Rules()._replace(**{name: False for name in names})))
+
+
+def is_clean(what, bounds):
+    began = time.monotonic()
+    result = search(Protocol(bounds))
+    good = not result.wrong and result.moved
+    print(f"{'clean ' if good else 'FAILED'} {result.states:8} states {time.monotonic() - began:5.1f} s  {what}", flush=True)
+    if not good:
+        print_way("The way there", result, "no bucket ever moves")
+    return good
+
+
+def is_missed(names):
+    result = without(names)
+    print(f"{'missed' if result.wrong else 'FAILED'} {' and '.join(names)}: {result.wrong or 'nothing goes wrong without'}",
+          flush=True)
+    return bool(result.wrong)
+
+
+def show(rule):
+    for names in WITHOUT:
+        if rule in names:
+            print_way(f"Without {' and '.join(names)}", without(names), "nothing goes wrong")
+            return True
+    print(f"there is no rule '{rule}'; there are: {', '.join(Rules._fields)}")
+    return False
+
+
+def main(arguments):
+    if arguments and arguments != ["--large"]:
+        return all([show(rule) for rule in arguments])
+    cases = {**CLEAN, **(LARGE if arguments else {})}
+    untried = set(Rules._fields) - {name for names in WITHOUT for name in names}
+    if untried:
+        print(f"FAILED: nobody tries what happens without {', '.join(sorted(untried))}")
+    good = [is_clean(what, bounds) for what, bounds in cases.items()] + [is_missed(names) for names in WITHOUT]
+    return all(good) and not untried
+
+
+if __name__ == "__main__":
+    sys.exit(0 if main(sys.argv[1:]) else 1)

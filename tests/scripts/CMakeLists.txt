@@ -1,0 +1,23 @@
+# Tests of the real programs as processes on this machine, and of what the documentation says.
+if(ETALON_GRPC)
+  add_test(NAME programs.bad_input COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/programs.sh ${PROJECT_BINARY_DIR}/bin)
+  add_test(NAME programs.show COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/show.sh ${PROJECT_BINARY_DIR}/bin)
+  set_tests_properties(programs.bad_input programs.show PROPERTIES LABELS program TIMEOUT 600)
+  set_tests_properties(programs.show PROPERTIES COST 70)
+  add_test(NAME docs.examples COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/docs.sh ${PROJECT_BINARY_DIR}/bin)
+  set_tests_properties(docs.examples PROPERTIES LABELS docs TIMEOUT 300)
+endif()
+
+# The protocol of the transfer, state by state: needs no program of ours.
+find_package(Python3 REQUIRED COMPONENTS Interpreter)
+add_test(NAME docs.model COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/model/check.py)
+set_tests_properties(docs.model PROPERTIES LABELS docs TIMEOUT 300 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
+
+# The pages that are made from the definition and the protos are current, and the protos took nothing back.
+add_test(NAME docs.reference COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/scripts/reference.py --check)
+add_test(NAME docs.protos COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/protos_test.py)
+set_tests_properties(docs.reference docs.protos PROPERTIES LABELS docs ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
+
+# Needs promtool, as the program tests do.
+add_test(NAME programs.monitoring COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/scripts/monitoring_test.py)
+set_tests_properties(programs.monitoring PROPERTIES LABELS program TIMEOUT 300 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)

@@ -1,0 +1,32 @@
+#!/usr/bin/env bash
+# Each kind of scenario, small, through bench/run to the page.   bench.sh BIN_DIR
+set -u
+here=$(cd "$(dirname "$0")/../../bench" && pwd)
+dir=$(mktemp -d)
+trap 'rm -rf "$dir"' EXIT
+mkdir "$dir/scenarios"
+scenario() { printf '%s\n' "$2" >"$dir/scenarios/$1.yaml"; }
+scenario calls 'kind: calls
+seconds: 1
+warmUpSeconds: 0.1
+keys: 1000
+points: [{outstanding: 8}, {outstanding: 8, transport: unary, gets: 1, txns: 1}, {outstanding: 8, rate: 200}]'
+scenario reshard 'kind: reshard
+system: {shards: 2, buckets: 30, maxTransferBytesPerSecond: 10Mi}
+bucketBytes: 10Ki
+secondsBefore: 0.5'
+scenario discovery 'kind: discovery
+buckets: [30, 3000]'
+scenario recovery 'kind: recovery
+system: {shards: 2, buckets: 300}
+bucketBytes: 10Ki'
+scenario replacement 'kind: replacement
+system: {replicas: 3, buckets: 30}
+bucketBytes: 10Ki'
+
+"$here/run" --bin "$1" --scenarios "$dir/scenarios" --systems etalon --no-profiles "$dir/out" || exit 1
+for part in "put, 8 outstanding" "get:put:txn 1:0:1, 8 unary callers" "Latency by load" "Until balanced" \
+  "<td>3k</td>" "until the storage serves" "Until the new disk is level"; do
+  grep -qF "$part" "$dir/out/report.html" || { echo "the page lacks: $part"; exit 1; }
+done
+if grep 'class="error"' "$dir/out/report.html"; then exit 1; fi

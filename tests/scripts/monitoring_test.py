@@ -1,0 +1,218 @@
+#!/usr/bin/env python3
+"""Rules and dashboards against what the programs export, and each rule against a history made up for it. Needs promtool.
+
+With ETALON_PROMETHEUS=http://HOST:PORT and ETALON_COLLECTION=NAMESPACE/NAME rules and dashboards are also asked about a
+collection that lives, has moved buckets and was called; e2e/collection does so.
+"""
+
+import json
+import os
+import pathlib
+import re
+import subprocess
+import sys
+import tempfile
+import unittest
+import urllib.parse
+import urllib.request
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "charts"))
+import dashboards  # noqa: E402
+RULES = ROOT / "charts/etalon/rules.yaml"
+
+# Labels that every metric of a kind has, and those that a scrape adds.
+SUBJECTS = {
+    "kProgram": set(), "kVersion": set(), "kStorage": {"collection", "shard", "replica"}, "kRouter": {"collection", "router"},
+    "kOperator": set(), "kCollection": {"namespace", "collection"},
+}
+OF_SCRAPE = {"namespace", "pod", "job", "le"}
+
+
+def catalogue():
+    """Labels of each series, by its name."""
+    text = (ROOT / "common/metrics/catalogue.h").read_text()
+    out = {}
+    for kind, subject, name, rest in re.findall(r'\b(Gauge|Counter|Histogram)\((k\w+), "(\w+)",\s*(\{[^}]*\})?', text):
+        labels = SUBJECTS[subject] | set(re.findall(r'"(\w+)"', rest)) | OF_SCRAPE
+        for end in ("_bucket", "_sum", "_count") if kind == "Histogram" else ("",):
+            out[name + end] = labels
+    return out
+
+
+def codes(heading):
+    """Of the table below a heading of docs/alerts.md."""
+    part = (ROOT / "docs/alerts.md").read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
+    return set(re.findall(r"^\| ([A-Z_]+) \|", part, re.M))
+
+
+def rules():
+    """Text of each rule, by its name."""
+    parts = re.split(r"^  - alert: (\w+)$", RULES.read_text(), flags=re.M)
+    return dict(zip(parts[1::2], parts[2::2]))
+
+
+def queries():
+    return [target["expr"] for text in dashboards.all_of_them().values() for panel in json.loads(text)["panels"]
+            for target in panel["targets"]]
+
+
+def promtool(files, *args):
+    """Runs it beside the files, and returns what it found wrong."""
+    with tempfile.TemporaryDirectory() as folder:
+        for name, content in files.items():
+            pathlib.Path(folder, name).write_text(json.dumps(content))
+        said = subprocess.run(["promtool", *args], cwd=folder, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        return said.stdout if said.returncode else ""
+
+
+class Names(unittest.TestCase):
+    def test_every_query_is_answered(self):
+        known = catalogue()
+        self.assertGreater(len(known), 50)
+        for text in queries() + list(rules().values()):
+            for name, labels in re.findall(r"\b((?:etalon|process)_\w+)\b(?!\.md)(?:\{([^}]*)\})?", text):
+                with self.subTest(query=text, name=name):
+                    self.assertIn(name, known, "nobody exports it: see common/metrics/catalogue.h")
+                    self.assertLessEqual(set(re.findall(r"(\w+)\s*[=!]~?", labels)), known[name])
+
+    def test_queries_are_promql(self):
+        asked = [re.sub(r"\$__rate_interval", "5m", query) for query in queries()]
+        self.assertEqual("", promtool({"queries": {"groups": [{"name": "dashboards", "rules": [
+            {"record": f"query:{i}", "expr": query} for i, query in enumerate(asked)]}]}}, "check", "rules", "queries"))
+
+    def test_every_rule_has_its_page(self):
+        pages = {page.stem for page in (ROOT / "docs/runbooks").glob("*.md")} - {"README"}
+        self.assertEqual(set(rules()), pages)
+        for name, text in rules().items():
+            self.assertIn(f"runbook_url: docs/runbooks/{name}.md\n", text)
+
+    def test_every_code_raises_an_alert(self):
+        for heading, metric in (("Storages", "etalon_alert"), ("Routers", "etalon_router_alert")):
+            named = re.findall(metric + r'\{code=~?\s*"([A-Z_|]+)"', RULES.read_text())
+            listed = sorted(code for group in named for code in group.split("|"))
+            self.assertEqual(sorted(codes(heading)), listed, "each in one rule")
+
+
+# A collection in peace: two shards of three replicas, two routers, an operator.
+IN = 'namespace="shop"'
+OF = f'{IN}, collection="orders"'
+
+
+def peace():
+    series = {f'etalon_operator_reconciles_total{{{IN}, result="ok"}}': "0+9x140",
+              f'etalon_operator_reconciles_total{{{IN}, result="failed"}}': "0+1x140",
+              f"etalon_reshard_remaining_buckets{{{OF}}}": "0x140",
+              f"etalon_reshard_last_progress_timestamp_seconds{{{OF}}}": "0x140",
+              f'etalon_scale_down_blocked{{{OF}, reason="NoRoom"}}': "0x140",
+              f'etalon_collection_condition{{{OF}, type="Available", status="True"}}': "1x140",
+              f'etalon_collection_condition{{{OF}, type="Stalled", status="False"}}': "1x140"}
+    for shard in "01":
+        for replica in "012":
+            labels = f'{OF}, shard="shard-{shard}", replica="orders-shard-{shard}-{replica}"'
+            series |= {f"etalon_up{{{labels}}}": "1x140", f"etalon_leader{{{labels}}}": f"{int(replica == '0')}x140",
+                       f"etalon_disbalance_ratio{{{labels}}}": "0.01x140"}
+    for router in "ab":
+        labels = f'{OF}, router="orders-router-{router}"'
+        series |= {f'etalon_router_calls_total{{{labels}, mode="rw", code="OK"}}': "0+6000x140",
+                   f'etalon_router_calls_total{{{labels}, mode="rw", code="NOT_FOUND"}}': "0+600x140",
+                   f'etalon_router_calls_total{{{labels}, mode="rw", code="UNAVAILABLE"}}': "0+6x140"}
+    return series
+
+
+# From the 10th to the 100th minute something is wrong.
+WRONG = "{0}x9 {1}x89 {0}x40"
+STORAGE = f'{OF}, shard="shard-0", replica="orders-shard-0-'
+
+
+def troubles():
+    """(what fires, series that differ from peace)."""
+    all_zero = {f'etalon_leader{{{STORAGE}0"}}': WRONG.format(1, 0)}
+    down = {f'etalon_up{{{STORAGE}1"}}': WRONG.format(1, 0), f'etalon_leader{{{STORAGE}1"}}': "0x9 _x90 0x40"}
+    all_down = {f'{name}{{{STORAGE}{i}"}}': values for i in "012"
+                for name, values in (("etalon_up", WRONG.format(1, 0)), ("etalon_leader", f"{int(i == '0')}x9 _x90 {int(i == '0')}x40"))}
+    yield {"EtalonShardNoLeader"}, all_zero
+    yield {"EtalonStorageDown"}, down
+    yield {"EtalonStorageDown", "EtalonShardNoLeader"}, all_down
+    yield {"EtalonDisbalanceNotFalling"}, {f'etalon_disbalance_ratio{{{STORAGE}0"}}': WRONG.format(0.01, 0.2)}
+    # That of a shard that is emptied, and one that shrinks.
+    yield set(), {f'etalon_disbalance_ratio{{{STORAGE}0"}}': "0.01x9" + " Inf" * 90 + " 0.01x40"}
+    yield set(), {f'etalon_disbalance_ratio{{{STORAGE}0"}}': "0.01x9 0.9-0.009x89 0.01x40"}
+    yield {"EtalonReshardingStuck"}, {f"etalon_reshard_remaining_buckets{{{OF}}}": WRONG.format(0, 70)}
+    yield set(), {f"etalon_reshard_remaining_buckets{{{OF}}}": WRONG.format(0, 70),
+                  f"etalon_reshard_last_progress_timestamp_seconds{{{OF}}}": "0+60x140"}
+    yield {"EtalonScaleDownBlocked"}, {f'etalon_scale_down_blocked{{{OF}, reason="NoRoom"}}': WRONG.format(0, 1)}
+    yield {"EtalonRouterErrors"}, {
+        f'etalon_router_calls_total{{{OF}, router="orders-router-a", mode="rw", code="UNAVAILABLE"}}': "0x9 0+600x89 54000x40"}
+    yield {"EtalonOperatorFailing"}, {f'etalon_operator_reconciles_total{{{IN}, result="failed"}}': "0x9 0+20x89 1800x40"}
+    for kind, name in (("Available", "EtalonCollectionUnavailable"), ("Stalled", "EtalonCollectionStalled")):
+        good, bad = ("True", "False") if kind == "Available" else ("False", "True")
+        yield {name}, {f'etalon_collection_condition{{{OF}, type="{kind}", status="{good}"}}': "1x9 _x90 1x40",
+                       f'etalon_collection_condition{{{OF}, type="{kind}", status="{bad}"}}': "_x9 1x89 _x40"}
+    for metric, labels in (("etalon_alert", STORAGE + '0"'), ("etalon_router_alert", OF + ', router="orders-router-a"')):
+        for rule, text in rules().items():
+            for group in re.findall(rf'\b{metric}\{{code=~?\s*"([A-Z_|]+)"', text):
+                for code in group.split("|"):
+                    yield {rule}, {f'{metric}{{{labels}, code="{code}"}}': WRONG.format(0, 1)}
+
+
+def story(series, alerts):
+    """A test for promtool: which alerts fire, by their labels, while something is wrong; before and after it none."""
+    fire = 'group by (alertname, namespace) (ALERTS{alertstate="firing"})'
+    return {
+        "interval": "1m",
+        "input_series": [{"series": name, "values": values} for name, values in series.items()],
+        "promql_expr_test": [
+            {"expr": fire, "eval_time": "9m"},
+            {"expr": fire, "eval_time": "98m", "exp_samples": [{"labels": f"{{{labels}}}", "value": 1} for labels in alerts]},
+            {"expr": fire, "eval_time": "125m"}],
+    }
+
+
+class Alerts(unittest.TestCase):
+    def test_rules_fire_and_end(self):
+        # Each trouble has a namespace of its own, and all happen at once.
+        series, alerts = {'etalon_operator_leader{pod="a"}': "1x140", 'etalon_operator_leader{pod="b"}': "0x140"}, []
+        seen = {"EtalonOperatorDown"}
+        for i, (fires, differs) in enumerate(troubles()):
+            series |= {name.replace(IN, f'namespace="{i}"'): values for name, values in (peace() | differs).items()}
+            alerts += [f'alertname="{name}", namespace="{i}"' for name in fires]
+            seen |= fires
+        stories = [story(series, alerts)]
+        for leader in WRONG.format(1, 0), "1x9 _x90 1x40":
+            stories.append(story({'etalon_operator_leader{pod="a"}': leader}, ['alertname="EtalonOperatorDown"']))
+        self.assertEqual(set(rules()), seen, "each rule has its trouble")
+        self.assertEqual("", promtool({"stories": {"rule_files": [str(RULES)], "tests": stories}}, "test", "rules", "stories"))
+
+
+@unittest.skipUnless("ETALON_PROMETHEUS" in os.environ, "no living collection")
+class Live(unittest.TestCase):
+    def get(self, what):
+        with urllib.request.urlopen(f"{os.environ['ETALON_PROMETHEUS']}/api/v1/{what}", timeout=10) as answer:
+            return json.load(answer)["data"]
+
+    def ask(self, query):
+        return self.get(f"query?{urllib.parse.urlencode({'query': query})}")["result"]
+
+    def test_every_rule_is_evaluated(self):
+        health = {rule["name"]: rule["health"] for group in self.get("rules")["groups"] for rule in group["rules"]}
+        self.assertEqual({name: "ok" for name in rules()}, health)
+
+    def test_dashboards_have_something_to_show(self):
+        namespace, collection = os.environ["ETALON_COLLECTION"].split("/")
+        for query in queries():
+            if "etalon_operator" in query:  # in a namespace of its own
+                query = query.replace('="$namespace"', '=~".+"')
+            query = query.replace("$namespace", namespace).replace("$collection", collection).replace("$__rate_interval", "1m")
+            # What is compared with something may be empty, and retries are there once there was one.
+            if re.search(r'\) [=<>]+ \d|status!="True"', query) or "retries" in query:
+                continue
+            with self.subTest(query=query):
+                self.assertTrue(self.ask(query))
+
+    def test_no_alert(self):
+        self.assertEqual([], self.ask('ALERTS{alertstate="firing"}'))
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,42 @@
+"""Changes the protos in each way that would break whoever has older ones, and in ways that do not."""
+
+import pathlib
+import shutil
+import sys
+import tempfile
+import unittest
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "scripts"))
+import protos  # noqa: E402
+
+
+class OnlyGrow(unittest.TestCase):
+    history = protos.history_of(protos.read())
+
+    def told(self, old, new):
+        """What is said when `old` becomes `new` in call.proto."""
+        with tempfile.TemporaryDirectory() as folder:
+            copy = pathlib.Path(folder) / "proto"
+            shutil.copytree(protos.PROTOS, copy)
+            path = copy / "etalon/v1/call.proto"
+            text = path.read_text()
+            self.assertIn(old, text)
+            path.write_text(text.replace(old, new, 1))
+            return " ".join(protos.what_breaks(self.history, protos.read(copy)))
+
+    def test_what_was_there_stays(self):
+        self.assertEqual(self.told("uint64 epoch = 3;", "uint64 epoch = 3; uint64 more = 90;"), "")
+        self.assertIn("Call.epoch was '3 uint64' and is '33 uint64'", self.told("uint64 epoch = 3;", "uint64 epoch = 33;"))
+        self.assertIn("Call.epoch was '3 uint64' and is '3 string'", self.told("uint64 epoch = 3;", "string epoch = 3;"))
+        self.assertIn("Mode.MODE_RE was '2' and is '7'", self.told("MODE_RE = 2;", "MODE_RE = 7;"))
+
+    def test_what_goes_is_reserved(self):
+        self.assertIn("reserved 3; reserved \"epoch\";", self.told("uint64 epoch = 3;", ""))
+        self.assertIn("Call.epoch is gone", self.told("uint64 epoch = 3;", "uint64 era = 3;"))
+        self.assertEqual(self.told("uint64 epoch = 3;", "reserved 3; reserved \"epoch\";"), "")
+        self.assertIn("Mode.MODE_BRE is gone", self.told("MODE_BRE = 4;", "reserved 4;"))
+        self.assertEqual(self.told("MODE_BRE = 4;", "reserved 4; reserved \"MODE_BRE\";"), "")
+
+
+if __name__ == "__main__":
+    unittest.main()
