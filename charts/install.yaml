@@ -17,7 +17,7 @@ metadata:
     app.kubernetes.io/name: etalon
     app.kubernetes.io/instance: etalon
     app.kubernetes.io/component: operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
 automountServiceAccountToken: false
 ---
 # ShardedCollection. Needs Kubernetes 1.30 or newer (rules that tell a creation from a change).
@@ -96,10 +96,10 @@ spec:
               version:
                 type: string
                 maxLength: 63
-                description: The version of Etalon that runs, such as 0.1.0. It is the tag of the images; an upgrade of the operator alone restarts nothing.
+                description: The version of Etalon that runs, such as 0.2.0. It is the tag of the images; an upgrade of the operator alone restarts nothing.
                 x-kubernetes-validations:
                 - rule: self.matches('^[a-zA-Z0-9]([a-zA-Z0-9._-]*[a-zA-Z0-9])?$')
-                  message: 'must be a version of Etalon, such as 0.1.0: it is the tag of the images'
+                  message: 'must be a version of Etalon, such as 0.2.0: it is the tag of the images'
               shardNum:
                 type: integer
                 format: int32
@@ -483,7 +483,7 @@ metadata:
     app.kubernetes.io/name: etalon
     app.kubernetes.io/instance: etalon
     app.kubernetes.io/component: operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
 - apiGroups: [sharding.etalon.dev]
@@ -498,7 +498,7 @@ metadata:
     app.kubernetes.io/name: etalon
     app.kubernetes.io/instance: etalon
     app.kubernetes.io/component: operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
 rules:
 - apiGroups: [sharding.etalon.dev]
@@ -514,7 +514,7 @@ metadata:
     app.kubernetes.io/name: etalon
     app.kubernetes.io/instance: etalon
     app.kubernetes.io/component: operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
 rules:
 - apiGroups: [sharding.etalon.dev]
   resources: [shardedcollections]
@@ -562,7 +562,7 @@ metadata:
     app.kubernetes.io/name: etalon
     app.kubernetes.io/instance: etalon
     app.kubernetes.io/component: operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: "etalon-operator"}
 subjects: [{kind: ServiceAccount, name: etalon-operator, namespace: etalon-system}]
 ---
@@ -576,7 +576,7 @@ metadata:
     app.kubernetes.io/name: etalon
     app.kubernetes.io/instance: etalon
     app.kubernetes.io/component: operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
 rules:
 - apiGroups: [coordination.k8s.io]
   resources: [leases]
@@ -595,7 +595,7 @@ metadata:
     app.kubernetes.io/name: etalon
     app.kubernetes.io/instance: etalon
     app.kubernetes.io/component: operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: etalon-operator-lease}
 subjects: [{kind: ServiceAccount, name: etalon-operator, namespace: etalon-system}]
 ---
@@ -608,7 +608,7 @@ metadata:
     app.kubernetes.io/name: etalon
     app.kubernetes.io/instance: etalon
     app.kubernetes.io/component: operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
 spec:
   clusterIP: None  # only the leader knows the collections: who asks by name has to find each operator
   selector:
@@ -627,7 +627,7 @@ metadata:
     app.kubernetes.io/name: etalon
     app.kubernetes.io/instance: etalon
     app.kubernetes.io/component: operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
 spec:
   replicas: 2
   revisionHistoryLimit: 2
@@ -654,7 +654,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
       - name: operator
-        image: etalon/etalon-operator:0.1.0
+        image: etalon/etalon-operator:0.2.0
         imagePullPolicy: IfNotPresent
         args:
         - --platform=kubernetes

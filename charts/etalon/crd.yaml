@@ -74,10 +74,10 @@ spec:
               version:
                 type: string
                 maxLength: 63
-                description: The version of Etalon that runs, such as 0.1.0. It is the tag of the images; an upgrade of the operator alone restarts nothing.
+                description: The version of Etalon that runs, such as 0.2.0. It is the tag of the images; an upgrade of the operator alone restarts nothing.
                 x-kubernetes-validations:
                 - rule: self.matches('^[a-zA-Z0-9]([a-zA-Z0-9._-]*[a-zA-Z0-9])?$')
-                  message: 'must be a version of Etalon, such as 0.1.0: it is the tag of the images'
+                  message: 'must be a version of Etalon, such as 0.2.0: it is the tag of the images'
               shardNum:
                 type: integer
                 format: int32

@@ -202,7 +202,7 @@ void ReadRouter(YamlReader reader, CollectionSpec* spec) {
 }
 
 void ReadSpec(YamlReader reader, CollectionSpec* spec) {
-  reader.Require("version", "it names the version of Etalon that runs, such as 0.1.0");
+  reader.Require("version", "it names the version of Etalon that runs, such as 0.2.0");
   reader.Require("shardNum", "choose how many shards the collection has");
   reader.Require("shardBy", "it says how keys are hashed and cannot be changed later");
   spec->version = reader.String("version");

@@ -16,7 +16,7 @@ using ::testing::StartsWith;
 std::string With(const std::string& spec_lines, const std::string& metadata = "{name: orders}") {
   return "apiVersion: sharding.etalon.dev/v1alpha1\nkind: ShardedCollection\nmetadata: " +
          metadata +
-         "\nspec:\n  version: 0.1.0\n  shardBy: {field: customer_id, type: Int64, hash: "
+         "\nspec:\n  version: 0.2.0\n  shardBy: {field: customer_id, type: Int64, hash: "
          "Murmur3}\n" +
          spec_lines;
 }
@@ -48,7 +48,7 @@ metadata:
   labels: {team: x}
   annotations: {etalon.dev/adopt: 00ab, other: thing}
 spec:
-  version: 0.1.0
+  version: 0.2.0
   shardNum: 4
   bucketCount: 1024
   shardBy: {field: id, type: String, hash: VshardCrc32c}

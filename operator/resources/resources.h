@@ -13,7 +13,7 @@
 namespace etalon::controller {
 
 struct ResourceOptions {
-  std::string image_prefix = "etalon/";  // before "etalon-storage:0.1.0", unless the spec names one
+  std::string image_prefix = "etalon/";  // before "etalon-storage:0.2.0", unless the spec names one
   std::string cluster_domain = "cluster.local";
 };
 

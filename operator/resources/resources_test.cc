@@ -17,7 +17,7 @@ Owner Orders() {
   owner.name = "orders";
   owner.uid = "5b0e1a0c-0000-4000-8000-000000000001";
   owner.collection = CollectionId(0xc0ffee);
-  owner.spec = Json::parse(R"({"version": "0.1.0", "shardNum": 2, "replicasPerShard": 3})");
+  owner.spec = Json::parse(R"({"version": "0.2.0", "shardNum": 2, "replicasPerShard": 3})");
   return owner;
 }
 

@@ -24,7 +24,7 @@ constexpr Chains::Options kPatient = {
     .keys = 8, .pause = milliseconds(50), .timeout = seconds(10), .nothing_fails = true};
 
 Json Spec(int shards, int replicas) {
-  return {{"version", "0.1.0"},
+  return {{"version", "0.2.0"},
           {"shardNum", shards},
           {"bucketCount", kBuckets},
           {"replicasPerShard", replicas},

@@ -92,7 +92,7 @@ cat >"$work/bad.yaml" <<'YAML'
 apiVersion: sharding.etalon.dev/v1alpha1
 kind: ShardedCollection
 metadata: {name: orders}
-spec: {version: 0.1.0, shardNum: 0, bucketCount: many, shardBy: {field: id, type: String, hash: Crc32}, colour: red}
+spec: {version: 0.2.0, shardNum: 0, bucketCount: many, shardBy: {field: id, type: String, hash: Crc32}, colour: red}
 YAML
 # The operator says every fault, and waits for the manifest to be put right.
 "$bin/etalon-operator" --platform local --manifest "$work/bad.yaml" --data "$work/op" --bin-dir "$bin" 2>"$work/oplog" & pids+=($!)

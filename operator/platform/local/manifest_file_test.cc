@@ -18,7 +18,7 @@ using ::testing::IsEmpty;
 std::string Text(int shards, int buckets) {
   return "apiVersion: sharding.etalon.dev/v1alpha1\nkind: ShardedCollection\nmetadata: {name: "
          "orders}\nspec:\n"
-         "  version: 0.1.0\n  shardBy: {field: f, type: Int64, hash: Murmur3}\n  shardNum: " +
+         "  version: 0.2.0\n  shardBy: {field: f, type: Int64, hash: Murmur3}\n  shardNum: " +
          std::to_string(shards) + "\n  bucketCount: " + std::to_string(buckets) + "\n";
 }
 
