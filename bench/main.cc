@@ -15,6 +15,7 @@
 #include "bench/report/page.h"
 #include "bench/scenarios/run.h"
 #include "operator/platform/local/files.h"
+#include "proto/version.h"
 
 namespace {
 
@@ -101,6 +102,7 @@ int main(int argc, char** argv) {
   Flags f;
   f.bin_dir = std::filesystem::read_symlink("/proc/self/exe").parent_path().string();
   CLI::App app("Measures a collection: calls a second, latencies, what they cost.");
+  app.set_version_flag("--version", etalon::VersionLine("etalon-bench"));
   app.require_subcommand(1);
   auto* calls = app.add_subcommand("calls", "Sends calls through routers for a while");
   calls->add_option("--data", f.data,

@@ -13,6 +13,7 @@
 
 #include "demo/story.h"
 #include "launcher/operator_process.h"
+#include "proto/version.h"
 
 namespace {
 
@@ -43,6 +44,7 @@ int main(int argc, char** argv) {
   std::uint64_t packages = ~std::uint64_t{0};
   etalon::show::StoryOptions options;
   CLI::App app("Shows a sharded collection with real data growing and shrinking under load.");
+  app.set_version_flag("--version", etalon::VersionLine("etalon-show"));
   app.add_option("--data", data_dir, "An empty directory for the collection's data")->required();
   app.add_option("--bin-dir", bin_dir, "Where the programs are");
   app.add_option("--calls-per-second", options.calls_per_second, "Rate of the load");

@@ -5,6 +5,7 @@
 
 #include "kube/http/rest_transport.h"
 #include "operator/run.h"
+#include "proto/version.h"
 
 namespace {
 
@@ -85,6 +86,7 @@ int main(int argc, char** argv) {
   LocalFlags local;
   KubernetesFlags kubernetes;
   CLI::App app("Makes what a ShardedCollection asks for, and keeps it so.");
+  app.set_version_flag("--version", VersionLine("etalon-operator"));
   app.add_option("--platform", platform, "Where it runs: local (processes), or kubernetes")
       ->check(CLI::IsMember({"local", "kubernetes"}));
   app.add_option("--log-level", log_level, "debug, info, warning or error");

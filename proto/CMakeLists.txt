@@ -6,11 +6,12 @@ etalon_proto(
 
 etalon_library(
   NAME wire
-  SOURCES elements.cc functions.cc json.cc latency_histogram.cc replies.cc wire.cc
-  HEADERS elements.h format.h functions.h json.h latency_histogram.h replies.h wire.h
+  SOURCES elements.cc functions.cc json.cc latency_histogram.cc replies.cc version.cc wire.cc
+  HEADERS elements.h format.h functions.h json.h latency_histogram.h replies.h version.h wire.h
   DEPS common proto
   TESTS latency_histogram_test.cc replies_test.cc wire_test.cc
-  ALONE wire_test.cc)
+  ALONE version.cc wire_test.cc)
+set_source_files_properties(version.cc PROPERTIES COMPILE_DEFINITIONS ETALON_VERSION="${PROJECT_VERSION}")
 set_source_files_properties(wire_test.cc PROPERTIES
   COMPILE_DEFINITIONS ETALON_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 

@@ -9,6 +9,7 @@
 #include "env/posix/loop_executor.h"
 #include "env/posix/no_disk.h"
 #include "env/posix/os.h"
+#include "proto/version.h"
 #include "router/metrics/router_families.h"
 #include "router/node/node.h"
 #include "router/service/router_service.h"
@@ -113,6 +114,7 @@ int Serve(Flags flags, LogLevel level, rpc::Signals* signals) {
 int main(int argc, char** argv) {
   Flags flags;
   CLI::App app("A router of an Etalon collection.");
+  app.set_version_flag("--version", VersionLine("etalon-router"));
   app.add_option("--name", flags.node.name, "Name of the router")->required();
   app.add_option("--collection", flags.collection,
                  "ID of the collection, hexadecimal; else the first topology's");

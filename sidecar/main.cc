@@ -7,6 +7,7 @@
 #include "common/metrics/http_endpoint.h"
 #include "env/posix/clock.h"
 #include "env/posix/logger.h"
+#include "proto/version.h"
 #include "rpc/client/storage_client.h"
 #include "rpc/program.h"
 #include "sidecar/exporter.h"
@@ -51,6 +52,7 @@ int Serve(const Flags& flags, LogLevel level, rpc::Signals* signals) {
 int main(int argc, char** argv) {
   Flags flags;
   CLI::App app("Shows a storage of an Etalon collection: /metrics, /status, /healthz.");
+  app.set_version_flag("--version", VersionLine("etalon-sidecar"));
   app.add_option("--storage", flags.storage, "host:port of the storage beside it")->required();
   app.add_option("--listen", flags.listen, "host:port of its own pages")->capture_default_str();
   app.add_option("--collection", flags.identity.collection,

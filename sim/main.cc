@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "proto/version.h"
 #include "sim/runner/failures.h"
 #include "sim/runner/processes.h"
 #include "sim/runner/seeds.h"
@@ -211,6 +212,10 @@ class Runner {
 }  // namespace
 
 int main(int argc, char** argv) {
+  if (argc == 2 && std::string(argv[1]) == "--version") {
+    std::puts(etalon::VersionLine("etalon-sim").c_str());
+    return 0;
+  }
   Flags flags;
   if (!Parse(argc, argv, &flags)) return Usage();
   return Runner(flags).Run(PlanRuns(flags)) ? 0 : 1;

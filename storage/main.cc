@@ -11,6 +11,7 @@
 #include "env/posix/logger.h"
 #include "env/posix/loop_executor.h"
 #include "env/posix/os.h"
+#include "proto/version.h"
 #include "rpc/program.h"
 #include "rpc/server.h"
 #include "rpc/transport.h"
@@ -134,6 +135,7 @@ int Serve(Flags flags, LogLevel level, rpc::Signals* signals) {
 int main(int argc, char** argv) {
   Flags flags;
   CLI::App app("One replica of one shard of an Etalon collection.");
+  app.set_version_flag("--version", VersionLine("etalon-storage"));
   app.add_option("--name", flags.node.replica, "Name of the replica, e.g. orders-shard-0-1")
       ->required();
   app.add_option("--shard-uid", flags.shard, "UID of the shard, hexadecimal")->required();

@@ -43,6 +43,12 @@ export -f storage
 port=$((30000 + RANDOM % 2700))  # other tests take those below, the kernel those above
 at=127.0.0.1:$port
 
+# --version works without the flags that a program otherwise requires.
+version=$(sed -n 's/^project(etalon VERSION \([0-9.]*\) .*/\1/p' "$(dirname "$0")/../../CMakeLists.txt")
+for program in etalon-storage etalon-router etalon-sidecar etalon-operator etalon-show; do
+  expect "$program --version" 0 "$program $version (data formats 1 to " "$bin/$program" --version
+done
+
 expect "no flags" 2 "--name" "$bin/etalon-storage"
 expect "unknown flag" 2 "--nonsense" "$bin/etalon-router" --name r --nonsense 1
 expect "bad collection" 2 "hexadecimal" "$bin/etalon-storage" --name s --shard-uid 1 --collection xyz --data "$work/a"
