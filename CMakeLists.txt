@@ -16,7 +16,7 @@ include(EtalonProto)
 
 enable_testing()
 
-# Layer order: what stands lower may not use what stands higher (see docs/architecture.md).
+# Layer order: what stands lower may not use what stands higher (see docs/internals/architecture.md).
 add_subdirectory(common)
 add_subdirectory(proto)
 add_subdirectory(env)

@@ -94,7 +94,7 @@ TEST(Wire, ReasonsAgreeInNumberAndName) {
 }
 
 TEST(Wire, EveryReasonIsInTheDocs) {
-  std::ifstream file(ETALON_SOURCE_DIR "/docs/errors.md");
+  std::ifstream file(ETALON_SOURCE_DIR "/docs/reference/errors.md");
   const std::string text{std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>()};
   const auto* reasons = v1::Reason_descriptor();
   for (int i = 0; i < reasons->value_count(); ++i) {

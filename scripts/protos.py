@@ -30,6 +30,7 @@ class Type:
     members: list = field(default_factory=list)
     reserved_names: set = field(default_factory=set)
     reserved_numbers: list = field(default_factory=list)  # of ranges
+    file: str = ""  # "call.proto"
 
 
 def parse(lines):
@@ -116,6 +117,7 @@ def read(protos=PROTOS):
                           input=binary, cwd=protos, check=True, stdout=subprocess.PIPE).stdout.decode()
     out = []
     for file in parse(iter(text.splitlines()))["file"]:
+        first = len(out)
         comments = {}
         for place in file["source_code_info"][0]["location"]:
             text = "".join(place.get("leading_comments", []) + place.get("trailing_comments", []))
@@ -124,6 +126,8 @@ def read(protos=PROTOS):
             out.extend(message(one, (4, i), comments, ""))
         out.extend(enum(one, (5, i), comments, "") for i, one in enumerate(file.get("enum_type", [])))
         out.extend(service(one, (6, i), comments) for i, one in enumerate(file.get("service", [])))
+        for one in out[first:]:
+            one.file = pathlib.PurePath(file["name"][0]).name
     return {one.name: one for one in out}
 
 

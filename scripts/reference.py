@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Makes docs/reference/ from the definition of the ShardedCollection and from the protos, and adds to proto/history.txt what
 the protos have in addition. With --check nothing is written, and what is not current is named. Either way it fails if the
-protos changed or took back anything that they ever had."""
+protos changed or took back anything that they ever had, or if a public message, field or value has no comment."""
 
 import pathlib
 import re
@@ -22,17 +22,25 @@ HISTORY_HEAD = """\
 COLLECTION_HEAD = """\
 # ShardedCollection
 
-Made from `crds/` by `scripts/reference.py`; a test compares them. In a cluster: `kubectl explain shcol.spec --recursive`.
-What the conditions say: [operations](../operations.md#conditions).
+Generated from `crds/` by `scripts/reference.py`. In a cluster, run `kubectl explain shcol.spec --recursive`.
+See also [conditions](conditions.md).
 """
-GRPC_HEAD = """\
-# gRPC
+API_HEAD = """\
+# API
 
-Made from `proto/etalon/v1/` by `scripts/reference.py`; a test compares them. Applications need the service `Router` alone;
-it listens on port 7100. Reflection and the standard health service are on. Failures: [errors](../errors.md).
+Generated from `proto/etalon/v1/` by `scripts/reference.py`. Applications need only the service `Router`, on port 7100.
+See [operations](../develop/operations.md) for examples and [errors](errors.md) for codes and reasons.
 
-Numbers, names and types of fields stay as they are for ever, so every client works with every later version.
+Field numbers, names and types never change, so a client keeps working with later versions.
 """
+ADMIN_API_HEAD = """\
+# Admin API
+
+Generated from `proto/etalon/v1/` by `scripts/reference.py`. Storages serve these services on port 7100 for the operator,
+[etalonctl](etalonctl.md), the sidecar and routers. Applications use the [API](api.md) instead.
+"""
+# These travel inside `bytes` fields of the Router service, so no method signature leads to them.
+PAYLOADS = re.compile(r"\w+(Args|Result)")
 
 
 def cell(text):
@@ -80,7 +88,7 @@ def fields(schema, path, seen):
         inner = field.get("items", field)
         first = seen.setdefault(id(field), here)
         if first != here and "properties" in inner:
-            text += f" As `{first}`."
+            text += f" Same fields as `{first}`."
         yield (f"`{here}`" + " (required)" * (name in schema.get("required", [])), kind(field), default_of(field),
                f"{text} {limits(field)}")
         if first == here and "properties" in inner:
@@ -108,9 +116,9 @@ def collection_page():
         schema["description"].strip() + "\n",
         "## Spec\n",
         table(["field", "type", "default", "meaning"], fields(spec, "", {})),
-        "## Refused\n",
-        "With these sentences, before anything changes:\n",
-        table(["field", "sentence"], refusals(schema, "", set())),
+        "## Validation\n",
+        "An invalid change is rejected with one of these messages:\n",
+        table(["field", "message"], refusals(schema, "", set())),
         "## Status\n",
         table(["field", "type", "meaning"], ((a, b, d) for a, b, _, d in fields(status, "", {}))),
         "## Columns of `kubectl get`\n",
@@ -120,10 +128,10 @@ def collection_page():
 
 # ---- gRPC
 
-def link(text, types):
-    """Types in it become links."""
+def link(text, pages):
+    """Turns type names into links. `pages` gives the page of each type, or "" for the current one."""
     names = re.compile(r"[A-Z]\w*(\.\w+)?")
-    return names.sub(lambda m: f"[{m[0]}](#{m[0].replace('.', '').lower()})" if m[0] in types else m[0], text)
+    return names.sub(lambda m: f"[{m[0]}]({pages[m[0]]}#{m[0].replace('.', '').lower()})" if m[0] in pages else m[0], text)
 
 
 def prose(comment):
@@ -158,35 +166,51 @@ def reachable(types, names):
     return found
 
 
-def type_section(this, types):
+def type_section(this, pages):
     out = [f"### {this.name}\n"] + [this.comment + "\n"] * bool(this.comment)
     if this.kind == "enum":
-        if any(member.comment for member in this.members):
-            out.append(table(["value", "number", "meaning"], ((f"`{m.name}`", str(m.number), m.comment) for m in this.members)))
+        if this.name == "Reason":
+            out.append("[Errors](errors.md#reasons) describes each value.\n")
         else:
-            out.append(", ".join(f"`{m.name}` {m.number}" for m in this.members) + "\n")
+            out.append(table(["value", "number", "meaning"], ((f"`{m.name}`", str(m.number), m.comment) for m in this.members)))
     elif this.members:
         out.append(table(["field", "number", "type", "meaning"], (
-            (f"`{m.name}`", str(m.number), link(m.type, types),
+            (f"`{m.name}`", str(m.number), link(m.type, pages),
              (f"(one of `{m.oneof}`) " if m.oneof else "") + m.comment) for m in this.members)))
     else:
         out.append("Has no fields.\n")
     return out
 
 
-def grpc_page(types):
-    services = ["Router", "Admin", "Storage"]  # Peer is among storages alone
-    shown = reachable(types, services)
-    out = [GRPC_HEAD]
+def public_types(types: dict[str, protos.Type]) -> tuple[set[str], set[str]]:
+    """Returns the types of the API page and those of the admin page. The service Peer is internal to storages."""
+    payloads = [name for name, one in types.items() if one.file == "call.proto" and PAYLOADS.fullmatch(name)]
+    api = reachable(types, ["Router", *payloads])
+    return api, reachable(types, ["Admin", "Storage"]) - api
+
+
+def undocumented(types: dict[str, protos.Type]) -> list[str]:
+    """Returns the public types and members that have no comment."""
+    missing = []
+    for name in sorted(set.union(*public_types(types))):
+        if not types[name].comment:
+            missing.append(name)
+        if name != "Reason":  # Wire.EveryReasonIsInTheDocs checks its values against errors.md.
+            missing += [f"{name}.{member.name}" for member in types[name].members if not member.comment]
+    return missing
+
+
+def grpc_page(head: str, types: dict[str, protos.Type], services: list[str], pages: dict[str, str]) -> str:
+    out = [head]
     for name in services:
         out += [f"## {name}\n", prose(types[name].comment)]
         for method in types[name].members:
-            of, to = re.match(r"\((.*)\) (.*)", method.type).groups()
-            out += [f"### {name}.{method.name}\n", f"{link(of, shown)} → {link(to, shown)}\n", prose(method.comment)]
+            of, to = method.type.removeprefix("(").split(") ")
+            out += [f"### {name}.{method.name}\n", f"{link(of, pages)} → {link(to, pages)}\n", prose(method.comment)]
     out.append("## Messages\n")
     for this in types.values():
-        if this.name in shown and this.kind != "service":
-            out += type_section(this, shown)
+        if pages.get(this.name) == "" and this.kind != "service":
+            out += type_section(this, pages)
     return "\n".join(out)
 
 
@@ -201,16 +225,20 @@ def main():
     types = protos.read()
     history = read_history()
     broken = list(protos.what_breaks(history, types))
+    broken += [f"{name} is public and has no comment: add one in its .proto file" for name in undocumented(types)]
     for sentence in broken:
         print(sentence)
     if broken:
         return 1
     history |= protos.history_of(types)
+    api, admin = public_types(types)
     stale = 0
     for path, text in {
         HISTORY: HISTORY_HEAD + "".join(f"{name} {member} {was}\n" for (name, member), was in sorted(history.items())),
         ROOT / "docs/reference/collection.md": collection_page(),
-        ROOT / "docs/reference/grpc.md": grpc_page(types),
+        ROOT / "docs/reference/api.md": grpc_page(API_HEAD, types, ["Router"], dict.fromkeys(api, "")),
+        ROOT / "docs/reference/admin-api.md": grpc_page(ADMIN_API_HEAD, types, ["Admin", "Storage"],
+                                                        dict.fromkeys(api, "api.md") | dict.fromkeys(admin, "")),
     }.items():
         if path.exists() and path.read_text() == text:
             continue

@@ -1,4 +1,4 @@
-# Rules for Prometheus, as they are: promtool and Prometheus read this file too. Codes are those of docs/alerts.md.
+# Rules for Prometheus, as they are: promtool and Prometheus read this file too. Codes are those of docs/reference/alerts.md.
 groups:
 - name: etalon-storages
   rules:

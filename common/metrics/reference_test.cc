@@ -9,10 +9,10 @@ namespace etalon::metrics {
 namespace {
 
 TEST(Reference, TheCommittedPageIsCurrent) {
-  std::ifstream in(ETALON_SOURCE_DIR "/docs/metrics.md");
+  std::ifstream in(ETALON_SOURCE_DIR "/docs/reference/metrics.md");
   const std::string page((std::istreambuf_iterator<char>(in)), std::istreambuf_iterator<char>());
   EXPECT_EQ(page, ReferencePage())
-      << "make it anew: build/dev/common/metrics/metrics_reference >docs/metrics.md";
+      << "make it anew: build/dev/common/metrics/metrics_reference >docs/reference/metrics.md";
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-# The simulator with deliberate faults in the product, to prove that it sees them: docs/mutations.md.
+# The simulator with deliberate faults in the product, to prove that it sees them: docs/internals/mutations.md.
 #
 # Each source that has faults is compiled once more, from a copy that holds both variants. The copies come before the
 # libraries, so that the linker finds every symbol of these sources and leaves the members of the libraries out.

@@ -2,7 +2,7 @@
 """The deliberate faults of mutants.toml.
 
     mutants.py run PROGRAM [NAME...]  runs each until a seed sees it; one that survives is a failure
-    mutants.py doc [--check]          writes the table of docs/mutations.md, or says that it is not current
+    mutants.py doc [--check]          writes the table of docs/internals/mutations.md, or says that it is not current
     mutants.py files                  the sources that have faults, for CMake
     mutants.py copy FILE OUT          FILE as it is and with its faults: a switch chooses while the program runs
     mutants.py names OUT              a source file with the names of all
@@ -21,7 +21,7 @@ import tomllib
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 TABLE = tomllib.loads((ROOT / "sim/mutants/mutants.toml").read_text(encoding="utf-8"))
-PAGE = ROOT / "docs/mutations.md"
+PAGE = ROOT / "docs/internals/mutations.md"
 SEED_SECONDS = 120  # of a seed that takes some: what does not end is seen too
 
 
@@ -131,7 +131,7 @@ def page(text):
 def doc(check):
     text = PAGE.read_text(encoding="utf-8")
     if check and page(text) != text:
-        print("docs/mutations.md is not what sim/mutants/mutants.toml says: run sim/mutants/mutants.py doc")
+        print("docs/internals/mutations.md is not what sim/mutants/mutants.toml says: run sim/mutants/mutants.py doc")
         return False
     PAGE.write_text(page(text), encoding="utf-8")
     return True

@@ -1,4 +1,4 @@
-# Real processes, broken as the simulation breaks its own. See docs/testing.md.
+# Real processes, broken as the simulation breaks its own. See docs/internals/testing.md.
 if(NOT ETALON_GRPC)
   return()
 endif()

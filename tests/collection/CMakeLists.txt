@@ -1,4 +1,4 @@
-# Whole collections of real processes on this machine. See docs/testing.md.
+# Whole collections of real processes on this machine. See docs/internals/testing.md.
 if(NOT ETALON_GRPC)
   return()
 endif()

@@ -1,4 +1,4 @@
-"""The transfer of buckets (docs/protocols/transfer.md): what can happen next in a state of the collection, and what must hold."""
+"""The transfer of buckets (docs/internals/transfer.md): what can happen next in a state of the collection, and what must hold."""
 
 import tables
 from rules import Rules

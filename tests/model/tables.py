@@ -1,4 +1,4 @@
-"""The two resolution tables of docs/protocols/transfer.md, as the model decides by them.
+"""The two resolution tables of docs/internals/transfer.md, as the model decides by them.
 
 The model has no copy of what a shard does on which evidence: it reads the page. Whoever changes a cell there changes the
 model, and hears from it whether the protocol still holds; a sentence that the model does not know is an error.
@@ -7,7 +7,7 @@ model, and hears from it whether the protocol still holds; a sentence that the m
 import pathlib
 import re
 
-PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "protocols" / "transfer.md"
+PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "internals" / "transfer.md"
 
 # What the page says -> the name that it has in the model. A verdict counts by its first words.
 EVIDENCE = {
@@ -22,14 +22,14 @@ EVIDENCE = {
     "nothing": "SILENT",
     # at the source: what it knows of the target
     "not asked": "NOT_ASKED",
-    "refused, gone after T had it, removed, no progress for 10 s": "REFUSED",
+    "rejected, gone after T had it, removed, no progress for 10 s": "REFUSED",
     "PREPARED(x)": "PREPARED",
-    "refused, mismatch, one second": "REFUSED",
+    "rejected, mismatch, 1 s timeout": "REFUSED",
     "own >= e+1 for each bucket": "OWNS",
     "RECEIVING(x), prepared": "PREPARED",
     "anything else": "KNOWS_NOTHING",
     "T's UID removed": "REMOVED",
-    "no answer": "SILENT",
+    "no response": "SILENT",
     "": "",
 }
 STATE = {
@@ -55,7 +55,7 @@ VERDICT = {
     "SOURCE_GARBAGE": "SOURCE_GARBAGE",
     "SENT": "SENT",
     "REMOVE": "REMOVE",
-    "asks everybody": "ASK_EVERYBODY",
+    "queries all shards": "ASK_EVERYBODY",
 }
 
 

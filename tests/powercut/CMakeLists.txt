@@ -1,4 +1,4 @@
-# Losses of power on a real file system. See docs/testing.md.
+# Losses of power on a real file system. See docs/internals/testing.md.
 if(NOT ETALON_GRPC OR NOT ETALON_ROCKSDB OR ETALON_SANITIZE)
   return()
 endif()

@@ -16,7 +16,8 @@ set_tests_properties(docs.model PROPERTIES LABELS docs TIMEOUT 300 ENVIRONMENT P
 # The pages that are made from the definition and the protos are current, and the protos took nothing back.
 add_test(NAME docs.reference COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/scripts/reference.py --check)
 add_test(NAME docs.protos COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/protos_test.py)
-set_tests_properties(docs.reference docs.protos PROPERTIES LABELS docs ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
+add_test(NAME docs.links COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/links_test.py)
+set_tests_properties(docs.reference docs.protos docs.links PROPERTIES LABELS docs ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 
 # Needs promtool, as the program tests do.
 add_test(NAME programs.monitoring COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/scripts/monitoring_test.py)

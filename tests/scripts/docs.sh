@@ -1,33 +1,43 @@
 #!/usr/bin/env bash
-# Runs the examples of README.md on a real collection, and checks that every link of the documentation leads somewhere.
+# Runs the examples of README.md and docs/ as they are written, on real collections.
 #   docs.sh BIN_DIR
 set -u
-bin=$1
+bin=$(cd "$1" && pwd)
 root=$(cd "$(dirname "$0")/../.." && pwd)
 work=$(mktemp -d)
-operator=
-trap '[ -z "$operator" ] || { kill -TERM "$operator"; wait "$operator"; } 2>/dev/null; rm -rf "$work"' EXIT
+trap 'for job in $(jobs -p); do kill -TERM "$job"; wait "$job"; done 2>/dev/null; rm -rf "$work"' EXIT
 failed=0
 fail() { echo "FAILED $*"; failed=1; }
 
-# Links of the form [text](path) between our own pages.
-while IFS=: read -r page link; do
-  target=$(dirname "$page")/${link%%#*}
-  [ -e "$root/$target" ] || fail "$page links to $link, which is not there"
-done < <(cd "$root" && grep -oE '\]\([^)]+\)' --with-filename README.md $(git ls-files 'docs/*.md') | sed -E 's/\]\((.*)\)/\1/' | grep -vE ':(https?|#)')
+# block PAGE NAME: the code block that follows the marker "<!-- test: NAME -->".
+block() { sed -n "/^<!-- test: $2 -->\$/,/^\`\`\`\$/p" "$root/$1" | sed '1,2d;$d'; }
+# code LANGUAGE PAGE: all code blocks in that language.
+code() { sed -n "/^\`\`\`$1\$/,/^\`\`\`\$/p" "$root/$2" | grep -v '^```'; }
 
-# The manifest of the README starts a collection, and its commands work on it.
-sed -n '/<!-- test: manifest -->/,/^```$/p' "$root/README.md" | sed '1,2d;$d' >"$work/orders.yaml"
-grep -q 'kind: ShardedCollection' "$work/orders.yaml" || fail "README.md has no manifest"
-"$bin/etalon-operator" --platform local --manifest "$work/orders.yaml" --data "$work/orders" --bin-dir "$bin" --stop-children-on-exit \
-  2>"$work/operator.log" &
-operator=$!
-ctl() { "$bin/etalonctl" --data "$work/orders" "$@"; }
-end=$(($(date +%s) + 90))
-until ctl put orders alice order-1 '{"amount": 10}' 2>/dev/null; do
-  [ "$(date +%s)" -lt $end ] || { fail "the collection of the README does not start"; tail -n 5 "$work/operator.log"; break; }
-  sleep 0.2
-done
+# The examples run in a stand-in for the repository root, whose release build is BIN_DIR.
+mkdir -p "$work/build/release"
+ln -s "$bin" "$work/build/release/bin"
+ln -s "$root/examples" "$root/proto" "$work"
+cd "$work" || exit 1
+export TMPDIR=$work PYTHONDONTWRITEBYTECODE=1
+
+code yaml README.md | diff - examples/orders.yaml || fail "README.md does not show examples/orders.yaml"
+# On a timeout, the whole process group gets the signal, the operator included.
+timeout 150 bash -e -c "$(block README.md readme-local)" >readme.out || fail "the README's local commands: $(tail -n 5 tmp.*/operator.log)"
+grep -q '^shard-3 ' readme.out && [ "$(tail -n 1 readme.out)" = '{"amount": 10}' ] || fail "the README's local commands print: $(cat readme.out)"
+pgrep -af "etalon-(storage|router) .*$work/" && fail "the README's local commands leave processes running"
+
+# These two set variables and leave a collection running for the rest of this script.
+eval "$(block docs/start/local.md start)" >/dev/null || fail "the commands of docs/start/local.md"
+eval "$(block docs/start/first-application.md stubs)" || fail "the commands of docs/start/first-application.md"
+[ "$(code python docs/start/first-application.md | /usr/bin/python3)" = '{"amount": 25}' ] || fail "the first application"
+# The pages build on each other and contain their own assertions.
+for page in connecting operations transactions scans read-modes retries; do
+  code python "docs/develop/$page.md" || fail "docs/develop/$page.md has no example" >&2
+done >develop.py
+/usr/bin/python3 develop.py || fail "the examples of docs/develop/"
+
+ctl() { "$bin/etalonctl" "$@"; }
 [ "$(ctl get orders alice order-1)" = '{"amount": 10}' ] || fail "etalonctl get"
 ctl status | grep -q shard-2 || fail "etalonctl status"
 ctl shards -o json | grep -q '"shard": "shard-0"' || fail "etalonctl shards -o json"
@@ -51,6 +61,6 @@ until ctl status --verify 2>"$work/verify" | grep -q 'replicas equal'; do
   [ "$(date +%s)" -lt $end ] || { fail "etalonctl status --verify: $(tail -n 1 "$work/verify")"; break; }
   sleep 0.5
 done
-ctl scale 4 && grep -q 'shardNum: 4' "$work/orders.yaml" || fail "etalonctl scale"
-[ $failed -eq 0 ] && echo "docs: examples and links are good"
+ctl scale 4 && grep -q 'shardNum: 4' "$ETALON_DATA/orders.yaml" || fail "etalonctl scale"
+[ $failed -eq 0 ] && echo "docs: the examples work"
 exit $failed

@@ -41,8 +41,8 @@ def catalogue():
 
 
 def codes(heading):
-    """Of the table below a heading of docs/alerts.md."""
-    part = (ROOT / "docs/alerts.md").read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
+    """Of the table below a heading of docs/reference/alerts.md."""
+    part = (ROOT / "docs/reference/alerts.md").read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
     return set(re.findall(r"^\| ([A-Z_]+) \|", part, re.M))
 
 

@@ -8,6 +8,7 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "scripts"))
 import protos  # noqa: E402
+import reference  # noqa: E402
 
 
 class OnlyGrow(unittest.TestCase):
@@ -36,6 +37,16 @@ class OnlyGrow(unittest.TestCase):
         self.assertEqual(self.told("uint64 epoch = 3;", "reserved 3; reserved \"epoch\";"), "")
         self.assertIn("Mode.MODE_BRE is gone", self.told("MODE_BRE = 4;", "reserved 4;"))
         self.assertEqual(self.told("MODE_BRE = 4;", "reserved 4; reserved \"MODE_BRE\";"), "")
+
+
+class Documented(unittest.TestCase):
+    def test_a_public_member_without_a_comment_is_reported(self):
+        types = protos.read()
+        self.assertEqual(reference.undocumented(types), [])
+        types["PutArgs"].members[0].comment = ""  # reached only through ClientCall.args
+        types["InfoResponse"].comment = ""
+        types["LogEntry"].comment = ""  # internal
+        self.assertEqual(reference.undocumented(types), ["InfoResponse", "PutArgs.space"])
 
 
 if __name__ == "__main__":

@@ -1,0 +1,74 @@
+"""A small Etalon client with request IDs and retries. docs/start/first-application.md shows how to generate the stubs."""
+
+import itertools
+import random
+import secrets
+import time
+
+import grpc
+from etalon.v1 import call_pb2, common_pb2, router_pb2, services_pb2_grpc
+from google.protobuf.message import Message
+
+# Retries must end before the request ID expires, which is after 60 s by default.
+RETRY_SECONDS = 30
+ATTEMPT_SECONDS = 10
+RETRYABLE = (grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.DEADLINE_EXCEEDED, grpc.StatusCode.CANCELLED)
+
+
+class EtalonError(Exception):
+    """A failed call. Decide on `status.code` and `status.reason`, never on the message."""
+
+    def __init__(self, status: common_pb2.Status) -> None:
+        super().__init__(f"{common_pb2.Reason.Name(status.reason)}: {status.message}")
+        self.status = status
+
+
+def is_retryable(status: common_pb2.Status) -> bool:
+    return status.reason == common_pb2.REASON_OVERLOADED or any(status.code == code.value[0] for code in RETRYABLE)
+
+
+class Client:
+    """Calls a collection whose sharding keys are strings."""
+
+    def __init__(self, address: str) -> None:
+        self.router = services_pb2_grpc.RouterStub(grpc.insecure_channel(address))
+        self._client_id = secrets.randbits(64) or 1  # 0 means "no request ID"
+        self._sequence = itertools.count(1)
+
+    def read(self, sharding_key: bytes, function: str, args: Message, mode: int = call_pb2.MODE_RW,
+             max_staleness_millis: int = 0) -> bytes:
+        """Returns the serialized result of `get` or `scan`."""
+        return self._retry(router_pb2.ClientCall(
+            target=router_pb2.Target(string_key=sharding_key), function=function, args=args.SerializeToString(),
+            mode=mode, max_staleness_millis=max_staleness_millis))
+
+    def write(self, sharding_key: bytes, function: str, args: Message) -> None:
+        """Applies a write at most once: every attempt carries the same request ID."""
+        self._retry(router_pb2.ClientCall(
+            target=router_pb2.Target(string_key=sharding_key), function=function, args=args.SerializeToString(),
+            request=call_pb2.RequestId(client=self._client_id, sequence=next(self._sequence))))
+
+    def _retry(self, call: router_pb2.ClientCall) -> bytes:
+        call.timeout_millis = ATTEMPT_SECONDS * 1000
+        give_up = time.monotonic() + RETRY_SECONDS
+        backoff = 0.05
+        while True:
+            reply = self._attempt(call)
+            if reply.status.code == 0:
+                return bytes(reply.result)
+            if not is_retryable(reply.status) or time.monotonic() >= give_up:
+                raise EtalonError(reply.status)
+            time.sleep(random.uniform(0, backoff))
+            backoff = min(2 * backoff, 1)
+
+    def _attempt(self, call: router_pb2.ClientCall) -> router_pb2.ClientReply:
+        """Sends the call once, and reports a gRPC failure in the same form as a failure in the reply."""
+        try:
+            # The extra second lets the router report why the call timed out.
+            return self.router.Call(call, timeout=ATTEMPT_SECONDS + 1)
+        except grpc.RpcError as error:
+            status = common_pb2.Status(code=error.code().value[0], message=error.details())
+            for key, value in error.trailing_metadata() or ():
+                if key == "etalon-status-bin":
+                    status.ParseFromString(value)
+            return router_pb2.ClientReply(status=status)
