@@ -126,7 +126,7 @@ spec:
                 type: object
                 required: [field, type, hash]
                 description: >-
-                  How clients hash a sharding key to find its bucket. Declared for them, not read by Etalon: the caller of a
+                  How routers hash a sharding key to find its bucket. The field name is informational: the caller of a
                   router passes the key. Fixed at creation.
                 x-kubernetes-validations:
                 - rule: self == oldSelf
@@ -210,7 +210,7 @@ spec:
                     default: Automatic
                     description: 'Automatic: one shard runs the rebalancer. Manual: the shard named here does. Disabled: nothing is moved, also when shardNum changes.'
                   shard: {type: string, maxLength: 63, description: 'Manual: the shard whose leader runs the rebalancer.'}
-                  maxFreezeMilliseconds: {type: integer, format: int32, minimum: 1, maximum: 10000, default: 5, description: How long a bucket may be unwritable while it changes its shard.}
+                  maxFreezeMilliseconds: {type: integer, format: int32, minimum: 1, maximum: 10000, default: 5, description: A moving bucket is frozen once its remaining changes can be sent in this time. The write pause itself is longer.}
                   disbalanceThresholdPercent: {type: number, minimum: 0, maximum: 100, default: 1, description: How far from its etalon a shard may be before buckets move.}
                   maxSendingPerShard: {type: integer, format: int32, minimum: 1, maximum: 1000000, default: 4, description: Buckets that a shard sends at a time.}
                   maxReceivingPerShard: {type: integer, format: int32, minimum: 1, maximum: 1000000, default: 16, description: Buckets that a shard receives at a time.}
@@ -231,7 +231,7 @@ spec:
                     type: string
                     enum: [Automatic, Split, Weights]
                     default: Automatic
-                    description: 'Split: each new shard takes half of an old one at once. Weights: the rebalancer moves the fewest buckets. Automatic: the one that moves less.'
+                    description: 'Split: each new shard takes half of an old one at once. Weights: the rebalancer moves the fewest buckets. Automatic: Split if the shard count doubles, every shard has one bucket, or there are fewer buckets than shards; otherwise Weights.'
               scaleDown:
                 type: object
                 default: {}
@@ -400,7 +400,7 @@ spec:
               functionsConfigMapRef:
                 type: object
                 required: [name]
-                description: The ConfigMap with stored functions.
+                description: Accepted and ignored. Stored functions are not implemented.
                 properties:
                   name: {type: string, minLength: 1, maxLength: 253}
           status:
