@@ -1,4 +1,6 @@
 """A small Etalon client with request IDs and retries. docs/start/first-application.md shows how to generate the stubs."""
+# The stubs are generated at run time, and Debian's gRPC packages have no type information.
+# mypy: disable-error-code="import-not-found,import-untyped"
 
 import itertools
 import random
