@@ -3,6 +3,8 @@
 #include <array>
 #include <cstddef>
 
+#include "common/bytes.h"
+
 namespace etalon {
 namespace {
 
@@ -31,6 +33,19 @@ bool IsRepeatable(const v1::ClientCall& call) {
 
 bool IsRepeatable(const v1::MapCallRequest& call) {
   return !call.write() || call.request().client() != 0;
+}
+
+std::string IntKeyBytes(std::int64_t key) {
+  std::string bytes;
+  PutLe64(&bytes, static_cast<std::uint64_t>(key));
+  return bytes;
+}
+
+Status CheckShardingKeySize(std::size_t bytes) {
+  if (bytes <= kMaxShardingKeyBytes) return OkStatus();
+  return InvalidArgument("a sharding key of " + std::to_string(bytes) +
+                             " bytes is over the limit of " + std::to_string(kMaxShardingKeyBytes),
+                         Reason::kTooLarge);
 }
 
 }  // namespace etalon

@@ -1,9 +1,12 @@
 // What the functions of calls do to records, as far as routers and clients must know it.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
+#include <string>
 #include <string_view>
 
+#include "common/status.h"
 #include "etalon/v1/router.pb.h"
 
 namespace etalon {
@@ -27,5 +30,13 @@ inline bool IsWrite(std::string_view function) { return IsWrite(FunctionNamed(fu
 // request ID and is applied once.
 bool IsRepeatable(const v1::ClientCall& call);
 bool IsRepeatable(const v1::MapCallRequest& call);
+
+// Call.sharding_key for an Int64 key.
+std::string IntKeyBytes(std::int64_t key);
+
+// Each record stores its sharding key, so the size is limited.
+inline constexpr std::size_t kMaxShardingKeyBytes = std::size_t{1} << 20;
+// INVALID_ARGUMENT/TOO_LARGE above that limit.
+Status CheckShardingKeySize(std::size_t bytes);
 
 }  // namespace etalon

@@ -41,13 +41,16 @@ void AddBuckets(const v1::InfoResponse& info, metrics::Samples* out) {
   if (info.has_disbalance()) out->Add("etalon_disbalance_ratio", info.disbalance());
   out->Add("etalon_modulus", info.modulus());
   out->Add("etalon_topology_version", info.topology_version());
+  out->Add("etalon_data_format", info.state_version());
+}
+
+std::uint64_t CounterOf(const v1::InfoResponse& info, const char* name) {
+  const auto found = info.counters().find(name);
+  return found == info.counters().end() ? 0 : found->second;
 }
 
 void AddTransfers(const v1::InfoResponse& info, metrics::Samples* out) {
-  const auto count = [&info](const char* name) {
-    const auto found = info.counters().find(name);
-    return found == info.counters().end() ? std::uint64_t{0} : found->second;
-  };
+  const auto count = [&info](const char* name) { return CounterOf(info, name); };
   out->Add("etalon_transfers_total", {"out", "done"}, count("transfers_out_done"));
   out->Add("etalon_transfers_total", {"out", "aborted"}, count("transfers_out_aborted"));
   out->Add("etalon_transfers_total", {"in", "done"}, count("transfers_in_done"));
@@ -66,6 +69,9 @@ void AddCalls(const v1::InfoResponse& info, metrics::Samples* out) {
   out->Add("etalon_store_bytes", info.store_bytes());
   out->Add("etalon_refs", {"ro"}, info.refs_ro());
   out->Add("etalon_refs", {"rw"}, info.refs_rw());
+  out->Add("etalon_request_ids", info.request_ids());
+  out->Add("etalon_request_ids_limit", info.max_request_ids());
+  out->Add("etalon_request_ids_rejected_total", CounterOf(info, "request_ids_rejected"));
 }
 
 }  // namespace

@@ -78,6 +78,9 @@ TEST(StorageFamilies, EverythingThatALeaderTells) {
   info.set_store_bytes(std::uint64_t{5} << 40);
   info.set_refs_ro(8);
   info.set_refs_rw(9);
+  info.set_state_version(2);
+  info.set_request_ids(41);
+  info.set_max_request_ids(42);
   auto& calls = *info.add_calls();
   calls.set_mode("rw");
   calls.set_function("put");
@@ -111,6 +114,10 @@ etalon_buckets_etalon{} 0
 etalon_disbalance_ratio{} +Inf
 etalon_modulus{} 6000
 etalon_topology_version{} 4
+etalon_data_format{} 2
+etalon_request_ids{} 41
+etalon_request_ids_limit{} 42
+etalon_request_ids_rejected_total{} 0
 etalon_term{} 7
 etalon_log_last_index{} 103
 etalon_log_commit_index{} 102

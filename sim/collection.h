@@ -52,6 +52,11 @@ class Collection {
   // Answered once, by silence too: UNAVAILABLE/OUTCOME_UNKNOWN.
   virtual void Client(const NodeName& router, v1::ClientRequest request, ClientDone done) = 0;
 
+  // Whether workloads that are created from now on draw sharding keys with equal hashes. Only a
+  // collection that is wholly in format 2 keeps their records apart.
+  bool colliding_keys() const { return colliding_keys_; }
+  void SetCollidingKeys(bool colliding) { colliding_keys_ = colliding; }
+
   // ---- what follows from these ----
   std::vector<NodeName> storages() const;
   int ShardOf(const NodeName& storage) const;  // -1: none
@@ -73,6 +78,8 @@ class Collection {
  private:
   std::optional<std::size_t> LeadingReplica(int shard) const;
   void Try(const v1::ClientRequest& request, SteadyTime end, const ClientDone& done);
+
+  bool colliding_keys_ = false;
 };
 
 }  // namespace etalon::sim

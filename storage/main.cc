@@ -152,6 +152,12 @@ int main(int argc, char** argv) {
   app.add_option("--log-level", flags.log_level, "debug, info, warning or error");
   app.add_option("--reserve-bytes", flags.node.reserve_bytes,
                  "With less than this free on its disk it leads no writes");
+  app.add_option("--max-request-ids", flags.node.max_request_ids,
+                 "Request IDs that the shard may hold, about 80 bytes each. Above it, writes with "
+                 "a new ID are rejected with OVERLOADED")
+      ->envname("ETALON_MAX_REQUEST_IDS")
+      ->check(CLI::PositiveNumber)
+      ->capture_default_str();
   app.add_option("--grace-seconds", flags.grace_seconds,
                  "For handing over and finishing what is in flight after SIGTERM");
   try {

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/bucket/sharding_keys.h"
 #include "etalon/v1/log.pb.h"
+#include "proto/functions.h"
 
 namespace etalon::bucket {
 namespace {
@@ -38,6 +40,8 @@ class Compiler {
     txn_.conditions.clear();
     txn_.mutations.clear();
     txn_.failure = Reason::kConditionFailed;
+    txn_.unknown = false;
+    txn_.names_sharding_key = false;
     const std::string_view function = call_.function();
     if (function == "put") {
       ETALON_RETURN_IF_ERROR(Put());
@@ -52,6 +56,7 @@ class Compiler {
     } else if (function == "txn") {
       ETALON_RETURN_IF_ERROR(Transaction());
     } else {
+      txn_.unknown = true;
       return Status(Code::kUnimplemented, Reason::kUnknownFunction,
                     "\"" + call_.function().substr(0, 64) +
                         "\" is no function that writes; there are put, insert, update, delete and "
@@ -61,6 +66,16 @@ class Compiler {
   }
 
  private:
+  // Whose record a condition or mutation names.
+  struct Owner {
+    RoutingValue value;
+    std::optional<std::string_view> sharding_key;
+  };
+
+  Owner OwnerOfCall() const {
+    return {RoutingValue(call_.routing_value()), state_.ShardingKeyOf(call_)};
+  }
+
   template <class Args>
   Status Parse(Args* args) {
     if (args->ParseFromString(call_.args())) return OkStatus();
@@ -70,14 +85,15 @@ class Compiler {
   Status Put(std::optional<Txn::Test> test = std::nullopt) {
     v1::PutArgs& args = txn_.put_args;
     ETALON_RETURN_IF_ERROR(Parse(&args));
-    if (test) ETALON_RETURN_IF_ERROR(AddCondition(args.space(), args.key(), {}, *test, {}));
-    return AddMutation(args.space(), args.key(), {}, std::move(*args.mutable_value()));
+    const Owner owner = OwnerOfCall();
+    if (test) ETALON_RETURN_IF_ERROR(AddCondition(args.space(), args.key(), owner, *test, {}));
+    return AddMutation(args.space(), args.key(), owner, std::move(*args.mutable_value()));
   }
 
   Status Delete() {
     v1::DeleteArgs args;
     ETALON_RETURN_IF_ERROR(Parse(&args));
-    return AddMutation(args.space(), args.key(), {}, std::nullopt);
+    return AddMutation(args.space(), args.key(), OwnerOfCall(), std::nullopt);
   }
 
   Status Transaction() {
@@ -90,10 +106,11 @@ class Compiler {
       } else if (condition.kind() == v1::Condition::ABSENT) {
         test = Txn::Test::kAbsent;
       } else if (condition.kind() != v1::Condition::EQUALS) {
+        txn_.unknown = true;
         return InvalidArgument("a condition is EXISTS, ABSENT or EQUALS");
       }
-      ETALON_RETURN_IF_ERROR(AddCondition(condition.space(), condition.key(),
-                                          ValueNamedBy(condition), test,
+      ETALON_ASSIGN_OR_RETURN(const Owner owner, OwnerOf(condition));
+      ETALON_RETURN_IF_ERROR(AddCondition(condition.space(), condition.key(), owner, test,
                                           std::move(*condition.mutable_value())));
     }
     for (v1::Mutation& mutation : *args.mutable_mutations()) {
@@ -103,47 +120,70 @@ class Compiler {
       } else if (!mutation.put().empty()) {
         return InvalidArgument("a mutation either puts or deletes");
       }
-      ETALON_RETURN_IF_ERROR(
-          AddMutation(mutation.space(), mutation.key(), ValueNamedBy(mutation), std::move(put)));
+      ETALON_ASSIGN_OR_RETURN(const Owner owner, OwnerOf(mutation));
+      ETALON_RETURN_IF_ERROR(AddMutation(mutation.space(), mutation.key(), owner, std::move(put)));
     }
     return OkStatus();
   }
 
+  // The result is valid until the next call of this function.
   template <class Item>
-  static std::optional<std::uint64_t> ValueNamedBy(const Item& item) {
-    if (!item.has_routing_value()) return std::nullopt;
-    return item.routing_value();
+  Result<Owner> OwnerOf(const Item& item) {
+    const bool keyed = item.sharding_key_case() != Item::SHARDING_KEY_NOT_SET;
+    txn_.names_sharding_key = txn_.names_sharding_key || keyed;
+    if (!keyed || !state_.stores_sharding_keys()) {
+      if (!item.has_routing_value()) return OwnerOfCall();
+      return Owner{RoutingValue(item.routing_value()), std::nullopt};
+    }
+    if (item.has_routing_value()) {
+      return InvalidArgument(
+          "a condition or mutation has both a sharding key and a routing value. Set only one");
+    }
+    const v1::ShardBy& shard_by = state_.topology().shard_by();
+    if (item.has_int_key() != (shard_by.type() == v1::KEY_TYPE_INT64)) {
+      return InvalidArgument(
+          "the sharding key of a condition or mutation does not have the type in spec.shardBy");
+    }
+    item_key_ = item.has_int_key() ? IntKeyBytes(item.int_key()) : item.string_key();
+    ETALON_ASSIGN_OR_RETURN(const RoutingValue value, HashShardingKey(shard_by, item_key_));
+    return Owner{value, item_key_};
   }
 
   // The store key, after all checks of one condition or mutation.
-  Result<std::string> Place(const std::string& space, const std::string& key,
-                            std::optional<std::uint64_t> routing_value, std::size_t value_bytes) {
+  Result<std::string> Place(const std::string& space, const std::string& key, const Owner& owner,
+                            std::size_t value_bytes) {
     if (key.size() > kMaxKeyBytes) return TooLarge("a key", key.size(), kMaxKeyBytes);
     if (value_bytes > kMaxValueBytes) return TooLarge("a value", value_bytes, kMaxValueBytes);
     bytes_ += key.size() + value_bytes + kTxnItemBytes;
     if (bytes_ > kMaxTxnBytes) return TooLarge("a transaction", bytes_, kMaxTxnBytes);
-    const RoutingValue at(routing_value.value_or(call_.routing_value()));
-    if (routing_value &&
-        state_.BucketAt(at) != state_.BucketAt(RoutingValue(call_.routing_value()))) {
+    if (owner.sharding_key) {
+      ETALON_RETURN_IF_ERROR(CheckShardingKeySize(owner.sharding_key->size()));
+      sharding_key_bytes_ += owner.sharding_key->size();
+      if (sharding_key_bytes_ > kMaxTxnShardingKeyBytes) {
+        return TooLarge("a transaction's sum of sharding keys", sharding_key_bytes_,
+                        kMaxTxnShardingKeyBytes);
+      }
+    }
+    const RoutingValue of_call(call_.routing_value());
+    if (owner.value != of_call && state_.BucketAt(owner.value) != state_.BucketAt(of_call)) {
       return InvalidArgument("a transaction is of one bucket; routing value " +
-                             std::to_string(at.value()) + " is of another one than the call's");
+                             std::to_string(owner.value.value()) +
+                             " is of another one than the call's");
     }
     ETALON_ASSIGN_OR_RETURN(const SpaceId number, state_.FindSpace(space));
-    return store::DataKey(at, state_.bucket_count(), number, key);
+    return store::DataKey(owner.value, state_.bucket_count(), number, key, owner.sharding_key);
   }
 
-  Status AddCondition(const std::string& space, const std::string& key,
-                      std::optional<std::uint64_t> routing_value, Txn::Test test,
-                      std::string value) {
-    ETALON_ASSIGN_OR_RETURN(std::string at, Place(space, key, routing_value, value.size()));
+  Status AddCondition(const std::string& space, const std::string& key, const Owner& owner,
+                      Txn::Test test, std::string value) {
+    ETALON_ASSIGN_OR_RETURN(std::string at, Place(space, key, owner, value.size()));
     txn_.conditions.push_back({std::move(at), test, std::move(value)});
     return OkStatus();
   }
 
-  Status AddMutation(const std::string& space, const std::string& key,
-                     std::optional<std::uint64_t> routing_value, std::optional<std::string> put) {
-    ETALON_ASSIGN_OR_RETURN(std::string at,
-                            Place(space, key, routing_value, put ? put->size() : 0));
+  Status AddMutation(const std::string& space, const std::string& key, const Owner& owner,
+                     std::optional<std::string> put) {
+    ETALON_ASSIGN_OR_RETURN(std::string at, Place(space, key, owner, put ? put->size() : 0));
     txn_.mutations.push_back({std::move(at), std::move(put)});
     return OkStatus();
   }
@@ -151,6 +191,8 @@ class Compiler {
   const v1::Call& call_;
   const ShardState& state_;
   std::size_t bytes_ = 0;
+  std::size_t sharding_key_bytes_ = 0;
+  std::string item_key_;
   Txn& txn_;
 };
 
@@ -158,6 +200,32 @@ class Compiler {
 
 Status Compile(const v1::Call& call, const ShardState& state, Txn* txn) {
   return Compiler(call, state, txn).Run();
+}
+
+Status CheckCall(const v1::Call& call, const ShardState& state, Txn* txn) {
+  ETALON_RETURN_IF_ERROR(Compile(call, state, txn));
+  if (txn->names_sharding_key && !state.stores_sharding_keys()) {
+    return FailedPrecondition(Reason::kFormatTooOld,
+                              "a sharding key in a condition or mutation needs data format 2, and "
+                              "format 1 is in force. Finish the upgrade, or use routing_value",
+                              {.number = kFirstFormat});
+  }
+  if (const auto sharding_key = state.ShardingKeyOf(call)) {
+    ETALON_ASSIGN_OR_RETURN(const RoutingValue value,
+                            HashShardingKey(state.topology().shard_by(), *sharding_key));
+    if (value.value() != call.routing_value()) {
+      return InvalidArgument("the routing value of the call is not the hash of its sharding key");
+    }
+  }
+  return OkStatus();
+}
+
+Status NewerFormat(const std::string& what) {
+  return FailedPrecondition(Reason::kNewerFormat,
+                            "the log holds " + what +
+                                ", which this program cannot apply: it supports data formats up "
+                                "to " +
+                                std::to_string(kMaxFormat) + ". Run a newer version");
 }
 
 Status ConditionFailure(Reason failure, std::uint64_t number) {
@@ -169,18 +237,11 @@ Status ConditionFailure(Reason failure, std::uint64_t number) {
                             {.number = number});
 }
 
-Result<std::optional<std::string>> Calls::Read(const std::string& key) {
-  if (const store::Batch::Op* op = changes_.Find(key)) {
-    if (op->kind == store::Batch::Kind::kDelete) return std::optional<std::string>();
-    return std::optional<std::string>(op->value);
-  }
-  return store_.Get(key);
-}
-
-Result<std::optional<std::size_t>> Calls::FirstFailed(const Txn& txn) {
-  for (std::size_t i = 0; i < txn.conditions.size(); ++i) {
-    const Txn::Condition& condition = txn.conditions[i];
-    ETALON_ASSIGN_OR_RETURN(const std::optional<std::string> value, Read(condition.key));
+Result<std::optional<std::size_t>> Calls::Evaluate(RoutingValue routing_value, Txn* txn) {
+  const Records records(state_, store_, &changes_, routing_value);
+  for (std::size_t i = 0; i < txn->conditions.size(); ++i) {
+    const Txn::Condition& condition = txn->conditions[i];
+    ETALON_ASSIGN_OR_RETURN(const std::optional<std::string> value, records.Get(condition.key));
     bool holds = false;
     switch (condition.test) {
       case Txn::Test::kExists:
@@ -195,7 +256,25 @@ Result<std::optional<std::size_t>> Calls::FirstFailed(const Txn& txn) {
     }
     if (!holds) return std::optional<std::size_t>(i);
   }
+  ETALON_RETURN_IF_ERROR(records.Resolve(&txn->mutations));
   return std::optional<std::size_t>();
+}
+
+void Calls::Mutate(RoutingValue value, bool captured, std::vector<Mutation>* mutations) {
+  const std::uint32_t base_bucket = state_.BaseBucketAt(value);
+  for (Mutation& mutation : *mutations) {
+    if (state_.MayHold(base_bucket, RecordKind::kKeyless) && store::HasShardingKey(mutation.key)) {
+      std::string keyless = store::WithoutShardingKey(mutation.key);
+      if (captured) TellKey(state_.BucketAt(value), keyless);
+      changes_.batch().Delete(std::move(keyless));
+    }
+    if (captured) TellKey(state_.BucketAt(value), mutation.key);
+    if (mutation.put) {
+      state_.PutRecord(base_bucket, std::move(mutation.key), std::move(*mutation.put));
+    } else {
+      changes_.batch().Delete(std::move(mutation.key));
+    }
+  }
 }
 
 void Calls::TellKey(std::uint32_t bucket, const std::string& key) {
@@ -248,8 +327,17 @@ Result<CallOutcome> Calls::Apply(const v1::Call& call) {
   }
 
   Txn& txn = txn_;
-  if (Status bad = Compile(call, state_, &txn); !bad.ok()) return CallOutcome{std::move(bad), {}};
-  ETALON_ASSIGN_OR_RETURN(const std::optional<std::size_t> failed, FirstFailed(txn));
+  if (Status bad = Compile(call, state_, &txn); !bad.ok()) {
+    // The leader understood the call, so to skip it would make this replica diverge.
+    if (txn.unknown) return NewerFormat("a call with an unknown function or condition");
+    return CallOutcome{std::move(bad), {}};
+  }
+  const Result<std::optional<std::size_t>> evaluated = Evaluate(value, &txn);
+  if (!evaluated.ok()) {
+    if (evaluated.status().reason() != Reason::kAmbiguousKey) return evaluated.status();
+    return CallOutcome{evaluated.status(), {}};
+  }
+  const std::optional<std::size_t> failed = *evaluated;
 
   const std::uint32_t bucket = state_.BucketAt(value);
   const bool captured = static_cast<bool>(state_.FindRow(bucket)->transfer);
@@ -257,14 +345,7 @@ Result<CallOutcome> Calls::Apply(const v1::Call& call) {
   if (failed) {
     outcome.status = ConditionFailure(txn.failure, *failed);
   } else {
-    for (Txn::Mutation& mutation : txn.mutations) {
-      if (captured) TellKey(bucket, mutation.key);
-      if (mutation.put) {
-        changes_.batch().Put(std::move(mutation.key), std::move(*mutation.put));
-      } else {
-        changes_.batch().Delete(std::move(mutation.key));
-      }
-    }
+    Mutate(value, captured, &txn.mutations);
   }
   if (request) {
     std::string result;  // that of a write that was applied is an empty message

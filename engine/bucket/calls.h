@@ -11,6 +11,7 @@
 
 #include "common/status.h"
 #include "engine/bucket/changes.h"
+#include "engine/bucket/records.h"
 #include "engine/bucket/request_ids.h"
 #include "engine/bucket/shard_state.h"
 #include "engine/bucket/state_machine.h"
@@ -24,6 +25,8 @@ inline constexpr std::size_t kMaxValueBytes = 1u << 20;
 inline constexpr std::size_t kMaxTxnBytes = 4u << 20;
 // What each condition and mutation counts beside its key and value.
 inline constexpr std::size_t kTxnItemBytes = 16;
+// Each condition and mutation stores its sharding key again. This bounds their sum.
+inline constexpr std::size_t kMaxTxnShardingKeyBytes = 32u << 20;
 
 struct Txn {
   enum class Test : unsigned char { kExists, kAbsent, kEquals };
@@ -32,14 +35,14 @@ struct Txn {
     Test test;
     std::string value;  // kEquals
   };
-  struct Mutation {
-    std::string key;                 // of the store
-    std::optional<std::string> put;  // nullopt: delete
-  };
   std::vector<Condition> conditions;
   std::vector<Mutation> mutations;
   Reason failure = Reason::kConditionFailed;  // what a failed condition is called
   v1::PutArgs put_args;                       // what Compile parses into
+  // Compile failed on a function or a kind of condition that this program does not know.
+  bool unknown = false;
+  // A condition or mutation has a sharding key, which format 1 ignores.
+  bool names_sharding_key = false;
 };
 
 // Replaces what `txn` held; one that is used again keeps its memory.
@@ -47,28 +50,36 @@ struct Txn {
 // INVALID_ARGUMENT/TOO_LARGE, NOT_FOUND/UNKNOWN_SPACE.
 Status Compile(const v1::Call& call, const ShardState& state, Txn* txn);
 
+// What a leader checks before it logs a call: Compile, and that the routing value is the hash of
+// the sharding key. FAILED_PRECONDITION/FORMAT_TOO_OLD if the call needs a later format.
+Status CheckCall(const v1::Call& call, const ShardState& state, Txn* txn);
+
+// The status that stops a replica when its log holds `what`, which only a newer program can apply.
+Status NewerFormat(const std::string& what);
+
 // The status of a write whose condition did not hold. Built from what is kept of a request, so
 // that a retry gets the same words.
 Status ConditionFailure(Reason failure, std::uint64_t number);
 
 class Calls {
  public:
-  Calls(const ShardState& state, const store::Store& store, Changes& changes, RequestIds& requests)
+  Calls(ShardState& state, const store::Store& store, Changes& changes, RequestIds& requests)
       : state_(state), store_(store), changes_(changes), requests_(requests) {}
 
   // Applies the serialized calls of one entry, in order. A status means that the store could not be
-  // read: this replica must stop.
+  // read, or NEWER_FORMAT: this replica must stop.
   Result<std::vector<CallOutcome>> Apply(
       const google::protobuf::RepeatedPtrField<std::string>& calls);
 
  private:
   Result<CallOutcome> Apply(const v1::Call& call);
-  Result<std::optional<std::string>> Read(const std::string& key);
-  // The number of the first condition that does not hold.
-  Result<std::optional<std::size_t>> FirstFailed(const Txn& txn);
+  // The number of the first condition that does not hold. If all hold, the mutations are resolved
+  // to the records that they mean.
+  Result<std::optional<std::size_t>> Evaluate(RoutingValue routing_value, Txn* txn);
+  void Mutate(RoutingValue value, bool captured, std::vector<Mutation>* mutations);
   void TellKey(std::uint32_t bucket, const std::string& key);
 
-  const ShardState& state_;
+  ShardState& state_;
   const store::Store& store_;
   Changes& changes_;
   RequestIds& requests_;

@@ -166,7 +166,7 @@ TEST(CallsTest, BadArguments) {
   EXPECT_EQ(refused(call).reason(), Reason::kMalformed);
   for (const char* function : {"get", "scan", "", "frob"}) {
     call = PutCall(1, "k", "v", function);
-    EXPECT_EQ(refused(call).reason(), Reason::kUnknownFunction) << function;
+    EXPECT_EQ(s.sm->CheckArguments(call).reason(), Reason::kUnknownFunction) << function;
   }
   v1::PutArgs args;
   args.set_space("nowhere");
@@ -182,7 +182,7 @@ TEST(CallsTest, BadArguments) {
   EXPECT_EQ(refused(TxnCall(1, txn)).reason(), Reason::kMalformed);
   txn.Clear();
   *txn.add_conditions() = Cond("k", static_cast<v1::Condition::Kind>(17));
-  EXPECT_EQ(refused(TxnCall(1, txn)).reason(), Reason::kMalformed);
+  EXPECT_EQ(s.sm->CheckArguments(TxnCall(1, txn)).reason(), Reason::kMalformed);
   v1::LogEntry entry = s.Entry();
   entry.add_calls("\xff\xff");
   EXPECT_EQ(s.Apply({entry}).at(0).calls.at(0).status.reason(), Reason::kMalformed);

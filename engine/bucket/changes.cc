@@ -17,7 +17,23 @@ const store::Batch::Op* Changes::Find(std::string_view key) {
   return found == index_.end() ? nullptr : &ops[*found];
 }
 
+std::optional<std::string_view> Changes::FirstPutFrom(std::string_view key) {
+  const auto& ops = batch_.ops();
+  for (; sorted_ < ops.size(); ++sorted_) {
+    if (ops[sorted_].kind == store::Batch::Kind::kPut) {
+      puts_.insert(ops[sorted_].key);
+    } else {
+      puts_.erase(ops[sorted_].key);
+    }
+  }
+  const auto found = puts_.lower_bound(key);
+  if (found == puts_.end()) return std::nullopt;
+  return *found;
+}
+
 void Changes::Written() {
+  puts_.clear();
+  sorted_ = 0;
   index_.clear();
   batch_.clear();
   indexed_ = 0;

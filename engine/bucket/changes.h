@@ -3,6 +3,9 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <unordered_set>
@@ -47,6 +50,9 @@ class Changes {
   // What the batch does last to this key; null: nothing. Whoever only writes pays nothing for it:
   // the batch is indexed when somebody asks. Not to be asked after a DeleteRange.
   const store::Batch::Op* Find(std::string_view key);
+  // The least key from `key` on that the batch leaves with a value. The view is valid until the
+  // batch changes. As with Find, the batch is indexed on demand and must have no DeleteRange.
+  std::optional<std::string_view> FirstPutFrom(std::string_view key);
 
   // After the batch was written.
   void Written();
@@ -78,6 +84,8 @@ class Changes {
   std::vector<Event> events_;
   std::size_t indexed_ = 0;  // so many changes of the batch are in the index
   std::unordered_set<std::uint32_t, Hash, Equal> index_{0, Hash{&batch_}, Equal{&batch_}};
+  std::size_t sorted_ = 0;  // The number of changes that `puts_` reflects.
+  std::set<std::string, std::less<>> puts_;
 };
 
 }  // namespace etalon::bucket

@@ -188,7 +188,9 @@ Status Commands::Quarantine(const v1::Quarantine& command) {
 Status Commands::Bump(const v1::VersionBump& command) {
   // A version that this program does not know stops the replica before it comes here.
   ETALON_CHECK(command.version() <= kStateVersion, "a bump goes to a known version");
-  if (command.version() > state_.header().version()) state_.SetVersion(command.version());
+  if (command.version() > StatedFormat(state_.header().version())) {
+    state_.RaiseFormat(command.version());
+  }
   return OkStatus();
 }
 

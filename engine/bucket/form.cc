@@ -14,6 +14,8 @@ Result<store::Batch> StateMachine::FormState(const v1::FormRequest& request) {
   if (request.collection() == 0 || request.shard() == 0) {
     return InvalidArgument("a shard is formed with the IDs of its collection and its own");
   }
+  const std::uint32_t format = StatedFormat(request.format());
+  ETALON_RETURN_IF_ERROR(CheckSupported(format, kMaxFormat, "this program"));
   ETALON_RETURN_IF_ERROR(CheckTopology(topology));
   if (topology.collection() != request.collection()) {
     return InvalidArgument("the topology is of another collection");
@@ -49,7 +51,7 @@ Result<store::Batch> StateMachine::FormState(const v1::FormRequest& request) {
 
   Changes changes;
   ShardState state(changes);
-  state.Form(CollectionId(request.collection()), ShardUid(request.shard()), kStateVersion);
+  state.Form(CollectionId(request.collection()), ShardUid(request.shard()), format);
   state.SetApplied(LogIndex(1), Term(1));
   state.SetMembers({request.members().begin(), request.members().end()});
   state.SetTopology(topology);

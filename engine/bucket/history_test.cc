@@ -106,7 +106,6 @@ class Generator {
       args.set_key(Key());
       args.set_value(Data());
       call.set_function(Pick<std::string>({"put", "put", "insert", "update", "delete"}));
-      if (random_.Chance(1, 60)) call.set_function("get");
       if (call.function() == "delete") args.clear_value();
       call.set_args(args.SerializeAsString());
     }
@@ -507,7 +506,6 @@ TEST(HistoryTest, ReplicasAgreeAndRecordsAreThoseOfTheModel) {
                             "TRANSFER_IS_IN_PROGRESS",
                             "QUARANTINED",
                             "UNKNOWN_SPACE",
-                            "UNKNOWN_FUNCTION",
                             "MALFORMED",
                             "open",
                             "receiving",

@@ -260,6 +260,15 @@ void RequestIds::Expire(LogTime now, std::size_t enough, Changes& changes) {
   }
 }
 
+bool RequestIds::MoreExpiredThan(std::size_t count, LogTime now) const {
+  std::size_t expired = 0;
+  for (auto it = lists_.begin(); it != lists_.end() && it->first.first <= now; ++it) {
+    expired += it->second.keys.size();
+    if (expired > count) return true;
+  }
+  return false;
+}
+
 Status RequestIds::Load(const store::Store& store) {
   const auto snapshot = store.NewSnapshot();
   ETALON_RETURN_IF_ERROR(LoadRecords(*snapshot));

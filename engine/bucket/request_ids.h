@@ -93,6 +93,9 @@ class RequestIds {
   // nullopt: there is none, or its life is over.
   std::optional<Kept> Find(const RequestKey& key, LogTime now) const;
   std::size_t size() const { return size_; }  // with some whose life is over
+  // Whether more than `count` results have expired and wait for Expire. Takes time in proportion
+  // to `count`.
+  bool MoreExpiredThan(std::size_t count, LogTime now) const;
 
   // Replaces what the ID had before.
   void Put(const RequestKey& key, LogTime end, std::string_view result);

@@ -145,11 +145,29 @@ void ShardState::AdvanceTime(LogTime now) {
 
 void ShardState::SetMembers(std::vector<v1::MemberInfo> members) { members_ = std::move(members); }
 
+void ShardState::RaiseFormat(std::uint32_t format) {
+  // Reading the buckets to find the empty ones would block the loop.
+  if (!stores_sharding_keys()) {
+    for (const auto& [bucket, row] : rows()) {
+      kinds_.Add(BaseBucketAt(RoutingValue(bucket)), RecordKind::kKeyless);
+    }
+  }
+  header_.set_version(format);
+}
+
+void ShardState::PutRecord(std::uint32_t base_bucket, std::string key, std::string value) {
+  if (stores_sharding_keys()) {
+    kinds_.Add(base_bucket, store::HasShardingKey(key) ? RecordKind::kKeyed : RecordKind::kKeyless);
+  }
+  changes_.batch().Put(std::move(key), std::move(value));
+}
+
 void ShardState::FinishBatch() {
   v1::StateHeader header = header_;
   for (const v1::MemberInfo& member : members_) *header.add_members() = member;
   changes_.batch().Put(HeaderKey(), header.SerializeAsString());
   buckets_.PutChanged(&changes_.batch());
+  kinds_.PutChanged(&changes_.batch());
 }
 
 void ShardState::SetRow(std::uint32_t bucket, const Row& row) {

@@ -14,12 +14,14 @@
 #include "common/status.h"
 #include "engine/bucket/bucket_table.h"
 #include "engine/bucket/changes.h"
+#include "engine/bucket/record_kinds.h"
 #include "engine/bucket/rows.h"
 #include "engine/store/store.h"
 #include "etalon/v1/admin.pb.h"
 #include "etalon/v1/call.pb.h"
 #include "etalon/v1/log.pb.h"
 #include "etalon/v1/topology.pb.h"
+#include "proto/format.h"
 
 namespace etalon::bucket {
 
@@ -50,6 +52,21 @@ class ShardState {
   std::uint32_t BucketAt(RoutingValue v) const {
     return static_cast<std::uint32_t>(v.value() % modulus());
   }
+  // The bucket of level 0.
+  std::uint32_t BaseBucketAt(RoutingValue v) const {
+    return static_cast<std::uint32_t>(v.value() % bucket_count());
+  }
+  // Whether the format in force makes the sharding key part of a record's identity.
+  bool stores_sharding_keys() const { return header_.version() >= kShardingKeyFormat; }
+  // The call's sharding key, if it has one and the format in force uses it.
+  std::optional<std::string_view> ShardingKeyOf(const v1::Call& call) const {
+    if (!stores_sharding_keys() || !call.has_sharding_key()) return std::nullopt;
+    return call.sharding_key();
+  }
+  bool MayHold(std::uint32_t base_bucket, RecordKind kind) const {
+    return stores_sharding_keys() ? kinds_.MayHold(base_bucket, kind)
+                                  : kind == RecordKind::kKeyless;
+  }
   const BucketTable& buckets() const { return buckets_; }
   BucketTable::Rows rows() const { return buckets_.rows(); }
   const std::map<TransferId, Outgoing>& outgoing() const { return outgoing_; }
@@ -78,7 +95,10 @@ class ShardState {
   void SetApplied(LogIndex index, Term term);
   void AdvanceTime(LogTime now);  // never back
   void SetMembers(std::vector<v1::MemberInfo> members);
-  void SetVersion(std::uint32_t version) { header_.set_version(version); }
+  // `format` is above the one in force.
+  void RaiseFormat(std::uint32_t format);
+  // Puts a record into the batch. Every record is written this way, so that MayHold stays true.
+  void PutRecord(std::uint32_t base_bucket, std::string key, std::string value);
   void SetRetired() { header_.set_retired(true); }
   // To be called before the batch is written: the header and the changed pages of buckets, each
   // once for all that the batch holds.
@@ -119,6 +139,7 @@ class ShardState {
   v1::Topology topology_;
   v1::Settings settings_;
   BucketTable buckets_;
+  RecordKinds kinds_;
   std::map<TransferId, Outgoing> outgoing_;
   std::map<TransferId, Incoming> incoming_;
   std::map<std::string, SplitTask> splits_;

@@ -47,9 +47,9 @@ Status ShardState::Load(const store::Store& store) {
   }
   if (header_.version() > kStateVersion) {
     return FailedPrecondition(Reason::kNewerFormat,
-                              "the state has version " + std::to_string(header_.version()) +
-                                  ", this program knows " + std::to_string(kStateVersion) +
-                                  ". Run the newer program",
+                              "the data is in format " + std::to_string(header_.version()) +
+                                  ", and this program supports formats up to " +
+                                  std::to_string(kStateVersion) + ". Run a newer version",
                               {.number = header_.version()});
   }
   members_.assign(header_.members().begin(), header_.members().end());
@@ -66,6 +66,7 @@ Status ShardState::Load(const store::Store& store) {
   IndexSettings();
 
   const auto snapshot = store.NewSnapshot();
+  ETALON_RETURN_IF_ERROR(kinds_.Load(*snapshot, bucket_count()));
   ETALON_RETURN_IF_ERROR(
       ForEach<v1::BucketPage>(*snapshot, BucketPageKeys(), "a page of buckets",
                               [this](const v1::BucketPage& page) { return buckets_.Load(page); }));

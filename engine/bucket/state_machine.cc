@@ -9,6 +9,7 @@
 #include "engine/bucket/changes.h"
 #include "engine/bucket/commands.h"
 #include "engine/bucket/meta_codec.h"
+#include "engine/bucket/records.h"
 #include "engine/bucket/request_ids.h"
 #include "engine/bucket/shard_state.h"
 #include "engine/store/keys.h"
@@ -20,12 +21,32 @@ namespace {
 // end.
 std::size_t ExpiriesOf(int calls) { return 64 + 2 * static_cast<std::size_t>(calls); }
 
-Status NewerFormat(const std::string& what) {
-  return FailedPrecondition(Reason::kNewerFormat,
-                            what + " is not known to this program. Run the newer one");
+bool HasUnknownFields(const google::protobuf::Message& message) {
+  return !message.GetReflection()->GetUnknownFields(message).empty();
+}
+
+// Topologies, settings and chunks are logged as another program sent them, and are kept as they
+// are. A leader builds all other commands, so it meant every field of them.
+bool HasUnknownParts(const v1::Control& control) {
+  if (control.command_case() == v1::Control::COMMAND_NOT_SET || HasUnknownFields(control)) {
+    return true;
+  }
+  if (control.has_topology() || control.has_settings() || control.has_chunk()) return false;
+  const auto* field = v1::Control::descriptor()->FindFieldByNumber(control.command_case());
+  return HasUnknownFields(v1::Control::GetReflection()->GetMessage(control, field)) ||
+         !v1::TransferStep::Kind_IsValid(control.step().kind());
 }
 
 }  // namespace
+
+Status CheckSupported(std::uint32_t format, std::uint32_t max_format, std::string_view who) {
+  if (format <= max_format) return OkStatus();
+  return FailedPrecondition(Reason::kFormatTooOld,
+                            std::string(who) + " supports data formats up to " +
+                                std::to_string(max_format) + ", not format " +
+                                std::to_string(format) + ". Upgrade it first",
+                            {.number = max_format});
+}
 
 class StateMachine::Impl {
  public:
@@ -42,7 +63,7 @@ class StateMachine::Impl {
   Result<std::vector<EntryOutcome>> Apply(std::span<const consensus::Entry> entries,
                                           const MembersAfter& members_after);
 
-  Status CheckArguments(const v1::Call& call) { return Compile(call, state_, &checked_); }
+  Status CheckArguments(const v1::Call& call) { return CheckCall(call, state_, &checked_); }
 
   const ShardState& state() const { return state_; }
   const store::Store& store() const { return store_; }
@@ -89,11 +110,12 @@ Status StateMachine::Impl::Understand(const consensus::Entry& entry, bool* malfo
   }
   if (entry_.version() > kStateVersion || entry_.control().bump().version() > kStateVersion) {
     return NewerFormat(
-        "version " + std::to_string(std::max(entry_.version(), entry_.control().bump().version())) +
-        " of the state machine");
+        "an entry of format " +
+        std::to_string(std::max(entry_.version(), entry_.control().bump().version())));
   }
-  if (entry_.has_control() && entry_.control().command_case() == v1::Control::COMMAND_NOT_SET) {
-    return NewerFormat("a control command");
+  if (HasUnknownFields(entry_)) return NewerFormat("an entry with an unknown field");
+  if (entry_.has_control() && HasUnknownParts(entry_.control())) {
+    return NewerFormat("an unknown control command");
   }
   return OkStatus();
 }
@@ -135,7 +157,7 @@ Result<std::vector<EntryOutcome>> StateMachine::Impl::Apply(
     }
     const Result<bool> ends_write = ApplyOne(entry, members_after);
     if (!ends_write.ok()) {
-      // A read failed in the middle of an entry: the rest of it must not reach the store.
+      // The entry failed in the middle, so the part that was applied must not reach the store.
       stopped_ = ends_write.status();
       return stopped_;
     }
@@ -269,10 +291,22 @@ std::string_view StateMachine::SpaceName(SpaceId space) const {
   return impl_->state().SpaceName(space);
 }
 
-Result<v1::GetResult> StateMachine::Get(RoutingValue v, const v1::GetArgs& args) const {
+std::optional<std::string_view> StateMachine::ShardingKeyOf(const v1::Call& call) const {
+  return impl_->state().ShardingKeyOf(call);
+}
+
+Result<std::vector<std::string>> StateMachine::RecordPrefixes(
+    RoutingValue v, std::optional<std::string_view> sharding_key) const {
+  return Records(impl_->state(), impl_->store(), nullptr, v).PrefixesOf(v, sharding_key);
+}
+
+Result<v1::GetResult> StateMachine::Get(RoutingValue v, const v1::GetArgs& args,
+                                        std::optional<std::string_view> sharding_key) const {
   ETALON_ASSIGN_OR_RETURN(const SpaceId space, FindSpace(args.space()));
-  ETALON_ASSIGN_OR_RETURN(std::optional<std::string> value,
-                          impl_->store().Get(store::DataKey(v, bucket_count(), space, args.key())));
+  const Records records(impl_->state(), impl_->store(), nullptr, v);
+  ETALON_ASSIGN_OR_RETURN(
+      std::optional<std::string> value,
+      records.Get(store::DataKey(v, bucket_count(), space, args.key(), sharding_key)));
   v1::GetResult result;
   result.set_found(value.has_value());
   if (value) result.set_value(std::move(*value));

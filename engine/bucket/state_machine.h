@@ -26,14 +26,18 @@
 #include "etalon/v1/admin.pb.h"
 #include "etalon/v1/call.pb.h"
 #include "etalon/v1/log.pb.h"
+#include "proto/format.h"
 
 namespace etalon::bucket {
 
 class RequestIds;
 
-// The newest version of the state machine that this program can run, and the one a new shard starts
-// with.
-inline constexpr std::uint32_t kStateVersion = 1;
+// The version of the state machine is the data format (proto/format.h).
+inline constexpr std::uint32_t kStateVersion = kMaxFormat;
+
+// FAILED_PRECONDITION/FORMAT_TOO_OLD unless `format` is at most `max_format`, which is the highest
+// that `who` supports.
+Status CheckSupported(std::uint32_t format, std::uint32_t max_format, std::string_view who);
 
 struct CallOutcome {
   Status status;
@@ -91,9 +95,10 @@ class StateMachine {
   StateMachine& operator=(const StateMachine&) = delete;
 
   // Applies a group of committed entries in order. `members_after` is called for entries of kind
-  // kMembers and gives the members that result, to be stored with the state. An unknown kind of
-  // entry, or a version above kStateVersion, is a FAILED_PRECONDITION/NEWER_FORMAT status: this
-  // replica must stop; what stood before that entry is applied.
+  // kMembers and gives the members that result, to be stored with the state. A version above
+  // kStateVersion, or an unknown kind of entry, field, command, function or condition, is a
+  // FAILED_PRECONDITION/NEWER_FORMAT status: this replica must stop, and the store has nothing of
+  // that entry.
   //
   // The first entry must be the one after applied_index(). When the store refuses a write, its
   // status is returned and the write is kept: once the store is well again, call Apply with the
@@ -145,14 +150,22 @@ class StateMachine {
   // this shard's any more, because its modulus has doubled; hint.number = the level now.
   Status CheckLevel(const v1::Call& call) const;
   // Whether the call's function and arguments are well-formed, its spaces exist and its sizes are
-  // within the limits (value 1 MiB, transaction 4 MiB, key 4 KiB). Writes only.
+  // within the limits (value 1 MiB, transaction 4 MiB, key 4 KiB), and whether the format in force
+  // allows it. Writes only.
   Status CheckArguments(const v1::Call& call) const;
   // Space number of a name; NOT_FOUND/UNKNOWN_SPACE with the names there are.
   Result<SpaceId> FindSpace(std::string_view name) const;
   std::string_view SpaceName(SpaceId space) const;
 
   // ---- reads of applied records ----
-  Result<v1::GetResult> Get(RoutingValue v, const v1::GetArgs& args) const;
+  // The call's sharding key, if it has one and the format in force uses it.
+  std::optional<std::string_view> ShardingKeyOf(const v1::Call& call) const;
+  // Both take what ShardingKeyOf returns, and fail with AMBIGUOUS_KEY as records.h describes.
+  Result<v1::GetResult> Get(RoutingValue v, const v1::GetArgs& args,
+                            std::optional<std::string_view> sharding_key = std::nullopt) const;
+  // The record prefixes (store::RecordPrefix) that a scan of one routing value reads.
+  Result<std::vector<std::string>> RecordPrefixes(
+      RoutingValue v, std::optional<std::string_view> sharding_key) const;
 
   // Equal for equal state at one applied index.
   ChecksumRun StartChecksum() const;

@@ -126,7 +126,7 @@ TEST(FormTest, TheFirstState) {
   Shard a(request);
   EXPECT_EQ(a.sm->applied_index(), LogIndex(1));
   EXPECT_EQ(a.sm->applied_term(), Term(1));
-  EXPECT_EQ(a.sm->version(), kStateVersion);
+  EXPECT_EQ(a.sm->version(), kFirstFormat);
   EXPECT_EQ(a.sm->collection(), CollectionId(kCollection));
   EXPECT_EQ(a.sm->shard(), kA);
   EXPECT_EQ(a.sm->settings().version(), 4u);

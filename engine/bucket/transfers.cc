@@ -171,7 +171,9 @@ Status Commands::CheckRecords(const v1::ChunkPayload& payload, const TransferId&
     if (!parts.ok()) return parts.status();
     const std::optional<Row> row = state_.FindRow(state_.BucketAt(parts->value));
     if (!row || row->transfer != id) return DataLoss("a record is of no bucket of the set");
-    if (parts->space == store::kNoSpace) return DataLoss("a record is of no space");
+    if (parts->sharding_key && !state_.stores_sharding_keys()) {
+      return DataLoss("a record has a sharding key, which the format in force does not allow");
+    }
     if (parts->space != store::kRequestSpace) continue;
     std::string_view result;
     if (!ParseRequestKey(record.key())) return DataLoss("the key of a request ID is damaged");
@@ -200,7 +202,9 @@ void Commands::PutRecords(v1::ChunkPayload payload) {
     } else if (record.tombstone()) {
       changes_.batch().Delete(std::move(*record.mutable_key()));
     } else {
-      changes_.batch().Put(std::move(*record.mutable_key()), std::move(*record.mutable_value()));
+      const RoutingValue value = store::RoutingValueOf(record.key(), state_.bucket_count()).value();
+      state_.PutRecord(state_.BaseBucketAt(value), std::move(*record.mutable_key()),
+                       std::move(*record.mutable_value()));
     }
   }
 }

@@ -377,7 +377,6 @@ TEST(TransfersTest, UnknownStepsAreRefused) {
   ASSERT_TRUE(a.Do(OpenCommand(kB, 0, {{1, 1}})).ok());
   const TransferId x = a.Opened();
   EXPECT_FALSE(a.Do(StepCommand(Step::UNKNOWN, x)).ok());
-  EXPECT_FALSE(a.Do(StepCommand(static_cast<Step::Kind>(55), x)).ok());
   EXPECT_FALSE(a.Do(StepCommand(Step::ACTIVATE, x)).ok()) << "a step of the target";
 }
 

@@ -6,7 +6,9 @@
 namespace etalon::store {
 namespace {
 
-constexpr int kHighBits = 32;  // of v div bucket_count that a key holds
+constexpr int kHighBits = 32;         // of v div bucket_count that a key holds
+constexpr std::size_t kPlaceEnd = 9;  // The first byte and the place.
+constexpr std::size_t kSpaceBytes = 2;
 
 std::uint32_t Reverse(std::uint32_t x) {
   x = (x & 0x55555555u) << 1 | (x >> 1 & 0x55555555u);
@@ -19,6 +21,18 @@ std::uint32_t Reverse(std::uint32_t x) {
 std::string Prefixed(std::uint64_t position) {
   std::string out(1, kDataPrefix);
   PutBe64(&out, position);
+  return out;
+}
+
+// Reserves `more` bytes for the rest of the key, so that a key takes one allocation.
+std::string MakePrefix(std::uint64_t place, std::optional<std::string_view> sharding_key,
+                       std::size_t more) {
+  std::string out = Prefixed(place);
+  if (!sharding_key) return out;
+  out.reserve(kPlaceEnd + kSpaceBytes + sizeof(std::uint32_t) + sharding_key->size() + more);
+  PutBe16(&out, kNoSpace.value());
+  PutBe32(&out, static_cast<std::uint32_t>(sharding_key->size()));
+  out.append(*sharding_key);
   return out;
 }
 
@@ -59,19 +73,73 @@ std::uint64_t PlaceOf(RoutingValue value, std::uint32_t bucket_count) {
 }
 
 std::string DataKey(RoutingValue value, std::uint32_t bucket_count, SpaceId space,
-                    std::string_view key) {
-  std::string out = Prefixed(PlaceOf(value, bucket_count));
-  PutBe16(&out, space.value());
-  out.append(key);
+                    std::string_view key, std::optional<std::string_view> sharding_key) {
+  return RecordKey(MakePrefix(PlaceOf(value, bucket_count), sharding_key, kSpaceBytes + key.size()),
+                   space, key);
+}
+
+std::string RecordPrefix(RoutingValue value, std::uint32_t bucket_count,
+                         std::optional<std::string_view> sharding_key) {
+  return MakePrefix(PlaceOf(value, bucket_count), sharding_key, 0);
+}
+
+std::string RecordKey(std::string prefix, SpaceId space, std::string_view key) {
+  PutBe16(&prefix, space.value());
+  prefix.append(key);
+  return prefix;
+}
+
+std::string DataPrefixEnd(std::string_view prefix) {
+  std::string end = PrefixEnd(prefix);
+  // PrefixEnd drops trailing 0xff bytes, but a place always has eight bytes.
+  if (end.front() == kDataPrefix && end.size() < kPlaceEnd) end.resize(kPlaceEnd);
+  return end;
+}
+
+KeyRange KeyedRange(RoutingValue value, std::uint32_t bucket_count) {
+  return {DataKey(value, bucket_count, kNoSpace, ""), DataKey(value, bucket_count, SpaceId(1), "")};
+}
+
+bool HasShardingKey(std::string_view data_key) {
+  return data_key[kPlaceEnd] == '\0' && data_key[kPlaceEnd + 1] == '\0';
+}
+
+std::string WithoutShardingKey(std::string_view data_key) {
+  std::string_view rest = data_key.substr(kPlaceEnd + kSpaceBytes);
+  std::uint32_t size = 0;
+  ETALON_CHECK(GetBe32(&rest, &size) && size < rest.size(), "the data key has a sharding key");
+  std::string out(data_key.substr(0, kPlaceEnd));
+  out.append(rest.substr(size));
   return out;
 }
 
-Result<DataKeyParts> ParseDataKey(std::string_view data_key, std::uint32_t bucket_count) {
+Result<RoutingValue> RoutingValueOf(std::string_view data_key, std::uint32_t bucket_count) {
   ETALON_ASSIGN_OR_RETURN(const Position position, ParsePosition(&data_key, bucket_count));
+  return RoutingValue(std::uint64_t{position.high} * bucket_count + position.low);
+}
+
+Result<DataKeyParts> ParseDataKey(std::string_view data_key, std::uint32_t bucket_count) {
+  DataKeyParts parts;
+  ETALON_ASSIGN_OR_RETURN(parts.value, RoutingValueOf(data_key, bucket_count));
+  std::string_view rest = data_key.substr(kPlaceEnd);
   std::uint16_t space = 0;
-  if (!GetBe16(&data_key, &space)) return DataLoss("a data key of the store is too short");
-  const auto value = std::uint64_t{position.high} * bucket_count + position.low;
-  return DataKeyParts{RoutingValue(value), SpaceId(space), data_key};
+  if (!GetBe16(&rest, &space)) return DataLoss("a data key of the store is too short");
+  if (space == kNoSpace.value()) {
+    std::uint32_t size = 0;
+    if (!GetBe32(&rest, &size) || rest.size() < size + kSpaceBytes) {
+      return DataLoss("a data key of the store is too short");
+    }
+    parts.sharding_key = rest.substr(0, size);
+    rest.remove_prefix(size);
+    GetBe16(&rest, &space);
+    if (space == kNoSpace.value() || space == kRequestSpace.value()) {
+      return DataLoss("a data key of the store has a sharding key and a reserved space");
+    }
+  }
+  parts.space = SpaceId(space);
+  parts.key = rest;
+  parts.prefix = data_key.substr(0, data_key.size() - rest.size() - kSpaceBytes);
+  return parts;
 }
 
 KeyRange DataRange() { return {std::string(1, kDataPrefix), std::string(1, kDataPrefix + 1)}; }

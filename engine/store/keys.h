@@ -1,7 +1,10 @@
 // How keys of the store are laid out (docs/formats.md, "Store keys").
 //
-//   0x00 ...                                                        metadata of the replica: named
-//   by its owners 0x01 be32(v mod n) be32(reversed(low 32 bits of (v div n))) be16(space) key data
+//   0x00 name                                                     metadata of the replica
+//   0x01 place be16(space) key                                    a keyless record
+//   0x01 place be16(0) be32(size) sharding-key be16(space) key    a keyed record (format 2)
+//
+//   place = be32(v mod n) be32(reversed(low 32 bits of (v div n)))
 //
 // v is the routing value, n the collection's bucketCount (fixed for ever). A bucket of level k is v
 // mod (n * 2^k), that is v mod n and the k lowest bits of v div n. With the bits of v div n
@@ -10,6 +13,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -40,7 +44,9 @@ struct DataKeyParts {
   // bucket at every level. Equal to it if it was below that.
   RoutingValue value;
   SpaceId space;
-  std::string_view key;  // a view into what was parsed
+  std::string_view key;                          // a view into what was parsed
+  std::optional<std::string_view> sharding_key;  // Not set for a keyless record.
+  std::string_view prefix;                       // See RecordPrefix.
 };
 
 std::string MetaKey(std::string_view name);
@@ -50,7 +56,28 @@ std::uint64_t PlaceOf(RoutingValue value, std::uint32_t bucket_count);
 
 // bucket_count must not be 0, here and below.
 std::string DataKey(RoutingValue value, std::uint32_t bucket_count, SpaceId space,
-                    std::string_view key);
+                    std::string_view key,
+                    std::optional<std::string_view> sharding_key = std::nullopt);
+
+// What precedes space and key in the data keys of one sharding key, or of the keyless records of
+// one routing value. The latter is a prefix of all data keys of that routing value.
+std::string RecordPrefix(RoutingValue value, std::uint32_t bucket_count,
+                         std::optional<std::string_view> sharding_key);
+std::string RecordKey(std::string prefix, SpaceId space, std::string_view key);
+// The end of the data keys with this record prefix. For the prefix of a routing value it is the
+// prefix of the next one in store order, or the end of all data.
+std::string DataPrefixEnd(std::string_view prefix);
+
+// The keyed records of one routing value. Its keyless records follow them.
+KeyRange KeyedRange(RoutingValue value, std::uint32_t bucket_count);
+
+// Both take a valid data key.
+bool HasShardingKey(std::string_view data_key);
+// The key of the keyless record with the routing value, space and key of a keyed record.
+std::string WithoutShardingKey(std::string_view data_key);
+
+// The routing value of a data key or of a record prefix, as in DataKeyParts. DATA_LOSS as below.
+Result<RoutingValue> RoutingValueOf(std::string_view data_key, std::uint32_t bucket_count);
 
 // DATA_LOSS when it is no data key of a collection with that bucket_count.
 Result<DataKeyParts> ParseDataKey(std::string_view data_key, std::uint32_t bucket_count);

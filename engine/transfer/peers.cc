@@ -111,6 +111,16 @@ Result<v1::Answer> AnswerQuestion(const bucket::StateMachine& state, Term term,
   return answer;
 }
 
+Status CheckFormats(std::uint32_t source_format, std::uint32_t target_format) {
+  const std::uint32_t target = StatedFormat(target_format);
+  if (source_format <= target) return OkStatus();
+  return FailedPrecondition(Reason::kFormatTooOld,
+                            "the source is in data format " + std::to_string(source_format) +
+                                " and the target is still in format " + std::to_string(target) +
+                                ". Buckets can move once the target's format is raised",
+                            {.number = target});
+}
+
 std::vector<std::uint32_t> Numbers(const std::vector<bucket::BucketEpoch>& set) {
   std::vector<std::uint32_t> numbers;
   numbers.reserve(set.size());

@@ -72,6 +72,10 @@ inline Duration RetryPause(Random& random) {
   return random.Between(std::chrono::milliseconds(10), std::chrono::milliseconds(50));
 }
 
+// Records move only to a shard whose data format is at least the source's, since an older format
+// cannot hold them. FAILED_PRECONDITION/FORMAT_TOO_OLD otherwise.
+Status CheckFormats(std::uint32_t source_format, std::uint32_t target_format);
+
 std::vector<std::uint32_t> Numbers(const std::vector<bucket::BucketEpoch>& set);
 // INVALID_ARGUMENT: not sorted, empty, or out of range at that level.
 Result<std::vector<bucket::BucketEpoch>> ParseSet(

@@ -109,12 +109,12 @@ void Source::Handle(const Message& input) {
   const ShardUid from(m.from_shard());
   if (m.has_not_leader()) return OnNotLeader(from);
   if (!peers_.Admit(from, Term(m.from_term()))) return;
-  if (m.has_reserve_reply()) OnReserveReply(from, m.reserve_reply());
+  if (m.has_reserve_reply()) OnReserveReply(from, m.from_format(), m.reserve_reply());
   if (m.has_progress()) OnProgress(from, m.progress());
   if (m.has_answer() && confirmed_) OnAnswer(from, m.answer());
 }
 
-void Source::OnReserveReply(ShardUid from, const v1::ReserveReply& reply) {
+void Source::OnReserveReply(ShardUid from, std::uint32_t format, const v1::ReserveReply& reply) {
   const auto it = jobs_.find(reply.number());
   if (it == jobs_.end() || it->second.order.target != from || it->second.open != 0) return;
   Job& job = it->second;
@@ -127,7 +127,9 @@ void Source::OnReserveReply(ShardUid from, const v1::ReserveReply& reply) {
     FinishJob(it, std::move(refused));
     return;
   }
-  if (Status bad = CheckOrder(job.order, job.split_task, &job); !bad.ok()) {
+  Status bad = CheckFormats(state_.version(), format);
+  if (bad.ok()) bad = CheckOrder(job.order, job.split_task, &job);
+  if (!bad.ok()) {
     FinishJob(it, std::move(bad));
     return;
   }
@@ -443,6 +445,7 @@ void Source::ProposeStep(const TransferId& id, Transfer& t, v1::TransferStep::Ki
 void Source::Emit(ShardUid to, v1::TransferMessage message, Lane lane) {
   message.set_from_shard(state_.shard().value());
   message.set_from_term(term_.value());
+  message.set_from_format(state_.version());
   message.set_to_shard(to.value());
   out_.actions.push_back(Send{to, lane, std::move(message)});
 }

@@ -103,7 +103,7 @@ class Source {
   void Handle(const Applied&) {}
   void Handle(const Wake&) {}
   void Handle(const RefsReleased&) {}
-  void OnReserveReply(ShardUid from, const v1::ReserveReply& reply);
+  void OnReserveReply(ShardUid from, std::uint32_t format, const v1::ReserveReply& reply);
   void OnProgress(ShardUid from, const v1::Progress& progress);
   void OnAnswer(ShardUid from, const v1::Answer& answer);
   void OnNotLeader(ShardUid peer);

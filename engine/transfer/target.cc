@@ -67,6 +67,14 @@ void Target::Handle(const Message& input) {
   const Term term(m.from_term());
   if (term > peers_.Highest(from)) ForgetEarlier(from, term);
   if (!peers_.Admit(from, term)) return;
+  // The source checks before it opens a transfer, but may raise its format at any later time.
+  if (m.has_start() || m.has_chunk()) {
+    if (const Status older = CheckFormats(m.from_format(), state_.version()); !older.ok()) {
+      const TransferId id = FromProto(m.has_start() ? m.start().id() : m.chunk().chunk().id());
+      if (id.source == from) SendProgress(id, v1::Progress::REFUSED, 0, older);
+      return;
+    }
+  }
   if (m.has_reserve()) OnReserve(from, term, m.reserve());
   if (m.has_start()) OnStart(from, term, m.start());
   if (m.has_chunk()) OnChunk(from, m.chunk().chunk());
@@ -377,6 +385,7 @@ void Target::SendProgressOf(const bucket::Incoming& x) {
 void Target::Emit(ShardUid to, v1::TransferMessage message) {
   message.set_from_shard(state_.shard().value());
   message.set_from_term(term_.value());
+  message.set_from_format(state_.version());
   message.set_to_shard(to.value());
   out_.actions.push_back(Send{to, Lane::kControl, std::move(message)});
 }

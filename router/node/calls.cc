@@ -35,9 +35,15 @@ std::uint64_t CostOf(const Caller& caller) { return caller.bytes + kOverhead; }
 
 std::string FieldsOfAllTries(const v1::ClientCall& client, RoutingValue value) {
   std::string bytes;
-  bytes.reserve(kOverhead + client.args().size());
+  bytes.reserve(kOverhead + client.target().string_key().size() + client.args().size());
   protozero::pbf_writer call(bytes);
   call.add_uint64(v1::Call::kRoutingValueFieldNumber, value.value());
+  // The storage decides by its format in force whether the key counts.
+  if (client.target().has_string_key()) {
+    call.add_bytes(v1::Call::kShardingKeyFieldNumber, client.target().string_key());
+  } else if (client.target().has_int_key()) {
+    call.add_bytes(v1::Call::kShardingKeyFieldNumber, IntKeyBytes(client.target().int_key()));
+  }
   if (client.mode() != v1::MODE_RW) call.add_enum(v1::Call::kModeFieldNumber, client.mode());
   call.add_string(v1::Call::kFunctionFieldNumber, client.function());
   call.add_bytes(v1::Call::kArgsFieldNumber, client.args());
@@ -69,6 +75,9 @@ void Calls::Admit(SteadyTime now, Caller caller, const v1::ClientCall& call, Rou
   }
   if (!v1::Mode_IsValid(call.mode())) {
     return Refuse(caller, call, InvalidArgument("this version does not know that mode"));
+  }
+  if (const Status large = CheckShardingKeySize(call.target().string_key().size()); !large.ok()) {
+    return Refuse(caller, call, large);
   }
   const std::uint64_t cost = CostOf(caller);
   const auto known = client_bytes_.find(caller.client);

@@ -9,6 +9,7 @@
 
 #include "placement/modulus.h"
 #include "proto/elements.h"
+#include "proto/format.h"
 #include "proto/functions.h"
 #include "proto/replies.h"
 #include "proto/wire.h"
@@ -345,6 +346,7 @@ v1::RouterInfoResponse Node::Info() const {
   out.set_version(options_.version);
   out.set_metrics_address(options_.metrics_address);
   out.set_ready(ready_);
+  out.set_max_format(kMaxFormat);
   const auto alerts = RouterAlerts(Facts(), options_.alerts);
   out.set_status(static_cast<std::uint32_t>(StatusOf(alerts)));
   for (const RouterAlert& alert : alerts) {
@@ -361,6 +363,9 @@ v1::RouterInfoResponse Node::Info() const {
   out.set_collection(directory_->collection().value());
   out.set_collection_name(directory_->topology().collection_name());
   out.set_topology_version(directory_->version().value());
+  out.set_bucket_count(directory_->bucket_count());
+  *out.mutable_shard_by() = directory_->topology().shard_by();
+  *out.mutable_spaces() = directory_->topology().spaces();
   FillShards(out.mutable_shards());
   const BucketTable& table = ownership_->table();
   std::uint64_t rw = 0;

@@ -52,6 +52,7 @@ NodeName Cluster::StorageName(int shard, int replica) {
 Cluster::Cluster(SimWorld& world, ClusterOptions options)
     : world_(world), options_(options), topology_(MakeTopology(options)), client_(world) {
   client_.SetCollection(kCollection);
+  SetCollidingKeys(options.format >= kShardingKeyFormat);
   settings_.set_version(1);
   for (const auto& shard : topology_.shards()) {
     v1::ShardSettings& s = *settings_.add_shards();
@@ -108,6 +109,7 @@ void Cluster::StartStorage(const NodeName& name, Env env) {
   options.collection = kCollection;
   options.shard = Uid(places_.at(name).shard);
   options.replica = name;
+  options.max_format = MaxFormatOf(name);
   options.seed_topology = topology_;
   if (options_.fast_checkpoints) {
     options.checkpoint_bytes = 4u << 10;
@@ -167,6 +169,12 @@ void Cluster::ReplaceDisk(const NodeName& storage) {
   Restart(storage);
 }
 
+void Cluster::Upgrade(const NodeName& storage) {
+  if (IsUp(storage)) Crash(storage);
+  upgraded_.insert(storage);
+  Restart(storage);
+}
+
 void Cluster::DeleteShard(int shard) {
   for (const NodeName& name : StoragesOf(shard)) {
     if (IsUp(name)) Crash(name);
@@ -190,6 +198,7 @@ v1::AdminRequest Cluster::FormRequestOf(int shard) {
   v1::FormRequest& form = *request.mutable_form();
   form.set_collection(kCollection.value());
   form.set_shard(Uid(shard).value());
+  form.set_format(options_.format);
   *form.mutable_topology() = topology_;
   *form.mutable_settings() = settings_;
   *form.mutable_ranges() = topology_.shards(shard).initial();

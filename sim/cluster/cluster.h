@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -25,8 +26,9 @@ struct ClusterOptions {
   // Shards from this one on are formed without buckets (they came later).
   int shards_with_buckets = 3;
   v1::RebalancerMode rebalancer = v1::REBALANCER_DISABLED;
-  bool fast_checkpoints = false;  // every few kilobytes of log, so that restarts replay little
-  std::int64_t drift_ppm = 100;   // clocks run fast or slow by up to this
+  bool fast_checkpoints = false;      // every few kilobytes of log, so that restarts replay little
+  std::int64_t drift_ppm = 100;       // clocks run fast or slow by up to this
+  std::uint32_t format = kMaxFormat;  // The data format that shards are bootstrapped in.
   storage::NodeOptions node = SmallStorage();  // what all storages have in common
   // What a storage keeps its state in; by default a MemoryStoreFactory on its disk.
   std::function<std::unique_ptr<store::StoreFactory>(const NodeName&, Disk&)> stores = {};
@@ -79,6 +81,11 @@ class Cluster final : public Collection {
   router::Node* router(const NodeName& name);
   // Its disk is lost, with everything on it; it comes back on a blank one.
   void ReplaceDisk(const NodeName& storage);
+  // Restarts a storage with support for all formats, whatever ClusterOptions::node says.
+  void Upgrade(const NodeName& storage);
+  std::uint32_t MaxFormatOf(const NodeName& storage) const {
+    return upgraded_.contains(storage) ? kMaxFormat : options_.node.max_format;
+  }
   // As the operator deletes a shard: its nodes are gone for good.
   void DeleteShard(int shard);
 
@@ -131,6 +138,7 @@ class Cluster final : public Collection {
   std::map<NodeName, std::unique_ptr<store::StoreFactory>> factories_;
   std::map<NodeName, std::unique_ptr<storage::Node>> storages_;
   std::map<NodeName, std::unique_ptr<router::Node>> routers_;
+  std::set<NodeName> upgraded_;
   Expected expected_;
   std::vector<std::string> fatal_;
   ClientNode client_;

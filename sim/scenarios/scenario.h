@@ -51,6 +51,7 @@ Outcome RunMaps(SimWorld& world);
 Outcome RunClocks(SimWorld& world);
 Outcome RunTraffic(SimWorld& world);
 Outcome RunLeases(SimWorld& world);
+Outcome RunUpgrade(SimWorld& world);
 Outcome RunWhole(SimWorld& world);
 
 }  // namespace etalon::sim

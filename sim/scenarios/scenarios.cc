@@ -21,6 +21,8 @@ const std::vector<Scenario>& Scenarios() {
       {"traffic", "buckets change places all the time; messages come late and twice", 10, 0,
        nullptr, RunTraffic},
       {"leases", "the leadership of a shard is contested all the time", 5, 0, nullptr, RunLeases},
+      {"upgrade", "replicas are upgraded and shards raise their format while buckets move", 10, 0,
+       nullptr, RunUpgrade},
       {"whole", "an operator on Kubernetes, and a user who changes his mind", 3, 0, nullptr,
        RunWhole},
   };

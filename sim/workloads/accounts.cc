@@ -35,9 +35,7 @@ void Expect(v1::TxnArgs* txn, const char* space, const std::string& key,
 Accounts::Accounts(Collection& collection, Options options)
     : collection_(collection), options_(options) {
   for (int i = 0; i < options_.customers; ++i) {
-    Customer customer;
-    customer.name = "customer-" + std::to_string(i);
-    customers_.push_back(std::move(customer));
+    customers_.push_back({DrawKey(collection, "customer-", i)});
   }
 }
 
@@ -55,14 +53,14 @@ void Accounts::Later(std::size_t i) {
 }
 
 void Accounts::FailCustomer(const Customer& customer, const std::string& what) {
-  Fail(customer.name + ": " + what);
+  Fail(customer.label() + ": " + what);
 }
 
 v1::ClientRequest Accounts::Request(const Customer& customer, const std::string& function,
                                     v1::Mode mode, const std::string& args, bool write) {
   v1::ClientRequest request;
   v1::ClientCall& call = *request.mutable_call();
-  call.mutable_target()->set_string_key(customer.name);
+  call.mutable_target()->set_string_key(customer.sharding_key);
   call.set_mode(mode);
   call.set_function(function);
   call.set_args(args);

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "sim/collection.h"
+#include "sim/workloads/keys.h"
 #include "sim/workloads/workload.h"
 
 namespace etalon::sim {
@@ -42,12 +43,11 @@ class Accounts final : public Workload {
     bool acknowledged = false;
     bool unknown = false;
   };
-  struct Customer {
-    std::string name;
+  struct Customer : WorkloadKey {
     bool open = false;            // its records exist
     std::uint64_t seen = 0;       // the highest count that anybody was told
     std::uint64_t attempted = 0;  // the highest one that anybody tried to make
-    std::map<std::uint64_t, std::vector<Transfer>> tried;  // by their count
+    std::map<std::uint64_t, std::vector<Transfer>> tried = {};  // by their count
   };
   struct Picture {
     std::uint64_t count = 0;

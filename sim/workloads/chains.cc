@@ -36,11 +36,7 @@ v1::GetArgs GetArgs(const char* space, const std::string& key) {
 
 Chains::Chains(Collection& collection, Options options)
     : collection_(collection), options_(options) {
-  for (int i = 0; i < options_.keys; ++i) {
-    Key key;
-    key.name = "key-" + std::to_string(i);
-    keys_.push_back(std::move(key));
-  }
+  for (int i = 0; i < options_.keys; ++i) keys_.push_back({DrawKey(collection, "key-", i)});
 }
 
 void Chains::Start() {
@@ -69,7 +65,7 @@ std::string Chains::ValueOf(std::uint64_t number) const {
 
 v1::ClientRequest Chains::Request(const Key& key, const std::string& function,
                                   const std::string& args) const {
-  return CallOf(key.name, function, args,
+  return CallOf(key.sharding_key, function, args,
                 std::chrono::duration_cast<std::chrono::milliseconds>(options_.timeout));
 }
 
@@ -81,7 +77,7 @@ const char* Chains::AnySpace() {
   return collection_.world().random().Chance(1, 2) ? "other" : "rows";
 }
 
-void Chains::FailKey(const Key& key, const std::string& what) { Fail(key.name + ": " + what); }
+void Chains::FailKey(const Key& key, const std::string& what) { Fail(key.label() + ": " + what); }
 
 void Chains::Ask(std::size_t i, v1::ClientRequest request, Done done) {
   ++under_way_;

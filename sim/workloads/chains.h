@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "sim/collection.h"
+#include "sim/workloads/keys.h"
 #include "sim/workloads/workload.h"
 
 namespace etalon::sim {
@@ -37,8 +38,7 @@ class Chains final : public Workload {
   bool Verify(Duration limit) override;
 
  private:
-  struct Key {
-    std::string name;
+  struct Key : WorkloadKey {
     std::uint64_t acked = 0;      // number of the last acknowledged write; 0: none
     std::uint64_t attempted = 0;  // of the last write sent
     bool certain = true;          // false: a read has to tell where the chain stands

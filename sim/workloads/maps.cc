@@ -161,7 +161,7 @@ std::string Maps::CheckScan(const v1::MapCallResponse& response, const Rounds& a
         return record.key() + " is in the result of bucket " + ToString(bucket) +
                ", where it does not belong";
       }
-      if (!records.emplace(value.value(), record.key()).second) {
+      if (!records.emplace(value.value(), record.key() + record.string_key()).second) {
         return record.key() + " is in two results";
       }
     }

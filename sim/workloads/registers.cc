@@ -15,7 +15,9 @@ constexpr char kRegistersSpace[] = "rows";
 Registers::Registers(Collection& collection, Options options)
     : collection_(collection),
       options_(options),
-      histories_(static_cast<std::size_t>(options.keys)) {}
+      histories_(static_cast<std::size_t>(options.keys)) {
+  for (int i = 0; i < options.keys; ++i) keys_.push_back(DrawKey(collection, "register-", i));
+}
 
 void Registers::Start() {
   stopping_ = false;
@@ -34,13 +36,13 @@ void Registers::Later(std::size_t key) {
 
 v1::ClientRequest Registers::Request(std::size_t key, const std::string& function,
                                      const std::string& args) const {
-  return CallOf(NameOf(key), function, args, std::chrono::seconds(4));
+  return CallOf(keys_[key].sharding_key, function, args, std::chrono::seconds(4));
 }
 
 void Registers::Write(std::size_t key) {
   v1::PutArgs args;
   args.set_space(kRegistersSpace);
-  args.set_key(NameOf(key));
+  args.set_key(keys_[key].name);
   const std::uint64_t value = ++values_;
   args.set_value(std::to_string(value));
   v1::ClientRequest request = Request(key, "put", args.SerializeAsString());
@@ -66,7 +68,7 @@ void Registers::Write(std::size_t key) {
 void Registers::Read(std::size_t key) {
   v1::GetArgs args;
   args.set_space(kRegistersSpace);
-  args.set_key(NameOf(key));
+  args.set_key(keys_[key].name);
   ++under_way_;
   collection_.Client(
       collection_.AnyRouter(), Request(key, "get", args.SerializeAsString()),
@@ -89,7 +91,7 @@ bool Registers::Verify(Duration limit) {
   if (!collection_.world().RunUntil([&] { return idle(); }, limit)) return false;
   for (std::size_t key = 0; key < histories_.size(); ++key) {
     if (const std::string why = histories_[key].Check(); !why.empty())
-      Fail(NameOf(key) + ": " + why);
+      Fail(keys_[key].label() + ": " + why);
   }
   return failures().empty();
 }

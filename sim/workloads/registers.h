@@ -9,6 +9,7 @@
 #include "etalon/v1/router.pb.h"
 #include "sim/checkers/register_history.h"
 #include "sim/collection.h"
+#include "sim/workloads/keys.h"
 #include "sim/workloads/workload.h"
 
 namespace etalon::sim {
@@ -33,10 +34,10 @@ class Registers final : public Workload {
   void Read(std::size_t key);
   v1::ClientRequest Request(std::size_t key, const std::string& function,
                             const std::string& args) const;
-  static std::string NameOf(std::size_t key) { return "register-" + std::to_string(key); }
 
   Collection& collection_;
   const Options options_;
+  std::vector<WorkloadKey> keys_;
   std::vector<RegisterHistory> histories_;  // by key
   std::uint64_t values_ = 0;                // written so far
   int under_way_ = 0;

@@ -16,7 +16,9 @@ constexpr char kStepsSpace[] = "rows";
 Steps::Steps(Collection& collection, Options options)
     : collection_(collection),
       options_(options),
-      steps_(static_cast<std::size_t>(options.keys), 0) {}
+      steps_(static_cast<std::size_t>(options.keys), 0) {
+  for (int i = 0; i < options.keys; ++i) keys_.push_back(DrawKey(collection, "step-", i));
+}
 
 void Steps::Start() {
   stopping_ = false;
@@ -32,19 +34,19 @@ void Steps::Later(std::size_t i) {
 
 v1::ClientRequest Steps::Request(std::size_t i, const std::string& function,
                                  const std::string& args) const {
-  return CallOf(NameOf(i), function, args, std::chrono::seconds(4));
+  return CallOf(keys_[i].sharding_key, function, args, std::chrono::seconds(4));
 }
 
 void Steps::Step(std::size_t i) {
   v1::TxnArgs txn;
   v1::Condition& condition = *txn.add_conditions();
   condition.set_space(kStepsSpace);
-  condition.set_key(NameOf(i));
+  condition.set_key(keys_[i].name);
   condition.set_kind(steps_[i] == 0 ? v1::Condition::ABSENT : v1::Condition::EQUALS);
   if (steps_[i] != 0) condition.set_value(std::to_string(steps_[i]));
   v1::Mutation& mutation = *txn.add_mutations();
   mutation.set_space(kStepsSpace);
-  mutation.set_key(NameOf(i));
+  mutation.set_key(keys_[i].name);
   mutation.set_put(std::to_string(steps_[i] + 1));
   v1::ClientRequest request = Request(i, "txn", txn.SerializeAsString());
   v1::RequestId& id = *request.mutable_call()->mutable_request();
@@ -62,7 +64,7 @@ void Steps::Send(std::size_t i, const v1::ClientRequest& request) {
                        collection_.world().Mix(steps_[i]);
                        if (status.reason() == Reason::kConditionFailed) {
                          --under_way_;
-                         return Fail(NameOf(i) + ": step " + std::to_string(steps_[i] + 1) +
+                         return Fail(keys_[i].label() + ": step " + std::to_string(steps_[i] + 1) +
                                      " was made twice, or the one before it was lost");
                        }
                        if (!status.ok()) {
@@ -81,7 +83,7 @@ bool Steps::Verify(Duration limit) {
   for (std::size_t i = 0; i < steps_.size(); ++i) {
     v1::GetArgs args;
     args.set_space(kStepsSpace);
-    args.set_key(NameOf(i));
+    args.set_key(keys_[i].name);
     const auto answer = collection_.AskRouter(collection_.AnyRouter(),
                                               Request(i, "get", args.SerializeAsString()), limit);
     v1::GetResult result;
@@ -91,7 +93,7 @@ bool Steps::Verify(Duration limit) {
     ++reads_;
     const std::string expected = steps_[i] == 0 ? "" : std::to_string(steps_[i]);
     if (result.value() != expected)
-      Fail(NameOf(i) + " holds '" + result.value() + "' at the end instead of " + expected);
+      Fail(keys_[i].label() + " holds '" + result.value() + "' at the end instead of " + expected);
   }
   return failures().empty();
 }

@@ -8,6 +8,7 @@
 
 #include "etalon/v1/router.pb.h"
 #include "sim/collection.h"
+#include "sim/workloads/keys.h"
 #include "sim/workloads/workload.h"
 
 namespace etalon::sim {
@@ -31,10 +32,10 @@ class Steps final : public Workload {
   void Send(std::size_t i, const v1::ClientRequest& request);
   v1::ClientRequest Request(std::size_t i, const std::string& function,
                             const std::string& args) const;
-  static std::string NameOf(std::size_t i) { return "step-" + std::to_string(i); }
 
   Collection& collection_;
   const Options options_;
+  std::vector<WorkloadKey> keys_;
   std::vector<std::uint64_t> steps_;  // done, by key
   int under_way_ = 0;
   bool stopping_ = false;

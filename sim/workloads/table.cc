@@ -21,25 +21,24 @@ constexpr int kLoaders = 64;
 Table::Table(Collection& collection, Options options)
     : collection_(collection), options_(options), busy_(options.keys, false) {
   for (std::uint32_t i = 0; i < options_.keys; ++i) {
-    Key key;
-    key.name = "k" + std::to_string(i);
+    Key key{DrawKey(collection, "k", i)};
     key.routing =
         placement::HashKey(placement::KeyType::kString, placement::HashFunction::kCrc32, key.name)
             .value();
-    by_name_[key.name] = i;
+    by_sharding_key_[key.sharding_key] = i;
     keys_.push_back(std::move(key));
   }
 }
 
 v1::ClientRequest Table::Request(const Key& key, const std::string& function,
                                  const std::string& args) const {
-  return CallOf(key.name, function, args,
+  return CallOf(key.sharding_key, function, args,
                 std::chrono::duration_cast<std::chrono::milliseconds>(options_.timeout));
 }
 
 // What was acknowledged last, or what nobody knows the outcome of: that may come late.
 bool Table::Matches(const Key& key, const std::string& value) const {
-  const auto is = [&](std::uint64_t n) { return value == key.name + "=" + std::to_string(n); };
+  const auto is = [&](std::uint64_t n) { return value == key.label() + "=" + std::to_string(n); };
   return (key.written != 0 && is(key.written)) ||
          std::any_of(key.unknown.begin(), key.unknown.end(), is);
 }
@@ -51,7 +50,7 @@ void Table::Write(std::uint32_t key, bool until_done) {
   v1::PutArgs put;
   put.set_space("rows");
   put.set_key(k.name);
-  put.set_value(k.name + "=" + std::to_string(number));
+  put.set_value(k.label() + "=" + std::to_string(number));
   v1::ClientRequest request = Request(k, "put", put.SerializeAsString());
   request.mutable_call()->mutable_request()->set_client(kTableClient);
   request.mutable_call()->mutable_request()->set_sequence(++sequence_);
@@ -141,8 +140,11 @@ bool Table::CompareByScan(Duration limit) {
         return true;
       }
       for (const v1::Record& record : page.records()) {
-        const auto it = by_name_.find(record.key());
-        if (it == by_name_.end() || !Matches(keys_[it->second], record.value())) {
+        // A keyless record has no twin, so its key is its sharding key.
+        const auto it =
+            by_sharding_key_.find(record.has_string_key() ? record.string_key() : record.key());
+        if (it == by_sharding_key_.end() || keys_[it->second].name != record.key() ||
+            !Matches(keys_[it->second], record.value())) {
           Fail(name + " has " + record.key() + " with " + record.value());
           return true;
         }
@@ -160,7 +162,7 @@ bool Table::CompareByScan(Duration limit) {
   }
   for (std::uint32_t i = 0; i < keys(); ++i) {
     if (found[i] == 1) continue;
-    Fail(keys_[i].name + " was found " + std::to_string(found[i]) + " times");
+    Fail(keys_[i].label() + " was found " + std::to_string(found[i]) + " times");
     return true;
   }
   return true;
@@ -179,10 +181,10 @@ void Table::Read(std::uint32_t key) {
                        const Status status = StatusOf(response);
                        v1::GetResult result;
                        if (!status.ok() || !result.ParseFromString(response.call().result())) {
-                         return Fail(keys_[key].name + " cannot be read: " + status.ToString());
+                         return Fail(keys_[key].label() + " cannot be read: " + status.ToString());
                        }
                        if (!Matches(keys_[key], result.value()))
-                         Fail(keys_[key].name + " has '" + result.value() + "'");
+                         Fail(keys_[key].label() + " has '" + result.value() + "'");
                      });
 }
 

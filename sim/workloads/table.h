@@ -9,6 +9,7 @@
 
 #include "common/ids.h"
 #include "sim/collection.h"
+#include "sim/workloads/keys.h"
 #include "sim/workloads/workload.h"
 
 namespace etalon::sim {
@@ -37,9 +38,8 @@ class Table final : public Workload {
   RoutingValue ValueOf(std::uint32_t key) const { return keys_[key].routing; }
 
  private:
-  struct Key {
-    std::string name;
-    RoutingValue routing;
+  struct Key : WorkloadKey {
+    RoutingValue routing = {};
     std::uint64_t written = 0;                // number in its value; 0: never
     std::uint64_t tried = 0;                  // the last number that was tried
     std::vector<std::uint64_t> unknown = {};  // numbers of writes with unknown outcomes
@@ -55,7 +55,7 @@ class Table final : public Workload {
   Collection& collection_;
   const Options options_;
   std::vector<Key> keys_;
-  std::map<std::string, std::uint32_t> by_name_;
+  std::map<std::string, std::uint32_t> by_sharding_key_;
   std::vector<bool> busy_;
   std::uint64_t sequence_ = 0;
   int under_way_ = 0;

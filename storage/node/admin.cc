@@ -122,9 +122,10 @@ void Admin::Handle(const v1::AdminRequest& request, Done done) {
       return GoOn(std::make_shared<Summing>(
           Summing{shard_.state().StartChecksum(), deadline, std::move(done)}));
     }
+    case v1::AdminRequest::kRaiseFormat:
+      return RaiseFormat(request.raise_format().format(), std::move(done));
     case v1::AdminRequest::kForm:
     case v1::AdminRequest::kRecover:
-    case v1::AdminRequest::kRaiseFormat:
     case v1::AdminRequest::kApplyAddresses:
     case v1::AdminRequest::REQUEST_NOT_SET:
       break;
@@ -238,6 +239,16 @@ void Admin::ApplySettings(const v1::ApplySettingsRequest& request, Done done) {
                         });
 }
 
+void Admin::RaiseFormat(std::uint32_t format, Done done) {
+  if (!shard_.is_leader()) return done(AdminFailure(shard_.NotLeader()));
+  if (format <= shard_.state().version()) return done(AdminDone());
+  // A member that cannot apply the entry would stop, and could take the quorum with it.
+  if (Status s = shard_.CheckMembersSupport(format); !s.ok()) return done(AdminFailure(s));
+  v1::Control control;
+  control.mutable_bump()->set_version(format);
+  Change(std::move(control), std::move(done));
+}
+
 void Admin::TransferLeader(const v1::TransferLeaderRequest& request, Deadline deadline, Done done) {
   if (!shard_.is_leader()) return done(AdminFailure(shard_.NotLeader()));
   std::optional<MemberId> to;
@@ -314,6 +325,7 @@ v1::InfoResponse Admin::Info() const {
   out.set_formed(shard_.formed());
   out.set_uptime_millis(Millis(env_.clock.Now() - started_));
   out.set_version(ETALON_VERSION);
+  out.set_max_format(shard_.options().max_format);
   const auto alerts = StorageAlerts(shard_.Facts());
   for (const auto& alert : alerts) {
     v1::Alert& a = *out.add_alerts();
@@ -351,6 +363,8 @@ v1::InfoResponse Admin::Info() const {
   }
   out.set_locked(state.locked());
   out.set_state_version(state.version());
+  out.set_request_ids(state.live_request_ids());
+  out.set_max_request_ids(shard_.options().max_request_ids);
   for (const auto& member : state.members()) {
     *out.add_members() = member;
     if (!shard_.is_leader()) continue;

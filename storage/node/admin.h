@@ -37,6 +37,7 @@ class Admin {
   void Split(v1::Control control, const std::string& task, Done done);
   void ApplyTopology(const v1::ApplyTopologyRequest& request, Done done);
   void ApplySettings(const v1::ApplySettingsRequest& request, Done done);
+  void RaiseFormat(std::uint32_t format, Done done);
   void TransferLeader(const v1::TransferLeaderRequest& request, Deadline deadline, Done done);
   struct Summing {
     bucket::ChecksumRun run;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/bucket/request_ids.h"
 #include "placement/modulus.h"
 #include "proto/functions.h"
 
@@ -25,8 +26,8 @@ Status UnknownFunction(std::string_view function) {
                     "': use get, put, insert, update, delete, scan or txn");
 }
 
-Calls::Calls(CallHost& host, Stats& stats, Random random)
-    : host_(host), stats_(stats), scans_(random) {}
+Calls::Calls(CallHost& host, Stats& stats, Random random, std::uint64_t max_request_ids)
+    : host_(host), stats_(stats), max_request_ids_(max_request_ids), scans_(random) {}
 
 void Calls::Handle(const NodeName& from, std::string bytes, TopologyVersion topology,
                    CallTicket::Sink sink) {
@@ -93,6 +94,7 @@ void Calls::HandleWrite(CallTicket ticket, const v1::Call& call) {
     if (Hold(ticket)) return;
     return Finish(ticket, s);
   }
+  if (Status s = CheckRequestId(call); !s.ok()) return Finish(ticket, s);
   writes_.push_back(std::move(ticket));
   if (!flush_scheduled_) {
     flush_scheduled_ = true;
@@ -107,6 +109,22 @@ Status Calls::CheckLevel(const v1::Call& call) const {
     ETALON_RETURN_IF_ERROR(placement::CheckLevel(state.bucket_count(), level));
   }
   return state.CheckLevel(call);
+}
+
+// Results expire only when an entry is applied. So at the bound a write is still admitted if an
+// expired result can make room for it; otherwise nothing would ever expire.
+Status Calls::CheckRequestId(const v1::Call& call) {
+  const bucket::StateMachine& state = host_.State();
+  const bucket::RequestIds& ids = state.requests();
+  const std::uint64_t others = open_writes_ - 1;
+  if (ids.size() + others < max_request_ids_) return OkStatus();
+  const auto id = bucket::KeyOfRequest(call, state.bucket_count());
+  const LogTime now = host_.NextLogTime();
+  if (!id || ids.Find(*id, now) || ids.MoreExpiredThan(others, now)) return OkStatus();
+  stats_.Count("request_ids_rejected");
+  return ResourceExhausted("this shard holds the maximum of " + std::to_string(max_request_ids_) +
+                           " request IDs. Back off, shorten ttl_millis, or raise "
+                           "--max-request-ids");
 }
 
 // A write of a bucket that is about to be given up waits: it is decided within milliseconds.
@@ -216,7 +234,7 @@ void Calls::Read(CallTicket ticket, const v1::Call& call) {
   }
   if (Status s = CheckLevel(call); !s.ok()) return Finish(ticket, s);
   if (Status s = host_.State().CheckRead(ticket.value, Epoch(call.epoch())); !s.ok()) {
-    if (next_page && !scan.cursor().empty()) {
+    if (next_page && !scan.cursor().empty() && !scan.has_position()) {
       s = Status(Code::kAborted, Reason::kScanRestarted,
                  "the bucket moved: the scan of it starts again", s.hint());
     }
@@ -225,7 +243,8 @@ void Calls::Read(CallTicket ticket, const v1::Call& call) {
   if (next_page) {
     const std::uint8_t level =
         call.has_level() ? static_cast<std::uint8_t>(call.level()) : host_.State().level();
-    auto page = scans_.Page(ticket.value, level, scan, host_.State(), host_.Store(), now);
+    auto page = scans_.Page(ticket.value, host_.State().ShardingKeyOf(call), level, scan,
+                            host_.State(), host_.Store(), now);
     return page.ok() ? Finish(ticket, OkStatus(), page->SerializeAsString())
                      : Finish(ticket, page.status());
   }
@@ -233,7 +252,7 @@ void Calls::Read(CallTicket ticket, const v1::Call& call) {
   if (!args.ParseFromString(call.args())) {
     return Finish(ticket, InvalidArgument("the arguments of 'get' cannot be parsed"));
   }
-  auto result = host_.State().Get(ticket.value, args);
+  auto result = host_.State().Get(ticket.value, args, host_.State().ShardingKeyOf(call));
   result.ok() ? Finish(ticket, OkStatus(), result->SerializeAsString())
               : Finish(ticket, result.status());
 }

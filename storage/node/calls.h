@@ -36,6 +36,8 @@ class CallHost {
  public:
   virtual ~CallHost() = default;
   virtual SteadyTime Now() const = 0;
+  // On a leader, the log time that an entry proposed now would get.
+  virtual LogTime NextLogTime() const = 0;
   virtual const bucket::StateMachine& State() const = 0;
   virtual const store::Store& Store() const = 0;
   virtual bool IsLeader() const = 0;
@@ -69,7 +71,7 @@ class Calls {
   static constexpr Duration kDefaultTimeout = std::chrono::seconds(10);
   static constexpr Duration kMaxTimeout = std::chrono::minutes(10);
 
-  Calls(CallHost& host, Stats& stats, Random random);
+  Calls(CallHost& host, Stats& stats, Random random, std::uint64_t max_request_ids);
 
   // A serialized v1::Call from `from`, whose topology has that version. `sink`, if set, gets the
   // answer instead of Host::Reply.
@@ -110,6 +112,7 @@ class Calls {
   void HandleRead(CallTicket ticket, const v1::Call& call);
   void Read(CallTicket ticket, const v1::Call& call);
   Status CheckLevel(const v1::Call& call) const;
+  Status CheckRequestId(const v1::Call& call);
   Status WithTopology(const CallTicket& ticket, const Status& status) const;
   bool Hold(CallTicket& ticket);
   bool PutOff(CallTicket& ticket);
@@ -118,6 +121,7 @@ class Calls {
 
   CallHost& host_;
   Stats& stats_;
+  const std::uint64_t max_request_ids_;
   Scans scans_;
   std::deque<CallTicket> writes_;  // admitted, not yet proposed
   bool flush_scheduled_ = false;

@@ -411,6 +411,7 @@ void Node::OnAdmin(const NodeName& from, const v1::AdminCall& call) {
   if (request.has_info()) {
     v1::AdminResponse out;
     out.mutable_info()->set_replica(identity_.replica);
+    out.mutable_info()->set_max_format(options_.max_format);
     return answer(std::move(out));
   }
   finish(Unformed());

@@ -8,6 +8,7 @@
 #include "engine/consensus/replica.h"
 #include "engine/transfer/source.h"
 #include "etalon/v1/topology.pb.h"
+#include "proto/format.h"
 
 namespace etalon::storage {
 
@@ -30,6 +31,11 @@ struct NodeOptions {
   // With less than this free on its disk it leads no writes, until there is twice as much;
   // transfers are refused below that, too.
   std::uint64_t reserve_bytes = 64u << 20;
+  // A leader that holds this many request IDs rejects writes with a new one. Each takes about 80
+  // bytes, and the default allows 133,000 writes a second with the default TTL.
+  std::uint64_t max_request_ids = 8'000'000;
+  // The highest data format that this node reports. The simulator lowers it to run older members.
+  std::uint32_t max_format = kMaxFormat;
   Duration tick = std::chrono::milliseconds(50);
 };
 

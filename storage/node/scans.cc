@@ -1,6 +1,7 @@
 #include "storage/node/scans.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "common/bytes.h"
 #include "engine/store/keys.h"
@@ -24,113 +25,93 @@ std::string Cursor(std::uint64_t id, std::string_view next) {
   return cursor;
 }
 
+// The bounds of a scan of one routing value, without the record prefix.
+store::KeyRange SuffixesOf(SpaceId space, const v1::ScanArgs& args) {
+  if (!space) {
+    return {store::RecordKey("", SpaceId(1), ""), store::RecordKey("", store::kRequestSpace, "")};
+  }
+  return {store::RecordKey("", space, args.start()),
+          args.end().empty() ? PrefixEnd(store::RecordKey("", space, ""))
+                             : store::RecordKey("", space, args.end())};
+}
+
 }  // namespace
 
-Result<v1::ScanResult> Scans::Page(RoutingValue v, std::uint8_t level, const v1::ScanArgs& args,
+Result<v1::ScanResult> Scans::Page(RoutingValue v, std::optional<std::string_view> sharding_key,
+                                   std::uint8_t level, const v1::ScanArgs& args,
                                    const bucket::StateMachine& state, const store::Store& store,
                                    SteadyTime now) {
   const std::uint32_t limit = args.limit() == 0 ? kDefaultLimit : args.limit();
-  if (!args.cursor().empty()) {
+  if (!args.cursor().empty() && !args.has_position()) {
     std::string_view from = args.cursor();
     std::uint64_t id = 0;
     if (!GetBe64(&from, &id) || from.empty()) {
       return InvalidArgument("the cursor is not one that a page of a scan returned");
     }
     auto it = open_.find(id);
-    if (it == open_.end() || it->second.value != v)
+    if (it == open_.end() || it->second.value != v ||
+        (!it->second.whole_bucket && sharding_key && it->second.sharding_key &&
+         it->second.sharding_key != sharding_key))
       return Restarted("its cursor is not known here (any more)");
-    if (from < it->second.begin || from >= it->second.end) {
-      return InvalidArgument("the cursor is not one that a page of this scan returned");
-    }
-    std::string next;
-    ETALON_ASSIGN_OR_RETURN(v1::ScanResult page, Read(it->second, from, limit, state, &next));
-    if (next.empty()) {
+    ETALON_ASSIGN_OR_RETURN(ScanPageReader::Page page, Read(it->second, from, limit, state));
+    if (page.next.empty()) {
       open_.erase(it);
     } else {
       it->second.expires = now + kLease;
-      page.set_cursor(Cursor(id, next));
+      page.result.set_cursor(Cursor(id, page.next));
     }
-    return page;
+    return std::move(page.result);
   }
 
   Scan scan;
+  const bool bounded = !args.start().empty() || !args.end().empty();
   if (!args.space().empty()) {
     ETALON_ASSIGN_OR_RETURN(scan.space, state.FindSpace(args.space()));
-  } else if (!args.start().empty() || !args.end().empty()) {
+  } else if (bounded) {
     return InvalidArgument("a scan from or to a key needs a space");
+  }
+  scan.snapshot = store.NewSnapshot();
+  if (args.has_position()) {
+    if (bounded || !args.cursor().empty()) {
+      return InvalidArgument("a resumable scan takes no start, end or cursor");
+    }
+    return ScanPageReader(state, *scan.snapshot, limit)
+        .ReadResumable(v, args.position(), scan.space);
   }
   scan.bucket = state.BucketAt(v);
   scan.value = v;
   scan.whole_bucket = args.whole_bucket();
   if (scan.whole_bucket) {
-    if (!args.start().empty() || !args.end().empty()) {
-      return InvalidArgument("a scan of the whole bucket cannot start or end at a key");
-    }
-    const auto range = store::BucketRange(placement::BucketOf(v, state.bucket_count(), level),
-                                          state.bucket_count());
-    scan.begin = range.begin;
-    scan.end = range.end;
-  } else if (scan.space) {
-    scan.begin = store::DataKey(v, state.bucket_count(), scan.space, args.start());
-    scan.end = args.end().empty()
-                   ? PrefixEnd(store::DataKey(v, state.bucket_count(), scan.space, ""))
-                   : store::DataKey(v, state.bucket_count(), scan.space, args.end());
+    if (bounded) return InvalidArgument("a scan of the whole bucket cannot start or end at a key");
+    scan.range = store::BucketRange(placement::BucketOf(v, state.bucket_count(), level),
+                                    state.bucket_count());
   } else {
-    scan.begin = store::DataKey(v, state.bucket_count(), SpaceId(1), "");
-    scan.end = store::DataKey(v, state.bucket_count(), store::kRequestSpace, "");
+    scan.sharding_key = sharding_key;
+    ETALON_ASSIGN_OR_RETURN(scan.prefixes, state.RecordPrefixes(v, sharding_key));
+    scan.range = SuffixesOf(scan.space, args);
   }
-  scan.snapshot = store.NewSnapshot();
   scan.expires = now + kLease;
-  std::string next;
-  ETALON_ASSIGN_OR_RETURN(v1::ScanResult page, Read(scan, scan.begin, limit, state, &next));
-  if (!next.empty()) {
+  ETALON_ASSIGN_OR_RETURN(ScanPageReader::Page page, Read(scan, "", limit, state));
+  if (!page.next.empty()) {
     if (open_.size() >= kMaxOpen)
       return ResourceExhausted("too many open scans on this replica: finish some first");
     std::uint64_t id = random_.NextId();
     while (open_.contains(id)) id = random_.NextId();
-    page.set_cursor(Cursor(id, next));
+    page.result.set_cursor(Cursor(id, page.next));
     open_.emplace(id, std::move(scan));
   }
-  return page;
+  return std::move(page.result);
 }
 
-// `*next`: the store key that the next page begins at; empty: this was the last one.
-Result<v1::ScanResult> Scans::Read(const Scan& scan, std::string_view from, std::uint32_t limit,
-                                   const bucket::StateMachine& state, std::string* next) const {
-  v1::ScanResult page;
-  std::uint64_t bytes = 0;
-  std::uint32_t passed = 0;
-  const std::uint32_t count = state.bucket_count();
-  const auto it = scan.snapshot->NewIterator(from, scan.end);
-  while (it->Valid()) {
-    ETALON_ASSIGN_OR_RETURN(const store::DataKeyParts parts, store::ParseDataKey(it->key(), count));
-    if (parts.space == store::kRequestSpace || (scan.space && parts.space != scan.space)) {
-      if (++passed > kMaxPassed) {
-        *next = std::string(it->key());
-        return page;
-      }
-      // The records of one routing value are ordered by space, results of request IDs last.
-      it->Seek(parts.space < scan.space
-                   ? store::DataKey(parts.value, count, scan.space, "")
-                   : PrefixEnd(store::DataKey(parts.value, count, store::kRequestSpace, "")));
-      continue;
-    }
-    const std::uint64_t size = it->key().size() + it->value().size();
-    if (page.records_size() > 0 &&
-        (page.records_size() >= static_cast<int>(limit) || bytes + size > kPageBytes)) {
-      *next = std::string(it->key());
-      return page;
-    }
-    bytes += size;
-    v1::Record* record = page.add_records();
-    record->set_space(std::string(state.SpaceName(parts.space)));
-    record->set_key(std::string(parts.key));
-    record->set_value(std::string(it->value()));
-    record->set_routing_value(parts.value.value());
-    it->Next();
+Result<ScanPageReader::Page> Scans::Read(const Scan& scan, std::string_view from,
+                                         std::uint32_t limit, const bucket::StateMachine& state) {
+  const ScanPageReader reader(state, *scan.snapshot, limit);
+  if (!scan.whole_bucket) return reader.ReadMerged(scan.prefixes, scan.range, from);
+  if (from.empty()) from = scan.range.begin;
+  if (!scan.range.Contains(from)) {
+    return InvalidArgument("the cursor is not one that a page of this scan returned");
   }
-  ETALON_RETURN_IF_ERROR(it->status());
-  return page;
+  return reader.ReadRange(from, scan.range.end, scan.space);
 }
 
 void Scans::OnBucketGone(std::uint32_t bucket) {

@@ -6,8 +6,10 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "common/random.h"
 #include "common/status.h"
@@ -15,6 +17,7 @@
 #include "engine/bucket/state_machine.h"
 #include "engine/store/store.h"
 #include "etalon/v1/call.pb.h"
+#include "storage/node/scan_pages.h"
 
 namespace etalon::storage {
 
@@ -23,10 +26,6 @@ class Scans {
   static constexpr Duration kLease = std::chrono::seconds(30);  // renewed by every page
   static constexpr std::size_t kMaxOpen = 1024;
   static constexpr std::uint32_t kDefaultLimit = 1000;
-  static constexpr std::uint64_t kPageBytes = 1u << 20;  // a larger record is a page of its own
-  // How often a page steps over records of other spaces. Then it ends, empty perhaps: others wait
-  // for this thread.
-  static constexpr std::uint32_t kMaxPassed = 2048;
 
   explicit Scans(Random random) : random_(random) {}
 
@@ -36,7 +35,10 @@ class Scans {
   // shard's, or a higher one for a part of its bucket. ABORTED/SCAN_RESTARTED: the cursor is of a
   // scan that ended here (lease, restart, another replica): start again. INVALID_ARGUMENT:
   // malformed cursor. NOT_FOUND/UNKNOWN_SPACE. RESOURCE_EXHAUSTED: too many open scans.
-  Result<v1::ScanResult> Page(RoutingValue v, std::uint8_t level, const v1::ScanArgs& args,
+  // `sharding_key` is what StateMachine::ShardingKeyOf returns. A resumable scan
+  // (ScanArgs.position) leaves nothing open.
+  Result<v1::ScanResult> Page(RoutingValue v, std::optional<std::string_view> sharding_key,
+                              std::uint8_t level, const v1::ScanArgs& args,
                               const bucket::StateMachine& state, const store::Store& store,
                               SteadyTime now);
 
@@ -56,14 +58,17 @@ class Scans {
     std::uint32_t bucket = 0;
     RoutingValue value;
     bool whole_bucket = false;
-    std::string begin;  // store keys
-    std::string end;
-    SpaceId space;  // 0: all
+    // A scan of one routing value merges the records under these record prefixes.
+    std::optional<std::string> sharding_key;
+    std::vector<std::string> prefixes;
+    store::KeyRange range;  // Store keys for a whole bucket, else what follows the prefixes.
+    SpaceId space;          // 0: all
     SteadyTime expires;
   };
 
-  Result<v1::ScanResult> Read(const Scan& scan, std::string_view from, std::uint32_t limit,
-                              const bucket::StateMachine& state, std::string* next) const;
+  // `from` is empty for the first page.
+  static Result<ScanPageReader::Page> Read(const Scan& scan, std::string_view from,
+                                           std::uint32_t limit, const bucket::StateMachine& state);
 
   Random random_;
   std::map<std::uint64_t, Scan> open_;

@@ -71,9 +71,9 @@ TEST_F(ScansTest, APageThatIsAllHoldsNoReference) {
 }
 
 TEST_F(ScansTest, APageIsBoundedInBytesAndALargeRecordIsAPageOfItsOwn) {
-  const std::string half(Scans::kPageBytes / 2 - 100, 'x');
+  const std::string half(kScanPageBytes / 2 - 100, 'x');
   for (const char* key : {"a", "b", "c"}) Put(1, key, half);
-  Put(1, "d", std::string(Scans::kPageBytes, 'x'));
+  Put(1, "d", std::string(kScanPageBytes, 'x'));
   std::vector<Keys> pages;
   std::string cursor;
   do {
@@ -120,7 +120,7 @@ TEST_F(ScansTest, AWholeBucketIsSearchedForASpaceInBoundedSteps) {
   v1::PutArgs rare;
   rare.set_space("accounts");
   rare.set_key("rare");
-  for (std::uint64_t i = 0; i <= Scans::kMaxPassed; ++i) {  // one more than a page passes
+  for (std::uint64_t i = 0; i <= kMaxScanSkips; ++i) {  // one more than a page passes
     Put(1 + 4 * i, "common");
     if (i % 1000 != 0) continue;
     v1::Call call = PutCall(1 + 4 * i, "", "");

@@ -74,8 +74,8 @@ Result<std::unique_ptr<Shard>> Shard::Open(Env& env, const NodeOptions& options,
                                            const Identity& identity, store::StoreSet& stores,
                                            log::SegmentedLog& log, Stats& stats, Host& host) {
   std::unique_ptr<Shard> shard(new Shard(env, options, identity, stores, log, stats, host));
-  shard->calls_ =
-      std::make_unique<Calls>(static_cast<CallHost&>(*shard), stats, shard->random_.Fork());
+  shard->calls_ = std::make_unique<Calls>(static_cast<CallHost&>(*shard), stats,
+                                          shard->random_.Fork(), options.max_request_ids);
   if (options.seed_topology.version() != 0)
     shard->peers_.SetTopology(options.seed_topology, &env.net);
   if (stores.Current() != nullptr) {
@@ -188,6 +188,21 @@ Status Shard::MajorityIsLost() const {
                          "elects a leader by itself");
 }
 
+Status Shard::CheckMembersSupport(std::uint32_t format) const {
+  ETALON_RETURN_IF_ERROR(bucket::CheckSupported(format, options_.max_format, identity_.replica));
+  for (const v1::MemberInfo& info : state().members()) {
+    const MemberId member(info.member());
+    if (member == identity_.member) continue;
+    if (!heard_lately(member)) {
+      return Unavailable(Reason::kUnreachableReplicaset,
+                         info.name() + " has not responded recently, so its version is unknown");
+    }
+    ETALON_RETURN_IF_ERROR(
+        bucket::CheckSupported(format, heard_.at(member).max_format, info.name()));
+  }
+  return OkStatus();
+}
+
 bool Shard::IsMember(MemberId member) const {
   const auto& members = state().members();
   return std::any_of(members.begin(), members.end(),
@@ -218,11 +233,15 @@ void Shard::ReadBarrier(Deadline deadline, UniqueFunction<void(Status)> done) {
 
 // ---- proposing ----------------------------------------------------------------------------------
 
+LogTime Shard::NextLogTime() const {
+  const auto elapsed = std::chrono::duration_cast<std::chrono::milliseconds>(Now() - log_time_at_);
+  return LogTime(log_time_base_.value() + static_cast<std::uint64_t>(elapsed.count()));
+}
+
 Result<consensus::Proposed> Shard::ProposeEntry(v1::LogEntry entry,
                                                 std::span<const CallTicket> calls) {
   entry.set_version(state().version());
-  const auto elapsed = std::chrono::duration_cast<std::chrono::milliseconds>(Now() - log_time_at_);
-  entry.set_log_time_millis(log_time_base_.value() + static_cast<std::uint64_t>(elapsed.count()));
+  entry.set_log_time_millis(NextLogTime().value());
   std::size_t size = entry.ByteSizeLong();
   for (const CallTicket& call : calls) size += kElementOverhead + call.bytes.size();
   std::string bytes;
@@ -377,6 +396,7 @@ SendResult Shard::SendToMember(MemberId to, Lane lane, std::string bytes) {
   raft.set_shard(identity_.shard.value());
   raft.set_from(identity_.member.value());
   raft.set_to(to.value());
+  raft.set_max_format(options_.max_format);
   raft.set_sent_at(static_cast<std::uint64_t>(Now().time_since_epoch().count()));
   const Status disk = formed() ? DiskTakesWrites() : OkStatus();
   raft.set_takes_no_writes(!disk.ok());
@@ -399,7 +419,8 @@ void Shard::OnRaft(const NodeName& from, const v1::RaftMessage& message) {
     return stats_.Count("stranger_messages");
   }
   peers_.Learn(sender, from);
-  heard_[sender] = {Now(), message.sent_at(), message.takes_no_writes(), message.disk_full()};
+  heard_[sender] = {Now(), message.sent_at(), message.takes_no_writes(), message.disk_full(),
+                    StatedFormat(message.max_format())};
   replica_->Step(sender, message.payload());
   if (sender == replica_->status().leader) heard_leader_ = Now();
   if (message.heard_at() == 0 || !formed()) return;

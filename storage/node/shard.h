@@ -67,6 +67,7 @@ class Shard final : private consensus::Replica::Owner,
   const consensus::Replica& replica() const { return *replica_; }
   // For tests that look at what is proposed.
   log::SegmentedLog& log() const { return log_; }
+  const NodeOptions& options() const { return options_; }
   Calls& calls() { return *calls_; }
   Peers& peers() { return peers_; }
   bool is_leader() const;        // leads and has applied an entry of its term
@@ -89,6 +90,9 @@ class Shard final : private consensus::Replica::Owner,
   // Ok: no majority of the voters was heard of for a while, and none leads. Only then may a replica
   // go on alone.
   Status MajorityIsLost() const;
+
+  // On a leader: ok if every member has recently reported that it supports this data format.
+  Status CheckMembersSupport(std::uint32_t format) const;
 
   // ---- changes; each `done` is called once ----
   // OUTCOME_UNKNOWN when leadership is lost meanwhile. All commands are idempotent.
@@ -165,6 +169,7 @@ class Shard final : private consensus::Replica::Owner,
 
   // CallHost
   SteadyTime Now() const override { return env_.clock.Now(); }
+  LogTime NextLogTime() const override;
   const bucket::StateMachine& State() const override { return *engine_->state; }
   const store::Store& Store() const override { return *engine_->store; }
   bool IsLeader() const override { return is_leader(); }
@@ -285,6 +290,7 @@ class Shard final : private consensus::Replica::Owner,
     std::uint64_t sent_at;  // on the member's own clock
     bool takes_no_writes;   // its disk would have every write refused, did it lead
     bool disk_full;         // for want of space
+    std::uint32_t max_format;
   };
   std::map<MemberId, HeardOf> heard_;
   std::map<MemberId, Freshness> member_logs_;  // since this replica leads

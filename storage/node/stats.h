@@ -31,6 +31,7 @@ struct Stats {
       {"malformed_messages", 0},
       {"unexpected_messages", 0},
       {"stranger_messages", 0},
+      {"request_ids_rejected", 0},
   };
 
   void Count(const std::string& name, std::uint64_t n = 1) { counters[name] += n; }

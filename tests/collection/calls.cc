@@ -4,6 +4,10 @@
 
 namespace etalon::e2e {
 
+std::string CollidingKey(const std::string& series, std::uint64_t i) {
+  return (i % 2 == 0 ? "plumless-" : "buckeroo-") + series + "-" + std::to_string(i / 2);
+}
+
 v1::ClientCall MakeCall(const std::string& customer, const std::string& function,
                         const google::protobuf::Message& args, v1::Mode mode) {
   v1::ClientCall call;

@@ -11,6 +11,10 @@
 
 namespace etalon::e2e {
 
+// Sharding key number `i` of a series. Keys 2n and 2n + 1 have the same CRC-32, because "plumless"
+// and "buckeroo" do and the rest of the keys is equal.
+std::string CollidingKey(const std::string& series, std::uint64_t i);
+
 v1::ClientCall MakeCall(const std::string& customer, const std::string& function,
                         const google::protobuf::Message& args, v1::Mode mode = v1::MODE_RW);
 // put, insert, update

@@ -52,7 +52,8 @@ Load::Load(const std::vector<std::string>& routers, Options options, const Shard
   Random random(OsSeed());
   for (int i = 0; writers_.size() < options_.writers; ++i) {
     auto writer = std::make_unique<Writer>();
-    writer->customer = fmt::format("{}-{}", options_.customers, i);
+    writer->customer = options_.colliding ? CollidingKey(options_.customers, i)
+                                          : fmt::format("{}-{}", options_.customers, i);
     writer->shard = shard_of(writer->customer);
     if (!options_.shard.empty() && writer->shard != options_.shard) continue;
     writer->client = random.NextId();

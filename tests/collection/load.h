@@ -29,6 +29,7 @@ class Load {
     bool try_other_routers = false;
     std::string shard = "";              // only customers of this one; empty: of any
     std::string customers = "customer";  // their names begin so; a second load needs others
+    bool colliding = false;  // Pairs of customers have the same hash, which needs format 2.
   };
   struct Answer {
     std::uint64_t number = 0;

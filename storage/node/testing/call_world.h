@@ -24,7 +24,9 @@ struct Answer {
 class CallWorld final : public CallHost {
  public:
   explicit CallWorld(std::uint32_t bucket_count = buckets::kBuckets)
-      : shard(buckets::kA, bucket_count), calls(*this, stats, Random(1)) {}
+      : CallWorld(buckets::TestForm(buckets::kA, bucket_count)) {}
+  explicit CallWorld(const v1::FormRequest& form, std::uint64_t max_request_ids = 1'000'000)
+      : shard(form), calls(*this, stats, Random(1), max_request_ids) {}
 
   // ---- the test's side ----
   // Sends the call and returns its ID.
@@ -90,6 +92,7 @@ class CallWorld final : public CallHost {
 
   // ---- CallHost ----
   SteadyTime Now() const override { return now; }
+  LogTime NextLogTime() const override { return LogTime(shard.now); }
   const bucket::StateMachine& State() const override { return *shard.sm; }
   const store::Store& Store() const override { return shard.store; }
   bool IsLeader() const override { return leader; }

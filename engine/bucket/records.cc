@@ -1,0 +1,144 @@
+#include "engine/bucket/records.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "common/bytes.h"
+#include "engine/store/keys.h"
+
+namespace etalon::bucket {
+namespace {
+
+Status Ambiguous(std::size_t records) {
+  return FailedPrecondition(Reason::kAmbiguousKey,
+                            "the call has no sharding key, and " + std::to_string(records) +
+                                " sharding keys with its routing value have a record with this "
+                                "key. Name the sharding key",
+                            {.number = records});
+}
+
+Status TooManyShardingKeys() {
+  return FailedPrecondition(Reason::kAmbiguousKey,
+                            "the call has no sharding key, and more than " +
+                                std::to_string(kMaxKeysOfRoutingValue) +
+                                " sharding keys share its routing value. Name the sharding key");
+}
+
+}  // namespace
+
+Records::Records(const ShardState& state, const store::Store& store, Changes* pending,
+                 RoutingValue value)
+    : state_(state), store_(store), pending_(pending), base_bucket_(state.BaseBucketAt(value)) {}
+
+Result<std::optional<std::string>> Records::Read(const std::string& key) const {
+  if (const store::Batch::Op* op = pending_ == nullptr ? nullptr : pending_->Find(key)) {
+    if (op->kind == store::Batch::Kind::kDelete) return std::optional<std::string>();
+    return std::optional<std::string>(op->value);
+  }
+  return store_.Get(key);
+}
+
+Result<std::optional<std::string>> Records::Get(const std::string& key) const {
+  if (store::HasShardingKey(key)) {
+    Result<std::optional<std::string>> keyed = Read(key);
+    if (!keyed.ok() || keyed->has_value() || !MayHold(RecordKind::kKeyless)) return keyed;
+    return Read(store::WithoutShardingKey(key));
+  }
+  ETALON_ASSIGN_OR_RETURN(const std::set<std::string> matches, KeyedMatches(key));
+  if (matches.size() > 1) return Ambiguous(matches.size());
+  return Read(matches.empty() ? key : *matches.begin());
+}
+
+Status Records::Resolve(std::vector<Mutation>* mutations) const {
+  // The keyed records that each keyless store key can mean, as the transaction proceeds.
+  std::map<std::string, std::set<std::string>> matches;
+  const auto keyed = [](const Mutation& mutation) { return store::HasShardingKey(mutation.key); };
+  if (!MayHold(RecordKind::kKeyed) && std::none_of(mutations->begin(), mutations->end(), keyed)) {
+    return OkStatus();
+  }
+  for (const Mutation& mutation : *mutations) {
+    if (keyed(mutation) || matches.contains(mutation.key)) continue;
+    ETALON_ASSIGN_OR_RETURN(matches[mutation.key], KeyedMatches(mutation.key));
+  }
+  if (matches.empty()) return OkStatus();
+  for (Mutation& mutation : *mutations) {
+    const auto found =
+        matches.find(keyed(mutation) ? store::WithoutShardingKey(mutation.key) : mutation.key);
+    if (found == matches.end()) continue;
+    std::set<std::string>& records = found->second;
+    if (!keyed(mutation)) {
+      if (records.size() > 1) return Ambiguous(records.size());
+      if (records.empty()) continue;
+      mutation.key = *records.begin();
+    }
+    if (mutation.put) {
+      records.insert(mutation.key);
+    } else {
+      records.erase(mutation.key);
+    }
+  }
+  return OkStatus();
+}
+
+Result<std::vector<std::string>> Records::PrefixesOf(
+    RoutingValue value, std::optional<std::string_view> sharding_key) const {
+  std::vector<std::string> prefixes;
+  if (MayHold(RecordKind::kKeyless)) {
+    prefixes.push_back(store::RecordPrefix(value, state_.bucket_count(), std::nullopt));
+  }
+  if (sharding_key) {
+    prefixes.push_back(store::RecordPrefix(value, state_.bucket_count(), sharding_key));
+    return prefixes;
+  }
+  ETALON_ASSIGN_OR_RETURN(const std::vector<std::string> keyed, KeyedPrefixesOf(value));
+  prefixes.insert(prefixes.end(), keyed.begin(), keyed.end());
+  return prefixes;
+}
+
+// Replicas group entries into store writes differently, so the result must not depend on which
+// changes are still pending.
+Result<std::vector<std::string>> Records::KeyedPrefixesOf(RoutingValue value) const {
+  std::vector<std::string> prefixes;
+  if (!MayHold(RecordKind::kKeyed)) return prefixes;
+  const store::KeyRange range = store::KeyedRange(value, state_.bucket_count());
+  const auto stored = store_.NewSnapshot()->NewIterator(range.begin, range.end);
+  for (std::string from = range.begin;;) {
+    if (stored->Valid() && stored->key() < from) stored->Seek(from);
+    // A stored record with a pending change is deleted, or is among the pending puts.
+    while (stored->Valid() && pending_ != nullptr && pending_->Find(stored->key()) != nullptr) {
+      stored->Next();
+    }
+    ETALON_RETURN_IF_ERROR(stored->status());
+    std::string_view first = stored->Valid() ? stored->key() : std::string_view(range.end);
+    if (pending_ != nullptr) first = std::min(first, pending_->FirstPutFrom(from).value_or(first));
+    if (first >= range.end) return prefixes;
+    if (prefixes.size() == kMaxKeysOfRoutingValue) return TooManyShardingKeys();
+    ETALON_ASSIGN_OR_RETURN(const store::DataKeyParts parts,
+                            store::ParseDataKey(first, state_.bucket_count()));
+    prefixes.emplace_back(parts.prefix);
+    from = PrefixEnd(parts.prefix);
+  }
+}
+
+Result<std::set<std::string>> Records::KeyedMatches(const std::string& key) const {
+  std::set<std::string> matches;
+  if (!MayHold(RecordKind::kKeyed)) return matches;
+  ETALON_ASSIGN_OR_RETURN(const store::DataKeyParts parts,
+                          store::ParseDataKey(key, state_.bucket_count()));
+  const Result<std::vector<std::string>> prefixes = KeyedPrefixesOf(parts.value);
+  if (prefixes.status().reason() == Reason::kAmbiguousKey) {
+    // A keyless record proves that no keyed record matches.
+    ETALON_ASSIGN_OR_RETURN(const std::optional<std::string> keyless, Read(key));
+    if (keyless) return matches;
+  }
+  ETALON_RETURN_IF_ERROR(prefixes.status());
+  for (const std::string& prefix : *prefixes) {
+    std::string candidate = store::RecordKey(prefix, parts.space, parts.key);
+    ETALON_ASSIGN_OR_RETURN(const std::optional<std::string> value, Read(candidate));
+    if (value) matches.insert(std::move(candidate));
+  }
+  return matches;
+}
+
+}  // namespace etalon::bucket

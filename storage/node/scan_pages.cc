@@ -1,0 +1,168 @@
+#include "storage/node/scan_pages.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "common/bytes.h"
+#include "engine/bucket/sharding_keys.h"
+#include "placement/modulus.h"
+
+namespace etalon::storage {
+
+bool ScanPageReader::Add(const store::DataKeyParts& parts, std::string_view value, Page* page,
+                         std::uint64_t* bytes) const {
+  const std::uint64_t size =
+      parts.prefix.size() + sizeof(std::uint16_t) + parts.key.size() + value.size();
+  const auto count = static_cast<std::uint32_t>(page->result.records_size());
+  if (count > 0 && (count >= limit_ || *bytes + size > kScanPageBytes)) return false;
+  *bytes += size;
+  v1::Record* record = page->result.add_records();
+  record->set_space(std::string(state_.SpaceName(parts.space)));
+  record->set_key(std::string(parts.key));
+  record->set_value(std::string(value));
+  record->set_routing_value(parts.value.value());
+  if (parts.sharding_key) {
+    bucket::SetShardingKey(state_.topology().shard_by(), *parts.sharding_key, record);
+  }
+  return true;
+}
+
+Result<ScanPageReader::Page> ScanPageReader::ReadRange(std::string_view from, std::string_view end,
+                                                       SpaceId space) const {
+  Page page;
+  std::uint64_t bytes = 0;
+  std::uint32_t skips = 0;
+  const auto it = snapshot_.NewIterator(from, end);
+  while (it->Valid()) {
+    ETALON_ASSIGN_OR_RETURN(const store::DataKeyParts parts,
+                            store::ParseDataKey(it->key(), state_.bucket_count()));
+    const bool skipped = parts.space == store::kRequestSpace || (space && parts.space != space);
+    if (skipped ? ++skips > kMaxScanSkips : !Add(parts, it->value(), &page, &bytes)) {
+      page.next = std::string(it->key());
+      return page;
+    }
+    if (!skipped) {
+      it->Next();
+    } else if (parts.space < space) {
+      it->Seek(store::RecordKey(std::string(parts.prefix), space, ""));
+    } else {
+      it->Seek(store::DataPrefixEnd(parts.prefix));
+    }
+  }
+  ETALON_RETURN_IF_ERROR(it->status());
+  return page;
+}
+
+// `from` and Page::next are be16(number of the prefix), then the suffix of the first record.
+Result<ScanPageReader::Page> ScanPageReader::ReadMerged(const std::vector<std::string>& prefixes,
+                                                        const store::KeyRange& suffixes,
+                                                        std::string_view from) const {
+  std::uint16_t first = 0;
+  if (from.empty()) {
+    from = suffixes.begin;
+  } else if (!GetBe16(&from, &first) || first >= prefixes.size() || !suffixes.Contains(from)) {
+    return InvalidArgument("the cursor is not one that a page of this scan returned");
+  }
+  std::vector<std::unique_ptr<store::Iterator>> runs;
+  runs.reserve(prefixes.size());
+  for (const std::string& prefix : prefixes) {
+    std::string begin = prefix + std::string(from);
+    // The previous page has the record with this suffix from each earlier prefix.
+    if (runs.size() < first) begin.push_back('\0');
+    runs.push_back(snapshot_.NewIterator(begin, prefix + suffixes.end));
+  }
+  const auto suffix = [&](std::size_t i) { return runs[i]->key().substr(prefixes[i].size()); };
+  Page page;
+  std::uint64_t bytes = 0;
+  for (;;) {
+    std::optional<std::size_t> least;
+    for (std::size_t i = 0; i < runs.size(); ++i) {
+      if (!runs[i]->Valid()) {
+        ETALON_RETURN_IF_ERROR(runs[i]->status());
+      } else if (!least || suffix(i) < suffix(*least)) {
+        least = i;
+      }
+    }
+    if (!least) return page;
+    store::Iterator& run = *runs[*least];
+    ETALON_ASSIGN_OR_RETURN(const store::DataKeyParts parts,
+                            store::ParseDataKey(run.key(), state_.bucket_count()));
+    if (!Add(parts, run.value(), &page, &bytes)) {
+      PutBe16(&page.next, static_cast<std::uint16_t>(*least));
+      page.next.append(suffix(*least));
+      return page;
+    }
+    run.Next();
+  }
+}
+
+// A write turns a keyless record into a keyed one, which sorts before it. Pages are read at
+// different times, so in store order such a record could move behind the position and be missed.
+Result<ScanPageReader::Page> ScanPageReader::ReadWithinValue(RoutingValue value,
+                                                             std::string_view from,
+                                                             SpaceId space) const {
+  const store::KeyRange keyed = store::KeyedRange(value, state_.bucket_count());
+  const std::string end =
+      store::DataPrefixEnd(store::RecordPrefix(value, state_.bucket_count(), std::nullopt));
+  if (!keyed.Contains(from)) {
+    ETALON_ASSIGN_OR_RETURN(Page keyless, ReadRange(from, end, space));
+    if (keyless.next.empty()) keyless.next = keyed.begin;
+    if (keyless.result.records_size() > 0 || keyless.next != keyed.begin) return keyless;
+    from = keyed.begin;
+  }
+  ETALON_ASSIGN_OR_RETURN(Page page, ReadRange(from, keyed.end, space));
+  if (page.next.empty()) page.next = end;
+  return page;
+}
+
+// A position is a store key. It is the bare prefix of a routing value, unless the records of that
+// value need several pages.
+Result<v1::ScanResult> ScanPageReader::ReadResumable(RoutingValue value, std::string_view position,
+                                                     SpaceId space) const {
+  const std::uint32_t count = state_.bucket_count();
+  const store::KeyRange base = store::BucketRange(placement::BucketOf(value, count, 0), count);
+  const store::KeyRange bucket =
+      store::BucketRange(placement::BucketOf(value, count, state_.level()), count);
+  if (position.empty()) position = base.begin;
+  const Result<RoutingValue> start = store::RoutingValueOf(position, count);
+  if (!start.ok() || !bucket.Contains(position)) {
+    return InvalidArgument(
+        "the position does not belong to this routing value. Pass both from ScanResult.next, or "
+        "start with an empty position and a routing value below bucketCount");
+  }
+
+  Page page;
+  if (position == store::RecordPrefix(*start, count, std::nullopt)) {
+    ETALON_ASSIGN_OR_RETURN(page, ReadRange(position, bucket.end, space));
+    if (page.next.empty()) {
+      page.next = bucket.end;
+    } else {
+      // The page ends with the last routing value that it holds completely.
+      ETALON_ASSIGN_OR_RETURN(const RoutingValue cut, store::RoutingValueOf(page.next, count));
+      auto& records = *page.result.mutable_records();
+      while (!records.empty() && records.rbegin()->routing_value() == cut.value()) {
+        records.RemoveLast();
+      }
+      page.next = store::RecordPrefix(cut, count, std::nullopt);
+      if (records.empty()) {
+        ETALON_ASSIGN_OR_RETURN(page,
+                                ReadWithinValue(cut, store::KeyedRange(cut, count).end, space));
+      }
+    }
+  } else {
+    ETALON_ASSIGN_OR_RETURN(page, ReadWithinValue(*start, position, space));
+  }
+
+  v1::ScanPosition& next = *page.result.mutable_next();
+  if (page.next == base.end) {
+    next.set_done(true);
+  } else {
+    ETALON_ASSIGN_OR_RETURN(const RoutingValue at, store::RoutingValueOf(page.next, count));
+    next.set_routing_value(at.value());
+    next.set_position(std::move(page.next));
+  }
+  return std::move(page.result);
+}
+
+}  // namespace etalon::storage

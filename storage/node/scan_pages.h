@@ -1,0 +1,65 @@
+// Reads one page of a scan from a store snapshot. Scans (scans.h) owns cursors and leases.
+//
+// A page has at most `limit` records and kScanPageBytes; a larger record is a page of its own.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/ids.h"
+#include "common/status.h"
+#include "engine/bucket/state_machine.h"
+#include "engine/store/keys.h"
+#include "engine/store/store.h"
+#include "etalon/v1/call.pb.h"
+
+namespace etalon::storage {
+
+inline constexpr std::uint64_t kScanPageBytes = std::uint64_t{1} << 20;
+// How often a page skips records of other spaces. Then it ends, possibly empty, so that it does not
+// block the loop.
+inline constexpr std::uint32_t kMaxScanSkips = 2048;
+
+class ScanPageReader {
+ public:
+  struct Page {
+    v1::ScanResult result;  // Only the records are set.
+    std::string next;       // The `from` of the next page; empty after the last one.
+  };
+
+  // `state` and `snapshot` outlive the reader.
+  ScanPageReader(const bucket::StateMachine& state, const store::Snapshot& snapshot,
+                 std::uint32_t limit)
+      : state_(state), snapshot_(snapshot), limit_(limit) {}
+
+  // The records with store keys in [from, end), in that order. `space` 0 means all spaces.
+  Result<Page> ReadRange(std::string_view from, std::string_view end, SpaceId space) const;
+
+  // The records under several record prefixes, merged by space and key, and then by prefix.
+  // `suffixes` bounds what follows the prefix. `from` is empty for the first page.
+  // INVALID_ARGUMENT if no page of this scan returned `from`.
+  Result<Page> ReadMerged(const std::vector<std::string>& prefixes, const store::KeyRange& suffixes,
+                          std::string_view from) const;
+
+  // A page of a resumable scan (ScanArgs.position) with ScanResult.next. It reads only the bucket
+  // that `value` is in. INVALID_ARGUMENT if the position is not in that bucket.
+  Result<v1::ScanResult> ReadResumable(RoutingValue value, std::string_view position,
+                                       SpaceId space) const;
+
+ private:
+  // False if the page is full.
+  bool Add(const store::DataKeyParts& parts, std::string_view value, Page* page,
+           std::uint64_t* bytes) const;
+  // A page within the records of one routing value: first the keyless ones, then the keyed ones.
+  Result<Page> ReadWithinValue(RoutingValue value, std::string_view from, SpaceId space) const;
+
+  const bucket::StateMachine& state_;
+  const store::Snapshot& snapshot_;
+  const std::uint32_t limit_;
+};
+
+}  // namespace etalon::storage
