@@ -43,6 +43,19 @@ etalon_cargo() {
   etalon_install cargo-web rustc-web
 }
 
+# The linters of ./test lint, except go vet, which comes with Go. Debian 12 has no ruff, so ruff and mypy come from PyPI.
+etalon_lint_install() {
+  etalon_install "${etalon_clang_packages[@]}" shellcheck python3-venv || return
+  local venv=build/lint/venv pinned=scripts/lint/requirements.txt
+  if ! cmp -s "$pinned" "$venv/requirements.txt"; then
+    echo "etalon: installing ruff and mypy into $venv"
+    /usr/bin/python3 -m venv --clear "$venv" && "$venv/bin/pip" install -q --only-binary :all: --no-deps -r "$pinned" &&
+      cp "$pinned" "$venv/requirements.txt" || return
+  fi
+  scripts/lint/lint.py --list "$@" 2>/dev/null | grep -q '^rust ' || return 0
+  "${CARGO:-cargo}" clippy --version &>/dev/null || rustup component add clippy 2>/dev/null || etalon_install rust-web-clippy
+}
+
 etalon_install_all() {
   [ -r /etc/debian_version ] || {
     echo "etalon: this is not Debian; install what scripts/deps.sh lists by hand" >&2
