@@ -23,6 +23,7 @@ spec:
     - {name: Buckets, type: integer, jsonPath: .status.routingModulus, description: Buckets of the whole collection}
     - {name: Disbalance, type: string, jsonPath: .status.disbalance, description: Of the shard that is farthest from its etalon}
     - {name: Step, type: string, jsonPath: .status.resharding.step, description: What the resharding under way does}
+    - {name: Format, type: integer, priority: 1, jsonPath: .status.format, description: Data format in force}
     - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
     schema:
       openAPIV3Schema:
@@ -78,6 +79,15 @@ spec:
                 x-kubernetes-validations:
                 - rule: self.matches('^[a-zA-Z0-9]([a-zA-Z0-9._-]*[a-zA-Z0-9])?$')
                   message: 'must be a version of Etalon, such as 0.2.0: it is the tag of the images'
+              maxFormat:
+                type: integer
+                format: int32
+                minimum: 1
+                maximum: 1000000
+                description: >-
+                  The highest data format that the operator may put in force. Set it to status.format before an upgrade to
+                  keep a rollback possible. If absent, the format is raised as soon as all storages and routers support a
+                  higher one. A format cannot be lowered.
               shardNum:
                 type: integer
                 format: int32
@@ -388,6 +398,8 @@ spec:
               observedGeneration: {type: integer, format: int64, description: The generation of the spec that this status is about.}
               collectionID: {type: string, description: 'Made once, written on every volume. Hex digits.'}
               version: {type: string, description: The oldest version of Etalon that runs.}
+              format: {type: integer, format: int32, description: The data format in force on every shard.}
+              supportedFormat: {type: integer, format: int32, description: The highest data format that all running storages and routers support.}
               volumeSize: {type: string, maxLength: 32, description: 'What the largest volume has, or was asked to grow to.'}
               shardNum: {type: integer, format: int32, description: 'Shards that are there to stay: Normal or Creating.'}
               readyShards: {type: integer, format: int32, description: Shards that serve reads and writes.}
@@ -441,7 +453,7 @@ spec:
                 type: array
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys: [type]
-                description: Ready, Available, Reconciling, Stalled, Resharding, ScaleDownBlocked, TopologyConverged, Paused and others. The message says what is waited for or what to do.
+                description: Ready, Available, Reconciling, Stalled, Resharding, ScaleDownBlocked, TopologyConverged, FormatUpToDate, Paused and others. The message says what is waited for or what to do.
                 items:
                   type: object
                   required: [type, status, lastTransitionTime, reason, message]

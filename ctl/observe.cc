@@ -6,6 +6,7 @@
 #include <set>
 
 #include "ctl/commands.h"
+#include "proto/format.h"
 
 namespace etalon::ctl {
 
@@ -63,6 +64,28 @@ Status VerifyReplicas(Target& target) {
   return OkStatus();
 }
 
+// Of the processes that respond; 0 if none does.
+struct DataFormats {
+  std::uint32_t in_force = 0;
+  std::uint32_t supported = 0;
+};
+
+DataFormats DataFormatsOf(const Target& target) {
+  DataFormats out;
+  const auto lower = [](std::uint32_t stated, std::uint32_t* lowest) {
+    if (*lowest == 0 || StatedFormat(stated) < *lowest) *lowest = StatedFormat(stated);
+  };
+  for (const Replica& replica : target.replicas()) {
+    if (!replica.info) continue;
+    lower(replica.info->max_format(), &out.supported);
+    if (replica.info->leader()) lower(replica.info->state_version(), &out.in_force);
+  }
+  for (const Router& router : target.routers()) {
+    if (router.info) lower(router.info->max_format(), &out.supported);
+  }
+  return out;
+}
+
 }  // namespace
 
 Status ShowStatus(Target& target, Format format, bool verify) {
@@ -72,12 +95,15 @@ Status ShowStatus(Target& target, Format format, bool verify) {
   const nlohmann::json conditions = said.value("conditions", none);
   const nlohmann::json waits = said.value("waits", none);
   const nlohmann::json manifest_errors = said.value("manifestErrors", none);
+  const DataFormats formats = DataFormatsOf(target);
   if (format == Format::kJson) {
     nlohmann::json out = {{"conditions", conditions},
                           {"waits", waits},
                           {"manifestErrors", manifest_errors},
                           {"replicas", none},
                           {"routers", none}};
+    if (formats.in_force != 0) out["format"] = formats.in_force;
+    if (formats.supported != 0) out["supportedFormat"] = formats.supported;
     for (const Replica& replica : target.replicas()) {
       nlohmann::json r = {{"name", replica.name},
                           {"shard", replica.shard},
@@ -156,6 +182,8 @@ Status ShowStatus(Target& target, Format format, bool verify) {
     for (const auto& alert : info.alerts())
       std::printf("    ! %s: %s\n", alert.code().c_str(), alert.text().c_str());
   }
+  if (formats.in_force != 0)
+    std::printf("data format %u, highest supported %u\n", formats.in_force, formats.supported);
   for (const auto& condition : conditions) {
     std::printf("%-20s %-8s %s\n", condition.value("type", "").c_str(),
                 condition.value("status", "").c_str(), condition.value("message", "").c_str());

@@ -11,6 +11,7 @@
 #include "operator/node/node.h"
 #include "operator/platform/local/files.h"
 #include "operator/platform/local/manifest_file.h"
+#include "operator/platform/local/program_probe.h"
 #include "operator/platform/local/status_file.h"
 #include "operator/run.h"
 
@@ -43,6 +44,9 @@ int RunLocal(LocalFlags flags, LogLevel level, rpc::Signals* signals) {
   LocalPlatform platform(flags.platform, *std::move(records), Random(OsSeed()), log);
   std::optional<GrpcAdminPort> admin(std::in_place, loop, kAdminThreads);
   ManifestFile manifest(flags.manifest, flags.platform.data_dir);
+  const std::string scratch = flags.platform.data_dir + "/logs/version.tmp";
+  ProgramProbe storage(flags.platform.bin_dir + "/etalon-storage", scratch);
+  ProgramProbe router(flags.platform.bin_dir + "/etalon-router", scratch);
 
   StatusContext context;
   context.manifest = flags.manifest;
@@ -71,6 +75,11 @@ int RunLocal(LocalFlags flags, LogLevel level, rpc::Signals* signals) {
               show();
             });
   std::function<void()> follow = [&] {
+    const ProgramVersions programs{storage.Version(clock.Now()), router.Version(clock.Now())};
+    if (platform.SetPrograms(programs)) {
+      log.Info("programs_found", {{"storage", programs.storage}, {"router", programs.router}});
+      node.Wake();
+    }
     if (manifest.Poll()) {
       context.manifest_errors = manifest.errors();
       for (const std::string& error : manifest.errors())

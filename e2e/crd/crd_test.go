@@ -146,6 +146,7 @@ func TestRefusedWhenMade(t *testing.T) {
 		{"no spec", list{"spec", nil}, "spec: Required value"},
 		{"no version", list{"spec.version", nil}, "spec.version: Required value"},
 		{"no version to speak of", list{"spec.version", "new one"}, "must be a version of Etalon, such as 0.2.0"},
+		{"format 0", list{"spec.maxFormat", 0}, "spec.maxFormat in body should be greater than or equal to 1"},
 		{"no number of shards", list{"spec.shardNum", nil}, "spec.shardNum: Required value"},
 		{"no shards", list{"spec.shardNum", 0}, "spec.shardNum: Invalid value: \"integer\": must be 1 to 1024: to stop the collection for a while set spec.paused"},
 		{"too many shards", list{"spec.shardNum", 1025}, "spec.shardNum: Invalid value: \"integer\": must be 1 to 1024"},

@@ -6,6 +6,7 @@ metadata:
   annotations: {etalon.dev/adopt: 8f3c2a9d11e04b57}
 spec:
   version: 0.2.0
+  maxFormat: 2
   shardNum: 3
   bucketCount: 3000
   shardBy: {field: customer_id, type: Int64, hash: Murmur3}

@@ -50,7 +50,10 @@ struct CollectionSpec {
   std::string name;
   CollectionId adopt;  // annotation etalon.dev/adopt; 0: none
   std::string version;
-  std::uint32_t shard_num = 0;  // 1..1024
+  std::string storage_image;     // empty: selected by `version`
+  std::string router_image;      // empty: selected by `version`
+  std::uint32_t max_format = 0;  // the data format is not raised above it; 0: no limit
+  std::uint32_t shard_num = 0;   // 1..1024
   std::uint32_t bucket_count = 3000;
   std::string shard_by_field;
   v1::KeyType key_type = v1::KEY_TYPE_INT64;

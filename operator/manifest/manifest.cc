@@ -186,8 +186,9 @@ void ReadZones(YamlReader reader, CollectionSpec* spec) {
   reader.Finish();
 }
 
-void ReadStorage(YamlReader reader) {
-  for (const char* key : {"image", "dataVolumeClaim", "volumeRetention", "resources", "pod"})
+void ReadStorage(YamlReader reader, CollectionSpec* spec) {
+  spec->storage_image = reader.String("image");
+  for (const char* key : {"dataVolumeClaim", "volumeRetention", "resources", "pod"})
     reader.Ignore(key);
   reader.Finish();
 }
@@ -197,7 +198,8 @@ void ReadRouter(YamlReader reader, CollectionSpec* spec) {
   spec->config_update = reader.Enum<ConfigUpdate>(
       "configUpdate", ConfigUpdate::kRolling,
       {{"Rolling", ConfigUpdate::kRolling}, {"Live", ConfigUpdate::kLive}});
-  for (const char* key : {"image", "resources", "pod", "service"}) reader.Ignore(key);
+  spec->router_image = reader.String("image");
+  for (const char* key : {"resources", "pod", "service"}) reader.Ignore(key);
   reader.Finish();
 }
 
@@ -206,6 +208,7 @@ void ReadSpec(YamlReader reader, CollectionSpec* spec) {
   reader.Require("shardNum", "choose how many shards the collection has");
   reader.Require("shardBy", "it says how keys are hashed and cannot be changed later");
   spec->version = reader.String("version");
+  spec->max_format = static_cast<std::uint32_t>(reader.Number("maxFormat", 0, 1, kMaxCount));
   spec->shard_num = static_cast<std::uint32_t>(reader.Number("shardNum", 0, 1, kMaxShards));
   spec->bucket_count =
       static_cast<std::uint32_t>(reader.Number("bucketCount", 3000, 1, kMaxBuckets));
@@ -233,7 +236,7 @@ void ReadSpec(YamlReader reader, CollectionSpec* spec) {
       {{"Drain", ScaleDownPolicy::kDrain}, {"Forbid", ScaleDownPolicy::kForbid}});
   scale_down.Finish();
   spec->paused = reader.Bool("paused", false);
-  ReadStorage(reader.Map("storage"));
+  ReadStorage(reader.Map("storage"), spec);
   ReadRouter(reader.Map("router"), spec);
   YamlReader sidecar = reader.Map("sidecar");
   sidecar.Ignore("image");

@@ -70,6 +70,7 @@ spec:
   resharding: {strategy: Split}
   scaleDown: {policy: Forbid}
   paused: true
+  maxFormat: 1
   storage:
     image: x
     dataVolumeClaim: {storageClassName: fast}
@@ -112,6 +113,8 @@ TEST(Manifest, EveryField) {
   EXPECT_EQ(spec.strategy, ReshardingStrategy::kSplit);
   EXPECT_EQ(spec.scale_down, ScaleDownPolicy::kForbid);
   EXPECT_TRUE(spec.paused);
+  EXPECT_EQ(spec.max_format, 1u);
+  EXPECT_EQ(spec.storage_image, "x");
   EXPECT_EQ(spec.routers, 5u);
   EXPECT_EQ(spec.config_update, ConfigUpdate::kLive);
   EXPECT_EQ(spec.leader_zone, "a");

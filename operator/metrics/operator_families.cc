@@ -13,6 +13,9 @@ metrics::Families CollectionFamilies(const std::vector<CollectionFacts>& collect
     for (const Condition& condition : report.conditions)
       out.Add("etalon_collection_condition", {condition.type, StatusName(condition.status)}, 1);
     if (report.modulus != 0) out.Add("etalon_collection_buckets_expected", report.modulus);
+    if (report.format != 0) out.Add("etalon_collection_format", report.format);
+    if (report.supported_format != 0)
+      out.Add("etalon_collection_supported_format", report.supported_format);
     if (const auto remaining = RemainingBuckets(report))
       out.Add("etalon_reshard_remaining_buckets", *remaining);
     if (one.last_progress)

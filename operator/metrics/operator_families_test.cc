@@ -22,6 +22,8 @@ std::string Text(const metrics::Families& families) {
 TEST(OperatorFamilies, OfEachCollection) {
   Report report;
   report.modulus = 3000;
+  report.format = 1;
+  report.supported_format = 2;
   report.conditions = {{"Ready", ConditionStatus::kUnknown, "", "", {}},
                        {"Resharding", ConditionStatus::kTrue, "", "", {}},
                        {"ScaleDownBlocked", ConditionStatus::kTrue, "Blocked", "", {}}};
@@ -35,6 +37,8 @@ TEST(OperatorFamilies, OfEachCollection) {
 etalon_collection_condition{namespace="shop",collection="orders",type="Resharding",status="True"} 1
 etalon_collection_condition{namespace="shop",collection="orders",type="ScaleDownBlocked",status="True"} 1
 etalon_collection_buckets_expected{namespace="shop",collection="orders"} 3000
+etalon_collection_format{namespace="shop",collection="orders"} 1
+etalon_collection_supported_format{namespace="shop",collection="orders"} 2
 etalon_reshard_remaining_buckets{namespace="shop",collection="orders"} 100
 etalon_reshard_last_progress_timestamp_seconds{namespace="shop",collection="orders"} 1700000000
 etalon_scale_down_blocked{namespace="shop",collection="orders",reason="Blocked"} 1

@@ -94,6 +94,10 @@ void Node::Carry(const Action& action) {
     request.mutable_abort_split()->set_why(abort->why);
     return AskLeader(abort->source, std::move(request), key);
   }
+  if (const auto* raise = std::get_if<RaiseFormat>(&action)) {
+    request.mutable_raise_format()->set_format(raise->format);
+    return AskLeader(raise->shard, std::move(request), key);
+  }
   if (const auto* retire = std::get_if<Retire>(&action)) {
     request.mutable_retire();
     return AskLeader(retire->shard, std::move(request), key);

@@ -180,6 +180,9 @@ class FakePorts final : public Platform, public AdminPort {
       case v1::AdminRequest::kAbortSplit:
         act(AbortSplit{uid, request.abort_split().task(), request.abort_split().why()});
         break;
+      case v1::AdminRequest::kRaiseFormat:
+        act(RaiseFormat{uid, request.raise_format().format()});
+        break;
       case v1::AdminRequest::kRetire:
         act(Retire{uid});
         break;
@@ -222,6 +225,7 @@ bool Until(FakeCluster& cluster, ManualExecutor& executor, const Report& report,
 
 void UpAndDown(Faults faults, std::uint64_t seed) {
   FakeCluster cluster(120, seed, faults);
+  cluster.max_format = 2;  // The spec names no version, so the bootstrap is in format 1.
   ManualExecutor executor;
   FakePorts ports(cluster, executor);
   NullLogger log;
@@ -234,6 +238,7 @@ void UpAndDown(Faults faults, std::uint64_t seed) {
     ASSERT_THAT(cluster.violations(), IsEmpty());
   }
   EXPECT_GT(ports.asked_dry, 0u);
+  EXPECT_EQ(report.format, 2u);
 }
 
 TEST(Node, UpAndDown) { UpAndDown({}, 1); }

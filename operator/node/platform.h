@@ -18,8 +18,8 @@ class Platform {
   virtual Observed Observe(SteadyTime now) = 0;
 
   // One of Adopt, StartStorage, StopStorage, RestartStorage, ReplaceDisk, StartRouter,
-  // RestartRouter, StopRouter, SetRouters, Declare, CreateTopology, CreateSettings, CreateForm, and
-  // DeleteShard, whose proof the caller has read.
+  // RestartRouter, StopRouter, SetRouters, Declare, CreateTopology, CreateSettings, CreateForm,
+  // RecordFormat, and DeleteShard, whose proof the caller has read.
   // `done` runs once, on the executor or from within the call, when it has begun; what it leads to
   // is seen by Observe, from then on. What Create* was given is durable then.
   using Done = UniqueFunction<void(const Status&)>;

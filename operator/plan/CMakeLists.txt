@@ -1,11 +1,13 @@
 etalon_library(
   NAME operator_plan
-  SOURCES actions.cc conditions.cc declarations.cc forecast.cc members.cc names.cc plan.cc processes.cc
+  SOURCES actions.cc conditions.cc declarations.cc forecast.cc format.cc members.cc names.cc plan.cc processes.cc
           report.cc rolls.cc scale.cc
-          shards.cc splits.cc view.cc
-  HEADERS actions.h conditions.h forecast.h members.h names.h observed.h plan.h planner.h scale.h view.h
-  DEPS common proto placement operator_manifest
+          shards.cc splits.cc versions.cc view.cc
+  HEADERS actions.h conditions.h forecast.h format.h members.h names.h observed.h plan.h planner.h scale.h versions.h
+          view.h
+  DEPS common proto wire placement operator_manifest
   LIBS fmt::fmt
-  TESTS forecast_test.cc names_test.cc plan_cluster_test.cc plan_processes_test.cc plan_shards_test.cc plan_test.cc
+  TESTS forecast_test.cc format_test.cc names_test.cc plan_cluster_test.cc plan_processes_test.cc plan_shards_test.cc plan_test.cc
+        versions_test.cc
         testing/fake_cluster.cc testing/fake_progress.cc testing/fake_rolls.cc testing/fixture.cc testing/situations.cc
   SLOW_TESTS *AfterEachAction*)

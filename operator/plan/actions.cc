@@ -64,6 +64,12 @@ struct KeyOf {
   }
   std::string operator()(const Split& a) const { return "split " + a.task; }
   std::string operator()(const AbortSplit& a) const { return "abort split " + a.task; }
+  std::string operator()(const RecordFormat& a) const {
+    return fmt::format("record data format {}", a.format);
+  }
+  std::string operator()(const RaiseFormat& a) const {
+    return fmt::format("raise shard {} to data format {}", ToHex(a.shard.value()), a.format);
+  }
   std::string operator()(const Retire& a) const { return "retire shard " + ToHex(a.shard.value()); }
   std::string operator()(const DeleteShard& a) const {
     return fmt::format("delete {} ({})", a.name, ToHex(a.shard.value()));

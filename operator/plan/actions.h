@@ -69,6 +69,9 @@ struct CreateSettings {
 struct CreateForm {  // records what the shard will be formed with, once and for ever
   v1::FormRequest form;
 };
+struct RecordFormat {  // from then on no program that lacks this data format is started
+  std::uint32_t format = 0;
+};
 struct PushTopology {  // to a router, configUpdate Live
   std::string router;
   std::uint64_t version = 0;
@@ -108,6 +111,10 @@ struct AbortSplit {
   std::string task;
   std::string why;
 };
+struct RaiseFormat {  // through the shard's log
+  ShardUid shard;
+  std::uint32_t format = 0;
+};
 struct Retire {
   ShardUid shard;
 };
@@ -122,7 +129,7 @@ using Action =
     std::variant<Adopt, StartStorage, StopStorage, ReplaceDisk, StartRouter, RestartRouter,
                  StopRouter, SetRouters, RestartStorage, Declare, CreateTopology, CreateSettings,
                  CreateForm, PushTopology, ApplyTopology, ApplySettings, Form, ChangeMember,
-                 TransferLeader, Split, AbortSplit, Retire, DeleteShard>;
+                 TransferLeader, Split, AbortSplit, Retire, DeleteShard, RecordFormat, RaiseFormat>;
 
 // "form shard 00c4..." : the same for the same purpose, whatever the details; also what people
 // read.

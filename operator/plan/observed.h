@@ -59,6 +59,7 @@ struct Process {
   std::string last_words;         // kDown: why it ended
   bool outdated = false;          // it runs with another image or other resources than it should
   bool perhaps_outdated = false;  // the platform will know in a moment
+  bool stopping = false;          // kUp: it was told to stop, and may still respond
   bool disk_lost = false;         // kDown: it said that its disk counts as lost
   bool disk_foreign = false;      // kDown: it said that its disk belongs to somebody else
 
@@ -86,6 +87,14 @@ struct RouterFleet {
   bool operator==(const RouterFleet&) const = default;
 };
 
+// Versions of the programs that a platform starts. Empty: unknown.
+struct ProgramVersions {
+  std::string storage;
+  std::string router;
+
+  bool operator==(const ProgramVersions&) const = default;
+};
+
 // Of an action that was tried and did not succeed, until it does or is no longer planned.
 struct Failure {
   std::string sentence;
@@ -105,10 +114,14 @@ struct Observed {
   Seen<Forms> forms;
   Seen<std::set<ShardUid>>
       doomed;  // shards whose deletion has begun: the proof that they retired is on record
+  std::uint32_t recorded_format = 0;        // the highest of any RecordFormat; 0: none
+  std::optional<ProgramVersions> programs;  // nullopt: the spec selects images
   // Every process and every data directory that the platform knows, by process name. Unknown: it
   // could not list them.
   Seen<std::map<std::string, StorageSeen>> storages;
   Seen<std::map<std::string, RouterSeen>> routers;
+  // Routers that `routers` omits because they are terminating. They may still serve calls.
+  std::vector<std::string> stopping_routers;
   std::optional<RouterFleet> fleet;  // nullopt: the planner rolls routers over, one after the other
   bool fleet_changes = false;        // not all of its routers are of its template, or there yet
   // What the platform keeps for the collection beside processes and records ("Service

@@ -14,7 +14,11 @@ PlanOutput Plan(const CollectionSpec& spec, const Observed& observed, SteadyTime
 }
 
 Planner::Planner(const CollectionSpec& spec, const Observed& observed, SteadyTime now)
-    : spec_(spec), seen_(observed), now_(now), view_(spec, observed) {}
+    : spec_(spec),
+      seen_(observed),
+      now_(now),
+      view_(spec, observed),
+      format_(PlanFormat(spec, observed, view_)) {}
 
 PlanOutput Planner::Run() {
   const auto need = [this](bool known, const std::string& why, std::string_view what) {
@@ -43,6 +47,11 @@ PlanOutput Planner::Run() {
           v1::HashFunction_Name(topology->shard_by().hash()),
           view_.topology() != nullptr ? "set them back" : "make it again with these"));
     }
+  }
+  if (refused_.empty()) {
+    if (!spec_.paused) actions_ = format_.actions;
+    if (!format_.rejection.empty()) refused_.push_back(format_.rejection);
+    if (format_.wait) waits_.push_back(*format_.wait);
   }
   if (view_.topology() == nullptr && refused_.empty()) {
     if (spec_.adopt && spec_.adopt != seen_.collection) {

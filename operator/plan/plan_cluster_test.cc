@@ -345,6 +345,33 @@ TEST(Cluster, AnotherImageRestartsStoragesOneAtATimeAndLeadersLast) {
   EXPECT_THAT(single.violations(), IsEmpty());
 }
 
+TEST(Cluster, AnUpgradeCanBeRolledBackUntilTheFormatIsRaised) {
+  for (const ConfigUpdate update : {ConfigUpdate::kRolling, ConfigUpdate::kLive}) {
+    FakeCluster cluster(120, 7);
+    Operators op(cluster, Spec(2, 3));
+    op.spec.config_update = update;
+    op.dies = [](std::size_t) { return true; };
+    ASSERT_TRUE(op.Converge()) << op.Story();
+    op.after = [&](std::size_t) { EXPECT_GE(cluster.ready_routers(), op.spec.routers); };
+    const auto install = [&](std::uint32_t max_format) {
+      cluster.max_format = max_format;
+      cluster.Outdate();
+      return op.Converge();
+    };
+    op.spec.max_format = 1;
+    ASSERT_TRUE(install(2)) << op.Story();
+    ASSERT_TRUE(install(1)) << op.Story();
+    EXPECT_THAT(cluster.Formats(), ::testing::ElementsAre(1u));
+    op.spec.max_format = 0;
+    ASSERT_TRUE(install(2)) << op.Story();
+    EXPECT_THAT(cluster.Formats(), ::testing::ElementsAre(2u));
+    op.spec.shard_num = 3;
+    ASSERT_TRUE(op.Converge()) << op.Story();
+    EXPECT_THAT(cluster.Formats(), ::testing::ElementsAre(2u));
+    ExpectAtRest(cluster, op);
+  }
+}
+
 // Faults of every kind, and manifests that change all the time; then the faults stop.
 TEST(Cluster, Chaos) {
   for (std::uint64_t seed = 1; seed <= 40; ++seed) {
@@ -360,7 +387,10 @@ TEST(Cluster, Chaos) {
     Operators op(cluster, Spec(1 + static_cast<std::uint32_t>(random.Below(4)),
                                random.Chance(1, 2) ? 3 : 1));
     op.dies = [&](std::size_t) { return random.Chance(1, 5); };
+    cluster.max_format = 2;
+    op.spec.max_format = seed % 3 == 0 ? 0 : 1;
     for (int i = 0; i < 600; ++i) {
+      if (i == 300) op.spec.max_format = 0;
       op.Round();
       cluster.Tick();
       if (random.Chance(1, 40)) op.spec.shard_num = 1 + static_cast<std::uint32_t>(random.Below(5));
@@ -374,6 +404,7 @@ TEST(Cluster, Chaos) {
     op.dies = [](std::size_t) { return false; };
     ASSERT_TRUE(op.Converge(6000)) << "seed " << seed << "\n" << op.Story();
     ExpectAtRest(cluster, op);
+    EXPECT_THAT(cluster.Formats(), ::testing::ElementsAre(2u)) << "seed " << seed;
     if (HasFailure()) break;
   }
 }

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "operator/plan/format.h"
 #include "operator/plan/plan.h"
 #include "operator/plan/view.h"
 
@@ -81,6 +82,7 @@ class Planner {
   void SpreadSettings();
   // shards.cc
   void PlanForms();
+  bool SupportsFormat(const ShardView& shard, std::uint32_t format);
   void PlanMembers();
   bool PlanMember(const ShardView& shard);
   void PlanLostDisks(const ShardView& shard);
@@ -113,6 +115,7 @@ class Planner {
   const Observed& seen_;
   const SteadyTime now_;
   View view_;
+  const FormatPlan format_;
   Splits splits_;
   std::vector<Action> actions_;
   std::vector<Wait> waits_;

@@ -147,6 +147,7 @@ void Planner::RollRouters(std::uint64_t version) {
   const std::string surge = SurgeRouterName(spec_.name);
   const auto& routers = seen_.routers.value();
   const RouterSeen* extra = nullptr;
+  const bool live = spec_.config_update == ConfigUpdate::kLive;
   std::vector<std::string> outdated;
   std::string unready;
   for (const auto& [name, router] : routers) {
@@ -156,17 +157,15 @@ void Planner::RollRouters(std::uint64_t version) {
       continue;
     }
     const v1::RouterInfoResponse* info = router.info.get();
-    const bool behind = info != nullptr && info->topology_version() < version;
+    const bool old_topology = info != nullptr && info->topology_version() < version;
+    const bool behind = (old_topology && !live) || (info != nullptr && router.process.outdated);
+    if (old_topology && live) Do(PushTopology{name, version});
     if (behind) outdated.push_back(name);
     // One that is behind and not ready is restarted first: nobody is served by it.
     if (behind && !info->ready()) std::swap(outdated.front(), outdated.back());
     if (!behind && (info == nullptr || !info->ready())) unready = name;
   }
-  if (spec_.config_update == ConfigUpdate::kLive) {
-    for (const std::string& name : outdated) Do(PushTopology{name, version});
-    if (extra != nullptr) Do(StopRouter{surge});
-    return;
-  }
+  if (live && outdated.empty() && extra == nullptr) return;
   if (outdated.empty()) {
     if (extra != nullptr && unready.empty()) Do(StopRouter{surge});
     if (!unready.empty()) {

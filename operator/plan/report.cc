@@ -65,6 +65,8 @@ void Planner::MakeReport() {
     }
   }
   if (report.version.empty()) report.version = seen_.last.version;
+  report.format = format_.in_force;
+  report.supported_format = format_.supported;
   ReportShards(&report);
   if (const auto* state = seen_.rebalancer.get(); state != nullptr && state->runs_here()) {
     MovesReport& moves = report.moves.emplace();
@@ -82,6 +84,7 @@ void Planner::MakeReport() {
   out.push_back(Available());
   out.push_back(Balanced());
   out.push_back(FewBuckets());
+  out.push_back(format_.condition);
   out.push_back(Make(
       "Paused", spec_.paused, spec_.paused ? "Paused" : "Running",
       spec_.paused ? "spec.paused is true: everything is observed and nothing is changed" : ""));
@@ -96,6 +99,7 @@ void Planner::MakeReport() {
                      down_blocked_.empty() ? "NotBlocked" : "Blocked", down_blocked_));
   std::string stalled;
   for (const std::string& sentence : refused_) stalled += (stalled.empty() ? "" : "; ") + sentence;
+  if (stalled.empty() && format_.stalled) stalled = format_.condition.message;
   for (const auto& [key, failure] : seen_.failures) {
     if (stalled.empty() && failure.times >= kStalledAfter) {
       stalled = fmt::format("{} failed {} times: {}", key, failure.times, failure.sentence);
@@ -103,6 +107,7 @@ void Planner::MakeReport() {
   }
   out.push_back(Make("Stalled", !stalled.empty(),
                      !refused_.empty() ? "Refused"
+                     : format_.stalled ? format_.condition.reason
                      : stalled.empty() ? "Progressing"
                                        : "Failing",
                      stalled));
@@ -180,6 +185,8 @@ void Planner::ReportShards(Report* report) const {
 
 Condition Planner::Ready() const {
   if (!refused_.empty()) return Make("Ready", false, "Refused", refused_.front());
+  if (format_.stalled)
+    return Make("Ready", false, format_.condition.reason, format_.condition.message);
   if (spec_.paused) return Make("Ready", false, "Paused", "spec.paused is true");
   if (!down_blocked_.empty()) return Make("Ready", false, "ScaleDownBlocked", down_blocked_);
   if (!waits_.empty()) return Make("Ready", false, "Waiting", First(waits_));

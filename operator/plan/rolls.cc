@@ -33,6 +33,7 @@ std::string WhyNotWhole(const ShardView& shard) {
                                     : replica->seen->process.last_words;
       return fmt::format("{} does not serve{}", member.name(), words.empty() ? "" : ": " + words);
     }
+    if (replica->seen->process.stopping) return fmt::format("{} is stopping", member.name());
     if (!CaughtUp(*shard.leader, member))
       return fmt::format("{} has to catch up with its leader", member.name());
   }

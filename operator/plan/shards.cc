@@ -7,10 +7,26 @@
 #include "operator/plan/members.h"
 #include "operator/plan/names.h"
 #include "operator/plan/planner.h"
+#include "proto/format.h"
 
 namespace etalon::controller {
 // ---- forming
 // --------------------------------------------------------------------------------------------------------------
+
+// An older program would ignore the format in the request and bootstrap the first format.
+bool Planner::SupportsFormat(const ShardView& shard, std::uint32_t format) {
+  for (const ReplicaView& replica : shard.replicas) {
+    if (!replica.unformed() || StatedFormat(replica.info->max_format()) >= format) continue;
+    // A rolling update skips shards without a leader, and an empty replica serves nothing.
+    if (replica.seen->process.outdated) Do(RestartStorage{replica.name});
+    WaitFor("form " + shard.name,
+            fmt::format("waits for {} to run a version that supports data format {}", replica.name,
+                        format),
+            "", "then it is bootstrapped");
+    return false;
+  }
+  return true;
+}
 
 void Planner::PlanForms() {
   if (view_.settings() == nullptr) return;
@@ -37,6 +53,9 @@ void Planner::PlanForms() {
                 "", "then the shard is formed");
         continue;
       }
+      if (!SupportsFormat(shard, format_.for_new_shards)) continue;
+      // Operators and storages of the first format do not know this field.
+      if (format_.for_new_shards > kFirstFormat) form.set_format(format_.for_new_shards);
       form.set_collection(seen_.collection.value());
       form.set_shard(shard.uid.value());
       *form.mutable_topology() = *view_.topology();
@@ -62,7 +81,7 @@ void Planner::PlanForms() {
                 "", "it joins once a majority of the first disks is formed");
       }
     }
-    if (action.replicas.empty()) continue;
+    if (action.replicas.empty() || !SupportsFormat(shard, shard.form->format())) continue;
     std::string who;
     if (!view_.RoutersKnow(shard.form->topology().version(), &who)) {
       WaitFor("routers", fmt::format("waits for {} before {} is formed", who, shard.name), "",

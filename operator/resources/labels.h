@@ -16,7 +16,7 @@ inline constexpr char kStorageComponent[] = "storage";  // components
 inline constexpr char kRouterComponent[] = "router";
 inline constexpr char kRecordComponent[] = "record";
 // What is on record, in the label of its ConfigMap: "topology", "settings", "form", "doomed",
-// "identity".
+// "identity", "format".
 inline constexpr char kRecordLabel[] = "etalon.dev/record";
 // All children have it, so that one watch a kind finds them.
 inline constexpr char kManagedBy[] = "app.kubernetes.io/managed-by";

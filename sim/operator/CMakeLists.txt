@@ -2,7 +2,7 @@ etalon_library(
   NAME sim_operator
   SOURCES admin_port.cc kube_collection.cc kube_world.cc
   HEADERS admin_port.h kube_collection.h kube_world.h
-  DEPS sim_collection sim_kube sim_world operator_kubernetes operator_node operator_resources router storage_node store wire proto
+  DEPS sim_collection sim_kube sim_world operator_kubernetes operator_node operator_plan operator_resources router storage_node store wire proto
   LIBS nlohmann_json::nlohmann_json fmt::fmt
   TESTS operator_test.cc
   SLOW_TESTS *Image* *AgainAndAgain* *EachThing*)

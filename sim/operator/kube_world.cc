@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "common/exit_codes.h"
+#include "operator/plan/versions.h"
 #include "operator/resources/resources.h"
 #include "proto/json.h"
 
@@ -274,6 +275,8 @@ void KubeWorld::StartStorage(const std::string& name, const Json& pod, Env env) 
   options.replica = name;
   options.collection = process.collection;
   options.shard = process.shard;
+  const std::string tag = controller::ImageTag(TextAt(pod["spec"]["containers"][0], {"image"}));
+  options.max_format = controller::FormatOfVersion(tag).value_or(options.max_format);
   options.seed_topology = TopologyIn(pod);
   process.factory = std::make_unique<store::MemoryStoreFactory>(env.disk);
   process.storage = std::make_unique<storage::Node>(

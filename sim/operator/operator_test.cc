@@ -13,6 +13,7 @@ using std::chrono::milliseconds;
 using std::chrono::minutes;
 using std::chrono::seconds;
 using ::testing::AllOf;
+using ::testing::ElementsAre;
 using ::testing::Ge;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
@@ -61,6 +62,17 @@ class OperatorTest : public ::testing::Test {
     for (const auto& [key, claim] : kube.server.All(kube::kClaims))
       out[key.name] = (*claim)["metadata"]["uid"];
     return out;
+  }
+
+  std::set<std::uint32_t> Formats() const {  // of the replicas that run
+    std::set<std::uint32_t> out;
+    for (const std::string& pod : kube.Pods()) {
+      if (kube.storage(pod) != nullptr) out.insert(kube.storage(pod)->shard()->state().version());
+    }
+    return out;
+  }
+  std::string NodeOf(const std::string& pod) const {
+    return TextAt(*kube.server.Find(kube::kPods, {"shop", pod}), {"spec", "nodeName"});
   }
 
   SimWorld world{1};
@@ -344,10 +356,7 @@ TEST_F(OperatorTest, OldVolumesStayWhileTheirShardHasNoLeader) {
   ASSERT_NO_FATAL_FAILURE(LeaveVolumesBehind());
   const auto volumes = Volumes();
   ASSERT_EQ(volumes.size(), 3u);
-  std::string node;
-  for (const auto& [key, pod] : kube.server.All(kube::kPods)) {
-    if (key.name == "orders-shard-0-0") node = (*pod)["spec"]["nodeName"];
-  }
+  const std::string node = NodeOf("orders-shard-0-0");
   kube.StopNode(node);
   kube.Change("orders", {{"spec", {{"replicasPerShard", 3}}}});
   world.RunFor(minutes(2));
@@ -373,6 +382,83 @@ TEST_F(OperatorTest, OldVolumesOfAnotherCollectionStayUntilTheyAreAdopted) {
   EXPECT_EQ(kube.Pods().size(), 5u);
   EXPECT_EQ(Volumes()["data-orders-shard-0-0"], volumes.at("data-orders-shard-0-0"));
   kube.ForgetEnds();
+}
+
+TEST_F(OperatorTest, TheFormatIsRaisedWhenItIsAllowedAndEveryReplicaResponds) {
+  kube.StartOperator();
+  Json spec = Spec(2, 3);
+  spec["maxFormat"] = 1;
+  kube.Make("orders", spec);
+  ASSERT_TRUE(kube.UntilReady("orders", minutes(5))) << kube.Condition("orders", "Ready");
+  EXPECT_EQ(kube.Object("orders")["status"]["format"], 1);
+  EXPECT_EQ(kube.Object("orders")["status"]["supportedFormat"], 2);
+  // The released operator fails on a record with a field that it does not know.
+  for (const auto& [key, map] : kube.server.All(kube::kConfigMaps))
+    EXPECT_THAT((*map)["data"].dump(), ::testing::Not(HasSubstr("format"))) << key.name;
+  const std::string node = NodeOf("orders-shard-1-2");
+  kube.StopNode(node);
+  kube.Change("orders", {{"spec", {{"maxFormat", nullptr}}}});
+  world.RunFor(seconds(30));
+  EXPECT_THAT(Formats(), ElementsAre(1u));
+  EXPECT_THAT(kube.Condition("orders", "FormatUpToDate"), HasSubstr("does not respond"));
+  kube.StartNode(node);
+  ASSERT_TRUE(kube.UntilReady("orders", minutes(5))) << kube.Condition("orders", "Ready");
+  EXPECT_EQ(kube.Object("orders")["status"]["format"], 2);
+  world.RunFor(seconds(2));
+  EXPECT_THAT(Formats(), ElementsAre(2u));
+}
+
+TEST_F(OperatorTest, AnUpgradeRaisesTheFormatAfterTheLastOldPodHasEnded) {
+  kube.StartOperator();
+  Json spec = Spec(1, 3);
+  spec["version"] = "0.1.0";
+  kube.Make("orders", spec);
+  ASSERT_TRUE(kube.UntilReady("orders", minutes(5))) << kube.Condition("orders", "Ready");
+  EXPECT_THAT(Formats(), ElementsAre(1u));
+  kube.Change("orders", {{"spec", {{"version", "0.2.1"}}}});
+  const auto recorded = [&] {
+    return kube.server.Find(kube::kConfigMaps, {"shop", "orders-format-0000000002"}) != nullptr;
+  };
+  ASSERT_TRUE(world.RunUntil(recorded, minutes(10))) << kube.Condition("orders", "Ready");
+  for (const auto& [key, pod] : kube.server.All(kube::kPods))
+    EXPECT_THAT((*pod)["spec"]["containers"][0]["image"].dump(), HasSubstr(":0.2.1")) << key.name;
+  ASSERT_TRUE(kube.UntilReady("orders", minutes(5))) << kube.Condition("orders", "Ready");
+  EXPECT_EQ(kube.Object("orders")["status"]["format"], 2);
+}
+
+TEST_F(OperatorTest, AVersionBelowTheFormatChangesNothing) {
+  kube.StartOperator();
+  kube.Make("orders", Spec(1, 1));
+  ASSERT_TRUE(kube.UntilReady("orders", minutes(5))) << kube.Condition("orders", "Ready");
+  EXPECT_THAT(Formats(), ElementsAre(2u));
+  const std::uint64_t deeds = kube.Deeds();
+  // The planner never sees a spec with an error.
+  kube.Change("orders", {{"spec", {{"version", "0.1.0"}, {"maxFormat", 0}}}});
+  world.RunFor(seconds(20));
+  EXPECT_THAT(kube.Condition("orders", "Stalled"), HasSubstr("True: spec.maxFormat"));
+  // The next operator cannot ask any storage for the format.
+  kube.KillOperator();
+  kube.StopNode(NodeOf("orders-shard-0-0"));
+  kube.Change("orders", {{"spec", {{"maxFormat", nullptr}}}});
+  kube.StartOperator();
+  world.RunFor(seconds(30));
+  EXPECT_THAT(kube.Condition("orders", "Stalled"), HasSubstr("True: spec.version 0.1.0"));
+  EXPECT_EQ(kube.Deeds(), deeds);
+}
+
+TEST_F(OperatorTest, ACollectionDoesNotTakeTheServiceOfAnother) {
+  kube.StartOperator();
+  for (const auto& [first, second] : {std::pair("a", "a-storages"), std::pair("b-storages", "b")}) {
+    kube.Make(first, Spec(1, 1));
+    ASSERT_TRUE(kube.UntilReady(first, minutes(5))) << kube.Condition(first, "Ready");
+    const kube::ObjectKey service{"shop", first[0] + std::string("-storages")};
+    const Json before = *kube.server.Find(kube::kServices, service);
+    kube.Make(second, Spec(1, 1));
+    world.RunFor(seconds(20));
+    EXPECT_EQ(*kube.server.Find(kube::kServices, service), before);
+    EXPECT_THAT(kube.Condition(second, "Stalled"), HasSubstr("belongs to the collection"));
+    EXPECT_TRUE(kube.IsReady(first));
+  }
 }
 
 // The API server is away while a leader dies: calls go on, the operator catches up.

@@ -5,6 +5,7 @@
 //
 // In calm seeds only what serves nobody fails, and pods one at a time: then no call may.
 
+#include "proto/format.h"
 #include "sim/checkers/invariants.h"
 #include "sim/scenarios/chaos.h"
 #include "sim/scenarios/rare_paths.h"
@@ -148,6 +149,9 @@ class Whole {
         why = "shard " + std::to_string(shard) + " is not whole";
         if (collection_.NodesOf(shard).size() != user_.replicas() || !IsWhole(collection_, shard))
           return false;
+        why = "shard " + std::to_string(shard) + " is not in the highest format";
+        const bucket::StateMachine* state = collection_.LeaderState(shard);
+        if (state == nullptr || state->version() != kMaxFormat) return false;
       }
       return AtEtalon(collection_, &why);
     });

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "proto/format.h"
+
 namespace etalon::sim {
 
 namespace {
@@ -30,7 +32,7 @@ Json User::FirstSpec(Random& random, Weather weather) {
   const std::uint64_t shards = 1 + random.Below(3);
   const bool classic = random.Chance(1, 4);  // one bucket a shard: more shards double the modulus
   const bool single = weather == Weather::kRough && random.Chance(1, 3);
-  return {
+  Json spec = {
       {"version", "0.2.0"},
       {"shardNum", shards},
       {"bucketCount", classic ? shards : 12 + random.Below(49)},
@@ -39,6 +41,8 @@ Json User::FirstSpec(Random& random, Weather weather) {
       {"spaces",
        {{{"name", "rows"}}, {{"name", "other"}}, {{"name", "customers"}}, {{"name", "accounts"}}}},
       {"router", {{"replicas", 2}}}};
+  if (random.Chance(1, 2)) spec["maxFormat"] = kFirstFormat;
+  return spec;
 }
 
 User::User(KubeWorld& kube, Json spec, Weather weather) : kube_(kube), spec_(std::move(spec)) {
@@ -98,6 +102,10 @@ User::User(KubeWorld& kube, Json spec, Weather weather) : kube_(kube), spec_(std
          Say({{"paused", !spec_.value("paused", false)}});
        }},
   };
+  if (spec_.contains("maxFormat")) {
+    const auto lift = [this](Random&) { Say({{"maxFormat", nullptr}}); };
+    changes_.insert(changes_.end(), 2, {"lift maxFormat", lift});
+  }
   if (weather == Weather::kCalm) return;
   changes_.push_back({"replicas", [this](Random&) {
                         Say({{"replicasPerShard", replicas() == 3 ? 1 : 3}});
@@ -127,6 +135,7 @@ void User::MakeUpHisMind(Random& random) {
   }
   Say({{"shards", shards},
        {"paused", nullptr},
+       {"maxFormat", nullptr},
        {"storage", {{"image", "image-" + std::to_string(++images_)}}},
        {"router", {{"image", "image-" + std::to_string(images_)}}},
        {"rebalancing", nullptr},

@@ -4,6 +4,7 @@
 
 #include "operator/plan/testing/fixture.h"
 #include "operator/plan/view.h"
+#include "proto/format.h"
 
 namespace etalon::controller::testing {
 namespace {
@@ -56,10 +57,12 @@ v1::InfoResponse FakeCluster::InfoOf(const std::string& name, const Storage& sto
   info.set_collection(kCollection);
   info.set_shard(storage.uid.value());
   info.set_formed(storage.formed);
+  info.set_max_format(storage.max_format);
   if (!storage.formed) return info;
   const Shard& shard = shards_.at(storage.uid);
   info.set_topology_version(shard.topology);
   info.set_settings_version(shard.settings);
+  info.set_state_version(shard.format);
   info.set_retired(shard.retired);
   info.set_term(shard.term);
   info.set_level(level_);
@@ -96,6 +99,7 @@ Observed FakeCluster::Observe() {
   seen.settings = settings_;
   seen.forms = forms_;
   seen.doomed = doomed_;
+  seen.recorded_format = recorded_format_;
   std::map<std::string, StorageSeen> storages;
   const v1::Settings* settings = settings_.empty() ? nullptr : &settings_.rbegin()->second;
   for (const auto& [name, storage] : storages_) {
@@ -126,9 +130,11 @@ Observed FakeCluster::Observe() {
     RouterSeen& out = routers[name];
     out.process.state = router.up ? ProcessState::kUp : ProcessState::kDown;
     out.process.restart_at = now_;
+    out.process.outdated = router.up && router.max_format != max_format;
     if (router.up && router.answers_at <= now_ && !random_.Chance(faults_.silent_percent, 100)) {
       v1::RouterInfoResponse info;
       info.set_topology_version(router.version);
+      info.set_max_format(router.max_format);
       info.set_ready(Ready(router));
       out.info = info;
     }
@@ -168,6 +174,7 @@ Status FakeCluster::Do(const StartStorage& a) {
   if (storage.address.empty()) storage.address = "127.0.0.1:" + std::to_string(next_port_++);
   if (storage.member == 0) storage.member = random_.NextId();
   storage.up = true;
+  storage.max_format = max_format;
   storage.answers_at = now_ + 2 * kTick;
   return OkStatus();
 }
@@ -204,14 +211,15 @@ Status FakeCluster::Do(const ReplaceDisk& a) {
 Status FakeCluster::Do(const StartRouter& a) {
   Router& router = routers_[a.name];
   if (router.up) return OkStatus();
-  router = {true, topologies_.rbegin()->first, now_ + 2 * kTick, now_ + 4 * kTick};
+  router = {true, topologies_.rbegin()->first, now_ + 2 * kTick, now_ + 4 * kTick, max_format};
   return OkStatus();
 }
 
 Status FakeCluster::Do(const RestartRouter& a) {
   Router& router = routers_[a.name];
-  if (router.up && router.version >= a.version) return OkStatus();
-  router = {true, topologies_.rbegin()->first, now_ + 2 * kTick, now_ + 4 * kTick};
+  if (router.up && router.version >= a.version && router.max_format == max_format)
+    return OkStatus();
+  router = {true, topologies_.rbegin()->first, now_ + 2 * kTick, now_ + 4 * kTick, max_format};
   return OkStatus();
 }
 
@@ -311,6 +319,7 @@ Status FakeCluster::Do(const Form& a) {
     if (first) {
       shard.form = form.SerializeAsString();
       shard.members = {form.members().begin(), form.members().end()};
+      shard.format = StatedFormat(form.format());
       shard.topology = form.topology().version();
       shard.settings = form.settings().version();
       for (const v1::BucketRange& range : form.ranges())

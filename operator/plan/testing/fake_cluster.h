@@ -35,6 +35,7 @@ class FakeCluster {
   void StopFaults() { faults_ = {}; }
   void UseFleet() { fleet_.emplace(); }  // routers are rolled over by the platform
   void Outdate();                        // every storage is to run with another image
+  std::uint32_t max_format = 1;          // of the programs that are started from now on
   std::set<std::string> undeclared;
   std::vector<std::string> restarts;  // of storages, in their order
 
@@ -47,6 +48,7 @@ class FakeCluster {
   std::uint64_t modulus() const { return std::uint64_t{bucket_count_} << level_; }
   const v1::Topology& topology() const { return topologies_.rbegin()->second; }
   std::size_t ready_routers() const;
+  std::set<std::uint32_t> Formats() const;  // of the shards that own buckets
 
  private:
   struct Storage {
@@ -58,6 +60,7 @@ class FakeCluster {
     std::uint64_t member = 0;
     bool formed = false;
     std::uint64_t match = 0;
+    std::uint32_t max_format = 1;
     SteadyTime answers_at;
   };
   struct Router {
@@ -65,6 +68,7 @@ class FakeCluster {
     std::uint64_t version = 0;
     SteadyTime answers_at;
     SteadyTime ready_at;
+    std::uint32_t max_format = 1;
   };
   struct Shard {
     std::vector<v1::MemberInfo> members;
@@ -73,6 +77,7 @@ class FakeCluster {
     std::uint64_t owned = 0;  // at level_
     std::uint64_t garbage = 0;
     bool retired = false;
+    std::uint32_t format = 1;
     std::map<std::string, v1::SplitTask> splits;
     std::string leader;  // empty: none
     SteadyTime leader_since;
@@ -104,6 +109,8 @@ class FakeCluster {
   Status Do(const TransferLeader& action);
   Status Do(const Split& action);
   Status Do(const AbortSplit& action);
+  Status Do(const RecordFormat& action);
+  Status Do(const RaiseFormat& action);
   Status Do(const Retire& action);
   Status Do(const DeleteShard& action);
 
@@ -126,6 +133,7 @@ class FakeCluster {
   Faults faults_;
   SteadyTime now_ = SteadyTime(std::chrono::hours(1));
   std::uint32_t level_ = 0;
+  std::uint32_t recorded_format_ = 0;
   std::uint32_t next_port_ = 7000;
   Topologies topologies_;
   SettingsByVersion settings_;

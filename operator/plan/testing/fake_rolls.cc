@@ -37,7 +37,32 @@ Status FakeCluster::Do(const RestartStorage& a) {
   outdated_.erase(a.name);
   restarts.push_back(a.name);
   it->second.up = true;
+  it->second.max_format = max_format;
   it->second.answers_at = now_ + kRestart;
+  return OkStatus();
+}
+
+std::set<std::uint32_t> FakeCluster::Formats() const {
+  std::set<std::uint32_t> formats;
+  for (const auto& [uid, shard] : shards_) {
+    if (shard.owned > 0) formats.insert(shard.format);
+  }
+  return formats;
+}
+
+Status FakeCluster::Do(const RecordFormat& a) {
+  for (const auto& [name, storage] : storages_)
+    Check(storage.max_format >= a.format, "a format was recorded that " + name + " lacks");
+  for (const auto& [name, router] : routers_)
+    Check(router.max_format >= a.format, "a format was recorded that " + name + " lacks");
+  recorded_format_ = std::max(recorded_format_, a.format);
+  return OkStatus();
+}
+
+Status FakeCluster::Do(const RaiseFormat& a) {
+  ETALON_ASSIGN_OR_RETURN(Shard * shard, Led(a.shard));
+  Check(recorded_format_ >= a.format, "a shard was raised to a format that is not recorded");
+  shard->format = std::max(shard->format, a.format);
   return OkStatus();
 }
 
@@ -55,7 +80,7 @@ void FakeCluster::RollFleet() {
   }
   if (fresh < fleet_->replicas && routers_.size() <= fleet_->replicas) {
     routers_["orders-router-" + std::to_string(random_.Below(1u << 30))] = {
-        true, fleet_->version, now_ + kRestart, now_ + kRestart};
+        true, fleet_->version, now_ + kRestart, now_ + kRestart, max_format};
   } else if (routers_.size() > fleet_->replicas && ready) {
     routers_.erase(old.empty() ? routers_.begin()->first : old);
   }

@@ -58,6 +58,10 @@ void KubernetesPlatform::Carry(SteadyTime, const Action& action, Done done) {
   if (const auto* a = std::get_if<CreateForm>(&action)) {
     return AddRecord(FormName(ShardUid(a->form.shard())), "form", TextOf(a->form), std::move(done));
   }
+  if (const auto* a = std::get_if<RecordFormat>(&action)) {
+    return AddRecord(RecordName(owner_.name, "format", a->format), "format",
+                     std::to_string(a->format), std::move(done));
+  }
   if (const auto* a = std::get_if<DeleteShard>(&action)) return Delete(*a, std::move(done));
   if (const auto* a = std::get_if<controller::Adopt>(&action))
     return Adopt(a->collection, std::move(done));
@@ -292,6 +296,15 @@ void KubernetesPlatform::Adopt(CollectionId collection, Done done) {
   InTurn(std::move(steps), std::move(done));
 }
 
+// The routers of "orders-storages" and the storages of "orders" need the same Service name.
+std::string KubernetesPlatform::OtherOwnerOfService(const std::string& service) const {
+  for (const std::string& other : {service, service.substr(0, service.rfind('-'))}) {
+    if (cluster_.Find(kube::kServices, Cluster::GroupOf(owner_.ns, other), service) != nullptr)
+      return other;
+  }
+  return "";
+}
+
 void KubernetesPlatform::Declare(const std::string& name, Done done) {
   const std::map<std::string, Wanted> all = AllWanted();
   const auto found = all.find(name);
@@ -299,6 +312,15 @@ void KubernetesPlatform::Declare(const std::string& name, Done done) {
   const Wanted& wanted = found->second;
   const kube::Meta* there = cluster_.Find(wanted.resource, group(), wanted.name);
   if (wanted.object.is_null()) return Remove(wanted.resource, *there, std::move(done));
+  if (wanted.resource.kind == kube::kServices.kind && there == nullptr) {
+    if (const std::string other = OtherOwnerOfService(wanted.name); !other.empty()) {
+      return done(FailedPrecondition(
+          Reason::kInvalidCfg,
+          fmt::format("Service {} belongs to the collection {}; create this collection with "
+                      "another name",
+                      wanted.name, other)));
+    }
+  }
   if (wanted.resource.kind == kube::kStatefulSets.kind && there != nullptr) {
     // The size of volumes cannot be changed in a StatefulSet: it goes without its pods, and comes
     // again with the next round. The claims grow by themselves.

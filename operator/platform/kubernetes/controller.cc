@@ -149,6 +149,11 @@ void Controller::Follow(Managed& managed, const kube::Collection& object) {
   OwnerRef owner{object.meta.ns,     object.meta.name,
                  object.meta.uid,    IdentityIn(cluster_.records.In(group)),
                  options_.resources, object.meta.generation};
+  Manifest manifest;
+  if (changed) {
+    manifest = SpecOf(object);
+    managed.errors = std::move(manifest.errors);
+  }
   if (managed.platform == nullptr) {
     managed.told = ToldIn(Json::parse(object.status.Text()));  // by the operator before this one
     managed.platform =
@@ -159,11 +164,11 @@ void Controller::Follow(Managed& managed, const kube::Collection& object) {
         clock_, executor_, random_.Fork(), log_, *managed.platform, admin_, node_options,
         [this, group](const Report& report) { OnReport(group, report); });
   } else {
-    managed.platform->SetOwner(std::move(owner), object.spec);
+    // The planner never checks a rejected spec, so its images must not reach any template.
+    managed.platform->SetOwner(std::move(owner),
+                               managed.errors.empty() ? object.spec : managed.platform->spec());
   }
   if (changed) {
-    Manifest manifest = SpecOf(object);
-    managed.errors = std::move(manifest.errors);
     if (manifest.spec) managed.node->SetSpec(*std::move(manifest.spec));
     for (const std::string& error : managed.errors)
       log_.Error("spec_refused", {{"collection", group}, {"why", error}});

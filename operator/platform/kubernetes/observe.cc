@@ -69,6 +69,10 @@ Observed KubernetesPlatform::Observe(SteadyTime) {
   }
   seen.storages = Storages();
   seen.routers = Routers();
+  for (const auto& [name, pod] : cluster_.pods.In(group())) {
+    if (pod.meta.Label(kComponentLabel) == kRouterComponent && pod.meta.deleting)
+      seen.stopping_routers.push_back(name);
+  }
   // To build all objects takes longer than the rest of a round.
   if (std::exchange(changed_, false) || !undeclared_.empty()) {
     undeclared_.clear();

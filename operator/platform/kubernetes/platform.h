@@ -31,6 +31,7 @@ class KubernetesPlatform final : public Platform {
   // then what is declared is not looked at again.
   void SetOwner(OwnerRef owner, kube::Packed spec);
   const OwnerRef& owner() const { return owner_; }
+  const kube::Packed& spec() const { return spec_; }
   // Of the spec that the last Observe went by: what follows from it is about no newer one.
   std::int64_t observed_generation() const { return observed_generation_; }
   // Of the largest volume that there is, as its claim says it; empty: there is none.
@@ -89,6 +90,7 @@ class KubernetesPlatform final : public Platform {
   void Stop(const StopStorage& action, Done done);
   void NewDisk(const std::string& replica, Done done);
   void Adopt(CollectionId collection, Done done);
+  std::string OtherOwnerOfService(const std::string& service) const;  // empty: none
   void Declare(const std::string& name, Done done);
   void Delete(const DeleteShard& action, Done done);
 

@@ -1,5 +1,8 @@
 #include "operator/platform/kubernetes/records.h"
 
+#include <algorithm>
+#include <charconv>
+
 #include "operator/resources/resources.h"
 #include "proto/json.h"
 
@@ -9,6 +12,13 @@ namespace {
 std::string TextOf(const kube::ConfigMap& map) {
   const auto found = map.data.find(kRecordKey);
   return found == map.data.end() ? "" : found->second.Text();
+}
+
+std::uint32_t FormatIn(const kube::ConfigMap& map) {
+  const std::string text = TextOf(map);
+  std::uint32_t format = 0;
+  std::from_chars(text.data(), text.data() + text.size(), format);
+  return format;
 }
 
 std::uint64_t KeyOf(const v1::Topology& topology) { return topology.version(); }
@@ -46,6 +56,8 @@ void RecordReader::Read(const ConfigMaps& maps, Observed* seen) {
   std::set<ShardUid> doomed;
   for (const auto& [name, map] : maps) {
     if (map.meta.Label(kRecordLabel) == "doomed") doomed.emplace(FromHex(TextOf(map)));
+    if (map.meta.Label(kRecordLabel) == "format")
+      seen->recorded_format = std::max(seen->recorded_format, FormatIn(map));
   }
   seen->doomed = std::move(doomed);
 }

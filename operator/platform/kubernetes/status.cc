@@ -112,6 +112,8 @@ Json StatusOf(const Report& report, const StatusInput& input) {
       {"observedGeneration", input.generation},
       {"collectionID", ToHex(input.collection.value())},
       {"version", OrNull(report.version)},
+      {"format", OrNull(report.format)},
+      {"supportedFormat", OrNull(report.supported_format)},
       {"volumeSize", OrNull(input.volume_size)},
       {"shardNum", staying},
       {"readyShards", serving},

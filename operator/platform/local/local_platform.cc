@@ -49,6 +49,8 @@ Observed LocalPlatform::Observe(SteadyTime now) {
   seen.settings = records_.settings();
   seen.forms = records_.forms();
   seen.doomed = records_.doomed();
+  seen.recorded_format = records_.format();
+  seen.programs = programs_;
   std::map<std::string, StorageSeen> storages;
   std::map<std::string, RouterSeen> routers;
   for (const auto& [name, record] : records_.processes()) {
@@ -60,6 +62,11 @@ Observed LocalPlatform::Observe(SteadyTime now) {
     if (const auto zone = zones_.find(name); zone != zones_.end()) process.zone = zone->second;
     process.restart_at = life.restart_at;
     process.last_words = life.last_words;
+    if (life.state == ProcessState::kUp) {
+      const std::string& version = VersionOf(record.kind);
+      process.outdated = !version.empty() && version != record.version;
+      process.stopping = record.ending != Ending::kNone;
+    }
     process.disk_lost = life.disk_lost;
     process.disk_foreign = life.disk_foreign;
     if (record.kind == ProcessKind::kRouter) {
@@ -197,6 +204,7 @@ Status LocalPlatform::Do(SteadyTime now, const Action& action) {
   if (const auto* a = std::get_if<CreateSettings>(&action))
     return records_.AddSettings(a->settings);
   if (const auto* a = std::get_if<CreateForm>(&action)) return records_.AddForm(a->form);
+  if (const auto* a = std::get_if<RecordFormat>(&action)) return records_.AddFormat(a->format);
   if (const auto* a = std::get_if<DeleteShard>(&action)) return Delete(now, *a);
   if (const auto* a = std::get_if<controller::Adopt>(&action)) return Adopt(now, a->collection);
   return Status(Code::kUnimplemented, Reason::kNone, "the local platform does not " + Key(action));
@@ -220,6 +228,7 @@ Status LocalPlatform::Start(SteadyTime now, ProcessRecord record) {
   // Known before it runs: a process that nobody knows of would be started a second time.
   record.process = {};
   record.ending = Ending::kNone;
+  record.version = VersionOf(record.kind);
   ETALON_RETURN_IF_ERROR(records_.PutProcess(record));
   Life& life = lives_[record.name];
   life.started = now;

@@ -7,6 +7,7 @@
 
 #include <map>
 #include <string>
+#include <utility>
 
 #include "common/logger.h"
 #include "common/random.h"
@@ -55,6 +56,11 @@ class LocalPlatform final : public Platform {
   bool HasNews() const;
   // Processes are started in the zones that the manifest names.
   void SetZones(std::map<std::string, std::string> zones) { zones_ = std::move(zones); }
+  // Versions of the programs in `bin_dir`. A process that was started with another is outdated.
+  // True if they have changed.
+  bool SetPrograms(const ProgramVersions& programs) {
+    return std::exchange(programs_, programs) != programs;
+  }
   CollectionId collection() const { return records_.collection(); }
   std::vector<Endpoint> Endpoints() const;  // of those that are to run; by name
   // SIGTERM to all, SIGKILL to those that are left after the grace; blocks until all are gone.
@@ -73,6 +79,9 @@ class LocalPlatform final : public Platform {
     bool disk_foreign = false;
   };
 
+  const std::string& VersionOf(ProcessKind kind) const {
+    return kind == ProcessKind::kRouter ? programs_.router : programs_.storage;
+  }
   void Look(SteadyTime now);
   void NoteEnd(SteadyTime now, const ProcessRecord& record);
   Status FinishEnding(SteadyTime now, ProcessRecord record);
@@ -87,6 +96,7 @@ class LocalPlatform final : public Platform {
   Random random_;
   Logger& log_;
   std::map<std::string, std::string> zones_;
+  ProgramVersions programs_;
   std::map<std::string, Life> lives_;
 };
 

@@ -101,6 +101,28 @@ TEST_F(LocalPlatformTest, StartsOnceAndIsFoundAgain) {
   EXPECT_EQ(platform_->Endpoints(), before);
 }
 
+TEST_F(LocalPlatformTest, AProcessOfAnotherVersionIsOutdatedUntilItIsRestarted) {
+  Open().SetPrograms({"0.1.0", "0.1.0"});
+  ASSERT_TRUE(Start().ok());
+  for (const auto& [version, outdated] :
+       {std::pair("0.1.0", false), std::pair("", false), std::pair("0.2.0", true)}) {
+    Open().SetPrograms({version, "0.1.0"});
+    EXPECT_EQ(Find(platform_->Observe(now_))->process.outdated, outdated) << version;
+  }
+  ASSERT_TRUE(platform_->Do(now_, RestartStorage{"o-shard-0-0"}).ok());
+  Await([](const Observed& seen) {
+    const Process& process = Find(seen)->process;
+    return process.state == ProcessState::kUp && !process.outdated && !process.stopping;
+  });
+}
+
+TEST_F(LocalPlatformTest, TheFormatStaysOnRecord) {
+  EXPECT_EQ(Open().Observe(now_).recorded_format, 0u);
+  for (const std::uint32_t format : {10u, 2u, 2u})
+    ASSERT_TRUE(platform_->Do(now_, RecordFormat{format}).ok());
+  EXPECT_EQ(Open().Observe(now_).recorded_format, 10u);
+}
+
 TEST_F(LocalPlatformTest, ProcessesAreInTheZonesThatTheManifestNames) {
   Open();
   platform_->SetZones({{"o-shard-0-0", "a"}, {"o-router-0", "b"}});

@@ -2,13 +2,16 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cerrno>
+#include <charconv>
 #include <cstring>
 #include <filesystem>
 #include <nlohmann/json.hpp>
 
 #include "common/random.h"
 #include "operator/platform/local/files.h"
+#include "operator/platform/local/program_probe.h"
 #include "proto/json.h"
 
 namespace etalon::controller {
@@ -49,7 +52,8 @@ json ToJson(const ProcessRecord& record) {
               {"kind", record.kind == ProcessKind::kStorage ? "storage" : "router"},
               {"port", record.port},
               {"pid", record.process.pid},
-              {"startTime", record.process.start_time}};
+              {"startTime", record.process.start_time},
+              {"version", record.version}};
   if (record.kind == ProcessKind::kStorage) {
     out["shard"] = record.shard;
     out["uid"] = ToHex(record.uid.value());
@@ -68,6 +72,7 @@ Result<ProcessRecord> RecordOf(const std::string& path, const json& in) {
     out.shard = in.value("shard", "");
     out.uid = ShardUid(FromHex(in.value("uid", "")));
     out.ending = EndingOf(in.value("ending", ""));
+    out.version = in.value("version", kFirstVersion);
   } catch (const json::exception& e) {
     return DataLoss(fmt::format("{} is damaged: {}", path, e.what()));
   }
@@ -124,6 +129,12 @@ Status Records::Load(std::uint64_t seed) {
   }
   ETALON_ASSIGN_OR_RETURN(const auto doomed, ListMiddles(dir_, "doomed-", ""));
   for (const std::string& uid : doomed) doomed_.insert(ShardUid(FromHex(uid)));
+  ETALON_ASSIGN_OR_RETURN(const auto formats, ListMiddles(dir_, "format-", ""));
+  for (const std::string& number : formats) {
+    std::uint32_t format = 0;
+    std::from_chars(number.data(), number.data() + number.size(), format);
+    format_ = std::max(format_, format);
+  }
   ETALON_ASSIGN_OR_RETURN(const auto processes, ListMiddles(dir_ + "/processes", "", ".json"));
   for (const std::string& name : processes) {
     const std::string process_path = fmt::format("{}/processes/{}.json", dir_, name);
@@ -169,6 +180,13 @@ Status Records::AddDoomed(ShardUid shard) {
   ETALON_RETURN_IF_ERROR(
       CreateFile(fmt::format("{}/doomed-{}", dir_, ToHex(shard.value())), "retired, and empty\n"));
   doomed_.insert(shard);
+  return OkStatus();
+}
+
+Status Records::AddFormat(std::uint32_t format) {
+  ETALON_RETURN_IF_ERROR(
+      CreateFile(fmt::format("{}/format-{}", dir_, format), fmt::format("{}\n", format)));
+  format_ = std::max(format_, format);
   return OkStatus();
 }
 

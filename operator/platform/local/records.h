@@ -3,6 +3,7 @@
 //   collection.json                   the collection's ID, made once
 //   topology-<n>.json settings-<n>.json form-<uid>.json    made once each, never changed
 //   doomed-<uid>                      that shard was proven to be empty: its deletion has begun
+//   format-<n>                        the collection has data format n, or is being raised to it
 //   processes/<name>.json             one for each process that should run, or is being stopped
 //   storage/<name>/                   the disk of a storage
 //   retired/<name>-<uid>-<k>/         disks that were put aside; nothing here is ever deleted
@@ -38,6 +39,7 @@ struct ProcessRecord {
   std::uint16_t port = 0;
   ProcessId process;  // 0: not running
   Ending ending = Ending::kNone;
+  std::string version;  // of the program that it was last started with; empty: unknown
 
   bool operator==(const ProcessRecord&) const = default;
 };
@@ -53,6 +55,7 @@ class Records {
   const SettingsByVersion& settings() const { return settings_; }
   const Forms& forms() const { return forms_; }
   const std::set<ShardUid>& doomed() const { return doomed_; }
+  std::uint32_t format() const { return format_; }  // 0: none is recorded
   const std::map<std::string, ProcessRecord>& processes() const { return processes_; }
 
   Status SetCollection(CollectionId collection);
@@ -60,6 +63,7 @@ class Records {
   Status AddSettings(const v1::Settings& settings);
   Status AddForm(const v1::FormRequest& form);
   Status AddDoomed(ShardUid shard);
+  Status AddFormat(std::uint32_t format);
   Status PutProcess(const ProcessRecord& record);
   Status RemoveProcess(const std::string& name);
   // Puts the disk of a storage aside; success when there is none.
@@ -81,6 +85,7 @@ class Records {
   SettingsByVersion settings_;
   Forms forms_;
   std::set<ShardUid> doomed_;
+  std::uint32_t format_ = 0;
   std::map<std::string, ProcessRecord> processes_;
 };
 

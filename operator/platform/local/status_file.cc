@@ -23,6 +23,8 @@ std::string StatusJson(const Report& report, const StatusContext& context) {
                       {"settingsVersion", report.settings_version},
                       {"routingModulus", report.modulus},
                       {"readyRouters", report.ready_routers}};
+  if (report.format != 0) out["format"] = report.format;
+  if (report.supported_format != 0) out["supportedFormat"] = report.supported_format;
   out["conditions"] = ordered_json::array();
   for (const Condition& c : report.conditions) {
     out["conditions"].push_back({{"type", c.type},
