@@ -15,6 +15,21 @@ import (
 // One cluster with the operator for all tests; each has a namespace of its own.
 var kube cluster.Cluster
 
+// What the cluster starts with. The upgrade test replaces both.
+var (
+	installFile = "charts/install.yaml"
+	imageNames  = []string{"etalon-operator", "etalon-storage", "etalon-router", "etalon-sidecar", "etalonctl",
+		"etalon-operator-next", "etalon-storage-next", "prometheus"}
+)
+
+func installOperator(ctx context.Context, file string) error {
+	if _, err := cluster.Kubectl(ctx, kube, "", "apply", "-f", file); err != nil {
+		return err
+	}
+	_, err := cluster.Kubectl(ctx, kube, "", "-n", "etalon-system", "rollout", "status", "deployment/etalon-operator", "--timeout=2m")
+	return err
+}
+
 func TestMain(m *testing.M) {
 	code, err := run(m)
 	if err != nil {
@@ -32,8 +47,7 @@ func run(m *testing.M) (code int, err error) {
 		return 1, err
 	}
 	var images []string
-	for _, name := range []string{"etalon-operator", "etalon-storage", "etalon-router", "etalon-sidecar", "etalonctl",
-		"etalon-operator-next", "etalon-storage-next", "prometheus"} {
+	for _, name := range imageNames {
 		image, err := cluster.Built("images/" + name + ".tar")
 		if err != nil {
 			return 1, err
@@ -52,11 +66,7 @@ func run(m *testing.M) (code int, err error) {
 			err = closed
 		}
 	}()
-	if _, err = cluster.Kubectl(ctx, kube, "", "apply", "-f", filepath.Join(root, "charts/install.yaml")); err != nil {
-		return 1, err
-	}
-	_, err = cluster.Kubectl(ctx, kube, "", "-n", "etalon-system", "rollout", "status", "deployment/etalon-operator", "--timeout=2m")
-	if err != nil {
+	if err = installOperator(ctx, filepath.Join(root, installFile)); err != nil {
 		return 1, err
 	}
 	begun := time.Now()
