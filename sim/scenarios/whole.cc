@@ -65,8 +65,7 @@ class Whole {
   bool Begin() {
     kube_.StartOperator(0);
     if (world_.random().Chance(1, 2)) kube_.StartOperator(1);
-    const bool from_the_start = weather_ == Weather::kRough && world_.random().Chance(1, 4);
-    if (!from_the_start && !UntilReady(minutes(5))) return false;
+    if (!from_the_start_ && !UntilReady(minutes(5))) return false;
     if (weather_ == Weather::kRough) {
       RoughNetwork(world_);
       chaos_.Start();
@@ -175,6 +174,12 @@ class Whole {
     return leads(0) && leads(1) && !faults_.restored() ? "two operators hold the Lease" : "";
   }
 
+  // Keys may collide only if the collection is certain to be in format 2 before the first write.
+  Collection& ChooseKeys() {
+    collection_.SetCollidingKeys(!from_the_start_ && !user_.holds_format_back());
+    return collection_;
+  }
+
   Chains::Options ForChains() const {
     Chains::Options options{.keys = 8, .pause = seconds(1), .value_bytes = 60};
     if (weather_ == Weather::kCalm) {
@@ -189,7 +194,8 @@ class Whole {
   KubeWorld kube_;
   KubeCollection collection_;
   User user_;
-  Chains chains_{collection_, ForChains()};
+  const bool from_the_start_ = weather_ == Weather::kRough && world_.random().Chance(1, 4);
+  Chains chains_{ChooseKeys(), ForChains()};
   Accounts accounts_{collection_, {.customers = 3, .clients = 1, .pause = seconds(1)}};
   Maps maps_{collection_, {.pause = seconds(2)}};
   CheckedRun run_;

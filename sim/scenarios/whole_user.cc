@@ -102,7 +102,7 @@ User::User(KubeWorld& kube, Json spec, Weather weather) : kube_(kube), spec_(std
          Say({{"paused", !spec_.value("paused", false)}});
        }},
   };
-  if (spec_.contains("maxFormat")) {
+  if (holds_format_back()) {
     const auto lift = [this](Random&) { Say({{"maxFormat", nullptr}}); };
     changes_.insert(changes_.end(), 2, {"lift maxFormat", lift});
   }

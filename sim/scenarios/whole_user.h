@@ -32,6 +32,7 @@ class User {
   void MakeUpHisMind(Random& random);
   std::size_t shards() const { return spec_["shardNum"].get<std::size_t>(); }
   std::size_t replicas() const { return spec_["replicasPerShard"].get<std::size_t>(); }
+  bool holds_format_back() const { return spec_.contains("maxFormat"); }
 
  private:
   void Say(const Json& patch);  // of the spec
