@@ -6,3 +6,4 @@ etalon_library(
   TESTS bytes_test.cc crc32c_test.cc ids_test.cc random_test.cc status_test.cc unique_function_test.cc)
 
 add_subdirectory(metrics)
+add_subdirectory(text)
