@@ -46,6 +46,18 @@ def libraries(path):
     return re.findall(r"(/\S+) \(0x", out.stdout)
 
 
+def converters(path: str, loaded: list[str]) -> list[str]:
+    """The modules that iconv opens at run time (UTF-16, Windows-1252 and a few more), if the program calls it."""
+    libc = next((library for library in loaded if os.path.basename(library) == "libc.so.6"), None)
+    with open(path, "rb") as file:
+        if libc is None or b"\0iconv_open\0" not in file.read():
+            return []
+    folder = os.path.join("/usr/lib", os.path.basename(os.path.dirname(libc)), "gconv")
+    with open(f"{folder}/gconv-modules", encoding="utf-8") as file:
+        modules = {line.split()[3] for line in file if line.startswith("module")}
+    return [f"{folder}/gconv-modules", *(f"{folder}/{module}.so" for module in sorted(modules))]
+
+
 def content(path, strip):
     with open(path, "rb") as file:
         data = file.read()
@@ -171,7 +183,8 @@ def main():
             parser.error(f"'{named}' must be FILE:PATH with the whole path in the image")
         mode = 0o755 if os.access(source, os.X_OK) else 0o644
         files[path[1:]] = (content(source, args.strip), mode)
-        for library in libraries(source) if mode == 0o755 else []:
+        needed = libraries(source) if mode == 0o755 else []
+        for library in needed + converters(source, needed):
             files[library[1:]] = (content(library, args.strip), 0o755)
             loaded.add(library)
     links = {path.lstrip("/"): target for target, _, path in (link.partition(":") for link in args.link)}

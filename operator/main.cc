@@ -1,9 +1,11 @@
 // etalon-operator: makes what a ShardedCollection asks for, and keeps it so.
 
 #include <CLI/CLI.hpp>
+#include <cstdio>
 #include <filesystem>
 
 #include "kube/http/rest_transport.h"
+#include "operator/platform/local/manifest_file.h"
 #include "operator/run.h"
 #include "proto/version.h"
 
@@ -61,6 +63,13 @@ void AddKubernetes(CLI::App* app, KubernetesFlags* flags) {
       ->group(group);
 }
 
+int CheckManifest(const LocalFlags& flags) {
+  const auto errors = controller::CheckManifestFile(flags.manifest, flags.platform.data_dir);
+  for (const std::string& error : errors) std::fprintf(stderr, "%s\n", error.c_str());
+  if (errors.empty()) std::puts("The manifest is valid.");
+  return errors.empty() ? 0 : kExitUsage;
+}
+
 int StartLocal(LocalFlags flags, LogLevel level, rpc::Signals* signals) {
   for (const auto& [flag, value] :
        {std::pair("--manifest", flags.manifest), std::pair("--data", flags.platform.data_dir)}) {
@@ -91,6 +100,9 @@ int main(int argc, char** argv) {
       ->check(CLI::IsMember({"local", "kubernetes"}));
   app.add_option("--log-level", log_level, "debug, info, warning or error");
   AddLocal(&app, &local);
+  bool dry_run = false;
+  app.add_flag("--dry-run", dry_run, "Check the manifest (- is standard input) and exit")
+      ->needs("--manifest");
   AddKubernetes(&app, &kubernetes);
   try {
     app.parse(argc, argv);
@@ -99,6 +111,7 @@ int main(int argc, char** argv) {
   }
   const auto level = rpc::ParseLogLevel(log_level);
   if (!level.ok()) return controller::Refuse(level.status(), kExitUsage);
+  if (dry_run) return CheckManifest(local);
   rpc::Signals signals;
   if (platform == "local") return StartLocal(std::move(local), *level, &signals);
   kube::StartHttp();

@@ -280,12 +280,7 @@ Manifest ParseManifest(std::string_view text) {
     return out;
   }
   try {  // yaml-cpp throws
-    std::vector<YAML::Node> found;
-    for (const YAML::Node& document : LoadDocuments(std::string(text))) {
-      if (!document.IsMap()) continue;
-      const YAML::Node kind = document["kind"];
-      if (kind.IsDefined() && kind.IsScalar() && kind.Scalar() == kKind) found.push_back(document);
-    }
+    const std::vector<YAML::Node> found = LoadCollections(std::string(text));
     if (found.size() != 1) {
       out.errors.push_back(
           fmt::format("the manifest must hold one {}, it holds {}", kKind, found.size()));

@@ -32,6 +32,10 @@ class DocumentCounter : public YAML::EventHandler {
   int documents_ = 0;
 };
 
+bool HasKind(const YAML::Node& node, const char* kind) {
+  return node.IsMap() && node["kind"].IsDefined() && node["kind"].Scalar() == kind;
+}
+
 }  // namespace
 
 std::vector<YAML::Node> LoadDocuments(const std::string& text) {
@@ -41,6 +45,20 @@ std::vector<YAML::Node> LoadDocuments(const std::string& text) {
   while (parser.HandleNextDocument(counter)) {
   }
   return YAML::LoadAll(text);
+}
+
+std::vector<YAML::Node> LoadCollections(const std::string& text) {
+  constexpr char kCollectionKind[] = "ShardedCollection";
+  std::vector<YAML::Node> found;
+  for (const YAML::Node& document : LoadDocuments(text)) {
+    if (HasKind(document, kCollectionKind)) found.push_back(document);
+    const YAML::Node list = HasKind(document, "List") ? document["items"] : document;
+    if (!list.IsDefined() || !list.IsSequence()) continue;
+    for (const auto& item : list) {
+      if (HasKind(item, kCollectionKind)) found.push_back(item);
+    }
+  }
+  return found;
 }
 
 }  // namespace etalon::controller

@@ -14,4 +14,8 @@ constexpr int kMaxDocuments = 1000;
 // YAML::LoadAll, which never ends for a text whose first token belongs to no document, as ",".
 std::vector<YAML::Node> LoadDocuments(const std::string& text);
 
+// The objects of kind ShardedCollection: documents, elements of a top-level array, and items of a
+// List as kubectl prints it. Throws like LoadDocuments.
+std::vector<YAML::Node> LoadCollections(const std::string& text);
+
 }  // namespace etalon::controller

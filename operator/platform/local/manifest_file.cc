@@ -3,30 +3,73 @@
 #include <fmt/format.h>
 #include <sys/stat.h>
 
+#include <cerrno>
+#include <fstream>
 #include <utility>
 
+#include "env/posix/errno_status.h"
+#include "operator/manifest/manifest_source.h"
 #include "operator/platform/local/files.h"
 
 namespace etalon::controller {
+namespace {
+
+// Stops at a size that no valid manifest has, so that a wrong path to a large file fails quickly.
+Result<std::string> ReadManifestBytes(const std::string& path) {
+  std::ifstream in(path, std::ios::binary);
+  std::string bytes(kMaxManifestFileBytes, '\0');
+  in.read(bytes.data(), static_cast<std::streamsize>(bytes.size()));
+  if (!in.is_open() || in.bad()) return ErrnoStatus(errno, "the manifest cannot be read");
+  bytes.resize(in.gcount());
+  return bytes;
+}
+
+std::optional<CollectionSpec> ReadAccepted(const std::string& path) {
+  const auto text = ReadFile(path);
+  return text.ok() ? ParseManifest(*text).spec : std::nullopt;
+}
+
+// Parses a file and checks it against the spec in force. Sets `text` to its content in UTF-8.
+Manifest CheckedManifest(const std::string& bytes, const std::string& path,
+                         const std::optional<CollectionSpec>& current, std::string* text) {
+  const auto source = ManifestSource::Decode(bytes, path);
+  if (!source.ok()) return {std::nullopt, {source.status().message()}};
+  *text = source->text();
+  Manifest parsed = ParseManifest(*text);
+  if (parsed.spec)
+    parsed.errors = current ? CheckChange(*current, *parsed.spec) : CheckCreation(*parsed.spec);
+  if (parsed.errors.empty()) return parsed;
+  return {std::nullopt, source->Locate(parsed.errors)};
+}
+
+}  // namespace
+
+std::vector<std::string> CheckManifestFile(const std::string& path, const std::string& data_dir) {
+  const std::string name = path == "-" ? "<stdin>" : path;
+  const auto bytes = ReadManifestBytes(path == "-" ? "/dev/stdin" : path);
+  if (!bytes.ok()) return {fmt::format("{}:1: {}", name, bytes.status().message())};
+  const auto current = data_dir.empty() ? std::nullopt : ReadAccepted(data_dir + "/accepted.yaml");
+  std::string text;
+  return CheckedManifest(*bytes, name, current, &text).errors;
+}
 
 bool ManifestFile::Poll() {
   bool changed = false;
   if (!std::exchange(read_accepted_, true)) {
-    if (const auto text = ReadFile(accepted_path_); text.ok())
-      spec_ = ParseManifest(text.value()).spec;
+    spec_ = ReadAccepted(accepted_path_);
     changed = spec_.has_value();
   }
   struct stat info {};
   if (::stat(path_.c_str(), &info) != 0) {
     stamp_.reset();
-    return Fail("is not there") || changed;
+    return Fail(ErrnoStatus(errno, "the manifest cannot be read").message()) || changed;
   }
   const Stamp stamp{info.st_ino, info.st_size, info.st_mtim};
   if (stamp_ == stamp) return changed;
-  const auto text = ReadFile(path_);
+  const auto text = ReadManifestBytes(path_);
   if (!text.ok()) {
     stamp_.reset();  // what keeps it from being read may change without the file
-    return Fail("cannot be read (" + text.status().message() + ")") || changed;
+    return Fail(text.status().message()) || changed;
   }
   stamp_ = stamp;
   const auto errors_before = errors_;
@@ -36,19 +79,18 @@ bool ManifestFile::Poll() {
 
 bool ManifestFile::Fail(const std::string& what) {
   const std::vector<std::string> errors = {
-      fmt::format("the manifest {} {}; what was accepted last stays in force", path_, what)};
+      fmt::format("{}:1: {}; the last accepted manifest stays in effect", path_, what)};
   return std::exchange(errors_, errors) != errors;
 }
 
-bool ManifestFile::Take(const std::string& text) {
-  Manifest parsed = ParseManifest(text);
+bool ManifestFile::Take(const std::string& bytes) {
+  std::string text;
+  Manifest parsed = CheckedManifest(bytes, path_, spec_, &text);
   errors_ = std::move(parsed.errors);
   if (!parsed.spec) return false;
-  errors_ = spec_ ? CheckChange(*spec_, *parsed.spec) : CheckCreation(*parsed.spec);
-  if (!errors_.empty()) return false;
   // Before anything follows from it: what is accepted here decides what is refused later.
   if (Status status = ReplaceFile(accepted_path_, text); !status.ok()) {
-    errors_.push_back("the manifest cannot be kept: " + status.message());
+    errors_.push_back(path_ + ":1: the accepted manifest cannot be saved: " + status.message());
     stamp_.reset();
     return false;
   }

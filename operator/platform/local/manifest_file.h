@@ -12,6 +12,10 @@
 
 namespace etalon::controller {
 
+// The errors that the operator would report for the manifest at `path` ("-": standard input). If
+// `data_dir` is not empty, that includes changes to its immutable fields. Writes nothing.
+std::vector<std::string> CheckManifestFile(const std::string& path, const std::string& data_dir);
+
 // The last manifest that was accepted is kept beside the data (accepted.yaml), so that after a
 // restart, too, what cannot change is compared with what was.
 class ManifestFile {
@@ -39,7 +43,7 @@ class ManifestFile {
   };
 
   // True when the text is in force now.
-  bool Take(const std::string& text);
+  bool Take(const std::string& bytes);
   // True when that is news.
   bool Fail(const std::string& what);
 

@@ -32,7 +32,8 @@ class ManifestFileTest : public ::testing::Test {
 
 TEST_F(ManifestFileTest, IsFollowed) {
   EXPECT_TRUE(file_.Poll());
-  EXPECT_THAT(file_.errors(), ElementsAre(HasSubstr("is not there")));
+  EXPECT_THAT(file_.errors(),
+              ElementsAre(HasSubstr("m.yaml:1: the manifest cannot be read: No such file")));
   EXPECT_FALSE(file_.Poll());
   Edit(Text(2, 64));
   EXPECT_TRUE(file_.Poll());
@@ -50,7 +51,7 @@ TEST_F(ManifestFileTest, ABadOneLeavesTheOldOneInForce) {
   Edit(Text(0, 64));
   EXPECT_TRUE(file_.Poll());
   EXPECT_EQ(file_.spec()->shard_num, 2u);
-  EXPECT_THAT(file_.errors(), ElementsAre(HasSubstr("spec.shardNum")));
+  EXPECT_THAT(file_.errors(), ElementsAre(HasSubstr(path_ + ":7: spec.shardNum")));
   Edit(Text(3, 128));
   EXPECT_TRUE(file_.Poll());
   EXPECT_EQ(file_.spec()->shard_num, 2u);
@@ -90,12 +91,25 @@ TEST_F(ManifestFileTest, OneThatCannotBeKeptIsTriedAgain) {
   Edit(Text(2, 64));
   EXPECT_TRUE(file_.Poll());
   EXPECT_FALSE(file_.spec().has_value());
-  EXPECT_THAT(file_.errors(), ElementsAre(HasSubstr("cannot be kept")));
+  EXPECT_THAT(file_.errors(), ElementsAre(HasSubstr("cannot be saved")));
   EXPECT_FALSE(file_.Poll()) << "no news";
   std::filesystem::remove_all(accepted);
   EXPECT_TRUE(file_.Poll());
   EXPECT_EQ(file_.spec()->shard_num, 2u);
   EXPECT_THAT(file_.errors(), IsEmpty());
+}
+
+TEST_F(ManifestFileTest, ADryRunReportsTheSameErrorsAndWritesNothing) {
+  Edit(Text(2, 64));
+  EXPECT_THAT(CheckManifestFile(path_, dir_.path()), IsEmpty());
+  EXPECT_FALSE(std::filesystem::exists(dir_.path() + "/accepted.yaml"));
+  file_.Poll();
+  Edit(Text(2, 128));
+  file_.Poll();
+  EXPECT_THAT(file_.errors(), ElementsAre(HasSubstr(path_ + ":8: spec.bucketCount")));
+  EXPECT_EQ(CheckManifestFile(path_, dir_.path()), file_.errors());
+  EXPECT_THAT(CheckManifestFile(path_, ""), IsEmpty());
+  EXPECT_THAT(CheckManifestFile("/dev/zero", ""), ElementsAre(HasSubstr("is too large")));
 }
 
 TEST_F(ManifestFileTest, MoreShardsThanBucketsOnlyAfterCreation) {
