@@ -27,11 +27,12 @@ Result<BucketId> ParseBucket(const std::string& text, const Levels& levels) {
   const bool has_level = slash < text.size();
   if (!ParseNumber(std::string_view(text).substr(0, slash), &bucket.number) ||
       (has_level && !ParseNumber(std::string_view(text).substr(slash + 1), &bucket.level))) {
-    return InvalidArgument("'" + text + "' names no bucket: use 17, or 17/1 with its level");
+    return InvalidArgument("'" + text +
+                           "' is not a bucket; use NUMBER or NUMBER/LEVEL, such as 17 or 17/1");
   }
   if (bucket.level > levels.highest) {
     return InvalidArgument(
-        fmt::format("there is no bucket {}: no shard is above level {}", text, levels.highest),
+        fmt::format("bucket {} does not exist: the highest level is {}", text, levels.highest),
         Reason::kBucketOutOfRange);
   }
   ETALON_RETURN_IF_ERROR(placement::CheckBucket(bucket, levels.bucket_count));
@@ -49,14 +50,14 @@ Status CheckWhole(BucketId bucket, const std::string& shard, std::uint32_t level
   if (its < bucket.level) {
     const auto modulus = placement::Modulus(levels.bucket_count, its);
     const BucketId larger{its, static_cast<std::uint32_t>(bucket.number % modulus)};
-    return InvalidArgument(fmt::format("on {} bucket {} is a part of {}: name that one", shard,
+    return InvalidArgument(fmt::format("on {} bucket {} is part of {}; use that bucket", shard,
                                        WithLevel(bucket), WithLevel(larger)),
                            Reason::kBucketOutOfRange);
   }
   std::string parts;
   for (const std::uint32_t part : placement::ExpandBucket(bucket, its, levels.bucket_count))
     parts += (parts.empty() ? "" : ", ") + WithLevel({its, part});
-  return InvalidArgument(fmt::format("on {} bucket {} is divided into {}: name one of them", shard,
+  return InvalidArgument(fmt::format("on {} bucket {} is split into {}; use one of them", shard,
                                      WithLevel(bucket), parts),
                          Reason::kBucketOutOfRange);
 }

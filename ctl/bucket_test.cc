@@ -41,9 +41,9 @@ TEST(Bucket, EveryNameIsReadAsWhatItNames) {
 TEST(Bucket, OneThatTheShardCountsOtherwiseIsNamed) {
   EXPECT_TRUE(CheckWhole({1, 3}, "shard-1", 1, kDivided).ok());
   EXPECT_EQ(CheckWhole({2, 7}, "shard-1", 1, kDivided).message(),
-            "on shard-1 bucket 7/2 is a part of 3/1: name that one");
+            "on shard-1 bucket 7/2 is part of 3/1; use that bucket");
   EXPECT_EQ(CheckWhole({0, 1}, "shard-1", 1, kDivided).message(),
-            "on shard-1 bucket 1/0 is divided into 1/1, 3/1: name one of them");
+            "on shard-1 bucket 1/0 is split into 1/1, 3/1; use one of them");
 }
 
 }  // namespace

@@ -34,7 +34,7 @@ Result<const Replica*> Find(Target& target, BucketId bucket, const std::string& 
       return *leader;
     }
   }
-  return NotFound("no shard that answers has bucket " + BucketName(bucket, target.levels()),
+  return NotFound("no reachable shard has bucket " + BucketName(bucket, target.levels()),
                   Reason::kNoRouteToBucket);
 }
 
@@ -50,7 +50,7 @@ Status ReplaceManifest(const std::string& path, const std::string& text) {
     out << text << std::flush;
     if (!out) {
       std::filesystem::remove(next, error);
-      return ResourceExhausted(next.string() + " cannot be written; " + path + " is as it was");
+      return ResourceExhausted(next.string() + " cannot be written; " + path + " is unchanged");
     }
   }
   std::filesystem::permissions(next, std::filesystem::status(real).permissions(), error);
@@ -63,22 +63,22 @@ Status ReplaceManifest(const std::string& path, const std::string& text) {
 
 Status Scale(Target& target, Format format, std::uint32_t shard_num) {
   if (shard_num < 1 || shard_num > 1024)
-    return InvalidArgument("the number of shards is 1 to 1024");
+    return InvalidArgument("the number of shards must be 1 to 1024");
+  ETALON_RETURN_IF_ERROR(target.RequireDataDir("scale"));
   const std::string path =
       OperatorStatus(target.data_dir()).value("manifest", target.data_dir() + "/collection.yaml");
   std::ifstream in(path);
   if (!in)
-    return NotFound("the manifest " + path +
-                    " cannot be read; edit shardNum where the operator reads it");
+    return NotFound("the manifest " + path + " cannot be read; on Kubernetes, use 'kubectl scale'");
   std::stringstream text;
   text << in.rdbuf();
   // The operator never writes the manifest, and neither does this but for the one number.
-  ETALON_ASSIGN_OR_RETURN(const std::string after, WithShardNum(text.str(), shard_num));
+  ETALON_ASSIGN_OR_RETURN(const std::string after, WithShardNum(text.str(), shard_num, path));
   ETALON_RETURN_IF_ERROR(ReplaceManifest(path, after));
   PrintResult(
       format,
-      fmt::format("{} says shardNum: {} now; 'etalonctl status' shows how far the operator is",
-                  path, shard_num),
+      fmt::format("Set shardNum to {} in {}. Run 'etalonctl status' to follow the progress.",
+                  shard_num, path),
       {{"manifest", path}, {"shardNum", shard_num}});
   return OkStatus();
 }
@@ -96,7 +96,7 @@ Status PinBucket(Target& target, Format format, const std::string& name, bool un
                                : client.Pin(request, target.timeout()));
   PrintResult(format,
               fmt::format("bucket {} is {} on {}", BucketName(bucket, target.levels()),
-                          unpin ? "not pinned any more" : "pinned", home->shard),
+                          unpin ? "unpinned" : "pinned", home->shard),
               {{"bucket", bucket.number},
                {"level", bucket.level},
                {"shard", home->shard},
@@ -117,7 +117,7 @@ Status MoveBucket(Target& target, Format format, const std::string& name, const 
   const std::string transfer = ToString(TransferId{
       ShardUid(answer.id().source()), Term(answer.id().term()), LogIndex(answer.id().index())});
   PrintResult(format,
-              fmt::format("bucket {} is on its way from {} to {} (transfer {})",
+              fmt::format("bucket {} is moving from {} to {} (transfer {})",
                           BucketName(bucket, target.levels()), home->shard, to, transfer),
               {{"bucket", bucket.number},
                {"level", bucket.level},
@@ -159,8 +159,8 @@ Status Switchover(Target& target, Format format, const std::string& shard, const
   } while (!now.ok() && std::chrono::steady_clock::now() < end);
   const std::string after = now.ok() ? (*now)->name : "";
   PrintResult(format,
-              fmt::format("the leader of {} was {} and is {}", shard, before,
-                          after.empty() ? "not known yet" : after),
+              fmt::format("the leader of {} was {} and is now {}", shard, before,
+                          after.empty() ? "unknown (election in progress)" : after),
               {{"shard", shard},
                {"before", before},
                {"leader", after.empty() ? nlohmann::json() : nlohmann::json(after)}});
@@ -170,16 +170,18 @@ Status Switchover(Target& target, Format format, const std::string& shard, const
 Status RecoverReplica(Target& target, Format format, const std::string& name, bool confirmed) {
   target.Observe();
   ETALON_ASSIGN_OR_RETURN(const Replica* replica, target.Find(name));
-  if (!replica->info) return Unavailable(Reason::kUnreachableReplicaset, name + " does not answer");
+  if (!replica->info)
+    return Unavailable(Reason::kUnreachableReplicaset,
+                       name + " is unreachable; start it, or choose another replica");
   if (auto leader = target.Leader(replica->shard); leader.ok()) {
     return FailedPrecondition(Reason::kNone, replica->shard + " has a leader, " + (*leader)->name +
-                                                 ": there is nothing to recover");
+                                                 ", so recovery is not needed");
   }
   if (!confirmed) {
     return FailedPrecondition(Reason::kNone,
-                              "this makes " + name + " the only member of " + replica->shard +
-                                  ": what only the lost majority had is given up. Repeat with "
-                                  "--yes-lose-data if its disks are really gone");
+                              "recovery makes " + name + " the only member of " + replica->shard +
+                                  ". Writes that have not reached it will be lost. If the other "
+                                  "volumes cannot be restored, repeat with --yes-lose-data");
   }
   std::uint64_t term = 0;
   for (const Replica& r : target.replicas()) {
@@ -190,10 +192,11 @@ Status RecoverReplica(Target& target, Format format, const std::string& name, bo
   request.set_member(replica->info->member());
   request.set_term_above(term + 1);
   ETALON_RETURN_IF_ERROR(target.storage(*replica).Recover(request, std::chrono::seconds(60)));
-  PrintResult(format,
-              fmt::format("{} goes on alone as {}, above term {}; the operator adds replicas again",
-                          replica->shard, name, term + 1),
-              {{"shard", replica->shard}, {"replica", name}, {"termAbove", term + 1}});
+  PrintResult(
+      format,
+      fmt::format("{} is now the only member of {}, above term {}; the operator will add replicas",
+                  name, replica->shard, term + 1),
+      {{"shard", replica->shard}, {"replica", name}, {"termAbove", term + 1}});
   return OkStatus();
 }
 

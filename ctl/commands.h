@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string>
 
+#include "ctl/files/record_reader.h"
 #include "ctl/output.h"
 #include "ctl/target.h"
 
@@ -44,7 +45,9 @@ Status ReleaseBucket(Target& target, Format format, const std::string& bucket,
 
 // ---- data.cc ----
 Status Get(Target& target, Format format, const v1::Target& key, const std::string& space,
-           const std::string& record, v1::Mode mode);
+           const std::string& record, v1::Mode mode, bool raw);
+// The bytes of a file ("-": standard input), unchanged.
+Result<std::string> ReadValue(const std::string& file);
 Status Put(Target& target, Format format, const v1::Target& key, const std::string& function,
            const std::string& space, const std::string& record, const std::string& value);
 Status Delete(Target& target, Format format, const v1::Target& key, const std::string& space,
@@ -60,8 +63,17 @@ Status Call(Target& target, const v1::Target& key, const std::string& function,
 Result<v1::Target> ParseKey(Target& target, const std::string& text);
 
 // ---- import.cc ----
-// One JSON object a line: {"shardKey": ..., "space": "...", "key": "...", "value": "..." or any
-// JSON}.
-Status Import(Target& target, Format format, const std::string& file);
+struct ImportOptions {
+  std::string file;      // "-": standard input
+  std::string encoding;  // empty: detected
+  ReadOptions read;
+};
+Status Import(Target& target, Format format, const ImportOptions& options);
+// A dry run. With a null `target`, it checks only what does not depend on the collection.
+Status CheckImport(Target* target, Format format, const ImportOptions& options);
+
+// ---- export.cc ----
+// An empty `space` means all spaces, and the file "-" standard output.
+Status Export(Target& target, Format format, const std::string& space, const std::string& file);
 
 }  // namespace etalon::ctl

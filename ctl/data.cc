@@ -6,7 +6,10 @@
 #include <map>
 
 #include "common/random.h"
+#include "common/text/text_reader.h"
+#include "common/text/utf8.h"
 #include "ctl/commands.h"
+#include "ctl/files/input_file.h"
 #include "env/posix/os.h"
 
 namespace etalon::ctl {
@@ -31,11 +34,57 @@ Result<std::string> Run(Target& target, const v1::ClientCall& call) {
   return target.router().Call(call, std::max<Duration>(target.timeout(), std::chrono::seconds(10)));
 }
 
+// JSON text cannot hold arbitrary bytes, so each of them is also given in base64.
+void SetBytes(nlohmann::json* object, const std::string& name, const std::string& bytes) {
+  (*object)[name] = bytes;
+  (*object)[name + "Base64"] = Base64(bytes);
+}
+
+nlohmann::json KeyJson(const std::string& space, const std::string& key) {
+  nlohmann::json out = {{"space", space}};
+  SetBytes(&out, "key", key);
+  return out;
+}
+
+nlohmann::json ScanJson(const std::vector<v1::Record>& rows, bool truncated) {
+  auto out = nlohmann::json::array();
+  for (const v1::Record& row : rows) {
+    nlohmann::json& object = out.emplace_back(KeyJson(row.space(), row.key()));
+    SetBytes(&object, "value", row.value());
+    object["routingValue"] = row.routing_value();
+    object["shardKey"] = row.has_int_key() ? nlohmann::json(row.int_key()) : nlohmann::json();
+    if (row.has_string_key()) SetBytes(&object, "shardKey", row.string_key());
+  }
+  if (truncated && !out.empty()) out.back()["truncated"] = true;
+  return out;
+}
+
+Table ScanTable(const std::vector<v1::Record>& rows, bool with_shard_key) {
+  constexpr std::size_t kShown = 100;
+  std::vector<Column> columns = {"SPACE", "KEY", "VALUE"};
+  if (with_shard_key) columns.insert(columns.begin(), "SHARD-KEY");
+  Table table(std::move(columns));
+  for (const v1::Record& row : rows) {
+    std::vector<Cell> cells = {row.space(), text::Printable(row.key(), kMaxRecordKeyBytes),
+                               text::Printable(row.value(), kShown)};
+    if (with_shard_key) {
+      cells.insert(cells.begin(), row.has_string_key()
+                                      ? Cell(text::Printable(row.string_key(), kShown))
+                                  : row.has_int_key() ? Cell(row.int_key())
+                                                      : None());
+    }
+    table.Row(std::move(cells));
+  }
+  return table;
+}
+
 }  // namespace
 
 Result<v1::Target> ParseKey(Target& target, const std::string& text) {
   v1::Target key;
+  ETALON_RETURN_IF_ERROR(target.Connect());
   if (text.rfind("bucket:", 0) == 0) {
+    if (!target.data_dir().empty() || target.levels().bucket_count == 0) target.Observe();
     ETALON_ASSIGN_OR_RETURN(const BucketId bucket, target.Bucket(text.substr(7)));
     // Routers know buckets of one level only.
     const std::uint8_t highest = target.levels().highest;
@@ -50,25 +99,44 @@ Result<v1::Target> ParseKey(Target& target, const std::string& text) {
   std::int64_t value = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
   if (error != std::errc() || end != text.data() + text.size())
-    return InvalidArgument("this collection is sharded by a number, '" + text + "' is none");
+    return InvalidArgument(
+        "the sharding key must be an integer, because shardBy.type is Int64, but it is '" + text +
+        "'");
   key.set_int_key(value);
   return key;
 }
 
 Status Get(Target& target, Format format, const v1::Target& key, const std::string& space,
-           const std::string& record, v1::Mode mode) {
+           const std::string& record, v1::Mode mode, bool raw) {
   v1::GetArgs args;
   args.set_space(space);
   args.set_key(record);
   ETALON_ASSIGN_OR_RETURN(const std::string bytes,
                           Run(target, MakeCall(key, mode, "get", args.SerializeAsString())));
   v1::GetResult result;
-  if (!result.ParseFromString(bytes)) return Internal("the router's answer cannot be parsed");
+  if (!result.ParseFromString(bytes)) return Internal("cannot parse the router's response");
   if (!result.found())
-    return NotFound("there is no record '" + record + "' in space " + space, Reason::kKeyNotFound);
-  PrintResult(format, result.value(),
-              {{"space", space}, {"key", record}, {"value", result.value()}});
+    return NotFound("record '" + record + "' does not exist in space " + space,
+                    Reason::kKeyNotFound);
+  if (raw) {
+    const std::string& value = result.value();
+    if (std::fwrite(value.data(), 1, value.size(), stdout) == value.size() &&
+        std::fflush(stdout) == 0)
+      return OkStatus();
+    return Internal("cannot write the value to standard output");
+  }
+  nlohmann::json found = KeyJson(space, record);
+  SetBytes(&found, "value", result.value());
+  PrintResult(format, result.value(), found);
   return OkStatus();
+}
+
+Result<std::string> ReadValue(const std::string& file) {
+  ETALON_ASSIGN_OR_RETURN(auto input, InputFile::Open(file));
+  const std::string name = input->name();
+  auto value = text::ByteReader(std::move(input)).ReadAll(kMaxRecordValueBytes);
+  if (!value.ok()) return text::FileError(name, 1, value.status());
+  return value;
 }
 
 Status Put(Target& target, Format format, const v1::Target& key, const std::string& function,
@@ -79,7 +147,7 @@ Status Put(Target& target, Format format, const v1::Target& key, const std::stri
   args.set_value(value);
   ETALON_RETURN_IF_ERROR(
       Run(target, MakeCall(key, v1::MODE_RW, function, args.SerializeAsString())).status());
-  if (format == Format::kJson) PrintJson({{"space", space}, {"key", record}});
+  if (format == Format::kJson) PrintJson(KeyJson(space, record));
   return OkStatus();
 }
 
@@ -90,7 +158,7 @@ Status Delete(Target& target, Format format, const v1::Target& key, const std::s
   args.set_key(record);
   ETALON_RETURN_IF_ERROR(
       Run(target, MakeCall(key, v1::MODE_RW, "delete", args.SerializeAsString())).status());
-  if (format == Format::kJson) PrintJson({{"space", space}, {"key", record}});
+  if (format == Format::kJson) PrintJson(KeyJson(space, record));
   return OkStatus();
 }
 
@@ -99,34 +167,37 @@ Status Scan(Target& target, Format format, const v1::Target& key, const std::str
   v1::ScanArgs args;
   args.set_space(space);
   args.set_whole_bucket(key.target_case() == v1::Target::kBucket);
-  Table table({"SPACE", "KEY", "VALUE"});
-  std::uint32_t seen = 0;
   int restarts = 0;
   std::vector<v1::Record> rows;
-  while (seen < limit) {
-    args.set_limit(std::min<std::uint32_t>(limit - seen, 1000));
+  // One record beyond the limit shows whether there are more.
+  while (rows.size() <= limit) {
+    args.set_limit(std::min(limit - static_cast<std::uint32_t>(rows.size()), 999u) + 1);
     auto bytes = Run(target, MakeCall(key, v1::MODE_RW, "scan", args.SerializeAsString()));
     if (!bytes.ok() && bytes.status().reason() == Reason::kScanRestarted && ++restarts <= 5) {
       args.clear_cursor();
       rows.clear();
-      seen = 0;
       continue;
     }
     ETALON_RETURN_IF_ERROR(bytes.status());
     v1::ScanResult page;
-    if (!page.ParseFromString(*bytes)) return Internal("the router's answer cannot be parsed");
+    if (!page.ParseFromString(*bytes)) return Internal("cannot parse the router's response");
     rows.insert(rows.end(), page.records().begin(), page.records().end());
-    seen += static_cast<std::uint32_t>(page.records_size());
     if (page.cursor().empty()) break;
     args.set_cursor(page.cursor());
   }
-  constexpr std::size_t kShown = 100;
-  for (const v1::Record& row : rows) {
-    const std::string& value = row.value();
-    const std::string shown = value.size() > kShown ? value.substr(0, kShown) + "..." : value;
-    table.Row({row.space(), row.key(), Cell(shown, value)});
+  const bool truncated = rows.size() > limit;
+  if (truncated) rows.resize(limit);
+  if (format == Format::kJson) {
+    PrintJson(ScanJson(rows, truncated));
+    return OkStatus();
   }
-  table.Print(format);
+  ScanTable(rows, args.whole_bucket()).Print(format);
+  std::fflush(stdout);
+  if (truncated) {
+    std::fprintf(stderr,
+                 "Stopped at the limit of %s; there are more. Raise --limit, or use export.\n",
+                 Count(limit, "record").c_str());
+  }
   return OkStatus();
 }
 
@@ -137,7 +208,7 @@ Status Call(Target& target, const v1::Target& key, const std::string& function,
         google::protobuf::util::JsonStringToMessage(args.empty() ? "{}" : args, message);
     if (!status.ok())
       return InvalidArgument("the arguments of '" + function +
-                             "' are not its JSON: " + std::string(status.message()));
+                             "' are invalid: " + std::string(status.message()));
     return message->SerializeAsString();
   };
   v1::GetArgs get;

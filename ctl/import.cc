@@ -1,139 +1,139 @@
 #include <fmt/format.h>
-#include <unistd.h>
 
-#include <algorithm>
-#include <chrono>
-#include <cstdio>
-#include <filesystem>
-#include <fstream>
-#include <limits>
-#include <mutex>
-#include <nlohmann/json.hpp>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <variant>
 
+#include "common/text/text_reader.h"
 #include "ctl/commands.h"
+#include "ctl/files/input_file.h"
+#include "ctl/ordered_writer.h"
+#include "ctl/progress_bar.h"
+#include "ctl/schema.h"
 #include "env/posix/os.h"
 #include "rpc/client/router_pool.h"
-#include "rpc/client/window.h"
 
 namespace etalon::ctl {
 namespace {
 
-// What is sent and not answered: so many bytes, and so many records.
-constexpr std::size_t kBytesInFlight = 4u << 20;
-constexpr std::size_t kRecordsInFlight = 256;
-// Routers that are restarted, or a leader that is elected, take less than that.
-constexpr std::chrono::seconds kDeadline{30};
-
-Result<v1::ClientCall> ParseLine(const std::string& line) {
-  const auto json = nlohmann::json::parse(line, nullptr, false);
-  const auto is_text = [&](const char* name) {
-    return json.contains(name) && json[name].is_string();
-  };
-  if (!json.contains("shardKey") || !json.contains("value") || !is_text("space") ||
-      !is_text("key")) {
-    return InvalidArgument(
-        "expected {\"shardKey\": ..., \"space\": \"...\", \"key\": \"...\", \"value\": ...}");
-  }
+v1::ClientCall PutCall(const Record& record) {
   v1::ClientCall call;
-  const auto& shard_key = json["shardKey"];
-  if (shard_key.is_number_unsigned() &&
-      shard_key.get<std::uint64_t>() > std::uint64_t{std::numeric_limits<std::int64_t>::max()}) {
-    return InvalidArgument("shardKey is no Int64: " + shard_key.dump());
-  }
-  if (shard_key.is_number_integer()) {
-    call.mutable_target()->set_int_key(shard_key.get<std::int64_t>());
-  } else if (shard_key.is_string()) {
-    call.mutable_target()->set_string_key(shard_key.get<std::string>());
+  if (const auto* bytes = std::get_if<std::string>(&record.shard_key)) {
+    call.mutable_target()->set_string_key(*bytes);
+  } else if (const auto* number = std::get_if<std::int64_t>(&record.shard_key)) {
+    call.mutable_target()->set_int_key(*number);
   } else {
-    return InvalidArgument("shardKey must be text or a whole number");
+    call.mutable_target()->set_routing_value(std::get<RoutingValue>(record.shard_key).value());
   }
-  const auto& value = json["value"];
   v1::PutArgs args;
-  args.set_space(json["space"].get<std::string>());
-  args.set_key(json["key"].get<std::string>());
-  args.set_value(value.is_string() ? value.get<std::string>() : value.dump());
+  args.set_space(record.space);
+  args.set_key(record.key);
+  args.set_value(record.value);
   call.set_mode(v1::MODE_RW);
   call.set_function("put");
   args.SerializeToString(call.mutable_args());
   return call;
 }
 
-// On a terminal only.
-class ProgressBar {
- public:
-  explicit ProgressBar(const std::string& file) {
-    // A pipe has no size, and is not put out by the question.
-    std::error_code no_size;
-    const auto size = std::filesystem::file_size(file, no_size);
-    size_ = no_size ? 0 : static_cast<double>(size);
-  }
-  void Add(const std::string& line, std::uint64_t number) {
-    constexpr int kWidth = 40;
-    read_ += static_cast<double>(line.size()) + 1;
-    if (!terminal_ || number % 500 != 0) return;
-    const int full = size_ > 0 ? static_cast<int>(std::min(1.0, read_ / size_) * kWidth) : 0;
-    std::fprintf(stderr, "%s",
-                 fmt::format("\r[{:#<{}}{:.<{}}] {}", "", full, "", kWidth - full, number).c_str());
-  }
-  void Clear() const {
-    if (terminal_) std::fprintf(stderr, "\r%60s\r", "");
-  }
+// A keyless record, and every record of format 1, is shared by all keys of its routing value.
+ShardKey RoutingValueOf(const Schema& schema, const ShardKey& key) {
+  if (std::holds_alternative<RoutingValue>(key)) return key;
+  const auto* bytes = std::get_if<std::string>(&key);
+  const auto value = bytes != nullptr ? placement::HashKey(schema.key_type, schema.hash, *bytes)
+                                      : placement::HashKey(schema.key_type, schema.hash,
+                                                           std::get<std::int64_t>(key));
+  return value.ok() ? ShardKey(*value) : key;
+}
 
- private:
-  const bool terminal_ = isatty(STDERR_FILENO) != 0;
-  double size_ = 0;
-  double read_ = 0;
-};
+Result<ReadOptions> CompleteOptions(ReadOptions options, const std::optional<Schema>& schema) {
+  const bool documents = !options.key_field.empty();
+  if (schema) {
+    options.key_type = schema->key_type;
+    options.spaces = schema->spaces;
+    if (options.shard_key_field.empty()) options.shard_key_field = schema->shard_key_field;
+    if (documents) ETALON_RETURN_IF_ERROR(CheckSpace(schema->spaces, options.space));
+  }
+  if (documents && options.shard_key_field.empty()) {
+    return InvalidArgument(
+        "the field of the sharding key is unknown; pass --data, --router or --shard-key-field");
+  }
+  return options;
+}
+
+// Passes each record and its line to `take`, until that returns false.
+Status ReadRecords(const ImportOptions& options, const std::optional<Schema>& schema,
+                   std::unique_ptr<InputFile> file,
+                   const std::function<bool(Record, std::uint64_t)>& take) {
+  ETALON_ASSIGN_OR_RETURN(ReadOptions read, CompleteOptions(options.read, schema));
+  const InputFile& source = *file;
+  ETALON_ASSIGN_OR_RETURN(auto input,
+                          text::TextReader::Open(std::move(file), source.name(), options.encoding));
+  ETALON_ASSIGN_OR_RETURN(RecordReader reader, RecordReader::Open(&input, std::move(read)));
+  ProgressBar bar;
+  for (std::uint64_t count = 1;; ++count) {
+    ETALON_ASSIGN_OR_RETURN(std::optional<Record> record, reader.Next());
+    if (!record || !take(*std::move(record), reader.line())) return OkStatus();
+    bar.Update(source.ReadFraction() * input.ConsumedFraction(), count);
+  }
+}
 
 }  // namespace
 
-Status Import(Target& target, Format format, const std::string& file) {
-  std::ifstream in(file);
-  if (!in) return NotFound("the file " + file + " cannot be read");
-  if (target.router_addresses().empty())
-    return Unavailable(Reason::kNone, "the collection has no router");
-  std::mutex mutex;
-  Status failure;
-  std::uint64_t done = 0;
-  const auto fail = [&](const Status& status, std::uint64_t number) {
-    std::lock_guard lock(mutex);
-    if (failure.ok()) failure = status.Annotate(file + ":" + std::to_string(number));
-  };
-  const auto failed = [&] {
-    std::lock_guard lock(mutex);
-    return !failure.ok();
-  };
-  ProgressBar bar(file);
-  rpc::Window window(kBytesInFlight);
-  rpc::RouterPool routers(target.router_addresses(), OsSeed(), kDeadline, target.collection());
-  std::string line;
-  std::uint64_t number = 0;
-  while (!failed() && std::getline(in, line)) {
-    bar.Add(line, ++number);
-    if (line.empty()) continue;
-    auto call = ParseLine(line);
-    if (!call.ok()) {
-      fail(call.status(), number);
-      break;
+Status CheckImport(Target* target, Format format, const ImportOptions& options) {
+  ETALON_ASSIGN_OR_RETURN(auto file, InputFile::Open(options.file));
+  std::optional<Schema> schema;
+  if (target != nullptr) {
+    auto fetched = FetchSchema(*target);
+    if (fetched.status().code() != Code::kUnimplemented) {
+      ETALON_ASSIGN_OR_RETURN(schema, std::move(fetched));
     }
-    const std::size_t weight = std::max(line.size(), kBytesInFlight / kRecordsInFlight);
-    window.Enter(weight);
-    routers.Write(*std::move(call), [&, number, weight](const Status& status, const std::string&) {
-      if (!status.ok()) fail(status, number);
-      {
-        std::lock_guard lock(mutex);
-        done += status.ok() ? 1 : 0;
-      }
-      window.Leave(weight);
-    });
   }
-  window.Drain();
-  bar.Clear();
-  if (failure.ok() && !in.eof())
-    failure = DataLoss(file + " cannot be read on after line " + std::to_string(number));
-  PrintResult(format, fmt::format("{} records are in", done), {{"records", done}});
-  return failure.Annotate(
-      "the import stopped (it may be repeated: a record put twice is the same record)");
+  std::uint64_t records = 0;
+  ETALON_RETURN_IF_ERROR(
+      ReadRecords(options, schema, std::move(file), [&](const Record&, std::uint64_t) {
+        ++records;
+        return true;
+      }));
+  PrintResult(format,
+              fmt::format("Checked {}; nothing was written.{}", Count(records, "record"),
+                          schema ? "" : " Spaces and the sharding key type were not checked."),
+              {{"records", records}, {"dryRun", true}, {"checkedSchema", schema.has_value()}});
+  return OkStatus();
+}
+
+Status Import(Target& target, Format format, const ImportOptions& options) {
+  ETALON_ASSIGN_OR_RETURN(auto file, InputFile::Open(options.file));
+  const std::string name = file->name();
+  // Envelopes need no schema, so they also go to routers that are old or still starting.
+  const Result<Schema> fetched = FetchSchema(target);
+  if (!options.read.key_field.empty() || target.routers().empty())
+    ETALON_RETURN_IF_ERROR(fetched.status());
+  const auto schema = fetched.ok() ? std::optional(*fetched) : std::nullopt;
+
+  rpc::RouterPool routers(target.router_addresses(), OsSeed(), kBulkDeadline, target.collection());
+  OrderedWriter writer(
+      [&](const Record& record, OrderedWriter::Done done) {
+        routers.Write(
+            PutCall(record),
+            [done = std::move(done)](const Status& status, const std::string&) { done(status); });
+      },
+      [&](const ShardKey& key) { return schema ? RoutingValueOf(*schema, key) : key; });
+  Status status = ReadRecords(
+      options, schema, std::move(file),
+      [&](Record record, std::uint64_t line) { return writer.Add(std::move(record), line); });
+  const OrderedWriter::Outcome outcome = writer.Finish();
+  if (const Status& failed = outcome.status; !failed.ok()) {
+    status = text::FileError(name, outcome.line,
+                             Status(failed.code(), failed.reason(), failed.ToString()));
+  }
+  PrintResult(
+      format,
+      fmt::format("Imported {}{}", Count(outcome.written, "record"),
+                  status.ok() ? "." : " before the error. It is safe to import the file again."),
+      {{"records", outcome.written}});
+  return status;
 }
 
 }  // namespace etalon::ctl

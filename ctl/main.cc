@@ -5,8 +5,11 @@
 #include <cstdio>
 #include <cstdlib>
 #include <functional>
+#include <vector>
 
+#include "common/text/text_reader.h"
 #include "ctl/commands.h"
+#include "proto/version.h"
 
 namespace {
 
@@ -20,7 +23,9 @@ struct Flags {
   std::string shard, to, status, bucket, space, key, record, value, file, function, args, task,
       replica, release, mode = "rw";
   std::uint32_t limit = 100, shard_num = 0;
-  bool verify = false, yes = false;
+  bool verify = false, yes = false, raw = false, dry_run = false;
+  std::vector<std::string> routers;
+  ImportOptions import;
 };
 
 v1::Mode ModeOf(const std::string& name) {
@@ -31,19 +36,74 @@ v1::Mode ModeOf(const std::string& name) {
   return v1::MODE_RW;
 }
 
+void AddRecordArguments(CLI::App* sub, Flags* f) {
+  sub->add_option("space", f->space, "Name of the space")->required();
+  sub->add_option("shard-key", f->key, "Sharding key, or bucket:N")->required();
+  sub->add_option("key", f->record, "Key of the record")->required();
+}
+
+void AddImportOptions(CLI::App* sub, Flags* f) {
+  ReadOptions& read = f->import.read;
+  const CLI::Validator not_empty(
+      [](const std::string& text) { return std::string(text.empty() ? "must not be empty" : ""); },
+      "");
+  sub->add_option("file", f->import.file, "File to read, optionally gzipped; - is standard input")
+      ->required();
+  auto* space = sub->add_option("--space", read.space, "Store plain documents in this space");
+  auto* key =
+      sub->add_option("--key-field", read.key_field, "Field or column that holds the record key")
+          ->check(not_empty)
+          ->needs(space);
+  space->needs(key);
+  sub->add_option("--shard-key-field", read.shard_key_field,
+                  "Field or column that holds the sharding key (default: shardBy.field)")
+      ->needs(key);
+  sub->add_option_function<std::string>(
+         "--format",
+         [&read](const std::string& name) {
+           read.format = name == "csv" ? FileFormat::kCsv : FileFormat::kJson;
+         },
+         "Format of the file (default: detected)")
+      ->check(CLI::IsMember({"json", "csv"}));
+  sub->add_option("--encoding", f->import.encoding,
+                  "Encoding of a file that is not Unicode, such as windows-1252");
+  sub->add_flag("--keep-spaces", read.keep_spaces, "Keep the spaces around unquoted CSV cells");
+  sub->add_flag("--dry-run", f->dry_run, "Check the file without writing");
+  sub->footer(
+      "Without --key-field, each JSON object is an envelope, as export writes it:\n"
+      R"(  {"shardKey": "alice", "space": "orders", "key": "1", "value": {"amount": 10}})");
+}
+
+int Finish(const Status& status) {
+  if (text::IsFileError(status)) {
+    std::fprintf(stderr, "%s\n", status.message().c_str());
+  } else if (!status.ok()) {
+    std::fprintf(stderr, "etalonctl: %s\n", status.ToString().c_str());
+  }
+  return ExitCode(status);
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
   Flags f;
   std::function<Status(Target&, Format)> command;
-  CLI::App app("Looks at an Etalon collection and changes it.");
+  CLI::App app("Inspect and manage an Etalon collection, and read and write its records.");
+  app.set_version_flag("--version", VersionLine("etalonctl"));
+  app.footer(
+      "Exit codes: 0 success, 1 failure, 2 invalid arguments or input, 3 not found,\n"
+      "4 unavailable (retry), 5 rejected in the current state.");
   app.require_subcommand(1);
   const char* data = std::getenv("ETALON_DATA");
   if (data != nullptr) f.data = data;
-  app.add_option("--data", f.data,
-                 "Directory of the collection (of the operator's --data); also ETALON_DATA");
-  app.add_option("-o,--output", f.output, "table or json")->check(CLI::IsMember({"table", "json"}));
-  app.add_option("--timeout", f.timeout_seconds, "Seconds to wait for one answer")
+  const auto* data_option = app.add_option(
+      "--data", f.data, "The operator's data directory (default: $ETALON_DATA, or .)");
+  app.add_option("--router", f.routers,
+                 "Connect to this router instead of using --data; repeatable")
+      ->type_name("HOST:PORT")
+      ->allow_extra_args(false);
+  app.add_option("-o,--output", f.output, "Output format")->check(CLI::IsMember({"table", "json"}));
+  app.add_option("--timeout", f.timeout_seconds, "Timeout of each request, in seconds (default: 5)")
       ->check(CLI::PositiveNumber);
   app.fallthrough();
   const auto add = [&](const char* name, const char* about,
@@ -54,142 +114,157 @@ int main(int argc, char** argv) {
   };
   const auto with_key = [&](auto&& run) {
     return [&f, run](Target& t, Format format) -> Status {
-      t.Observe();
       ETALON_ASSIGN_OR_RETURN(const v1::Target key, ParseKey(t, f.key));
       return run(t, format, key);
     };
   };
   const auto with_bucket = [&f](CLI::App* sub) {
-    sub->add_option("bucket", f.bucket, "Its number, or number/level")->required();
+    sub->add_option("bucket", f.bucket, "Bucket, as NUMBER or NUMBER/LEVEL")->required();
     return sub;
   };
   const auto modes = CLI::IsMember({"rw", "ro", "re", "bro", "bre"});
 
-  add("status", "The tree of shards, replicas and routers, and what is being waited for",
+  add("status", "Show shards, replicas, routers, conditions and pending operations",
       [&](Target& t, Format o) { return ShowStatus(t, o, f.verify); })
-      ->add_flag("--verify", f.verify, "Compare the replicas by checksum");
-  add("shards", "Each shard's buckets, etalon and disbalance",
+      ->add_flag("--verify", f.verify, "Compare the checksums of the replicas");
+  add("shards", "Show each shard's bucket count, target count (etalon) and disbalance",
       [](Target& t, Format o) { return ShowShards(t, o); });
-  auto* buckets = add("buckets", "Buckets with their states", [&](Target& t, Format o) {
+  auto* buckets = add("buckets", "List buckets and their states", [&](Target& t, Format o) {
     return ShowBuckets(t, o, f.shard, f.status, f.limit);
   });
-  buckets->add_option("--shard", f.shard, "Only of this shard");
-  buckets->add_option("--status", f.status, "Only in this state, e.g. SENDING");
-  buckets->add_option("--limit", f.limit, "At most so many of each shard");
-  with_bucket(add("bucket", "One bucket on every shard that knows it",
+  buckets->add_option("--shard", f.shard, "List only the buckets of this shard");
+  buckets->add_option("--status", f.status, "List only buckets in this state, such as SENDING");
+  buckets->add_option("--limit", f.limit, "Maximum number of buckets per shard (default: 100)");
+  with_bucket(add("bucket", "Show one bucket's state on every shard",
                   [&](Target& t, Format o) { return ShowBucket(t, o, f.bucket); }));
-  add("rebalancer", "State and progress of the rebalancer",
+  add("rebalancer", "Show the state and progress of the rebalancer",
       [](Target& t, Format o) { return ShowRebalancer(t, o); });
-  add("report", "Everything that helps to find a fault, as one JSON value",
+  add("report", "Print a diagnostic report as JSON; it contains no records",
       [](Target& t, Format) { return MakeReport(t); });
-  add("route", "Where a sharding key lives",
+  add("route", "Show the bucket and shard of a sharding key",
       with_key([](Target& t, Format o, const v1::Target& k) { return ShowRoute(t, o, k); }))
-      ->add_option("key", f.key, "The sharding key, or bucket:N")
+      ->add_option("key", f.key, "Sharding key, or bucket:N")
       ->required();
-  add("plan", "What another number of shards would move (nothing is changed)",
+  add("plan", "Estimate what scaling would move, without changing anything",
       [&](Target& t, Format o) { return ShowPlan(t, o, f.shard_num); })
-      ->add_option("--shard-num", f.shard_num)
+      ->add_option("--shard-num", f.shard_num, "Number of shards")
       ->required();
-  add("scale", "Writes another shardNum into the manifest",
+  add("scale", "Set shardNum in the manifest of a local collection",
       [&](Target& t, Format o) { return Scale(t, o, f.shard_num); })
-      ->add_option("shards", f.shard_num)
+      ->add_option("shards", f.shard_num, "Number of shards")
       ->required();
   for (const bool unpin : {false, true}) {
-    with_bucket(add(unpin ? "unpin" : "pin",
-                    unpin ? "Lets a bucket move again" : "Keeps a bucket where it is",
-                    [&f, unpin](Target& t, Format o) { return PinBucket(t, o, f.bucket, unpin); }));
+    with_bucket(
+        add(unpin ? "unpin" : "pin",
+            unpin ? "Allow a pinned bucket to move again" : "Keep a bucket on its current shard",
+            [&f, unpin](Target& t, Format o) { return PinBucket(t, o, f.bucket, unpin); }));
   }
-  with_bucket(add("move", "Moves one bucket to another shard",
+  with_bucket(add("move", "Move one bucket to another shard",
                   [&](Target& t, Format o) { return MoveBucket(t, o, f.bucket, f.to); }))
-      ->add_option("shard", f.to)
+      ->add_option("shard", f.to, "Destination shard")
       ->required();
-  auto* split = add("split", "Moves half of a shard's buckets to another one, as one unit",
+  auto* split = add("split", "Move half of a shard's buckets to another shard atomically",
                     [&](Target& t, Format o) { return SplitShard(t, o, f.shard, f.to, f.task); });
-  split->add_option("source", f.shard)->required();
-  split->add_option("target", f.to)->required();
-  split->add_option("--task", f.task, "Name of the task: asking again with it is the same task")
+  split->add_option("source", f.shard, "Shard to split")->required();
+  split->add_option("target", f.to, "Destination shard")->required();
+  split
+      ->add_option("--task", f.task,
+                   "Task ID; repeat the command with the same ID to see its state")
       ->required();
-  auto* switchover = add("switchover", "Hands a shard's leadership over",
+  auto* switchover = add("switchover", "Transfer a shard's leadership to another replica",
                          [&](Target& t, Format o) { return Switchover(t, o, f.shard, f.to); });
-  switchover->add_option("shard", f.shard)->required();
-  switchover->add_option("replica", f.to, "To this one; the best one if left out");
-  auto* recover =
-      add("recover", "After a majority of a shard's disks is lost: one replica goes on alone",
-          [&](Target& t, Format o) { return RecoverReplica(t, o, f.replica, f.yes); });
-  recover->add_option("replica", f.replica)->required();
-  recover->add_flag("--yes-lose-data", f.yes, "The other disks are really gone");
+  switchover->add_option("shard", f.shard, "Name of the shard")->required();
+  switchover->add_option("replica", f.to, "New leader (default: chosen by the current leader)");
+  auto* recover = add("recover", "Force quorum recovery from one replica after losing most volumes",
+                      [&](Target& t, Format o) { return RecoverReplica(t, o, f.replica, f.yes); });
+  recover->add_option("replica", f.replica, "Surviving replica")->required();
+  recover->add_flag("--yes-lose-data", f.yes,
+                    "Accept the loss of writes that this replica does not have");
 
-  auto* release = with_bucket(add(
-      "release", "Decides for a bucket that no rule settles any more", [&](Target& t, Format o) {
-        return ReleaseBucket(t, o, f.bucket, f.shard, f.release == "active", f.yes);
-      }));
-  release->add_option("shard", f.shard)->required();
+  auto* release =
+      with_bucket(add("release", "Manually resolve a quarantined, lost or in-doubt bucket",
+                      [&](Target& t, Format o) {
+                        return ReleaseBucket(t, o, f.bucket, f.shard, f.release == "active", f.yes);
+                      }));
+  release->add_option("shard", f.shard, "Shard on which to resolve it")->required();
   release
       ->add_option("--to", f.release,
-                   "active: it is served from here again; garbage: its data is deleted here")
+                   "active: serve it from this shard; garbage: delete it from this shard")
       ->required()
       ->check(CLI::IsMember({"active", "garbage"}));
   release->add_flag("--yes-lose-data", f.yes,
-                    "Serve it empty, or delete the whole set of its transfer");
+                    "Recreate a lost bucket empty, or delete all buckets of its transfer");
 
-  auto* get = add("get", "Reads a record", with_key([&](Target& t, Format o, const v1::Target& k) {
-                    return Get(t, o, k, f.space, f.record, ModeOf(f.mode));
+  auto* get = add("get", "Read a record", with_key([&](Target& t, Format o, const v1::Target& k) {
+                    return Get(t, o, k, f.space, f.record, ModeOf(f.mode), f.raw);
                   }));
-  get->add_option("space", f.space)->required();
-  get->add_option("shard-key", f.key)->required();
-  get->add_option("key", f.record)->required();
-  get->add_option("--mode", f.mode)->check(modes);
+  AddRecordArguments(get, &f);
+  get->add_option("--mode", f.mode, "Read mode (default: rw, the leader)")->check(modes);
+  get->add_flag("--raw", f.raw, "Print exactly the value's bytes, without a final newline");
   for (const char* function : {"put", "insert", "update"}) {
-    const char* about = function[0] == 'p'   ? "Writes a record"
-                        : function[0] == 'i' ? "Writes a record that must not exist"
-                                             : "Writes a record that must exist";
-    auto* put =
-        add(function, about, with_key([&f, function](Target& t, Format o, const v1::Target& k) {
-              return Put(t, o, k, function, f.space, f.record, f.value);
-            }));
-    put->add_option("space", f.space)->required();
-    put->add_option("shard-key", f.key)->required();
-    put->add_option("key", f.record)->required();
-    put->add_option("value", f.value)->required();
+    const char* about = function[0] == 'p'   ? "Write a record"
+                        : function[0] == 'i' ? "Write a record; fail if it exists"
+                                             : "Write a record; fail if it does not exist";
+    auto* put = add(function, about,
+                    with_key([&f, function](Target& t, Format o, const v1::Target& k) -> Status {
+                      if (!f.file.empty()) {
+                        ETALON_ASSIGN_OR_RETURN(f.value, ReadValue(f.file));
+                      }
+                      return Put(t, o, k, function, f.space, f.record, f.value);
+                    }));
+    AddRecordArguments(put, &f);
+    auto* value = put->add_option("value", f.value, "Value; required unless --file is given");
+    put->add_option("-f,--file", f.file, "Read the value from this file; - is standard input")
+        ->excludes(value);
+    put->parse_complete_callback([&f, value] {
+      if (value->empty() && f.file.empty()) throw CLI::RequiredError("value or --file");
+    });
   }
   auto* del =
-      add("delete", "Deletes a record", with_key([&](Target& t, Format o, const v1::Target& k) {
+      add("delete", "Delete a record", with_key([&](Target& t, Format o, const v1::Target& k) {
             return Delete(t, o, k, f.space, f.record);
           }));
-  del->add_option("space", f.space)->required();
-  del->add_option("shard-key", f.key)->required();
-  del->add_option("key", f.record)->required();
-  auto* scan = add("scan", "Records of one sharding key, or of a whole bucket (bucket:N)",
+  AddRecordArguments(del, &f);
+  auto* scan = add("scan", "List the records of a sharding key or of a bucket",
                    with_key([&](Target& t, Format o, const v1::Target& k) {
                      return Scan(t, o, k, f.space, f.limit);
                    }));
-  scan->add_option("space", f.space)->required();
-  scan->add_option("shard-key", f.key)->required();
-  scan->add_option("--limit", f.limit);
-  add("import", "Puts a file of JSON lines",
-      [&](Target& t, Format o) { return Import(t, o, f.file); })
-      ->add_option("file", f.file)
-      ->required();
-  auto* call = add("call", "Calls a function with JSON arguments",
+  scan->add_option("space", f.space, "Name of the space")->required();
+  scan->add_option("shard-key", f.key, "Sharding key, or bucket:N")->required();
+  scan->add_option("--limit", f.limit, "Maximum number of records (default: 100)");
+  AddImportOptions(add("import", "Write the records of a JSON Lines, JSON array or CSV file",
+                       [&](Target& t, Format o) {
+                         return f.dry_run ? CheckImport(&t, o, f.import) : Import(t, o, f.import);
+                       }),
+                   &f);
+  auto* dump = add("export", "Write all records to a JSON Lines file", [&](Target& t, Format o) {
+    return Export(t, o, f.space, f.file.empty() || f.file == "/dev/stdout" ? "-" : f.file);
+  });
+  dump->add_option("file", f.file,
+                   "File to write, gzipped if it ends in .gz (default: standard output)");
+  dump->add_option("--space", f.space, "Export only this space");
+  auto* call = add("call", "Call a function with JSON arguments",
                    with_key([&](Target& t, Format, const v1::Target& k) {
                      return Call(t, k, f.function, f.args, ModeOf(f.mode));
                    }));
-  call->add_option("function", f.function)->required();
-  call->add_option("shard-key", f.key)->required();
-  call->add_option("args", f.args,
-                   "e.g. '{\"space\": \"orders\", \"key\": \"MQ==\"}' (bytes are base64)");
-  call->add_option("--mode", f.mode)->check(modes);
+  call->add_option("function", f.function, "Name of the function, such as txn")->required();
+  call->add_option("shard-key", f.key, "Sharding key, or bucket:N")->required();
+  call->add_option(
+      "args", f.args,
+      "Arguments, such as '{\"space\": \"orders\", \"key\": \"MQ==\"}' (bytes are base64)");
+  call->add_option("--mode", f.mode, "Call mode (default: rw, the leader)")->check(modes);
 
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& e) {
     return app.exit(e) == 0 ? 0 : 2;
   }
-  auto target = Target::Open(f.data, std::chrono::duration_cast<Duration>(
-                                         std::chrono::duration<double>(f.timeout_seconds)));
-  const Status status = target.ok()
-                            ? command(*target, f.output == "json" ? Format::kJson : Format::kTable)
-                            : target.status();
-  if (!status.ok()) std::fprintf(stderr, "etalonctl: %s\n", status.ToString().c_str());
-  return ExitCode(status);
+  const auto timeout =
+      std::chrono::duration_cast<Duration>(std::chrono::duration<double>(f.timeout_seconds));
+  const Format format = f.output == "json" ? Format::kJson : Format::kTable;
+  auto target =
+      f.routers.empty() ? Target::Open(f.data, timeout) : Target::OpenRouters(f.routers, timeout);
+  if (target.ok()) return Finish(command(*target, format));
+  const bool named = data != nullptr || !data_option->empty() || !f.routers.empty();
+  return Finish(f.dry_run && !named ? CheckImport(nullptr, format, f.import) : target.status());
 }

@@ -55,11 +55,13 @@ Status VerifyReplicas(Target& target) {
     std::set<std::uint64_t> indexes;
     for (const auto& [index, sum] : sums) indexes.insert(index);
     if (indexes.size() > 1) {
-      return Unavailable(
-          Reason::kNone,
-          "the replicas of " + shard + " stand at different indexes: try again when nobody writes");
+      return Unavailable(Reason::kNone,
+                         "the replicas of " + shard +
+                             " are at different log indexes; retry when no writes are in progress");
     }
-    if (sums.size() > 1) return DataLoss("the replicas of " + shard + " differ at one index");
+    if (sums.size() > 1)
+      return DataLoss("the replicas of " + shard +
+                      " have different checksums at the same log index");
   }
   return OkStatus();
 }
@@ -152,7 +154,7 @@ Status ShowStatus(Target& target, Format format, bool verify) {
     for (const Replica& replica : target.replicas()) {
       if (replica.shard != shard) continue;
       if (!replica.info) {
-        std::printf("  %-24s does not answer at %s\n", replica.name.c_str(),
+        std::printf("  %-24s is unreachable at %s\n", replica.name.c_str(),
                     replica.address.c_str());
         continue;
       }
@@ -160,7 +162,7 @@ Status ShowStatus(Target& target, Format format, bool verify) {
       std::printf("  %-24s %-9s term %llu, applied %llu, %s\n", replica.name.c_str(),
                   info.leader()   ? "leader"
                   : info.formed() ? "follower"
-                                  : "unformed",
+                                  : "uninitialized",
                   static_cast<unsigned long long>(info.term()),
                   static_cast<unsigned long long>(info.applied_index()),
                   Colour(info.status()).c_str());
@@ -170,7 +172,7 @@ Status ShowStatus(Target& target, Format format, bool verify) {
   }
   for (const Router& router : target.routers()) {
     if (!router.info) {
-      std::printf("%s  does not answer at %s\n", router.name.c_str(), router.address.c_str());
+      std::printf("%s  is unreachable at %s\n", router.name.c_str(), router.address.c_str());
       continue;
     }
     const auto& info = *router.info;
@@ -190,7 +192,7 @@ Status ShowStatus(Target& target, Format format, bool verify) {
   }
   for (const auto& wait : waits) std::printf("* %s\n", WaitText(wait).c_str());
   for (const auto& error : manifest_errors) {
-    std::printf("! the manifest is refused, and the one before it stays in force: %s\n",
+    std::printf("! the manifest was rejected, and the previous one stays in effect: %s\n",
                 error.get<std::string>().c_str());
   }
   if (!verify) return OkStatus();
@@ -266,8 +268,8 @@ Status ShowBuckets(Target& target, Format format, const std::string& shard,
     v1::BucketStatus parsed;
     if (!v1::BucketStatus_Parse("BUCKET_" + status, &parsed) || parsed == v1::BUCKET_NONE) {
       return InvalidArgument(
-          "there is no bucket status '" + status +
-          "': use ACTIVE, PINNED, SENDING, SENT, RECEIVING, GARBAGE or QUARANTINED");
+          "unknown bucket status '" + status +
+          "'; use ACTIVE, PINNED, SENDING, SENT, RECEIVING, GARBAGE or QUARANTINED");
     }
     request.set_status(parsed);
   }
@@ -284,7 +286,7 @@ Status ShowBuckets(Target& target, Format format, const std::string& shard,
   if (!shard.empty()) ETALON_RETURN_IF_ERROR(target.Uid(shard).status());
   table.Print(format);
   if (format == Format::kTable)
-    std::printf("%llu buckets in all\n", static_cast<unsigned long long>(total));
+    std::printf("%llu buckets in total\n", static_cast<unsigned long long>(total));
   return OkStatus();
 }
 
@@ -311,7 +313,7 @@ Status ShowBucket(Target& target, Format format, const std::string& name) {
   table.Print(format);
   if (!found)
     return Unavailable(Reason::kNoRouteToBucket,
-                       "no shard that answers has bucket " + BucketName(bucket, target.levels()));
+                       "no reachable shard has bucket " + BucketName(bucket, target.levels()));
   return OkStatus();
 }
 
@@ -370,7 +372,7 @@ Status ShowRebalancer(Target& target, Format format) {
     return OkStatus();
   }
   return NotFound(
-      "no rebalancer runs now: its mode is Disabled, or the shard that is to run it has no leader");
+      "the rebalancer is not running: rebalancing.mode is Disabled, or its shard has no leader");
 }
 
 Status ShowRoute(Target& target, Format format, const v1::Target& key) {

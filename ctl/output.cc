@@ -74,6 +74,10 @@ void PrintResult(Format format, const std::string& line, const nlohmann::json& r
   std::fputc('\n', stdout);
 }
 
+std::string Count(std::uint64_t count, const std::string& noun) {
+  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
+}
+
 std::string HumanBytes(std::uint64_t n) {
   const char* units[] = {"B", "KiB", "MiB", "GiB", "TiB"};
   double value = static_cast<double>(n);

@@ -62,6 +62,7 @@ void PrintJson(const nlohmann::json& value);
 // What a command did: a line for people, an object for programs.
 void PrintResult(Format format, const std::string& line, const nlohmann::json& result);
 
+std::string Count(std::uint64_t count, const std::string& noun);  // "1 record", "2 records"
 std::string HumanBytes(std::uint64_t bytes);
 std::string HumanMillis(std::uint64_t millis);
 

@@ -19,7 +19,7 @@ Result<controller::CollectionSpec> Accepted(const std::string& data_dir) {
   text << in.rdbuf();
   controller::Manifest manifest = controller::ParseManifest(text.str());
   if (!in || !manifest.spec) {
-    return NotFound(path + ", the manifest that is in force, cannot be read" +
+    return NotFound("cannot read the accepted manifest " + path +
                     (in ? ": " + manifest.errors.front() : ""));
   }
   return *std::move(manifest.spec);
@@ -28,7 +28,8 @@ Result<controller::CollectionSpec> Accepted(const std::string& data_dir) {
 }  // namespace
 
 Status ShowPlan(Target& target, Format format, std::uint32_t shard_num) {
-  if (shard_num < 1 || shard_num > 1024) return InvalidArgument("--shard-num is 1 to 1024");
+  if (shard_num < 1 || shard_num > 1024) return InvalidArgument("--shard-num must be 1 to 1024");
+  ETALON_RETURN_IF_ERROR(target.RequireDataDir("plan"));
   ETALON_ASSIGN_OR_RETURN(controller::CollectionSpec spec, Accepted(target.data_dir()));
   spec.shard_num = shard_num;
   target.Observe();
@@ -61,14 +62,15 @@ Status ShowPlan(Target& target, Format format, std::uint32_t shard_num) {
   std::string line = fmt::format("{} -> {} shards: {} of {} buckets move, about {}", now, shard_num,
                                  plan.moves, plan.buckets, HumanBytes(plan.bytes));
   if (plan.seconds && plan.moves > 0) {
-    line += fmt::format(", in {} or more at {}/s a shard",
+    line += fmt::format(", in at least {} at {}/s per shard",
                         HumanMillis(static_cast<std::uint64_t>(*plan.seconds * 1000)),
                         HumanBytes(spec.rebalancing.max_transfer_bytes_per_second));
   }
-  if (plan.by_split) line += "; each new shard is born of one that gives half of its buckets";
+  if (plan.by_split) line += "; each new shard takes half of the buckets of an existing one";
   std::printf("%s\n", line.c_str());
   if (plan.few_buckets)
-    std::printf("warning: fewer than 100 buckets a shard, so the shares will be coarse\n");
+    std::printf(
+        "warning: with fewer than 100 buckets per shard, the shards may be unevenly loaded\n");
   return OkStatus();
 }
 

@@ -28,7 +28,7 @@ Result<std::uint64_t> HighestEpoch(Target& target, BucketId bucket, bool lost) {
         return FailedPrecondition(Reason::kBucketInvalidUpdate,
                                   shard + " has bucket " + BucketName(bucket, target.levels()) +
                                       " (" + v1::BucketStatus_Name(b.row().status()).substr(7) +
-                                      "): it is not lost");
+                                      "), so it is not lost");
       }
     }
   }
@@ -67,29 +67,31 @@ Status ReleaseBucket(Target& target, Format format, const std::string& name,
     request.set_own_seen(highest);
   }
   if (missing && serve && !confirmed) {
-    return FailedPrecondition(
-        Reason::kNone, "every shard answers, and none has bucket " + called +
-                           ": its data is lost. Repeat with --yes-lose-data to have " + shard +
-                           " serve it, empty");
+    return FailedPrecondition(Reason::kNone, "no shard has bucket " + called +
+                                                 ", so its data is lost. To recreate it empty on " +
+                                                 shard + ", repeat with --yes-lose-data");
   }
   const int set = SetSize(*leader->info, bucket.number);
   if (set > 0 && !serve && !confirmed) {
     return FailedPrecondition(
-        Reason::kNone, "bucket " + called + " is one of " + std::to_string(set) +
-                           " of a transfer, all of which would be deleted on " + shard +
-                           ". Repeat with --yes-lose-data if another shard has them, or nobody "
-                           "needs them");
+        Reason::kNone,
+        "bucket " + called + " belongs to a transfer of " + Count(set, "bucket") +
+            ", all of which would be deleted on " + shard +
+            ". If another shard has them or the data is not needed, repeat with --yes-lose-data");
   }
   ETALON_RETURN_IF_ERROR(target.storage(*leader).ReleaseQuarantine(request, target.timeout()));
-  const std::string state = !serve ? "being deleted" : missing ? "served, empty" : "served again";
-  PrintResult(format,
-              fmt::format("{}bucket {} of {} is {}",
-                          set > 1 ? fmt::format("{} buckets, ", set) : "", called, shard, state),
-              {{"bucket", bucket.number},
-               {"level", bucket.level},
-               {"shard", shard},
-               {"buckets", std::max(set, 1)},
-               {"served", serve}});
+  const std::string state = !serve    ? "being deleted"
+                            : missing ? "active and empty"
+                                      : "active again";
+  PrintResult(
+      format,
+      fmt::format("bucket {} on {} is {}{}", called, shard, state,
+                  set > 1 ? fmt::format(", as are all {} buckets of its transfer", set) : ""),
+      {{"bucket", bucket.number},
+       {"level", bucket.level},
+       {"shard", shard},
+       {"buckets", std::max(set, 1)},
+       {"served", serve}});
   return OkStatus();
 }
 

@@ -41,7 +41,8 @@ json EndsOfLogs(const std::string& directory) {
 Status MakeReport(Target& target) {
   target.Observe();
   json out = {{"operator", OperatorStatus(target.data_dir())},
-              {"logs", EndsOfLogs(target.data_dir() + "/logs")}};
+              {"logs", target.data_dir().empty() ? json::object()
+                                                 : EndsOfLogs(target.data_dir() + "/logs")}};
   v1::InfoRequest all;
   all.set_with_topology(true);
   for (const Replica& replica : target.replicas()) {

@@ -1,14 +1,35 @@
 #include "ctl/target.h"
 
 #include <algorithm>
+#include <charconv>
 #include <fstream>
 #include <nlohmann/json.hpp>
 #include <set>
 #include <thread>
 
+#include "common/check.h"
+
 namespace etalon::ctl {
+namespace {
+
+Status CheckRouterAddress(const std::string& address) {
+  const std::size_t colon = address.rfind(':');
+  const std::string host = address.substr(0, colon);
+  const char* const end = address.data() + address.size();
+  std::uint16_t port = 0;
+  const bool bracketed = host.starts_with('[') && host.ends_with(']');
+  if (colon != address.npos && !host.empty() &&
+      (bracketed || host.find_first_of(":/") == host.npos) &&
+      std::from_chars(address.data() + colon + 1, end, port).ptr == end && port != 0) {
+    return OkStatus();
+  }
+  return InvalidArgument("--router must be HOST:PORT or [IPV6]:PORT, but it is '" + address + "'");
+}
+
+}  // namespace
 
 nlohmann::json OperatorStatus(const std::string& data_dir) {
+  if (data_dir.empty()) return nlohmann::json::object();
   std::ifstream in(data_dir + "/status.json");
   auto json = in ? nlohmann::json::parse(in, nullptr, false) : nlohmann::json();
   return json.is_object() ? json : nlohmann::json::object();
@@ -19,18 +40,18 @@ Result<Target> Target::Open(const std::string& data_dir, Duration timeout) {
   if (!in) {
     const auto errors = OperatorStatus(data_dir).value("manifestErrors", nlohmann::json::array());
     if (!errors.empty()) {
-      return NotFound("the operator has started nothing, since the manifest is refused: " +
+      return NotFound("the collection has not started, because the manifest is invalid: " +
                       errors[0].get<std::string>());
     }
     return NotFound(
-        "there is no " + data_dir +
-        "/endpoints.json: give the directory of a collection with --data DIR, or start one with "
-        "etalon-operator --platform local --manifest FILE --data DIR");
+        data_dir +
+        "/endpoints.json does not exist; pass --router HOST:PORT or --data DIR, or start a "
+        "collection with 'etalon-operator --platform local --manifest FILE --data DIR'");
   }
   const auto json = nlohmann::json::parse(in, nullptr, false);
   if (!json.is_object())
     return DataLoss(data_dir +
-                    "/endpoints.json is damaged; the operator writes it anew when it starts");
+                    "/endpoints.json is corrupt; restart the operator to write it again");
   Target out;
   out.data_dir_ = data_dir;
   out.collection_ = json.value("collectionID", "");
@@ -43,6 +64,48 @@ Result<Target> Target::Open(const std::string& data_dir, Duration timeout) {
     out.routers_.push_back({r.value("name", ""), r.value("address", ""), std::nullopt});
   }
   return out;
+}
+
+Result<Target> Target::OpenRouters(const std::vector<std::string>& addresses, Duration timeout) {
+  Target out;
+  out.timeout_ = timeout;
+  std::string all;
+  for (const std::string& address : addresses) {
+    ETALON_RETURN_IF_ERROR(CheckRouterAddress(address));
+    out.routers_.push_back({address, address, std::nullopt});
+    all += (all.empty() ? "" : ", ") + address;
+  }
+  out.ObserveRouters();
+  const v1::RouterInfoResponse* newest = nullptr;
+  for (const Router& router : out.routers_) {
+    if (!router.info || router.info->topology_version() == 0) continue;
+    if (newest != nullptr && newest->collection() != router.info->collection())
+      return InvalidArgument("the routers at " + all + " belong to different collections");
+    if (newest == nullptr || router.info->topology_version() > newest->topology_version())
+      newest = &*router.info;
+  }
+  if (newest == nullptr) {
+    return Unavailable(Reason::kUnreachableReplicaset,
+                       "no router is ready at " + all + "; check the address and the port-forward");
+  }
+  out.collection_ = ToHex(newest->collection());
+  for (const v1::ShardRoute& shard : newest->shards()) {
+    for (const v1::ReplicaHealth& replica : shard.replicas())
+      out.replicas_.push_back({replica.name(), shard.name(), replica.address(), std::nullopt});
+  }
+  return out;
+}
+
+Status Target::Connect() {
+  if (routers_.empty())
+    return Unavailable(Reason::kNone, "the collection has no router; check spec.router.replicas");
+  ObserveRouters();
+  return OkStatus();
+}
+
+Status Target::RequireDataDir(const std::string& command) const {
+  if (!data_dir_.empty()) return OkStatus();
+  return InvalidArgument(command + " needs the manifest; pass --data DIR instead of --router");
 }
 
 rpc::StorageClient& Target::storage(const Replica& replica) {
@@ -59,6 +122,13 @@ void Target::Observe() {
       if (auto info = client.Info(timeout_); info.ok()) replica.info = *std::move(info);
     });
   }
+  ObserveRouters();
+  for (auto& thread : threads) thread.join();
+}
+
+void Target::ObserveRouters() {
+  std::vector<std::thread> threads;
+  threads.reserve(routers_.size());
   for (Router& router : routers_) {
     threads.emplace_back([this, &router] {
       rpc::RouterClient client(router.address);
@@ -87,7 +157,7 @@ Result<const Replica*> Target::Leader(const std::string& shard) const {
   if (best == nullptr) {
     return Unavailable(
         Reason::kMissingMaster,
-        shard + " has no leader now; 'etalonctl status' shows which replicas answer");
+        shard + " has no leader; run 'etalonctl status' to see which replicas are reachable");
   }
   return best;
 }
@@ -98,7 +168,7 @@ Result<const Replica*> Target::Find(const std::string& name) const {
   }
   std::string names;
   for (const Replica& replica : replicas_) names += (names.empty() ? "" : ", ") + replica.name;
-  return NotFound("there is no replica '" + name + "'; there are " + names);
+  return NotFound("replica '" + name + "' does not exist; the replicas are " + names);
 }
 
 Result<std::uint64_t> Target::Uid(const std::string& shard) const {
@@ -108,7 +178,7 @@ Result<std::uint64_t> Target::Uid(const std::string& shard) const {
   }
   std::string names;
   for (const auto& name : Shards()) names += (names.empty() ? "" : ", ") + name;
-  return NotFound("there is no shard '" + shard + "' that answers; there are " + names,
+  return NotFound("shard '" + shard + "' does not exist or is unreachable; the shards are " + names,
                   Reason::kNoSuchReplicaset);
 }
 
@@ -128,14 +198,22 @@ Levels Target::levels() const {
     out.highest = std::max(out.highest, level);
     out.bucket_count = static_cast<std::uint32_t>(replica.info->modulus() >> level);
   }
+  if (out.bucket_count != 0) return out;
+  // Through a port-forward, only a router is reachable.
+  for (const Router& router : routers_) {
+    if (!router.info || router.info->bucket_count() == 0) continue;
+    out.bucket_count = router.info->bucket_count();
+    while ((std::uint64_t{out.bucket_count} << out.highest) < router.info->modulus()) ++out.highest;
+  }
   return out;
 }
 
 Result<BucketId> Target::Bucket(const std::string& text) const {
   const Levels all = levels();
   if (all.bucket_count == 0) {
-    return Unavailable(Reason::kUnreachableReplicaset,
-                       "no storage answers that could tell which buckets there are");
+    return Unavailable(
+        Reason::kUnreachableReplicaset,
+        "the bucket count is unknown, because no storage is reachable; check 'etalonctl status'");
   }
   return ParseBucket(text, all);
 }
@@ -149,8 +227,8 @@ rpc::RouterClient& Target::router() {
     auto it = std::find_if(routers_.begin(), routers_.end(),
                            [](const Router& r) { return r.info.has_value(); });
     if (it == routers_.end()) it = routers_.begin();
-    router_ =
-        std::make_unique<rpc::RouterClient>(it == routers_.end() ? "127.0.0.1:1" : it->address);
+    ETALON_CHECK(it != routers_.end(), "Connect must succeed before a router is used");
+    router_ = std::make_unique<rpc::RouterClient>(it->address);
   }
   return *router_;
 }

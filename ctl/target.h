@@ -39,8 +39,16 @@ class Target {
   // NOT_FOUND when DIR has no endpoints.json; the sentence says why, or how to start a collection.
   static Result<Target> Open(const std::string& data_dir, Duration timeout);
 
+  // Finds the storages through the routers at `addresses` (HOST:PORT). Has no data directory.
+  static Result<Target> OpenRouters(const std::vector<std::string>& addresses, Duration timeout);
+
   // Asks every process, at the same time.
   void Observe();
+  // Asks only the routers, because a client may be unable to reach the storages. UNAVAILABLE if the
+  // collection has none.
+  Status Connect();
+  // INVALID_ARGUMENT if there is no data directory, which `command` needs.
+  Status RequireDataDir(const std::string& command) const;
 
   const std::string& data_dir() const { return data_dir_; }
   const std::string& collection() const { return collection_; }  // its ID
@@ -62,11 +70,13 @@ class Target {
   std::uint64_t Parts(const v1::InfoResponse& info) const;
 
   rpc::StorageClient& storage(const Replica& replica);
-  rpc::RouterClient& router();  // of the first one that answers, else the first
+  rpc::RouterClient& router();  // after Connect: the first one that responds, else the first
   std::vector<std::string> router_addresses() const;
   Duration timeout() const { return timeout_; }
 
  private:
+  void ObserveRouters();
+
   std::string data_dir_;
   std::string collection_;
   Duration timeout_{};

@@ -18,6 +18,7 @@ endfunction()
 
 etalon_fuzz(NAME elements DEPS proto wire)
 etalon_fuzz(NAME http DEPS kube_http)
+etalon_fuzz(NAME import DEPS ctl_files)
 etalon_fuzz(NAME log DEPS log)
 etalon_fuzz(NAME entry DEPS bucket)
 etalon_fuzz(NAME manifest DEPS operator_manifest)

@@ -55,6 +55,7 @@ ARROWS = {
     "kube/informer": ["common", "env", "kube/api", "kube/objects", "kube/http/transport.h"],
     "kube/lease": ["common", "env", "kube/api", "kube/objects", "kube/http/transport.h"],
     "sidecar": ["common", "env", "proto", "rpc"],
+    "ctl/files": ["common", "env", "placement"],
     # What `plan` foretells follows from the planner's own rules.
     "ctl": ["common", "env", "placement", "proto", "rpc", "operator/manifest", "operator/plan"],
 }

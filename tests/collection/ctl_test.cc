@@ -78,7 +78,7 @@ TEST_F(Ctl, Records) {
   Expect({"insert", "accounts", "alice", "k", "v"}, 5, "KEY_EXISTS");
   Expect({"update", "accounts", "alice", "k", "v2"}, 0, "");
   Expect({"get", "accounts", "alice", "k", "--mode", "bro"}, 0, "v2");
-  Expect({"get", "accounts", "alice", "other"}, 3, "there is no record 'other'");
+  Expect({"get", "accounts", "alice", "other"}, 3, "record 'other' does not exist");
   Expect({"get", "accounts", "alice", "k", "--mode", "wo"}, 2, "--mode");
 
   // "a" in base64 is YQ==.
@@ -96,7 +96,7 @@ TEST_F(Ctl, Records) {
   Expect({"call", "delete", "alice", R"({"space": "accounts", "key": "YQ=="})"}, 0, "");
   Expect({"get", "accounts", "alice", "a"}, 3, "");
   Expect({"call", "drop", "alice", R"({"space": "accounts"})"}, 2, "UNKNOWN_FUNCTION");
-  Expect({"call", "get", "alice", "{"}, 2, "are not its JSON");
+  Expect({"call", "get", "alice", "{"}, 2, "are invalid");
 
   // Any bytes are a value.
   v1::PutArgs args;
@@ -132,8 +132,8 @@ TEST_F(Ctl, Buckets) {
   EXPECT_EQ(Json({"buckets", "--status", "PINNED"}).size(), 1u);
   EXPECT_EQ(Json({"bucket", bucket})[0].value("status", ""), "PINNED");
   Expect({"move", bucket, "shard-0"}, 5, "BUCKET_IS_PINNED");
-  Expect({"unpin", bucket}, 0, "not pinned any more");
-  Expect({"buckets", "--status", "PINNED"}, 0, "0 buckets in all");
+  Expect({"unpin", bucket}, 0, "unpinned");
+  Expect({"buckets", "--status", "PINNED"}, 0, "0 buckets in total");
   Expect({"bucket", "8"}, 2, "BUCKET_OUT_OF_RANGE");
 }
 
@@ -181,8 +181,8 @@ TEST_F(Ctl, WhatTheCollectionIsAndWouldBe) {
   Expect({"--timeout", "1", "status"}, 0, "t-shard-1-0");
   EXPECT_THAT(
       collection_.Ctl({"--timeout", "1", "status"}).text,
-      AllOf(HasSubstr("shard-1  NO LEADER"), HasSubstr("does not answer at"), HasSubstr("Paused")));
-  Expect({"--timeout", "1", "switchover", "shard-1"}, 4, "has no leader now");
+      AllOf(HasSubstr("shard-1  NO LEADER"), HasSubstr("is unreachable at"), HasSubstr("Paused")));
+  Expect({"--timeout", "1", "switchover", "shard-1"}, 4, "has no leader");
   collection_.Change([](Settings* s) { s->paused = false; });
   collection_.AwaitWhole();
 }
@@ -261,11 +261,11 @@ TEST_F(Ctl, StatusTellsWhatIsWaitedForAndWhatIsRefused) {
   collection_.Change([](Settings* s) { s->shards = 2; });
 
   collection_.Change([](Settings* s) { s->more = "  shardNumber: 3\n"; });
-  collection_.Await("the fault is told", [&] { return says("! the manifest is refused"); });
+  collection_.Await("the fault is told", [&] { return says("! the manifest was rejected"); });
   EXPECT_TRUE(says("shardNumber")) << collection_.Ctl({"status"}).text;
   EXPECT_THAT(Json({"status"}).at("manifestErrors").dump(), HasSubstr("shardNumber"));
   collection_.Change([](Settings* s) { s->more = ""; });
-  collection_.Await("the fault is forgotten", [&] { return !says("! the manifest is refused"); });
+  collection_.Await("the fault is forgotten", [&] { return !says("! the manifest was rejected"); });
 }
 
 // As many buckets as shards: to have more shards, buckets are divided.
@@ -298,11 +298,11 @@ TEST_F(CtlAboveLevelZero, BucketsAreNamedWithTheirLevelOrWithout) {
               1)
         << rows.dump();
     Expect({"move", bucket, home == "shard-0" ? "shard-1" : "shard-0"}, 5, "BUCKET_IS_PINNED");
-    Expect({"unpin", bucket}, 0, "bucket " + name + " is not pinned any more");
+    Expect({"unpin", bucket}, 0, "bucket " + name + " is unpinned");
   }
   Expect({"put", "accounts", "bucket:" + name, "k", "v"}, 0, "");
   Expect({"scan", "accounts", "bucket:" + number}, 0, "accounts  k    v");
-  Expect({"pin", "1/0"}, 2, "is divided into 1/1, 3/1: name one of them");
+  Expect({"pin", "1/0"}, 2, "is split into 1/1, 3/1; use one of them");
   Expect({"bucket", "4"}, 2, "BUCKET_OUT_OF_RANGE");
 }
 
@@ -332,10 +332,10 @@ TEST_F(Ctl, ImportShowsItsProgressOnATerminalOnly) {
   const std::string path = Import(lines);
   const auto quiet = collection_.Ctl({"import", path});
   EXPECT_EQ(quiet.code, 0) << quiet.text;
-  EXPECT_THAT(quiet.text, AllOf(HasSubstr("1700 records are in"), Not(HasSubstr("["))));
+  EXPECT_THAT(quiet.text, AllOf(HasSubstr("Imported 1700 records"), Not(HasSubstr("["))));
   const auto shown = collection_.CtlOnTerminal({"import", path});
   EXPECT_EQ(shown.code, 0) << shown.text;
-  EXPECT_THAT(shown.text, HasSubstr("1700 records are in"));
+  EXPECT_THAT(shown.text, HasSubstr("Imported 1700 records"));
   // A bar that grows.
   std::size_t before = 0;
   for (const char* count : {"] 500", "] 1000", "] 1500"}) {
@@ -355,12 +355,12 @@ TEST_F(Ctl, ImportShowsItsProgressOnATerminalOnly) {
 TEST_F(Ctl, ImportNamesTheLineThatIsWrong) {
   const std::string good = Line("a", "k", "v");
   for (const auto& [bad, says] : std::vector<std::pair<std::string, std::string>>{
-           {"{", "expected {"},
-           {"[1]", "expected {"},
+           {"{", "invalid JSON"},
+           {"[1]", "expected a JSON object"},
            {R"({"shardKey": "a", "space": "accounts", "key": "k"})", "expected {"},
            {R"({"shardKey": [], "space": "accounts", "key": "k", "value": 1})", "shardKey must be"},
            {R"({"shardKey": 9223372036854775808, "space": "accounts", "key": "k", "value": 1})",
-            "shardKey is no Int64"},
+            "range of Int64"},
            {R"({"shardKey": 7, "space": "accounts", "key": "k", "value": 1})", "String"},
            {R"({"shardKey": "a", "space": "nowhere", "key": "k", "value": 1})", "nowhere"},
            {Line("a", "k", std::string((1u << 20) + 1, 'x')), "over the limit"}}) {
@@ -370,7 +370,7 @@ TEST_F(Ctl, ImportNamesTheLineThatIsWrong) {
     EXPECT_THAT(output.text, AllOf(HasSubstr(path + ":3: "), HasSubstr(says)));
   }
   Expect({"import", collection_.dir() + "/none"}, 3, "cannot be read");
-  Expect({"import", Import({})}, 0, "0 records are in");
+  Expect({"import", Import({})}, 0, "Imported 0 records");
 }
 
 // More than fits into what waits for a router.
@@ -378,7 +378,7 @@ TEST_F(Ctl, ImportOfLargeRecordsWaitsForTheRouter) {
   std::vector<std::string> lines;
   for (int i = 0; i < 150; ++i)
     lines.push_back(Line("large", "k" + std::to_string(i), std::string(400'000, 'x')));
-  Expect({"import", Import(lines)}, 0, "150 records are in");
+  Expect({"import", Import(lines)}, 0, "Imported 150 records");
 }
 
 // New shards come with a new topology, for which every router is started again.
@@ -409,7 +409,7 @@ TEST_F(Ctl, ImportGoesOnWhileRoutersAreStartedAgain) {
   lines.close();
   import.join();
   EXPECT_EQ(output.code, 0) << output.text;
-  EXPECT_THAT(output.text, HasSubstr(std::to_string(written) + " records are in"));
+  EXPECT_THAT(output.text, HasSubstr("Imported " + std::to_string(written) + " records"));
   EXPECT_EQ(Json({"scan", "accounts", "customer-7", "--limit", "100000"}).size(),
             static_cast<std::size_t>(written / 50));
 }

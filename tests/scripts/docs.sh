@@ -9,8 +9,8 @@ trap 'for job in $(jobs -p); do kill -TERM "$job"; wait "$job"; done 2>/dev/null
 failed=0
 fail() { echo "FAILED $*"; failed=1; }
 
-# block PAGE NAME: the code block that follows the marker "<!-- test: NAME -->".
-block() { sed -n "/^<!-- test: $2 -->\$/,/^\`\`\`\$/p" "$root/$1" | sed '1,2d;$d'; }
+# block PAGE NAME: the code blocks that follow the marker "<!-- test: NAME -->".
+block() { sed -n "/^<!-- test: $2 -->\$/,/^\`\`\`\$/p" "$root/$1" | grep -v -e '^```' -e '^<!-- test: '; }
 # code LANGUAGE PAGE: all code blocks in that language.
 code() { sed -n "/^\`\`\`$1\$/,/^\`\`\`\$/p" "$root/$2" | grep -v '^```'; }
 
@@ -36,6 +36,10 @@ for page in connecting operations transactions scans read-modes retries; do
   code python "docs/develop/$page.md" || fail "docs/develop/$page.md has no example" >&2
 done >develop.py
 /usr/bin/python3 develop.py || fail "the examples of docs/develop/"
+
+bash -e -c "$(block docs/start/local.md dry-run)" | grep -q 'is valid' || fail "the dry run of docs/start/local.md"
+bash -e -c "$(block docs/reference/etalonctl.md binary)" | grep -q valueBase64 || fail "the example of docs/reference/etalonctl.md"
+bash -e -c "$(block docs/operate/import-export.md import)" >import.out && grep -q '^Exported ' import.out || fail "the examples of docs/operate/import-export.md"
 
 ctl() { "$bin/etalonctl" "$@"; }
 [ "$(ctl get orders alice order-1)" = '{"amount": 10}' ] || fail "etalonctl get"

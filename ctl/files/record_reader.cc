@@ -1,0 +1,191 @@
+#include "ctl/files/record_reader.h"
+
+#include <absl/strings/ascii.h>
+#include <absl/strings/escaping.h>
+#include <fmt/format.h>
+
+#include <charconv>
+#include <string_view>
+
+#include "common/text/utf8.h"
+#include "ctl/files/csv_reader.h"
+#include "ctl/files/json_reader.h"
+
+namespace etalon::ctl {
+namespace {
+
+using placement::KeyType;
+
+template <class Integer>
+std::optional<Integer> ParseWhole(const std::string& text) {
+  Integer value = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
+  return value;
+}
+
+bool IsStringOrInteger(const Field& field) {
+  return field.is_string || field.text.find_first_not_of("-0123456789") == std::string::npos;
+}
+
+Status WrongType(const std::string& name, const char* expected, const Field& field) {
+  return InvalidArgument(fmt::format("{} must be {}, but it is {}{}", name, expected,
+                                     field.is_string ? "the string " : "",
+                                     text::Printable(field.text)));
+}
+
+Result<ShardKey> Int64Key(const std::string& name, const Field& field) {
+  if (const auto number = ParseWhole<std::int64_t>(field.text)) return ShardKey(*number);
+  return WrongType(name, "an integer in the range of Int64", field);
+}
+
+// The bytes of envelope field `name`. NAMEBase64 takes precedence, because `-o json` prints both.
+Result<std::string> TakeBytes(Document* envelope, const std::string& name, bool any_type) {
+  if (const auto it = envelope->fields.find(name + "Base64"); it != envelope->fields.end()) {
+    std::string bytes;
+    if (it->second.is_string && absl::Base64Unescape(it->second.text, &bytes)) return bytes;
+    return WrongType(it->first, "a base64 string", it->second);
+  }
+  const auto it = envelope->fields.find(name);
+  if (it == envelope->fields.end()) {
+    return InvalidArgument(fmt::format(
+        R"(the object has no field '{}': expected {{"shardKey": ..., "space": "...", "key": "...", )"
+        R"("value": ...}}; to import plain documents, pass --space and --key-field)",
+        name));
+  }
+  if (!any_type && !it->second.is_string) return WrongType(name, "a string", it->second);
+  return std::move(it->second.text);
+}
+
+Result<ShardKey> EnvelopeShardKey(Document* envelope, std::optional<KeyType> type) {
+  const auto& fields = envelope->fields;
+  const auto key = fields.find("shardKey");
+  const bool binary = fields.contains("shardKeyBase64");
+  const bool absent = key == fields.end() || (!key->second.is_string && key->second.text == "null");
+  if (const auto it = fields.find("routingValue"); it != fields.end() && absent && !binary) {
+    const auto value = ParseWhole<std::uint64_t>(it->second.text);
+    if (!value) return WrongType(it->first, "a non-negative integer", it->second);
+    return ShardKey(RoutingValue(*value));
+  }
+  if (binary || key == fields.end() || key->second.is_string) {
+    ETALON_ASSIGN_OR_RETURN(std::string bytes, TakeBytes(envelope, "shardKey", false));
+    if (type != KeyType::kInt64) return ShardKey(std::move(bytes));
+    return WrongType("shardKey", "a number, because shardBy.type is Int64", {true, bytes});
+  }
+  if (!IsStringOrInteger(key->second))
+    return WrongType(key->first, "a string or an integer", key->second);
+  ETALON_ASSIGN_OR_RETURN(ShardKey number, Int64Key(key->first, key->second));
+  if (type != KeyType::kString) return number;
+  return WrongType(key->first, "a string, because shardBy.type is String", key->second);
+}
+
+Result<Record> FromEnvelope(Document* envelope, const ReadOptions& options) {
+  Record record;
+  ETALON_ASSIGN_OR_RETURN(record.shard_key, EnvelopeShardKey(envelope, options.key_type));
+  ETALON_ASSIGN_OR_RETURN(record.space, TakeBytes(envelope, "space", false));
+  ETALON_ASSIGN_OR_RETURN(record.key, TakeBytes(envelope, "key", false));
+  ETALON_ASSIGN_OR_RETURN(record.value, TakeBytes(envelope, "value", true));
+  return record;
+}
+
+// Other numbers are rejected, because 12, 12.0 and 1.2e1 would silently be three keys.
+Result<Field> KeyField(const Document& document, const std::string& name, const char* role) {
+  const auto it = document.fields.find(name);
+  if (it == document.fields.end())
+    return InvalidArgument(fmt::format("the document has no top-level field '{}' {}", name, role));
+  if (!IsStringOrInteger(it->second))
+    return WrongType("field '" + name + "'", "a string or an integer", it->second);
+  return it->second;
+}
+
+Result<Record> FromDocument(Document* document, const ReadOptions& options) {
+  ETALON_ASSIGN_OR_RETURN(Field key, KeyField(*document, options.key_field, "for the record key"));
+  ETALON_ASSIGN_OR_RETURN(const Field shard_key,
+                          KeyField(*document, options.shard_key_field,
+                                   "for the sharding key; --shard-key-field selects another one"));
+  Record record{shard_key.text, options.space, std::move(key.text), std::move(document->source)};
+  if (options.key_type == KeyType::kInt64) {
+    ETALON_ASSIGN_OR_RETURN(record.shard_key,
+                            Int64Key("field '" + options.shard_key_field + "'", shard_key));
+  }
+  return record;
+}
+
+Status CheckSize(const char* what, const std::string& bytes, std::size_t limit) {
+  if (bytes.size() <= limit) return OkStatus();
+  return InvalidArgument(
+      fmt::format("the {} of {} bytes is over the limit of {}", what, bytes.size(), limit),
+      Reason::kTooLarge);
+}
+
+Result<Record> CheckedRecord(Document* document, const ReadOptions& options) {
+  ETALON_ASSIGN_OR_RETURN(Record record, options.key_field.empty()
+                                             ? FromEnvelope(document, options)
+                                             : FromDocument(document, options));
+  if (const auto* bytes = std::get_if<std::string>(&record.shard_key))
+    ETALON_RETURN_IF_ERROR(CheckSize("sharding key", *bytes, kMaxShardKeyBytes));
+  ETALON_RETURN_IF_ERROR(CheckSize("key", record.key, kMaxRecordKeyBytes));
+  ETALON_RETURN_IF_ERROR(CheckSize("value", record.value, kMaxRecordValueBytes));
+  if (options.spaces) ETALON_RETURN_IF_ERROR(CheckSpace(*options.spaces, record.space));
+  return record;
+}
+
+// The content decides where it can, because extensions are often wrong or absent.
+FileFormat DetectFormat(text::TextReader* input, const ReadOptions& options) {
+  std::string name = absl::AsciiStrToLower(input->name());
+  if (name.ends_with(".gz")) name.resize(name.size() - 3);
+  const bool named_csv = name.ends_with(".csv") || name.ends_with(".tsv");
+  // Leading tabs and spaces may belong to the first cells of a CSV header, so they stay.
+  std::size_t first = 0;
+  while (first < text::kChunkBytes && input->Peek(first + 1).size() > first &&
+         absl::ascii_isspace(static_cast<unsigned char>(input->Peek()[first]))) {
+    ++first;
+  }
+  const std::string_view start = input->Peek().substr(first);
+  if (start.empty() || start.starts_with('{')) return FileFormat::kJson;
+  if (named_csv) return FileFormat::kCsv;
+  const bool named_json =
+      name.ends_with(".json") || name.ends_with(".jsonl") || name.ends_with(".ndjson");
+  return start.starts_with('[') || named_json || options.key_field.empty() ? FileFormat::kJson
+                                                                           : FileFormat::kCsv;
+}
+
+}  // namespace
+
+Status CheckSpace(const std::set<std::string>& spaces, const std::string& space) {
+  if (spaces.contains(space)) return OkStatus();
+  return InvalidArgument(
+      fmt::format("space '{}' does not exist; spec.spaces declares: {}", text::Printable(space),
+                  text::Printable(fmt::to_string(fmt::join(spaces, ", ")), 200)),
+      Reason::kUnknownSpace);
+}
+
+Result<RecordReader> RecordReader::Open(text::TextReader* input, ReadOptions options) {
+  const bool envelopes = options.key_field.empty();
+  std::set<std::string> fields = {options.key_field, options.shard_key_field};
+  if (envelopes) {
+    fields = {"shardKey", "shardKeyBase64", "routingValue", "space",      "spaceBase64",
+              "key",      "keyBase64",      "value",        "valueBase64"};
+  }
+  if (options.format == FileFormat::kDetect) options.format = DetectFormat(input, options);
+  std::unique_ptr<DocumentReader> documents;
+  if (options.format == FileFormat::kJson) {
+    documents = std::make_unique<JsonReader>(input, std::move(fields));
+  } else if (envelopes) {
+    return input->Error(1, "a CSV file needs --space and --key-field");
+  } else {
+    ETALON_ASSIGN_OR_RETURN(documents, OpenCsv(input, fields, options.keep_spaces));
+  }
+  return RecordReader(input->name(), std::move(options), std::move(documents));
+}
+
+Result<std::optional<Record>> RecordReader::Next() {
+  ETALON_ASSIGN_OR_RETURN(std::optional<Document> document, documents_->Next());
+  if (!document) return std::optional<Record>();
+  line_ = document->line;
+  auto record = CheckedRecord(&*document, options_);
+  if (!record.ok()) return text::FileError(name_, line_, record.status());
+  return std::optional<Record>(*std::move(record));
+}
+
+}  // namespace etalon::ctl

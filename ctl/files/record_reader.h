@@ -1,0 +1,60 @@
+// Reads the records of an import file, in constant memory.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "common/status.h"
+#include "common/text/text_reader.h"
+#include "ctl/files/document.h"
+#include "ctl/files/record.h"
+#include "placement/hash.h"
+
+namespace etalon::ctl {
+
+enum class FileFormat : std::uint8_t { kDetect, kJson, kCsv };
+
+struct ReadOptions {
+  // If key_field is empty, the file holds envelopes (see EnvelopeLine). Otherwise it holds plain
+  // documents, each of which is stored whole in `space` under the value of that field.
+  std::string key_field = {};
+  std::string shard_key_field = {};
+  std::string space = {};
+
+  FileFormat format = FileFormat::kDetect;
+  bool keep_spaces = false;  // see OpenCsv
+
+  // What is known of the collection. Records that it would reject are errors.
+  std::optional<placement::KeyType> key_type = {};
+  std::optional<std::set<std::string>> spaces = {};
+};
+
+// INVALID_ARGUMENT, with the declared names, unless `space` is one of `spaces`.
+Status CheckSpace(const std::set<std::string>& spaces, const std::string& space);
+
+// All failures are FileErrors and end the reading.
+class RecordReader {
+ public:
+  // `input` must outlive the reader.
+  static Result<RecordReader> Open(text::TextReader* input, ReadOptions options);
+
+  // Returns nullopt at the end of the file.
+  Result<std::optional<Record>> Next();
+  // Where the last record starts.
+  std::uint64_t line() const { return line_; }
+
+ private:
+  RecordReader(std::string name, ReadOptions options, std::unique_ptr<DocumentReader> documents)
+      : name_(std::move(name)), options_(std::move(options)), documents_(std::move(documents)) {}
+
+  std::string name_;
+  ReadOptions options_;
+  std::unique_ptr<DocumentReader> documents_;
+  std::uint64_t line_ = 0;
+};
+
+}  // namespace etalon::ctl

@@ -1,0 +1,30 @@
+// What import and export need to know about a collection.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <set>
+#include <string>
+
+#include "common/status.h"
+#include "ctl/target.h"
+#include "placement/hash.h"
+
+namespace etalon::ctl {
+
+// The deadline of each call, retries included. A router restart or an election takes less.
+inline constexpr std::chrono::seconds kBulkDeadline{30};
+
+struct Schema {
+  std::uint32_t bucket_count = 0;
+  std::string shard_key_field;
+  placement::KeyType key_type = placement::KeyType::kString;
+  placement::HashFunction hash = placement::HashFunction::kMurmur3;
+  std::set<std::string> spaces;
+};
+
+// Asks the routers and takes the newest topology. Retries for the target's timeout while none is
+// ready. UNIMPLEMENTED if a router is too old to report it.
+Result<Schema> FetchSchema(Target& target);
+
+}  // namespace etalon::ctl

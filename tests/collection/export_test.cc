@@ -1,0 +1,182 @@
+// Data goes into and out of a real collection unchanged: import, export, put and scan.
+#include <fmt/format.h>
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <sys/stat.h>
+
+#include <array>
+#include <filesystem>
+#include <fstream>
+#include <nlohmann/json.hpp>
+#include <set>
+#include <sstream>
+#include <thread>
+
+#include "tests/collection/calls.h"
+#include "tests/collection/collection.h"
+
+namespace etalon::e2e {
+namespace {
+
+using namespace std::string_literals;
+
+std::multiset<std::string> LinesOf(const std::string& text) {
+  std::multiset<std::string> lines;
+  std::istringstream in(text);
+  for (std::string line; std::getline(in, line);) lines.insert(line);
+  return lines;
+}
+
+std::string Succeed(const Collection& collection, const std::vector<std::string>& arguments) {
+  const auto output = collection.Ctl(arguments);
+  EXPECT_EQ(output.code, 0) << arguments[0] << ": " << output.text;
+  return output.text;
+}
+
+class ImportExport : public ::testing::Test {
+ protected:
+  void SetUp() override { ASSERT_NO_FATAL_FAILURE(collection_.Start()); }
+
+  std::string Path(const std::string& name) const { return collection_.dir() + "/" + name; }
+  std::string File(const std::string& name, const std::string& bytes) const {
+    std::ofstream(Path(name), std::ios::binary) << bytes;
+    return Path(name);
+  }
+  std::string Run(const std::vector<std::string>& arguments) const {
+    return Succeed(collection_, arguments);
+  }
+  std::multiset<std::string> Exported() const {
+    Run({"export", Path("exported")});
+    return LinesOf(ReadText(Path("exported")));
+  }
+
+  Collection collection_{Settings{.replicas = 1, .buckets = 2, .rebalance = true}};
+};
+
+std::string AccountLine(int number, const std::string& value) {
+  return fmt::format(R"({{"shardKey":"c{}","space":"accounts","key":"{}","value":"{}"}})",
+                     number % 50, number, value) +
+         "\n";
+}
+
+TEST_F(ImportExport, TheLastLineOfAKeyWinsAndValuesKeepTheirBytes) {
+  std::string file;
+  std::string last;
+  for (int i = 0; i < 500; ++i) {
+    file += AccountLine(i, "first") + AccountLine(i, "second") + AccountLine(i, "last");
+    last += AccountLine(i, "last");
+  }
+  EXPECT_EQ(Run({"import", "--dry-run", File("in", file)}),
+            "Checked 1500 records; nothing was written.\n");
+  EXPECT_THAT(Exported(), testing::IsEmpty());
+  EXPECT_EQ(Run({"import", Path("in")}), "Imported 1500 records.\n");
+  EXPECT_EQ(Exported(), LinesOf(last));
+
+  const std::string document =
+      R"({"z": 123456789012345678901234, "id": 1, "customer": "a", "b": 1.10})";
+  for (const std::string& path :
+       {File("in.jsonl", document + "\r\n\r\n"), File("in.csv", "id;customer\r\n2;a\r\n")})
+    Run({"import", "--space", "customers", "--key-field", "id", path});
+  EXPECT_EQ(Run({"get", "customers", "a", "1", "--raw"}), document);
+  EXPECT_EQ(Run({"get", "customers", "a", "2", "--raw"}), R"({"id":"2","customer":"a"})");
+  EXPECT_EQ(LinesOf(Run({"export", "--space", "customers"})).size(), 3u) << "two and the summary";
+
+  const auto invalid = collection_.Ctl({"import", "--dry-run", File("bad", last + document)});
+  EXPECT_EQ(invalid.code, 2);
+  EXPECT_THAT(invalid.text, testing::StartsWith(Path("bad") + ":501: the object has no field"));
+}
+
+TEST_F(ImportExport, EveryRecordIsReproducedInAnotherCollection) {
+  const std::vector<std::array<std::string, 3>> records = {
+      {"", "", ""},
+      {"plumless", "profile", R"("a JSON string")"},
+      {"buckeroo", "profile", " {\"a\": 1.10}\r\n"},
+      {"\xff\0"s, "\0\xfe"s, "\xED\xA0\x80"},
+      {std::string(kMiB, '\1'), std::string(4096, '\xff'), std::string(kMiB, '\0')}};
+  for (const auto& [customer, key, value] : records) {
+    const auto call = WriteCall("put", customer, "accounts", key, value);
+    ASSERT_TRUE(collection_.router().Call(call, kCallDeadline).ok());
+  }
+  v1::ClientCall keyless = WriteCall("put", "", "customers", "old", "keyless");
+  keyless.mutable_target()->set_routing_value(4'000'000'001);
+  ASSERT_TRUE(collection_.router().Call(keyless, kCallDeadline).ok());
+  EXPECT_EQ(Run({"export", Path("all.gz")}), "Exported 6 records.\n");
+
+  // Ctl passes the data directory of the first collection, and --router takes precedence.
+  Collection copy(Settings{.replicas = 1, .routers = 1, .buckets = 3});
+  ASSERT_NO_FATAL_FAILURE(copy.Start());
+  const std::string router = copy.routers().at(0).address;
+  Run({"--router", router, "import", Path("all.gz")});
+  for (const auto& [customer, key, value] : records) {
+    const auto read =
+        ReadGet(copy.router().Call(GetCall(customer, "accounts", key), kCallDeadline));
+    ASSERT_TRUE(read.ok()) << read.status().ToString();
+    EXPECT_TRUE(*read == value) << key.substr(0, 20);
+  }
+  Succeed(copy, {"export", Path("copy")});
+  const auto lines = LinesOf(ReadText(Path("copy")));
+  EXPECT_TRUE(lines == Exported());
+  EXPECT_EQ(lines.count(
+                R"({"routingValue":4000000001,"space":"customers","key":"old","value":"keyless"})"),
+            1u);
+  EXPECT_THAT(Run({"--router", router, "shards"}), testing::HasSubstr("t-shard-0-0"));
+  EXPECT_EQ(collection_.Ctl({"--router", router, "scale", "2"}).code, 2);
+  EXPECT_EQ(collection_.Ctl({"--router", "no-port", "status"}).code, 2);
+
+  EXPECT_EQ(collection_.Ctl({"export", "--space", "nowhere", Path("failed")}).code, 2);
+  EXPECT_FALSE(std::filesystem::exists(Path("failed")));
+}
+
+// The export writes into a pipe, so the test can hold it in the middle of both buckets.
+TEST_F(ImportExport, ExportReturnsEveryRecordOnceWhileTheCollectionReshards) {
+  std::string file;
+  for (int i = 0; i < 2000; ++i) file += AccountLine(i, std::string(6000, 'x'));
+  Run({"import", File("in", file)});
+  ASSERT_EQ(::mkfifo(Path("pipe").c_str(), 0600), 0);
+  std::thread exporter([&] { Run({"export", Path("pipe")}); });
+  std::ifstream pipe(Path("pipe"));
+  std::string exported;
+  const auto read = [&](int lines) {
+    for (std::string line; lines-- > 0 && std::getline(pipe, line);) exported += line + "\n";
+  };
+  read(1);
+  // More shards than buckets: the modulus doubles, buckets move and the routers restart.
+  collection_.Change([](Settings* s) { s->shards = 3; });
+  collection_.Await("three shards", [&] {
+    if (exported.size() < file.size() / 3) read(5);
+    return collection_.storages().size() == 3 && collection_.Conditions()["Ready"].status == "True";
+  });
+  read(1'000'000);
+  exporter.join();
+  EXPECT_EQ(LinesOf(exported).size(), 2000u);
+  EXPECT_TRUE(LinesOf(exported) == LinesOf(file));
+}
+
+TEST_F(ImportExport, PutGetAndScanHandleBinaryValues) {
+  const std::string bytes = "\xff\xfe\0\r\n"s;
+  Run({"put", "accounts", "alice", "a", "--file", File("value", bytes)});
+  Run({"put", "accounts", "alice", "b", "-"});
+  EXPECT_EQ(Run({"get", "accounts", "alice", "a", "--raw"}), bytes);
+  EXPECT_EQ(Run({"get", "accounts", "alice", "b", "--raw"}), "-");
+  EXPECT_EQ(collection_.Ctl({"put", "accounts", "alice", "c"}).code, 2);
+  EXPECT_EQ(collection_.Ctl({"put", "accounts", "alice", "c", "--file", "/dev/zero"}).code, 2);
+
+  const auto json = [&](std::vector<std::string> arguments) {
+    arguments.insert(arguments.end(), {"-o", "json"});
+    return nlohmann::json::parse(Run(arguments));
+  };
+  EXPECT_EQ(json({"get", "accounts", "alice", "a"}).at("valueBase64"), "//4ADQo=");
+  const auto first = json({"scan", "accounts", "alice", "--limit", "1"}).at(0);
+  EXPECT_EQ(first.at("keyBase64"), "YQ==");
+  EXPECT_EQ(first.at("truncated"), true);
+  EXPECT_THAT(Run({"scan", "accounts", "alice", "--limit", "1"}),
+              testing::HasSubstr("Stopped at the limit of 1 record"));
+  EXPECT_THAT(Run({"scan", "accounts", "alice", "--limit", "2"}),
+              testing::Not(testing::HasSubstr("Stopped")));
+  const std::string bucket = "bucket:" + json({"route", "alice"}).at(0).at("bucket").dump();
+  EXPECT_THAT(Run({"scan", "accounts", bucket}),
+              testing::HasSubstr(R"(alice      accounts  a    \xff\xfe\x00\x0d\x0a)"));
+}
+
+}  // namespace
+}  // namespace etalon::e2e
