@@ -1,15 +1,20 @@
 etalon_library(
   NAME storage_node
   SOURCES node/admin.cc node/alerts.cc node/calls.cc node/feed_publisher.cc node/identity.cc node/map_runs.cc
-          node/node.cc node/peers.cc node/replies.cc node/scan_pages.cc node/scans.cc node/shard.cc node/shard_machines.cc
-          node/shard_disk.cc node/shard_observation.cc node/snapshot_io.cc
+          node/node.cc node/peers.cc node/replies.cc node/scan_pages.cc node/scans.cc node/shard.cc node/snapshot_io.cc
+          node/bootstrap.cc node/checkpointer.cc node/disk_policy.cc node/forced_recovery.cc node/peer_liveness.cc
+          node/replica_files.cc node/resharding.cc
   HEADERS node/admin.h node/alerts.h node/calls.h node/feed_publisher.h node/freshness.h node/identity.h node/map_runs.h node/node.h
           node/options.h node/peers.h node/proposals.h node/replies.h node/scan_pages.h node/scans.h node/shard.h node/snapshot_io.h
           node/stats.h
+          node/bootstrap.h node/checkpointer.h node/disk_policy.h node/forced_recovery.h node/peer_liveness.h
+          node/replica_files.h node/resharding.h
   DEPS common env wire placement log consensus replica store bucket transfer balance
   TESTS node/alerts_test.cc node/calls_test.cc node/feed_publisher_test.cc node/freshness_test.cc node/identity_test.cc
         node/map_runs_test.cc node/peers_test.cc node/replies_test.cc node/request_bound_test.cc node/scan_pages_test.cc
         node/scans_test.cc node/snapshot_io_test.cc node/testing/call_world.h
+        node/bootstrap_test.cc node/checkpointer_test.cc node/disk_policy_test.cc node/forced_recovery_test.cc
+        node/peer_liveness_test.cc node/resharding_test.cc node/testing/files_world.h node/testing/log_events.h
   TEST_DEPS sim_world)
 target_compile_definitions(etalon_storage_node PRIVATE ETALON_VERSION="${PROJECT_VERSION}")
 

@@ -98,16 +98,16 @@ void Admin::Handle(const v1::AdminRequest& request, Done done) {
       control.mutable_pin()->set_unpin(request.pin().unpin());
       return Change(std::move(control), std::move(done));
     case v1::AdminRequest::kSend:
-      return shard_.StartMove(request.send(),
-                              [done = std::move(done)](Result<TransferId> id) mutable {
-                                if (!id.ok()) return done(AdminFailure(id.status()));
-                                v1::AdminResponse out;
-                                *out.mutable_send()->mutable_id() = ToProto(*id);
-                                done(std::move(out));
-                              });
+      return shard_.resharding().StartMove(request.send(),
+                                           [done = std::move(done)](Result<TransferId> id) mutable {
+                                             if (!id.ok()) return done(AdminFailure(id.status()));
+                                             v1::AdminResponse out;
+                                             *out.mutable_send()->mutable_id() = ToProto(*id);
+                                             done(std::move(out));
+                                           });
     case v1::AdminRequest::kRebalancerState: {
       v1::AdminResponse out;
-      *out.mutable_rebalancer_state() = shard_.RebalancerState();
+      *out.mutable_rebalancer_state() = shard_.resharding().RebalancerState();
       return done(std::move(out));
     }
     case v1::AdminRequest::kCheckpoint:
@@ -166,7 +166,7 @@ void Admin::Release(const v1::ReleaseQuarantineRequest& request, Done done) {
   const bool sent = row && row->status == bucket::RowStatus::kSent;
   if (sent || (row && row->status == bucket::RowStatus::kReceiving)) {
     // What the protocol can still end is not taken from it.
-    if (!shard_.NeedsDecision(row->transfer)) {
+    if (!shard_.resharding().NeedsDecision(row->transfer)) {
       return done(AdminFailure(FailedPrecondition(
           Reason::kTransferPending,
           "transfer " + ToString(row->transfer) +
@@ -353,8 +353,8 @@ v1::InfoResponse Admin::Info() const {
   out.set_level(state.level());
   out.set_modulus(state.modulus());
   *out.mutable_buckets() = state.counts();
-  if (auto etalon = shard_.etalon()) out.set_etalon(*etalon);
-  if (auto disbalance = shard_.disbalance()) out.set_disbalance(*disbalance);
+  if (auto etalon = shard_.resharding().etalon()) out.set_etalon(*etalon);
+  if (auto disbalance = shard_.resharding().disbalance()) out.set_disbalance(*disbalance);
   out.set_collection_name(state.topology().collection_name());
   out.set_topology_version(state.topology().version());
   out.set_settings_version(state.settings().version());
@@ -377,11 +377,12 @@ v1::InfoResponse Admin::Info() const {
       p.set_recent(true);
     } else if (auto progress = shard_.replica().GetProgress(MemberId(member.member()))) {
       p.set_match_index(progress->matched.value());
-      p.set_recent(shard_.heard_lately(MemberId(member.member())));
-      p.set_lag_millis(Millis(shard_.lag_of(MemberId(member.member()))));
+      p.set_recent(shard_.liveness().IsAlive(MemberId(member.member()), env_.clock.Now()));
+      p.set_lag_millis(
+          Millis(shard_.liveness().LagOf(MemberId(member.member()), env_.clock.Now())));
     }
   }
-  for (auto& transfer : shard_.Transfers()) *out.add_transfers() = std::move(transfer);
+  for (auto& transfer : shard_.resharding().Transfers()) *out.add_transfers() = std::move(transfer);
   for (const auto& [name, task] : state.splits()) *out.add_splits() = bucket::ToProto(task);
   const auto data = store::DataRange();
   out.set_store_bytes(shard_.store().ApproximateBytes(data.begin, data.end));

@@ -1,4 +1,4 @@
-// One storage process without gRPC: identity, forming, the shard's replica, and what other nodes
+// One storage process without gRPC: identity, the shard's replica, and what other nodes
 // ask of it.
 //
 // Threads: everything on env.core. A crash is the destruction of the node; destructors write
@@ -15,15 +15,18 @@
 #include "env/env.h"
 #include "etalon/v1/peer.pb.h"
 #include "storage/node/admin.h"
+#include "storage/node/bootstrap.h"
+#include "storage/node/forced_recovery.h"
 #include "storage/node/identity.h"
 #include "storage/node/options.h"
+#include "storage/node/replica_files.h"
 #include "storage/node/replies.h"
 #include "storage/node/shard.h"
 #include "storage/node/stats.h"
 
 namespace etalon::storage {
 
-class Node final : private Shard::Host {
+class Node final : private Shard::Host, private ReplicaFiles::User {
  public:
   // `stores` is not opened yet: the node does that. `fatal` is called once when the node cannot go
   // on; the process must end then, and start again only if the status says so.
@@ -52,16 +55,13 @@ class Node final : private Shard::Host {
   bool MayReply(const NodeName& to) const override { return !replies_.Enough(to); }
   void Fatal(const Status& status) override;
 
-  Status OpenShard();
-  Status OpenLog();
-  // By the log that was just opened: a form begins it, with its own first record. Any other one is
-  // of a replica that the others reached before, being formed already: they send it their state.
-  bool IsToForm() const;
-  void FinishForm(const v1::FormRequest& form, UniqueFunction<void(Status)> done);
-  void ActivateForm(const v1::FormRequest& form, UniqueFunction<void(Status)> done);
-  void Form(const v1::FormRequest& request, UniqueFunction<void(Status)> done);
-  void Recover(const v1::RecoverRequest& request, UniqueFunction<void(Status)> done);
-  void ReplaceHardState(const consensus::HardState& hard_state, UniqueFunction<void(Status)> done);
+  // ReplicaFiles::User, besides Fatal
+  void StopShard() override;
+  Status StartShard() override;
+
+  bool Busy() const { return bootstrap_.running() || recovery_.running(); }
+  void Form(const v1::FormRequest& request, Bootstrap::Done done);
+  void Recover(const v1::RecoverRequest& request, ForcedRecovery::Done done);
 
   void OnAdmin(const NodeName& from, const v1::AdminCall& call);
   void OnCalls(const NodeName& from, std::string_view bytes);
@@ -75,16 +75,15 @@ class Node final : private Shard::Host {
 
   Env env_;
   const NodeOptions options_;
-  store::StoreFactory& factory_;
   UniqueFunction<void(const Status&)> fatal_;
   Identity identity_;
   Stats stats_;
   SteadyTime started_;
   bool ended_ = false;
-  bool busy_ = false;  // a Form or Recover runs
 
-  std::unique_ptr<store::StoreSet> stores_;
-  std::unique_ptr<log::SegmentedLog> log_;
+  ReplicaFiles files_;
+  Bootstrap bootstrap_{env_, identity_, files_, *this};
+  ForcedRecovery recovery_{env_, identity_, files_, *this};
   std::unique_ptr<Shard> shard_;
   std::unique_ptr<Admin> admin_;
 

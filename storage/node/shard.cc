@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/check.h"
+#include "engine/store/keys.h"
 #include "proto/elements.h"
 #include "proto/replies.h"
 #include "proto/wire.h"
@@ -12,10 +13,6 @@
 namespace etalon::storage {
 
 namespace {
-
-constexpr Duration kHealEvery = std::chrono::seconds(1);
-// Voters without a leader ask each other for votes more often than that.
-constexpr Duration kMajorityIsLostAfter = std::chrono::seconds(2);
 
 consensus::Members MembersOf(const std::vector<v1::MemberInfo>& infos) {
   consensus::Members out;
@@ -63,12 +60,12 @@ Shard::Shard(Env& env, const NodeOptions& options, const Identity& identity,
       log_(log),
       stats_(stats),
       host_(host),
-      random_(env.random.Fork()) {}
+      random_(env.random.Fork()),
+      disk_(options.reserve_bytes, liveness_, env.log),
+      checkpointer_(env.clock, env.log, {options.checkpoint_bytes, options.checkpoint_every},
+                    [&host](const Status& status) { host.Fatal(status); }) {}
 
-Shard::~Shard() {
-  env_.core.Cancel(tick_);
-  for (auto& [machine, timer] : wakes_) env_.core.Cancel(timer);
-}
+Shard::~Shard() { env_.core.Cancel(tick_); }
 
 Result<std::unique_ptr<Shard>> Shard::Open(Env& env, const NodeOptions& options,
                                            const Identity& identity, store::StoreSet& stores,
@@ -78,12 +75,8 @@ Result<std::unique_ptr<Shard>> Shard::Open(Env& env, const NodeOptions& options,
                                           shard->random_.Fork(), options.max_request_ids);
   if (options.seed_topology.version() != 0)
     shard->peers_.SetTopology(options.seed_topology, &env.net);
-  if (stores.Current() != nullptr) {
-    ETALON_RETURN_IF_ERROR(shard->LoadEngine(*stores.Current()));
-    shard->checkpoint_index_ = shard->state().applied_index();
-  }
-  const SteadyTime now = env.clock.Now();
-  shard->heard_leader_ = shard->started_ = shard->checkpoint_at_ = now;
+  if (stores.Current() != nullptr) ETALON_RETURN_IF_ERROR(shard->LoadEngine(*stores.Current()));
+  shard->heard_leader_ = shard->started_ = env.clock.Now();
   shard->CheckDisk();
   consensus::Replica::Options raft = options.raft;
   raft.self = identity.member;
@@ -104,15 +97,12 @@ Status Shard::LoadEngine(store::Store& store) {
                                                         ToHex(engine->state->collection().value()) +
                                                         ": nothing was touched");
   }
-  engine->source =
-      std::make_unique<transfer::Source>(*engine->state, store, static_cast<RefCounter&>(*this),
-                                         engine->gate, random_.Fork(), options_.transfers);
-  engine->target = std::make_unique<transfer::Target>(
-      *engine->state, [this] { return SpareBytes(); }, engine->gate, random_.Fork());
-  engine->rebalancer = std::make_unique<balance::Rebalancer>(*engine->state, random_.Fork());
-  engine->orders =
-      std::make_unique<balance::OrderTaker>(*engine->state, store, engine->gate, random_.Fork());
+  engine->resharding = std::make_unique<Resharding>(
+      transfer::Driver::Context{env_.clock, env_.core, *engine->state, store},
+      static_cast<Resharding::Replica&>(*this), peers_, stats_, env_.log, random_,
+      options_.transfers);
   engine_ = std::move(engine);
+  checkpointer_.SetStore(store, state().applied_index());
   peers_.SetMembers(state().members());
   if (state().topology().version() != 0) peers_.SetTopology(state().topology(), &env_.net);
   return OkStatus();
@@ -130,12 +120,6 @@ bool Shard::is_leader() const {
 }
 
 NodeName Shard::leader_name() const { return peers_.NameOf(raft_.leader).value_or(""); }
-
-// Members answer heartbeats every few ticks.
-bool Shard::heard_lately(MemberId member) const {
-  const auto it = heard_.find(member);
-  return it != heard_.end() && Now() - it->second.at < std::chrono::seconds(1);
-}
 
 Duration Shard::since_leader() const {
   return raft_.role == consensus::Role::kLeader ? Duration::zero() : Now() - heard_leader_;
@@ -172,20 +156,7 @@ Status Shard::MajorityIsLost() const {
                                                  (leader.empty() ? "not known by name" : leader) +
                                                  "): there is nothing to recover");
   }
-  std::size_t voters = 0;
-  std::size_t heard = 0;
-  for (const v1::MemberInfo& member : state().members()) {
-    if (member.learner()) continue;
-    ++voters;
-    const auto it = heard_.find(MemberId(member.member()));
-    heard += member.member() == identity_.member.value() ||
-             (it != heard_.end() && Now() - it->second.at < kMajorityIsLostAfter);
-  }
-  if (heard * 2 <= voters) return OkStatus();
-  return FailedPrecondition(
-      Reason::kNone, std::to_string(heard) + " of " + std::to_string(voters) +
-                         " voters of this shard were heard of lately: that is a majority, which "
-                         "elects a leader by itself");
+  return liveness_.CheckMajorityLost(state().members(), identity_.member, Now());
 }
 
 Status Shard::CheckMembersSupport(std::uint32_t format) const {
@@ -193,12 +164,12 @@ Status Shard::CheckMembersSupport(std::uint32_t format) const {
   for (const v1::MemberInfo& info : state().members()) {
     const MemberId member(info.member());
     if (member == identity_.member) continue;
-    if (!heard_lately(member)) {
+    if (!liveness_.IsAlive(member, Now())) {
       return Unavailable(Reason::kUnreachableReplicaset,
                          info.name() + " has not responded recently, so its version is unknown");
     }
     ETALON_RETURN_IF_ERROR(
-        bucket::CheckSupported(format, heard_.at(member).max_format, info.name()));
+        bucket::CheckSupported(format, liveness_.Find(member)->max_format, info.name()));
   }
   return OkStatus();
 }
@@ -218,8 +189,13 @@ Status Shard::WritesAllowed() const {
   if (handing_over_) return NotLeader();
   if (state().retired()) return FailedPrecondition(Reason::kShardRetired, "this shard is retired");
   ETALON_RETURN_IF_ERROR(DiskTakesWrites());
-  if (majority_full_) return ResourceExhausted(std::string(kMostAreFull), Reason::kDiskFull);
-  return OkStatus();
+  return disk_.CheckMajority();
+}
+
+Status Shard::DiskTakesWrites() const {
+  ETALON_RETURN_IF_ERROR(disk_.CheckLocal());
+  ETALON_RETURN_IF_ERROR(log_.Health());
+  return engine_->store->Health();
 }
 
 void Shard::ReadBarrier(Deadline deadline, UniqueFunction<void(Status)> done) {
@@ -271,6 +247,14 @@ void Shard::ProposeControl(v1::Control control, ControlDone done) {
   proposals_.Add(proposed->index, {proposed->term, {}, std::move(done)});
 }
 
+Result<Resharding::Position> Shard::Append(v1::Control control, ControlDone done) {
+  v1::LogEntry entry;
+  *entry.mutable_control() = std::move(control);
+  ETALON_ASSIGN_OR_RETURN(const consensus::Proposed proposed, ProposeEntry(std::move(entry)));
+  proposals_.Add(proposed.index, {proposed.term, {}, std::move(done)});
+  return Resharding::Position{proposed.index, proposed.term};
+}
+
 void Shard::ChangeMembers(MemberChange change, MemberId member, const std::string& name,
                           ControlDone done) {
   auto proposed = change == MemberChange::kAddLearner ? replica_->AddLearner(member, name)
@@ -289,13 +273,13 @@ void Shard::ChangeMembers(MemberChange change, MemberId member, const std::strin
 
 void Shard::HandOver(std::optional<MemberId> to, Deadline deadline, ControlDone done) {
   if (handing_over_) return done(Unavailable(Reason::kNone, "another hand-over is under way"));
-  if (to && !MayLead(*to)) {
+  if (to && !disk_.MayLead(*to)) {
     return done(FailedPrecondition(
         Reason::kDiskFull, "replica " + peers_.NameOf(*to).value_or(ToHex(to->value())) +
                                " takes no writes now, its disk is full or does not keep up: free "
                                "space there, or hand over to another one"));
   }
-  if (!to) to = replica_->BestSuccessor([this](MemberId m) { return MayLead(m); });
+  if (!to) to = replica_->BestSuccessor([this](MemberId m) { return disk_.MayLead(m); });
   if (!to) to = replica_->BestSuccessor();  // reads go on with any of them
   if (!to) {
     return done(FailedPrecondition(Reason::kNoQuorum,
@@ -329,13 +313,13 @@ Status Shard::Apply(std::span<const consensus::Entry> entries,
     return why;
   }
   apply_failed_ = false;
-  for (const consensus::Entry& entry : entries) applied_bytes_ += entry.data.size();
+  for (const consensus::Entry& entry : entries) checkpointer_.OnApplied(entry.data.size());
   if (change != nullptr) peers_.SetMembers(state().members());
   for (bucket::EntryOutcome& outcome : *outcomes) Complete(std::move(outcome));
   freshness_.Applied(state().applied_index());
-  AfterApply();
+  if (raft_.role == consensus::Role::kLeader) resharding().OnApplied();
   FlushFeed();
-  MaybeCheckpoint();
+  checkpointer_.BeginIfDue(state().applied_index());
   return OkStatus();
 }
 
@@ -359,6 +343,12 @@ consensus::AppliedState Shard::Applied() {
   return {state().applied_index(), state().applied_term(), MembersOf(state().members())};
 }
 
+std::uint64_t Shard::LogAllowance() {
+  if (!formed()) return 0;
+  const auto all = store::DataRange();
+  return disk_.LogAllowance(store().ApproximateBytes(all.begin, all.end), options_.raft.log_bytes);
+}
+
 void Shard::OnRole(const consensus::RaftStatus& status) {
   const bool led = raft_.role == consensus::Role::kLeader;
   const bool leads = status.role == consensus::Role::kLeader;
@@ -376,15 +366,17 @@ void Shard::OnRole(const consensus::RaftStatus& status) {
     for (auto& [index, pending] : proposals_.TakeAll()) Lose(std::move(pending), OutcomeUnknown());
     for (auto& out : feed_.Close(NotLeader(), identity_.shard))
       SendFeed(out.to, std::move(out.message));
-    freezes_.clear();
-    for (auto& [order, done] : std::exchange(moves_, {})) done(NotLeader());
   }
   if (new_reign && formed()) {
     log_time_base_ = state().log_time();
     log_time_at_ = Now();
-    member_logs_.clear();
+    liveness_.OnBecameLeader(log_time_at_);
   }
-  if (new_reign || lost) StepAll({leads, status.term});
+  if ((new_reign || lost) && formed()) resharding().OnRole({leads, status.term});
+}
+
+void Shard::Send(const NodeName& to, Lane lane, v1::NodeMessage message) {
+  host_.Send(to, lane, std::move(message));
 }
 
 SendResult Shard::SendToMember(MemberId to, Lane lane, std::string bytes) {
@@ -401,9 +393,10 @@ SendResult Shard::SendToMember(MemberId to, Lane lane, std::string bytes) {
   const Status disk = formed() ? DiskTakesWrites() : OkStatus();
   raft.set_takes_no_writes(!disk.ok());
   raft.set_disk_full(disk.reason() == Reason::kDiskFull);
-  if (const auto it = heard_.find(to); it != heard_.end() && is_leader() && replica_->HasLease()) {
+  if (const auto* report = liveness_.Find(to);
+      report != nullptr && is_leader() && replica_->HasLease()) {
     raft.set_commit(replica_->status().commit.value());
-    raft.set_heard_at(it->second.sent_at);
+    raft.set_heard_at(report->sent_at);
     freshness_.Heard(replica_->status().commit, state().applied_index(), Now());  // it is level
   }
   raft.set_payload(std::move(bytes));
@@ -419,8 +412,7 @@ void Shard::OnRaft(const NodeName& from, const v1::RaftMessage& message) {
     return stats_.Count("stranger_messages");
   }
   peers_.Learn(sender, from);
-  heard_[sender] = {Now(), message.sent_at(), message.takes_no_writes(), message.disk_full(),
-                    StatedFormat(message.max_format())};
+  liveness_.OnMessage(message, Now());
   replica_->Step(sender, message.payload());
   if (sender == replica_->status().leader) heard_leader_ = Now();
   if (message.heard_at() == 0 || !formed()) return;
@@ -448,13 +440,11 @@ void Shard::OnRestored(const consensus::Snapshot& meta,
   store::Store* fresh = stores_.Fresh();
   ETALON_CHECK(fresh != nullptr, "a finished snapshot has its generation");
   sink.reset();
-  StepAll({false, raft_.term});
+  if (formed()) resharding().OnRole({false, raft_.term});
   if (Status s = LoadEngine(*fresh); !s.ok())
     return host_.Fatal(s.Annotate("loading a received snapshot"));
   ETALON_CHECK(state().applied_index() == meta.index,
                "a snapshot holds the state it was named for");
-  checkpoint_index_ = meta.index;
-  checkpointing_ = false;  // one of the old store goes with it, and is never answered
   stores_.Activate(meta.name, [this, alive = std::weak_ptr<bool>(alive_)](Status status) {
     if (!alive.expired() && !status.ok())
       host_.Fatal(status.Annotate("activating a received snapshot"));
@@ -473,10 +463,10 @@ void Shard::OnRebase(std::uint8_t) {
   calls_->OnRebase();
 }
 void Shard::OnOpened(const bucket::Outgoing& transfer) {
-  if (raft_.role == consensus::Role::kLeader) engine_->source->OnOpened(transfer);
+  if (raft_.role == consensus::Role::kLeader) resharding().OnOpened(transfer);
 }
 void Shard::OnDataKey(std::uint32_t bucket, std::string_view store_key) {
-  if (raft_.role == consensus::Role::kLeader) engine_->source->OnDataKey(bucket, store_key);
+  if (raft_.role == consensus::Role::kLeader) resharding().OnDataKey(bucket, store_key);
 }
 void Shard::OnTopology() { peers_.SetTopology(state().topology(), &env_.net); }
 
@@ -539,52 +529,82 @@ void Shard::Tick() {
   calls_->OnTick();
   FlushFeed();
   ObserveMembers();
-  if (Now() - disk_checked_ >= std::chrono::seconds(1)) CheckDisk();
-  majority_full_ = is_leader() && !MajorityHasRoom();
-  MaybeGiveWay();
-  MaybeCheckpoint();
+  ApplyDiskPolicy();
+  checkpointer_.BeginIfDue(state().applied_index());
 }
 
-void Shard::MaybeCheckpoint() {
-  if (checkpointing_) return;
-  const bool due = state().applied_index() > checkpoint_index_ &&
-                   (applied_bytes_ >= options_.checkpoint_bytes ||
-                    Now() - checkpoint_at_ >= options_.checkpoint_every);
-  // A store that the disk stopped goes on after a checkpoint only. One that is merely behind makes
-  // it wait.
-  const bool heals = !engine_->store->Health().ok() && Now() - checkpoint_at_ >= kHealEvery;
-  if (due || heals) BeginCheckpoint(nullptr);
+void Shard::ObserveMembers() {
+  if (!is_leader()) return;
+  for (const auto& [member, report] : liveness_.reports()) {
+    if (const auto progress = replica_->GetProgress(member))
+      liveness_.OnProgress(member, progress->matched, replica_->status().commit);
+  }
+}
+
+// A leader whose disk is full transfers leadership to a replica that can take writes.
+void Shard::ApplyDiskPolicy() {
+  if (disk_.MeasurementDue(Now())) CheckDisk();
+  if (!is_leader()) return disk_.ResetMajority();
+  const Status local = DiskTakesWrites();
+  const bool full = local.reason() == Reason::kDiskFull;
+  disk_.UpdateMajority(replica_->members().voters, identity_.member, full, Now());
+  if (!full || handing_over_ || !disk_.MayStepDown(Now())) return;
+  const auto to = replica_->BestSuccessor([this](MemberId m) { return disk_.MayLead(m); });
+  if (!to) return;
+  disk_.OnStepDownStarted(Now());
+  env_.log.Warning("leader_gives_way", {{"to", peers_.NameOf(*to).value_or(ToHex(to->value()))},
+                                        {"why", local.message()}});
+  HandOver(*to, Deadline::After(Now(), std::chrono::seconds(1)), [this](const Status& status) {
+    if (!status.ok()) disk_.OnStepDownFailed(Now());
+  });
 }
 
 void Shard::Checkpoint(ControlDone done) {
   if (!formed())
     return done(FailedPrecondition(Reason::kUnformed, "there is nothing to checkpoint"));
-  BeginCheckpoint(std::move(done));
+  checkpointer_.Begin(state().applied_index(), std::move(done));
 }
 
-void Shard::BeginCheckpoint(ControlDone done) {
-  checkpointing_ = true;
-  applied_bytes_ = 0;
-  checkpoint_at_ = Now();
-  store::Store* store = engine_->store;
-  store->Checkpoint([this, alive = std::weak_ptr<bool>(alive_), store,
-                     index = state().applied_index(),
-                     done = std::move(done)](Status status) mutable {
-    if (alive.expired()) return;
-    const std::string before = std::exchange(checkpoint_failure_, status.message());
-    if (engine_->store == store) {
-      checkpointing_ = false;
-      if (status.ok()) checkpoint_index_ = std::max(checkpoint_index_, index);
+// ---- observation --------------------------------------------------------------------------------
+
+bool Shard::Quiet() const { return calls_->idle() && proposals_.size() == 0 && !handing_over_; }
+
+AlertFacts Shard::Facts() const {
+  AlertFacts f;
+  f.formed = formed();
+  if (!f.formed) return f;
+  f.leader = raft_.role == consensus::Role::kLeader;
+  f.leader_known = static_cast<bool>(raft_.leader);
+  f.since_leader = since_leader();
+  f.lag = lag();
+  if (f.leader) {
+    for (const auto& member : state().members()) {
+      if (member.member() == identity_.member.value()) continue;
+      f.others.push_back(
+          {member.name(), member.learner(), liveness_.IsAlive(MemberId(member.member()), Now())});
     }
-    if (status.ok()) {
-      if (!before.empty()) env_.log.Info("checkpoint_succeeds_again");
-    } else if (status.code() == Code::kDataLoss) {
-      host_.Fatal(status.Annotate("checkpoint"));
-    } else if (before != status.message()) {
-      env_.log.Warning("checkpoint_failed", {{"why", status.ToString()}});
+  }
+  f.sending = !state().outgoing().empty();
+  f.receiving = !state().incoming().empty();
+  f.quarantined = state().counts().quarantined();
+  resharding().AddAlerts(&f);
+  f.disk_full = disk_.AlertText();
+  for (const Status& s : {log_.Health(), engine_->store->Health()}) {
+    if (s.reason() == Reason::kOverloaded) {
+      f.store_behind = true;
+      continue;
     }
-    if (done) done(std::move(status));
-  });
+    if (s.ok() || s.message() == f.store_failure) continue;
+    f.store_failure += (f.store_failure.empty() ? "" : "; ") + s.message();
+  }
+  if (topology_conflict_ && topology_conflict_.value() >= state().topology().version())
+    f.config_conflict = "two topologies of version " + std::to_string(topology_conflict_.value()) +
+                        " were seen: find the second operator";
+  if (settings_conflict_ && settings_conflict_.value() >= state().settings().version())
+    f.config_conflict = "two settings of version " + std::to_string(settings_conflict_.value()) +
+                        " were seen: find the second operator";
+  f.collection_incomplete = !state().topology().complete();
+  return f;
 }
 
 }  // namespace etalon::storage

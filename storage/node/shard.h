@@ -1,36 +1,34 @@
 // One replica of one shard: the state machine under consensus, the machines that move buckets,
-// calls, feed and scans, wired together. No decision is made here that one of the machines could
-// make.
+// calls, feed and scans, wired together. Resharding, DiskPolicy, Checkpointer and PeerLiveness make
+// the decisions in their areas; this class gives them events and acts on their answers.
 //
 // A replica on a blank disk that is to join has no state machine until its first snapshot has
 // arrived: formed() is false until then, and it serves nothing.
 #pragma once
 
-#include <deque>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
-#include "engine/balance/order_taker.h"
-#include "engine/balance/rebalancer.h"
 #include "engine/bucket/state_machine.h"
 #include "engine/consensus/replica.h"
 #include "engine/log/log.h"
 #include "engine/store/store_set.h"
-#include "engine/transfer/source.h"
-#include "engine/transfer/target.h"
 #include "env/env.h"
 #include "etalon/v1/peer.pb.h"
 #include "storage/node/alerts.h"
 #include "storage/node/calls.h"
+#include "storage/node/checkpointer.h"
+#include "storage/node/disk_policy.h"
 #include "storage/node/feed_publisher.h"
 #include "storage/node/freshness.h"
 #include "storage/node/identity.h"
 #include "storage/node/options.h"
+#include "storage/node/peer_liveness.h"
 #include "storage/node/peers.h"
 #include "storage/node/proposals.h"
+#include "storage/node/resharding.h"
 #include "storage/node/stats.h"
 
 namespace etalon::storage {
@@ -38,7 +36,7 @@ namespace etalon::storage {
 class Shard final : private consensus::Replica::Owner,
                     private bucket::Observer,
                     private CallHost,
-                    private transfer::RefCounter {
+                    private Resharding::Replica {
  public:
   // What the node does for its shard.
   class Host {
@@ -63,6 +61,8 @@ class Shard final : private consensus::Replica::Owner,
   // Only while formed().
   const bucket::StateMachine& state() const { return *engine_->state; }
   const store::Store& store() const { return *engine_->store; }
+  Resharding& resharding() { return *engine_->resharding; }
+  const Resharding& resharding() const { return *engine_->resharding; }
   consensus::Replica& replica() { return *replica_; }
   const consensus::Replica& replica() const { return *replica_; }
   // For tests that look at what is proposed.
@@ -70,21 +70,17 @@ class Shard final : private consensus::Replica::Owner,
   const NodeOptions& options() const { return options_; }
   Calls& calls() { return *calls_; }
   Peers& peers() { return peers_; }
+  const PeerLiveness& liveness() const { return liveness_; }
   bool is_leader() const;        // leads and has applied an entry of its term
   NodeName leader_name() const;  // empty: unknown
-  LogIndex checkpoint_index() const { return checkpoint_index_; }
-  Duration lag() const;                      // followers: since level with the leader
-  std::uint64_t lag_entries() const;         // committed, as far as was heard, and not applied
-  Duration since_leader() const;             // followers: since they heard from it
-  bool heard_lately(MemberId member) const;  // leader: within a second
-  Duration lag_of(MemberId member) const;    // leader: since that one was level
-  Status NotLeader() const override;         // NON_MASTER with what is known of the leader
+  LogIndex checkpoint_index() const { return checkpointer_.index(); }
+  Duration lag() const;               // followers: since level with the leader
+  std::uint64_t lag_entries() const;  // committed, as far as was heard, and not applied
+  Duration since_leader() const;      // followers: since they heard from it
+  Status NotLeader() const override;  // NON_MASTER with what is known of the leader
 
   // ---- messages ----
   void OnRaft(const NodeName& from, const v1::RaftMessage& message);
-  void OnTransfer(const NodeName& from, v1::TransferMessage message);
-  void OnBalance(const NodeName& from, const v1::BalanceMessage& message);
-  void OnSuspicion(const v1::Suspicion& suspicion);
   void OnSubscribe(const NodeName& from, const v1::FeedSubscribe& request);
 
   // Ok: no majority of the voters was heard of for a while, and none leads. Only then may a replica
@@ -103,7 +99,6 @@ class Shard final : private consensus::Replica::Owner,
   // Stops admitting writes, hands leadership to `to` (or to the best voter), admits again.
   void HandOver(std::optional<MemberId> to, Deadline deadline, ControlDone done);
   void Checkpoint(ControlDone done);
-  void StartMove(const v1::SendRequest& request, UniqueFunction<void(Result<TransferId>)> done);
   bool HasLease() const override { return replica_->HasLease(); }
   void ReadBarrier(Deadline deadline, UniqueFunction<void(Status)> done) override;
 
@@ -112,12 +107,6 @@ class Shard final : private consensus::Replica::Owner,
   void NoteConflict(SettingsVersion version) { settings_conflict_ = version; }
 
   // ---- observation ----
-  // Whether no rule settles this transfer any more: LOST_BUCKETS or HELD_TRANSFER stands for it.
-  bool NeedsDecision(const TransferId& id) const;
-  v1::RebalancerStateResponse RebalancerState() const;
-  std::optional<double> etalon() const;
-  std::optional<double> disbalance() const;
-  std::vector<v1::TransferInfo> Transfers() const;
   AlertFacts Facts() const;
   bool Quiet() const;  // nothing admitted is unanswered
 
@@ -126,16 +115,7 @@ class Shard final : private consensus::Replica::Owner,
   struct Engine {
     store::Store* store = nullptr;
     std::unique_ptr<bucket::StateMachine> state;
-    transfer::RebaseGate gate;
-    std::unique_ptr<transfer::Source> source;
-    std::unique_ptr<transfer::Target> target;
-    std::unique_ptr<balance::Rebalancer> rebalancer;
-    std::unique_ptr<balance::OrderTaker> orders;
-  };
-  enum class Machine : unsigned char { kSource, kTarget, kRebalancer, kOrders };
-  struct MachineProposal {
-    Machine machine;
-    transfer::Token token;
+    std::unique_ptr<Resharding> resharding;
   };
 
   Shard(Env& env, const NodeOptions& options, const Identity& identity, store::StoreSet& stores,
@@ -146,7 +126,7 @@ class Shard final : private consensus::Replica::Owner,
   Status Apply(std::span<const consensus::Entry> entries,
                const consensus::MembersChange* change) override;
   consensus::AppliedState Applied() override;
-  LogIndex CheckpointIndex() override { return checkpoint_index_; }
+  LogIndex CheckpointIndex() override { return checkpointer_.index(); }
   std::uint64_t LogAllowance() override;
   void OnRole(const consensus::RaftStatus& status) override;
   SendResult SendToMember(MemberId to, Lane lane, std::string bytes) override;
@@ -174,59 +154,27 @@ class Shard final : private consensus::Replica::Owner,
   const store::Store& Store() const override { return *engine_->store; }
   bool IsLeader() const override { return is_leader(); }
   Status WritesAllowed() const override;
-  Status DiskTakesWrites() const;
-  bool MayLead(MemberId member) const;
-  // Leader: whether the voters whose disks have room are a majority. What is written fills the
-  // disks of followers, too, and a shard of which most have none left cannot even be read.
-  bool MajorityHasRoom() const;
-  static constexpr std::string_view kMostAreFull =
-      "the disks of most replicas of this shard are full: it takes no writes until space is freed";
-  void MaybeGiveWay();
   Duration Staleness() const override;
   Status ProposeCalls(std::vector<CallTicket>& tickets) override;
   void Reply(const CallTicket& ticket, const Status& status, std::string result) override;
   bool MayReply(const NodeName& to) const override { return host_.MayReply(to); }
   void Later(UniqueFunction<void()> task) override { Post(std::move(task)); }
 
-  // transfer::RefCounter: nothing holds write references yet, so there is nothing to drain.
-  void CloseRw(std::uint8_t, const std::vector<std::uint32_t>&) override {}
-  bool Drained(std::uint8_t, const std::vector<std::uint32_t>&) const override { return true; }
-  void OpenRw(std::uint8_t, const std::vector<std::uint32_t>&) override {}
-
-  // ---- shard_machines.cc: stepping the machines and carrying out what they ask for ----
-  // Runs `work` now, or right after the work that runs: machines are never stepped from within each
-  // other.
-  void Run(UniqueFunction<void()> work);
-  void StepTransfer(Machine machine, transfer::Input input);
-  void StepBalance(Machine machine, balance::Input input);
-  void StepAll(const transfer::RoleChanged& role);
-  void AfterApply();
-  void Carry(Machine machine, transfer::Output output);
-  void Carry(Machine machine, balance::Output output);
-  void Act(Machine machine, transfer::Action action);
-  void Act(Machine machine, balance::Action action);
-  void ProposeFor(Machine machine, transfer::Propose propose);
-  void SendTransfer(ShardUid to, Lane lane, v1::TransferMessage message);
-  void SendBalance(const balance::Send& send);
-  void WakeAt(Machine machine, SteadyTime when);
-  void WantConfirmation(Machine machine);
-  void OnAlert(const transfer::Alert& alert);
-  void StartHold(const transfer::HoldWrites& hold);
-  void EndHold(const transfer::ReleaseWrites& release);
-  void OrderEvent(const transfer::OrderOpened& opened);
-  void OrderEvent(const transfer::OrderFinished& finished);
-  void CountStep(v1::TransferStep::Kind kind, std::uint64_t bytes);
-  std::uint64_t BytesOf(const TransferId& id) const;
+  // Resharding::Replica, besides the methods that it shares with CallHost
+  std::uint64_t SpareBytes() const override { return disk_.SpareBytes(); }
+  Result<Resharding::Position> Append(v1::Control control, ControlDone done) override;
+  void Send(const NodeName& to, Lane lane, v1::NodeMessage message) override;
+  void StartHold(std::uint32_t bucket) override { calls_->StartHold(bucket); }
+  void EndHold(std::uint32_t bucket) override { calls_->EndHold(bucket); }
 
   void Post(UniqueFunction<void()> task);
   void Tick();
   void FlushFeed();
   void SendFeed(const NodeName& to, v1::FeedMessage feed);
   void ObserveMembers();
-  void CheckDisk();
-  std::uint64_t SpareBytes() const;  // on the disk, above what is kept for writes
-  void MaybeCheckpoint();
-  void BeginCheckpoint(ControlDone done);
+  void CheckDisk() { disk_.OnMeasured(env_.disk.FreeBytes(), Now()); }
+  Status DiskTakesWrites() const;
+  void ApplyDiskPolicy();
   Result<consensus::Proposed> ProposeEntry(v1::LogEntry entry,
                                            std::span<const CallTicket> calls = {});
   void Complete(bucket::EntryOutcome outcome);
@@ -257,43 +205,14 @@ class Shard final : private consensus::Replica::Owner,
   LogTime log_time_base_;
   SteadyTime log_time_at_;
 
-  std::deque<UniqueFunction<void()>> work_;
-  bool working_ = false;
-  std::map<Machine, Executor::TimerId> wakes_;
-  std::map<Machine, bool> confirming_;
-  std::map<std::pair<std::string, std::string>, std::string>
-      machine_alerts_;                 // (code, key) -> text
   TopologyVersion topology_conflict_;  // 0: none was seen
   SettingsVersion settings_conflict_;
-  struct Freeze {
-    std::vector<std::uint32_t> buckets;
-    SteadyTime since;
-  };
-  std::map<TransferId, Freeze> freezes_;
-  std::map<transfer::OrderId, UniqueFunction<void(Result<TransferId>)>> moves_;
-  transfer::OrderId next_order_ = 1;
 
-  LogIndex checkpoint_index_;
-  bool checkpointing_ = false;
-  std::string checkpoint_failure_;   // why the last one failed; empty: it did not
-  std::uint64_t applied_bytes_ = 0;  // of log entries since the last checkpoint began
-  SteadyTime checkpoint_at_;
-  SteadyTime disk_checked_;
-  std::uint64_t free_bytes_ = 0;
-  bool disk_low_ = false;
-  bool majority_full_ = false;  // leader: see MajorityHasRoom
-  SteadyTime give_way_at_;      // not before that
+  PeerLiveness liveness_;
+  DiskPolicy disk_;
+  Checkpointer checkpointer_;
 
   SteadyTime heard_leader_;
-  struct HeardOf {
-    SteadyTime at;
-    std::uint64_t sent_at;  // on the member's own clock
-    bool takes_no_writes;   // its disk would have every write refused, did it lead
-    bool disk_full;         // for want of space
-    std::uint32_t max_format;
-  };
-  std::map<MemberId, HeardOf> heard_;
-  std::map<MemberId, Freshness> member_logs_;  // since this replica leads
   SteadyTime started_;
   Freshness freshness_;
   Executor::TimerId tick_ = 0;

@@ -1,8 +1,7 @@
-// A cluster of transfer/testing whose shards have an OrderTaker and a Rebalancer each.
+// A cluster of transfer/testing whose shards have a balance::Driver each.
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <memory>
 #include <set>
@@ -10,8 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "engine/balance/order_taker.h"
-#include "engine/balance/rebalancer.h"
+#include "engine/balance/driver.h"
 #include "engine/transfer/testing/cluster.h"
 
 namespace etalon::balance::testing {
@@ -19,34 +17,32 @@ namespace etalon::balance::testing {
 using transfer::testing::Cluster;
 using transfer::testing::ClusterOptions;
 
-class BalancedShard final : public transfer::testing::Shard {
+class BalancedShard final : public transfer::testing::Shard, private balance::Driver::Host {
  public:
   BalancedShard(Cluster& cluster, ShardUid uid, const v1::FormRequest& form);
 
-  void Hear(const v1::BalanceMessage& message);
-  OrderTaker& taker() { return *taker_; }
-  Rebalancer& rebalancer() { return *rebalancer_; }
+  void Hear(const v1::BalanceMessage& message) { balance_.OnMessage(message); }
+  const OrderTaker& taker() const { return balance_.order_taker(); }
+  const Rebalancer& rebalancer() const { return balance_.rebalancer(); }
 
   std::set<std::pair<std::string, std::string>> balance_alerts;  // standing
   std::vector<StartTransfer> begun;                              // by orders
-  std::map<std::string, int> said;                               // messages, by kind
+  std::map<std::string, int> said;                               // messages to others, by kind
   std::map<std::uint64_t, Status> results;                       // told last, by order
 
  protected:
   void AfterApply() override;
   void OnRole(const RoleChanged& role) override;
-  void OnOrderOpened(const OrderOpened& opened) override;
-  void OnOrderFinished(const OrderFinished& finished) override;
+  void OnOrderOpened(const OrderOpened& order) override;
+  void OnOrderFinished(const OrderFinished& order) override;
 
  private:
-  // Later, and in order: a machine is never stepped while the actions of another step are carried
-  // out.
-  void Queue(bool taker, Input input);
-  void Carry(bool taker, Output output);
+  // ---- balance::Driver::Host ----
+  void OnBalanceSend(const balance::Send& send) override;
+  void OnBalanceOrder(transfer::Event order) override;
+  void OnBalanceAlert(const Alert& alert) override;
 
-  std::unique_ptr<OrderTaker> taker_;
-  std::unique_ptr<Rebalancer> rebalancer_;
-  SteadyTime wakes_[2] = {SteadyTime::max(), SteadyTime::max()};
+  balance::Driver balance_;
 };
 
 class Balanced {

@@ -29,6 +29,8 @@ std::string NameOfCommand(const v1::Control& control) {
 Shard::Shard(Cluster& cluster, ShardUid uid, const v1::FormRequest& form)
     : cluster_(cluster),
       uid_(uid),
+      clock_(cluster.events(), Duration::zero(), 0),
+      executor_(cluster.events(), clock_, 0),
       disk_(cluster.events(), static_cast<sim::Events::Owner>(uid.value()),
             cluster.random().Fork()),
       factory_(disk_) {
@@ -42,11 +44,9 @@ Shard::Shard(Cluster& cluster, ShardUid uid, const v1::FormRequest& form)
   auto state = bucket::StateMachine::Load(*store_, *this);
   ETALON_CHECK(state.ok(), state.status().ToString());
   state_ = std::move(*state);
-  source_ = std::make_unique<Source>(*state_, *store_, *this, gate_, cluster.random().Fork(),
-                                     cluster.options().source);
-  target_ = std::make_unique<Target>(
-      *state_, [this] { return headroom; }, gate_, cluster.random().Fork(),
-      cluster.options().target);
+  driver_ = std::make_unique<Driver>(Driver::Context{clock_, executor_, *state_, *store_}, *this,
+                                     *this, cluster.random(), cluster.options().source,
+                                     cluster.options().target);
 }
 
 Shard::~Shard() = default;
@@ -59,15 +59,13 @@ void Shard::ChangeLeader(std::size_t survive) {
     if (entry.of_machine) entry.done = {};
   }
   last_index_ = log_.empty() ? state_->applied_index() : log_.back().index;
-  FeedSource(RoleChanged{false, term_});
-  FeedTarget(RoleChanged{false, term_});
+  leads_ = false;
   OnRole({false, term_});
   ETALON_CHECK(held.empty(), "a deposed leader holds no writes");
   ETALON_CHECK(closed.empty(), "a deposed leader keeps no references closed");
   alerts.clear();
   term_ = term_.Next();
-  FeedSource(RoleChanged{true, term_});
-  FeedTarget(RoleChanged{true, term_});
+  leads_ = true;
   OnRole({true, term_});
   AppendEntry(v1::LogEntry(), true, {});
 }
@@ -122,8 +120,6 @@ void Shard::Commit() {
   for (std::size_t i = 0; i < group.size(); ++i) {
     if (group[i].done) group[i].done((*outcomes)[i]);
   }
-  FeedSource(Applied{});
-  FeedTarget(Applied{});
   AfterApply();
   if (!log_.empty() && !committing_) {
     committing_ = true;
@@ -139,12 +135,6 @@ void Shard::Append(v1::LogEntry entry, Done done) {
               [done = std::move(done)](const bucket::EntryOutcome& outcome) {
                 done(outcome.control ? *outcome.control : outcome.calls.front().status);
               });
-}
-
-bool Shard::RefusesAtOnce(const v1::Control& control) {
-  if (!full || !full(control)) return false;
-  ++refused_at_once;
-  return true;
 }
 
 void Shard::Propose(v1::Control control, Done done) {
@@ -196,82 +186,52 @@ OrderId Shard::Move(ShardUid target, std::vector<std::uint32_t> buckets) {
   return order.order;
 }
 
-template <>
-SteadyTime& Shard::WakeOf(Source&) {
-  return source_wake_;
-}
-template <>
-SteadyTime& Shard::WakeOf(Target&) {
-  return target_wake_;
-}
+bool Shard::HasLease() const { return cluster_.confirmed_always || cluster_.random().Chance(4, 5); }
 
-template <class Machine>
-void Shard::StepMachine(Machine& machine, decltype(Input::event) event) {
-  const bool confirmed = cluster_.confirmed_always || cluster_.random().Chance(4, 5);
-  const SteadyTime before = cluster_.now();
-  Carry(machine, machine.Step(before, Input{confirmed, std::move(event)}));
+void Shard::ReadBarrier(Deadline, UniqueFunction<void(Status)> done) {
+  cluster_.After(
+      std::chrono::milliseconds(1), [this, asked = term_, done = std::move(done)]() mutable {
+        done(term_ == asked ? OkStatus() : Unavailable(Reason::kNonMaster, "the leader changed"));
+      });
 }
 
-void Shard::FeedSource(decltype(Input::event) event) { StepMachine(*source_, std::move(event)); }
-void Shard::FeedTarget(decltype(Input::event) event) { StepMachine(*target_, std::move(event)); }
-
-template <class Machine>
-void Shard::Carry(Machine& machine, Output output) {
-  for (Action& action : output.actions) {
-    if (auto* propose = std::get_if<transfer::Propose>(&action)) {
-      if (RefusesAtOnce(propose->control)) {
-        cluster_.After(Duration::zero(), [this, &machine, token = propose->token, now = term_] {
-          if (term_ != now) return;
-          StepMachine(machine, Proposed{token, false, ResourceExhausted("full"), {}, {}});
-        });
-        continue;
-      }
-      v1::LogEntry entry;
-      *entry.mutable_control() = std::move(propose->control);
-      const Token token = propose->token;
-      AppendEntry(
-          std::move(entry), true, [this, &machine, token](const bucket::EntryOutcome& outcome) {
-            StepMachine(machine,
-                        Proposed{token, true, *outcome.control, outcome.index, outcome.term});
-          });
-    } else if (auto* send = std::get_if<transfer::Send>(&action)) {
-      cluster_.Send(*this, *send);
-    } else if (auto* hold = std::get_if<HoldWrites>(&action)) {
-      ETALON_CHECK(held.emplace(hold->id, *hold).second, "held twice");
-    } else if (auto* release = std::get_if<ReleaseWrites>(&action)) {
-      ETALON_CHECK(held.erase(release->id) == 1, "released what was not held");
-      released.emplace_back(release->id, *release);
-    } else if (auto* open = std::get_if<OrderOpened>(&action)) {
-      opened[open->order] = open->id;
-      OnOrderOpened(*open);
-    } else if (auto* finish = std::get_if<OrderFinished>(&action)) {
-      ETALON_CHECK(finished.emplace(finish->order, finish->status).second, "finished twice");
-      OnOrderFinished(*finish);
-    } else if (auto* alert = std::get_if<Alert>(&action)) {
-      const std::pair<std::string, std::string> key{alert->code, alert->key};
-      if (alert->raised) {
-        if (alerts.insert(key).second) raised.insert(std::string(alert->code));
-      } else {
-        ETALON_CHECK(alerts.erase(key) == 1, "cleared an alert that did not stand");
-      }
-    }
+void Shard::ProposeControl(v1::Control control, UniqueFunction<void(Proposed)> done) {
+  if (full && full(control)) {
+    ++refused_at_once;
+    return done({0, false, ResourceExhausted("full"), {}, {}});
   }
-  SteadyTime& wake = WakeOf(machine);
-  wake = output.wake_at;
-  if (output.want_confirmation) {
-    cluster_.After(std::chrono::milliseconds(1), [this, &machine] {
-      Carry(machine, machine.Step(cluster_.now(), Input{true, Wake{}}));
-    });
-  }
-  if (wake == SteadyTime::max()) return;
-  cluster_.events().Schedule(wake, 0, sim::EventKind::kTimer, [this, &machine, at = wake] {
-    if (WakeOf(machine) == at) StepMachine(machine, Wake{});
+  v1::LogEntry entry;
+  *entry.mutable_control() = std::move(control);
+  const auto shared = std::make_shared<UniqueFunction<void(Proposed)>>(std::move(done));
+  AppendEntry(std::move(entry), true, [shared](const bucket::EntryOutcome& outcome) {
+    (*shared)({0, true, *outcome.control, outcome.index, outcome.term});
   });
 }
 
-void Shard::Deliver(const v1::TransferMessage& message) {
-  if (IsForSource(message, uid_)) FeedSource(Message{message});
-  if (IsForTarget(message, uid_)) FeedTarget(Message{message});
+void Shard::OnSend(transfer::Send send) { cluster_.Send(*this, send); }
+
+void Shard::OnHoldWrites(const HoldWrites& hold) {
+  ETALON_CHECK(held.emplace(hold.id, hold).second, "held twice");
+}
+
+void Shard::OnReleaseWrites(const ReleaseWrites& release) {
+  ETALON_CHECK(held.erase(release.id) == 1, "released what was not held");
+  released.emplace_back(release.id, release);
+}
+
+void Shard::OnOrderOpened(const OrderOpened& order) { opened[order.order] = order.id; }
+
+void Shard::OnOrderFinished(const OrderFinished& order) {
+  ETALON_CHECK(finished.emplace(order.order, order.status).second, "finished twice");
+}
+
+void Shard::OnAlert(const Alert& alert) {
+  const std::pair<std::string, std::string> key{alert.code, alert.key};
+  if (alert.raised) {
+    if (alerts.insert(key).second) raised.insert(std::string(alert.code));
+  } else {
+    ETALON_CHECK(alerts.erase(key) == 1, "cleared an alert that did not stand");
+  }
 }
 
 std::optional<std::string> Shard::Get(std::uint32_t bucket, const std::string& key) const {
@@ -297,8 +257,8 @@ std::size_t Shard::RecordsInStore() const {
 }
 
 bool Shard::Idle() const {
-  return state_->outgoing().empty() && state_->incoming().empty() && source_->slots_in_use() == 0 &&
-         held.empty() && log_.empty();
+  return state_->outgoing().empty() && state_->incoming().empty() &&
+         driver_->source().slots_in_use() == 0 && held.empty() && log_.empty();
 }
 
 void Shard::CloseRw(std::uint8_t, const std::vector<std::uint32_t>& buckets) {
@@ -313,9 +273,9 @@ bool Shard::Drained(std::uint8_t, const std::vector<std::uint32_t>& buckets) con
 void Shard::OpenRw(std::uint8_t, const std::vector<std::uint32_t>& buckets) {
   for (const std::uint32_t b : buckets) closed.erase(b);
 }
-void Shard::OnOpened(const bucket::Outgoing& transfer) { source_->OnOpened(transfer); }
+void Shard::OnOpened(const bucket::Outgoing& transfer) { driver_->source().OnOpened(transfer); }
 void Shard::OnDataKey(std::uint32_t bucket, std::string_view store_key) {
-  source_->OnDataKey(bucket, store_key);
+  driver_->source().OnDataKey(bucket, store_key);
 }
 
 // ---- the cluster --------------------------------------------------------------------------------

@@ -1,4 +1,4 @@
-// Several shards in one process, each with its real state machine, store, Source and Target, and a
+// Several shards in one process, each with its real state machine, store and Driver, and a
 // log that commits what is proposed after a while. Time is virtual, everything is drawn from one
 // seed. Leaders change: the machines forget, and proposals that were not applied survive up to some
 // point. Messages are lost, doubled and reordered.
@@ -19,10 +19,10 @@
 #include "common/random.h"
 #include "engine/bucket/state_machine.h"
 #include "engine/store/memory_store.h"
-#include "engine/transfer/source.h"
-#include "engine/transfer/target.h"
+#include "engine/transfer/driver.h"
 #include "env/sim/disk.h"
 #include "env/sim/events.h"
+#include "env/sim/node_env.h"
 
 namespace etalon::transfer::testing {
 
@@ -42,7 +42,7 @@ struct ClusterOptions {
 
 class Cluster;
 
-class Shard : public bucket::Observer, public RefCounter {
+class Shard : public bucket::Observer, public RefCounter, public Driver::Host {
  public:
   Shard(Cluster& cluster, ShardUid uid, const v1::FormRequest& form);
   ~Shard() override;
@@ -60,9 +60,8 @@ class Shard : public bucket::Observer, public RefCounter {
   void ChangeLeader(std::size_t survive);
   std::size_t unapplied() const { return log_.size(); }
   OrderId Move(ShardUid target, std::vector<std::uint32_t> buckets);
-  void FeedSource(decltype(Input::event) event);
-  void FeedTarget(decltype(Input::event) event);
-  void Deliver(const v1::TransferMessage& message);
+  void FeedSource(Event event) { driver_->ToSource(std::move(event)); }
+  void Deliver(const v1::TransferMessage& message) { driver_->OnMessage(message); }
 
   std::optional<std::string> Get(std::uint32_t bucket, const std::string& key) const;
   std::size_t RecordsInStore() const;
@@ -72,9 +71,8 @@ class Shard : public bucket::Observer, public RefCounter {
   Term term() const { return term_; }
   const bucket::StateMachine& state() const { return *state_; }
   bucket::StateMachine& mutable_state() { return *state_; }
-  Source& source() { return *source_; }
-  Target& target() { return *target_; }
-  RebaseGate& gate() { return gate_; }
+  Source& source() { return driver_->source(); }
+  Target& target() { return driver_->target(); }
   store::Store& store() { return *store_; }
 
   std::map<OrderId, Status> finished;  // orders
@@ -109,13 +107,23 @@ class Shard : public bucket::Observer, public RefCounter {
   void OnSettings() override {}
 
  protected:
+  // ---- Driver::Host ----
+  bool IsLeader() const override { return leads_ && state_->applied_term() == term_; }
+  bool HasLease() const override;
+  void ReadBarrier(Deadline deadline, UniqueFunction<void(Status)> done) override;
+  void ProposeControl(v1::Control control, UniqueFunction<void(Proposed)> done) override;
+  std::uint64_t SpareBytes() const override { return headroom; }
+  void OnSend(transfer::Send send) override;
+  void OnHoldWrites(const HoldWrites& hold) override;
+  void OnReleaseWrites(const ReleaseWrites& release) override;
+  void OnOrderOpened(const OrderOpened& order) override;
+  void OnOrderFinished(const OrderFinished& order) override;
+  void OnAlert(const Alert& alert) override;
+
   // For machines that stand above these two.
-  virtual void AfterApply() {}
-  virtual void OnRole(const RoleChanged&) {}
-  virtual void OnOrderOpened(const OrderOpened&) {}
-  virtual void OnOrderFinished(const OrderFinished&) {}
-  void Append(v1::LogEntry entry, Done done);
-  bool RefusesAtOnce(const v1::Control& control);
+  virtual void AfterApply() { driver_->OnApplied(); }
+  virtual void OnRole(const RoleChanged& role) { driver_->OnRole(role); }
+  Driver& driver() { return *driver_; }
   Cluster& cluster() { return cluster_; }
 
  private:
@@ -129,31 +137,25 @@ class Shard : public bucket::Observer, public RefCounter {
     std::function<void(const bucket::EntryOutcome&)> done;
   };
 
+  void Append(v1::LogEntry entry, Done done);
   void AppendEntry(v1::LogEntry entry, bool of_machine,
                    std::function<void(const bucket::EntryOutcome&)> done);
   void Commit();
-  template <class Machine>
-  void Carry(Machine& machine, Output output);
-  template <class Machine>
-  void StepMachine(Machine& machine, decltype(Input::event) event);
-  template <class Machine>
-  SteadyTime& WakeOf(Machine& machine);
 
   Cluster& cluster_;
   ShardUid uid_;
+  sim::SimClock clock_;
+  sim::SimExecutor executor_;
   sim::SimDisk disk_;
   store::MemoryStoreFactory factory_;
   std::unique_ptr<store::Store> store_;
   std::unique_ptr<bucket::StateMachine> state_;
-  RebaseGate gate_;
-  std::unique_ptr<Source> source_;
-  std::unique_ptr<Target> target_;
+  std::unique_ptr<Driver> driver_;
+  bool leads_ = false;
   Term term_{1};
   LogIndex last_index_{1};
   std::deque<Entry> log_;
   bool committing_ = false;
-  SteadyTime source_wake_ = SteadyTime::max();
-  SteadyTime target_wake_ = SteadyTime::max();
   OrderId next_order_ = 1;
 };
 

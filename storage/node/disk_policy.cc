@@ -1,0 +1,67 @@
+#include "storage/node/disk_policy.h"
+
+#include <algorithm>
+#include <string>
+
+namespace etalon::storage {
+
+namespace {
+
+constexpr std::string_view kMajorityFullText =
+    "the disks of most replicas of this shard are full: it takes no writes until space is freed";
+
+}  // namespace
+
+void DiskPolicy::OnMeasured(const Result<std::uint64_t>& free_bytes, SteadyTime now) {
+  measured_at_ = now;
+  if (!free_bytes.ok()) return;
+  free_bytes_ = *free_bytes;
+  const bool low = free_bytes_ < reserve_bytes_ * (low_ ? 2 : 1);
+  if (low != low_) log_.Warning(low ? "disk_full" : "disk_has_room", {{"free", free_bytes_}});
+  low_ = low;
+}
+
+Status DiskPolicy::CheckLocal() const {
+  if (!low_) return OkStatus();
+  return ResourceExhausted("the disk is full: writes are refused until space is freed",
+                           Reason::kDiskFull);
+}
+
+std::uint64_t DiskPolicy::SpareBytes() const {
+  return free_bytes_ - std::min(free_bytes_, 2 * reserve_bytes_);
+}
+
+std::uint64_t DiskPolicy::LogAllowance(std::uint64_t snapshot_bytes,
+                                       std::uint64_t min_bytes) const {
+  return std::min({std::max(snapshot_bytes, min_bytes), SpareBytes() / 2, kMaxExtraLogBytes});
+}
+
+void DiskPolicy::UpdateMajority(const std::vector<MemberId>& voters, MemberId self, bool self_full,
+                                SteadyTime now) {
+  std::size_t writable = 0;
+  bool any_full = false;
+  for (const MemberId voter : voters) {
+    const PeerLiveness::Report* report = peers_.Find(voter);
+    const bool full = voter == self ? self_full : report != nullptr && report->disk_full;
+    any_full = any_full || full;
+    if (!full && (voter == self || !peers_.IsUnresponsive(voter, now))) ++writable;
+  }
+  majority_full_ = any_full && writable <= voters.size() / 2;
+}
+
+Status DiskPolicy::CheckMajority() const {
+  if (!majority_full_) return OkStatus();
+  return ResourceExhausted(std::string(kMajorityFullText), Reason::kDiskFull);
+}
+
+bool DiskPolicy::MayLead(MemberId member) const {
+  const PeerLiveness::Report* report = peers_.Find(member);
+  return report == nullptr || !report->takes_no_writes;
+}
+
+std::string_view DiskPolicy::AlertText() const {
+  if (low_) return "less free space than the reserve: it takes no writes until some is freed";
+  return majority_full_ ? kMajorityFullText : std::string_view();
+}
+
+}  // namespace etalon::storage

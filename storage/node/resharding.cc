@@ -1,0 +1,244 @@
+#include "storage/node/resharding.h"
+
+#include <memory>
+#include <utility>
+
+#include "engine/transfer/chunks.h"
+#include "engine/transfer/peers.h"
+#include "placement/modulus.h"
+#include "proto/wire.h"
+
+namespace etalon::storage {
+
+namespace {
+
+// Chunks do not count: the target's next leader requests them itself, and they are too large to be
+// sent to each replica in turn.
+bool ExpectsResponse(const v1::TransferMessage& message) {
+  return message.has_reserve() || message.has_start() || message.has_activate() ||
+         message.has_question();
+}
+bool ExpectsResponse(const v1::BalanceMessage& message) {
+  return message.has_query() || message.has_order();
+}
+
+// Only leaders send transfer and balance messages, apart from NotLeader.
+template <class Message>
+void LearnLeader(const NodeName& from, const Message& message, Peers& peers) {
+  const ShardUid peer(message.from_shard());
+  if (message.has_not_leader()) {
+    peers.LeaderHint(peer, message.not_leader().leader(), Term(message.not_leader().term()));
+  } else {
+    peers.LeaderSeen(peer, from, Term(message.from_term()));
+  }
+}
+
+template <class Message>
+Message NotLeaderResponse(const Message& request, const Hint& hint) {
+  Message response;
+  response.set_from_shard(request.to_shard());
+  response.set_from_term(hint.term->value());
+  response.set_to_shard(request.from_shard());
+  response.mutable_not_leader()->set_leader(hint.leader);
+  response.mutable_not_leader()->set_term(hint.term->value());
+  return response;
+}
+
+v1::NodeMessage Envelope(v1::TransferMessage message) {
+  v1::NodeMessage envelope;
+  *envelope.mutable_transfer() = std::move(message);
+  return envelope;
+}
+v1::NodeMessage Envelope(v1::BalanceMessage message) {
+  v1::NodeMessage envelope;
+  *envelope.mutable_balance() = std::move(message);
+  return envelope;
+}
+
+}  // namespace
+
+Resharding::Resharding(const transfer::Driver::Context& context, Replica& replica, Peers& peers,
+                       Stats& stats, Logger& log, Random& random,
+                       const transfer::SourceOptions& options)
+    : clock_(context.clock),
+      state_(context.state),
+      store_(context.store),
+      replica_(replica),
+      peers_(peers),
+      stats_(stats),
+      log_(log),
+      transfers_(context, *this, *this, random, options),
+      balance_(transfers_, *this, random) {}
+
+void Resharding::OnRole(const transfer::RoleChanged& role) {
+  // Freezes and moves exist only on a leader, and any role change ends its term.
+  freezes_.clear();
+  for (auto& [order, done] : std::exchange(moves_, {})) done(replica_.NotLeader());
+  transfers_.OnRole(role);
+  balance_.OnRole(role);
+}
+
+void Resharding::OnApplied() {
+  transfers_.OnApplied();
+  balance_.OnApplied();
+}
+
+void Resharding::OnTransfer(const NodeName& from, v1::TransferMessage message) {
+  if (message.to_shard() != state_.shard().value()) return;
+  LearnLeader(from, message, peers_);
+  if (!IsLeader()) {
+    if (message.body_case() == v1::TransferMessage::kNotLeader) return;
+    return replica_.Send(from, Lane::kControl,
+                         Envelope(NotLeaderResponse(message, replica_.NotLeader().hint())));
+  }
+  if (message.has_chunk()) {
+    // Chunks are subject to backpressure like client writes. The source sends a dropped one again.
+    if (store_.Health().reason() == Reason::kOverloaded) return;
+    stats_.Count("transfers_in_bytes", message.chunk().chunk().payload().size());
+  }
+  transfers_.OnMessage(std::move(message));
+}
+
+void Resharding::OnBalance(const NodeName& from, const v1::BalanceMessage& message) {
+  if (message.to_shard() != state_.shard().value()) return;
+  LearnLeader(from, message, peers_);
+  if (message.has_not_leader()) return;
+  if (IsLeader()) return balance_.OnMessage(message);
+  replica_.Send(from, Lane::kControl,
+                Envelope(NotLeaderResponse(message, replica_.NotLeader().hint())));
+}
+
+void Resharding::OnSuspicion(const v1::Suspicion& suspicion) {
+  const ShardUid peer(suspicion.peer());
+  if (!IsLeader() || !transfer::IsKnown(state_.topology(), peer)) return;
+  const BucketId bucket = FromProto(suspicion.bucket());
+  if (!placement::CheckBucket(bucket, state_.bucket_count()).ok()) return;
+  transfers_.ToSource(transfer::Suspicion{peer, bucket});
+}
+
+void Resharding::StartMove(const v1::SendRequest& request, MoveDone done) {
+  if (!IsLeader()) return done(replica_.NotLeader());
+  if (request.level() != state_.level()) {
+    return done(InvalidArgument("bucket " + std::to_string(request.bucket()) +
+                                " was named at level " + std::to_string(request.level()) +
+                                ", the shard is at level " + std::to_string(state_.level())));
+  }
+  transfer::StartTransfer order;
+  order.order = next_order_++;
+  order.target = ShardUid(request.target());
+  order.level = state_.level();
+  order.buckets = {request.bucket()};
+  moves_[order.order] = std::move(done);
+  transfers_.ToSource(std::move(order));
+}
+
+void Resharding::OnOrderOpened(const transfer::OrderOpened& opened) {
+  if (balance::IsOwnOrder(opened.order)) return balance_.OnOrderProgress(opened);
+  AnswerMove(opened.order, opened.id);
+}
+
+void Resharding::OnOrderFinished(const transfer::OrderFinished& finished) {
+  if (balance::IsOwnOrder(finished.order)) return balance_.OnOrderProgress(finished);
+  if (finished.status.ok()) return AnswerMove(finished.order, finished.id);
+  const bool deposed = finished.status.reason() == Reason::kNonMaster;
+  AnswerMove(finished.order, deposed ? replica_.NotLeader() : finished.status);
+}
+
+void Resharding::AnswerMove(transfer::OrderId order, Result<TransferId> result) {
+  if (auto move = moves_.extract(order)) move.mapped()(std::move(result));
+}
+
+void Resharding::ProposeControl(v1::Control control,
+                                UniqueFunction<void(transfer::Proposed)> done) {
+  struct Proposal {
+    UniqueFunction<void(transfer::Proposed)> done;
+    Position position;
+  };
+  const auto proposal = std::make_shared<Proposal>(Proposal{std::move(done), {}});
+  const v1::TransferStep::Kind step = control.step().kind();
+  const std::uint64_t removed_bytes =
+      step == v1::TransferStep::REMOVE ? StoredBytesOf(FromProto(control.step().id())) : 0;
+  const auto position =
+      replica_.Append(std::move(control), [this, proposal, step, removed_bytes](Status status) {
+        if (status.reason() == Reason::kOutcomeUnknown) return;
+        if (status.ok()) CountStep(step, removed_bytes);
+        const bool applied = status.reason() != Reason::kNonMaster;
+        proposal->done(
+            {0, applied, std::move(status), proposal->position.index, proposal->position.term});
+      });
+  if (!position.ok()) return proposal->done({0, false, position.status(), {}, {}});
+  proposal->position = *position;
+}
+
+// A transfer that is rejected before it is opened is not counted.
+void Resharding::CountStep(v1::TransferStep::Kind kind, std::uint64_t removed_bytes) {
+  if (kind == v1::TransferStep::SOURCE_GARBAGE) stats_.Count("transfers_out_done");
+  if (kind == v1::TransferStep::ABORT) stats_.Count("transfers_out_aborted");
+  if (kind == v1::TransferStep::ACTIVATE) stats_.Count("transfers_in_done");
+  if (kind == v1::TransferStep::TARGET_GARBAGE) stats_.Count("transfers_in_aborted");
+  if (kind == v1::TransferStep::REMOVE) stats_.Count("gc_bytes", removed_bytes);
+}
+
+std::uint64_t Resharding::StoredBytesOf(const TransferId& id) const {
+  std::uint64_t bytes = 0;
+  const auto add = [&](const auto& transfers) {
+    const auto x = transfers.find(id);
+    if (x == transfers.end()) return;
+    for (const store::KeyRange& range : transfer::RangesOf(
+             x->second.level, transfer::Numbers(x->second.set), state_.bucket_count())) {
+      bytes += store_.ApproximateBytes(range.begin, range.end);
+    }
+  };
+  add(state_.outgoing());
+  add(state_.incoming());
+  return bytes;
+}
+
+// A message for a shard that the topology does not list yet is dropped. The machines retry.
+void Resharding::OnSend(transfer::Send send) {
+  const auto name = peers_.LeaderOf(send.to, clock_.Now(), ExpectsResponse(send.message));
+  if (!name) return;
+  if (send.message.has_chunk())
+    stats_.Count("transfers_out_bytes", send.message.chunk().chunk().payload().size());
+  replica_.Send(*name, send.lane, Envelope(std::move(send.message)));
+}
+
+void Resharding::OnBalanceSend(const balance::Send& send) {
+  const auto name = peers_.LeaderOf(send.to, clock_.Now(), ExpectsResponse(send.message));
+  if (name) replica_.Send(*name, Lane::kControl, Envelope(send.message));
+}
+
+void Resharding::OnHoldWrites(const transfer::HoldWrites& hold) {
+  for (const std::uint32_t bucket : hold.buckets) replica_.StartHold(bucket);
+  freezes_[hold.id] = {hold.buckets, clock_.Now()};
+}
+
+void Resharding::OnReleaseWrites(const transfer::ReleaseWrites& release) {
+  const auto freeze = freezes_.extract(release.id);
+  if (!freeze) return;
+  stats_.freeze_seconds.Add(clock_.Now() - freeze.mapped().since);
+  for (const std::uint32_t bucket : freeze.mapped().buckets) replica_.EndHold(bucket);
+}
+
+void Resharding::OnAlert(const transfer::Alert& alert) {
+  const auto key = std::pair(std::string(alert.code), alert.key);
+  if (alert.raised) {
+    alerts_[key] = alert.text;
+    log_.Warning("alert", {{"code", alert.code}, {"about", alert.key}, {"text", alert.text}});
+  } else {
+    alerts_.erase(key);
+  }
+}
+
+bool Resharding::NeedsDecision(const TransferId& id) const {
+  const auto raised = [&](std::string_view code) {
+    return alerts_.count({std::string(code), ToString(id)}) != 0;
+  };
+  return raised(transfer::kAlertLost) || raised(transfer::kAlertHold);
+}
+
+void Resharding::AddAlerts(AlertFacts* facts) const {
+  for (const auto& [key, text] : alerts_) (void)AddMachineAlert(key.first, text, facts);
+}
+
+}  // namespace etalon::storage
