@@ -133,10 +133,4 @@ std::vector<Route> PlanRoutes(const std::vector<MoveShard>& shards, const MoveLi
   return planner.Routes();
 }
 
-std::vector<Route> StartableMoves(const std::vector<MoveShard>& shards, const MoveLimits& limits) {
-  Planner planner(shards, limits);
-  planner.PairWithinSlots();
-  return planner.Routes();
-}
-
 }  // namespace etalon::placement

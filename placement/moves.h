@@ -1,14 +1,11 @@
-// Which buckets have to move, from where to where, so that every shard holds its etalon; and which
-// of these moves can start now. Pure and deterministic: the order of the input does not matter,
-// ties go by shard name.
+// Which buckets have to move, from where to where, so that every shard holds its etalon. Pure and
+// deterministic: the order of the input does not matter, ties go by shard name.
 //
 // Fewest moves: only shards above their etalon give and only shards below it take, so the number of
 // moves is the sum of the surpluses, and no plan needs fewer.
 //
-// Shortest finish: a shard with n moves left and k slots needs ceil(n / k) rounds at least. Each
-// step pairs the giver with the most moves left with the taker with the most moves left; when moves
-// take equally long, starting what StartableMoves says in each round finishes in the largest of
-// these numbers, which no schedule beats (see docs/placement.md).
+// Pairing: each step pairs the giver with the most moves left with the taker with the most moves
+// left. Shards with free slots are paired first, so that the plan has moves that can start now.
 #pragma once
 
 #include <cstdint>
@@ -31,7 +28,7 @@ struct MoveShard {
 };
 
 struct MoveLimits {
-  std::uint32_t max_sending = 4;     // slots per shard; 0: nothing starts
+  std::uint32_t max_sending = 4;     // slots per shard
   std::uint32_t max_receiving = 16;  // the same
   // No move while no unlocked shard is further than this from its etalon. It decides whether to
   // start: a caller that has started passes 0 until nothing is left, or it would stop at the edge
@@ -48,10 +45,5 @@ struct Route {
 
 // All moves, by (source, target), each pair once. O(moves * log shards).
 std::vector<Route> PlanRoutes(const std::vector<MoveShard>& shards, const MoveLimits& limits);
-
-// Those of PlanRoutes (same input) that fit into the free slots of their source and their target: a
-// target that honours the same limits refuses none of them. O(slots * log shards), whatever the
-// number of moves.
-std::vector<Route> StartableMoves(const std::vector<MoveShard>& shards, const MoveLimits& limits);
 
 }  // namespace etalon::placement

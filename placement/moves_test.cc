@@ -4,7 +4,6 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <map>
 #include <set>
 
 #include "common/random.h"
@@ -38,24 +37,10 @@ MoveShard* Find(std::vector<MoveShard>* shards, const std::string& name) {
   return nullptr;
 }
 
-// The largest number of rounds that one shard needs by itself.
-std::uint64_t RoundsAtLeast(const std::vector<MoveShard>& shards, const MoveLimits& limits) {
-  std::uint64_t rounds = 0;
-  for (const MoveShard& s : shards) {
-    if (s.locked) continue;
-    const std::uint64_t out = s.buckets - std::min(s.buckets, s.etalon);
-    const std::uint64_t in = s.etalon - std::min(s.buckets, s.etalon);
-    rounds = std::max(rounds, (out + limits.max_sending - 1) / limits.max_sending);
-    rounds = std::max(rounds, (in + limits.max_receiving - 1) / limits.max_receiving);
-  }
-  return rounds;
-}
-
 constexpr MoveLimits kAlways{4, 16, 0};
 
 TEST(Moves, NothingAtTheEtalon) {
   EXPECT_THAT(PlanRoutes({S("a", 50, 50), S("b", 50, 50)}, kAlways), IsEmpty());
-  EXPECT_THAT(StartableMoves({S("a", 50, 50), S("b", 50, 50)}, kAlways), IsEmpty());
   EXPECT_THAT(PlanRoutes({}, kAlways), IsEmpty());
 }
 
@@ -69,7 +54,6 @@ TEST(Moves, ScaleOut) {
 TEST(Moves, TheThresholdDecidesWhetherToStart) {
   const std::vector<MoveShard> skewed = {S("a", 101, 100), S("b", 99, 100)};
   EXPECT_THAT(PlanRoutes(skewed, {4, 16, 1}), IsEmpty());
-  EXPECT_THAT(StartableMoves(skewed, {4, 16, 1}), IsEmpty());
   EXPECT_THAT(PlanRoutes(skewed, {4, 16, 0.99}), ElementsAre(Route{"a", "b", 1}));
   // Scenario 11: 300 % suppresses a skew of 100 %; but a drained shard is infinitely far away.
   EXPECT_THAT(PlanRoutes({S("a", 200, 100), S("b", 0, 100)}, {4, 16, 300}), IsEmpty());
@@ -95,44 +79,31 @@ TEST(Moves, PinnedBucketsLimitWhatASourceGives) {
   EXPECT_THAT(PlanRoutes({pinned, S("b", 0, 90)}, kAlways), ElementsAre(Route{"a", "b", 5}));
 }
 
-TEST(Moves, StartsOnlyWhatBothSidesHaveSlotsFor) {
-  // Many senders, one receiver with few slots: nothing is ordered that it would refuse.
+TEST(Moves, SlotsDoNotLimitThePlan) {
   const std::vector<MoveShard> shards = {S("a", 20, 10), S("b", 20, 10), S("c", 20, 10),
                                          S("d", 0, 30)};
-  EXPECT_EQ(Total(StartableMoves(shards, {16, 2, 0})), 2u);
-  EXPECT_EQ(Total(StartableMoves(shards, {1, 16, 0})), 3u);
-  EXPECT_EQ(Total(StartableMoves(shards, {4, 16, 0})), 12u);
-  EXPECT_THAT(StartableMoves(shards, {0, 16, 0}), IsEmpty());
-  EXPECT_THAT(StartableMoves(shards, {4, 0, 0}), IsEmpty());
+  EXPECT_EQ(Total(PlanRoutes(shards, {16, 2, 0})), 30u);
   EXPECT_EQ(Total(PlanRoutes(shards, {0, 0, 0})), 30u);
 }
 
-TEST(Moves, SlotsInUseAreNotFree) {
-  std::vector<MoveShard> shards = {S("a", 20, 10), S("b", 20, 10), S("c", 0, 20)};
+TEST(Moves, ShardsWithFreeSlotsArePairedFirst) {
+  std::vector<MoveShard> shards = {S("a", 1, 0), S("b", 1, 0), S("y", 0, 1), S("z", 0, 1)};
+  const auto crossed = ElementsAre(Route{"a", "z", 1}, Route{"b", "y", 1});
   shards[0].sending = 4;
-  shards[2].receiving = 14;
-  EXPECT_THAT(StartableMoves(shards, {4, 16, 0}), ElementsAre(Route{"b", "c", 2}));
+  EXPECT_THAT(PlanRoutes(shards, kAlways), crossed);
+  shards[0].sending = 0;
   shards[2].receiving = 99;  // the limit was lowered meanwhile
-  EXPECT_THAT(StartableMoves(shards, {4, 16, 0}), IsEmpty());
+  EXPECT_THAT(PlanRoutes(shards, kAlways), crossed);
 }
 
 TEST(Moves, TheBusiestGoFirst) {
-  // a needs ten rounds by itself, the others one: its slot may not be left idle for theirs.
-  const std::vector<MoveShard> shards = {S("b", 1, 0), S("a", 10, 0), S("c", 1, 0), S("z", 0, 12)};
-  EXPECT_THAT(StartableMoves(shards, {1, 1, 0}), ElementsAre(Route{"a", "z", 1}));
+  EXPECT_THAT(PlanRoutes({S("a", 1, 0), S("b", 10, 0), S("y", 0, 10), S("z", 0, 1)}, {1, 1, 0}),
+              ElementsAre(Route{"a", "z", 1}, Route{"b", "y", 10}));
 }
 
 TEST(Moves, TiesGoByName) {
-  EXPECT_THAT(StartableMoves({S("b", 2, 1), S("a", 2, 1), S("z", 0, 2)}, {4, 1, 0}),
-              ElementsAre(Route{"a", "z", 1}));
-  EXPECT_THAT(StartableMoves({S("a", 2, 0), S("z", 0, 1), S("y", 0, 1)}, {1, 4, 0}),
-              ElementsAre(Route{"a", "y", 1}));
-}
-
-TEST(Moves, OneSourceServesItsTargetsAlike) {
-  const auto start =
-      StartableMoves({S("a", 60, 0), S("b", 0, 20), S("c", 0, 20), S("d", 0, 20)}, {6, 16, 0});
-  EXPECT_THAT(start, ElementsAre(Route{"a", "b", 2}, Route{"a", "c", 2}, Route{"a", "d", 2}));
+  EXPECT_THAT(PlanRoutes({S("b", 1, 0), S("a", 1, 0), S("z", 0, 1), S("y", 0, 1)}, kAlways),
+              ElementsAre(Route{"a", "y", 1}, Route{"b", "z", 1}));
 }
 
 // Shards as the rebalancer sees them, with etalons computed.
@@ -198,91 +169,27 @@ TEST(MovesProperty, TheOrderOfTheInputChangesNothing) {
       shard.receiving = static_cast<std::uint32_t>(random.Below(3));
     }
     const auto routes = PlanRoutes(shards, limits);
-    const auto start = StartableMoves(shards, limits);
     for (std::size_t i = shards.size(); i > 1; --i)
       std::swap(shards[i - 1], shards[random.Below(i)]);
     EXPECT_EQ(PlanRoutes(shards, limits), routes);
-    EXPECT_EQ(StartableMoves(shards, limits), start);
   }
 }
 
-TEST(MovesProperty, WhatStartsIsPartOfThePlanAndWithinTheSlots) {
-  Random random(1003);
-  for (int round = 0; round < 3000; ++round) {
-    std::vector<MoveShard> shards = Draw(&random, 8, 30);
-    const MoveLimits limits = DrawLimits(&random);
-    for (MoveShard& shard : shards) {
-      shard.sending = static_cast<std::uint32_t>(random.Below(4));
-      shard.receiving = static_cast<std::uint32_t>(random.Below(4));
-    }
-    std::map<std::pair<std::string, std::string>, std::uint64_t> planned;
-    for (const Route& route : PlanRoutes(shards, limits))
-      planned[{route.source, route.target}] = route.count;
-    for (const Route& route : StartableMoves(shards, limits)) {
-      EXPECT_GE((planned[{route.source, route.target}]), route.count);
-      MoveShard* source = Find(&shards, route.source);
-      MoveShard* target = Find(&shards, route.target);
-      source->sending += static_cast<std::uint32_t>(route.count);
-      target->receiving += static_cast<std::uint32_t>(route.count);
-      EXPECT_LE(source->sending, limits.max_sending);
-      EXPECT_LE(target->receiving, limits.max_receiving);
-    }
-  }
-}
-
-// Moves finish in random order, slots free up one by one, and the plan is made again after each: it
-// ends at the etalon with no more moves than planned at first.
+// The plan is made again after each move: it ends at the etalon with no more moves than planned at
+// first.
 TEST(MovesProperty, StepByStepEveryoneReachesTheEtalon) {
   Random random(1004);
   for (int round = 0; round < 500; ++round) {
     std::vector<MoveShard> shards = Draw(&random, 8, 40);
     const MoveLimits limits = DrawLimits(&random);
-    const std::uint64_t planned = Total(PlanRoutes(shards, limits));
-    std::vector<std::pair<std::string, std::string>> in_flight;
-    std::uint64_t started = 0;
-    while (true) {
-      for (const Route& route : StartableMoves(shards, limits)) {
-        for (std::uint64_t i = 0; i < route.count; ++i)
-          in_flight.emplace_back(route.source, route.target);
-        MoveShard* source = Find(&shards, route.source);
-        MoveShard* target = Find(&shards, route.target);
-        source->buckets -= route.count;
-        target->buckets += route.count;
-        source->sending += static_cast<std::uint32_t>(route.count);
-        target->receiving += static_cast<std::uint32_t>(route.count);
-        ASSERT_LE(source->sending, limits.max_sending);
-        ASSERT_LE(target->receiving, limits.max_receiving);
-        started += route.count;
-      }
-      if (in_flight.empty()) break;
-      const std::size_t done = random.Below(in_flight.size());
-      --Find(&shards, in_flight[done].first)->sending;
-      --Find(&shards, in_flight[done].second)->receiving;
-      in_flight.erase(in_flight.begin() + static_cast<std::ptrdiff_t>(done));
+    for (std::uint64_t left = Total(PlanRoutes(shards, limits)); left > 0; --left) {
+      const std::vector<Route> routes = PlanRoutes(shards, limits);
+      ASSERT_EQ(Total(routes), left);
+      const Route& route = routes[random.Below(routes.size())];
+      --Find(&shards, route.source)->buckets;
+      ++Find(&shards, route.target)->buckets;
     }
-    EXPECT_EQ(started, planned);
     for (const MoveShard& shard : shards) EXPECT_EQ(shard.buckets, shard.etalon) << shard.name;
-  }
-}
-
-// When all moves take equally long, the schedule finishes in as few rounds as the busiest shard
-// needs by itself.
-TEST(MovesProperty, RoundByRoundNoScheduleIsShorter) {
-  Random random(1005);
-  for (int round = 0; round < 3000; ++round) {
-    std::vector<MoveShard> shards = Draw(&random, 10, 60);
-    const MoveLimits limits = DrawLimits(&random);
-    const std::uint64_t at_least = RoundsAtLeast(shards, limits);
-    std::uint64_t rounds = 0;
-    for (auto start = StartableMoves(shards, limits); !start.empty();
-         start = StartableMoves(shards, limits)) {
-      for (const Route& route : start) {
-        Find(&shards, route.source)->buckets -= route.count;
-        Find(&shards, route.target)->buckets += route.count;
-      }
-      ++rounds;
-    }
-    EXPECT_EQ(rounds, at_least);
   }
 }
 

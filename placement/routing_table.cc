@@ -69,20 +69,6 @@ Result<std::vector<std::uint32_t>> Tile(const std::vector<Claim>& shards, std::u
 
 }  // namespace
 
-std::string_view ShardStateName(ShardState state) {
-  switch (state) {
-    case ShardState::kNormal:
-      return "Normal";
-    case ShardState::kCreating:
-      return "Creating";
-    case ShardState::kSplitting:
-      return "Splitting";
-    case ShardState::kDropped:
-      return "Dropped";
-  }
-  return "unknown";
-}
-
 std::uint32_t CountShards(const DescribeAnswer& answer) {
   if (answer.infos.empty()) return static_cast<std::uint32_t>(answer.shard_names.size());
   return static_cast<std::uint32_t>(

@@ -22,8 +22,6 @@ enum class ShardState : std::int32_t {
   kSplitting = 2,  // fenced: owns no key, whatever residues stand beside it
   kDropped = 3,    // owns no key
 };
-std::string_view ShardStateName(
-    ShardState state);  // "Normal"; "unknown" for a number from a newer peer
 
 struct ShardInfo {
   std::string

@@ -49,7 +49,9 @@ Result<Halves> HalveResidues(Residues owned, Residues pinned, std::uint64_t modu
                                     std::to_string(modulus) + ", and the limit is " +
                                     std::to_string(max_modulus));
     }
-    return Halves{modulus * 2, {owned[0]}, {owned[0] + modulus}};
+    ETALON_ASSIGN_OR_RETURN(const Residues both,
+                            RebaseResidues(owned, modulus, modulus * 2, max_modulus));
+    return Halves{modulus * 2, {both[0]}, {both[1]}};
   }
   const std::size_t half = (owned.size() + 1) / 2;
   std::size_t room = half - std::min(half, pinned.size());  // how many that are not pinned stay

@@ -91,12 +91,6 @@ void BM_PlanMillionBucketsFromOneShard(benchmark::State& state) {
 }
 BENCHMARK(BM_PlanMillionBucketsFromOneShard)->Unit(benchmark::kMillisecond);
 
-void BM_StartableMoves(benchmark::State& state) {
-  const auto shards = WithEtalons(Loads(1'000'000, 1000));
-  for (auto _ : state) benchmark::DoNotOptimize(StartableMoves(shards, MoveLimits()));
-}
-BENCHMARK(BM_StartableMoves)->Unit(benchmark::kMicrosecond);
-
 void BM_DeriveTable(benchmark::State& state) {
   const auto modulus = static_cast<std::uint64_t>(state.range(0));
   DescribeAnswer answer;

@@ -13,7 +13,7 @@ etalon_library(
   DEPS common env placement store proto wire
   LIBS absl::flat_hash_map
   TESTS bucket_table_test.cc calls_test.cc changes_test.cc formats_test.cc history_test.cc records_test.cc
-        release_test.cc request_ids_test.cc splits_test.cc state_machine_test.cc
+        release_test.cc request_ids_test.cc routing_contract_test.cc splits_test.cc state_machine_test.cc
         topology_test.cc transfers_test.cc transitions_test.cc
   TEST_DEPS ${bucket_test_stores})
 

@@ -24,17 +24,13 @@ struct Event {
     kRow,
     kRebase,
     kOpened,
-    kOutgoing,
-    kIncoming,
     kDataKey,
-    kSplit,
     kTopology,
-    kSettings,
   };
   Kind kind;
   std::uint32_t bucket = 0;  // kRow, kDataKey
-  TransferId transfer = {};  // kOpened, kOutgoing, kIncoming
-  std::string text = {};     // kDataKey: the store key; kSplit: the task
+  TransferId transfer = {};  // kOpened
+  std::string text = {};     // kDataKey: the store key
 };
 
 class Changes {

@@ -64,7 +64,6 @@ std::string SplitKey(std::string_view task) {
 store::KeyRange BucketPageKeys() { return KeysOf(kBucketPages); }
 store::KeyRange OutgoingKeys() { return KeysOf(kOutgoing); }
 store::KeyRange IncomingKeys() { return KeysOf(kIncoming); }
-store::KeyRange IncomingSetKeys() { return KeysOf(kIncomingSet); }
 store::KeyRange SplitKeys() { return KeysOf(kSplits); }
 store::KeyRange StateKeys() { return KeysOf("state/"); }
 

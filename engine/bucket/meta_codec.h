@@ -25,7 +25,6 @@ std::string SplitKey(std::string_view task);
 store::KeyRange BucketPageKeys();
 store::KeyRange OutgoingKeys();
 store::KeyRange IncomingKeys();
-store::KeyRange IncomingSetKeys();
 store::KeyRange SplitKeys();
 // All keys of the state, those of request IDs (request_ids.h) too.
 store::KeyRange StateKeys();

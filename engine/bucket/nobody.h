@@ -14,12 +14,8 @@ class Nobody final : public Observer {
   void OnRow(std::uint32_t, const std::optional<Row>&) override {}
   void OnRebase(std::uint8_t) override {}
   void OnOpened(const Outgoing&) override {}
-  void OnOutgoingChanged(const TransferId&) override {}
-  void OnIncomingChanged(const TransferId&) override {}
   void OnDataKey(std::uint32_t, std::string_view) override {}
-  void OnSplit(const SplitTask&) override {}
   void OnTopology() override {}
-  void OnSettings() override {}
 };
 
 }  // namespace etalon::bucket::testing

@@ -22,7 +22,7 @@ TEST(ReleaseTest, OfAQuarantine) {
   const TransferId x = a.Opened();
   EXPECT_EQ(a.StatusOf(2), RowStatus::kGarbage);
   EXPECT_EQ(a.sm->outgoing().at(x).target, ShardUid());
-  EXPECT_EQ(a.observer.told.back(), "outgoing " + ToString(x)) << "not opened: nothing is sent";
+  EXPECT_EQ(a.observer.told.back(), "row 2 GARBAGE") << "not opened: nothing is sent";
   EXPECT_FALSE(a.sm->CheckRead(RoutingValue(2), Epoch()).hint().destination.has_value());
   EXPECT_EQ(a.Get(2, "k"), "v");
   ASSERT_TRUE(a.Do(StepCommand(Step::REMOVE, x)).ok());

@@ -196,13 +196,12 @@ void ShardState::SetOutgoing(Outgoing transfer) {
   const bool opened = transfer.target && !outgoing_.contains(id);
   changes_.batch().Put(OutgoingKey(id), ToProto(transfer).SerializeAsString());
   outgoing_[id] = std::move(transfer);
-  changes_.Tell({.kind = opened ? Event::Kind::kOpened : Event::Kind::kOutgoing, .transfer = id});
+  if (opened) changes_.Tell({.kind = Event::Kind::kOpened, .transfer = id});
 }
 
 void ShardState::EraseOutgoing(const TransferId& id) {
   outgoing_.erase(id);
   changes_.batch().Delete(OutgoingKey(id));
-  changes_.Tell({.kind = Event::Kind::kOutgoing, .transfer = id});
 }
 
 void ShardState::AddIncoming(Incoming transfer) {
@@ -223,21 +222,18 @@ void ShardState::UpdateIncoming(const Incoming& transfer) {
   it->second.prepared = transfer.prepared;
   it->second.mismatch = transfer.mismatch;
   changes_.batch().Put(IncomingKey(transfer.id), ProgressToProto(transfer).SerializeAsString());
-  changes_.Tell({.kind = Event::Kind::kIncoming, .transfer = transfer.id});
 }
 
 void ShardState::EraseIncoming(const TransferId& id) {
   incoming_.erase(id);
   changes_.batch().Delete(IncomingKey(id));
   changes_.batch().Delete(IncomingSetKey(id));
-  changes_.Tell({.kind = Event::Kind::kIncoming, .transfer = id});
 }
 
 void ShardState::SetSplit(SplitTask task) {
   const std::string name = task.task;
   changes_.batch().Put(SplitKey(name), ToProto(task).SerializeAsString());
   splits_[name] = std::move(task);
-  changes_.Tell({.kind = Event::Kind::kSplit, .text = name});
 }
 
 void ShardState::SetTopology(v1::Topology topology) {
@@ -261,7 +257,6 @@ void ShardState::SetSettings(v1::Settings settings) {
   settings_ = std::move(settings);
   IndexSettings();
   changes_.batch().Put(SettingsKey(), settings_.SerializeAsString());
-  changes_.Tell({.kind = Event::Kind::kSettings});
 }
 
 void ShardState::IndexSettings() {

@@ -68,9 +68,7 @@ TEST_F(Fixture, FromPreparingToDone) {
   EXPECT_EQ(late.reason(), Reason::kShardFenced);
   EXPECT_EQ(late.hint().number, fence.value());
 
-  a.observer.Take();
   Close();
-  EXPECT_EQ(a.observer.Take(), (std::vector<std::string>{"settings", "split t7 4"}));
   EXPECT_EQ(State(), SplitState::kDone);
   EXPECT_EQ(Task().t_switch, fence) << "records are kept";
   EXPECT_FALSE(a.sm->busy_with_split());

@@ -190,18 +190,10 @@ void StateMachine::Impl::Tell(const Event& event) {
       return observer_.OnRebase(state_.level());
     case Event::Kind::kOpened:
       return observer_.OnOpened(state_.outgoing().at(event.transfer));
-    case Event::Kind::kOutgoing:
-      return observer_.OnOutgoingChanged(event.transfer);
-    case Event::Kind::kIncoming:
-      return observer_.OnIncomingChanged(event.transfer);
     case Event::Kind::kDataKey:
       return observer_.OnDataKey(event.bucket, event.text);
-    case Event::Kind::kSplit:
-      return observer_.OnSplit(state_.splits().at(event.text));
     case Event::Kind::kTopology:
       return observer_.OnTopology();
-    case Event::Kind::kSettings:
-      return observer_.OnSettings();
   }
 }
 

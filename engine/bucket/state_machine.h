@@ -66,17 +66,11 @@ class Observer {
   // OPEN was applied. The store and its snapshots show exactly the state of this entry now: a
   // snapshot taken here plus every OnDataKey of the set from here on is all there is to send.
   virtual void OnOpened(const Outgoing& transfer) = 0;
-  virtual void OnOutgoingChanged(
-      const TransferId& id) = 0;  // SENDING, SENT, ABORT, GARBAGE, REMOVE
-  virtual void OnIncomingChanged(
-      const TransferId& id) = 0;  // RECEIVING, chunk, PREPARED, ACTIVE, GARBAGE, REMOVE
   // A call wrote or deleted a record (or wrote the result of a request ID) of a bucket whose row
   // carries an outgoing transfer. Results that expire are not told: the target's copy expires by
   // itself.
   virtual void OnDataKey(std::uint32_t bucket, std::string_view store_key) = 0;
-  virtual void OnSplit(const SplitTask& task) = 0;
   virtual void OnTopology() = 0;
-  virtual void OnSettings() = 0;
 };
 
 class StateMachine {

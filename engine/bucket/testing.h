@@ -35,21 +35,11 @@ class Recorder final : public Observer {
     told.push_back("opened " + ToString(transfer.id));
     if (on_opened) on_opened(transfer);
   }
-  void OnOutgoingChanged(const TransferId& id) override {
-    told.push_back("outgoing " + ToString(id));
-  }
-  void OnIncomingChanged(const TransferId& id) override {
-    told.push_back("incoming " + ToString(id));
-  }
   void OnDataKey(std::uint32_t bucket, std::string_view key) override {
     told.push_back("key " + std::to_string(bucket));
     keys.emplace_back(key);
   }
-  void OnSplit(const SplitTask& task) override {
-    told.push_back("split " + task.task + " " + std::to_string(static_cast<int>(task.state)));
-  }
   void OnTopology() override { told.push_back("topology"); }
-  void OnSettings() override { told.push_back("settings"); }
 
   std::vector<std::string> Take() { return std::exchange(told, {}); }
 

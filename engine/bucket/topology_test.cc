@@ -81,9 +81,8 @@ TEST(SettingsTest, NewerVersionsOnly) {
   settings.set_version(2);
   settings.set_max_sending(4);
   ASSERT_TRUE(a.Do(SettingsCommand(settings)).ok());
-  EXPECT_EQ(a.observer.Take(), (std::vector<std::string>{"settings"}));
+  EXPECT_EQ(a.sm->settings().max_sending(), 4u);
   EXPECT_TRUE(a.Do(SettingsCommand(settings)).ok());
-  EXPECT_TRUE(a.observer.Take().empty());
   settings.set_max_sending(5);
   EXPECT_EQ(a.Do(SettingsCommand(settings)).reason(), Reason::kTopologyConflict);
   settings.set_version(1);

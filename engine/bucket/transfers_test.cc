@@ -45,16 +45,16 @@ TEST(TransfersTest, AWholeMove) {
   // The target has remains in its range: they go first.
   b.store.map[store::DataKey(RoutingValue(1), kBuckets, SpaceId(1), "old")] = "?";
   ASSERT_TRUE(b.Do(ReceivingCommand(x, 0, {{1, 1}})).ok());
-  EXPECT_EQ(b.observer.Take(), (Told{"row 1 RECEIVING", "incoming " + ToString(x)}));
+  EXPECT_EQ(b.observer.Take(), (Told{"row 1 RECEIVING"}));
   EXPECT_EQ(b.sm->FindRow(1)->epoch, Epoch(2));
   EXPECT_EQ(b.Get(1, "old"), std::nullopt);
   ChunkCutter cutter(x);
   ASSERT_TRUE(b.Do(cutter.Cut(snapshot)).ok());
-  EXPECT_EQ(b.observer.Take(), (Told{"incoming " + ToString(x)}));
+  EXPECT_EQ(b.observer.Take(), Told());
   ASSERT_TRUE(b.Do(cutter.Cut(One(1, "x", "4"))).ok());
 
   ASSERT_TRUE(a.Do(StepCommand(Step::SENDING, x)).ok());
-  EXPECT_EQ(a.observer.Take(), (Told{"row 1 SENDING", "outgoing " + ToString(x)}));
+  EXPECT_EQ(a.observer.Take(), (Told{"row 1 SENDING"}));
   EXPECT_EQ(a.sm->outgoing().at(x).sending_index, a.sm->applied_index());
   EXPECT_EQ(b.Do(StepCommand(Step::ACTIVATE, x)).reason(), Reason::kBucketInvalidUpdate)
       << "not prepared";
@@ -69,7 +69,7 @@ TEST(TransfersTest, AWholeMove) {
 
   b.observer.Take();
   ASSERT_TRUE(b.Do(StepCommand(Step::ACTIVATE, x)).ok());
-  EXPECT_EQ(b.observer.Take(), (Told{"row 1 ACTIVE", "incoming " + ToString(x)}));
+  EXPECT_EQ(b.observer.Take(), (Told{"row 1 ACTIVE"}));
   EXPECT_TRUE(b.sm->incoming().empty());
   EXPECT_EQ(*b.sm->FindRow(1), (Row{.status = RowStatus::kActive, .epoch = Epoch(2)}));
   EXPECT_EQ(b.sm->FindMarks(1).own, Epoch(2));
@@ -82,8 +82,7 @@ TEST(TransfersTest, AWholeMove) {
   ASSERT_TRUE(a.Do(StepCommand(Step::SOURCE_GARBAGE, x)).ok());
   EXPECT_EQ(a.Copy({1}).records_size(), 1);
   ASSERT_TRUE(a.Do(StepCommand(Step::REMOVE, x)).ok());
-  EXPECT_EQ(a.observer.Take(), (Told{"row 1 GARBAGE", "outgoing " + ToString(x), "row 1 gone",
-                                     "outgoing " + ToString(x)}));
+  EXPECT_EQ(a.observer.Take(), (Told{"row 1 GARBAGE", "row 1 gone"}));
   EXPECT_EQ(a.Copy({1}).records_size(), 0);
   EXPECT_EQ(a.Get(2, "z"), "5") << "the neighbour keeps its records";
   EXPECT_EQ(a.sm->FindMarks(1), left) << "marks stay";
@@ -267,7 +266,6 @@ TEST(TransfersTest, AWholeThatDiffersIsRememberedAndNeverActivated) {
     EXPECT_FALSE(b.sm->incoming().at(x).prepared);
     EXPECT_EQ(b.sm->incoming().at(x).next_number, 2u);
     EXPECT_EQ(b.Get(1, "b"), std::nullopt);
-    EXPECT_EQ(b.observer.told.back(), "incoming " + ToString(x)) << "so that the source is told";
     EXPECT_EQ(b.Do(StepCommand(Step::ACTIVATE, x)).reason(), Reason::kBucketInvalidUpdate);
     EXPECT_EQ(b.Do(last).reason(), Reason::kCorrupt) << "nothing more is taken";
     EXPECT_TRUE(b.Do(StepCommand(Step::TARGET_GARBAGE, x)).ok());
@@ -346,7 +344,7 @@ TEST(TransfersTest, AbortLeavesTheSourceAsItWas) {
     }
     a.observer.Take();
     ASSERT_TRUE(a.Do(StepCommand(Step::ABORT, x)).ok());
-    EXPECT_EQ(a.observer.Take(), (Told{"row 1 ACTIVE", "row 2 ACTIVE", "outgoing " + ToString(x)}));
+    EXPECT_EQ(a.observer.Take(), (Told{"row 1 ACTIVE", "row 2 ACTIVE"}));
     EXPECT_EQ(a.sm->buckets(), Shard().sm->buckets());
     EXPECT_TRUE(a.sm->outgoing().empty());
     EXPECT_EQ(a.Do(StepCommand(Step::SENDING, x)).reason(), Reason::kBucketInvalidUpdate);

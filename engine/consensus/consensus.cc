@@ -97,7 +97,6 @@ void raft_fetched(Node*);
 int raft_transfer(Node*, std::uint64_t);
 int raft_read(Node*, std::uint64_t);
 void raft_report(Node*, std::uint64_t, int);
-int raft_request_snapshot(Node*);
 std::size_t raft_abi();
 }
 
@@ -338,7 +337,6 @@ void Consensus::Unreachable(MemberId member) {
 void Consensus::SnapshotDone(MemberId member, bool arrived) {
   raft_report(impl_->node, member.value(), arrived ? kSnapshotArrived : kSnapshotFailed);
 }
-bool Consensus::RequestSnapshot() { return raft_request_snapshot(impl_->node) == 0; }
 
 RaftStatus Consensus::GetStatus() const {
   CStatus s{};

@@ -149,8 +149,6 @@ class Consensus {
   void Unreachable(MemberId member);
   void SnapshotDone(MemberId member,
                     bool arrived);  // exactly one for each kSnapshotMessage sent, however it ends
-  [[nodiscard]] bool
-  RequestSnapshot();  // replication to this replica stands still until it arrives
 
   RaftStatus GetStatus() const;
   std::optional<Progress> GetProgress(

@@ -1,7 +1,6 @@
 // The change feed through a whole router.
 #include <gtest/gtest.h>
 
-#include "placement/routing_table.h"
 #include "router/testing/cluster.h"
 
 namespace etalon::router {

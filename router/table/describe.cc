@@ -50,9 +50,26 @@ v1::DescribeCollectionResponse Describe(const BucketTable& table, const Director
   }
   out.set_routing_modulus(table.modulus());
   out.set_shard_by(placement::FormatShardBy(directory.topology().shard_by().field()));
-  out.set_shards_num(static_cast<std::uint32_t>(by_name.size()));
+  const placement::DescribeAnswer answer = ToAnswer(out);
+  if (const auto derived = placement::RoutingTable::Derive(answer); !derived.ok())
+    return refuse(Internal("the routing table is invalid: " + derived.status().message()));
+  out.set_shards_num(placement::CountShards(answer));
   out.set_version(table.epoch_sum() + directory.version().value());
   return out;
+}
+
+placement::DescribeAnswer ToAnswer(const v1::DescribeCollectionResponse& response) {
+  placement::DescribeAnswer answer;
+  answer.shard_names.assign(response.shard_names().begin(), response.shard_names().end());
+  for (const v1::ShardRoutingInfo& info : response.shard_infos()) {
+    const auto& buckets = info.hash_routing().buckets();
+    answer.infos.push_back({info.name(), static_cast<placement::ShardState>(info.state()),
+                            placement::Residues(buckets.begin(), buckets.end())});
+  }
+  answer.modulus = response.routing_modulus();
+  answer.shard_by = response.shard_by();
+  answer.shards_num = response.shards_num();
+  return answer;
 }
 
 }  // namespace etalon::router

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "etalon/v1/router.pb.h"
+#include "placement/routing_table.h"
 #include "router/table/bucket_table.h"
 #include "router/table/directory.h"
 
@@ -13,7 +14,11 @@ namespace etalon::router {
 //
 // In the status of the answer: UNAVAILABLE/UNKNOWN_BUCKETS with their count in hint.number while
 // the table has holes; UNAVAILABLE/STALE_TOPOLOGY while a bucket is at a shard that this topology
-// does not name yet. Nothing else is set then.
+// does not name yet; INTERNAL if a client would reject the answer (RoutingTable::Derive). Nothing
+// else is set then.
 v1::DescribeCollectionResponse Describe(const BucketTable& table, const Directory& directory);
+
+// The response in the form from which a client derives its routing table.
+placement::DescribeAnswer ToAnswer(const v1::DescribeCollectionResponse& response);
 
 }  // namespace etalon::router

@@ -34,19 +34,7 @@ std::shared_ptr<const Directory> Make(const v1::Topology& t) {
 
 // What any client does with the answer.
 Result<placement::RoutingTable> Derive(const v1::DescribeCollectionResponse& r) {
-  placement::DescribeAnswer answer;
-  answer.shard_names.assign(r.shard_names().begin(), r.shard_names().end());
-  for (const v1::ShardRoutingInfo& info : r.shard_infos()) {
-    placement::ShardInfo one;
-    one.name = info.name();
-    one.state = static_cast<placement::ShardState>(info.state());
-    one.residues.assign(info.hash_routing().buckets().begin(), info.hash_routing().buckets().end());
-    answer.infos.push_back(std::move(one));
-  }
-  answer.modulus = r.routing_modulus();
-  answer.shard_by = r.shard_by();
-  answer.shards_num = r.shards_num();
-  return placement::RoutingTable::Derive(answer);
+  return placement::RoutingTable::Derive(ToAnswer(r));
 }
 
 TEST(Describe, TheAnswerDerivesToTheTable) {

@@ -140,12 +140,8 @@ class Shard final : private consensus::Replica::Owner,
   void OnRow(std::uint32_t bucket, const std::optional<bucket::Row>& row) override;
   void OnRebase(std::uint8_t level) override;
   void OnOpened(const bucket::Outgoing& transfer) override;
-  void OnOutgoingChanged(const TransferId&) override {}
-  void OnIncomingChanged(const TransferId&) override {}
   void OnDataKey(std::uint32_t bucket, std::string_view store_key) override;
-  void OnSplit(const bucket::SplitTask&) override {}
   void OnTopology() override;
-  void OnSettings() override {}
 
   // CallHost
   SteadyTime Now() const override { return env_.clock.Now(); }

@@ -534,10 +534,6 @@ pub extern "C" fn raft_report(n: &mut Node, member: u64, what: i32) {
     }
 }
 #[no_mangle]
-pub extern "C" fn raft_request_snapshot(n: &mut Node) -> i32 {
-    n.raw.request_snapshot().is_err() as i32
-}
-#[no_mangle]
 pub extern "C" fn raft_abi() -> usize {
     std::mem::size_of::<COutput>() * 1000 + std::mem::size_of::<COptions>() + EntryType::EntryConfChangeV2 as usize
 }

@@ -99,12 +99,8 @@ class Shard : public bucket::Observer, public RefCounter, public Driver::Host {
   void OnRow(std::uint32_t, const std::optional<bucket::Row>&) override {}
   void OnRebase(std::uint8_t) override {}
   void OnOpened(const bucket::Outgoing& transfer) override;
-  void OnOutgoingChanged(const TransferId&) override {}
-  void OnIncomingChanged(const TransferId&) override {}
   void OnDataKey(std::uint32_t bucket, std::string_view store_key) override;
-  void OnSplit(const bucket::SplitTask&) override {}
   void OnTopology() override {}
-  void OnSettings() override {}
 
  protected:
   // ---- Driver::Host ----
