@@ -6,6 +6,7 @@
 #include <fstream>
 #include <nlohmann/json.hpp>
 #include <thread>
+#include <utility>
 
 namespace etalon::bench {
 namespace {
@@ -21,16 +22,34 @@ std::vector<Endpoints::Process> Parse(const nlohmann::json& list) {
 
 }  // namespace
 
-OperatorProcess::OperatorProcess(const std::string& bin_dir, const std::string& data_dir,
-                                 int base_port) {
-  auto started = controller::Spawn(
-      {.command = {bin_dir + "/etalon-operator", "--platform", "local", "--manifest",
-                   data_dir + "/collection.yaml", "--data", data_dir, "--bin-dir", bin_dir,
-                   "--stop-children-on-exit", "--base-port", std::to_string(base_port)},
-       .log_path = data_dir + "/operator.log",
-       .die_with_parent = true});
+OperatorProcess::OperatorProcess(const Options& options) {
+  std::vector<std::string> command = {options.program,
+                                      "--platform",
+                                      "local",
+                                      "--manifest",
+                                      options.manifest,
+                                      "--data",
+                                      options.data_dir,
+                                      "--bin-dir",
+                                      options.bin_dir,
+                                      "--base-port",
+                                      std::to_string(options.base_port)};
+  if (options.stop_children) command.emplace_back("--stop-children-on-exit");
+  command.insert(command.end(), options.extra_flags.begin(), options.extra_flags.end());
+  const auto started = controller::Spawn(
+      {.command = std::move(command), .log_path = options.log_path, .die_with_parent = true});
+  start_status_ = started.status();
   if (started.ok()) process_ = *started;
 }
+
+OperatorProcess::OperatorProcess(const std::string& bin_dir, const std::string& data_dir,
+                                 int base_port)
+    : OperatorProcess(Options{.program = bin_dir + "/etalon-operator",
+                              .manifest = data_dir + "/collection.yaml",
+                              .data_dir = data_dir,
+                              .bin_dir = bin_dir,
+                              .log_path = data_dir + "/operator.log",
+                              .base_port = base_port}) {}
 
 OperatorProcess::~OperatorProcess() { (void)Stop(); }
 
@@ -38,8 +57,8 @@ bool OperatorProcess::IsAlive() const { return process_ && controller::IsAlive(p
 
 bool OperatorProcess::Stop() {
   controller::SendSignal(process_, SIGTERM);
-  for (int i = 0; i < 300 && IsAlive(); ++i) {
-    std::this_thread::sleep_for(std::chrono::milliseconds(100));
+  for (int i = 0; i < 1500 && IsAlive(); ++i) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(20));
   }
   const bool ended = !IsAlive();
   if (!ended) controller::SendSignal(process_, SIGKILL);
@@ -63,15 +82,21 @@ Result<Endpoints> ReadEndpoints(const std::string& data_dir) {
                    Parse(json.value("storages", empty))};
 }
 
-bool IsReady(const std::string& data_dir) {
+std::map<std::string, Condition> ReadConditions(const std::string& data_dir) {
+  std::map<std::string, Condition> conditions;
   std::ifstream in(data_dir + "/status.json");
-  if (!in) return false;
+  if (!in) return conditions;
   const auto json = nlohmann::json::parse(in, nullptr, false);
-  if (!json.is_object()) return false;
-  for (const auto& condition : json.value("conditions", nlohmann::json::array())) {
-    if (condition.value("type", "") == "Ready") return condition.value("status", "") == "True";
+  if (!json.is_object()) return conditions;
+  for (const auto& one : json.value("conditions", nlohmann::json::array())) {
+    conditions[one.value("type", "")] = {one.value("status", ""), one.value("reason", ""),
+                                         one.value("message", "")};
   }
-  return false;
+  return conditions;
+}
+
+bool IsReady(const std::string& data_dir) {
+  return ReadConditions(data_dir)["Ready"].status == "True";
 }
 
 }  // namespace etalon::bench

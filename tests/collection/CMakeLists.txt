@@ -13,7 +13,7 @@ add_library(collection_testing STATIC ${sources})
 target_compile_options(collection_testing PRIVATE ${ETALON_WARNINGS})
 target_compile_definitions(collection_testing PUBLIC ETALON_BIN_DIR="${PROJECT_BINARY_DIR}/bin"
                                               PRIVATE ETALON_BAD_DISK_PRELOAD="$<TARGET_FILE:bad_disk_preload>")
-target_link_libraries(collection_testing PUBLIC etalon_env_posix etalon_operator_local etalon_rpc_client
+target_link_libraries(collection_testing PUBLIC etalon_env_posix etalon_launcher etalon_operator_local etalon_rpc_client
                                                 nlohmann_json::nlohmann_json fmt::fmt GTest::gtest)
 add_dependencies(collection_testing etalon-storage etalon-router etalon-sidecar etalon-operator etalonctl bad_disk_preload)
 

@@ -9,7 +9,6 @@
 #include <cstdio>
 #include <filesystem>
 #include <fstream>
-#include <nlohmann/json.hpp>
 #include <set>
 #include <sstream>
 #include <thread>
@@ -20,23 +19,27 @@
 namespace etalon::e2e {
 namespace {
 
-using nlohmann::json;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 using SteadyClock = std::chrono::steady_clock;
 
 constexpr milliseconds kPoll{20};
 constexpr seconds kAnswer{2};  // of one process that is asked for its state
-constexpr seconds kEnd{15};    // from SIGTERM of the operator to its end
 
-json ReadJson(const std::string& path) {
-  json value = json::parse(ReadText(path), nullptr, false);
-  return value.is_object() ? value : json::object();
+// Empty until the operator has written the file.
+bench::Endpoints EndpointsIn(const std::string& dir) {
+  auto endpoints = bench::ReadEndpoints(dir);
+  return endpoints.ok() ? *std::move(endpoints) : bench::Endpoints();
 }
 
 std::string LastLines(const std::string& text, std::size_t bytes) {
   return text.size() <= bytes ? text : text.substr(text.find('\n', text.size() - bytes) + 1);
 }
+
+// Below the range from which the kernel takes the ports of outgoing connections.
+int AnyPort() { return 10000 + static_cast<int>(Random(OsSeed()).Below(20000)); }
+
+}  // namespace
 
 Collection::Output RunShell(const std::string& command) {
   Collection::Output out;
@@ -49,11 +52,6 @@ Collection::Output RunShell(const std::string& command) {
   out.code = WIFEXITED(status) ? WEXITSTATUS(status) : -1;
   return out;
 }
-
-// Below the range from which the kernel takes the ports of outgoing connections.
-int AnyPort() { return 10000 + static_cast<int>(Random(OsSeed()).Below(20000)); }
-
-}  // namespace
 
 std::string ReadText(const std::string& path) {
   std::ifstream in(path, std::ios::binary);
@@ -98,14 +96,9 @@ Collection::Collection(Settings settings)
 
 Collection::~Collection() {
   if (testing::Test::HasFailure()) ShowLogs();
-  std::vector<Process> all = storages();
-  for (const Process& router : routers()) all.push_back(router);
+  const std::vector<Process> all = StoragesAndRouters();
   for (const Process& process : all) Signal(process, SIGCONT);  // one that stands cannot end
-  controller::SendSignal(operator_, SIGTERM);
-  const auto end = SteadyClock::now() + kEnd;
-  while (operator_ && !controller::Reap(operator_) && SteadyClock::now() < end)
-    std::this_thread::sleep_for(kPoll);
-  controller::SendSignal(operator_, SIGKILL);
+  operator_.reset();
   for (const Process& process : all) {
     controller::SendSignal(
         controller::FindProcess({"--name", process.name, "--listen", process.address}), SIGKILL);
@@ -124,33 +117,27 @@ void Collection::Change(const std::function<void(Settings*)>& edit) {
 }
 
 void Collection::StartOperator() {
-  std::vector<std::string> command = {std::string(ETALON_BIN_DIR) + "/etalon-operator",
-                                      "--platform",
-                                      "local",
-                                      "--manifest",
-                                      dir_.path() + "/collection.yaml",
-                                      "--data",
-                                      dir(),
-                                      "--bin-dir",
-                                      bin_dir_,
-                                      "--base-port",
-                                      std::to_string(AnyPort()),
-                                      "--store",
-                                      settings_.store};
-  if (settings_.children_end) command.emplace_back("--stop-children-on-exit");
-  auto spawned = controller::Spawn({.command = std::move(command),
-                                    .log_path = dir_.path() + "/operator.log",
-                                    .die_with_parent = true});
-  ASSERT_TRUE(spawned.ok()) << spawned.status().ToString();
-  operator_ = *spawned;
+  operator_ = std::make_unique<bench::OperatorProcess>(
+      bench::OperatorProcess::Options{.program = ETALON_BIN_DIR "/etalon-operator",
+                                      .manifest = dir_.path() + "/collection.yaml",
+                                      .data_dir = dir(),
+                                      .bin_dir = bin_dir_,
+                                      .log_path = dir_.path() + "/operator.log",
+                                      .base_port = AnyPort(),
+                                      .stop_children = settings_.children_end,
+                                      .extra_flags = {"--store", settings_.store}});
+  ASSERT_TRUE(operator_->start_status().ok()) << operator_->start_status().ToString();
 }
 
 void Collection::KillOperator() {
-  controller::SendSignal(operator_, SIGKILL);
-  Await("the operator has ended", [this] { return controller::Reap(operator_).has_value(); });
+  SignalOperator(SIGKILL);
+  Await("the operator has ended", [this] { return !operator_ || !operator_->IsAlive(); });
+  operator_.reset();
 }
 
-void Collection::SignalOperator(int number) { controller::SendSignal(operator_, number); }
+void Collection::SignalOperator(int number) {
+  if (operator_) operator_->Signal(number);
+}
 
 void Collection::Start() {
   ASSERT_NO_FATAL_FAILURE(StartOperator());
@@ -159,24 +146,18 @@ void Collection::Start() {
 
 // ---- processes ----------------------------------------------------------------------------------
 
-std::vector<Process> Collection::Endpoints(const char* kind) const {
-  std::vector<Process> out;
-  const json all = ReadJson(dir() + "/endpoints.json");
-  for (const json& one : all.value(kind, json::array())) {
-    out.push_back({one.value("name", ""), one.value("shard", ""), one.value("address", ""),
-                   one.value("pid", 0)});
-  }
-  return out;
+std::vector<Process> Collection::storages() const { return EndpointsIn(dir()).storages; }
+std::vector<Process> Collection::routers() const { return EndpointsIn(dir()).routers; }
+
+std::vector<Process> Collection::StoragesAndRouters() const {
+  bench::Endpoints all = EndpointsIn(dir());
+  all.storages.insert(all.storages.end(), all.routers.begin(), all.routers.end());
+  return all.storages;
 }
 
-std::vector<Process> Collection::storages() const { return Endpoints("storages"); }
-std::vector<Process> Collection::routers() const { return Endpoints("routers"); }
-
 Process Collection::Find(const std::string& name) const {
-  for (const char* kind : {"storages", "routers"}) {
-    for (const Process& process : Endpoints(kind)) {
-      if (process.name == name) return process;
-    }
+  for (const Process& process : StoragesAndRouters()) {
+    if (process.name == name) return process;
   }
   ADD_FAILURE() << "there is no process " << name;
   return {};
@@ -280,13 +261,7 @@ bool Collection::IsAlive(const Process& process) const {
 // ---- what the operator says ---------------------------------------------------------------------
 
 std::map<std::string, Condition> Collection::Conditions() const {
-  std::map<std::string, Condition> out;
-  const json status = ReadJson(dir() + "/status.json");
-  for (const json& one : status.value("conditions", json::array())) {
-    out[one.value("type", "")] = {one.value("status", ""), one.value("reason", ""),
-                                  one.value("message", "")};
-  }
-  return out;
+  return bench::ReadConditions(dir());
 }
 
 void Collection::AwaitWhole() {
@@ -355,11 +330,9 @@ bool Collection::Await(const std::string& what, const std::function<bool()>& con
 void Collection::ShowLogs() const {
   constexpr std::size_t kShown = 3000;
   std::fprintf(stderr, "---- operator\n%s", LastLines(OperatorLog(), kShown).c_str());
-  for (const char* kind : {"storages", "routers"}) {
-    for (const Process& process : Endpoints(kind)) {
-      std::fprintf(stderr, "---- %s\n%s", process.name.c_str(),
-                   LastLines(LogOf(process.name), kShown).c_str());
-    }
+  for (const Process& process : StoragesAndRouters()) {
+    std::fprintf(stderr, "---- %s\n%s", process.name.c_str(),
+                 LastLines(LogOf(process.name), kShown).c_str());
   }
 }
 

@@ -17,6 +17,7 @@
 #include "common/status.h"
 #include "env/posix/temp_dir.h"
 #include "etalon/v1/admin.pb.h"
+#include "launcher/operator_process.h"
 #include "operator/platform/local/child_process.h"
 #include "rpc/client/router_client.h"
 #include "rpc/client/storage_client.h"
@@ -46,18 +47,8 @@ struct Settings {
   std::string Manifest() const;
 };
 
-struct Process {
-  std::string name;
-  std::string shard;  // empty: a router
-  std::string address;
-  pid_t pid = 0;
-};
-
-struct Condition {
-  std::string status;  // True, False, Unknown
-  std::string reason;
-  std::string message;
-};
+using Process = bench::Endpoints::Process;
+using Condition = bench::Condition;
 
 class Collection {
  public:
@@ -123,7 +114,7 @@ class Collection {
              Duration limit = kPatience) const;
 
  private:
-  std::vector<Process> Endpoints(const char* kind) const;
+  std::vector<Process> StoragesAndRouters() const;
   void WriteManifest() const;
   void ShowLogs() const;
   std::string CtlCommand(const std::vector<std::string>& arguments) const;
@@ -131,11 +122,13 @@ class Collection {
   TempDir dir_;
   Settings settings_;
   std::string bin_dir_;
-  controller::ProcessId operator_;
+  std::unique_ptr<bench::OperatorProcess> operator_;
   std::map<std::string, std::unique_ptr<rpc::StorageClient>> storage_clients_;
   std::map<std::string, std::unique_ptr<rpc::RouterClient>> router_clients_;
 };
 
+// Runs a shell command and returns its exit code and standard output.
+Collection::Output RunShell(const std::string& command);
 // Text of a file; empty if there is none.
 std::string ReadText(const std::string& path);
 // How often `what` stands in the text.

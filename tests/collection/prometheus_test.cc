@@ -6,8 +6,6 @@
 #include <signal.h>
 #include <sys/stat.h>
 
-#include <array>
-#include <cstdio>
 #include <filesystem>
 #include <fstream>
 #include <nlohmann/json.hpp>
@@ -24,27 +22,11 @@ using ::testing::ElementsAre;
 using ::testing::Pair;
 using Values = std::map<std::string, double>;
 
-struct Output {
-  int code = -1;
-  std::string text;
-};
-
-Output Shell(const std::string& command) {
-  Output out;
-  FILE* pipe = ::popen(command.c_str(), "r");
-  if (pipe == nullptr) return out;
-  std::array<char, 4096> part{};
-  for (std::size_t n = 0; (n = std::fread(part.data(), 1, part.size(), pipe)) > 0;)
-    out.text.append(part.data(), n);
-  out.code = ::pclose(pipe);
-  return out;
-}
-
 TEST(Prometheus, FindsNoFaultInNamesAndHelp) {
   TempDir dir;
   std::ofstream(dir.path() + "/all")
       << prometheus::TextSerializer().Serialize(metrics::OneOfEach());
-  const Output said = Shell("promtool check metrics <" + dir.path() + "/all 2>&1");
+  const Collection::Output said = RunShell("promtool check metrics <" + dir.path() + "/all 2>&1");
   EXPECT_EQ(said.code, 0) << "promtool comes with Debian's package prometheus";
   EXPECT_EQ(said.text, "");
 }
@@ -130,8 +112,8 @@ class PrometheusTest : public ::testing::Test {
 
   // What PromQL gives now, by the value of `label`.
   Values Query(const std::string& label, const std::string& expression) const {
-    const Output said =
-        Shell("promtool query instant --format=json " + server_ + " '" + expression + "' 2>&1");
+    const Collection::Output said =
+        RunShell("promtool query instant --format=json " + server_ + " '" + expression + "' 2>&1");
     Values out;
     const auto samples = nlohmann::json::parse(said.text, nullptr, false);
     if (!samples.is_array()) return {{said.text, 0}};
