@@ -18,12 +18,12 @@ void Bootstrap::Start(v1::FormRequest request, bool awaits_state, Done done) {
     return done(FailedPrecondition(
         Reason::kForeignDisk, "this replica belongs to shard " + ToHex(identity_.shard.value()) +
                                   " of collection " + ToHex(identity_.collection.value()) +
-                                  ", not to the one that is to be formed"));
+                                  ", but the bootstrap request names another shard or collection"));
   }
   if (const auto stored = ReadWhole(env_.disk, kFormFile); stored.ok()) {
     if (*stored == request.SerializeAsString()) return done(OkStatus());
-    return done(
-        FailedPrecondition(Reason::kNonEmpty, "this shard is formed already, with other content"));
+    return done(FailedPrecondition(
+        Reason::kNonEmpty, "this replica was already bootstrapped with a different request"));
   }
   if (const Status status = CheckNew(request, awaits_state); !status.ok()) return done(status);
 
@@ -38,14 +38,16 @@ void Bootstrap::Start(v1::FormRequest request, bool awaits_state, Done done) {
 
 Status Bootstrap::CheckNew(const v1::FormRequest& request, bool awaits_state) const {
   if (!awaits_state || !files_.log().recovered().blank)
-    return FailedPrecondition(Reason::kNonEmpty, "this disk already takes part in a shard");
+    return FailedPrecondition(Reason::kNonEmpty,
+                              "this disk already belongs to an initialized shard");
   const bool listed =
       std::any_of(request.members().begin(), request.members().end(), [&](const auto& m) {
         return m.member() == identity_.member.value() && m.name() == identity_.replica &&
                !m.learner();
       });
   if (!listed)
-    return InvalidArgument("the members of the form do not name this replica with its disk");
+    return InvalidArgument(
+        "the bootstrap request does not list this replica and its disk as a voter");
   const auto state = bucket::StateMachine::FormState(request);
   return state.ok() ? OkStatus() : state.status();
 }
@@ -57,11 +59,10 @@ Result<bool> Bootstrap::ResumeIfInterrupted() {
     return stored.status();
   }
   if (files_.stores().Current() != nullptr || !LogAllowsBootstrap()) return false;
-  if (!request_.ParseFromString(*stored))
-    return DataLoss("the file FORM is damaged: this disk counts as lost");
+  if (!request_.ParseFromString(*stored)) return DataLoss("the file FORM is corrupt");
   running_ = true;
   done_ = [this](const Status& status) {
-    if (!status.ok()) user_.Fatal(status.Annotate("finishing a form that was cut short"));
+    if (!status.ok()) user_.Fatal(status.Annotate("resuming an interrupted bootstrap"));
   };
   WriteLogBase();
   return true;
@@ -132,7 +133,7 @@ void Bootstrap::Finish(const Status& status) {
 
 void Bootstrap::Fail(const Status& status) {
   Finish(status);
-  user_.Fatal(status.Annotate("forming this replica"));
+  user_.Fatal(status.Annotate("bootstrapping this replica"));
 }
 
 }  // namespace etalon::storage

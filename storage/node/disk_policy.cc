@@ -8,7 +8,7 @@ namespace etalon::storage {
 namespace {
 
 constexpr std::string_view kMajorityFullText =
-    "the disks of most replicas of this shard are full: it takes no writes until space is freed";
+    "the disks of most replicas of this shard are full: writes are rejected until space is freed";
 
 }  // namespace
 
@@ -23,7 +23,7 @@ void DiskPolicy::OnMeasured(const Result<std::uint64_t>& free_bytes, SteadyTime 
 
 Status DiskPolicy::CheckLocal() const {
   if (!low_) return OkStatus();
-  return ResourceExhausted("the disk is full: writes are refused until space is freed",
+  return ResourceExhausted("the disk is full: writes are rejected until space is freed",
                            Reason::kDiskFull);
 }
 
@@ -60,7 +60,7 @@ bool DiskPolicy::MayLead(MemberId member) const {
 }
 
 std::string_view DiskPolicy::AlertText() const {
-  if (low_) return "less free space than the reserve: it takes no writes until some is freed";
+  if (low_) return "free disk space is below the reserve: writes are rejected until space is freed";
   return majority_full_ ? kMajorityFullText : std::string_view();
 }
 

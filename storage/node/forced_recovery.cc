@@ -11,9 +11,9 @@ namespace etalon::storage {
 void ForcedRecovery::Start(const v1::RecoverRequest& request, const Consensus& current, Done done) {
   if (ShardUid(request.shard()) != identity_.shard ||
       MemberId(request.member()) != identity_.member) {
-    return done(InvalidArgument("recovery must name this very shard and disk: shard " +
-                                ToHex(identity_.shard.value()) + ", disk " +
-                                ToHex(identity_.member.value())));
+    return done(InvalidArgument(
+        "the recovery request must name this replica's shard and disk: shard " +
+        ToHex(identity_.shard.value()) + ", disk " + ToHex(identity_.member.value())));
   }
   // Recovering while the other members have a quorum would create two diverging shards.
   if (!current.majority_lost.ok()) return done(current.majority_lost);
@@ -50,7 +50,7 @@ void ForcedRecovery::ReplaceMembers() {
   const auto bytes = store.Get(bucket::HeaderKey());
   v1::StateHeader header;
   if (!bytes.ok() || !*bytes || !header.ParseFromString(**bytes))
-    return Finish(DataLoss("the state's header is damaged"));
+    return Finish(DataLoss("the stored state header is corrupt"));
   header.clear_members();
   v1::MemberInfo& self = *header.add_members();
   self.set_member(identity_.member.value());
@@ -65,7 +65,7 @@ void ForcedRecovery::ReplaceMembers() {
 
 void ForcedRecovery::Finish(const Status& status) {
   std::exchange(done_, nullptr)(status);
-  if (!status.ok()) user_.Fatal(status.Annotate("recovering alone"));
+  if (!status.ok()) user_.Fatal(status.Annotate("forced quorum recovery"));
 }
 
 }  // namespace etalon::storage

@@ -39,8 +39,8 @@ Status PeerLiveness::CheckMajorityLost(const std::vector<v1::MemberInfo>& member
   if (seen * 2 <= voters) return OkStatus();
   return FailedPrecondition(
       Reason::kNone, std::to_string(seen) + " of " + std::to_string(voters) +
-                         " voters of this shard were heard of lately: that is a majority, which "
-                         "elects a leader by itself");
+                         " voters of this shard were reachable recently: a majority can elect "
+                         "a leader, so forced recovery is not needed");
 }
 
 void PeerLiveness::OnBecameLeader(SteadyTime now) {

@@ -120,8 +120,8 @@ void Resharding::StartMove(const v1::SendRequest& request, MoveDone done) {
   if (!IsLeader()) return done(replica_.NotLeader());
   if (request.level() != state_.level()) {
     return done(InvalidArgument("bucket " + std::to_string(request.bucket()) +
-                                " was named at level " + std::to_string(request.level()) +
-                                ", the shard is at level " + std::to_string(state_.level())));
+                                " was given at level " + std::to_string(request.level()) +
+                                ", but the shard is at level " + std::to_string(state_.level())));
   }
   transfer::StartTransfer order;
   order.order = next_order_++;

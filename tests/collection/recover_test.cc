@@ -79,7 +79,7 @@ TEST(Recover, AfterTheLossOfAMajority) {
   Collection::Output recovered;
   collection.Await("the survivor has not heard of the others for a while, and goes on alone", [&] {
     recovered = collection.Ctl({"recover", survivor.name, "--yes-lose-data", "-o", "json"});
-    return recovered.code == 0 || recovered.text.find("heard of lately") == std::string::npos;
+    return recovered.code == 0 || recovered.text.find("reachable recently") == std::string::npos;
   });
   EXPECT_EQ(recovered.code, 0) << recovered.text;
   EXPECT_THAT(recovered.text, ContainsRegex("\"termAbove\": [0-9]+"));
