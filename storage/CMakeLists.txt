@@ -1,3 +1,8 @@
+if(ETALON_ROCKSDB)
+  set(rocksdb_tests node/damaged_table_test.cc)
+  set(rocksdb_test_deps store_rocksdb_testing)
+endif()
+
 etalon_library(
   NAME storage_node
   SOURCES node/admin.cc node/alerts.cc node/calls.cc node/feed_publisher.cc node/identity.cc node/map_runs.cc
@@ -15,7 +20,8 @@ etalon_library(
         node/scans_test.cc node/snapshot_io_test.cc node/testing/call_world.h
         node/bootstrap_test.cc node/checkpointer_test.cc node/disk_policy_test.cc node/forced_recovery_test.cc
         node/peer_liveness_test.cc node/resharding_test.cc node/testing/files_world.h node/testing/log_events.h
-  TEST_DEPS sim_world)
+        ${rocksdb_tests}
+  TEST_DEPS sim_world ${rocksdb_test_deps})
 target_compile_definitions(etalon_storage_node PRIVATE ETALON_VERSION="${PROJECT_VERSION}")
 
 if(ETALON_GRPC)

@@ -13,12 +13,19 @@ etalon_library(
 if(ETALON_ROCKSDB)
   find_package(RocksDB CONFIG REQUIRED)
   etalon_library(
+    NAME store_rocksdb_testing
+    SOURCES testing/faulty_fs.cc testing/layered_store.cc testing/rocksdb_harness.cc testing/tables.cc
+    HEADERS testing/faulty_fs.h testing/layered_store.h testing/rocksdb_harness.h testing/tables.h
+    DEPS store_rocksdb
+    LIBS GTest::gtest)
+  etalon_library(
     NAME store_rocksdb
-    SOURCES rocksdb_database.cc rocksdb_store.cc
-    HEADERS rocksdb_database.h rocksdb_store.h worker.h
+    SOURCES rocksdb_database.cc rocksdb_read_guard.cc rocksdb_store.cc
+    HEADERS rocksdb_database.h rocksdb_read_guard.h rocksdb_store.h worker.h
     DEPS store
     LIBS RocksDB::rocksdb-shared
-    TESTS rocksdb_crash_test.cc rocksdb_store_test.cc ${store_contract_tests} testing/faulty_fs.cc testing/rocksdb_harness.cc)
+    TESTS rocksdb_crash_test.cc rocksdb_damage_test.cc rocksdb_store_test.cc ${store_contract_tests}
+    TEST_DEPS store_rocksdb_testing)
   set_property(TEST store_rocksdb APPEND PROPERTY LABELS threads)
   # Thousands of real syncs: seconds on a machine that is free, minutes on one that is not.
   set_tests_properties(store_rocksdb PROPERTIES TIMEOUT 1200

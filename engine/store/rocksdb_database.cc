@@ -3,9 +3,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/store/rocksdb_read_guard.h"
+
 namespace etalon::store {
 namespace {
 
+// The first failed read ends the iterator permanently; a Seek does not clear it.
 class RocksIterator final : public Iterator {
  public:
   RocksIterator(std::shared_ptr<const Database> database, const rocksdb::Snapshot* snapshot,
@@ -14,25 +17,43 @@ class RocksIterator final : public Iterator {
     rocksdb::ReadOptions options;
     options.snapshot = snapshot;
     if (!end_.empty()) options.iterate_upper_bound = &end_slice_;
-    iterator_.reset(database_->db->NewIterator(options));
-    iterator_->Seek(begin_);
+    Move([&] {
+      iterator_.reset(database_->db->NewIterator(options));
+      iterator_->Seek(begin_);
+    });
   }
 
-  bool Valid() const override { return iterator_->Valid(); }
+  bool Valid() const override { return valid_; }
   std::string_view key() const override { return ToView(iterator_->key()); }
   std::string_view value() const override { return ToView(iterator_->value()); }
-  void Next() override { iterator_->Next(); }
-  void Seek(std::string_view key) override {
-    iterator_->Seek(ToSlice(std::max<std::string_view>(key, begin_)));
+  void Next() override {
+    Move([this] { iterator_->Next(); });
   }
-  Status status() const override { return database_->Convert(iterator_->status()); }
+  void Seek(std::string_view key) override {
+    Move([&] { iterator_->Seek(ToSlice(std::max<std::string_view>(key, begin_))); });
+  }
+  Status status() const override { return status_; }
 
  private:
+  template <class Operation>
+  void Move(const Operation& operation) {
+    if (!status_.ok()) return;
+    guard_.Run(operation);
+    valid_ = guard_.status().ok() && iterator_->Valid();
+    if (valid_) return;
+    // RocksDB's own error, if it kept one, describes the damage in more detail.
+    const rocksdb::Status reported = iterator_->status();
+    status_ = database_->Convert(reported.ok() ? guard_.status() : reported);
+  }
+
   const std::shared_ptr<const Database> database_;
   const std::string begin_;
   const std::string end_;
   const rocksdb::Slice end_slice_;
   std::unique_ptr<rocksdb::Iterator> iterator_;
+  ReadGuard guard_;
+  bool valid_ = false;
+  Status status_;
 };
 
 }  // namespace

@@ -20,6 +20,7 @@
 #include "engine/store/checkpoint_queue.h"
 #include "engine/store/delta.h"
 #include "engine/store/rocksdb_database.h"
+#include "engine/store/rocksdb_read_guard.h"
 #include "engine/store/worker.h"
 
 namespace etalon::store {
@@ -32,6 +33,13 @@ constexpr std::uint64_t kWriteBuffers = 4;
 // A checkpoint waits while so many files wait for a compaction: each costs every read a little.
 constexpr int kTooManyFiles = 64;
 constexpr std::uint64_t kSyncEvery = 256u << 10;  // bytes of a file that is being written
+
+// The table format, for checkpoints and compactions alike. RocksDB's defaults change between its
+// releases, and an older release takes a newer table for a damaged one, so a rollback would discard
+// healthy disks. Changing any of these needs a new data format.
+constexpr std::uint32_t kTableFormatVersion = 5;
+constexpr rocksdb::ChecksumType kTableChecksum = rocksdb::kXXH3;
+constexpr rocksdb::CompressionType kTableCompression = rocksdb::kLZ4Compression;
 
 // What is not in the database yet, the newer changes first.
 struct Changes {
@@ -448,12 +456,12 @@ rocksdb::Options ToRocks(const RocksDbOptions& options,
   out.hard_pending_compaction_bytes_limit = 0;
   out.level_compaction_dynamic_level_bytes = true;
 
-  const auto supported = rocksdb::GetSupportedCompressions();
-  const bool lz4 =
-      std::find(supported.begin(), supported.end(), rocksdb::kLZ4Compression) != supported.end();
-  out.compression = lz4 ? rocksdb::kLZ4Compression : rocksdb::kNoCompression;
+  out.compression = kTableCompression;
+  out.bottommost_compression = kTableCompression;
 
   rocksdb::BlockBasedTableOptions table;
+  table.format_version = kTableFormatVersion;
+  table.checksum = kTableChecksum;
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
   table.block_cache = cache;
   out.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
@@ -461,6 +469,7 @@ rocksdb::Options ToRocks(const RocksDbOptions& options,
   out.info_log = std::make_shared<NoLog>();
   out.stats_dump_period_sec = 0;
   out.stats_persist_period_sec = 0;
+  ReadGuard::Install(out);
   return out;
 }
 
@@ -472,6 +481,11 @@ class RocksDbFactory final : public StoreFactory {
         cache_(rocksdb::NewLRUCache(options_.block_cache_bytes)) {}
 
   Result<std::unique_ptr<Store>> Open(std::string_view dir, OpenMode mode) override {
+    // RocksDB would report this as an invalid argument, which is translated to data loss.
+    const auto supported = rocksdb::GetSupportedCompressions();
+    if (std::find(supported.begin(), supported.end(), kTableCompression) == supported.end()) {
+      return Internal("the RocksDB library was built without LZ4, which the store requires");
+    }
     auto database = std::make_shared<Database>();
     auto progress = std::make_shared<Progress>();
     database->dir = options_.root + '/' + std::string(dir);

@@ -1,5 +1,6 @@
 #include "engine/store/rocksdb_store.h"
 
+#include <rocksdb/sst_file_reader.h>
 #include <sys/mount.h>
 
 #include <algorithm>
@@ -10,6 +11,7 @@
 
 #include "engine/store/testing/model.h"
 #include "engine/store/testing/rocksdb_harness.h"
+#include "engine/store/testing/tables.h"
 #include "gmock/gmock.h"
 
 namespace etalon::store {
@@ -69,14 +71,6 @@ class RocksDbStoreTest : public ::testing::Test {
     }
     return bytes;
   }
-  static void FlipByte(const std::string& path, std::uint64_t at) {
-    std::fstream file(path, std::ios::in | std::ios::out | std::ios::binary);
-    file.seekg(static_cast<std::streamoff>(at));
-    const char byte = static_cast<char>(file.get());
-    file.seekp(static_cast<std::streamoff>(at));
-    file.put(static_cast<char>(byte ^ 0x40));
-    ASSERT_TRUE(file.good());
-  }
   // Random bytes: they take their size on the disk.
   static std::string Noise(std::size_t size) {
     static Random random(9);
@@ -102,7 +96,7 @@ TEST_F(RocksDbStoreTest, ADamagedTableIsDataLoss) {
   store_.reset();
   const auto tables = FilesWith(".sst");
   ASSERT_EQ(tables.size(), 1u);
-  FlipByte(tables.front(), fs::file_size(tables.front()) / 3);
+  FlipBit(tables.front(), fs::file_size(tables.front()) / 3);
   ASSERT_TRUE(Reopen().ok());  // the index is whole: only a read finds it
   EXPECT_TRUE(store_->Health().ok());
   int lost = 0;
@@ -151,7 +145,7 @@ TEST_F(RocksDbStoreTest, WhatIsMissingOrDamagedAtOpenIsDataLoss) {
   }
   again();
   const auto manifests = FilesWith("MANIFEST");
-  FlipByte(manifests.front(), fs::file_size(manifests.front()) / 2);
+  FlipBit(manifests.front(), fs::file_size(manifests.front()) / 2);
   ExpectDamaged(Reopen());
   fs::remove_all(dir());
   ExpectDamaged(Reopen());
@@ -381,6 +375,38 @@ TEST_F(RocksDbStoreTest, TheSpaceOfADroppedRangeIsGivenBack) {
   ASSERT_TRUE(Checkpoint().ok());
   while (TableBytes() > 20'000 || FilesWith(".sst").empty()) std::this_thread::yield();
   EXPECT_EQ(Dump(*store_).size(), 10u);
+}
+
+// A rollback depends on these values, whichever RocksDB the program is linked with.
+TEST_F(RocksDbStoreTest, CheckpointsAndCompactionsWriteThePinnedTableFormat) {
+  const auto expect_pinned = [](const std::string& path) {
+    rocksdb::SstFileReader reader{rocksdb::Options()};
+    ASSERT_TRUE(reader.Open(path).ok());
+    EXPECT_EQ(reader.GetTableProperties()->compression_name, "LZ4");
+    // The footer is the checksum type, 40 bytes of block handles, the version and a magic number.
+    std::string footer(53, '\0');
+    std::ifstream(path, std::ios::binary).seekg(-53, std::ios::end).read(footer.data(), 53);
+    EXPECT_EQ(footer[0], 4) << "XXH3";
+    EXPECT_EQ(footer.substr(41, 4), std::string("\5\0\0\0", 4));
+  };
+  harness_.fs().SetStuck(FaultyFs::Stuck::kCompactions);
+  for (int i = 100; i < 200; ++i) ASSERT_TRUE(Put("k" + std::to_string(i), Noise(1000)).ok());
+  ASSERT_TRUE(Checkpoint().ok());
+  const auto checkpointed = FilesWith(".sst");
+  const std::string first = *std::min_element(checkpointed.begin(), checkpointed.end());
+  expect_pinned(first);
+  harness_.fs().SetStuck(FaultyFs::Stuck::kNobody);
+
+  Batch batch;
+  batch.DeleteRange("k100", "k190");
+  ASSERT_TRUE(store_->Write(std::move(batch)).ok());
+  ASSERT_TRUE(Checkpoint().ok());
+  while (fs::exists(first)) std::this_thread::yield();  // A compaction replaces it.
+  store_.reset();
+  const auto compacted = FilesWith(".sst");
+  ASSERT_FALSE(compacted.empty());
+  // A compaction that the end of the store cancelled may have left an incomplete, newer table.
+  expect_pinned(*std::min_element(compacted.begin(), compacted.end()));
 }
 
 // What a snapshot sees is not given back, and comes out whole after a compaction.

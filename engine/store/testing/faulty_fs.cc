@@ -45,6 +45,22 @@ class FaultyFile final : public rocksdb::FSWritableFileOwnerWrapper {
   const std::string path_;
 };
 
+class FaultyReader final : public rocksdb::FSRandomAccessFileOwnerWrapper {
+ public:
+  FaultyReader(std::unique_ptr<rocksdb::FSRandomAccessFile> file, FaultyFs& fs, std::string path)
+      : FSRandomAccessFileOwnerWrapper(std::move(file)), fs_(fs), path_(std::move(path)) {}
+
+  IOStatus Read(std::uint64_t offset, std::size_t size, const IOOptions& options,
+                rocksdb::Slice* result, char* scratch, IODebugContext* debug) const override {
+    const IOStatus status = fs_.CheckRead(path_, offset, size);
+    return status.ok() ? target()->Read(offset, size, options, result, scratch, debug) : status;
+  }
+
+ private:
+  FaultyFs& fs_;
+  const std::string path_;
+};
+
 class FaultyDirectory final : public rocksdb::FSDirectory {
  public:
   FaultyDirectory(std::unique_ptr<rocksdb::FSDirectory> directory, FaultyFs& fs, std::string path)
@@ -78,6 +94,21 @@ void FaultyFs::WaitWhileStuck(bool compaction) {
   unstuck_.wait(lock, [this, compaction] {
     return stuck_ == Stuck::kNobody || (stuck_ == Stuck::kCompactions && !compaction);
   });
+}
+
+void FaultyFs::FailReads(std::string path, std::uint64_t offset, int times) {
+  const std::lock_guard lock(mutex_);
+  read_fault_ = {std::move(path), offset, times};
+}
+
+IOStatus FaultyFs::CheckRead(const std::string& path, std::uint64_t offset, std::size_t size) {
+  const std::lock_guard lock(mutex_);
+  if (read_fault_.times == 0 || path != read_fault_.path || read_fault_.offset < offset ||
+      read_fault_.offset >= offset + size) {
+    return IOStatus::OK();
+  }
+  --read_fault_.times;
+  return IOStatus::IOError(path, "Input/output error");
 }
 
 void FaultyFs::LoseUnsynced(Random& random) {
@@ -120,6 +151,15 @@ IOStatus FaultyFs::NewWritableFile(const std::string& path, const rocksdb::FileO
   const std::lock_guard lock(mutex_);
   files_[path] = {};
   *result = std::make_unique<FaultyFile>(std::move(file), *this, path);
+  return status;
+}
+
+IOStatus FaultyFs::NewRandomAccessFile(const std::string& path, const rocksdb::FileOptions& options,
+                                       std::unique_ptr<rocksdb::FSRandomAccessFile>* result,
+                                       IODebugContext* debug) {
+  std::unique_ptr<rocksdb::FSRandomAccessFile> file;
+  IOStatus status = target()->NewRandomAccessFile(path, options, &file, debug);
+  if (status.ok()) *result = std::make_unique<FaultyReader>(std::move(file), *this, path);
   return status;
 }
 

@@ -1,5 +1,5 @@
-// A file system under RocksDB that fills up on demand and that loses at a crash what was not
-// synced.
+// A file system under RocksDB that fills up or fails reads on demand and that loses at a crash what
+// was not synced.
 #pragma once
 
 #include <rocksdb/file_system.h>
@@ -30,6 +30,11 @@ class FaultyFs final : public rocksdb::FileSystemWrapper {
   void SetStuck(Stuck stuck);
   void WaitWhileStuck(bool compaction);
 
+  // The next `times` reads that include this byte of this file fail with EIO. Replaces the
+  // previous fault.
+  void FailReads(std::string path, std::uint64_t offset, int times);
+  rocksdb::IOStatus CheckRead(const std::string& path, std::uint64_t offset, std::size_t size);
+
   // Cuts every file at a random length not below what was synced, and removes new files whose
   // directory was not synced, or not. No file is open.
   void LoseUnsynced(Random& random);
@@ -41,6 +46,10 @@ class FaultyFs final : public rocksdb::FileSystemWrapper {
   rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
                                     std::unique_ptr<rocksdb::FSWritableFile>* result,
                                     rocksdb::IODebugContext* debug) override;
+  rocksdb::IOStatus NewRandomAccessFile(const std::string& path,
+                                        const rocksdb::FileOptions& options,
+                                        std::unique_ptr<rocksdb::FSRandomAccessFile>* result,
+                                        rocksdb::IODebugContext* debug) override;
   rocksdb::IOStatus NewDirectory(const std::string& path, const rocksdb::IOOptions& options,
                                  std::unique_ptr<rocksdb::FSDirectory>* result,
                                  rocksdb::IODebugContext* debug) override;
@@ -60,11 +69,18 @@ class FaultyFs final : public rocksdb::FileSystemWrapper {
     bool named = false;  // the directory was synced since it was made
   };
 
+  struct ReadFault {
+    std::string path;
+    std::uint64_t offset = 0;
+    int times = 0;
+  };
+
   std::atomic<bool> full_ = false;
   std::mutex mutex_;
   Stuck stuck_ = Stuck::kNobody;
   std::condition_variable unstuck_;
   std::map<std::string, File> files_;
+  ReadFault read_fault_;
 };
 
 }  // namespace etalon::store
