@@ -161,19 +161,19 @@ TEST_F(ImportExport, PutGetAndScanHandleBinaryValues) {
   EXPECT_EQ(collection_.Ctl({"put", "accounts", "alice", "c"}).code, 2);
   EXPECT_EQ(collection_.Ctl({"put", "accounts", "alice", "c", "--file", "/dev/zero"}).code, 2);
 
-  const auto json = [&](std::vector<std::string> arguments) {
+  const auto parsed = [&](std::vector<std::string> arguments) {
     arguments.insert(arguments.end(), {"-o", "json"});
     return nlohmann::json::parse(Run(arguments));
   };
-  EXPECT_EQ(json({"get", "accounts", "alice", "a"}).at("valueBase64"), "//4ADQo=");
-  const auto first = json({"scan", "accounts", "alice", "--limit", "1"}).at(0);
+  EXPECT_EQ(parsed({"get", "accounts", "alice", "a"}).at("valueBase64"), "//4ADQo=");
+  const auto first = parsed({"scan", "accounts", "alice", "--limit", "1"}).at(0);
   EXPECT_EQ(first.at("keyBase64"), "YQ==");
   EXPECT_EQ(first.at("truncated"), true);
   EXPECT_THAT(Run({"scan", "accounts", "alice", "--limit", "1"}),
               testing::HasSubstr("Stopped at the limit of 1 record"));
   EXPECT_THAT(Run({"scan", "accounts", "alice", "--limit", "2"}),
               testing::Not(testing::HasSubstr("Stopped")));
-  const std::string bucket = "bucket:" + json({"route", "alice"}).at(0).at("bucket").dump();
+  const std::string bucket = "bucket:" + parsed({"route", "alice"}).at(0).at("bucket").dump();
   EXPECT_THAT(Run({"scan", "accounts", bucket}),
               testing::HasSubstr(R"(alice      accounts  a    \xff\xfe\x00\x0d\x0a)"));
 }

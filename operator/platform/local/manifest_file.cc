@@ -17,7 +17,7 @@ namespace {
 // Stops at a size that no valid manifest has, so that a wrong path to a large file fails quickly.
 Result<std::string> ReadManifestBytes(const std::string& path) {
   std::ifstream in(path, std::ios::binary);
-  std::string bytes(kMaxManifestFileBytes, '\0');
+  std::string bytes(in ? kMaxManifestFileBytes : 0, '\0');
   in.read(bytes.data(), static_cast<std::streamsize>(bytes.size()));
   if (!in.is_open() || in.bad()) return ErrnoStatus(errno, "the manifest cannot be read");
   bytes.resize(in.gcount());
