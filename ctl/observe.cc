@@ -30,7 +30,7 @@ Cell Disbalance(const v1::InfoResponse& info) {
   return info.has_disbalance() ? Percent(info.disbalance()) : Unknown();
 }
 
-// "waits for shard-2 to be drained (left: 14 buckets; for 12 s); then its volumes are kept"
+// "waiting for shard-2 to be drained (remaining: 14 buckets; for 12 s); next: retire it"
 std::string WaitText(const nlohmann::json& wait) {
   const auto now = std::chrono::duration_cast<std::chrono::milliseconds>(
       std::chrono::system_clock::now().time_since_epoch());
@@ -38,7 +38,7 @@ std::string WaitText(const nlohmann::json& wait) {
   const std::string left = wait.value("left", "");
   const std::string next = wait.value("next", "");
   return fmt::format("{} ({}for {}){}", wait.value("what", ""),
-                     left.empty() ? "" : "left: " + left + "; ",
+                     left.empty() ? "" : "remaining: " + left + "; ",
                      HumanMillis(static_cast<std::uint64_t>(std::max<std::int64_t>(waited, 0))),
                      next.empty() ? "" : "; " + next);
 }

@@ -22,44 +22,49 @@ std::string Absolute(const std::string& path) {
 void AddLocal(CLI::App* app, LocalFlags* flags) {
   const char* const group = "With --platform local";
   app->add_option("--manifest", flags->manifest,
-                  "YAML file with the ShardedCollection; followed as it is edited")
+                  "YAML file with the ShardedCollection; reloaded when it changes")
       ->group(group);
   app->add_option("--data", flags->platform.data_dir,
-                  "Directory of the collection: records, disks, logs")
+                  "Directory for the collection's operator state, data and logs")
       ->group(group);
-  app->add_option("--bin-dir", flags->platform.bin_dir,
-                  "Where etalon-storage and etalon-router are; else beside this program")
+  app->add_option(
+         "--bin-dir", flags->platform.bin_dir,
+         "Directory with etalon-storage and etalon-router (default: this program's directory)")
       ->group(group);
-  app->add_option("--base-port", flags->platform.base_port, "Ports are chosen from this one on")
+  app->add_option("--base-port", flags->platform.base_port,
+                  "Lowest port to assign to storages and routers")
       ->check(CLI::Range(1, 65535))
       ->group(group);
-  app->add_option("--store", flags->platform.store, "--store of the storages")
+  app->add_option("--store", flags->platform.store,
+                  "Storage engine, passed to each storage as --store")
       ->check(CLI::IsMember({"rocksdb", "memory"}))
       ->group(group);
   app->add_flag("--stop-children-on-exit", flags->platform.stop_children_on_exit,
-                "Storages and routers end with the operator")
+                "Stop storages and routers when the operator exits")
       ->group(group);
 }
 
 void AddKubernetes(CLI::App* app, KubernetesFlags* flags) {
   const char* const group = "With --platform kubernetes";
   app->add_option("--kubeconfig", flags->kubeconfig,
-                  "How to reach the API server; else the service account of the pod")
+                  "Path to a kubeconfig file (default: the pod's service account)")
       ->group(group);
-  app->add_option("--context", flags->context, "Of the kubeconfig; else its current one")
+  app->add_option("--context", flags->context,
+                  "Kubeconfig context to use (default: the current context)")
       ->group(group);
   app->add_option("--namespace", flags->watch_namespace,
-                  "Looks after the collections of this namespace; else of all")
+                  "Manage only the collections in this namespace (default: all namespaces)")
       ->group(group);
   app->add_option("--lease-namespace", flags->lease_namespace,
-                  "Where operators agree who of them acts; else the pod's own namespace")
+                  "Namespace of the leader election Lease (default: the pod's namespace)")
       ->group(group);
   app->add_option("--metrics-listen", flags->metrics_listen, "host:port of /metrics and /healthz")
       ->group(group);
   app->add_option("--image-prefix", flags->image_prefix,
-                  "Before etalon-storage:VERSION, for collections that name no image")
+                  "Prefix of default image names such as etalon-storage:VERSION")
       ->group(group);
-  app->add_option("--cluster-domain", flags->cluster_domain, "Of the names of pods and services")
+  app->add_option("--cluster-domain", flags->cluster_domain,
+                  "DNS domain of the cluster's pods and services")
       ->group(group);
 }
 
@@ -94,9 +99,9 @@ int main(int argc, char** argv) {
   std::string log_level = "info";
   LocalFlags local;
   KubernetesFlags kubernetes;
-  CLI::App app("Makes what a ShardedCollection asks for, and keeps it so.");
+  CLI::App app("Deploys and manages the storages and routers of a ShardedCollection.");
   app.set_version_flag("--version", VersionLine("etalon-operator"));
-  app.add_option("--platform", platform, "Where it runs: local (processes), or kubernetes")
+  app.add_option("--platform", platform, "Platform to run on: local (processes) or kubernetes")
       ->check(CLI::IsMember({"local", "kubernetes"}));
   app.add_option("--log-level", log_level, "debug, info, warning or error");
   AddLocal(&app, &local);

@@ -51,8 +51,7 @@ Result<kube::Credentials> FindCredentials(const KubernetesFlags& flags) {
   const std::string host = Variable("KUBERNETES_SERVICE_HOST");
   if (host.empty()) {
     return InvalidArgument(
-        "this is no pod of a Kubernetes cluster: say with --kubeconfig how to reach the API "
-        "server");
+        "not running in a Kubernetes pod: pass --kubeconfig to connect to the API server");
   }
   return kube::InClusterCredentials(host, Variable("KUBERNETES_SERVICE_PORT"));
 }
@@ -136,7 +135,7 @@ int RunKubernetes(const KubernetesFlags& flags, LogLevel level, rpc::Signals* si
         families->set_value(FamiliesOf(candidate.controller(), client, candidate.leads()));
       });
       if (future.wait_for(kScrape) != std::future_status::ready)
-        return metrics::Page{503, "text/plain", "the operator's loop does not answer\n"};
+        return metrics::Page{503, "text/plain", "the operator's event loop is not responding\n"};
       return metrics::MetricsPage(future.get());
     };
     auto started = metrics::HttpEndpoint::Start(flags.metrics_listen, {{"/metrics", page}});

@@ -78,7 +78,7 @@ func TestAdoption(t *testing.T) {
 	// How many shards there were, and in what order spaces came, the volumes know.
 	o.create(`{"spec": {"replicasPerShard": 1, "shardNum": 1, "spaces": [{"name": "accounts"}, {"name": "customers"}]}}`)
 	o.eventually("the old volumes are refused", func() bool {
-		return strings.Contains(o.condition("Ready"), "belongs to somebody else")
+		return strings.Contains(o.condition("Ready"), "belongs to another collection, shard or replica")
 	})
 	if told := o.condition("Stalled"); !strings.Contains(told, "etalon.dev/adopt") {
 		o.t.Errorf("nobody says how to adopt them: %s", told)

@@ -128,19 +128,19 @@ func TestImages(t *testing.T) {
 	// Who leads may have changed since the start. Whoever it was handed over to one that was back, and went then.
 	var story []string
 	o.eachDone(func(at time.Time, action string) {
-		if at.After(begun) && (strings.HasPrefix(action, "hand shard ") || strings.HasPrefix(action, "restart ")) {
+		if at.After(begun) && (strings.HasPrefix(action, "transfer leadership of shard ") || strings.HasPrefix(action, "restart ")) {
 			story = append(story, action)
 		}
 	})
 	each := []string{"orders-shard-0-0", "orders-shard-0-1", "orders-shard-0-2"}
 	if err != nil || !slices.Equal(slices.Sorted(slices.Values(restarted)), each) || len(story) < 4 ||
-		!strings.HasPrefix(story[len(story)-2], "hand shard ") || strings.HasSuffix(story[len(story)-2], restarted[2]) {
+		!strings.HasPrefix(story[len(story)-2], "transfer leadership of shard ") || strings.HasSuffix(story[len(story)-2], restarted[2]) {
 		o.t.Errorf("each pod is restarted once, the leader last: %v, %q, %v", restarted, story, err)
 	}
 
 	o.patch(`{"spec": {"storage": {"image": "etalon/etalon-storage:none"}}}`)
 	o.eventually("the first pod has the bad image, and it is told", func() bool {
-		return count("etalon/etalon-storage:none") == 1 && strings.Contains(o.condition("Ready"), "take it back")
+		return count("etalon/etalon-storage:none") == 1 && strings.Contains(o.condition("Ready"), "revert the change")
 	})
 	time.Sleep(10 * time.Second)
 	if n := count("etalon/etalon-storage:none"); n != 1 {

@@ -83,15 +83,15 @@ v1::AdminResponse Ask(rpc::StorageClient& client, const v1::AdminRequest& reques
     case v1::AdminRequest::kCheckpoint:
     case v1::AdminRequest::kChecksum:
     case v1::AdminRequest::REQUEST_NOT_SET:
-      done(Status(Code::kUnimplemented, Reason::kNone, "the operator never asks that"));
+      done(Status(Code::kUnimplemented, Reason::kNone, "the operator does not support this call"));
       break;
   }
   return out;
 }
 
-Status NoAddress() { return Unavailable(Reason::kMissingMaster, "nobody is known to lead now"); }
-Status TooMany() { return ResourceExhausted("too many calls of the operator wait in line"); }
-Status InLine() { return DeadlineExceeded("the call waited in line for all of its time"); }
+Status NoAddress() { return Unavailable(Reason::kMissingMaster, "the current leader is unknown"); }
+Status TooMany() { return ResourceExhausted("the operator's call queue is full"); }
+Status InLine() { return DeadlineExceeded("the call timed out in the operator's queue"); }
 
 }  // namespace
 

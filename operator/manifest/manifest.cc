@@ -42,16 +42,16 @@ bool IsShardName(std::string_view name) {
 }
 
 void ReadMetadata(YamlReader metadata, CollectionSpec* spec) {
-  metadata.Require("name", "it names the collection");
+  metadata.Require("name", "set it to the collection's name");
   spec->name = metadata.String("name");
   if (metadata.Has("name") && spec->name.size() > kMaxName) {
     metadata.Error(
-        "name",
-        fmt::format("must be at most {} characters, it has {}: names of pods are made from it",
-                    kMaxName, spec->name.size()));
+        "name", fmt::format("must be at most {} characters, got {}: pod names are derived from it",
+                            kMaxName, spec->name.size()));
   } else if (metadata.Has("name") && !IsDnsLabel(spec->name)) {
-    metadata.Error(
-        "name", "must be small letters, digits and '-', begin with a letter and not end with '-'");
+    metadata.Error("name",
+                   "must contain only lowercase letters, digits and '-', start with a letter and "
+                   "not end with '-'");
   }
   metadata.Ignore("namespace");
   metadata.Ignore("labels");
@@ -71,14 +71,14 @@ void ReadMetadata(YamlReader metadata, CollectionSpec* spec) {
 }
 
 void ReadShardBy(YamlReader shard_by, CollectionSpec* spec) {
-  shard_by.Require("field", "it names the field whose hash decides where a record lives");
+  shard_by.Require("field", "set it to the name of the sharding key field");
   shard_by.Require("type", "Int64 or String");
   shard_by.Require("hash", "Murmur3, Crc32 or VshardCrc32c");
   spec->shard_by_field = shard_by.String("field");
   // Clients are told of it in that form, and it is never changed.
   const std::string told = placement::FormatShardBy(spec->shard_by_field);
   if (shard_by.Has("field") && !placement::ParseShardBy(told).ok()) {
-    shard_by.Error("field", "must name one field, without parentheses and blanks");
+    shard_by.Error("field", "must be a single field name without parentheses or spaces");
   }
   spec->key_type = shard_by.Enum<v1::KeyType>(
       "type", v1::KEY_TYPE_INT64, {{"Int64", v1::KEY_TYPE_INT64}, {"String", v1::KEY_TYPE_STRING}});
@@ -107,7 +107,7 @@ void ReadSpaces(YamlReader* spec_reader, CollectionSpec* spec) {
     item.Finish();
   }
   if (names.size() > kMaxSpaces)
-    spec_reader->Error("spaces", fmt::format("at most {} are possible", kMaxSpaces));
+    spec_reader->Error("spaces", fmt::format("at most {} are allowed", kMaxSpaces));
 }
 
 void ReadShards(YamlReader* spec_reader, CollectionSpec* spec) {
@@ -120,8 +120,9 @@ void ReadShards(YamlReader* spec_reader, CollectionSpec* spec) {
                                            {"Locked", ShardPolicy::kLocked},
                                            {"Draining", ShardPolicy::kDraining}});
     if (!IsShardName(name)) {
-      item.Error("name",
-                 fmt::format("\"{}\" is no shard: shards are named shard-0, shard-1, ...", name));
+      item.Error(
+          "name",
+          fmt::format("\"{}\" is not a shard name: shards are named shard-0, shard-1, ...", name));
     } else if (!spec->shards.emplace(name, shard).second) {
       item.Error("name", fmt::format("shard {} is listed twice", name));
     }
@@ -162,9 +163,9 @@ void ReadZones(YamlReader reader, CollectionSpec* spec) {
     distance.from = item.String("from");
     distance.to = item.String("to");
     distance.distance = static_cast<std::uint32_t>(item.Number("distance", 0, 0, kMaxCount));
-    item.Require("distance", "the smaller it is, the sooner a replica there is read");
+    item.Require("distance", "reads prefer replicas at a smaller distance");
     if (distance.from.empty() || distance.to.empty()) {
-      item.Error("from", "a distance is from one zone to one zone: both must be named");
+      item.Error("from", "a distance needs both a from zone and a to zone");
     } else if (!pairs.emplace(distance.from, distance.to).second) {
       item.Error("from", fmt::format("the distance from {} to {} is given twice", distance.from,
                                      distance.to));
@@ -178,7 +179,7 @@ void ReadZones(YamlReader reader, CollectionSpec* spec) {
     if (zone.empty()) item.Error("zone", "must name a zone");
     for (const std::string& replica : item.Strings("replicas")) {
       if (!spec->zones.emplace(replica, zone).second) {
-        item.Error("replicas", fmt::format("{} is put into two zones", replica));
+        item.Error("replicas", fmt::format("{} is assigned to two zones", replica));
       }
     }
     item.Finish();
@@ -204,9 +205,9 @@ void ReadRouter(YamlReader reader, CollectionSpec* spec) {
 }
 
 void ReadSpec(YamlReader reader, CollectionSpec* spec) {
-  reader.Require("version", "it names the version of Etalon that runs, such as 0.2.0");
+  reader.Require("version", "set it to the Etalon version to run, such as 0.2.0");
   reader.Require("shardNum", "choose how many shards the collection has");
-  reader.Require("shardBy", "it says how keys are hashed and cannot be changed later");
+  reader.Require("shardBy", "it defines how keys are hashed and cannot be changed later");
   spec->version = reader.String("version");
   spec->max_format = static_cast<std::uint32_t>(reader.Number("maxFormat", 0, 1, kMaxCount));
   spec->shard_num = static_cast<std::uint32_t>(reader.Number("shardNum", 0, 1, kMaxShards));
@@ -216,7 +217,7 @@ void ReadSpec(YamlReader reader, CollectionSpec* spec) {
   if (replicas % 2 == 0) {
     reader.Error(
         "replicasPerShard",
-        fmt::format("must be 1, 3 or 5, it is {}: an even number adds cost, not safety", replicas));
+        fmt::format("must be 1, 3 or 5, got {}: an even number adds no fault tolerance", replicas));
   }
   spec->replicas_per_shard = static_cast<std::uint32_t>(replicas);
   if (reader.Has("shardBy")) ReadShardBy(reader.Map("shardBy"), spec);
@@ -253,11 +254,11 @@ Manifest ReadDocument(const YAML::Node& document) {
   YamlReader reader(document, "", &out.errors);
   const std::string version = reader.String("apiVersion");
   if (version != kApiVersion)
-    reader.Error("apiVersion", fmt::format("must be {}, it is \"{}\"", kApiVersion, version));
+    reader.Error("apiVersion", fmt::format("must be {}, got \"{}\"", kApiVersion, version));
   reader.Ignore("kind");
   reader.Ignore("status");
-  reader.Require("metadata", "it names the collection");
-  reader.Require("spec", "it says what the collection is to be");
+  reader.Require("metadata", "set it to the collection's name");
+  reader.Require("spec", "it describes the desired state of the collection");
   if (reader.Has("metadata")) ReadMetadata(reader.Map("metadata"), &spec);
   if (reader.Has("spec")) ReadSpec(reader.Map("spec"), &spec);
   reader.Finish();
@@ -275,20 +276,20 @@ ShardOverride CollectionSpec::Override(const std::string& shard) const {
 Manifest ParseManifest(std::string_view text) {
   Manifest out;
   if (text.size() > kMaxManifestBytes) {
-    out.errors.push_back(fmt::format("the manifest has {} bytes, at most {} are read", text.size(),
-                                     kMaxManifestBytes));
+    out.errors.push_back(
+        fmt::format("the manifest has {} bytes; the limit is {}", text.size(), kMaxManifestBytes));
     return out;
   }
   try {  // yaml-cpp throws
     const std::vector<YAML::Node> found = LoadCollections(std::string(text));
     if (found.size() != 1) {
       out.errors.push_back(
-          fmt::format("the manifest must hold one {}, it holds {}", kKind, found.size()));
+          fmt::format("the manifest must contain exactly one {}, found {}", kKind, found.size()));
       return out;
     }
     return ReadDocument(found[0]);
   } catch (const YAML::Exception& e) {
-    out.errors = {fmt::format("the manifest is no YAML: {}", e.what())};
+    out.errors = {fmt::format("the manifest is not valid YAML: {}", e.what())};
     out.spec.reset();
     return out;
   }
@@ -297,7 +298,7 @@ Manifest ParseManifest(std::string_view text) {
 std::vector<std::string> CheckCreation(const CollectionSpec& spec) {
   if (spec.shard_num <= spec.bucket_count) return {};
   return {fmt::format(
-      "spec.shardNum: must be at most bucketCount ({}) when the collection is made, it is {}",
+      "spec.shardNum: must be at most bucketCount ({}) when the collection is created, got {}",
       spec.bucket_count, spec.shard_num)};
 }
 
@@ -305,25 +306,25 @@ std::vector<std::string> CheckChange(const CollectionSpec& before, const Collect
   std::vector<std::string> errors;
   if (before.name != after.name) {
     errors.push_back(
-        fmt::format("metadata.name: is {} and cannot become {}; another collection needs a "
-                    "directory of its own",
+        fmt::format("metadata.name: cannot change from {} to {}; use a separate data directory for "
+                    "another collection",
                     before.name, after.name));
   }
   if (before.bucket_count != after.bucket_count) {
     errors.push_back(
-        fmt::format("spec.bucketCount: is fixed at creation; it is {} and cannot become {}",
+        fmt::format("spec.bucketCount: is fixed at creation and cannot change from {} to {}",
                     before.bucket_count, after.bucket_count));
   }
   if (before.shard_by_field != after.shard_by_field || before.key_type != after.key_type ||
       before.hash != after.hash) {
     errors.push_back(
-        "spec.shardBy: is fixed at creation, since it decides where every record lives; set it "
-        "back");
+        "spec.shardBy: is fixed at creation because it determines record placement; revert the "
+        "change");
   }
   for (const std::string& space : before.spaces) {
     if (std::find(after.spaces.begin(), after.spaces.end(), space) == after.spaces.end()) {
       errors.push_back(fmt::format(
-          "spec.spaces: {} is missing; spaces are only ever added, put it back", space));
+          "spec.spaces: {} is missing; spaces cannot be removed, so add it back", space));
     }
   }
   return errors;

@@ -130,7 +130,7 @@ struct Refusal {
 
 TEST(Manifest, RefusesWithASentenceThatNamesTheField) {
   const Refusal refusals[] = {
-      {"  shardNum: 0\n", "spec.shardNum: must be 1 to 1024, it is \"0\""},
+      {"  shardNum: 0\n", "spec.shardNum: must be 1 to 1024, got \"0\""},
       {"  shardNum: 1025\n", "spec.shardNum: must be 1 to 1024"},
       {"  shardNum: -3\n", "spec.shardNum: must be 1 to 1024"},
       {"  shardNum: \"3\"\n", "spec.shardNum: must be a whole number"},
@@ -139,20 +139,19 @@ TEST(Manifest, RefusesWithASentenceThatNamesTheField) {
       {"  shardNum: 99999999999999999999\n", "spec.shardNum: must be 1 to 1024"},
       {"", "spec.shardNum: is required"},
       {"  shardNum: 3\n  bucketCount: 1048577\n", "spec.bucketCount: must be 1 to 1048576"},
-      {"  shardNum: 3\n  replicasPerShard: 2\n",
-       "spec.replicasPerShard: must be 1, 3 or 5, it is 2"},
-      {"  shardNum: 3\n  replicasPerShard: 4\n",
-       "spec.replicasPerShard: must be 1, 3 or 5, it is 4"},
+      {"  shardNum: 3\n  replicasPerShard: 2\n", "spec.replicasPerShard: must be 1, 3 or 5, got 2"},
+      {"  shardNum: 3\n  replicasPerShard: 4\n", "spec.replicasPerShard: must be 1, 3 or 5, got 4"},
       {"  shardNum: 3\n  shards: [{name: shard-0}, {name: shard-0}]\n",
        "shard shard-0 is listed twice"},
-      {"  shardNum: 3\n  shards: [{name: first}]\n", "spec.shards[0].name: \"first\" is no shard"},
-      {"  shardNum: 3\n  shards: [{name: shard-01}]\n", "is no shard"},
+      {"  shardNum: 3\n  shards: [{name: first}]\n",
+       "spec.shards[0].name: \"first\" is not a shard name"},
+      {"  shardNum: 3\n  shards: [{name: shard-01}]\n", "is not a shard name"},
       {"  shardNum: 3\n  shards: [{name: shard-0, weight: -1}]\n",
        "spec.shards[0].weight: must be 0 to 1000000"},
       {"  shardNum: 3\n  shards: [{name: shard-0, policy: Off}]\n",
        "spec.shards[0].policy: must be one of Balanced, Locked, Draining"},
       {"  shardNum: 3\n  shards: [{name: shard-0, wieght: 1}]\n",
-       "spec.shards[0].\"wieght\": there is no such field"},
+       "spec.shards[0].\"wieght\": unknown field"},
       {"  shardNum: 3\n  spaces: [{name: a}, {name: a}]\n", "space a is declared twice"},
       {"  shardNum: 3\n  spaces: {name: a}\n", "spec.spaces: must be a list"},
       {"  shardNum: 3\n  rebalancing: {mode: Off}\n",
@@ -164,13 +163,12 @@ TEST(Manifest, RefusesWithASentenceThatNamesTheField) {
       {"  shardNum: 3\n  rebalancing: {disbalanceThresholdPercent: -1}\n", "must be 0 to 100"},
       {"  shardNum: 3\n  paused: yes\n", "spec.paused: must be true or false"},
       {"  shardNum: 3\n  scaleDown: Drain\n", "spec.scaleDown: must be a map of fields"},
-      {"  shardNum: 3\n  shardnum: 4\n", "spec.\"shardnum\": there is no such field"},
-      {"  shardNum: 3\n  router: {replica: 1}\n",
-       "spec.router.\"replica\": there is no such field"},
+      {"  shardNum: 3\n  shardnum: 4\n", "spec.\"shardnum\": unknown field"},
+      {"  shardNum: 3\n  router: {replica: 1}\n", "spec.router.\"replica\": unknown field"},
       {"  shardNum: 3\n  shardNum: 4\n", "spec.shardNum: is given twice"},
       {"  shardNum: 3\n  zones: {assignments: [{zone: a, replicas: [x]}, {zone: b, replicas: "
        "[x]}]}\n",
-       "x is put into two zones"},
+       "x is assigned to two zones"},
       {"  shardNum: 3\n  zones: {distances: [{from: a, to: b}]}\n", "distance: is required"},
   };
   for (const Refusal& refusal : refusals) {
@@ -185,10 +183,10 @@ TEST(Manifest, RefusesWithASentenceThatNamesTheField) {
 TEST(Manifest, AllErrorsAtOnce) {
   const Manifest parsed =
       ParseManifest(With("  shardNum: 0\n  replicasPerShard: 2\n  wrong: 1\n", "{name: Orders}"));
-  EXPECT_THAT(
-      parsed.errors,
-      ElementsAre(StartsWith("metadata.name: must be small letters"), StartsWith("spec.shardNum:"),
-                  StartsWith("spec.replicasPerShard:"), StartsWith("spec.\"wrong\":")));
+  EXPECT_THAT(parsed.errors,
+              ElementsAre(StartsWith("metadata.name: must contain only lowercase letters"),
+                          StartsWith("spec.shardNum:"), StartsWith("spec.replicasPerShard:"),
+                          StartsWith("spec.\"wrong\":")));
 }
 
 TEST(Manifest, Names) {
@@ -198,10 +196,10 @@ TEST(Manifest, Names) {
   EXPECT_THAT(errors("{name: a}"), IsEmpty());
   EXPECT_THAT(errors("{name: " + std::string(40, 'a') + "}"), IsEmpty());
   EXPECT_THAT(errors("{name: " + std::string(41, 'a') + "}"),
-              ElementsAre(HasSubstr("at most 40 characters, it has 41")));
+              ElementsAre(HasSubstr("at most 40 characters, got 41")));
   for (const char* name : {"1a", "a-", "a_b", "-a", "a.b"}) {
     EXPECT_THAT(errors(std::string("{name: ") + name + "}"),
-                ElementsAre(StartsWith("metadata.name: must be small letters")));
+                ElementsAre(StartsWith("metadata.name: must contain only lowercase letters")));
   }
   EXPECT_THAT(errors("{name: a, annotations: {etalon.dev/adopt: xyz}}"),
               ElementsAre(HasSubstr("etalon.dev/adopt: must be a collection ID")));
@@ -225,22 +223,22 @@ TEST(Manifest, TheShardingKeyIsOneField) {
             "spec: {version: 1, shardNum: 1, shardBy: {type: String, hash: Crc32, field: ") +
         field + "}}\n");
     EXPECT_THAT(parsed.errors,
-                ElementsAre(HasSubstr("spec.shardBy.field: must name one field, without")));
+                ElementsAre(HasSubstr("spec.shardBy.field: must be a single field name without")));
   }
 }
 
 TEST(Manifest, WhatIsNoManifest) {
   EXPECT_THAT(ParseManifest("").errors,
-              ElementsAre(HasSubstr("must hold one ShardedCollection, it holds 0")));
-  EXPECT_THAT(ParseManifest("a: [").errors, ElementsAre(HasSubstr("is no YAML")));
-  EXPECT_THAT(ParseManifest(",").errors, ElementsAre(HasSubstr("or none that ends")));
+              ElementsAre(HasSubstr("must contain exactly one ShardedCollection, found 0")));
+  EXPECT_THAT(ParseManifest("a: [").errors, ElementsAre(HasSubstr("is not valid YAML")));
+  EXPECT_THAT(ParseManifest(",").errors, ElementsAre(HasSubstr("or an unterminated document")));
   const std::string one = With("  shardNum: 1\n");
-  EXPECT_THAT(ParseManifest(one + "---\n" + one).errors, ElementsAre(HasSubstr("it holds 2")));
+  EXPECT_THAT(ParseManifest(one + "---\n" + one).errors, ElementsAre(HasSubstr("found 2")));
   EXPECT_THAT(ParseManifest("kind: ShardedCollection\n").errors,
               ElementsAre(StartsWith("apiVersion:"), StartsWith("metadata: is required"),
                           StartsWith("spec: is required")));
   EXPECT_THAT(ParseManifest(std::string(kMaxManifestBytes + 1, ' ')).errors,
-              ElementsAre(HasSubstr("at most")));
+              ElementsAre(HasSubstr("bytes; the limit is")));
 }
 
 TEST(Manifest, CreationAndChange) {

@@ -12,8 +12,8 @@ class DocumentCounter : public YAML::EventHandler {
  public:
   void OnDocumentStart(const YAML::Mark& mark) override {
     if (++documents_ > kMaxDocuments) {
-      throw YAML::ParserException(
-          mark, "more than " + std::to_string(kMaxDocuments) + " documents, or none that ends");
+      throw YAML::ParserException(mark, "more than " + std::to_string(kMaxDocuments) +
+                                            " documents, or an unterminated document");
     }
   }
   void OnDocumentEnd() override {}

@@ -30,7 +30,7 @@ YamlReader::YamlReader(YAML::Node node, std::string path, std::vector<std::strin
   for (const auto& field : node) {
     if (!field.first.IsScalar()) {
       errors_->push_back((path_.empty() ? "the document" : path_) +
-                         ": names of fields must be texts");
+                         ": field names must be strings");
       continue;
     }
     const std::string& key = field.first.Scalar();
@@ -79,12 +79,12 @@ std::uint64_t YamlReader::Number(const std::string& key, std::uint64_t otherwise
   std::int64_t value = 0;
   const auto [end, error] = std::from_chars(text->data(), text->data() + text->size(), value);
   if (quoted || error == std::errc::invalid_argument || end != text->data() + text->size()) {
-    Error(key, fmt::format("must be a whole number, it is {}", Quote(*text)));
+    Error(key, fmt::format("must be a whole number, got {}", Quote(*text)));
     return otherwise;
   }
   if (error != std::errc() || value < 0 || static_cast<std::uint64_t>(value) < min ||
       static_cast<std::uint64_t>(value) > max) {
-    Error(key, fmt::format("must be {} to {}, it is {}", min, max, Quote(*text)));
+    Error(key, fmt::format("must be {} to {}, got {}", min, max, Quote(*text)));
     return otherwise;
   }
   return static_cast<std::uint64_t>(value);
@@ -97,11 +97,11 @@ double YamlReader::Real(const std::string& key, double otherwise, double min, do
   double value = 0;
   const auto [end, error] = std::from_chars(text->data(), text->data() + text->size(), value);
   if (quoted || error != std::errc() || end != text->data() + text->size()) {
-    Error(key, fmt::format("must be a number, it is {}", Quote(*text)));
+    Error(key, fmt::format("must be a number, got {}", Quote(*text)));
     return otherwise;
   }
   if (!(value >= min && value <= max)) {
-    Error(key, fmt::format("must be {} to {}, it is {}", min, max, Quote(*text)));
+    Error(key, fmt::format("must be {} to {}, got {}", min, max, Quote(*text)));
     return otherwise;
   }
   return value;
@@ -112,7 +112,7 @@ bool YamlReader::Bool(const std::string& key, bool otherwise) {
   const auto text = Scalar(key, &quoted);
   if (!text) return otherwise;
   if (!quoted && (*text == "true" || *text == "false")) return *text == "true";
-  Error(key, fmt::format("must be true or false, it is {}", Quote(*text)));
+  Error(key, fmt::format("must be true or false, got {}", Quote(*text)));
   return otherwise;
 }
 
@@ -121,7 +121,7 @@ std::uint64_t YamlReader::Quantity(const std::string& key, std::uint64_t otherwi
   const auto text = Scalar(key, &quoted);
   if (!text) return otherwise;
   if (const auto value = ParseQuantity(*text)) return *value;
-  Error(key, fmt::format("must be a quantity of bytes such as 200Mi, it is {}", Quote(*text)));
+  Error(key, fmt::format("must be a quantity of bytes such as 200Mi, got {}", Quote(*text)));
   return otherwise;
 }
 
@@ -131,7 +131,7 @@ std::optional<std::string> YamlReader::OneOf(const std::string& key,
   const auto text = Scalar(key, &quoted);
   if (!text) return std::nullopt;
   if (std::find(values.begin(), values.end(), *text) != values.end()) return text;
-  Error(key, fmt::format("must be one of {}, it is {}", fmt::join(values, ", "), Quote(*text)));
+  Error(key, fmt::format("must be one of {}, got {}", fmt::join(values, ", "), Quote(*text)));
   return std::nullopt;
 }
 
@@ -149,7 +149,7 @@ std::vector<std::string> YamlReader::Strings(const std::string& key) {
     if (item.IsScalar()) {
       out.push_back(item.Scalar());
     } else {
-      Error(fmt::format("{}[{}]", key, i), "must be a text");
+      Error(fmt::format("{}[{}]", key, i), "must be a string");
     }
   }
   return out;
@@ -188,8 +188,8 @@ void YamlReader::Error(const std::string& key, const std::string& sentence) {
 void YamlReader::Finish() {
   for (const auto& [name, node] : fields_) {
     if (known_.contains(name)) continue;
-    errors_->push_back(fmt::format("{}: there is no such field; known here: {}",
-                                   PathOf(Quote(name)), fmt::join(known_, ", ")));
+    errors_->push_back(fmt::format("{}: unknown field; valid fields: {}", PathOf(Quote(name)),
+                                   fmt::join(known_, ", ")));
   }
 }
 

@@ -203,10 +203,10 @@ void Node::CarryDelete(const DeleteShard& action, const std::string& key) {
         const bool empty = info.formed() && info.retired() && info.lease() && RowsOf(info) == 0 &&
                            ShardUid(info.shard()) == action.shard;
         if (!empty) {
-          return Finish(
-              key, FailedPrecondition(Reason::kNonEmpty,
-                                      fmt::format("{} is not proven to be empty: it is not deleted",
-                                                  action.name)));
+          return Finish(key, FailedPrecondition(
+                                 Reason::kNonEmpty,
+                                 fmt::format("cannot delete {}: it is not confirmed to be empty",
+                                             action.name)));
         }
         CarryOnPlatform(action, key);
       });

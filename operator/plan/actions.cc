@@ -43,7 +43,7 @@ struct KeyOf {
     return fmt::format("create settings {}", a.settings.version());
   }
   std::string operator()(const CreateForm& a) const {
-    return "record the form of shard " + ToHex(a.form.shard());
+    return "record bootstrap of shard " + ToHex(a.form.shard());
   }
   std::string operator()(const PushTopology& a) const {
     return fmt::format("push topology {} to router {}", a.version, a.router);
@@ -54,13 +54,15 @@ struct KeyOf {
   std::string operator()(const ApplySettings& a) const {
     return fmt::format("apply settings {} to shard {}", a.version, ToHex(a.shard.value()));
   }
-  std::string operator()(const Form& a) const { return "form shard " + ToHex(a.shard.value()); }
+  std::string operator()(const Form& a) const {
+    return "bootstrap shard " + ToHex(a.shard.value());
+  }
   std::string operator()(const ChangeMember& a) const {
     return fmt::format("{} {} of {} in shard {}", Verb(a.kind), ToHex(a.member.value()), a.name,
                        ToHex(a.shard.value()));
   }
   std::string operator()(const TransferLeader& a) const {
-    return fmt::format("hand shard {} over to {}", ToHex(a.shard.value()), a.to);
+    return fmt::format("transfer leadership of shard {} to {}", ToHex(a.shard.value()), a.to);
   }
   std::string operator()(const Split& a) const { return "split " + a.task; }
   std::string operator()(const AbortSplit& a) const { return "abort split " + a.task; }

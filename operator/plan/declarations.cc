@@ -41,20 +41,19 @@ bool Planner::FirstReplicasReady(const ShardView& shard, bool must_be_blank) {
       replica != nullptr && replica->seen != nullptr) {
     const StorageSeen& seen = *replica->seen;
     if (!seen.process.last_words.empty()) {
-      why = ", which ended: " + seen.process.last_words;
+      why = "; it is not running: " + seen.process.last_words;
     } else if (seen.process.state == ProcessState::kUp && !seen.info.known()) {
-      why = fmt::format(", which does not answer at {}: {}", seen.process.asked_at(),
-                        seen.info.why());
+      why =
+          fmt::format("; it is not responding at {}: {}", seen.process.asked_at(), seen.info.why());
     } else if (replica->formed()) {
-      why = ", which has a shard on it";
+      why = "; its volume already contains a shard";
     }
   }
   WaitFor(
       "first replicas of " + shard.name,
-      fmt::format("waits for {} to answer that its disk belongs to no shard yet{}", missing.front(),
-                  why),
+      fmt::format("waiting for {} to start with an empty volume{}", missing.front(), why),
       fmt::format("{} of {} replicas of {}", missing.size(), spec_.replicas_per_shard, shard.name),
-      "then a topology names the shard and it is formed");
+      "next: add the shard to the topology and bootstrap it");
   return false;
 }
 
@@ -124,8 +123,8 @@ bool Planner::AdoptedIsWhole() {
       continue;
     }
     if (shard.leader == nullptr) {
-      WaitFor("leader of " + shard.name, fmt::format("waits for a leader of {}", shard.name), "",
-              "then it is known which buckets were adopted with it");
+      WaitFor("leader of " + shard.name, fmt::format("waiting for a leader of {}", shard.name), "",
+              "next: check which buckets the adopted shard owns");
       return false;
     }
     owned += view_.AtHighestLevel(*shard.leader, OwnedBy(*shard.leader));
@@ -133,12 +132,12 @@ bool Planner::AdoptedIsWhole() {
   const std::uint64_t all = std::uint64_t{spec_.bucket_count} << view_.level();
   if (owned == all) return true;
   WaitFor("adopted buckets",
-          fmt::format("the volumes that were found hold {} of {} buckets, and a collection is not "
-                      "served in part{}",
-                      owned, all, blank.empty() ? "" : ": those of " + blank + " are blank"),
+          fmt::format("the adopted volumes hold {} of {} buckets, and an incomplete collection "
+                      "cannot be served{}",
+                      owned, all, blank.empty() ? "" : ": the volumes of " + blank + " are empty"),
           "",
-          blank.empty() ? "buckets that were on their way arrive by themselves"
-                        : "bring back the volumes that they had");
+          blank.empty() ? "bucket transfers that were in progress will finish automatically"
+                        : "restore their original volumes");
   return false;
 }
 
@@ -165,8 +164,8 @@ v1::Topology Planner::AdoptedTopology() {
 v1::Topology Planner::FirstTopology() {
   // It may have been changed after it was accepted.
   if (const auto errors = CheckCreation(spec_); !errors.empty()) {
-    WaitFor("creation", "waits for another manifest: " + errors.front(), "",
-            "then the first topology is made");
+    WaitFor("creation", "waiting for a corrected manifest: " + errors.front(), "",
+            "next: create the first topology");
     return {};
   }
   v1::Topology topology;
@@ -195,9 +194,10 @@ v1::Topology Planner::FirstTopology() {
   }
   const auto ranges = placement::PlanBootstrap(loads, spec_.bucket_count);
   if (!ranges.ok()) {
-    WaitFor("ranges",
-            "waits for a manifest by which the buckets can be placed: " + ranges.status().message(),
-            "", "then the first topology is made");
+    WaitFor(
+        "ranges",
+        "waiting for a manifest that allows the buckets to be placed: " + ranges.status().message(),
+        "", "next: create the first topology");
     return {};
   }
   for (const placement::BucketRange& range : *ranges) {
@@ -266,10 +266,10 @@ bool Planner::EveryShardTold() {
                                    [](const ReplicaView& r) { return r.unformed(); });
     if (shard.declared == nullptr || shard.leader != nullptr || blank) continue;
     WaitFor("leader of " + shard.name,
-            fmt::format("waits for a leader of {}: the records are older than topology {}, which "
-                        "some router has, and {} may know of shards that they do not name",
+            fmt::format("waiting for a leader of {}: the operator's records are older than "
+                        "topology {} on a router, and {} may know of shards missing from them",
                         shard.name, view_.highest_topology(), shard.name),
-            "", "then a newer topology is made");
+            "", "next: create a newer topology");
     return false;
   }
   return true;
@@ -419,18 +419,19 @@ void Planner::SpreadTopology() {
     if (shard.leader != nullptr && shard.leader->topology_version() < version)
       apply.shards.push_back(shard.uid);
     if (shard.leader == nullptr && shard.formed) {
-      WaitFor("leader of " + shard.name, fmt::format("waits for a leader of {}", shard.name), "",
-              fmt::format("it learns topology {} and settings {} then", version,
+      WaitFor("leader of " + shard.name, fmt::format("waiting for a leader of {}", shard.name), "",
+              fmt::format("next: apply topology {} and settings {}", version,
                           view_.settings_version()));
     }
   }
   if (apply.shards.empty()) return;
   std::string who;
   if (!view_.RoutersKnow(version, &who)) {
-    return WaitFor("routers",
-                   fmt::format("waits for {} before the storages learn topology {}", who, version),
-                   fmt::format("{} shards have an older one", apply.shards.size()),
-                   "routers first, then storages");
+    return WaitFor(
+        "routers",
+        fmt::format("waiting for {} before applying topology {} to the storages", who, version),
+        fmt::format("{} shards with an older topology", apply.shards.size()),
+        "routers are updated before storages");
   }
   Do(std::move(apply));
 }

@@ -258,7 +258,7 @@ class FormatPlanner {
   }
   void Await(std::uint32_t format, const std::string& why) {
     const std::string what = fmt::format("data format {} is not in force yet: {}", format, why);
-    plan_.wait = Wait{"upgrade format", what, "", "then the format is raised", {}};
+    plan_.wait = Wait{"upgrade format", what, "", "next: raise the format", {}};
     Set(ConditionStatus::kFalse, "Waiting", what);
   }
   void Stall(std::string reason, std::string message) {

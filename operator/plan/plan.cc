@@ -23,12 +23,12 @@ Planner::Planner(const CollectionSpec& spec, const Observed& observed, SteadyTim
 PlanOutput Planner::Run() {
   const auto need = [this](bool known, const std::string& why, std::string_view what) {
     if (!known)
-      refused_.push_back(
-          fmt::format("{} cannot be read ({}): nothing is changed until it can", what, why));
+      refused_.push_back(fmt::format(
+          "{} cannot be read ({}); changes are suspended until it is readable", what, why));
   };
   need(seen_.topologies.known(), seen_.topologies.why(), "the list of topologies");
   need(seen_.settings.known(), seen_.settings.why(), "the list of settings");
-  need(seen_.forms.known(), seen_.forms.why(), "the record of forms");
+  need(seen_.forms.known(), seen_.forms.why(), "the record of shard bootstraps");
   need(seen_.doomed.known(), seen_.doomed.why(), "the record of deletions");
   need(seen_.storages.known(), seen_.storages.why(), "the list of storages");
   need(seen_.routers.known(), seen_.routers.why(), "the list of routers");
@@ -41,11 +41,12 @@ PlanOutput Planner::Run() {
         topology->shard_by().hash() != spec_.hash || topology->collection_name() != spec_.name) {
       refused_.push_back(fmt::format(
           "name, bucketCount and shardBy are fixed at creation, and the manifest differs from the "
-          "collection that is here ({}, {} buckets, {} {} by {}): {}",
+          "existing collection ({}, {} buckets, {} {} by {}): {}",
           topology->collection_name(), topology->bucket_count(),
           v1::KeyType_Name(topology->shard_by().type()), topology->shard_by().field(),
           v1::HashFunction_Name(topology->shard_by().hash()),
-          view_.topology() != nullptr ? "set them back" : "make it again with these"));
+          view_.topology() != nullptr ? "revert the change"
+                                      : "recreate the ShardedCollection with these values"));
     }
   }
   if (refused_.empty()) {
@@ -60,22 +61,21 @@ PlanOutput Planner::Run() {
     } else if (!view_.foreign().empty()) {
       for (const std::string& sentence : view_.foreign()) refused_.push_back(sentence);
       refused_.push_back(
-          "foreign volumes are never touched: if they are what this collection should go on with, "
-          "name their collection in "
-          "the annotation etalon.dev/adopt: <collection ID>");
+          "volumes of another collection are never modified; to adopt them, set the annotation "
+          "etalon.dev/adopt: <collection ID>");
     }
   }
   if (view_.unrecorded() != nullptr && refused_.empty()) {
     // It may name shards of which nothing else is on record.
     if (!spec_.paused) Do(CreateTopology{*view_.unrecorded()});
-    refused_.push_back(fmt::format(
-        "the records are older than the collection, as after they were restored from a backup: "
-        "topology {} is taken over from its storages first",
-        view_.unrecorded()->version()));
+    refused_.push_back(
+        fmt::format("the operator's records are older than the collection, possibly restored from "
+                    "a backup; recovering topology {} from the storages first",
+                    view_.unrecorded()->version()));
   }
   for (const std::string& sentence : view_.foreign()) {
     WaitFor("foreign " + sentence, sentence, "",
-            "put the right volume back; this one is left alone");
+            "restore the correct volume; this one will not be modified");
   }
   if (refused_.empty()) {
     ChooseVictims();

@@ -40,10 +40,10 @@ TEST(PlanShards, Table) {
            f.seen.forms.get()->erase(f.Uid(2));
          });
        },
-       {"record the form of shard {2}"}},
+       {"record bootstrap of shard {2}"}},
       {"up: it is formed",
        [] { return Grown(2, [](Fixture& f) { f.AddBlank(2); }); },
-       {"form shard {2}"}},
+       {"bootstrap shard {2}"}},
       {"up: not formed before the routers know it",
        [] {
          return Grown(2, [](Fixture& f) {
@@ -356,7 +356,7 @@ TEST(PlanShards, Table) {
            f.seen.storages.get()->erase(f.Replica(0, 2));
          });
        },
-       {"hand shard {0} over to orders-shard-0-0"}},
+       {"transfer leadership of shard {0} to orders-shard-0-0"}},
       {"fewer replicas: out of the log, then out of the topology",
        [] {
          return AtRest3(1, [](Fixture& f) {
@@ -427,7 +427,7 @@ TEST(PlanShards, Table) {
            restarted.set_connected(false);
          });
        },
-       {"hand shard {0} over to orders-shard-0-2"}},
+       {"transfer leadership of shard {0} to orders-shard-0-2"}},
       {"another image: the leader hands over to one whose disk has room",
        [] {
          return AtRest3(1, [](Fixture& f) {
@@ -435,7 +435,7 @@ TEST(PlanShards, Table) {
            f.Info(0, 1).add_alerts()->set_code("DISK_FULL");
          });
        },
-       {"hand shard {0} over to orders-shard-0-2"}},
+       {"transfer leadership of shard {0} to orders-shard-0-2"}},
       {"another image: nobody has room, so the leader is restarted, and hands over by itself",
        [] {
          return AtRest3(1, [](Fixture& f) {
@@ -452,7 +452,7 @@ TEST(PlanShards, Table) {
              f.RouterInfo(0).add_shards()->add_replicas()->set_name(f.Replica(0, i));
          });
        },
-       {"hand shard {0} over to orders-shard-0-1"}},
+       {"transfer leadership of shard {0} to orders-shard-0-1"}},
       {"leaders go to the zone that was asked for",
        [] {
          return AtRest3(1, [](Fixture& f) {
@@ -462,7 +462,7 @@ TEST(PlanShards, Table) {
            f.Settings().set_leader_zone("b");
          });
        },
-       {"hand shard {0} over to orders-shard-0-1"}},
+       {"transfer leadership of shard {0} to orders-shard-0-1"}},
   });
 }
 

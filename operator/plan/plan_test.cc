@@ -208,7 +208,7 @@ TEST(Plan, ConditionsExplain) {
 
   f.seen.rebalancer.get()->set_remaining(7);
   report = f.Plan().report;
-  EXPECT_EQ(report.Find("Ready")->message, "7 buckets are still to move");
+  EXPECT_EQ(report.Find("Ready")->message, "7 buckets remain to be moved");
   EXPECT_EQ(report.Find("Resharding")->reason, "BucketsMove");
   f.seen.rebalancer.get()->set_remaining(0);
 
@@ -217,7 +217,7 @@ TEST(Plan, ConditionsExplain) {
   report = f.Plan().report;
   EXPECT_EQ(report.Find("ScaleDownBlocked")->status, ConditionStatus::kTrue);
   EXPECT_THAT(report.Find("ScaleDownBlocked")->message,
-              HasSubstr("scaleDown.policy is Forbid: shard-2 would have to go"));
+              HasSubstr("scaleDown.policy is Forbid, so shard-2 cannot be removed"));
   EXPECT_EQ(report.Find("Ready")->reason, "ScaleDownBlocked");
 
   f.spec.scale_down = ScaleDownPolicy::kDrain;
@@ -247,7 +247,7 @@ TEST(Plan, EveryWaitTellsWhatForHowMuchAndSinceWhen) {
   });
   const Report first = f.Plan().report;
   ASSERT_EQ(first.waits.size(), 1u);
-  EXPECT_THAT(first.waits[0].what, HasSubstr("shard-2 to be drained; 2 of them are pinned"));
+  EXPECT_THAT(first.waits[0].what, HasSubstr("shard-2 to be drained; 2 of its buckets are pinned"));
   EXPECT_EQ(first.waits[0].left, "14 buckets");
   EXPECT_THAT(first.waits[0].next, HasSubstr("volumes are kept"));
   EXPECT_EQ(first.waits[0].since, f.now);
@@ -332,8 +332,8 @@ TEST(Plan, AnAdoptedCollectionIsNotServedInPart) {
   const PlanOutput part = f.Plan();
   EXPECT_TRUE(part.actions.empty());
   EXPECT_THAT(part.report.Find("Ready")->message,
-              HasSubstr("2000 of 3000 buckets, and a collection is not served in part: those of "
-                        "shard-1 are blank"));
+              HasSubstr("2000 of 3000 buckets, and an incomplete collection cannot be served: the "
+                        "volumes of shard-1 are empty"));
 
   // It had none: it was not formed yet, or drained. Its name is not used again.
   f.Info(2).mutable_buckets()->set_active(2000);
@@ -367,7 +367,7 @@ TEST(Plan, AShardWhoseFormWasForgottenIsAFormedOne) {
   f.seen.forms.get()->erase(f.Uid(1));
   f.Info(1).set_leader(false);
   EXPECT_THAT(f.Keys(), IsEmpty());
-  EXPECT_THAT(f.Plan().report.Find("Ready")->message, HasSubstr("waits for a leader of shard-1"));
+  EXPECT_THAT(f.Plan().report.Find("Ready")->message, HasSubstr("waiting for a leader of shard-1"));
   for (const std::uint32_t lost : {0, 1}) {
     f.Kill(1, lost);
     f.Storage(1, lost).process.disk_lost = true;
@@ -384,7 +384,7 @@ TEST(Plan, AShardThatNobodyAnswersForStaysInTheTopology) {
   f.seen.forms.get()->erase(f.Uid(2));
   f.Silence(2);
   EXPECT_THAT(f.Keys(), IsEmpty());
-  EXPECT_THAT(f.Plan().report.Find("Ready")->message, HasSubstr("whether it was ever formed"));
+  EXPECT_THAT(f.Plan().report.Find("Ready")->message, HasSubstr("whether it was bootstrapped"));
 }
 
 // Nobody says what is on the disk of a process that does not run.

@@ -44,8 +44,8 @@ void Planner::StartIfNotRunning(const ShardView& shard, const ReplicaView& repli
   if (process.restart_at <= now_) return Do(start);
   wake_at_ = std::min(wake_at_, process.restart_at);
   WaitFor("restart " + replica.name,
-          fmt::format("waits to start {} again, which ended: {}", replica.name, process.last_words),
-          "", "it is started with the disk that it has");
+          fmt::format("waiting to restart {}, which stopped: {}", replica.name, process.last_words),
+          "", "next: restart it with its existing volume");
 }
 
 void Planner::StopStrays() {
@@ -55,10 +55,12 @@ void Planner::StopStrays() {
       if (replica.unformed() && shard.form == nullptr) {
         Do(StopStorage{replica.name});  // of a shard that was never made
       } else if (replica.info != nullptr) {
-        WaitFor("stray " + replica.name,
-                fmt::format("{} holds data of a shard that no topology names; it is left alone",
-                            replica.name),
-                "", "somebody has to look at it");
+        WaitFor(
+            "stray " + replica.name,
+            fmt::format(
+                "{} holds data of a shard that is not in any topology, so it will not be modified",
+                replica.name),
+            "", "inspect it manually");
       }
     }
   }
@@ -86,9 +88,9 @@ void Planner::PlanRouters() {
     } else if (state == ProcessState::kDown) {
       wake_at_ = std::min(wake_at_, it->second.process.restart_at);
       WaitFor("restart " + name,
-              fmt::format("waits to start {} again, which ended: {}", name,
+              fmt::format("waiting to restart {}, which stopped: {}", name,
                           it->second.process.last_words),
-              "", "it is started with the newest topology");
+              "", "next: restart it with the newest topology");
     }
   }
   RestartSilentRouters(version);
@@ -136,11 +138,11 @@ void Planner::PlanFleet(std::uint64_t version) {
   }
   if (unready.empty() && behind == 0 && !seen_.fleet_changes) return;
   WaitFor("router ready",
-          !unready.empty() ? fmt::format("waits for router {} to be ready", unready)
-          : behind > 0     ? fmt::format("waits for every router to have topology {}", version)
-                           : "waits for the last routers to be replaced",
+          !unready.empty() ? fmt::format("waiting for router {} to be ready", unready)
+          : behind > 0     ? fmt::format("waiting for every router to have topology {}", version)
+                           : "waiting for the last routers to be replaced",
           behind == 0 ? "" : fmt::format("{} routers", behind),
-          "storages learn a topology once every router has it");
+          "storages receive a topology once every router has it");
 }
 
 void Planner::RollRouters(std::uint64_t version) {
@@ -169,13 +171,13 @@ void Planner::RollRouters(std::uint64_t version) {
   if (outdated.empty()) {
     if (extra != nullptr && unready.empty()) Do(StopRouter{surge});
     if (!unready.empty()) {
-      WaitFor("router ready", fmt::format("waits for router {} to be ready", unready), "",
-              "storages learn a topology once every router has it");
+      WaitFor("router ready", fmt::format("waiting for router {} to be ready", unready), "",
+              "storages receive a topology once every router has it");
     }
     return;
   }
   const std::string left = fmt::format("{} of {} routers", outdated.size(), spec_.routers);
-  const std::string next = fmt::format("then the storages learn topology {}", version);
+  const std::string next = fmt::format("next: apply topology {} to the storages", version);
   const v1::RouterInfoResponse* extra_info = extra == nullptr ? nullptr : extra->info.get();
   if (extra == nullptr ||
       (extra->process.state == ProcessState::kDown && extra->process.restart_at <= now_)) {
@@ -183,12 +185,12 @@ void Planner::RollRouters(std::uint64_t version) {
   } else if (extra_info != nullptr && extra_info->topology_version() < version) {
     Do(RestartRouter{surge, version});
   } else if (extra_info == nullptr || !extra_info->ready()) {
-    WaitFor("roll", "waits for an extra router to be ready before the others are restarted", left,
+    WaitFor("roll", "waiting for an extra router to be ready before the others are restarted", left,
             next);
   } else if (!unready.empty()) {
     WaitFor(
         "roll",
-        fmt::format("waits for router {} to be ready before the next one is restarted", unready),
+        fmt::format("waiting for router {} to be ready before the next one is restarted", unready),
         left, next);
   } else {
     Do(RestartRouter{outdated.front(), version});

@@ -33,7 +33,7 @@ void KeepOldest(const std::string& version, std::string* oldest) {
 std::string First(const std::vector<Wait>& waits) {
   if (waits.empty()) return "";
   std::string out = waits.front().what;
-  if (!waits.front().left.empty()) out += " (left: " + waits.front().left + ")";
+  if (!waits.front().left.empty()) out += " (remaining: " + waits.front().left + ")";
   if (!waits.front().next.empty()) out += "; " + waits.front().next;
   if (waits.size() > 1) out += fmt::format("; and {} more", waits.size() - 1);
   return out;
@@ -87,7 +87,7 @@ void Planner::MakeReport() {
   out.push_back(format_.condition);
   out.push_back(Make(
       "Paused", spec_.paused, spec_.paused ? "Paused" : "Running",
-      spec_.paused ? "spec.paused is true: everything is observed and nothing is changed" : ""));
+      spec_.paused ? "spec.paused is true: the operator reports status but makes no changes" : ""));
   out.push_back(Ready());
   const bool reconciling = !actions_.empty() || !waits_.empty();
   out.push_back(Make("Reconciling", reconciling, reconciling ? "Working" : "AtRest",
@@ -123,9 +123,9 @@ void Planner::MakeReport() {
   const bool converged = routers && behind == 0 && view_.topology() != nullptr;
   out.push_back(
       Make("TopologyConverged", converged, converged ? "Converged" : "Spreading",
-           converged  ? fmt::format("topology {} and settings {} are everywhere",
+           converged  ? fmt::format("topology {} and settings {} are applied everywhere",
                                     view_.topology_version(), view_.settings_version())
-           : !routers ? "waits for " + who
+           : !routers ? "waiting for " + who
                       : fmt::format("{} shards do not have topology {} and settings {} yet", behind,
                                     view_.topology_version(), view_.settings_version())));
   std::sort(out.begin(), out.end(),
@@ -194,8 +194,8 @@ Condition Planner::Ready() const {
   for (const ShardReport& shard : report_.shards) {
     if (shard.ready_replicas < shard.replicas) {
       return Make("Ready", false, "ReplicasMissing",
-                  fmt::format("{} of {} replicas of {} serve", shard.ready_replicas, shard.replicas,
-                              shard.name));
+                  fmt::format("{} of {} replicas of {} are ready", shard.ready_replicas,
+                              shard.replicas, shard.name));
     }
   }
   if (report_.ready_routers < spec_.routers) {
@@ -204,16 +204,16 @@ Condition Planner::Ready() const {
   }
   if (const auto* state = seen_.rebalancer.get(); state != nullptr && state->remaining() > 0) {
     return Make("Ready", false, "BucketsMove",
-                fmt::format("{} buckets are still to move", state->remaining()));
+                fmt::format("{} buckets remain to be moved", state->remaining()));
   }
-  return Make("Ready", true, "AsSpecified",
-              fmt::format("{} shards and {} routers serve", report_.shards.size(), spec_.routers));
+  return Make(
+      "Ready", true, "AsSpecified",
+      fmt::format("{} shards and {} routers are ready", report_.shards.size(), spec_.routers));
 }
 
 Condition Planner::Available() const {
   if (!complete())
-    return Make("Available", false, "Incomplete",
-                "not every shard of the collection is formed yet");
+    return Make("Available", false, "Incomplete", "not all shards are bootstrapped yet");
   for (const ShardView& shard : view_.shards()) {
     // A new shard that nobody ever saw led holds nothing yet.
     const bool empty = shard.creating() && !seen_.led.contains(shard.uid);
@@ -226,14 +226,15 @@ Condition Planner::Available() const {
                                      [](const v1::Alert& a) { return a.code() == "DISK_FULL"; });
       if (full == alerts.end()) continue;
       return Make("Available", false, "DiskFull",
-                  fmt::format("{}, which leads {}, refuses writes: {}", shard.leader->replica(),
-                              shard.name, full->text()));
+                  fmt::format("{}, the leader of {}, is rejecting writes: {}",
+                              shard.leader->replica(), shard.name, full->text()));
     }
     if (std::string why = WhyNoMajority(shard); !why.empty())
       return Make("Available", false, "MajorityLost", std::move(why));
-    const std::string sentence = fmt::format("no leader of {} answers", shard.name);
+    const std::string sentence = fmt::format("{} has no reachable leader", shard.name);
     if (shard.may_have_quorum) return Unknown("Available", "NoAnswer", sentence);
-    return Make("Available", false, "NoQuorum", sentence + ", and too few of its replicas run");
+    return Make("Available", false, "NoQuorum",
+                sentence + ", and too few of its replicas are running");
   }
   return Make("Available", true, "EveryShardLed", "every shard has a leader that accepts writes");
 }
@@ -264,25 +265,28 @@ Condition Planner::Balanced() const {
     unlocked = unlocked || wish.policy != ShardPolicy::kLocked;
   }
   if (!unlocked)
-    return Make("Balanced", false, "AllLocked", "every shard is Locked: nothing moves; unlock one");
+    return Make("Balanced", false, "AllLocked",
+                "every shard is Locked, so no bucket can move; unlock one");
   if (!weight) {
-    return Make("Balanced", false, "AllWeightsZero",
-                "every weight is 0: nobody may take buckets; give one shard a weight above 0");
+    return Make(
+        "Balanced", false, "AllWeightsZero",
+        "every weight is 0, so no shard can receive buckets; give one shard a weight above 0");
   }
   if (spec_.rebalancing.mode == RebalancingMode::kDisabled) {
-    return Unknown("Balanced", "Disabled", "rebalancing.mode is Disabled: nobody looks");
+    return Unknown("Balanced", "Disabled",
+                   "rebalancing.mode is Disabled, so balance is not checked");
   }
   if (view_.settings() == nullptr || view_.settings()->rebalancer() == 0) {
     return Unknown(
         "Balanced", "NoRebalancer",
         spec_.rebalancing.mode == RebalancingMode::kManual
-            ? fmt::format("rebalancing.shard names {}, which is no shard of this collection",
+            ? fmt::format("rebalancing.shard is {}, which is not a shard of this collection",
                           spec_.rebalancing.shard)
             : "no unlocked shard has a quorum that could run the rebalancer");
   }
   const v1::RebalancerStateResponse* state = seen_.rebalancer.get();
   if (state == nullptr || !state->runs_here())
-    return Unknown("Balanced", "NoAnswer", "the rebalancer does not answer");
+    return Unknown("Balanced", "NoAnswer", "the rebalancer is not responding");
   return Make("Balanced", state->state() == "BALANCED",
               state->state() == "BALANCED" ? "Balanced" : "Moving", state->explanation());
 }
@@ -291,8 +295,7 @@ Condition Planner::FewBuckets() const {
   const std::uint64_t modulus = std::max<std::uint64_t>(report_.modulus, spec_.bucket_count);
   const bool few = HasFewBuckets(spec_, modulus);
   return Make("FewBuckets", few, few ? "CoarseSpread" : "Enough",
-              few ? fmt::format("{} buckets over {} shards are less than {} each: shards differ by "
-                                "whole buckets, so the load "
+              few ? fmt::format("{} buckets over {} shards is fewer than {} per shard, so the load "
                                 "cannot be spread evenly",
                                 modulus, spec_.shard_num, kFewBuckets)
                   : "");

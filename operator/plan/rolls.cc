@@ -24,18 +24,18 @@ bool TakesWrites(const v1::InfoResponse& replica) {
 
 // Why another restart has to wait for this shard; empty: it is whole.
 std::string WhyNotWhole(const ShardView& shard) {
-  if (shard.leader == nullptr) return fmt::format("no leader of {} answers", shard.name);
+  if (shard.leader == nullptr) return fmt::format("{} has no reachable leader", shard.name);
   for (const v1::MemberInfo& member : shard.leader->members()) {
     const ReplicaView* replica = shard.Find(member.name());
     if (replica == nullptr || !replica->formed()) {
       const std::string words = replica == nullptr || replica->seen == nullptr
                                     ? std::string()
                                     : replica->seen->process.last_words;
-      return fmt::format("{} does not serve{}", member.name(), words.empty() ? "" : ": " + words);
+      return fmt::format("{} is not ready{}", member.name(), words.empty() ? "" : ": " + words);
     }
     if (replica->seen->process.stopping) return fmt::format("{} is stopping", member.name());
     if (!CaughtUp(*shard.leader, member))
-      return fmt::format("{} has to catch up with its leader", member.name());
+      return fmt::format("{} has not caught up with its leader", member.name());
   }
   return "";
 }
@@ -85,9 +85,10 @@ void Planner::RollStorages() {
     if (shard.declared == nullptr) continue;
     for (const ReplicaView& replica : shard.replicas) {
       if (replica.seen == nullptr || !replica.seen->process.perhaps_outdated) continue;
-      return WaitFor("templates",
-                     fmt::format("waits to be told whether {} runs as it should", replica.name), "",
-                     "if not, it is restarted when it is its turn");
+      return WaitFor(
+          "templates",
+          fmt::format("waiting for Kubernetes to report whether {} is up to date", replica.name),
+          "", "if not, the rolling update will restart it");
     }
     outdated += static_cast<std::size_t>(
         std::count_if(shard.replicas.begin(), shard.replicas.end(), IsOutdated));
@@ -97,8 +98,9 @@ void Planner::RollStorages() {
   for (const ShardView& shard : view_.shards()) {
     if (shard.declared == nullptr || shard.blank) continue;
     if (const std::string why = WhyNotWhole(shard); !why.empty()) {
-      return WaitFor("outdated storages", "the next storage is not restarted yet: " + why, left,
-                     "one at a time; if the new version is at fault, take it back");
+      return WaitFor(
+          "outdated storages", "the rolling update is paused: " + why, left,
+          "storages restart one at a time; if the new version is at fault, revert the change");
     }
   }
   for (const ShardView& shard : view_.shards()) {

@@ -57,7 +57,8 @@ void Planner::ChooseVictims() {
 std::string Planner::WhyNotDown(const std::vector<ShardView*>& victims) {
   if (spec_.scale_down == ScaleDownPolicy::kForbid) {
     return fmt::format(
-        "spec.scaleDown.policy is Forbid: {} would have to go; set it to Drain, or shardNum back",
+        "spec.scaleDown.policy is Forbid, so {} cannot be removed; set the policy to Drain, or "
+        "revert shardNum",
         victims.front()->name);
   }
   const auto goes = [&](const ShardView& shard) {
@@ -66,7 +67,7 @@ std::string Planner::WhyNotDown(const std::vector<ShardView*>& victims) {
   };
   for (const ShardView* shard : victims) {
     if (spec_.Override(shard->name).policy == ShardPolicy::kLocked) {
-      return fmt::format("{} would have to go and is Locked, so it sends nothing: unlock it",
+      return fmt::format("{} cannot be drained and removed because it is Locked: unlock it",
                          shard->name);
     }
   }
@@ -76,7 +77,7 @@ std::string Planner::WhyNotDown(const std::vector<ShardView*>& victims) {
                         spec_.Override(shard.name).TakesBuckets());
   }
   if (!takers)
-    return "no shard that stays may take buckets: unlock one, or give one a weight above 0";
+    return "no remaining shard can receive buckets: unlock one, or give one a weight above 0";
   return WhyNoRoom(victims);
 }
 
@@ -93,7 +94,8 @@ std::string Planner::WhyNoRoom(const std::vector<ShardView*>& victims) {
     if (shard.role != Role::kKeep) continue;
     if (shard.leader == nullptr) {
       return fmt::format(
-          "whether the other shards have room cannot be told: no leader of {} answers", shard.name);
+          "cannot check free space on the remaining shards: {} has no reachable leader",
+          shard.name);
     }
     bytes += shard.leader->store_bytes();
     if (std::any_of(victims.begin(), victims.end(),
@@ -108,8 +110,7 @@ std::string Planner::WhyNoRoom(const std::vector<ShardView*>& victims) {
   if (needed <= static_cast<double>(smallest)) return "";
   return fmt::format(
       "{} shards would have to hold {:.0f} MiB each, and the smallest volume has {:.0f} MiB: "
-      "enlarge it, or "
-      "set shardNum back",
+      "expand it, or revert shardNum",
       remaining, needed / (1 << 20), static_cast<double>(smallest) / (1 << 20));
 }
 

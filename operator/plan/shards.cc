@@ -20,9 +20,9 @@ bool Planner::SupportsFormat(const ShardView& shard, std::uint32_t format) {
     // A rolling update skips shards without a leader, and an empty replica serves nothing.
     if (replica.seen->process.outdated) Do(RestartStorage{replica.name});
     WaitFor("form " + shard.name,
-            fmt::format("waits for {} to run a version that supports data format {}", replica.name,
-                        format),
-            "", "then it is bootstrapped");
+            fmt::format("waiting for {} to run a version that supports data format {}",
+                        replica.name, format),
+            "", "next: bootstrap the shard");
     return false;
   }
   return true;
@@ -48,9 +48,10 @@ void Planner::PlanForms() {
         member->set_name(declared.name());
       }
       if (!blank) {
-        WaitFor("form " + shard.name,
-                fmt::format("waits for every replica of {} to answer that it is blank", shard.name),
-                "", "then the shard is formed");
+        WaitFor(
+            "form " + shard.name,
+            fmt::format("waiting for every replica of {} to report an empty volume", shard.name),
+            "", "next: bootstrap the shard");
         continue;
       }
       if (!SupportsFormat(shard, format_.for_new_shards)) continue;
@@ -76,16 +77,16 @@ void Planner::PlanForms() {
         action.replicas.push_back(member.name());
       } else if (shard.leader == nullptr && WhyNoMajority(shard).empty()) {
         WaitFor("form " + shard.name,
-                fmt::format("{} has another disk than the one that {} is formed with",
+                fmt::format("the volume of {} is not the one recorded for the bootstrap of {}",
                             member.name(), shard.name),
-                "", "it joins once a majority of the first disks is formed");
+                "", "it will join once a majority of the original replicas is initialized");
       }
     }
     if (action.replicas.empty() || !SupportsFormat(shard, shard.form->format())) continue;
     std::string who;
     if (!view_.RoutersKnow(shard.form->topology().version(), &who)) {
-      WaitFor("routers", fmt::format("waits for {} before {} is formed", who, shard.name), "",
-              "routers first, then storages");
+      WaitFor("routers", fmt::format("waiting for {} before bootstrapping {}", who, shard.name), "",
+              "routers are updated before storages");
       continue;
     }
     Do(std::move(action));
@@ -126,10 +127,12 @@ bool Planner::PlanMember(const ShardView& shard) {
     if (!other_disk && !lost) continue;
     if (QuorumSurvives(leader, member.member()))
       return change(v1::ChangeMembersRequest::REMOVE, member.member(), member.name());
-    WaitFor("lost disk of " + member.name(),
-            fmt::format("the disk of {} is lost, and without it too few voters of {} answer",
-                        member.name(), shard.name),
-            "", "start the other replicas, or see `etalonctl recover`");
+    WaitFor(
+        "lost disk of " + member.name(),
+        fmt::format(
+            "the volume of {} is lost, and too few other voters of {} are responding to replace it",
+            member.name(), shard.name),
+        "", "start the other replicas, or see `etalonctl recover`");
     return true;
   }
   for (const v1::MemberInfo& member : leader.members()) {
@@ -141,12 +144,12 @@ bool Planner::PlanMember(const ShardView& shard) {
       return change(v1::ChangeMembersRequest::PROMOTE, member.member(), member.name());
     }
     WaitFor("learner " + member.name(),
-            fmt::format("waits for {} to catch up with its leader", member.name()),
+            fmt::format("waiting for {} to catch up with its leader", member.name()),
             fmt::format(
                 "{} log entries",
                 leader.last_index() - std::min(leader.last_index(),
                                                progress == nullptr ? 0 : progress->match_index())),
-            "then it becomes a voter");
+            "next: promote it to voter");
     return true;
   }
   // Disks that are to join. Their leader must know where they are.
@@ -167,9 +170,9 @@ bool Planner::PlanMember(const ShardView& shard) {
     if (known)
       return change(v1::ChangeMembersRequest::ADD_LEARNER, replica.info->member(), replica.name);
     WaitFor("learner " + replica.name,
-            fmt::format("waits for the leader of {} to learn a topology that names {}", shard.name,
-                        replica.name),
-            "", "then it joins as a learner");
+            fmt::format("waiting for the leader of {} to apply a topology that includes {}",
+                        shard.name, replica.name),
+            "", "next: add it as a learner");
   }
   // Voters that are too many. Those that stay must all be there first.
   std::vector<const v1::MemberInfo*> staying;
@@ -182,9 +185,9 @@ bool Planner::PlanMember(const ShardView& shard) {
   const v1::MemberInfo* out = leaving.back();
   if (!QuorumSurvives(leader, out->member())) {
     WaitFor("member " + out->name(),
-            fmt::format("waits for more voters of {} to answer before {} leaves", shard.name,
+            fmt::format("waiting for more voters of {} to respond before removing {}", shard.name,
                         out->name()),
-            "", "it is removed");
+            "", "next: remove it from the shard");
     return true;
   }
   if (out->member() == leader.member()) {
@@ -225,21 +228,19 @@ std::string Planner::WhyNoMajority(const ShardView& shard) const {
     list += (list.empty() ? "" : ", ") + member.name();
   }
   if ((voters - gone) * 2 > voters) return "";
-  const std::string next = left.empty()
-                               ? "bring a lost disk back"
-                               : fmt::format(
-                                     "bring a lost disk back, or go on with what is left of {} by "
-                                     "`etalonctl recover`, which gives up what only the others had",
-                                     left);
-  return fmt::format(
-      "{} has lost a majority of its disks (of {}), and nothing is put together again by itself: "
-      "{}",
-      shard.name, lost, next);
+  const std::string next =
+      left.empty() ? "restore a lost volume"
+                   : fmt::format(
+                         "restore a lost volume, or run `etalonctl recover` on a surviving replica "
+                         "({}), which discards writes that had not reached it",
+                         left);
+  return fmt::format("{} has lost quorum (lost volumes: {}) and will not recover automatically: {}",
+                     shard.name, lost, next);
 }
 
 void Planner::PlanLostDisks(const ShardView& shard) {
   if (const std::string why = WhyNoMajority(shard); !why.empty())
-    return WaitFor("majority of " + shard.name, why, "", "somebody has to decide");
+    return WaitFor("majority of " + shard.name, why, "", "manual action is required");
   for (const ReplicaView& replica : shard.replicas) {
     if (replica.state() != ProcessState::kDown || !replica.seen->process.disk_lost) continue;
     const bool named =
@@ -251,7 +252,7 @@ void Planner::PlanLostDisks(const ShardView& shard) {
           replica.name});  // its log names it no longer: a new disk may join under the name
     } else if (shard.leader == nullptr) {
       WaitFor("lost disk of " + replica.name,
-              fmt::format("the disk of {} is lost ({}), and {} has no leader to replace it",
+              fmt::format("the volume of {} is lost ({}), and {} has no leader to replace it",
                           replica.name, replica.seen->process.last_words, shard.name),
               "", "start the other replicas, or see `etalonctl recover`");
     }
@@ -305,9 +306,9 @@ void Planner::RetireVictims() {
     if (shard.leader == nullptr) {                  // one of a formed shard is waited for elsewhere
       if (!shard.formed) {
         WaitFor("blank " + shard.name,
-                fmt::format("waits for the replicas of {} to say whether it was ever formed",
+                fmt::format("waiting for the replicas of {} to report whether it was bootstrapped",
                             shard.name),
-                "", "if not, the topology drops it");
+                "", "if not, it will be removed from the topology");
       }
       continue;
     }
@@ -319,15 +320,17 @@ void Planner::RetireVictims() {
     }
     std::string how;
     if (shard.leader->buckets().pinned() > 0) {
-      how = fmt::format("; {} of them are pinned: unpin them", shard.leader->buckets().pinned());
+      how = fmt::format("; {} of its buckets are pinned: unpin them",
+                        shard.leader->buckets().pinned());
     } else if (!Rebalances()) {
       how = spec_.rebalancing.mode == RebalancingMode::kDisabled
                 ? "; rebalancing.mode is Disabled, so nothing moves: enable it"
                 : "; no shard runs the rebalancer";
     }
-    WaitFor("drain " + shard.name, fmt::format("waits for {} to be drained{}", shard.name, how),
+    WaitFor("drain " + shard.name, fmt::format("waiting for {} to be drained{}", shard.name, how),
             fmt::format("{} buckets", rows),
-            "then it retires, the topology drops it, and its processes stop; its volumes are kept");
+            "next: retire it, remove it from the topology and stop its processes; its volumes are "
+            "kept");
   }
 }
 
@@ -336,8 +339,8 @@ bool Planner::EverybodyForgot(const ShardView& shard) {
   std::string who;
   if (!view_.RoutersKnow(view_.topology_version(), &who)) {
     WaitFor("forget " + shard.name,
-            fmt::format("waits for {} before {} is deleted", who, shard.name), "",
-            "its processes stop; its volumes are kept");
+            fmt::format("waiting for {} before deleting {}", who, shard.name), "",
+            "next: stop its processes; its volumes are kept");
     return false;
   }
   for (const ShardView& other : view_.shards()) {
@@ -347,8 +350,8 @@ bool Planner::EverybodyForgot(const ShardView& shard) {
       continue;
     }
     WaitFor("forget " + shard.name,
-            fmt::format("waits for {} to learn that {} is gone", other.name, shard.name), "",
-            "its processes stop; its volumes are kept");
+            fmt::format("waiting for {} to apply a topology without {}", other.name, shard.name),
+            "", "next: stop its processes; its volumes are kept");
     return false;
   }
   return true;
@@ -360,8 +363,8 @@ void Planner::DeleteRemoved() {
       resharding_ = true;
       if (shard.leader == nullptr) {
         WaitFor("leader of " + shard.name,
-                fmt::format("waits for a leader of {}, which has retired", shard.name), "",
-                "then the topology drops it");
+                fmt::format("waiting for a leader of {}, which has retired", shard.name), "",
+                "next: remove it from the topology");
       }
     }
     if (shard.role != Role::kRemoved) continue;
@@ -379,16 +382,19 @@ void Planner::DeleteRemoved() {
     }
     if (!EverybodyForgot(shard)) continue;
     if (shard.leader == nullptr) {
-      WaitFor("leader of " + shard.name,
-              fmt::format("waits for a leader of {} to prove that it holds nothing", shard.name),
-              "", "its processes stop; its volumes are kept");
+      WaitFor(
+          "leader of " + shard.name,
+          fmt::format("waiting for a leader of {} to confirm that the shard is empty", shard.name),
+          "", "next: stop its processes; its volumes are kept");
     } else if (shard.leader->retired() && RowsOf(*shard.leader) == 0) {
       Do(DeleteShard{shard.uid, shard.name});
     } else {
       WaitFor(
           "rows of " + shard.name,
-          fmt::format("{} left the topology and still holds buckets; it is left alone", shard.name),
-          fmt::format("{} buckets", RowsOf(*shard.leader)), "somebody has to look at it");
+          fmt::format(
+              "{} was removed from the topology but still holds buckets, so it will not be deleted",
+              shard.name),
+          fmt::format("{} buckets", RowsOf(*shard.leader)), "inspect it manually");
     }
   }
 }

@@ -115,11 +115,11 @@ void Planner::PlanSplits() {
       } else if (target->creating() && target->weight() == 0 && !splits_.by_split) {
         Do(AbortSplit{shard.uid, task.task(), "the resharding strategy was changed"});
       } else {
-        WaitFor(
-            "split " + task.task(),
-            fmt::format("waits for {} to hand half of its buckets to {}", shard.name, target->name),
-            v1::SplitState_Name(task.state()),
-            "then the split is closed and the new shard gets its weight");
+        WaitFor("split " + task.task(),
+                fmt::format("waiting for {} to transfer half of its buckets to {}", shard.name,
+                            target->name),
+                v1::SplitState_Name(task.state()),
+                "next: close the split and set the new shard's weight");
       }
     }
   }
@@ -131,8 +131,8 @@ void Planner::PlanSplits() {
     const std::string& leader = shard.leader->replica();
     const std::string router = view_.RouterWithout(leader);
     if (router.empty()) continue;
-    WaitFor("reach " + shard.name, fmt::format("waits for router {} to reach {}", router, leader),
-            "", "then buckets move there");
+    WaitFor("reach " + shard.name, fmt::format("waiting for router {} to reach {}", router, leader),
+            "", "next: move buckets to the new shard");
   }
   if (!splits_.by_split) return;
   std::vector<const ShardView*> targets;
@@ -161,9 +161,9 @@ void Planner::PlanSplits() {
   });
   std::erase_if(sources, [](const ShardView* shard) { return !HasWhatMayGo(*shard); });
   if (sources.empty()) {
-    return WaitFor("split source", "waits for a shard that can be split",
+    return WaitFor("split source", "waiting for a shard that can be split",
                    fmt::format("{} new shards", targets.size()),
-                   "then its half goes to a new shard; unpin buckets if all are pinned");
+                   "next: move half of it to a new shard; unpin buckets if all are pinned");
   }
   for (std::size_t i = 0; i < std::min(sources.size(), targets.size()); ++i) {
     const ShardView& source = *sources[i];
@@ -173,9 +173,9 @@ void Planner::PlanSplits() {
     if (source.leader->topology_version() != version ||
         target.leader->topology_version() != version) {
       WaitFor("split " + target.name,
-              fmt::format("waits for {} and {} to learn topology {}", source.name, target.name,
+              fmt::format("waiting for {} and {} to apply topology {}", source.name, target.name,
                           version),
-              "", "then the split begins");
+              "", "next: start the split");
       continue;
     }
     Do(Split{source.uid, target.uid, NextTask(source, target)});

@@ -149,8 +149,9 @@ void View::FillShard(ShardView* shard) {
       if (const auto it = storages->find(name); it != storages->end()) replica.seen = &it->second;
     }
     if (replica.seen != nullptr && replica.seen->process.disk_foreign) {
-      foreign_.push_back(fmt::format("{} has a disk that belongs to somebody else ({})", name,
-                                     replica.seen->process.last_words));
+      foreign_.push_back(
+          fmt::format("{} has a volume that belongs to another collection, shard or replica ({})",
+                      name, replica.seen->process.last_words));
     }
     if (replica.seen != nullptr && replica.seen->info.known()) {
       const v1::InfoResponse& info = replica.seen->info.value();
@@ -158,7 +159,7 @@ void View::FillShard(ShardView* shard) {
       if (identified && (CollectionId(info.collection()) != observed_.collection ||
                          ShardUid(info.shard()) != shard->uid)) {
         foreign_.push_back(
-            fmt::format("{} answers as shard {} of collection {}, not as shard {} of collection {}",
+            fmt::format("{} reports shard {} of collection {}, expected shard {} of collection {}",
                         name, ToHex(info.shard()), ToHex(info.collection()),
                         ToHex(shard->uid.value()), ToHex(observed_.collection.value())));
       } else if (identified) {
@@ -232,7 +233,7 @@ std::string View::RouterWithout(const std::string& storage) const {
 bool View::RoutersKnow(std::uint64_t version, std::string* who) const {
   const auto* routers = observed_.routers.get();
   if (routers == nullptr) {
-    *who = "the routers, which could not be listed";
+    *who = "the routers (listing them failed)";
     return false;
   }
   for (const auto& [name, router] : *routers) {
@@ -245,11 +246,11 @@ bool View::RoutersKnow(std::uint64_t version, std::string* who) const {
         break;
     }
     if (!router.info.known()) {
-      *who = fmt::format("router {}, which does not answer", name);
+      *who = fmt::format("router {} (not responding)", name);
       return false;
     }
     if (router.info.value().topology_version() < version) {
-      *who = fmt::format("router {}, which has topology {}", name,
+      *who = fmt::format("router {} (still on topology {})", name,
                          router.info.value().topology_version());
       return false;
     }

@@ -179,7 +179,7 @@ TEST_F(OperatorTest, AnotherImageGoesFromPodToPodAndABadOneStopsAtTheFirst) {
   kube.Change("orders", {{"spec", {{"storage", {{"image", "bad"}}}}}});
   world.RunFor(minutes(5));
   EXPECT_EQ(running("bad"), 1);
-  EXPECT_THAT(kube.Condition("orders", "Ready"), HasSubstr("take it back"));
+  EXPECT_THAT(kube.Condition("orders", "Ready"), HasSubstr("revert the change"));
   EXPECT_THAT(kube.Condition("orders", "Available"), HasSubstr("True"));
 
   kube.Change("orders", {{"spec", {{"storage", {{"image", "new"}}}}}});
@@ -262,7 +262,8 @@ TEST_F(OperatorTest, OldVolumesAreRefusedAndThenAdopted) {
   std::swap(again["spaces"][0], again["spaces"][1]);
   kube.Make("orders", again);
   world.RunFor(minutes(2));
-  EXPECT_THAT(kube.Condition("orders", "Ready"), HasSubstr("belongs to somebody else"));
+  EXPECT_THAT(kube.Condition("orders", "Ready"),
+              HasSubstr("belongs to another collection, shard or replica"));
   kube.Change("orders", {{"metadata", {{"annotations", {{"etalon.dev/adopt", id}}}}}});
   // The second shard is found by what the first one knows, and drained like any that is too many.
   ASSERT_TRUE(kube.UntilReady("orders", minutes(20))) << kube.Condition("orders", "Ready");
@@ -305,8 +306,7 @@ TEST_F(OperatorTest, ASizeThatVolumesCannotHaveIsTakenBack) {
   };
   set("20Gi");
   world.RunFor(minutes(2));
-  EXPECT_THAT(kube.Condition("orders", "Stalled"),
-              HasSubstr("set the size of volumes back to 10Gi"));
+  EXPECT_THAT(kube.Condition("orders", "Stalled"), HasSubstr("set the volume size back to 10Gi"));
   set("10Gi");
   ASSERT_TRUE(kube.UntilReady("orders", minutes(5))) << kube.Condition("orders", "Ready");
   EXPECT_THAT(kube.Condition("orders", "Stalled"), HasSubstr("False"));
@@ -374,7 +374,8 @@ TEST_F(OperatorTest, OldVolumesOfAnotherCollectionStayUntilTheyAreAdopted) {
   world.RunFor(minutes(1));
   kube.Make("orders", Spec(1, 3));
   world.RunFor(minutes(2));
-  EXPECT_THAT(kube.Condition("orders", "Ready"), HasSubstr("belongs to somebody else"));
+  EXPECT_THAT(kube.Condition("orders", "Ready"),
+              HasSubstr("belongs to another collection, shard or replica"));
   EXPECT_EQ(Volumes(), volumes);
   // Then only the one that was in use counts.
   kube.Change("orders", {{"metadata", {{"annotations", {{"etalon.dev/adopt", id}}}}}});

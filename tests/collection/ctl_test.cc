@@ -251,7 +251,9 @@ TEST_F(Ctl, StatusTellsWhatIsWaitedForAndWhatIsRefused) {
   Expect({"pin", bucket}, 0, "pinned on shard-1");
   collection_.Change([](Settings* s) { s->shards = 1; });
   collection_.Await("the wait is told", [&] {
-    return says("* waits for shard-1 to be drained; 1 of them are pinned: unpin them (left: ");
+    return says(
+        "* waiting for shard-1 to be drained; 1 of its buckets are pinned: unpin them "
+        "(remaining: ");
   });
   const json waits = Json({"status"}).at("waits");
   ASSERT_FALSE(waits.empty());

@@ -65,7 +65,8 @@ void KubernetesPlatform::Carry(SteadyTime, const Action& action, Done done) {
   if (const auto* a = std::get_if<DeleteShard>(&action)) return Delete(*a, std::move(done));
   if (const auto* a = std::get_if<controller::Adopt>(&action))
     return Adopt(a->collection, std::move(done));
-  done(Status(Code::kUnimplemented, Reason::kNone, "on Kubernetes nobody has to " + Key(action)));
+  done(Status(Code::kUnimplemented, Reason::kNone,
+              "action not supported on Kubernetes: " + Key(action)));
 }
 
 void KubernetesPlatform::Apply(const kube::Resource& resource, const Json& object, Done done) {
@@ -161,8 +162,9 @@ void KubernetesPlatform::AddRecord(const std::string& name, const std::string& w
               if (data.value(kRecordKey, "") != text) {
                 return (*shared)(FailedPrecondition(
                     Reason::kTopologyConflict,
-                    fmt::format("{} is there with another content: a version is never used twice",
-                                name)));
+                    fmt::format(
+                        "{} already exists with different content; a version cannot be reused",
+                        name)));
               }
               cluster_.TakeOver(*there);
               (*shared)(OkStatus());
@@ -211,17 +213,18 @@ const kube::Meta* KubernetesPlatform::LeftBy(const std::string& replica, ShardUi
 void KubernetesPlatform::Start(const StartStorage& action, Done done) {
   const std::string set = ShardSetName(owner_.name, action.shard);
   if (const kube::Meta* left = LeftBy(action.name, action.uid)) {
-    if (left->deleting) return done(NotNow("the old volume of " + action.name + " is still going"));
+    if (left->deleting)
+      return done(NotNow("the old volume of " + action.name + " is still being deleted"));
     if (action.shard_is_led) return Remove(kube::kClaims, *left, std::move(done));
-    return done(NotNow(fmt::format("the old volume of {} stays until {} has a leader", action.name,
-                                   action.shard)));
+    return done(NotNow(fmt::format("the old volume of {} is kept until {} has a leader",
+                                   action.name, action.shard)));
   }
   const auto& sets = cluster_.sets.In(group());
   const auto there = sets.find(set);
   if (there != sets.end() &&
       (there->second.meta.deleting ||
        there->second.meta.Label(kShardUidLabel) != ToHex(action.uid.value()))) {
-    return done(NotNow("the last StatefulSet " + set + " is still going"));
+    return done(NotNow("the previous StatefulSet " + set + " is still being deleted"));
   }
   const Owner owner = WithSpec();
   std::uint32_t have = 0;
@@ -244,7 +247,8 @@ void KubernetesPlatform::Stop(const StopStorage& action, Done done) {
     const std::uint32_t ordinal = OrdinalOf(set, action.name);
     if (ordinal >= shard.replicas) return done(OkStatus());
     if (ordinal + 1 != shard.replicas)
-      return done(NotNow(fmt::format("{} stops after those behind it", action.name)));
+      return done(NotNow(fmt::format(
+          "{} cannot stop until the replicas with higher ordinals have stopped", action.name)));
     const Json less = StorageSet(WithSpec(), shard.name, shard.uid, ordinal);
     const auto& claims = cluster_.claims.In(group());
     const auto claim = claims.find(ClaimName(action.name));
@@ -277,8 +281,8 @@ void KubernetesPlatform::NewDisk(const std::string& replica, Done done) {
 
 void KubernetesPlatform::Adopt(CollectionId collection, Done done) {
   if (topology_ != 0) {
-    return done(FailedPrecondition(Reason::kNonEmpty,
-                                   "there is a collection here already: nothing is adopted"));
+    return done(
+        FailedPrecondition(Reason::kNonEmpty, "cannot adopt: a collection already exists here"));
   }
   owner_.collection = collection;
   std::vector<Step> steps = {[this, collection](Done next) {
@@ -337,8 +341,8 @@ void KubernetesPlatform::Declare(const std::string& name, Done done) {
         [done = std::move(done), size = VolumeSize()](const Status& status) mutable {
           if (status.code() != Code::kPermissionDenied) return done(status);
           done(Status(status.code(), status.reason(),
-                      fmt::format("{}; let the StorageClass do it, or set the size of volumes back "
-                                  "to {}",
+                      fmt::format("{}; enable volume expansion in the StorageClass, or set the "
+                                  "volume size back to {}",
                                   status.message(), size)));
         });
 }

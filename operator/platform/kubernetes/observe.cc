@@ -20,16 +20,18 @@ std::uint32_t OrdinalOf(const std::string& pod) {
 
 // Why a pod does not do its work, in the words of whoever knows.
 std::string WordsOf(const kube::Pod& pod, const kube::Container* container) {
-  if (pod.meta.deleting) return "it is being stopped";
-  if (!pod.unschedulable.empty()) return "it fits on no node: " + pod.unschedulable;
-  if (container == nullptr) return pod.node.empty() ? "no node has it yet" : "it is being started";
+  if (pod.meta.deleting) return "the pod is terminating";
+  if (!pod.unschedulable.empty()) return "the pod is unschedulable: " + pod.unschedulable;
+  if (container == nullptr)
+    return pod.node.empty() ? "the pod is not scheduled yet" : "the pod is starting";
   std::string out = container->waiting;
   if (container->last_end) {
-    out += fmt::format(
-        "{}it ended with code {}{}{}", out.empty() ? "" : "; ", container->last_end->exit_code,
-        container->last_end->message.empty() ? "" : ", last said: ", container->last_end->message);
+    out += fmt::format("{}exited with code {}{}{}", out.empty() ? "" : "; ",
+                       container->last_end->exit_code,
+                       container->last_end->message.empty() ? "" : ", termination message: ",
+                       container->last_end->message);
   }
-  return out.empty() ? "it is being started" : out;
+  return out.empty() ? "the pod is starting" : out;
 }
 
 }  // namespace
@@ -62,7 +64,7 @@ Observed KubernetesPlatform::Observe(SteadyTime) {
   seen.fleet = Fleet();
   seen.fleet_changes = FleetChanges();
   if (cluster_.stale()) {
-    const char* const why = "the API server is silent";
+    const char* const why = "the API server is not responding";
     seen.storages = Seen<std::map<std::string, StorageSeen>>::Unknown(why);
     seen.routers = Seen<std::map<std::string, RouterSeen>>::Unknown(why);
     return seen;
@@ -117,7 +119,7 @@ std::map<std::string, StorageSeen> KubernetesPlatform::Storages() const {
       const auto pod = pods.find(name);
       if (pod == pods.end()) {
         seen.process.state = ProcessState::kDown;
-        seen.process.last_words = "its pod is not there yet";
+        seen.process.last_words = "the pod does not exist yet";
         seen.process.restart_at = SteadyTime::max();
       } else {
         seen.process = ProcessOf(pod->second, kStorageContainer);

@@ -58,7 +58,7 @@ Result<ProcessId> Spawn(const SpawnOptions& options) {
     return Internal(fmt::format("{} cannot be opened: {}", options.log_path, std::strerror(errno)));
   const pid_t parent = ::getpid();
   const pid_t pid = ::fork();
-  if (pid < 0) return Internal(fmt::format("no process could be made: {}", std::strerror(errno)));
+  if (pid < 0) return Internal(fmt::format("cannot create a process: {}", std::strerror(errno)));
   if (pid == 0) {  // only calls that are safe between fork and exec
     sigset_t none;
     ::sigemptyset(&none);

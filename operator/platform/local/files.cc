@@ -26,7 +26,7 @@ Status Failed(const std::string& path, std::string_view what) {
 Status SyncParent(const std::string& path) {
   const std::string dir = fs::path(path).parent_path().string();
   const Fd fd(::open(dir.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (!fd || ::fsync(fd.get()) != 0) return Failed(dir, "cannot be made durable");
+  if (!fd || ::fsync(fd.get()) != 0) return Failed(dir, "cannot be synced to disk");
   return OkStatus();
 }
 
@@ -41,7 +41,7 @@ Status Write(const std::string& path, const std::string& bytes, Durable durable)
     written += static_cast<std::size_t>(n);
   }
   if (durable == Durable::kYes && ::fdatasync(fd.get()) != 0)
-    return Failed(path, "cannot be made durable");
+    return Failed(path, "cannot be synced to disk");
   return OkStatus();
 }
 
@@ -58,7 +58,7 @@ Result<std::string> ReadFile(const std::string& path) {
     in.read(part, sizeof(part));
     out.append(part, static_cast<std::size_t>(in.gcount()));
   } while (in);
-  if (in.bad()) return Internal(path + " cannot be read to its end");
+  if (in.bad()) return Internal(path + " cannot be read completely");
   return out;
 }
 
@@ -79,17 +79,19 @@ Status CreateFile(const std::string& path, const std::string& bytes) {
   if (linked) return SyncParent(path);
   if (why != EEXIST) {
     errno = why;
-    return Failed(path, "cannot be made");
+    return Failed(path, "cannot be created");
   }
   ETALON_ASSIGN_OR_RETURN(const std::string there, ReadFile(path));
   if (there == bytes) return OkStatus();
-  return FailedPrecondition(Reason::kTopologyConflict, path + " is there with another content");
+  return FailedPrecondition(Reason::kTopologyConflict,
+                            path + " already exists with different content");
 }
 
 Status MakeDirs(const std::string& path) {
   std::error_code error;
   fs::create_directories(path, error);
-  return error ? Internal(fmt::format("{} cannot be made: {}", path, error.message())) : OkStatus();
+  return error ? Internal(fmt::format("{} cannot be created: {}", path, error.message()))
+               : OkStatus();
 }
 
 Result<std::vector<std::string>> ListMiddles(const std::string& dir, const std::string& prefix,

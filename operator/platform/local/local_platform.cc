@@ -120,8 +120,8 @@ void LocalPlatform::NoteEnd(SteadyTime now, const ProcessRecord& record) {
   life.state = ProcessState::kDown;
   const std::optional<Exit> exit = Reap(record.process);
   const std::string line = LastLine(records_.LogPath(record.name));
-  life.last_words = (exit ? exit->words : std::string("it is gone")) +
-                    (line.empty() ? "" : ", last said: " + line);
+  life.last_words = (exit ? exit->words : std::string("the process no longer exists")) +
+                    (line.empty() ? "" : ", termination message: " + line);
   const int code = record.kind == ProcessKind::kStorage && exit ? exit->code : 0;
   life.disk_lost = code == kExitDiskLost;
   // The code says that the disk was refused; why, only the sentence tells.
@@ -194,7 +194,8 @@ Status LocalPlatform::Do(SteadyTime now, const Action& action) {
     const auto it = records_.processes().find(a->name);
     if (it == records_.processes().end()) return OkStatus();
     if (IsAlive(it->second.process))
-      return FailedPrecondition(Reason::kNone, a->name + " runs: its disk is not replaced");
+      return FailedPrecondition(Reason::kNone,
+                                a->name + " is still running, so its disk cannot be replaced");
     ETALON_RETURN_IF_ERROR(records_.PutDiskAside(it->second));
     lives_[a->name] = {};
     return OkStatus();
@@ -207,7 +208,8 @@ Status LocalPlatform::Do(SteadyTime now, const Action& action) {
   if (const auto* a = std::get_if<RecordFormat>(&action)) return records_.AddFormat(a->format);
   if (const auto* a = std::get_if<DeleteShard>(&action)) return Delete(now, *a);
   if (const auto* a = std::get_if<controller::Adopt>(&action)) return Adopt(now, a->collection);
-  return Status(Code::kUnimplemented, Reason::kNone, "the local platform does not " + Key(action));
+  return Status(Code::kUnimplemented, Reason::kNone,
+                "action not supported on the local platform: " + Key(action));
 }
 
 Status LocalPlatform::Start(SteadyTime now, ProcessRecord record) {
@@ -304,8 +306,7 @@ Status LocalPlatform::Delete(SteadyTime now, const DeleteShard& action) {
 
 Status LocalPlatform::Adopt(SteadyTime now, CollectionId collection) {
   if (!records_.topologies().empty()) {
-    return FailedPrecondition(Reason::kNonEmpty,
-                              "there is a collection here already: nothing is adopted");
+    return FailedPrecondition(Reason::kNonEmpty, "cannot adopt: a collection already exists here");
   }
   ETALON_RETURN_IF_ERROR(records_.SetCollection(collection));
   // They run for another collection; with their disks they are started again for this one.

@@ -161,7 +161,7 @@ TEST_F(LocalPlatformTest, OneThatEndsWaitsLongerAndLonger) {
     ASSERT_TRUE(Start().ok());
     const Observed seen =
         Await([](const Observed& s) { return Find(s)->process.state == ProcessState::kDown; });
-    EXPECT_EQ(Find(seen)->process.last_words, "exit code 4, last said: it went wrong");
+    EXPECT_EQ(Find(seen)->process.last_words, "exit code 4, termination message: it went wrong");
     EXPECT_GT(Find(seen)->process.restart_at, now_);
     EXPECT_FALSE(Find(seen)->process.disk_lost);
     before = std::max(before, Find(seen)->process.restart_at - now_);
@@ -328,7 +328,7 @@ TEST_F(LocalPlatformTest, DamageIsToldNotRepaired) {
   Open();
   ASSERT_TRUE(ReplaceFile(dir_.path() + "/data/topology-1.json", "{ not").ok());
   EXPECT_THAT(Records::Open(dir_.path() + "/data", 1).status().message(),
-              HasSubstr("topology-1.json is damaged"));
+              HasSubstr("topology-1.json is corrupt"));
 }
 
 }  // namespace

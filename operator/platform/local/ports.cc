@@ -28,7 +28,7 @@ Result<std::uint16_t> ChoosePort(std::uint16_t base, const std::set<std::uint16_
     if (!taken.contains(candidate) && IsPortFree(candidate)) return candidate;
   }
   return ResourceExhausted(
-      fmt::format("no port from {} on is free; choose another --base-port", base));
+      fmt::format("no free port at or above {}; choose another --base-port", base));
 }
 
 }  // namespace etalon::controller

@@ -22,7 +22,7 @@ using nlohmann::json;
 Result<json> ReadJson(const std::string& path) {
   ETALON_ASSIGN_OR_RETURN(const std::string text, ReadFile(path));
   json out = json::parse(text, nullptr, false);
-  if (!out.is_object()) return DataLoss(path + " is damaged: it is no JSON object");
+  if (!out.is_object()) return DataLoss(path + " is corrupt: not a JSON object");
   return out;
 }
 
@@ -74,7 +74,7 @@ Result<ProcessRecord> RecordOf(const std::string& path, const json& in) {
     out.ending = EndingOf(in.value("ending", ""));
     out.version = in.value("version", kFirstVersion);
   } catch (const json::exception& e) {
-    return DataLoss(fmt::format("{} is damaged: {}", path, e.what()));
+    return DataLoss(fmt::format("{} is corrupt: {}", path, e.what()));
   }
   return out;
 }
@@ -89,7 +89,7 @@ Status LoadVersions(const std::string& dir, const std::string& prefix,
     ETALON_ASSIGN_OR_RETURN(const std::string text, ReadFile(path));
     ETALON_RETURN_IF_ERROR(FromJsonText(path, text, &message));
     if (std::to_string(message.version()) != name)
-      return DataLoss(path + " holds another version than its name says");
+      return DataLoss(path + " contains a version that does not match its file name");
     out->emplace(message.version(), std::move(message));
   }
   return OkStatus();
@@ -111,7 +111,7 @@ Status Records::Load(std::uint64_t seed) {
     const auto id = there.value().find("collection");
     if (id != there.value().end() && id->is_string())
       collection_ = CollectionId(FromHex(id->get<std::string>()));
-    if (!collection_) return DataLoss(path + " names no collection ID");
+    if (!collection_) return DataLoss(path + " contains no collection ID");
   } else if (there.status().code() == Code::kNotFound) {
     ETALON_RETURN_IF_ERROR(SetCollection(CollectionId(Random(seed).NextId())));
   } else {
@@ -216,8 +216,8 @@ Status Records::PutDiskAside(const ProcessRecord& record) {
         fmt::format("{}/retired/{}-{}-{}", dir_, record.name, ToHex(record.uid.value()), k);
     if (std::filesystem::exists(to, error)) continue;
     std::filesystem::rename(DiskPath(record.name), to, error);
-    return error ? Internal(fmt::format("the disk of {} cannot be put aside: {}", record.name,
-                                        error.message()))
+    return error ? Internal(fmt::format("the data directory of {} cannot be moved aside: {}",
+                                        record.name, error.message()))
                  : OkStatus();
   }
 }
