@@ -68,8 +68,12 @@ class Linters:
 
     def go_vet(self, paths: Sequence[Path]) -> str:
         go = os.environ.get("ETALON_GO", "go")
-        packages = grouped(paths, lambda path: path.parent)
-        return "".join(findings_in(group, package, run(package, go, "vet", ".")) for package, group in packages.items())
+        findings = ""
+        for package, group in grouped(paths, lambda path: path.parent).items():
+            # Without its build tag, a file would be skipped silently.
+            tags = [tag for path in group for tag in re.findall(r"^//go:build (\w+)$", path.read_text(), re.MULTILINE)]
+            findings += findings_in(group, package, run(package, go, "vet", f"-tags={','.join(tags)}", "."))
+        return findings
 
     def clippy(self, paths: Sequence[Path]) -> str:
         def crate_of(path: Path) -> Path:

@@ -101,6 +101,8 @@ class LintTest(unittest.TestCase):
         self.expect(0, "go vet: ok")
         self.write("go/new.go", BAD_GO.replace("NAME", "New"))
         self.assertNotIn("old.go", self.expect(1, "new.go:4:.*self-assignment"))
+        self.write("go/new.go", "//go:build slow\n\n" + BAD_GO.replace("NAME", "New"))
+        self.expect(1, "new.go:6:.*self-assignment")
 
     @unittest.skipUnless(has_clippy(), "clippy is installed only when there are new Rust files")
     def test_rust(self):
