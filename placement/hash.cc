@@ -42,7 +42,7 @@ RoutingValue HashBytes(HashFunction function, std::string_view bytes) {
     case HashFunction::kVshardCrc32c:
       return RoutingValue(VshardCrc32c(bytes));
   }
-  CheckFailed(__FILE__, __LINE__, "a hash function outside its enum");
+  CheckFailed(__FILE__, __LINE__, "unknown hash function");
 }
 
 }  // namespace
@@ -56,7 +56,7 @@ std::string_view HashFunctionName(HashFunction function) {
     case HashFunction::kVshardCrc32c:
       return "VshardCrc32c";
   }
-  CheckFailed(__FILE__, __LINE__, "a hash function outside its enum");
+  CheckFailed(__FILE__, __LINE__, "unknown hash function");
 }
 
 std::optional<HashFunction> ParseHashFunction(std::string_view name) {
@@ -73,7 +73,7 @@ std::string_view KeyTypeName(KeyType type) {
     case KeyType::kString:
       return "String";
   }
-  CheckFailed(__FILE__, __LINE__, "a key type outside its enum");
+  CheckFailed(__FILE__, __LINE__, "unknown key type");
 }
 
 std::optional<KeyType> ParseKeyType(std::string_view name) {

@@ -84,7 +84,7 @@ Result<RoutingTable> RoutingTable::Derive(const DescribeAnswer& answer, std::uin
     return Build(names, answer.modulus, std::move(routable), max_modulus);
   }
   if (answer.infos.size() != names.size()) {
-    return InvalidArgument("the answer lists " + std::to_string(names.size()) +
+    return InvalidArgument("the response lists " + std::to_string(names.size()) +
                            " shards but describes " + std::to_string(answer.infos.size()));
   }
   for (std::size_t i = 0; i < names.size(); ++i) {

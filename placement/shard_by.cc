@@ -15,7 +15,7 @@ Result<std::string> ParseShardBy(std::string_view text) {
   if (field.empty() || field.find_first_of(kForbidden) != std::string_view::npos) {
     return InvalidArgument(
         "'" + std::string(text.substr(0, 80)) +
-        "' does not say how the collection is sharded: write hash(FIELD), without blanks");
+        "' is not a valid sharding expression: write hash(FIELD), without spaces");
   }
   return std::string(field);
 }

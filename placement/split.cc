@@ -34,7 +34,7 @@ Result<Halves> HalveResidues(Residues owned, Residues pinned, std::uint64_t modu
                            " is not below the modulus " + std::to_string(modulus));
   }
   if (!std::includes(owned.begin(), owned.end(), pinned.begin(), pinned.end())) {
-    return InvalidArgument("a bucket is named as pinned that the shard does not own");
+    return InvalidArgument("a pinned bucket is not owned by the shard");
   }
   if (pinned.size() == owned.size()) {
     return FailedPrecondition(

@@ -67,7 +67,7 @@ int Serve(Flags flags, LogLevel level, rpc::Signals* signals) {
   std::filesystem::create_directories(flags.data, error);
   if (error)
     return Refuse(
-        Internal("the data directory " + flags.data + " cannot be made: " + error.message()),
+        Internal("the data directory " + flags.data + " cannot be created: " + error.message()),
         rpc::kExitRefused);
   auto lock = DirLock::Acquire(flags.data);
   if (!lock.ok()) return Refuse(lock.status(), rpc::kExitRefused);
@@ -120,7 +120,7 @@ int Serve(Flags flags, LogLevel level, rpc::Signals* signals) {
       node->Shutdown(Deadline::After(clock.Now(), grace), std::move(done));
     };
     if (!rpc::Await(loop, shutdown, grace + kCutStreams))
-      log.Warning("the node did not finish in time");
+      log.Warning("the node did not shut down in time");
     // The loop still runs: what routers sent before they knew is told where the leader is.
     endpoint->BeginClose();
     (*server)->Stop(kCutStreams);
@@ -140,10 +140,10 @@ int main(int argc, char** argv) {
       ->required();
   app.add_option("--shard-uid", flags.shard, "UID of the shard, hexadecimal")->required();
   app.add_option("--collection", flags.collection, "ID of the collection, hexadecimal")->required();
-  app.add_option("--data", flags.data, "Data directory; made if absent")->required();
+  app.add_option("--data", flags.data, "Data directory; created if it does not exist")->required();
   app.add_option("--listen", flags.server.listen, "host:port of the gRPC services");
   app.add_option("--health-listen", flags.server.health_listen,
-                 "host:port of a plaintext health service of its own");
+                 "host:port of a separate plaintext health service");
   app.add_option("--store", flags.store, "rocksdb, or memory for small collections")
       ->check(CLI::IsMember({"rocksdb", "memory"}));
   app.add_option(
@@ -151,7 +151,7 @@ int main(int argc, char** argv) {
       "JSON of a topology: where peers are before the first one is applied; may be absent");
   app.add_option("--log-level", flags.log_level, "debug, info, warning or error");
   app.add_option("--reserve-bytes", flags.node.reserve_bytes,
-                 "With less than this free on its disk it leads no writes");
+                 "Free disk space to reserve. Below it, the replica rejects writes as leader");
   app.add_option("--max-request-ids", flags.node.max_request_ids,
                  "Request IDs that the shard may hold, about 80 bytes each. Above it, writes with "
                  "a new ID are rejected with OVERLOADED")
@@ -159,7 +159,7 @@ int main(int argc, char** argv) {
       ->check(CLI::PositiveNumber)
       ->capture_default_str();
   app.add_option("--grace-seconds", flags.grace_seconds,
-                 "For handing over and finishing what is in flight after SIGTERM");
+                 "Time allowed after SIGTERM to transfer leadership and finish requests in flight");
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& e) {

@@ -132,7 +132,7 @@ TEST(Rebalancer, AnUnreachableShardDelaysItsOwnMovesOnly) {
   }
   EXPECT_EQ(rest, 48u);
   EXPECT_EQ(b.State().state(), "WAITING");
-  EXPECT_NE(b.State().explanation().find("shard-4 does not answer"), std::string::npos);
+  EXPECT_NE(b.State().explanation().find("shard-4 is unresponsive"), std::string::npos);
   b.cluster().RunFor(seconds(20));
   EXPECT_EQ(b.shard(0).balance_alerts.count({std::string(kAlertUnreachable), "shard-4"}), 1u);
   b.shard(4).silent = false;

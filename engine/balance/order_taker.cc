@@ -86,8 +86,9 @@ Status OrderTaker::CheckOrder(ShardUid from, const v1::BalanceOrder& order) cons
   const v1::Settings& settings = state_.settings();
   if (order.settings_version() != settings.version()) {
     return Aborted(Reason::kStaleTopology,
-                   "the order is of settings " + std::to_string(order.settings_version()) +
-                       ", this shard has " + std::to_string(settings.version()),
+                   "the move order is for settings version " +
+                       std::to_string(order.settings_version()) + ", but this shard has version " +
+                       std::to_string(settings.version()),
                    {.number = settings.version()});
   }
   if (settings.rebalancer() != from.value()) {
@@ -95,8 +96,9 @@ Status OrderTaker::CheckOrder(ShardUid from, const v1::BalanceOrder& order) cons
                               "the settings name another shard as the rebalancer");
   }
   if (order.level() < state_.level()) {
-    return Aborted(Reason::kBucketOutOfRange, "this shard has risen to level " +
-                                                  std::to_string(state_.level()) + " meanwhile");
+    return Aborted(Reason::kBucketOutOfRange, "this shard has advanced to level " +
+                                                  std::to_string(state_.level()) +
+                                                  " since the move was planned");
   }
   return OkStatus();
 }

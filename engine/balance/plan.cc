@@ -134,7 +134,7 @@ void Rebalancer::Plan() {
     mover.locked = load.locked || silent || !shard.report;
     by_name[load.name] = load.uid;
     if (silent) {
-      waits_for += (waits_for.empty() ? "" : ", ") + load.name + " does not answer";
+      waits_for += (waits_for.empty() ? "" : ", ") + load.name + " is unresponsive";
     }
     if (!load.locked && mover.buckets != b.keep) at_etalon = false;
     if (shard.report) {
@@ -163,13 +163,14 @@ void Rebalancer::Plan() {
   bool unsettled = false;
   for (const auto& [uid, shard] : shards_) unsettled |= shard.report && shard.report->unsettled();
   if (!routes.empty() || OrdersOut()) {
-    Show("MOVING", waits_for.empty() ? "" : "moving what does not depend on others; " + waits_for);
+    Show("MOVING",
+         waits_for.empty() ? "" : "moving buckets between responsive shards only; " + waits_for);
   } else if (!waits_for.empty() && !at_etalon && (moving_ || worst > threshold)) {
     Show("WAITING", waits_for);
   } else if (unsettled && moving_) {
-    Show("MOVING", "the last transfers are about to end");
+    Show("MOVING", "waiting for the last transfers to finish");
   } else {
-    Show("BALANCED", at_etalon ? "" : "within the threshold of the disbalance");
+    Show("BALANCED", at_etalon ? "" : "the disbalance is within the threshold");
     moving_ = false;
   }
 }
@@ -182,13 +183,15 @@ bool Rebalancer::CannotPlan(placement::EtalonState state) {
       alerts_.ClearAll("weights", &told);
       break;
     case placement::EtalonState::kAllWeightsZero:
-      why = "every unlocked shard has weight 0: nothing moves; give one of them a weight";
+      why = "every unlocked shard has weight 0, so no buckets can move. Give one a positive weight";
       Show("ALL_WEIGHTS_ZERO", why);
       alerts_.Raise(kAlertAllWeightsZero, "weights", why, &told);
       alerts_.Clear(kAlertAllLocked, "weights", &told);
       break;
     case placement::EtalonState::kAllLocked:
-      why = "every shard is locked: nothing moves; unlock those that may take buckets";
+      why =
+          "every shard is locked, so no buckets can move. Unlock the shards that may receive "
+          "buckets";
       Show("ALL_LOCKED", why);
       alerts_.Raise(kAlertAllLocked, "weights", why, &told);
       alerts_.Clear(kAlertAllWeightsZero, "weights", &told);
@@ -198,9 +201,10 @@ bool Rebalancer::CannotPlan(placement::EtalonState state) {
     const bool away = shard.silent_since != SteadyTime::max() &&
                       now_ - shard.silent_since >= options_.unreachable_after;
     if (away) {
-      alerts_.Raise(kAlertUnreachable, shard.name,
-                    shard.name + " does not answer the rebalancer; its buckets stay where they are",
-                    &told);
+      alerts_.Raise(
+          kAlertUnreachable, shard.name,
+          shard.name + " is not responding to the rebalancer; its buckets will not be moved",
+          &told);
     } else {
       alerts_.Clear(kAlertUnreachable, shard.name, &told);
     }

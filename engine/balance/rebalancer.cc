@@ -177,11 +177,12 @@ void Rebalancer::Drive() {
   if (!running_) {
     running_ = true;
     first_number_ = next_number_;
-    Show("WAITING", "asking the shards what they hold");
+    Show("WAITING", "collecting bucket counts from the shards");
     LoadConfiguration();
   }
   if (!state_.topology().complete()) {
-    Show("INCOMPLETE", "not every shard of the collection is formed; nothing moves before that");
+    Show("INCOMPLETE",
+         "waiting for every shard of the collection to be initialized before moving buckets");
     return;
   }
   if (now_ >= std::min(plan_at_, tick_at_) && !collecting_) BeginRound();

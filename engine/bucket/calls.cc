@@ -21,7 +21,7 @@ Status TooLarge(std::string_view what, std::size_t bytes, std::size_t limit) {
 Result<CallOutcome> OutcomeOf(std::string_view kept) {
   v1::RequestResult result;
   if (!result.ParseFromArray(kept.data(), static_cast<int>(kept.size()))) {
-    return DataLoss("the result of a request ID is damaged");
+    return DataLoss("the stored result of a request ID is corrupt");
   }
   CallOutcome outcome;
   const auto reason = static_cast<Reason>(result.reason());
@@ -59,8 +59,7 @@ class Compiler {
       txn_.unknown = true;
       return Status(Code::kUnimplemented, Reason::kUnknownFunction,
                     "\"" + call_.function().substr(0, 64) +
-                        "\" is no function that writes; there are put, insert, update, delete and "
-                        "txn");
+                        "\" is not a write function. Use put, insert, update, delete or txn");
     }
     return OkStatus();
   }
@@ -107,7 +106,7 @@ class Compiler {
         test = Txn::Test::kAbsent;
       } else if (condition.kind() != v1::Condition::EQUALS) {
         txn_.unknown = true;
-        return InvalidArgument("a condition is EXISTS, ABSENT or EQUALS");
+        return InvalidArgument("a condition must be EXISTS, ABSENT or EQUALS");
       }
       ETALON_ASSIGN_OR_RETURN(const Owner owner, OwnerOf(condition));
       ETALON_RETURN_IF_ERROR(AddCondition(condition.space(), condition.key(), owner, test,
@@ -118,7 +117,7 @@ class Compiler {
       if (!mutation.delete_()) {
         put = std::move(*mutation.mutable_put());
       } else if (!mutation.put().empty()) {
-        return InvalidArgument("a mutation either puts or deletes");
+        return InvalidArgument("a mutation must be either a put or a delete");
       }
       ETALON_ASSIGN_OR_RETURN(const Owner owner, OwnerOf(mutation));
       ETALON_RETURN_IF_ERROR(AddMutation(mutation.space(), mutation.key(), owner, std::move(put)));
@@ -166,9 +165,9 @@ class Compiler {
     }
     const RoutingValue of_call(call_.routing_value());
     if (owner.value != of_call && state_.BucketAt(owner.value) != state_.BucketAt(of_call)) {
-      return InvalidArgument("a transaction is of one bucket; routing value " +
+      return InvalidArgument("a transaction must stay within one bucket, but routing value " +
                              std::to_string(owner.value.value()) +
-                             " is of another one than the call's");
+                             " belongs to a different bucket than the call");
     }
     ETALON_ASSIGN_OR_RETURN(const SpaceId number, state_.FindSpace(space));
     return store::DataKey(owner.value, state_.bucket_count(), number, key, owner.sharding_key);
@@ -230,9 +229,9 @@ Status NewerFormat(const std::string& what) {
 
 Status ConditionFailure(Reason failure, std::uint64_t number) {
   if (failure == Reason::kKeyExists) {
-    return Status(Code::kAlreadyExists, failure, "the key exists already");
+    return Status(Code::kAlreadyExists, failure, "the key already exists");
   }
-  if (failure == Reason::kKeyNotFound) return NotFound("there is no such key", failure);
+  if (failure == Reason::kKeyNotFound) return NotFound("the key does not exist", failure);
   return FailedPrecondition(failure, "condition " + std::to_string(number) + " did not hold",
                             {.number = number});
 }

@@ -48,9 +48,8 @@ Status Commands::Apply(const v1::Control& control, Position at) {
 Result<std::vector<std::uint32_t>> Commands::Name(std::uint32_t bucket, std::uint32_t level) const {
   if (level > state_.level()) {
     return FailedPrecondition(Reason::kBucketOutOfRange,
-                              "buckets of level " + std::to_string(level) +
-                                  " are named, this shard stands at level " +
-                                  std::to_string(state_.level()));
+                              "the request names buckets at level " + std::to_string(level) +
+                                  ", but this shard is at level " + std::to_string(state_.level()));
   }
   if (bucket >= std::uint64_t{state_.bucket_count()} << level) {
     return InvalidArgument(
@@ -104,12 +103,12 @@ Status Commands::SetPinned(const v1::Pin& command) {
           Reason::kBucketInvalidUpdate,
           "bucket " + name + " is " +
               (row ? std::string(RowStatusName(row->status)) : "not on this shard") +
-              "; only an ACTIVE one can be pinned and a PINNED one unpinned");
+              "; only an ACTIVE bucket can be pinned, and only a PINNED bucket unpinned");
     }
     if (row->transfer) {
       return FailedPrecondition(Reason::kTransferPending, "bucket " + name + " is being moved by " +
                                                               ToString(row->transfer) +
-                                                              "; pin it when it stays");
+                                                              "; pin it after the transfer ends");
     }
   }
   const RowStatus wanted = command.unpin() ? RowStatus::kActive : RowStatus::kPinned;
@@ -126,14 +125,14 @@ Status Commands::Rebase(const v1::Rebase& command) {
   if (command.level() <= state_.level()) return OkStatus();
   if (command.level() > 20 ||
       std::uint64_t{state_.bucket_count()} << command.level() > kModulusCap) {
-    return FailedPrecondition(Reason::kModulusCap, "the modulus would be over " +
+    return FailedPrecondition(Reason::kModulusCap, "the modulus would exceed " +
                                                        std::to_string(kModulusCap) + " buckets");
   }
   // Rows in flight are those of a transfer; a quarantined row has none and divides like any other.
   if (!state_.outgoing().empty() || !state_.incoming().empty()) {
-    return FailedPrecondition(Reason::kTransferPending,
-                              "buckets of this shard are being moved; its level can rise when none "
-                              "is");
+    return FailedPrecondition(
+        Reason::kTransferPending,
+        "this shard has transfers in progress. Raise its level after they finish");
   }
   state_.Rebase(static_cast<std::uint8_t>(command.level()));
   return OkStatus();
@@ -144,7 +143,7 @@ Status Commands::Retire() {
   if (!state_.rows().empty() || !state_.incoming().empty()) {
     return FailedPrecondition(Reason::kNonEmpty,
                               "the shard still has " + std::to_string(state_.rows().size()) +
-                                  " buckets; it retires when all are gone",
+                                  " buckets. Drain it before retiring it",
                               {.number = state_.rows().size()});
   }
   state_.SetRetired();
@@ -155,7 +154,8 @@ Status Commands::Quarantine(const v1::Quarantine& command) {
   ETALON_ASSIGN_OR_RETURN(const std::vector<std::uint32_t> buckets,
                           Name(command.bucket(), command.level()));
   if (command.own_seen() < command.epoch() || command.own_seen() >= kEpochEnd - 1) {
-    return InvalidArgument("a quarantine needs proof of an owner that is no older");
+    return InvalidArgument(
+        "a quarantine requires proof of an owner with the same or a newer epoch");
   }
   for (const std::uint32_t bucket : buckets) {
     const std::optional<Row> row = state_.FindRow(bucket);

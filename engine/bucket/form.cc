@@ -12,25 +12,25 @@ namespace etalon::bucket {
 Result<store::Batch> StateMachine::FormState(const v1::FormRequest& request) {
   const v1::Topology& topology = request.topology();
   if (request.collection() == 0 || request.shard() == 0) {
-    return InvalidArgument("a shard is formed with the IDs of its collection and its own");
+    return InvalidArgument("bootstrap requires a collection ID and a shard UID");
   }
   const std::uint32_t format = StatedFormat(request.format());
   ETALON_RETURN_IF_ERROR(CheckSupported(format, kMaxFormat, "this program"));
   ETALON_RETURN_IF_ERROR(CheckTopology(topology));
   if (topology.collection() != request.collection()) {
-    return InvalidArgument("the topology is of another collection");
+    return InvalidArgument("the topology belongs to another collection");
   }
   if (std::none_of(topology.shards().begin(), topology.shards().end(),
                    [&](const v1::ShardInfo& shard) { return shard.uid() == request.shard(); })) {
-    return InvalidArgument("the topology does not name the shard that is formed");
+    return InvalidArgument("the topology does not include the shard being bootstrapped");
   }
-  if (request.members().empty()) return InvalidArgument("a shard has members");
+  if (request.members().empty()) return InvalidArgument("a shard must have at least one member");
   std::set<std::uint64_t> members;
   std::set<std::string> names;
   for (const v1::MemberInfo& member : request.members()) {
     if (member.member() == 0 || member.name().empty() || !members.insert(member.member()).second ||
         !names.insert(member.name()).second) {
-      return InvalidArgument("members have an ID and a name, each its own");
+      return InvalidArgument("every member must have a unique ID and a unique name");
     }
   }
   std::vector<bool> here(topology.bucket_count());

@@ -19,7 +19,7 @@ Status NotReleased(const std::string& why) {
 // be above.
 Result<Epoch> Commands::AboveAll(std::uint64_t own_seen) const {
   if (own_seen == 0) {
-    return NotReleased("to serve a bucket again, name the highest epoch that any shard knows of");
+    return NotReleased("to reactivate a bucket, specify the highest epoch known to any shard");
   }
   const Epoch highest = std::max(Epoch(own_seen), state_.buckets().HighestEpoch());
   if (highest.value() >= kEpochEnd - 1) {
@@ -42,8 +42,8 @@ Status Commands::Release(const v1::ReleaseQuarantine& command, Position at) {
   }
   if (missing == buckets.size()) return ReleaseMissing(buckets, command);
   if (missing != 0) {
-    return NotReleased("some parts of bucket " + std::to_string(command.bucket()) +
-                       " are here and some are not: release each by its own number");
+    return NotReleased("only some parts of bucket " + std::to_string(command.bucket()) +
+                       " are on this shard. Release each part by its own number");
   }
   return ReleaseQuarantined(buckets, command, at);
 }
@@ -93,7 +93,7 @@ Status Commands::Serve(const Incoming& received, std::uint64_t own_seen) {
 Status Commands::ReleaseMissing(const std::vector<std::uint32_t>& buckets,
                                 const v1::ReleaseQuarantine& command) {
   const std::string name = "bucket " + ToString(BucketId{state_.level(), buckets.front()});
-  if (!command.to_active()) return NotReleased(name + " is not here");
+  if (!command.to_active()) return NotReleased(name + " is not on this shard");
   if (state_.retired()) return FailedPrecondition(Reason::kShardRetired, "this shard is retired");
   ETALON_ASSIGN_OR_RETURN(const Epoch epoch, AboveAll(command.own_seen()));
   std::vector<BucketEpoch> set;

@@ -38,8 +38,7 @@ bool GetKey(std::string_view* in, RequestKey* key) {
 }
 
 Status Damaged() {
-  return DataLoss(
-      "the journal of request IDs is damaged. This replica must be built anew from the others");
+  return DataLoss("the request ID journal is corrupt. The replica must be rebuilt from its peers");
 }
 
 // The lists of one kind, in the order in which they were written.

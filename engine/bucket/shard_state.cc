@@ -22,7 +22,7 @@ Result<SpaceId> ShardState::FindSpace(std::string_view name) const {
   std::string names;
   for (const auto& [known, number] : spaces_) names.append(names.empty() ? "" : ", ").append(known);
   return InvalidArgument("there is no space \"" + std::string(name.substr(0, 64)) +
-                             "\"; there are: " + (names.empty() ? "none" : names) +
+                             "\"; available spaces: " + (names.empty() ? "none" : names) +
                              ". Declare it in spec.spaces",
                          Reason::kUnknownSpace);
 }
@@ -72,7 +72,8 @@ Status ShardState::Elsewhere(std::uint32_t bucket) const {
 Status ShardState::CheckEpoch(std::uint32_t bucket, Epoch here, Epoch named) const {
   if (!named || named == here) return OkStatus();
   const std::string text = "bucket " + ToString(BucketId{level(), bucket}) + " has epoch " +
-                           std::to_string(here.value()) + " here, the call names " +
+                           std::to_string(here.value()) +
+                           " on this shard, but the call has epoch " +
                            std::to_string(named.value());
   // The caller knows of a newer owner than us.
   if (named > here) return Aborted(Reason::kWrongBucket, text);
@@ -91,7 +92,7 @@ Status ShardState::CheckWrite(RoutingValue v, Epoch named) const {
     case RowStatus::kSending:
       return Unavailable(Reason::kTransferIsInProgress,
                          "bucket " + ToString(BucketId{level(), bucket}) +
-                             " is at the end of a move; its writes wait");
+                             " is finishing a transfer; writes are paused");
     case RowStatus::kSent:
     case RowStatus::kReceiving:
     case RowStatus::kGarbage:
@@ -115,7 +116,8 @@ Status ShardState::CheckRead(RoutingValue v, Epoch named) const {
       return Elsewhere(bucket);
     case RowStatus::kReceiving:
       return Unavailable(Reason::kTransferIsInProgress,
-                         "bucket " + ToString(BucketId{level(), bucket}) + " is arriving");
+                         "bucket " + ToString(BucketId{level(), bucket}) +
+                             " is being received from another shard");
     case RowStatus::kQuarantined:
       break;
   }
@@ -129,8 +131,8 @@ Status ShardState::CheckRead(RoutingValue v, Epoch named) const {
 Status ShardState::CheckLevel(const v1::Call& call) const {
   if (!call.has_level() || level() <= call.level()) return OkStatus();
   return Aborted(Reason::kBucketOutOfRange,
-                 "the call means a bucket of level " + std::to_string(call.level()) +
-                     ", this shard has risen to level " + std::to_string(level()),
+                 "the call addresses a bucket at level " + std::to_string(call.level()) +
+                     ", but this shard has advanced to level " + std::to_string(level()),
                  {.number = level()});
 }
 

@@ -10,8 +10,8 @@ namespace etalon::bucket {
 namespace {
 
 Status Damaged(std::string_view what) {
-  return DataLoss("the state beside the records is damaged: " + std::string(what) +
-                  ". This replica must be built anew from the others");
+  return DataLoss("the shard metadata is corrupt: " + std::string(what) +
+                  ". The replica must be rebuilt from its peers");
 }
 
 // Whether a message was there.
@@ -43,7 +43,7 @@ Status ForEach(const store::Snapshot& snapshot, const store::KeyRange& range, st
 Status ShardState::Load(const store::Store& store) {
   ETALON_ASSIGN_OR_RETURN(const bool formed, GetMessage(store, HeaderKey(), "header", &header_));
   if (!formed) {
-    return FailedPrecondition(Reason::kUnformed, "this store belongs to no shard yet");
+    return FailedPrecondition(Reason::kUnformed, "this store is uninitialized");
   }
   if (header_.version() > kStateVersion) {
     return FailedPrecondition(Reason::kNewerFormat,
@@ -99,7 +99,7 @@ Status ShardState::CheckLoaded() const {
   }
   for (const auto& [bucket, row] : rows()) {
     if (row.transfer && !outgoing_.contains(row.transfer) && !incoming_.contains(row.transfer)) {
-      return Damaged("a row of a transfer that has no record");
+      return Damaged("a bucket refers to an unknown transfer");
     }
   }
   const auto carried = [this](const std::vector<BucketEpoch>& set, const TransferId& id) {
@@ -111,12 +111,12 @@ Status ShardState::CheckLoaded() const {
   };
   for (const auto& [id, transfer] : outgoing_) {
     if (transfer.level != level() || !carried(transfer.set, id)) {
-      return Damaged("a transfer whose rows do not carry it");
+      return Damaged("a transfer does not match the state of its buckets");
     }
   }
   for (const auto& [id, transfer] : incoming_) {
     if (transfer.level > level() || !carried(Expand(transfer.set, transfer.level), id)) {
-      return Damaged("a transfer whose rows do not carry it");
+      return Damaged("a transfer does not match the state of its buckets");
     }
   }
   return OkStatus();

@@ -55,7 +55,7 @@ Status Commands::BeginSplit(const v1::Split& command) {
   }
   if (!state_.topology().complete()) {
     return FailedPrecondition(Reason::kCollectionIncomplete,
-                              "not every shard is formed; nothing moves before that");
+                              "waiting for every shard to be initialized before moving buckets");
   }
   ETALON_RETURN_IF_ERROR(CheckTarget(target));
   ETALON_RETURN_IF_ERROR(CheckDivisible());
@@ -70,16 +70,17 @@ Status Commands::CheckDivisible() const {
   const std::uint64_t owned =
       pinned + state_.CountOf(RowStatus::kActive) + state_.CountOf(RowStatus::kSending);
   if (owned == 0) {
-    return FailedPrecondition(Reason::kUnknownBuckets, "this shard owns no bucket to be split off");
+    return FailedPrecondition(Reason::kUnknownBuckets, "this shard has no buckets to split off");
   }
   if (pinned == owned) {
-    return FailedPrecondition(Reason::kBucketIsPinned,
-                              "every bucket of this shard is pinned; unpin what may go");
+    return FailedPrecondition(
+        Reason::kBucketIsPinned,
+        "every bucket of this shard is pinned. Unpin the buckets that may move");
   }
   if (owned == 1 && state_.modulus() * 2 > kModulusCap) {
-    return FailedPrecondition(
-        Reason::kModulusCap, "this shard owns one bucket, and the modulus cannot be doubled over " +
-                                 std::to_string(kModulusCap));
+    return FailedPrecondition(Reason::kModulusCap,
+                              "this shard owns one bucket, and doubling the modulus would exceed " +
+                                  std::to_string(kModulusCap));
   }
   return OkStatus();
 }
@@ -87,7 +88,7 @@ Status Commands::CheckDivisible() const {
 Status Commands::AbortSplit(const v1::AbortSplit& command) {
   const auto it = state_.splits().find(command.task());
   if (it == state_.splits().end()) {
-    return NotFound("this shard knows no split task " + command.task());
+    return NotFound("this shard has no split task " + command.task());
   }
   SplitTask task = it->second;
   switch (task.state) {
@@ -96,7 +97,7 @@ Status Commands::AbortSplit(const v1::AbortSplit& command) {
     case SplitState::kCommitted:
     case SplitState::kDone:
       return FailedPrecondition(Reason::kShardFenced,
-                                "split task " + task.task + " is committed since index " +
+                                "split task " + task.task + " was committed at index " +
                                     std::to_string(task.t_switch.value()),
                                 {.number = task.t_switch.value(), .text = task.task});
     case SplitState::kPreparing:
@@ -120,12 +121,12 @@ Status Commands::CheckSplitOpens(const v1::Open& command) const {
     if (open == nullptr) return OkStatus();
     return FailedPrecondition(
         Reason::kReplicasetIsLocked,
-        "split task " + open->task + " is open: this shard sends nothing else",
+        "split task " + open->task + " is in progress, so this shard cannot start other transfers",
         {.text = open->task});
   }
   const auto it = state_.splits().find(command.split_task());
   if (it == state_.splits().end()) {
-    return NotFound("this shard knows no split task " + command.split_task());
+    return NotFound("this shard has no split task " + command.split_task());
   }
   const SplitTask& task = it->second;
   if (task.state == SplitState::kAborted) return TaskAborted(task);

@@ -162,7 +162,7 @@ Result<std::vector<EntryOutcome>> StateMachine::Impl::Apply(
       return stopped_;
     }
     if (malformed) {
-      outcomes_.back().control = InvalidArgument("an entry of the log cannot be parsed");
+      outcomes_.back().control = InvalidArgument("a log entry cannot be parsed");
     }
     if (ends_write.value()) ETALON_RETURN_IF_ERROR(Write());
   }

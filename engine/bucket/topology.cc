@@ -31,7 +31,7 @@ Status CheckVersion(std::string_view what, const Message& old, const Message& ne
   if (next.SerializeAsString() != old.SerializeAsString()) {
     return FailedPrecondition(Reason::kTopologyConflict,
                               std::string(what) + " " + std::to_string(next.version()) +
-                                  " is here with another content; make a new version",
+                                  " already exists with different content. Use a new version",
                               {.number = old.version()});
   }
   *again = true;
@@ -41,7 +41,7 @@ Status CheckVersion(std::string_view what, const Message& old, const Message& ne
 }  // namespace
 
 Status CheckTopology(const v1::Topology& topology) {
-  if (topology.collection() == 0) return Invalid("it names no collection");
+  if (topology.collection() == 0) return Invalid("the collection ID is missing");
   if (topology.bucket_count() == 0 || topology.bucket_count() > kModulusCap) {
     return Invalid("bucketCount must be 1 to " + std::to_string(kModulusCap));
   }
@@ -54,7 +54,8 @@ Status CheckTopology(const v1::Topology& topology) {
     }
     if (space.name().empty() || !names.insert(space.name()).second ||
         !numbers.insert(space.number()).second) {
-      return Invalid("space names and numbers must differ, \"" + space.name() + "\" does not");
+      return Invalid("space names and numbers must be unique, but \"" + space.name() +
+                     "\" has a duplicate");
     }
   }
   names.clear();
@@ -62,11 +63,12 @@ Status CheckTopology(const v1::Topology& topology) {
   for (const v1::ShardInfo& shard : topology.shards()) {
     if (shard.uid() == 0 || shard.name().empty() || !names.insert(shard.name()).second ||
         !numbers.insert(shard.uid()).second) {
-      return Invalid("shard names and UIDs must differ, those of \"" + shard.name() + "\" do not");
+      return Invalid("shard names and UIDs must be unique, but \"" + shard.name() +
+                     "\" has a duplicate");
     }
   }
   for (const std::uint64_t removed : topology.removed_shards()) {
-    if (numbers.contains(removed)) return Invalid("a removed shard is among the shards");
+    if (numbers.contains(removed)) return Invalid("a shard is listed as both present and removed");
   }
   return OkStatus();
 }
@@ -78,7 +80,7 @@ Status CheckTopologyChange(const v1::Topology& old, const v1::Topology& topology
   ETALON_RETURN_IF_ERROR(CheckTopology(topology));
   if (topology.collection() != old.collection() || topology.bucket_count() != old.bucket_count() ||
       topology.shard_by().SerializeAsString() != old.shard_by().SerializeAsString()) {
-    return Invalid("collection, bucketCount and shardBy never change");
+    return Invalid("collection, bucketCount and shardBy are immutable");
   }
   for (const v1::Space& space : old.spaces()) {
     const auto& spaces = topology.spaces();
@@ -86,7 +88,7 @@ Status CheckTopologyChange(const v1::Topology& old, const v1::Topology& topology
           return kept.name() == space.name() && kept.number() == space.number();
         })) {
       return Invalid("space " + space.name() + " must keep its number " +
-                     std::to_string(space.number()) + "; spaces are only added");
+                     std::to_string(space.number()) + "; spaces can only be added");
     }
   }
   const std::set<std::uint64_t> removed(topology.removed_shards().begin(),
@@ -98,10 +100,10 @@ Status CheckTopologyChange(const v1::Topology& old, const v1::Topology& topology
   for (const v1::ShardInfo& shard : topology.shards()) named.insert(shard.uid());
   for (const v1::ShardInfo& shard : old.shards()) {
     if (!named.contains(shard.uid()))
-      return Invalid(shard.name() + " is neither among the shards nor among the removed ones");
+      return Invalid(shard.name() + " must be listed as either present or removed");
   }
   if (old.complete() && !topology.complete())
-    return Invalid("a complete collection stays complete");
+    return Invalid("a complete collection cannot be marked incomplete");
   return OkStatus();
 }
 

@@ -19,7 +19,8 @@ Status InvalidUpdate(const TransferId& id, std::string_view what) {
 }
 
 Status Retired() {
-  return FailedPrecondition(Reason::kShardRetired, "this shard is retired and takes no buckets");
+  return FailedPrecondition(Reason::kShardRetired,
+                            "this shard is retired and cannot receive buckets");
 }
 
 // Sorted by bucket; every bucket once, below the modulus, with an epoch that can grow.
@@ -29,7 +30,7 @@ Result<std::vector<BucketEpoch>> ParseSet(const Repeated& in, std::uint64_t modu
   set.reserve(static_cast<std::size_t>(in.size()));
   for (const v1::BucketEpoch& member : in) {
     if (member.bucket() >= modulus || member.epoch() == 0 || member.epoch() >= kEpochEnd - 1) {
-      return InvalidArgument("a set names bucket " + std::to_string(member.bucket()) +
+      return InvalidArgument("the bucket set contains bucket " + std::to_string(member.bucket()) +
                              " with epoch " + std::to_string(member.epoch()) + " of modulus " +
                              std::to_string(modulus));
     }
@@ -43,7 +44,7 @@ Result<std::vector<BucketEpoch>> ParseSet(const Repeated& in, std::uint64_t modu
       set.begin(), set.end(),
       [](const BucketEpoch& a, const BucketEpoch& b) { return a.bucket == b.bucket; });
   if (set.empty() || twice != set.end()) {
-    return InvalidArgument("a set names at least one bucket, each once");
+    return InvalidArgument("a bucket set must be non-empty and have no duplicates");
   }
   return set;
 }
@@ -54,23 +55,23 @@ Status Commands::Open(const v1::Open& command, Position at) {
   if (state_.retired()) return Retired();
   if (!state_.topology().complete()) {
     return FailedPrecondition(Reason::kCollectionIncomplete,
-                              "not every shard is formed; nothing moves before that");
+                              "waiting for every shard to be initialized before moving buckets");
   }
   ETALON_RETURN_IF_ERROR(CheckTarget(ShardUid(command.target())));
   if (state_.locked()) {
     return FailedPrecondition(Reason::kReplicasetIsLocked,
-                              "this shard is locked: it sends nothing");
+                              "this shard is locked and cannot send buckets");
   }
   if (command.settings_version() != 0 && command.settings_version() < state_.settings().version()) {
-    return FailedPrecondition(
-        Reason::kStaleTopology,
-        "the order is of older settings than " + std::to_string(state_.settings().version()),
-        {.number = state_.settings().version()});
+    return FailedPrecondition(Reason::kStaleTopology,
+                              "the move order is for a settings version older than " +
+                                  std::to_string(state_.settings().version()),
+                              {.number = state_.settings().version()});
   }
   if (command.level() != state_.level()) {
     return FailedPrecondition(Reason::kBucketOutOfRange,
-                              "the order is of level " + std::to_string(command.level()) +
-                                  ", this shard stands at " + std::to_string(state_.level()));
+                              "the move order is for level " + std::to_string(command.level()) +
+                                  ", but this shard is at level " + std::to_string(state_.level()));
   }
   ETALON_RETURN_IF_ERROR(CheckSplitOpens(command));
   Outgoing transfer;
@@ -112,13 +113,13 @@ Status Commands::Open(const v1::Open& command, Position at) {
 Status Commands::Receive(const v1::Receiving& command) {
   const TransferId id = etalon::FromProto(command.id());
   if (state_.retired()) return Retired();
-  if (!id || !id.index) return InvalidArgument("a transfer has an ID");
+  if (!id || !id.index) return InvalidArgument("a transfer ID is required");
   if (id.source == state_.shard()) {
     return FailedPrecondition(Reason::kMoveToSelf, "a shard cannot receive from itself");
   }
   if (!state_.topology().complete()) {
     return FailedPrecondition(Reason::kCollectionIncomplete,
-                              "not every shard is formed; nothing moves before that");
+                              "waiting for every shard to be initialized before moving buckets");
   }
   if (IsRemoved(id.source)) {
     return FailedPrecondition(Reason::kNoSuchReplicaset,
@@ -126,11 +127,11 @@ Status Commands::Receive(const v1::Receiving& command) {
   }
   if (state_.locked()) {
     return FailedPrecondition(Reason::kReplicasetIsLocked,
-                              "this shard is locked: it takes nothing");
+                              "this shard is locked and cannot receive buckets");
   }
   if (command.level() > state_.level()) {
     return FailedPrecondition(Reason::kTransferPending,
-                              "the set is of level " + std::to_string(command.level()) +
+                              "the bucket set is at level " + std::to_string(command.level()) +
                                   ": this shard must rebase to it first",
                               {.number = command.level()});
   }
@@ -150,8 +151,8 @@ Status Commands::Receive(const v1::Receiving& command) {
     // Without this a delayed order would take a bucket that has moved on.
     if (const Epoch own = state_.FindMarks(member.bucket).own; own > member.epoch) {
       return FailedPrecondition(Reason::kStaleEpoch,
-                                name + " was here at epoch " + std::to_string(own.value()) +
-                                    "; the order is of epoch " +
+                                name + " was on this shard at epoch " +
+                                    std::to_string(own.value()) + "; the transfer has epoch " +
                                     std::to_string(member.epoch.value()),
                                 {.epoch = own});
     }
@@ -170,18 +171,19 @@ Status Commands::CheckRecords(const v1::ChunkPayload& payload, const TransferId&
     const auto parts = store::ParseDataKey(record.key(), state_.bucket_count());
     if (!parts.ok()) return parts.status();
     const std::optional<Row> row = state_.FindRow(state_.BucketAt(parts->value));
-    if (!row || row->transfer != id) return DataLoss("a record is of no bucket of the set");
+    if (!row || row->transfer != id)
+      return DataLoss("a record is outside the buckets being transferred");
     if (parts->sharding_key && !state_.stores_sharding_keys()) {
       return DataLoss("a record has a sharding key, which the format in force does not allow");
     }
     if (parts->space != store::kRequestSpace) continue;
     std::string_view result;
-    if (!ParseRequestKey(record.key())) return DataLoss("the key of a request ID is damaged");
+    if (!ParseRequestKey(record.key())) return DataLoss("the key of a request ID is corrupt");
     if (record.tombstone()) continue;
     ETALON_RETURN_IF_ERROR(ParseRequestValue(record.value(), &result).status());
     v1::RequestResult parsed;
     if (!parsed.ParseFromArray(result.data(), static_cast<int>(result.size()))) {
-      return DataLoss("the result of a request ID is damaged");
+      return DataLoss("the stored result of a request ID is corrupt");
     }
   }
   return OkStatus();
@@ -213,21 +215,22 @@ Status Commands::Take(const v1::Chunk& command) {
   const TransferId id = etalon::FromProto(command.id());
   const auto it = state_.incoming().find(id);
   if (it == state_.incoming().end()) {
-    return FailedPrecondition(Reason::kUnknownTransfer,
-                              "transfer " + ToString(id) + " is not arriving here");
+    return FailedPrecondition(
+        Reason::kUnknownTransfer,
+        "transfer " + ToString(id) + " is not an incoming transfer of this shard");
   }
   Incoming next = it->second;
   if (command.number() != 0 && command.number() < next.next_number) return OkStatus();  // again
   // All rows of a set have one status.
   const Row row = *state_.FindRow(next.set.front().bucket);
   if (row.status != RowStatus::kReceiving || next.prepared) {
-    return InvalidUpdate(id, "takes no more chunks");
+    return InvalidUpdate(id, "accepts no more chunks");
   }
   const auto mismatch = [&](std::string_view what) {
     return DataLoss("transfer " + ToString(id) + ": chunk " + std::to_string(command.number()) +
                     ": " + std::string(what));
   };
-  if (next.mismatch) return mismatch("what came before is not what the source sent");
+  if (next.mismatch) return mismatch("earlier chunks do not match what the source sent");
   if (command.number() != next.next_number) {
     return FailedPrecondition(
         Reason::kTransferPending,
@@ -256,7 +259,7 @@ Status Commands::Take(const v1::Chunk& command) {
   if (command.last()) {
     if (command.hash() != next.hash || command.records() != next.records ||
         command.bytes() != next.bytes) {
-      return remember("the hash or the counts of the whole are not the source's");
+      return remember("the total hash or counts do not match the source");
     }
     next.prepared = true;
   }
@@ -273,7 +276,7 @@ Status Commands::Step(const v1::TransferStep& command, Position at) {
   if (const auto it = state_.incoming().find(id); it != state_.incoming().end()) {
     return StepAtTarget(command, it->second);
   }
-  return InvalidUpdate(id, "no row carries it");
+  return InvalidUpdate(id, "no bucket is part of it");
 }
 
 Status Commands::StepAtSource(const v1::TransferStep& command, Position at,
@@ -321,7 +324,7 @@ Status Commands::StepAtSource(const v1::TransferStep& command, Position at,
     return OkStatus();
   }
   return InvalidUpdate(
-      id, v1::TransferStep::Kind_Name(command.kind()) + " does not fit the state of its buckets");
+      id, v1::TransferStep::Kind_Name(command.kind()) + " does not match the state of its buckets");
 }
 
 Status Commands::StepAtTarget(const v1::TransferStep& command, const Incoming& transfer) {
@@ -351,7 +354,7 @@ Status Commands::StepAtTarget(const v1::TransferStep& command, const Incoming& t
     return OkStatus();
   }
   return InvalidUpdate(
-      id, v1::TransferStep::Kind_Name(command.kind()) + " does not fit the state of its buckets");
+      id, v1::TransferStep::Kind_Name(command.kind()) + " does not match the state of its buckets");
 }
 
 void Commands::Abort(const TransferId& id, std::string_view why) {

@@ -22,7 +22,7 @@ Status WriteBase(log::SegmentedLog& log, const Snapshot& base, Term term,
   if (!found.blank && !there) {
     return FailedPrecondition(
         Reason::kForeignDisk,
-        "the log of this replica already holds something else; it takes no new beginning");
+        "the log of this replica already has different content and cannot be initialized again");
   }
   auto shared = std::make_shared<UniqueFunction<void(Status)>>(std::move(done));
   const auto finish = [shared](Status status) {

@@ -57,7 +57,7 @@ void ReadQueue::Expire(SteadyTime now) {
   expire(rounds_);
   MoveExpired(&new_, now, &expired);
   Call(std::move(expired),
-       DeadlineExceeded("no majority confirmed in time that this replica still leads"));
+       DeadlineExceeded("timed out waiting for a quorum to confirm leadership"));
 }
 
 void ReadQueue::Call(Reads reads, const Status& status) {

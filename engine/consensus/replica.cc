@@ -26,7 +26,7 @@ Status Fits(const log::SegmentedLog& log, const AppliedState& applied) {
       (blank ? "is blank"
              : "has (" + std::to_string(log.First().value() - 1) + ", " +
                    std::to_string(log.Last().value()) + "]") +
-      ": they do not belong together; this replica's disk counts as lost, replace the replica");
+      ": the state and the log are inconsistent. The replica must be rebuilt from its peers");
 }
 
 }  // namespace
@@ -100,8 +100,8 @@ void Replica::Step(MemberId from, std::string_view payload) {
     ObserveLease();
     if (consensus_->contradicted()) {
       return owner_.OnLogFailed(
-          DataLoss("this shard went on without what this replica has: another history is committed "
-                   "in its place; this disk counts as lost, replace the replica"));
+          DataLoss("this replica's log has diverged from the history that the shard committed. The "
+                   "replica must be rebuilt from its peers"));
     }
     if (offer) OnOffer(*std::move(offer));
   } else if (v1::SnapshotMessage message;
@@ -316,10 +316,10 @@ Status Replica::NotLeader() const {
   hint.term = now.term;
   const bool known = now.leader && now.leader != options_.self;
   if (known) hint.text = ToHex(now.leader.value());
-  return Unavailable(
-      Reason::kNonMaster,
-      known ? "replica " + hint.text + " leads this shard" : "this replica does not lead its shard",
-      std::move(hint));
+  return Unavailable(Reason::kNonMaster,
+                     known ? "replica " + hint.text + " is the leader of this shard"
+                           : "this replica is not the leader",
+                     std::move(hint));
 }
 
 Result<Proposed> Replica::Judged(const Proposed& proposed) {
@@ -330,14 +330,15 @@ Result<Proposed> Replica::Judged(const Proposed& proposed) {
     case Verdict::kNotLeader:
       return NotLeader();
     case Verdict::kTransferring:
-      return Unavailable(Reason::kNonMaster, "the leadership of this shard is being handed over",
+      return Unavailable(Reason::kNonMaster, "a leadership transfer is in progress",
                          Hint{.term = status().term});
     case Verdict::kOverLimit:
-      return ResourceExhausted("too much is proposed and not yet committed: slow down");
+      return ResourceExhausted("too many uncommitted writes. Back off and retry");
     case Verdict::kChangePending:
-      return Unavailable(Reason::kNone, "another change of members is under way");
+      return Unavailable(Reason::kNone, "another membership change is in progress");
     case Verdict::kLeaderItself:
-      return FailedPrecondition(Reason::kNone, "a leader does not remove itself: hand over first");
+      return FailedPrecondition(Reason::kNone,
+                                "the leader cannot remove itself. Transfer leadership first");
   }
   return Internal("unknown verdict");
 }
@@ -346,7 +347,7 @@ Result<Proposed> Replica::Propose(std::string_view data) {
   if (!consensus_) return NotLeader();
   ETALON_RETURN_IF_ERROR(log_.Health());
   if (log_.PendingBytes() > options_.pending_bytes) {
-    return ResourceExhausted("the log of this replica is behind with writing: slow down");
+    return ResourceExhausted("too many log writes are pending on this replica. Back off and retry");
   }
   return Judged(consensus_->Propose(data));
 }
@@ -354,10 +355,10 @@ Result<Proposed> Replica::Propose(std::string_view data) {
 Result<Proposed> Replica::AddLearner(MemberId member, std::string_view context) {
   if (!Leads()) return NotLeader();
   if (Contains(members_.learners, member)) {
-    return Status(Code::kAlreadyExists, Reason::kNone, "it is a learner already");
+    return Status(Code::kAlreadyExists, Reason::kNone, "the replica is already a learner");
   }
   if (Contains(members_.voters, member)) {
-    return Status(Code::kAlreadyExists, Reason::kNone, "it is a voter already");
+    return Status(Code::kAlreadyExists, Reason::kNone, "the replica is already a voter");
   }
   return Judged(consensus_->AddLearner(member, context));
 }
@@ -365,11 +366,12 @@ Result<Proposed> Replica::AddLearner(MemberId member, std::string_view context) 
 Result<Proposed> Replica::AddVoter(MemberId member, std::string_view context) {
   if (!Leads()) return NotLeader();
   if (Contains(members_.voters, member)) {
-    return Status(Code::kAlreadyExists, Reason::kNone, "it is a voter already");
+    return Status(Code::kAlreadyExists, Reason::kNone, "the replica is already a voter");
   }
   if (!Contains(members_.learners, member)) {
-    return FailedPrecondition(Reason::kNone,
-                              "it is no learner: add it as one and let it catch up first");
+    return FailedPrecondition(
+        Reason::kNone,
+        "the replica is not a learner. Add it as a learner and let it catch up first");
   }
   ETALON_RETURN_IF_ERROR(CheckCaughtUp(member));
   return Judged(consensus_->AddVoter(member, context));
@@ -378,7 +380,7 @@ Result<Proposed> Replica::AddVoter(MemberId member, std::string_view context) {
 Result<Proposed> Replica::Remove(MemberId member, std::string_view context) {
   if (!Leads()) return NotLeader();
   if (!IsMember(member)) {
-    return NotFound("it is no member of this shard");
+    return NotFound("the replica is not a member of this shard");
   }
   return Judged(consensus_->Remove(member, context));
 }
@@ -386,13 +388,14 @@ Result<Proposed> Replica::Remove(MemberId member, std::string_view context) {
 Status Replica::CheckCaughtUp(MemberId member) const {
   const std::optional<Progress> progress = consensus_->GetProgress(member);
   if (!progress || !HeardLately(member))
-    return Unavailable(Reason::kNone, "nothing was heard from it lately");
+    return Unavailable(Reason::kNone, "the replica has not responded recently");
   if (!progress->matched)
-    return Unavailable(Reason::kNone, "it has not taken an entry from this leader yet");
+    return Unavailable(Reason::kNone,
+                       "the replica has not acknowledged an entry from this leader yet");
   const std::uint64_t lag = log_.Last().value() - std::min(log_.Last(), progress->matched).value();
   if (progress->state == Progress::State::kSnapshot || lag > options_.caught_up_entries) {
-    return Unavailable(Reason::kNone,
-                       "it lacks " + std::to_string(lag) + " entries: let it catch up first");
+    return Unavailable(Reason::kNone, "the replica is behind by " + std::to_string(lag) +
+                                          " entries. Let it catch up first");
   }
   return OkStatus();
 }
@@ -403,14 +406,15 @@ void Replica::TransferLeadership(MemberId to, Deadline deadline,
                                  UniqueFunction<void(Status)> done) {
   const auto start = [&]() -> Status {
     if (!Leads()) return NotLeader();
-    if (handover_) return Unavailable(Reason::kNone, "another hand-over is under way");
+    if (handover_) return Unavailable(Reason::kNone, "another leadership transfer is in progress");
     if (!Contains(members_.voters, to)) {
-      return FailedPrecondition(Reason::kNone, "it is no voter of this shard: it cannot lead");
+      return FailedPrecondition(
+          Reason::kNone, "the replica is not a voter of this shard and cannot become leader");
     }
     ETALON_RETURN_IF_ERROR(CheckCaughtUp(to));
     lease_.GiveUp();
     if (!consensus_->Transfer(to))
-      return Unavailable(Reason::kNone, "the hand-over cannot start now");
+      return Unavailable(Reason::kNone, "the leadership transfer cannot start now");
     return OkStatus();
   };
   if (to == options_.self && Leads()) return done(OkStatus());
@@ -428,11 +432,11 @@ void Replica::WatchHandover(SteadyTime now) {
     end = at.leader == handover_->to ? OkStatus()
                                      : Aborted(Reason::kNone, "another replica was elected");
   } else if (at.role == Role::kLeader && !at.transferee) {
-    end = Aborted(Reason::kNone, "it did not take over in time");
+    end = Aborted(Reason::kNone, "the target replica did not become leader in time");
   } else if (at.role != Role::kLeader && now - handover_->led_at >= LongestElectionTimeout()) {
     end = Aborted(Reason::kNone, "no successor was elected in time");
   } else if (handover_->deadline.Passed(now)) {
-    end = DeadlineExceeded("it did not take over in time");
+    end = DeadlineExceeded("the target replica did not become leader in time");
   }
   if (!end) return;
   Handover ended = *std::move(std::exchange(handover_, std::nullopt));
@@ -472,7 +476,7 @@ void Replica::ReadBarrier(Deadline deadline, UniqueFunction<void(Status)> done) 
   if (lease_.Has(now)) return done(OkStatus());
   if (deadline.Passed(now)) return done(DeadlineExceeded("the deadline of the read has passed"));
   if (reads_.size() >= options_.waiting_reads) {
-    return done(ResourceExhausted("too many reads wait for a majority: slow down"));
+    return done(ResourceExhausted("too many reads are waiting for a quorum. Back off and retry"));
   }
   reads_.Add(deadline, std::move(done));
   Schedule();

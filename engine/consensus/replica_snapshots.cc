@@ -78,11 +78,12 @@ void Replica::OnOffer(Offer offer) {
     const bool newer = offer.snapshot.name != current.name && offer.snapshot.index >= current.index;
     // A complete one is installed whoever leads: what it holds is committed.
     if (!newer || incoming_->receiver.complete()) return;
-    AbandonIncoming("another snapshot is offered");
+    AbandonIncoming("another snapshot was offered");
   }
   std::unique_ptr<SnapshotSink> sink = owner_.StartRestore(offer.snapshot);
   if (!sink)
-    return SendEnd(offer.from, offer.snapshot.name, false, "the receiver has no place for it now");
+    return SendEnd(offer.from, offer.snapshot.name, false,
+                   "the receiver cannot accept a snapshot now");
   incoming_ = std::make_unique<Incoming>(Incoming{
       std::move(offer), SnapshotReceiver(std::move(sink), env_.clock.Now(), options_.snapshot)});
   SendPull(false);

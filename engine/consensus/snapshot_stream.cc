@@ -75,9 +75,9 @@ Result<bool> SnapshotReceiver::OnChunk(v1::SnapshotChunk chunk, SteadyTime now) 
 Result<bool> SnapshotReceiver::OnTime(SteadyTime now) {
   if (complete()) {
     if (now - *complete_at_ >= options_.finish_within)
-      return DeadlineExceeded("the snapshot is not durable in time");
+      return DeadlineExceeded("timed out waiting for the snapshot to become durable");
   } else if (now - heard_ >= options_.give_up) {
-    return DeadlineExceeded("the sender of the snapshot is silent");
+    return DeadlineExceeded("the snapshot sender is unresponsive");
   }
   if (now - pulled_ < options_.pull_every) return false;
   pulled_ = now;

@@ -70,7 +70,7 @@ bool Get(std::string_view* in, std::size_t size, std::string_view* out) {
 }
 
 Status Malformed(std::string_view what) {
-  return DataLoss(fmt::format("{} of a log record cannot be understood", what));
+  return DataLoss(fmt::format("{} of a log record cannot be parsed", what));
 }
 
 }  // namespace
@@ -117,8 +117,8 @@ Result<SegmentHeader> DecodeSegmentHeader(std::string_view bytes) {
   if (version > kFormatVersion) {
     return FailedPrecondition(
         Reason::kNewerFormat,
-        fmt::format("the log has format {}, this program knows {}: run the newer version", version,
-                    kFormatVersion));
+        fmt::format("the log has format {}, but this program supports {}. Run a newer version",
+                    version, kFormatVersion));
   }
   SegmentHeader header;
   std::uint64_t number = 0;

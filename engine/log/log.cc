@@ -57,7 +57,7 @@ Status SegmentedLog::Replay(Position record, const Content& content, std::string
     } else if (start->base_index != Last() || start->base_term != TermAt(Last()) ||
                start->hard_state.term != hard_state_.term ||
                start->hard_state.vote != hard_state_.vote) {
-      return DataLoss("the segment does not go on from the one before it");
+      return DataLoss("the segment does not continue the previous one");
     }
     hard_state_ = start->hard_state;
     recovered_.blank = false;
@@ -69,7 +69,7 @@ Status SegmentedLog::Replay(Position record, const Content& content, std::string
     if (before < base_index_) {
       // Overwrites entries of a segment that was trimmed away since: what is kept starts here.
       if (recovered_.snapshot)
-        return DataLoss("an entry below the snapshot that the log starts at");
+        return DataLoss("an entry precedes the snapshot at the start of the log");
       slots_.clear();
       base_index_ = before;
       base_term_ = content.prev_term;
@@ -88,8 +88,8 @@ Status SegmentedLog::FinishReplay(std::uint64_t torn_bytes) {
   // needs.
   if (hard_state_.term < *TermAt(Last()) || hard_state_.commit > Last()) {
     return DataLoss(
-        fmt::format("{}: the vote record (term {}, commit {}) does not fit the last entry (index "
-                    "{}, term {}); this disk counts as lost",
+        fmt::format("{}: the vote record (term {}, commit {}) does not match the last entry (index "
+                    "{}, term {}). The replica must be rebuilt from its peers",
                     options_.dir, hard_state_.term.value(), hard_state_.commit.value(),
                     Last().value(), TermAt(Last())->value()));
   }
@@ -228,8 +228,9 @@ Result<std::string> SegmentedLog::ReadPayload(Position record) {
         disk_.Read(path, record.offset + kRecordHeaderBytes, header->payload_size));
     if (PayloadMatches(*header, payload, salt_crc)) return payload;
   }
-  return DataLoss(fmt::format("{} at offset {}: a damaged record; this disk counts as lost", path,
-                              record.offset));
+  return DataLoss(
+      fmt::format("{} at offset {}: corrupt record. The replica must be rebuilt from its peers",
+                  path, record.offset));
 }
 
 consensus::Log::Answer SegmentedLog::Read(LogIndex low, LogIndex high, std::uint64_t max_bytes,

@@ -11,7 +11,8 @@ namespace etalon::log {
 namespace {
 
 Status Lost(const std::string& path, std::uint64_t offset, std::string_view what) {
-  return DataLoss(fmt::format("{} at offset {}: {}; this disk counts as lost", path, offset, what));
+  return DataLoss(fmt::format("{} at offset {}: {}. The replica must be rebuilt from its peers",
+                              path, offset, what));
 }
 
 // One segment file in memory.
@@ -99,7 +100,7 @@ Status Recovery::TakeRecord(const Loaded& segment, const RecordReader::Record& r
   if (end > UINT32_MAX) return lost("the segment is too long");
   const Result<Content> content = DecodeContent(record.payload);
   if (!content.ok()) return lost(content.status().message());
-  if (content->start.has_value() != first) return lost("a start in the wrong place");
+  if (content->start.has_value() != first) return lost("a start record is misplaced");
   const Position position{segment.number, static_cast<std::uint32_t>(record.offset)};
   if (const Status status = sink_(position, *content, record.payload); !status.ok()) {
     return lost(status.message());
@@ -138,16 +139,16 @@ Status Recovery::Take(const Loaded& segment, const Loaded* next) {
   // No later segment has records, so this one is as long as it was made, and its records may end in
   // a torn group.
   const std::uint64_t rest = reader.Rest();
-  if (end_ == End::kPassed && rest != 0) return lost("records behind the end of the log");
+  if (end_ == End::kPassed && rest != 0) return lost("records after the end of the log");
   if (first && end_ == End::kNotMet && found_.tail.segments.empty() && segment.number != 1) {
-    return lost("no readable record, and the segments before it are gone");
+    return lost("no readable record, and the earlier segments are missing");
   }
   if (rest != 0 && reader.DurableInRest() >= expected)
     return lost("a damaged record that was durable");
   if (segment.bytes.size() < segment.header.size) {
     // A later life gives the space back, but only once a record in the next segment is durable.
     if (next) return Lost(next->path, kSegmentHeaderBytes, "its first record is damaged");
-    return Lost(segment.path, segment.bytes.size(), "the file was cut short");
+    return Lost(segment.path, segment.bytes.size(), "the file is truncated");
   }
   found_.torn_bytes += rest;
   // A segment is written to only after the one before is durable as a whole.

@@ -45,7 +45,7 @@ struct Position {
 Result<Position> ParsePosition(std::string_view* in, std::uint32_t bucket_count) {
   ETALON_CHECK(bucket_count > 0, "a collection has buckets");
   Position position;
-  if (in->empty() || in->front() != kDataPrefix) return DataLoss("a store key is no data key");
+  if (in->empty() || in->front() != kDataPrefix) return DataLoss("a store key is not a data key");
   in->remove_prefix(1);
   if (!GetBe32(in, &position.low) || !GetBe32(in, &position.high)) {
     return DataLoss("a data key of the store is too short");

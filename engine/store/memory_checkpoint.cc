@@ -26,12 +26,12 @@ class Reader {
 
   // Exactly `size` bytes, good until the next call.
   Result<std::string_view> Take(std::size_t size) {
-    if (size > left_) return Bad("ends too early");
+    if (size > left_) return Bad("is truncated");
     if (size > buffer_.size() - used_) {
       const std::size_t want = std::max(size, kReadPiece);
       ETALON_ASSIGN_OR_RETURN(buffer_, disk_.Read(path_, offset_, want));
       used_ = 0;
-      if (buffer_.size() < size) return Bad("ends too early");
+      if (buffer_.size() < size) return Bad("is truncated");
     }
     const auto out = std::string_view(buffer_).substr(used_, size);
     used_ += size;
@@ -44,8 +44,7 @@ class Reader {
 
   Status Bad(std::string_view what) const {
     return DataLoss("the checkpoint " + path_ + " " + std::string(what) + " at byte " +
-                    std::to_string(offset_) +
-                    ": build this replica anew from the others of its shard");
+                    std::to_string(offset_) + ". The replica must be rebuilt from its peers");
   }
 
  private:
@@ -60,7 +59,7 @@ class Reader {
 Status ReadHeader(Reader* reader) {
   ETALON_ASSIGN_OR_RETURN(std::string_view header, reader->Take(kFileHeader));
   const std::uint32_t crc = Crc32c(header.substr(0, kFileHeader - 4));
-  if (header.substr(0, kMagic.size()) != kMagic) return reader->Bad("does not begin as one");
+  if (header.substr(0, kMagic.size()) != kMagic) return reader->Bad("has no valid file signature");
   header.remove_prefix(kMagic.size());
   std::uint32_t version = 0;
   std::uint32_t stored_crc = 0;
@@ -70,8 +69,8 @@ Status ReadHeader(Reader* reader) {
   if (version != kVersion) {
     return FailedPrecondition(Reason::kNewerFormat,
                               "the checkpoint has version " + std::to_string(version) +
-                                  ", this program reads " + std::to_string(kVersion) +
-                                  ": start the newer program again");
+                                  ", but this program supports " + std::to_string(kVersion) +
+                                  ". Run a newer version");
   }
   return OkStatus();
 }
@@ -165,7 +164,7 @@ Result<PersistentMap> ReadCheckpoint(Disk& disk, std::string_view path) {
     }
     std::uint64_t count = 0;
     if (kind != kEnd || !GetLe64(&payload, &count) || count != records || reader.left() != 0) {
-      return reader.Bad("has a wrong end");
+      return reader.Bad("has an invalid trailer");
     }
     return map;
   }

@@ -180,7 +180,7 @@ Result<std::unique_ptr<Store>> MemoryStoreFactory::Open(std::string_view dir, Op
     auto read = ReadCheckpoint(disk_, MemoryStore::FilePath(dir));
     if (!read.ok() && read.status().code() == Code::kNotFound) {
       return DataLoss("the store in " + std::string(dir) +
-                      " has lost its checkpoint: build this replica anew from the others");
+                      " has lost its checkpoint. The replica must be rebuilt from its peers");
     }
     ETALON_ASSIGN_OR_RETURN(map, std::move(read));
   }

@@ -60,7 +60,7 @@ class RocksIterator final : public Iterator {
 
 Status Database::Behind(const std::string& what) const {
   return ResourceExhausted(
-      "the disk of the store in " + dir + " does not keep up (" + what + "): try again later",
+      "the disk of the store in " + dir + " is overloaded (" + what + "): try again later",
       Reason::kOverloaded);
 }
 
@@ -75,12 +75,11 @@ Status Database::Translate(const rocksdb::Status& status) const {
   }
   if (status.IsCorruption() || status.IsNotFound() || status.IsPathNotFound() ||
       status.IsInvalidArgument()) {
-    return DataLoss("the store in " + dir + " is damaged (" + status.ToString() +
-                    "): this disk counts as lost, the replica is to be built anew from the others "
-                    "of its shard");
+    return DataLoss("the store in " + dir + " is corrupt (" + status.ToString() +
+                    "). The replica must be rebuilt from its peers");
   }
-  return Internal("the store in " + dir + " cannot work with its files (" + status.ToString() +
-                  "): look at the disk and start this replica again");
+  return Internal("the store in " + dir + " cannot access its files (" + status.ToString() +
+                  "). Check the disk and restart this replica");
 }
 
 Status Database::Convert(const rocksdb::Status& status) const {

@@ -272,7 +272,7 @@ class RocksDbStore final : public Store {
   Status Convert(const rocksdb::Status& status) const { return database_->Convert(status); }
 
   std::uint64_t WaitingBytes() const { return recent_bytes_ + frozen_bytes_; }
-  Status TooMuchWaits() const { return database_->Behind("too much waits to be written"); }
+  Status TooMuchWaits() const { return database_->Behind("too many writes are pending"); }
 
   std::uint64_t BytesOnDisk(std::string_view begin, std::string_view end) const {
     const rocksdb::Range range(ToSlice(begin), ToSlice(end));

@@ -82,7 +82,7 @@ class RocksDbStoreTest : public ::testing::Test {
     EXPECT_EQ(status.code(), Code::kDataLoss) << status.ToString();
     EXPECT_EQ(status.reason(), Reason::kCorrupt);
     EXPECT_THAT(status.message(), HasSubstr(dir()));
-    EXPECT_THAT(status.message(), HasSubstr("built anew"));
+    EXPECT_THAT(status.message(), HasSubstr("must be rebuilt"));
   }
 
   RocksDbHarness harness_{1};

@@ -30,8 +30,7 @@ std::string EncodePointer(std::string_view name) {
 Result<std::string> DecodePointer(std::string_view path, const std::string& text) {
   const std::string name = text.substr(0, text.find(' '));
   if (!IsName(name) || text != EncodePointer(name)) {
-    return DataLoss(std::string(path) +
-                    " is damaged: build this replica anew from the others of its shard");
+    return DataLoss(std::string(path) + " is corrupt. The replica must be rebuilt from its peers");
   }
   return name;
 }
@@ -99,9 +98,10 @@ Status StoreSet::Open(std::string_view wanted) {
 void StoreSet::CreateFresh(std::string name, FreshDone done) {
   Status refusal;
   if (!IsName(name)) {
-    refusal = InvalidArgument("'" + name + "' is no name of a generation: use g- and a number");
+    refusal =
+        InvalidArgument("'" + name + "' is not a valid generation name: expected g- and a number");
   } else if (busy_ || name == current_name_) {
-    refusal = FailedPrecondition(Reason::kNone, busy_ ? "another change of generation runs"
+    refusal = FailedPrecondition(Reason::kNone, busy_ ? "another generation change is in progress"
                                                       : name + " is the current generation");
   }
   DiskJob job;
@@ -124,8 +124,8 @@ void StoreSet::CreateFresh(std::string name, FreshDone done) {
 
 void StoreSet::OpenFresh(Status wiped, FreshDone done) {
   busy_ = false;
-  if (fresh_name_.empty()) return done(Aborted(Reason::kNone, "the generation was given up"));
-  if (!wiped.ok()) return done(wiped.Annotate("making the generation " + fresh_name_));
+  if (fresh_name_.empty()) return done(Aborted(Reason::kNone, "the generation was discarded"));
+  if (!wiped.ok()) return done(wiped.Annotate("creating the generation " + fresh_name_));
   auto opened = factory_.Open(PathOf(fresh_name_), OpenMode::kFresh);
   if (!opened.ok()) return done(opened.status());
   fresh_ = std::move(opened).value();
@@ -144,7 +144,7 @@ void StoreSet::Activate(std::string_view name, Done done) {
   const std::weak_ptr<void> alive = alive_;
   if (busy_ || fresh_ == nullptr || name != fresh_name_) {
     Status refusal = FailedPrecondition(Reason::kNone,
-                                        busy_ ? "another change of generation runs"
+                                        busy_ ? "another generation change is in progress"
                                               : std::string(name) + " is not the fresh generation");
     disk_.Submit({}, [alive, refusal, done = std::move(done)](const Status&) mutable {
       if (!alive.expired()) done(refusal);

@@ -64,7 +64,7 @@ Result<v1::Answer> AnswerQuestion(const bucket::StateMachine& state, Term term,
   const std::uint32_t level = std::max<std::uint32_t>(question.level(), state.level());
   if (bucket_count == 0) return FailedPrecondition(Reason::kUnformed, "this shard has no topology");
   if (level > 32 || !placement::CheckLevel(bucket_count, static_cast<std::uint8_t>(level)).ok()) {
-    return InvalidArgument("the question names a level that no collection can have");
+    return InvalidArgument("the request has an invalid level");
   }
   v1::Answer answer;
   *answer.mutable_id() = question.id();
@@ -80,7 +80,7 @@ Result<v1::Answer> AnswerQuestion(const bucket::StateMachine& state, Term term,
   const std::uint64_t here = state.modulus();
   const std::uint64_t end = std::uint64_t{bucket_count} << level;
   for (const std::uint32_t bucket : question.buckets()) {
-    if (bucket >= asked) return InvalidArgument("the question names a bucket out of range");
+    if (bucket >= asked) return InvalidArgument("the request has a bucket out of range");
     for (std::uint64_t n = bucket; n < end; n += asked) {
       v1::BucketAnswer& b = *answer.add_buckets();
       b.set_bucket(static_cast<std::uint32_t>(n));
@@ -131,16 +131,16 @@ std::vector<std::uint32_t> Numbers(const std::vector<bucket::BucketEpoch>& set) 
 Result<std::vector<bucket::BucketEpoch>> ParseSet(
     const google::protobuf::RepeatedPtrField<v1::BucketEpoch>& set, std::uint32_t level,
     std::uint32_t bucket_count) {
-  if (set.empty()) return InvalidArgument("a transfer of no buckets");
+  if (set.empty()) return InvalidArgument("a transfer must have at least one bucket");
   if (level > 32 || !placement::CheckLevel(bucket_count, static_cast<std::uint8_t>(level)).ok()) {
-    return InvalidArgument("a level that no collection can have", Reason::kModulusCap);
+    return InvalidArgument("the level is out of range", Reason::kModulusCap);
   }
   const std::uint64_t modulus = std::uint64_t{bucket_count} << level;
   std::vector<bucket::BucketEpoch> parsed;
   parsed.reserve(static_cast<std::size_t>(set.size()));
   for (const v1::BucketEpoch& b : set) {
     if (b.bucket() >= modulus || (!parsed.empty() && b.bucket() <= parsed.back().bucket)) {
-      return InvalidArgument("the buckets of a transfer must be in range, ascending, each once",
+      return InvalidArgument("the buckets of a transfer must be in range, ascending and unique",
                              Reason::kBucketOutOfRange);
     }
     parsed.push_back({b.bucket(), Epoch(b.epoch())});

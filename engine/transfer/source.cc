@@ -68,12 +68,12 @@ Status Source::CheckLocks(ShardUid target, std::string_view split_task) const {
   const auto locked = [](std::string why) {
     return FailedPrecondition(Reason::kReplicasetIsLocked, std::move(why));
   };
-  if (state_.locked()) return locked("this shard is locked: it sends nothing");
+  if (state_.locked()) return locked("this shard is locked and cannot send buckets");
   if (IsLocked(state_.settings(), target)) {
-    return locked(NameOf(state_.topology(), target) + " is locked: it takes nothing");
+    return locked(NameOf(state_.topology(), target) + " is locked and cannot receive buckets");
   }
   if (split_task.empty() && state_.busy_with_split()) {
-    return locked("this shard is being split: it sends nothing else");
+    return locked("this shard is being split and cannot start other transfers");
   }
   return OkStatus();
 }
@@ -87,7 +87,7 @@ Duration Source::MaxFreeze() const {
 
 void Source::Handle(const RoleChanged& role) {
   if (role.leader == leader_ && role.term == term_) return;
-  const Status gone = Unavailable(Reason::kNonMaster, "this replica no longer leads its shard");
+  const Status gone = Unavailable(Reason::kNonMaster, "this replica is no longer the leader");
   for (auto it = jobs_.begin(); it != jobs_.end();) it = FinishJob(it, gone);
   for (auto& [id, t] : transfers_) {
     if (t.draining) StopDraining(t);
@@ -292,34 +292,34 @@ void Source::Handle(const StartTransfer& order) { AddJob(order, {}); }
 
 Status Source::CheckOrder(const StartTransfer& order, std::string_view split_task,
                           const Job* self) const {
-  if (!ready()) return Unavailable(Reason::kNonMaster, "this replica does not lead its shard yet");
+  if (!ready()) return Unavailable(Reason::kNonMaster, "this replica is not the leader yet");
   if (state_.retired()) return FailedPrecondition(Reason::kShardRetired, "this shard is retired");
   const v1::Topology& topology = state_.topology();
   if (!topology.complete()) {
     return FailedPrecondition(Reason::kCollectionIncomplete,
-                              "not every shard is formed; nothing moves before that");
+                              "waiting for every shard to be initialized before moving buckets");
   }
   if (order.target == state_.shard()) {
-    return FailedPrecondition(Reason::kMoveToSelf, "the buckets are here already");
+    return FailedPrecondition(Reason::kMoveToSelf, "the buckets are already on this shard");
   }
   if (!IsKnown(topology, order.target) || IsRemoved(topology, order.target)) {
     return FailedPrecondition(Reason::kNoSuchReplicaset,
                               "shard " + ToHex(order.target.value()) + " is not in topology " +
                                   std::to_string(topology.version()) +
-                                  "; name a shard of it, or apply the newer topology");
+                                  ". Choose a shard in that topology, or apply the newer topology");
   }
   ETALON_RETURN_IF_ERROR(CheckLocks(order.target, split_task));
   if (order.settings_version && order.settings_version.value() < state_.settings().version()) {
-    return Aborted(Reason::kStaleTopology, "the order is of older settings",
+    return Aborted(Reason::kStaleTopology, "the move order is for an older settings version",
                    {.number = state_.settings().version()});
   }
   if (gate_.Wanted(state_.level(), now_)) {
     return Unavailable(Reason::kTransferPending, "the modulus is about to be doubled");
   }
   if (order.level != state_.level()) {
-    return Aborted(Reason::kBucketOutOfRange, "the order is of another level");
+    return Aborted(Reason::kBucketOutOfRange, "the move order is for a different level");
   }
-  if (order.buckets.empty()) return InvalidArgument("an order of no buckets");
+  if (order.buckets.empty()) return InvalidArgument("a move order must have at least one bucket");
   const std::uint32_t limit = state_.settings().max_sending();
   if (self == nullptr && split_task.empty() &&
       slots_in_use() >= (limit == 0 ? kDefaultMaxSending : limit)) {
@@ -336,7 +336,7 @@ Status Source::CheckOrder(const StartTransfer& order, std::string_view split_tas
       return FailedPrecondition(Reason::kBucketIsPinned, name + " is pinned; unpin it first");
     }
     if (row->transfer) {
-      return Unavailable(Reason::kTransferIsInProgress, name + " is being moved already");
+      return Unavailable(Reason::kTransferIsInProgress, name + " is already being moved");
     }
     if (row->status != bucket::RowStatus::kActive) {
       return FailedPrecondition(Reason::kBucketInvalidUpdate, name + " is not ACTIVE");
@@ -344,7 +344,7 @@ Status Source::CheckOrder(const StartTransfer& order, std::string_view split_tas
     for (const auto& [number, job] : jobs_) {
       if (&job != self &&
           std::binary_search(job.order.buckets.begin(), job.order.buckets.end(), bucket)) {
-        return Unavailable(Reason::kTransferIsInProgress, name + " is being moved already");
+        return Unavailable(Reason::kTransferIsInProgress, name + " is already being moved");
       }
     }
   }
@@ -402,7 +402,7 @@ void Source::DriveJobs() {
     if (now_ >= job.give_up_at) {
       it = FinishJob(it, Unavailable(Reason::kUnreachableReplicaset,
                                      "shard " + NameOf(state_.topology(), job.order.target) +
-                                         " does not answer"));
+                                         " is unresponsive"));
       continue;
     }
     if (now_ >= job.send_at) {

@@ -53,8 +53,8 @@ void Source::DriveTransfers() {
   if (const std::uint64_t doubled = state_.counts().quarantined(); doubled > 0) {
     alerts_.Raise(kAlertDoubled, "quarantined",
                   std::to_string(doubled) +
-                      " buckets met proof of a newer owner elsewhere. Compare both copies, then "
-                      "release each to ACTIVE or GARBAGE",
+                      " buckets are quarantined because another shard has a newer epoch. Compare "
+                      "both copies, then release each to ACTIVE or GARBAGE",
                   &out_);
   } else {
     alerts_.Clear(kAlertDoubled, "quarantined", &out_);
@@ -118,7 +118,7 @@ void Source::DriveOpen(const bucket::Outgoing& x, Transfer& t) {
                     now_ - t.progress_at >= options_.progress_timeout};
   if (IsRemoved(state_.topology(), x.target)) facts.says = TargetSays::kRemoved;
   if (facts.expired && t.refusal.ok()) {
-    t.refusal = Unavailable(Reason::kUnreachableReplicaset, "the target makes no progress");
+    t.refusal = Unavailable(Reason::kUnreachableReplicaset, "the target is not making progress");
   }
   const Status locks = CheckLocks(x.target, x.split_task);
   if (!locks.ok()) t.refusal = locks;
@@ -236,9 +236,10 @@ void Source::DriveSending(const bucket::Outgoing& x, Transfer& t) {
   if (verdict == SourceVerdict::kWait) return WakeBy(t.since + options_.freeze_timeout);
   ETALON_CHECK(verdict == SourceVerdict::kAbort, "SENDING goes to SENT or back");
   if (t.refusal.ok()) {
-    t.refusal = t.stream ? Unavailable(Reason::kUnreachableReplicaset,
-                                       "the target did not confirm the last round in time")
-                         : Aborted(Reason::kNonMaster, "the leader that opened it is gone");
+    t.refusal = t.stream
+                    ? Unavailable(Reason::kUnreachableReplicaset,
+                                  "the target did not confirm the last round in time")
+                    : Aborted(Reason::kNonMaster, "the leader changed after the transfer started");
   }
   ProposeStep(x.id, t, v1::TransferStep::ABORT, t.refusal.message());
 }
@@ -264,7 +265,7 @@ void Source::DriveSent(const bucket::Outgoing& x, Transfer& t) {
   if (verdict == SourceVerdict::kHold) {
     alerts_.Raise(kAlertLost, key,
                   "buckets were sent to " + NameOf(state_.topology(), x.target) +
-                      ", which knows nothing of them; the data is kept here",
+                      ", which has no record of them; this shard keeps the data",
                   &out_);
   } else if (verdict == SourceVerdict::kActivate) {
     alerts_.Clear(kAlertLost, key, &out_);
@@ -278,7 +279,7 @@ void Source::DriveSent(const bucket::Outgoing& x, Transfer& t) {
   const SteadyTime stuck = t.since + options_.stuck_after;
   if (now_ >= stuck) {
     alerts_.Raise(kAlertStuck, key,
-                  "waits for " + NameOf(state_.topology(), x.target) +
+                  "waiting for " + NameOf(state_.topology(), x.target) +
                       " to confirm that it owns the buckets sent to it",
                   &out_);
   } else {
@@ -375,9 +376,9 @@ std::vector<v1::TransferInfo> Source::Describe() const {
     switch (RowOf(t.row)) {
       case SourceRow::kOpen:
         info.set_phase(!t.had ? "starting" : t.draining ? "draining" : "copying");
-        info.set_waiting_for(!t.had       ? peer + " to take it"
-                             : t.draining ? "stored functions to end"
-                                          : peer + " to apply what is sent");
+        info.set_waiting_for(!t.had       ? peer + " to accept the transfer"
+                             : t.draining ? "stored functions to finish"
+                                          : peer + " to apply the data sent");
         break;
       case SourceRow::kSending:
         info.set_phase("sending");
@@ -385,7 +386,7 @@ std::vector<v1::TransferInfo> Source::Describe() const {
         break;
       case SourceRow::kSent:
         info.set_phase("sent");
-        info.set_waiting_for(peer + " to confirm that it serves");
+        info.set_waiting_for(peer + " to confirm that it serves the buckets");
         break;
       case SourceRow::kGarbage:
         info.set_phase("removing");

@@ -28,7 +28,7 @@ void Source::DriveSplits() {
 void Source::DriveSplit(const bucket::SplitTask& task, SplitDriver& driver) {
   if (now_ - driver.since >= options_.stuck_after) {
     alerts_.Raise(kAlertSplitWaits, AlertKey(task.task),
-                  "split task " + task.task + " does not begin: " + driver.waits_for, &out_);
+                  "split task " + task.task + " cannot start: " + driver.waits_for, &out_);
   } else {
     WakeBy(driver.since + options_.stuck_after);
   }
@@ -56,7 +56,7 @@ void Source::DriveSplit(const bucket::SplitTask& task, SplitDriver& driver) {
   }
   // Others end soon: an open split counts as a lock. Only then it is known what there is to halve.
   if (!state_.outgoing().empty() || !state_.incoming().empty()) {
-    return try_later("other transfers of this shard have to end first");
+    return try_later("other transfers of this shard must finish first");
   }
   std::vector<std::uint32_t> owned;
   std::vector<std::uint32_t> pinned;
@@ -76,7 +76,7 @@ void Source::DriveSplit(const bucket::SplitTask& task, SplitDriver& driver) {
     driver.try_at = now_;
     return;
   }
-  driver.waits_for = "the target to take the buckets";
+  driver.waits_for = "the target to accept the buckets";
   driver.try_at = now_ + driver.backoff.Next(random_);
   WakeBy(driver.try_at);
   StartTransfer order;

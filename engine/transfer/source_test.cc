@@ -537,7 +537,7 @@ TEST(SourceSent, PhasesAreShownWithWhatTheyWaitFor) {
   const auto shown = cluster.shard(0).source().Describe();
   ASSERT_EQ(shown.size(), 1u);
   EXPECT_EQ(shown[0].phase(), "sent");
-  EXPECT_EQ(shown[0].waiting_for(), "shard-1 to confirm that it serves");
+  EXPECT_EQ(shown[0].waiting_for(), "shard-1 to confirm that it serves the buckets");
   EXPECT_EQ(shown[0].buckets(0), 1u);
 }
 

@@ -47,7 +47,7 @@ std::uint64_t Stream::DirtyBytes() const {
 
 Status Stream::BeginRound() {
   if (overflow_) {
-    return ResourceExhausted("more keys were written during the copy than can be remembered");
+    return ResourceExhausted("too many keys were written during the copy to track");
   }
   if (rounds_ > 0) {  // the snapshot is no measure for the first round
     flat_ = round_bytes_ * 5 > previous_round_bytes_ * 4 ? flat_ + 1 : 0;

@@ -101,21 +101,22 @@ Status Target::CheckRoom(ShardUid from, std::uint32_t level,
                          const std::vector<bucket::BucketEpoch>& set, std::uint64_t bytes,
                          std::uint64_t limit, const ReservationId& own) {
   if (state_.retired()) {
-    return FailedPrecondition(Reason::kShardRetired, "this shard is retired and takes no buckets");
+    return FailedPrecondition(Reason::kShardRetired,
+                              "this shard is retired and cannot receive buckets");
   }
   if (!state_.topology().complete()) {
     return FailedPrecondition(Reason::kCollectionIncomplete,
-                              "not every shard is formed; nothing moves before that");
+                              "waiting for every shard to be initialized before moving buckets");
   }
   if (IsRemoved(state_.topology(), from)) {
     return FailedPrecondition(Reason::kNoSuchReplicaset,
                               "shard " + ToHex(from.value()) + " is removed");
   }
   if (state_.locked() || state_.busy_with_split()) {
-    return FailedPrecondition(Reason::kReplicasetIsLocked,
-                              state_.locked()
-                                  ? "this shard is locked: it takes nothing"
-                                  : "this shard is part of a split: it takes nothing else");
+    return FailedPrecondition(
+        Reason::kReplicasetIsLocked,
+        state_.locked() ? "this shard is locked and cannot receive buckets"
+                        : "this shard is part of a split and cannot accept other transfers");
   }
   if (level > state_.level()) {
     // Nothing else begins here until it is done, or the wish is not repeated.
@@ -133,12 +134,12 @@ Status Target::CheckRoom(ShardUid from, std::uint32_t level,
       if (state_.FindRow(bucket)) {
         return Unavailable(Reason::kTransferIsInProgress,
                            "bucket " + ToString(BucketId{state_.level(), bucket}) +
-                               " is here already, or not all gone yet");
+                               " is already on this shard, or is still being garbage collected");
       }
       if (const Epoch last = state_.FindMarks(bucket).own; last > b.epoch) {
         return FailedPrecondition(Reason::kStaleEpoch,
                                   "bucket " + ToString(BucketId{state_.level(), bucket}) +
-                                      " was here at epoch " + std::to_string(last.value()),
+                                      " was on this shard at epoch " + std::to_string(last.value()),
                                   {.epoch = last});
       }
     }
@@ -166,12 +167,14 @@ Status Target::CheckRoom(ShardUid from, std::uint32_t level,
     return ResourceExhausted("all receive slots are in use", Reason::kTooManyReceiving);
   }
   if (limit != 0 && held + set.size() * halves > limit * halves) {
-    return ResourceExhausted("this shard has, or is about to have, as many buckets as it should",
-                             Reason::kTooManyReceiving);
+    return ResourceExhausted(
+        "this shard has reached its target bucket count, including transfers in progress",
+        Reason::kTooManyReceiving);
   }
   if (const std::uint64_t room = headroom_(); room < promised || room - promised < bytes) {
-    return ResourceExhausted("the disk has no head-room for " + std::to_string(bytes) + " bytes",
-                             Reason::kNoSpaceForTransfer);
+    return ResourceExhausted(
+        "the disk has too little free space for " + std::to_string(bytes) + " bytes",
+        Reason::kNoSpaceForTransfer);
   }
   return OkStatus();
 }
@@ -295,10 +298,10 @@ void Target::OnAnswer(ShardUid from, const v1::Answer& answer) {
       why = "the source has sent the buckets to another shard";
       break;
     case SourceSays::kTookLeave:
-      why = "the source was told that this shard owns the buckets, and it does not";
+      why = "the source received confirmation that this shard owns the buckets, but it does not";
       break;
     case SourceSays::kNeverOpened:
-      why = "the source has lost the end of its log, which opened this transfer";
+      why = "the source has lost the log entries that started this transfer";
       break;
     case SourceSays::kNothing:
     case SourceSays::kCarries:
@@ -377,7 +380,7 @@ void Target::SendProgress(const TransferId& id, v1::Progress::State state,
 void Target::SendProgressOf(const bucket::Incoming& x) {
   if (x.mismatch) {
     return SendProgress(x.id, v1::Progress::REFUSED, x.next_number,
-                        DataLoss("what arrived is not what the source sent"));
+                        DataLoss("the received data does not match what the source sent"));
   }
   SendProgress(x.id, x.prepared ? v1::Progress::PREPARED : v1::Progress::RECEIVING, x.next_number);
 }

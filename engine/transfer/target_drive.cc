@@ -94,9 +94,9 @@ void Target::DriveReceiving(const bucket::Incoming& x, Arrival& a) {
   const SteadyTime stuck = a.since + options_.stuck_after;
   if (now_ >= stuck) {
     alerts_.Raise(kAlertStuck, ToString(x.id),
-                  "waits for " + NameOf(state_.topology(), x.id.source) +
-                      (x.prepared ? " to give the buckets up, or to say that it has not"
-                                  : " to send the rest, or to say that it has given up"),
+                  "waiting for " + NameOf(state_.topology(), x.id.source) +
+                      (x.prepared ? " to commit or abort the transfer"
+                                  : " to send the remaining data or abort the transfer"),
                   &out_);
   } else {
     WakeBy(stuck);
@@ -148,8 +148,8 @@ void Target::Carry(TargetVerdict verdict, const bucket::Incoming& x, Arrival& a,
     case TargetVerdict::kGarbageIfUnprepared:
       return ProposeStep(x.id, a, v1::TransferStep::TARGET_GARBAGE, true);
     case TargetVerdict::kHold:
-      alerts_.Raise(kAlertHold, key, std::string(why) + "; what was received is kept and not used",
-                    &out_);
+      alerts_.Raise(kAlertHold, key,
+                    std::string(why) + "; the received data is kept but not served", &out_);
       return;
   }
 }
@@ -191,7 +191,8 @@ std::vector<v1::TransferInfo> Target::Describe() const {
       info.set_phase("removing");
     } else {
       info.set_phase(x.prepared ? "prepared" : "receiving");
-      info.set_waiting_for(x.prepared ? peer + " to give the buckets up" : peer + " to send more");
+      info.set_waiting_for(x.prepared ? peer + " to commit the transfer"
+                                      : peer + " to send more data");
     }
   }
   return all;

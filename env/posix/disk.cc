@@ -113,7 +113,8 @@ Status SyncAbove(const Fd& directory, const std::string& path) {
     struct stat st {};
     if (::fstat(above.get(), &st) != 0) return ErrnoStatus(errno, "above " + path);
     if (st.st_dev != below.st_dev || st.st_ino == below.st_ino) break;
-    if (::fsync(above.get()) != 0) return ErrnoStatus(errno, "syncing what is above " + path);
+    if (::fsync(above.get()) != 0)
+      return ErrnoStatus(errno, "syncing the parent directory of " + path);
     below = st;
     above = Fd(::openat(above.get(), "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   }
@@ -124,7 +125,7 @@ Status SyncAbove(const Fd& directory, const std::string& path) {
 
 Result<std::unique_ptr<PosixDisk>> PosixDisk::Open(const std::string& root, Executor& core) {
   if (::mkdir(root.c_str(), 0777) != 0 && errno != EEXIST)
-    return ErrnoStatus(errno, "making " + root);
+    return ErrnoStatus(errno, "creating " + root);
   Fd fd(::open(root.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (!fd) return ErrnoStatus(errno, "opening the data directory " + root);
   ETALON_RETURN_IF_ERROR(SyncAbove(fd, root));
@@ -175,7 +176,7 @@ Status PosixDisk::RunJob(const DiskJob& ops) {
     ETALON_RETURN_IF_ERROR(RunOp(op));
   }
   if (poisoned_)
-    return DataLoss("a sync failed earlier: what is on the disk is unknown", Reason::kNone);
+    return DataLoss("an earlier sync failed, so the state of the disk is unknown", Reason::kNone);
   return OkStatus();
 }
 
@@ -208,7 +209,7 @@ Status PosixDisk::RunOp(const DiskOp& op) {
     case DiskOp::Kind::kMakeDir:
       return MakeDir(op.path);
     case DiskOp::Kind::kRemoveTree:
-      if (op.path.empty()) return InvalidArgument("the root itself is not removed");
+      if (op.path.empty()) return InvalidArgument("the root directory cannot be removed");
       Forget(op.path);
       return RemoveTreeAt(root_.get(), op.path);
     case DiskOp::Kind::kSyncDir:
@@ -276,7 +277,7 @@ Status PosixDisk::MakeDir(const std::string& path) {
   struct stat st {};
   if (error == EEXIST && ::fstatat(root_.get(), path.c_str(), &st, 0) == 0 && S_ISDIR(st.st_mode))
     return OkStatus();
-  return ErrnoStatus(error, "making the directory " + path);
+  return ErrnoStatus(error, "creating the directory " + path);
 }
 
 Status PosixDisk::SyncDir(const std::string& path) {
@@ -355,7 +356,7 @@ Result<std::uint64_t> PosixDisk::Size(std::string_view path) {
 
 Result<std::uint64_t> PosixDisk::FreeBytes() {
   struct statvfs st {};
-  if (::fstatvfs(root_.get(), &st) != 0) return ErrnoStatus(errno, "asking for free space");
+  if (::fstatvfs(root_.get(), &st) != 0) return ErrnoStatus(errno, "querying free space");
   return static_cast<std::uint64_t>(st.f_bavail) * st.f_frsize;
 }
 

@@ -29,11 +29,10 @@ Result<DirLock> DirLock::Acquire(const std::string& dir) {
     if (errno != EWOULDBLOCK) return ErrnoStatus(errno, "locking " + path);
     char pid[16] = {};
     const ssize_t n = ::pread(fd.get(), pid, sizeof(pid) - 1, 0);
-    return FailedPrecondition(
-        Reason::kNone,
-        fmt::format("the directory {} is in use by process {}: stop that one, or give this one "
-                    "a directory of its own",
-                    dir, n > 0 ? pid : "(unknown)"));
+    return FailedPrecondition(Reason::kNone,
+                              fmt::format("the directory {} is in use by process {}. Stop that "
+                                          "process, or use a different directory",
+                                          dir, n > 0 ? pid : "(unknown)"));
   }
   const std::string pid = std::to_string(::getpid());
   if (::ftruncate(fd.get(), 0) != 0 || ::pwrite(fd.get(), pid.data(), pid.size(), 0) < 0) {

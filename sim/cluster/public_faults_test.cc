@@ -341,7 +341,7 @@ TEST_F(PublicFaults, ADiskThatWasGivenUpDoesNotJoinAgain) {
   ASSERT_TRUE(world.RunUntil([&] { return ended.has_value(); }, seconds(10)));
   EXPECT_EQ(ended->first, given_up);
   EXPECT_EQ(ended->second.reason(), Reason::kCorrupt);
-  EXPECT_NE(ended->second.message().find("counts as lost"), std::string::npos);
+  EXPECT_NE(ended->second.message().find("must be rebuilt"), std::string::npos);
   EXPECT_TRUE(Put(Cluster::RouterName(0), 0, "k", "later").ok());
   ASSERT_TRUE(change(v1::ChangeMembersRequest::REMOVE));
   cluster->ReplaceDisk(given_up);

@@ -60,7 +60,7 @@ void Admin::Handle(const v1::AdminRequest& request, Done done) {
       if (change.member() == 0 ||
           (change.kind() == v1::ChangeMembersRequest::ADD_LEARNER && change.name().empty())) {
         return done(AdminFailure(InvalidArgument(
-            "a change of members needs the member's disk, and its name when it is added")));
+            "a membership change requires the member's disk ID, and its name when adding it")));
       }
       const auto kind =
           change.kind() == v1::ChangeMembersRequest::ADD_LEARNER ? Shard::MemberChange::kAddLearner
@@ -131,13 +131,14 @@ void Admin::Handle(const v1::AdminRequest& request, Done done) {
       break;
   }
   done(AdminFailure(Status(Code::kUnimplemented, Reason::kUnknownFunction,
-                           "this program does not know that request")));
+                           "this version does not support the request")));
 }
 
 // Everything else on this thread waits for a part.
 void Admin::GoOn(const std::shared_ptr<Summing>& summing) {
   if (summing->deadline.Passed(env_.clock.Now()))
-    return summing->done(AdminFailure(DeadlineExceeded("there was no time to read everything")));
+    return summing->done(
+        AdminFailure(DeadlineExceeded("the deadline passed before all data was read")));
   const Result<bool> complete = summing->run.Read(kPartOfSum);
   if (!complete.ok()) return summing->done(AdminFailure(complete.status()));
   if (*complete) {
@@ -147,7 +148,7 @@ void Admin::GoOn(const std::shared_ptr<Summing>& summing) {
   }
   env_.core.Post([this, summing, alive = std::weak_ptr<bool>(alive_)] {
     if (!alive.expired()) return GoOn(summing);
-    summing->done(AdminFailure(Unavailable(Reason::kNone, "this replica has begun anew")));
+    summing->done(AdminFailure(Unavailable(Reason::kNone, "this replica was reinitialized")));
   });
 }
 
@@ -170,8 +171,8 @@ void Admin::Release(const v1::ReleaseQuarantineRequest& request, Done done) {
       return done(AdminFailure(FailedPrecondition(
           Reason::kTransferPending,
           "transfer " + ToString(row->transfer) +
-              " is under way and ends by itself; only what LOST_BUCKETS or HELD_TRANSFER names is "
-              "decided by a person",
+              " is in progress and will finish automatically. Only buckets named in a LOST_BUCKETS "
+              "or HELD_TRANSFER alert can be released manually",
           {.text = ToString(row->transfer)})));
     }
     using Step = v1::TransferStep;

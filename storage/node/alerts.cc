@@ -36,13 +36,14 @@ void FollowerAlerts(const AlertFacts& f, std::vector<StorageAlert>* out) {
                               : f.since_leader > kLagHard ? Severity::kOrange
                                                           : Severity::kYellow;
     out->push_back({"UNREACHABLE_MASTER",
-                    "nothing heard from the leader for " + Seconds(f.since_leader), severity});
+                    "no contact with the leader for " + Seconds(f.since_leader), severity});
     return;
   }
   if (f.lag >= kLagFail) {
-    out->push_back({"OUT_OF_SYNC", "behind the leader for " + Seconds(f.lag), Severity::kRed});
+    out->push_back(
+        {"OUT_OF_SYNC", "lagging behind the leader for " + Seconds(f.lag), Severity::kRed});
   } else if (f.lag >= kLagSoft) {
-    out->push_back({"HIGH_REPLICATION_LAG", "behind the leader for " + Seconds(f.lag),
+    out->push_back({"HIGH_REPLICATION_LAG", "lagging behind the leader for " + Seconds(f.lag),
                     f.lag >= kLagHard ? Severity::kOrange : Severity::kYellow});
   }
 }
@@ -57,12 +58,12 @@ void LeaderAlerts(const AlertFacts& f, std::vector<StorageAlert>* out) {
     if (m.alive) ++alive;
   }
   if (!dead.empty()) {
-    out->push_back({"UNREACHABLE_REPLICA", "no answer from " + Join(dead), Severity::kYellow});
+    out->push_back({"UNREACHABLE_REPLICA", "no response from " + Join(dead), Severity::kYellow});
   }
   if (voters >= 1 && alive == 0) {
-    out->push_back({"UNREACHABLE_REPLICASET", "no other replica answers", Severity::kRed});
+    out->push_back({"UNREACHABLE_REPLICASET", "no other replica is responding", Severity::kRed});
   } else if (voters >= 2 && alive == 1) {
-    out->push_back({"LOW_REDUNDANCY", "only one other replica answers", Severity::kOrange});
+    out->push_back({"LOW_REDUNDANCY", "only one other replica is responding", Severity::kOrange});
   }
 }
 
@@ -90,7 +91,7 @@ bool AddMachineAlert(std::string_view code, const std::string& text, AlertFacts*
 std::vector<StorageAlert> StorageAlerts(const AlertFacts& f) {
   std::vector<StorageAlert> out;
   if (!f.formed) {
-    out.push_back({"UNFORMED", "this disk belongs to no shard yet", Severity::kYellow});
+    out.push_back({"UNFORMED", "this replica is uninitialized", Severity::kYellow});
     return out;
   }
   if (f.leader) {
@@ -99,7 +100,8 @@ std::vector<StorageAlert> StorageAlerts(const AlertFacts& f) {
     FollowerAlerts(f, &out);
   }
   if (f.sending && f.receiving) {
-    out.push_back({"INVALID_REBALANCING", "this shard sends and receives buckets at once",
+    out.push_back({"INVALID_REBALANCING",
+                   "this shard is sending and receiving buckets at the same time",
                    Severity::kYellow});
   }
   if (f.quarantined > 0) {
@@ -115,21 +117,23 @@ std::vector<StorageAlert> StorageAlerts(const AlertFacts& f) {
   if (!f.store_failure.empty()) out.push_back({"STORE_FAILURE", f.store_failure, Severity::kRed});
   if (f.store_behind) {
     out.push_back({"STORE_OVERLOADED",
-                   "the disk does not keep up: writes are refused until it has caught up",
+                   "the disk is overloaded: writes are rejected until it catches up",
                    Severity::kOrange});
   }
   if (f.all_weights_zero) {
-    out.push_back(
-        {"ALL_WEIGHTS_ZERO", "no shard may hold buckets: give one a weight", Severity::kOrange});
+    out.push_back({"ALL_WEIGHTS_ZERO", "no shard can hold buckets. Give one a positive weight",
+                   Severity::kOrange});
   }
   if (f.all_locked)
-    out.push_back({"ALL_SHARDS_LOCKED", "every shard is locked: nothing moves", Severity::kYellow});
+    out.push_back(
+        {"ALL_SHARDS_LOCKED", "every shard is locked, so no buckets can move", Severity::kYellow});
   if (!f.silent_shards.empty()) {
     out.push_back({"REBALANCER_SHARD_UNREACHABLE", Join(f.silent_shards), Severity::kYellow});
   }
   if (!f.config_conflict.empty()) out.push_back({"INVALID_CFG", f.config_conflict, Severity::kRed});
   if (f.collection_incomplete) {
-    out.push_back({"COLLECTION_INCOMPLETE", "not every shard is formed yet: nothing moves",
+    out.push_back({"COLLECTION_INCOMPLETE",
+                   "not every shard is initialized yet, so no buckets can move",
                    Severity::kYellow});
   }
   std::sort(out.begin(), out.end(),

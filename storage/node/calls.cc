@@ -13,7 +13,7 @@ namespace {
 
 Status HeldTooLong() {
   return Status(Code::kDeadlineExceeded, Reason::kTransferIsInProgress,
-                "the deadline passed while the bucket was on its way to another shard");
+                "the deadline passed while the bucket was being transferred to another shard");
 }
 
 Status ReadTooLate() { return DeadlineExceeded("the deadline passed before the read ran"); }
@@ -83,8 +83,8 @@ void Calls::Admit(CallTicket ticket, std::string bytes, v1::Call* parsed) {
 
 void Calls::HandleWrite(CallTicket ticket, const v1::Call& call) {
   if (call.mode() != v1::MODE_RW) {
-    return Finish(ticket,
-                  InvalidArgument("'" + call.function() + "' writes: call it with mode rw"));
+    return Finish(ticket, InvalidArgument("'" + call.function() +
+                                          "' is a write function: call it with mode rw"));
   }
   if (!host_.IsLeader()) return Finish(ticket, host_.NotLeader());
   if (Status s = CheckLevel(call); !s.ok()) return Finish(ticket, s);
@@ -199,7 +199,7 @@ void Calls::Forget(const NodeName& peer) {
   const std::deque<CallTicket> tickets = std::move(it->second);
   put_off_.erase(it);
   for (const CallTicket& ticket : tickets)
-    Finish(ticket, Status(Code::kCancelled, Reason::kNone, "whoever asked is gone"));
+    Finish(ticket, Status(Code::kCancelled, Reason::kNone, "the caller has disconnected"));
 }
 
 void Calls::HandleRead(CallTicket ticket, const v1::Call& call) {
@@ -235,8 +235,8 @@ void Calls::Read(CallTicket ticket, const v1::Call& call) {
   if (Status s = CheckLevel(call); !s.ok()) return Finish(ticket, s);
   if (Status s = host_.State().CheckRead(ticket.value, Epoch(call.epoch())); !s.ok()) {
     if (next_page && !scan.cursor().empty() && !scan.has_position()) {
-      s = Status(Code::kAborted, Reason::kScanRestarted,
-                 "the bucket moved: the scan of it starts again", s.hint());
+      s = Status(Code::kAborted, Reason::kScanRestarted, "the bucket moved. Restart its scan",
+                 s.hint());
     }
     return Finish(ticket, s);
   }
@@ -342,8 +342,8 @@ Status Calls::WithTopology(const CallTicket& ticket, const Status& status) const
   if (ticket.topology.value() <= here) return status;
   return Unavailable(Reason::kStaleTopology,
                      status.message() + " in topology " + std::to_string(here) +
-                         ", which is what this replica has; the caller has " +
-                         std::to_string(ticket.topology.value()) + ": ask again",
+                         " on this replica, but the caller has topology " +
+                         std::to_string(ticket.topology.value()) + ". Retry the call",
                      {.number = here});
 }
 

@@ -161,7 +161,7 @@ v1::FeedMessage FeedPublisher::Subscribe(const NodeName& from, const v1::FeedSub
     refusal.set_subscription(request.subscription());
     refusal.set_shard(view.shard.value());
     *refusal.mutable_status() =
-        ToProto(ResourceExhausted("too many routers listen to this shard's feed"));
+        ToProto(ResourceExhausted("too many routers are subscribed to this shard's feed"));
     return refusal;
   }
   Subscriber& subscriber = subscribers_[from];

@@ -17,12 +17,11 @@ constexpr std::uint32_t kFormat = 1;
 Result<Identity> ReadIdentity(Disk& disk) {
   ETALON_ASSIGN_OR_RETURN(const std::string bytes, ReadWhole(disk, kIdentityFile, 4096));
   const auto damaged = [&](std::string_view what) {
-    return DataLoss(std::string(kIdentityFile) + " is damaged (" + std::string(what) +
-                    "): this disk counts as lost; replace it by a blank one and let the shard "
-                    "rebuild the replica");
+    return DataLoss(std::string(kIdentityFile) + " is corrupt (" + std::string(what) +
+                    "). The replica must be rebuilt from its peers");
   };
   if (bytes.size() < kMagic.size() + 4 + 24 + 4 || bytes.substr(0, 4) != kMagic)
-    return damaged("no identity");
+    return damaged("not an identity file");
   std::string_view in(bytes);
   std::string_view tail = in.substr(in.size() - 4);
   std::uint32_t crc = 0;
@@ -35,8 +34,8 @@ Result<Identity> ReadIdentity(Disk& disk) {
   if (format > kFormat) {
     return FailedPrecondition(Reason::kNewerFormat,
                               "the data directory has format " + std::to_string(format) +
-                                  ", this program knows up to " + std::to_string(kFormat) +
-                                  ": run a newer version");
+                                  ", but this program supports formats up to " +
+                                  std::to_string(kFormat) + ": run a newer version");
   }
   std::uint64_t collection = 0, shard = 0, member = 0;
   (void)GetLe64(&in, &collection);
@@ -69,7 +68,7 @@ Status CheckIdentity(const Identity& found, const Identity& wanted) {
   return FailedPrecondition(Reason::kForeignDisk,
                             "this data directory belongs to " + describe(found) +
                                 ", but the process was started as " + describe(wanted) +
-                                ": nothing was touched; give it the right directory");
+                                ". Nothing was modified. Start it with the correct directory");
 }
 
 }  // namespace etalon::storage

@@ -54,7 +54,7 @@ Status Check(const v1::MapRun& request, std::uint8_t level, std::uint32_t bucket
   if (!IsRead(request.function()) && !IsWrite(request.function()))
     return UnknownFunction(request.function());
   if (IsWrite(request.function()) && !request.write()) {
-    return InvalidArgument(request.function() + " changes records: the run must say `write`");
+    return InvalidArgument(request.function() + " modifies records: set `write` in the request");
   }
   ETALON_RETURN_IF_ERROR(placement::CheckLevel(bucket_count, level));
   for (const auto& b : request.buckets()) {

@@ -45,9 +45,9 @@ Status Node::Start() {
     for (const std::string& name : *names) {
       if (name == std::string(kLogDir) + "/" || name == std::string(kStoreDir) + "/" ||
           name == kFormFile) {
-        return DataLoss(
-            "the data directory holds '" + name +
-            "' but no identity: it is no disk of ours or lost a part; nothing was touched");
+        return DataLoss("the data directory holds '" + name +
+                        "' but no identity file: it is not an Etalon data directory, or it is "
+                        "incomplete. Nothing was modified");
       }
     }
   }
@@ -58,7 +58,7 @@ Status Node::Start() {
                    [this, alive = std::weak_ptr<bool>(alive_)](Status status) {
                      if (alive.expired()) return;
                      if (status.ok()) status = StartShard();
-                     if (!status.ok()) Fatal(status.Annotate("beginning a new disk"));
+                     if (!status.ok()) Fatal(status.Annotate("initializing a new data directory"));
                    });
   return OkStatus();
 }
@@ -74,7 +74,8 @@ Status Node::StartShard() {
   ETALON_ASSIGN_OR_RETURN(const bool resumed, bootstrap_.ResumeIfInterrupted());
   if (resumed) return OkStatus();
   if (files_.stores().Current() != nullptr && files_.log().recovered().blank) {
-    return DataLoss("the log is gone but the store is not: this disk counts as lost");
+    return DataLoss(
+        "the store exists but the log is missing. The replica must be rebuilt from its peers");
   }
   ETALON_ASSIGN_OR_RETURN(
       shard_, Shard::Open(env_, options_, identity_, files_.stores(), files_.log(), stats_, *this));
@@ -84,7 +85,8 @@ Status Node::StartShard() {
 
 void Node::Form(const v1::FormRequest& request, Bootstrap::Done done) {
   if (Busy())
-    return done(Unavailable(Reason::kNone, "a form is under way on this replica: ask again"));
+    return done(
+        Unavailable(Reason::kNone, "a bootstrap is in progress on this replica. Retry later"));
   bootstrap_.Start(request, shard_ && !shard_->formed(), std::move(done));
 }
 
@@ -163,7 +165,8 @@ void Node::OnMessage(const NodeName& from, Lane, std::string_view bytes) {
 Status Node::Unformed() const {
   return FailedPrecondition(
       Reason::kUnformed,
-      "replica " + identity_.replica + " is unformed: it waits to be formed or to join its shard");
+      "replica " + identity_.replica +
+          " is uninitialized: it is waiting to be bootstrapped or to join its shard");
 }
 
 void Node::OnCalls(const NodeName& from, std::string_view bytes) {
@@ -174,7 +177,7 @@ void Node::OnCalls(const NodeName& from, std::string_view bytes) {
   }
   if (shard_ && shard_->formed()) return shard_->calls().Handle(from, std::move(frame));
   const Status disabled = Unavailable(Reason::kStorageIsDisabled,
-                                      "replica " + identity_.replica + " does not serve yet");
+                                      "replica " + identity_.replica + " is not serving yet");
   for (const std::string& call_bytes : frame.calls()) {
     v1::Call call;
     if (call.ParseFromString(call_bytes)) SendReply(from, EncodeReply(call.id(), disabled, {}));

@@ -62,7 +62,7 @@ Result<ScanPageReader::Page> ScanPageReader::ReadMerged(const std::vector<std::s
   if (from.empty()) {
     from = suffixes.begin;
   } else if (!GetBe16(&from, &first) || first >= prefixes.size() || !suffixes.Contains(from)) {
-    return InvalidArgument("the cursor is not one that a page of this scan returned");
+    return InvalidArgument("the cursor was not returned by this scan");
   }
   std::vector<std::unique_ptr<store::Iterator>> runs;
   runs.reserve(prefixes.size());

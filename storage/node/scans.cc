@@ -13,7 +13,7 @@ namespace {
 
 Status Restarted(std::string_view why) {
   return Aborted(Reason::kScanRestarted,
-                 "the scan of this bucket starts again: " + std::string(why));
+                 "the scan of this bucket must restart: " + std::string(why));
 }
 
 // Which scan, and where its next page begins: so that a page that is asked for again, because its
@@ -46,13 +46,13 @@ Result<v1::ScanResult> Scans::Page(RoutingValue v, std::optional<std::string_vie
     std::string_view from = args.cursor();
     std::uint64_t id = 0;
     if (!GetBe64(&from, &id) || from.empty()) {
-      return InvalidArgument("the cursor is not one that a page of a scan returned");
+      return InvalidArgument("the cursor was not returned by a scan");
     }
     auto it = open_.find(id);
     if (it == open_.end() || it->second.value != v ||
         (!it->second.whole_bucket && sharding_key && it->second.sharding_key &&
          it->second.sharding_key != sharding_key))
-      return Restarted("its cursor is not known here (any more)");
+      return Restarted("its cursor is unknown or has expired");
     ETALON_ASSIGN_OR_RETURN(ScanPageReader::Page page, Read(it->second, from, limit, state));
     if (page.next.empty()) {
       open_.erase(it);
@@ -109,7 +109,7 @@ Result<ScanPageReader::Page> Scans::Read(const Scan& scan, std::string_view from
   if (!scan.whole_bucket) return reader.ReadMerged(scan.prefixes, scan.range, from);
   if (from.empty()) from = scan.range.begin;
   if (!scan.range.Contains(from)) {
-    return InvalidArgument("the cursor is not one that a page of this scan returned");
+    return InvalidArgument("the cursor was not returned by this scan");
   }
   return reader.ReadRange(from, scan.range.end, scan.space);
 }

@@ -91,11 +91,11 @@ Status Shard::LoadEngine(store::Store& store) {
   ETALON_ASSIGN_OR_RETURN(engine->state, bucket::StateMachine::Load(store, *this));
   if (engine->state->collection() != identity_.collection ||
       engine->state->shard() != identity_.shard) {
-    return FailedPrecondition(Reason::kForeignDisk, "the data on this disk is of shard " +
+    return FailedPrecondition(Reason::kForeignDisk, "the data on this disk belongs to shard " +
                                                         ToHex(engine->state->shard().value()) +
                                                         " of collection " +
                                                         ToHex(engine->state->collection().value()) +
-                                                        ": nothing was touched");
+                                                        ". Nothing was modified");
   }
   engine->resharding = std::make_unique<Resharding>(
       transfer::Driver::Context{env_.clock, env_.core, *engine->state, store},
@@ -144,8 +144,8 @@ Status Shard::NotLeader() const {
   if (!handing_over_ && raft_.role != consensus::Role::kLeader) hint.leader = leader_name();
   return Unavailable(Reason::kNonMaster,
                      hint.leader.empty()
-                         ? "this replica does not lead, and knows no leader now"
-                         : "this replica does not lead; the leader is " + hint.leader,
+                         ? "this replica is not the leader, and no leader is known"
+                         : "this replica is not the leader; the leader is " + hint.leader,
                      std::move(hint));
 }
 
@@ -153,7 +153,7 @@ Status Shard::MajorityIsLost() const {
   if (raft_.leader) {
     const NodeName leader = leader_name();
     return FailedPrecondition(Reason::kNone, "this shard has a leader (" +
-                                                 (leader.empty() ? "not known by name" : leader) +
+                                                 (leader.empty() ? "name unknown" : leader) +
                                                  "): there is nothing to recover");
   }
   return liveness_.CheckMajorityLost(state().members(), identity_.member, Now());
@@ -200,7 +200,8 @@ Status Shard::DiskTakesWrites() const {
 
 void Shard::ReadBarrier(Deadline deadline, UniqueFunction<void(Status)> done) {
   if (apply_failed_)
-    return done(Unavailable(Reason::kStorageIsDisabled, "the store refuses work on this replica"));
+    return done(Unavailable(Reason::kStorageIsDisabled,
+                            "the store of this replica is rejecting operations"));
   replica_->ReadBarrier(deadline, [this, done = std::move(done)](Status status) mutable {
     WithLeader(&status);
     done(std::move(status));
@@ -272,12 +273,13 @@ void Shard::ChangeMembers(MemberChange change, MemberId member, const std::strin
 }
 
 void Shard::HandOver(std::optional<MemberId> to, Deadline deadline, ControlDone done) {
-  if (handing_over_) return done(Unavailable(Reason::kNone, "another hand-over is under way"));
+  if (handing_over_)
+    return done(Unavailable(Reason::kNone, "another leadership transfer is in progress"));
   if (to && !disk_.MayLead(*to)) {
     return done(FailedPrecondition(
         Reason::kDiskFull, "replica " + peers_.NameOf(*to).value_or(ToHex(to->value())) +
-                               " takes no writes now, its disk is full or does not keep up: free "
-                               "space there, or hand over to another one"));
+                               " cannot accept writes because its disk is full or overloaded. Free "
+                               "space on it, or transfer leadership to another replica"));
   }
   if (!to) to = replica_->BestSuccessor([this](MemberId m) { return disk_.MayLead(m); });
   if (!to) to = replica_->BestSuccessor();  // reads go on with any of them
@@ -477,7 +479,7 @@ void Shard::Reply(const CallTicket& ticket, const Status& outcome, std::string r
   const Status status =
       outcome.code() == Code::kDataLoss
           ? Unavailable(Reason::kStorageIsDisabled,
-                        "replica " + identity_.replica + " cannot read its disk any more")
+                        "replica " + identity_.replica + " can no longer read its disk")
           : outcome;
   if (ticket.sink) {
     if (auto& sink = *ticket.sink) std::exchange(sink, nullptr)(status, std::move(result));
@@ -599,10 +601,10 @@ AlertFacts Shard::Facts() const {
   }
   if (topology_conflict_ && topology_conflict_.value() >= state().topology().version())
     f.config_conflict = "two topologies of version " + std::to_string(topology_conflict_.value()) +
-                        " were seen: find the second operator";
+                        " were received. Check whether a second operator is running";
   if (settings_conflict_ && settings_conflict_.value() >= state().settings().version())
     f.config_conflict = "two settings of version " + std::to_string(settings_conflict_.value()) +
-                        " were seen: find the second operator";
+                        " were received. Check whether a second operator is running";
   f.collection_incomplete = !state().topology().complete();
   return f;
 }

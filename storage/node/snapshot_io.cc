@@ -54,7 +54,7 @@ class StoreSink final : public SnapshotSink {
   }
 
   Status Add(std::string_view in) override {
-    if (!fresh_) return ResourceExhausted("the place of the snapshot is still being made");
+    if (!fresh_) return ResourceExhausted("the snapshot destination is still being prepared");
     ETALON_RETURN_IF_ERROR(fresh_->status());
     store::Batch batch;
     while (!in.empty()) {

@@ -49,7 +49,7 @@ void AdminService::Add(rpc::Methods* methods, const char* name,
               ETALON_RETURN_IF_ERROR(FromProto(answer.status()));
               const auto* part = PartOf<Response>(answer);
               if (part == nullptr)
-                return Internal("the node answered another question than was asked");
+                return Internal("the node's response does not match the request");
               *response = *part;
               return OkStatus();
             }};

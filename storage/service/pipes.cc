@@ -31,7 +31,7 @@ Status ReadReply(const Result<v1::NodeMessage>& message, v1::CallReply* reply) {
   v1::ReplyFrame frame;
   if (!frame.ParseFromString(message->reply_frame()) || frame.replies_size() != 1 ||
       !reply->ParseFromString(frame.replies(0))) {
-    return Internal("the node's answer to a call is not one reply");
+    return Internal("the node did not return exactly one reply to the call");
   }
   return OkStatus();
 }
@@ -72,7 +72,8 @@ void StorageService::Pipe(std::unique_ptr<rpc::ServerCall::Incoming> call) const
   const std::optional<Lane> lane = LaneOf(call->context);
   const auto stream = std::make_shared<rpc::ServerStream>(
       endpoint_, std::move(call), NodeName(), lane.value_or(Lane::kControl), kRouterReads);
-  if (!lane) return stream->Refuse(InvalidArgument("the metadata etalon-lane is control or bulk"));
+  if (!lane)
+    return stream->Refuse(InvalidArgument("the metadata etalon-lane must be control or bulk"));
   endpoint_->Log(LogLevel::kInfo, "router_connected", {{"router", router}, {"peer", peer}});
   stream->Begin();
 }

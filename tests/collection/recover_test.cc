@@ -75,7 +75,7 @@ TEST(Recover, AfterTheLossOfAMajority) {
   EXPECT_THAT(unconfirmed.text, HasSubstr("--yes-lose-data"));
   const auto blank = collection.Ctl({"recover", leader.name, "--yes-lose-data"});
   EXPECT_EQ(blank.code, 5);
-  EXPECT_THAT(blank.text, HasSubstr("unformed"));
+  EXPECT_THAT(blank.text, HasSubstr("uninitialized"));
   Collection::Output recovered;
   collection.Await("the survivor has not heard of the others for a while, and goes on alone", [&] {
     recovered = collection.Ctl({"recover", survivor.name, "--yes-lose-data", "-o", "json"});

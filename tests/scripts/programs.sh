@@ -68,8 +68,8 @@ expect "no address for pages" 2 "host:port" "$bin/etalon-router" --name r --metr
 kill -TERM "${pids[0]}"
 check "SIGTERM ends a storage" until_true 20 bash -c "! kill -0 ${pids[0]}"
 identity=$(sha256sum "$work/disk/IDENTITY")
-expect "a disk of another shard" 3 "nothing was touched" storage bb c1 "$work/disk" "$at"
-expect "a disk of another collection" 3 "nothing was touched" storage a1 cc "$work/disk" "$at"
+expect "a disk of another shard" 3 "Nothing was modified" storage bb c1 "$work/disk" "$at"
+expect "a disk of another collection" 3 "Nothing was modified" storage a1 cc "$work/disk" "$at"
 [ "$identity" = "$(sha256sum "$work/disk/IDENTITY")" ] && passed=$((passed + 1)) || failed=$((failed + 1))
 cp -r "$work/disk" "$work/newer"
 python3 - "$work/newer/IDENTITY" <<'PYTHON'
@@ -86,7 +86,7 @@ PYTHON
 expect "a newer format" 3 "newer version" storage a1 c1 "$work/newer" "$at"
 cp -r "$work/disk" "$work/damaged"
 printf 'x' | dd of="$work/damaged/IDENTITY" bs=1 seek=20 conv=notrunc 2>/dev/null
-expect "a damaged identity" 5 "counts as lost" storage a1 c1 "$work/damaged" "$at"
+expect "a damaged identity" 5 "must be replaced" storage a1 c1 "$work/damaged" "$at"
 cp -r "$work/disk" "$work/half"
 rm "$work/half/IDENTITY"
 mkdir -p "$work/half/log"
