@@ -25,6 +25,10 @@ Result<RoutingValue> RoutingValueOf(const v1::Target& target, const Directory& d
       }
       return RoutingValue(target.bucket());
     case v1::Target::kRoutingValue:
+      // A store key keeps only 32 bits of the quotient, so larger values would share records.
+      if (target.routing_value() >> 32 >= directory.bucket_count()) {
+        return InvalidArgument("a routing value must be below bucketCount * 2^32");
+      }
       return RoutingValue(target.routing_value());
     case v1::Target::TARGET_NOT_SET:
       break;

@@ -41,5 +41,15 @@ TEST(Target, ABucketIsItsOwnRoutingValue) {
   EXPECT_EQ(RoutingValueOf({}, *directory, 3000).status().code(), Code::kInvalidArgument);
 }
 
+TEST(Target, ARoutingValueMustFitIntoAStoreKey) {
+  const auto directory = Make(v1::KEY_TYPE_INT64, v1::HASH_MURMUR3);
+  constexpr std::uint64_t kEnd = std::uint64_t{3000} << 32;
+  v1::Target target;
+  target.set_routing_value(kEnd - 1);
+  EXPECT_EQ(*RoutingValueOf(target, *directory, 3000), RoutingValue(kEnd - 1));
+  target.set_routing_value(kEnd);
+  EXPECT_EQ(RoutingValueOf(target, *directory, 3000).status().code(), Code::kInvalidArgument);
+}
+
 }  // namespace
 }  // namespace etalon::router

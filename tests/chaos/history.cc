@@ -56,8 +56,7 @@ void History::Run(int client, Random random) {
   while (!stopping_) {
     const std::uint64_t number = operations_++;
     const std::uint64_t turn = number / (kRegisters * kOperationsOfEach);
-    const std::string key =
-        fmt::format("register-{}", turn * kRegisters + random.Below(kRegisters));
+    const std::string key = CollidingKey("register", turn * kRegisters + random.Below(kRegisters));
     std::string& last = seen[key];
     const std::string value = fmt::format("{}-{}", client, number);
     nlohmann::ordered_json line = {{"client", client}, {"key", key}};
