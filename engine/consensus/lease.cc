@@ -8,7 +8,7 @@ namespace etalon::consensus {
 
 Duration Lease::Bound(const Options& options) {
   ETALON_CHECK(options.election_ticks > 1 && options.drift_percent < 100,
-               "these options do not allow a lease");
+               "no lease can be had with these options");
   const auto silence =
       options.smallest_gap * static_cast<Duration::rep>(options.election_ticks - 1);
   return silence * (100 - options.drift_percent) / 100;
