@@ -41,6 +41,8 @@ std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, const Lim
   args.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kKeepaliveTimeoutMillis);
   args.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
   args.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);  // retrying is the caller's decision
+  // Proxy variables are meant for traffic that leaves the cluster; this traffic never does.
+  args.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   return grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), args);
 }
 

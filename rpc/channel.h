@@ -14,7 +14,7 @@ namespace etalon::rpc {
 // A connection of its own (never shared with another channel to the same address). Names are
 // resolved again at most every second; a dead peer is noticed by keep-alive within about 8 s; a
 // connection attempt takes at most 2 s, and the next one follows within half a second: a storage
-// that is back should not stand idle.
+// that is back should not stand idle. Proxy variables are ignored.
 std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, const Limits& limits = {});
 
 // Before a blocking call: a channel that has failed tries again, and is waited for a moment.
