@@ -9,8 +9,5 @@ inline constexpr int kExitRefused =
     3;  // the data directory is not this process's, is in use or newer; nothing was wiped
 inline constexpr int kExitFailed = 4;    // it cannot go on
 inline constexpr int kExitDiskLost = 5;  // what is on the disk is damaged; nothing was wiped
-// What the sentence of a refused disk begins with if the disk belongs to somebody else
-// (storage/node/identity.cc).
-inline constexpr char kForeignDiskWords[] = "data directory belongs to";
 
 }  // namespace etalon

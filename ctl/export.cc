@@ -27,7 +27,7 @@ Record FromMessage(const v1::Record& message) {
 Result<std::uint64_t> WriteRecords(Target& target, const std::string& space, OutputFile* out) {
   ETALON_ASSIGN_OR_RETURN(const Schema schema, FetchSchema(target));
   if (!space.empty()) ETALON_RETURN_IF_ERROR(CheckSpace(schema.spaces, space));
-  rpc::RouterPool routers(target.router_addresses(), OsSeed(), kBulkDeadline, target.collection());
+  rpc::RouterPool routers(target.router_addresses(), OsSeed(), kBulkDeadline, target.addressee());
   const auto read = [&](v1::ClientCall call, std::function<void(Result<std::string>)> done) {
     routers.Read(std::move(call), [done = std::move(done)](const Status& status, std::string page) {
       done(status.ok() ? Result<std::string>(std::move(page)) : Result<std::string>(status));

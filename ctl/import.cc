@@ -112,7 +112,7 @@ Status Import(Target& target, Format format, const ImportOptions& options) {
     ETALON_RETURN_IF_ERROR(fetched.status());
   const auto schema = fetched.ok() ? std::optional(*fetched) : std::nullopt;
 
-  rpc::RouterPool routers(target.router_addresses(), OsSeed(), kBulkDeadline, target.collection());
+  rpc::RouterPool routers(target.router_addresses(), OsSeed(), kBulkDeadline, target.addressee());
   OrderedWriter writer(
       [&](const Record& record, OrderedWriter::Done done) {
         routers.Write(

@@ -24,7 +24,8 @@ Result<Schema> AskRouters(Target& target) {
   for (const Router& router : target.routers()) {
     if (!router.info || router.info->topology_version() == 0) continue;
     // A stale endpoints.json may name a port that another collection uses now.
-    if (!target.collection().empty() && FromHex(target.collection()) != router.info->collection())
+    if (const CollectionId meant = target.addressee().collection;
+        meant && meant.value() != router.info->collection())
       continue;
     if (router.info->bucket_count() == 0) {
       return Status(Code::kUnimplemented, Reason::kNone,

@@ -1,29 +1,32 @@
 #include "ctl/target.h"
 
 #include <algorithm>
-#include <charconv>
+#include <filesystem>
 #include <fstream>
 #include <nlohmann/json.hpp>
 #include <set>
 #include <thread>
 
+#include "common/address.h"
 #include "common/check.h"
+#include "env/posix/deployment.h"
 
 namespace etalon::ctl {
 namespace {
 
 Status CheckRouterAddress(const std::string& address) {
-  const std::size_t colon = address.rfind(':');
-  const std::string host = address.substr(0, colon);
-  const char* const end = address.data() + address.size();
-  std::uint16_t port = 0;
-  const bool bracketed = host.starts_with('[') && host.ends_with(']');
-  if (colon != address.npos && !host.empty() &&
-      (bracketed || host.find_first_of(":/") == host.npos) &&
-      std::from_chars(address.data() + colon + 1, end, port).ptr == end && port != 0) {
+  const Result<HostPort> split = SplitHostPort(address);
+  if (split.ok() && split->port != 0 && split->host.find('/') == std::string::npos)
     return OkStatus();
-  }
   return InvalidArgument("--router must be HOST:PORT or [IPV6]:PORT, but it is '" + address + "'");
+}
+
+DeploymentId DeploymentOfTarget(const std::string& data_dir) {
+  if (const auto given = DeploymentFromEnvironment()) return *given;
+  // Without the operator's own records, the directory merely holds an endpoints.json.
+  std::error_code error;
+  if (!std::filesystem::exists(data_dir + "/collection.json", error)) return {};
+  return DeploymentNamed(DeploymentNameOfDirectory(data_dir));
 }
 
 }  // namespace
@@ -54,7 +57,8 @@ Result<Target> Target::Open(const std::string& data_dir, Duration timeout) {
                     "/endpoints.json is corrupt; restart the operator to write it again");
   Target out;
   out.data_dir_ = data_dir;
-  out.collection_ = json.value("collectionID", "");
+  out.addressee_ = {CollectionId(FromHex(json.value("collectionID", ""))),
+                    DeploymentOfTarget(data_dir)};
   out.timeout_ = timeout;
   for (const auto& s : json.value("storages", nlohmann::json::array())) {
     out.replicas_.push_back(
@@ -88,7 +92,7 @@ Result<Target> Target::OpenRouters(const std::vector<std::string>& addresses, Du
     return Unavailable(Reason::kUnreachableReplicaset,
                        "no router is ready at " + all + "; check the address and the port-forward");
   }
-  out.collection_ = ToHex(newest->collection());
+  out.addressee_ = {CollectionId(newest->collection()), DeploymentId(newest->deployment())};
   for (const v1::ShardRoute& shard : newest->shards()) {
     for (const v1::ReplicaHealth& replica : shard.replicas())
       out.replicas_.push_back({replica.name(), shard.name(), replica.address(), std::nullopt});
@@ -110,7 +114,10 @@ Status Target::RequireDataDir(const std::string& command) const {
 
 rpc::StorageClient& Target::storage(const Replica& replica) {
   auto& client = storages_[replica.address];
-  if (!client) client = std::make_unique<rpc::StorageClient>(replica.address);
+  if (!client) {
+    client = std::make_unique<rpc::StorageClient>(
+        replica.address, Addressee{addressee_.collection, addressee_.deployment, replica.name});
+  }
   return *client;
 }
 
@@ -131,7 +138,7 @@ void Target::ObserveRouters() {
   threads.reserve(routers_.size());
   for (Router& router : routers_) {
     threads.emplace_back([this, &router] {
-      rpc::RouterClient client(router.address);
+      rpc::RouterClient client(router.address, addressee_);
       if (auto info = client.Info(timeout_); info.ok()) router.info = *std::move(info);
     });
   }
@@ -228,7 +235,7 @@ rpc::RouterClient& Target::router() {
                            [](const Router& r) { return r.info.has_value(); });
     if (it == routers_.end()) it = routers_.begin();
     ETALON_CHECK(it != routers_.end(), "Connect must succeed before a router is used");
-    router_ = std::make_unique<rpc::RouterClient>(it->address);
+    router_ = std::make_unique<rpc::RouterClient>(it->address, addressee_);
   }
   return *router_;
 }

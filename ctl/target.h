@@ -51,7 +51,8 @@ class Target {
   Status RequireDataDir(const std::string& command) const;
 
   const std::string& data_dir() const { return data_dir_; }
-  const std::string& collection() const { return collection_; }  // its ID
+  // Every call names it, so that none reaches another collection or a copy of this one.
+  const Addressee& addressee() const { return addressee_; }
   const std::vector<Replica>& replicas() const { return replicas_; }
   const std::vector<Router>& routers() const { return routers_; }
   std::vector<std::string> Shards() const;
@@ -78,7 +79,7 @@ class Target {
   void ObserveRouters();
 
   std::string data_dir_;
-  std::string collection_;
+  Addressee addressee_;
   Duration timeout_{};
   std::vector<Replica> replicas_;
   std::vector<Router> routers_;

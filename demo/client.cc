@@ -20,7 +20,7 @@ v1::ClientCall MakeCall(const char* function, const Args& args, v1::Mode mode) {
 
 Client::Client(const std::vector<std::string>& routers, const std::string& collection,
                Duration deadline)
-    : pool_(routers, OsSeed(), deadline, collection) {}
+    : pool_(routers, OsSeed(), deadline, {.collection = CollectionId(FromHex(collection))}) {}
 
 void Client::Get(const std::string& source, const std::string& space, const std::string& key,
                  v1::Mode mode, Done done) {

@@ -36,8 +36,10 @@ OperatorProcess::OperatorProcess(const Options& options) {
                                       std::to_string(options.base_port)};
   if (options.stop_children) command.emplace_back("--stop-children-on-exit");
   command.insert(command.end(), options.extra_flags.begin(), options.extra_flags.end());
-  const auto started = controller::Spawn(
-      {.command = std::move(command), .log_path = options.log_path, .die_with_parent = true});
+  const auto started = controller::Spawn({.command = std::move(command),
+                                          .log_path = options.log_path,
+                                          .die_with_parent = true,
+                                          .environment = options.environment});
   start_status_ = started.status();
   if (started.ok()) process_ = *started;
 }

@@ -25,6 +25,7 @@ class OperatorProcess {
     int base_port = 0;
     bool stop_children = true;  // If false, its processes outlive it.
     std::vector<std::string> extra_flags = {};
+    std::vector<std::string> environment = {};  // Extra variables, as "NAME=value".
   };
 
   explicit OperatorProcess(const Options& options);

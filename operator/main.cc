@@ -31,6 +31,10 @@ void AddLocal(CLI::App* app, LocalFlags* flags) {
          "--bin-dir", flags->platform.bin_dir,
          "Directory with etalon-storage and etalon-router (default: this program's directory)")
       ->group(group);
+  app->add_option("--host", flags->platform.host,
+                  "IP address that storages and routers listen on, such as ::1")
+      ->capture_default_str()
+      ->group(group);
   app->add_option("--base-port", flags->platform.base_port,
                   "Lowest port to assign to storages and routers")
       ->check(CLI::Range(1, 65535))
@@ -82,6 +86,13 @@ int StartLocal(LocalFlags flags, LogLevel level, rpc::Signals* signals) {
       return controller::Refuse(
           InvalidArgument(std::string(flag) + " is required with --platform local"), kExitUsage);
     }
+  }
+  std::string& host = flags.platform.host;
+  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
+  if (!controller::IsPortFree(0, host)) {
+    return controller::Refuse(
+        InvalidArgument("--host must be an IP address of this machine, not '" + host + "'"),
+        kExitUsage);
   }
   // Processes outlive this one, and its working directory.
   flags.manifest = Absolute(flags.manifest);

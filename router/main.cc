@@ -5,6 +5,7 @@
 
 #include "common/metrics/http_endpoint.h"
 #include "env/posix/clock.h"
+#include "env/posix/deployment.h"
 #include "env/posix/logger.h"
 #include "env/posix/loop_executor.h"
 #include "env/posix/no_disk.h"
@@ -56,7 +57,8 @@ int Serve(Flags flags, LogLevel level, rpc::Signals* signals) {
   const auto endpoint = std::make_shared<rpc::Endpoint>(rpc::Loop{loop, completions}, log,
                                                         rpc::Limits(), Reason::kRouterIsDisabled);
   rpc::GrpcTransport transport(endpoint, clock, Random(OsSeed()),
-                               {flags.node.name, rpc::GrpcTransport::kStoragePipe});
+                               {flags.node.name, rpc::GrpcTransport::kStoragePipe,
+                                flags.node.collection, flags.node.deployment});
   std::unique_ptr<router::Node> node;
   Result<std::unique_ptr<metrics::HttpEndpoint>> http(nullptr);
   if (!flags.metrics_listen.empty()) {
@@ -145,6 +147,10 @@ int main(int argc, char** argv) {
         rpc::kExitUsage);
   }
   flags.node.version = ETALON_VERSION;
+  if (!flags.node.collection && flags.node.topology)
+    flags.node.collection = CollectionId(flags.node.topology->collection());
+  flags.node.deployment = DeploymentOfProcess(flags.node.name);
+  flags.server.self = {flags.node.collection, flags.node.deployment, flags.node.name};
   rpc::Signals signals;
   return Serve(std::move(flags), *level, &signals);
 }

@@ -5,16 +5,16 @@ etalon_proto(NAME standard_messages FILES grpc/health/v1/health.proto grpc/refle
 
 etalon_library(
   NAME rpc
-  SOURCES channel.cc client_call.cc completions.cc endpoint.cc frames.cc methods.cc outgoing_stream.cc program.cc
-          server.cc server_call.cc server_stream.cc standard_services.cc status_mapping.cc stream_pool.cc transport.cc
-          unary.cc
-  HEADERS channel.h client_call.h completions.h endpoint.h frame_stream.h frames.h limits.h methods.h outgoing_stream.h
-          program.h server.h server_call.h server_stream.h standard_services.h status_mapping.h stream_pool.h
-          transport.h unary.h
+  SOURCES addressee.cc channel.cc client_call.cc completions.cc endpoint.cc frames.cc methods.cc outgoing_stream.cc
+          program.cc server.cc server_call.cc server_stream.cc standard_services.cc status_mapping.cc stream_pool.cc
+          transport.cc unary.cc
+  HEADERS addressee.h channel.h client_call.h completions.h endpoint.h frame_stream.h frames.h limits.h methods.h
+          outgoing_stream.h program.h server.h server_call.h server_stream.h standard_services.h status_mapping.h
+          stream_pool.h transport.h unary.h
   DEPS common env env_posix wire services standard_messages
   LIBS absl::synchronization
-  TESTS channel_test.cc completions_test.cc frames_test.cc server_test.cc status_mapping_test.cc transport_test.cc
-        unary_test.cc
+  TESTS addressee_test.cc channel_test.cc completions_test.cc frames_test.cc server_test.cc status_mapping_test.cc
+        transport_test.cc unary_test.cc
   TEST_DEPS rpc_testing)
 
 # For programs that ask storages and routers: ctl, bench, the operator's admin client.

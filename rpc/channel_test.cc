@@ -32,7 +32,7 @@ TEST(Channel, NoLockMakesAConnectionSeemToFail) {
         for (std::thread& thread : threads) thread.join();
         std::_Exit(0);
       },
-      testing::ExitedWithCode(0), "");
+      ::testing::ExitedWithCode(0), "");
 }
 
 }  // namespace

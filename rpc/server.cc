@@ -9,9 +9,12 @@
 #include <chrono>
 #include <utility>
 
+#include "common/address.h"
+#include "rpc/addressee.h"
 #include "rpc/channel.h"
 #include "rpc/program.h"
 #include "rpc/standard_services.h"
+#include "rpc/status_mapping.h"
 
 namespace etalon::rpc {
 namespace {
@@ -27,12 +30,23 @@ class UnknownCall final : public ServerCall {
   void OnDone() override { delete this; }
 };
 
+// A call that is meant for another process.
+class MisdirectedCall final : public ServerCall {
+ public:
+  MisdirectedCall(std::unique_ptr<Incoming> call, const Status& why) : ServerCall(std::move(call)) {
+    Finish(ToGrpc(why, context()));
+  }
+
+ private:
+  void OnDone() override { delete this; }
+};
+
 // Takes the calls of one server. Belongs to gRPC once it accepts, and ends when the server takes
 // no more; the server must be there until then.
 class Acceptor {
  public:
-  Acceptor(std::shared_ptr<const Methods> methods, ServerQueue& queue)
-      : methods_(std::move(methods)), queue_(queue) {}
+  Acceptor(std::shared_ptr<const Methods> methods, Addressee self, ServerQueue& queue)
+      : methods_(std::move(methods)), self_(std::move(self)), queue_(queue) {}
 
   grpc::AsyncGenericService& service() { return service_; }
 
@@ -58,7 +72,9 @@ class Acceptor {
     }
     Accept();
     const Methods::Taker* taker = methods_->Find(call->context.method());
-    if (taker != nullptr) {
+    if (const Status ours = CheckAddressee(call->context, self_); !ours.ok()) {
+      new MisdirectedCall(std::move(call), ours);
+    } else if (taker != nullptr) {
       (*taker)(std::move(call));
     } else {
       new UnknownCall(std::move(call));
@@ -66,6 +82,7 @@ class Acceptor {
   }
 
   const std::shared_ptr<const Methods> methods_;
+  const Addressee self_;
   ServerQueue& queue_;
   std::shared_ptr<grpc::Server> server_;
   grpc::AsyncGenericService service_;
@@ -73,17 +90,18 @@ class Acceptor {
   Tag<Acceptor, &Acceptor::Arrived> arrived_{this};
 };
 
-Result<std::shared_ptr<grpc::Server>> Listen(const std::string& address, const Limits& limits,
-                                             ServerQueue& queue, std::shared_ptr<Methods> methods,
-                                             int* port) {
-  auto acceptor = std::make_unique<Acceptor>(std::move(methods), queue);
-  ConfigureServer(queue.builder, limits);
+Result<std::shared_ptr<grpc::Server>> Listen(const std::string& address,
+                                             const Server::Options& options, ServerQueue& queue,
+                                             std::shared_ptr<Methods> methods, int* port) {
+  auto acceptor = std::make_unique<Acceptor>(std::move(methods), options.self, queue);
+  ConfigureServer(queue.builder, options.limits);
   queue.builder.AddListeningPort(address, grpc::InsecureServerCredentials(), port);
   queue.builder.RegisterAsyncGenericService(&acceptor->service());
   gpr_set_log_function([](gpr_log_func_args*) {});  // our sentence says it, in one line
   std::shared_ptr<grpc::Server> server = queue.builder.BuildAndStart();
   gpr_set_log_function(nullptr);
   if (!server || *port == 0) {
+    ETALON_RETURN_IF_ERROR(SplitHostPort(address).status());
     return Unavailable(
         Reason::kNone,
         "cannot listen on " + address +
@@ -118,15 +136,15 @@ Result<std::unique_ptr<Server>> Server::Start(const Options& options, Loop loop,
     auto health = std::make_shared<Methods>();
     AddHealth(health.get(), server->serving_);
     ETALON_ASSIGN_OR_RETURN(server->health_server_,
-                            Listen(options.health_listen, options.limits, loop.completions.probes(),
+                            Listen(options.health_listen, options, loop.completions.probes(),
                                    std::move(health), &server->health_port_));
   }
   auto methods = std::make_shared<Methods>();
   for (Service* service : services) service->AddTo(methods.get());
   AddHealth(methods.get(), server->serving_);
   AddReflection(methods.get());
-  auto listening = Listen(options.listen, options.limits, loop.completions.main(),
-                          std::move(methods), &server->port_);
+  auto listening =
+      Listen(options.listen, options, loop.completions.main(), std::move(methods), &server->port_);
   if (!listening.ok()) {
     server->Stop(Duration::zero());
     return listening.status();

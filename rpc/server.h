@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "common/deployment.h"
 #include "common/status.h"
 #include "common/time.h"
 #include "rpc/completions.h"
@@ -23,6 +24,7 @@ class Server {
     std::string listen;         // "host:port"; port 0: any
     std::string health_listen;  // the same; empty: none
     Limits limits;
+    Addressee self = {};  // calls that name another addressee are rejected
   };
 
   // UNAVAILABLE when an address cannot be had (in use, or not of this machine). The services must

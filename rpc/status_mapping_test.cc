@@ -110,8 +110,8 @@ TEST_F(StatusMapping, AnswersOfGrpcItselfGetAReason) {
 TEST_F(StatusMapping, ACallThatAStoppingServerCancelsFoundNobody) {
   service_.plain = grpc::Status(grpc::StatusCode::CANCELLED, "CANCELLED");
   v1::Admin::Stub stub(MakeChannel("127.0.0.1:" + std::to_string(server_->port())));
-  const auto answer = CallUnary(stub, &v1::Admin::Stub::Checkpoint, v1::CheckpointRequest(),
-                                std::chrono::seconds(9));
+  const auto answer = CallUnary(Callee<v1::Admin::Stub>{stub, {}}, &v1::Admin::Stub::Checkpoint,
+                                v1::CheckpointRequest(), std::chrono::seconds(9));
   EXPECT_EQ(answer.status().code(), Code::kUnavailable);
   EXPECT_EQ(answer.status().reason(), Reason::kUnreachableReplicaset);
 }

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "common/check.h"
+#include "rpc/addressee.h"
 #include "rpc/channel.h"
 
 namespace etalon::rpc {
@@ -42,12 +43,22 @@ SendResult GrpcTransport::Send(const NodeName& to, Lane lane, std::string bytes)
     return SendResult::kFull;
   }
   LanePath& path = found->second.paths[lane];
+  // A channel resolves its name again only when the connection breaks, and a connection to the
+  // wrong process does not break.
+  if (std::exchange(path.last->misdirected, false)) path.channel.reset();
   if (!path.channel) path.channel = MakeChannel(found->second.address, endpoint_->limits());
   const auto stream = path.link.Get(clock_.Now(), random_, [&] { return Open(to, lane, path); });
   return stream ? stream->Push(bytes) : SendResult::kUnknown;
 }
 
 void GrpcTransport::SetAddress(const NodeName& node, std::string_view address) {
+  // Restored volumes hold the addresses of the original. It would reject the stream, unless it runs
+  // version 0.1.0.
+  if (AreDifferentDeployments(DeploymentNamed(NamespaceOfDnsName(address)), options_.deployment)) {
+    endpoint_->Log(LogLevel::kWarning, "address_in_other_namespace",
+                   {{"node", node}, {"address", address}});
+    address = {};
+  }
   Peer& peer = peers_[node];
   if (peer.address == address) return;
   peer.address = address;
@@ -76,11 +87,14 @@ std::shared_ptr<OutgoingStream> GrpcTransport::Open(const NodeName& to, Lane lan
   if (!path.last->end_told) return nullptr;
   path.last->end_told = false;
   const Limits& limits = endpoint_->limits();
+  Metadata metadata = MetadataFor({options_.collection, options_.deployment, to});
+  metadata["etalon-node"] = options_.self;
+  metadata["etalon-lane"] = LaneName(lane);
   return pool_->Open({
       .loop = endpoint_->loop(),
       .channel = path.channel,
       .method = options_.method,
-      .metadata = {{"etalon-node", options_.self}, {"etalon-lane", std::string(LaneName(lane))}},
+      .metadata = std::move(metadata),
       .queue_bound = lane == Lane::kBulk ? limits.bulk_queue : limits.control_queue,
       .limits = limits,
       .counters = std::shared_ptr<Counters>(endpoint_, &endpoint_->counters()),
@@ -91,7 +105,9 @@ std::shared_ptr<OutgoingStream> GrpcTransport::Open(const NodeName& to, Lane lan
       .on_end =
           [endpoint = endpoint_, to, lane, last = path.last](
               const std::shared_ptr<OutgoingStream>& stream, const Status& why) {
-            if (std::exchange(last->reached, stream->established()) || last->reached) {
+            last->misdirected = why.code() == Code::kFailedPrecondition;
+            const bool reached = stream->established() && !last->misdirected;
+            if (std::exchange(last->reached, reached) || reached) {
               endpoint->Log(LogLevel::kInfo, "stream_ended",
                             {{"to", to}, {"lane", LaneName(lane)}, {"why", why.ToString()}});
             }

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "common/deployment.h"
 #include "common/random.h"
 #include "env/clock.h"
 #include "env/transport.h"
@@ -30,6 +31,9 @@ class GrpcTransport final : public Transport {
     // What named nodes are asked: "/etalon.v1.Peer/Pipe" by storages, "/etalon.v1.Storage/Pipe" by
     // routers.
     std::string method;
+    // Of this node. Each stream names them and its destination, and any other process rejects it.
+    CollectionId collection = {};
+    DeploymentId deployment = {};
   };
   static constexpr char kPeerPipe[] = "/etalon.v1.Peer/Pipe";
   static constexpr char kStoragePipe[] = "/etalon.v1.Storage/Pipe";
@@ -39,6 +43,7 @@ class GrpcTransport final : public Transport {
 
   SendResult Send(const NodeName& to, Lane lane, std::string bytes) override;
   // Another address ends the streams to the old one; with an empty one nothing is sent to the node.
+  // The name of a pod in another deployment's namespace counts as empty.
   void SetAddress(const NodeName& node, std::string_view address) override;
 
   // Cancels all outgoing streams and waits for their end; false when `limit` passed first. Later
@@ -48,7 +53,8 @@ class GrpcTransport final : public Transport {
  private:
   struct LastStream {
     bool end_told = true;
-    bool reached = true;  // its peer; as long as none does, the log tells it once
+    bool misdirected = false;  // another process has the address
+    bool reached = true;       // its peer; as long as none does, the log tells it once
   };
   struct LanePath {
     std::shared_ptr<grpc::Channel> channel;

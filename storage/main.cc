@@ -4,9 +4,11 @@
 #include <cstdio>
 #include <filesystem>
 
+#include "common/termination.h"
 #include "engine/store/memory_store.h"
 #include "engine/store/rocksdb_store.h"
 #include "env/posix/clock.h"
+#include "env/posix/deployment.h"
 #include "env/posix/disk.h"
 #include "env/posix/logger.h"
 #include "env/posix/loop_executor.h"
@@ -37,14 +39,10 @@ int Refuse(const Status& status, int code) {
   return code;
 }
 
-// What the node said of its disk. Whoever supervises this process tells by the code that the disk
-// is to be replaced; people, by the sentence.
-int RefuseDisk(Status status, int code) {
-  if (status.reason() != Reason::kCorrupt) return Refuse(status, code);
-  const char* const verdict = "counts as lost";
-  if (status.message().find(verdict) == std::string::npos)
-    status = DataLoss(status.message() + "; this disk " + verdict);
-  return Refuse(status, rpc::kExitDiskLost);
+// For a failure of the node. The supervisor replaces the disk if the exit code says so.
+int RefuseDisk(const Status& status, int code) {
+  std::fprintf(stderr, "%s\n", TerminationLine(status).c_str());
+  return status.reason() == Reason::kCorrupt ? rpc::kExitDiskLost : code;
 }
 
 Status Check(Flags* flags) {
@@ -59,6 +57,12 @@ Status Check(Flags* flags) {
   if (std::filesystem::exists(flags->topology, error)) {
     ETALON_ASSIGN_OR_RETURN(flags->node.seed_topology, rpc::ReadTopologyFile(flags->topology));
   }
+  // A file that an earlier collection of the same name left behind lists that collection's
+  // replicas.
+  const CollectionId of_seed(flags->node.seed_topology.collection());
+  if (of_seed && of_seed != flags->node.collection) flags->node.seed_topology.Clear();
+  flags->node.deployment = DeploymentOfProcess(flags->node.replica);
+  flags->server.self = {flags->node.collection, flags->node.deployment, flags->node.replica};
   return OkStatus();
 }
 
@@ -83,7 +87,8 @@ int Serve(Flags flags, LogLevel level, rpc::Signals* signals) {
                           : store::NewRocksDbFactory(loop, {.root = flags.data});
   const auto endpoint = std::make_shared<rpc::Endpoint>(rpc::Loop{loop, completions}, log);
   rpc::GrpcTransport transport(endpoint, clock, Random(OsSeed()),
-                               {flags.node.replica, rpc::GrpcTransport::kPeerPipe});
+                               {flags.node.replica, rpc::GrpcTransport::kPeerPipe,
+                                flags.node.collection, flags.node.deployment});
   int code = 0;
   auto node =
       std::make_unique<storage::Node>(Env{clock, loop, transport, **disk, Random(OsSeed()), log},
@@ -148,7 +153,7 @@ int main(int argc, char** argv) {
       ->check(CLI::IsMember({"rocksdb", "memory"}));
   app.add_option(
       "--topology", flags.topology,
-      "JSON of a topology: where peers are before the first one is applied; may be absent");
+      "JSON of a topology, whose addresses are used unless the disk has newer ones; may be absent");
   app.add_option("--log-level", flags.log_level, "debug, info, warning or error");
   app.add_option("--reserve-bytes", flags.node.reserve_bytes,
                  "Free disk space to reserve. Below it, the replica rejects writes as leader");

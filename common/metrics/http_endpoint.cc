@@ -1,49 +1,23 @@
 #include "common/metrics/http_endpoint.h"
 
-#include <civetweb.h>
+#include <microhttpd.h>
 #include <prometheus/text_serializer.h>
 
-#include <charconv>
-#include <cstdint>
-#include <mutex>
 #include <string_view>
 #include <utility>
 
+#include "common/address.h"
+#include "common/metrics/listener.h"
 #include "common/metrics/process.h"
 
 namespace etalon::metrics {
 
 namespace {
 
-// Lists of ports, TLS and redirections are spelled by letters that the library would take, too.
-Status CheckAddress(const std::string& address) {
-  const std::size_t colon = address.rfind(':');
-  if (colon != std::string::npos && colon > 0 && address.find(',') == std::string::npos) {
-    const char* const end = address.data() + address.size();
-    std::uint16_t port = 0;
-    const auto [stop, error] = std::from_chars(address.data() + colon + 1, end, port);
-    if (error == std::errc() && stop == end) return OkStatus();
-  }
-  return InvalidArgument("'" + address + "' is no address to listen on: give host:port, as in " +
-                         "0.0.0.0:9400");
-}
+constexpr unsigned kMaxConnections = 32;
+constexpr unsigned kIdleSeconds = 10;
 
 Page Failure(int code, std::string text) { return {.code = code, .body = std::move(text) + "\n"}; }
-
-std::string_view Phrase(int code) {
-  switch (code) {
-    case 200:
-      return "OK";
-    case 404:
-      return "Not Found";
-    case 405:
-      return "Method Not Allowed";
-    case 503:
-      return "Service Unavailable";
-    default:
-      return "Status";
-  }
-}
 
 }  // namespace
 
@@ -55,20 +29,7 @@ Page MetricsPage(Families families) {
 
 struct HttpEndpoint::Server {
   std::map<std::string, Maker> pages;
-  mg_context* context = nullptr;
-  std::mutex mutex;
-  std::string first_words;  // of the library: why it does not start
-
-  static Server& Of(const mg_connection* connection) {
-    return *static_cast<Server*>(mg_get_user_data(mg_get_context(connection)));
-  }
-
-  static int Log(const mg_connection* connection, const char* text) noexcept {
-    Server& server = Of(connection);
-    const std::scoped_lock lock(server.mutex);
-    if (server.first_words.empty()) server.first_words = text;
-    return 1;  // said
-  }
+  MHD_Daemon* daemon = nullptr;
 
   Page Make(std::string_view method, const std::string& path) const {
     if (method != "GET" && method != "HEAD") return Failure(405, "only GET is served");
@@ -79,17 +40,20 @@ struct HttpEndpoint::Server {
     return Failure(404, std::move(text));
   }
 
-  static int Serve(mg_connection* connection) noexcept {
-    const mg_request_info& request = *mg_get_request_info(connection);
-    const std::string_view method = request.request_method;
-    const Page page = Of(connection).Make(method, request.local_uri);
-    const std::string head = "HTTP/1.1 " + std::to_string(page.code) + " " +
-                             std::string(Phrase(page.code)) + "\r\nContent-Type: " + page.type +
-                             "\r\nContent-Length: " + std::to_string(page.body.size()) +
-                             "\r\nCache-Control: no-store\r\nConnection: close\r\n\r\n";
-    mg_write(connection, head.data(), head.size());
-    if (method != "HEAD") mg_write(connection, page.body.data(), page.body.size());
-    return page.code;
+  static MHD_Result Serve(void* server, MHD_Connection* connection, const char* path,
+                          const char* method, const char* /*version*/, const char* /*upload*/,
+                          std::size_t* /*upload_size*/, void** /*request_state*/) noexcept {
+    Page page = static_cast<const Server*>(server)->Make(method, path);
+    MHD_Response* const response =
+        MHD_create_response_from_buffer(page.body.size(), page.body.data(), MHD_RESPMEM_MUST_COPY);
+    if (response == nullptr) return MHD_NO;
+    MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, page.type.c_str());
+    MHD_add_response_header(response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
+    MHD_add_response_header(response, MHD_HTTP_HEADER_CONNECTION, "close");
+    const MHD_Result queued =
+        MHD_queue_response(connection, static_cast<unsigned>(page.code), response);
+    MHD_destroy_response(response);
+    return queued;
   }
 };
 
@@ -97,31 +61,31 @@ HttpEndpoint::HttpEndpoint() : server_(new Server) {}
 
 Result<std::unique_ptr<HttpEndpoint>> HttpEndpoint::Start(const std::string& address,
                                                           std::map<std::string, Maker> pages) {
-  ETALON_RETURN_IF_ERROR(CheckAddress(address));
+  ETALON_ASSIGN_OR_RETURN(const HostPort wanted, SplitHostPort(address));
+  const Result<Listener> listener = OpenListener(wanted);
+  if (!listener.ok()) {
+    return Unavailable(Reason::kNone, "cannot serve HTTP on " + address + ": " +
+                                          listener.status().message() +
+                                          "; free the port, or give another address");
+  }
   std::unique_ptr<HttpEndpoint> endpoint(new HttpEndpoint());
   Server& server = *endpoint->server_;
   server.pages = std::move(pages);
   server.pages.try_emplace("/healthz", [] { return Page{.body = "ok\n"}; });
-  mg_callbacks callbacks{};
-  callbacks.begin_request = &Server::Serve;
-  callbacks.log_message = &Server::Log;
-  const char* options[] = {
-      "listening_ports", address.c_str(),     "num_threads", "2",    "request_timeout_ms",
-      "10000",           "enable_keep_alive", "no",          nullptr};
-  server.context = mg_start(&callbacks, &server, options);
-  if (server.context == nullptr) {
-    return Unavailable(Reason::kNone, "cannot serve HTTP on " + address + ": " +
-                                          server.first_words +
-                                          "; free the port, or give another address");
-  }
-  mg_server_port port{};
-  mg_get_server_ports(server.context, 1, &port);
-  endpoint->address_ = address.substr(0, address.rfind(':') + 1) + std::to_string(port.port);
+  // The daemon takes over the socket.
+  server.daemon =
+      MHD_start_daemon(MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_THREAD_PER_CONNECTION | MHD_USE_ITC,
+                       0, nullptr, nullptr, &Server::Serve, &server, MHD_OPTION_LISTEN_SOCKET,
+                       listener->fd, MHD_OPTION_CONNECTION_LIMIT, kMaxConnections,
+                       MHD_OPTION_CONNECTION_TIMEOUT, kIdleSeconds, MHD_OPTION_END);
+  if (server.daemon == nullptr)
+    return Unavailable(Reason::kNone, "cannot start the HTTP server on " + address);
+  endpoint->address_ = JoinHostPort(wanted.host, listener->port);
   return endpoint;
 }
 
 HttpEndpoint::~HttpEndpoint() {
-  if (server_->context != nullptr) mg_stop(server_->context);
+  if (server_->daemon != nullptr) MHD_stop_daemon(server_->daemon);
 }
 
 }  // namespace etalon::metrics

@@ -20,19 +20,18 @@ struct Page {
 // The text that Prometheus reads: `families`, and process_* of this process.
 Page MetricsPage(Families families);
 
-// IPv4 only: the HTTP library of Debian has no IPv6.
 class HttpEndpoint {
  public:
-  // Makes a page on request. Runs on one of two threads, which it may keep waiting for a while; so
-  // two requests at a time are served, 20 wait, and a client that does not read is cut after 10 s.
+  // Makes a page on request. Runs on the connection's own thread, which it may block for a while.
+  // At most 32 connections are served at a time, and one that is idle for 10 s is closed.
   using Maker = std::function<Page()>;
 
-  // `address`: "host:port", port 0: any. `pages` by path; "/healthz" is there by itself, and says
-  // that the process answers. INVALID_ARGUMENT for what is no address, UNAVAILABLE for one that
-  // cannot be had.
+  // `address`: "host:port" (see OpenListener), port 0: any. `pages` by path; "/healthz" is there by
+  // itself, and says that the process answers. INVALID_ARGUMENT for what is no address, UNAVAILABLE
+  // for one that cannot be had.
   static Result<std::unique_ptr<HttpEndpoint>> Start(const std::string& address,
                                                      std::map<std::string, Maker> pages);
-  // Ends after the requests that are being served; it can take 2 s.
+  // Ends after the requests that are being served.
   ~HttpEndpoint();
   HttpEndpoint(const HttpEndpoint&) = delete;
   HttpEndpoint& operator=(const HttpEndpoint&) = delete;

@@ -4,13 +4,13 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <charconv>
 #include <cstdint>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
 #include <string_view>
 
+#include "common/address.h"
 #include "env/posix/errno_status.h"
 
 namespace etalon::kube {
@@ -49,22 +49,17 @@ Result<ServerUrl> ParseServer(const std::string& url) {
   } else {
     return InvalidArgument(fmt::format("server: must begin with https:// or http://: {}", url));
   }
-  if (rest.starts_with('[')) {
-    return InvalidArgument(
-        fmt::format("server: IPv6 addresses cannot be used, give the server's name: {}", url));
+  std::string authority(rest.substr(0, rest.find('/')));
+  parsed.path = rest.substr(authority.size());
+  if (authority.ends_with(']') || authority.find(':') == std::string::npos)
+    authority += parsed.tls ? ":443" : ":80";
+  const Result<HostPort> address = SplitHostPort(authority);
+  if (!address.ok() || address->port == 0 || !std::all_of(url.begin(), url.end(), IsVisible) ||
+      url.find_first_of("?#") != std::string::npos) {
+    return InvalidArgument(fmt::format("server: is no address of a server: {}", url));
   }
-  rest = rest.substr(0, rest.find('/'));
-  const std::size_t colon = rest.find(':');
-  parsed.host = rest.substr(0, colon);
-  bool good = !parsed.host.empty() && std::all_of(url.begin(), url.end(), IsVisible) &&
-              url.find_first_of("?#") == std::string::npos;
-  if (colon != std::string_view::npos) {
-    std::uint16_t port = 0;
-    const char* end = rest.data() + rest.size();
-    const auto read = std::from_chars(rest.data() + colon + 1, end, port);
-    good = good && read.ec == std::errc() && read.ptr == end && port != 0;
-  }
-  if (!good) return InvalidArgument(fmt::format("server: is no address of a server: {}", url));
+  parsed.host = address->host;
+  parsed.port = address->port;
   return parsed;
 }
 
@@ -108,7 +103,8 @@ Result<Credentials> InClusterCredentials(const std::string& host, const std::str
         "set; outside of a cluster give a kubeconfig");
   }
   Credentials credentials;
-  // An IPv6 address cannot be used, but every cluster's certificate holds this name.
+  // Every cluster's certificate holds this name, and an IPv6 address makes no valid Host header
+  // (see rest_transport.cc).
   const bool ipv6 = host.find(':') != std::string::npos;
   credentials.server = fmt::format("https://{}:{}", ipv6 ? "kubernetes.default.svc" : host, port);
   credentials.ca = {.field = "CA of the service account", .path = directory + "/ca.crt"};

@@ -1,6 +1,7 @@
 // Who we are to an API server, and how it proves who it is. No message made here holds a secret.
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 #include "common/status.h"
@@ -32,11 +33,12 @@ struct Credentials {
 
 struct ServerUrl {
   bool tls = true;
-  std::string host;
+  std::string host;  // an IPv6 address without its brackets
+  std::uint16_t port = 0;
+  std::string path;  // empty, or from its first slash on
 };
 
-// "https://10.96.0.1:443", "http://127.0.0.1:8001/prefix". No IPv6 addresses, which the HTTP
-// library does not reach: a name is needed.
+// "https://10.96.0.1:443", "https://[fd00::1]", "http://127.0.0.1:8001/prefix".
 Result<ServerUrl> ParseServer(const std::string& url);
 
 // Reads everything once, so that a mistake shows when the program starts.

@@ -65,7 +65,7 @@ TEST(KubeconfigTest, MistakesAreNamedWithTheirFieldAndWithoutSecrets) {
       {"current-context: here", "current-context: gone", "there are: here, there"},
       {"user: me", "user: you", "users: there is no user \"you\""},
       {"https://10", "10", "must begin with https://"},
-      {"https://10.0.0.1", "https://[fd00::1]", "IPv6"},
+      {"https://10.0.0.1", "https://fd00::1", "is no address of a server"},
       {"https://10.0.0.1", "https://me:s3cret@10.0.0.1", "user names and passwords"},
       {"https://10.0.0.1", "http://10.0.0.1", "users[me]: credentials are sent to an https://"},
       {", certificate-authority: pki/ca.crt", "", "clusters[near].certificate-authority: is miss"},

@@ -3,8 +3,10 @@
 //   method. So only GETs use connections twice.
 // * Its time-outs are for silence, not for the whole; a deadline is kept by cancelling.
 // * A failed task that nobody looks at ends the process. So each chain ends by catching everything.
-// * It follows redirects with our token, trusts the system's CAs besides ours, and never finds an
-//   IPv6 address that is given as a number.
+// * It follows redirects with our token, and trusts the system's CAs besides ours.
+// * It takes the brackets of an IPv6 address for a part of the host's name. So it gets the address
+//   without them, in the URL and in the Host header, against which it checks the certificate.
+// It reads no proxy variables, so the API server is always reached directly.
 #include "kube/http/rest_transport.h"
 
 #include <arpa/inet.h>
@@ -29,6 +31,7 @@
 #include <cpprest/http_client.h>
 #include <pplx/threadpool.h>
 
+#include "common/address.h"
 #include "common/check.h"
 #include "kube/http/inbox.h"
 #include "kube/http/tls.h"
@@ -161,10 +164,10 @@ struct Server {
 
 // The socket is opened here, before the library would, since only an open one takes options: a
 // server that is gone without a word is noticed in 20 s also where nothing is sent.
-void OpenWithKeepAlive(tcp::socket::lowest_layer_type& socket) {
+void OpenWithKeepAlive(tcp::socket::lowest_layer_type& socket, const tcp& protocol) {
   boost::system::error_code failed;
   if (socket.is_open()) return;  // it has been used before
-  socket.open(tcp::v4(), failed);
+  socket.open(protocol, failed);
   if (failed) return;  // the library will see the same
   const int fd = socket.native_handle();
   const auto set = [fd](int level, int option, int value) {
@@ -178,12 +181,14 @@ void OpenWithKeepAlive(tcp::socket::lowest_layer_type& socket) {
   set(IPPROTO_TCP, TCP_USER_TIMEOUT, 20'000);
 }
 
+bool IsIpv6(const ServerUrl& url) { return url.host.find(':') != std::string::npos; }
+
 std::shared_ptr<http_client> NewClient(const std::shared_ptr<const Server>& server, Duration idle,
                                        const std::shared_ptr<Handshake>& handshake) {
   const Credentials& credentials = server->credentials;
   const ServerUrl url = OrThrow(ParseServer(credentials.server));
   in_addr ignored = {};
-  const bool address = ::inet_pton(AF_INET, url.host.c_str(), &ignored) == 1;
+  const bool address = IsIpv6(url) || ::inet_pton(AF_INET, url.host.c_str(), &ignored) == 1;
 
   http_client_config config;
   config.set_timeout(std::chrono::duration_cast<std::chrono::microseconds>(idle));
@@ -199,16 +204,20 @@ std::shared_ptr<http_client> NewClient(const std::shared_ptr<const Server>& serv
         if (!ready.ok()) throw LocalFailure(ready.message());
       });
   if (address) {
-    config.set_nativehandle_options([tls = url.tls](web::http::client::native_handle handle) {
+    config.set_nativehandle_options([tls = url.tls, protocol = IsIpv6(url) ? tcp::v6() : tcp::v4()](
+                                        web::http::client::native_handle handle) {
       if (tls) {
         OpenWithKeepAlive(
-            static_cast<boost::asio::ssl::stream<tcp::socket&>*>(handle)->lowest_layer());
+            static_cast<boost::asio::ssl::stream<tcp::socket&>*>(handle)->lowest_layer(), protocol);
       } else {
-        OpenWithKeepAlive(*static_cast<tcp::socket*>(handle));
+        OpenWithKeepAlive(*static_cast<tcp::socket*>(handle), protocol);
       }
     });
   }
-  return std::make_shared<http_client>(credentials.server, config);
+  if (!IsIpv6(url)) return std::make_shared<http_client>(credentials.server, config);
+  return std::make_shared<http_client>(
+      fmt::format("{}://{}:{}{}", url.tls ? "https" : "http", url.host, url.port, url.path),
+      config);
 }
 
 // What GETs share.
@@ -244,7 +253,11 @@ http_request RequestOf(const Flight& flight) {
   if (!token.empty()) request.headers().add("Authorization", "Bearer " + token);
   // The library takes the name that TLS asks for from here.
   const std::string& name = credentials.tls_server_name;
-  if (!name.empty()) request.headers().add("Host", name);
+  if (!name.empty()) {
+    request.headers().add("Host", name);
+  } else if (const ServerUrl url = OrThrow(ParseServer(credentials.server)); IsIpv6(url)) {
+    request.headers().add("Host", url.tls ? url.host : JoinHostPort(url.host, url.port));
+  }
   request.set_response_stream(
       Concurrency::streams::streambuf<uint8_t>(std::make_shared<InboxStream>(flight.inbox))
           .create_ostream());

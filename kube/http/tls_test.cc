@@ -63,6 +63,21 @@ TEST_F(TlsTest, CertificateThatIsOutOfDateOrOfAnother) {
   EXPECT_EQ(Post(unchecked).response.status, 200);
 }
 
+TEST_F(TlsTest, ServerAtAnIpv6Address) {
+  if (!HostileServer::HasIpv6()) GTEST_SKIP() << "this machine has no address ::1";
+  const auto ipv6 = HostileServer::Family::kIpv6;
+  HostileServer server(AnswerAll, authority_.Issue("IP:::1"), "", ipv6);
+  Credentials credentials = To(server, authority_);
+  credentials.server += "/prefix";
+  EXPECT_EQ(Post(credentials).response.status, 200);
+  EXPECT_THAT(server.requests(), testing::ElementsAre(testing::StartsWith("POST /prefix")));
+
+  HostileServer other(AnswerAll, authority_.Issue("IP:::2"), "", ipv6);
+  ExpectRefused(Post(To(other, authority_)), "IP address mismatch");
+  HostileServer plain(AnswerAll, ipv6);
+  EXPECT_EQ(Post({.server = plain.url()}).response.status, 200);
+}
+
 TEST_F(TlsTest, ClientCertificate) {
   HostileServer server(AnswerAll, authority_.Issue("IP:127.0.0.1"), authority_.certificate());
   const Certified client = authority_.Issue("DNS:client");

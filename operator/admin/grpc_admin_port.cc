@@ -7,6 +7,7 @@
 #include <map>
 #include <mutex>
 #include <thread>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -126,18 +127,21 @@ struct GrpcAdminPort::Pool {
       std::shared_ptr<Client> client;
       std::uint64_t used = 0;  // a number that grows with each use
     };
-    std::map<std::string, Kept> by_address;
+    using Key = std::tuple<std::string, CollectionId, DeploymentId, std::string>;
+    std::map<Key, Kept> by_address;  // and addressee
     std::uint64_t uses = 0;
   };
 
   // Connections stay open between calls, but those that were used last only: one costs about 100
   // KB, and there may be thousands of pods.
   template <class Client>
-  std::shared_ptr<Client> Get(Clients<Client>& clients, const std::string& address) {
+  std::shared_ptr<Client> Get(Clients<Client>& clients, const std::string& address,
+                              const Addressee& addressee) {
     const std::lock_guard lock(mutex);
-    auto& kept = clients.by_address[address];
+    auto& kept =
+        clients.by_address[{address, addressee.collection, addressee.deployment, addressee.name}];
     kept.used = ++clients.uses;
-    if (!kept.client) kept.client = std::make_shared<Client>(address);
+    if (!kept.client) kept.client = std::make_shared<Client>(address, addressee);
     std::shared_ptr<Client> out = kept.client;
     if (clients.by_address.size() > kKeptClients) {
       clients.by_address.erase(std::min_element(
@@ -191,33 +195,35 @@ void Submit(Pool& pool, Executor& executor, Duration timeout, UniqueFunction<voi
 
 }  // namespace
 
-void GrpcAdminPort::AskStorage(const std::string& address, v1::AdminRequest request,
-                               Duration timeout,
+void GrpcAdminPort::AskStorage(const std::string& address, const Addressee& addressee,
+                               v1::AdminRequest request, Duration timeout,
                                UniqueFunction<void(Result<v1::AdminResponse>)> done) {
   Submit<Pool, Result<v1::AdminResponse>>(
       *pool_, executor_, timeout, std::move(done),
-      [pool = pool_.get(), address,
+      [pool = pool_.get(), address, addressee,
        request = std::move(request)](Duration left) -> Result<v1::AdminResponse> {
         if (address.empty()) return NoAddress();
-        return Ask(*pool->Get(pool->storages, address), request, left);
+        return Ask(*pool->Get(pool->storages, address, addressee), request, left);
       });
 }
 
-void GrpcAdminPort::AskRouter(const std::string& address, const std::string& zone, Duration timeout,
+void GrpcAdminPort::AskRouter(const std::string& address, const Addressee& addressee,
+                              const std::string& zone, Duration timeout,
                               UniqueFunction<void(Result<v1::RouterInfoResponse>)> done) {
   Submit<Pool, Result<v1::RouterInfoResponse>>(
       *pool_, executor_, timeout, std::move(done),
-      [pool = pool_.get(), address, zone](Duration left) {
-        return pool->Get(pool->routers, address)->Info(left, zone);
+      [pool = pool_.get(), address, addressee, zone](Duration left) {
+        return pool->Get(pool->routers, address, addressee)->Info(left, zone);
       });
 }
 
-void GrpcAdminPort::PushTopology(const std::string& address, v1::Topology topology,
-                                 Duration timeout, UniqueFunction<void(Status)> done) {
+void GrpcAdminPort::PushTopology(const std::string& address, const Addressee& addressee,
+                                 v1::Topology topology, Duration timeout,
+                                 UniqueFunction<void(Status)> done) {
   Submit<Pool, Status>(
       *pool_, executor_, timeout, std::move(done),
-      [pool = pool_.get(), address, topology = std::move(topology)](Duration left) {
-        return pool->Get(pool->routers, address)->ApplyTopology(topology, left);
+      [pool = pool_.get(), address, addressee, topology = std::move(topology)](Duration left) {
+        return pool->Get(pool->routers, address, addressee)->ApplyTopology(topology, left);
       });
 }
 

@@ -58,16 +58,23 @@ void Node::Finish(const std::string& key, const Status& status) {
 void Node::Carry(const Action& action) {
   const std::string key = Key(action);
   v1::AdminRequest request;
-  if (const auto* form = std::get_if<Form>(&action)) return CarryForm(*form, key);
+  if (const auto* form = std::get_if<Form>(&action)) {
+    *request.mutable_form() = seen_.forms.value().at(form->shard);
+    return AskReplicas(form->replicas, request, key);
+  }
   if (const auto* apply = std::get_if<ApplyTopology>(&action)) return CarryTopology(*apply, key);
   if (const auto* gone = std::get_if<DeleteShard>(&action)) return CarryDelete(*gone, key);
   if (const auto* push = std::get_if<PushTopology>(&action)) {
     return admin_.PushTopology(
-        seen_.routers.value().at(push->router).process.asked_at(),
+        seen_.routers.value().at(push->router).process.asked_at(), Named(push->router),
         seen_.topologies.value().at(push->version), options_.act_timeout,
         [this, key, alive = std::weak_ptr<bool>(alive_)](const Status& status) {
           if (!alive.expired()) Finish(key, status);
         });
+  }
+  if (const auto* apply = std::get_if<ApplyAddresses>(&action)) {
+    *request.mutable_apply_addresses()->mutable_topology() = apply->topology;
+    return AskReplicas(apply->replicas, request, key);
   }
   if (const auto* apply = std::get_if<ApplySettings>(&action)) {
     *request.mutable_apply_settings()->mutable_settings() =
@@ -114,6 +121,15 @@ void Node::CarryOnPlatform(const Action& action, const std::string& key) {
                   });
 }
 
+Addressee Node::StorageAt(const std::string& address) const {
+  if (const auto* storages = seen_.storages.get()) {
+    for (const auto& [name, storage] : *storages) {
+      if (storage.process.asked_at() == address && storage.info.known()) return Named(name);
+    }
+  }
+  return Named("");
+}
+
 std::string Node::LeaderAddress(ShardUid shard) const {
   std::string address;
   std::uint64_t term = 0;
@@ -145,7 +161,7 @@ void Node::AskAll(std::map<std::string, v1::AdminRequest> requests,
   for (auto& [address, request] : requests) {
     request.set_timeout_millis(static_cast<std::uint32_t>(
         std::chrono::duration_cast<std::chrono::milliseconds>(options_.act_timeout).count()));
-    admin_.AskStorage(address, std::move(request), options_.act_timeout,
+    admin_.AskStorage(address, StorageAt(address), std::move(request), options_.act_timeout,
                       [gather, address = address,
                        alive = std::weak_ptr<bool>(alive_)](const Result<v1::AdminResponse>& r) {
                         if (alive.expired()) return;
@@ -155,13 +171,11 @@ void Node::AskAll(std::map<std::string, v1::AdminRequest> requests,
   }
 }
 
-void Node::CarryForm(const Form& action, const std::string& key) {
+void Node::AskReplicas(const std::vector<std::string>& replicas, const v1::AdminRequest& request,
+                       const std::string& key) {
   std::map<std::string, v1::AdminRequest> requests;
-  for (const std::string& replica : action.replicas) {
-    v1::AdminRequest request;
-    *request.mutable_form() = seen_.forms.value().at(action.shard);
-    requests.emplace(seen_.storages.value().at(replica).process.asked_at(), std::move(request));
-  }
+  for (const std::string& replica : replicas)
+    requests.emplace(seen_.storages.value().at(replica).process.asked_at(), request);
   AskAll(std::move(requests),
          [this, key](const Answers& answers) { Finish(key, FirstFailure(answers)); });
 }
@@ -193,8 +207,9 @@ void Node::CarryDelete(const DeleteShard& action, const std::string& key) {
   if (seen_.doomed.value().contains(action.shard)) return CarryOnPlatform(action, key);
   v1::AdminRequest request;
   request.mutable_info();
+  const std::string leader = LeaderAddress(action.shard);
   admin_.AskStorage(
-      LeaderAddress(action.shard), std::move(request), options_.act_timeout,
+      leader, StorageAt(leader), std::move(request), options_.act_timeout,
       [this, action, key,
        alive = std::weak_ptr<bool>(alive_)](const Result<v1::AdminResponse>& response) {
         if (alive.expired()) return;

@@ -60,6 +60,7 @@ void Node::BeginRound() {
   round_began_ = clock_.Now();
   unseen_ = in_flight_;
   seen_ = platform_.Observe(round_began_);
+  deployment_ = seen_.deployment;
   open_questions_ = 1;  // this function's own
   AskEverybody();
   if (--open_questions_ == 0) AskRebalancer();
@@ -84,7 +85,7 @@ void Node::AskEverybody() {
       v1::AdminRequest request;
       request.mutable_info()->set_with_topology(recorded != nullptr);
       request.mutable_info()->set_newer_than(newest);
-      admin_.AskStorage(storage.process.asked_at(), std::move(request), timeout,
+      admin_.AskStorage(storage.process.asked_at(), Named(name), std::move(request), timeout,
                         [this, name = name, answered,
                          alive = std::weak_ptr<bool>(alive_)](Result<v1::AdminResponse> r) {
                           if (alive.expired()) return;
@@ -102,7 +103,7 @@ void Node::AskEverybody() {
     for (auto& [name, router] : *routers) {
       if (router.process.state != ProcessState::kUp || router.process.asked_at().empty()) continue;
       ++open_questions_;
-      admin_.AskRouter(router.process.asked_at(), router.process.zone, timeout,
+      admin_.AskRouter(router.process.asked_at(), Named(name), router.process.zone, timeout,
                        [this, name = name, answered,
                         alive = std::weak_ptr<bool>(alive_)](Result<v1::RouterInfoResponse> r) {
                          if (alive.expired()) return;
@@ -127,7 +128,7 @@ void Node::AskRebalancer() {
   if (runner.empty()) return EndRound();
   v1::AdminRequest request;
   request.mutable_rebalancer_state();
-  admin_.AskStorage(runner, std::move(request),
+  admin_.AskStorage(runner, StorageAt(runner), std::move(request),
                     rests_ ? options_.ask_timeout_at_rest : options_.ask_timeout,
                     [this, alive = std::weak_ptr<bool>(alive_)](Result<v1::AdminResponse> r) {
                       if (alive.expired()) return;

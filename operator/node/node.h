@@ -11,6 +11,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "common/logger.h"
 #include "common/random.h"
@@ -81,13 +82,19 @@ class Node {
   void Carry(const Action& action);
   void CarryOnPlatform(const Action& action, const std::string& key);
   void Finish(const std::string& key, const Status& status);
-  void CarryForm(const Form& action, const std::string& key);
+  void AskReplicas(const std::vector<std::string>& replicas, const v1::AdminRequest& request,
+                   const std::string& key);
   void CarryTopology(const ApplyTopology& action, const std::string& key);
   void CarryDelete(const DeleteShard& action, const std::string& key);
   void AskLeader(ShardUid shard, v1::AdminRequest request, const std::string& key);
   // Asks all, by address, and hands over what each answered.
   using Answers = std::map<std::string, Status>;
   void AskAll(std::map<std::string, v1::AdminRequest> requests, UniqueFunction<void(Answers)> done);
+  // The process `name` of this deployment. It names no collection, because the planner must see
+  // which one a process reports.
+  Addressee Named(const std::string& name) const { return {{}, deployment_, name}; }
+  // The storage that the current round found at `address`; between rounds, any of this deployment.
+  Addressee StorageAt(const std::string& address) const;
   std::string LeaderAddress(ShardUid shard) const;  // empty: nobody is known to lead
 
   const Clock& clock_;
@@ -101,6 +108,7 @@ class Node {
   std::optional<CollectionSpec> spec_;
 
   Observed seen_;  // of this round; empty between rounds
+  DeploymentId deployment_;
   SteadyTime round_began_;
   bool in_round_ = false;
   bool again_ = false;   // something happened during the round

@@ -83,14 +83,14 @@ class FakePorts final : public Platform, public AdminPort {
     under_way_.emplace_back(action, std::move(done));
   }
 
-  void AskStorage(const std::string& address, v1::AdminRequest request, Duration,
+  void AskStorage(const std::string& address, const Addressee&, v1::AdminRequest request, Duration,
                   UniqueFunction<void(Result<v1::AdminResponse>)> done) override {
     auto shared =
         std::make_shared<UniqueFunction<void(Result<v1::AdminResponse>)>>(std::move(done));
     executor_.PostAt(executor_.Now() + std::chrono::milliseconds(1),
                      [this, address, request, shared] { (*shared)(Answer(address, request)); });
   }
-  void AskRouter(const std::string& address, const std::string&, Duration,
+  void AskRouter(const std::string& address, const Addressee&, const std::string&, Duration,
                  UniqueFunction<void(Result<v1::RouterInfoResponse>)> done) override {
     auto shared =
         std::make_shared<UniqueFunction<void(Result<v1::RouterInfoResponse>)>>(std::move(done));
@@ -103,7 +103,7 @@ class FakePorts final : public Platform, public AdminPort {
       (*shared)(routers->at(address).info.value());
     });
   }
-  void PushTopology(const std::string& address, v1::Topology topology, Duration,
+  void PushTopology(const std::string& address, const Addressee&, v1::Topology topology, Duration,
                     UniqueFunction<void(Status)> done) override {
     auto shared = std::make_shared<UniqueFunction<void(Status)>>(std::move(done));
     executor_.Post([this, address, topology, shared] {

@@ -1,7 +1,7 @@
 etalon_library(
   NAME operator_plan
-  SOURCES actions.cc conditions.cc declarations.cc forecast.cc format.cc members.cc names.cc plan.cc processes.cc
-          report.cc rolls.cc scale.cc
+  SOURCES actions.cc addresses.cc conditions.cc declarations.cc forecast.cc format.cc members.cc names.cc plan.cc
+          processes.cc report.cc rolls.cc scale.cc
           shards.cc splits.cc versions.cc view.cc
   HEADERS actions.h conditions.h forecast.h format.h members.h names.h observed.h plan.h planner.h scale.h versions.h
           view.h
@@ -10,4 +10,5 @@ etalon_library(
   TESTS forecast_test.cc format_test.cc names_test.cc plan_cluster_test.cc plan_processes_test.cc plan_shards_test.cc plan_test.cc
         versions_test.cc
         testing/fake_cluster.cc testing/fake_progress.cc testing/fake_rolls.cc testing/fixture.cc testing/situations.cc
+        addresses_test.cc
   SLOW_TESTS *AfterEachAction*)

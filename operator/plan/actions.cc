@@ -51,6 +51,9 @@ struct KeyOf {
   std::string operator()(const ApplyTopology& a) const {
     return fmt::format("apply topology {}", a.version);
   }
+  std::string operator()(const ApplyAddresses& a) const {
+    return fmt::format("apply the addresses of topology {}", a.topology.version());
+  }
   std::string operator()(const ApplySettings& a) const {
     return fmt::format("apply settings {} to shard {}", a.version, ToHex(a.shard.value()));
   }

@@ -81,6 +81,10 @@ struct ApplyTopology {
   std::uint64_t version = 0;
   std::vector<ShardUid> shards;
 };
+struct ApplyAddresses {  // directly to each of these replicas, which need no leader
+  v1::Topology topology;
+  std::vector<std::string> replicas;
+};
 struct ApplySettings {
   std::uint64_t version = 0;
   ShardUid shard;
@@ -125,11 +129,11 @@ struct DeleteShard {
   std::string name;
 };
 
-using Action =
-    std::variant<Adopt, StartStorage, StopStorage, ReplaceDisk, StartRouter, RestartRouter,
-                 StopRouter, SetRouters, RestartStorage, Declare, CreateTopology, CreateSettings,
-                 CreateForm, PushTopology, ApplyTopology, ApplySettings, Form, ChangeMember,
-                 TransferLeader, Split, AbortSplit, Retire, DeleteShard, RecordFormat, RaiseFormat>;
+using Action = std::variant<Adopt, StartStorage, StopStorage, ReplaceDisk, StartRouter,
+                            RestartRouter, StopRouter, SetRouters, RestartStorage, Declare,
+                            CreateTopology, CreateSettings, CreateForm, PushTopology, ApplyTopology,
+                            ApplySettings, Form, ChangeMember, TransferLeader, Split, AbortSplit,
+                            Retire, DeleteShard, RecordFormat, RaiseFormat, ApplyAddresses>;
 
 // "form shard 00c4..." : the same for the same purpose, whatever the details; also what people
 // read.

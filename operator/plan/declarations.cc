@@ -294,7 +294,7 @@ void Planner::PlanTopology() {
     topology = DesiredTopology();
     if (!behind && SameButVersion(topology, *view_.topology())) return;
   }
-  topology.set_version(view_.highest_topology() + 1);
+  topology.set_version(NextTopologyVersion());
   Do(CreateTopology{std::move(topology)});
 }
 

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/deployment.h"
 #include "common/ids.h"
 #include "common/time.h"
 #include "etalon/v1/admin.pb.h"
@@ -109,6 +110,7 @@ using Forms =
 
 struct Observed {
   CollectionId collection;
+  DeploymentId deployment;
   Seen<Topologies> topologies;
   Seen<SettingsByVersion> settings;
   Seen<Forms> forms;

@@ -87,6 +87,7 @@ PlanOutput Planner::Run() {
       PlanSettings();
       PlanRouters();
       PlanForms();
+      SpreadAddresses();
       SpreadTopology();
       SpreadSettings();
       PlanDeclarations();

@@ -80,6 +80,10 @@ class Planner {
   ShardUid ChooseRebalancer() const;
   void SpreadTopology();
   void SpreadSettings();
+  // addresses.cc
+  std::uint64_t NextTopologyVersion() const;
+  // Runs after all steps that start processes, whose actions it may postpone.
+  void SpreadAddresses();
   // shards.cc
   void PlanForms();
   bool SupportsFormat(const ShardView& shard, std::uint32_t format);

@@ -68,7 +68,11 @@ void Node::OnMessage(const NodeName& from, Lane, std::string_view bytes) {
     return;
   }
   const CollectionId mine = directory_ ? directory_->collection() : options_.collection;
-  if (message.collection() != 0 && mine && CollectionId(message.collection()) != mine) return;
+  // Clients need not name the collection; storages always do.
+  const bool anonymous_client =
+      message.collection() == 0 && (message.body_case() == v1::NodeMessage::kClientRequest ||
+                                    message.body_case() == v1::NodeMessage::kClientCalls);
+  if (mine && CollectionId(message.collection()) != mine && !anonymous_client) return;
   Dispatch(from, std::move(message));
   Settle();
 }

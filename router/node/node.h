@@ -19,6 +19,7 @@
 #include <string_view>
 #include <vector>
 
+#include "common/deployment.h"
 #include "common/unique_function.h"
 #include "env/env.h"
 #include "etalon/v1/peer.pb.h"
@@ -43,6 +44,7 @@ struct Options {
   CollectionId collection;               // 0: the first topology's
   std::optional<v1::Topology> topology;  // else the operator pushes one
   std::string version;                   // of the program, for Info
+  DeploymentId deployment;               // for Info
   std::string metrics_address;           // for Info
   FeedOptions feed;
   HealthOptions health;

@@ -168,6 +168,19 @@ TEST(RouterNode, MessagesOfAnotherCollectionAreDropped) {
   EXPECT_NE(c.Await(4711).info().name(), "");
 }
 
+TEST(RouterNode, AStorageMustNameItsCollection) {
+  Cluster c;
+  c.Start();
+  v1::NodeMessage message;
+  *message.mutable_topology() = c.topology;
+  message.mutable_topology()->set_version(2);
+  c.router->OnMessage("s0-0", Lane::kControl, message.SerializeAsString());
+  EXPECT_EQ(c.Info().topology_version(), 1u);
+  message.set_collection(c.topology.collection());
+  c.router->OnMessage("s0-0", Lane::kControl, message.SerializeAsString());
+  EXPECT_EQ(c.Info().topology_version(), 2u);
+}
+
 TEST(RouterNode, ANewTopologyAddsAndRemovesShards) {
   Cluster c({.shards = 3, .bucket_count = 9});
   c.Start();

@@ -345,6 +345,7 @@ v1::RouterInfoResponse Node::Info() const {
   out.set_zone(zone_);
   out.set_version(options_.version);
   out.set_metrics_address(options_.metrics_address);
+  out.set_deployment(options_.deployment.value());
   out.set_ready(ready_);
   out.set_max_format(kMaxFormat);
   const auto alerts = RouterAlerts(Facts(), options_.alerts);

@@ -43,16 +43,6 @@ Status StatusOfRpc(const Status& status, Response* response) {
   }
 }
 
-// An address outlives the router that answered at it, and the next one there may be another
-// collection's: whoever says which one it means does not get to that.
-Status CheckCollection(const grpc::ServerContextBase& context, CollectionId collection) {
-  const std::string meant = rpc::MetadataOf(context, "etalon-collection");
-  if (meant.empty() || meant == ToHex(collection.value())) return OkStatus();
-  return FailedPrecondition(
-      Reason::kNone, "this is a router of collection " + ToHex(collection.value()) +
-                         ", and the call is meant for " + meant + ": look up its routers again");
-}
-
 constexpr char kService[] = "/etalon.v1.Router/";
 
 }  // namespace
@@ -77,7 +67,6 @@ void RouterService::Add(rpc::Methods* methods, const char* name,
       methods, std::string(kService) + name, endpoint_,
       [this, field, read](const grpc::ServerContextBase& context,
                           Request request) -> Result<rpc::Question<Response>> {
-        ETALON_RETURN_IF_ERROR(CheckCollection(context, collection_));
         v1::ClientRequest call;
         *(call.*field)() = std::move(request);
         const milliseconds timeout = LimitOf(context, &call);
@@ -96,12 +85,10 @@ void RouterService::Add(rpc::Methods* methods, const char* name,
 void RouterService::AddTo(rpc::Methods* methods) {
   using Ask = v1::ClientRequest;
   using Answer = v1::ClientResponse;
-  methods->Add(
-      std::string(kService) + "Pipe", [this](std::unique_ptr<rpc::ServerCall::Incoming> call) {
-        const Status ours = CheckCollection(call->context, collection_);
-        const auto stream = std::make_shared<ClientStream>(endpoint_, std::move(call), collection_);
-        ours.ok() ? stream->Begin() : stream->Refuse(ours);
-      });
+  methods->Add(std::string(kService) + "Pipe",
+               [this](std::unique_ptr<rpc::ServerCall::Incoming> call) {
+                 std::make_shared<ClientStream>(endpoint_, std::move(call), collection_)->Begin();
+               });
   Add(methods, "Call", &Ask::mutable_call, Answer::kCall, &Answer::mutable_call);
   Add(methods, "MapCall", &Ask::mutable_map_call, Answer::kMapCall, &Answer::mutable_map_call);
   Add(methods, "Route", &Ask::mutable_route, Answer::kRoute, &Answer::mutable_route);

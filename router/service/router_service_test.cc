@@ -43,9 +43,11 @@ class FakeRouter {
         collection_(collection),
         service_(process.endpoint(), collection) {
     process.on_message = [this](const Process::Message& message) { OnMessage(message); };
-    auto server = rpc::Server::Start(
-        {.listen = "127.0.0.1:" + std::to_string(port), .health_listen = "", .limits = limits},
-        process.endpoint()->loop(), {&service_});
+    auto server = rpc::Server::Start({.listen = "127.0.0.1:" + std::to_string(port),
+                                      .health_listen = "",
+                                      .limits = limits,
+                                      .self = {.collection = collection}},
+                                     process.endpoint()->loop(), {&service_});
     EXPECT_TRUE(server.ok()) << server.status().ToString();
     server_ = std::move(server).value();
     address = "127.0.0.1:" + std::to_string(server_->port());
@@ -493,7 +495,7 @@ TEST(RouterPool, ARouterOfAnotherCollectionGetsNoCall) {
   FakeRouter ours;
   FakeRouter other(0, {}, CollectionId(8));
   Outcomes outcomes;
-  rpc::RouterPool pool({ours.address, other.address}, 1, kLong, "0000000000000007");
+  rpc::RouterPool pool({ours.address, other.address}, 1, kLong, {.collection = CollectionId(7)});
   for (int i = 0; i < 10; ++i) pool.Write(Call("echo", std::to_string(i)), outcomes.Next());
   const auto all = outcomes.Wait(10);
   ASSERT_EQ(all.size(), 10u);

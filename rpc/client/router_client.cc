@@ -29,7 +29,7 @@ constexpr std::chrono::seconds kStands{1};
 }  // namespace
 
 struct RouterClient::Impl {
-  explicit Impl(const std::string& address) : connection(address) {}
+  Impl(const std::string& address, const Addressee& addressee) : connection(address, addressee) {}
 
   // A call that may change records. One that must not be repeated is sent over a connection that
   // stands: without one it surely did not go out, and of all that fails later nobody knows.
@@ -37,7 +37,7 @@ struct RouterClient::Impl {
   Result<Response> Run(grpc::Status (RouterStub::*method)(grpc::ClientContext*, const Request&,
                                                           Response*),
                        const Request& request, Duration timeout) {
-    RouterStub& stub = connection.stub();
+    const Callee<RouterStub> stub = connection.stub();
     if (IsRepeatable(request)) return AskUnary(stub, method, request, timeout);
     const auto deadline = std::chrono::steady_clock::now() + timeout;
     if (std::chrono::steady_clock::now() - answered_at.load() > kStands) {
@@ -61,7 +61,8 @@ struct RouterClient::Impl {
   std::atomic<std::chrono::steady_clock::time_point> answered_at{};
 };
 
-RouterClient::RouterClient(const std::string& address) : impl_(new Impl(address)) {}
+RouterClient::RouterClient(const std::string& address, const Addressee& addressee)
+    : impl_(new Impl(address, addressee)) {}
 RouterClient::~RouterClient() = default;
 
 Result<std::string> RouterClient::Call(const v1::ClientCall& call, Duration timeout) {

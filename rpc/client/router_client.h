@@ -3,6 +3,7 @@
 #include <memory>
 #include <string>
 
+#include "common/deployment.h"
 #include "common/status.h"
 #include "common/time.h"
 #include "etalon/v1/router.pb.h"
@@ -17,7 +18,8 @@ namespace etalon::rpc {
 // many calls at once: RouterPipe.
 class RouterClient {
  public:
-  explicit RouterClient(const std::string& address);
+  // Calls fail with FAILED_PRECONDITION if the process at `address` is not `addressee`.
+  explicit RouterClient(const std::string& address, const Addressee& addressee = {});
   ~RouterClient();
 
   // The function's result, serialized.

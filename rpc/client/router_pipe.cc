@@ -10,6 +10,7 @@
 
 #include "proto/functions.h"
 #include "proto/wire.h"
+#include "rpc/addressee.h"
 #include "rpc/channel.h"
 #include "rpc/client/client_loop.h"
 #include "rpc/stream_pool.h"
@@ -29,9 +30,9 @@ SteadyTime Now() { return SteadyTime(std::chrono::steady_clock::now().time_since
 class RouterPipe::State : public std::enable_shared_from_this<State> {
  public:
   State(const std::string& address, std::uint64_t seed, const Limits& limits,
-        const std::string& collection)
+        const Addressee& addressee)
       : channel_(MakeChannel(address, limits)), limits_(limits), random_(seed) {
-    if (!collection.empty()) metadata_["etalon-collection"] = collection;
+    metadata_ = MetadataFor(addressee);
   }
 
   Status Call(v1::ClientCall call, Duration timeout, Done done) {
@@ -186,8 +187,8 @@ class RouterPipe::State : public std::enable_shared_from_this<State> {
 };
 
 RouterPipe::RouterPipe(const std::string& address, std::uint64_t seed, const Limits& limits,
-                       const std::string& collection)
-    : state_(std::make_shared<State>(address, seed, limits, collection)) {}
+                       const Addressee& addressee)
+    : state_(std::make_shared<State>(address, seed, limits, addressee)) {}
 
 RouterPipe::~RouterPipe() { state_->Cancel(); }
 

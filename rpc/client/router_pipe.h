@@ -4,6 +4,7 @@
 #include <memory>
 #include <string>
 
+#include "common/deployment.h"
 #include "common/status.h"
 #include "common/time.h"
 #include "common/unique_function.h"
@@ -24,11 +25,10 @@ class RouterPipe {
   // Runs exactly once, on the loop of all pipes, outside all locks. It must not block.
   using Done = UniqueFunction<void(const Status& status, std::string result)>;
 
-  // `seed`: of the backoff's jitter. `collection`: its ID, in hex digits as the operator tells it.
-  // Then no other collection's router is talked to, should one have the address by now; calls fail
-  // as if the stream had broken.
+  // `seed`: of the backoff's jitter. If the router at `address` is not `addressee`, calls fail as
+  // if the stream had broken.
   RouterPipe(const std::string& address, std::uint64_t seed, const Limits& limits = {},
-             const std::string& collection = {});
+             const Addressee& addressee = {});
   // As Stop, without waiting.
   ~RouterPipe();
 

@@ -35,10 +35,10 @@ struct RouterPool::Call {
 };
 
 RouterPool::RouterPool(const std::vector<std::string>& addresses, std::uint64_t seed,
-                       Duration deadline, const std::string& collection)
+                       Duration deadline, const Addressee& addressee)
     : deadline_(deadline), random_(seed), client_(random_.NextId()) {
   for (const std::string& address : addresses)
-    pipes_.push_back(std::make_unique<RouterPipe>(address, random_.Next(), Limits{}, collection));
+    pipes_.push_back(std::make_unique<RouterPipe>(address, random_.Next(), Limits{}, addressee));
   resender_ = std::thread([this] { ResendLoop(); });
 }
 

@@ -28,9 +28,9 @@ class RouterPool {
   using Done = RouterPipe::Done;
 
   // `seed`: of request IDs and pauses; no two pools may have the same. `deadline`: of each call.
-  // `collection`: as of RouterPipe.
+  // `addressee`: as of RouterPipe.
   RouterPool(const std::vector<std::string>& addresses, std::uint64_t seed, Duration deadline,
-             const std::string& collection = {});
+             const Addressee& addressee = {});
   // Fails what is in flight.
   ~RouterPool();
 

@@ -11,8 +11,8 @@ struct StorageClient::Impl {
   Connection<AdminStub> connection;
 };
 
-StorageClient::StorageClient(const std::string& address)
-    : impl_(new Impl{Connection<AdminStub>(address)}) {}
+StorageClient::StorageClient(const std::string& address, const Addressee& addressee)
+    : impl_(new Impl{Connection<AdminStub>(address, addressee)}) {}
 StorageClient::~StorageClient() = default;
 
 Result<v1::InfoResponse> StorageClient::Info(Duration timeout, const v1::InfoRequest& request) {

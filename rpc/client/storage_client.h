@@ -3,6 +3,7 @@
 #include <memory>
 #include <string>
 
+#include "common/deployment.h"
 #include "common/status.h"
 #include "common/time.h"
 #include "etalon/v1/admin.pb.h"
@@ -15,7 +16,8 @@ namespace etalon::rpc {
 // UNAVAILABLE/UNREACHABLE_REPLICASET when nobody answers at the address. Threads: any.
 class StorageClient {
  public:
-  explicit StorageClient(const std::string& address);
+  // Calls fail with FAILED_PRECONDITION if the process at `address` is not `addressee`.
+  explicit StorageClient(const std::string& address, const Addressee& addressee = {});
   ~StorageClient();
 
   Result<v1::InfoResponse> Info(Duration timeout, const v1::InfoRequest& request = {});

@@ -9,38 +9,48 @@
 
 #include "common/status.h"
 #include "common/time.h"
+#include "rpc/addressee.h"
 #include "rpc/channel.h"
 #include "rpc/status_mapping.h"
 
 namespace etalon::rpc {
 
+// A stub, and the metadata that each of its calls carries.
+template <class Stub>
+struct Callee {
+  Stub& stub;
+  const Metadata& metadata;
+};
+
 // Threads: any.
 template <class Stub>
 class Connection {
  public:
-  explicit Connection(const std::string& address)
-      : channel_(MakeChannel(address)), stub_(channel_) {}
+  Connection(const std::string& address, const Addressee& addressee)
+      : channel_(MakeChannel(address)), stub_(channel_), metadata_(MetadataFor(addressee)) {}
 
   // For one call; may wait for a moment (see Reconnect).
-  Stub& stub() {
+  Callee<Stub> stub() {
     Reconnect(*channel_);
-    return stub_;
+    return {stub_, metadata_};
   }
 
  private:
   const std::shared_ptr<grpc::Channel> channel_;
   Stub stub_;
+  const Metadata metadata_;
 };
 
 template <class Stub, class Request, class Response>
-Result<Response> CallUnary(Stub& stub,
+Result<Response> CallUnary(Callee<Stub> callee,
                            grpc::Status (Stub::*method)(grpc::ClientContext*, const Request&,
                                                         Response*),
                            const Request& request, Duration timeout) {
   grpc::ClientContext context;
   context.set_deadline(std::chrono::system_clock::now() + timeout);
+  for (const auto& [key, value] : callee.metadata) context.AddMetadata(key, value);
   Response response;
-  const grpc::Status status = (stub.*method)(&context, request, &response);
+  const grpc::Status status = (callee.stub.*method)(&context, request, &response);
   if (status.ok()) return response;
   Status failure = FromGrpc(status, context);
   // Nobody here cancels: a gRPC server that stops says so to calls that it takes no more.
@@ -54,14 +64,14 @@ Result<Response> CallUnary(Stub& stub,
 // For what may be asked twice. Servers end connections that do not answer their pings, and a
 // blocking client answers only while it asks: the first call after a pause may find that out.
 template <class Stub, class Request, class Response>
-Result<Response> AskUnary(Stub& stub,
+Result<Response> AskUnary(Callee<Stub> callee,
                           grpc::Status (Stub::*method)(grpc::ClientContext*, const Request&,
                                                        Response*),
                           const Request& request, Duration timeout) {
   const auto deadline = std::chrono::steady_clock::now() + timeout;
-  Result<Response> answer = CallUnary(stub, method, request, timeout);
+  Result<Response> answer = CallUnary(callee, method, request, timeout);
   if (answer.status().code() != Code::kUnavailable) return answer;
-  return CallUnary(stub, method, request, deadline - std::chrono::steady_clock::now());
+  return CallUnary(callee, method, request, deadline - std::chrono::steady_clock::now());
 }
 
 }  // namespace etalon::rpc

@@ -21,11 +21,12 @@ bool Eventually(const std::function<bool()>& condition) {
 }
 
 Process::Process(NodeName name, std::string method, const Limits& limits)
+    : Process(GrpcTransport::Options{std::move(name), std::move(method)}, limits) {}
+
+Process::Process(GrpcTransport::Options options, const Limits& limits)
     : core_(clock_, &completions_),
       endpoint_(std::make_shared<Endpoint>(Loop{core_, completions_}, log_, limits)) {
-  net_ = std::make_unique<GrpcTransport>(
-      endpoint_, clock_, Random(1),
-      GrpcTransport::Options{.self = std::move(name), .method = std::move(method)});
+  net_ = std::make_unique<GrpcTransport>(endpoint_, clock_, Random(1), std::move(options));
   endpoint_->SetReceiver([this](const NodeName& from, Lane lane, std::string_view bytes) {
     Message message{from, lane, std::string(bytes)};
     if (on_message) on_message(message);

@@ -44,6 +44,7 @@ class Process {
 
   explicit Process(NodeName name, std::string method = GrpcTransport::kPeerPipe,
                    const Limits& limits = {});
+  explicit Process(GrpcTransport::Options options, const Limits& limits = {});
   ~Process();
 
   // Set before messages come.

@@ -133,8 +133,9 @@ void Kubelets::Admit(const ObjectKey& key, const ObjectPtr& pod) {
   for (const std::string& place : sandbox.places) ++pods_at_[place];
   sandbox.uid = TextAt(*pod, {"metadata", "uid"});
   ++next_ip_;
-  sandbox.ip =
-      fmt::format("10.{}.{}.{}", 100 + next_ip_ / 62500, next_ip_ / 250 % 250, next_ip_ % 250 + 1);
+  sandbox.ip = options_.ipv6 ? fmt::format("fd00::{:x}", next_ip_)
+                             : fmt::format("10.{}.{}.{}", 100 + next_ip_ / 62500,
+                                           next_ip_ / 250 % 250, next_ip_ % 250 + 1);
   for (const char* const list : {"initContainers", "containers"}) {
     const bool is_init = std::string_view(list) == "initContainers";
     for (const Json& container : At(*pod, {"spec", list})) {

@@ -34,6 +34,7 @@ struct KubeletOptions {
   Duration stop = std::chrono::milliseconds(500);  // unless the pod has less, or is faster
   Duration first_backoff = std::chrono::seconds(10);
   Duration last_backoff = std::chrono::seconds(300);
+  bool ipv6 = false;  // the family of the pods' addresses
 };
 
 // Called with the pod as it is, and the name of a container.

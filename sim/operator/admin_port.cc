@@ -25,8 +25,8 @@ void SimAdminPort::Ask(const std::string& address, Duration timeout, Open<Respon
   (void)env_.net.Send(peer->node, Lane::kControl, message.SerializeAsString());
 }
 
-void SimAdminPort::AskStorage(const std::string& address, v1::AdminRequest request,
-                              Duration timeout,
+void SimAdminPort::AskStorage(const std::string& address, const Addressee&,
+                              v1::AdminRequest request, Duration timeout,
                               UniqueFunction<void(Result<v1::AdminResponse>)> done) {
   const bool asks =
       request.has_info() || request.has_rebalancer_state() || request.apply_topology().dry_run();
@@ -40,7 +40,8 @@ void SimAdminPort::AskStorage(const std::string& address, v1::AdminRequest reque
       std::move(done));
 }
 
-void SimAdminPort::AskRouter(const std::string& address, const std::string& zone, Duration timeout,
+void SimAdminPort::AskRouter(const std::string& address, const Addressee&, const std::string& zone,
+                             Duration timeout,
                              UniqueFunction<void(Result<v1::RouterInfoResponse>)> done) {
   auto shared =
       std::make_shared<UniqueFunction<void(Result<v1::RouterInfoResponse>)>>(std::move(done));
@@ -58,8 +59,8 @@ void SimAdminPort::AskRouter(const std::string& address, const std::string& zone
       });
 }
 
-void SimAdminPort::PushTopology(const std::string& address, v1::Topology topology, Duration timeout,
-                                UniqueFunction<void(Status)> done) {
+void SimAdminPort::PushTopology(const std::string& address, const Addressee&, v1::Topology topology,
+                                Duration timeout, UniqueFunction<void(Status)> done) {
   ++*changes_;
   auto shared = std::make_shared<UniqueFunction<void(Status)>>(std::move(done));
   Ask<v1::ClientResponse>(

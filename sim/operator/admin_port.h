@@ -28,12 +28,13 @@ class SimAdminPort final : public controller::AdminPort {
 
   void OnMessage(const std::string& bytes);
 
-  void AskStorage(const std::string& address, v1::AdminRequest request, Duration timeout,
-                  UniqueFunction<void(Result<v1::AdminResponse>)> done) override;
-  void AskRouter(const std::string& address, const std::string& zone, Duration timeout,
+  void AskStorage(const std::string& address, const Addressee& addressee, v1::AdminRequest request,
+                  Duration timeout, UniqueFunction<void(Result<v1::AdminResponse>)> done) override;
+  void AskRouter(const std::string& address, const Addressee& addressee, const std::string& zone,
+                 Duration timeout,
                  UniqueFunction<void(Result<v1::RouterInfoResponse>)> done) override;
-  void PushTopology(const std::string& address, v1::Topology topology, Duration timeout,
-                    UniqueFunction<void(Status)> done) override;
+  void PushTopology(const std::string& address, const Addressee& addressee, v1::Topology topology,
+                    Duration timeout, UniqueFunction<void(Status)> done) override;
 
  private:
   template <class Response>

@@ -91,7 +91,7 @@ class RecordedPort final : public controller::AdminPort {
   RecordedPort(Executor& executor, const Answers& answers)
       : executor_(executor), answers_(answers) {}
 
-  void AskStorage(const std::string& address, v1::AdminRequest request, Duration,
+  void AskStorage(const std::string& address, const Addressee&, v1::AdminRequest request, Duration,
                   UniqueFunction<void(Result<v1::AdminResponse>)> done) override {
     v1::AdminResponse out;
     if (request.has_info()) {
@@ -102,13 +102,13 @@ class RecordedPort final : public controller::AdminPort {
     }
     executor_.Post([done = std::move(done), out = std::move(out)]() mutable { done(out); });
   }
-  void AskRouter(const std::string& address, const std::string&, Duration,
+  void AskRouter(const std::string& address, const Addressee&, const std::string&, Duration,
                  UniqueFunction<void(Result<v1::RouterInfoResponse>)> done) override {
     executor_.Post([this, done = std::move(done), end = EndOf(address)]() mutable {
       done(answers_.routers.at(end));
     });
   }
-  void PushTopology(const std::string&, v1::Topology, Duration,
+  void PushTopology(const std::string&, const Addressee&, v1::Topology, Duration,
                     UniqueFunction<void(Status)>) override {
     ETALON_CHECK(false, "at rest nothing is changed");
   }

@@ -2,7 +2,9 @@
 
 #include <utility>
 
+#include "common/address.h"
 #include "common/exit_codes.h"
+#include "common/termination.h"
 #include "operator/plan/versions.h"
 #include "operator/resources/resources.h"
 #include "proto/json.h"
@@ -213,9 +215,10 @@ router::Node* KubeWorld::router(const std::string& pod) const {
 }
 
 std::optional<SimAdminPort::Peer> KubeWorld::PeerAt(const std::string& address) const {
-  const std::string ip = address.substr(0, address.find(':'));
+  const Result<HostPort> target = SplitHostPort(address);
+  if (!target.ok()) return std::nullopt;
   for (const auto& [name, process] : processes_) {
-    if (process.ip == ip) return SimAdminPort::Peer{name, process.collection};
+    if (process.ip == target->host) return SimAdminPort::Peer{name, process.collection};
   }
   return std::nullopt;
 }
@@ -274,6 +277,7 @@ void KubeWorld::StartStorage(const std::string& name, const Json& pod, Env env) 
   storage::NodeOptions options = options_.node;
   options.replica = name;
   options.collection = process.collection;
+  options.deployment = DeploymentNamed(kNamespace);
   options.shard = process.shard;
   const std::string tag = controller::ImageTag(TextAt(pod["spec"]["containers"][0], {"image"}));
   options.max_format = controller::FormatOfVersion(tag).value_or(options.max_format);
@@ -308,7 +312,7 @@ void KubeWorld::Died(const std::string& pod, const Status& status, int code) {
   const bool told = lost && !lost_disks_.insert(disks_[pod]).second;
   if (!told && (!expected_ || !expected_(pod, status)))
     ends_.push_back(pod + ": " + status.ToString());
-  EndSoon(pod, lost ? kExitDiskLost : code, status.message());
+  EndSoon(pod, lost ? kExitDiskLost : code, TerminationLine(status));
 }
 
 void KubeWorld::EndSoon(const std::string& pod, int code, const std::string& words) {

@@ -80,6 +80,16 @@ class OperatorTest : public ::testing::Test {
   KubeCollection collection{kube, kBuckets};
 };
 
+TEST(OperatorOnIpv6, ReachesItsPods) {
+  SimWorld world(1);
+  KubeWorldOptions options;
+  options.kubelets.ipv6 = true;
+  KubeWorld kube(world, options);
+  kube.StartOperator();
+  kube.Make("orders", Spec(1, 3));
+  EXPECT_TRUE(kube.UntilReady("orders", minutes(5))) << kube.Condition("orders", "Ready");
+}
+
 TEST_F(OperatorTest, UpAndDownWithoutAFailedCall) {
   kube.StartOperator();
   kube.Make("orders", Spec(2, 3));

@@ -106,7 +106,7 @@ void Node::OnMessage(const NodeName& from, Lane, std::string_view bytes) {
     stats_.Count("malformed_messages");
     return;
   }
-  if (message.collection() != 0 && message.collection() != identity_.collection.value()) {
+  if (!IsForCollection(message, identity_.collection)) {
     stats_.Count("foreign_messages");
     return;
   }
@@ -188,6 +188,11 @@ void Node::OnAdmin(const NodeName& from, const v1::AdminCall& call) {
   auto answer = [this, alive = std::weak_ptr<bool>(alive_), from,
                  id = call.id()](v1::AdminResponse response) {
     if (alive.expired()) return;
+    if (response.has_info()) {
+      response.mutable_info()->set_deployment(options_.deployment.value());
+      if (shard_)
+        response.mutable_info()->set_addresses_version(shard_->peers().addresses_version());
+    }
     v1::NodeMessage out;
     out.mutable_admin_reply()->set_id(id);
     *out.mutable_admin_reply()->mutable_response() = std::move(response);
@@ -199,6 +204,12 @@ void Node::OnAdmin(const NodeName& from, const v1::AdminCall& call) {
   const auto& request = call.request();
   if (request.has_form()) return Form(request.form(), finish);
   if (request.has_recover()) return Recover(request.recover(), finish);
+  if (shard_ && request.has_apply_addresses()) {
+    const v1::Topology& topology = request.apply_addresses().topology();
+    const Status ours = CheckAddressesAreOurs(topology, identity_.collection, options_.deployment);
+    if (ours.ok()) shard_->peers().SetAddresses(topology, &env_.net);
+    return finish(ours);
+  }
   if (shard_ && (shard_->formed() || request.has_info())) return admin_->Handle(request, answer);
   if (request.has_info()) {
     v1::AdminResponse out;

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <string>
 
+#include "common/deployment.h"
 #include "common/ids.h"
 #include "common/time.h"
 #include "engine/consensus/replica.h"
@@ -14,10 +15,11 @@ namespace etalon::storage {
 
 struct NodeOptions {
   CollectionId collection;
+  DeploymentId deployment;
   ShardUid shard;
   std::string replica;  // own node name
 
-  // Where peers are before the first topology is applied (a blank disk that is to join). Optional.
+  // Where peers are, unless a newer topology is applied or sent by the operator. Optional.
   v1::Topology seed_topology;
 
   consensus::Replica::Options raft;   // `self` is filled in from the disk

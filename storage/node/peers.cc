@@ -9,14 +9,45 @@ namespace {
 constexpr Duration kSilence = std::chrono::seconds(1);
 }  // namespace
 
+bool IsForCollection(const v1::NodeMessage& message, CollectionId collection) {
+  if (message.collection() != 0) return CollectionId(message.collection()) == collection;
+  return message.body_case() == v1::NodeMessage::kCallFrame || message.has_map_run() ||
+         message.has_subscribe() || message.has_ping() || message.has_fetch_topology();
+}
+
+Status CheckAddressesAreOurs(const v1::Topology& topology, CollectionId collection,
+                             DeploymentId deployment) {
+  if (CollectionId(topology.collection()) != collection) {
+    return InvalidArgument("the addresses are of collection " + ToHex(topology.collection()) +
+                               ", and this replica belongs to " + ToHex(collection.value()),
+                           Reason::kInvalidCfg);
+  }
+  if (AreDifferentDeployments(DeploymentId(topology.deployment()), deployment)) {
+    return InvalidArgument("the addresses are of another deployment of this collection",
+                           Reason::kInvalidCfg);
+  }
+  return OkStatus();
+}
+
+void Peers::SetAddresses(const v1::Topology& topology, Transport* net) {
+  addresses_version_ = std::max(addresses_version_, topology.version());
+  for (const auto& shard : topology.shards()) {
+    for (const auto& replica : shard.replicas()) {
+      if (replica.address().empty()) continue;
+      const auto [known, is_new] = address_versions_.emplace(replica.name(), topology.version());
+      if (!is_new && known->second >= topology.version()) continue;
+      known->second = topology.version();
+      net->SetAddress(replica.name(), replica.address());
+    }
+  }
+}
+
 void Peers::SetTopology(const v1::Topology& topology, Transport* net) {
+  SetAddresses(topology, net);
   std::map<ShardUid, Known> shards;
   for (const auto& shard : topology.shards()) {
     Known& known = shards[ShardUid(shard.uid())];
-    for (const auto& replica : shard.replicas()) {
-      known.replicas.push_back(replica.name());
-      if (!replica.address().empty()) net->SetAddress(replica.name(), replica.address());
-    }
+    for (const auto& replica : shard.replicas()) known.replicas.push_back(replica.name());
     if (auto old = shards_.find(ShardUid(shard.uid())); old != shards_.end()) {
       const bool still_there = std::find(known.replicas.begin(), known.replicas.end(),
                                          old->second.leader) != known.replicas.end();

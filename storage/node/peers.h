@@ -1,23 +1,40 @@
 // Who is where: members of our own shard by disk, leaders of other shards by what they last told.
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "common/deployment.h"
 #include "common/ids.h"
+#include "common/status.h"
 #include "common/time.h"
 #include "env/transport.h"
 #include "etalon/v1/admin.pb.h"
+#include "etalon/v1/peer.pb.h"
 #include "etalon/v1/topology.pb.h"
 
 namespace etalon::storage {
 
+// Whether a replica of `collection` handles `message`. Requests that the public Storage.Pipe offers
+// need not name a collection; everything else must.
+bool IsForCollection(const v1::NodeMessage& message, CollectionId collection);
+
+// Whether this replica may take the addresses of `topology`: INVALID_ARGUMENT/INVALID_CFG if it is
+// of another collection or deployment.
+Status CheckAddressesAreOurs(const v1::Topology& topology, CollectionId collection,
+                             DeploymentId deployment);
+
 class Peers {
  public:
-  // Addresses of every replica go to the transport.
+  // Takes the shards of `topology`, and its addresses as SetAddresses does.
   void SetTopology(const v1::Topology& topology, Transport* net);
+  // Gives the transport, for each replica, the address in the highest version that has named it so
+  // far. Versions may arrive in any order; of two with the same number the first stays.
+  void SetAddresses(const v1::Topology& topology, Transport* net);
+  std::uint64_t addresses_version() const { return addresses_version_; }  // the highest; 0 = none
   void SetMembers(const std::vector<v1::MemberInfo>& members);
   // A member that a message came from: how a blank disk learns whom to answer.
   void Learn(MemberId member, const NodeName& name) { learned_[member] = name; }
@@ -50,6 +67,8 @@ class Peers {
   std::map<MemberId, NodeName> members_;
   std::map<MemberId, NodeName> learned_;
   std::map<ShardUid, Known> shards_;
+  std::map<NodeName, std::uint64_t> address_versions_;
+  std::uint64_t addresses_version_ = 0;
 };
 
 }  // namespace etalon::storage

@@ -52,6 +52,33 @@ TEST_F(PeersTest, AddressesGoToTheTransport) {
   EXPECT_EQ(peers.ReplicasOf(kShardB), (std::vector<NodeName>{"b-0", "b-nowhere"}));
 }
 
+TEST_F(PeersTest, TheNewestAddressOfEachReplicaStays) {
+  v1::Topology moved;
+  moved.set_version(2);
+  v1::ReplicaInfo& replica = *moved.add_shards()->add_replicas();
+  replica.set_name("b-0");
+  replica.set_address("[::1]:8000");
+  peers.SetAddresses(moved, &net);
+  Apply({"b-0", "b-1"});  // version 1, from the disk
+  Apply({"b-0", "b-1"});  // version 2, from the log
+  EXPECT_EQ(net.addresses,
+            (std::map<NodeName, std::string>{{"b-0", "[::1]:8000"}, {"b-1", "b-1:7000"}}));
+  EXPECT_EQ(peers.addresses_version(), 2u);
+  Apply({"b-0"});
+  EXPECT_EQ(net.addresses["b-0"], "b-0:7000");
+}
+
+TEST(IsForCollection, OnlyRequestsOfClientsMayOmitTheCollection) {
+  v1::NodeMessage message;
+  message.mutable_ping();
+  EXPECT_TRUE(IsForCollection(message, CollectionId(7)));
+  message.mutable_raft();
+  EXPECT_FALSE(IsForCollection(message, CollectionId(7)));
+  message.set_collection(7);
+  EXPECT_TRUE(IsForCollection(message, CollectionId(7)));
+  EXPECT_FALSE(IsForCollection(message, CollectionId(8)));
+}
+
 TEST_F(PeersTest, AShardThatTheTopologyDoesNotNameIsUnknown) {
   Apply({"b-0"});
   EXPECT_EQ(Ask(kShardA), std::nullopt);

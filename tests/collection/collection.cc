@@ -117,6 +117,8 @@ void Collection::Change(const std::function<void(Settings*)>& edit) {
 }
 
 void Collection::StartOperator() {
+  std::vector<std::string> flags = {"--store", settings_.store};
+  if (settings_.host != Settings().host) flags.insert(flags.end(), {"--host", settings_.host});
   operator_ = std::make_unique<bench::OperatorProcess>(
       bench::OperatorProcess::Options{.program = ETALON_BIN_DIR "/etalon-operator",
                                       .manifest = dir_.path() + "/collection.yaml",
@@ -125,21 +127,26 @@ void Collection::StartOperator() {
                                       .log_path = dir_.path() + "/operator.log",
                                       .base_port = AnyPort(),
                                       .stop_children = settings_.children_end,
-                                      .extra_flags = {"--store", settings_.store}});
+                                      .extra_flags = std::move(flags),
+                                      .environment = settings_.environment});
   ASSERT_TRUE(operator_->start_status().ok()) << operator_->start_status().ToString();
 }
 
-void Collection::KillOperator() {
-  SignalOperator(SIGKILL);
+void Collection::EndOperator(int signal) {
+  SignalOperator(signal);
   Await("the operator has ended", [this] { return !operator_ || !operator_->IsAlive(); });
   operator_.reset();
 }
+
+void Collection::KillOperator() { EndOperator(SIGKILL); }
+void Collection::StopOperator() { EndOperator(SIGTERM); }
 
 void Collection::SignalOperator(int number) {
   if (operator_) operator_->Signal(number);
 }
 
 void Collection::Start() {
+  std::filesystem::remove(dir() + "/status.json");  // of an earlier operator
   ASSERT_NO_FATAL_FAILURE(StartOperator());
   Await("the collection is ready", [this] { return Conditions()["Ready"].status == "True"; });
 }
@@ -295,7 +302,9 @@ std::string Collection::LogOf(const std::string& process) const {
 std::string Collection::OperatorLog() const { return ReadText(dir_.path() + "/operator.log"); }
 
 std::string Collection::CtlCommand(const std::vector<std::string>& arguments) const {
-  std::string command = fmt::format("'{}/etalonctl' --data '{}'", ETALON_BIN_DIR, dir());
+  std::string command = "env";
+  for (const std::string& variable : settings_.environment) command += " '" + variable + "'";
+  command += fmt::format(" '{}/etalonctl' --data '{}'", ETALON_BIN_DIR, dir());
   for (const std::string& argument : arguments) command += " '" + argument + "'";
   return command;
 }

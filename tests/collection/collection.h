@@ -43,6 +43,8 @@ struct Settings {
   std::string more = "";  // further lines of the spec, indented
   // The processes end with the operator; else they go on, and the next operator finds them.
   bool children_end = true;
+  std::string host = "127.0.0.1";
+  std::vector<std::string> environment = {};  // "NAME=value", of the operator and of etalonctl
 
   std::string Manifest() const;
 };
@@ -60,6 +62,8 @@ class Collection {
   void Start();
   void StartOperator();
   void KillOperator();
+  // Gracefully; waits until it has ended.
+  void StopOperator();
   void SignalOperator(int number);
   // The same programs, started from another directory, e.g. one with a wrapper around them.
   void SetBinDir(const std::string& dir) { bin_dir_ = dir; }
@@ -115,6 +119,7 @@ class Collection {
 
  private:
   std::vector<Process> StoragesAndRouters() const;
+  void EndOperator(int signal);
   void WriteManifest() const;
   void ShowLogs() const;
   std::string CtlCommand(const std::vector<std::string>& arguments) const;

@@ -59,7 +59,7 @@ class LostDiskTest : public ::testing::Test {
     const std::size_t sentence = log.find("etalon-storage: ");
     ASSERT_NE(sentence, log.npos) << log;
     EXPECT_THAT(log.substr(sentence), HasSubstr(name));
-    EXPECT_THAT(log.substr(sentence), HasSubstr("counts as lost"));
+    EXPECT_THAT(log.substr(sentence), HasSubstr("the data directory must be replaced"));
     const auto kept = FilesBelow(collection_.dir() + "/retired", name);
     ASSERT_EQ(kept.size(), 1u);
     EXPECT_EQ(ReadText(kept.front()).substr(0, bytes.size()), bytes);
@@ -137,7 +137,7 @@ TEST_F(LostDiskTest, DamagedTable) {
   };
   collection_.Await("a read meets the damage", [&] {
     read_all();
-    return Times(collection_.LogOf(replica.name), "counts as lost") > 0;
+    return Times(collection_.LogOf(replica.name), "etalon-storage: CORRUPT: ") > 0;
   });
   ExpectReplaced(replica, disk, file, bytes);
   load.ExpectAllStored();

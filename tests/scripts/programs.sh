@@ -49,6 +49,7 @@ for program in etalon-storage etalon-router etalon-sidecar etalon-operator etalo
   expect "$program --version" 0 "$program $version (data formats 1 to " "$bin/$program" --version
 done
 
+expect "a host that is no address" 2 "--host" "$bin/etalon-operator" --manifest "$work/m" --data "$work/op" --host ::1::
 expect "no flags" 2 "--name" "$bin/etalon-storage"
 expect "unknown flag" 2 "--nonsense" "$bin/etalon-router" --name r --nonsense 1
 expect "bad collection" 2 "hexadecimal" "$bin/etalon-storage" --name s --shard-uid 1 --collection xyz --data "$work/a"

@@ -11,6 +11,7 @@
 #include <charconv>
 #include <csignal>
 
+#include "common/address.h"
 #include "common/check.h"
 
 namespace etalon::kube {
@@ -74,24 +75,45 @@ bool HostileServer::Peer::Closed(Duration limit) {
   return ::poll(&wait, 1, static_cast<int>(limit_ms)) == 1 && Receive(&byte, 1) <= 0;
 }
 
-HostileServer::HostileServer(Script script)
-    : script_(std::move(script)), listener_(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
-  sockaddr_in address = {};
-  address.sin_family = AF_INET;
-  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  socklen_t size = sizeof address;
-  auto* const generic = reinterpret_cast<sockaddr*>(&address);
-  const bool ready = ::bind(listener_.get(), generic, size) == 0 &&
-                     ::listen(listener_.get(), 100) == 0 &&
-                     ::getsockname(listener_.get(), generic, &size) == 0;
-  ETALON_CHECK(ready, "no port for the test's server");
-  port_ = ntohs(address.sin_port);
+namespace {
+
+// Returns the port, or 0 on failure.
+std::uint16_t ListenOnLoopback(HostileServer::Family family, Fd* listener) {
+  const bool ipv6 = family == HostileServer::Family::kIpv6;
+  sockaddr_in four = {};
+  four.sin_family = AF_INET;
+  four.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  sockaddr_in6 six = {};
+  six.sin6_family = AF_INET6;
+  six.sin6_addr = in6addr_loopback;
+  auto* const address =
+      ipv6 ? reinterpret_cast<sockaddr*>(&six) : reinterpret_cast<sockaddr*>(&four);
+  auto size = static_cast<socklen_t>(ipv6 ? sizeof six : sizeof four);
+  *listener = Fd(::socket(ipv6 ? AF_INET6 : AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  const bool ready = ::bind(listener->get(), address, size) == 0 &&
+                     ::listen(listener->get(), 100) == 0 &&
+                     ::getsockname(listener->get(), address, &size) == 0;
+  if (!ready) return 0;
+  return ntohs(ipv6 ? six.sin6_port : four.sin_port);
+}
+
+}  // namespace
+
+bool HostileServer::HasIpv6() {
+  Fd listener;
+  return ListenOnLoopback(Family::kIpv6, &listener) != 0;
+}
+
+HostileServer::HostileServer(Script script, Family family)
+    : script_(std::move(script)), family_(family) {
+  port_ = ListenOnLoopback(family, &listener_);
+  ETALON_CHECK(port_ != 0, "no port for the test's server");
   acceptor_ = std::thread([this] { Accept(); });
 }
 
 HostileServer::HostileServer(Script script, const Certified& certified,
-                             const std::string& client_ca)
-    : HostileServer(std::move(script)) {
+                             const std::string& client_ca, Family family)
+    : HostileServer(std::move(script), family) {
   // OpenSSL writes to sockets that are closed. No connection comes before the constructor is done.
   std::signal(SIGPIPE, SIG_IGN);
   tls_.reset(SSL_CTX_new(TLS_server_method()));
@@ -116,7 +138,8 @@ HostileServer::~HostileServer() {
 }
 
 std::string HostileServer::url() const {
-  return fmt::format("{}://127.0.0.1:{}", tls_ == nullptr ? "http" : "https", port_);
+  return fmt::format("{}://{}", tls_ == nullptr ? "http" : "https",
+                     JoinHostPort(family_ == Family::kIpv6 ? "::1" : "127.0.0.1", port_));
 }
 
 std::vector<std::string> HostileServer::requests() const {

@@ -42,9 +42,13 @@ class HostileServer {
   };
   using Script = std::function<void(Peer&)>;
 
-  explicit HostileServer(Script script);
+  enum class Family { kIpv4, kIpv6 };  // of its loopback address
+
+  static bool HasIpv6();
+  explicit HostileServer(Script script, Family family = Family::kIpv4);
   // TLS. With `client_ca` clients need a certificate of it.
-  HostileServer(Script script, const Certified& certified, const std::string& client_ca = {});
+  HostileServer(Script script, const Certified& certified, const std::string& client_ca = {},
+                Family family = Family::kIpv4);
   ~HostileServer();  // ends all connections
   HostileServer(const HostileServer&) = delete;
   HostileServer& operator=(const HostileServer&) = delete;
@@ -58,6 +62,7 @@ class HostileServer {
   void Serve(int fd);
 
   const Script script_;
+  const Family family_;
   OpenSslPtr<SSL_CTX, SSL_CTX_free> tls_;
   std::uint16_t port_ = 0;
   Fd listener_;

@@ -281,6 +281,12 @@ Result<FakeCluster::Shard*> FakeCluster::Led(ShardUid uid) {
   return &it->second;
 }
 
+// Its storages report no version of their addresses, as those of version 0.1.0.
+Status FakeCluster::Do(const ApplyAddresses&) {
+  Check(false, "addresses were sent to a storage that cannot take them");
+  return OkStatus();
+}
+
 Status FakeCluster::Do(const ApplyTopology& a) {
   for (const ShardUid uid : a.shards) {
     ETALON_ASSIGN_OR_RETURN(Shard * shard, Led(uid));

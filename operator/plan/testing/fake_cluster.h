@@ -103,6 +103,7 @@ class FakeCluster {
   Status Do(const CreateForm& action);
   Status Do(const PushTopology& action);
   Status Do(const ApplyTopology& action);
+  Status Do(const ApplyAddresses& action);
   Status Do(const ApplySettings& action);
   Status Do(const Form& action);
   Status Do(const ChangeMember& action);

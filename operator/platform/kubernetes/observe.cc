@@ -5,7 +5,9 @@
 #include <charconv>
 #include <utility>
 
+#include "common/address.h"
 #include "common/exit_codes.h"
+#include "common/termination.h"
 #include "operator/platform/kubernetes/platform.h"
 
 namespace etalon::controller {
@@ -56,6 +58,7 @@ Observed KubernetesPlatform::Observe(SteadyTime) {
   Observed seen;
   observed_generation_ = owner_.generation;
   seen.collection = owner_.collection;
+  seen.deployment = DeploymentNamed(owner_.ns);
   records_.Read(cluster_.records.In(group()), &seen);
   topology_.reset();
   if (const Topologies* all = seen.topologies.get())
@@ -154,7 +157,7 @@ Process KubernetesPlatform::ProcessOf(const kube::Pod& pod, const std::string& n
   const kube::Container* container = pod.Find(name);
   if (container != nullptr && container->running && !pod.meta.deleting && !pod.ip.empty()) {
     out.state = ProcessState::kUp;
-    out.direct = fmt::format("{}:{}", pod.ip, kGrpcPort);
+    out.direct = JoinHostPort(pod.ip, kGrpcPort);
     return out;
   }
   out.state = ProcessState::kDown;
@@ -163,9 +166,7 @@ Process KubernetesPlatform::ProcessOf(const kube::Pod& pod, const std::string& n
   if (container == nullptr || !container->last_end) return out;
   const kube::ContainerEnd& end = *container->last_end;
   out.disk_lost = end.exit_code == kExitDiskLost;
-  // The code says that the disk was refused; why, only the sentence tells.
-  out.disk_foreign =
-      end.exit_code == kExitRefused && end.message.find(kForeignDiskWords) != std::string::npos;
+  out.disk_foreign = EndedWithForeignDisk(end.exit_code, end.message);
   return out;
 }
 

@@ -14,6 +14,7 @@
 #include <filesystem>
 #include <fstream>
 #include <sstream>
+#include <string_view>
 
 #include "env/posix/fd.h"
 #include "operator/platform/local/files.h"
@@ -41,6 +42,36 @@ std::optional<Stat> ReadStat(pid_t pid) {
   return stat;
 }
 
+// The strings in /proc/<pid>/cmdline or environ.
+std::vector<std::string> ReadStrings(pid_t pid, std::string_view file) {
+  std::ifstream in(fmt::format("/proc/{}/{}", pid, file), std::ios::binary);
+  std::vector<std::string> strings;
+  for (std::string one; std::getline(in, one, '\0');) strings.push_back(one);
+  return strings;
+}
+
+std::optional<std::string> ValueOfFlag(const std::vector<std::string>& argv,
+                                       const std::string& flag) {
+  const auto found = std::find(argv.begin(), argv.end(), flag);
+  if (found == argv.end() || found + 1 == argv.end()) return std::nullopt;
+  return *(found + 1);
+}
+
+// For execve. The pointers refer to `overrides` and to the environment of this process.
+std::vector<char*> EnvironmentWith(const std::vector<std::string>& overrides) {
+  std::vector<char*> envp;
+  for (char** entry = environ; *entry != nullptr; ++entry) {
+    const std::string_view inherited = *entry;
+    const bool overridden = std::any_of(overrides.begin(), overrides.end(), [&](const auto& own) {
+      return inherited.starts_with(own.substr(0, own.find('=') + 1));
+    });
+    if (!overridden) envp.push_back(*entry);
+  }
+  for (const std::string& own : overrides) envp.push_back(const_cast<char*>(own.c_str()));
+  envp.push_back(nullptr);
+  return envp;
+}
+
 }  // namespace
 
 Result<ProcessId> Spawn(const SpawnOptions& options) {
@@ -48,6 +79,7 @@ Result<ProcessId> Spawn(const SpawnOptions& options) {
   for (const std::string& argument : options.command)
     argv.push_back(const_cast<char*>(argument.c_str()));
   argv.push_back(nullptr);
+  const std::vector<char*> envp = EnvironmentWith(options.environment);
   if (::access(argv[0], X_OK) != 0) {
     return FailedPrecondition(
         Reason::kInvalidCfg,
@@ -72,7 +104,7 @@ Result<ProcessId> Spawn(const SpawnOptions& options) {
     ::dup2(null, 0);
     ::dup2(log.get(), 1);
     ::dup2(log.get(), 2);
-    ::execv(argv[0], argv.data());
+    ::execve(argv[0], argv.data(), envp.data());
     ::_exit(127);
   }
   const auto stat = ReadStat(pid);  // there until it is reaped
@@ -104,19 +136,26 @@ ProcessId FindProcess(const std::vector<std::string>& flags_and_values) {
   for (const auto& entry : std::filesystem::directory_iterator("/proc", error)) {
     const std::string name = entry.path().filename().string();
     if (name.find_first_not_of("0123456789") != std::string::npos) continue;
-    std::ifstream in(entry.path() / "cmdline", std::ios::binary);
-    std::vector<std::string> argv;
-    for (std::string argument; std::getline(in, argument, '\0');) argv.push_back(argument);
-    bool all = !argv.empty();
-    for (std::size_t i = 0; all && i + 1 < flags_and_values.size(); i += 2) {
-      const auto flag = std::find(argv.begin(), argv.end(), flags_and_values[i]);
-      all = flag != argv.end() && flag + 1 != argv.end() && *(flag + 1) == flags_and_values[i + 1];
-    }
-    if (!all) continue;
     const auto pid = static_cast<pid_t>(std::stol(name));
+    const std::vector<std::string> argv = ReadStrings(pid, "cmdline");
+    bool all = !argv.empty();
+    for (std::size_t i = 0; all && i + 1 < flags_and_values.size(); i += 2)
+      all = ValueOfFlag(argv, flags_and_values[i]) == flags_and_values[i + 1];
+    if (!all) continue;
     if (const auto stat = ReadStat(pid)) return {pid, stat->start_time};
   }
   return {};
+}
+
+std::optional<std::string> FlagOf(const ProcessId& process, const std::string& flag) {
+  return ValueOfFlag(ReadStrings(process.pid, "cmdline"), flag);
+}
+
+std::optional<std::string> VariableOf(const ProcessId& process, const std::string& name) {
+  for (const std::string& entry : ReadStrings(process.pid, "environ")) {
+    if (entry.starts_with(name + "=")) return entry.substr(name.size() + 1);
+  }
+  return std::nullopt;
 }
 
 std::string LastLine(const std::string& path, std::size_t limit) {

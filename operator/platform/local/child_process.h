@@ -22,9 +22,10 @@ struct ProcessId {
 };
 
 struct SpawnOptions {
-  std::vector<std::string> command;  // the program's path, then its arguments
-  std::string log_path;              // standard output and error are appended here
-  bool die_with_parent = false;      // SIGTERM when the thread that spawned it ends
+  std::vector<std::string> command;           // the program's path, then its arguments
+  std::string log_path;                       // standard output and error are appended here
+  bool die_with_parent = false;               // SIGTERM when the thread that spawned it ends
+  std::vector<std::string> environment = {};  // "NAME=value", on top of this process's own
 };
 
 // Starts it in a session of its own: signals of the operator's terminal do not reach it.
@@ -47,6 +48,10 @@ std::optional<Exit> Reap(const ProcessId& process);
 // A process whose command line holds these arguments (each flag with its value beside it); 0 when
 // there is none.
 ProcessId FindProcess(const std::vector<std::string>& flags_and_values);
+
+// What a running process was started with; nullopt if it was not, or if that cannot be read.
+std::optional<std::string> FlagOf(const ProcessId& process, const std::string& flag);
+std::optional<std::string> VariableOf(const ProcessId& process, const std::string& name);
 
 // The last line of a file that is not empty, at most `limit` bytes of it.
 std::string LastLine(const std::string& path, std::size_t limit = 400);

@@ -5,9 +5,13 @@
 #include <time.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <utility>
 
+#include "common/address.h"
 #include "common/exit_codes.h"
+#include "common/termination.h"
+#include "env/posix/deployment.h"
 #include "operator/platform/local/ports.h"
 
 namespace etalon::controller {
@@ -15,27 +19,64 @@ namespace {
 
 constexpr char kNode[] = "local";
 
-std::string AddressOf(std::uint16_t port) { return fmt::format("127.0.0.1:{}", port); }
+std::string AddressOf(const ProcessRecord& record) {
+  return JoinHostPort(record.host, record.port);
+}
 
 }  // namespace
 
 LocalPlatform::LocalPlatform(LocalOptions options, Records records, Random random, Logger& log)
-    : options_(std::move(options)), records_(std::move(records)), random_(random), log_(log) {
-  // An operator that ended between the start of a process and the note of its number left one that
-  // is found by its flags.
+    : options_(std::move(options)),
+      deployment_name_(DeploymentNameOfDirectory(options_.data_dir)),
+      records_(std::move(records)),
+      random_(random),
+      log_(log) {
   const std::map<std::string, ProcessRecord> known = records_.processes();
   for (const auto& [name, record] : known) {
-    if (record.process || record.port == 0) continue;
-    ProcessRecord found = record;
-    found.process =
-        FindProcess({"--name", name, "--collection", ToHex(records_.collection().value()),
-                     "--listen", AddressOf(record.port)});
-    if (!found.process) continue;
-    log_.Info("process_found", {{"process", name}, {"pid", found.process.pid}});
-    if (Status status = records_.PutProcess(found); !status.ok()) {
-      log_.Warning("record_failed", {{"process", name}, {"why", status.message()}});
-    }
+    if (record.port == 0) continue;
+    ProcessRecord own = record;
+    own.process = OwnProcess(record);
+    // Even if the record cannot be written, no signal may go to the process of another directory.
+    if (!own.process) records_.DisownProcess(name);
+    if (own.process && !record.process)
+      log_.Info("process_found", {{"process", name}, {"pid", own.process.pid}});
+    // All addresses are settled now, so that one topology names them before any process starts.
+    Status status = IsAlive(own.process) ? OkStatus() : AssignAddress(&own);
+    if (const Status written = records_.PutProcess(own); status.ok()) status = written;
+    if (!status.ok()) log_.Warning("record_failed", {{"process", name}, {"why", status.message()}});
   }
+}
+
+ProcessId LocalPlatform::OwnProcess(const ProcessRecord& record) const {
+  // An operator that ended between the start of a process and the note of its number left one that
+  // is found by its flags.
+  const ProcessId process =
+      record.process
+          ? record.process
+          : FindProcess({"--name", record.name, "--collection",
+                         ToHex(records_.collection().value()), "--listen", AddressOf(record)});
+  if (!IsAlive(process)) return process;
+  if (const auto deployment = VariableOf(process, kDeploymentVariable))
+    return *deployment == deployment_name_ ? process : ProcessId();
+  // Version 0.1.0 started it, so only its paths tell. If they are gone, the directory was moved.
+  const bool router = record.kind == ProcessKind::kRouter;
+  const std::filesystem::path path = FlagOf(process, router ? "--topology" : "--data").value_or("");
+  const std::string theirs =
+      DeploymentNameOfDirectory(router ? path.parent_path() : path.parent_path().parent_path());
+  return theirs.empty() || theirs == deployment_name_ ? process : ProcessId();
+}
+
+Status LocalPlatform::AssignAddress(ProcessRecord* record) const {
+  std::set<std::uint16_t> taken;
+  for (const auto& [name, other] : records_.processes()) {
+    if (name != record->name) taken.insert(other.port);
+  }
+  record->host = options_.host;
+  if (record->port == 0 || taken.contains(record->port) ||
+      !IsPortFree(record->port, record->host)) {
+    ETALON_ASSIGN_OR_RETURN(record->port, ChoosePort(options_.base_port, taken, record->host));
+  }
+  return OkStatus();
 }
 
 // ---- what is seen
@@ -45,6 +86,7 @@ Observed LocalPlatform::Observe(SteadyTime now) {
   Look(now);
   Observed seen;
   seen.collection = records_.collection();
+  seen.deployment = DeploymentNamed(deployment_name_);
   seen.topologies = records_.topologies();
   seen.settings = records_.settings();
   seen.forms = records_.forms();
@@ -57,7 +99,7 @@ Observed LocalPlatform::Observe(SteadyTime now) {
     const Life& life = lives_[name];
     Process process;
     process.state = life.state;
-    if (record.port != 0) process.address = AddressOf(record.port);
+    if (record.port != 0) process.address = AddressOf(record);
     process.node = kNode;
     if (const auto zone = zones_.find(name); zone != zones_.end()) process.zone = zone->second;
     process.restart_at = life.restart_at;
@@ -124,8 +166,7 @@ void LocalPlatform::NoteEnd(SteadyTime now, const ProcessRecord& record) {
                     (line.empty() ? "" : ", termination message: " + line);
   const int code = record.kind == ProcessKind::kStorage && exit ? exit->code : 0;
   life.disk_lost = code == kExitDiskLost;
-  // The code says that the disk was refused; why, only the sentence tells.
-  life.disk_foreign = code == kExitRefused && line.find(kForeignDiskWords) != std::string::npos;
+  life.disk_foreign = EndedWithForeignDisk(code, line);
   if (!life.backoff || now - life.started > options_.stable_after) {
     life.backoff.emplace(options_.first_restart, options_.last_restart);
   }
@@ -213,17 +254,12 @@ Status LocalPlatform::Do(SteadyTime now, const Action& action) {
 }
 
 Status LocalPlatform::Start(SteadyTime now, ProcessRecord record) {
-  std::set<std::uint16_t> taken;
-  for (const auto& [name, other] : records_.processes()) {
-    if (name != record.name) taken.insert(other.port);
-  }
-  if (record.port == 0 || taken.contains(record.port) || !IsPortFree(record.port)) {
-    ETALON_ASSIGN_OR_RETURN(record.port, ChoosePort(options_.base_port, taken));
-  }
+  ETALON_RETURN_IF_ERROR(AssignAddress(&record));
   ETALON_ASSIGN_OR_RETURN(SpawnOptions spawn, [&]() -> Result<SpawnOptions> {
     SpawnOptions out;
     ETALON_ASSIGN_OR_RETURN(out.command, Command(record));
     out.log_path = records_.LogPath(record.name);
+    out.environment = {fmt::format("{}={}", kDeploymentVariable, deployment_name_)};
     out.die_with_parent = options_.stop_children_on_exit;
     return out;
   }());
@@ -246,7 +282,7 @@ Status LocalPlatform::Start(SteadyTime now, ProcessRecord record) {
   life.state = ProcessState::kUp;
   log_.Info(
       "process_started",
-      {{"process", record.name}, {"pid", record.process.pid}, {"address", AddressOf(record.port)}});
+      {{"process", record.name}, {"pid", record.process.pid}, {"address", AddressOf(record)}});
   return OkStatus();
 }
 
@@ -269,7 +305,7 @@ Result<std::vector<std::string>> LocalPlatform::Command(const ProcessRecord& rec
   }
   add("--name", record.name);
   add("--collection", ToHex(records_.collection().value()));
-  add("--listen", AddressOf(record.port));
+  add("--listen", AddressOf(record));
   if (!newest.empty()) add("--topology", newest);
   return out;
 }
@@ -322,8 +358,8 @@ std::vector<Endpoint> LocalPlatform::Endpoints() const {
     if (record.port == 0 || record.ending == Ending::kRemove || record.ending == Ending::kDiscard)
       continue;
     const auto zone = zones_.find(name);
-    out.push_back({name, record.shard, AddressOf(record.port),
-                   zone == zones_.end() ? "" : zone->second, record.process.pid});
+    out.push_back({name, record.shard, AddressOf(record), zone == zones_.end() ? "" : zone->second,
+                   record.process.pid});
   }
   return out;
 }

@@ -2,7 +2,8 @@
 //
 // They go on when the operator ends, and the next operator finds them again. Ports stay with a name
 // as long as they are free; where another process has taken one, a new one is chosen and the next
-// topology says so.
+// topology says so. A copy of the data directory is another deployment, and leaves the processes
+// of the original alone.
 #pragma once
 
 #include <map>
@@ -18,7 +19,8 @@ namespace etalon::controller {
 
 struct LocalOptions {
   std::string data_dir;
-  std::string bin_dir;  // of etalon-storage and etalon-router
+  std::string bin_dir;              // of etalon-storage and etalon-router
+  std::string host = kDefaultHost;  // the IP address that processes listen on and are reached at
   std::uint16_t base_port = 7100;
   std::string store = "rocksdb";       // --store of storages
   bool stop_children_on_exit = false;  // they get SIGTERM when this thread ends, whatever ends it
@@ -82,6 +84,10 @@ class LocalPlatform final : public Platform {
   const std::string& VersionOf(ProcessKind kind) const {
     return kind == ProcessKind::kRouter ? programs_.router : programs_.storage;
   }
+  // The process of `record` as it runs for this data directory; none if it is another directory's.
+  ProcessId OwnProcess(const ProcessRecord& record) const;
+  // Keeps the port of `record` if it is free, else chooses another.
+  Status AssignAddress(ProcessRecord* record) const;
   void Look(SteadyTime now);
   void NoteEnd(SteadyTime now, const ProcessRecord& record);
   Status FinishEnding(SteadyTime now, ProcessRecord record);
@@ -92,6 +98,7 @@ class LocalPlatform final : public Platform {
   Status Adopt(SteadyTime now, CollectionId collection);
 
   const LocalOptions options_;
+  const std::string deployment_name_;
   Records records_;
   Random random_;
   Logger& log_;

@@ -123,6 +123,31 @@ TEST_F(LocalPlatformTest, TheFormatStaysOnRecord) {
   EXPECT_EQ(Open().Observe(now_).recorded_format, 10u);
 }
 
+TEST_F(LocalPlatformTest, ACopyLeavesTheProcessesOfTheOriginalAloneAndAMoveKeepsThem) {
+  // The second program drops the variable, as if version 0.1.0 had started it.
+  for (const std::string& script :
+       {std::string("echo up; ") + kRun,
+        std::string("exec env -u ETALON_DEPLOYMENT sh -c 'echo up; ") + kRun + "' \"$0\" \"$@\""}) {
+    const std::string data = dir_.path() + "/data";
+    Program(script);
+    Open();
+    ASSERT_TRUE(Start().ok());
+    Await([&](const Observed&) { return LastLine(data + "/logs/o-shard-0-0.log") == "up"; });
+    const auto state_seen_from = [&](const std::string& dir) {
+      LocalOptions options;
+      options.data_dir = dir;
+      LocalPlatform platform(options, Records::Open(dir, 1).value(), Random(1), log_);
+      return Find(platform.Observe(now_))->process.state;
+    };
+    std::filesystem::copy(data, data + "-copy", std::filesystem::copy_options::recursive);
+    EXPECT_EQ(state_seen_from(data + "-copy"), ProcessState::kDown) << script;
+    std::filesystem::rename(data, data + "-moved");
+    EXPECT_EQ(state_seen_from(data + "-moved"), ProcessState::kUp) << script;
+    platform_->StopAll();
+    for (const char* suffix : {"-copy", "-moved"}) std::filesystem::remove_all(data + suffix);
+  }
+}
+
 TEST_F(LocalPlatformTest, ProcessesAreInTheZonesThatTheManifestNames) {
   Open();
   platform_->SetZones({{"o-shard-0-0", "a"}, {"o-router-0", "b"}});

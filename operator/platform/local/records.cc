@@ -58,6 +58,7 @@ json ToJson(const ProcessRecord& record) {
     out["shard"] = record.shard;
     out["uid"] = ToHex(record.uid.value());
   }
+  if (record.host != kDefaultHost) out["host"] = record.host;
   if (record.ending != Ending::kNone) out["ending"] = Name(record.ending);
   return out;
 }
@@ -67,6 +68,7 @@ Result<ProcessRecord> RecordOf(const std::string& path, const json& in) {
   try {  // nlohmann throws on a value of the wrong type
     out.name = in.at("name");
     out.kind = in.at("kind") == "router" ? ProcessKind::kRouter : ProcessKind::kStorage;
+    out.host = in.value("host", out.host);
     out.port = in.at("port");
     out.process = {in.at("pid"), in.at("startTime")};
     out.shard = in.value("shard", "");

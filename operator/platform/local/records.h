@@ -19,6 +19,7 @@
 #include "common/status.h"
 #include "operator/plan/observed.h"
 #include "operator/platform/local/child_process.h"
+#include "operator/platform/local/ports.h"
 
 namespace etalon::controller {
 
@@ -36,6 +37,7 @@ struct ProcessRecord {
   ProcessKind kind = ProcessKind::kStorage;
   std::string shard;  // storages
   ShardUid uid;       // storages
+  std::string host = kDefaultHost;
   std::uint16_t port = 0;
   ProcessId process;  // 0: not running
   Ending ending = Ending::kNone;
@@ -65,6 +67,8 @@ class Records {
   Status AddDoomed(ShardUid shard);
   Status AddFormat(std::uint32_t format);
   Status PutProcess(const ProcessRecord& record);
+  // Forgets the process ID of `name`, in memory only.
+  void DisownProcess(const std::string& name) { processes_.at(name).process = {}; }
   Status RemoveProcess(const std::string& name);
   // Puts the disk of a storage aside; success when there is none.
   Status PutDiskAside(const ProcessRecord& record);
