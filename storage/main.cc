@@ -57,8 +57,7 @@ Status Check(Flags* flags) {
   if (std::filesystem::exists(flags->topology, error)) {
     ETALON_ASSIGN_OR_RETURN(flags->node.seed_topology, rpc::ReadTopologyFile(flags->topology));
   }
-  // A file that an earlier collection of the same name left behind lists that collection's
-  // replicas.
+  // An earlier collection of the same name may have left the file behind.
   const CollectionId of_seed(flags->node.seed_topology.collection());
   if (of_seed && of_seed != flags->node.collection) flags->node.seed_topology.Clear();
   flags->node.deployment = DeploymentOfProcess(flags->node.replica);
