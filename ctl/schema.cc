@@ -23,10 +23,6 @@ Result<Schema> AskRouters(Target& target) {
   const v1::RouterInfoResponse* newest = nullptr;
   for (const Router& router : target.routers()) {
     if (!router.info || router.info->topology_version() == 0) continue;
-    // A stale endpoints.json may name a port that another collection uses now.
-    if (const CollectionId meant = target.addressee().collection;
-        meant && meant.value() != router.info->collection())
-      continue;
     if (router.info->bucket_count() == 0) {
       return Status(Code::kUnimplemented, Reason::kNone,
                     "router " + router.name +
