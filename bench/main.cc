@@ -101,15 +101,16 @@ int WritePage(const Flags& f) {
 int main(int argc, char** argv) {
   Flags f;
   f.bin_dir = std::filesystem::read_symlink("/proc/self/exe").parent_path().string();
-  CLI::App app("Measures a collection: calls a second, latencies, what they cost.");
+  CLI::App app("Benchmarks a collection: throughput, latency and resource cost.");
   app.set_version_flag("--version", etalon::VersionLine("etalon-bench"));
   app.require_subcommand(1);
-  auto* calls = app.add_subcommand("calls", "Sends calls through routers for a while");
+  auto* calls = app.add_subcommand("calls", "Send calls through the routers for a fixed time");
   calls->add_option("--data", f.data,
-                    "The collection of this operator directory; else one is started");
+                    "Data directory of a running local operator (default: start a collection)");
   calls->add_option("--outstanding", f.point.driver.outstanding,
-                    "Callers of a closed loop; most calls in flight of an open one");
-  calls->add_option("--rate", f.point.driver.rate, "Calls a second, an open loop; 0: closed loop");
+                    "Closed loop: concurrent callers. Open loop: maximum calls in flight");
+  calls->add_option("--rate", f.point.driver.rate,
+                    "Calls per second in an open loop; 0 selects a closed loop");
   calls->add_option("--connections", f.point.driver.connections);
   calls->add_option("--transport", f.transport)->check(CLI::IsMember({"pipe", "unary"}));
   calls->add_option("--keys", f.point.workload.keys);
@@ -119,32 +120,36 @@ int main(int argc, char** argv) {
   calls->add_option("--gets", f.point.workload.gets, "Share of reads");
   calls->add_option("--puts", f.point.workload.puts, "Share of writes");
   calls->add_option("--txns", f.point.workload.txns, "Share of two-record transactions");
-  calls->add_flag("--no-request-ids", f.no_request_ids, "Writes that are not sent again");
-  calls->add_flag("--no-fill", f.no_fill, "The keys are there already");
+  calls->add_flag("--no-request-ids", f.no_request_ids,
+                  "Send writes without request IDs, so they are not retried");
+  calls->add_flag("--no-fill", f.no_fill, "Skip loading the keys because they already exist");
   calls->add_option("--warm-up", f.warm_up, "Seconds")->check(CLI::Range(0.0, 3600.0));
   calls->add_option("--seconds", f.seconds)->check(CLI::Range(0.1, 86400.0));
-  calls->add_option("--count", f.point.driver.count, "End after so many calls instead");
+  calls->add_option("--count", f.point.driver.count,
+                    "Stop after this many calls instead of after --seconds");
   calls->add_option("--seed", f.point.driver.seed);
 
-  auto* reshard = app.add_subcommand("reshard", "Changes the number of shards under load");
-  reshard->add_option("--to", f.reshard.to, "Shards at the end")->check(CLI::Range(1, 64));
-  reshard->add_option("--bucket-bytes", f.reshard.bucket_bytes, "Data in each bucket");
+  auto* reshard = app.add_subcommand("reshard", "Change the number of shards under load");
+  reshard->add_option("--to", f.reshard.to, "Target number of shards")->check(CLI::Range(1, 64));
+  reshard->add_option("--bucket-bytes", f.reshard.bucket_bytes, "Bytes of data per bucket");
   reshard->add_option("--record-bytes", f.reshard.record_bytes)->check(CLI::Range(1, 1 << 20));
   reshard->add_option("--writers", f.reshard.writers)->check(CLI::Range(1, 1000));
-  auto* run = app.add_subcommand("run", "Runs a scenario and writes what came of it as JSON");
-  run->add_option("scenario", f.scenario, "Its file, see bench/README.md")->required();
-  run->add_option("--system", f.system, "What is measured; peers must be installed")
+  auto* run = app.add_subcommand("run", "Run a scenario and write its results as JSON");
+  run->add_option("scenario", f.scenario, "Scenario file, see bench/README.md")->required();
+  run->add_option("--system", f.system,
+                  "System to measure; other systems must already be installed")
       ->check(CLI::IsMember({"etalon", "vshard", "vshard-15", "redis"}));
-  auto* report = app.add_subcommand("report", "Makes one page of the results of scenarios");
-  report->add_option("results", f.results, "Their directory")->required();
-  for (auto* command : {run, report}) command->add_option("-o,--output", f.file, "A file");
+  auto* report = app.add_subcommand("report", "Generate a report page from scenario results");
+  report->add_option("results", f.results, "Directory of result files")->required();
+  for (auto* command : {run, report}) command->add_option("-o,--output", f.file, "Output file");
   for (auto* command : {calls, reshard, run}) {
-    command->add_option("--bin-dir", f.bin_dir, "Where the programs are");
+    command->add_option("--bin-dir", f.bin_dir, "Directory of the Etalon binaries");
   }
   for (auto* command : {calls, reshard}) {
-    command->add_option("--shards", f.spec.shards, "Of the collection that is started")
+    command->add_option("--shards", f.spec.shards, "Number of shards of the collection to start")
         ->check(CLI::Range(1, 64));
-    command->add_option("--replicas", f.spec.replicas, "A shard")->check(CLI::IsMember({1, 3, 5}));
+    command->add_option("--replicas", f.spec.replicas, "Replicas per shard")
+        ->check(CLI::IsMember({1, 3, 5}));
     command->add_option("--routers", f.spec.routers)->check(CLI::Range(1, 64));
     command->add_option("--buckets", f.spec.buckets)->check(CLI::Range(1, 1 << 20));
     command->add_option("-o,--output", f.output)->check(CLI::IsMember({"table", "json"}));

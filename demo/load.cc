@@ -166,7 +166,7 @@ void Load::ReadOne(std::size_t reader) {
                 v1::GetResult result;
                 if (status.ok() && (!result.ParseFromString(bytes) || !result.found() ||
                                     result.value() != package.json)) {
-                  Error("get " + package.key + ": another document than the one that was put");
+                  Error("get " + package.key + ": the document differs from the one written");
                 }
                 Pace([this, reader] { ReadOne(reader); });
               });
@@ -239,22 +239,22 @@ std::vector<std::string> Load::Verify() {
   const auto check = [&](const std::string& source, const std::string& key,
                          const std::optional<std::string>& expected) {
     window.Enter();
-    client_.Get(
-        source, "load", key, v1::MODE_RW,
-        [&, source, key, expected](const Status& status, const std::string& bytes) {
-          v1::GetResult result;
-          const bool parsed = status.ok() && result.ParseFromString(bytes);
-          const bool good = parsed && result.found() == expected.has_value() &&
-                            (!expected || result.value() == *expected);
-          if (!good) {
-            std::lock_guard lock(mutex);
-            wrong.push_back(source + " " + key + ": " +
-                            (status.ok() ? "holds '" + result.value() + "', acknowledged is '" +
-                                               expected.value_or("nothing") + "'"
-                                         : status.ToString()));
-          }
-          window.Leave();
-        });
+    client_.Get(source, "load", key, v1::MODE_RW,
+                [&, source, key, expected](const Status& status, const std::string& bytes) {
+                  v1::GetResult result;
+                  const bool parsed = status.ok() && result.ParseFromString(bytes);
+                  const bool good = parsed && result.found() == expected.has_value() &&
+                                    (!expected || result.value() == *expected);
+                  if (!good) {
+                    std::lock_guard lock(mutex);
+                    wrong.push_back(source + " " + key + ": " +
+                                    (status.ok() ? "holds '" + result.value() +
+                                                       "', but the acknowledged value is '" +
+                                                       expected.value_or("nothing") + "'"
+                                                 : status.ToString()));
+                  }
+                  window.Leave();
+                });
   };
   const auto text = [](const std::optional<std::uint64_t>& n) {
     return n ? std::optional<std::string>(std::to_string(*n)) : std::nullopt;

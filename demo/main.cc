@@ -23,13 +23,13 @@ void OnSignal(int) { g_stop = 1; }
 void WhatNext(const std::string& bin_dir, const std::string& data_dir, const std::string& source) {
   const std::string ctl = bin_dir + "/etalonctl --data " + data_dir;
   std::printf(
-      "\nThe collection goes on running. Try, in another terminal:\n"
+      "\nThe collection is still running. Try, in another terminal:\n"
       "  %s status\n"
       "  %s route %s\n"
       "  %s scan packages %s\n"
       "  %s plan --shard-num 5\n"
       "  %s scale 5\n"
-      "or edit %s/collection.yaml. Ctrl-C ends it.\n",
+      "or edit %s/collection.yaml. Press Ctrl-C to stop it.\n",
       ctl.c_str(), ctl.c_str(), source.c_str(), ctl.c_str(), source.c_str(), ctl.c_str(),
       ctl.c_str(), data_dir.c_str());
   std::fflush(stdout);
@@ -43,14 +43,15 @@ int main(int argc, char** argv) {
   bool once = false;
   std::uint64_t packages = ~std::uint64_t{0};
   etalon::show::StoryOptions options;
-  CLI::App app("Shows a sharded collection with real data growing and shrinking under load.");
+  CLI::App app("Demo: scales a sharded collection with real data up and down under load.");
   app.set_version_flag("--version", etalon::VersionLine("etalon-show"));
   app.add_option("--data", data_dir, "An empty directory for the collection's data")->required();
-  app.add_option("--bin-dir", bin_dir, "Where the programs are");
-  app.add_option("--calls-per-second", options.calls_per_second, "Rate of the load");
-  app.add_option("--packages", packages, "Only so many packages of the index: a shorter show")
+  app.add_option("--bin-dir", bin_dir, "Directory of the Etalon binaries");
+  app.add_option("--calls-per-second", options.calls_per_second,
+                 "Request rate of the load, per second");
+  app.add_option("--packages", packages, "Import at most this many packages, for a shorter demo")
       ->check(CLI::PositiveNumber);
-  app.add_flag("--once", once, "End after the verdict");
+  app.add_flag("--once", once, "Exit after the verdict");
   CLI11_PARSE(app, argc, argv);
 
   std::error_code error;
@@ -97,10 +98,8 @@ int main(int argc, char** argv) {
     std::this_thread::sleep_for(std::chrono::milliseconds(100));
   }
   if (!alive) {
-    std::fprintf(
-        stderr,
-        "etalon-show: the operator ended by itself; its last words are in %s/operator.log\n",
-        data_dir.c_str());
+    std::fprintf(stderr, "etalon-show: the operator exited unexpectedly; see %s/operator.log\n",
+                 data_dir.c_str());
     std::_Exit(1);  // the story waits for a collection that will not come
   }
   if (!told) std::_Exit(op.Stop() ? 130 : 1);

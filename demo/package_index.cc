@@ -67,14 +67,15 @@ Result<Index> ParsePackages(std::istream& in) {
     }
     if (line[0] == ' ' || line[0] == '\t') {
       if (stanza.fields.empty())
-        return InvalidArgument("line " + std::to_string(number) + " continues nothing");
+        return InvalidArgument("line " + std::to_string(number) +
+                               " is a continuation line without a field");
       stanza.fields.back().second += "\n" + line.substr(1);
       continue;
     }
     const auto colon = line.find(':');
     if (colon == std::string::npos || colon == 0) {
       return InvalidArgument("line " + std::to_string(number) +
-                             " is no field: expected 'Name: value'");
+                             " is not a field: expected 'Name: value'");
     }
     const auto value = line.find_first_not_of(' ', colon + 1);
     stanza.fields.emplace_back(line.substr(0, colon),
@@ -94,7 +95,7 @@ void Shorten(Index* index, std::uint64_t packages) {
 Result<Index> ReadMachineIndex() {
   const std::unique_ptr<std::FILE, int (*)(std::FILE*)> pipe(popen("apt-cache dumpavail", "r"),
                                                              pclose);
-  if (!pipe) return Internal("apt-cache cannot be started: is this Debian?");
+  if (!pipe) return Internal("cannot start apt-cache: the demo requires Debian");
   std::string text;
   char buffer[1 << 16];
   for (std::size_t n; (n = std::fread(buffer, 1, sizeof(buffer), pipe.get())) > 0;)

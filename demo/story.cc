@@ -92,8 +92,8 @@ bool Story::WaitSettled(std::size_t shards, Duration limit, const char* doing) {
     if (bench::Settled(view_.shards(), shards, &why)) {
       const std::size_t routers = view_.endpoints().routers.size();
       if (ready && routers == kRouters) return true;
-      why = ready ? fmt::format("{} routers are there, {} are wanted", routers, kRouters)
-                  : "the operator does not call it ready yet";
+      why = ready ? fmt::format("{} routers exist, {} expected", routers, kRouters)
+                  : "the operator has not reported Ready yet";
     }
     Draw(std::string(doing) + ": " + why);
     // A person reads the table; polling faster would only take from what is shown.
@@ -135,9 +135,9 @@ void Story::Kill(const bench::Endpoints::Process& leader) {
   const auto [status, took] = answer.get();
   if (!status.ok())
     return Wrong(leader.shard +
-                 " takes no writes after its leader was killed: " + status.ToString());
-  Figure(
-      fmt::format("{} took writes again {:.2f} s after its leader was killed", leader.shard, took));
+                 " accepts no writes after its leader was killed: " + status.ToString());
+  Figure(fmt::format("{} accepted writes again {:.2f} s after its leader was killed", leader.shard,
+                     took));
 }
 
 bool Story::Scale(int shards, Duration limit, bool kill_a_leader) {
@@ -150,13 +150,13 @@ bool Story::Scale(int shards, Duration limit, bool kill_a_leader) {
     return false;
   }
   const std::string doing = fmt::format("shardNum: {}", shards);
-  screen_.Line(fmt::format("\n* The manifest says {} now.", doing));
+  screen_.Line(fmt::format("\n* The manifest now specifies {}.", doing));
   double longest = 0;
   if (kill_a_leader) {
     std::optional<bench::Endpoints::Process> leader;
     while (!leader && SteadyClock::now() < begin + seconds(30)) {
       view_.Poll();
-      Draw(doing + ": new shards start");
+      Draw(doing + ": starting new shards");
       leader = MovingLeader();
     }
     if (leader) {
@@ -165,27 +165,27 @@ bool Story::Scale(int shards, Duration limit, bool kill_a_leader) {
       Kill(*leader);
       load_->ResetLongest();
     } else {
-      Wrong("no leader was found in the middle of a move");
+      Wrong("found no leader with a bucket transfer in progress");
     }
   }
   if (!WaitSettled(static_cast<std::size_t>(shards), limit, doing.c_str())) return false;
   Figure(
       fmt::format("{} shards at their etalon after {:.1f} s; longest write meanwhile {:.0f} ms{}",
                   shards, Since(begin), std::max(longest, load_->longest_write_ms()),
-                  kill_a_leader ? ", the failover left out" : ""));
+                  kill_a_leader ? ", excluding the failover" : ""));
   return true;
 }
 
 bool Story::Run() {
-  screen_.Line("* A collection of 2 shards with 3 replicas each, and 2 routers, starts from " +
+  screen_.Line("* Starting a collection of 2 shards with 3 replicas each, and 2 routers, from " +
                options_.data_dir + "/collection.yaml.");
-  if (!WaitSettled(2, seconds(60), "the collection starts")) return Verdict();
-  screen_.Line(fmt::format("  It serves after {:.1f} s.", Since(begin_)));
+  if (!WaitSettled(2, seconds(60), "starting the collection")) return Verdict();
+  screen_.Line(fmt::format("  Ready after {:.1f} s.", Since(begin_)));
   client_ = std::make_unique<Client>(view_.endpoints().RouterAddresses(),
                                      view_.endpoints().collection, seconds(10));
 
   screen_.Line(fmt::format(
-      "\n* {} packages of {} sources go in, each with its source's counter in one transaction.",
+      "\n* Importing {} packages of {} sources, each with its source's counter in one transaction.",
       packages_, index_.size()));
   std::atomic<std::uint64_t> imported{0};
   std::atomic<bool> importing{true};
@@ -209,34 +209,33 @@ bool Story::Run() {
                      result.bytes >> 20, result.seconds,
                      static_cast<double>(result.packages) / result.seconds));
 
-  screen_.Line(
-      "\n* A load of reads, writes and two-record transactions begins, and goes on until the end.");
+  screen_.Line("\n* Starting a continuous load of reads, writes and two-record transactions.");
   Load::Options load;
   load.calls_per_second = options_.calls_per_second;
   load_ = std::make_unique<Load>(*client_, index_, load, OsSeed());
   load_->Start();
   if (!Scale(4, seconds(120), true) || !Scale(3, seconds(120), false)) return Verdict();
   load_->Stop();
-  figures_.push_back(fmt::format(
-      "{} calls of the load, {} acknowledged writes, {} errors, {} sent again by the client",
-      load_->calls(), load_->acknowledged(), load_->errors(), client_->Resent()));
-  screen_.Line("\n* The load stops. " + figures_.back() + ".");
-  if (load_->errors() > 0) Wrong("calls of the load failed, first: " + load_->first_error());
+  figures_.push_back(
+      fmt::format("{} load calls, {} acknowledged writes, {} errors, {} retried by the client",
+                  load_->calls(), load_->acknowledged(), load_->errors(), client_->Resent()));
+  screen_.Line("\n* Stopping the load. " + figures_.back() + ".");
+  if (load_->errors() > 0) Wrong("load calls failed, first error: " + load_->first_error());
   return Verify();
 }
 
 bool Story::Verify() {
-  screen_.Line("\n* Everything is read back.");
+  screen_.Line("\n* Reading all data back.");
   const auto begin = SteadyClock::now();
   for (const auto& what : VerifyDocuments(*client_, index_)) Wrong(what);
   for (const auto& what : load_->Verify()) Wrong(what);
   // Not by one look: an answer may be late, or a transfer just ended.
-  if (!WaitSettled(3, seconds(60), "the last look")) return Verdict();
+  if (!WaitSettled(3, seconds(60), "final check")) return Verdict();
   if (const auto owners = view_.Owners(options_.bucket_count); !owners.ok()) {
-    Wrong("buckets do not tile: " + owners.status().message());
+    Wrong("invalid bucket ownership: " + owners.status().message());
   } else if (const auto lost = std::find(owners->begin(), owners->end(), "");
              lost != owners->end()) {
-    Wrong(fmt::format("buckets do not tile: {} is owned by nobody", lost - owners->begin()));
+    Wrong(fmt::format("invalid bucket ownership: bucket {} has no owner", lost - owners->begin()));
   }
   if (Status s = view_.ReplicasEqual(); !s.ok()) Wrong(s.message());
   screen_.Line(fmt::format("  Read and compared in {:.1f} s.", Since(begin)));
@@ -245,17 +244,17 @@ bool Story::Verify() {
 }
 
 bool Story::Verdict() {
-  figures_.push_back(fmt::format("{:.1f} s in all", Since(begin_)));
+  figures_.push_back(fmt::format("{:.1f} s in total", Since(begin_)));
   screen_.Line("\nFigures:");
   for (const auto& figure : figures_) screen_.Line("  " + figure);
   if (wrong_.empty()) {
     screen_.Line(
-        fmt::format("\nVERDICT: good. {} documents as in the index, {} source counters right, {} "
+        fmt::format("\nVERDICT: good. {} documents match the index, {} source counters correct, {} "
                     "acknowledged writes found,\n"
-                    "         buckets tile, replicas equal, no call failed.",
+                    "         every bucket has one owner, replicas are identical, no call failed.",
                     packages_, index_.size(), load_->acknowledged()));
   } else {
-    screen_.Line(fmt::format("\nVERDICT: BAD, {} things are wrong (see above).", wrong_.size()));
+    screen_.Line(fmt::format("\nVERDICT: BAD, {} checks failed (see above).", wrong_.size()));
   }
   return wrong_.empty();
 }

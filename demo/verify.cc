@@ -28,8 +28,8 @@ std::vector<std::string> VerifyDocuments(Client& client,
                    if (wrong.size() < kMostNamed) {
                      wrong.push_back(std::string(space) + " " + key + ": " +
                                      (!status.ok()     ? status.ToString()
-                                      : result.found() ? "differs from what was put"
-                                                       : "is not there"));
+                                      : result.found() ? "differs from what was written"
+                                                       : "is missing"));
                    }
                  }
                  window.Leave();

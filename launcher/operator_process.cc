@@ -76,9 +76,9 @@ std::vector<std::string> Endpoints::RouterAddresses() const {
 
 Result<Endpoints> ReadEndpoints(const std::string& data_dir) {
   std::ifstream in(data_dir + "/endpoints.json");
-  if (!in) return NotFound("there is no " + data_dir + "/endpoints.json (yet)");
+  if (!in) return NotFound("cannot find " + data_dir + "/endpoints.json (yet)");
   const auto json = nlohmann::json::parse(in, nullptr, false);
-  if (!json.is_object()) return DataLoss(data_dir + "/endpoints.json is no JSON object");
+  if (!json.is_object()) return DataLoss(data_dir + "/endpoints.json is not a JSON object");
   const auto empty = nlohmann::json::array();
   return Endpoints{json.value("collectionID", ""), Parse(json.value("routers", empty)),
                    Parse(json.value("storages", empty))};

@@ -42,11 +42,11 @@ std::string StateOf(const ShardView& shard) {
   if (b.quarantined() > 0) return "QUARANTINED";
   int out = 0, in = 0;
   for (const auto& t : shard.leader->transfers()) ++(t.outgoing() ? out : in);
-  if (out > 0 && in > 0) return fmt::format("sends {} gets {}", out, in);
-  if (out > 0) return fmt::format("sends {}", out);
-  if (in > 0) return fmt::format("receives {}", in);
+  if (out > 0 && in > 0) return fmt::format("out {}, in {}", out, in);
+  if (out > 0) return fmt::format("sending {}", out);
+  if (in > 0) return fmt::format("receiving {}", in);
   return shard.alive < shard.replicas ? fmt::format("{} of {} up", shard.alive, shard.replicas)
-                                      : "serves";
+                                      : "serving";
 }
 
 }  // namespace
@@ -88,7 +88,7 @@ std::size_t View::serving() const {
 
 bool Settled(const Shards& shards, std::size_t wanted, std::string* why) {
   if (shards.size() != wanted) {
-    *why = fmt::format("{} shards are there, {} are wanted", shards.size(), wanted);
+    *why = fmt::format("{} shards exist, {} expected", shards.size(), wanted);
     return false;
   }
   const std::uint64_t finest = Finest(shards);
@@ -117,7 +117,7 @@ bool Settled(const Shards& shards, std::size_t wanted, std::string* why) {
       return false;
     }
     if (info.etalon() == 0) {
-      *why = name + " was just made, and has no weight yet";
+      *why = name + " is new and has no weight yet";
       return false;
     }
     if (static_cast<double>(Held(info)) != info.etalon()) {

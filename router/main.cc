@@ -45,7 +45,7 @@ metrics::Page Scrape(Executor& loop, const std::unique_ptr<router::Node>& node) 
     done();
   };
   if (rpc::Await(loop, tell, kScrape)) return metrics::MetricsPage(router::RouterFamilies(*info));
-  return {.code = 503, .body = "the router is busy, or stops\n"};
+  return {.code = 503, .body = "the router is busy or shutting down\n"};
 }
 
 int Serve(Flags flags, LogLevel level, rpc::Signals* signals) {
@@ -115,21 +115,22 @@ int Serve(Flags flags, LogLevel level, rpc::Signals* signals) {
 
 int main(int argc, char** argv) {
   Flags flags;
-  CLI::App app("A router of an Etalon collection.");
+  CLI::App app("Routes client requests to the shards of an Etalon collection.");
   app.set_version_flag("--version", VersionLine("etalon-router"));
   app.add_option("--name", flags.node.name, "Name of the router")->required();
   app.add_option("--collection", flags.collection,
-                 "ID of the collection, hexadecimal; else the first topology's");
-  app.add_option("--zone", flags.node.zone, "Zone it runs in: nearer replicas are read first");
+                 "Collection ID in hexadecimal (default: taken from the first topology)");
+  app.add_option("--zone", flags.node.zone, "Zone of this router; reads prefer nearby replicas");
   app.add_option("--listen", flags.server.listen, "host:port of the gRPC services");
   app.add_option("--health-listen", flags.server.health_listen,
-                 "host:port of a plaintext health service of its own");
+                 "host:port of a separate plaintext health service");
   app.add_option("--metrics-listen", flags.metrics_listen,
-                 "host:port of /metrics for Prometheus; else there is none");
+                 "host:port of the Prometheus /metrics endpoint (default: disabled)");
   app.add_option("--topology", flags.topology,
-                 "JSON of the topology to start with; else it waits for one to be pushed");
+                 "JSON file with the initial topology (default: wait for one to be pushed)");
   app.add_option("--log-level", flags.log_level, "debug, info, warning or error");
-  app.add_option("--grace-seconds", flags.grace_seconds, "For calls in flight after SIGTERM");
+  app.add_option("--grace-seconds", flags.grace_seconds,
+                 "Time allowed for in-flight calls to finish after SIGTERM");
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& e) {
@@ -143,7 +144,7 @@ int main(int argc, char** argv) {
   flags.node.collection = CollectionId(FromHex(flags.collection));
   if (!flags.collection.empty() && !flags.node.collection) {
     return Refuse(
-        InvalidArgument("--collection is the collection's ID, up to 16 hexadecimal digits"),
+        InvalidArgument("--collection must be a collection ID of up to 16 hexadecimal digits"),
         rpc::kExitUsage);
   }
   flags.node.version = ETALON_VERSION;

@@ -95,9 +95,11 @@ void OutgoingStream::OnDone(const grpc::Status& status) {
   ++counters_.streams_broken;
   const std::shared_ptr<OutgoingStream> self = std::move(self_);
   options_.on_end(
-      self, malformed_
-                ? InvalidArgument("the peer sent bytes that are no frame: are both of one version?")
-                : FromGrpc(status, context_));
+      self,
+      malformed_
+          ? InvalidArgument(
+                "the peer sent an invalid frame: check that both sides run compatible versions")
+          : FromGrpc(status, context_));
 }
 
 }  // namespace etalon::rpc

@@ -70,13 +70,13 @@ Result<v1::Topology> ReadTopologyFile(const std::string& path) {
   v1::Topology topology;
   if (path.empty()) return topology;
   std::ifstream in(path);
-  if (!in) return NotFound("the topology " + path + " cannot be read");
+  if (!in) return NotFound("the topology file " + path + " cannot be read");
   std::stringstream text;
   text << in.rdbuf();
   const auto status = google::protobuf::util::JsonStringToMessage(text.str(), &topology);
   if (!status.ok())
-    return InvalidArgument("the topology " + path +
-                           " is not one: " + std::string(status.message()));
+    return InvalidArgument("the topology file " + path +
+                           " is invalid: " + std::string(status.message()));
   return topology;
 }
 
@@ -85,7 +85,7 @@ Result<LogLevel> ParseLogLevel(const std::string& name) {
   if (name == "info") return LogLevel::kInfo;
   if (name == "warning") return LogLevel::kWarning;
   if (name == "error") return LogLevel::kError;
-  return InvalidArgument("--log-level is debug, info, warning or error, not '" + name + "'");
+  return InvalidArgument("--log-level must be debug, info, warning or error, not '" + name + "'");
 }
 
 }  // namespace etalon::rpc

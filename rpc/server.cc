@@ -23,7 +23,7 @@ namespace {
 class UnknownCall final : public ServerCall {
  public:
   explicit UnknownCall(std::unique_ptr<Incoming> call) : ServerCall(std::move(call)) {
-    Finish({grpc::StatusCode::UNIMPLEMENTED, "there is no method " + context().method()});
+    Finish({grpc::StatusCode::UNIMPLEMENTED, "unknown method " + context().method()});
   }
 
  private:
@@ -102,10 +102,9 @@ Result<std::shared_ptr<grpc::Server>> Listen(const std::string& address,
   gpr_set_log_function(nullptr);
   if (!server || *port == 0) {
     ETALON_RETURN_IF_ERROR(SplitHostPort(address).status());
-    return Unavailable(
-        Reason::kNone,
-        "cannot listen on " + address +
-            ": is the port in use, or the host not of this machine? Choose another address");
+    return Unavailable(Reason::kNone,
+                       "cannot listen on " + address +
+                           ": the port is in use or the host is not local; choose another address");
   }
   acceptor.release()->Begin(server);
   return server;

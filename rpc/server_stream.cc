@@ -68,15 +68,16 @@ void ServerStream::Received(Frame frame, std::size_t bytes) {
 void ServerStream::MalformedLocked() {
   ++counters_.streams_cut;
   EndLocked(
-      InvalidArgument("a message of this stream is no frame: are both sides of one version?"));
+      InvalidArgument("a message on this stream is not a valid frame: check that both sides run "
+                      "compatible versions"));
 }
 
 void ServerStream::FullLocked() {
   // Without a write in flight it is only that much was said in one turn.
   if (!writing_ || std::chrono::steady_clock::now() - write_began_ < patience_) return;
   ++counters_.streams_cut;
-  EndLocked(
-      ResourceExhausted("the stream was cut: its answers are not read, read them or send less"));
+  EndLocked(ResourceExhausted(
+      "the stream was closed because its responses are not being read: read them or send less"));
 }
 
 void ServerStream::IdleLocked() {

@@ -35,7 +35,7 @@ class HealthCall final : public ServerCall {
     }
     const bool live = request.service() == kLiveness;
     if (!live && !request.service().empty() && methods_.Services().count(request.service()) == 0) {
-      return Finish(ToGrpc(NotFound("no such service is served here"), context()));
+      return Finish(ToGrpc(NotFound("unknown service"), context()));
     }
     HealthCheckResponse response;
     response.set_status(serving_ || live ? HealthCheckResponse::SERVING
@@ -89,7 +89,7 @@ ServerReflectionResponse Answer(const Methods& methods, const ServerReflectionRe
     AddFile(file, &added, response.mutable_file_descriptor_response());
   } else {
     response.mutable_error_response()->set_error_code(code);
-    response.mutable_error_response()->set_error_message("there is nothing of that name here");
+    response.mutable_error_response()->set_error_message("no such file or symbol");
   }
   return response;
 }

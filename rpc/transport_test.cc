@@ -297,7 +297,8 @@ TEST(Transport, AClientThatNeverReadsIsCut) {
   EXPECT_TRUE(Eventually([&] { return server.process.counters().streams_cut == 1; }));
   const grpc::Status status = client.Finish();
   EXPECT_EQ(status.error_code(), grpc::StatusCode::RESOURCE_EXHAUSTED) << status.error_message();
-  EXPECT_NE(status.error_message().find("not read"), std::string::npos) << status.error_message();
+  EXPECT_NE(status.error_message().find("not being read"), std::string::npos)
+      << status.error_message();
 }
 
 // With patience the answers that find no room are refused, and the stream lives while it moves.

@@ -37,7 +37,7 @@ void UnaryCall::AwaitRequest() {
 }
 
 void UnaryCall::Overdue(bool in_time) {
-  if (in_time && !read_) Answer(DeadlineExceeded("the request of the call did not come in time"));
+  if (in_time && !read_) Answer(DeadlineExceeded("timed out waiting for the request message"));
   Release();
 }
 
@@ -46,7 +46,7 @@ void UnaryCall::OnReadDone(bool ok) {
   if (request_alarm_) request_alarm_->Cancel();
   if (answered_) return;
   Result<Question<std::string>> question =
-      ok ? ask_(context(), &request_) : InvalidArgument("the call came without a request");
+      ok ? ask_(context(), &request_) : InvalidArgument("the call has no request message");
   if (!question.ok()) {
     answered_ = true;
     return Finish(ToGrpc(question.status(), context()));
@@ -76,7 +76,8 @@ void UnaryCall::Post(const v1::NodeMessage& message, std::chrono::milliseconds t
 }
 
 void UnaryCall::Expired(bool in_time) {
-  if (in_time) Answer(DeadlineExceeded("no answer in time: the call may still take effect"));
+  if (in_time)
+    Answer(DeadlineExceeded("timed out waiting for a response: the call may still take effect"));
   Release();
 }
 
@@ -84,7 +85,7 @@ SendResult UnaryCall::Push(std::string_view message) {
   v1::NodeMessage reply;
   const bool good = reply.ParseFromArray(message.data(), static_cast<int>(message.size()));
   const bool first =
-      good ? Answer(std::move(reply)) : Answer(Internal("the node's answer cannot be understood"));
+      good ? Answer(std::move(reply)) : Answer(Internal("the node's response cannot be parsed"));
   return first ? SendResult::kQueued : SendResult::kUnknown;
 }
 
@@ -106,7 +107,7 @@ bool UnaryCall::Answer(Result<v1::NodeMessage> reply) {
 }
 
 void UnaryCall::OnCancel() {
-  Answer(Status(Code::kCancelled, Reason::kNone, "the caller gave up"));
+  Answer(Status(Code::kCancelled, Reason::kNone, "the client cancelled the call"));
 }
 
 void UnaryCall::OnDone() {

@@ -146,7 +146,7 @@ TEST_F(UnaryTest, EndsWhenItsRequestDoesNotCome) {
   RawClient client("127.0.0.1:" + std::to_string(server_->port()), "/etalon.v1.Storage/Call");
   const grpc::Status status = client.Finish();
   EXPECT_EQ(status.error_code(), grpc::StatusCode::DEADLINE_EXCEEDED);
-  EXPECT_NE(status.error_message().find("request of the call"), std::string::npos);
+  EXPECT_NE(status.error_message().find("waiting for the request"), std::string::npos);
 }
 
 TEST_F(UnaryTest, IsRefusedWhileTheProcessStops) {

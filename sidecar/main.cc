@@ -51,16 +51,19 @@ int Serve(const Flags& flags, LogLevel level, rpc::Signals* signals) {
 
 int main(int argc, char** argv) {
   Flags flags;
-  CLI::App app("Shows a storage of an Etalon collection: /metrics, /status, /healthz.");
+  CLI::App app("Serves /metrics, /status and /healthz for one Etalon storage.");
   app.set_version_flag("--version", VersionLine("etalon-sidecar"));
-  app.add_option("--storage", flags.storage, "host:port of the storage beside it")->required();
-  app.add_option("--listen", flags.listen, "host:port of its own pages")->capture_default_str();
+  app.add_option("--storage", flags.storage, "host:port of the storage to monitor")->required();
+  app.add_option("--listen", flags.listen, "host:port of the HTTP endpoints")
+      ->capture_default_str();
   app.add_option("--collection", flags.identity.collection,
-                 "Label of its metrics; else as the storage says, once it has answered");
-  app.add_option("--shard", flags.identity.shard, "The same");
-  app.add_option("--replica", flags.identity.replica, "The same");
+                 "Value of the collection label (default: reported by the storage)");
+  app.add_option("--shard", flags.identity.shard,
+                 "Value of the shard label (default: reported by the storage)");
+  app.add_option("--replica", flags.identity.replica,
+                 "Value of the replica label (default: reported by the storage)");
   app.add_option("--scrape-timeout", flags.scrape_timeout,
-                 "Seconds to wait for the storage; less than Prometheus waits")
+                 "Seconds to wait for the storage; keep it below the Prometheus scrape timeout")
       ->check(CLI::Range(0.1, 60.0))
       ->capture_default_str();
   app.add_option("--log-level", flags.log_level, "debug, info, warning or error");

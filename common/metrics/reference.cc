@@ -14,30 +14,31 @@ struct Section {
 
 constexpr Section kSections[] = {
     {Subject::kStorage, "Storages",
-     "From the sidecar of each storage, with the labels `collection`, `shard`, `replica`. Every "
-     "replica of a shard tells\n"
-     "the shard's buckets, so a sum takes those of the leaders:\n"
+     "Exported by the sidecar of each storage, with the labels `collection`, `shard`, `replica`. "
+     "Every replica of a shard reports\n"
+     "the shard's buckets, so sum over the leaders only:\n"
      "\n"
      "    sum by (shard) (etalon_buckets{status=\"active\"} and on (collection, replica) "
      "etalon_leader == 1)\n"
      "\n"
-     "Statuses of buckets: active, pinned, sending, sent, receiving, garbage, quarantined; a shard "
+     "Bucket statuses: active, pinned, sending, sent, receiving, garbage, quarantined; a shard "
      "owns the first three.\n"
-     "Alerts and their codes: [alerts](alerts.md). A storage that belongs to no shard yet tells "
-     "its status, alerts and log only."},
+     "Alerts and their codes: [alerts](alerts.md). A storage that is not initialized reports only "
+     "its status, alerts and log metrics."},
     {Subject::kRouter, "Routers",
-     "From each router that was started with `--metrics-listen`, with the labels `collection`, "
+     "Exported by each router started with `--metrics-listen`, with the labels `collection`, "
      "`router`. Availabilities:\n"
      "available_rw, available_ro, unreachable, unknown."},
     {Subject::kCollection, "Collections",
-     "From the operator, with the labels `namespace`, `collection`: a scrape has to keep them "
-     "(`honorLabels: true`). Conditions\n"
+     "Exported by the operator, with the labels `namespace`, `collection`. The scrape must "
+     "preserve them (`honorLabels: true`). Conditions\n"
      "are those of the ShardedCollection's status."},
-    {Subject::kOperator, "Operator", "From the operator, of itself."},
+    {Subject::kOperator, "Operator", "Exported by the operator about itself."},
     {Subject::kVersion, "Versions",
-     "From sidecars (the storage's version), routers and the operator, with the labels of each."},
+     "Exported by sidecars (the storage's version), routers and the operator, with the labels of "
+     "each."},
     {Subject::kProgram, "Processes",
-     "From sidecars, routers and the operator: each of its own process."},
+     "Exported by sidecars, routers and the operator, each for its own process."},
 };
 
 std::string_view TypeName(prometheus::MetricType type) {
@@ -76,9 +77,9 @@ std::string ReferencePage() {
   std::string out =
       "# Metrics\n"
       "\n"
-      "Made from `common/metrics/catalogue.h` by `metrics_reference`; a test compares them. Units "
-      "are seconds, bytes and\n"
-      "ratios. No metric has a series for each bucket.\n";
+      "Generated from `common/metrics/catalogue.h` by `metrics_reference`; a test checks that it "
+      "is current. Units are seconds, bytes and\n"
+      "ratios. No metric has per-bucket series.\n";
   for (const Section& section : kSections) {
     out += "\n## " + std::string(section.title) + "\n\n" + std::string(section.text) +
            "\n\n| metric | type | labels | meaning |\n|---|---|---|---|\n";

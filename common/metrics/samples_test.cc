@@ -40,14 +40,14 @@ etalon_alert{shard="t",code="X"} 1
 # HELP etalon_disbalance_ratio |etalon - real| / etalon; +Inf if it should hold none and has some
 # TYPE etalon_disbalance_ratio gauge
 etalon_disbalance_ratio{shard="s"} +Inf
-# HELP etalon_transfer_freeze_seconds How long a moving bucket took no writes
+# HELP etalon_transfer_freeze_seconds Time for which a transfer blocked writes to its bucket
 # TYPE etalon_transfer_freeze_seconds histogram
 etalon_transfer_freeze_seconds_count{shard="s"} 3
 etalon_transfer_freeze_seconds_sum{shard="s"} 0.5
 etalon_transfer_freeze_seconds_bucket{shard="s",le="0.001"} 2
 etalon_transfer_freeze_seconds_bucket{shard="s",le="0.002"} 2
 etalon_transfer_freeze_seconds_bucket{shard="s",le="+Inf"} 3
-# HELP etalon_gc_bytes_total Bytes deleted after their bucket left, or was given up
+# HELP etalon_gc_bytes_total Bytes garbage-collected from transferred or discarded buckets
 # TYPE etalon_gc_bytes_total counter
 etalon_gc_bytes_total{shard="s"} 1000000000000
 )");

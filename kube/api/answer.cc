@@ -55,7 +55,7 @@ Code CodeOf(int http, const json& failure) {
 Status FailureOf(int http, const json& failure, std::string_view body) {
   std::string message = TextAt(failure, {"message"});
   if (message.empty()) {
-    message = fmt::format("the API server answered with status {}: {}", http, body.substr(0, 200));
+    message = fmt::format("the API server returned status {}: {}", http, body.substr(0, 200));
   }
   return Status(CodeOf(http, failure), Reason::kNone, std::move(message));
 }
@@ -63,15 +63,15 @@ Status FailureOf(int http, const json& failure, std::string_view body) {
 std::string_view Name(HttpFailure::Kind kind) {
   switch (kind) {
     case HttpFailure::Kind::kConnect:
-      return "it cannot be reached";
+      return "connection failed";
     case HttpFailure::Kind::kTls:
       return "TLS failed";
     case HttpFailure::Kind::kTimeout:
-      return "no answer in time";
+      return "timed out";
     case HttpFailure::Kind::kClosed:
       return "the connection was closed";
     case HttpFailure::Kind::kProtocol:
-      return "it does not speak HTTP as it should";
+      return "invalid HTTP response";
     case HttpFailure::Kind::kLocal:
       return "the request could not be sent";
   }
@@ -83,7 +83,7 @@ std::string_view Name(HttpFailure::Kind kind) {
 Status StatusOf(const HttpOutcome& outcome) {
   if (outcome.failure) {
     return Unavailable(Reason::kNone,
-                       fmt::format("no answer from the API server: {}: {}",
+                       fmt::format("no response from the API server: {}: {}",
                                    Name(outcome.failure->kind), outcome.failure->text));
   }
   const HttpResponse& response = outcome.response;

@@ -38,9 +38,9 @@ TEST(AnswerTest, ReasonsDecideWhereTheStatusIsAmbiguous) {
 
 TEST(AnswerTest, WhoIsNoApiServerIsQuoted) {
   EXPECT_EQ(Of(502, "<html>Bad gateway</html>").message(),
-            "the API server answered with status 502: <html>Bad gateway</html>");
+            "the API server returned status 502: <html>Bad gateway</html>");
   EXPECT_EQ(StatusOf({{}, HttpFailure{HttpFailure::Kind::kTls, false, "unknown issuer"}}).message(),
-            "no answer from the API server: TLS failed: unknown issuer");
+            "no response from the API server: TLS failed: unknown issuer");
 }
 
 TEST(AnswerTest, FailuresInAStream) {

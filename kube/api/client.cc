@@ -28,7 +28,8 @@ Result<json> Read(const HttpOutcome& outcome) {
   ETALON_RETURN_IF_ERROR(StatusOf(outcome));
   Result<json> body = ParseJson(outcome.response.body);
   if (body.ok()) return body;
-  return Unavailable(Reason::kNone, "the API server's answer is " + body.status().message());
+  return Unavailable(Reason::kNone,
+                     "invalid response from the API server: " + body.status().message());
 }
 
 }  // namespace
@@ -59,7 +60,8 @@ struct Client::State final : std::enable_shared_from_this<Client::State> {
     const std::size_t size = SizeOf(request);
     if (bytes + size > options.max_bytes) {
       executor.Post([weak = weak_from_this(), done = std::move(done)]() mutable {
-        if (!weak.expired()) done(ResourceExhausted("too many calls wait for the API server"));
+        if (!weak.expired())
+          done(ResourceExhausted("too many requests are queued for the API server"));
       });
       return;
     }
@@ -141,7 +143,7 @@ struct Client::State final : std::enable_shared_from_this<Client::State> {
     const auto found = calls.find(id);
     if (found == calls.end()) return;
     const std::string& last = found->second.last_failure;
-    Finish(id, last.empty() ? DeadlineExceeded("no answer from the API server in time")
+    Finish(id, last.empty() ? DeadlineExceeded("the request to the API server timed out")
                             : Unavailable(Reason::kNone, last));
   }
 

@@ -37,9 +37,9 @@ void DropManagedFields(json& object) {
 }  // namespace
 
 Result<json> ParseJson(std::string_view text) {
-  if (TooDeep(text)) return DataLoss("JSON that is nested too deeply");
+  if (TooDeep(text)) return DataLoss("JSON is nested too deeply");
   json out = json::parse(text, nullptr, /*allow_exceptions=*/false);
-  if (!out.is_object()) return DataLoss("no JSON object: " + std::string(text.substr(0, 100)));
+  if (!out.is_object()) return DataLoss("not a JSON object: " + std::string(text.substr(0, 100)));
   DropManagedFields(out);
   if (const auto event = out.find("object"); event != out.end()) DropManagedFields(*event);
   if (const auto items = out.find("items"); items != out.end() && items->is_array()) {

@@ -37,7 +37,7 @@ Result<std::string> TextSource::Read() const {
 Result<ServerUrl> ParseServer(const std::string& url) {
   // The address is not quoted before it is known to hold no password.
   if (url.find('@') != std::string::npos) {
-    return InvalidArgument("server: user names and passwords do not belong into the address");
+    return InvalidArgument("server: the URL must not contain a user name or password");
   }
   ServerUrl parsed;
   std::string_view rest = url;
@@ -56,7 +56,7 @@ Result<ServerUrl> ParseServer(const std::string& url) {
   const Result<HostPort> address = SplitHostPort(authority);
   if (!address.ok() || address->port == 0 || !std::all_of(url.begin(), url.end(), IsVisible) ||
       url.find_first_of("?#") != std::string::npos) {
-    return InvalidArgument(fmt::format("server: is no address of a server: {}", url));
+    return InvalidArgument(fmt::format("server: is not a valid server URL: {}", url));
   }
   parsed.host = address->host;
   parsed.port = address->port;
@@ -73,7 +73,7 @@ Result<std::string> ReadToken(const Credentials& credentials) {
   std::string token = text.substr(begin, text.find_last_not_of(kSpace) - begin + 1);
   // A line break would let the file write headers of its own.
   if (!std::all_of(token.begin(), token.end(), IsVisible)) {
-    return InvalidArgument(field + ": holds a space or a character that no token has");
+    return InvalidArgument(field + ": contains a space or a character that is invalid in a token");
   }
   return token;
 }
@@ -82,10 +82,10 @@ Status CheckCredentials(const Credentials& credentials) {
   ETALON_ASSIGN_OR_RETURN(const ServerUrl url, ParseServer(credentials.server));
   if (url.tls && credentials.check == ServerCheck::kCertificate && credentials.ca.empty()) {
     return InvalidArgument(
-        "certificate-authority: is missing; without it nobody can tell the server from another");
+        "certificate-authority: is missing; it is required to verify the server");
   }
   if (credentials.client_certificate.empty() != credentials.client_key.empty()) {
-    return InvalidArgument("client-certificate and client-key: one is of no use without the other");
+    return InvalidArgument("client-certificate and client-key: set both or neither");
   }
   for (const TextSource* source :
        {&credentials.ca, &credentials.client_certificate, &credentials.client_key}) {
@@ -99,8 +99,8 @@ Result<Credentials> InClusterCredentials(const std::string& host, const std::str
   if (host.empty() || port.empty()) {
     return FailedPrecondition(
         Reason::kNone,
-        "this is no pod of a cluster: KUBERNETES_SERVICE_HOST or KUBERNETES_SERVICE_PORT is not "
-        "set; outside of a cluster give a kubeconfig");
+        "not running in a Kubernetes pod: KUBERNETES_SERVICE_HOST or KUBERNETES_SERVICE_PORT is "
+        "not set; outside a cluster, specify a kubeconfig");
   }
   Credentials credentials;
   // Every cluster's certificate holds this name, and an IPv6 address makes no valid Host header

@@ -62,21 +62,24 @@ TEST(KubeconfigTest, MistakesAreNamedWithTheirFieldAndWithoutSecrets) {
     std::string from, to, error;
   } cases[] = {
       {"current-context: here", "", "current-context: is not set"},
-      {"current-context: here", "current-context: gone", "there are: here, there"},
+      {"current-context: here", "current-context: gone", "available: here, there"},
       {"user: me", "user: you", "users: there is no user \"you\""},
       {"https://10", "10", "must begin with https://"},
-      {"https://10.0.0.1", "https://fd00::1", "is no address of a server"},
-      {"https://10.0.0.1", "https://me:s3cret@10.0.0.1", "user names and passwords"},
-      {"https://10.0.0.1", "http://10.0.0.1", "users[me]: credentials are sent to an https://"},
+      {"https://10.0.0.1", "https://fd00::1", "is not a valid server URL"},
+      {"https://10.0.0.1", "https://me:s3cret@10.0.0.1", "user name or password"},
+      {"https://10.0.0.1", "http://10.0.0.1", "users[me]: credentials require an https://"},
       {", certificate-authority: pki/ca.crt", "", "clusters[near].certificate-authority: is miss"},
-      {"certificate-authority: pki/ca.crt", "insecure-skip-tls-verify: true", "allow it plainly"},
+      {"certificate-authority: pki/ca.crt", "insecure-skip-tls-verify: true",
+       "allow it explicitly"},
       {"certificate-authority: pki/ca.crt", "proxy-url: x", "clusters[near].proxy-url"},
-      {"{token: s3cret}", "{exec: {command: aws, args: [s3cret]}}", "users[me].exec: no program"},
+      {"{token: s3cret}", "{exec: {command: aws, args: [s3cret]}}",
+       "users[me].exec: credential plugins"},
       {"{token: s3cret}", "{username: me, password: s3cret}", "users[me].username"},
-      {"{token: s3cret}", "{token: [s3cret]}", "users[me].token: must be a text"},
-      {"{token: s3cret}", "{client-key-data: s3cret!}", "users[me].client-key-data: is no base64"},
-      {"{token: s3cret}", "{client-key: s3cret}", "one needs the other"},
-      {"{token: s3cret}", "{token: *s3cret}", "is no YAML from line 15"},
+      {"{token: s3cret}", "{token: [s3cret]}", "users[me].token: must be a string"},
+      {"{token: s3cret}", "{client-key-data: s3cret!}",
+       "users[me].client-key-data: is not valid base64"},
+      {"{token: s3cret}", "{client-key: s3cret}", "set both or neither"},
+      {"{token: s3cret}", "{token: *s3cret}", "invalid YAML at line 15"},
   };
   for (const auto& [from, to, error] : cases) {
     const std::string message = ParseKubeconfig(Changed(from, to), "/").status().message();
@@ -122,7 +125,7 @@ TEST(InClusterTest, FilesOfTheServiceAccount) {
 
   Write(dir.path() + "/token", "s3cret\r\nX-Remote-User: admin");
   EXPECT_THAT(ReadToken(*credentials).status().message(),
-              AllOf(HasSubstr("no token has"), Not(HasSubstr("s3cret"))));
+              AllOf(HasSubstr("invalid in a token"), Not(HasSubstr("s3cret"))));
 }
 
 }  // namespace

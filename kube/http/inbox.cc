@@ -17,7 +17,7 @@ bool Inbox::OnHead(int status, std::optional<Duration> retry_after) {
   response_.status = status;
   response_.retry_after = retry_after;
   if (status < 200)
-    Fail(HttpFailure::Kind::kProtocol, fmt::format("status {} is no answer", status));
+    Fail(HttpFailure::Kind::kProtocol, fmt::format("unexpected HTTP status {}", status));
   if (limits_.line && status == 200) {
     framer_.emplace(*limits_.line);
     Add(std::exchange(response_.body, {}));
@@ -43,7 +43,7 @@ void Inbox::Add(std::string_view bytes) {
   if (!framer_) {
     if (bytes.size() > limits_.body - response_.body.size()) {
       return Fail(HttpFailure::Kind::kProtocol,
-                  fmt::format("the answer is longer than {} bytes", limits_.body));
+                  fmt::format("the response is longer than {} bytes", limits_.body));
     }
     response_.body += bytes;
     return;
@@ -55,8 +55,9 @@ void Inbox::Add(std::string_view bytes) {
     Fail(HttpFailure::Kind::kProtocol,
          fmt::format("a line is longer than {} bytes", *limits_.line));
   } else if (waiting_ > limits_.waiting && lines_.size() > 1) {
-    Fail(HttpFailure::Kind::kClosed,
-         fmt::format("more than {} bytes came before anybody took them", limits_.waiting));
+    Fail(
+        HttpFailure::Kind::kClosed,
+        fmt::format("more than {} bytes of the response are buffered and unread", limits_.waiting));
   }
 }
 

@@ -44,7 +44,7 @@ struct Section {
   // Empty when absent.
   Result<std::string> Text(const std::string& key) const {
     if (!Has(key)) return std::string();
-    if (!node[key].IsScalar()) return InvalidArgument(NameOf(key) + ": must be a text");
+    if (!node[key].IsScalar()) return InvalidArgument(NameOf(key) + ": must be a string");
     return node[key].Scalar();
   }
 };
@@ -63,7 +63,7 @@ Result<Section> Find(const Section& root, const std::string& list, const std::st
       known += (known.empty() ? "" : ", ") + found;
     }
   }
-  return InvalidArgument(fmt::format("{}: there is no {} \"{}\"; there are: {}", list, kind, name,
+  return InvalidArgument(fmt::format("{}: there is no {} \"{}\"; available: {}", list, kind, name,
                                      known.empty() ? "none" : known));
 }
 
@@ -74,7 +74,8 @@ Result<TextSource> PemOf(const Section& section, const std::string& key,
   ETALON_ASSIGN_OR_RETURN(const std::string data, section.Text(data_key));
   if (!data.empty()) {
     const auto pem = DecodeBase64(data);
-    if (!pem || pem->empty()) return InvalidArgument(section.NameOf(data_key) + ": is no base64");
+    if (!pem || pem->empty())
+      return InvalidArgument(section.NameOf(data_key) + ": is not valid base64");
     return TextSource{.field = section.NameOf(data_key), .text = *pem};
   }
   ETALON_ASSIGN_OR_RETURN(const std::string path, section.Text(key));
@@ -91,8 +92,8 @@ Status RefuseUnsupported(const Section& cluster, const Section& user) {
   }
   for (const char* key : {"exec", "auth-provider"}) {
     if (!user.Has(key)) continue;
-    return InvalidArgument(fmt::format("{}: no program is run here to get credentials; {}",
-                                       user.NameOf(key), kInstead));
+    return InvalidArgument(
+        fmt::format("{}: credential plugins are not supported; {}", user.NameOf(key), kInstead));
   }
   for (const char* key : {"username", "password", "as", "as-uid", "as-groups", "as-user-extra"}) {
     if (!user.Has(key)) continue;
@@ -110,10 +111,9 @@ Status ReadCluster(const Section& cluster, const std::string& directory,
   ETALON_ASSIGN_OR_RETURN(const ServerUrl url, ParseServer(out.server));
   if (skip == "true") {
     if (options.unchecked == KubeconfigOptions::Unchecked::kRefuse) {
-      return InvalidArgument(
-          cluster.NameOf("insecure-skip-tls-verify") +
-          ": whoever answers would get our credentials; give certificate-authority instead, or "
-          "allow it plainly");
+      return InvalidArgument(cluster.NameOf("insecure-skip-tls-verify") +
+                             ": would send credentials to an unverified server; set "
+                             "certificate-authority instead, or allow it explicitly");
     }
     out.check = ServerCheck::kNone;
   } else if (url.tls && out.ca.empty()) {
@@ -126,7 +126,7 @@ Status ReadUser(const Section& user, const std::string& directory, Credentials& 
   ETALON_ASSIGN_OR_RETURN(out.client_certificate, PemOf(user, "client-certificate", directory));
   ETALON_ASSIGN_OR_RETURN(out.client_key, PemOf(user, "client-key", directory));
   if (out.client_certificate.empty() != out.client_key.empty()) {
-    return InvalidArgument(user.name + ": client-certificate and client-key: one needs the other");
+    return InvalidArgument(user.name + ": client-certificate and client-key: set both or neither");
   }
   ETALON_ASSIGN_OR_RETURN(const std::string path, user.Text("tokenFile"));
   ETALON_ASSIGN_OR_RETURN(const std::string token, user.Text("token"));
@@ -137,8 +137,7 @@ Status ReadUser(const Section& user, const std::string& directory, Credentials& 
     out.token = {.field = user.NameOf("token"), .text = token};
   }
   if (out.server.starts_with("http://") && !(out.token.empty() && out.client_key.empty())) {
-    return InvalidArgument(
-        user.name + ": credentials are sent to an https:// server only, and this one is not");
+    return InvalidArgument(user.name + ": credentials require an https:// server");
   }
   return OkStatus();
 }
@@ -173,7 +172,7 @@ Result<Credentials> ParseKubeconfig(const std::string& text, const std::string& 
     return Parse({YAML::Load(text), ""}, directory, options);
   } catch (const YAML::Exception& error) {
     // Its own words may quote what stands there, which may be a token.
-    return InvalidArgument(fmt::format("is no YAML from line {}, column {} on", error.mark.line + 1,
+    return InvalidArgument(fmt::format("invalid YAML at line {}, column {}", error.mark.line + 1,
                                        error.mark.column + 1));
   }
 }

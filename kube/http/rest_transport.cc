@@ -271,17 +271,18 @@ struct Known {
   std::string_view text;
 };
 constexpr std::array kKnown = {
-    Known{"Error resolving", HttpFailure::Kind::kConnect, "the host's name has no address"},
-    Known{"Failed to resolve", HttpFailure::Kind::kConnect, "the host's name has no address"},
+    Known{"Error resolving", HttpFailure::Kind::kConnect, "cannot resolve the host name"},
+    Known{"Failed to resolve", HttpFailure::Kind::kConnect, "cannot resolve the host name"},
     Known{"Failed to connect", HttpFailure::Kind::kConnect, "refused or unreachable"},
     Known{"Request canceled", HttpFailure::Kind::kConnect, "no connection"},  // timed out
     Known{"Error in SSL", HttpFailure::Kind::kTls, "the TLS handshake failed"},
-    Known{"Invalid", HttpFailure::Kind::kProtocol, "the answer is not HTTP"},
+    Known{"Invalid", HttpFailure::Kind::kProtocol, "the response is not HTTP"},
 };
 
 HttpFailure FailureOf(const Flight& flight, const std::exception_ptr& thrown) {
   using Kind = HttpFailure::Kind;
-  HttpFailure failure{Kind::kClosed, true, "the connection ended before the answer did"};
+  HttpFailure failure{Kind::kClosed, true,
+                      "the connection closed before the response was complete"};
   try {
     std::rethrow_exception(thrown);
   } catch (const LocalFailure& local) {
@@ -299,7 +300,7 @@ HttpFailure FailureOf(const Flight& flight, const std::exception_ptr& thrown) {
     const std::string problem = flight.handshake->problem();
     if (error.error_code().value() == static_cast<int>(std::errc::timed_out)) {
       failure.kind = Kind::kTimeout;
-      failure.text = "no byte came for too long";
+      failure.text = "the connection was idle for too long";
     } else if (!problem.empty() && (failure.kind == Kind::kTls || failure.kind == Kind::kClosed)) {
       failure.kind = Kind::kTls;
       failure.text = problem;
@@ -464,8 +465,9 @@ class RestTransport::State final : public std::enable_shared_from_this<State> {
     const std::shared_ptr<Flight> flight = open->second.flight;
     flight->stop.cancel();
     HttpOutcome outcome;
-    outcome.failure = {HttpFailure::Kind::kTimeout, flight->handshake->Bar(),
-                       flight->server->credentials.server + ": no whole answer in time"};
+    outcome.failure = {
+        HttpFailure::Kind::kTimeout, flight->handshake->Bar(),
+        flight->server->credentials.server + ": timed out before the response was complete"};
     End(open, std::move(outcome));
   }
 

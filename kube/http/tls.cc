@@ -32,7 +32,7 @@ Result<std::vector<Certificate>> ReadCertificates(const TextSource& source) {
   ERR_clear_error();  // that there is no further one
   if (certificates.empty()) {
     return InvalidArgument(
-        fmt::format("{}: holds no certificate in PEM {}", source.field, source.path));
+        fmt::format("{}: contains no PEM certificate {}", source.field, source.path));
   }
   return certificates;
 }
@@ -55,7 +55,7 @@ Status ShowCertificate(SSL_CTX* context, const Credentials& credentials) {
   if (fits) return OkStatus();
   return InvalidArgument(fmt::format("{}: {} {}", source.field,
                                      key == nullptr
-                                         ? "holds no key in PEM, or one that needs a password"
+                                         ? "contains no PEM key, or the key is password-protected"
                                          : "is not the key of the client certificate",
                                      source.path));
 }
@@ -71,7 +71,7 @@ int HandshakeIndex() {
 
 std::string AlertOf(int value) {
   // OpenSSL 3.0 has no text for this one.
-  if ((value & 0xff) == TLS13_AD_CERTIFICATE_REQUIRED) return "it wants a client certificate";
+  if ((value & 0xff) == TLS13_AD_CERTIFICATE_REQUIRED) return "a client certificate is required";
   return SSL_alert_desc_string_long(value);
 }
 
@@ -86,13 +86,12 @@ void OnEvent(const SSL* ssl, int where, int value) {
   if ((where & SSL_CB_ALERT) == 0 || value >> 8 != SSL3_AL_FATAL) return;
   const long verdict = SSL_get_verify_result(ssl);
   if ((where & SSL_CB_WRITE) == 0) {
-    handshake.set_problem(fmt::format("the server refuses the connection: {}", AlertOf(value)));
+    handshake.set_problem(fmt::format("the server rejected the connection: {}", AlertOf(value)));
   } else if (verdict != X509_V_OK) {
     handshake.set_problem(fmt::format("the server's certificate is not accepted: {}",
                                       X509_verify_cert_error_string(verdict)));
   } else {
-    handshake.set_problem(
-        fmt::format("the server does not speak it as it should: {}", AlertOf(value)));
+    handshake.set_problem(fmt::format("TLS protocol error from the server: {}", AlertOf(value)));
   }
 }
 

@@ -85,7 +85,8 @@ TEST_F(TlsTest, ClientCertificate) {
   const auto refused = Post(credentials).failure;
   ASSERT_TRUE(refused);
   EXPECT_EQ(refused->kind, Kind::kTls);
-  EXPECT_THAT(refused->text, HasSubstr("the server refuses the connection: it wants a client"));
+  EXPECT_THAT(refused->text,
+              HasSubstr("the server rejected the connection: a client certificate is required"));
 
   credentials.client_certificate = {.field = "client-certificate", .text = client.certificate};
   credentials.client_key = {.field = "client-key", .text = client.key};

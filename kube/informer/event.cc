@@ -32,11 +32,11 @@ Result<WatchEvent> ParseEvent(std::string_view line) {
   } else if (type == "DELETED") {
     out.kind = WatchEvent::Kind::kRemoved;
   } else if (type != "BOOKMARK") {
-    return DataLoss("an event of the unknown type \"" + type.substr(0, 100) + "\"");
+    return DataLoss("watch event has unknown type \"" + type.substr(0, 100) + "\"");
   }
-  if (out.version == 0) return DataLoss("an event without a resourceVersion");
+  if (out.version == 0) return DataLoss("watch event has no resourceVersion");
   if (out.key.name.empty() != (out.kind == WatchEvent::Kind::kBookmark)) {
-    return DataLoss("an event whose object has no name");
+    return DataLoss("the object of a watch event has no name");
   }
   return out;
 }

@@ -58,7 +58,7 @@ struct Reflector::State final : WatchSink, std::enable_shared_from_this<Reflecto
     if (list_version == 0) list_version = VersionOf(list);
     const auto items = list.find("items");
     if (list_version == 0 || items == list.end()) {
-      return Retry(DataLoss("a list without items or resourceVersion"), {}, &State::List);
+      return Retry(DataLoss("list response has no items or no resourceVersion"), {}, &State::List);
     }
     if (items->is_array()) {  // null: there are none
       for (const json& object : *items) Count(store->Add(object));

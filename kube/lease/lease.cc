@@ -74,7 +74,7 @@ struct Lease::State final : std::enable_shared_from_this<Lease::State> {
       log.Warning("lease_unreadable", {{"error", lease.status().message()}});
       return NextLater();
     }
-    if (stage == Stage::kHeld && !IsOurs()) return Lose("somebody else holds it");
+    if (stage == Stage::kHeld && !IsOurs()) return Lose("another instance holds the lease");
     if (!IsFree()) return NextLater();
     // A lease that was deleted may still have a holder who has not noticed: its time must pass too.
     lease.ok() ? Take() : Make();
@@ -141,7 +141,7 @@ struct Lease::State final : std::enable_shared_from_this<Lease::State> {
   void Guard() { After(renewed + options.renew_deadline - clock.Now(), &State::CheckRenewed); }
   void CheckRenewed() {
     if (stage != Stage::kHeld) return;
-    Held() ? Guard() : Lose("it could not be renewed in time");
+    Held() ? Guard() : Lose("the lease could not be renewed in time");
   }
 
   void Lose(std::string_view why) {

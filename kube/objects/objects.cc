@@ -64,7 +64,7 @@ class Field {
         return static_cast<Number>(number);
       }
     }
-    Refuse("a whole number in its range");
+    Refuse("an integer in the allowed range");
     return 0;
   }
 

@@ -83,18 +83,19 @@ TEST(ObjectsTest, WrongTypesAreNamed) {
     return Decode<Pod>(pod).status().message();
   };
   EXPECT_EQ(fault("/status/containerStatuses/0/restartCount", "4"),
-            "Pod shop/orders-0: status.containerStatuses.0.restartCount is string, not a whole "
-            "number in its range");
+            "Pod shop/orders-0: status.containerStatuses.0.restartCount is string, not an integer "
+            "in the allowed range");
   EXPECT_EQ(fault("/status/containerStatuses/0/restartCount", 1LL << 40),
-            "Pod shop/orders-0: status.containerStatuses.0.restartCount is number, not a whole "
-            "number in its range");
+            "Pod shop/orders-0: status.containerStatuses.0.restartCount is number, not an integer "
+            "in the allowed range");
   EXPECT_EQ(fault("/spec", "x"), "Pod shop/orders-0: spec is string, not an object");
   EXPECT_EQ(fault("/spec/containers", json::object()),
             "Pod shop/orders-0: spec.containers is object, not a list");
   EXPECT_EQ(fault("/metadata/labels/app", 1),
             "Pod shop/orders-0: metadata.labels.app is number, not a string");
-  EXPECT_EQ(fault("/metadata/generation", UINT64_MAX),
-            "Pod shop/orders-0: metadata.generation is number, not a whole number in its range");
+  EXPECT_EQ(
+      fault("/metadata/generation", UINT64_MAX),
+      "Pod shop/orders-0: metadata.generation is number, not an integer in the allowed range");
   EXPECT_EQ(fault("/metadata/name", ""), "Pod shop/: it has no metadata.name");
   EXPECT_EQ(Decode<Pod>(json(5)).status().message(), "Pod : it is number, not an object");
 }

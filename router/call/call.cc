@@ -18,13 +18,13 @@ constexpr unsigned kMaxDoublings = 8;
 std::string_view DescribeLoss(Loss why) {
   switch (why) {
     case Loss::kDown:
-      return " does not answer any more";
+      return " stopped responding";
     case Loss::kDisconnected:
-      return "'s connection ended before it answered";
+      return "'s connection closed before it responded";
     case Loss::kDeposed:
-      return " was replaced as the leader and has not answered";
+      return " lost leadership and has not responded";
     case Loss::kSilent:
-      return " did not answer in time";
+      return " did not respond in time";
   }
   return "";
 }
@@ -62,25 +62,25 @@ CallMachine::Output CallMachine::Pause(SteadyTime now, WaitFor what, Random& ran
 
 CallMachine::Output CallMachine::Expired() {
   const bool unsure = unsure_ || (out_ && !traits_.read);
-  const std::string tries = fmt::format("the deadline passed after {} tries", tries_);
+  const std::string tries = fmt::format("deadline exceeded after {} attempts", tries_);
   if (unsure && !traits_.safe) {
     return {Finish{Unavailable(Reason::kOutcomeUnknown,
-                               tries + "; the write may have been applied: give writes a request "
-                                       "ID to have them tried again safely")},
+                               tries + "; the write may have been applied: set a request ID so "
+                                       "that writes can be retried safely")},
             Ask::kNothing,
             {}};
   }
   if (unsure) {
-    return {Finish{Status(Code::kDeadlineExceeded, Reason::kOutcomeUnknown,
-                          tries + "; the write may have been applied: send it again with the same "
-                                  "request ID")},
+    return {Finish{Status(
+                Code::kDeadlineExceeded, Reason::kOutcomeUnknown,
+                tries + "; the write may have been applied: retry it with the same request ID")},
             Ask::kNothing,
             {}};
   }
   if (last_.ok())
-    return {Finish{DeadlineExceeded(tries + " without an answer")}, Ask::kNothing, {}};
+    return {Finish{DeadlineExceeded(tries + " without a response")}, Ask::kNothing, {}};
   return {Finish{Status(Code::kDeadlineExceeded, last_.reason(),
-                        tries + "; the last: " + last_.message(), last_.hint())},
+                        tries + "; last error: " + last_.message(), last_.hint())},
           Ask::kNothing,
           {}};
 }
@@ -91,14 +91,14 @@ CallMachine::Output CallMachine::Route(SteadyTime now, Routing& routing, Random&
   const auto owner = routing.Find(traits_.value);
   if (!owner) {
     if (last_.ok()) {
-      last_ = Unavailable(Reason::kNoRouteToBucket, "no shard is known to have the bucket");
+      last_ = Unavailable(Reason::kNoRouteToBucket, "the owner of the bucket is unknown");
     }
     return Pause(now, WaitFor::kOwner, random, Ask::kOwners, ShardUid());
   }
   if (!routing.Knows(owner->shard)) {
     last_ = Unavailable(Reason::kNoSuchReplicaset,
-                        "the bucket is at shard " + ToHex(owner->shard.value()) +
-                            ", which this router's topology does not name yet");
+                        "the bucket is on shard " + ToHex(owner->shard.value()) +
+                            ", which is not in this router's topology yet");
     return Pause(now, WaitFor::kTopology, random, Ask::kTopology, owner->shard);
   }
   if (owner->shard != asked_.shard) tried_.clear();
@@ -179,7 +179,7 @@ CallMachine::Output CallMachine::OnLost(SteadyTime now, Loss why, Routing& routi
   if (!traits_.safe) {
     return {Finish{Unavailable(Reason::kOutcomeUnknown,
                                what + ": the outcome is unknown, the write may have been applied; "
-                                      "it is not tried again, because it has no request ID")},
+                                      "it was not retried because it has no request ID")},
             Ask::kNothing,
             {}};
   }

@@ -246,10 +246,10 @@ TEST_F(CallTest, ALostWriteWithoutRequestIdIsNotSentTwice) {
 
 TEST_F(CallTest, WhyTheOutcomeIsUnknownIsSaid) {
   for (const auto& [why, text] : std::map<Loss, std::string>{
-           {Loss::kDown, "a1 does not answer any more"},
-           {Loss::kDisconnected, "a1's connection ended before it answered"},
-           {Loss::kDeposed, "a1 was replaced as the leader"},
-           {Loss::kSilent, "a1 did not answer in time"}}) {
+           {Loss::kDown, "a1 stopped responding"},
+           {Loss::kDisconnected, "a1's connection closed before it responded"},
+           {Loss::kDeposed, "a1 lost leadership"},
+           {Loss::kSilent, "a1 did not respond in time"}}) {
     auto call = Write();
     (void)call.Start(kStart, world, random);
     const Status s = Result(call.OnLost(kStart, why, world, random));

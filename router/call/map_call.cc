@@ -49,8 +49,8 @@ void MapMachine::Lose(const Out& run, const Status& why) {
   }
   lost_ += run.buckets.size();
   last_ = Unavailable(Reason::kOutcomeUnknown,
-                      "a run was lost and may have been applied: give writes a request ID to have "
-                      "them tried again safely; " +
+                      "a shard's response was lost and the write may have been applied: set a "
+                      "request ID so that writes can be retried safely; " +
                           why.message());
 }
 
@@ -134,7 +134,7 @@ MapMachine::Output MapMachine::Proceed(SteadyTime now, std::uint8_t level, bool 
   const bool over = now >= deadline_;
   if (bytes_ > options_.result_bytes) {
     last_ = ResourceExhausted(
-        fmt::format("the results are over {} bytes: name fewer buckets", options_.result_bytes),
+        fmt::format("the results exceed {} bytes: request fewer buckets", options_.result_bytes),
         Reason::kTooLarge);
   }
   if (over || bytes_ > options_.result_bytes) {
@@ -164,9 +164,9 @@ v1::MapCallResponse MapMachine::Result(SteadyTime now) {
     if (request_.write() && (lost_ != 0 || !out_.empty())) {
       last_ = Unavailable(
           Reason::kOutcomeUnknown,
-          "of some buckets it is not known whether the function ran; the last: " + last_.message());
+          "the function may or may not have run on some buckets; last error: " + last_.message());
     } else if (last_.ok()) {
-      last_ = DeadlineExceeded("the deadline passed");
+      last_ = DeadlineExceeded("deadline exceeded");
     }
     const Code code = now >= deadline_ && last_.reason() != Reason::kOutcomeUnknown
                           ? Code::kDeadlineExceeded

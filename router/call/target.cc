@@ -14,7 +14,8 @@ Result<RoutingValue> RoutingValueOf(const v1::Target& target, const Directory& d
                                 static_cast<std::int64_t>(target.int_key()));
     case v1::Target::kStringKey:
       if (directory.key_type() != placement::KeyType::kString) {
-        return InvalidArgument("this collection is sharded by numbers: give the key as a number");
+        return InvalidArgument(
+            "this collection has a numeric sharding key: pass the key as a number");
       }
       return placement::HashKey(directory.key_type(), directory.hash(), target.string_key());
     case v1::Target::kBucket:
@@ -33,7 +34,7 @@ Result<RoutingValue> RoutingValueOf(const v1::Target& target, const Directory& d
     case v1::Target::TARGET_NOT_SET:
       break;
   }
-  return InvalidArgument("the call names neither a key nor a bucket");
+  return InvalidArgument("the call specifies neither a key nor a bucket");
 }
 
 }  // namespace etalon::router

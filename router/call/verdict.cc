@@ -104,10 +104,10 @@ Verdict Judge(const Status& status) {
 
 Status AfterLostTry(const Status& answer) {
   if (Judge(answer) != Verdict::kRefused) return answer;
-  return Unavailable(Reason::kOutcomeUnknown,
-                     answer.message() +
-                         "; an earlier try may have been applied: send the write "
-                         "again with the same request ID");
+  return Unavailable(
+      Reason::kOutcomeUnknown,
+      answer.message() +
+          "; an earlier attempt may have been applied: retry the write with the same request ID");
 }
 
 }  // namespace etalon::router

@@ -27,25 +27,25 @@ void AddShard(const ShardFacts& shard, const AlertBounds& bounds, std::vector<Ro
         {"MISSING_MASTER", "no leader of shard " + shard.name + " is known", Severity::kOrange});
   } else if (!Answers(*leader)) {
     out->push_back({"UNREACHABLE_MASTER",
-                    "leader " + leader->name + " of shard " + shard.name + " does not answer",
+                    "leader " + leader->name + " of shard " + shard.name + " is not responding",
                     Severity::kOrange});
   }
   for (const Candidate& r : shard.replicas) {
     if (!Answers(r)) {
       out->push_back({"UNREACHABLE_REPLICA",
-                      "replica " + r.name + " of shard " + shard.name + " does not answer",
+                      "replica " + r.name + " of shard " + shard.name + " is not responding",
                       Severity::kYellow});
     }
     if (r.fitness == Fitness::kLagging) {
       out->push_back({"HIGH_REPLICATION_LAG",
                       "replica " + r.name + " of shard " + shard.name +
-                          " is too far behind to be read while others answer",
+                          " is lagging and serves reads only if no other replica responds",
                       Severity::kYellow});
     }
   }
   if (std::none_of(shard.replicas.begin(), shard.replicas.end(), Answers)) {
-    out->push_back({"UNREACHABLE_REPLICASET", "no replica of shard " + shard.name + " answers",
-                    Severity::kRed});
+    out->push_back({"UNREACHABLE_REPLICASET",
+                    "no replica of shard " + shard.name + " is responding", Severity::kRed});
   } else if (Suboptimal(shard)) {
     out->push_back({"SUBOPTIMAL_REPLICA",
                     "reads of shard " + shard.name + " do not go to the nearest replica",
@@ -53,9 +53,8 @@ void AddShard(const ShardFacts& shard, const AlertBounds& bounds, std::vector<Ro
   }
   if (shard.feed_down && *shard.feed_down >= bounds.feed) {
     out->push_back({"FEED_INTERRUPTED",
-                    "changes of shard " + shard.name +
-                        " are not heard: moved buckets are found by "
-                        "refused calls only",
+                    "the bucket change feed of shard " + shard.name +
+                        " is down: moved buckets are discovered only through rejected calls",
                     Severity::kYellow});
   }
 }
@@ -66,12 +65,12 @@ std::vector<RouterAlert> RouterAlerts(const RouterFacts& facts, const AlertBound
   std::vector<RouterAlert> out;
   if (!facts.loaded) {
     out.push_back(
-        {"NO_TOPOLOGY", "no topology is loaded: the router serves nothing", Severity::kRed});
+        {"NO_TOPOLOGY", "no topology is loaded: the router cannot serve requests", Severity::kRed});
   }
   for (const ShardFacts& shard : facts.shards) AddShard(shard, bounds, &out);
   if (facts.unknown_buckets != 0 && facts.lost && *facts.lost >= bounds.lost) {
     out.push_back({"LOST_BUCKETS",
-                   fmt::format("{} buckets are owned by no shard, and every shard was heard",
+                   fmt::format("{} buckets have no owner although every shard has reported",
                                facts.unknown_buckets),
                    Severity::kRed});
   } else if (facts.unknown_buckets != 0) {
@@ -87,7 +86,7 @@ std::vector<RouterAlert> RouterAlerts(const RouterFacts& facts, const AlertBound
   }
   for (const std::string& text : facts.stuck) {
     out.push_back({"STUCK_TRANSFER",
-                   "bucket " + text + " does not take writes: its move does not end",
+                   "bucket " + text + " is not accepting writes: its transfer is stuck",
                    Severity::kOrange});
   }
   if (!facts.invalid_config.empty()) {

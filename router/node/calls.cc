@@ -71,10 +71,12 @@ void Calls::Admit(SteadyTime now, Caller caller, const v1::ClientCall& call, Rou
                   std::uint32_t bucket_count) {
   const Function function = FunctionNamed(call.function());
   if (IsWrite(function) && call.mode() != v1::MODE_RW) {
-    return Refuse(caller, call, InvalidArgument(call.function() + " changes records: use mode rw"));
+    return Refuse(caller, call,
+                  InvalidArgument(call.function() + " modifies records: use mode rw"));
   }
   if (!v1::Mode_IsValid(call.mode())) {
-    return Refuse(caller, call, InvalidArgument("this version does not know that mode"));
+    return Refuse(caller, call,
+                  InvalidArgument("this router version does not support the call mode"));
   }
   if (const Status large = CheckShardingKeySize(call.target().string_key().size()); !large.ok()) {
     return Refuse(caller, call, large);
@@ -85,7 +87,7 @@ void Calls::Admit(SteadyTime now, Caller caller, const v1::ClientCall& call, Rou
   if ((mine != 0 && mine + cost > options_.client_bytes) ||
       (bytes_ != 0 && bytes_ + cost > options_.total_bytes)) {
     return Refuse(caller, call,
-                  ResourceExhausted("too many bytes of calls are unanswered: back off"));
+                  ResourceExhausted("too many request bytes are in flight: back off"));
   }
 
   CallMachine::Traits traits;
@@ -105,7 +107,7 @@ void Calls::Admit(SteadyTime now, Caller caller, const v1::ClientCall& call, Rou
   if (const auto* send = std::get_if<CallMachine::Send>(&output.action);
       send != nullptr && !outbox_.HasRoom(send->to, cost)) {
     const Status full =
-        ResourceExhausted(send->to + " has too many bytes of unanswered calls: back off");
+        ResourceExhausted(send->to + " has too many request bytes in flight: back off");
     calls_.erase(it);
     return Refuse(caller, call, full);
   }
@@ -144,7 +146,7 @@ void Calls::Perform(SteadyTime now, Number number, CallMachine::Output output) {
     const auto& send = std::get<CallMachine::Send>(output.action);
     if (Send(now, number, pending, send)) return;
     output = pending.machine.OnNotSent(
-        now, ResourceExhausted(send.to + " has too many bytes of unanswered calls"), host_,
+        now, ResourceExhausted(send.to + " has too many request bytes in flight"), host_,
         host_.random());
   }
 }
@@ -333,7 +335,7 @@ void Calls::Flush(SteadyTime now, std::uint64_t topology_version,
     if (failed.why == SendResult::kUnknown) host_.NoteUnreachable(failed.peer);
     const Status why = failed.why == SendResult::kUnknown
                            ? Unreachable(failed.peer)
-                           : ResourceExhausted("the way to " + failed.peer + " is full");
+                           : ResourceExhausted("the send queue to " + failed.peer + " is full");
     for (std::uint64_t wire_id : failed.ids) {
       const Number number = wire_id >> kTryBits;
       const auto it = calls_.find(number);

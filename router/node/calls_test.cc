@@ -352,7 +352,7 @@ TEST(RouterCalls, AnUnsafeWriteIsAnsweredWhenItsConnectionEnds) {
   c.world.RunFor(milliseconds(20));
   EXPECT_FALSE(c.Answered(id));
   c.router->OnDisconnect("s0-2");
-  ExpectUnknown(c, id, c.world.now() + milliseconds(2), "s0-2's connection ended");
+  ExpectUnknown(c, id, c.world.now() + milliseconds(2), "s0-2's connection closed");
 }
 
 // It was queued in the turn in which the end of the connection is told.
@@ -375,7 +375,7 @@ TEST(RouterCalls, AnUnsafeWriteIsAnsweredWhenItsProcessDies) {
   c.Start();
   const auto id = SendUnsafe(c);
   c.world.Crash("s0-2", sim::CrashKind::kProcess);
-  ExpectUnknown(c, id, c.world.now() + milliseconds(5), "s0-2's connection ended");
+  ExpectUnknown(c, id, c.world.now() + milliseconds(5), "s0-2's connection closed");
 }
 
 TEST(RouterCalls, AnUnsafeWriteIsAnsweredWhenAnotherReplicaLeads) {
@@ -385,7 +385,7 @@ TEST(RouterCalls, AnUnsafeWriteIsAnsweredWhenAnotherReplicaLeads) {
   c.shard(0).Lead("s0-0");
   // The router hears of it with the next pings.
   ExpectUnknown(c, id, c.world.now() + milliseconds(300) + CallOptions().deposed_grace,
-                "s0-2 was replaced as the leader");
+                "s0-2 lost leadership");
 }
 
 TEST(RouterCalls, AnAnswerThatWasOnItsWayWhenTheLeaderChangedCounts) {

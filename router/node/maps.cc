@@ -28,7 +28,7 @@ Status Maps::Admit(SteadyTime now, const NodeName& client, std::uint64_t request
   }
   const std::uint64_t bytes = call.args().size() + buckets.size() * kBucketBytes;
   if (bytes_ != 0 && bytes_ + bytes > options_.total_bytes) {
-    return ResourceExhausted("the map calls that are running hold too many bytes: back off");
+    return ResourceExhausted("running map calls use too much memory: back off");
   }
   const SteadyTime deadline =
       now + (call.timeout_millis() == 0 ? options_.default_timeout
@@ -109,10 +109,11 @@ void Maps::OnReply(SteadyTime now, const NodeName& from, const v1::MapRunReply& 
   MapMachine& machine = running.machine;
   const std::uint64_t bytes = SizeOf(reply.results());
   if (bytes_ + bytes > options_.total_bytes) {
-    return Perform(now, out.number,
-                   machine.GiveUp(now, ResourceExhausted("the results of all running map calls are "
-                                                         "too many bytes: back off")),
-                   table_level);
+    return Perform(
+        now, out.number,
+        machine.GiveUp(now, ResourceExhausted(
+                                "the results of running map calls use too much memory: back off")),
+        table_level);
   }
   running.bytes += bytes;
   bytes_ += bytes;

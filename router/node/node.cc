@@ -349,7 +349,7 @@ void Node::OnFeed(const NodeName& from, v1::FeedMessage message) {
   }
   const Shard* known = directory_->Find(shard);
   invalid_feeds_[shard] = "shard " + (known == nullptr ? ToHex(shard.value()) : known->name) +
-                          " speaks of buckets that this collection cannot have: " + s.message();
+                          " reported buckets that are invalid for this collection: " + s.message();
   TakeFeed(shard, feed, feed.OnUnusable(now(), env_.random));
 }
 

@@ -33,11 +33,11 @@ std::string WhyUnfit(Fitness fitness) {
     case Fitness::kHealthy:
       return "";
     case Fitness::kUntried:
-      return "not asked yet";
+      return "not probed yet";
     case Fitness::kLagging:
       return "too far behind";
     case Fitness::kDown:
-      return "does not answer or cannot serve";
+      return "unresponsive or unable to serve";
   }
   return "";
 }
@@ -66,7 +66,7 @@ void Node::OnClientCalls(const NodeName& client, const std::string& frame) {
   if (!good || !whole) {
     v1::ClientReplies replies;
     *replies.mutable_malformed() =
-        ToProto(InvalidArgument("a call of this stream is no ClientCall"));
+        ToProto(InvalidArgument("a message on this stream is not a valid ClientCall"));
     return SendReplies(client, std::move(replies));
   }
   const SteadyTime arrived = now();
@@ -77,7 +77,7 @@ void Node::OnClientCalls(const NodeName& client, const std::string& frame) {
 
 Status Node::Serves() const {
   if (!directory_) return Disabled("this router has no topology yet: try another one");
-  if (stop_by_) return Disabled("this router is about to stop: use another one");
+  if (stop_by_) return Disabled("this router is shutting down: use another one");
   return OkStatus();
 }
 
@@ -179,12 +179,13 @@ Status Node::Serve(const v1::ClientRequest& request, v1::ClientResponse* respons
     case v1::ClientRequest::REQUEST_NOT_SET:
       break;
   }
-  return Status(Code::kUnimplemented, Reason::kMalformed, "this router does not know that request");
+  return Status(Code::kUnimplemented, Reason::kMalformed,
+                "this router does not support the request type");
 }
 
 Status Node::StartMap(const NodeName& client, std::uint64_t id, v1::MapCallRequest call) {
   if (IsWrite(call.function()) && !call.write()) {
-    return InvalidArgument(call.function() + " changes records: set `write`");
+    return InvalidArgument(call.function() + " modifies records: set `write`");
   }
   const auto level = static_cast<std::uint8_t>(std::min<std::uint32_t>(call.level(), 255));
   std::set<std::uint32_t> buckets(call.buckets().begin(), call.buckets().end());
@@ -195,8 +196,8 @@ Status Node::StartMap(const NodeName& client, std::uint64_t id, v1::MapCallReque
   // A caller does not raise the level: only a shard that stands there does.
   if (!buckets.empty() && level > table.level()) {
     return Unavailable(Reason::kBucketOutOfRange,
-                       "no shard that this router has heard of stands at level " +
-                           std::to_string(level) + "; it knows " + std::to_string(table.level()),
+                       "no shard known to this router is at level " + std::to_string(level) +
+                           "; the highest known level is " + std::to_string(table.level()),
                        {.number = table.level()});
   }
   std::set<std::uint32_t> fine;
@@ -225,7 +226,7 @@ Status Node::RouteOf(const v1::Target& target, v1::RouteResponse* out) const {
   ETALON_RETURN_IF_ERROR(BucketIdOf(target, &bucket));
   const auto owner = ownership_->table().At(bucket.bucket().number());
   if (!owner) {
-    return Unavailable(Reason::kNoRouteToBucket, "no shard is known to have the bucket: ask again");
+    return Unavailable(Reason::kNoRouteToBucket, "the owner of the bucket is unknown: retry");
   }
   out->set_routing_value(bucket.routing_value());
   *out->mutable_bucket() = bucket.bucket();

@@ -29,9 +29,9 @@ std::optional<Status> Syncs::Missing(Sync& sync, const Directory& directory, con
       hint.text = shard.name;
       missing = Status(Code::kDeadlineExceeded, Reason::kDeadlinePassed,
                        target == sync.targets.end()
-                           ? "no leader of shard " + shard.name + " answered"
+                           ? "no leader of shard " + shard.name + " responded"
                            : "replica " + replica.name + " of shard " + shard.name +
-                                 " has not applied what its leader has",
+                                 " has not caught up with its leader",
                        std::move(hint));
     }
   }

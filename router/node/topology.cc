@@ -12,8 +12,8 @@ Status Node::CheckTopology(const v1::Topology& topology) const {
   const CollectionId mine = directory_ ? directory_->collection() : options_.collection;
   if (mine && CollectionId(topology.collection()) != mine) {
     return InvalidArgument(
-        fmt::format("topology {} is of collection {}, this router serves {}", topology.version(),
-                    ToHex(topology.collection()), ToHex(mine.value())),
+        fmt::format("topology {} belongs to collection {}, but this router serves {}",
+                    topology.version(), ToHex(topology.collection()), ToHex(mine.value())),
         Reason::kInvalidCfg);
   }
   if (!directory_) return OkStatus();
@@ -29,7 +29,7 @@ Status Node::CheckTopology(const v1::Topology& topology) const {
       topology.SerializeAsString() != directory_->topology().SerializeAsString()) {
     return FailedPrecondition(
         Reason::kTopologyConflict,
-        fmt::format("topology {} is loaded with another content: a version is never used twice",
+        fmt::format("topology {} is already loaded with different content: use a new version",
                     topology.version()),
         std::move(hint));
   }

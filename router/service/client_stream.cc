@@ -16,7 +16,7 @@ std::string TooLarge(std::string_view bytes) {
   reply.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
   reply.clear_result();
   *reply.mutable_status() = ToProto(ResourceExhausted(
-      "the result is larger than a message may be: ask for less", Reason::kTooLarge));
+      "the result exceeds the maximum message size: request less data", Reason::kTooLarge));
   return reply.SerializeAsString();
 }
 

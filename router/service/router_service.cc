@@ -56,10 +56,10 @@ void RouterService::Add(rpc::Methods* methods, const char* name,
     ETALON_RETURN_IF_ERROR(reply.status());
     v1::ClientResponse answer;
     if (!answer.ParseFromString(reply->client_reply()))
-      return Internal("the router's answer cannot be understood");
+      return Internal("the router's response cannot be parsed");
     ETALON_RETURN_IF_ERROR(FromProto(answer.status()));
     if (answer.response_case() != part)
-      return Internal("the router answered another question than was asked");
+      return Internal("the router's response does not match the request type");
     *response = std::move(*(answer.*get)());
     return OkStatus();
   };

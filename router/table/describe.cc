@@ -23,7 +23,7 @@ v1::DescribeCollectionResponse Describe(const BucketTable& table, const Director
     hint.number = table.unknown();
     return refuse(Unavailable(
         Reason::kUnknownBuckets,
-        fmt::format("the owners of {} buckets are not known yet: ask again", table.unknown()),
+        fmt::format("the owners of {} buckets are not known yet: retry", table.unknown()),
         std::move(hint)));
   }
   std::map<ShardUid, v1::HashRouting> owned;
@@ -33,10 +33,10 @@ v1::DescribeCollectionResponse Describe(const BucketTable& table, const Director
   for (const auto& [uid, routing] : owned) {
     const Shard* shard = directory.Find(uid);
     if (shard == nullptr) {
-      return refuse(Unavailable(
-          Reason::kStaleTopology,
-          fmt::format("shard {} owns buckets, but topology {} does not name it: ask again",
-                      ToHex(uid.value()), directory.version().value())));
+      return refuse(
+          Unavailable(Reason::kStaleTopology,
+                      fmt::format("shard {} owns buckets, but topology {} does not list it: retry",
+                                  ToHex(uid.value()), directory.version().value())));
     }
     by_name.emplace(shard->name, shard);
   }

@@ -11,7 +11,7 @@ namespace etalon::router {
 namespace {
 
 Status Invalid(std::string message) {
-  return InvalidArgument("the topology cannot be used: " + std::move(message), Reason::kInvalidCfg);
+  return InvalidArgument("invalid topology: " + std::move(message), Reason::kInvalidCfg);
 }
 
 std::optional<placement::KeyType> KeyTypeOf(v1::KeyType type) {
@@ -42,7 +42,7 @@ Result<std::shared_ptr<const Directory>> Directory::Make(const v1::Topology& top
                                                          const std::string& zone,
                                                          std::uint64_t max_modulus) {
   if (topology.version() == 0 || topology.collection() == 0) {
-    return Invalid("it names no version or no collection");
+    return Invalid("the version or the collection is missing");
   }
   if (topology.bucket_count() == 0 || topology.bucket_count() > max_modulus) {
     return Invalid(
@@ -50,7 +50,8 @@ Result<std::shared_ptr<const Directory>> Directory::Make(const v1::Topology& top
   }
   const auto key_type = KeyTypeOf(topology.shard_by().type());
   const auto hash = HashOf(topology.shard_by().hash());
-  if (!key_type || !hash) return Invalid("this version does not know its key type or hash");
+  if (!key_type || !hash)
+    return Invalid("this router version does not support its key type or hash");
   if (const Status s = placement::CheckHash(*key_type, *hash); !s.ok()) {
     return Invalid(s.message());
   }

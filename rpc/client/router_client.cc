@@ -51,10 +51,10 @@ struct RouterClient::Impl {
     if (answer.ok()) answered_at = std::chrono::steady_clock::now();
     // The router's own failures stand in the response: this is what became of the connection.
     if (answer.status().reason() != Reason::kUnreachableReplicaset) return answer;
-    return Unavailable(Reason::kOutcomeUnknown,
-                       "the write may have been applied: give writes a request ID to send them "
-                       "again safely; " +
-                           answer.status().message());
+    return Unavailable(
+        Reason::kOutcomeUnknown,
+        "the write may have been applied: set a request ID so that writes can be retried safely; " +
+            answer.status().message());
   }
 
   Connection<RouterStub> connection;

@@ -50,7 +50,7 @@ class RouterPipe::State : public std::enable_shared_from_this<State> {
       case SendResult::kQueued:
         break;
       case SendResult::kFull:
-        return ResourceExhausted("too many calls wait to be sent: wait for replies");
+        return ResourceExhausted("too many calls are queued: wait for replies");
       case SendResult::kUnknown:
         return Unavailable(Reason::kUnreachableReplicaset,
                            "the connection to the router broke: try again");
@@ -136,7 +136,7 @@ class RouterPipe::State : public std::enable_shared_from_this<State> {
     std::sort(expired.begin(), expired.end());
     for (const std::uint64_t id : expired) {
       Fail(id,
-           DeadlineExceeded("the router did not answer in time: the call may still take effect"));
+           DeadlineExceeded("the router did not respond in time: the call may still take effect"));
     }
     std::lock_guard lock(mutex_);
     sweeps_ = false;

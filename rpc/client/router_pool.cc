@@ -66,7 +66,7 @@ void RouterPool::Write(v1::ClientCall call, Done done) {
 void RouterPool::Send(const std::shared_ptr<Call>& call) {
   const auto left = call->deadline - SteadyClock::now();
   if (left <= Duration::zero()) {
-    return call->done(DeadlineExceeded("the deadline passed while the call was sent again; last: " +
+    return call->done(DeadlineExceeded("deadline exceeded while retrying the call; last error: " +
                                        call->last.ToString()),
                       "");
   }

@@ -56,7 +56,7 @@ Result<Response> CallUnary(Callee<Stub> callee,
   // Nobody here cancels: a gRPC server that stops says so to calls that it takes no more.
   if (failure.code() == Code::kCancelled && failure.reason() == Reason::kNone) {
     failure = Unavailable(Reason::kUnreachableReplicaset,
-                          "the process that was asked stops, and takes no calls any more");
+                          "the server is shutting down and no longer accepts calls");
   }
   return failure;
 }

@@ -112,7 +112,7 @@ TEST(BadClient, ThatNeverReads) {
     }
     const grpc::Status end = client.Finish();
     EXPECT_EQ(end.error_code(), grpc::StatusCode::RESOURCE_EXHAUSTED) << end.error_message();
-    EXPECT_THAT(end.error_message(), HasSubstr("not read"));
+    EXPECT_THAT(end.error_message(), HasSubstr("not being read"));
   }
   load.AwaitProgress(20);
   {

@@ -62,7 +62,7 @@ TEST_F(Show, NamesDocumentsThatAreNotAsInTheIndex) {
   Put("zlib", "sources", "zlib", "41");
   EXPECT_THAT(show::VerifyDocuments(*client_, index_),
               UnorderedElementsAre(HasSubstr("packages gcc-7: differs"),
-                                   HasSubstr("packages glibc-39: is not there"),
+                                   HasSubstr("packages glibc-39: is missing"),
                                    HasSubstr("sources zlib: differs")));
 }
 

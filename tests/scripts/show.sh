@@ -14,7 +14,7 @@ ended() {
   local text
   [ "$2" -eq 0 ] || fail "$1: exit code $2"
   for text in 'SHARD +STATE +LEADER +BUCKETS +ETALON +DISBALANCE +DATA' \
-    'took writes again [0-9.]+ s after its leader was killed' '[0-9.]+ s in all' '^VERDICT: good\.'; do
+    'accepted writes again [0-9.]+ s after its leader was killed' '[0-9.]+ s in total' '^VERDICT: good\.'; do
     grep -qE "$text" "$data/$1.txt" || fail "$1: '$text' is not in what it says"
   done
   ! pgrep -af "$data/$1" || fail "$1: these processes are left"
@@ -27,7 +27,7 @@ ended all "${PIPESTATUS[0]}"
 "$bin/etalon-show" --data "$data/few" --bin-dir "$bin" --packages 500 --calls-per-second 500 >"$data/few.txt" &
 show=$!
 end=$(($(date +%s) + 240))
-until grep -q 'Ctrl-C ends it' "$data/few.txt"; do
+until grep -q 'Press Ctrl-C to stop it' "$data/few.txt"; do
   kill -0 "$show" 2>/dev/null && [ "$(date +%s)" -lt $end ] || { fail "few: it does not go on running"; cat "$data/few.txt"; break; }
   sleep 0.1
 done
