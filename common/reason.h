@@ -1,6 +1,6 @@
 // Domain reasons of a failure. Programs decide on the reason, never on the text. Numbers are
 // contracts: they cross the wire (proto/etalon/v1/common.proto, Reason) and stand in
-// docs/errors.md. Names and numbers below 100 are VShard's.
+// docs/reference/errors.md. Names and numbers below 100 are VShard's.
 #pragma once
 
 #include <cstdint>

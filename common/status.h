@@ -1,8 +1,8 @@
 // Status and Result: how failures are returned. Nothing here throws; no exception crosses a module.
 //
-// Choice of code (docs/errors.md): UNAVAILABLE = the same call may be tried elsewhere or later;
-// ABORTED = start again with fresh routing; FAILED_PRECONDITION = no use until somebody changes the
-// state; RESOURCE_EXHAUSTED = back off.
+// Choice of code (docs/reference/errors.md): UNAVAILABLE = the same call may be tried elsewhere or
+// later; ABORTED = start again with fresh routing; FAILED_PRECONDITION = no use until somebody
+// changes the state; RESOURCE_EXHAUSTED = back off.
 #pragma once
 
 #include <cassert>

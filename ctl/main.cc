@@ -1,5 +1,5 @@
 // etalonctl: looks at a collection and changes it. Exit codes: see ctl/output.h and
-// docs/etalonctl.md.
+// docs/reference/etalonctl.md.
 
 #include <CLI/CLI.hpp>
 #include <cstdio>

@@ -12,7 +12,7 @@
 namespace etalon::sidecar {
 namespace {
 
-// Without HELP and TYPE lines, which stand in docs/metrics.md.
+// Without HELP and TYPE lines, which stand in docs/reference/metrics.md.
 std::string Text(const v1::InfoResponse* info) {
   std::istringstream all(
       prometheus::TextSerializer().Serialize(StorageFamilies(info, {"c", "s", "r"})));

@@ -1,6 +1,6 @@
 // Every metric that our programs export. Code can name no other (FamilyName does not compile then),
-// and docs/metrics.md is made of this list. Names and labels are contracts: dashboards, rules and
-// people's own queries rest on them.
+// and docs/reference/metrics.md is made of this list. Names and labels are contracts: dashboards,
+// rules and people's own queries rest on them.
 #pragma once
 
 #include <prometheus/metric_type.h>

@@ -6,7 +6,7 @@
 
 namespace etalon::metrics {
 
-// docs/metrics.md.
+// docs/reference/metrics.md.
 std::string ReferencePage();
 
 // One sample of every metric there is, for tools that check names and help.

@@ -1,4 +1,4 @@
-// metrics_reference: prints docs/metrics.md.
+// metrics_reference: prints docs/reference/metrics.md.
 #include <cstdio>
 
 #include "common/metrics/reference.h"

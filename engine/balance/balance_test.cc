@@ -378,7 +378,7 @@ TEST(Rebalancer, WaitsUntilTheCollectionIsComplete) {
   EXPECT_EQ(b.Count(1), 5u);
 }
 
-// ---- reports of peers: docs/public-faults.md ----------------------------------------------------
+// ---- reports of peers: tests/known-faults.md ----------------------------------------------------
 
 TEST(Rebalancer, WeightsThatChangeBackAndForthQuicklyLeaveNothingBehind) {
   ClusterOptions options = Options(3, 40, {{0, 39}});

@@ -4,7 +4,7 @@
 // shard activated last, no transfer carries it, and it has never left. These two are kept for 32
 // buckets in a row, a page, which is found by the number of the bucket. Rows and marks that say
 // more stand beside them in the page, whole. A page is also what the store keeps as one record
-// (docs/formats.md).
+// (docs/internals/formats.md).
 #pragma once
 
 #include <array>

@@ -1,5 +1,5 @@
 // Calls of applications: how they compile to the one data command, Txn{conditions, mutations}, and
-// how that is evaluated at apply (docs/protocols/buckets.md, "Transactions").
+// how that is evaluated at apply (docs/internals/buckets.md, "Transactions").
 #pragma once
 
 #include <cstddef>

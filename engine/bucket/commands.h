@@ -1,4 +1,4 @@
-// Control commands: what each may do, and when (PROTOCOLS in docs/protocols/). A refused command
+// Control commands: what each may do, and when (docs/internals/buckets.md). A refused command
 // changes nothing; every check is made before the first change.
 #pragma once
 

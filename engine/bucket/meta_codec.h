@@ -1,4 +1,4 @@
-// The state beside the records, as bytes: docs/formats.md, "State beside the records".
+// The state beside the records, as bytes: docs/internals/formats.md, "State beside the records".
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // What a person decides for a bucket that no rule settles any more, after a loss of disks
-// (docs/decisions/0005-released-by-a-person.md).
+// (docs/internals/transfer.md).
 #include <algorithm>
 #include <cstddef>
 #include <utility>

@@ -14,7 +14,7 @@ constexpr std::string_view kJournal = "state/results/";
 constexpr std::string_view kIndexOfRecords = "state/request/";
 constexpr std::size_t kMaxGroups = 1u << 20;  // bucketCount is not above it
 
-// The first byte of an item of a list (docs/formats.md).
+// The first byte of an item of a list (docs/internals/formats.md).
 constexpr char kSuccess = 's';
 constexpr char kResult = 'r';
 constexpr char kForgotten = 'f';
@@ -304,7 +304,7 @@ Status RequestIds::Replay(LogTime end, LogIndex entry, std::string_view in) {
 }
 
 // An older program kept each result as the record that it travels as, and lists of their IDs.
-// These count until they expire (docs/decisions/0009).
+// These count until they expire (docs/internals/formats.md).
 Status RequestIds::LoadRecords(const store::Snapshot& snapshot) {
   ETALON_ASSIGN_OR_RETURN(const StoredLists lists, ReadLists(snapshot, kIndexOfRecords));
   for (const auto& [name, bytes] : lists) {

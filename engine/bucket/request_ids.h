@@ -1,4 +1,4 @@
-// First results of writes with a request ID (docs/protocols/buckets.md, "Request IDs").
+// First results of writes with a request ID (docs/internals/buckets.md, "Request IDs").
 //
 // They are in memory. The store has a journal of them: each log entry leaves one list for each end
 // of life, of the results that it gave and the ranges that it forgot. A list is never changed, and

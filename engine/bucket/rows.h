@@ -13,7 +13,7 @@ namespace etalon::bucket {
 // No shard has more buckets.
 inline constexpr std::uint64_t kModulusCap = std::uint64_t{1} << 20;
 
-// docs/protocols/buckets.md has the transition table. Numbers are the wire's and the disk's
+// docs/internals/buckets.md has the transition table. Numbers are the wire's and the disk's
 // (log.proto, BucketStatus).
 enum class RowStatus : std::uint8_t {
   kActive = 1,

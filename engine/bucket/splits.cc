@@ -1,4 +1,4 @@
-// Split tasks: docs/protocols/split.md has the table. A task follows the transfer that carries its
+// Split tasks: docs/internals/split.md has the table. A task follows the transfer that carries its
 // set.
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-// Transfers, step by step: docs/protocols/transfer.md has the protocol, the judging of it is
+// Transfers, step by step: docs/internals/transfer.md has the protocol, the judging of it is
 // engine/transfer's. Here is what each step needs and does at apply.
 #include <algorithm>
 #include <optional>

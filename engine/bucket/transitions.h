@@ -1,4 +1,4 @@
-// The table of bucket states (docs/protocols/buckets.md). Every change of a row's status by a
+// The table of bucket states (docs/internals/buckets.md). Every change of a row's status by a
 // command goes through it; a rebase copies rows and changes no status.
 #pragma once
 

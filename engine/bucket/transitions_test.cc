@@ -17,7 +17,7 @@ std::string Name(State state) {
   return state ? std::string(RowStatusName(*state)) : std::string("none");
 }
 
-// As docs/protocols/buckets.md lists them.
+// As docs/internals/buckets.md lists them.
 const std::set<std::pair<std::string, std::string>> kAllowed = {
     {"none", "ACTIVE"},         {"none", "RECEIVING"},      {"RECEIVING", "ACTIVE"},
     {"RECEIVING", "GARBAGE"},   {"ACTIVE", "PINNED"},       {"PINNED", "ACTIVE"},

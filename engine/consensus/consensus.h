@@ -3,7 +3,7 @@
 // do, until it returns null; Durable and Applied report back. What Take hands out stays valid until
 // the next Take; what another call hands out, until the next call.
 //
-// The names of kinds and states are Raft's. docs/protocols/replication.md says what is built on
+// The names of kinds and states are Raft's. docs/internals/replication.md says what is built on
 // this.
 #pragma once
 

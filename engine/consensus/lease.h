@@ -1,6 +1,5 @@
 // The lease of a leader: when it may answer a linearizable read from its applied state without
-// asking anybody. A pure machine; PROTOCOLS.md section 1 is its specification and
-// docs/protocols/replication.md has its table and the argument.
+// asking anybody. A pure machine; docs/internals/replication.md has its table and the argument.
 //
 // A *round* is one question to all voters, known by its tag, that only a leader of this term can
 // have answered by a majority (Consensus::Read). Each voter that answers stays silent afterwards:

@@ -1,7 +1,7 @@
 // One replica of a shard: drives Consensus over the segmented log, applies what is committed,
 // answers when a read is linearizable, moves snapshots, changes members, hands over.
-// docs/protocols/replication.md has the tables and the arguments; it is the specification of this
-// class together with PROTOCOLS.md section 1.
+// docs/internals/replication.md has the tables and the arguments; it is the specification of this
+// class.
 //
 // Threads: the core executor only. Calls return at once; what they cause (messages, appends,
 // applies) happens in tasks of the executor, many calls in one go. Callbacks given to the replica
@@ -94,7 +94,7 @@ class Replica {
     virtual std::unique_ptr<SnapshotSource> StartSnapshot(AppliedState* meta) = 0;
     // An empty place for the state of `meta`, on whose way to durability the current one goes on.
     // Its durable form carries meta.name: see the order of things at a restart in
-    // docs/protocols/replication.md. Null: not now.
+    // docs/internals/replication.md. Null: not now.
     virtual std::unique_ptr<SnapshotSink> StartRestore(const Snapshot& meta) = 0;
     // The log now begins at `meta`, durably. From this call on the finished sink's state is the
     // owner's: Applied() is that of meta. CheckpointIndex() must not exceed meta.index before a

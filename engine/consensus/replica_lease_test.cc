@@ -1,6 +1,6 @@
-// Leases: that they hold through what PROTOCOLS.md section 1 names, and that reads are never stale,
-// whatever happens. Each of the first tests fails if the rule that it is named after is taken out
-// of lease.cc, replica.cc or raft_glue.
+// Leases: that they hold through what docs/internals/replication.md names, and that reads are never
+// stale, whatever happens. Each of the first tests fails if the rule that it is named after is
+// taken out of lease.cc, replica.cc or raft_glue.
 #include <gtest/gtest.h>
 
 #include "engine/consensus/replica_sim.h"

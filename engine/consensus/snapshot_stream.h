@@ -1,6 +1,6 @@
 // The two ends of a snapshot's way from a leader to a replica that fell behind its log: pure
 // machines, driven by Replica. Messages: proto/etalon/v1/replication.proto; the table of
-// transitions: docs/protocols/replication.md.
+// transitions: docs/internals/replication.md.
 //
 // The receiver pulls: it names the next chunk it lacks and how many may be under way. What is lost,
 // the receiver asks for again; what comes twice or out of order does no harm. Each end gives up by

@@ -1,5 +1,5 @@
 // Bytes of a log segment, without any file: encoding, and a reader that takes whatever a disk may
-// return. Described in docs/formats.md, "Log segments"; keep both in step.
+// return. Described in docs/internals/formats.md, "Log segments"; keep both in step.
 #pragma once
 
 #include <compare>

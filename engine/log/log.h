@@ -1,7 +1,7 @@
 // The log of one replica: write-ahead log and replication log in one, as preallocated segment
 // files.
 //
-// Format, rules of recovery and what they prove: docs/formats.md, "Log segments".
+// Format, rules of recovery and what they prove: docs/internals/formats.md, "Log segments".
 //
 // Durability: what Append takes is readable at once and durable when durable(number) is called with
 // a number at least that of the Persist. One disk job is in flight; everything appended meanwhile

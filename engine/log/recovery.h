@@ -1,5 +1,6 @@
 // Finds out what a directory of segments holds: which records, in which order, and whether
-// something is missing. The rules and why they are sound: docs/formats.md, "Log segments".
+// something is missing. The rules and why they are sound: docs/internals/formats.md, "Log
+// segments".
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// How keys of the store are laid out (docs/formats.md, "Store keys").
+// How keys of the store are laid out (docs/internals/formats.md, "Store keys").
 //
 //   0x00 name                                                     metadata of the replica
 //   0x01 place be16(space) key                                    a keyless record

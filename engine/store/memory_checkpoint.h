@@ -1,4 +1,4 @@
-// The checkpoint file of the memory store (docs/formats.md, "Memory store checkpoint").
+// The checkpoint file of the memory store (docs/internals/formats.md, "Memory store checkpoint").
 #pragma once
 
 #include <cstddef>

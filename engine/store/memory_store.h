@@ -1,4 +1,5 @@
-// A store that lives in memory; a checkpoint writes all of it into one file (docs/formats.md).
+// A store that lives in memory; a checkpoint writes all of it into one file
+// (docs/internals/formats.md).
 #pragma once
 
 #include <string>

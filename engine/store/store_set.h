@@ -2,8 +2,8 @@
 // generation beside the current one and takes its place in one step; until then the current one
 // serves.
 //
-//   <dir>/CURRENT      name and CRC of the current generation (docs/formats.md, "Generations")
-//   <dir>/<name>/      one generation
+//   <dir>/CURRENT      name and CRC of the current generation (docs/internals/formats.md,
+//   "Generations") <dir>/<name>/      one generation
 #pragma once
 
 #include <memory>

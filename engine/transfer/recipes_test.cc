@@ -1,4 +1,4 @@
-// Reports of a similar system, built on ours: docs/protocols/transfer.md names what prevents each.
+// Reports of a similar system, built on ours: docs/internals/transfer.md names what prevents each.
 #include <gtest/gtest.h>
 
 #include <algorithm>

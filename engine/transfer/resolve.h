@@ -1,4 +1,4 @@
-// The two resolution tables of a transfer (docs/protocols/transfer.md), each one function with one
+// The two resolution tables of a transfer (docs/internals/transfer.md), each one function with one
 // switch. Pure.
 //
 // Facts that may only be concluded from an answer to a question of this leader are marked (asked);

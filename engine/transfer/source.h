@@ -1,4 +1,4 @@
-// All transfers that leave this shard: steps 0 to 9 of docs/protocols/transfer.md at the source,
+// All transfers that leave this shard: steps 0 to 9 of docs/internals/transfer.md at the source,
 // and the split tasks.
 //
 // One machine per replica; it acts while the replica leads. Which transfers exist, and how far they

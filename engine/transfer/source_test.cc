@@ -406,7 +406,7 @@ TEST(SourceSent, DataIsKeptAndTheAlertStandsWhileTheTargetKnowsNothing) {
   EXPECT_TRUE(cluster.Owns(1, 1));
 }
 
-// A person decides that the target has really lost them (docs/decisions/0005).
+// A person decides that the target has really lost them (docs/internals/transfer.md).
 TEST(SourceSent, WhatTheTargetLostIsTakenBackByAPerson) {
   Cluster cluster(SourceOptions());
   cluster.Fill(0, 1, 3, 100);

@@ -1,4 +1,4 @@
-// All transfers that arrive at this shard: steps 0 to 9 of docs/protocols/transfer.md at the
+// All transfers that arrive at this shard: steps 0 to 9 of docs/internals/transfer.md at the
 // target; and the answers to everybody's questions, which need nothing but the applied state.
 #pragma once
 

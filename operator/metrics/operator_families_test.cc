@@ -9,7 +9,7 @@
 namespace etalon::controller {
 namespace {
 
-// Without HELP and TYPE lines, which stand in docs/metrics.md.
+// Without HELP and TYPE lines, which stand in docs/reference/metrics.md.
 std::string Text(const metrics::Families& families) {
   std::istringstream all(prometheus::TextSerializer().Serialize(families));
   std::string out;

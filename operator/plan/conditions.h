@@ -16,7 +16,8 @@ namespace etalon::controller {
 enum class ConditionStatus : std::uint8_t { kFalse, kTrue, kUnknown };
 
 // Types: Ready, Available, Reconciling, Stalled, Resharding, Balanced, ScaleDownBlocked,
-// TopologyConverged, FewBuckets, FormatUpToDate, Paused. docs/operations.md says what each means.
+// TopologyConverged, FewBuckets, FormatUpToDate, Paused. docs/reference/conditions.md says what
+// each means.
 struct Condition {
   std::string type;
   ConditionStatus status = ConditionStatus::kUnknown;

@@ -2,7 +2,7 @@
 // everything it needs to know is in its arguments, so the operator may be killed after any action
 // and goes on from what it then sees.
 //
-// Order of things (docs/protocols/operator.md has the table of actions and what each waits for):
+// Order of things (docs/internals/operator.md has the table of actions and what each waits for):
 //   routers learn a topology before storages do; a shard's log names a replica before it serves and
 //   no longer before it stops; a shard retires before the topology drops it, and is deleted only
 //   after a fresh read of its state.

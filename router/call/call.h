@@ -1,5 +1,5 @@
 // One call on its way: where the next try goes, what is waited for, when to give up.
-// docs/protocols/router.md has the states and the table of retries.
+// docs/internals/router.md has the states and the table of retries.
 //
 // A pure machine. Before it is told of an answer, its owner has taken the answer's hints into the
 // table and into the knowledge of leaders (those are good for all calls); the machine only looks at

@@ -394,7 +394,7 @@ TEST_F(CallTest, WaitsWhileNobodyIsKnown) {
   EXPECT_EQ(out.ask, Ask::kReplicas);
 }
 
-// docs/protocols/router.md, "Refusals": one row each.
+// docs/internals/router.md, "Rejections": one row each.
 TEST(Verdict, Table) {
   const std::map<Reason, Verdict> rows = {
       {Reason::kWrongBucket, Verdict::kReroute},

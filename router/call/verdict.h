@@ -1,4 +1,4 @@
-// What the refusal of one try means for the call: the table of docs/protocols/router.md.
+// What the refusal of one try means for the call: the table of docs/internals/router.md.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
-// Alerts and status of a router, from facts. docs/alerts.md, "Routers", has the table; there is one
-// test a row.
+// Alerts and status of a router, from facts. docs/reference/alerts.md, "Routers", has the table;
+// there is one test a row.
 #pragma once
 
 #include <cstdint>

@@ -23,8 +23,8 @@ RouterFacts Healthy() {
   return f;
 }
 
-// One row of docs/alerts.md: the condition raises the code, alone or with the others named, and
-// gives the status; going back clears it.
+// One row of docs/reference/alerts.md: the condition raises the code, alone or with the others
+// named, and gives the status; going back clears it.
 struct Row {
   const char* name;
   std::multiset<std::string> codes;

@@ -1,4 +1,4 @@
-// The invariants of docs/architecture.md over a simulated collection.
+// The invariants of docs/internals/architecture.md over a simulated collection.
 #pragma once
 
 #include <string>

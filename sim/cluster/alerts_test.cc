@@ -1,6 +1,6 @@
 // Alerts of storages as an operator sees them: what happens to real replicas raises each row of
-// docs/alerts.md, and its end clears it. storage/node/alerts_test.cc has the rules; this has that
-// the facts are found.
+// docs/reference/alerts.md, and its end clears it. storage/node/alerts_test.cc has the rules; this
+// has that the facts are found.
 #include <gtest/gtest.h>
 
 #include <algorithm>

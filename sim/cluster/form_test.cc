@@ -1,4 +1,4 @@
-// Forming a shard when the power goes: docs/decisions/0003-forming-a-replica.md.
+// Forming a shard when the power goes: docs/internals/replication.md.
 #include <gtest/gtest.h>
 
 #include <string>

@@ -1,4 +1,4 @@
-// Reports of similar systems, replayed on whole collections: docs/public-faults.md has the list.
+// Reports of similar systems, replayed on whole collections: tests/known-faults.md has the list.
 #include <gtest/gtest.h>
 
 #include <memory>

@@ -12,7 +12,7 @@ inline Status StatusOf(const v1::ClientResponse& response) {
   return FromProto(response.status().code() != 0 ? response.status() : response.call().status());
 }
 
-// docs/errors.md promises that a call with this answer changed nothing.
+// docs/reference/errors.md promises that a call with this answer changed nothing.
 inline bool ChangedNothing(const Status& status) {
   return status.code() == Code::kAborted || status.code() == Code::kFailedPrecondition ||
          status.code() == Code::kResourceExhausted;

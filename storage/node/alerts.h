@@ -1,5 +1,5 @@
-// Alerts and status of one storage, from facts. docs/alerts.md has the table; there is one test a
-// row.
+// Alerts and status of one storage, from facts. docs/reference/alerts.md has the table; there is
+// one test a row.
 #pragma once
 
 #include <cstdint>

@@ -29,8 +29,8 @@ AlertFacts HealthyFollower() {
   return f;
 }
 
-// One row of docs/alerts.md: the condition raises the code with its status, and going back clears
-// it.
+// One row of docs/reference/alerts.md: the condition raises the code with its status, and going
+// back clears it.
 struct AlertRow {
   const char* name;
   const char* code;

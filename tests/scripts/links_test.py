@@ -51,6 +51,12 @@ class Links(unittest.TestCase):
         linked = {target for page in tracked("*.md") for _, target, _ in links(page) if target != page}
         self.assertEqual([page for page in tracked("docs/*.md") if page not in linked], [])
 
+    def test_pages_cited_in_code_exist(self):
+        cited = {(source, page) for source in tracked("*.h", "*.cc", "*.proto", "*.go", "*.sh", "*.yaml", "*CMakeLists.txt")
+                 for page in re.findall(r"(?<![\w/])docs/[\w/-]+\.md", source.read_text(encoding="utf-8"))}
+        self.assertGreater(len(cited), 50)
+        self.assertEqual([f"{source.relative_to(ROOT)}: {page}" for source, page in cited if not (ROOT / page).exists()], [])
+
 
 if __name__ == "__main__":
     unittest.main()
