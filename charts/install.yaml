@@ -1,5 +1,5 @@
-# The operator of Etalon and the definition of the ShardedCollection: kubectl apply -f install.yaml
-# Made from charts/etalon by charts/render.py; a test compares them.
+# The Etalon operator and the ShardedCollection CRD: kubectl apply -f install.yaml
+# Generated from charts/etalon by charts/render.py; a test checks that it is current.
 apiVersion: v1
 kind: Namespace
 metadata:
@@ -39,29 +39,29 @@ spec:
       status: {}
       scale: {specReplicasPath: .spec.shardNum, statusReplicasPath: .status.shardNum, labelSelectorPath: .status.selector}
     additionalPrinterColumns:
-    - {name: Ready, type: string, jsonPath: '.status.conditions[?(@.type=="Ready")].status', description: All is as the spec says}
-    - {name: Shards, type: string, jsonPath: .status.servingShards, description: Shards that serve / shards that are wanted}
-    - {name: Routers, type: integer, jsonPath: .status.routers.readyReplicas, description: Routers that are ready}
-    - {name: Buckets, type: integer, jsonPath: .status.routingModulus, description: Buckets of the whole collection}
-    - {name: Disbalance, type: string, jsonPath: .status.disbalance, description: Of the shard that is farthest from its etalon}
-    - {name: Step, type: string, jsonPath: .status.resharding.step, description: What the resharding under way does}
+    - {name: Ready, type: string, jsonPath: '.status.conditions[?(@.type=="Ready")].status', description: Whether the collection matches its spec}
+    - {name: Shards, type: string, jsonPath: .status.servingShards, description: Serving shards / desired shards}
+    - {name: Routers, type: integer, jsonPath: .status.routers.readyReplicas, description: Ready routers}
+    - {name: Buckets, type: integer, jsonPath: .status.routingModulus, description: Total number of buckets}
+    - {name: Disbalance, type: string, jsonPath: .status.disbalance, description: Largest deviation of a shard from its etalon}
+    - {name: Step, type: string, jsonPath: .status.resharding.step, description: Current resharding step}
     - {name: Format, type: integer, priority: 1, jsonPath: .status.format, description: Data format in force}
-    - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
+    - {name: Age, type: date, jsonPath: .metadata.creationTimestamp, description: Time since creation}
     schema:
       openAPIV3Schema:
         type: object
         required: [spec]
         description: >-
-          A collection of records that is spread over shards. The operator brings up shards and routers, and moves buckets
-          between shards whenever the number of shards, their weights or their locks change. It never writes the spec.
-          The annotation etalon.dev/adopt, set to the ID of a collection (1 to 16 hex digits), lets this one take over volumes
-          that belong to that collection; without it volumes of another collection are left alone.
+          A sharded, replicated key-value collection. The operator runs its shards and routers, and moves buckets between
+          shards when the shard count, weights or locks change. It never modifies the spec. To adopt the volumes of another
+          collection, set the annotation etalon.dev/adopt to that collection's ID (1 to 16 hex digits). Without it, such
+          volumes are left untouched.
         x-kubernetes-validations:
         - rule: self.metadata.name.size() <= 40
-          messageExpression: "'the name must be at most 40 characters, it has %d: names of pods and labels are made from it; choose a shorter one'.format([self.metadata.name.size()])"
-          message: 'the name must be at most 40 characters: names of pods and labels are made from it; choose a shorter one'
+          messageExpression: "'the name must be at most 40 characters, it has %d: pod names and labels are derived from it; choose a shorter one'.format([self.metadata.name.size()])"
+          message: 'the name must be at most 40 characters: pod names and labels are derived from it; choose a shorter one'
         - rule: self.metadata.name.size() > 40 || self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
-          message: 'the name must be small letters, digits and "-", begin with a letter and not end with "-": Services are named after it'
+          message: 'the name must consist of lowercase letters, digits and "-", begin with a letter and not end with "-": Services are named after it'
         # Where the cluster cannot enlarge volumes, a size that was raised can be taken back: to what they have.
         - rule: >-
             !isQuantity(string(self.spec.storage.dataVolumeClaim.resources.requests.storage)) ||
@@ -71,10 +71,10 @@ spec:
             quantity(string(self.spec.storage.dataVolumeClaim.resources.requests.storage)).compareTo(quantity(self.status.volumeSize)) >= 0
           fieldPath: .spec.storage.dataVolumeClaim.resources.requests.storage
           messageExpression: >-
-            'volumes only grow: set it to ' + (has(self.status) && has(self.status.volumeSize) && isQuantity(self.status.volumeSize) &&
+            'volumes cannot shrink: set it to ' + (has(self.status) && has(self.status.volumeSize) && isQuantity(self.status.volumeSize) &&
             quantity(self.status.volumeSize).isLessThan(quantity(string(oldSelf.spec.storage.dataVolumeClaim.resources.requests.storage))) ?
             self.status.volumeSize : string(oldSelf.spec.storage.dataVolumeClaim.resources.requests.storage)) + ' or more'
-          message: 'volumes only grow: set it to what they have, or more'
+          message: 'volumes cannot shrink: set it to their current size or more'
         properties:
           apiVersion: {type: string}
           kind: {type: string}
@@ -82,22 +82,24 @@ spec:
           spec:
             type: object
             required: [version, shardNum, shardBy]
-            description: What the collection is to be.
+            description: Desired state of the collection.
             x-kubernetes-validations:
             - rule: oldSelf.hasValue() || self.bucketCount < 1 || self.shardNum <= self.bucketCount
               optionalOldSelf: true
               fieldPath: .shardNum
-              messageExpression: "'must be at most bucketCount (%d) when the collection is made: lower shardNum or raise bucketCount, which cannot be changed later'.format([self.bucketCount])"
-              message: 'must be at most bucketCount when the collection is made: lower shardNum or raise bucketCount, which cannot be changed later'
+              messageExpression: "'must be at most bucketCount (%d) when the collection is created: lower shardNum or raise bucketCount, which cannot be changed later'.format([self.bucketCount])"
+              message: 'must be at most bucketCount when the collection is created: lower shardNum or raise bucketCount, which cannot be changed later'
             # The sum of two lists with keys holds each key once: it is longer if the old list had a name that the new one lacks.
             - rule: '!has(oldSelf.spaces) || (has(self.spaces) ? size(self.spaces + oldSelf.spaces) == size(self.spaces) : size(oldSelf.spaces) == 0)'
               fieldPath: .spaces
-              message: 'spaces are only ever added, since they hold records: put back the one that is missing'
+              message: 'spaces cannot be removed: restore the missing entry'
             properties:
               version:
                 type: string
                 maxLength: 63
-                description: The version of Etalon that runs, such as 0.2.0. It is the tag of the images; an upgrade of the operator alone restarts nothing.
+                description: >-
+                  Etalon version to run, such as 0.2.0. It is used as the image tag. Upgrading only the operator restarts no
+                  pods.
                 x-kubernetes-validations:
                 - rule: self.matches('^[a-zA-Z0-9]([a-zA-Z0-9._-]*[a-zA-Z0-9])?$')
                   message: 'must be a version of Etalon, such as 0.2.0: it is the tag of the images'
@@ -114,21 +116,21 @@ spec:
                 type: integer
                 format: int32
                 description: >-
-                  How many shards the collection has, 1 to 1024. Change it at any time, also by kubectl scale: shards are
-                  made and filled, or emptied and taken away.
+                  Number of shards, 1 to 1024. It can be changed at any time, also with kubectl scale. New shards receive
+                  buckets; surplus shards are drained and removed.
                 x-kubernetes-validations:
                 - rule: self >= 1 && self <= 1024
-                  message: 'must be 1 to 1024: to stop the collection for a while set spec.paused, to remove it delete it'
+                  message: 'must be 1 to 1024: to suspend reconciliation set spec.paused; to remove the collection delete it'
               bucketCount:
                 type: integer
                 format: int32
                 default: 3000
                 description: >-
-                  Into how many buckets keys are hashed, 1 to 1048576; at least shardNum. Fixed at creation. About 100 to
-                  1000 for each shard that there will ever be is good.
+                  Number of buckets that keys are hashed into, 1 to 1048576 and at least shardNum. Fixed at creation. Choose
+                  100 to 1000 per shard at the largest expected shard count.
                 x-kubernetes-validations:
                 - rule: self >= 1 && self <= 1048576
-                  message: must be 1 to 1048576; 100 to 1000 for each shard that there will ever be is good
+                  message: must be 1 to 1048576; choose 100 to 1000 per shard at the largest expected shard count
                 - rule: self == oldSelf
                   messageExpression: "'is fixed at creation: set it back to %d'.format([oldSelf])"
                   message: 'is fixed at creation: set it back'
@@ -140,7 +142,7 @@ spec:
                   router passes the key. Fixed at creation.
                 x-kubernetes-validations:
                 - rule: self == oldSelf
-                  message: 'is fixed at creation, since it decides where every record lives: set it back, or make another collection and copy the records'
+                  message: 'is fixed at creation because it determines the bucket of every record: set it back, or create another collection and copy the records'
                 - rule: self.type != 'Int64' || self.hash != 'VshardCrc32c'
                   fieldPath: .hash
                   message: 'VshardCrc32c hashes String keys only: choose Murmur3 or Crc32 for Int64'
@@ -148,17 +150,17 @@ spec:
                   field:
                     type: string
                     maxLength: 255
-                    description: The field whose hash decides where a record lives.
+                    description: Name of the sharding key. Informational only.
                     x-kubernetes-validations:
                     - rule: self.matches('^[^()\\s]+$')
-                      message: 'must name one field, without parentheses and blanks: a key of several fields is passed as one string'
-                  type: {type: string, enum: [Int64, String], description: The type of the field.}
-                  hash: {type: string, enum: [Murmur3, Crc32, VshardCrc32c], description: 'The hash function. Int64: Murmur3 or Crc32; String: all three.'}
+                      message: 'must name one field, without parentheses or spaces: pass a composite key as one string'
+                  type: {type: string, enum: [Int64, String], description: Type of the sharding key.}
+                  hash: {type: string, enum: [Murmur3, Crc32, VshardCrc32c], description: Hash function. VshardCrc32c supports String keys only.}
               replicasPerShard:
                 type: integer
                 format: int32
                 default: 3
-                description: 'How many copies of its records a shard keeps: 1, 3 or 5. Each write waits for a majority of them.'
+                description: 'Number of replicas of each shard: 1, 3 or 5. A write is acknowledged once a majority has stored it.'
                 x-kubernetes-validations:
                 - rule: self in [1, 3, 5]
                   message: 'must be 1, 3 or 5: an even number adds cost, not safety'
@@ -167,7 +169,9 @@ spec:
                 maxItems: 1000
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys: [name]
-                description: Named tables. Records of one sharding key share a bucket, whatever their space. Spaces are only ever added.
+                description: >-
+                  Named tables. Records with the same sharding key share a bucket across all spaces. Spaces can be added but
+                  not removed.
                 items:
                   type: object
                   required: [name]
@@ -178,7 +182,7 @@ spec:
                 maxItems: 1024
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys: [name]
-                description: Shards that differ from the others. A shard that is not listed takes the defaults.
+                description: Per-shard overrides. Shards that are not listed use the defaults.
                 items:
                   type: object
                   required: [name]
@@ -189,22 +193,22 @@ spec:
                       description: 'Name of the shard, as in status.shards: shard-0, shard-1, ...'
                       x-kubernetes-validations:
                       - rule: self.matches('^shard-(0|[1-9][0-9]{0,8})$')
-                        message: 'there is no such shard: they are named shard-0, shard-1, ...; see status.shards'
+                        message: 'invalid shard name: shards are named shard-0, shard-1, ...; see status.shards'
                     weight:
                       type: integer
                       format: int32
                       default: 100
-                      description: The part of all buckets that the shard takes, compared with the weights of the others. 0 to 1000000; 0 empties it.
+                      description: Relative share of the buckets that the shard holds, 0 to 1000000. 0 empties the shard.
                       x-kubernetes-validations:
                       - rule: self >= 0 && self <= 1000000
-                        message: 'must be 0 to 1000000: 0 empties the shard, 100 is what the others have'
+                        message: 'must be 0 to 1000000: 0 empties the shard, 100 is the default'
                     policy:
                       type: string
                       enum: [Balanced, Locked, Draining]
                       default: Balanced
                       description: >-
-                        Balanced: takes its part. Locked: neither sends nor receives buckets. Draining: is emptied, and is the
-                        first to go when shardNum is lowered.
+                        Balanced: the shard holds its weighted share. Locked: it neither sends nor receives buckets.
+                        Draining: it is emptied, and removed first when shardNum is lowered.
               rebalancing:
                 type: object
                 default: {}
@@ -218,24 +222,26 @@ spec:
                     type: string
                     enum: [Automatic, Manual, Disabled]
                     default: Automatic
-                    description: 'Automatic: one shard runs the rebalancer. Manual: the shard named here does. Disabled: nothing is moved, also when shardNum changes.'
-                  shard: {type: string, maxLength: 63, description: 'Manual: the shard whose leader runs the rebalancer.'}
+                    description: >-
+                      Automatic: one shard is chosen to run the rebalancer. Manual: the shard named in the shard field runs
+                      it. Disabled: no buckets move, even when shardNum changes.
+                  shard: {type: string, maxLength: 63, description: 'In Manual mode, the shard whose leader runs the rebalancer.'}
                   maxFreezeMilliseconds: {type: integer, format: int32, minimum: 1, maximum: 10000, default: 5, description: A moving bucket is frozen once its remaining changes can be sent in this time. The write pause itself is longer.}
-                  disbalanceThresholdPercent: {type: number, minimum: 0, maximum: 100, default: 1, description: How far from its etalon a shard may be before buckets move.}
-                  maxSendingPerShard: {type: integer, format: int32, minimum: 1, maximum: 1000000, default: 4, description: Buckets that a shard sends at a time.}
-                  maxReceivingPerShard: {type: integer, format: int32, minimum: 1, maximum: 1000000, default: 16, description: Buckets that a shard receives at a time.}
+                  disbalanceThresholdPercent: {type: number, minimum: 0, maximum: 100, default: 1, description: Deviation of a shard from its etalon (target bucket count) above which buckets move.}
+                  maxSendingPerShard: {type: integer, format: int32, minimum: 1, maximum: 1000000, default: 4, description: Maximum number of concurrent outgoing bucket transfers per shard.}
+                  maxReceivingPerShard: {type: integer, format: int32, minimum: 1, maximum: 1000000, default: 16, description: Maximum number of concurrent incoming bucket transfers per shard.}
                   maxTransferBytesPerSecond:
                     x-kubernetes-int-or-string: true
                     default: 200Mi
                     maxLength: 32
-                    description: What a shard sends at most in a second, such as 200Mi. 0 is no limit.
+                    description: Limit on each shard's outgoing transfer rate, such as 200Mi. 0 means no limit.
                     x-kubernetes-validations:
                     - rule: "type(self) == int ? self >= 0 : self.matches('^([0-9]+|[0-9]+([.][0-9]+)?([kMGTPE]|[KMGTPE]i|[eE][0-9]{1,2}))$')"
                       message: must be a number of bytes such as 200Mi; 0 is no limit
               resharding:
                 type: object
                 default: {}
-                description: How shards get their part when shardNum changes.
+                description: How buckets are redistributed when shardNum changes.
                 properties:
                   strategy:
                     type: string
@@ -251,23 +257,25 @@ spec:
                     type: string
                     enum: [Drain, Forbid]
                     default: Drain
-                    description: 'Drain: shards are emptied and then removed. Forbid: no shard goes; the condition ScaleDownBlocked says so.'
-              paused: {type: boolean, default: false, description: 'Everything is observed, and the operator changes nothing. What Kubernetes does by itself goes on: pods that end are started again.'}
+                    description: >-
+                      Drain: surplus shards are emptied and then removed. Forbid: no shard is removed, and the
+                      ScaleDownBlocked condition is set.
+              paused: {type: boolean, default: false, description: Suspends reconciliation. The operator still reports status but changes nothing. Kubernetes still restarts pods that exit.}
               storage:
                 type: object
                 default: {}
-                description: The pods that keep the records.
+                description: Storage pods, which hold the records.
                 properties:
                   image: &image
                     type: string
                     maxLength: 512
-                    description: Takes the place of the image that spec.version stands for. Name it with its digest.
+                    description: Overrides the image derived from spec.version. Pin it by digest.
                   dataVolumeClaim:
                     type: object
                     default: {}
-                    description: The volume of each replica.
+                    description: PersistentVolumeClaim of each replica.
                     properties:
-                      storageClassName: {type: string, maxLength: 253, description: The StorageClass; without it the cluster's default.}
+                      storageClassName: {type: string, maxLength: 253, description: StorageClass of the volumes. Defaults to the cluster's default class.}
                       accessModes:
                         type: array
                         maxItems: 4
@@ -277,67 +285,71 @@ spec:
                         items: {type: string}
                       resources:
                         type: object
+                        description: Resources of the claim.
                         default: {}
                         properties:
                           requests:
                             type: object
+                            description: Requested resources of the claim.
                             default: {}
                             properties:
                               storage:
                                 x-kubernetes-int-or-string: true
                                 default: 10Gi
                                 maxLength: 32
-                                description: The size of the volume. It may grow, if the StorageClass lets it; if not, set it back to status.volumeSize.
+                                description: >-
+                                  Volume size. It can be increased if the StorageClass allows expansion; if it does not, set
+                                  it back to status.volumeSize.
                                 x-kubernetes-validations:
                                 - rule: isQuantity(string(self)) && quantity(string(self)).isGreaterThan(quantity('0'))
                                   message: must be a size such as 10Gi
                   volumeRetention:
                     type: object
                     default: {}
-                    description: What becomes of volumes that are no longer used. Retain keeps them and their records.
+                    description: What happens to volumes that are no longer used. Retain keeps them and their records.
                     properties:
-                      whenScaled: {type: string, enum: [Retain, Delete], default: Retain, description: When a shard or a replica goes.}
-                      whenDeleted: {type: string, enum: [Retain, Delete], default: Retain, description: When the collection is deleted.}
+                      whenScaled: {type: string, enum: [Retain, Delete], default: Retain, description: Applies when a shard or a replica is removed.}
+                      whenDeleted: {type: string, enum: [Retain, Delete], default: Retain, description: Applies when the collection is deleted.}
                   resources: &resources
                     type: object
                     description: CPU and memory of the container, as in a Pod.
                     properties:
-                      requests: &quantities
+                      requests:
                         type: object
+                        description: Resource requests of the container.
                         maxProperties: 16
-                        additionalProperties:
+                        additionalProperties: &quantity
                           x-kubernetes-int-or-string: true
                           pattern: '^[0-9]+([.][0-9]+)?(m|k|[MGTPE]|[KMGTPE]i|[eE][0-9]+)?$'
-                      limits: *quantities
+                      limits: {type: object, maxProperties: 16, additionalProperties: *quantity, description: Resource limits of the container.}
                   pod: &pod
                     type: object
-                    description: What is added to the pods. Fields mean what they mean in a Pod.
+                    description: Additional pod settings. The fields have the same meaning as in a Pod.
                     properties:
-                      labels: &strings
-                        type: object
-                        maxProperties: 64
-                        additionalProperties: {type: string}
-                      annotations: *strings
-                      nodeSelector: *strings
+                      labels: {type: object, maxProperties: 64, additionalProperties: {type: string}, description: Additional pod labels.}
+                      annotations: {type: object, maxProperties: 64, additionalProperties: {type: string}, description: Additional pod annotations.}
+                      nodeSelector: {type: object, maxProperties: 64, additionalProperties: {type: string}, description: Labels that a node must have to run the pods.}
                       tolerations:
                         type: array
+                        description: Node taints that the pods tolerate.
                         maxItems: 64
                         x-kubernetes-list-type: atomic
                         items:
                           type: object
                           properties:
-                            key: {type: string}
-                            operator: {type: string, enum: [Exists, Equal]}
-                            value: {type: string}
-                            effect: {type: string, enum: [NoSchedule, PreferNoSchedule, NoExecute]}
-                            tolerationSeconds: {type: integer, format: int64}
+                            key: {type: string, description: Taint key. Empty matches all keys.}
+                            operator: {type: string, enum: [Exists, Equal], description: How the taint value is matched.}
+                            value: {type: string, description: 'Taint value, for the operator Equal.'}
+                            effect: {type: string, enum: [NoSchedule, PreferNoSchedule, NoExecute], description: 'Taint effect. If absent, all effects match.'}
+                            tolerationSeconds: {type: integer, format: int64, description: How long a NoExecute taint is tolerated before eviction.}
                       affinity:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                         description: Added to the rules that keep the replicas of a shard on different nodes.
-                      priorityClassName: {type: string, maxLength: 253}
+                      priorityClassName: {type: string, maxLength: 253, description: PriorityClass of the pods.}
                       imagePullSecrets:
                         type: array
+                        description: Secrets used to pull the images.
                         maxItems: 16
                         x-kubernetes-list-type: map
                         x-kubernetes-list-map-keys: [name]
@@ -345,10 +357,11 @@ spec:
                           type: object
                           required: [name]
                           properties:
-                            name: {type: string, maxLength: 253}
-                      serviceAccountName: {type: string, maxLength: 253}
+                            name: {type: string, maxLength: 253, description: Name of a Secret in the collection's namespace.}
+                      serviceAccountName: {type: string, maxLength: 253, description: ServiceAccount that the pods run as.}
                       env:
                         type: array
+                        description: Additional environment variables.
                         maxItems: 128
                         x-kubernetes-list-type: map
                         x-kubernetes-list-map-keys: [name]
@@ -356,15 +369,15 @@ spec:
                           type: object
                           required: [name]
                           properties:
-                            name: {type: string, minLength: 1}
-                            value: {type: string}
-                            valueFrom: {type: object, x-kubernetes-preserve-unknown-fields: true}
+                            name: {type: string, minLength: 1, description: Name of the variable.}
+                            value: {type: string, description: Literal value of the variable.}
+                            valueFrom: {type: object, x-kubernetes-preserve-unknown-fields: true, description: 'Source of the value, such as a Secret or ConfigMap key.'}
               router:
                 type: object
                 default: {}
-                description: The pods that applications talk to.
+                description: Router pods, which applications connect to.
                 properties:
-                  replicas: {type: integer, format: int32, minimum: 0, maximum: 1024, default: 2, description: How many routers run.}
+                  replicas: {type: integer, format: int32, minimum: 0, maximum: 1024, default: 2, description: Number of routers.}
                   image: *image
                   resources: *resources
                   pod: *pod
@@ -372,120 +385,127 @@ spec:
                     type: string
                     enum: [Rolling, Live]
                     default: Rolling
-                    description: 'How routers get a new topology. Rolling: new pods, one after another. Live: the pods that run take it.'
+                    description: >-
+                      How routers receive a new topology. Rolling: pods are replaced one by one. Live: running pods load it
+                      without a restart.
                   service:
                     type: object
                     default: {}
-                    description: The Service in front of the routers; it bears the collection's name.
+                    description: Service in front of the routers. It has the same name as the collection.
                     properties:
-                      type: {type: string, enum: [ClusterIP, NodePort, LoadBalancer], default: ClusterIP}
-                      annotations: *strings
+                      type: {type: string, enum: [ClusterIP, NodePort, LoadBalancer], default: ClusterIP, description: Type of the Service.}
+                      annotations: {type: object, maxProperties: 64, additionalProperties: {type: string}, description: Additional Service annotations.}
               sidecar:
                 type: object
                 default: {}
-                description: The container beside each storage that tells Prometheus about it.
+                description: Container in each storage pod that exports Prometheus metrics.
                 properties:
                   image: *image
                   resources: *resources
               zones:
                 type: object
                 default: {}
-                description: Where replicas are, and who is near to whom.
+                description: Zone-aware leader placement and read routing.
                 properties:
-                  topologyKey: {type: string, minLength: 1, maxLength: 317, default: topology.kubernetes.io/zone, description: The label of nodes that names their zone.}
-                  leader: {type: string, maxLength: 63, description: The zone where leaders should be.}
+                  topologyKey: {type: string, minLength: 1, maxLength: 317, default: topology.kubernetes.io/zone, description: Node label that holds the zone name.}
+                  leader: {type: string, maxLength: 63, description: Preferred zone for shard leaders.}
                   distances:
                     type: array
                     maxItems: 1024
                     x-kubernetes-list-type: map
                     x-kubernetes-list-map-keys: [from, to]
-                    description: 'Reads go to the nearest replica: the smaller the distance, the sooner a replica there is read.'
+                    description: >-
+                      Distances between zones. Reads that may use a follower prefer the replica at the smallest distance.
                     items:
                       type: object
                       required: [from, to, distance]
                       properties:
                         from: {type: string, minLength: 1, maxLength: 63, description: Zone of the router.}
                         to: {type: string, minLength: 1, maxLength: 63, description: Zone of the replica.}
-                        distance: {type: integer, format: int32, minimum: 0, maximum: 1000000}
+                        distance: {type: integer, format: int32, minimum: 0, maximum: 1000000, description: Relative distance; smaller is preferred.}
               functionsConfigMapRef:
                 type: object
                 required: [name]
                 description: Accepted and ignored. Stored functions are not implemented.
                 properties:
-                  name: {type: string, minLength: 1, maxLength: 253}
+                  name: {type: string, minLength: 1, maxLength: 253, description: Name of the ConfigMap.}
           status:
             type: object
-            description: What was last seen. Written by the operator.
+            description: Observed state of the collection. Written by the operator.
             properties:
-              observedGeneration: {type: integer, format: int64, description: The generation of the spec that this status is about.}
-              collectionID: {type: string, description: 'Made once, written on every volume. Hex digits.'}
-              version: {type: string, description: The oldest version of Etalon that runs.}
+              observedGeneration: {type: integer, format: int64, description: Generation of the spec that this status describes.}
+              collectionID: {type: string, description: 'Unique ID in hexadecimal, generated once and stored on every volume.'}
+              version: {type: string, description: Oldest Etalon version that is running.}
               format: {type: integer, format: int32, description: The data format in force on every shard.}
               supportedFormat: {type: integer, format: int32, description: The highest data format that all running storages and routers support.}
-              volumeSize: {type: string, maxLength: 32, description: 'What the largest volume has, or was asked to grow to.'}
-              shardNum: {type: integer, format: int32, description: 'Shards that are there to stay: Normal or Creating.'}
+              volumeSize: {type: string, maxLength: 32, description: Current or requested size of the largest volume.}
+              shardNum: {type: integer, format: int32, description: Number of shards that are not being removed (Normal or Creating).}
               readyShards: {type: integer, format: int32, description: Shards that serve reads and writes.}
-              servingShards: {type: string, description: 'Shards that serve / shards that are wanted, for people: 3/3.'}
-              disbalance: {type: string, description: 'Of the shard that is farthest from its etalon, for people: 0.4%, or inf while a shard that should be empty has buckets.'}
-              routingModulus: {type: integer, format: int64, description: Buckets of the whole collection. Splits double it.}
-              topologyVersion: {type: integer, format: int64, description: The newest topology.}
-              selector: {type: string, description: 'Finds one pod of each shard, so that a HorizontalPodAutoscaler counts shards.'}
+              servingShards: {type: string, description: 'Serving shards / desired shards, for display, such as 3/3.'}
+              disbalance: {type: string, description: 'Largest deviation of a shard from its etalon, for display, such as 0.4%. It is inf while a shard that should be empty has buckets.'}
+              routingModulus: {type: integer, format: int64, description: Total number of buckets. A split can double it.}
+              topologyVersion: {type: integer, format: int64, description: Latest topology version.}
+              selector: {type: string, description: 'Label selector that matches one pod per shard, so that a HorizontalPodAutoscaler counts shards.'}
               shards:
                 type: array
+                description: State of each shard.
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys: [name]
                 items:
                   type: object
                   required: [name]
                   properties:
-                    name: {type: string}
-                    uid: {type: string, description: Never used again. Hex digits.}
+                    name: {type: string, description: Name of the shard.}
+                    uid: {type: string, description: Unique ID in hexadecimal. Never reused.}
                     state: {type: string, description: 'Creating, Normal, Locked, Draining, Retired or Removed.'}
-                    leader: {type: string, description: The pod that takes writes.}
-                    term: {type: integer, format: int64}
-                    readyReplicas: {type: integer, format: int32}
-                    buckets: {type: integer, format: int64}
-                    etalon: {type: number, description: Buckets that the shard should have.}
-                    disbalancePercent: {type: number, description: 'How far the shard is from its etalon. Absent while unknown, and while the etalon is 0 and buckets remain.'}
-                    sending: {type: integer, format: int64}
-                    receiving: {type: integer, format: int64}
-                    garbage: {type: integer, format: int64}
-                    bytes: {type: integer, format: int64}
+                    leader: {type: string, description: Pod that accepts writes.}
+                    term: {type: integer, format: int64, description: Raft term of the leader.}
+                    readyReplicas: {type: integer, format: int32, description: Replicas that respond and are initialized.}
+                    buckets: {type: integer, format: int64, description: Buckets that the shard owns. Absent while unknown.}
+                    etalon: {type: number, description: Target bucket count of the shard.}
+                    disbalancePercent: {type: number, description: 'Deviation of the shard from its etalon. Absent while unknown, and while the etalon is 0 and buckets remain.'}
+                    sending: {type: integer, format: int64, description: Buckets being sent to other shards.}
+                    receiving: {type: integer, format: int64, description: Buckets being received from other shards.}
+                    garbage: {type: integer, format: int64, description: Buckets waiting for garbage collection.}
+                    bytes: {type: integer, format: int64, description: 'Approximate size of the records, rounded up.'}
               routers:
                 type: object
+                description: State of the routers.
                 properties:
-                  replicas: {type: integer, format: int32}
-                  readyReplicas: {type: integer, format: int32}
-                  topologyVersion: {type: integer, format: int64, description: The oldest topology that a ready router has.}
+                  replicas: {type: integer, format: int32, description: Desired number of routers.}
+                  readyReplicas: {type: integer, format: int32, description: Ready routers.}
+                  topologyVersion: {type: integer, format: int64, description: Oldest topology version among the ready routers.}
               resharding:
                 type: object
-                description: The way to the wanted number of shards.
+                description: Progress of the current resharding.
                 properties:
-                  planID: {type: string, description: 'Another one whenever what is to be reached, or who moves the buckets, changes.'}
-                  step: {type: string}
-                  planned: {type: integer, format: int64, description: Buckets to move.}
-                  moved: {type: integer, format: int64}
-                  failed: {type: integer, format: int64}
-                  remaining: {type: integer, format: int64}
-                  bytesMoved: {type: integer, format: int64}
-                  startTime: {type: string, format: date-time}
-                  lastProgressTime: {type: string, format: date-time}
-                  message: {type: string, description: 'What is waited for, and what comes next.'}
+                  planID: {type: string, description: 'Changes whenever the target, or the shard that runs the rebalancer, changes.'}
+                  step: {type: string, description: Current step; the reason of the Resharding condition.}
+                  planned: {type: integer, format: int64, description: Planned bucket transfers.}
+                  moved: {type: integer, format: int64, description: Completed bucket transfers.}
+                  failed: {type: integer, format: int64, description: Failed transfer attempts.}
+                  remaining: {type: integer, format: int64, description: Bucket transfers that remain.}
+                  bytesMoved: {type: integer, format: int64, description: Bytes transferred.}
+                  startTime: {type: string, format: date-time, description: When the resharding started.}
+                  lastProgressTime: {type: string, format: date-time, description: When the resharding last made progress.}
+                  message: {type: string, description: 'What the operator is waiting for, and the next step.'}
               conditions:
                 type: array
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys: [type]
-                description: Ready, Available, Reconciling, Stalled, Resharding, ScaleDownBlocked, TopologyConverged, FormatUpToDate, Paused and others. The message says what is waited for or what to do.
+                description: >-
+                  Ready, Available, Reconciling, Stalled, Resharding, ScaleDownBlocked, TopologyConverged, FormatUpToDate,
+                  Paused and others.
                 items:
                   type: object
                   required: [type, status, lastTransitionTime, reason, message]
                   properties:
-                    type: {type: string}
-                    status: {type: string, enum: ["True", "False", Unknown]}
-                    observedGeneration: {type: integer, format: int64}
-                    lastTransitionTime: {type: string, format: date-time}
-                    reason: {type: string}
-                    message: {type: string}
+                    type: {type: string, description: Name of the condition.}
+                    status: {type: string, enum: ["True", "False", Unknown], description: Whether the condition holds.}
+                    observedGeneration: {type: integer, format: int64, description: Generation of the spec that the condition describes.}
+                    lastTransitionTime: {type: string, format: date-time, description: When the status last changed.}
+                    reason: {type: string, description: 'Machine-readable cause, in CamelCase.'}
+                    message: {type: string, description: 'What the operator is waiting for, or what to do.'}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole

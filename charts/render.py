@@ -16,8 +16,8 @@ PROGRAMS = CHARTS.parent / "build/e2e/bin"
 DEFINITION = CHARTS.parent / "crds/sharding.etalon.dev_shardedcollections.yaml"
 
 HEAD = """\
-# The operator of Etalon and the definition of the ShardedCollection: kubectl apply -f install.yaml
-# Made from charts/etalon by charts/render.py; a test compares them.
+# The Etalon operator and the ShardedCollection CRD: kubectl apply -f install.yaml
+# Generated from charts/etalon by charts/render.py; a test checks that it is current.
 apiVersion: v1
 kind: Namespace
 metadata:

@@ -161,16 +161,16 @@ def sbom(tag, program, own, loaded, linked, locks, architecture):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("-t", "--tag", required=True, help="name of the image, with its tag")
-    parser.add_argument("-o", "--output", required=True, help="the archive")
+    parser.add_argument("-t", "--tag", required=True, help="image name and tag")
+    parser.add_argument("-o", "--output", required=True, help="output archive")
     parser.add_argument("--link", action="append", default=[], metavar="TARGET:PATH")
     parser.add_argument("--label", action="append", default=[], metavar="KEY=VALUE")
     parser.add_argument("--user", default=f"{USER}:{USER}", help="UID:GID of the process (%(default)s)")
-    parser.add_argument("--strip", action="store_true", help="leave out symbols for debuggers")
-    parser.add_argument("--files", action="store_true", help="print what is inside")
+    parser.add_argument("--strip", action="store_true", help="strip debug symbols")
+    parser.add_argument("--files", action="store_true", help="list the files in the image")
     parser.add_argument("--sbom", metavar="FILE", help="write a list of packages and versions")
-    parser.add_argument("--crates", action="append", default=[], metavar="CARGO_LOCK", help="of the program, for --sbom")
-    parser.add_argument("program", help="the entry point; it goes to /bin")
+    parser.add_argument("--crates", action="append", default=[], metavar="CARGO_LOCK", help="Cargo.lock of the program, for --sbom")
+    parser.add_argument("program", help="the entry point; installed in /bin")
     parser.add_argument("file", nargs="*", metavar="FILE:PATH")
     args = parser.parse_args()
 
@@ -210,7 +210,7 @@ def main():
     if args.files:
         for path, (part, _) in sorted(files.items()):
             print(f"{len(part):>10}  /{path}")
-        print(f"{len(data):>10}  in all")
+        print(f"{len(data):>10}  total")
 
 
 if __name__ == "__main__":

@@ -22,7 +22,7 @@ etalon_install() {
   local sudo=()
   if [ "$(id -u)" -ne 0 ]; then
     command -v sudo >/dev/null || {
-      echo "etalon: these Debian packages are missing and neither root nor sudo is at hand: ${missing[*]}" >&2
+      echo "etalon: these Debian packages are missing and installing them needs root or sudo: ${missing[*]}" >&2
       return 1
     }
     sudo=(sudo)
@@ -59,7 +59,7 @@ etalon_lint_install() {
 
 etalon_install_all() {
   [ -r /etc/debian_version ] || {
-    echo "etalon: this is not Debian; install what scripts/deps.sh lists by hand" >&2
+    echo "etalon: this is not Debian; install the packages listed in scripts/deps.sh manually" >&2
     return 0
   }
   etalon_install "${etalon_packages[@]}" && etalon_cargo

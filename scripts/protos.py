@@ -144,11 +144,11 @@ def what_breaks(history, types):
         if name not in types or now.get((name, member)) == was:
             continue
         if (name, member) in now:
-            yield f"{name}.{member} was '{was}' and is '{now[name, member]}': leave it as it was, and add another"
+            yield f"{name}.{member} was '{was}' and is '{now[name, member]}': revert the change and add a new member instead"
             continue
         if types[name].kind == "service":
-            yield f"{name}.{member} is gone, and others still call it: put it back"
+            yield f"{name}.{member} was removed, but existing clients still call it: restore it"
             continue
         number = int(was.split()[0])
         if member not in types[name].reserved_names or not any(number in numbers for numbers in types[name].reserved_numbers):
-            yield f"{name}.{member} is gone: say in {name} 'reserved {number}; reserved \"{member}\";', so that nobody takes them again"
+            yield f"{name}.{member} was removed: add to {name} 'reserved {number}; reserved \"{member}\";', so that they are never reused"

@@ -1,11 +1,14 @@
 #!/usr/bin/env python3
 """Makes docs/reference/ from the definition of the ShardedCollection and from the protos, and adds to proto/history.txt what
 the protos have in addition. With --check nothing is written, and what is not current is named. Either way it fails if the
-protos changed or took back anything that they ever had, or if a public message, field or value has no comment."""
+protos changed or took back anything that they ever had, if a public message, field or value has no comment, or if a CRD
+field has no description."""
 
 import pathlib
 import re
 import sys
+from collections.abc import Iterator
+from typing import Any
 
 import yaml
 
@@ -107,8 +110,22 @@ def refusals(schema, path, seen):
         yield from refusals(schema["items"], path + "[]", seen)
 
 
+def crd_version() -> dict[str, Any]:
+    return yaml.safe_load(DEFINITION.read_text())["spec"]["versions"][0]
+
+
+def undescribed(schema: dict[str, Any], path: str = "") -> Iterator[str]:
+    """Yields the path of every field below `schema` that has no description."""
+    for name, field in schema.get("items", schema).get("properties", {}).items():
+        here = path + name
+        # Kubernetes supplies the descriptions of these three.
+        if not field.get("description") and here not in ("apiVersion", "kind", "metadata"):
+            yield here
+        yield from undescribed(field, here + ".")
+
+
 def collection_page():
-    version = yaml.safe_load(DEFINITION.read_text())["spec"]["versions"][0]
+    version = crd_version()
     schema = version["schema"]["openAPIV3Schema"]
     spec, status = schema["properties"]["spec"], schema["properties"]["status"]
     return "\n".join([
@@ -226,6 +243,8 @@ def main():
     history = read_history()
     broken = list(protos.what_breaks(history, types))
     broken += [f"{name} is public and has no comment: add one in its .proto file" for name in undocumented(types)]
+    broken += [f"{name} has no description: add one in {DEFINITION.relative_to(ROOT)}"
+               for name in undescribed(crd_version()["schema"]["openAPIV3Schema"])]
     for sentence in broken:
         print(sentence)
     if broken:

@@ -1,6 +1,6 @@
 apiVersion: v2
 name: etalon
-description: The operator of Etalon, and the definition of the ShardedCollection
+description: The Etalon operator and the ShardedCollection CRD
 type: application
 version: 0.2.0
 appVersion: "0.2.0"

@@ -8,7 +8,7 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: '{{ $labels.shard }} of {{ $labels.collection }} has no leader'
-      description: No replica of the shard leads it, so nothing can be written to its buckets.
+      description: Writes to the buckets of this shard fail. Check that a majority of its pods are running and can reach each other.
       runbook_url: docs/runbooks/EtalonShardNoLeader.md
   - alert: EtalonBucketsInDoubt
     expr: |
@@ -17,32 +17,32 @@ groups:
     for: 1m
     labels: {severity: critical}
     annotations:
-      summary: 'Buckets of {{ $labels.collection }} have two owners, or none ({{ $labels.code }})'
-      description: No rule settles whose copy counts, so nobody serves it until you decide.
+      summary: 'Buckets of {{ $labels.collection }} have two owners or none ({{ $labels.code }})'
+      description: Ownership cannot be resolved automatically, and the buckets are unavailable. Resolve it manually as the runbook describes.
       runbook_url: docs/runbooks/EtalonBucketsInDoubt.md
   - alert: EtalonStoreFailing
     expr: etalon_alert{code=~"DISK_FULL|STORE_FAILURE"} == 1
     for: 1m
     labels: {severity: critical}
     annotations:
-      summary: '{{ $labels.replica }} refuses work: {{ $labels.code }}'
-      description: The log or the store of the replica cannot write. While it leads, its shard takes no writes.
+      summary: '{{ $labels.replica }} cannot write to its disk: {{ $labels.code }}'
+      description: While this replica is the leader, its shard rejects writes. Check the free space and health of its volume.
       runbook_url: docs/runbooks/EtalonStoreFailing.md
   - alert: EtalonStoreOverloaded
     expr: etalon_alert{code="STORE_OVERLOADED"} == 1
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: 'The disk of {{ $labels.replica }} does not keep up with what is written'
-      description: New writes are refused until it has caught up.
+      summary: 'The disk of {{ $labels.replica }} cannot keep up with the write rate'
+      description: New writes are rejected until it catches up. Reduce the write rate, use faster volumes or add shards.
       runbook_url: docs/runbooks/EtalonStoreOverloaded.md
   - alert: EtalonStorageDown
     expr: etalon_up == 0
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: '{{ $labels.replica }} does not answer its sidecar'
-      description: The pod runs, the storage in it does not serve.
+      summary: '{{ $labels.replica }} is not responding to its sidecar'
+      description: The pod is running, but the storage process is not serving. Check its logs.
       runbook_url: docs/runbooks/EtalonStorageDown.md
   - alert: EtalonShardDegraded
     expr: |
@@ -51,8 +51,8 @@ groups:
     for: 10m
     labels: {severity: warning}
     annotations:
-      summary: '{{ $labels.shard }} of {{ $labels.collection }} misses replicas: {{ $labels.code }}'
-      description: The leader hears nothing from some of its replicas. One more that fails may stop writes.
+      summary: '{{ $labels.shard }} of {{ $labels.collection }} has unreachable replicas: {{ $labels.code }}'
+      description: The leader cannot reach some replicas, and another failure may stop writes. Check their pods and the network.
       runbook_url: docs/runbooks/EtalonShardDegraded.md
   - alert: EtalonReplicaBehind
     expr: |
@@ -61,16 +61,16 @@ groups:
     for: 10m
     labels: {severity: warning}
     annotations:
-      summary: '{{ $labels.replica }} does not follow its leader: {{ $labels.code }}'
-      description: Its data are old. It cannot take over.
+      summary: '{{ $labels.replica }} is not keeping up with its leader: {{ $labels.code }}'
+      description: Its data is stale and it cannot take over as leader. Check its disk and its connection to the leader.
       runbook_url: docs/runbooks/EtalonReplicaBehind.md
   - alert: EtalonShardNotFormed
     expr: max by (namespace, collection, shard, code) (etalon_alert{code=~"UNFORMED|COLLECTION_INCOMPLETE"}) == 1
     for: 15m
     labels: {severity: warning}
     annotations:
-      summary: '{{ $labels.shard }} of {{ $labels.collection }} is not complete: {{ $labels.code }}'
-      description: Storages wait to be made part of their shard, or shards of their collection.
+      summary: '{{ $labels.shard }} of {{ $labels.collection }} is not initialized: {{ $labels.code }}'
+      description: Storages are waiting to join their shard, or shards to join the collection. Check the conditions of the collection.
       runbook_url: docs/runbooks/EtalonShardNotFormed.md
   - alert: EtalonTopologyInvalid
     expr: |
@@ -79,8 +79,8 @@ groups:
     for: 2m
     labels: {severity: critical}
     annotations:
-      summary: 'A part of {{ $labels.collection }} has no valid topology: {{ $labels.code }}'
-      description: Two topologies of one version were seen, or none could be loaded.
+      summary: 'A storage or router of {{ $labels.collection }} has no valid topology: {{ $labels.code }}'
+      description: Two different topologies have the same version, or none could be loaded. Check the logs of the affected pod.
       runbook_url: docs/runbooks/EtalonTopologyInvalid.md
 
 - name: etalon-buckets
@@ -93,8 +93,8 @@ groups:
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: 'Buckets of {{ $labels.collection }} cannot move on: {{ $labels.code }}'
-      description: A transfer waits for a shard that does not answer, or calls are refused since their bucket moves.
+      summary: 'Bucket transfers of {{ $labels.collection }} are stuck: {{ $labels.code }}'
+      description: A transfer is waiting for an unresponsive shard, or is blocking calls to its bucket. Check that both shards have a leader.
       runbook_url: docs/runbooks/EtalonTransferStuck.md
   - alert: EtalonReshardingStuck
     expr: |
@@ -103,8 +103,8 @@ groups:
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: 'Resharding of {{ $labels.collection }} does not get on'
-      description: '{{ $value }} moves are left, and none was done for 15 minutes.'
+      summary: 'Resharding of {{ $labels.collection }} is not making progress'
+      description: '{{ $value }} bucket transfers remain, and none has finished for 15 minutes. Check the Resharding condition.'
       runbook_url: docs/runbooks/EtalonReshardingStuck.md
   # Infinite is the disbalance of a shard that is being emptied: that is resharding.
   - alert: EtalonDisbalanceNotFalling
@@ -115,8 +115,8 @@ groups:
     for: 15m
     labels: {severity: warning}
     annotations:
-      summary: 'Shards of {{ $labels.collection }} stay {{ $value | humanizePercentage }} away from their share'
-      description: The disbalance is no smaller than half an hour ago.
+      summary: 'A shard of {{ $labels.collection }} is still {{ $value | humanizePercentage }} off its target bucket count'
+      description: The disbalance has not decreased in 30 minutes. Check the rebalancing settings, pinned buckets and locked shards.
       runbook_url: docs/runbooks/EtalonDisbalanceNotFalling.md
   - alert: EtalonRebalancingImpossible
     expr: |
@@ -125,16 +125,16 @@ groups:
     for: 30m
     labels: {severity: warning}
     annotations:
-      summary: 'Buckets of {{ $labels.collection }} have nowhere to go: {{ $labels.code }}'
-      description: Weights and locks of the shards leave the rebalancer no choice.
+      summary: '{{ $labels.collection }} cannot be rebalanced: {{ $labels.code }}'
+      description: Shard weights, locks or conflicting manual moves prevent rebalancing. Check spec.shards.
       runbook_url: docs/runbooks/EtalonRebalancingImpossible.md
   - alert: EtalonScaleDownBlocked
     expr: max by (namespace, collection, reason) (etalon_scale_down_blocked) == 1
     for: 15m
     labels: {severity: warning}
     annotations:
-      summary: '{{ $labels.collection }} keeps shards that should go: {{ $labels.reason }}'
-      description: Fewer shards are wanted, and those that should go may not.
+      summary: 'Scale-down of {{ $labels.collection }} is blocked: {{ $labels.reason }}'
+      description: shardNum was lowered, but the surplus shards cannot be removed. Check the ScaleDownBlocked condition.
       runbook_url: docs/runbooks/EtalonScaleDownBlocked.md
 
 - name: etalon-routers
@@ -147,7 +147,7 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: '{{ $value | humanizePercentage }} of the calls to {{ $labels.collection }} fail'
-      description: These are failures of the collection, not answers such as NOT_FOUND.
+      description: Counts server-side failures only, not results such as NOT_FOUND. Check the alerts of the routers and shards.
       runbook_url: docs/runbooks/EtalonRouterErrors.md
   - alert: EtalonRouterShardUnreachable
     expr: |
@@ -157,7 +157,7 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: '{{ $labels.router }} cannot reach the leader of a shard: {{ $labels.code }}'
-      description: Its clients cannot write to that shard.
+      description: Its clients cannot write to that shard. Check that the shard has a leader and that the router can connect to it.
       runbook_url: docs/runbooks/EtalonRouterShardUnreachable.md
   - alert: EtalonRouterDegraded
     expr: |
@@ -166,8 +166,8 @@ groups:
     for: 15m
     labels: {severity: warning}
     annotations:
-      summary: '{{ $labels.router }} works with less than it should: {{ $labels.code }}'
-      description: Calls succeed, some of them by detours.
+      summary: '{{ $labels.router }} is degraded: {{ $labels.code }}'
+      description: Calls succeed, but some need retries or use a more distant replica. Look up the code in the runbook.
       runbook_url: docs/runbooks/EtalonRouterDegraded.md
 
 - name: etalon-operator
@@ -177,8 +177,8 @@ groups:
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: No operator of Etalon works
-      description: Collections serve, but nobody replaces, scales or updates them.
+      summary: No Etalon operator is active
+      description: Collections keep serving, but are not repaired, scaled or updated. Check the operator pods.
       runbook_url: docs/runbooks/EtalonOperatorDown.md
   - alert: EtalonOperatorFailing
     expr: |
@@ -187,22 +187,22 @@ groups:
     for: 15m
     labels: {severity: warning}
     annotations:
-      summary: Most of what the operator tries fails
-      description: '{{ $value | humanizePercentage }} of its rounds failed in the last minutes.'
+      summary: Most reconciliations of the Etalon operator fail
+      description: '{{ $value | humanizePercentage }} of reconciliations failed in the last 10 minutes. Check the operator logs.'
       runbook_url: docs/runbooks/EtalonOperatorFailing.md
   - alert: EtalonCollectionUnavailable
     expr: max by (namespace, collection, status) (etalon_collection_condition{type="Available", status!="True"}) == 1
     for: 5m
     labels: {severity: critical}
     annotations:
-      summary: 'A part of {{ $labels.collection }} takes no writes'
-      description: 'The condition Available is {{ $labels.status }}.'
+      summary: 'Part of {{ $labels.collection }} is not accepting writes'
+      description: 'The Available condition is {{ $labels.status }}. Its message names the cause.'
       runbook_url: docs/runbooks/EtalonCollectionUnavailable.md
   - alert: EtalonCollectionStalled
     expr: max by (namespace, collection) (etalon_collection_condition{type="Stalled", status="True"}) == 1
     for: 10m
     labels: {severity: warning}
     annotations:
-      summary: '{{ $labels.collection }} waits for you'
-      description: The operator cannot do what the spec says, and it will not by itself.
+      summary: '{{ $labels.collection }} needs manual intervention'
+      description: The operator cannot reach the desired state by itself. The message of the Stalled condition says what to do.
       runbook_url: docs/runbooks/EtalonCollectionStalled.md

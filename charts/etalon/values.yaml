@@ -1,33 +1,33 @@
-# Before the names of all images: etalon-operator here, etalon-storage, etalon-router and etalon-sidecar of collections
-# that name none. For a mirror: registry.example/etalon/
+# Prefix of all image names: etalon-operator, and etalon-storage, etalon-router and etalon-sidecar unless a collection
+# overrides them. For a mirror: registry.example/etalon/
 imagePrefix: etalon/
 
 image:
-  repository: ""         # else imagePrefix and etalon-operator
-  tag: ""                # else the version of Etalon that the chart was made for
-  digest: ""             # sha256:...; goes before the tag
+  repository: ""         # default: imagePrefix + etalon-operator
+  tag: ""                # default: the chart's appVersion
+  digest: ""             # sha256:...; takes precedence over the tag
   pullPolicy: IfNotPresent
 imagePullSecrets: []     # - name: registry
 
-# One works, the others wait to take over.
+# One replica is active; the others are on standby.
 replicas: 2
 
-# Looks after the collections of this namespace only, with rights in it alone. Empty: of all namespaces.
+# Manage only this namespace, with RBAC permissions limited to it. Empty: all namespaces.
 watchNamespace: ""
 clusterDomain: cluster.local
 logLevel: info           # debug, info, warning, error
 
 crd:
   install: true
-  keep: true             # on uninstall; without the definition every collection is deleted
+  keep: true             # keep the CRD on uninstall; deleting it deletes every collection
 
 rbac:
   create: true
-  # Who may view or edit a namespace may do the same with its collections.
+  # Extend the built-in view and edit roles to collections.
   aggregate: true
 serviceAccount:
   create: true
-  name: ""               # else that of the release
+  name: ""               # default: derived from the release name
   annotations: {}
 
 resources:
@@ -40,13 +40,13 @@ nodeSelector: {}
 tolerations: []
 affinity: {}
 
-# Needs the Prometheus Operator, or what reads its objects.
+# Requires the Prometheus Operator or a compatible controller.
 monitoring:
-  labels: {}             # by which your Prometheus chooses what it scrapes, e.g. release: prometheus
+  labels: {}             # labels that your Prometheus selects on, e.g. release: prometheus
   podMonitors: false
   interval: 15s
   rules: false
-  # The rules name pages in docs/runbooks/; this comes before them: the address where you have the sources.
+  # Prepended to each alert's docs/runbooks/ path: the URL of your copy of the repository.
   runbookPrefix: ""
   dashboards: false      # as ConfigMaps with the label grafana_dashboard
   dashboardLabels: {grafana_dashboard: "1"}

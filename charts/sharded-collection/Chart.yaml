@@ -1,6 +1,6 @@
 apiVersion: v2
 name: sharded-collection
-description: One ShardedCollection, who may talk to it, and a test that writes and reads
+description: One ShardedCollection with its NetworkPolicies and a read/write test
 type: application
 version: 0.2.0
 appVersion: "0.2.0"

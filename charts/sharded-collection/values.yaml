@@ -1,30 +1,30 @@
-# The collection has the name of the release.
+# The collection is named after the release.
 
-# The spec of the ShardedCollection; what is not here has the defaults of the definition: kubectl explain shcol.spec
+# The ShardedCollection spec. Omitted fields use the CRD defaults: kubectl explain shcol.spec
 spec:
-  version: ""              # of Etalon; empty: that of the chart
+  version: ""              # Etalon version; default: the chart's appVersion
   shardNum: 3
-  # Both are fixed when the collection is made. Spaces can be added later.
+  # bucketCount and shardBy are fixed at creation. Spaces can be added later.
   bucketCount: 3000
   shardBy: {field: id, type: String, hash: Murmur3}
   spaces: [{name: records}]
 
-# etalon.dev/adopt: ID takes over the volumes of an earlier collection.
+# etalon.dev/adopt: ID adopts the volumes of an earlier collection.
 annotations: {}
 
-# Who may connect to the pods, as peers of a NetworkPolicy. What they connect to is not restricted.
+# Allowed ingress, as NetworkPolicy peers. Egress is not restricted.
 networkPolicy:
   enabled: true
-  clients:                 # to routers: all pods of the namespace
+  clients:                 # may reach routers; default: all pods in the namespace
   - podSelector: {}
   operatorNamespace: etalon-system
-  prometheus:              # to metrics
+  prometheus:              # may reach the metrics ports
   - namespaceSelector: {}
     podSelector: {matchLabels: {app.kubernetes.io/name: prometheus}}
-  admins: []               # to storages too, beside pods of the namespace with the label etalon.dev/admin-of: COLLECTION
+  admins: []               # may also reach storages, like pods in the namespace labelled etalon.dev/admin-of: COLLECTION
 
 # helm test RELEASE writes a record through a router, reads it and deletes it.
 test:
-  image: ""                # else etalon/etalonctl of the collection's version
+  image: ""                # default: etalon/etalonctl at the collection's version
   imagePullPolicy: IfNotPresent
   timeoutSeconds: 300

@@ -140,17 +140,17 @@ func TestRefusedWhenMade(t *testing.T) {
 		changes  list
 		sentence string
 	}{
-		{"name too long", list{"metadata.name", long}, "the name must be at most 40 characters, it has 41: names of pods"},
-		{"name with a dot", list{"metadata.name", "a.b"}, `the name must be small letters, digits and "-"`},
+		{"name too long", list{"metadata.name", long}, "the name must be at most 40 characters, it has 41: pod names"},
+		{"name with a dot", list{"metadata.name", "a.b"}, `the name must consist of lowercase letters, digits and "-"`},
 		{"name with a digit first", list{"metadata.name", "1a"}, "begin with a letter"},
 		{"no spec", list{"spec", nil}, "spec: Required value"},
 		{"no version", list{"spec.version", nil}, "spec.version: Required value"},
 		{"no version to speak of", list{"spec.version", "new one"}, "must be a version of Etalon, such as 0.2.0"},
 		{"format 0", list{"spec.maxFormat", 0}, "spec.maxFormat in body should be greater than or equal to 1"},
 		{"no number of shards", list{"spec.shardNum", nil}, "spec.shardNum: Required value"},
-		{"no shards", list{"spec.shardNum", 0}, "spec.shardNum: Invalid value: \"integer\": must be 1 to 1024: to stop the collection for a while set spec.paused"},
+		{"no shards", list{"spec.shardNum", 0}, "spec.shardNum: Invalid value: \"integer\": must be 1 to 1024: to suspend reconciliation set spec.paused"},
 		{"too many shards", list{"spec.shardNum", 1025}, "spec.shardNum: Invalid value: \"integer\": must be 1 to 1024"},
-		{"more shards than buckets", list{"spec.shardNum", 12, "spec.bucketCount", 11}, "must be at most bucketCount (11) when the collection is made: lower shardNum or raise bucketCount"},
+		{"more shards than buckets", list{"spec.shardNum", 12, "spec.bucketCount", 11}, "must be at most bucketCount (11) when the collection is created: lower shardNum or raise bucketCount"},
 		{"too many buckets", list{"spec.bucketCount", 1048577}, "spec.bucketCount: Invalid value: \"integer\": must be 1 to 1048576"},
 		{"no buckets", list{"spec.bucketCount", 0}, "spec.bucketCount: Invalid value: \"integer\": must be 1 to 1048576"},
 		{"even replicas", list{"spec.replicasPerShard", 2}, "spec.replicasPerShard: Invalid value: \"integer\": must be 1, 3 or 5: an even number adds cost, not safety"},
@@ -158,10 +158,10 @@ func TestRefusedWhenMade(t *testing.T) {
 		{"no sharding key", list{"spec.shardBy", nil}, "spec.shardBy: Required value"},
 		{"unknown type of key", list{"spec.shardBy.type", "Float"}, `spec.shardBy.type: Unsupported value: "Float": supported values: "Int64", "String"`},
 		{"hash for strings only", list{"spec.shardBy.hash", "VshardCrc32c"}, "VshardCrc32c hashes String keys only: choose Murmur3 or Crc32 for Int64"},
-		{"a key with a blank", list{"spec.shardBy.field", "customer id"}, "must name one field, without parentheses and blanks"},
+		{"a key with a blank", list{"spec.shardBy.field", "customer id"}, "must name one field, without parentheses or spaces"},
 		{"two fields as key", list{"spec.shardBy.field", "f(a)"}, "spec.shardBy.field: Invalid value: \"string\": must name one field"},
 		{"one shard twice", list{"spec.shards", list{object{"name": "shard-0"}, object{"name": "shard-0", "weight": 5}}}, `spec.shards[1]: Duplicate value: {"name":"shard-0"}`},
-		{"unknown shard", list{"spec.shards", list{object{"name": "first"}}}, "there is no such shard: they are named shard-0, shard-1"},
+		{"unknown shard", list{"spec.shards", list{object{"name": "first"}}}, "invalid shard name: shards are named shard-0, shard-1"},
 		{"negative weight", list{"spec.shards", list{object{"name": "shard-0", "weight": -1}}}, "spec.shards[0].weight: Invalid value: \"integer\": must be 0 to 1000000: 0 empties the shard"},
 		{"weight too large", list{"spec.shards", list{object{"name": "shard-0", "weight": 1000001}}}, "must be 0 to 1000000"},
 		{"one space twice", list{"spec.spaces", list{object{"name": "a"}, object{"name": "a"}}}, `spec.spaces[1]: Duplicate value: {"name":"a"}`},
@@ -188,11 +188,11 @@ func TestChanges(t *testing.T) {
 	}{
 		{"other buckets", list{"spec.bucketCount", 3001}, "spec.bucketCount: Invalid value: \"integer\": is fixed at creation: set it back to 4"},
 		{"buckets left out", list{"spec.bucketCount", nil}, "spec.bucketCount: Invalid value: \"integer\": is fixed at creation: set it back to 4"},
-		{"other key", list{"spec.shardBy.field", "id"}, "is fixed at creation, since it decides where every record lives: set it back"},
-		{"other hash", list{"spec.shardBy.hash", "Crc32"}, "is fixed at creation, since it decides where every record lives: set it back"},
-		{"space gone", list{"spec.spaces", list{object{"name": "orders"}, object{"name": "others"}}}, "spaces are only ever added, since they hold records: put back the one that is missing"},
-		{"all spaces gone", list{"spec.spaces", nil}, "spaces are only ever added"},
-		{"volume shrinks", list{size, "1Gi"}, "volumes only grow: set it to 1.5Gi or more"},
+		{"other key", list{"spec.shardBy.field", "id"}, "is fixed at creation because it determines the bucket of every record: set it back"},
+		{"other hash", list{"spec.shardBy.hash", "Crc32"}, "is fixed at creation because it determines the bucket of every record: set it back"},
+		{"space gone", list{"spec.spaces", list{object{"name": "orders"}, object{"name": "others"}}}, "spaces cannot be removed: restore the missing entry"},
+		{"all spaces gone", list{"spec.spaces", nil}, "spaces cannot be removed"},
+		{"volume shrinks", list{size, "1Gi"}, "volumes cannot shrink: set it to 1.5Gi or more"},
 		{"no shards", list{"spec.shardNum", 0}, "spec.shardNum: Invalid value: \"integer\": must be 1 to 1024"},
 		{"more shards than buckets", list{"spec.shardNum", 8}, ""},
 		{"space added, others in another order", list{"spec.spaces", list{object{"name": "new"}, object{"name": "accounts"}, object{"name": "orders"}}}, ""},
@@ -226,11 +226,11 @@ func TestVolumeSizeTakenBack(t *testing.T) {
 	set := func(path string, change object) error {
 		return api.Do(t.Context(), "PATCH", collections+"/orders"+path, change, nil)
 	}
-	wantRefusal(t, set("", with(t, object{}, size, "10Gi")), "volumes only grow: set it to 20Gi or more")
+	wantRefusal(t, set("", with(t, object{}, size, "10Gi")), "volumes cannot shrink: set it to 20Gi or more")
 	if err := set("/status", object{"status": object{"volumeSize": "10Gi"}}); err != nil {
 		t.Fatal(err)
 	}
-	wantRefusal(t, set("", with(t, object{}, size, "9Gi")), "volumes only grow: set it to 10Gi or more")
+	wantRefusal(t, set("", with(t, object{}, size, "9Gi")), "volumes cannot shrink: set it to 10Gi or more")
 	if err := set("", with(t, object{}, size, "10Gi")); err != nil {
 		t.Error(err)
 	}

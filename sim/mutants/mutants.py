@@ -104,7 +104,7 @@ def run(program, chosen):
         for name, (seed, what) in zip(chosen, pool.map(lambda name: first_seen(program, name), chosen)):
             scenario = TABLE[name]["scenario"]
             if seed is None:
-                print(f"FAILED {name}: {TABLE[name]['seeds']} seeds of {scenario} did not see it", flush=True)
+                print(f"FAILED {name}: {TABLE[name]['seeds']} seeds of {scenario} did not detect it", flush=True)
                 good = False
                 continue
             print(f"{name}: {scenario}, seed {seed}: {what}", flush=True)
@@ -131,7 +131,7 @@ def page(text):
 def doc(check):
     text = PAGE.read_text(encoding="utf-8")
     if check and page(text) != text:
-        print("docs/internals/mutations.md is not what sim/mutants/mutants.toml says: run sim/mutants/mutants.py doc")
+        print("docs/internals/mutations.md is out of date with sim/mutants/mutants.toml: run sim/mutants/mutants.py doc")
         return False
     PAGE.write_text(page(text), encoding="utf-8")
     return True

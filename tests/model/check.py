@@ -98,7 +98,7 @@ def show(rule):
         if rule in names:
             print_way(f"Without {' and '.join(names)}", without(names), "nothing goes wrong")
             return True
-    print(f"there is no rule '{rule}'; there are: {', '.join(Rules._fields)}")
+    print(f"unknown rule '{rule}'; choose one of: {', '.join(Rules._fields)}")
     return False
 
 
@@ -108,7 +108,7 @@ def main(arguments):
     cases = {**CLEAN, **(LARGE if arguments else {})}
     untried = set(Rules._fields) - {name for names in WITHOUT for name in names}
     if untried:
-        print(f"FAILED: nobody tries what happens without {', '.join(sorted(untried))}")
+        print(f"FAILED: no check covers the removal of {', '.join(sorted(untried))}")
     good = [is_clean(what, bounds) for what, bounds in cases.items()] + [is_missed(names) for names in WITHOUT]
     return all(good) and not untried
 

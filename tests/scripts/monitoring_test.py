@@ -33,7 +33,7 @@ def catalogue():
     """Labels of each series, by its name."""
     text = (ROOT / "common/metrics/catalogue.h").read_text()
     out = {}
-    for kind, subject, name, rest in re.findall(r'\b(Gauge|Counter|Histogram)\((k\w+), "(\w+)",\s*(\{[^}]*\})?', text):
+    for kind, subject, name, rest in re.findall(r'\b(Gauge|Counter|Histogram)\(\s*(k\w+), "(\w+)",\s*(\{[^}]*\})?', text):
         labels = SUBJECTS[subject] | set(re.findall(r'"(\w+)"', rest)) | OF_SCRAPE
         for end in ("_bucket", "_sum", "_count") if kind == "Histogram" else ("",):
             out[name + end] = labels

@@ -33,9 +33,9 @@ class OnlyGrow(unittest.TestCase):
 
     def test_what_goes_is_reserved(self):
         self.assertIn("reserved 3; reserved \"epoch\";", self.told("uint64 epoch = 3;", ""))
-        self.assertIn("Call.epoch is gone", self.told("uint64 epoch = 3;", "uint64 era = 3;"))
+        self.assertIn("Call.epoch was removed", self.told("uint64 epoch = 3;", "uint64 era = 3;"))
         self.assertEqual(self.told("uint64 epoch = 3;", "reserved 3; reserved \"epoch\";"), "")
-        self.assertIn("Mode.MODE_BRE is gone", self.told("MODE_BRE = 4;", "reserved 4;"))
+        self.assertIn("Mode.MODE_BRE was removed", self.told("MODE_BRE = 4;", "reserved 4;"))
         self.assertEqual(self.told("MODE_BRE = 4;", "reserved 4; reserved \"MODE_BRE\";"), "")
 
 
