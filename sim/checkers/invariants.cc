@@ -129,9 +129,10 @@ bool AtEtalon(Collection& collection, std::string* why) {
     const storage::Shard& shard = *collection.storage(*leader)->shard();
     const auto counts = shard.state().counts();
     const auto have = static_cast<double>(counts.active() + counts.pinned());
-    if (!shard.etalon() || *shard.etalon() != have) {
+    const std::optional<double> etalon = shard.resharding().etalon();
+    if (!etalon || *etalon != have) {
       *why = NameOf(s) + " has " + std::to_string(have) + " buckets, its etalon is " +
-             (shard.etalon() ? std::to_string(*shard.etalon()) : "unknown");
+             (etalon ? std::to_string(*etalon) : "unknown");
       return false;
     }
   }
