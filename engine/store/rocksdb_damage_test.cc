@@ -95,6 +95,15 @@ TEST_P(RocksDbDamageTest, ShortReadsAfterSeeks) {
   EXPECT_EQ(layered_.ExpectCompleteOrError(read), expected);
 }
 
+TEST_P(RocksDbDamageTest, AnIteratorEntersATableWithRangeDeletionsAfterItsSnapshotHasEnded) {
+  const auto it = NewIterator();
+  it->Seek(NumberedKey(LayeredStore::kKeys - 1));
+  it->Seek("");
+  Output out;
+  EXPECT_TRUE(Read(*it, out).ok());
+  EXPECT_EQ(out, Expected());
+}
+
 TEST_P(RocksDbDamageTest, Gets) {
   const auto read = [this](Output& out) -> Status {
     for (int i = 0; i < LayeredStore::kKeys; ++i) {

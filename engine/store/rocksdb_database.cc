@@ -11,11 +11,16 @@ namespace {
 // The first failed read ends the iterator permanently; a Seek does not clear it.
 class RocksIterator final : public Iterator {
  public:
-  RocksIterator(std::shared_ptr<const Database> database, const rocksdb::Snapshot* snapshot,
-                std::string_view begin, std::string_view end)
-      : database_(std::move(database)), begin_(begin), end_(end), end_slice_(end_) {
+  RocksIterator(std::shared_ptr<const Database> database,
+                std::shared_ptr<const rocksdb::Snapshot> snapshot, std::string_view begin,
+                std::string_view end)
+      : database_(std::move(database)),
+        snapshot_(std::move(snapshot)),
+        begin_(begin),
+        end_(end),
+        end_slice_(end_) {
     rocksdb::ReadOptions options;
-    options.snapshot = snapshot;
+    options.snapshot = snapshot_.get();
     if (!end_.empty()) options.iterate_upper_bound = &end_slice_;
     Move([&] {
       iterator_.reset(database_->db->NewIterator(options));
@@ -47,6 +52,7 @@ class RocksIterator final : public Iterator {
   }
 
   const std::shared_ptr<const Database> database_;
+  const std::shared_ptr<const rocksdb::Snapshot> snapshot_;
   const std::string begin_;
   const std::string end_;
   const rocksdb::Slice end_slice_;
@@ -106,9 +112,9 @@ Result<std::optional<std::string>> Database::Get(const rocksdb::ReadOptions& opt
 }
 
 std::unique_ptr<Iterator> NewDatabaseIterator(std::shared_ptr<const Database> database,
-                                              const rocksdb::Snapshot* snapshot,
+                                              std::shared_ptr<const rocksdb::Snapshot> snapshot,
                                               std::string_view begin, std::string_view end) {
-  return std::make_unique<RocksIterator>(std::move(database), snapshot, begin, end);
+  return std::make_unique<RocksIterator>(std::move(database), std::move(snapshot), begin, end);
 }
 
 }  // namespace etalon::store

@@ -38,8 +38,10 @@ struct Database {
   mutable Status damage_;
 };
 
+// The iterator keeps the snapshot, which RocksDB reads whenever it enters a table with range
+// deletions.
 std::unique_ptr<Iterator> NewDatabaseIterator(std::shared_ptr<const Database> database,
-                                              const rocksdb::Snapshot* snapshot,
+                                              std::shared_ptr<const rocksdb::Snapshot> snapshot,
                                               std::string_view begin, std::string_view end);
 
 }  // namespace etalon::store

@@ -62,12 +62,13 @@ class RocksSnapshot final : public Snapshot {
   RocksSnapshot(Changes changes, std::shared_ptr<const Database> database)
       : changes_(std::move(changes)),
         database_(std::move(database)),
-        snapshot_(database_->db->GetSnapshot()) {}
-  ~RocksSnapshot() override { database_->db->ReleaseSnapshot(snapshot_); }
+        snapshot_(database_->db->GetSnapshot(), [owner = database_](const rocksdb::Snapshot* last) {
+          owner->db->ReleaseSnapshot(last);
+        }) {}
 
   Result<std::optional<std::string>> Get(std::string_view key) const override {
     rocksdb::ReadOptions options;
-    options.snapshot = snapshot_;
+    options.snapshot = snapshot_.get();
     return changes_.Get(*database_, options, key);
   }
   std::unique_ptr<Iterator> NewIterator(std::string_view begin,
@@ -82,7 +83,7 @@ class RocksSnapshot final : public Snapshot {
  private:
   const Changes changes_;
   const std::shared_ptr<const Database> database_;
-  const rocksdb::Snapshot* const snapshot_;
+  const std::shared_ptr<const rocksdb::Snapshot> snapshot_;  // Iterators share it.
 };
 
 // RocksDB's log of itself. It must not go to the disk of the store: once that is full, RocksDB 7.8
