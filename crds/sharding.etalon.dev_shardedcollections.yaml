@@ -202,7 +202,7 @@ spec:
                     default: Automatic
                     description: >-
                       Automatic: one shard is chosen to run the rebalancer. Manual: the shard named in the shard field runs
-                      it. Disabled: no buckets move, even when shardNum changes.
+                      it. Disabled: the rebalancer moves no buckets. A split after shardNum is raised still runs.
                   shard: {type: string, maxLength: 63, description: 'In Manual mode, the shard whose leader runs the rebalancer.'}
                   maxFreezeMilliseconds: {type: integer, format: int32, minimum: 1, maximum: 10000, default: 5, description: A moving bucket is frozen once its remaining changes can be sent in this time. The write pause itself is longer.}
                   disbalanceThresholdPercent: {type: number, minimum: 0, maximum: 100, default: 1, description: Deviation of a shard from its etalon (target bucket count) above which buckets move.}

@@ -127,6 +127,7 @@ TEST(Formats, ShardingKeysWithOneHashKeepTheirRecordsThroughASplit) {
     const auto info = collection.Info("t-shard-1-0");
     return info && info->buckets().active() == 1;
   });
+  collection.AwaitWhole();  // The only router restarts once more after the split.
   for (const auto& [customer, value] : profiles) EXPECT_EQ(ProfileOf(collection, customer), value);
   v1::ClientCall keyless = GetCall("", "accounts", "profile");
   keyless.mutable_target()->set_routing_value(0x4ddb0c25);  // The CRC-32 of both keys.
