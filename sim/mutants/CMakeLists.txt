@@ -18,6 +18,8 @@ endforeach()
 add_library(sim_mutants OBJECT ${copies})
 target_link_libraries(sim_mutants PRIVATE etalon_sim_cluster)
 etalon_precompile(sim_mutants etalon_sim_cluster)
+set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/storage/node/admin.cc PROPERTIES
+                            COMPILE_DEFINITIONS ETALON_VERSION="${PROJECT_VERSION}")
 
 etalon_program(NAME etalon-sim-mutants SOURCES main.cc DEPS sim_cluster)
 target_link_libraries(etalon-sim-mutants PRIVATE sim_mutants)
