@@ -164,15 +164,15 @@ TEST_F(Checkers, ChainsAreContentWithWhatIsRight) {
 }
 
 TEST_F(Checkers, ChainsFindALostWriteAtTheEnd) {
-  Chains chains(cluster, {.keys = 2, .readers = 0});
+  Chains chains(cluster, {.keys = 3, .readers = 0});
   RunAndRest(chains, 20);
-  Delete(OfKey("key-1"), "rows", "key-1");
-  Delete(OfKey("key-1"), "other", "key-1");
-  Delete(OfKey("key-1"), "other", "key-1-mark");
+  Delete(OfKey("key-2"), "rows", "key-2");
+  Delete(OfKey("key-2"), "other", "key-2");
+  Delete(OfKey("key-2"), "other", "key-2-mark");
   // The scan at the end notices it too, and may be answered first.
   EXPECT_FALSE(chains.Verify(seconds(60)));
   EXPECT_THAT(chains.failures(),
-              ::testing::Contains(HasSubstr("key-1: holds 0 at the end, acknowledged is")));
+              ::testing::Contains(HasSubstr("key-2: holds 0 at the end, acknowledged is")));
 }
 
 TEST_F(Checkers, ChainsFindAWriteThatWasRevertedInTheMiddle) {
@@ -245,7 +245,14 @@ TEST(TheTable, FindsWhatIsMissingWrongOrTooMuch) {
       {[](Place& p) { p.Delete(p.OfKey("k5"), "rows", "k5"); }, "k5 was found 0 times"},
       {[](Place& p) { p.Put(p.OfKey("x"), "rows", "x", "y"); }, "has x with y"},
       // The same record a second time, where another sharding key leads to.
-      {[](Place& p) { p.Put(p.OfKey("k6"), "rows", "k5", "k5=1"); }, "k5 was found 2 times"},
+      {[](Place& p) { p.Put(p.OfKey("k6"), "rows", "k5", "k5=1"); }, "has k5 with k5=1"},
+      // The same record a second time, without a sharding key.
+      {[](Place& p) {
+         v1::Target bucket;
+         bucket.set_bucket(0);
+         p.Put(bucket, "rows", "k5", "k5=1");
+       },
+       "k5 was found 2 times"},
   };
   for (const Case& c : cases) {
     Place place;
