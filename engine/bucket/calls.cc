@@ -25,7 +25,13 @@ Result<CallOutcome> OutcomeOf(std::string_view kept) {
   }
   CallOutcome outcome;
   const auto reason = static_cast<Reason>(result.reason());
-  if (reason != Reason::kNone) outcome.status = ConditionFailure(reason, result.number());
+  if (reason == Reason::kAmbiguousKey || reason == Reason::kTooLarge) {
+    outcome.status =
+        Status(reason == Reason::kTooLarge ? Code::kInvalidArgument : Code::kFailedPrecondition,
+               reason, "the first attempt with this request ID needed a sharding key");
+  } else if (reason != Reason::kNone) {
+    outcome.status = ConditionFailure(reason, result.number());
+  }
   outcome.result = std::move(*result.mutable_result());
   return outcome;
 }
@@ -237,7 +243,7 @@ Status ConditionFailure(Reason failure, std::uint64_t number) {
 }
 
 Result<std::optional<std::size_t>> Calls::Evaluate(RoutingValue routing_value, Txn* txn) {
-  const Records records(state_, store_, &changes_, routing_value);
+  Records records(state_, store_, &changes_, routing_value);
   for (std::size_t i = 0; i < txn->conditions.size(); ++i) {
     const Txn::Condition& condition = txn->conditions[i];
     ETALON_ASSIGN_OR_RETURN(const std::optional<std::string> value, records.Get(condition.key));
@@ -332,26 +338,25 @@ Result<CallOutcome> Calls::Apply(const v1::Call& call) {
     return CallOutcome{std::move(bad), {}};
   }
   const Result<std::optional<std::size_t>> evaluated = Evaluate(value, &txn);
-  if (!evaluated.ok()) {
-    if (evaluated.status().reason() != Reason::kAmbiguousKey) return evaluated.status();
-    return CallOutcome{evaluated.status(), {}};
-  }
-  const std::optional<std::size_t> failed = *evaluated;
+  if (!evaluated.ok() && !IsCallFailure(evaluated.status())) return evaluated.status();
+  const std::optional<std::size_t> failed = evaluated.ok() ? *evaluated : std::nullopt;
 
   const std::uint32_t bucket = state_.BucketAt(value);
   const bool captured = static_cast<bool>(state_.FindRow(bucket)->transfer);
   CallOutcome outcome;  // WriteResult and TxnResult are empty messages
-  if (failed) {
+  if (!evaluated.ok()) {
+    outcome.status = evaluated.status();
+  } else if (failed) {
     outcome.status = ConditionFailure(txn.failure, *failed);
   } else {
     Mutate(value, captured, &txn.mutations);
   }
   if (request) {
     std::string result;  // that of a write that was applied is an empty message
-    if (failed) {
+    if (!outcome.status.ok()) {
       v1::RequestResult failure;
       failure.set_reason(static_cast<v1::Reason>(outcome.status.reason()));
-      if (txn.failure == Reason::kConditionFailed) failure.set_number(*failed);
+      if (failed && txn.failure == Reason::kConditionFailed) failure.set_number(*failed);
       result = failure.SerializeAsString();
     }
     const std::uint64_t asked = call.request().ttl_millis();

@@ -27,6 +27,10 @@ Status TooManyShardingKeys() {
 
 }  // namespace
 
+bool IsCallFailure(const Status& status) {
+  return status.reason() == Reason::kAmbiguousKey || status.reason() == Reason::kTooLarge;
+}
+
 Records::Records(const ShardState& state, const store::Store& store, Changes* pending,
                  RoutingValue value)
     : state_(state), store_(store), pending_(pending), base_bucket_(state.BaseBucketAt(value)) {}
@@ -39,7 +43,7 @@ Result<std::optional<std::string>> Records::Read(const std::string& key) const {
   return store_.Get(key);
 }
 
-Result<std::optional<std::string>> Records::Get(const std::string& key) const {
+Result<std::optional<std::string>> Records::Get(const std::string& key) {
   if (store::HasShardingKey(key)) {
     Result<std::optional<std::string>> keyed = Read(key);
     if (!keyed.ok() || keyed->has_value() || !MayHold(RecordKind::kKeyless)) return keyed;
@@ -50,7 +54,7 @@ Result<std::optional<std::string>> Records::Get(const std::string& key) const {
   return Read(matches.empty() ? key : *matches.begin());
 }
 
-Status Records::Resolve(std::vector<Mutation>* mutations) const {
+Status Records::Resolve(std::vector<Mutation>* mutations) {
   // The keyed records that each keyless store key can mean, as the transaction proceeds.
   std::map<std::string, std::set<std::string>> matches;
   const auto keyed = [](const Mutation& mutation) { return store::HasShardingKey(mutation.key); };
@@ -70,6 +74,7 @@ Status Records::Resolve(std::vector<Mutation>* mutations) const {
     if (!keyed(mutation)) {
       if (records.size() > 1) return Ambiguous(records.size());
       if (records.empty()) continue;
+      ETALON_RETURN_IF_ERROR(Charge(records.begin()->size() - mutation.key.size(), true));
       mutation.key = *records.begin();
     }
     if (mutation.put) {
@@ -81,8 +86,8 @@ Status Records::Resolve(std::vector<Mutation>* mutations) const {
   return OkStatus();
 }
 
-Result<std::vector<std::string>> Records::PrefixesOf(
-    RoutingValue value, std::optional<std::string_view> sharding_key) const {
+Result<std::vector<std::string>> Records::PrefixesOf(RoutingValue value,
+                                                     std::optional<std::string_view> sharding_key) {
   std::vector<std::string> prefixes;
   if (MayHold(RecordKind::kKeyless)) {
     prefixes.push_back(store::RecordPrefix(value, state_.bucket_count(), std::nullopt));
@@ -91,14 +96,29 @@ Result<std::vector<std::string>> Records::PrefixesOf(
     prefixes.push_back(store::RecordPrefix(value, state_.bucket_count(), sharding_key));
     return prefixes;
   }
-  ETALON_ASSIGN_OR_RETURN(const std::vector<std::string> keyed, KeyedPrefixesOf(value));
+  ETALON_ASSIGN_OR_RETURN(const std::vector<std::string> keyed, FindKeyedPrefixes(value));
   prefixes.insert(prefixes.end(), keyed.begin(), keyed.end());
   return prefixes;
 }
 
+Status Records::Charge(std::size_t key_bytes, bool first) {
+  search_bytes_ += key_bytes + (first ? 0 : kLookupBytes);
+  if (search_bytes_ <= kMaxSearchBytes) return OkStatus();
+  return InvalidArgument(
+      "the call addresses too many records without a sharding key. Name the sharding keys, or "
+      "divide the transaction",
+      Reason::kTooLarge);
+}
+
+const Result<std::vector<std::string>>& Records::KeyedPrefixesOf(RoutingValue value) {
+  auto found = prefixes_.find(value);
+  if (found == prefixes_.end()) found = prefixes_.emplace(value, FindKeyedPrefixes(value)).first;
+  return found->second;
+}
+
 // Replicas group entries into store writes differently, so the result must not depend on which
 // changes are still pending.
-Result<std::vector<std::string>> Records::KeyedPrefixesOf(RoutingValue value) const {
+Result<std::vector<std::string>> Records::FindKeyedPrefixes(RoutingValue value) {
   std::vector<std::string> prefixes;
   if (!MayHold(RecordKind::kKeyed)) return prefixes;
   const store::KeyRange range = store::KeyedRange(value, state_.bucket_count());
@@ -116,17 +136,18 @@ Result<std::vector<std::string>> Records::KeyedPrefixesOf(RoutingValue value) co
     if (prefixes.size() == kMaxKeysOfRoutingValue) return TooManyShardingKeys();
     ETALON_ASSIGN_OR_RETURN(const store::DataKeyParts parts,
                             store::ParseDataKey(first, state_.bucket_count()));
+    ETALON_RETURN_IF_ERROR(Charge(parts.prefix.size(), prefixes.empty()));
     prefixes.emplace_back(parts.prefix);
     from = PrefixEnd(parts.prefix);
   }
 }
 
-Result<std::set<std::string>> Records::KeyedMatches(const std::string& key) const {
+Result<std::set<std::string>> Records::KeyedMatches(const std::string& key) {
   std::set<std::string> matches;
   if (!MayHold(RecordKind::kKeyed)) return matches;
   ETALON_ASSIGN_OR_RETURN(const store::DataKeyParts parts,
                           store::ParseDataKey(key, state_.bucket_count()));
-  const Result<std::vector<std::string>> prefixes = KeyedPrefixesOf(parts.value);
+  const Result<std::vector<std::string>>& prefixes = KeyedPrefixesOf(parts.value);
   if (prefixes.status().reason() == Reason::kAmbiguousKey) {
     // A keyless record proves that no keyed record matches.
     ETALON_ASSIGN_OR_RETURN(const std::optional<std::string> keyless, Read(key));
@@ -134,6 +155,7 @@ Result<std::set<std::string>> Records::KeyedMatches(const std::string& key) cons
   }
   ETALON_RETURN_IF_ERROR(prefixes.status());
   for (const std::string& prefix : *prefixes) {
+    ETALON_RETURN_IF_ERROR(Charge(prefix.size(), &prefix == &prefixes->front()));
     std::string candidate = store::RecordKey(prefix, parts.space, parts.key);
     ETALON_ASSIGN_OR_RETURN(const std::optional<std::string> value, Read(candidate));
     if (value) matches.insert(std::move(candidate));

@@ -14,6 +14,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -32,14 +33,23 @@ namespace etalon::bucket {
 // of them it fails with AMBIGUOUS_KEY, unless a keyless record answers it.
 inline constexpr std::size_t kMaxKeysOfRoutingValue = 256;
 
+// The bound on the work and memory of one call without a sharding key: the bytes of the sharding
+// keys that it tries, plus kLookupBytes for each but the first of a routing value. Above it the
+// call fails with INVALID_ARGUMENT/TOO_LARGE.
+inline constexpr std::size_t kMaxSearchBytes = std::size_t{32} << 20;
+inline constexpr std::size_t kLookupBytes = 4096;
+
+// Whether a status of Records is the result of the call. Any other means that the store failed.
+bool IsCallFailure(const Status& status);
+
 // One write or delete of a transaction.
 struct Mutation {
   std::string key;                 // The store key.
   std::optional<std::string> put;  // No value means a delete.
 };
 
-// A view of the records of one base bucket, valid for one call. Apart from AMBIGUOUS_KEY, an error
-// means that the store failed.
+// A view of the records of one base bucket, valid for one call. The records must not change while
+// it is used.
 class Records {
  public:
   // `value` is any routing value of the bucket. `pending` holds changes that the store does not
@@ -47,28 +57,33 @@ class Records {
   Records(const ShardState& state, const store::Store& store, Changes* pending, RoutingValue value);
 
   // The value of the record that a call with this store key means.
-  Result<std::optional<std::string>> Get(const std::string& key) const;
+  Result<std::optional<std::string>> Get(const std::string& key);
 
   // Gives each keyless mutation the store key of the record that it means after the mutations
   // before it. Reads nothing if all have a sharding key, or if the bucket has no keyed records.
-  Status Resolve(std::vector<Mutation>* mutations) const;
+  Status Resolve(std::vector<Mutation>* mutations);
 
   // The record prefixes (store::RecordPrefix) that a scan of one routing value reads, ascending.
   Result<std::vector<std::string>> PrefixesOf(RoutingValue value,
-                                              std::optional<std::string_view> sharding_key) const;
+                                              std::optional<std::string_view> sharding_key);
 
  private:
   bool MayHold(RecordKind kind) const { return state_.MayHold(base_bucket_, kind); }
   Result<std::optional<std::string>> Read(const std::string& key) const;
   // The record prefixes of the sharding keys that have a record with this routing value.
-  Result<std::vector<std::string>> KeyedPrefixesOf(RoutingValue value) const;
+  const Result<std::vector<std::string>>& KeyedPrefixesOf(RoutingValue value);
+  Result<std::vector<std::string>> FindKeyedPrefixes(RoutingValue value);
+  // Counts one use of a sharding key against kMaxSearchBytes.
+  Status Charge(std::size_t key_bytes, bool first);
   // The store keys of the keyed records that a keyless store key can mean.
-  Result<std::set<std::string>> KeyedMatches(const std::string& key) const;
+  Result<std::set<std::string>> KeyedMatches(const std::string& key);
 
   const ShardState& state_;
   const store::Store& store_;
   Changes* const pending_;
   const std::uint32_t base_bucket_;
+  std::map<RoutingValue, Result<std::vector<std::string>>> prefixes_;
+  std::size_t search_bytes_ = 0;
 };
 
 }  // namespace etalon::bucket

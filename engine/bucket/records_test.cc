@@ -127,6 +127,43 @@ TEST(RecordsTest, TheSearchAmongShardingKeysIsBounded) {
   EXPECT_EQ(Lookup(s, LongKey(77), "77"), "v");
 }
 
+// A transaction without a sharding key that has `count` puts.
+v1::Call KeylessPuts(std::uint64_t value, int count, bool distinct_keys) {
+  v1::TxnArgs txn;
+  for (int i = 0; i < count; ++i) {
+    v1::Mutation& mutation = *txn.add_mutations();
+    mutation.set_space("orders");
+    if (distinct_keys) mutation.set_key(std::to_string(i));
+  }
+  return TxnCall(value, txn);
+}
+
+TEST(RecordsTest, TheWorkOfAKeylessTransactionIsBounded) {
+  Shard s(KeyedForm());
+  const std::string huge(kMaxShardingKeyBytes, 'h');
+  ASSERT_TRUE(s.Do(By(huge, PutCall(0, "", "v"))).status.ok());
+  EXPECT_EQ(s.Do(KeylessPuts(HashOf(huge), 40, false)).status.reason(), Reason::kTooLarge);
+  EXPECT_EQ(Lookup(s, huge, ""), "v");
+
+  std::vector<v1::Call> calls;
+  calls.reserve(100);
+  for (std::size_t i = 0; i < 100; ++i) calls.push_back(By(LongKey(i), PutCall(0, "k", "v")));
+  s.DoAll(calls);
+  EXPECT_TRUE(s.Do(KeylessPuts(HashOf(LongKey(0)), 10, true)).status.ok());
+  EXPECT_EQ(s.Do(KeylessPuts(HashOf(LongKey(0)), 1000, true)).status.reason(), Reason::kTooLarge);
+}
+
+TEST(RecordsTest, ARetryOfAnAmbiguousWriteIsNotApplied) {
+  Shard s(KeyedForm());
+  s.DoAll({By(kPlumless, PutCall(0, "k", "A")), By(kBuckeroo, PutCall(0, "k", "B"))});
+  const v1::Call write = WithId(PutCall(HashOf(kPlumless), "k", "x"), 1, 1);
+  EXPECT_EQ(s.Do(write).status.reason(), Reason::kAmbiguousKey);
+  ASSERT_TRUE(s.Do(By(kBuckeroo, DeleteCall(0, "k"))).status.ok());
+  s.Restart();
+  EXPECT_EQ(s.Do(write).status.reason(), Reason::kAmbiguousKey);
+  EXPECT_EQ(Lookup(s, kPlumless, "k"), "A");
+}
+
 TEST(RecordsTest, Int64KeysOfEveryHashAreKeptApart) {
   // Pairs with equal hashes are found by search: there is one among about 100,000 keys.
   for (const auto& [hash, function] :

@@ -295,7 +295,7 @@ Result<std::vector<std::string>> StateMachine::RecordPrefixes(
 Result<v1::GetResult> StateMachine::Get(RoutingValue v, const v1::GetArgs& args,
                                         std::optional<std::string_view> sharding_key) const {
   ETALON_ASSIGN_OR_RETURN(const SpaceId space, FindSpace(args.space()));
-  const Records records(impl_->state(), impl_->store(), nullptr, v);
+  Records records(impl_->state(), impl_->store(), nullptr, v);
   ETALON_ASSIGN_OR_RETURN(
       std::optional<std::string> value,
       records.Get(store::DataKey(v, bucket_count(), space, args.key(), sharding_key)));

@@ -78,7 +78,8 @@ void Calls::Admit(SteadyTime now, Caller caller, const v1::ClientCall& call, Rou
     return Refuse(caller, call,
                   InvalidArgument("this router version does not support the call mode"));
   }
-  if (const Status large = CheckShardingKeySize(call.target().string_key().size()); !large.ok()) {
+  if (const Status large = CheckShardingKeySize(call.target().string_key().size());
+      !large.ok() && IsWrite(function)) {
     return Refuse(caller, call, large);
   }
   const std::uint64_t cost = CostOf(caller);

@@ -154,6 +154,12 @@ Result<v1::ScanResult> ScanPageReader::ReadResumable(RoutingValue value, std::st
     ETALON_ASSIGN_OR_RETURN(page, ReadWithinValue(*start, position, space));
   }
 
+  // An import cannot create a keyless record once its routing value has too many sharding keys.
+  auto& found = *page.result.mutable_records();
+  std::stable_partition(found.pointer_begin(), found.pointer_end(), [](const v1::Record* record) {
+    return record->sharding_key_case() == v1::Record::SHARDING_KEY_NOT_SET;
+  });
+
   v1::ScanPosition& next = *page.result.mutable_next();
   if (page.next == base.end) {
     next.set_done(true);

@@ -134,6 +134,12 @@ TEST_F(ScanPagesTest, AResumableScanDoesNotMissARecordThatGetsAShardingKey) {
               ElementsAre("-/a", "-/b", "plumless/c"));
 }
 
+TEST_F(ScanPagesTest, AResumableScanReturnsKeylessRecordsFirst) {
+  WriteMixed();
+  EXPECT_THAT(Resume(keyed::HashOf(keyed::kPlumless) % keyed::kBuckets, 10, [] {}),
+              ElementsAre("-/b", "buckeroo/a", "buckeroo/d", "plumless/a", "plumless/c"));
+}
+
 TEST_F(ScanPagesTest, AForeignPositionIsRejected) {
   v1::ScanArgs args;
   for (const std::string& position :
