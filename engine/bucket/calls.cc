@@ -339,15 +339,14 @@ Result<CallOutcome> Calls::Apply(const v1::Call& call) {
   }
   const Result<std::optional<std::size_t>> evaluated = Evaluate(value, &txn);
   if (!evaluated.ok() && !IsCallFailure(evaluated.status())) return evaluated.status();
-  const std::optional<std::size_t> failed = evaluated.ok() ? *evaluated : std::nullopt;
 
   const std::uint32_t bucket = state_.BucketAt(value);
   const bool captured = static_cast<bool>(state_.FindRow(bucket)->transfer);
   CallOutcome outcome;  // WriteResult and TxnResult are empty messages
   if (!evaluated.ok()) {
     outcome.status = evaluated.status();
-  } else if (failed) {
-    outcome.status = ConditionFailure(txn.failure, *failed);
+  } else if (evaluated->has_value()) {
+    outcome.status = ConditionFailure(txn.failure, **evaluated);
   } else {
     Mutate(value, captured, &txn.mutations);
   }
@@ -356,7 +355,7 @@ Result<CallOutcome> Calls::Apply(const v1::Call& call) {
     if (!outcome.status.ok()) {
       v1::RequestResult failure;
       failure.set_reason(static_cast<v1::Reason>(outcome.status.reason()));
-      if (failed && txn.failure == Reason::kConditionFailed) failure.set_number(*failed);
+      if (outcome.status.reason() == Reason::kConditionFailed) failure.set_number(**evaluated);
       result = failure.SerializeAsString();
     }
     const std::uint64_t asked = call.request().ttl_millis();
