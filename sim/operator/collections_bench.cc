@@ -141,7 +141,7 @@ void Record(sim::KubeWorld& kube, Answers* answers) {
     pods[address] = key.name;
     ++open;
     if (kube.router(key.name) != nullptr) {
-      port.AskRouter(address, "", seconds(1), [&, address](Result<v1::RouterInfoResponse> r) {
+      port.AskRouter(address, {}, "", seconds(1), [&, address](Result<v1::RouterInfoResponse> r) {
         answers->routers[EndOf(address)] = *r;
         --open;
       });
@@ -150,13 +150,13 @@ void Record(sim::KubeWorld& kube, Answers* answers) {
     ++open;
     v1::AdminRequest info;
     info.mutable_info();
-    port.AskStorage(address, info, seconds(1), [&, address](Result<v1::AdminResponse> r) {
+    port.AskStorage(address, {}, info, seconds(1), [&, address](Result<v1::AdminResponse> r) {
       answers->storages[EndOf(address)] = r->info();
       --open;
     });
     v1::AdminRequest rebalancer;
     rebalancer.mutable_rebalancer_state();
-    port.AskStorage(address, rebalancer, seconds(1), [&, address](Result<v1::AdminResponse> r) {
+    port.AskStorage(address, {}, rebalancer, seconds(1), [&, address](Result<v1::AdminResponse> r) {
       answers->rebalancers[EndOf(address)] = r->rebalancer_state();
       --open;
     });
