@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "engine/store/testing/tables.h"
 #include "tests/collection/load.h"
 
 namespace etalon::e2e {
@@ -107,14 +108,9 @@ TEST_F(LostDiskTest, DamagedTable) {
       tables.begin(), tables.end(),
       [](const auto& a, const auto& b) { return fs::file_size(a) < fs::file_size(b); });
   // Among the last records: the state before them and the index behind them are read at a start.
-  const std::string whole = ReadText(file);
-  std::size_t last_value = 0;
-  for (std::size_t writer = 0; writer < load.writers(); ++writer) {
-    const std::size_t at = whole.rfind(load.Customer(writer));
-    if (at != std::string::npos) last_value = std::max(last_value, at);
-  }
-  ASSERT_GT(last_value, 0u);
-  Damage(file, last_value, 1);
+  const auto end = store::EndOfDataBlocks(file);
+  ASSERT_TRUE(end.ok()) << end.status().ToString();
+  Damage(file, *end - 10, 1);
   const std::string bytes = ReadText(file);
   collection_.Signal(replica, SIGKILL);
   // What it reads at its start is whole.

@@ -1,6 +1,7 @@
 #include "engine/store/testing/tables.h"
 
 #include <rocksdb/db.h>
+#include <rocksdb/sst_file_reader.h>
 
 #include <fstream>
 #include <memory>
@@ -30,6 +31,14 @@ Result<std::vector<std::string>> CompactIntoTables(const std::string& dir,
   status = db->CompactFiles(compaction, inputs, options.num_levels - 1, -1, &outputs);
   if (!status.ok()) return Internal(status.ToString());
   return outputs;
+}
+
+Result<std::uint64_t> EndOfDataBlocks(const std::string& path) {
+  const rocksdb::Options options;
+  rocksdb::SstFileReader reader(options);
+  const rocksdb::Status status = reader.Open(path);
+  if (!status.ok()) return Internal(status.ToString());
+  return reader.GetTableProperties()->data_size;
 }
 
 void FlipBit(const std::string& path, std::uint64_t offset) {

@@ -14,6 +14,9 @@ namespace etalon::store {
 Result<std::vector<std::string>> CompactIntoTables(const std::string& dir,
                                                    std::uint64_t table_bytes);
 
+// The offset at which the data blocks of a table end, and its filter and index begin.
+Result<std::uint64_t> EndOfDataBlocks(const std::string& path);
+
 // Flips one bit of a file. A second call restores it.
 void FlipBit(const std::string& path, std::uint64_t offset);
 
