@@ -60,7 +60,11 @@ void Run(std::string_view in) {
         {&entry, 1}, [](const consensus::Entry&) { return std::vector<v1::MemberInfo>(); });
     if (!done.ok()) {
       ETALON_CHECK(done.status().reason() == Reason::kNewerFormat, "the store does not fail");
-      break;
+      // The replica ends here, so its memory may hold a part of the entry. Its store must not.
+      const auto stored = StateMachine::Load(store, nobody);
+      ETALON_CHECK(stored.ok() && (*stored)->applied_index().Next() == entry.index,
+                   "the store is as it was before the entry");
+      return;
     }
   }
   const auto again = StateMachine::Load(store, nobody);
