@@ -39,8 +39,12 @@ Result<CallOutcome> OutcomeOf(std::string_view kept) {
 // Builds the Txn of one call.
 class Compiler {
  public:
-  Compiler(const v1::Call& call, const ShardState& state, Txn* txn)
-      : call_(call), state_(state), txn_(*txn) {}
+  // kCheck makes the same checks, but builds no conditions or mutations and so allocates nothing
+  // for a put.
+  enum class Goal : std::uint8_t { kCheck, kBuild };
+
+  Compiler(const v1::Call& call, const ShardState& state, Goal goal, Txn* txn)
+      : call_(call), state_(state), goal_(goal), txn_(*txn) {}
 
   Status Run() {
     txn_.conditions.clear();
@@ -92,13 +96,13 @@ class Compiler {
     ETALON_RETURN_IF_ERROR(Parse(&args));
     const Owner owner = OwnerOfCall();
     if (test) ETALON_RETURN_IF_ERROR(AddCondition(args.space(), args.key(), owner, *test, {}));
-    return AddMutation(args.space(), args.key(), owner, std::move(*args.mutable_value()));
+    return AddMutation(args.space(), args.key(), owner, args.mutable_value());
   }
 
   Status Delete() {
     v1::DeleteArgs args;
     ETALON_RETURN_IF_ERROR(Parse(&args));
-    return AddMutation(args.space(), args.key(), OwnerOfCall(), std::nullopt);
+    return AddMutation(args.space(), args.key(), OwnerOfCall(), nullptr);
   }
 
   Status Transaction() {
@@ -119,14 +123,14 @@ class Compiler {
                                           std::move(*condition.mutable_value())));
     }
     for (v1::Mutation& mutation : *args.mutable_mutations()) {
-      std::optional<std::string> put;
+      std::string* put = nullptr;
       if (!mutation.delete_()) {
-        put = std::move(*mutation.mutable_put());
+        put = mutation.mutable_put();
       } else if (!mutation.put().empty()) {
         return InvalidArgument("a mutation must be either a put or a delete");
       }
       ETALON_ASSIGN_OR_RETURN(const Owner owner, OwnerOf(mutation));
-      ETALON_RETURN_IF_ERROR(AddMutation(mutation.space(), mutation.key(), owner, std::move(put)));
+      ETALON_RETURN_IF_ERROR(AddMutation(mutation.space(), mutation.key(), owner, put));
     }
     return OkStatus();
   }
@@ -154,7 +158,7 @@ class Compiler {
     return Owner{value, item_key_};
   }
 
-  // The store key, after all checks of one condition or mutation.
+  // The store key, after all checks of one condition or mutation. Empty for kCheck.
   Result<std::string> Place(const std::string& space, const std::string& key, const Owner& owner,
                             std::size_t value_bytes) {
     if (key.size() > kMaxKeyBytes) return TooLarge("a key", key.size(), kMaxKeyBytes);
@@ -176,25 +180,30 @@ class Compiler {
                              " belongs to a different bucket than the call");
     }
     ETALON_ASSIGN_OR_RETURN(const SpaceId number, state_.FindSpace(space));
+    if (goal_ == Goal::kCheck) return std::string();
     return store::DataKey(owner.value, state_.bucket_count(), number, key, owner.sharding_key);
   }
 
   Status AddCondition(const std::string& space, const std::string& key, const Owner& owner,
                       Txn::Test test, std::string value) {
     ETALON_ASSIGN_OR_RETURN(std::string at, Place(space, key, owner, value.size()));
-    txn_.conditions.push_back({std::move(at), test, std::move(value)});
+    if (goal_ == Goal::kBuild) txn_.conditions.push_back({std::move(at), test, std::move(value)});
     return OkStatus();
   }
 
+  // Takes the value from `put`. Null means a delete.
   Status AddMutation(const std::string& space, const std::string& key, const Owner& owner,
-                     std::optional<std::string> put) {
+                     std::string* put) {
     ETALON_ASSIGN_OR_RETURN(std::string at, Place(space, key, owner, put ? put->size() : 0));
-    txn_.mutations.push_back({std::move(at), std::move(put)});
+    if (goal_ == Goal::kCheck) return OkStatus();
+    txn_.mutations.push_back({std::move(at), std::nullopt});
+    if (put != nullptr) txn_.mutations.back().put = std::move(*put);
     return OkStatus();
   }
 
   const v1::Call& call_;
   const ShardState& state_;
+  const Goal goal_;
   std::size_t bytes_ = 0;
   std::size_t sharding_key_bytes_ = 0;
   std::string item_key_;
@@ -204,11 +213,11 @@ class Compiler {
 }  // namespace
 
 Status Compile(const v1::Call& call, const ShardState& state, Txn* txn) {
-  return Compiler(call, state, txn).Run();
+  return Compiler(call, state, Compiler::Goal::kBuild, txn).Run();
 }
 
 Status CheckCall(const v1::Call& call, const ShardState& state, Txn* txn) {
-  ETALON_RETURN_IF_ERROR(Compile(call, state, txn));
+  ETALON_RETURN_IF_ERROR(Compiler(call, state, Compiler::Goal::kCheck, txn).Run());
   if (txn->names_sharding_key && !state.stores_sharding_keys()) {
     return FailedPrecondition(Reason::kFormatTooOld,
                               "a sharding key in a condition or mutation needs data format 2, and "

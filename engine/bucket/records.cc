@@ -55,17 +55,17 @@ Result<std::optional<std::string>> Records::Get(const std::string& key) {
 }
 
 Status Records::Resolve(std::vector<Mutation>* mutations) {
-  // The keyed records that each keyless store key can mean, as the transaction proceeds.
-  std::map<std::string, std::set<std::string>> matches;
   const auto keyed = [](const Mutation& mutation) { return store::HasShardingKey(mutation.key); };
+  if (std::all_of(mutations->begin(), mutations->end(), keyed)) return OkStatus();
   if (!MayHold(RecordKind::kKeyed) && std::none_of(mutations->begin(), mutations->end(), keyed)) {
     return OkStatus();
   }
+  // The keyed records that each keyless store key can mean, as the transaction proceeds.
+  std::map<std::string, std::set<std::string>> matches;
   for (const Mutation& mutation : *mutations) {
     if (keyed(mutation) || matches.contains(mutation.key)) continue;
     ETALON_ASSIGN_OR_RETURN(matches[mutation.key], KeyedMatches(mutation.key));
   }
-  if (matches.empty()) return OkStatus();
   for (Mutation& mutation : *mutations) {
     const auto found =
         matches.find(keyed(mutation) ? store::WithoutShardingKey(mutation.key) : mutation.key);

@@ -24,15 +24,27 @@ std::string Prefixed(std::uint64_t position) {
   return out;
 }
 
-// Reserves `more` bytes for the rest of the key, so that a key takes one allocation.
+template <class Number>
+char* WriteBigEndian(Number number, char* out) {
+  for (std::size_t i = sizeof(Number); i > 0; --i) {
+    *out++ = static_cast<char>(number >> (8 * (i - 1)));
+  }
+  return out;
+}
+
+// A record prefix followed by `more` bytes that the caller fills. Every call builds a key, so it is
+// sized once and written in place.
 std::string MakePrefix(std::uint64_t place, std::optional<std::string_view> sharding_key,
                        std::size_t more) {
-  std::string out = Prefixed(place);
-  if (!sharding_key) return out;
-  out.reserve(kPlaceEnd + kSpaceBytes + sizeof(std::uint32_t) + sharding_key->size() + more);
-  PutBe16(&out, kNoSpace.value());
-  PutBe32(&out, static_cast<std::uint32_t>(sharding_key->size()));
-  out.append(*sharding_key);
+  const std::size_t keyed_bytes =
+      sharding_key ? kSpaceBytes + sizeof(std::uint32_t) + sharding_key->size() : 0;
+  std::string out(kPlaceEnd + keyed_bytes + more, kDataPrefix);
+  char* at = WriteBigEndian(place, out.data() + 1);
+  if (sharding_key) {
+    at = WriteBigEndian<std::uint16_t>(kNoSpace.value(), at);
+    at = WriteBigEndian(static_cast<std::uint32_t>(sharding_key->size()), at);
+    sharding_key->copy(at, sharding_key->size());
+  }
   return out;
 }
 
@@ -74,8 +86,11 @@ std::uint64_t PlaceOf(RoutingValue value, std::uint32_t bucket_count) {
 
 std::string DataKey(RoutingValue value, std::uint32_t bucket_count, SpaceId space,
                     std::string_view key, std::optional<std::string_view> sharding_key) {
-  return RecordKey(MakePrefix(PlaceOf(value, bucket_count), sharding_key, kSpaceBytes + key.size()),
-                   space, key);
+  const std::size_t rest = kSpaceBytes + key.size();
+  std::string out = MakePrefix(PlaceOf(value, bucket_count), sharding_key, rest);
+  char* const at = WriteBigEndian<std::uint16_t>(space.value(), out.data() + out.size() - rest);
+  key.copy(at, key.size());
+  return out;
 }
 
 std::string RecordPrefix(RoutingValue value, std::uint32_t bucket_count,
