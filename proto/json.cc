@@ -16,7 +16,7 @@ Status FromJsonText(std::string_view what, const std::string& json,
                     google::protobuf::Message* message) {
   const auto status = google::protobuf::util::JsonStringToMessage(json, message);
   if (status.ok()) return OkStatus();
-  return DataLoss(std::string(what) + " is damaged: " + status.ToString());
+  return DataLoss(std::string(what) + " is corrupt: " + status.ToString());
 }
 
 }  // namespace etalon

@@ -129,7 +129,7 @@ Status Recovery::Take(const Loaded& segment, const Loaded* next) {
   };
   const std::uint64_t expected = found_.tail.last_sequence + 1;
   if (limit != 0) {
-    if (first || expected != limit) return lost("a damaged record before the end of the log");
+    if (first || expected != limit) return lost("a corrupt record before the end of the log");
     return OkStatus();
   }
   if (!first) {
@@ -144,10 +144,10 @@ Status Recovery::Take(const Loaded& segment, const Loaded* next) {
     return lost("no readable record, and the earlier segments are missing");
   }
   if (rest != 0 && reader.DurableInRest() >= expected)
-    return lost("a damaged record that was durable");
+    return lost("a corrupt record that was durable");
   if (segment.bytes.size() < segment.header.size) {
     // A later life gives the space back, but only once a record in the next segment is durable.
-    if (next) return Lost(next->path, kSegmentHeaderBytes, "its first record is damaged");
+    if (next) return Lost(next->path, kSegmentHeaderBytes, "its first record is corrupt");
     return Lost(segment.path, segment.bytes.size(), "the file is truncated");
   }
   found_.torn_bytes += rest;

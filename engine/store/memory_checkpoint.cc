@@ -65,7 +65,7 @@ Status ReadHeader(Reader* reader) {
   std::uint32_t stored_crc = 0;
   GetLe32(&header, &version);
   GetLe32(&header, &stored_crc);
-  if (stored_crc != crc) return reader->Bad("has a damaged header");
+  if (stored_crc != crc) return reader->Bad("has a corrupt header");
   if (version != kVersion) {
     return FailedPrecondition(Reason::kNewerFormat,
                               "the checkpoint has version " + std::to_string(version) +
@@ -153,7 +153,7 @@ Result<PersistentMap> ReadCheckpoint(Disk& disk, std::string_view path) {
     GetLe32(&header, &stored_crc);
     ETALON_ASSIGN_OR_RETURN(std::string_view payload, reader.Take(length));
     crc = Crc32cExtend(crc, payload);
-    if (crc != stored_crc || payload.empty()) return reader.Bad("has a damaged frame that ends");
+    if (crc != stored_crc || payload.empty()) return reader.Bad("has a corrupt frame that ends");
     const char kind = payload.front();
     payload.remove_prefix(1);
     if (kind == kRecords) {

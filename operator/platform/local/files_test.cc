@@ -64,7 +64,7 @@ TEST(Files, JsonThereAndBack) {
   v1::Topology back;
   ASSERT_TRUE(FromJsonText("t", ToJsonText(topology), &back).ok());
   EXPECT_EQ(back.SerializeAsString(), topology.SerializeAsString());
-  EXPECT_THAT(FromJsonText("t.json", "{", &back).message(), HasSubstr("t.json is damaged"));
+  EXPECT_THAT(FromJsonText("t.json", "{", &back).message(), HasSubstr("t.json is corrupt"));
   EXPECT_FALSE(FromJsonText("t.json", R"({"nobody": 1})", &back).ok());
 }
 

@@ -353,7 +353,7 @@ TEST_F(LocalPlatformTest, DamageIsToldNotRepaired) {
   Open();
   ASSERT_TRUE(ReplaceFile(dir_.path() + "/data/topology-1.json", "{ not").ok());
   EXPECT_THAT(Records::Open(dir_.path() + "/data", 1).status().message(),
-              HasSubstr("topology-1.json is damaged"));
+              HasSubstr("topology-1.json is corrupt"));
 }
 
 }  // namespace
