@@ -160,7 +160,9 @@ def dashboard(name, rows, choices):
         "schemaVersion": 39,
         "refresh": "30s",
         "time": {"from": "now-1h", "to": "now"},
-        "links": [{"type": "dashboards", "title": "Etalon", "tags": ["etalon"], "asDropdown": True, "includeVars": True}],
+        "links": [{"type": "dashboards", "title": "Etalon", "tags": ["etalon"], "asDropdown": True, "includeVars": True,
+                   "icon": "dashboard", "tooltip": "", "targetBlank": False, "keepTime": True}],
+        "annotations": {"list": []},
         "templating": {"list": [{"name": "datasource", "type": "datasource", "query": "prometheus"}] + choices},
         "panels": panels,
     }, indent=1) + "\n"

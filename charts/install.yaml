@@ -550,7 +550,7 @@ metadata:
 rules:
 - apiGroups: [sharding.etalon.dev]
   resources: [shardedcollections]
-  verbs: [list, watch]
+  verbs: [get, list, watch, patch]  # patch sets and removes the finalizer
 - apiGroups: [sharding.etalon.dev]
   resources: [shardedcollections/status]
   verbs: [patch]
@@ -560,28 +560,31 @@ rules:
   verbs: [update]
 - apiGroups: [apps]
   resources: [statefulsets]
-  verbs: [list, watch, create, patch, delete]
+  verbs: [get, list, watch, create, patch, delete]
 - apiGroups: [apps]
   resources: [deployments]
-  verbs: [list, watch, create, patch]
+  verbs: [get, list, watch, create, patch]
+- apiGroups: [apps]
+  resources: [replicasets]
+  verbs: [get]
 - apiGroups: [""]
   resources: [configmaps]
   verbs: [get, list, watch, create, patch, delete]
 - apiGroups: [""]
   resources: [services, serviceaccounts]
-  verbs: [list, watch, create, patch]
+  verbs: [get, list, watch, create, patch]
 - apiGroups: [""]
   resources: [persistentvolumeclaims]
-  verbs: [list, watch, create, patch, delete]
+  verbs: [get, list, watch, create, patch, delete]
 - apiGroups: [""]
   resources: [pods]
-  verbs: [list, watch, delete]
+  verbs: [get, list, watch, delete]
 - apiGroups: [policy]
   resources: [poddisruptionbudgets]
-  verbs: [list, watch, create, patch, delete]
+  verbs: [get, list, watch, create, patch, delete]
 - apiGroups: [events.k8s.io]
   resources: [events]
-  verbs: [create]
+  verbs: [list, create]
 - apiGroups: [""]
   resources: [nodes]
   verbs: [list, watch]
@@ -643,6 +646,7 @@ metadata:
     app.kubernetes.io/version: "0.2.0"
 spec:
   clusterIP: None  # only the leader knows the collections: who asks by name has to find each operator
+  publishNotReadyAddresses: true  # an operator that is not ready must still be scraped
   selector:
     app.kubernetes.io/name: etalon
     app.kubernetes.io/instance: etalon
@@ -681,8 +685,8 @@ spec:
       terminationGracePeriodSeconds: 30
       securityContext:
         runAsNonRoot: true
-        runAsUser: 65532
         runAsGroup: 65532
+        runAsUser: 65532
         seccompProfile: {type: RuntimeDefault}
       containers:
       - name: operator
@@ -697,7 +701,7 @@ spec:
         ports:
         - {name: metrics, containerPort: 9402}
         readinessProbe:
-          httpGet: {path: /healthz, port: metrics}
+          httpGet: {path: /readyz, port: metrics}
           periodSeconds: 5
           timeoutSeconds: 5
         livenessProbe:
@@ -707,6 +711,7 @@ spec:
           failureThreshold: 6
         resources:
           limits:
+            cpu: "1"
             memory: 256Mi
           requests:
             cpu: 50m

@@ -61,6 +61,7 @@ def schema_of_collection():
     spec["required"].remove("version")  # else that of the chart
     spec["properties"]["version"].pop("pattern", None)
     peers = {"type": "array", "items": {"type": "object"}}
+    operator = json.loads((CHARTS / "etalon/values.schema.json").read_text())["properties"]
     return json.dumps({
         "$schema": "http://json-schema.org/draft-07/schema#",
         "type": "object",
@@ -79,7 +80,8 @@ def schema_of_collection():
                 "type": "object",
                 "additionalProperties": False,
                 "properties": {"image": {"type": "string"}, "imagePullPolicy": {"enum": ["Always", "IfNotPresent", "Never"]},
-                               "timeoutSeconds": {"type": "integer", "minimum": 1}},
+                               "timeoutSeconds": {"type": "integer", "minimum": 1},
+                               **{name: operator[name] for name in ("imagePrefix", "imagePullSecrets", "podSecurityContext")}},
             },
         },
     }, indent=1) + "\n"

@@ -18,7 +18,7 @@ clusterDomain: cluster.local
 logLevel: info           # debug, info, warning, error
 
 crd:
-  install: true
+  install: true          # skipped if another release owns the CRD
   keep: true             # keep the CRD on uninstall; deleting it deletes every collection
 
 rbac:
@@ -32,13 +32,20 @@ serviceAccount:
 
 resources:
   requests: {cpu: 50m, memory: 64Mi}
-  limits: {memory: 256Mi}
+  limits: {cpu: "1", memory: 256Mi}   # a larger CPU request raises the CPU limit
+# The user and groups of the pod: runAsUser, runAsGroup, fsGroup and supplementalGroups. If set, even to {}, it replaces the
+# default. Use {} where the platform assigns the IDs, as OpenShift does.
+# podSecurityContext: {runAsUser: 65532, runAsGroup: 65532}
 podLabels: {}
 podAnnotations: {}
 priorityClassName: ""
 nodeSelector: {}
 tolerations: []
 affinity: {}
+# Default: prefer different nodes. A constraint without a labelSelector selects the pods of this release.
+topologySpreadConstraints: []
+extraVolumes: []
+extraVolumeMounts: []
 
 # Requires the Prometheus Operator or a compatible controller.
 monitoring:

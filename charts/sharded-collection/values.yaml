@@ -15,7 +15,9 @@ annotations: {}
 # Allowed ingress, as NetworkPolicy peers. Egress is not restricted.
 networkPolicy:
   enabled: true
-  clients:                 # may reach routers; default: all pods in the namespace
+  # May reach routers; default: all pods in the namespace. A LoadBalancer or NodePort Service gets no traffic from outside the
+  # cluster until its source is listed here, for example as - ipBlock: {cidr: 192.0.2.0/24}
+  clients:
   - podSelector: {}
   operatorNamespace: etalon-system
   prometheus:              # may reach the metrics ports
@@ -25,6 +27,10 @@ networkPolicy:
 
 # helm test RELEASE writes a record through a router, reads it and deletes it.
 test:
-  image: ""                # default: etalon/etalonctl at the collection's version
+  imagePrefix: etalon/     # as in the operator's chart
+  image: ""                # default: imagePrefix + etalonctl at the collection's version
   imagePullPolicy: IfNotPresent
+  imagePullSecrets: []     # default: spec.router.pod.imagePullSecrets
+  # If set, even to {}, it replaces the default: spec.router.pod.securityContext, or else these IDs.
+  # podSecurityContext: {runAsUser: 65532, runAsGroup: 65532}
   timeoutSeconds: 300

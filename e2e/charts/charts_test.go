@@ -120,6 +120,8 @@ func TestRefusedValues(t *testing.T) {
 		{"etalon", "image.tag=latest", "'not' failed"},
 		{"etalon", "image.digest=latest", "does not match pattern"},
 		{"etalon", "logLevel=loud", "value must be one of"},
+		{"etalon", "podSecurityContext.runAsUser=0", "minimum"},
+		{"sharded-collection", "test.podSecurityContext.user=1", "additional properties 'user' not allowed"},
 		{"sharded-collection", "shardNum=4", "additional properties 'shardNum' not allowed"},
 		{"sharded-collection", "spec.shardnum=4", "additional properties 'shardnum' not allowed"},
 		{"sharded-collection", "spec.storage.volume=1Gi", "additional properties 'volume' not allowed"},
@@ -174,8 +176,8 @@ func TestInstallUpgradeUninstall(t *testing.T) {
 	}
 	kubectl(t, "", "wait", "--for=condition=Established", "--timeout=30s", "crd/"+definition)
 
-	notes := helm(t, "install", "orders", chart("sharded-collection"), "-n", shop, "--set", "spec.shardNum=5")
-	wantText(t, notes, "with 5 shards", "keeps its volumes")
+	notes := helm(t, "install", "orders", chart("sharded-collection"), "-n", shop, "--set", "spec.shardNum=5,spec.router.service.type=NodePort")
+	wantText(t, notes, "with 5 shards", "keeps its volumes", "The NodePort Service gets no traffic from outside")
 	helm(t, "upgrade", "orders", chart("sharded-collection"), "-n", shop, "--reuse-values", "--set", "spec.shardNum=6")
 	if got := kubectl(t, "", "get", "shcol/orders", "-n", shop, "-o", "jsonpath={.spec.shardNum}"); got != "6" {
 		t.Errorf("%s shards", got)

@@ -26,8 +26,9 @@ spec:
       terminationGracePeriodSeconds: 30
       securityContext:
         runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
+        {{- with dig "podSecurityContext" (dict "runAsUser" 65532 "runAsGroup" 65532) .Values.AsMap }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
         seccompProfile: {type: RuntimeDefault}
       {{- with .Values.imagePullSecrets }}
       imagePullSecrets: {{- toYaml . | nindent 6 }}
@@ -51,7 +52,7 @@ spec:
         ports:
         - {name: metrics, containerPort: 9402}
         readinessProbe:
-          httpGet: {path: /healthz, port: metrics}
+          httpGet: {path: {{ include "etalon.readinessPath" . }}, port: metrics}
           periodSeconds: 5
           timeoutSeconds: 5
         livenessProbe:
@@ -59,12 +60,18 @@ spec:
           periodSeconds: 10
           timeoutSeconds: 5
           failureThreshold: 6
-        resources: {{- toYaml .Values.resources | nindent 10 }}
+        resources: {{- include "etalon.resources" . | nindent 10 }}
         securityContext:
           allowPrivilegeEscalation: false
           readOnlyRootFilesystem: true
           capabilities: {drop: [ALL]}
         terminationMessagePolicy: FallbackToLogsOnError
+        {{- with .Values.extraVolumeMounts }}
+        volumeMounts: {{- toYaml . | nindent 8 }}
+        {{- end }}
+      {{- with .Values.extraVolumes }}
+      volumes: {{- toYaml . | nindent 6 }}
+      {{- end }}
       {{- with .Values.nodeSelector }}
       nodeSelector: {{- toYaml . | nindent 8 }}
       {{- end }}
@@ -75,8 +82,16 @@ spec:
       affinity: {{- toYaml . | nindent 8 }}
       {{- end }}
       topologySpreadConstraints:
+      {{- range .Values.topologySpreadConstraints }}
+      - {{ toYaml . | indent 8 | trim }}
+        {{- if not (hasKey . "labelSelector") }}
+        labelSelector:
+          matchLabels: {{- include "etalon.selector" $ | nindent 12 }}
+        {{- end }}
+      {{- else }}
       - maxSkew: 1
         topologyKey: kubernetes.io/hostname
         whenUnsatisfiable: ScheduleAnyway
         labelSelector:
           matchLabels: {{- include "etalon.selector" . | nindent 12 }}
+      {{- end }}

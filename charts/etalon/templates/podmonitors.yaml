@@ -14,7 +14,11 @@ metadata:
     {{- end }}
 spec:
   selector:
+    {{- if eq $component "operator" }}
+    matchLabels: {{- include "etalon.selector" . | nindent 6 }}
+    {{- else }}
     matchLabels: {app.kubernetes.io/name: etalon, app.kubernetes.io/component: {{ $component }}}
+    {{- end }}
   podMetricsEndpoints:
   - port: metrics
     interval: {{ .Values.monitoring.interval }}

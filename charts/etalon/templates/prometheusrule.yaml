@@ -10,5 +10,10 @@ metadata:
     {{- toYaml . | nindent 4 }}
     {{- end }}
 spec:
-  {{- .Files.Get "rules.yaml" | replace "runbook_url: " (printf "runbook_url: %s" .Values.monitoring.runbookPrefix) | nindent 2 }}
+  {{- $rules := include "etalon.scopeQueries" (list . (.Files.Get "rules.yaml")) }}
+  {{- with .Values.watchNamespace }}
+  {{- /* Alerts about the operator itself have no other label that tells releases apart. */}}
+  {{- $rules = replace "labels: {severity:" (printf "labels: {watch_namespace: %q, severity:" .) $rules }}
+  {{- end }}
+  {{- $rules | replace "runbook_url: " (printf "runbook_url: %s" .Values.monitoring.runbookPrefix) | nindent 2 }}
 {{- end }}

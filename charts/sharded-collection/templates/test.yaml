@@ -2,10 +2,10 @@
 {{- $key := "1" }}{{/* a string, or a number, as the collection has them */}}
 {{- $record := printf "helm-test-%s" .Release.Name }}
 {{- define "collection.test.container" -}}
-image: {{ .Values.test.image | default (printf "etalon/etalonctl:%s" (include "collection.version" .)) }}
+image: {{ .Values.test.image | default (printf "%setalonctl:%s" (dig "imagePrefix" "etalon/" .Values.test) (include "collection.version" .)) }}
 imagePullPolicy: {{ .Values.test.imagePullPolicy }}
 volumeMounts: [{name: endpoints, mountPath: /etc/etalon, readOnly: true}]
-resources: {requests: {cpu: 10m, memory: 16Mi}, limits: {memory: 64Mi}}
+resources: {requests: {cpu: 10m, memory: 16Mi}, limits: {cpu: 200m, memory: 64Mi}}
 securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
 terminationMessagePolicy: FallbackToLogsOnError
 {{- end }}
@@ -27,7 +27,17 @@ spec:
   activeDeadlineSeconds: {{ .Values.test.timeoutSeconds }}
   automountServiceAccountToken: false
   enableServiceLinks: false
-  securityContext: {runAsNonRoot: true, runAsUser: 65532, runAsGroup: 65532, seccompProfile: {type: RuntimeDefault}}
+  {{- $router := dig "router" "pod" dict .Values.spec }}
+  {{- $ids := dig "securityContext" (dict "runAsUser" 65532 "runAsGroup" 65532) $router }}
+  securityContext:
+    runAsNonRoot: true
+    {{- with dig "podSecurityContext" $ids .Values.test }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
+    seccompProfile: {type: RuntimeDefault}
+  {{- with .Values.test.imagePullSecrets | default $router.imagePullSecrets }}
+  imagePullSecrets: {{- toYaml . | nindent 2 }}
+  {{- end }}
   volumes:
   - name: endpoints
     downwardAPI:

@@ -13,6 +13,12 @@ priorityClassName: system-cluster-critical
 nodeSelector: {disk: ssd}
 tolerations: [{key: disk, operator: Exists}]
 affinity: {nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [{matchExpressions: [{key: disk, operator: Exists}]}]}}}
+podSecurityContext: {runAsUser: 1000680000, runAsGroup: 0, fsGroup: 1000680001, supplementalGroups: [7]}
+topologySpreadConstraints:
+- {maxSkew: 1, topologyKey: topology.kubernetes.io/zone, whenUnsatisfiable: DoNotSchedule}
+- {maxSkew: 2, topologyKey: rack, whenUnsatisfiable: ScheduleAnyway, labelSelector: {matchLabels: {team: shop}}}
+extraVolumes: [{name: scratch, emptyDir: {}}]
+extraVolumeMounts: [{name: scratch, mountPath: /tmp}]
 monitoring:
   labels: {release: prometheus}
   podMonitors: true
