@@ -51,6 +51,7 @@ add_subdirectory(tests/chaos)
 if(ETALON_GRPC)
   add_custom_target(programs DEPENDS etalon-storage etalon-router etalon-sidecar etalon-operator etalonctl
                             etalon-show)
+  include(EtalonInstall)
   get_property(unsanitized GLOBAL PROPERTY ETALON_UNSANITIZED)
   add_custom_target(unsanitized DEPENDS programs etalon-sim etalon-bench micro_benchmarks collection_test ${unsanitized})
   get_property(grpc_libraries GLOBAL PROPERTY ETALON_GRPC_LIBRARIES)

@@ -4,6 +4,8 @@ if(ETALON_GRPC)
   add_test(NAME programs.show COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/show.sh ${PROJECT_BINARY_DIR}/bin)
   set_tests_properties(programs.bad_input programs.show PROPERTIES LABELS program TIMEOUT 600)
   set_tests_properties(programs.show PROPERTIES COST 70)
+  add_test(NAME programs.install COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/install.sh ${PROJECT_BINARY_DIR})
+  set_tests_properties(programs.install PROPERTIES LABELS program TIMEOUT 300)
   add_test(NAME docs.examples COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/docs.sh ${PROJECT_BINARY_DIR}/bin)
   set_tests_properties(docs.examples PROPERTIES LABELS docs TIMEOUT 300)
 endif()
@@ -22,3 +24,6 @@ set_tests_properties(docs.reference docs.protos docs.links PROPERTIES LABELS doc
 # Needs promtool, as the program tests do.
 add_test(NAME programs.monitoring COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/scripts/monitoring_test.py)
 set_tests_properties(programs.monitoring PROPERTIES LABELS program TIMEOUT 300 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
+
+add_test(NAME images.packages COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/make_image_test.py)
+set_tests_properties(images.packages PROPERTIES LABELS unit TIMEOUT 60 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
