@@ -108,10 +108,12 @@ def archive(name, config, data):
 
 
 def packages(paths):
-    """Debian package of each file -> (version, its files). A library may be registered below /usr, or not."""
-    names = {path: [path, "/usr" + path, path.removeprefix("/usr")] for path in paths}
+    """Debian package of each file -> (version, its files). A library may be registered below /usr, or not, or as a link's target."""
+    names = {path: [spelling for name in (path, os.path.realpath(path)) for spelling in (name, "/usr" + name, name.removeprefix("/usr"))]
+             for path in paths}
     found = subprocess.run(["dpkg-query", "--search", *sum(names.values(), [])], capture_output=True, text=True, check=False)
-    owners = dict(reversed(line.rsplit(": ", 1)) for line in found.stdout.splitlines())
+    # Only lines of the form "PACKAGE[, PACKAGE...]: PATH" name owners; the others describe diversions.
+    owners = {path: owner for owner, path in re.findall(r"^([^\s,]+)(?:, \S+)*: (/.*)$", found.stdout, re.MULTILINE)}
     out = {}
     for path, spellings in names.items():
         owner = next((owners[name] for name in spellings if name in owners), None)

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs what the build needs on Debian 12, saying so. Sourced by ./run and ./test, or run by itself.
+# Installs what the build needs on Debian 12 or 13, saying so. Sourced by ./run and ./test, or run by itself.
 # Nothing is installed when everything is there. Root or sudo is needed only when something is missing.
 
 etalon_packages=(
@@ -7,7 +7,7 @@ etalon_packages=(
   protobuf-compiler libprotobuf-dev libprotozero-dev protobuf-compiler-grpc libgrpc++-dev
   librocksdb-dev libgoogle-perftools-dev nlohmann-json3-dev libyaml-cpp-dev libcli11-dev libfmt-dev libabsl-dev
   zlib1g-dev libcsv-dev libgtest-dev libgmock-dev libbenchmark-dev libcpprest-dev libssl-dev prometheus-cpp-dev
-  libmicrohttpd-dev
+  libmicrohttpd-dev dpkg-dev file
 )
 # What tests read metrics and check rules with. The package starts a service where there is systemd.
 etalon_prometheus_packages=(prometheus)
@@ -33,6 +33,9 @@ etalon_install() {
     >/dev/null || return 1
 }
 
+# Debian 12 is the reference: later releases build and run Etalon, but have no clang 14 for the sanitizers and linters.
+etalon_is_debian_12() { grep -qs '^12\.' /etc/debian_version; }
+
 # The consensus library is Rust: any cargo from 1.85 on will do; Debian 12 has one beside its old default.
 etalon_cargo() {
   local candidate version
@@ -41,7 +44,7 @@ etalon_cargo() {
     version=$("$candidate" --version 2>/dev/null | awk '{print $2}')
     if [ "$(printf '%s\n' 1.85.0 "${version:-0}" | sort -V | head -n 1)" = 1.85.0 ]; then return 0; fi
   done
-  etalon_install cargo-web rustc-web
+  if etalon_is_debian_12; then etalon_install cargo-web rustc-web; else etalon_install cargo rustc; fi
 }
 
 # The linters of ./test lint, except go vet, which comes with Go. Debian 12 has no ruff, so ruff and mypy come from PyPI.
@@ -66,5 +69,6 @@ etalon_install_all() {
 }
 
 if [ "${BASH_SOURCE[0]}" = "$0" ]; then
-  etalon_install_all && etalon_install "${etalon_clang_packages[@]}"
+  etalon_install_all || exit
+  if etalon_is_debian_12; then etalon_install "${etalon_clang_packages[@]}"; fi
 fi

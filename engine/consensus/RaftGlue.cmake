@@ -24,7 +24,7 @@ if(DEFINED ENV{CARGO} AND NOT ETALON_CARGO)
 endif()
 find_program(ETALON_CARGO cargo HINTS ENV PATH PATHS $ENV{HOME}/.cargo/bin /usr/bin VALIDATOR etalon_cargo_fits
              DOC "cargo, at least ${ETALON_CARGO_OLDEST}")
-set(how "On Debian 12: apt install cargo-web rustc-web. Elsewhere: https://rustup.rs. Or name one by -DETALON_CARGO=...")
+set(how "On Debian 12: apt install cargo-web rustc-web. On Debian 13: apt install cargo rustc. Elsewhere: https://rustup.rs. Or name one by -DETALON_CARGO=...")
 if(NOT ETALON_CARGO)
   message(FATAL_ERROR "No cargo of version ${ETALON_CARGO_OLDEST} or newer was found. ${how}")
 endif()

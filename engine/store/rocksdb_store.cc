@@ -7,6 +7,7 @@
 #include <rocksdb/snapshot.h>
 #include <rocksdb/sst_file_writer.h>
 #include <rocksdb/table.h>
+#include <rocksdb/version.h>
 
 #include <algorithm>
 #include <atomic>
@@ -385,7 +386,11 @@ class RocksDbStore final : public Store {
         database_->db->IngestExternalFile({NewTablePath(database_->dir)}, options);
     // The manifest is whole again by now.
     if (taken.ok() && std::exchange(keeps_files_, false)) {
+#if ROCKSDB_MAJOR >= 9
+      taken = database_->db->EnableFileDeletions();
+#else
       taken = database_->db->EnableFileDeletions(/*force=*/true);
+#endif
     }
     return taken;
   }
