@@ -25,7 +25,7 @@ const (
 	manifests = "/etc/kubernetes/manifests"
 )
 
-// The control plane takes no pods, as kind sets it up.
+// The control plane takes no pods. It notices a lost node after two missed heartbeats, well within the deadlines of the tests.
 const kindConfig = `kind: Cluster
 apiVersion: kind.x-k8s.io/v1alpha4
 nodes:
@@ -35,6 +35,10 @@ nodes:
   kubeadmConfigPatches:
   - |
     kind: ClusterConfiguration
+    controllerManager:
+      extraArgs:
+        node-monitor-period: 1s
+        node-monitor-grace-period: 20s
     apiServer:
       extraArgs:
         audit-policy-file: /etc/kubernetes/audit.yaml
@@ -85,6 +89,12 @@ func startKind(ctx context.Context, options Options) (_ Cluster, err error) {
 	if err := os.WriteFile(k.Kubeconfig(), json, 0o600); err != nil {
 		return nil, err
 	}
+	if options.Nodes == 0 {
+		// kind removes this taint from the only node of a cluster, but pods must stay Pending.
+		if _, err := Kubectl(ctx, k, "", "taint", "nodes", "--all", "--overwrite", "node-role.kubernetes.io/control-plane:NoSchedule"); err != nil {
+			return nil, err
+		}
+	}
 	if err := k.route(ctx); err != nil {
 		return nil, err
 	}
@@ -126,12 +136,19 @@ func (k *kind) LoadImages(ctx context.Context, archives ...string) error {
 	return nil
 }
 
-func (k *kind) CutOff(ctx context.Context, node string) error {
-	return do(ctx, "", "docker", "network", "disconnect", "kind", node)
-}
+func (k *kind) CutOff(ctx context.Context, node string) error { return dropPackets(ctx, node, "-I") }
 
-func (k *kind) Reconnect(ctx context.Context, node string) error {
-	return do(ctx, "", "docker", "network", "connect", "kind", node)
+func (k *kind) Reconnect(ctx context.Context, node string) error { return dropPackets(ctx, node, "-D") }
+
+// dropPackets inserts (-I) or deletes (-D) the rules that isolate a node. Disconnecting it from Docker's network would remove its
+// interface, and it might come back with another address and without its routes.
+func dropPackets(ctx context.Context, node, action string) error {
+	for _, rule := range [][2]string{{"PREROUTING", "-i"}, {"POSTROUTING", "-o"}} {
+		if err := do(ctx, "", "docker", "exec", node, "iptables", "-w", "-t", "mangle", action, rule[0], rule[1], "eth0", "-j", "DROP"); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // The kubelet runs what it finds in the directory of manifests, and ends what is gone from it.

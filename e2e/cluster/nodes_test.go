@@ -36,6 +36,9 @@ func TestNodes(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Logf("gone after %.1f s", time.Since(begun).Seconds())
+		if _, ok := c.(*bare); !ok {
+			return // kind keeps its Docker network, with a bridge and a route.
+		}
 		for _, trace := range traces(t) {
 			if !slices.Contains(before, trace) && trace != "mount /run/netns" { // which `ip` makes once for all
 				t.Errorf("left behind: %s", trace)

@@ -1,0 +1,36 @@
+name: ./test on Debian 12
+description: Runs a part of ./test in a container, because GitHub's runners have other compilers and libraries than Debian 12.
+inputs:
+  part: {description: The argument of ./test., required: true}
+  provider: {description: The value of ETALON_E2E_PROVIDER., default: bare}
+runs:
+  using: composite
+  steps:
+  - uses: actions/cache/restore@v4
+    with:
+      path: ~/cache
+      key: ${{ github.workflow }}-${{ github.run_id }}-${{ github.run_attempt }}
+      restore-keys: ${{ github.workflow }}-
+  - shell: bash
+    run: docker build -t etalon-debian "$GITHUB_ACTION_PATH"
+  # The tests route to pods, signal their processes and create control groups, so the container shares the host's namespaces.
+  # Docker resolves kind's mounts on the host, so /tmp is shared too. containerd cannot keep its snapshots on an overlay: /var/tmp
+  # is a volume.
+  - shell: bash
+    env:
+      PART: ${{ inputs.part }}
+      ETALON_E2E_PROVIDER: ${{ inputs.provider }}
+    run: |
+      mkdir -p ~/cache
+      docker run --rm --privileged --network=host --pid=host --cgroupns=host \
+        -v /var/run/docker.sock:/var/run/docker.sock -v /tmp:/tmp -v /var/tmp -v ~/cache:/root/.cache -v "$PWD:/src" -w /src \
+        -e CI -e ETALON_E2E_PROVIDER etalon-debian ./test "$PART"
+  # A failed run keeps its ccache and Go caches too.
+  - if: ${{ !cancelled() }}
+    shell: bash
+    run: sudo chown -R "$(id -u)" ~/cache
+  - if: ${{ !cancelled() }}
+    uses: actions/cache/save@v4
+    with:
+      path: ~/cache
+      key: ${{ github.workflow }}-${{ github.run_id }}-${{ github.run_attempt }}

@@ -1,0 +1,16 @@
+# Everything that `./test` runs.
+name: test
+on:
+  workflow_dispatch:
+  push: {branches: [main]}
+  pull_request:
+permissions: {contents: read}
+jobs:
+  all:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 240
+    steps:
+    - uses: actions/checkout@v4
+      with: {fetch-depth: 0}  # The linters find new files in the history.
+    - uses: ./.github/actions/debian
+      with: {part: all}
