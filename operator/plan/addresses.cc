@@ -40,15 +40,20 @@ bool SetCurrentAddresses(const StoragesByName& storages, v1::Topology* topology)
   return true;
 }
 
+// `stale` remembers the result for each version, which most replicas share.
 bool NeedsAddresses(const View& view, const StoragesByName& storages, const ShardView& shard,
-                    const v1::InfoResponse& info) {
+                    const v1::InfoResponse& info, std::map<std::uint64_t, bool>* stale) {
   if (info.addresses_version() == 0) {
     // This is either version 0.1.0, which states no deployment and cannot take addresses, or an
     // empty volume that started without a topology and cannot respond to the leader that adds it.
     return info.deployment() != 0 && shard.leader != nullptr;
   }
-  const v1::Topology* dialed = view.TopologyAt(info.addresses_version());
-  return dialed == nullptr || HasStaleAddress(*dialed, storages);
+  const auto [known, is_new] = stale->try_emplace(info.addresses_version());
+  if (is_new) {
+    const v1::Topology* dialed = view.TopologyAt(info.addresses_version());
+    known->second = dialed == nullptr || HasStaleAddress(*dialed, storages);
+  }
+  return known->second;
 }
 
 }  // namespace
@@ -85,10 +90,11 @@ void Planner::SpreadAddresses() {
   // addresses go out under a version of their own, which is never recorded.
   const std::uint64_t version = stale ? view_.highest_topology() + 1 : newest->version();
   ApplyAddresses apply;
+  std::map<std::uint64_t, bool> stale_versions;
   for (const ShardView& shard : view_.shards()) {
     for (const ReplicaView& replica : shard.replicas) {
       if (replica.info != nullptr && replica.info->addresses_version() < version &&
-          NeedsAddresses(view_, storages, shard, *replica.info)) {
+          NeedsAddresses(view_, storages, shard, *replica.info, &stale_versions)) {
         apply.replicas.push_back(replica.name);
       }
     }

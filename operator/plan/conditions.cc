@@ -1,6 +1,7 @@
 #include "operator/plan/conditions.h"
 
 #include <algorithm>
+#include <map>
 
 namespace etalon::controller {
 
@@ -27,10 +28,11 @@ void KeepSince(const Report& last, SteadyTime now, Report* report) {
     const Condition* before = last.Find(condition.type);
     condition.since = before != nullptr && before->status == condition.status ? before->since : now;
   }
+  std::map<std::string_view, SteadyTime> waiting;
+  for (const Wait& wait : last.waits) waiting.emplace(wait.key, wait.since);
   for (Wait& wait : report->waits) {
-    const auto before = std::find_if(last.waits.begin(), last.waits.end(),
-                                     [&](const Wait& w) { return w.key == wait.key; });
-    wait.since = before == last.waits.end() ? now : before->since;
+    const auto before = waiting.find(wait.key);
+    wait.since = before == waiting.end() ? now : before->second;
   }
   if (report->moves) {
     const bool same = last.moves && last.moves->moved == report->moves->moved;

@@ -292,7 +292,8 @@ void Planner::PlanTopology() {
     const bool behind = view_.highest_topology() > view_.topology_version();
     if (behind && !EveryShardTold()) return;
     topology = DesiredTopology();
-    if (!behind && SameButVersion(topology, *view_.topology())) return;
+    // It still has the stored version. Comparing by reflection would dominate a large round.
+    if (!behind && topology.SerializeAsString() == view_.topology()->SerializeAsString()) return;
   }
   topology.set_version(NextTopologyVersion());
   Do(CreateTopology{std::move(topology)});
@@ -305,7 +306,19 @@ bool Planner::MayTakeBuckets(const ShardView& shard) const {
   return spec_.Override(shard.name).TakesBuckets();
 }
 
-std::uint32_t Planner::DesiredWeight(const ShardView& shard) const {
+Planner::AppliedVersions Planner::AppliedOnceAllServe() const {
+  std::set<std::uint64_t> versions;
+  for (const ShardView& shard : view_.shards()) {
+    if (shard.role == Role::kNew) return std::nullopt;
+    if (shard.declared == nullptr || shard.role == Role::kRetired) continue;
+    if (shard.creating() && shard.role == Role::kKeep && shard.leader == nullptr)
+      return std::nullopt;
+    if (shard.leader != nullptr) versions.insert(shard.leader->topology_version());
+  }
+  return versions;
+}
+
+std::uint32_t Planner::DesiredWeight(const ShardView& shard, const AppliedVersions& applied) const {
   if (shard.role != Role::kKeep) return 0;
   const ShardOverride wish = spec_.Override(shard.name);
   const std::uint32_t weight = wish.policy == ShardPolicy::kDraining ? 0 : wish.weight;
@@ -318,12 +331,9 @@ std::uint32_t Planner::DesiredWeight(const ShardView& shard) const {
   // serve, everybody knows them, and routers reach them.
   if (splits_.by_split)
     return splits_.committed.contains(shard.uid) && !splits_.under_way ? weight : 0;
-  if (!view_.RouterWithout(shard.leader->replica()).empty()) return 0;
-  for (const ShardView& other : view_.shards()) {
-    if (other.role == Role::kNew) return 0;
-    if (other.declared == nullptr || other.role == Role::kRetired) continue;
-    if (other.creating() && other.role == Role::kKeep && other.leader == nullptr) return 0;
-    if (other.leader != nullptr && !KnowsTarget(other, shard.uid)) return 0;
+  if (!applied || !view_.RouterWithout(shard.leader->replica()).empty()) return 0;
+  for (const std::uint64_t version : *applied) {
+    if (!view_.Declares(version, shard.uid)) return 0;
   }
   return weight;
 }
@@ -359,11 +369,12 @@ ShardUid Planner::ChooseRebalancer() const {
 
 v1::Settings Planner::DesiredSettings() {
   v1::Settings settings;
+  const AppliedVersions applied = AppliedOnceAllServe();
   for (const ShardView& shard : view_.shards()) {
     if (shard.declared == nullptr) continue;
     v1::ShardSettings* out = settings.add_shards();
     out->set_uid(shard.uid.value());
-    out->set_weight(DesiredWeight(shard));
+    out->set_weight(DesiredWeight(shard, applied));
     out->set_locked(shard.role == Role::kKeep &&
                     spec_.Override(shard.name).policy == ShardPolicy::kLocked);
   }

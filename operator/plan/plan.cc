@@ -108,8 +108,7 @@ PlanOutput Planner::Run() {
 }
 
 void Planner::WaitFor(std::string key, std::string what, std::string left, std::string next) {
-  if (std::any_of(waits_.begin(), waits_.end(), [&](const Wait& w) { return w.key == key; }))
-    return;
+  if (!wait_keys_.insert(key).second) return;
   waits_.push_back({std::move(key), std::move(what), std::move(left), std::move(next), now_});
 }
 

@@ -5,6 +5,7 @@
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -75,7 +76,11 @@ class Planner {
   void DescribeSpec(v1::Topology* topology) const;
   void PlanSettings();
   v1::Settings DesiredSettings();
-  std::uint32_t DesiredWeight(const ShardView& shard) const;
+  // The versions of the topologies that leaders have applied; nullopt while a new shard has no
+  // leader yet.
+  using AppliedVersions = std::optional<std::set<std::uint64_t>>;
+  AppliedVersions AppliedOnceAllServe() const;
+  std::uint32_t DesiredWeight(const ShardView& shard, const AppliedVersions& applied) const;
   bool MayTakeBuckets(const ShardView& shard) const;
   ShardUid ChooseRebalancer() const;
   void SpreadTopology();
@@ -123,6 +128,7 @@ class Planner {
   Splits splits_;
   std::vector<Action> actions_;
   std::vector<Wait> waits_;
+  std::set<std::string> wait_keys_;   // that WaitFor has seen
   std::vector<std::string> refused_;  // what keeps the planner from doing anything at all
   std::string down_blocked_;          // why no shard may go; empty: nothing stands against it
   bool resharding_ = false;           // shards come, go, or are born by a split

@@ -37,11 +37,7 @@ bool HasWhatMayGo(const ShardView& shard) {
 }  // namespace
 
 bool Planner::KnowsTarget(const ShardView& source, ShardUid target) const {
-  if (source.leader == nullptr) return false;
-  const v1::Topology* topology = view_.TopologyAt(source.leader->topology_version());
-  return topology != nullptr &&
-         std::any_of(topology->shards().begin(), topology->shards().end(),
-                     [&](const v1::ShardInfo& s) { return ShardUid(s.uid()) == target; });
+  return source.leader != nullptr && view_.Declares(source.leader->topology_version(), target);
 }
 
 void Planner::SurveySplits() {

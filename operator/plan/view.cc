@@ -38,6 +38,8 @@ View::View(const CollectionSpec& spec, const Observed& observed)
     settings_ = &all->rbegin()->second;
   }
   FindTold();
+  IndexShards();
+  IndexRouters();
   highest_topology_ = topology_version();
   highest_settings_ = settings_version();
 
@@ -99,31 +101,55 @@ void View::FindTold() {
   }
 }
 
+void View::IndexShards() {
+  if (topology_ != nullptr) {
+    for (const v1::ShardInfo& shard : topology_->shards())
+      sources_[ShardUid(shard.uid())].declared = &shard;
+  }
+  if (adopted() != nullptr) {
+    for (const v1::ShardInfo& shard : adopted()->shards())
+      sources_[ShardUid(shard.uid())].adopted = &shard;
+  }
+  if (settings_ != nullptr) {
+    for (const v1::ShardSettings& shard : settings_->shards())
+      sources_[ShardUid(shard.uid())].settings = &shard;
+  }
+  if (const auto* storages = observed_.storages.get()) {
+    for (const auto& [name, seen] : *storages) sources_[seen.uid].storages.push_back(&name);
+  }
+  if (const v1::Topology* newest = topology_ != nullptr ? topology_ : told_) {
+    for (const std::uint64_t uid : newest->removed_shards()) removed_.emplace(uid);
+  }
+}
+
+void View::IndexRouters() {
+  const auto* routers = observed_.routers.get();
+  if (routers == nullptr) return;
+  for (const auto& [name, router] : *routers) {
+    if (!router.info.known()) continue;
+    for (const v1::ShardRoute& shard : router.info.value().shards()) {
+      for (const v1::ReplicaHealth& replica : shard.replicas()) {
+        if (!replica.connected()) unreached_.try_emplace(replica.name(), name);
+      }
+    }
+  }
+}
+
 void View::AddShard(const std::string& name, ShardUid uid, Role role) {
   ShardView shard;
   shard.name = name;
   shard.uid = uid;
   shard.role = role;
   FillShard(&shard);
+  positions_.emplace(uid, shards_.size());
   shards_.push_back(std::move(shard));
 }
 
 void View::FillShard(ShardView* shard) {
-  if (topology_ != nullptr) {
-    for (const v1::ShardInfo& declared : topology_->shards()) {
-      if (ShardUid(declared.uid()) == shard->uid) shard->declared = &declared;
-    }
-  }
-  if (adopted() != nullptr) {
-    for (const v1::ShardInfo& told : adopted()->shards()) {
-      if (ShardUid(told.uid()) == shard->uid) shard->adopted = &told;
-    }
-  }
-  if (settings_ != nullptr) {
-    for (const v1::ShardSettings& settings : settings_->shards()) {
-      if (ShardUid(settings.uid()) == shard->uid) shard->settings = &settings;
-    }
-  }
+  const Sources& sources = sources_[shard->uid];
+  shard->declared = sources.declared;
+  shard->adopted = sources.adopted;
+  shard->settings = sources.settings;
   if (const Forms* forms = observed_.forms.get()) {
     if (const auto it = forms->find(shard->uid); it != forms->end()) shard->form = &it->second;
   }
@@ -136,12 +162,8 @@ void View::FillShard(ShardView* shard) {
     for (std::uint32_t i = 0; i < spec_.replicas_per_shard; ++i)
       names.insert(ReplicaName(spec_.name, shard->name, i));
   }
+  for (const std::string* name : sources.storages) names.insert(*name);
   const auto* storages = observed_.storages.get();
-  if (storages != nullptr) {
-    for (const auto& [name, seen] : *storages) {
-      if (seen.uid == shard->uid) names.insert(name);
-    }
-  }
   for (const std::string& name : names) {
     ReplicaView replica;
     replica.name = name;
@@ -203,31 +225,22 @@ const v1::Topology* View::TopologyAt(std::uint64_t version) const {
   return it == all->end() ? nullptr : &it->second;
 }
 
-bool View::IsRemoved(ShardUid shard) const {
-  const v1::Topology* newest = topology_ != nullptr ? topology_ : told_;
-  if (newest == nullptr) return false;
-  const auto& removed = newest->removed_shards();
-  return std::find(removed.begin(), removed.end(), shard.value()) != removed.end();
+bool View::Declares(std::uint64_t version, ShardUid shard) const {
+  const auto [uids, is_new] = declared_.try_emplace(version);
+  if (const v1::Topology* topology = is_new ? TopologyAt(version) : nullptr) {
+    for (const v1::ShardInfo& info : topology->shards()) uids->second.emplace(info.uid());
+  }
+  return uids->second.contains(shard);
 }
 
 const ShardView* View::Find(ShardUid shard) const {
-  const auto it = std::find_if(shards_.begin(), shards_.end(),
-                               [&](const ShardView& s) { return s.uid == shard; });
-  return it == shards_.end() ? nullptr : &*it;
+  const auto it = positions_.find(shard);
+  return it == positions_.end() ? nullptr : &shards_[it->second];
 }
 
 std::string View::RouterWithout(const std::string& storage) const {
-  const auto* routers = observed_.routers.get();
-  if (routers == nullptr) return "";
-  for (const auto& [name, router] : *routers) {
-    if (!router.info.known()) continue;
-    for (const v1::ShardRoute& shard : router.info.value().shards()) {
-      for (const v1::ReplicaHealth& replica : shard.replicas()) {
-        if (replica.name() == storage && !replica.connected()) return name;
-      }
-    }
-  }
-  return "";
+  const auto it = unreached_.find(storage);
+  return it == unreached_.end() ? "" : std::string(it->second);
 }
 
 bool View::RoutersKnow(std::uint64_t version, std::string* who) const {

@@ -4,7 +4,9 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "operator/manifest/collection_spec.h"
@@ -80,7 +82,9 @@ class View {
   std::uint64_t highest_topology() const { return highest_topology_; }
   std::uint64_t highest_settings() const { return highest_settings_; }
   const v1::Topology* TopologyAt(std::uint64_t version) const;
-  bool IsRemoved(ShardUid shard) const;
+  // Whether topology `version` is stored and lists the shard.
+  bool Declares(std::uint64_t version, ShardUid shard) const;
+  bool IsRemoved(ShardUid shard) const { return removed_.contains(shard); }
 
   std::vector<ShardView>& shards() { return shards_; }
   const std::vector<ShardView>& shards() const { return shards_; }
@@ -100,7 +104,17 @@ class View {
   const std::vector<std::string>& foreign() const { return foreign_; }
 
  private:
+  // What the observations hold about one shard.
+  struct Sources {
+    const v1::ShardInfo* declared = nullptr;
+    const v1::ShardInfo* adopted = nullptr;
+    const v1::ShardSettings* settings = nullptr;
+    std::vector<const std::string*> storages;  // names
+  };
+
   void FindTold();
+  void IndexShards();
+  void IndexRouters();
   void AddShard(const std::string& name, ShardUid uid, Role role);
   void FillShard(ShardView* shard);
 
@@ -114,6 +128,11 @@ class View {
   std::uint32_t level_ = 0;
   std::vector<ShardView> shards_;
   std::vector<std::string> foreign_;
+  std::map<ShardUid, Sources> sources_;
+  std::map<ShardUid, std::size_t> positions_;  // in `shards_`
+  std::set<ShardUid> removed_;
+  std::map<std::string_view, std::string_view> unreached_;  // storage -> first router without it
+  mutable std::map<std::uint64_t, std::set<ShardUid>> declared_;  // by version, filled on demand
 };
 
 }  // namespace etalon::controller
