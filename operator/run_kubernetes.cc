@@ -22,7 +22,9 @@
 namespace etalon::controller {
 namespace {
 
-constexpr std::size_t kAdminThreads = 16;
+// A call that waits for a thread uses up its timeout, so there are more threads than one
+// collection has observations in flight.
+constexpr std::size_t kAdminThreads = NodeOptions().observations.calls + 16;
 constexpr Duration kScrape = std::chrono::seconds(5);
 constexpr Duration kRelease = std::chrono::seconds(10);
 constexpr std::size_t kThreadCaches = 2u << 20;

@@ -60,27 +60,16 @@ void Node::Carry(const Action& action) {
   v1::AdminRequest request;
   if (const auto* form = std::get_if<Form>(&action)) {
     *request.mutable_form() = seen_.forms.value().at(form->shard);
-    return AskReplicas(form->replicas, request, key);
+    return AskReplicas(form->replicas, std::move(request), key);
   }
   if (const auto* apply = std::get_if<ApplyTopology>(&action)) return CarryTopology(*apply, key);
   if (const auto* gone = std::get_if<DeleteShard>(&action)) return CarryDelete(*gone, key);
-  if (const auto* push = std::get_if<PushTopology>(&action)) {
-    return admin_.PushTopology(
-        seen_.routers.value().at(push->router).process.asked_at(), Named(push->router),
-        seen_.topologies.value().at(push->version), options_.act_timeout,
-        [this, key, alive = std::weak_ptr<bool>(alive_)](const Status& status) {
-          if (!alive.expired()) Finish(key, status);
-        });
-  }
+  if (const auto* push = std::get_if<PushTopology>(&action)) return CarryPush(*push, key);
   if (const auto* apply = std::get_if<ApplyAddresses>(&action)) {
     *request.mutable_apply_addresses()->mutable_topology() = apply->topology;
-    return AskReplicas(apply->replicas, request, key);
+    return AskReplicas(apply->replicas, std::move(request), key);
   }
-  if (const auto* apply = std::get_if<ApplySettings>(&action)) {
-    *request.mutable_apply_settings()->mutable_settings() =
-        seen_.settings.value().at(apply->version);
-    return AskLeader(apply->shard, std::move(request), key);
-  }
+  if (const auto* apply = std::get_if<ApplySettings>(&action)) return CarrySettings(*apply, key);
   if (const auto* change = std::get_if<ChangeMember>(&action)) {
     request.mutable_change_members()->set_kind(change->kind);
     request.mutable_change_members()->set_member(change->member.value());
@@ -121,34 +110,30 @@ void Node::CarryOnPlatform(const Action& action, const std::string& key) {
                   });
 }
 
-Addressee Node::StorageAt(const std::string& address) const {
-  if (const auto* storages = seen_.storages.get()) {
-    for (const auto& [name, storage] : *storages) {
-      if (storage.process.asked_at() == address && storage.info.known()) return Named(name);
-    }
-  }
-  return Named("");
+Callee Node::StorageNamed(const std::string& name) const {
+  return {seen_.storages.value().at(name).process.asked_at(), Named(name)};
 }
 
-std::string Node::LeaderAddress(ShardUid shard) const {
-  std::string address;
-  std::uint64_t term = 0;
-  for (const auto& [name, storage] : seen_.storages.value()) {
-    if (storage.uid != shard || !storage.info.known()) continue;
-    const v1::InfoResponse& info = storage.info.value();
-    if (!info.lease() || ShardUid(info.shard()) != shard || info.term() <= term) continue;
-    term = info.term();
-    address = storage.process.asked_at();
-  }
-  return address;
+Callee Node::LeaderOf(ShardUid shard) const {
+  const auto leader = derived_.leaders.find(shard);
+  return leader == derived_.leaders.end() ? Callee{"", Named("")} : StorageNamed(leader->second);
+}
+
+SharedRequest Node::ForAction(v1::AdminRequest request) const {
+  request.set_timeout_millis(static_cast<std::uint32_t>(
+      std::chrono::duration_cast<std::chrono::milliseconds>(options_.act_timeout).count()));
+  return SharedRequest(std::move(request));
 }
 
 void Node::AskLeader(ShardUid shard, v1::AdminRequest request, const std::string& key) {
-  AskAll({{LeaderAddress(shard), std::move(request)}},
-         [this, key](const Answers& answers) { Finish(key, FirstFailure(answers)); });
+  const Callee leader = LeaderOf(shard);
+  commands_.AskStorage(leader, ForAction(std::move(request)), options_.act_timeout,
+                       [this, key, address = leader.address](const Result<v1::AdminResponse>& r) {
+                         Finish(key, FirstFailure({{address, StatusOf(r)}}));
+                       });
 }
 
-void Node::AskAll(std::map<std::string, v1::AdminRequest> requests,
+void Node::AskAll(const std::vector<Callee>& storages, const SharedRequest& request,
                   UniqueFunction<void(Answers)> done) {
   struct Gather {
     std::size_t open = 0;
@@ -156,49 +141,66 @@ void Node::AskAll(std::map<std::string, v1::AdminRequest> requests,
     UniqueFunction<void(Answers)> done;
   };
   auto gather = std::make_shared<Gather>();
-  gather->open = requests.size();
+  gather->open = storages.size();
   gather->done = std::move(done);
-  for (auto& [address, request] : requests) {
-    request.set_timeout_millis(static_cast<std::uint32_t>(
-        std::chrono::duration_cast<std::chrono::milliseconds>(options_.act_timeout).count()));
-    admin_.AskStorage(address, StorageAt(address), std::move(request), options_.act_timeout,
-                      [gather, address = address,
-                       alive = std::weak_ptr<bool>(alive_)](const Result<v1::AdminResponse>& r) {
-                        if (alive.expired()) return;
-                        gather->answers[address] = StatusOf(r);
-                        if (--gather->open == 0) gather->done(std::move(gather->answers));
-                      });
+  for (const Callee& storage : storages) {
+    declarations_.AskStorage(
+        storage, request, options_.act_timeout,
+        [gather, address = storage.address](const Result<v1::AdminResponse>& r) {
+          gather->answers[address] = StatusOf(r);
+          if (--gather->open == 0) gather->done(std::move(gather->answers));
+        });
   }
 }
 
-void Node::AskReplicas(const std::vector<std::string>& replicas, const v1::AdminRequest& request,
+void Node::AskReplicas(const std::vector<std::string>& replicas, v1::AdminRequest request,
                        const std::string& key) {
-  std::map<std::string, v1::AdminRequest> requests;
-  for (const std::string& replica : replicas)
-    requests.emplace(seen_.storages.value().at(replica).process.asked_at(), request);
-  AskAll(std::move(requests),
+  std::vector<Callee> storages;
+  storages.reserve(replicas.size());
+  for (const std::string& replica : replicas) storages.push_back(StorageNamed(replica));
+  AskAll(storages, ForAction(std::move(request)),
          [this, key](const Answers& answers) { Finish(key, FirstFailure(answers)); });
 }
 
-void Node::CarryTopology(const ApplyTopology& action, const std::string& key) {
-  std::map<std::string, v1::AdminRequest> dry;
-  for (const ShardUid shard : action.shards) {
+void Node::CarrySettings(const ApplySettings& action, const std::string& key) {
+  if (!derived_.settings.contains(action.version)) {
     v1::AdminRequest request;
-    *request.mutable_apply_topology()->mutable_topology() =
-        seen_.topologies.value().at(action.version);
-    request.mutable_apply_topology()->set_dry_run(true);
-    dry.emplace(LeaderAddress(shard), std::move(request));
+    *request.mutable_apply_settings()->mutable_settings() =
+        seen_.settings.value().at(action.version);
+    derived_.settings.emplace(action.version, ForAction(std::move(request)));
   }
-  std::map<std::string, v1::AdminRequest> commit = dry;
-  for (auto& [address, request] : commit) request.mutable_apply_topology()->set_dry_run(false);
-  AskAll(std::move(dry), [this, key, commit = std::move(commit)](const Answers& answers) mutable {
+  AskAll({LeaderOf(action.shard)}, derived_.settings.at(action.version),
+         [this, key](const Answers& answers) { Finish(key, FirstFailure(answers)); });
+}
+
+void Node::CarryPush(const PushTopology& action, const std::string& key) {
+  const auto shared =
+      derived_.topologies.try_emplace(action.version, seen_.topologies.value().at(action.version));
+  declarations_.PushTopology(
+      {seen_.routers.value().at(action.router).process.asked_at(), Named(action.router)},
+      shared.first->second, options_.act_timeout,
+      [this, key](const Status& status) { Finish(key, status); });
+}
+
+void Node::CarryTopology(const ApplyTopology& action, const std::string& key) {
+  std::vector<Callee> leaders;
+  leaders.reserve(action.shards.size());
+  for (const ShardUid shard : action.shards) leaders.push_back(LeaderOf(shard));
+  v1::AdminRequest request;
+  *request.mutable_apply_topology()->mutable_topology() =
+      seen_.topologies.value().at(action.version);
+  request.mutable_apply_topology()->set_dry_run(true);
+  const SharedRequest dry = ForAction(std::move(request));
+  AskAll(leaders, dry, [this, key, leaders, dry](const Answers& answers) mutable {
     for (const auto& [address, status] : answers) {
       // Whoever refuses it stops it for all; whoever cannot be asked now gets it later.
       if (!status.ok() && !MayPass(status)) return Finish(key, status);
-      if (!status.ok()) commit.erase(address);
     }
-    if (commit.empty()) return Finish(key, FirstFailure(answers));
-    AskAll(std::move(commit),
+    std::erase_if(leaders, [&](const Callee& leader) { return !answers.at(leader.address).ok(); });
+    if (leaders.empty()) return Finish(key, FirstFailure(answers));
+    v1::AdminRequest commit = dry.get();
+    commit.mutable_apply_topology()->set_dry_run(false);
+    AskAll(leaders, SharedRequest(std::move(commit)),
            [this, key](const Answers& results) { Finish(key, FirstFailure(results)); });
   });
 }
@@ -207,12 +209,9 @@ void Node::CarryDelete(const DeleteShard& action, const std::string& key) {
   if (seen_.doomed.value().contains(action.shard)) return CarryOnPlatform(action, key);
   v1::AdminRequest request;
   request.mutable_info();
-  const std::string leader = LeaderAddress(action.shard);
-  admin_.AskStorage(
-      leader, StorageAt(leader), std::move(request), options_.act_timeout,
-      [this, action, key,
-       alive = std::weak_ptr<bool>(alive_)](const Result<v1::AdminResponse>& response) {
-        if (alive.expired()) return;
+  commands_.AskStorage(
+      LeaderOf(action.shard), SharedRequest(std::move(request)), options_.act_timeout,
+      [this, action, key](const Result<v1::AdminResponse>& response) {
         if (Status status = StatusOf(response); !status.ok()) return Finish(key, status);
         const v1::InfoResponse& info = response.value().info();
         const bool empty = info.formed() && info.retired() && info.lease() && RowsOf(info) == 0 &&

@@ -1,9 +1,48 @@
 #include "operator/node/node.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
+#include "operator/node/responses.h"
+#include "proto/wire.h"
+
 namespace etalon::controller {
+namespace {
+
+// What a router's response says about one storage, with the longest names.
+constexpr std::size_t kRouteBytes = 256;
+// So many storages are asked for a topology in one round.
+constexpr std::size_t kTopologyAttempts = 3;
+
+SharedRequest InfoRequest() {
+  v1::AdminRequest request;
+  request.mutable_info();
+  return SharedRequest(std::move(request));
+}
+
+struct Unrecorded {
+  std::uint64_t version = 0;
+  std::vector<std::string> holders;
+};
+
+// The newest topology that storages have and the records do not, as when these are gone or were
+// restored. It has no holders if there is none.
+Unrecorded FindUnrecorded(const Observed& seen) {
+  if (!seen.topologies.known() || !seen.storages.known()) return {};
+  const Topologies& recorded = seen.topologies.value();
+  Unrecorded out{recorded.empty() ? 1 : recorded.rbegin()->first + 1, {}};
+  for (const auto& [name, storage] : seen.storages.value()) {
+    const v1::InfoResponse* info = storage.info.get();
+    if (info == nullptr || CollectionId(info->collection()) != seen.collection) continue;
+    if (info->topology_version() > out.version) out = {info->topology_version(), {}};
+    if (info->topology_version() == out.version) out.holders.push_back(name);
+  }
+  return out;
+}
+
+}  // namespace
 
 Node::Node(const Clock& clock, Executor& executor, Random random, Logger& log, Platform& platform,
            AdminPort& admin, NodeOptions options, OnReport on_report)
@@ -12,9 +51,11 @@ Node::Node(const Clock& clock, Executor& executor, Random random, Logger& log, P
       random_(random),
       log_(log),
       platform_(platform),
-      admin_(admin),
       options_(options),
-      on_report_(std::move(on_report)) {}
+      on_report_(std::move(on_report)),
+      observations_(admin, options.observations),
+      declarations_(admin, options.declarations),
+      commands_(admin, options.commands) {}
 
 Node::~Node() {
   if (timer_ != 0) executor_.Cancel(timer_);
@@ -63,79 +104,117 @@ void Node::BeginRound() {
   deployment_ = seen_.deployment;
   open_questions_ = 1;  // this function's own
   AskEverybody();
-  if (--open_questions_ == 0) AskRebalancer();
+  OnAnswered();
 }
 
 // Answers that come after the round ended would be of the past; the port's time-out ends the round,
 // so there are none.
 void Node::AskEverybody() {
-  const auto answered = [this] {
-    if (--open_questions_ == 0) AskRebalancer();
-  };
   const Duration timeout = rests_ ? options_.ask_timeout_at_rest : options_.ask_timeout;
-  // What storages know and the records do not, as when these are gone or were restored.
-  const Topologies* recorded = seen_.topologies.get();
-  const std::uint64_t newest =
-      recorded == nullptr || recorded->empty() ? 0 : recorded->rbegin()->first;
+  std::size_t routes = 0;
   if (auto* storages = seen_.storages.get()) {
+    routes = storages->size();
+    const SharedRequest request = InfoRequest();
     for (auto& [name, storage] : *storages) {
       if (storage.process.state != ProcessState::kUp || storage.process.asked_at().empty())
         continue;
       ++open_questions_;
-      v1::AdminRequest request;
-      request.mutable_info()->set_with_topology(recorded != nullptr);
-      request.mutable_info()->set_newer_than(newest);
-      admin_.AskStorage(storage.process.asked_at(), Named(name), std::move(request), timeout,
-                        [this, name = name, answered,
-                         alive = std::weak_ptr<bool>(alive_)](Result<v1::AdminResponse> r) {
-                          if (alive.expired()) return;
-                          StorageSeen& seen = seen_.storages.get()->at(name);
-                          if (r.ok() && r->has_info()) {
-                            seen.info = std::move(*r->mutable_info());
-                          } else {
-                            seen.info = Seen<v1::InfoResponse>::Unknown(r.status().ToString());
-                          }
-                          answered();
-                        });
+      observations_.AskStorage({storage.process.asked_at(), Named(name)}, request, timeout,
+                               [this, info = &storage.info](Result<v1::AdminResponse> r) {
+                                 if (r.ok() && r->has_info()) {
+                                   *info = ForPlanner(std::move(*r->mutable_info()));
+                                 } else {
+                                   *info = Seen<v1::InfoResponse>::Unknown(r.status().ToString());
+                                 }
+                                 OnAnswered();
+                               });
     }
   }
   if (auto* routers = seen_.routers.get()) {
     for (auto& [name, router] : *routers) {
       if (router.process.state != ProcessState::kUp || router.process.asked_at().empty()) continue;
       ++open_questions_;
-      admin_.AskRouter(router.process.asked_at(), Named(name), router.process.zone, timeout,
-                       [this, name = name, answered,
-                        alive = std::weak_ptr<bool>(alive_)](Result<v1::RouterInfoResponse> r) {
-                         if (alive.expired()) return;
-                         RouterSeen& seen = seen_.routers.get()->at(name);
-                         if (r.ok()) {
-                           seen.info = std::move(*r);
-                         } else {
-                           seen.info = Seen<v1::RouterInfoResponse>::Unknown(r.status().ToString());
-                         }
-                         answered();
-                       });
+      observations_.AskRouter(
+          {router.process.asked_at(), Named(name)}, router.process.zone, routes * kRouteBytes,
+          timeout, [this, info = &router.info](Result<v1::RouterInfoResponse> r) {
+            if (r.ok()) {
+              *info = ForPlanner(std::move(*r));
+            } else {
+              *info = Seen<v1::RouterInfoResponse>::Unknown(r.status().ToString());
+            }
+            OnAnswered();
+          });
     }
+  }
+}
+
+void Node::OnAnswered() {
+  if (--open_questions_ > 0) return;
+  auto [version, holders] = FindUnrecorded(seen_);
+  if (holders.empty()) return AskRebalancer();
+  // Each round starts elsewhere, so that a few broken storages cannot block every round.
+  std::rotate(holders.begin(),
+              holders.begin() + static_cast<std::ptrdiff_t>(random_.Below(holders.size())),
+              holders.end());
+  holders.resize(std::min(holders.size(), kTopologyAttempts));
+  FetchTopology(version, std::move(holders));
+}
+
+void Node::FetchTopology(std::uint64_t version, std::vector<std::string> holders) {
+  const Callee holder = StorageNamed(holders.back());
+  v1::AdminRequest request;
+  request.mutable_info()->set_with_topology(true);
+  request.mutable_info()->set_newer_than(version - 1);
+  observations_.AskStorage(
+      holder, SharedRequest(std::move(request)), options_.act_timeout,
+      [this, version, holders = std::move(holders)](Result<v1::AdminResponse> r) mutable {
+        const std::string name = std::move(holders.back());
+        holders.pop_back();
+        if (r.ok() && r->info().topology().version() >= version &&
+            CollectionId(r->info().collection()) == seen_.collection) {
+          seen_.storages.get()->at(name).info = ForPlanner(std::move(*r->mutable_info()));
+          return AskRebalancer();
+        }
+        if (!holders.empty()) return FetchTopology(version, std::move(holders));
+        // The records are known to be incomplete, so nothing may be planned from them.
+        const Status cause = r.ok() ? FromProto(r->status()) : r.status();
+        seen_.topologies = Seen<Topologies>::Unknown(
+            fmt::format("topology {} is not on record, and {} did not return it{}", version, name,
+                        cause.ok() ? "" : ": " + cause.ToString()));
+        AskRebalancer();
+      });
+}
+
+void Node::FindLeaders() {
+  derived_ = {};
+  if (!seen_.storages.known()) return;
+  std::map<ShardUid, std::uint64_t> terms;
+  for (const auto& [name, storage] : seen_.storages.value()) {
+    const v1::InfoResponse* info = storage.info.get();
+    if (info == nullptr || !info->lease() || ShardUid(info->shard()) != storage.uid) continue;
+    std::uint64_t& term = terms[storage.uid];
+    if (info->term() <= term) continue;
+    term = info->term();
+    derived_.leaders[storage.uid] = name;
   }
 }
 
 // Where it runs is known once the storages have said who leads.
 void Node::AskRebalancer() {
+  FindLeaders();
   const auto* settings = seen_.settings.get();
-  const bool known = settings != nullptr && !settings->empty() && seen_.storages.known();
-  const std::string runner =
-      known ? LeaderAddress(ShardUid(settings->rbegin()->second.rebalancer())) : "";
-  if (runner.empty()) return EndRound();
+  if (settings == nullptr || settings->empty()) return EndRound();
+  const Callee runner = LeaderOf(ShardUid(settings->rbegin()->second.rebalancer()));
+  if (runner.address.empty()) return EndRound();
   v1::AdminRequest request;
   request.mutable_rebalancer_state();
-  admin_.AskStorage(runner, StorageAt(runner), std::move(request),
-                    rests_ ? options_.ask_timeout_at_rest : options_.ask_timeout,
-                    [this, alive = std::weak_ptr<bool>(alive_)](Result<v1::AdminResponse> r) {
-                      if (alive.expired()) return;
-                      if (r.ok() && r->has_rebalancer_state())
-                        seen_.rebalancer = std::move(*r->mutable_rebalancer_state());
-                      EndRound();
-                    });
+  observations_.AskStorage(runner, SharedRequest(std::move(request)),
+                           rests_ ? options_.ask_timeout_at_rest : options_.ask_timeout,
+                           [this](Result<v1::AdminResponse> r) {
+                             if (r.ok() && r->has_rebalancer_state())
+                               seen_.rebalancer = std::move(*r->mutable_rebalancer_state());
+                             EndRound();
+                           });
 }
 
 void Node::Remember() {
@@ -174,6 +253,7 @@ void Node::EndRound() {
   // On a busy machine a storage may have slept as long as nobody asked it.
   if (doubts_ && news) {
     rests_ = in_round_ = false;
+    seen_ = Observed();  // The next round would otherwise hold two observations for a moment.
     return WakeAt(now + options_.after_action);
   }
   news_ = news;
@@ -211,6 +291,7 @@ void Node::EndRound() {
   next = std::min(next, now + (rests_ ? at_rest : pause_));
   in_round_ = false;
   seen_ = Observed();  // most of the time nothing happens, and there are many collections
+  derived_ = {};
   WakeAt(std::max(next, now + options_.after_action));
 }
 

@@ -18,6 +18,7 @@
 #include "env/clock.h"
 #include "env/executor.h"
 #include "operator/node/admin_port.h"
+#include "operator/node/call_window.h"
 #include "operator/node/platform.h"
 #include "operator/plan/plan.h"
 #include "proto/latency_histogram.h"
@@ -41,6 +42,10 @@ struct NodeOptions {
   Duration retry_cap =
       std::chrono::seconds(5);        // longest pause before a failed action is tried again
   RoundCounters* counters = nullptr;  // outlives the node
+  // Each kind of call has its own window, so that none waits behind another kind.
+  WindowLimits observations = {.calls = 48};
+  WindowLimits declarations = {.calls = 16};  // calls that carry a topology or settings
+  WindowLimits commands = {.calls = 16};      // all other actions
 };
 
 class Node {
@@ -74,6 +79,10 @@ class Node {
   void WakeAt(SteadyTime when);
   void BeginRound();
   void AskEverybody();
+  void OnAnswered();
+  // Tries `holders`, the storages that reported topology `version`, from the back.
+  void FetchTopology(std::uint64_t version, std::vector<std::string> holders);
+  void FindLeaders();
   void AskRebalancer();
   void EndRound();
   void Remember();
@@ -82,32 +91,46 @@ class Node {
   void Carry(const Action& action);
   void CarryOnPlatform(const Action& action, const std::string& key);
   void Finish(const std::string& key, const Status& status);
-  void AskReplicas(const std::vector<std::string>& replicas, const v1::AdminRequest& request,
+  void AskReplicas(const std::vector<std::string>& replicas, v1::AdminRequest request,
                    const std::string& key);
+  void CarrySettings(const ApplySettings& action, const std::string& key);
+  void CarryPush(const PushTopology& action, const std::string& key);
   void CarryTopology(const ApplyTopology& action, const std::string& key);
   void CarryDelete(const DeleteShard& action, const std::string& key);
   void AskLeader(ShardUid shard, v1::AdminRequest request, const std::string& key);
-  // Asks all, by address, and hands over what each answered.
+  SharedRequest ForAction(v1::AdminRequest request) const;
+  // Sends a declaration to all, and hands over what each answered, by address.
   using Answers = std::map<std::string, Status>;
-  void AskAll(std::map<std::string, v1::AdminRequest> requests, UniqueFunction<void(Answers)> done);
+  void AskAll(const std::vector<Callee>& storages, const SharedRequest& request,
+              UniqueFunction<void(Answers)> done);
   // The process `name` of this deployment. It names no collection, because the planner must see
   // which one a process reports.
   Addressee Named(const std::string& name) const { return {{}, deployment_, name}; }
-  // The storage that the current round found at `address`; between rounds, any of this deployment.
-  Addressee StorageAt(const std::string& address) const;
-  std::string LeaderAddress(ShardUid shard) const;  // empty: nobody is known to lead
+  // These two are valid during a round.
+  Callee StorageNamed(const std::string& name) const;
+  Callee LeaderOf(ShardUid shard) const;  // without an address: nobody is known to lead
 
   const Clock& clock_;
   Executor& executor_;
   Random random_;
   Logger& log_;
   Platform& platform_;
-  AdminPort& admin_;
   const NodeOptions options_;
   OnReport on_report_;
   std::optional<CollectionSpec> spec_;
+  // A round calls each process once, and an action is in flight once, which bounds their queues.
+  CallWindow observations_;
+  CallWindow declarations_;
+  CallWindow commands_;
 
   Observed seen_;  // of this round; empty between rounds
+  // What follows from `seen_` and many actions need. Empty between rounds.
+  struct Derived {
+    std::map<ShardUid, std::string> leaders;
+    std::map<std::uint64_t, SharedRequest> settings;                  // by version
+    std::map<std::uint64_t, SharedMessage<v1::Topology>> topologies;  // by version
+  };
+  Derived derived_;
   DeploymentId deployment_;
   SteadyTime round_began_;
   bool in_round_ = false;

@@ -7,6 +7,8 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -74,6 +76,10 @@ class FakePorts final : public Platform, public AdminPort {
       }
     }
     out.rebalancer = {};
+    if (records_up_to) {
+      std::erase_if(*out.topologies.get(),
+                    [&](const auto& one) { return one.first > *records_up_to; });
+    }
     return out;
   }
   void Carry(SteadyTime, const Action& action, Done done) override {
@@ -87,8 +93,15 @@ class FakePorts final : public Platform, public AdminPort {
                   UniqueFunction<void(Result<v1::AdminResponse>)> done) override {
     auto shared =
         std::make_shared<UniqueFunction<void(Result<v1::AdminResponse>)>>(std::move(done));
+    std::size_t& open = request.has_info() || request.has_rebalancer_state() ? reads_ : writes_;
+    ++open;
+    most_reads = std::max(most_reads, reads_);
+    most_writes = std::max(most_writes, writes_);
     executor_.PostAt(executor_.Now() + std::chrono::milliseconds(1),
-                     [this, address, request, shared] { (*shared)(Answer(address, request)); });
+                     [this, address, request, shared, &open] {
+                       --open;
+                       (*shared)(Answer(address, request));
+                     });
   }
   void AskRouter(const std::string& address, const Addressee&, const std::string&, Duration,
                  UniqueFunction<void(Result<v1::RouterInfoResponse>)> done) override {
@@ -118,6 +131,11 @@ class FakePorts final : public Platform, public AdminPort {
   std::map<std::string, int> restarts;  // of routers
   std::map<std::string, int> carried;   // by the platform
   bool slow = false;                    // its actions take effect right after the next look
+  std::size_t most_reads = 0;           // calls to storages that were in flight at once
+  std::size_t most_writes = 0;
+  std::optional<std::uint64_t> records_up_to;  // Newer topologies are missing from the records.
+  std::vector<std::string> fetched_from;       // storages that were asked for their topology
+  std::size_t failing_fetches = 0;             // So many of the next such calls fail.
 
  private:
   Result<v1::AdminResponse> Answer(const std::string& address, const v1::AdminRequest& request) {
@@ -142,6 +160,14 @@ class FakePorts final : public Platform, public AdminPort {
     switch (request.request_case()) {
       case v1::AdminRequest::kInfo:
         *out.mutable_info() = storage->info.value();
+        if (!request.info().with_topology()) break;
+        fetched_from.push_back(name);
+        if (failing_fetches > 0) {
+          --failing_fetches;
+          return DeadlineExceeded("too slow");
+        }
+        if (const auto has = out.info().topology_version(); has > request.info().newer_than())
+          *out.mutable_info()->mutable_topology() = seen_.topologies.value().at(has);
         break;
       case v1::AdminRequest::kRebalancerState:
         out.mutable_rebalancer_state()->set_runs_here(true);
@@ -195,6 +221,8 @@ class FakePorts final : public Platform, public AdminPort {
   FakeCluster& cluster_;
   ManualExecutor& executor_;
   Observed seen_;
+  std::size_t reads_ = 0;
+  std::size_t writes_ = 0;
   std::vector<std::pair<Action, Done>> under_way_;
 };
 
@@ -356,6 +384,91 @@ TEST(Node, OneAnswerThatIsMissingAfterALongRestIsNoNews) {
   executor.RunUntil(executor.Now() + std::chrono::minutes(1));
   EXPECT_TRUE(available());
   EXPECT_EQ(report.settings_version, before);
+}
+
+// A collection of 12 storages that is ready, with windows that are much smaller.
+class NarrowNode : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    node_.SetSpec(Spec(4));
+    ASSERT_TRUE(Until(cluster_, executor_, report_, 4));
+    ports_.carried.clear();
+  }
+
+  void RunOneRound() {
+    const std::size_t before = rounds_;
+    node_.Wake();
+    for (int i = 0; i < 1000 && rounds_ == before; ++i)
+      executor_.RunUntil(executor_.Now() + std::chrono::milliseconds(1));
+    ASSERT_EQ(rounds_, before + 1);
+  }
+  // Returns the key of the action that records the lost topology again.
+  std::string LoseNewestRecord() {
+    ports_.records_up_to = cluster_.topology().version() - 1;
+    return Key(CreateTopology{cluster_.topology()});
+  }
+
+  FakeCluster cluster_{120, 1};
+  ManualExecutor executor_;
+  FakePorts ports_{cluster_, executor_};
+  NullLogger log_;
+  Report report_;
+  std::size_t rounds_ = 0;
+  Node node_{executor_,
+             executor_,
+             Random(1),
+             log_,
+             ports_,
+             ports_,
+             {.observations = {.calls = 3}, .declarations = {.calls = 2}},
+             [this](const Report& report) {
+               report_ = report;
+               ++rounds_;
+             }};
+};
+
+TEST_F(NarrowNode, KeepsCallsWithinItsWindows) {
+  EXPECT_EQ(ports_.most_reads, 3u);
+  EXPECT_EQ(ports_.most_writes, 2u);
+  EXPECT_THAT(ports_.fetched_from, IsEmpty());
+  EXPECT_THAT(cluster_.violations(), IsEmpty());
+}
+
+TEST_F(NarrowNode, FetchesAnUnrecordedTopologyFromOneStorage) {
+  const std::string record = LoseNewestRecord();
+  RunOneRound();
+  EXPECT_EQ(ports_.fetched_from.size(), 1u);
+  EXPECT_THAT(ports_.carried, ::testing::ElementsAre(Pair(record, 1)));
+}
+
+TEST_F(NarrowNode, FetchesTheTopologyWhenNoneIsRecorded) {
+  ports_.records_up_to = 0;
+  RunOneRound();
+  EXPECT_EQ(ports_.fetched_from.size(), 1u);
+  v1::Topology next;
+  next.set_version(cluster_.topology().version());
+  EXPECT_THAT(ports_.carried, ::testing::Contains(Pair(Key(CreateTopology{next}), 1)));
+  EXPECT_EQ(cluster_.topology().shards_size(), 4);
+  EXPECT_TRUE(cluster_.topology().complete());
+}
+
+TEST_F(NarrowNode, AsksAnotherStorageWhenAFetchFails) {
+  const std::string record = LoseNewestRecord();
+  ports_.failing_fetches = 2;
+  RunOneRound();
+  EXPECT_EQ(std::set(ports_.fetched_from.begin(), ports_.fetched_from.end()).size(), 3u);
+  EXPECT_THAT(ports_.carried, ::testing::ElementsAre(Pair(record, 1)));
+}
+
+TEST_F(NarrowNode, ChangesNothingUntilAnUnrecordedTopologyIsFetched) {
+  const std::string record = LoseNewestRecord();
+  ports_.failing_fetches = 3;
+  RunOneRound();
+  EXPECT_THAT(ports_.carried, IsEmpty());
+  EXPECT_THAT(report_.Find("Stalled")->message,
+              ::testing::ContainsRegex("is not on record, and .* did not return it: .*too slow"));
+  RunOneRound();
+  EXPECT_THAT(ports_.carried, ::testing::ElementsAre(Pair(record, 1)));
 }
 
 TEST(Node, MayEndAtAnyMoment) {

@@ -1,0 +1,42 @@
+#include "operator/node/responses.h"
+
+namespace etalon::controller {
+namespace {
+
+// Clear() would keep the elements for reuse.
+template <class Element>
+google::protobuf::RepeatedPtrField<Element> TakeAll(
+    google::protobuf::RepeatedPtrField<Element>* field) {
+  google::protobuf::RepeatedPtrField<Element> out;
+  out.Swap(field);
+  return out;
+}
+
+}  // namespace
+
+v1::InfoResponse ForPlanner(v1::InfoResponse info) {
+  TakeAll(info.mutable_calls());
+  TakeAll(info.mutable_alert_codes());
+  info.clear_counters();
+  info.clear_call_seconds();
+  info.clear_fsync_seconds();
+  info.clear_freeze_seconds();
+  return info;
+}
+
+v1::RouterInfoResponse ForPlanner(v1::RouterInfoResponse info) {
+  TakeAll(info.mutable_calls());
+  info.clear_retries();
+  info.clear_call_seconds();
+  for (const v1::ShardRoute& shard : TakeAll(info.mutable_shards())) {
+    v1::ShardRoute* kept = nullptr;
+    for (const v1::ReplicaHealth& replica : shard.replicas()) {
+      if (replica.connected()) continue;
+      if (kept == nullptr) kept = info.add_shards();
+      kept->add_replicas()->set_name(replica.name());
+    }
+  }
+  return info;
+}
+
+}  // namespace etalon::controller
