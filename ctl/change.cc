@@ -2,12 +2,8 @@
 
 #include <algorithm>
 #include <chrono>
-#include <filesystem>
-#include <fstream>
-#include <sstream>
 
 #include "ctl/commands.h"
-#include "ctl/manifest_edit.h"
 
 namespace etalon::ctl {
 
@@ -24,7 +20,9 @@ Result<const Replica*> Find(Target& target, BucketId bucket, const std::string& 
     v1::BucketsInfoRequest request;
     request.set_bucket(bucket.number);
     request.set_level(bucket.level);
-    auto answer = target.storage(**leader).BucketsInfo(request, target.timeout());
+    const auto storage = target.storage(**leader);
+    if (!storage.ok()) continue;
+    auto answer = (*storage)->BucketsInfo(request, target.timeout());
     if (!answer.ok()) continue;
     for (const auto& b : answer->buckets()) {
       if (!b.has_row() || b.row().status() == v1::BUCKET_RECEIVING ||
@@ -38,62 +36,31 @@ Result<const Replica*> Find(Target& target, BucketId bucket, const std::string& 
                   Reason::kNoRouteToBucket);
 }
 
-// Nothing is replaced before all of it is written.
-Status ReplaceManifest(const std::string& path, const std::string& text) {
-  std::error_code error;
-  // A link stays one; what it names is replaced.
-  const std::filesystem::path real = std::filesystem::canonical(path, error);
-  if (error) return Internal(path + " cannot be replaced: " + error.message());
-  const std::filesystem::path next = real.string() + ".new";
-  {
-    std::ofstream out(next, std::ios::binary | std::ios::trunc);
-    out << text << std::flush;
-    if (!out) {
-      std::filesystem::remove(next, error);
-      return ResourceExhausted(next.string() + " cannot be written; " + path + " is unchanged");
-    }
-  }
-  std::filesystem::permissions(next, std::filesystem::status(real).permissions(), error);
-  if (!error) std::filesystem::rename(next, real, error);
-  if (error) return Internal(path + " cannot be replaced: " + error.message());
-  return OkStatus();
-}
-
 }  // namespace
 
 Status Scale(Target& target, Format format, std::uint32_t shard_num) {
   if (shard_num < 1 || shard_num > 1024)
     return InvalidArgument("the number of shards must be 1 to 1024");
-  ETALON_RETURN_IF_ERROR(target.RequireDataDir("scale"));
-  const std::string path =
-      OperatorStatus(target.data_dir()).value("manifest", target.data_dir() + "/collection.yaml");
-  std::ifstream in(path);
-  if (!in)
-    return NotFound("the manifest " + path + " cannot be read; on Kubernetes, use 'kubectl scale'");
-  std::stringstream text;
-  text << in.rdbuf();
-  // The operator never writes the manifest, and neither does this but for the one number.
-  ETALON_ASSIGN_OR_RETURN(const std::string after, WithShardNum(text.str(), shard_num, path));
-  ETALON_RETURN_IF_ERROR(ReplaceManifest(path, after));
-  PrintResult(
-      format,
-      fmt::format("Set shardNum to {} in {}. Run 'etalonctl status' to follow the progress.",
-                  shard_num, path),
-      {{"manifest", path}, {"shardNum", shard_num}});
+  ETALON_ASSIGN_OR_RETURN(Platform* const platform, target.RequirePlatform("scale"));
+  ETALON_ASSIGN_OR_RETURN(const std::string path, platform->SetShardNum(shard_num));
+  PrintResult(format,
+              fmt::format("Set shardNum to {} in {}. Follow the progress with 'status --watch'.",
+                          shard_num, path),
+              {{"manifest", path}, {"shardNum", shard_num}});
   return OkStatus();
 }
 
 Status PinBucket(Target& target, Format format, const std::string& name, bool unpin) {
-  target.Observe();
+  ETALON_RETURN_IF_ERROR(target.Observe());
   ETALON_ASSIGN_OR_RETURN(const BucketId bucket, target.Bucket(name));
   ETALON_ASSIGN_OR_RETURN(const Replica* home, Find(target, bucket));
   v1::PinRequest request;
   request.add_buckets(bucket.number);
   request.set_level(bucket.level);
   request.set_unpin(unpin);
-  auto& client = target.storage(*home);
-  ETALON_RETURN_IF_ERROR(unpin ? client.Unpin(request, target.timeout())
-                               : client.Pin(request, target.timeout()));
+  ETALON_ASSIGN_OR_RETURN(const auto storage, target.storage(*home));
+  ETALON_RETURN_IF_ERROR(unpin ? storage->Unpin(request, target.timeout())
+                               : storage->Pin(request, target.timeout()));
   PrintResult(format,
               fmt::format("bucket {} is {} on {}", BucketName(bucket, target.levels()),
                           unpin ? "unpinned" : "pinned", home->shard),
@@ -105,7 +72,7 @@ Status PinBucket(Target& target, Format format, const std::string& name, bool un
 }
 
 Status MoveBucket(Target& target, Format format, const std::string& name, const std::string& to) {
-  target.Observe();
+  ETALON_RETURN_IF_ERROR(target.Observe());
   ETALON_ASSIGN_OR_RETURN(const BucketId bucket, target.Bucket(name));
   ETALON_ASSIGN_OR_RETURN(const Replica* home, Find(target, bucket, to));
   ETALON_ASSIGN_OR_RETURN(const std::uint64_t uid, target.Uid(to));
@@ -113,7 +80,8 @@ Status MoveBucket(Target& target, Format format, const std::string& name, const 
   request.set_bucket(bucket.number);
   request.set_level(bucket.level);
   request.set_target(uid);
-  ETALON_ASSIGN_OR_RETURN(const auto answer, target.storage(*home).Send(request, target.timeout()));
+  ETALON_ASSIGN_OR_RETURN(const auto storage, target.storage(*home));
+  ETALON_ASSIGN_OR_RETURN(const auto answer, storage->Send(request, target.timeout()));
   const std::string transfer = ToString(TransferId{
       ShardUid(answer.id().source()), Term(answer.id().term()), LogIndex(answer.id().index())});
   PrintResult(format,
@@ -129,14 +97,14 @@ Status MoveBucket(Target& target, Format format, const std::string& name, const 
 
 Status SplitShard(Target& target, Format format, const std::string& source, const std::string& to,
                   const std::string& task) {
-  target.Observe();
+  ETALON_RETURN_IF_ERROR(target.Observe());
   ETALON_ASSIGN_OR_RETURN(const Replica* leader, target.Leader(source));
   ETALON_ASSIGN_OR_RETURN(const std::uint64_t uid, target.Uid(to));
   v1::SplitRequest request;
   request.set_task(task);
   request.set_target(uid);
-  ETALON_ASSIGN_OR_RETURN(const auto answer,
-                          target.storage(*leader).Split(request, target.timeout()));
+  ETALON_ASSIGN_OR_RETURN(const auto storage, target.storage(*leader));
+  ETALON_ASSIGN_OR_RETURN(const auto answer, storage->Split(request, target.timeout()));
   const std::string state = v1::SplitState_Name(answer.state()).substr(6);
   PrintResult(format, fmt::format("split task {}: {}", answer.task(), state),
               {{"task", answer.task()}, {"state", state}});
@@ -144,17 +112,18 @@ Status SplitShard(Target& target, Format format, const std::string& source, cons
 }
 
 Status Switchover(Target& target, Format format, const std::string& shard, const std::string& to) {
-  target.Observe();
+  ETALON_RETURN_IF_ERROR(target.Observe());
   ETALON_ASSIGN_OR_RETURN(const Replica* leader, target.Leader(shard));
   v1::TransferLeaderRequest request;
   request.set_to(to);
   const std::string before = leader->name;
-  ETALON_RETURN_IF_ERROR(target.storage(*leader).TransferLeader(request, target.timeout()));
+  ETALON_ASSIGN_OR_RETURN(const auto storage, target.storage(*leader));
+  ETALON_RETURN_IF_ERROR(storage->TransferLeader(request, target.timeout()));
   // The new leader serves once it has applied an entry of its term.
   auto now = target.Leader(shard);
   const auto end = std::chrono::steady_clock::now() + target.timeout();
   do {
-    target.Observe();
+    ETALON_RETURN_IF_ERROR(target.Observe());
     now = target.Leader(shard);
   } while (!now.ok() && std::chrono::steady_clock::now() < end);
   const std::string after = now.ok() ? (*now)->name : "";
@@ -168,7 +137,7 @@ Status Switchover(Target& target, Format format, const std::string& shard, const
 }
 
 Status RecoverReplica(Target& target, Format format, const std::string& name, bool confirmed) {
-  target.Observe();
+  ETALON_RETURN_IF_ERROR(target.Observe());
   ETALON_ASSIGN_OR_RETURN(const Replica* replica, target.Find(name));
   if (!replica->info)
     return Unavailable(Reason::kUnreachableReplicaset,
@@ -191,7 +160,8 @@ Status RecoverReplica(Target& target, Format format, const std::string& name, bo
   request.set_shard(replica->info->shard());
   request.set_member(replica->info->member());
   request.set_term_above(term + 1);
-  ETALON_RETURN_IF_ERROR(target.storage(*replica).Recover(request, std::chrono::seconds(60)));
+  ETALON_ASSIGN_OR_RETURN(const auto storage, target.storage(*replica));
+  ETALON_RETURN_IF_ERROR(storage->Recover(request, std::chrono::seconds(60)));
   PrintResult(
       format,
       fmt::format("{} is now the only member of {}, above term {}; the operator will add replicas",

@@ -12,6 +12,8 @@
 namespace etalon::ctl {
 
 // ---- observe.cc ----
+// The lines about the conditions, waits and manifest errors in Target::OperatorStatus.
+std::string OperatorStatusText(const nlohmann::json& status);
 Status ShowStatus(Target& target, Format format, bool verify);
 Status ShowShards(Target& target, Format format);
 Status ShowBuckets(Target& target, Format format, const std::string& shard,
@@ -19,6 +21,11 @@ Status ShowBuckets(Target& target, Format format, const std::string& shard,
 Status ShowBucket(Target& target, Format format, const std::string& bucket);
 Status ShowRebalancer(Target& target, Format format);
 Status ShowRoute(Target& target, Format format, const v1::Target& key);
+
+// ---- watch.cc ----
+// Shows the progress of resharding after each `interval`. Returns only on a permanent failure; an
+// interrupt ends the process.
+Status WatchStatus(Target& target, Format format, Duration interval);
 
 // ---- report.cc ----
 Status MakeReport(Target& target);  // always JSON

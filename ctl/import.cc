@@ -57,7 +57,8 @@ Result<ReadOptions> CompleteOptions(ReadOptions options, const std::optional<Sch
   }
   if (documents && options.shard_key_field.empty()) {
     return InvalidArgument(
-        "the field of the sharding key is unknown; pass --data, --router or --shard-key-field");
+        "the field of the sharding key is unknown; pass --data, --collection, --router or "
+        "--shard-key-field");
   }
   return options;
 }

@@ -2,6 +2,7 @@
 // docs/reference/etalonctl.md.
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <cstdio>
 #include <cstdlib>
 #include <functional>
@@ -9,6 +10,7 @@
 
 #include "common/text/text_reader.h"
 #include "ctl/commands.h"
+#include "ctl/kubernetes/plugin.h"
 #include "proto/version.h"
 
 namespace {
@@ -19,12 +21,13 @@ using namespace etalon::ctl;  // NOLINT
 struct Flags {
   std::string data = ".";
   std::string output = "table";
-  double timeout_seconds = 5;
+  double timeout_seconds = 5, interval_seconds = 2;
   std::string shard, to, status, bucket, space, key, record, value, file, function, args, task,
       replica, release, mode = "rw";
   std::uint32_t limit = 100, shard_num = 0;
-  bool verify = false, yes = false, raw = false, dry_run = false;
+  bool verify = false, watch = false, yes = false, raw = false, dry_run = false;
   std::vector<std::string> routers;
+  KubectlOptions kubernetes;
   ImportOptions import;
 };
 
@@ -74,6 +77,34 @@ void AddImportOptions(CLI::App* sub, Flags* f) {
       R"(  {"shardKey": "alice", "space": "orders", "key": "1", "value": {"amount": 10}})");
 }
 
+Duration FromSeconds(double seconds) {
+  return std::chrono::duration_cast<Duration>(std::chrono::duration<double>(seconds));
+}
+
+// Returns the option --collection.
+CLI::Option* AddKubernetesOptions(CLI::App* app, KubectlOptions* options) {
+  auto* collection = app->add_option("--collection", options->collection,
+                                     "Connect to this ShardedCollection through kubectl")
+                         ->excludes("--data", "--router");
+  app->add_option("-n,--namespace", options->ns, "Its namespace (default: that of the context)")
+      ->needs(collection);
+  app->add_option("--context", options->context, "The kubeconfig context to use")
+      ->needs(collection);
+  app->add_option("--kubeconfig", options->kubeconfig, "The kubeconfig file to use")
+      ->needs(collection);
+  return collection;
+}
+
+void AddStatusOptions(CLI::App* sub, Flags* f) {
+  auto* verify = sub->add_flag("--verify", f->verify, "Compare the checksums of the replicas");
+  auto* watch = sub->add_flag("-w,--watch", f->watch,
+                              "Show buckets, moves, bytes left and time left until interrupted")
+                    ->excludes(verify);
+  sub->add_option("--interval", f->interval_seconds, "Seconds between updates (default: 2)")
+      ->check(CLI::Range(0.1, 3600.0))
+      ->needs(watch);
+}
+
 int Finish(const Status& status) {
   if (text::IsFileError(status)) {
     std::fprintf(stderr, "%s\n", status.message().c_str());
@@ -86,9 +117,15 @@ int Finish(const Status& status) {
 }  // namespace
 
 int main(int argc, char** argv) {
+  auto arguments = TranslateCommandLine(std::vector<std::string>(argv, argv + argc));
+  if (!arguments) {
+    std::fputs(kPluginUsage, stderr);
+    return 2;
+  }
   Flags f;
   std::function<Status(Target&, Format)> command;
-  CLI::App app("Inspect and manage an Etalon collection, and read and write its records.");
+  CLI::App app("Inspect and manage an Etalon collection, and read and write its records.",
+               "etalonctl");
   app.set_version_flag("--version", VersionLine("etalonctl"));
   app.footer(
       "Exit codes: 0 success, 1 failure, 2 invalid arguments or input, 3 not found,\n"
@@ -102,6 +139,7 @@ int main(int argc, char** argv) {
                  "Connect to this router instead of using --data; repeatable")
       ->type_name("HOST:PORT")
       ->allow_extra_args(false);
+  const auto* collection = AddKubernetesOptions(&app, &f.kubernetes);
   app.add_option("-o,--output", f.output, "Output format")->check(CLI::IsMember({"table", "json"}));
   app.add_option("--timeout", f.timeout_seconds, "Timeout of each request, in seconds (default: 5)")
       ->check(CLI::PositiveNumber);
@@ -124,9 +162,13 @@ int main(int argc, char** argv) {
   };
   const auto modes = CLI::IsMember({"rw", "ro", "re", "bro", "bre"});
 
-  add("status", "Show shards, replicas, routers, conditions and pending operations",
-      [&](Target& t, Format o) { return ShowStatus(t, o, f.verify); })
-      ->add_flag("--verify", f.verify, "Compare the checksums of the replicas");
+  AddStatusOptions(
+      add("status", "Show shards, replicas, routers, conditions and pending operations",
+          [&](Target& t, Format o) {
+            return f.watch ? WatchStatus(t, o, FromSeconds(f.interval_seconds))
+                           : ShowStatus(t, o, f.verify);
+          }),
+      &f);
   add("shards", "Show each shard's bucket count, target count (etalon) and disbalance",
       [](Target& t, Format o) { return ShowShards(t, o); });
   auto* buckets = add("buckets", "List buckets and their states", [&](Target& t, Format o) {
@@ -149,7 +191,7 @@ int main(int argc, char** argv) {
       [&](Target& t, Format o) { return ShowPlan(t, o, f.shard_num); })
       ->add_option("--shard-num", f.shard_num, "Number of shards")
       ->required();
-  add("scale", "Set shardNum in the manifest of a local collection",
+  add("scale", "Set the number of shards, without waiting for the buckets to move",
       [&](Target& t, Format o) { return Scale(t, o, f.shard_num); })
       ->add_option("shards", f.shard_num, "Number of shards")
       ->required();
@@ -255,16 +297,18 @@ int main(int argc, char** argv) {
   call->add_option("--mode", f.mode, "Call mode (default: rw, the leader)")->check(modes);
 
   try {
-    app.parse(argc, argv);
+    std::reverse(arguments->begin(), arguments->end());  // CLI11 takes them from the back
+    app.parse(*arguments);
   } catch (const CLI::ParseError& e) {
     return app.exit(e) == 0 ? 0 : 2;
   }
-  const auto timeout =
-      std::chrono::duration_cast<Duration>(std::chrono::duration<double>(f.timeout_seconds));
+  const Duration timeout = FromSeconds(f.timeout_seconds);
   const Format format = f.output == "json" ? Format::kJson : Format::kTable;
-  auto target =
-      f.routers.empty() ? Target::Open(f.data, timeout) : Target::OpenRouters(f.routers, timeout);
+  auto target = !f.routers.empty()    ? Target::OpenRouters(f.routers, timeout)
+                : collection->empty() ? Target::Open(OpenLocalPlatform(f.data), timeout)
+                                      : Target::Open(OpenKubernetesPlatform(f.kubernetes), timeout);
   if (target.ok()) return Finish(command(*target, format));
-  const bool named = data != nullptr || !data_option->empty() || !f.routers.empty();
+  const bool named =
+      data != nullptr || !data_option->empty() || !f.routers.empty() || !collection->empty();
   return Finish(f.dry_run && !named ? CheckImport(nullptr, format, f.import) : target.status());
 }

@@ -43,12 +43,18 @@ std::string WaitText(const nlohmann::json& wait) {
                      next.empty() ? "" : "; " + next);
 }
 
+std::string UnreachableAt(const Process& process) {
+  return process.address + (process.error.empty() ? "" : ": " + process.error);
+}
+
 Status VerifyReplicas(Target& target) {
   for (const std::string& shard : target.Shards()) {
     std::set<std::pair<std::uint64_t, std::uint64_t>> sums;
     for (const Replica& replica : target.replicas()) {
       if (replica.shard != shard) continue;
-      auto sum = target.storage(replica).Checksum({}, std::chrono::seconds(60));
+      const auto storage = target.storage(replica);
+      if (!storage.ok()) return storage.status().Annotate(replica.name);
+      auto sum = (*storage)->Checksum({}, std::chrono::seconds(60));
       if (!sum.ok()) return sum.status().Annotate(replica.name);
       sums.emplace(sum->applied_index(), sum->checksum());
     }
@@ -90,10 +96,25 @@ DataFormats DataFormatsOf(const Target& target) {
 
 }  // namespace
 
-Status ShowStatus(Target& target, Format format, bool verify) {
-  target.Observe();
+std::string OperatorStatusText(const nlohmann::json& status) {
   const nlohmann::json none = nlohmann::json::array();
-  const nlohmann::json said = OperatorStatus(target.data_dir());
+  std::string out;
+  for (const auto& condition : status.value("conditions", none)) {
+    out += fmt::format("{:<20} {:<8} {}\n", condition.value("type", ""),
+                       condition.value("status", ""), condition.value("message", ""));
+  }
+  for (const auto& wait : status.value("waits", none)) out += "* " + WaitText(wait) + "\n";
+  for (const auto& error : status.value("manifestErrors", none)) {
+    out += "! the manifest was rejected, and the previous one stays in effect: " +
+           error.get<std::string>() + "\n";
+  }
+  return out;
+}
+
+Status ShowStatus(Target& target, Format format, bool verify) {
+  ETALON_RETURN_IF_ERROR(target.Observe());
+  const nlohmann::json none = nlohmann::json::array();
+  const nlohmann::json said = target.OperatorStatus();
   const nlohmann::json conditions = said.value("conditions", none);
   const nlohmann::json waits = said.value("waits", none);
   const nlohmann::json manifest_errors = said.value("manifestErrors", none);
@@ -112,6 +133,7 @@ Status ShowStatus(Target& target, Format format, bool verify) {
                           {"address", replica.address},
                           {"answers", replica.info.has_value()},
                           {"alerts", none}};
+      if (!replica.error.empty()) r["error"] = replica.error;
       if (replica.info) {
         r["leader"] = replica.info->leader();
         r["term"] = replica.info->term();
@@ -127,6 +149,7 @@ Status ShowStatus(Target& target, Format format, bool verify) {
                           {"address", router.address},
                           {"answers", router.info.has_value()},
                           {"alerts", none}};
+      if (!router.error.empty()) r["error"] = router.error;
       if (router.info) {
         r["ready"] = router.info->ready();
         r["status"] = router.info->status();
@@ -155,7 +178,7 @@ Status ShowStatus(Target& target, Format format, bool verify) {
       if (replica.shard != shard) continue;
       if (!replica.info) {
         std::printf("  %-24s is unreachable at %s\n", replica.name.c_str(),
-                    replica.address.c_str());
+                    UnreachableAt(replica).c_str());
         continue;
       }
       const auto& info = *replica.info;
@@ -172,7 +195,7 @@ Status ShowStatus(Target& target, Format format, bool verify) {
   }
   for (const Router& router : target.routers()) {
     if (!router.info) {
-      std::printf("%s  is unreachable at %s\n", router.name.c_str(), router.address.c_str());
+      std::printf("%s  is unreachable at %s\n", router.name.c_str(), UnreachableAt(router).c_str());
       continue;
     }
     const auto& info = *router.info;
@@ -186,15 +209,7 @@ Status ShowStatus(Target& target, Format format, bool verify) {
   }
   if (formats.in_force != 0)
     std::printf("data format %u, highest supported %u\n", formats.in_force, formats.supported);
-  for (const auto& condition : conditions) {
-    std::printf("%-20s %-8s %s\n", condition.value("type", "").c_str(),
-                condition.value("status", "").c_str(), condition.value("message", "").c_str());
-  }
-  for (const auto& wait : waits) std::printf("* %s\n", WaitText(wait).c_str());
-  for (const auto& error : manifest_errors) {
-    std::printf("! the manifest was rejected, and the previous one stays in effect: %s\n",
-                error.get<std::string>().c_str());
-  }
+  std::fputs(OperatorStatusText(said).c_str(), stdout);
   if (!verify) return OkStatus();
   ETALON_RETURN_IF_ERROR(VerifyReplicas(target));
   std::printf("replicas equal\n");
@@ -202,7 +217,7 @@ Status ShowStatus(Target& target, Format format, bool verify) {
 }
 
 Status ShowShards(Target& target, Format format) {
-  target.Observe();
+  ETALON_RETURN_IF_ERROR(target.Observe());
   Table table({"SHARD",
                "UID",
                "LEADER",
@@ -261,7 +276,7 @@ const std::vector<Column> kBucketColumns = {"BUCKET", "LEVEL", "SHARD", "STATUS"
 
 Status ShowBuckets(Target& target, Format format, const std::string& shard,
                    const std::string& status, std::uint32_t limit) {
-  target.Observe();
+  ETALON_RETURN_IF_ERROR(target.Observe());
   v1::BucketsInfoRequest request;
   request.set_limit(limit);
   if (!status.empty()) {
@@ -278,8 +293,8 @@ Status ShowBuckets(Target& target, Format format, const std::string& shard,
   for (const std::string& name : target.Shards()) {
     if (!shard.empty() && shard != name) continue;
     ETALON_ASSIGN_OR_RETURN(const Replica* leader, target.Leader(name));
-    ETALON_ASSIGN_OR_RETURN(const auto answer,
-                            target.storage(*leader).BucketsInfo(request, target.timeout()));
+    ETALON_ASSIGN_OR_RETURN(const auto storage, target.storage(*leader));
+    ETALON_ASSIGN_OR_RETURN(const auto answer, storage->BucketsInfo(request, target.timeout()));
     total += answer.total();
     for (const auto& b : answer.buckets()) AddBucket(&table, target, name, answer.level(), b);
   }
@@ -291,7 +306,7 @@ Status ShowBuckets(Target& target, Format format, const std::string& shard,
 }
 
 Status ShowBucket(Target& target, Format format, const std::string& name) {
-  target.Observe();
+  ETALON_RETURN_IF_ERROR(target.Observe());
   ETALON_ASSIGN_OR_RETURN(const BucketId bucket, target.Bucket(name));
   Table table(kBucketColumns);
   bool found = false;
@@ -302,7 +317,9 @@ Status ShowBucket(Target& target, Format format, const std::string& name) {
     request.set_bucket(bucket.number);
     request.set_level(bucket.level);
     request.set_with_marks(true);
-    auto answer = target.storage(**leader).BucketsInfo(request, target.timeout());
+    const auto storage = target.storage(**leader);
+    if (!storage.ok()) continue;
+    auto answer = (*storage)->BucketsInfo(request, target.timeout());
     if (!answer.ok()) continue;
     for (const auto& b : answer->buckets()) {
       if (!b.has_row() && b.marks().own() == 0) continue;
@@ -318,11 +335,13 @@ Status ShowBucket(Target& target, Format format, const std::string& name) {
 }
 
 Status ShowRebalancer(Target& target, Format format) {
-  target.Observe();
+  ETALON_RETURN_IF_ERROR(target.Observe());
   for (const std::string& shard : target.Shards()) {
     auto leader = target.Leader(shard);
     if (!leader.ok()) continue;
-    auto state = target.storage(**leader).RebalancerState(target.timeout());
+    const auto storage = target.storage(**leader);
+    if (!storage.ok()) continue;
+    auto state = (*storage)->RebalancerState(target.timeout());
     if (!state.ok() || !state->runs_here()) continue;
     if (format == Format::kTable) {
       std::printf("%s on %s: %s\n", state->state().c_str(), shard.c_str(),

@@ -1,38 +1,18 @@
 #include <fmt/format.h>
 
 #include <cstdio>
-#include <fstream>
-#include <sstream>
 
 #include "ctl/commands.h"
-#include "operator/manifest/manifest.h"
 #include "operator/plan/forecast.h"
 
 namespace etalon::ctl {
-namespace {
-
-// The manifest that is in force: weights, locks and limits are those of the next plan too.
-Result<controller::CollectionSpec> Accepted(const std::string& data_dir) {
-  const std::string path = data_dir + "/accepted.yaml";
-  std::ifstream in(path);
-  std::stringstream text;
-  text << in.rdbuf();
-  controller::Manifest manifest = controller::ParseManifest(text.str());
-  if (!in || !manifest.spec) {
-    return NotFound("cannot read the accepted manifest " + path +
-                    (in ? ": " + manifest.errors.front() : ""));
-  }
-  return *std::move(manifest.spec);
-}
-
-}  // namespace
 
 Status ShowPlan(Target& target, Format format, std::uint32_t shard_num) {
   if (shard_num < 1 || shard_num > 1024) return InvalidArgument("--shard-num must be 1 to 1024");
-  ETALON_RETURN_IF_ERROR(target.RequireDataDir("plan"));
-  ETALON_ASSIGN_OR_RETURN(controller::CollectionSpec spec, Accepted(target.data_dir()));
+  ETALON_ASSIGN_OR_RETURN(const Platform* platform, target.RequirePlatform("plan"));
+  ETALON_ASSIGN_OR_RETURN(controller::CollectionSpec spec, platform->Spec());
   spec.shard_num = shard_num;
-  target.Observe();
+  ETALON_RETURN_IF_ERROR(target.ObserveLeaders());
   std::vector<controller::ShardNow> shards;
   for (const std::string& shard : target.Shards()) {
     ETALON_ASSIGN_OR_RETURN(const Replica* leader, target.Leader(shard));

@@ -11,7 +11,8 @@ Result<v1::BucketsInfoResponse> Ask(Target& target, const Replica& leader, Bucke
   v1::BucketsInfoRequest request;
   request.set_bucket(bucket.number);
   request.set_level(bucket.level);
-  return target.storage(leader).BucketsInfo(request, target.timeout());
+  ETALON_ASSIGN_OR_RETURN(const auto storage, target.storage(leader));
+  return storage->BucketsInfo(request, target.timeout());
 }
 
 // The highest epoch that any shard knows of: what is served again has to stand above every other
@@ -51,7 +52,7 @@ int SetSize(const v1::InfoResponse& info, std::uint32_t bucket) {
 
 Status ReleaseBucket(Target& target, Format format, const std::string& name,
                      const std::string& shard, bool serve, bool confirmed) {
-  target.Observe();
+  ETALON_RETURN_IF_ERROR(target.Observe());
   ETALON_ASSIGN_OR_RETURN(const Replica* leader, target.Leader(shard));
   ETALON_ASSIGN_OR_RETURN(const BucketId bucket, target.Bucket(name));
   ETALON_RETURN_IF_ERROR(CheckWhole(bucket, shard, leader->info->level(), target.levels()));
@@ -79,7 +80,8 @@ Status ReleaseBucket(Target& target, Format format, const std::string& name,
             ", all of which would be deleted on " + shard +
             ". If another shard has them or the data is not needed, repeat with --yes-lose-data");
   }
-  ETALON_RETURN_IF_ERROR(target.storage(*leader).ReleaseQuarantine(request, target.timeout()));
+  ETALON_ASSIGN_OR_RETURN(const auto storage, target.storage(*leader));
+  ETALON_RETURN_IF_ERROR(storage->ReleaseQuarantine(request, target.timeout()));
   const std::string state = !serve    ? "being deleted"
                             : missing ? "active and empty"
                                       : "active again";

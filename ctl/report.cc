@@ -39,8 +39,8 @@ json EndsOfLogs(const std::string& directory) {
 }  // namespace
 
 Status MakeReport(Target& target) {
-  target.Observe();
-  json out = {{"operator", OperatorStatus(target.data_dir())},
+  ETALON_RETURN_IF_ERROR(target.Observe());
+  json out = {{"operator", target.OperatorStatus()},
               {"logs", target.data_dir().empty() ? json::object()
                                                  : EndsOfLogs(target.data_dir() + "/logs")}};
   v1::InfoRequest all;
@@ -49,7 +49,12 @@ Status MakeReport(Target& target) {
     json& one = out["storages"][replica.name];
     one["address"] = replica.address;
     if (!replica.info) continue;
-    auto& client = target.storage(replica);
+    const auto storage = target.storage(replica);
+    if (!storage.ok()) {
+      one["info"] = storage.status().ToString();
+      continue;
+    }
+    auto& client = **storage;
     one["info"] = Told(client.Info(target.timeout(), all));
     if (replica.info->leader()) one["rebalancer"] = Told(client.RebalancerState(target.timeout()));
   }

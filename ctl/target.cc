@@ -1,15 +1,12 @@
 #include "ctl/target.h"
 
 #include <algorithm>
-#include <filesystem>
-#include <fstream>
 #include <nlohmann/json.hpp>
 #include <set>
-#include <thread>
+#include <utility>
 
 #include "common/address.h"
 #include "common/check.h"
-#include "env/posix/deployment.h"
 
 namespace etalon::ctl {
 namespace {
@@ -21,67 +18,61 @@ Status CheckRouterAddress(const std::string& address) {
   return InvalidArgument("--router must be HOST:PORT or [IPV6]:PORT, but it is '" + address + "'");
 }
 
-DeploymentId DeploymentOfTarget(const std::string& data_dir) {
-  if (const auto given = DeploymentFromEnvironment()) return *given;
-  // Without the operator's own records, the directory merely holds an endpoints.json.
-  std::error_code error;
-  if (!std::filesystem::exists(data_dir + "/collection.json", error)) return {};
-  return DeploymentNamed(DeploymentNameOfDirectory(data_dir));
+template <class T>
+std::vector<T*> PointersTo(std::vector<T>& items) {
+  std::vector<T*> pointers;
+  pointers.reserve(items.size());
+  for (T& item : items) pointers.push_back(&item);
+  return pointers;
 }
 
 }  // namespace
 
-nlohmann::json OperatorStatus(const std::string& data_dir) {
-  if (data_dir.empty()) return nlohmann::json::object();
-  std::ifstream in(data_dir + "/status.json");
-  auto json = in ? nlohmann::json::parse(in, nullptr, false) : nlohmann::json();
-  return json.is_object() ? json : nlohmann::json::object();
+Target::Target(std::unique_ptr<Platform> platform, Duration timeout)
+    : platform_(std::move(platform)), timeout_(timeout) {
+  SetAddressee(platform_ ? platform_->addressee() : Addressee());
 }
 
-Result<Target> Target::Open(const std::string& data_dir, Duration timeout) {
-  std::ifstream in(data_dir + "/endpoints.json");
-  if (!in) {
-    const auto errors = OperatorStatus(data_dir).value("manifestErrors", nlohmann::json::array());
-    if (!errors.empty()) {
-      return NotFound("the collection has not started, because the manifest is invalid: " +
-                      errors[0].get<std::string>());
-    }
-    return NotFound(
-        data_dir +
-        "/endpoints.json does not exist; pass --router HOST:PORT or --data DIR, or start a "
-        "collection with 'etalon-operator --platform local --manifest FILE --data DIR'");
-  }
-  const auto json = nlohmann::json::parse(in, nullptr, false);
-  if (!json.is_object())
-    return DataLoss(data_dir +
-                    "/endpoints.json is corrupt; restart the operator to write it again");
-  Target out;
-  out.data_dir_ = data_dir;
-  out.addressee_ = {CollectionId(FromHex(json.value("collectionID", ""))),
-                    DeploymentOfTarget(data_dir)};
-  out.timeout_ = timeout;
-  for (const auto& s : json.value("storages", nlohmann::json::array())) {
-    out.replicas_.push_back(
-        {s.value("name", ""), s.value("shard", ""), s.value("address", ""), std::nullopt});
-  }
-  for (const auto& r : json.value("routers", nlohmann::json::array())) {
-    out.routers_.push_back({r.value("name", ""), r.value("address", ""), std::nullopt});
-  }
-  return out;
+Result<Target> Target::Open(Result<std::unique_ptr<Platform>> platform, Duration timeout) {
+  ETALON_RETURN_IF_ERROR(platform.status());
+  return Target(*std::move(platform), timeout);
 }
 
 Result<Target> Target::OpenRouters(const std::vector<std::string>& addresses, Duration timeout) {
-  Target out;
-  out.timeout_ = timeout;
-  std::string all;
+  Target out(nullptr, timeout);
   for (const std::string& address : addresses) {
     ETALON_RETURN_IF_ERROR(CheckRouterAddress(address));
-    out.routers_.push_back({address, address, std::nullopt});
-    all += (all.empty() ? "" : ", ") + address;
+    out.routers_.push_back({{address, address}});
   }
-  out.ObserveRouters();
+  ETALON_RETURN_IF_ERROR(out.List());
+  return out;
+}
+
+void Target::SetAddressee(const Addressee& addressee) {
+  addressee_ = addressee;
+  connections_ = std::make_unique<Connections>(addressee, timeout_,
+                                               platform_ ? platform_->kubectl() : nullptr);
+}
+
+Status Target::List() {
+  if (listed_) return OkStatus();
+  if (platform_) {
+    ETALON_ASSIGN_OR_RETURN(Processes processes, platform_->ListProcesses());
+    replicas_ = std::move(processes.replicas);
+    routers_ = std::move(processes.routers);
+  } else {
+    ETALON_RETURN_IF_ERROR(ListThroughRouters());
+  }
+  listed_ = true;
+  return OkStatus();
+}
+
+Status Target::ListThroughRouters() {
+  ETALON_RETURN_IF_ERROR(connections_->Observe({}, PointersTo(routers_)));
+  std::string all;
+  for (const Router& router : routers_) all += (all.empty() ? "" : ", ") + router.address;
   const v1::RouterInfoResponse* newest = nullptr;
-  for (const Router& router : out.routers_) {
+  for (const Router& router : routers_) {
     if (!router.info || router.info->topology_version() == 0) continue;
     if (newest != nullptr && newest->collection() != router.info->collection())
       return InvalidArgument("the routers at " + all + " belong to different collections");
@@ -92,57 +83,74 @@ Result<Target> Target::OpenRouters(const std::vector<std::string>& addresses, Du
     return Unavailable(Reason::kUnreachableReplicaset,
                        "no router is ready at " + all + "; check the address and the port-forward");
   }
-  out.addressee_ = {CollectionId(newest->collection()), DeploymentId(newest->deployment())};
+  if (!addressee_.collection)
+    SetAddressee({CollectionId(newest->collection()), DeploymentId(newest->deployment())});
+  replicas_.clear();
   for (const v1::ShardRoute& shard : newest->shards()) {
     for (const v1::ReplicaHealth& replica : shard.replicas())
-      out.replicas_.push_back({replica.name(), shard.name(), replica.address(), std::nullopt});
+      replicas_.push_back({{replica.name(), replica.address()}, shard.name()});
   }
-  return out;
-}
-
-Status Target::Connect() {
-  if (routers_.empty())
-    return Unavailable(Reason::kNone, "the collection has no router; check spec.router.replicas");
-  ObserveRouters();
   return OkStatus();
 }
 
-Status Target::RequireDataDir(const std::string& command) const {
-  if (!data_dir_.empty()) return OkStatus();
-  return InvalidArgument(command + " needs the manifest; pass --data DIR instead of --router");
+Status Target::Refresh() {
+  listed_ = false;
+  if (!platform_) return OkStatus();
+  ETALON_RETURN_IF_ERROR(platform_->Refresh());
+  const CollectionId now = platform_->addressee().collection;
+  if (!addressee_.collection || !now || now == addressee_.collection) return OkStatus();
+  return FailedPrecondition(Reason::kNone,
+                            "the collection has been replaced by another one of the same name");
 }
 
-rpc::StorageClient& Target::storage(const Replica& replica) {
-  auto& client = storages_[replica.address];
-  if (!client) {
-    client = std::make_unique<rpc::StorageClient>(
-        replica.address, Addressee{addressee_.collection, addressee_.deployment, replica.name});
+Status Target::Connect() {
+  if (RouterTunnel* tunnel = connections_->tunnel()) {
+    ETALON_ASSIGN_OR_RETURN(tunnel_address_, tunnel->Open());
+    listed_ = false;
+    routers_.assign(1, Router{{platform_->kubectl()->collection(), tunnel_address_}});
+    if (auto info = router().Info(timeout_); info.ok()) routers_[0].info = *std::move(info);
+    return OkStatus();
   }
-  return *client;
+  ETALON_RETURN_IF_ERROR(List());
+  if (routers_.empty())
+    return Unavailable(Reason::kNone, "the collection has no router; check spec.router.replicas");
+  return connections_->Observe({}, PointersTo(routers_));
 }
 
-void Target::Observe() {
-  std::vector<std::thread> threads;
+Result<Platform*> Target::RequirePlatform(const std::string& command) const {
+  if (platform_) return platform_.get();
+  return InvalidArgument(
+      command + " needs the manifest; pass --data DIR or --collection NAME instead of --router");
+}
+
+nlohmann::json Target::OperatorStatus() const {
+  return platform_ ? platform_->OperatorStatus() : nlohmann::json::object();
+}
+
+Status Target::Observe() {
+  ETALON_RETURN_IF_ERROR(List());
+  return connections_->Observe(PointersTo(replicas_), PointersTo(routers_));
+}
+
+Status Target::ObserveLeaders() {
+  ETALON_RETURN_IF_ERROR(List());
+  std::set<std::string> expected;
+  for (const auto& shard : OperatorStatus().value("shards", nlohmann::json::array()))
+    expected.insert(shard.value("leader", ""));
+  std::vector<Replica*> ask;
   for (Replica& replica : replicas_) {
-    rpc::StorageClient& client = storage(replica);
-    threads.emplace_back([this, &client, &replica] {
-      if (auto info = client.Info(timeout_); info.ok()) replica.info = *std::move(info);
-    });
+    if (expected.contains(replica.name)) ask.push_back(&replica);
   }
-  ObserveRouters();
-  for (auto& thread : threads) thread.join();
-}
-
-void Target::ObserveRouters() {
-  std::vector<std::thread> threads;
-  threads.reserve(routers_.size());
-  for (Router& router : routers_) {
-    threads.emplace_back([this, &router] {
-      rpc::RouterClient client(router.address, addressee_);
-      if (auto info = client.Info(timeout_); info.ok()) router.info = *std::move(info);
-    });
+  ETALON_RETURN_IF_ERROR(connections_->Observe(ask, {}));
+  std::set<std::string> found;
+  for (const Replica* replica : ask) {
+    if (replica->info && replica->info->leader()) found.insert(replica->shard);
   }
-  for (auto& thread : threads) thread.join();
+  ask.clear();
+  for (Replica& replica : replicas_) {
+    if (!found.contains(replica.shard) && !expected.contains(replica.name)) ask.push_back(&replica);
+  }
+  return connections_->Observe(ask, {});
 }
 
 std::vector<std::string> Target::Shards() const {
@@ -230,6 +238,8 @@ std::uint64_t Target::Parts(const v1::InfoResponse& info) const {
 }
 
 rpc::RouterClient& Target::router() {
+  if (!router_ && !tunnel_address_.empty())
+    router_ = std::make_unique<rpc::RouterClient>(tunnel_address_, addressee_);
   if (!router_) {
     auto it = std::find_if(routers_.begin(), routers_.end(),
                            [](const Router& r) { return r.info.has_value(); });
@@ -241,6 +251,7 @@ rpc::RouterClient& Target::router() {
 }
 
 std::vector<std::string> Target::router_addresses() const {
+  if (!tunnel_address_.empty()) return {tunnel_address_};
   std::vector<std::string> out;
   for (const Router& router : routers_) out.push_back(router.address);
   return out;

@@ -1,56 +1,46 @@
-// The collection that a command is about: found through the operator's endpoints.json, asked
-// through gRPC.
+// The collection that a command is about: found through its platform or its routers, asked through
+// gRPC.
 #pragma once
 
-#include <map>
 #include <memory>
 #include <nlohmann/json_fwd.hpp>
-#include <optional>
 #include <string>
 #include <vector>
 
 #include "common/status.h"
 #include "ctl/bucket.h"
-#include "etalon/v1/admin.pb.h"
-#include "etalon/v1/router.pb.h"
+#include "ctl/connections.h"
+#include "ctl/platform.h"
+#include "ctl/processes.h"
 #include "rpc/client/router_client.h"
 #include "rpc/client/storage_client.h"
 
 namespace etalon::ctl {
 
-struct Replica {
-  std::string name;
-  std::string shard;
-  std::string address;
-  std::optional<v1::InfoResponse> info;  // nullopt: does not answer
-};
-
-struct Router {
-  std::string name;
-  std::string address;
-  std::optional<v1::RouterInfoResponse> info;
-};
-
-// What the operator wrote last into DATA/status.json; an empty object when there is none.
-nlohmann::json OperatorStatus(const std::string& data_dir);
-
 class Target {
  public:
-  // NOT_FOUND when DIR has no endpoints.json; the sentence says why, or how to start a collection.
-  static Result<Target> Open(const std::string& data_dir, Duration timeout);
+  // Passes on the failure to open the platform.
+  static Result<Target> Open(Result<std::unique_ptr<Platform>> platform, Duration timeout);
 
-  // Finds the storages through the routers at `addresses` (HOST:PORT). Has no data directory.
+  // Finds the storages through the routers at `addresses` (HOST:PORT). Has no platform.
   static Result<Target> OpenRouters(const std::vector<std::string>& addresses, Duration timeout);
 
-  // Asks every process, at the same time.
-  void Observe();
-  // Asks only the routers, because a client may be unable to reach the storages. UNAVAILABLE if the
-  // collection has none.
+  // Asks every process, at the same time. One that does not respond is not a failure.
+  Status Observe();
+  // Asks only as many replicas as it takes to find the leaders.
+  Status ObserveLeaders();
+  // Asks only the routers, because a client may be unable to reach the storages. On Kubernetes it
+  // asks one, through a tunnel that survives its replacement. UNAVAILABLE if there is none.
   Status Connect();
-  // INVALID_ARGUMENT if there is no data directory, which `command` needs.
-  Status RequireDataDir(const std::string& command) const;
+  // Makes the next observation list the processes again, which invalidates pointers to them.
+  // FAILED_PRECONDITION if another collection has taken this one's place.
+  Status Refresh();
+  // INVALID_ARGUMENT if there is no platform, which `command` needs.
+  Result<Platform*> RequirePlatform(const std::string& command) const;
+  // See Platform; an empty object without one.
+  nlohmann::json OperatorStatus() const;
 
-  const std::string& data_dir() const { return data_dir_; }
+  std::string data_dir() const { return platform_ ? platform_->data_dir() : ""; }
   // Every call names it, so that none reaches another collection or a copy of this one.
   const Addressee& addressee() const { return addressee_; }
   const std::vector<Replica>& replicas() const { return replicas_; }
@@ -70,20 +60,29 @@ class Target {
   // level only.
   std::uint64_t Parts(const v1::InfoResponse& info) const;
 
-  rpc::StorageClient& storage(const Replica& replica);
+  Result<std::shared_ptr<rpc::StorageClient>> storage(const Replica& replica) {
+    return connections_->Storage(replica);
+  }
   rpc::RouterClient& router();  // after Connect: the first one that responds, else the first
   std::vector<std::string> router_addresses() const;
   Duration timeout() const { return timeout_; }
 
  private:
-  void ObserveRouters();
+  Target(std::unique_ptr<Platform> platform, Duration timeout);
 
-  std::string data_dir_;
+  void SetAddressee(const Addressee& addressee);
+  // Fills replicas_ and routers_, unless they are current.
+  Status List();
+  Status ListThroughRouters();
+
+  std::unique_ptr<Platform> platform_;  // null with --router
+  Duration timeout_;
   Addressee addressee_;
-  Duration timeout_{};
+  std::unique_ptr<Connections> connections_;
+  bool listed_ = false;
   std::vector<Replica> replicas_;
   std::vector<Router> routers_;
-  std::map<std::string, std::unique_ptr<rpc::StorageClient>> storages_;
+  std::string tunnel_address_;
   std::unique_ptr<rpc::RouterClient> router_;
 };
 

@@ -56,6 +56,7 @@ ARROWS = {
     "kube/lease": ["common", "env", "kube/api", "kube/objects", "kube/http/transport.h"],
     "sidecar": ["common", "env", "proto", "rpc"],
     "ctl/files": ["common", "env", "placement"],
+    "ctl/kubernetes": ["common", "env", "operator/plan/names.h", "operator/resources/labels.h"],
     # What `plan` foretells follows from the planner's own rules.
     "ctl": ["common", "env", "placement", "proto", "rpc", "operator/manifest", "operator/plan"],
 }

@@ -127,14 +127,7 @@ func (o *orders) ctl(args ...string) string {
 
 func (o *orders) tryCtl(args ...string) (string, error) {
 	o.t.Helper()
-	root, err := cluster.Root()
-	if err != nil {
-		o.t.Fatal(err)
-	}
-	command := exec.CommandContext(o.ctx, filepath.Join(root, "ctl/kubectl-etalon"), append([]string{"-n", o.ns, "orders"}, args...)...)
-	command.Env = append(os.Environ(), "KUBECONFIG="+kube.Kubeconfig(),
-		"PATH="+filepath.Join(root, "build/e2e/bin")+":"+os.Getenv("PATH"))
-	out, err := command.CombinedOutput()
+	out, err := o.plugin(append([]string{"orders"}, args...)...).CombinedOutput()
 	return string(out), err
 }
 

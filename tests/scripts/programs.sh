@@ -95,6 +95,14 @@ expect "a disk that lost its identity" 5 "no identity" storage a1 c1 "$work/half
 
 expect "ctl without a collection" 3 "endpoints.json" "$bin/etalonctl" --data "$work" status
 expect "ctl with a wrong command" 2 "" "$bin/etalonctl" frobnicate
+plugin=$(dirname "$0")/../../ctl/kubectl-etalon
+ln -s "$(realpath "$bin/etalonctl")" "$work/kubectl-etalon"
+expect "the plugin without a command" 2 "Usage: kubectl etalon" "$work/kubectl-etalon" -n shop orders
+expect "the plugin without etalonctl" 1 "etalonctl is not on PATH" env PATH="$work" "$plugin" orders status
+expect "the plugin without kubectl" 1 "cannot run kubectl" env PATH="$bin" "$plugin" orders status
+expect "a bad collection name" 2 "not a collection name" env PATH="$bin" "$plugin" a,b status
+expect "a namespace without a collection" 2 "--collection" "$bin/etalonctl" --data "$work" -n shop status
+expect "a watch without a collection" 3 "endpoints.json" "$bin/etalonctl" --data "$work" status --watch
 cat >"$work/bad.yaml" <<'YAML'
 apiVersion: sharding.etalon.dev/v1alpha1
 kind: ShardedCollection
@@ -110,6 +118,42 @@ expect "two operators on one directory" 3 "is in use by process" "$bin/etalon-op
 check "nothing was started" bash -c "! test -e '$work/op/endpoints.json' || ! grep -q address '$work/op/endpoints.json'"
 kill -TERM "${pids[-1]}"
 check "SIGTERM ends an operator" until_true 20 bash -c "! kill -0 ${pids[-1]}"
+
+# status --watch follows a resharding, which is throttled until the watch has seen it.
+manifest() {
+  cat >"$work/next.yaml" <<YAML
+apiVersion: sharding.etalon.dev/v1alpha1
+kind: ShardedCollection
+metadata: {name: orders}
+spec: {version: 0.2.0, shardNum: $1, bucketCount: 200, replicasPerShard: 1, router: {replicas: 1}, spaces: [{name: orders}],
+  shardBy: {field: id, type: String, hash: Crc32}, resharding: {strategy: Weights}, rebalancing: {maxTransferBytesPerSecond: $2}}
+YAML
+  mv "$work/next.yaml" "$work/orders.yaml"
+}
+ctl() { "$bin/etalonctl" --data "$work/live" "$@"; }
+manifest 1 64Ki
+"$bin/etalon-operator" --platform local --manifest "$work/orders.yaml" --data "$work/live" --bin-dir "$bin" \
+  --stop-children-on-exit 2>"$work/oplog" & pids+=($!)
+operator=$!
+# Transfers are compressed, so only random records take time.
+head -c 750000 /dev/urandom | base64 -w 500 | sed 's/.*/{"id": "&"}/' >"$work/orders.jsonl"
+check "a collection to watch" until_true 60 ctl import "$work/orders.jsonl" --space orders --key-field id
+"$bin/etalonctl" --data "$work/live" status --watch --interval 0.1 -o json >"$work/watch.json" & pids+=($!)
+"$bin/etalonctl" --data "$work/live" status --watch --interval 0.1 >"$work/watch.txt" & pids+=($!)
+check "the watch of an idle collection" until_true 60 grep -q "No buckets are moving" "$work/watch.txt"
+expect "scale" 0 "Set shardNum to 2" "$bin/etalonctl" --data "$work/live" scale 2
+check "the watch shows what is left" until_true 60 grep -qE "Left: [0-9]+ buckets, about [0-9.]+ [KM]iB, [0-9]+ (ms|s)" "$work/watch.txt"
+check "the watch shows moves" until_true 60 grep -qE '"bytesLeft":[1-9].*"from":"shard-0".*"to":"shard-1"' "$work/watch.json"
+manifest 2 100Mi
+check "the watch shows the result" until_true 60 grep -qE '"bytesLeft":0,.*"buckets":100,.*"buckets":100,' "$work/watch.json"
+kill -INT "${pids[-1]}" "${pids[-2]}"
+check "SIGINT ends a watch" until_true 20 bash -c "! kill -0 ${pids[-1]} && ! kill -0 ${pids[-2]}"
+kill -9 "${pids[-1]}" "${pids[-2]}" 2>/dev/null
+check "an interrupted watch succeeds" wait "${pids[-1]}"
+check "a watch prints one JSON object per line" python3 -m json.tool --json-lines "$work/watch.json"
+check "a piped watch does not redraw" bash -c "! grep -q $'\033' '$work/watch.txt'"
+kill -TERM "$operator"
+check "the collection stops" until_true 60 bash -c "! kill -0 $operator"
 
 echo "programs: $passed passed, $failed failed"
 [ "$failed" -eq 0 ]

@@ -1,0 +1,48 @@
+#include "ctl/kubernetes/kubectl.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "ctl/kubernetes/testing/fake_kubectl.h"
+
+namespace etalon::ctl {
+namespace {
+
+TEST(Kubectl, PassesTheSelectionToEveryCommand) {
+  const FakeKubectl fake;
+  const Kubectl kubectl = fake.kubectl({"orders", "shop", "prod", "/config"});
+  ASSERT_TRUE(kubectl.ListPods(/*only_routers=*/true).ok());
+  ASSERT_TRUE(kubectl.Scale(4).ok());
+  EXPECT_THAT(
+      fake.Calls(),
+      testing::ElementsAre(
+          "get pods --selector=etalon.dev/collection=orders,app.kubernetes.io/component=router "
+          "--output=json --namespace=shop --context=prod --kubeconfig=/config",
+          "scale shardedcollections.sharding.etalon.dev/orders --replicas=4 --namespace=shop "
+          "--context=prod --kubeconfig=/config"));
+}
+
+TEST(Kubectl, RejectsInvalidCollectionNames) {
+  for (const char* name : {"", "a,b=c", "a/b", "Orders"})
+    EXPECT_EQ(Kubectl::For({name}).status().code(), Code::kInvalidArgument) << name;
+}
+
+TEST(Kubectl, ErrorsCarryItsMessage) {
+  const FakeKubectl fake;
+  fake.Write("error", "Error from server (Forbidden): pods is forbidden\n");
+  EXPECT_EQ(fake.kubectl().ListPods().status().ToString(),
+            "PERMISSION_DENIED: kubectl cannot list the pods of orders: Error from server "
+            "(Forbidden): pods is forbidden");
+  fake.Write("error", "error: context \"x\" does not exist\n");
+  EXPECT_THAT(fake.kubectl().GetCollection().status().message(),
+              testing::EndsWith("context \"x\" does not exist"));
+}
+
+TEST(Kubectl, ReportsOutputThatIsNotJson) {
+  const FakeKubectl fake;
+  fake.Write("output", "<html>");
+  EXPECT_EQ(fake.kubectl().GetCollection().status().code(), Code::kInternal);
+}
+
+}  // namespace
+}  // namespace etalon::ctl

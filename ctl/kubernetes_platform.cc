@@ -1,0 +1,80 @@
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "ctl/kubernetes/objects.h"
+#include "ctl/platform.h"
+#include "operator/manifest/manifest.h"
+
+namespace etalon::ctl {
+namespace {
+
+std::string TextAt(const nlohmann::json& object, const char* pointer) {
+  return object.value(nlohmann::json::json_pointer(pointer), "");
+}
+
+Process ProcessOfPod(const Pod& pod) { return {pod.name, pod.address, pod.running}; }
+
+class KubernetesPlatform final : public Platform {
+ public:
+  KubernetesPlatform(Kubectl kubectl, nlohmann::json collection)
+      : kubectl_(std::move(kubectl)), collection_(std::move(collection)) {}
+
+  Status Refresh() override {
+    ETALON_ASSIGN_OR_RETURN(collection_, kubectl_.GetCollection());
+    return OkStatus();
+  }
+
+  Addressee addressee() const override {
+    return {CollectionId(FromHex(TextAt(collection_, "/status/collectionID"))),
+            DeploymentNamed(TextAt(collection_, "/metadata/namespace"))};
+  }
+
+  Result<Processes> ListProcesses() const override {
+    ETALON_ASSIGN_OR_RETURN(const std::vector<Pod> pods, kubectl_.ListPods());
+    Processes out;
+    for (const Pod& pod : StoragePods(collection_, pods))
+      out.replicas.push_back({ProcessOfPod(pod), pod.shard});
+    for (const Pod& pod : pods) {
+      if (pod.shard.empty() && !pod.terminating) out.routers.push_back({ProcessOfPod(pod)});
+    }
+    return out;
+  }
+
+  nlohmann::json OperatorStatus() const override { return OperatorStatusOf(collection_); }
+
+  Result<controller::CollectionSpec> Spec() const override {
+    nlohmann::json object = collection_;
+    object.erase("status");
+    object["metadata"] = {{"name", kubectl_.collection()}};
+    controller::Manifest manifest = controller::ParseManifest(object.dump());
+    if (manifest.spec) return *std::move(manifest.spec);
+    return FailedPrecondition(
+        Reason::kInvalidCfg, "the spec of " + kubectl_.collection() +
+                                 " is invalid or newer than etalonctl: " + manifest.errors.front());
+  }
+
+  Result<std::string> SetShardNum(std::uint32_t shard_num) override {
+    ETALON_RETURN_IF_ERROR(kubectl_.Scale(shard_num));
+    return "shardedcollection/" + kubectl_.collection();
+  }
+
+  const Kubectl* kubectl() const override { return &kubectl_; }
+
+ private:
+  const Kubectl kubectl_;
+  nlohmann::json collection_;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<Platform>> OpenKubernetesPlatform(KubectlOptions options) {
+  ETALON_ASSIGN_OR_RETURN(const Kubectl first, Kubectl::For(options));
+  ETALON_ASSIGN_OR_RETURN(nlohmann::json collection, first.GetCollection(/*interactive=*/true));
+  // The user may switch the default namespace while a long command runs.
+  options.ns = TextAt(collection, "/metadata/namespace");
+  ETALON_ASSIGN_OR_RETURN(Kubectl kubectl, Kubectl::For(std::move(options)));
+  return std::unique_ptr<Platform>(
+      std::make_unique<KubernetesPlatform>(std::move(kubectl), std::move(collection)));
+}
+
+}  // namespace etalon::ctl

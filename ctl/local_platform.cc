@@ -1,0 +1,133 @@
+#include <filesystem>
+#include <fstream>
+#include <nlohmann/json.hpp>
+#include <sstream>
+#include <utility>
+
+#include "ctl/manifest_edit.h"
+#include "ctl/platform.h"
+#include "env/posix/deployment.h"
+#include "operator/manifest/manifest.h"
+
+namespace etalon::ctl {
+namespace {
+
+DeploymentId DeploymentOfTarget(const std::string& data_dir) {
+  if (const auto given = DeploymentFromEnvironment()) return *given;
+  // Without the operator's own records, the directory merely holds an endpoints.json.
+  std::error_code error;
+  if (!std::filesystem::exists(data_dir + "/collection.json", error)) return {};
+  return DeploymentNamed(DeploymentNameOfDirectory(data_dir));
+}
+
+// Nothing is replaced before all of it is written.
+Status ReplaceManifest(const std::string& path, const std::string& text) {
+  std::error_code error;
+  // A link stays one; what it names is replaced.
+  const std::filesystem::path real = std::filesystem::canonical(path, error);
+  if (error) return Internal(path + " cannot be replaced: " + error.message());
+  const std::filesystem::path next = real.string() + ".new";
+  {
+    std::ofstream out(next, std::ios::binary | std::ios::trunc);
+    out << text << std::flush;
+    if (!out) {
+      std::filesystem::remove(next, error);
+      return ResourceExhausted(next.string() + " cannot be written; " + path + " is unchanged");
+    }
+  }
+  std::filesystem::permissions(next, std::filesystem::status(real).permissions(), error);
+  if (!error) std::filesystem::rename(next, real, error);
+  if (error) return Internal(path + " cannot be replaced: " + error.message());
+  return OkStatus();
+}
+
+class LocalPlatform final : public Platform {
+ public:
+  explicit LocalPlatform(std::string data_dir) : data_dir_(std::move(data_dir)) {}
+
+  Status Refresh() override {
+    std::ifstream in(data_dir_ + "/endpoints.json");
+    if (!in) {
+      const auto errors = OperatorStatus().value("manifestErrors", nlohmann::json::array());
+      if (!errors.empty()) {
+        return NotFound("the collection has not started, because the manifest is invalid: " +
+                        errors[0].get<std::string>());
+      }
+      return NotFound(
+          data_dir_ +
+          "/endpoints.json does not exist; pass --collection NAME, --router HOST:PORT or --data "
+          "DIR, or start a "
+          "collection with 'etalon-operator --platform local --manifest FILE --data DIR'");
+    }
+    auto json = nlohmann::json::parse(in, nullptr, false);
+    if (!json.is_object())
+      return DataLoss(data_dir_ +
+                      "/endpoints.json is corrupt; restart the operator to write it again");
+    endpoints_ = std::move(json);
+    return OkStatus();
+  }
+
+  Addressee addressee() const override {
+    return {CollectionId(FromHex(endpoints_.value("collectionID", ""))),
+            DeploymentOfTarget(data_dir_)};
+  }
+
+  Result<Processes> ListProcesses() const override {
+    Processes out;
+    for (const auto& s : endpoints_.value("storages", nlohmann::json::array()))
+      out.replicas.push_back({{s.value("name", ""), s.value("address", "")}, s.value("shard", "")});
+    for (const auto& r : endpoints_.value("routers", nlohmann::json::array()))
+      out.routers.push_back({{r.value("name", ""), r.value("address", "")}});
+    return out;
+  }
+
+  nlohmann::json OperatorStatus() const override {
+    std::ifstream in(data_dir_ + "/status.json");
+    auto json = in ? nlohmann::json::parse(in, nullptr, false) : nlohmann::json();
+    return json.is_object() ? json : nlohmann::json::object();
+  }
+
+  // The manifest that is in force: weights, locks and limits are those of the next plan too.
+  Result<controller::CollectionSpec> Spec() const override {
+    const std::string path = data_dir_ + "/accepted.yaml";
+    std::ifstream in(path);
+    std::stringstream text;
+    text << in.rdbuf();
+    controller::Manifest manifest = controller::ParseManifest(text.str());
+    if (!in || !manifest.spec) {
+      return NotFound("cannot read the accepted manifest " + path +
+                      (in ? ": " + manifest.errors.front() : ""));
+    }
+    return *std::move(manifest.spec);
+  }
+
+  Result<std::string> SetShardNum(std::uint32_t shard_num) override {
+    std::string path = OperatorStatus().value("manifest", data_dir_ + "/collection.yaml");
+    std::ifstream in(path);
+    if (!in)
+      return NotFound("the manifest " + path +
+                      " cannot be read; on Kubernetes, pass --collection NAME");
+    std::stringstream text;
+    text << in.rdbuf();
+    // The operator never writes the manifest, and neither does this but for the one number.
+    ETALON_ASSIGN_OR_RETURN(const std::string after, WithShardNum(text.str(), shard_num, path));
+    ETALON_RETURN_IF_ERROR(ReplaceManifest(path, after));
+    return path;
+  }
+
+  std::string data_dir() const override { return data_dir_; }
+
+ private:
+  const std::string data_dir_;
+  nlohmann::json endpoints_;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<Platform>> OpenLocalPlatform(const std::string& data_dir) {
+  std::unique_ptr<Platform> platform = std::make_unique<LocalPlatform>(data_dir);
+  ETALON_RETURN_IF_ERROR(platform->Refresh());
+  return platform;
+}
+
+}  // namespace etalon::ctl

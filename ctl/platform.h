@@ -1,0 +1,44 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <nlohmann/json_fwd.hpp>
+#include <string>
+#include <vector>
+
+#include "common/deployment.h"
+#include "common/status.h"
+#include "ctl/kubernetes/kubectl.h"
+#include "ctl/processes.h"
+#include "operator/manifest/collection_spec.h"
+
+namespace etalon::ctl {
+
+// Where a collection's operator runs, and what it has published there.
+class Platform {
+ public:
+  virtual ~Platform() = default;
+
+  // Reads again what the operator has published.
+  virtual Status Refresh() = 0;
+  virtual Addressee addressee() const = 0;
+  virtual Result<Processes> ListProcesses() const = 0;
+  // In the form of the local operator's status.json; an empty object if there is none.
+  virtual nlohmann::json OperatorStatus() const = 0;
+  virtual Result<controller::CollectionSpec> Spec() const = 0;
+  // Returns the name of the manifest that it changed.
+  virtual Result<std::string> SetShardNum(std::uint32_t shard_num) = 0;
+
+  // Empty unless the platform is local.
+  virtual std::string data_dir() const { return ""; }
+  // Null if the processes are reached directly, without port-forwards.
+  virtual const Kubectl* kubectl() const { return nullptr; }
+};
+
+// NOT_FOUND if `data_dir` has no endpoints.json; the message says why, or how to start a
+// collection.
+Result<std::unique_ptr<Platform>> OpenLocalPlatform(const std::string& data_dir);
+// Reads the ShardedCollection, for which the user may have to log in.
+Result<std::unique_ptr<Platform>> OpenKubernetesPlatform(KubectlOptions options);
+
+}  // namespace etalon::ctl

@@ -1,0 +1,85 @@
+#include "ctl/resharding.h"
+
+#include <algorithm>
+#include <chrono>
+#include <cmath>
+
+namespace etalon::ctl {
+
+ShardProgress ProgressOfShard(const v1::InfoResponse& info, std::uint32_t highest_level) {
+  const v1::BucketCounts& counts = info.buckets();
+  const std::uint64_t parts = std::uint64_t{1} << (highest_level - info.level());
+  const std::uint64_t owned = counts.active() + counts.pinned() + counts.sending();
+  // The store also holds the records of buckets that are arriving or waiting for deletion.
+  const std::uint64_t stored =
+      owned + counts.sent() + counts.garbage() + counts.receiving() + counts.quarantined();
+  ShardProgress out;
+  out.buckets = owned * parts;
+  if (info.has_etalon()) out.etalon = info.etalon() * static_cast<double>(parts);
+  if (stored > 0)
+    out.bytes_per_bucket =
+        static_cast<double>(info.store_bytes()) / static_cast<double>(stored * parts);
+  for (const v1::TransferInfo& transfer : info.transfers()) {
+    if (!transfer.outgoing() || transfer.phase() == "sent" || transfer.phase() == "removing")
+      continue;
+    const auto buckets = static_cast<std::uint64_t>(transfer.buckets_size());
+    out.moves.push_back({transfer.peer(), buckets << (highest_level - transfer.level()),
+                         transfer.bytes(), transfer.phase()});
+  }
+  return out;
+}
+
+WorkLeft EstimateWorkLeft(const std::vector<ShardProgress>& shards, std::uint64_t planned) {
+  std::uint64_t in_flight = 0;
+  bool any_above_etalon = false;
+  double bytes = 0;
+  double surplus = 0, surplus_bytes = 0;
+  double all = 0, all_bytes = 0;
+  for (const ShardProgress& shard : shards) {
+    const auto buckets = static_cast<double>(shard.buckets);
+    double staying = buckets;
+    for (const Move& move : shard.moves) {
+      const auto moving = static_cast<double>(move.buckets);
+      in_flight += move.buckets;
+      staying -= moving;
+      bytes +=
+          std::max(0.0, moving * shard.bytes_per_bucket - static_cast<double>(move.copied_bytes));
+    }
+    const double excess = std::max(0.0, staying - shard.etalon.value_or(staying));
+    any_above_etalon |= buckets > shard.etalon.value_or(buckets);
+    surplus += excess;
+    surplus_bytes += excess * shard.bytes_per_bucket;
+    all += buckets;
+    all_bytes += buckets * shard.bytes_per_bucket;
+  }
+  std::uint64_t waiting = planned - std::min(planned, in_flight);
+  // After planning again, the rebalancer may count the buckets in flight twice.
+  if (any_above_etalon) waiting = std::min(waiting, static_cast<std::uint64_t>(std::ceil(surplus)));
+  // The shards learn their new etalons a moment after the rebalancer has planned.
+  const double bucket_bytes =
+      surplus > 0 ? surplus_bytes / surplus : all_bytes / std::max(all, 1.0);
+  bytes += static_cast<double>(waiting) * bucket_bytes;
+  return {in_flight + waiting, static_cast<std::uint64_t>(bytes)};
+}
+
+std::optional<Duration> TimeLeftEstimator::Update(Duration now, const WorkLeft& left) {
+  constexpr std::chrono::seconds kWindow{30};
+  constexpr double kMaxSeconds = 365.0 * 24 * 3600;
+  // More buckets mean a new plan, about which the earlier samples say nothing.
+  if (!samples_.empty() && left.buckets > samples_.back().left.buckets) samples_.clear();
+  while (samples_.size() > 1 && now - samples_[1].at >= kWindow) samples_.pop_front();
+  samples_.push_back({now, left});
+  if (left.buckets == 0) return Duration::zero();
+  // Bytes are more precise, but they are an estimate, which grows with writes and may be zero.
+  const WorkLeft& before = samples_.front().left;
+  const bool by_bytes = left.bytes > 0 && left.bytes < before.bytes;
+  const std::uint64_t done = by_bytes ? before.bytes - left.bytes : before.buckets - left.buckets;
+  if (done == 0) return std::nullopt;
+  const double seconds = std::chrono::duration<double>(now - samples_.front().at).count() *
+                         static_cast<double>(by_bytes ? left.bytes : left.buckets) /
+                         static_cast<double>(done);
+  if (seconds > kMaxSeconds) return std::nullopt;
+  return std::chrono::duration_cast<Duration>(std::chrono::duration<double>(seconds));
+}
+
+}  // namespace etalon::ctl
