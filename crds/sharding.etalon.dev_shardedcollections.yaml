@@ -154,7 +154,14 @@ spec:
                   type: object
                   required: [name]
                   properties:
-                    name: {type: string, minLength: 1, maxLength: 63, description: Name of the space.}
+                    name:
+                      type: string
+                      minLength: 1
+                      maxLength: 63
+                      description: Name of the space.
+                      x-kubernetes-validations:
+                      - rule: size(bytes(self)) <= 63
+                        message: must be at most 63 bytes in UTF-8
               shards:
                 type: array
                 maxItems: 1024
@@ -253,14 +260,17 @@ spec:
                     default: {}
                     description: PersistentVolumeClaim of each replica.
                     properties:
-                      storageClassName: {type: string, maxLength: 253, description: StorageClass of the volumes. Defaults to the cluster's default class.}
+                      storageClassName: {type: string, maxLength: 253, pattern: '^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*)?$', description: 'StorageClass of the volumes. Defaults to the cluster''s default class. A change applies to new volumes; the collection is Stalled until the old ones are replaced.'}
                       accessModes:
                         type: array
                         maxItems: 4
                         x-kubernetes-list-type: atomic
                         default: [ReadWriteOnce]
-                        description: ReadWriteOnce or ReadWriteOncePod.
-                        items: {type: string}
+                        description: ReadWriteOnce or ReadWriteOncePod. A change applies to new volumes, like that of storageClassName.
+                        items: {type: string, enum: [ReadWriteOnce, ReadWriteOncePod, ReadWriteMany, ReadOnlyMany]}
+                        x-kubernetes-validations:
+                        - rule: self.exists(m, m != 'ReadOnlyMany') && (size(self) == 1 || !('ReadWriteOncePod' in self))
+                          message: must allow writing, and ReadWriteOncePod must stand alone
                       resources:
                         type: object
                         description: Resources of the claim.
@@ -276,8 +286,8 @@ spec:
                                 default: 10Gi
                                 maxLength: 32
                                 description: >-
-                                  Volume size. It can be increased if the StorageClass allows expansion; if it does not, set
-                                  it back to status.volumeSize.
+                                  Volume size. It can be increased if the StorageClass allows expansion. If the volumes do not
+                                  grow, it can be lowered again, down to status.volumeSize.
                                 x-kubernetes-validations:
                                 - rule: isQuantity(string(self)) && quantity(string(self)).isGreaterThan(quantity('0'))
                                   message: must be a size such as 10Gi
@@ -287,10 +297,16 @@ spec:
                     description: What happens to volumes that are no longer used. Retain keeps them and their records.
                     properties:
                       whenScaled: {type: string, enum: [Retain, Delete], default: Retain, description: Applies when a shard or a replica is removed.}
-                      whenDeleted: {type: string, enum: [Retain, Delete], default: Retain, description: Applies when the collection is deleted.}
+                      whenDeleted: {type: string, enum: [Retain, Delete], default: Retain, description: 'Applies when the collection is deleted. Delete adds a finalizer, so the deletion waits for the operator.'}
+                  antiAffinity:
+                    type: string
+                    enum: [Required, Preferred]
+                    description: >-
+                      Required, the default: two replicas of a shard never share a node. Preferred: they do if there are too
+                      few nodes.
                   resources: &resources
                     type: object
-                    description: CPU and memory of the container, as in a Pod.
+                    description: CPU and memory of the container, as in a Pod. If set, it replaces all default requests and limits.
                     properties:
                       requests:
                         type: object
@@ -336,6 +352,53 @@ spec:
                           required: [name]
                           properties:
                             name: {type: string, maxLength: 253, description: Name of a Secret in the collection's namespace.}
+                      securityContext:
+                        type: object
+                        description: >-
+                          User and group IDs of the pods. If absent, user, group and fsGroup are 65532. If present, only the
+                          given IDs are set, so {} leaves all of them to the cluster, as OpenShift requires.
+                        properties:
+                          runAsUser: {type: integer, format: int64, minimum: 1, maximum: 2147483647, description: User ID. The pods never run as root.}
+                          runAsGroup: {type: integer, format: int64, minimum: 0, maximum: 2147483647, description: Primary group ID.}
+                          fsGroup: {type: integer, format: int64, minimum: 0, maximum: 2147483647, description: Group that owns the volumes.}
+                          supplementalGroups:
+                            type: array
+                            maxItems: 64
+                            x-kubernetes-list-type: atomic
+                            description: Additional group IDs.
+                            items: {type: integer, format: int64, minimum: 0, maximum: 2147483647}
+                      topologySpreadConstraints:
+                        type: array
+                        maxItems: 16
+                        x-kubernetes-list-type: atomic
+                        description: >-
+                          Replaces the default constraints. One without a labelSelector applies to the replicas of each shard,
+                          or to the routers.
+                        items: {type: object, x-kubernetes-preserve-unknown-fields: true}
+                      volumes:
+                        type: array
+                        maxItems: 32
+                        x-kubernetes-list-type: map
+                        x-kubernetes-list-map-keys: [name]
+                        description: Additional volumes.
+                        items:
+                          type: object
+                          required: [name]
+                          x-kubernetes-preserve-unknown-fields: true
+                          properties:
+                            name:
+                              type: string
+                              maxLength: 63
+                              description: Name of the volume.
+                              x-kubernetes-validations:
+                              - rule: "!(self in ['data', 'topology'])"
+                                message: 'data and topology are volumes of the operator: choose another name'
+                      volumeMounts:
+                        type: array
+                        maxItems: 32
+                        x-kubernetes-list-type: atomic
+                        description: Additional mounts of the storage or router container.
+                        items: {type: object, x-kubernetes-preserve-unknown-fields: true}
                       serviceAccountName: {type: string, maxLength: 253, description: ServiceAccount that the pods run as.}
                       env:
                         type: array
@@ -347,7 +410,13 @@ spec:
                           type: object
                           required: [name]
                           properties:
-                            name: {type: string, minLength: 1, description: Name of the variable.}
+                            name:
+                              type: string
+                              minLength: 1
+                              description: Name of the variable.
+                              x-kubernetes-validations:
+                              - rule: self != 'POD_NAME'
+                                message: 'POD_NAME is set by the operator: choose another name'
                             value: {type: string, description: Literal value of the variable.}
                             valueFrom: {type: object, x-kubernetes-preserve-unknown-fields: true, description: 'Source of the value, such as a Secret or ConfigMap key.'}
               router:
@@ -356,6 +425,11 @@ spec:
                 description: Router pods, which applications connect to.
                 properties:
                   replicas: {type: integer, format: int32, minimum: 0, maximum: 1024, default: 2, description: Number of routers.}
+                  autoscaled:
+                    type: boolean
+                    description: >-
+                      Leaves the number of routers to an autoscaler of the Deployment NAME-router. replicas is then only the
+                      initial number.
                   image: *image
                   resources: *resources
                   pod: *pod
@@ -404,7 +478,7 @@ spec:
               functionsConfigMapRef:
                 type: object
                 required: [name]
-                description: Accepted and ignored. Stored functions are not implemented.
+                description: Has no effect, which the Stalled condition reports. Stored functions are not implemented.
                 properties:
                   name: {type: string, minLength: 1, maxLength: 253, description: Name of the ConfigMap.}
           status:
@@ -416,7 +490,7 @@ spec:
               version: {type: string, description: Oldest Etalon version that is running.}
               format: {type: integer, format: int32, description: The data format in force on every shard.}
               supportedFormat: {type: integer, format: int32, description: The highest data format that all running storages and routers support.}
-              volumeSize: {type: string, maxLength: 32, description: Current or requested size of the largest volume.}
+              volumeSize: {type: string, maxLength: 32, description: The largest size that a volume has requested and been granted.}
               shardNum: {type: integer, format: int32, description: Number of shards that are not being removed (Normal or Creating).}
               readyShards: {type: integer, format: int32, description: Shards that serve reads and writes.}
               servingShards: {type: string, description: 'Serving shards / desired shards, for display, such as 3/3.'}

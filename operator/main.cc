@@ -62,7 +62,8 @@ void AddKubernetes(CLI::App* app, KubernetesFlags* flags) {
   app->add_option("--lease-namespace", flags->lease_namespace,
                   "Namespace of the leader election Lease (default: the pod's namespace)")
       ->group(group);
-  app->add_option("--metrics-listen", flags->metrics_listen, "host:port of /metrics and /healthz")
+  app->add_option("--metrics-listen", flags->metrics_listen,
+                  "host:port of /metrics, /healthz and /readyz")
       ->group(group);
   app->add_option("--image-prefix", flags->image_prefix,
                   "Prefix of default image names such as etalon-storage:VERSION")

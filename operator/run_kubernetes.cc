@@ -65,6 +65,24 @@ std::string LeaseNamespace(const KubernetesFlags& flags) {
   return own.empty() ? "default" : own;
 }
 
+// Operators that manage different namespaces must not compete.
+std::string LeaseName(const KubernetesFlags& flags) {
+  return flags.watch_namespace.empty() ? "etalon-operator"
+                                       : "etalon-operator-" + flags.watch_namespace;
+}
+
+// Makes a page on the event loop, for a thread of the HTTP server.
+metrics::HttpEndpoint::Maker OnLoop(Executor& loop, metrics::HttpEndpoint::Maker make) {
+  return [&loop, make = std::move(make)] {
+    const auto page = std::make_shared<std::promise<metrics::Page>>();
+    auto future = page->get_future();
+    loop.Post([make, page] { page->set_value(make()); });
+    if (future.wait_for(kScrape) != std::future_status::ready)
+      return metrics::Page{503, "text/plain", "the operator's event loop is not responding\n"};
+    return future.get();
+  };
+}
+
 std::string Identity() {
   char name[256] = {};
   ::gethostname(name, sizeof name - 1);
@@ -126,21 +144,21 @@ int RunKubernetes(const KubernetesFlags& flags, LogLevel level, rpc::Signals* si
   options.identity = Identity();
   options.resources = {flags.image_prefix, flags.cluster_domain};
   Candidate candidate(client, clock, loop, Random(OsSeed()), log, admin, WallNow,
-                      {LeaseNamespace(flags), "etalon-operator"}, options);
+                      {LeaseNamespace(flags), LeaseName(flags)}, options);
 
   std::unique_ptr<metrics::HttpEndpoint> endpoint;
   if (!flags.metrics_listen.empty()) {
     const auto page = [&] {
-      const auto families = std::make_shared<std::promise<metrics::Families>>();
-      auto future = families->get_future();
-      loop.Post([&, families] {
-        families->set_value(FamiliesOf(candidate.controller(), client, candidate.leads()));
-      });
-      if (future.wait_for(kScrape) != std::future_status::ready)
-        return metrics::Page{503, "text/plain", "the operator's event loop is not responding\n"};
-      return metrics::MetricsPage(future.get());
+      return metrics::MetricsPage(FamiliesOf(candidate.controller(), client, candidate.leads()));
     };
-    auto started = metrics::HttpEndpoint::Start(flags.metrics_listen, {{"/metrics", page}});
+    const auto readiness = [&] {
+      const std::string why = candidate.WhyNotReady();
+      return metrics::Page{why.empty() ? 200 : 503, "text/plain",
+                           (why.empty() ? "ok" : why) + "\n"};
+    };
+    auto started = metrics::HttpEndpoint::Start(
+        flags.metrics_listen,
+        {{"/metrics", OnLoop(loop, page)}, {"/readyz", OnLoop(loop, readiness)}});
     if (!started.ok()) return Refuse(started.status(), kExitUsage);
     endpoint = *std::move(started);
   }

@@ -22,9 +22,9 @@ etalon_library(
   SOURCES cluster/cluster.cc cluster/requests.cc scenarios/chaos.cc scenarios/clocks.cc scenarios/leases.cc
           scenarios/maps.cc scenarios/money.cc scenarios/moves.cc scenarios/property.cc scenarios/rare_paths.cc
           scenarios/rebalance.cc scenarios/recover.cc scenarios/repairs.cc scenarios/retire.cc scenarios/scenarios.cc scenarios/split.cc scenarios/traffic.cc scenarios/transfer.cc
-          scenarios/upgrade.cc scenarios/whole.cc scenarios/whole_faults.cc scenarios/whole_user.cc
+          scenarios/upgrade.cc scenarios/whole.cc scenarios/whole_faults.cc scenarios/whole_neighbours.cc scenarios/whole_user.cc
   HEADERS cluster/cluster.h scenarios/chaos.h scenarios/moves.h scenarios/pace.h scenarios/rare_paths.h scenarios/repairs.h
-          scenarios/whole_faults.h scenarios/whole_user.h
+          scenarios/whole_faults.h scenarios/whole_neighbours.h scenarios/whole_user.h
   DEPS sim_collection sim_operator sim_world storage_node router store wire placement
   TESTS cluster/alerts_test.cc cluster/checkers_test.cc cluster/checkpoint_test.cc cluster/form_test.cc
         cluster/formats_test.cc cluster/full_disk_test.cc

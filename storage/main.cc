@@ -32,6 +32,7 @@ struct Flags {
   std::string collection, shard, data, store = "rocksdb", topology, log_level = "info";
   rpc::Server::Options server{"127.0.0.1:0", "", {}};
   double grace_seconds = 20;
+  std::string readiness = "serving";
 };
 
 int Refuse(const Status& status, int code) {
@@ -110,7 +111,8 @@ int Serve(Flags flags, LogLevel level, rpc::Signals* signals) {
 
   bool stopping = false;
   std::function<void()> show_health = [&] {
-    (*server)->SetServing(node->Serving() && !stopping);
+    const bool ready = flags.readiness == "serving" ? node->Serving() : node->IsCaughtUpVoter();
+    (*server)->SetServing(ready && !stopping);
     loop.PostAt(clock.Now() + std::chrono::milliseconds(100), [&] { show_health(); });
   };
   show_health();
@@ -161,6 +163,12 @@ int main(int argc, char** argv) {
                  "a new ID are rejected with OVERLOADED")
       ->envname("ETALON_MAX_REQUEST_IDS")
       ->check(CLI::PositiveNumber)
+      ->capture_default_str();
+  app.add_option("--readiness", flags.readiness,
+                 "When the health service reports SERVING: serving (the process has started) or "
+                 "voter (the replica is also a caught-up voter)")
+      ->envname("ETALON_READINESS")
+      ->check(CLI::IsMember({"serving", "voter"}))
       ->capture_default_str();
   app.add_option("--grace-seconds", flags.grace_seconds,
                  "Time allowed after SIGTERM to transfer leadership and finish requests in flight");

@@ -98,7 +98,7 @@ func TestTestPodValues(t *testing.T) {
 func TestEmptySecurityContextReachesTheCollection(t *testing.T) {
 	values := writeFile(t, "spec: {storage: {pod: {securityContext: {}}}, router: {pod: {securityContext: {}}}}")
 	for template, want := range map[string]string{"collection.yaml": "{} {}", "test.yaml": noIDs} {
-		object := helm(t, "template", chart("sharded-collection"), "--skip-schema-validation", "--show-only", "templates/"+template, "--values", values)
+		object := helm(t, "template", chart("sharded-collection"), "--show-only", "templates/"+template, "--values", values)
 		if got := field(t, object, "{.spec.storage.pod.securityContext} {.spec.router.pod.securityContext}{.spec.securityContext}"); strings.TrimSpace(got) != want {
 			t.Errorf("%s has %s, not %s", template, got, want)
 		}

@@ -1,6 +1,7 @@
 package collection
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"os"
@@ -77,7 +78,8 @@ func run(m *testing.M) (code int, err error) {
 	ctx, cancel = context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	writes, err := cluster.Writes(ctx, kube, begun, func(w cluster.Write) bool {
-		return strings.HasPrefix(w.Agent, "etalon") && w.Resource == "shardedcollections"
+		return strings.HasPrefix(w.Agent, "etalon") && w.Resource == "shardedcollections" &&
+			bytes.Contains(w.Body, []byte(`"spec"`))
 	})
 	if len(writes) > 0 {
 		err = fmt.Errorf("the operator wrote a spec: %v", writes[0])

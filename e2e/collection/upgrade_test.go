@@ -28,7 +28,7 @@ func (o *orders) workloads() string {
 	selector := "--selector=etalon.dev/collection=orders"
 	return o.kubectl("get", "pods", selector, "-o", `jsonpath={range .items[*]}{.metadata.name} {.metadata.uid} `+
 		`{.metadata.deletionTimestamp} {.status.containerStatuses[*].restartCount}{"\n"}{end}`) + "\n" +
-		o.kubectl("get", "statefulsets,deployments", selector, "-o", "jsonpath={.items[*].metadata.generation}")
+		o.kubectl("get", "statefulsets,deployments", selector, "-o", "jsonpath={.items[*].spec.template}")
 }
 
 // awaitPods waits until the collection is ready and has only the two routers and six storages of that version.
@@ -60,7 +60,8 @@ func TestUpgrade(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	o := newOrders(t, `{"spec": {"version": "0.1.0", "shardBy": {"hash": "Crc32"}}}`)
+	o := newOrders(t, `{"spec": {"version": "0.1.0", "shardBy": {"hash": "Crc32"},
+		"storage": {"volumeRetention": {"whenDeleted": "Delete"}}}}`)
 	o.awaitPods("0.1.0")
 	o.ctl("put", "customers", "plumless", "legacy", "old")
 	l := o.startLoad()
@@ -73,6 +74,8 @@ func TestUpgrade(t *testing.T) {
 	o.eventually("the new operator reports", func() bool { return o.formats() == "1 of 1" })
 	o.ready()
 	o.expect("workloads after the operator's upgrade", o.workloads(), before)
+	o.expect("owners of claims", o.field("pvc", ".items[*].metadata.ownerReferences"), "")
+	o.expect("finalizers", o.field("shcol/orders", ".metadata.finalizers[*]"), "etalon.dev/delete-volumes")
 
 	t.Log("the new version rolls out with the format held back")
 	o.patch(`{"spec": {"version": "0.2.0", "maxFormat": 1}}`)

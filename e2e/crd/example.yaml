@@ -29,6 +29,7 @@ spec:
     image: registry.example/etalon-storage@sha256:0000000000000000000000000000000000000000000000000000000000000000
     dataVolumeClaim: {storageClassName: fast, accessModes: [ReadWriteOnce], resources: {requests: {storage: 10Gi}}}
     volumeRetention: {whenScaled: Retain, whenDeleted: Delete}
+    antiAffinity: Preferred
     resources: {requests: {cpu: 500m, memory: 1Gi}, limits: {memory: 2Gi, hugepages-2Mi: 0}}
     pod:
       labels: {team: shop}
@@ -38,10 +39,15 @@ spec:
       affinity: {nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [{matchExpressions: [{key: disk, operator: Exists}]}]}}}
       priorityClassName: high
       imagePullSecrets: [{name: registry}]
+      securityContext: {runAsUser: 1000, runAsGroup: 1001, fsGroup: 1002, supplementalGroups: [1003]}
+      topologySpreadConstraints: [{maxSkew: 1, topologyKey: rack, whenUnsatisfiable: DoNotSchedule}]
+      volumes: [{name: scratch, emptyDir: {}}]
+      volumeMounts: [{name: scratch, mountPath: /scratch}]
       serviceAccountName: storage
       env: [{name: A, value: b}, {name: HOST, valueFrom: {fieldRef: {fieldPath: status.hostIP}}}]
   router:
     replicas: 2
+    autoscaled: true
     image: registry.example/etalon-router:0.2.0
     resources: {requests: {cpu: 1}}
     pod: {labels: {team: shop}}

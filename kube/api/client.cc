@@ -20,6 +20,10 @@ using nlohmann::json;
 // What a call costs beside its texts.
 constexpr std::size_t kCallBytes = 1024;
 
+// Without it the server drops misspelled fields silently. A status is written without it, so that
+// an outdated CRD loses only the fields that it lacks.
+constexpr const char* kStrict = "&fieldValidation=Strict";
+
 std::size_t SizeOf(const HttpRequest& request) {
   return kCallBytes + request.path.size() + request.body.size();
 }
@@ -203,22 +207,11 @@ void Client::List(const Resource& resource, const std::string& ns, const std::st
 void Client::Create(const Resource& resource, const Json& object, Done done, Priority priority) {
   state_->Submit({Method::kPost,
                   PathOf(resource, {KeyOf(object).ns, ""}) +
-                      "?fieldManager=" + Encoded(state_->options.field_manager),
+                      "?fieldManager=" + Encoded(state_->options.field_manager) + kStrict,
                   "application/json",
                   ToText(object),
                   {}},
                  priority, std::move(done));
-}
-
-void Client::Apply(const Resource& resource, const Json& object, Done done) {
-  // JSON is YAML, and nobody takes a key "n" for "false" in it.
-  state_->Submit({Method::kPatch,
-                  PathOf(resource, KeyOf(object)) +
-                      "?force=true&fieldManager=" + Encoded(state_->options.field_manager),
-                  "application/apply-patch+yaml",
-                  ToText(object),
-                  {}},
-                 Priority::kChange, std::move(done));
 }
 
 void Client::Patch(const Resource& resource, const ObjectKey& key, const Json& patch,
@@ -230,8 +223,8 @@ void Client::Patch(const Resource& resource, const ObjectKey& key, const Json& p
   if (!expected.resource_version.empty()) metadata["resourceVersion"] = expected.resource_version;
   if (!metadata.empty()) body.merge_patch({{"metadata", metadata}});
   state_->Submit({Method::kPatch,
-                  PathOf(resource, key, subresource) +
-                      "?fieldManager=" + Encoded(state_->options.field_manager),
+                  PathOf(resource, key, subresource) + "?fieldManager=" +
+                      Encoded(state_->options.field_manager) + (subresource.empty() ? kStrict : ""),
                   "application/merge-patch+json",
                   ToText(body),
                   {}},

@@ -77,12 +77,10 @@ class Client {
   // encoded.
   void List(const Resource& resource, const std::string& ns, const std::string& query, Done done);
   // ALREADY_EXISTS also when an earlier try of this very call has made it: whoever cares compares.
-  // Here and in Apply the object has its apiVersion, kind, name and namespace.
+  // The object has its apiVersion, kind, name and namespace. Here and in Patch, unknown fields are
+  // rejected.
   void Create(const Resource& resource, const Json& object, Done done,
               Priority priority = Priority::kChange);
-  // Server-side apply of the full intent, with force: what was applied before and is left out now
-  // is given up.
-  void Apply(const Resource& resource, const Json& object, Done done);
   // Merge patch of the object, or of its subresource ("status"). With a resource_version in
   // `expected` ABORTED if the object has changed since.
   void Patch(const Resource& resource, const ObjectKey& key, const Json& patch,

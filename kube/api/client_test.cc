@@ -41,18 +41,18 @@ TEST_F(ClientTest, RequestsAreWhatTheApiAsksFor) {
   client->Get(kPods, {"shop", "a"}, Save());
   client->List(kPods, "", "limit=5", Save());
   client->Create(kPods, object, Save());
-  client->Apply(kPods, object, Save());
+  client->Patch(kPods, {"shop", "a"}, object, {}, "", Save());
   client->Patch(kPods, {"shop", "a"}, {{"status", 1}}, {"u", "17"}, "status", Save());
   client->Delete(kPods, {"shop", "a"}, {"u", ""}, Client::Dependents::kOrphan, Save());
   const std::string pods = "/api/v1/namespaces/shop/pods";
   const std::string manager = "fieldManager=etalon-operator";
   EXPECT_EQ(net.call(0).path, pods + "/a");
   EXPECT_EQ(net.call(1).path, "/api/v1/pods?limit=5");
-  EXPECT_EQ(net.call(2).path, pods + "?" + manager);
+  EXPECT_EQ(net.call(2).path, pods + "?" + manager + "&fieldValidation=Strict");
   EXPECT_EQ(net.call(2).method, Method::kPost);
   EXPECT_EQ(json::parse(net.call(2).body), object);
-  EXPECT_EQ(net.call(3).path, pods + "/a?force=true&" + manager);
-  EXPECT_EQ(net.call(3).content_type, "application/apply-patch+yaml");
+  EXPECT_EQ(net.call(3).path, pods + "/a?" + manager + "&fieldValidation=Strict");
+  EXPECT_EQ(net.call(3).content_type, "application/merge-patch+json");
   EXPECT_EQ(net.call(4).path, pods + "/a/status?" + manager);
   EXPECT_EQ(json::parse(net.call(4).body),
             (json{{"status", 1}, {"metadata", {{"uid", "u"}, {"resourceVersion", "17"}}}}));

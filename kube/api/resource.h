@@ -23,6 +23,7 @@ inline constexpr Resource kClaims{"", "v1", "persistentvolumeclaims", "Persisten
 inline constexpr Resource kNodes{"", "v1", "nodes", "Node", false};
 inline constexpr Resource kStatefulSets{"apps", "v1", "statefulsets", "StatefulSet"};
 inline constexpr Resource kDeployments{"apps", "v1", "deployments", "Deployment"};
+inline constexpr Resource kReplicaSets{"apps", "v1", "replicasets", "ReplicaSet"};
 inline constexpr Resource kDisruptionBudgets{"policy", "v1", "poddisruptionbudgets",
                                              "PodDisruptionBudget"};
 inline constexpr Resource kLeases{"coordination.k8s.io", "v1", "leases", "Lease"};

@@ -44,6 +44,7 @@ class Informer final : private Reflector::Store {
   bool synced() const { return reflector_.synced(); }
   // No word from the server for longer than a watch is ever silent: what is here may be old.
   bool stale() const { return reflector_.stale(); }
+  std::string failure() const { return reflector_.failure(); }
   // What is here is good until the executor's next task, or the next TakeOver.
   const Objects& In(const std::string& group) const {
     static const Objects kNone;

@@ -31,6 +31,10 @@ struct Reflector::State final : WatchSink, std::enable_shared_from_this<Reflecto
 
   bool Stale() const { return !synced || clock.Now() - heard > options.idle + options.last_retry; }
 
+  // A list that succeeds does not end a failure, since the watch may need another permission. A
+  // watch that works may be silent, so it counts once it has lasted a moment.
+  bool Recovered() const { return listening && clock.Now() - watch_began >= options.first_retry; }
+
   // A list: all pages are of one version, and whatever was written before it began is in it.
 
   void List() {
@@ -136,6 +140,7 @@ struct Reflector::State final : WatchSink, std::enable_shared_from_this<Reflecto
     if (!listening) return;
     const Status status = StatusOf(outcome);
     if (!status.ok()) return Resume(status, outcome.response.retry_after);
+    failure.clear();
     // Its time was up, which is nothing to wait for, unless the server ends each watch at once.
     listening = false;
     heard = clock.Now();
@@ -145,6 +150,7 @@ struct Reflector::State final : WatchSink, std::enable_shared_from_this<Reflecto
 
   // After a watch that failed: from the same version if that can help.
   void Resume(const Status& why, std::optional<Duration> retry_after) {
+    if (Recovered()) failure.clear();
     listening = false;
     if (clock.Now() - watch_began >= options.last_retry) backoff.Reset();
     // A server that was restarted says nothing of a kind that has not changed since, not even in
@@ -173,6 +179,11 @@ struct Reflector::State final : WatchSink, std::enable_shared_from_this<Reflecto
 
   void Retry(const Status& why, std::optional<Duration> retry_after, void (State::*step)()) {
     counters.last_failure = why.message();
+    // An expired resourceVersion is routine, and the next list repairs it.
+    if (why.code() != Code::kOutOfRange && std::exchange(failure, why.message()) != why.message() &&
+        options.on_failure) {
+      options.on_failure(failure);
+    }
     const Duration told = std::min(retry_after.value_or(Duration::zero()), options.last_retry);
     After(std::max(backoff.Next(random), told), step);
   }
@@ -200,6 +211,7 @@ struct Reflector::State final : WatchSink, std::enable_shared_from_this<Reflecto
   Backoff backoff;
   ReflectorCounters counters;
 
+  std::string failure;
   bool synced = false;
   SteadyTime heard;              // the server's last word
   std::uint64_t seen = 0;        // the store has all changes up to this version
@@ -227,6 +239,7 @@ Reflector::~Reflector() {
 void Reflector::Start() { state_->List(); }
 bool Reflector::synced() const { return state_->synced; }
 bool Reflector::stale() const { return state_->Stale(); }
+std::string Reflector::failure() const { return state_->Recovered() ? "" : state_->failure; }
 void Reflector::TakeOver(const json& object) {
   const std::shared_ptr<State> state = state_;
   state->TakeOver(object);

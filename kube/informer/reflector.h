@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <string>
@@ -25,6 +26,8 @@ struct ReflectorOptions {
   Duration idle = std::chrono::seconds(90);  // without a byte, bookmarks included: the line is dead
   Duration first_retry = std::chrono::milliseconds(800);
   Duration last_retry = std::chrono::seconds(30);
+  // Called for a list or watch that fails differently from the one before.
+  std::function<void(const std::string& why)> on_failure = {};
 };
 
 struct ReflectorCounters {
@@ -63,6 +66,8 @@ class Reflector {
   bool synced() const;  // the first list is there
   // Not synced, or no word from the server for longer than a living watch is silent.
   bool stale() const;
+  // Why lists or watches are failing now. Empty if they work.
+  std::string failure() const;
   // Of an own write, as the server returned it: the store has it before the watch tells of it.
   // Never undone by what is older, and nothing that is gone comes back.
   void TakeOver(const nlohmann::json& object);

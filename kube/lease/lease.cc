@@ -71,11 +71,15 @@ struct Lease::State final : std::enable_shared_from_this<Lease::State> {
     if (lease.ok()) {
       See(*lease);
     } else if (lease.status().code() != Code::kNotFound) {
+      failure = lease.status().message();
       log.Warning("lease_unreadable", {{"error", lease.status().message()}});
       return NextLater();
     }
     if (stage == Stage::kHeld && !IsOurs()) return Lose("another instance holds the lease");
-    if (!IsFree()) return NextLater();
+    if (!IsFree()) {
+      failure.clear();
+      return NextLater();
+    }
     // A lease that was deleted may still have a holder who has not noticed: its time must pass too.
     lease.ok() ? Take() : Make();
   }
@@ -115,9 +119,11 @@ struct Lease::State final : std::enable_shared_from_this<Lease::State> {
       return Read();
     }
     if (!lease.ok()) {
+      failure = lease.status().message();
       log.Warning("lease_not_renewed", {{"error", lease.status().message()}});
       return NextLater();
     }
+    failure.clear();
     See(*lease);
     // Others count from when they saw the change, which was not before it was sent.
     renewed = sent;
@@ -211,6 +217,7 @@ struct Lease::State final : std::enable_shared_from_this<Lease::State> {
 
   Stage stage = Stage::kWanted;
   Record record;
+  std::string failure = "the Lease has not been read yet";
   SteadyTime seen;     // when the record changed last
   SteadyTime sent;     // the write that is under way
   SteadyTime renewed;  // when the last write that succeeded was sent
@@ -228,6 +235,7 @@ Lease::~Lease() = default;
 
 void Lease::Start() { state_->Next(); }
 bool Lease::held() const { return state_->Held(); }
+const std::string& Lease::failure() const { return state_->failure; }
 void Lease::Release(UniqueFunction<void()> done) { state_->Release(std::move(done)); }
 
 }  // namespace etalon::kube

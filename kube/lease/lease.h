@@ -36,6 +36,8 @@ class Lease {
   void Start();
   // False as soon as the time is over, even if on_lost had no chance to run yet.
   bool held() const;
+  // Why the last call about the Lease failed, or that none has ended yet. Empty if it worked.
+  const std::string& failure() const;
   // Lets others take over at once. `done` runs when it is released, or could not be within half of
   // the renew deadline. on_lost does not run: whoever calls this has stopped writing.
   void Release(UniqueFunction<void()> done);

@@ -1,7 +1,9 @@
+find_package(absl REQUIRED)
+
 etalon_library(
   NAME kube_objects
-  SOURCES objects.cc packed.cc
-  HEADERS objects.h packed.h
-  DEPS common
-  LIBS nlohmann_json::nlohmann_json ZLIB::ZLIB
+  SOURCES config_data.cc content_digest.cc objects.cc packed.cc
+  HEADERS config_data.h content_digest.h objects.h packed.h
+  DEPS common text
+  LIBS nlohmann_json::nlohmann_json ZLIB::ZLIB absl::strings
   TESTS objects_test.cc packed_test.cc)

@@ -5,8 +5,12 @@
 #include <cstring>
 #include <limits>
 #include <memory>
+#include <set>
 #include <string_view>
 #include <utility>
+
+#include "kube/objects/config_data.h"
+#include "kube/objects/content_digest.h"
 
 namespace etalon::kube {
 namespace {
@@ -204,6 +208,8 @@ void ReadContainerStatus(const Field& status, std::vector<Container>& containers
   found->running = static_cast<bool>(state["running"]);
   found->restarts = status["restartCount"].Whole<std::int32_t>();
   found->waiting = Said(state["waiting"]);
+  const std::string reason = state["waiting"]["reason"].Text();
+  found->blocked = !reason.empty() && reason != "ContainerCreating" && reason != "PodInitializing";
   const Field now = state["terminated"];
   const Field end = now ? now : status["lastState"]["terminated"];
   if (end) {
@@ -241,7 +247,7 @@ void ReadPod(const Field& object, Pod& out) {
 
 // Of what stands against a growing volume, what says most: errors first, then the wait for a
 // restart of the pod.
-std::string ReadResizing(const Field& status) {
+void ReadResizing(const Field& status, Claim& out) {
   std::string error;
   std::string pending;
   EachCondition(status, [&](const std::string& type, bool holds, const Field& condition) {
@@ -250,8 +256,31 @@ std::string ReadResizing(const Field& status) {
     const std::string text = message.empty() ? type : type + ": " + message;
     if (type == "ControllerResizeError" || type == "NodeResizeError") error = text;
     if (type == "FileSystemResizePending") pending = text;
+    if (type == "Resizing" || type == "FileSystemResizePending") out.resize_started = true;
   });
-  return error.empty() ? pending : error;
+  const std::string state = status["allocatedResourceStatuses"]["storage"].Text();
+  if (error.empty() && (state.ends_with("Infeasible") || state.ends_with("Failed"))) error = state;
+  out.resize_failed = !error.empty();
+  out.resizing = error.empty() ? pending : error;
+}
+
+VolumeRequest ReadVolumeRequest(const Field& spec) {
+  VolumeRequest out;
+  out.storage = spec["resources"]["requests"]["storage"].Text();
+  if (const Field name = spec["storageClassName"]) out.storage_class = name.Text();
+  std::set<std::string> modes;
+  spec["accessModes"].Each([&](const Field& mode) { modes.insert(mode.Text()); });
+  for (const std::string& mode : modes)
+    out.access_modes += (out.access_modes.empty() ? "" : ",") + mode;
+  return out;
+}
+
+// Like DecodeAs, for the kinds whose content is watched for edits.
+template <class T, class Read>
+Result<T> DecodeWithDigest(std::string_view kind, const json& object, Read read) {
+  Result<T> out = DecodeAs<T>(kind, object, read);
+  if (out.ok()) out->meta.content = ContentDigest(object);
+  return out;
 }
 
 using Length = std::uint32_t;
@@ -314,34 +343,40 @@ Result<Pod> Decode<Pod>(const json& object) {
 
 template <>
 Result<StatefulSet> Decode<StatefulSet>(const json& object) {
-  return DecodeAs<StatefulSet>("StatefulSet", object, [](const Field& in, StatefulSet& out) {
-    out.replicas = in["spec"]["replicas"].Whole<std::int32_t>();
-    out.observed_generation = in["status"]["observedGeneration"].Whole<std::int64_t>();
-    out.update_revision = in["status"]["updateRevision"].Text();
-    bool first = true;
-    in["spec"]["volumeClaimTemplates"].Each([&](const Field& claim) {
-      if (std::exchange(first, false)) {
-        out.claim_storage = claim["spec"]["resources"]["requests"]["storage"].Text();
-      }
-    });
-  });
+  return DecodeWithDigest<StatefulSet>(
+      "StatefulSet", object, [](const Field& in, StatefulSet& out) {
+        out.replicas = in["spec"]["replicas"].Whole<std::int32_t>();
+        out.observed_generation = in["status"]["observedGeneration"].Whole<std::int64_t>();
+        out.update_revision = in["status"]["updateRevision"].Text();
+        out.selector = Texts(in["spec"]["selector"]["matchLabels"].Texts());
+        bool first = true;
+        in["spec"]["volumeClaimTemplates"].Each([&](const Field& claim) {
+          if (std::exchange(first, false)) out.claim = ReadVolumeRequest(claim["spec"]);
+        });
+      });
 }
 
 template <>
 Result<Deployment> Decode<Deployment>(const json& object) {
-  return DecodeAs<Deployment>("Deployment", object, [](const Field& in, Deployment& out) {
+  return DecodeWithDigest<Deployment>("Deployment", object, [](const Field& in, Deployment& out) {
     const Field status = in["status"];
     out.replicas = in["spec"]["replicas"].Whole<std::int32_t>();
     out.observed_generation = status["observedGeneration"].Whole<std::int64_t>();
     out.pods = status["replicas"].Whole<std::int32_t>();
     out.updated = status["updatedReplicas"].Whole<std::int32_t>();
+    EachCondition(status, [&](const std::string& type, bool holds, const Field& condition) {
+      if (type == "ReplicaFailure" && holds) out.failure = condition["message"].Text();
+    });
   });
 }
 
 template <>
 Result<ConfigMap> Decode<ConfigMap>(const json& object) {
-  return DecodeAs<ConfigMap>("ConfigMap", object, [](const Field& in, ConfigMap& out) {
+  return DecodeWithDigest<ConfigMap>("ConfigMap", object, [](const Field& in, ConfigMap& out) {
     for (const auto& [name, text] : in["data"].Texts()) out.data.emplace(name, text);
+    for (const auto& [name, value] : in["binaryData"].Texts()) {
+      if (const auto text = DecompressedValue(value); text.ok()) out.data.emplace(name, *text);
+    }
   });
 }
 
@@ -350,9 +385,9 @@ Result<Claim> Decode<Claim>(const json& object) {
   return DecodeAs<Claim>("PersistentVolumeClaim", object, [](const Field& in, Claim& out) {
     const Field status = in["status"];
     out.phase = status["phase"].Text();
-    out.storage = in["spec"]["resources"]["requests"]["storage"].Text();
+    out.request = ReadVolumeRequest(in["spec"]);
     out.capacity = status["capacity"]["storage"].Text();
-    out.resizing = ReadResizing(status);
+    ReadResizing(status, out);
   });
 }
 
@@ -364,7 +399,7 @@ Result<Node> Decode<Node>(const json& object) {
 
 template <>
 Result<Other> Decode<Other>(const json& object) {
-  return DecodeAs<Other>("object", object, [](const Field&, Other&) {});
+  return DecodeWithDigest<Other>("object", object, [](const Field&, Other&) {});
 }
 
 template <>
@@ -372,6 +407,8 @@ Result<Collection> Decode<Collection>(const json& object) {
   return DecodeAs<Collection>("ShardedCollection", object, [](const Field& in, Collection& out) {
     out.spec = Packed(in["spec"].Object().dump());
     out.status = Packed(in["status"].Object().dump());
+    in["metadata"]["finalizers"].Each(
+        [&](const Field& one) { out.finalizers.push_back(one.Text()); });
   });
 }
 

@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -39,7 +40,8 @@ struct Meta {
   std::int64_t generation = 0;
   Texts labels;  // but for those that all have alike
   Texts annotations;
-  std::string owner_uid;  // of the controller among the owners; empty: none
+  std::string owner_uid;      // of the controller among the owners; empty: none
+  std::uint64_t content = 0;  // ContentDigest; only of the kinds that the operator creates
   bool deleting = false;
 
   ObjectKey key() const { return {ns, name}; }
@@ -60,7 +62,8 @@ struct Container {
   bool ready = false;
   bool running = false;
   std::int32_t restarts = 0;
-  std::string waiting;  // reason: "CrashLoopBackOff", "ImagePullBackOff"; with the message, if any
+  std::string waiting;   // reason: "CrashLoopBackOff", "ImagePullBackOff"; with the message, if any
+  bool blocked = false;  // `waiting` is not a normal step of its start
   std::shared_ptr<const ContainerEnd> last_end;  // null: it never ended
 };
 
@@ -73,7 +76,15 @@ struct Pod {
   std::string unschedulable;          // why; empty: it is not said to be
   std::vector<Container> containers;  // init containers that keep running included
 
+  bool ended() const { return phase == "Failed" || phase == "Succeeded"; }
   const Container* Find(const std::string& container) const;
+};
+
+// The spec of a claim.
+struct VolumeRequest {
+  std::string storage;
+  std::optional<std::string> storage_class;  // nullopt: the cluster's default
+  std::string access_modes;                  // sorted, with commas
 };
 
 struct StatefulSet {
@@ -81,7 +92,8 @@ struct StatefulSet {
   std::int32_t replicas = 0;
   std::int64_t observed_generation = 0;
   std::string update_revision;  // pods carry theirs in the label controller-revision-hash
-  std::string claim_storage;    // size that the first volume claim template asks for
+  Texts selector;               // its matchLabels, which cannot be changed
+  VolumeRequest claim;          // of the first volume claim template
 };
 
 struct Deployment {
@@ -90,19 +102,22 @@ struct Deployment {
   std::int64_t observed_generation = 0;
   std::int32_t pods = 0;     // of all revisions
   std::int32_t updated = 0;  // of the newest
+  std::string failure;       // why it cannot create pods; empty: it can
 };
 
 struct ConfigMap {
   Meta meta;
-  std::map<std::string, Packed> data;
+  std::map<std::string, Packed> data;  // includes the text of each CompressedValue
 };
 
 struct Claim {
   Meta meta;
   std::string phase;
-  std::string storage;   // that it asks for
-  std::string capacity;  // that it has
-  std::string resizing;  // condition that stands against it, with its message; empty: none
+  VolumeRequest request;
+  std::string capacity;         // that it has
+  std::string resizing;         // condition that stands against it, with its message; empty: none
+  bool resize_failed = false;   // `resizing` is an error
+  bool resize_started = false;  // a resizer or a kubelet is working on it
 };
 
 struct Node {
@@ -119,6 +134,7 @@ struct Collection {
   Meta meta;
   Packed spec;  // JSON
   Packed status;
+  std::vector<std::string> finalizers;
 };
 
 // INVALID_ARGUMENT names the object and the field that has another type than it should. Fields that

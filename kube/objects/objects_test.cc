@@ -108,7 +108,7 @@ TEST(ObjectsTest, OthersThatTheOperatorLooksAt) {
     set["spec"]["volumeClaimTemplates"].push_back(
         {{"spec", {{"resources", {{"requests", {{"storage", size}}}}}}}});
   }
-  EXPECT_EQ(Decode<StatefulSet>(set)->claim_storage, "10Gi");
+  EXPECT_EQ(Decode<StatefulSet>(set)->claim.storage, "10Gi");
   EXPECT_EQ(Decode<StatefulSet>(set)->update_revision, "s-7");
 
   const json claim = json::parse(R"({"metadata": {"name": "c"},

@@ -66,6 +66,7 @@ struct CollectionSpec {
   ScaleDownPolicy scale_down = ScaleDownPolicy::kDrain;
   bool paused = false;
   std::uint32_t routers = 2;
+  bool routers_autoscaled = false;  // `routers` is only the initial count of a fleet
   ConfigUpdate config_update = ConfigUpdate::kRolling;
   std::string leader_zone;
   std::vector<ZoneDistance> distances;

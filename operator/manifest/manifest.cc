@@ -189,13 +189,14 @@ void ReadZones(YamlReader reader, CollectionSpec* spec) {
 
 void ReadStorage(YamlReader reader, CollectionSpec* spec) {
   spec->storage_image = reader.String("image");
-  for (const char* key : {"dataVolumeClaim", "volumeRetention", "resources", "pod"})
+  for (const char* key : {"dataVolumeClaim", "volumeRetention", "resources", "pod", "antiAffinity"})
     reader.Ignore(key);
   reader.Finish();
 }
 
 void ReadRouter(YamlReader reader, CollectionSpec* spec) {
   spec->routers = static_cast<std::uint32_t>(reader.Number("replicas", 2, 0, kMaxShards));
+  spec->routers_autoscaled = reader.Bool("autoscaled", false);
   spec->config_update = reader.Enum<ConfigUpdate>(
       "configUpdate", ConfigUpdate::kRolling,
       {{"Rolling", ConfigUpdate::kRolling}, {"Live", ConfigUpdate::kLive}});

@@ -2,6 +2,7 @@
 // leaders.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -13,6 +14,8 @@ namespace etalon::controller {
 namespace {
 
 constexpr Duration kFirstRetry = std::chrono::milliseconds(100);
+constexpr Duration kFirstRouterPause = std::chrono::seconds(15);
+constexpr Duration kLongestRouterPause = std::chrono::minutes(5);
 
 Status StatusOf(const Result<v1::AdminResponse>& response) {
   if (!response.ok()) return response.status();
@@ -47,6 +50,7 @@ void Node::Finish(const std::string& key, const Status& status) {
                                                now})
                        .first->second;
     pause.failure.sentence = status.message();
+    pause.failure.conflict = status.code() == Code::kAlreadyExists;
     ++pause.failure.times;
     pause.until = now + pause.backoff.Next(random_);
     log_.Warning("failed",
@@ -99,7 +103,14 @@ void Node::Carry(const Action& action) {
     return AskLeader(retire->shard, std::move(request), key);
   }
   // The next process is not to blame for the silence of this one.
-  if (const auto* restart = std::get_if<RestartRouter>(&action)) silent_since_.erase(restart->name);
+  if (const auto* restart = std::get_if<RestartRouter>(&action);
+      restart != nullptr && silent_since_.erase(restart->name) != 0) {
+    const SteadyTime now = clock_.Now();
+    if (now > next_router_restart_ + kLongestRouterPause) router_restart_pause_ = {};
+    router_restart_pause_ =
+        std::clamp(2 * router_restart_pause_, kFirstRouterPause, kLongestRouterPause);
+    next_router_restart_ = now + router_restart_pause_;
+  }
   CarryOnPlatform(action, key);
 }
 

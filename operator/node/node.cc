@@ -240,6 +240,7 @@ void Node::Remember() {
     }
     silent_since_ = std::move(silent);
   }
+  seen_.next_router_restart = next_router_restart_;
   seen_.led = led_;
   seen_.last = last_;
   for (const auto& [key, pause] : pauses_) seen_.failures.emplace(key, pause.failure);

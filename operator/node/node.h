@@ -145,6 +145,9 @@ class Node {
   std::map<std::string, Pause> pauses_;
   std::map<ShardUid, SteadyTime> led_;
   std::map<std::string, SteadyTime> silent_since_;  // routers, as their processes now are
+  // The pause after the restart of an unresponsive router doubles while restarts do not help.
+  Duration router_restart_pause_{};
+  SteadyTime next_router_restart_;
   Report last_;
   bool news_ = false;
   Executor::TimerId timer_ = 0;

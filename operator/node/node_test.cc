@@ -339,16 +339,13 @@ TEST(Node, ARouterThatWasJustStartedMayBeSilentForAWhile) {
   EXPECT_THAT(ports.restarts, IsEmpty());
   run(std::chrono::seconds(14));
   EXPECT_EQ(ports.restarts["orders-router-0"], 1);
+  EXPECT_EQ(ports.restarts["orders-router-1"], 0) << "one at a time";
+  run(std::chrono::seconds(10));
   EXPECT_EQ(ports.restarts["orders-router-1"], 1);
 
-  // Neither does the next one of a name pay for one that was removed.
-  spec.routers = 1;
-  node.SetSpec(spec);
-  run(std::chrono::seconds(1));
-  spec.routers = 2;
-  node.SetSpec(spec);
-  run(std::chrono::seconds(12));
-  EXPECT_EQ(ports.restarts["orders-router-1"], 1);
+  // Restarts that do not help follow after 30, 60 and 120 s.
+  run(std::chrono::seconds(240));
+  EXPECT_EQ(ports.restarts["orders-router-0"] + ports.restarts["orders-router-1"], 5);
 }
 
 // Nobody is told of it; and the rebalancer stays where it is until its shard was asked for a while.

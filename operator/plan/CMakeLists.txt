@@ -1,9 +1,9 @@
 etalon_library(
   NAME operator_plan
   SOURCES actions.cc addresses.cc conditions.cc declarations.cc forecast.cc format.cc members.cc names.cc plan.cc
-          processes.cc report.cc rolls.cc scale.cc
+          problems.cc processes.cc report.cc rolls.cc scale.cc
           shards.cc splits.cc versions.cc view.cc
-  HEADERS actions.h conditions.h forecast.h format.h members.h names.h observed.h plan.h planner.h scale.h versions.h
+  HEADERS actions.h conditions.h forecast.h format.h members.h names.h observed.h plan.h planner.h problems.h scale.h versions.h
           view.h
   DEPS common proto wire placement operator_manifest
   LIBS fmt::fmt

@@ -45,6 +45,9 @@ struct KeyOf {
   std::string operator()(const CreateForm& a) const {
     return "record bootstrap of shard " + ToHex(a.form.shard());
   }
+  std::string operator()(const CompactForm& a) const {
+    return "record members of shard " + ToHex(a.form.shard());
+  }
   std::string operator()(const PushTopology& a) const {
     return fmt::format("push topology {} to router {}", a.version, a.router);
   }

@@ -69,6 +69,11 @@ struct CreateSettings {
 struct CreateForm {  // records what the shard will be formed with, once and for ever
   v1::FormRequest form;
 };
+// Replaces the form of a bootstrapped shard, which holds a whole topology, with this one, which
+// holds only its members and is never sent.
+struct CompactForm {
+  v1::FormRequest form;
+};
 struct RecordFormat {  // from then on no program that lacks this data format is started
   std::uint32_t format = 0;
 };
@@ -129,11 +134,12 @@ struct DeleteShard {
   std::string name;
 };
 
-using Action = std::variant<Adopt, StartStorage, StopStorage, ReplaceDisk, StartRouter,
-                            RestartRouter, StopRouter, SetRouters, RestartStorage, Declare,
-                            CreateTopology, CreateSettings, CreateForm, PushTopology, ApplyTopology,
-                            ApplySettings, Form, ChangeMember, TransferLeader, Split, AbortSplit,
-                            Retire, DeleteShard, RecordFormat, RaiseFormat, ApplyAddresses>;
+using Action =
+    std::variant<Adopt, StartStorage, StopStorage, ReplaceDisk, StartRouter, RestartRouter,
+                 StopRouter, SetRouters, RestartStorage, Declare, CreateTopology, CreateSettings,
+                 CreateForm, PushTopology, ApplyTopology, ApplySettings, Form, ChangeMember,
+                 TransferLeader, Split, AbortSplit, Retire, DeleteShard, RecordFormat, RaiseFormat,
+                 ApplyAddresses, CompactForm>;
 
 // "form shard 00c4..." : the same for the same purpose, whatever the details; also what people
 // read.

@@ -81,6 +81,7 @@ struct Report {
   std::uint64_t topology_version = 0;
   std::uint64_t settings_version = 0;
   std::uint64_t modulus = 0;
+  std::uint32_t wanted_routers = 0;
   std::uint32_t ready_routers = 0;
   std::uint64_t routers_topology = 0;  // the oldest that a ready router has; 0: none is ready
   std::string version;                 // the oldest that runs, as far as it was ever told

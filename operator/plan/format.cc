@@ -119,7 +119,7 @@ std::string WhyCollectionWaits(const CollectionSpec& spec, const Observed& seen,
         return fmt::format("storage {} may be about to restart", replica.name);
     }
   }
-  if (!seen.undeclared.empty()) return seen.undeclared.front() + " does not match the spec yet";
+  if (!seen.pending_template.empty()) return seen.pending_template + " does not match the spec yet";
   return WhyRoutersWait(spec, seen);
 }
 

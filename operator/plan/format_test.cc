@@ -111,7 +111,7 @@ TEST(Format, IsNotRaisedWhileAnOldProgramMayRun) {
       {"about to be restarted", [](Fixture& f) { f.Router(1).process.outdated = true; }},
       {"about to restart", [](Fixture& f) { f.Storage(1, 1).process.outdated = true; }},
       {"about to restart", [](Fixture& f) { f.Storage(1, 1).process.perhaps_outdated = true; }},
-      {"Deployment r does not match", [](Fixture& f) { f.seen.undeclared = {"Deployment r"}; }},
+      {"Deployment r does not match", [](Fixture& f) { f.seen.pending_template = "Deployment r"; }},
       {"cannot be listed", [](Fixture& f) { f.seen.routers = {}; }},
       {"spec.version 0.1.0", [](Fixture& f) { f.spec.version = "0.1.0"; }},
       {"spec.router.image r:0.1.0", [](Fixture& f) { f.spec.router_image = "r:0.1.0"; }},

@@ -56,9 +56,10 @@ struct Process {
   std::string direct;   // where the operator asks it; empty: at its address
   std::string node;     // machine
   std::string zone;
-  SteadyTime restart_at;          // kDown
-  std::string last_words;         // kDown: why it ended
-  bool outdated = false;          // it runs with another image or other resources than it should
+  SteadyTime restart_at;   // kDown
+  std::string last_words;  // kDown: why it ended
+  bool ready = false;     // kUp: the platform's own probe succeeds, whatever the operator can reach
+  bool outdated = false;  // it runs with another image or other resources than it should
   bool perhaps_outdated = false;  // the platform will know in a moment
   bool stopping = false;          // kUp: it was told to stop, and may still respond
   bool disk_lost = false;         // kDown: it said that its disk counts as lost
@@ -101,6 +102,19 @@ struct Failure {
   std::string sentence;
   SteadyTime since;
   std::uint32_t times = 0;
+  bool conflict = false;  // a name is taken by an object that is not ours
+};
+
+// Something that no action can repair. It is reported, and does not hold up other work.
+struct Problem {
+  enum Severity : std::uint8_t {
+    kPending,   // Ready is false; it may still resolve by itself
+    kStalled,   // Ready is false and Stalled is true
+    kNoEffect,  // Stalled is true; the collection works without the setting
+  };
+  Severity severity = kPending;
+  std::string reason;  // CamelCase
+  std::string message;
 };
 
 using Topologies = std::map<std::uint64_t, v1::Topology>;  // by version, as stored: immutable
@@ -126,14 +140,19 @@ struct Observed {
   std::vector<std::string> stopping_routers;
   std::optional<RouterFleet> fleet;  // nullopt: the planner rolls routers over, one after the other
   bool fleet_changes = false;        // not all of its routers are of its template, or there yet
+  bool fleet_blocked = false;        // the platform cannot start the routers of its template
   // What the platform keeps for the collection beside processes and records ("Service
   // orders-router") and is not there as the spec asks for it.
   std::vector<std::string> undeclared;
+  std::string pending_template;  // one of those that starts processes; empty: none
+  std::vector<Problem> problems;
+  bool compacts_forms = false;                   // the platform supports CompactForm
   Seen<v1::RebalancerStateResponse> rebalancer;  // from the leader of the shard that runs it
 
   // What earlier rounds saw, kept by whoever calls the planner. All may be empty after a restart.
   std::map<ShardUid, SteadyTime> led;       // when a leader with a lease last answered
   std::map<std::string, Failure> failures;  // by Key(action)
+  SteadyTime next_router_restart;           // no unresponsive router is restarted before
   Report last;                              // of the last round
 };
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "operator/plan/planner.h"
+#include "operator/plan/problems.h"
 
 namespace etalon::controller {
 
@@ -99,6 +100,12 @@ PlanOutput Planner::Run() {
       PlanLeaderZones();
     }
   }
+  problems_ = FindProblems(spec_, seen_, view_);
+  // Nothing else tells the operator when a pending problem has lasted too long, or has ended.
+  if (std::any_of(problems_.begin(), problems_.end(),
+                  [](const Problem& p) { return p.severity == Problem::kPending; })) {
+    wake_at_ = std::min(wake_at_, now_ + std::chrono::seconds(1));
+  }
   PlanOutput out;
   MakeReport();
   out.actions = std::move(actions_);
@@ -110,6 +117,12 @@ PlanOutput Planner::Run() {
 void Planner::WaitFor(std::string key, std::string what, std::string left, std::string next) {
   if (!wait_keys_.insert(key).second) return;
   waits_.push_back({std::move(key), std::move(what), std::move(left), std::move(next), now_});
+}
+
+std::uint32_t Planner::WantedRouters() const {
+  const bool scaled_by_others =
+      spec_.routers_autoscaled && seen_.fleet && seen_.fleet->version != 0;
+  return scaled_by_others ? seen_.fleet->replicas : spec_.routers;
 }
 
 bool Planner::Rebalances() const {

@@ -127,6 +127,26 @@ TEST(Plan, TheFormIsMadeOfWhatIsStored) {
   EXPECT_THAT(again.replicas, ElementsAre(f.Replica(1, 1), f.Replica(1, 2)));
 }
 
+TEST(Plan, ManyShardsAreBootstrappedInWaves) {
+  constexpr std::uint32_t kShards = 130;
+  Fixture f = Fixture::AtRest(kShards);
+  f.seen.forms.get()->clear();
+  f.Topology().set_complete(false);
+  for (std::uint32_t s = 0; s < kShards; ++s) f.AddBlank(s);
+  const auto record_wave = [&f] {
+    const std::size_t before = f.seen.forms.value().size();
+    for (const Action& action : f.Plan().actions) {
+      if (const auto* create = std::get_if<CreateForm>(&action))
+        f.seen.forms.get()->emplace(ShardUid(create->form.shard()), create->form);
+    }
+    return f.seen.forms.value().size() - before;
+  };
+  EXPECT_EQ(record_wave(), 125u);
+  EXPECT_EQ(record_wave(), 0u);
+  f.Storage(0).info = InfoOf(f, 0, 0);
+  EXPECT_EQ(record_wave(), 1u);
+}
+
 TEST(Plan, ASplitIsClosedWithTheWeightOfItsTarget) {
   Fixture f = Grown(1, [](Fixture& g) {
     g.spec.shards["shard-1"].weight = 70;

@@ -91,6 +91,8 @@ class Planner {
   void SpreadAddresses();
   // shards.cc
   void PlanForms();
+  std::size_t FreeBootstrapSlots() const;
+  void CompactFormOf(const ShardView& shard);
   bool SupportsFormat(const ShardView& shard, std::uint32_t format);
   void PlanMembers();
   bool PlanMember(const ShardView& shard);
@@ -110,6 +112,7 @@ class Planner {
   void MakeReport();
   void ReportShards(Report* report) const;
   Condition Ready() const;
+  Condition Stalled() const;
   Condition Available() const;
   Condition Resharding() const;
   Condition Balanced() const;
@@ -117,6 +120,7 @@ class Planner {
 
   void Do(Action action) { actions_.push_back(std::move(action)); }
   void WaitFor(std::string key, std::string what, std::string left, std::string next);
+  std::uint32_t WantedRouters() const;
   bool Rebalances() const;  // somebody is asked to move buckets
   bool complete() const { return view_.topology() != nullptr && view_.topology()->complete(); }
 
@@ -130,8 +134,9 @@ class Planner {
   std::vector<Wait> waits_;
   std::set<std::string> wait_keys_;   // that WaitFor has seen
   std::vector<std::string> refused_;  // what keeps the planner from doing anything at all
-  std::string down_blocked_;          // why no shard may go; empty: nothing stands against it
-  bool resharding_ = false;           // shards come, go, or are born by a split
+  std::vector<Problem> problems_;
+  std::string down_blocked_;  // why no shard may go; empty: nothing stands against it
+  bool resharding_ = false;   // shards come, go, or are born by a split
   Report report_;
   SteadyTime wake_at_ = SteadyTime::max();
 };

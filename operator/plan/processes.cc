@@ -105,25 +105,33 @@ void Planner::PlanRouters() {
   RollRouters(version);
 }
 
+// A router that passes the platform's probe is serving clients, so the fault is on the way from the
+// operator. The others restart one at a time, and the one that has been unresponsive longest first.
 void Planner::RestartSilentRouters(std::uint64_t version) {
+  const std::string* oldest = nullptr;
+  SteadyTime since = SteadyTime::max();
   for (const auto& [name, router] : seen_.routers.value()) {
-    if (router.process.state != ProcessState::kUp || router.info.known() ||
-        router.silent_since == SteadyTime::max())
+    if (router.process.state != ProcessState::kUp || router.info.known() || router.process.ready ||
+        router.silent_since >= since)
       continue;
-    const SteadyTime until = router.silent_since + kRouterSilence;
-    if (until <= now_) {
-      Do(RestartRouter{name, version});
-    } else {
-      wake_at_ = std::min(wake_at_, until);
-    }
+    oldest = &name;
+    since = router.silent_since;
   }
+  if (oldest == nullptr) return;
+  const SteadyTime due = std::max(since + kRouterSilence, seen_.next_router_restart);
+  if (due <= now_) return Do(RestartRouter{*oldest, version});
+  wake_at_ = std::min(wake_at_, due);
 }
 
 // The platform starts an extra router first and stops an old one once that is ready.
 void Planner::PlanFleet(std::uint64_t version) {
-  const bool live = spec_.config_update == ConfigUpdate::kLive && seen_.fleet->version != 0;
-  const RouterFleet wanted{spec_.routers, live ? seen_.fleet->version : version};
-  if (*seen_.fleet != wanted) Do(SetRouters{wanted.replicas, wanted.version});
+  // A template whose topology is no longer on record could not start another router.
+  const bool live = spec_.config_update == ConfigUpdate::kLive &&
+                    view_.TopologyAt(seen_.fleet->version) != nullptr;
+  const SetRouters set{WantedRouters(), live ? seen_.fleet->version : version};
+  if (*seen_.fleet != RouterFleet{set.replicas, set.version}) Do(set);
+  // A router template that cannot roll must not keep a topology from the storages.
+  const bool push = live || seen_.fleet_blocked || seen_.failures.contains(Key(set));
   RestartSilentRouters(version);
   std::size_t behind = 0;
   std::string unready;
@@ -131,7 +139,7 @@ void Planner::PlanFleet(std::uint64_t version) {
     const v1::RouterInfoResponse* info = router.info.get();
     const bool old = info != nullptr && info->topology_version() < version;
     behind += old;
-    if (old && live) Do(PushTopology{name, version});
+    if (old && push) Do(PushTopology{name, version});
     if (info == nullptr || !info->ready())
       unready =
           router.process.last_words.empty() ? name : name + " (" + router.process.last_words + ")";

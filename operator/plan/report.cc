@@ -7,6 +7,7 @@
 
 #include "operator/plan/names.h"
 #include "operator/plan/planner.h"
+#include "operator/plan/problems.h"
 #include "operator/plan/scale.h"
 
 namespace etalon::controller {
@@ -39,6 +40,9 @@ std::string First(const std::vector<Wait>& waits) {
   return out;
 }
 
+bool Stalls(const Problem& problem) { return problem.severity != Problem::kPending; }
+bool Degrades(const Problem& problem) { return problem.severity != Problem::kNoEffect; }
+
 }  // namespace
 
 void Planner::MakeReport() {
@@ -65,6 +69,7 @@ void Planner::MakeReport() {
     }
   }
   if (report.version.empty()) report.version = seen_.last.version;
+  report.wanted_routers = WantedRouters();
   report.format = format_.in_force;
   report.supported_format = format_.supported;
   ReportShards(&report);
@@ -97,20 +102,7 @@ void Planner::MakeReport() {
   out.push_back(Resharding());
   out.push_back(Make("ScaleDownBlocked", !down_blocked_.empty(),
                      down_blocked_.empty() ? "NotBlocked" : "Blocked", down_blocked_));
-  std::string stalled;
-  for (const std::string& sentence : refused_) stalled += (stalled.empty() ? "" : "; ") + sentence;
-  if (stalled.empty() && format_.stalled) stalled = format_.condition.message;
-  for (const auto& [key, failure] : seen_.failures) {
-    if (stalled.empty() && failure.times >= kStalledAfter) {
-      stalled = fmt::format("{} failed {} times: {}", key, failure.times, failure.sentence);
-    }
-  }
-  out.push_back(Make("Stalled", !stalled.empty(),
-                     !refused_.empty() ? "Refused"
-                     : format_.stalled ? format_.condition.reason
-                     : stalled.empty() ? "Progressing"
-                                       : "Failing",
-                     stalled));
+  out.push_back(Stalled());
   std::size_t behind = 0;
   for (const ShardView& shard : view_.shards()) {
     if (shard.declared == nullptr) continue;
@@ -189,6 +181,11 @@ Condition Planner::Ready() const {
     return Make("Ready", false, format_.condition.reason, format_.condition.message);
   if (spec_.paused) return Make("Ready", false, "Paused", "spec.paused is true");
   if (!down_blocked_.empty()) return Make("Ready", false, "ScaleDownBlocked", down_blocked_);
+  if (const auto first = std::find_if(problems_.begin(), problems_.end(), Degrades);
+      first != problems_.end()) {
+    return Make("Ready", false, Stalls(*first) ? first->reason : "Waiting",
+                Summary(problems_, Degrades) + (waits_.empty() ? "" : "; " + First(waits_)));
+  }
   if (!waits_.empty()) return Make("Ready", false, "Waiting", First(waits_));
   if (!actions_.empty()) return Make("Ready", false, "Working", Key(actions_.front()));
   for (const ShardReport& shard : report_.shards) {
@@ -198,9 +195,9 @@ Condition Planner::Ready() const {
                               shard.replicas, shard.name));
     }
   }
-  if (report_.ready_routers < spec_.routers) {
+  if (report_.ready_routers < WantedRouters()) {
     return Make("Ready", false, "RoutersMissing",
-                fmt::format("{} of {} routers are ready", report_.ready_routers, spec_.routers));
+                fmt::format("{} of {} routers are ready", report_.ready_routers, WantedRouters()));
   }
   if (const auto* state = seen_.rebalancer.get(); state != nullptr && state->remaining() > 0) {
     return Make("Ready", false, "BucketsMove",
@@ -208,7 +205,36 @@ Condition Planner::Ready() const {
   }
   return Make(
       "Ready", true, "AsSpecified",
-      fmt::format("{} shards and {} routers are ready", report_.shards.size(), spec_.routers));
+      fmt::format("{} shards and {} routers are ready", report_.shards.size(), WantedRouters()));
+}
+
+// Every cause is named, so that a lasting one does not hide the next. The first gives the reason.
+Condition Planner::Stalled() const {
+  std::string reason;
+  std::string message;
+  const auto add = [&](const std::string& its_reason, const std::string& text) {
+    if (reason.empty()) reason = its_reason;
+    message += (message.empty() ? "" : "; ") + text;
+  };
+  for (const std::string& sentence : refused_) add("Refused", sentence);
+  if (refused_.empty() && format_.stalled) add(format_.condition.reason, format_.condition.message);
+  std::vector<Problem> problems;
+  for (const auto& [key, failure] : seen_.failures) {
+    if (failure.conflict || failure.times < kStalledAfter) continue;
+    problems.push_back(
+        {Problem::kStalled, "Failing",
+         fmt::format("{} failed {} times: {}", key, failure.times, failure.sentence)});
+  }
+  // Conflicts come first, since they make other actions fail.
+  const auto rest = std::find_if(problems_.begin(), problems_.end(),
+                                 [](const Problem& p) { return p.reason != "Conflict"; });
+  problems.insert(problems.begin(), problems_.begin(), rest);
+  problems.insert(problems.end(), rest, problems_.end());
+  if (const auto first = std::find_if(problems.begin(), problems.end(), Stalls);
+      first != problems.end()) {
+    add(first->reason, Summary(problems, Stalls));
+  }
+  return Make("Stalled", !reason.empty(), reason.empty() ? "Progressing" : reason, message);
 }
 
 Condition Planner::Available() const {

@@ -47,7 +47,8 @@ std::string WhyNotWhole(const ShardView& shard) {
 bool Planner::RestartBroken() {
   for (const ShardView& shard : view_.shards()) {
     for (const ReplicaView& replica : shard.replicas) {
-      if (!IsOutdated(replica) || replica.info != nullptr) continue;
+      // One that passes the platform's probe is not broken; only the operator cannot reach it.
+      if (!IsOutdated(replica) || replica.info != nullptr || replica.seen->process.ready) continue;
       const bool alone = shard.leader == nullptr && replica.state() == ProcessState::kDown;
       bool spare = false;
       if (shard.leader != nullptr) {

@@ -28,10 +28,47 @@ bool Planner::SupportsFormat(const ShardView& shard, std::uint32_t format) {
   return true;
 }
 
-void Planner::PlanForms() {
-  if (view_.settings() == nullptr) return;
+// Each form holds the whole topology until its shard has a leader. Large collections therefore
+// bootstrap in waves, which keeps the records linear in the number of shards.
+std::size_t Planner::FreeBootstrapSlots() const {
+  constexpr std::size_t kReplicasInAllForms = 16384;
+  constexpr std::size_t kFewestSlots = 16;
+  std::size_t replicas = 1;
+  std::size_t taken = 0;
   for (const ShardView& shard : view_.shards()) {
     if (shard.declared == nullptr) continue;
+    replicas += shard.replicas.size();
+    taken += shard.form != nullptr && shard.form->has_topology() && shard.leader == nullptr;
+  }
+  const std::size_t slots = std::max(kFewestSlots, kReplicasInAllForms / replicas);
+  return slots - std::min(slots, taken);
+}
+
+// This also restores a form that was deleted, which keeps the shard from a second bootstrap.
+void Planner::CompactFormOf(const ShardView& shard) {
+  if (shard.leader == nullptr || shard.role == Role::kRetired) return;
+  if (shard.form != nullptr && !shard.form->has_topology()) return;
+  const auto& members = shard.form != nullptr ? shard.form->members() : shard.leader->members();
+  for (const v1::MemberInfo& member : members) {
+    const ReplicaView* replica = shard.Find(member.name());
+    const bool initialized = replica != nullptr && replica->formed();
+    if (!initialized && FindMember(*shard.leader, MemberId(member.member())) != nullptr) return;
+  }
+  v1::FormRequest form;
+  form.set_collection(seen_.collection.value());
+  form.set_shard(shard.uid.value());
+  *form.mutable_members() = members;
+  if (shard.form != nullptr) form.set_format(shard.form->format());
+  Do(CompactForm{std::move(form)});
+}
+
+void Planner::PlanForms() {
+  if (view_.settings() == nullptr) return;
+  std::size_t slots = FreeBootstrapSlots();
+  for (const ShardView& shard : view_.shards()) {
+    if (shard.declared == nullptr) continue;
+    if (seen_.compacts_forms) CompactFormOf(shard);
+    if (shard.form != nullptr && !shard.form->has_topology()) continue;
     if (shard.form == nullptr) {
       // What is to go is not formed any more.
       if (shard.role != Role::kKeep || shard.formed || shard.settings == nullptr) continue;
@@ -55,6 +92,12 @@ void Planner::PlanForms() {
         continue;
       }
       if (!SupportsFormat(shard, format_.for_new_shards)) continue;
+      if (slots == 0) {
+        WaitFor("form slots", "waiting for the current wave of new shards to elect leaders", "",
+                "next: bootstrap " + shard.name);
+        continue;
+      }
+      --slots;
       // Operators and storages of the first format do not know this field.
       if (format_.for_new_shards > kFirstFormat) form.set_format(format_.for_new_shards);
       form.set_collection(seen_.collection.value());
@@ -278,7 +321,9 @@ void Planner::StopRemovedReplicas(const ShardView& shard) {
 
 // The zone where leaders should be: a wish, granted when everything else is at rest.
 void Planner::PlanLeaderZones() {
-  if (spec_.leader_zone.empty() || !actions_.empty()) return;
+  // An object that cannot be written does not concern the leaders.
+  const auto busy = [](const Action& action) { return !std::holds_alternative<Declare>(action); };
+  if (spec_.leader_zone.empty() || std::any_of(actions_.begin(), actions_.end(), busy)) return;
   for (const ShardView& shard : view_.shards()) {
     if (shard.role != Role::kKeep || shard.leader == nullptr || shard.declared == nullptr) continue;
     const auto zone = [&](const std::string& name) {

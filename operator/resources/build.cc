@@ -1,5 +1,6 @@
 #include "operator/resources/build.h"
 
+#include <fmt/format.h>
 #include <openssl/sha.h>
 
 #include <array>
@@ -106,11 +107,76 @@ Json PodSpec(const Owner& owner, const char* section) {
                 {"fsGroup", kUser},
                 {"fsGroupChangePolicy", "OnRootMismatch"},
                 {"seccompProfile", {{"type", "RuntimeDefault"}}}}}};
+  // OpenShift assigns the IDs itself and rejects others.
+  if (const auto ids = user.find("securityContext"); ids != user.end()) {
+    for (const char* field : {"runAsUser", "runAsGroup", "fsGroup"})
+      out["securityContext"].erase(field);
+    MergeInto(&out["securityContext"], *ids);
+  }
   if (out["serviceAccountName"] == "") out["serviceAccountName"] = owner.name;
   for (const char* field :
        {"nodeSelector", "tolerations", "affinity", "priorityClassName", "imagePullSecrets"}) {
     const auto found = user.find(field);
     if (found != user.end() && !found->empty() && *found != "") out[field] = *found;
+  }
+  return out;
+}
+
+bool UsesOwnAccount(const Owner& owner, const char* section) {
+  return UserPod(owner, section).value("serviceAccountName", "").empty();
+}
+
+bool HasOldDefaults(const Owner& owner) {
+  return owner.spec.value("version", "") == owner.old_defaults_version;
+}
+
+Json SealedWorkload(const Owner& owner, Json object) {
+  object = Sealed(std::move(object));
+  object["metadata"]["annotations"][kOldDefaultsAnnotation] = owner.old_defaults_version;
+  return object;
+}
+
+void SetDefaultResources(const char* cpu, const char* memory, const char* cpu_limit,
+                         const char* memory_limit, Json* container) {
+  if (container->contains("resources")) return;
+  (*container)["resources"] = {{"requests", {{"cpu", cpu}, {"memory", memory}}},
+                               {"limits", {{"cpu", cpu_limit}, {"memory", memory_limit}}}};
+}
+
+void AddUserSettings(const Owner& owner, const char* section, const Json& selector, Json* pod) {
+  const Json user = UserPod(owner, section);
+  for (const Json& volume : user.value("volumes", Json::array()))
+    (*pod)["volumes"].push_back(volume);
+  for (const Json& mount : user.value("volumeMounts", Json::array()))
+    (*pod)["containers"][0]["volumeMounts"].push_back(mount);
+  const auto spread = user.find("topologySpreadConstraints");
+  if (spread == user.end()) return;
+  pod->erase("topologySpreadConstraints");
+  for (Json constraint : *spread) {
+    if (!constraint.contains("labelSelector"))
+      constraint["labelSelector"] = {{"matchLabels", selector}};
+    (*pod)["topologySpreadConstraints"].push_back(std::move(constraint));
+  }
+}
+
+std::vector<std::string> IneffectiveSettings(const Owner& owner) {
+  std::vector<std::string> out;
+  if (owner.spec.contains("functionsConfigMapRef")) {
+    out.emplace_back(
+        "spec.functionsConfigMapRef has no effect, because stored functions are not implemented: "
+        "remove it");
+  }
+  for (const char* section : {"storage", "router"}) {
+    const Json labels = UserPod(owner, section).value("labels", Json::object());
+    const Json ours =
+        PodLabels(owner, section, {{kCollectionLabel, owner.name}, {kComponentLabel, section}});
+    for (const auto& [key, value] : labels.items()) {
+      if (ours.at(key) == value && key != kShardLabel && key != kShardUidLabel) continue;
+      out.push_back(
+          fmt::format("spec.{}.pod.labels: {} has no effect, because the operator sets it: "
+                      "remove it",
+                      section, key));
+    }
   }
   return out;
 }

@@ -21,6 +21,16 @@ Json RouterSelector(const Owner& owner);
 Json Setting(const Owner& owner, const char* section, const char* key, Json otherwise);
 std::string ImageOf(const Owner& owner, const char* section, const std::string& program);
 
+bool HasOldDefaults(const Owner& owner);
+// Seals a StatefulSet or Deployment, and notes which pod defaults it has.
+Json SealedWorkload(const Owner& owner, Json object);
+// A ResourceQuota can demand requests and limits of both CPU and memory.
+void SetDefaultResources(const char* cpu, const char* memory, const char* cpu_limit,
+                         const char* memory_limit, Json* container);
+// Adds the user's volumes to a pod that has its own and its container. The user's spread
+// constraints replace ours, and select `selector` unless they say otherwise.
+void AddUserSettings(const Owner& owner, const char* section, const Json& selector, Json* pod);
+
 // What every pod of ours has: no root, no token, nothing that is not needed. The user's part of the
 // spec (`section`.pod) goes in.
 Json PodSpec(const Owner& owner, const char* section);

@@ -1,6 +1,8 @@
 // Names and labels by which children of a collection are found.
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -25,9 +27,20 @@ inline constexpr char kOperatorName[] = "etalon-operator";
 // A digest of what was last applied: the same intent is not applied twice, so at rest nothing is
 // written.
 inline constexpr char kIntentAnnotation[] = "etalon.dev/intent";
+// The ContentDigest of the object after the operator's last write, to detect edits.
+inline constexpr char kContentAnnotation[] = "etalon.dev/content";
+// The UID of the ShardedCollection, in case the owner reference is removed, and its collection ID.
+inline constexpr char kOwnerAnnotation[] = "etalon.dev/owner-uid";
+inline constexpr char kCollectionIdAnnotation[] = "etalon.dev/collection-id";
+// The keys of the annotations that come from the spec, so that they can be removed again.
+inline constexpr char kAnnotationsAnnotation[] = "etalon.dev/annotations";
+// Of a workload: see Owner::old_defaults_version.
+inline constexpr char kOldDefaultsAnnotation[] = "etalon.dev/old-defaults-version";
+inline constexpr char kNoVersion[] = "-";
+inline constexpr char kVolumesFinalizer[] = "etalon.dev/delete-volumes";
 inline constexpr char kTopologyAnnotation[] = "etalon.dev/topology-version";  // of a Deployment
 inline constexpr char kAdoptAnnotation[] = "etalon.dev/adopt";
-// Of a claim: its replica left the shard, or lost the disk; the next one of that name gets another.
+// Of a claim: its replica left the shard, so its data is outdated.
 inline constexpr char kGivenUpAnnotation[] = "etalon.dev/given-up";
 
 inline constexpr int kGrpcPort = 7100;
@@ -43,8 +56,18 @@ std::string StorageServiceName(const std::string& collection);  // "orders-stora
 std::string RouterServiceName(const std::string& collection);   // "orders"
 std::string RoutersName(const std::string& collection);  // "orders-router": Deployment, budget
 std::string ShardSetName(const std::string& collection, const std::string& shard);
-std::string ClaimName(const std::string& replica);  // of a storage: "data-orders-shard-0-1"
+std::string ClaimName(const std::string& replica);      // of a storage: "data-orders-shard-0-1"
+std::string NewestName(const std::string& collection);  // "orders-topology"
 // "orders-topology-0000000012"
 std::string RecordName(const std::string& collection, std::string_view what, std::uint64_t version);
+
+struct ReplicaPlace {
+  std::string collection;
+  std::string shard;
+  std::uint32_t ordinal = 0;
+};
+// nullopt if no collection would use the name.
+std::optional<ReplicaPlace> ParseReplicaName(std::string_view name);
+std::optional<ReplicaPlace> ParseClaimName(std::string_view name);
 
 }  // namespace etalon::controller

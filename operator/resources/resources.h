@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <nlohmann/json.hpp>
 #include <string>
+#include <vector>
 
 #include "common/ids.h"
 #include "operator/plan/observed.h"
@@ -25,11 +26,17 @@ struct OwnerRef {
   CollectionId collection;
   ResourceOptions options;
   std::int64_t generation = 0;  // of the spec
+  CollectionId adopt;           // the ID under which it may take over what a predecessor left
+  bool owns_volumes = false;    // `collection` was generated for it, or its adoption is complete
 };
 
 // A ShardedCollection as the API server has it: defaults are filled in.
 struct Owner : OwnerRef {
   nlohmann::json spec;
+  // The spec.version that the collection had when it was taken over from an operator without
+  // default resources and voter readiness. Its pods stay as they were while it has that version,
+  // so that upgrading the operator restarts nothing.
+  std::string old_defaults_version = kNoVersion;
 };
 
 using Json = nlohmann::json;
@@ -37,13 +44,22 @@ using Json = nlohmann::json;
 Json StorageService(const Owner& owner);
 Json RouterService(const Owner& owner);
 Json StorageAccount(const Owner& owner);  // one for all pods of the collection; no token
-// None for a single replica: it would keep its node from ever being drained.
-bool NeedsBudget(const Owner& owner);
-Json StorageBudget(const Owner& owner, const std::string& shard, ShardUid uid);
+// False if the spec names another ServiceAccount for "storage" or "router".
+bool UsesOwnAccount(const Owner& owner, const char* section);
+// None for a single replica: it would keep its node from ever being drained. `replicas` is the size
+// of the StatefulSet, which differs from the spec while members change.
+bool NeedsBudget(const Owner& owner, std::uint32_t replicas);
+Json StorageBudget(const Owner& owner, const std::string& shard, ShardUid uid,
+                   std::uint32_t replicas);
 Json RouterBudget(const Owner& owner);
 Json StorageSet(const Owner& owner, const std::string& shard, ShardUid uid, std::uint32_t replicas);
 Json RouterDeployment(const Owner& owner, const RouterFleet& fleet);
-// A ConfigMap that holds one record; immutable unless `what` is "identity".
+bool IsAutoscaled(const Owner& owner);  // someone else sets the number of routers
+Json ClaimSpec(const Json& spec);       // of each replica's claim
+// A message for each setting that the CRD accepts and that no object reflects.
+std::vector<std::string> IneffectiveSettings(const Owner& owner);
+// A ConfigMap that holds one record; immutable unless `what` is "identity". Here and in Newest, a
+// text that would bring the object near the limit of 1 MiB is stored as gzip.
 Json Record(const OwnerRef& owner, const std::string& name, const std::string& what,
             const std::string& text);
 // The ConfigMap with the newest topology, as its record has it: for storages that start with a new

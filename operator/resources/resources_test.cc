@@ -8,6 +8,8 @@
 #include <fstream>
 #include <sstream>
 
+#include "kube/objects/objects.h"
+
 namespace etalon::controller {
 namespace {
 
@@ -18,6 +20,22 @@ Owner Orders() {
   owner.uid = "5b0e1a0c-0000-4000-8000-000000000001";
   owner.collection = CollectionId(0xc0ffee);
   owner.spec = Json::parse(R"({"version": "0.2.0", "shardNum": 2, "replicasPerShard": 3})");
+  return owner;
+}
+
+// The intent digests in the golden files of this owner are those of released operators.
+Owner Upgraded(Owner owner) {
+  owner.old_defaults_version = "0.2.0";
+  return owner;
+}
+
+Owner OnOpenShift() {
+  Owner owner = Orders();
+  owner.spec["storage"] =
+      Json::parse(R"({"antiAffinity": "Preferred", "pod": {"securityContext": {},
+    "topologySpreadConstraints": [{"maxSkew": 2, "topologyKey": "rack", "whenUnsatisfiable": "DoNotSchedule"}],
+    "volumes": [{"name": "scratch", "emptyDir": {}}], "volumeMounts": [{"name": "scratch", "mountPath": "/tmp"}]}})");
+  owner.spec["router"]["pod"]["securityContext"]["runAsUser"] = 1000680000;
   return owner;
 }
 
@@ -51,12 +69,14 @@ void ExpectGolden(const std::string& name, const Json& object) {
 
 TEST(Resources, Golden) {
   const ShardUid uid(0xabc);
-  ExpectGolden("storage-set", StorageSet(Orders(), "shard-0", uid, 3));
-  ExpectGolden("storage-set-particular", StorageSet(Particular(), "shard-0", uid, 3));
+  ExpectGolden("storage-set", StorageSet(Upgraded(Orders()), "shard-0", uid, 3));
+  ExpectGolden("storage-set-openshift", StorageSet(OnOpenShift(), "shard-0", uid, 3));
+  ExpectGolden("storage-set-particular", StorageSet(Upgraded(Particular()), "shard-0", uid, 3));
   ExpectGolden("storage-service", StorageService(Orders()));
-  ExpectGolden("storage-budget", StorageBudget(Orders(), "shard-0", uid));
+  ExpectGolden("storage-budget", StorageBudget(Orders(), "shard-0", uid, 3));
   ExpectGolden("account", StorageAccount(Orders()));
-  ExpectGolden("routers", RouterDeployment(Orders(), {2, 12}));
+  ExpectGolden("routers", RouterDeployment(Upgraded(Orders()), {2, 12}));
+  ExpectGolden("routers-openshift", RouterDeployment(OnOpenShift(), {2, 12}));
   ExpectGolden("router-service", RouterService(Particular()));
   ExpectGolden("router-budget", RouterBudget(Orders()));
   ExpectGolden("record", Record(Orders(), "orders-form-1", "form", "{}"));
@@ -82,9 +102,67 @@ TEST(Resources, AddressesNeedNoSearchList) {
 
 TEST(Resources, NoBudgetKeepsTheOnlyReplica) {
   Owner one = Orders();
-  EXPECT_TRUE(NeedsBudget(one));
+  EXPECT_TRUE(NeedsBudget(one, 1));
   one.spec["replicasPerShard"] = 1;
-  EXPECT_FALSE(NeedsBudget(one));
+  EXPECT_FALSE(NeedsBudget(one, 1));
+  EXPECT_TRUE(NeedsBudget(one, 2)) << "both are still voters";
+}
+
+TEST(Resources, TheBudgetLeavesAQuorumWhileMembersChange) {
+  const auto spare = [](Owner owner, int in_spec, std::uint32_t running) {
+    owner.spec["replicasPerShard"] = in_spec;
+    return StorageBudget(owner, "shard-0", ShardUid(1), running)["spec"]["maxUnavailable"];
+  };
+  EXPECT_EQ(spare(Orders(), 3, 3), 1);
+  EXPECT_EQ(spare(Orders(), 5, 5), 2);
+  EXPECT_EQ(spare(Orders(), 3, 5), 1);
+  EXPECT_EQ(spare(Orders(), 1, 3), 0);
+  EXPECT_EQ(spare(Upgraded(Orders()), 5, 5), 1) << "its pods are ready before they catch up";
+}
+
+TEST(Resources, AMalformedAffinityIsLeftToTheApiServer) {
+  for (const char* text :
+       {R"({"podAntiAffinity": "yes"})",
+        R"({"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": 1}})"}) {
+    Owner owner = Orders();
+    owner.spec["storage"]["pod"]["affinity"] = Json::parse(text);
+    EXPECT_EQ(StorageSet(owner, "shard-0", ShardUid(1), 3)["spec"]["template"]["spec"]["affinity"],
+              Json::parse(text));
+  }
+}
+
+TEST(Resources, TheLargestTopologyFitsInAConfigMap) {
+  Owner owner = Orders();
+  owner.name = std::string(40, 'c');
+  owner.ns = std::string(63, 'n');
+  Json topology;
+  for (int shard = 0; shard < 1024; ++shard) {
+    Json replicas;
+    for (int i = 0; i < 5; ++i) {
+      const std::string name =
+          owner.name + "-shard-" + std::to_string(shard) + "-" + std::to_string(i);
+      replicas.push_back({{"name", name}, {"address", StorageAddress(owner, name)}});
+    }
+    topology["shards"].push_back(
+        {{"name", "shard-" + std::to_string(shard)}, {"replicas", replicas}});
+  }
+  const std::string text = topology.dump();
+  ASSERT_GT(text.size(), 1u << 20);
+  for (const Json& map : {Record(owner, "t", "topology", text), Newest(owner, text)}) {
+    EXPECT_LT(map.dump().size(), 256u << 10);
+    EXPECT_TRUE(kube::Decode<kube::ConfigMap>(map)->data.at(kRecordKey).Text() == text);
+  }
+}
+
+TEST(Resources, NamesOfClaimsAreReadFromTheEnd) {
+  const auto place = ParseClaimName("data-a-shard-0-shard-12-3");
+  ASSERT_TRUE(place.has_value());
+  EXPECT_EQ(place->collection, "a-shard-0");
+  EXPECT_EQ(place->shard, "shard-12");
+  EXPECT_EQ(place->ordinal, 3u);
+  for (const char* name : {"", "data-", "data-a-shard-0", "data-a-shard-01-0", "logs-a-shard-0-0",
+                           "data-a-shard-0-x", "data-a-shard-", "data-a-shard-0-0-0"})
+    EXPECT_FALSE(ParseClaimName(name).has_value()) << name;
 }
 
 }  // namespace

@@ -1,5 +1,6 @@
 #include <fmt/format.h>
 
+#include "kube/objects/config_data.h"
 #include "operator/resources/build.h"
 
 namespace etalon::controller {
@@ -10,7 +11,23 @@ constexpr int kRouterGraceSeconds = 60;
 // that it goes.
 constexpr int kLeaveSeconds = 5;
 
+// A ConfigMap holds at most 1 MiB, and JSON escapes add to that on the wire. Programs of version
+// 0.1.0 read only plain text, so smaller texts stay plain.
+constexpr std::size_t kLargestPlainText = std::size_t{768} << 10;
+
+void SetData(const char* key, const std::string& text, std::size_t plain_bytes, Json* map) {
+  if (plain_bytes > kLargestPlainText) {
+    (*map)["binaryData"][key] = kube::CompressedValue(text);
+  } else {
+    (*map)["data"][key] = text;
+  }
+}
+
 }  // namespace
+
+bool IsAutoscaled(const Owner& owner) {
+  return Setting(owner, "router", "autoscaled", false) == true;
+}
 
 Json RouterService(const Owner& owner) {
   Json out = Child(owner, "v1", "Service", RouterServiceName(owner.name), kRouterComponent);
@@ -52,6 +69,7 @@ Json RouterDeployment(const Owner& owner, const RouterFleet& fleet) {
   container["lifecycle"]["preStop"]["sleep"]["seconds"] = kLeaveSeconds;
   container["volumeMounts"] = {
       {{"name", "topology"}, {"mountPath", "/etc/etalon"}, {"readOnly", true}}};
+  if (!HasOldDefaults(owner)) SetDefaultResources("50m", "64Mi", "2", "1Gi", &container);
 
   Json pod = PodSpec(owner, "router");
   pod["terminationGracePeriodSeconds"] = kRouterGraceSeconds;
@@ -66,11 +84,15 @@ Json RouterDeployment(const Owner& owner, const RouterFleet& fleet) {
          {"whenUnsatisfiable", "ScheduleAnyway"},
          {"labelSelector", {{"matchLabels", RouterSelector(owner)}}}});
   }
+  AddUserSettings(owner, "router", RouterSelector(owner), &pod);
 
+  // An autoscaler's count stays out of the digest, so that scaling causes no write.
+  const Json replicas =
+      IsAutoscaled(owner) ? Setting(owner, "router", "replicas", 2) : Json(fleet.replicas);
   Json out = Child(owner, "apps/v1", "Deployment", RoutersName(owner.name), kRouterComponent);
   out["metadata"]["annotations"][kTopologyAnnotation] = std::to_string(fleet.version);
   out["spec"] = {
-      {"replicas", fleet.replicas},
+      {"replicas", replicas},
       {"revisionHistoryLimit", 2},
       {"strategy",
        {{"type", "RollingUpdate"}, {"rollingUpdate", {{"maxSurge", 1}, {"maxUnavailable", 0}}}}},
@@ -80,7 +102,7 @@ Json RouterDeployment(const Owner& owner, const RouterFleet& fleet) {
          {{"labels", PodLabels(owner, "router", RouterSelector(owner))},
           {"annotations", PodAnnotations(owner, "router")}}},
         {"spec", pod}}}};
-  return Sealed(std::move(out));
+  return SealedWorkload(owner, std::move(out));
 }
 
 Json Record(const OwnerRef& owner, const std::string& name, const std::string& what,
@@ -88,7 +110,7 @@ Json Record(const OwnerRef& owner, const std::string& name, const std::string& w
   Json out = Child(owner, "v1", "ConfigMap", name, kRecordComponent);
   out["metadata"]["labels"][kRecordLabel] = what;
   if (what != "identity") out["immutable"] = true;
-  out["data"][kRecordKey] = text;
+  SetData(kRecordKey, text, text.size(), &out);
   return Sealed(std::move(out));
 }
 
@@ -106,9 +128,11 @@ Json Newest(const Owner& owner, const std::string& topology) {
                                        {"address", replica.value("address", "")}});
     }
   }
-  Json out = Child(owner, "v1", "ConfigMap", owner.name + "-topology", kRecordComponent);
+  Json out = Child(owner, "v1", "ConfigMap", NewestName(owner.name), kRecordComponent);
   out["metadata"]["labels"][kRecordLabel] = "newest";
-  out["data"] = {{kRecordKey, topology}, {"endpoints.json", endpoints.dump(2)}};
+  const std::string listed = endpoints.dump(2);
+  SetData(kRecordKey, topology, topology.size(), &out);
+  SetData("endpoints.json", listed, topology.size() + listed.size(), &out);
   return Sealed(std::move(out));
 }
 

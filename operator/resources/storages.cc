@@ -1,6 +1,9 @@
 // One StatefulSet a shard, and what goes with it.
 #include <fmt/format.h>
 
+#include <algorithm>
+
+#include "operator/plan/versions.h"
 #include "operator/resources/build.h"
 
 namespace etalon::controller {
@@ -18,6 +21,7 @@ Json Sidecar(const Owner& owner, const std::string& shard) {
                  fmt::format("--listen=0.0.0.0:{}", kSidecarPort), "--collection=" + owner.name,
                  "--shard=" + shard, "--replica=$(POD_NAME)"};
   out["ports"] = {{{"name", "metrics"}, {"containerPort", kSidecarPort}, {"protocol", "TCP"}}};
+  if (!HasOldDefaults(owner)) SetDefaultResources("10m", "32Mi", "200m", "64Mi", &out);
   if (!out.contains("resources")) {
     out["resources"] = {{"requests", {{"cpu", "10m"}, {"memory", "32Mi"}}},
                         {"limits", {{"memory", "64Mi"}}}};
@@ -42,15 +46,27 @@ Json Storage(const Owner& owner, ShardUid uid) {
   out["readinessProbe"] = Probe("", 2, 2);
   out["volumeMounts"] = {{{"name", "data"}, {"mountPath", "/data"}},
                          {{"name", "topology"}, {"mountPath", "/etc/etalon"}, {"readOnly", true}}};
+  if (HasOldDefaults(owner)) return out;
+  SetDefaultResources("100m", "256Mi", "2", "2Gi", &out);
+  // The disruption budget counts ready pods. An older program would reject a flag, but ignores a
+  // variable.
+  out["env"].insert(out["env"].begin() + 1, Json{{"name", "ETALON_READINESS"}, {"value", "voter"}});
   return out;
 }
 
-// Two replicas of a shard never share a node; whatever rules the user has stay.
+// Two replicas of a shard do not share a node; whatever rules the user has stay.
 void KeepApart(const Owner& owner, const Json& selector, Json* pod) {
   const Json apart = {{"labelSelector", {{"matchLabels", selector}}},
                       {"topologyKey", "kubernetes.io/hostname"}};
-  (*pod)["affinity"]["podAntiAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"].push_back(
-      apart);
+  const bool preferred = Setting(owner, "storage", "antiAffinity", "") == "Preferred";
+  // The CRD does not check the inside of an affinity. The API server will reject a malformed one.
+  Json& rules = (*pod)["affinity"]["podAntiAffinity"];
+  if (rules.is_null() || rules.is_object()) {
+    Json& terms = rules[preferred ? "preferredDuringSchedulingIgnoredDuringExecution"
+                                  : "requiredDuringSchedulingIgnoredDuringExecution"];
+    if (terms.is_null() || terms.is_array())
+      terms.push_back(preferred ? Json{{"weight", 100}, {"podAffinityTerm", apart}} : apart);
+  }
   (*pod)["topologySpreadConstraints"] = {{{"maxSkew", 1},
                                           {"topologyKey", ZoneKey(owner)},
                                           {"whenUnsatisfiable", "ScheduleAnyway"},
@@ -81,17 +97,32 @@ Json StorageAccount(const Owner& owner) {
   return Sealed(std::move(out));
 }
 
-bool NeedsBudget(const Owner& owner) { return owner.spec.value("replicasPerShard", 3) > 1; }
+bool NeedsBudget(const Owner& owner, std::uint32_t replicas) {
+  return owner.spec.value("replicasPerShard", 3) > 1 || replicas > 1;
+}
 
-Json StorageBudget(const Owner& owner, const std::string& shard, ShardUid uid) {
+Json StorageBudget(const Owner& owner, const std::string& shard, ShardUid uid,
+                   std::uint32_t replicas) {
+  std::uint32_t spare = (std::min(owner.spec.value("replicasPerShard", 3U), replicas) - 1) / 2;
+  // These pods are ready before they have caught up.
+  if (HasOldDefaults(owner) || FormatOfVersion(owner.spec.value("version", "")) == 1U)
+    spare = std::min(spare, 1U);
   Json out = Child(owner, "policy/v1", "PodDisruptionBudget", ShardSetName(owner.name, shard),
                    kStorageComponent);
   out["metadata"]["labels"][kShardUidLabel] = ToHex(uid.value());
-  // A pod that is not ready protects nothing: it never stands in the way of a drain.
-  out["spec"] = {{"maxUnavailable", 1},
-                 {"unhealthyPodEvictionPolicy", "AlwaysAllow"},
+  // An unready voter may be needed for the next election, so it may go only while a quorum is
+  // ready.
+  out["spec"] = {{"maxUnavailable", spare},
+                 {"unhealthyPodEvictionPolicy", "IfHealthyBudget"},
                  {"selector", {{"matchLabels", ShardSelector(owner, uid)}}}};
   return Sealed(std::move(out));
+}
+
+Json ClaimSpec(const Json& spec) {
+  Json claim = spec.value("storage", Json::object()).value("dataVolumeClaim", Json::object());
+  if (!claim.contains("accessModes")) claim["accessModes"] = {"ReadWriteOnce"};
+  if (!claim.contains("resources")) claim["resources"]["requests"]["storage"] = "10Gi";
+  return claim;
 }
 
 Json StorageSet(const Owner& owner, const std::string& shard, ShardUid uid,
@@ -106,12 +137,9 @@ Json StorageSet(const Owner& owner, const std::string& shard, ShardUid uid,
   pod["initContainers"] = Json::array({Sidecar(owner, shard)});
   pod["containers"] = Json::array({Storage(owner, uid)});
   pod["volumes"] = {{{"name", "topology"},
-                     {"configMap", {{"name", owner.name + "-topology"}, {"optional", true}}}}};
+                     {"configMap", {{"name", NewestName(owner.name)}, {"optional", true}}}}};
   KeepApart(owner, selector, &pod);
-
-  Json claim = Setting(owner, "storage", "dataVolumeClaim", Json::object());
-  if (!claim.contains("accessModes")) claim["accessModes"] = {"ReadWriteOnce"};
-  if (!claim.contains("resources")) claim["resources"]["requests"]["storage"] = "10Gi";
+  AddUserSettings(owner, "storage", selector, &pod);
 
   Json out =
       Child(owner, "apps/v1", "StatefulSet", ShardSetName(owner.name, shard), kStorageComponent);
@@ -142,8 +170,8 @@ Json StorageSet(const Owner& owner, const std::string& shard, ShardUid uid,
              {kCollectionLabel, owner.name},
              {kShardLabel, shard},
              {kShardUidLabel, ToHex(uid.value())}}}}},
-         {"spec", claim}}}}};
-  return Sealed(std::move(out));
+         {"spec", ClaimSpec(owner.spec)}}}}};
+  return SealedWorkload(owner, std::move(out));
 }
 
 std::string StorageAddress(const OwnerRef& owner, const std::string& replica) {

@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "kube/api/wall_time.h"
-#include "sim/kube/apply.h"
 #include "sim/kube/rules.h"
 
 namespace etalon::sim {
@@ -32,8 +31,8 @@ constexpr const char* kOwnFields[] = {"name",
 const std::set<std::string> kParameters = {"allowWatchBookmarks",
                                            "continue",
                                            "fieldManager",
+                                           "fieldSelector",
                                            "fieldValidation",
-                                           "force",
                                            "labelSelector",
                                            "limit",
                                            "propagationPolicy",
@@ -127,7 +126,9 @@ kube::HttpResponse ApiServer::Handle(const std::string& who, const kube::HttpReq
   } else if (body.is_discarded()) {
     answer = BadRequest("the body of the request is no JSON");
   } else {
+    caller_ = who;
     answer = Do({request.method, *std::move(target), request.content_type, std::move(body)});
+    caller_.clear();
   }
   if (request.method != Method::kGet) {
     writes_.push_back(
@@ -162,6 +163,20 @@ Answer ApiServer::Patch(const kube::Resource& resource, const ObjectKey& key, co
 Answer ApiServer::Delete(const kube::Resource& resource, const ObjectKey& key,
                          const Json& options) {
   return Do({Method::kDelete, {&KindOf(resource), key, "", {}}, "", options});
+}
+
+void ApiServer::Warn(const Json& object, const std::string& reason, const std::string& note) {
+  const std::string& uid = TextAt(object, {"metadata", "uid"});
+  const ObjectKey key{TextAt(object, {"metadata", "namespace"}), uid + "." + reason};
+  const Json event = {{"apiVersion", kube::ApiVersion(kube::kEvents)},
+                      {"kind", "Event"},
+                      {"metadata", {{"name", key.name}, {"namespace", key.ns}}},
+                      {"type", "Warning"},
+                      {"reason", reason},
+                      {"note", note},
+                      {"regarding", {{"uid", uid}}}};
+  (void)(Find(kube::kEvents, key) ? Patch(kube::kEvents, key, event)
+                                  : Create(kube::kEvents, event));
 }
 
 Answer ApiServer::Do(const Request& request) {
@@ -206,6 +221,10 @@ Answer ApiServer::List(const Target& target) const {
   const std::optional<Selector> selector = Selector::Parse(target.Query("labelSelector"));
   if (!selector) return BadRequest("unable to parse requirement: " + target.Query("labelSelector"));
   if (!target.Query("watch").empty()) return BadRequest("a watch is asked for as a call");
+  const std::string& field = target.Query("fieldSelector");
+  constexpr std::string_view kRegarding = "regarding.uid=";
+  if (!field.empty() && !field.starts_with(kRegarding))
+    return BadRequest("the simulated API server does not know the field selector " + field);
   const auto number = [&](const std::string& text) -> std::uint64_t {
     return text.empty() ? 0 : std::strtoull(text.c_str(), nullptr, 10);
   };
@@ -240,6 +259,8 @@ Answer ApiServer::List(const Target& target) const {
     const auto& [key, object] = *it;
     if (!target.key.ns.empty() && key.ns != target.key.ns) continue;
     if (!selector->Matches(*object)) continue;
+    if (!field.empty() && TextAt(*object, {"regarding", "uid"}) != field.substr(kRegarding.size()))
+      continue;
     if (limit != 0 && items.size() == limit) {
       meta["continue"] = fmt::format("{}/{}/{}", revision, last.ns, last.name);
       break;
@@ -282,6 +303,12 @@ Answer ApiServer::CreateObject(const Target& target, Json object) {
         fmt::format("{}{} \"{}\" already exists",
                     IsDeleting(*other) ? "object is being deleted: " : "", kind.Name(), name));
   }
+  if (kind.resource.plural == "pods" && pod_quota_) {
+    if (const std::string why = WhyOverQuota(object, All(kube::kPods), *pod_quota_); !why.empty()) {
+      return Refusal(403, "Forbidden",
+                     fmt::format("pods \"{}\" is forbidden: {}", TextAt(meta, {"name"}), why));
+    }
+  }
   for (const char* const field : kOwnFields) meta.erase(field);
   meta["name"] = name;
   if (!key.ns.empty()) meta["namespace"] = key.ns;
@@ -301,44 +328,15 @@ Answer ApiServer::CreateObject(const Target& target, Json object) {
 Answer ApiServer::PatchObject(const Request& request) {
   const Target& target = request.target;
   const ObjectPtr live = store_.Find(*target.kind, target.key);
-  if (request.content_type.starts_with("application/apply-patch+yaml")) {
-    return ApplyObject(request, live);
-  }
   if (!request.content_type.starts_with("application/merge-patch+json")) {
-    return Refusal(415, "UnsupportedMediaType",
-                   "the simulated API server knows merge patches and server-side apply, not " +
-                       request.content_type);
+    return Refusal(
+        415, "UnsupportedMediaType",
+        "the simulated API server knows only merge patches, not " + request.content_type);
   }
   if (!live) return NotFound(*target.kind, target.key.name);
   Json after = *live;
   after.merge_patch(request.body);
   return Replace(target, *live, std::move(after));
-}
-
-Answer ApiServer::ApplyObject(const Request& request, const ObjectPtr& live) {
-  const Target& target = request.target;
-  const Applier by{target.Query("fieldManager"), target.subresource, TimeText(later_.now())};
-  if (const std::string why = Mismatch(target, request.body); !why.empty()) return BadRequest(why);
-  if (by.manager.empty()) {
-    return Refusal(422, "Invalid", "fieldManager: Required value: is required for apply patch");
-  }
-  if (target.Query("force") != "true") {
-    return BadRequest("the simulated API server applies with force=true only");
-  }
-  if (!At(request.body, {"metadata", "managedFields"}).is_null()) {
-    return BadRequest("metadata.managedFields must be nil");
-  }
-  Json intent = request.body;
-  DropNulls(intent);
-  if (live) return Replace(target, *live, Apply(*live, intent, by));
-  if (!target.subresource.empty()) return NotFound(*target.kind, target.key.name);
-  if (const std::string& uid = TextAt(intent, {"metadata", "uid"}); !uid.empty()) {
-    return Conflict(*target.kind, target.key.name,
-                    "uid mismatch: the provided object specified uid " + uid +
-                        ", and no existing object was found");
-  }
-  const Json none = {{"apiVersion", intent["apiVersion"]}, {"kind", intent["kind"]}};
-  return CreateObject({target.kind, {target.key.ns, ""}, "", {}}, Apply(none, intent, by));
 }
 
 Answer ApiServer::Replace(const Target& target, const Json& before, Json after) {

@@ -1,6 +1,6 @@
 // A Kubernetes API server in memory, for tests and simulation; never part of a program. It keeps
 // the rules that an operator meets: revisions and generations, conflicts, preconditions,
-// server-side apply, finalizers, garbage collection, watches that expire, the wording of refusals.
+// finalizers, garbage collection, watches that expire, the wording of refusals.
 // Where it knows less than the real one it refuses loudly: kinds, parameters and kinds of patches
 // that it does not know. It has no schemas: nothing is checked against them and few defaults are
 // filled in. Namespaces need not be created.
@@ -10,6 +10,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -25,7 +26,8 @@ namespace etalon::sim {
 struct ApiServerOptions {
   std::size_t history = 10'000;                             // changes that a watch can go back
   Duration collect_after = std::chrono::milliseconds(500);  // the garbage collector comes
-  enum class Volumes : std::uint8_t { kGrow, kStayAsTheyAre };
+  // kNoResizer accepts a larger request, which nothing ever fulfils.
+  enum class Volumes : std::uint8_t { kGrow, kStayAsTheyAre, kNoResizer };
   Volumes volumes = Volumes::kGrow;
 };
 
@@ -69,6 +71,14 @@ class ApiServer {
 
   // From now on.
   void SetVolumes(ApiServerOptions::Volumes volumes) { options_.volumes = volumes; }
+  ApiServerOptions::Volumes volumes() const { return options_.volumes; }
+  // A ResourceQuota on the number of pods, which also demands requests and limits of CPU and
+  // memory. nullopt removes it.
+  void SetPodQuota(std::optional<std::size_t> pods) { pod_quota_ = pods; }
+  // Creates or updates the one event that an object has for this reason.
+  void Warn(const Json& object, const std::string& reason, const std::string& note);
+  // The client whose call is being handled; empty for the cluster's own work and for tests.
+  const std::string& caller() const { return caller_; }
 
   // What came through Handle.
   const std::vector<Write>& writes() const { return writes_; }
@@ -107,7 +117,6 @@ class ApiServer {
   Answer List(const Target& target) const;
   Answer CreateObject(const Target& target, Json object);
   Answer PatchObject(const Request& request);
-  Answer ApplyObject(const Request& request, const ObjectPtr& live);
   // `after` takes the place of `before`, in what the call may change.
   Answer Replace(const Target& target, const Json& before, Json after);
   Answer DeleteObject(const Request& request);
@@ -124,6 +133,8 @@ class ApiServer {
   Store store_;
   std::vector<Write> writes_;
   std::vector<Listener*> listeners_;
+  std::optional<std::size_t> pod_quota_;
+  std::string caller_;
   bool up_ = true;
   bool collecting_ = false;
   Later later_;

@@ -13,7 +13,6 @@ using std::chrono::seconds;
 constexpr const char* kMaps = "/api/v1/namespaces/shop/configmaps";
 constexpr const char* kSets = "/apis/apps/v1/namespaces/shop/statefulsets";
 constexpr const char* kMergePatch = "application/merge-patch+json";
-constexpr const char* kApplyPatch = "application/apply-patch+yaml";
 
 class ApiServerTest : public ::testing::Test {
  protected:
@@ -96,22 +95,6 @@ TEST_F(ApiServerTest, WhatChangesNothingIsNotWritten) {
   ASSERT_EQ(server.writes().size(), 3u);  // but it was asked for
   EXPECT_EQ(server.writes()[2].who, "test");
   EXPECT_EQ(server.writes()[2].path, path);
-}
-
-TEST_F(ApiServerTest, ApplyIsWrittenOnceAndGivesUpWhatItLeavesOut) {
-  const std::string path = std::string(kMaps) + "/a?fieldManager=operator&force=true";
-  const Json intent = Map("a", {{"k", "v"}, {"old", "x"}});
-  const Answer made = Send(Method::kPatch, path, intent, kApplyPatch);
-  EXPECT_EQ(made.status, 201);
-  EXPECT_EQ(Send(Method::kPatch, path, intent, kApplyPatch).body, made.body);
-  Send(Method::kPatch, std::string(kMaps) + "/a", {{"data", {{"other", "o"}}}});
-  const Answer now = Send(Method::kPatch, path, Map("a", {{"k", "w"}}), kApplyPatch);
-  EXPECT_EQ(now.status, 200);
-  EXPECT_EQ(now.body["data"], (Json{{"k", "w"}, {"other", "o"}}));
-
-  Json of_another = Map("a");
-  of_another["metadata"]["uid"] = "somebody";
-  EXPECT_EQ(Send(Method::kPatch, path, of_another, kApplyPatch).status, 409);
 }
 
 TEST_F(ApiServerTest, PagesOfAListAreOfOneMoment) {

@@ -14,10 +14,9 @@
 namespace etalon::sim {
 
 using Json = nlohmann::json;
+using kube::kReplicaSets;
 using kube::ObjectKey;
 using kube::TextAt;
-
-inline constexpr kube::Resource kReplicaSets{"apps", "v1", "replicasets", "ReplicaSet"};
 
 struct Kind {
   kube::Resource resource;
@@ -36,6 +35,7 @@ const Kind& KindOf(const kube::Resource& resource);
 // What is at the end of the path, or null.
 const Json& At(const Json& json, std::initializer_list<const char*> path);
 bool IsDeleting(const Json& object);
+inline bool IsFailed(const Json& pod) { return TextAt(pod, {"status", "phase"}) == "Failed"; }
 // An element for the ownerReferences of what `owner` controls.
 Json OwnerReference(const Json& owner);
 // The reference to the controller among the owners, or null.

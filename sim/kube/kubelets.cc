@@ -79,6 +79,10 @@ void Kubelets::Sync(const ObjectKey& key) {
     it = sandboxes_.end();
   }
   if (!pod) return;
+  if (IsFailed(*pod)) {
+    if (IsDeleting(*pod)) (void)server().Delete(kube::kPods, key, {{"gracePeriodSeconds", 0}});
+    return;
+  }
   if (it == sandboxes_.end()) {
     if (TextAt(*pod, {"spec", "nodeName"}).empty() && Schedule(key, *pod).empty()) return;
     Admit(key, server().Find(kube::kPods, key));
@@ -153,6 +157,12 @@ void Kubelets::Run(const ObjectKey& key, const std::string& uid, const std::stri
   if (container == nullptr || container->runs() || sandboxes_[key].stopping) return;
   if (lost_nodes_.contains(TextAt(*sandboxes_[key].pod, {"spec", "nodeName"}))) return;
   Look(key);
+  if (const std::string why = WhyNotMounted(*sandboxes_[key].pod);
+      container->starts == 0 && !why.empty()) {
+    server().Warn(*sandboxes_[key].pod, "FailedMount", why);
+    later().In(seconds(2), [this, key, uid, name] { Run(key, uid, name); });
+    return;
+  }
   if (missing_images_.contains(container->image)) {
     container->state = {
         {"waiting",
@@ -175,6 +185,29 @@ void Kubelets::Run(const ObjectKey& key, const std::string& uid, const std::stri
   Json pod = *sandboxes_[key].pod;
   pod["status"]["podIP"] = sandboxes_[key].ip;
   hooks_.on_pod_started(pod, name);
+}
+
+std::string Kubelets::WhyNotMounted(const Json& pod) const {
+  for (const Json& volume : At(pod, {"spec", "volumes"})) {
+    const ObjectKey map{TextAt(pod, {"metadata", "namespace"}),
+                        TextAt(volume, {"configMap", "name"})};
+    if (!map.name.empty() && At(volume, {"configMap", "optional"}) != true &&
+        !server().Find(kube::kConfigMaps, map)) {
+      return fmt::format("configmap \"{}\" not found", map.name);
+    }
+  }
+  return {};
+}
+
+void Kubelets::Evict(const ObjectKey& key) {
+  const auto it = sandboxes_.find(key);
+  if (it == sandboxes_.end()) return;
+  Kill(it->second);
+  it->second.stopping = true;
+  Report(key, it->second);
+  Patch(kube::kPods, key, {{"status", {{"phase", "Failed"}, {"reason", "Evicted"}}}}, "status");
+  for (const std::string& place : it->second.places) --pods_at_[place];
+  sandboxes_.erase(it);
 }
 
 void Kubelets::EndContainer(const ObjectKey& key, const std::string& name, int exit_code,
@@ -212,7 +245,9 @@ void Kubelets::End(Container& container, int exit_code, const std::string& messa
   container.ready = false;
   container.state = {{"terminated",
                       {{"exitCode", exit_code},
-                       {"reason", exit_code == 0 ? "Completed" : "Error"},
+                       {"reason", exit_code == 0            ? "Completed"
+                                  : message == kOutOfMemory ? "OOMKilled"
+                                                            : "Error"},
                        {"message", message},
                        {"startedAt", container.state["running"]["startedAt"]},
                        {"finishedAt", server().TimeText(later().now())}}}};

@@ -45,6 +45,9 @@ struct PodHooks {
   Hook on_pod_stopped = [](const Json&, const std::string&) {};   // it does not run any more
 };
 
+// As the message of EndContainer, it makes the reason OOMKilled.
+inline constexpr const char* kOutOfMemory = "out of memory";
+
 class Kubelets final : public Reconciler {
  public:
   Kubelets(ApiServer& server, const Clock& clock, Executor& executor, KubeletOptions options,
@@ -54,6 +57,8 @@ class Kubelets final : public Reconciler {
   // a pod that is being deleted it does not. Nothing happens if it does not run.
   void EndContainer(const ObjectKey& pod, const std::string& container, int exit_code,
                     const std::string& message);
+  // As under node pressure: its containers are killed, and it stays in the phase Failed.
+  void Evict(const ObjectKey& pod);
   // What its readiness probe finds.
   void SetReady(const ObjectKey& pod, const std::string& container, bool ready);
   // The machine stops with all that runs on it, and tells nobody. The cluster takes it for lost
@@ -107,6 +112,8 @@ class Kubelets final : public Reconciler {
   // What the cluster does with a pod of a machine that has been silent for so long.
   void SyncLost(const ObjectKey& key, Sandbox& sandbox, Duration silent);
   void TellNode(const std::string& node);
+  // Why a volume of the pod cannot be mounted. Empty if all can.
+  std::string WhyNotMounted(const Json& pod) const;
   // Null if the pod is another one by now. An empty UID: whichever it is.
   Container* Find(const ObjectKey& key, const std::string& uid, const std::string& container);
 

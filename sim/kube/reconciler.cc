@@ -25,6 +25,14 @@ void Reconciler::Look(const ObjectKey& key) {
   later_.In(kReaction, [this] { Run(); });
 }
 
+void Reconciler::Retry(const ObjectKey& key) {
+  if (!retries_.insert(key).second) return;
+  later_.In(std::chrono::seconds(2), [this, key] {
+    retries_.erase(key);
+    Look(key);
+  });
+}
+
 void Reconciler::LookAtAll() {
   for (const auto& [key, object] : server_.All(resource_)) Look(key);
 }

@@ -19,6 +19,8 @@ class Reconciler : protected ApiServer::Listener {
              const kube::Resource& resource);
 
   void Look(const ObjectKey& key);
+  // Looks again after a while. Calls for a key that is waiting already do nothing.
+  void Retry(const ObjectKey& key);
   void LookAtAll();
   virtual void Sync(const ObjectKey& key) = 0;
   void OnStart() override { LookAtAll(); }
@@ -37,6 +39,7 @@ class Reconciler : protected ApiServer::Listener {
   ApiServer& server_;
   const kube::Resource resource_;
   std::set<ObjectKey> keys_;
+  std::set<ObjectKey> retries_;
   bool scheduled_ = false;
   Later later_;
 };

@@ -1,5 +1,6 @@
 #include "sim/kube/rules.h"
 
+#include <algorithm>
 #include <map>
 #include <set>
 #include <string_view>
@@ -58,6 +59,22 @@ std::string WhyInvalid(const Kind& kind, const Json& before, const Json& after) 
     if (old_spec != new_spec) return rule->second.why;
   }
   return {};
+}
+
+std::string WhyOverQuota(const Json& pod, const Objects& pods, std::size_t most) {
+  for (const char* const list : {"initContainers", "containers"}) {
+    for (const Json& container : At(pod, {"spec", list})) {
+      for (const char* const kind : {"requests", "limits"}) {
+        for (const char* const resource : {"cpu", "memory"}) {
+          if (At(container, {"resources", kind, resource}).is_null())
+            return std::string("failed quota: must specify ") + kind + "." + resource;
+        }
+      }
+    }
+  }
+  const auto counted = std::count_if(pods.begin(), pods.end(),
+                                     [](const auto& one) { return !IsFailed(*one.second); });
+  return static_cast<std::size_t>(counted) < most ? "" : "exceeded quota: pods";
 }
 
 }  // namespace etalon::sim

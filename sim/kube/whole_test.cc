@@ -43,13 +43,15 @@ std::string Story(std::uint64_t seed) {
       client, env.clock, env.core, env.random.Fork(), {.resource = kube::kPods},
       [](const kube::Meta& meta) { return meta.ns; }, [](const std::string&) {});
   pods.Start();
+  server.Create(kube::kStatefulSets, Wanted(1, 0));
 
   Faults& faults = transport.faults();
   faults.refused = faults.lost_requests = faults.lost_answers = faults.throttled = faults.errors =
       80;
   faults.cut = faults.silent = faults.delayed = faults.doubled = 50;
   for (int i = 0; i < 40; ++i) {
-    client.Apply(kube::kStatefulSets, Wanted(random.Below(5), random.Below(3)), [](const auto&) {});
+    client.Patch(kube::kStatefulSets, {"shop", "web"}, Wanted(random.Below(5), random.Below(3)), {},
+                 "", [](const auto&) {});
     const ObjectKey victim{"shop", "web-" + std::to_string(random.Below(5))};
     client.Delete(kube::kPods, victim, {}, kube::Client::Dependents::kBackground,
                   [](const auto&) {});
@@ -61,7 +63,8 @@ std::string Story(std::uint64_t seed) {
   }
   faults = {};
   world.RunFor(minutes(2));  // what is under way ends, and silent watches are found out
-  client.Apply(kube::kStatefulSets, Wanted(4, 0), [](const auto& done) { EXPECT_TRUE(done.ok()); });
+  client.Patch(kube::kStatefulSets, {"shop", "web"}, Wanted(4, 0), {}, "",
+               [](const auto& done) { EXPECT_TRUE(done.ok()); });
   world.RunFor(minutes(10));
 
   std::string there;

@@ -79,6 +79,7 @@ void StatefulSets::Sync(const ObjectKey& key) {
     const std::string& has = TextAt(*pod, {"metadata", "labels", "controller-revision-hash"});
     ready += IsReady(*pod) ? 1 : 0;
     if (IsDeleting(*pod)) continue;
+    if (IsFailed(*pod)) (void)server().Delete(kube::kPods, kube::KeyOf(*pod));
     of_current += has == current ? 1 : 0;
     of_update += has == revision ? 1 : 0;
     if (ordinal >= first && ordinal < end) continue;
@@ -140,10 +141,16 @@ void StatefulSets::MakePod(const Json& set, int ordinal, const std::string& revi
   pod["spec"]["subdomain"] = At(spec, {"serviceName"});
   for (const Json& claim : At(spec, {"volumeClaimTemplates"})) {
     const std::string& volume = TextAt(claim, {"metadata", "name"});
+    const ObjectPtr there =
+        server().Find(kube::kClaims, {TextAt(set, {"metadata", "namespace"}), volume + "-" + name});
+    if (there && IsDeleting(*there)) return Retry(kube::KeyOf(set));
     pod["spec"]["volumes"].push_back(
         {{"name", volume}, {"persistentVolumeClaim", {{"claimName", volume + "-" + name}}}});
   }
-  (void)server().Create(kube::kPods, pod);
+  const Answer answer = server().Create(kube::kPods, pod);
+  if (answer.status != 403) return;
+  server().Warn(set, "FailedCreate", TextAt(answer.body, {"message"}));
+  Retry(kube::KeyOf(set));
 }
 
 void StatefulSets::KeepClaims(const Json& set, const std::string& pod, const Json& owner) {
@@ -198,7 +205,7 @@ void Deployments::Sync(const ObjectKey& key) {
   ForEachNamedAfter(server().All(kube::kPods), key, [&](const std::string&, const ObjectPtr& pod) {
     const std::string& owner = TextAt(ControllerOf(*pod), {"name"});
     const ObjectPtr set = server().Find(kReplicaSets, {key.ns, owner});
-    if (!set || IsDeleting(*pod) ||
+    if (!set || IsDeleting(*pod) || IsFailed(*pod) ||
         TextAt(ControllerOf(*set), {"uid"}) != TextAt(*deployment, {"metadata", "uid"})) {
       return;
     }
@@ -209,8 +216,13 @@ void Deployments::Sync(const ObjectKey& key) {
   const int has_updated = static_cast<int>(updated.size());
   const int has = has_updated + static_cast<int>(old.size());
   const int surge = old.empty() ? 0 : 1;
+  Json conditions;
   for (int i = 0; i < std::min(replicas - has_updated, replicas + surge - has); ++i) {
-    MakePod(*server().Find(kReplicaSets, set_key));
+    const std::string why = MakePod(*server().Find(kReplicaSets, set_key));
+    if (why.empty()) continue;
+    conditions = Json::array({{{"type", "ReplicaFailure"}, {"status", "True"}, {"message", why}}});
+    Retry(key);
+    break;
   }
 
   // Those that serve nobody go first. Old ones that serve go when there are more than are needed.
@@ -228,6 +240,7 @@ void Deployments::Sync(const ObjectKey& key) {
   Patch(kube::kDeployments, key,
         {{"status",
           {{"observedGeneration", deployment->at("metadata").at("generation")},
+           {"conditions", conditions},
            {"replicas", Count(has)},
            {"updatedReplicas", Count(has_updated)},
            {"readyReplicas", Count(ready)},
@@ -236,20 +249,36 @@ void Deployments::Sync(const ObjectKey& key) {
         "status");
 }
 
-void Deployments::MakePod(const Json& replica_set) {
+std::string Deployments::MakePod(const Json& replica_set) {
   Json pod = PodFrom(replica_set.at("spec").at("template"),
                      TextAt(replica_set, {"metadata", "namespace"}), replica_set);
   pod["metadata"]["generateName"] = TextAt(replica_set, {"metadata", "name"}) + "-";
-  (void)server().Create(kube::kPods, pod);
+  const Answer answer = server().Create(kube::kPods, pod);
+  return answer.status == 403 ? TextAt(answer.body, {"message"}) : "";
 }
 
 void Claims::OnChange(const Change& change) {
   if (change.kind->resource.plural == "persistentvolumeclaims") Look(change.key);
+  if (change.kind->resource.plural != "pods" || change.after) return;
+  for (const Json& volume : At(*change.before, {"spec", "volumes"})) {
+    const std::string& claim = TextAt(volume, {"persistentVolumeClaim", "claimName"});
+    if (!claim.empty()) Look({change.key.ns, claim});
+  }
 }
 
 void Claims::Sync(const ObjectKey& key) {
   const ObjectPtr claim = server().Find(kube::kClaims, key);
   if (!claim) return;
+  // Claims are named VOLUME-POD.
+  const bool used =
+      server().Find(kube::kPods, {key.ns, key.name.substr(key.name.find('-') + 1)}) != nullptr;
+  const Json finalizers =
+      used || !IsDeleting(*claim) ? Json::array({"kubernetes.io/pvc-protection"}) : Json();
+  Patch(kube::kClaims, key, {{"metadata", {{"finalizers", finalizers}}}});
+  if (server().volumes() == ApiServerOptions::Volumes::kNoResizer &&
+      TextAt(*claim, {"status", "phase"}) == "Bound") {
+    return;
+  }
   Patch(kube::kClaims, key,
         {{"status",
           {{"phase", "Bound"}, {"capacity", At(*claim, {"spec", "resources", "requests"})}}}},

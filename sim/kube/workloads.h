@@ -36,10 +36,10 @@ class Deployments final : public Reconciler {
  private:
   void OnChange(const Change& change) override;
   void Sync(const ObjectKey& key) override;
-  void MakePod(const Json& replica_set);
+  std::string MakePod(const Json& replica_set);  // why it was rejected, if it was
 };
 
-// Claims are bound, and grow when they ask for more.
+// Claims are bound, grow when they ask for more, and outlast their deletion while a pod uses them.
 class Claims final : public Reconciler {
  public:
   Claims(ApiServer& server, const Clock& clock, Executor& executor)

@@ -121,8 +121,7 @@ class RecordedPort final : public controller::AdminPort {
 // ---- the one collection
 
 void Record(sim::KubeWorld& kube, Answers* answers) {
-  const CollectionId collection =
-      controller::IdentityIn(kube.candidate().controller()->cluster().records.In("shop/orders"));
+  const CollectionId collection = kube.processes().begin()->second.collection;
   std::map<std::string, std::string> pods;  // by address
   const Env env = kube.world.AddNode("recorder");
   kube.world.net().SetReliable("recorder");

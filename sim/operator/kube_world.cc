@@ -218,6 +218,7 @@ std::optional<SimAdminPort::Peer> KubeWorld::PeerAt(const std::string& address) 
   const Result<HostPort> target = SplitHostPort(address);
   if (!target.ok()) return std::nullopt;
   for (const auto& [name, process] : processes_) {
+    if (hidden_ && name.find(*hidden_) != std::string::npos) continue;
     if (process.ip == target->host) return SimAdminPort::Peer{name, process.collection};
   }
   return std::nullopt;
@@ -229,7 +230,7 @@ v1::Topology KubeWorld::TopologyIn(const Json& pod) const {
     if (volume["name"] != "topology") continue;
     const ObjectPtr map = server.Find(kube::kConfigMaps, {kNamespace, volume["configMap"]["name"]});
     if (map == nullptr) continue;
-    (void)FromJsonText("topology", (*map)["data"][controller::kRecordKey], &topology);
+    (void)FromJsonText("topology", TextAt(*map, {"data", controller::kRecordKey}), &topology);
   }
   return topology;
 }
@@ -274,6 +275,10 @@ void KubeWorld::StartStorage(const std::string& name, const Json& pod, Env env) 
   if (disks_[name] != uid) world.disk(name).Wipe();
   disks_[name] = uid;
   Process& process = processes_[name];
+  for (const Json& variable : At(pod["spec"]["containers"][0], {"env"})) {
+    if (variable["name"] == "ETALON_READINESS")
+      process.ready_as_voter = variable["value"] == "voter";
+  }
   storage::NodeOptions options = options_.node;
   options.replica = name;
   options.collection = process.collection;
@@ -378,7 +383,9 @@ void KubeWorld::StopNode(const std::string& node) {
 void KubeWorld::Probe() {
   for (auto& [name, process] : processes_) {
     if (!process.runs()) continue;
-    const bool ready = process.storage ? process.storage->Serving() : process.router->ready();
+    const bool ready = !process.storage         ? process.router->ready()
+                       : process.ready_as_voter ? process.storage->IsCaughtUpVoter()
+                                                : process.storage->Serving();
     if (std::exchange(process.ready, ready) == ready) continue;
     workloads_.kubelets().SetReady({kNamespace, name}, ContainerOf(process), ready);
     Changed();

@@ -73,6 +73,7 @@ class KubeWorld final : private ApiServer::Listener {
     std::unique_ptr<store::StoreFactory> factory = {};
     std::unique_ptr<storage::Node> storage = {};  // null while it is down, as of a router
     std::unique_ptr<router::Node> router = {};
+    bool ready_as_voter = false;  // its template asks for that readiness
     bool ready = false;
     bool stopping = false;
 
@@ -89,6 +90,11 @@ class KubeWorld final : private ApiServer::Listener {
   // A machine stops, and all that runs on it; see Kubelets.
   void StopNode(const std::string& node);
   void StartNode(const std::string& node) { workloads_.kubelets().StartNode(node); }
+  Kubelets& kubelets() { return workloads_.kubelets(); }
+  // While it is set, operators reach no pod whose name contains the text, as with a NetworkPolicy.
+  void HideFromOperators(std::optional<std::string> part) { hidden_ = std::move(part); }
+  // Whether a storage has reported the volume of the claim with this UID as corrupt.
+  bool IsLost(const std::string& claim) const { return lost_disks_.contains(claim); }
   // Containers that ended by themselves, with what they said, but for those that were expected.
   const std::vector<std::string>& ends() const { return ends_; }
   void ForgetEnds() { ends_.clear(); }
@@ -143,6 +149,7 @@ class KubeWorld final : private ApiServer::Listener {
   std::set<std::string> lost_disks_;          // of which it was told: they say so at every start
   std::array<std::unique_ptr<Operator>, kOperators> operators_;
   Faults faults_;
+  std::optional<std::string> hidden_;
   std::function<void()> watcher_;
   Collection::Expected expected_;
   std::vector<std::string> ends_;

@@ -3,8 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "sim/operator/kube_collection.h"
-#include "sim/workloads/chains.h"
+#include "sim/operator/testing.h"
 
 namespace etalon::sim {
 namespace {
@@ -18,67 +17,6 @@ using ::testing::Ge;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::Le;
-
-constexpr std::uint32_t kBuckets = 60;
-// Clients of which no call may fail.
-constexpr Chains::Options kPatient = {
-    .keys = 8, .pause = milliseconds(50), .timeout = seconds(10), .nothing_fails = true};
-
-Json Spec(int shards, int replicas) {
-  return {{"version", "0.2.0"},
-          {"shardNum", shards},
-          {"bucketCount", kBuckets},
-          {"replicasPerShard", replicas},
-          {"shardBy", {{"field", "id"}, {"type", "String"}, {"hash", "Crc32"}}},
-          {"spaces", {{{"name", "rows"}}, {{"name", "other"}}}}};
-}
-
-class OperatorTest : public ::testing::Test {
- protected:
-  void TearDown() override { EXPECT_THAT(kube.ends(), IsEmpty()); }
-
-  void Stop(Chains& clients) {
-    clients.Stop();
-    ASSERT_TRUE(world.RunUntil([&] { return clients.idle(); }, seconds(30)));
-  }
-  // No call failed, and all that was written is there.
-  void ExpectContent(Chains& clients) {
-    ASSERT_NO_FATAL_FAILURE(Stop(clients));
-    EXPECT_GT(clients.acknowledged(), 100u);
-    EXPECT_TRUE(clients.Verify(minutes(1)));
-    EXPECT_THAT(clients.failures(), IsEmpty());
-  }
-
-  // A shard of three replicas, of which two are given up.
-  void LeaveVolumesBehind() {
-    kube.StartOperator();
-    kube.Make("orders", Spec(1, 3));
-    ASSERT_TRUE(kube.UntilReady("orders", minutes(5))) << kube.Condition("orders", "Ready");
-    kube.Change("orders", {{"spec", {{"replicasPerShard", 1}}}});
-    ASSERT_TRUE(kube.UntilReady("orders", minutes(10))) << kube.Condition("orders", "Ready");
-  }
-  std::map<std::string, std::string> Volumes() const {  // the claims' UIDs
-    std::map<std::string, std::string> out;
-    for (const auto& [key, claim] : kube.server.All(kube::kClaims))
-      out[key.name] = (*claim)["metadata"]["uid"];
-    return out;
-  }
-
-  std::set<std::uint32_t> Formats() const {  // of the replicas that run
-    std::set<std::uint32_t> out;
-    for (const std::string& pod : kube.Pods()) {
-      if (kube.storage(pod) != nullptr) out.insert(kube.storage(pod)->shard()->state().version());
-    }
-    return out;
-  }
-  std::string NodeOf(const std::string& pod) const {
-    return TextAt(*kube.server.Find(kube::kPods, {"shop", pod}), {"spec", "nodeName"});
-  }
-
-  SimWorld world{1};
-  KubeWorld kube{world};
-  KubeCollection collection{kube, kBuckets};
-};
 
 TEST(OperatorOnIpv6, ReachesItsPods) {
   SimWorld world(1);
@@ -287,20 +225,14 @@ TEST_F(OperatorTest, VolumesGrowWithoutARestart) {
   kube.StartOperator();
   kube.Make("orders", Spec(1, 3));
   ASSERT_TRUE(kube.UntilReady("orders", minutes(5))) << kube.Condition("orders", "Ready");
-  const auto uids = [&] {
-    std::set<std::string> out;
-    for (const auto& [key, pod] : kube.server.All(kube::kPods))
-      out.insert((*pod)["metadata"]["uid"].get<std::string>());
-    return out;
-  };
-  const auto before = uids();
+  const auto before = PodUids();
   const Json size = {{"resources", {{"requests", {{"storage", "20Gi"}}}}}};
   kube.Change("orders", {{"spec", {{"storage", {{"dataVolumeClaim", size}}}}}});
   ASSERT_TRUE(kube.UntilReady("orders", minutes(5))) << kube.Condition("orders", "Ready");
   world.RunFor(minutes(1));
   for (const auto& [key, claim] : kube.server.All(kube::kClaims))
     EXPECT_EQ((*claim)["status"]["capacity"]["storage"], "20Gi") << key.name;
-  EXPECT_EQ(uids(), before);
+  EXPECT_EQ(PodUids(), before);
   EXPECT_EQ(kube.server.All(kube::kStatefulSets).size(), 1u);
 }
 
@@ -361,7 +293,6 @@ TEST_F(OperatorTest, FewerReplicasAndMoreAgain) {
   ExpectContent(clients);
 }
 
-// What replicas left that are too many goes only when others have all that it had.
 TEST_F(OperatorTest, OldVolumesStayWhileTheirShardHasNoLeader) {
   ASSERT_NO_FATAL_FAILURE(LeaveVolumesBehind());
   const auto volumes = Volumes();
@@ -374,6 +305,7 @@ TEST_F(OperatorTest, OldVolumesStayWhileTheirShardHasNoLeader) {
   kube.StartNode(node);
   ASSERT_TRUE(kube.UntilReady("orders", minutes(10))) << kube.Condition("orders", "Ready");
   EXPECT_EQ(kube.Pods().size(), 5u);
+  EXPECT_EQ(Volumes(), volumes) << "the spec says Retain, so they are used again";
 }
 
 TEST_F(OperatorTest, OldVolumesOfAnotherCollectionStayUntilTheyAreAdopted) {

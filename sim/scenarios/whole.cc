@@ -12,6 +12,7 @@
 #include "sim/scenarios/run.h"
 #include "sim/scenarios/scenario.h"
 #include "sim/scenarios/whole_faults.h"
+#include "sim/scenarios/whole_neighbours.h"
 #include "sim/scenarios/whole_user.h"
 #include "sim/workloads/accounts.h"
 #include "sim/workloads/chains.h"
@@ -48,11 +49,13 @@ class Whole {
         user_(kube_, std::move(spec), weather),
         run_(collection_),
         faults_(kube_, collection_, run_, weather),
+        neighbours_(kube_, collection_, weather),
         chaos_(collection_, seconds(4), Chaos::Repair::kOperator) {
     run_.Add(chains_);
     run_.Add(accounts_);
     run_.Add(maps_);
     run_.Add([this] { return WhoLeads(); });
+    run_.Add([this] { return neighbours_.violation(); });
   }
 
   Outcome Play() {
@@ -77,19 +80,21 @@ class Whole {
   }
 
   bool Live() {
+    std::vector<KubeFaults::Fault> faults = faults_.faults();
+    faults.insert(faults.end(), neighbours_.faults().begin(), neighbours_.faults().end());
     const SteadyTime end = world_.now() + seconds(30 + world_.random().Below(90));
     while (world_.now() < end) {
       Random random = world_.ActRandom();
       const std::size_t changes = user_.changes().size();
       // Pins are made by hand, on the storages.
-      const std::size_t which = random.Below(changes + faults_.faults().size() + 1);
+      const std::size_t which = random.Below(changes + faults.size() + 1);
       if (which < changes) {
         const User::Change& change = user_.changes()[which];
         if (world_.Act(change.kind)) change.make(random);
       } else if (which == changes) {
         if (world_.Act("pins")) Pin(collection_, random);
       } else {
-        const KubeFaults::Fault& fault = faults_.faults()[which - changes - 1];
+        const KubeFaults::Fault& fault = faults[which - changes - 1];
         if (world_.Act(fault.kind)) fault.strike(random);
       }
       const Duration most = random.Chance(1, 4) ? seconds(15) : seconds(3);
@@ -102,6 +107,7 @@ class Whole {
     maps_.Stop();  // each call reads all that the ones before have written
     chaos_.Stop();
     faults_.End();
+    neighbours_.End();
     world_.net().HealAll();
     world_.net().options() = NetworkOptions{};
     user_.MakeUpHisMind(world_.random());
@@ -152,7 +158,8 @@ class Whole {
         const bucket::StateMachine* state = collection_.LeaderState(shard);
         if (state == nullptr || state->version() != kMaxFormat) return false;
       }
-      return AtEtalon(collection_, &why);
+      why = neighbours_.Unrepaired();
+      return why.empty() && AtEtalon(collection_, &why);
     });
     if (!run_.Until(as_asked, minutes(1), &reached)) return false;
     return reached || run_.Fail("ready, but not as asked for: " + why);
@@ -200,6 +207,7 @@ class Whole {
   Maps maps_{collection_, {.pause = seconds(2)}};
   CheckedRun run_;
   KubeFaults faults_;
+  Neighbours neighbours_;
   Chaos chaos_;
 };
 

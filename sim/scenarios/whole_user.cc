@@ -97,6 +97,13 @@ User::User(KubeWorld& kube, Json spec, Weather weather) : kube_(kube), spec_(std
          spaces.push_back({{"name", "space-" + std::to_string(++spaces_)}});
          Say({{"spaces", spaces}});
        }},
+      {"retention",
+       [this](Random& random) {
+         const auto any = [&random] { return random.Chance(1, 2) ? "Delete" : "Retain"; };
+         Json retention = {{"whenScaled", any()}};
+         retention["whenDeleted"] = any();
+         Say({{"storage", {{"volumeRetention", retention}}}});
+       }},
       {"pause",
        [this](Random&) {
          Say({{"paused", !spec_.value("paused", false)}});

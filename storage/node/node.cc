@@ -162,6 +162,14 @@ void Node::OnMessage(const NodeName& from, Lane, std::string_view bytes) {
   }
 }
 
+bool Node::IsCaughtUpVoter() const {
+  // Longer than an election, so that a change of leader does not make the whole shard unready.
+  constexpr Duration kTolerance = std::chrono::seconds(3);
+  if (!Serving() || !shard_->formed() || shard_->Staleness() > kTolerance) return false;
+  const auto& voters = shard_->replica().members().voters;
+  return std::find(voters.begin(), voters.end(), identity_.member) != voters.end();
+}
+
 Status Node::Unformed() const {
   return FailedPrecondition(
       Reason::kUnformed,

@@ -44,6 +44,9 @@ class Node final : private Shard::Host, private ReplicaFiles::User {
   // Replay done, identity right, serving. Never leadership, quorum or lag. A blank disk that waits
   // to join serves too: it answers "unformed".
   bool Serving() const { return shard_ != nullptr && !ended_; }
+  // Whether it is a voter that has applied everything that its shard had committed a moment ago.
+  // Only such a replica counts towards a quorum that can commit without delay.
+  bool IsCaughtUpVoter() const;
 
   const Identity& identity() const { return identity_; }
   const Shard* shard() const { return shard_.get(); }

@@ -74,10 +74,11 @@ class Shard final : private consensus::Replica::Owner,
   bool is_leader() const;        // leads and has applied an entry of its term
   NodeName leader_name() const;  // empty: unknown
   LogIndex checkpoint_index() const { return checkpointer_.index(); }
-  Duration lag() const;               // followers: since level with the leader
-  std::uint64_t lag_entries() const;  // committed, as far as was heard, and not applied
-  Duration since_leader() const;      // followers: since they heard from it
-  Status NotLeader() const override;  // NON_MASTER with what is known of the leader
+  Duration lag() const;                 // followers: since level with the leader
+  std::uint64_t lag_entries() const;    // committed, as far as was heard, and not applied
+  Duration since_leader() const;        // followers: since they heard from it
+  Duration Staleness() const override;  // how old its state may be; max: unknown
+  Status NotLeader() const override;    // NON_MASTER with what is known of the leader
 
   // ---- messages ----
   void OnRaft(const NodeName& from, const v1::RaftMessage& message);
@@ -150,7 +151,6 @@ class Shard final : private consensus::Replica::Owner,
   const store::Store& Store() const override { return *engine_->store; }
   bool IsLeader() const override { return is_leader(); }
   Status WritesAllowed() const override;
-  Duration Staleness() const override;
   Status ProposeCalls(std::vector<CallTicket>& tickets) override;
   void Reply(const CallTicket& ticket, const Status& status, std::string result) override;
   bool MayReply(const NodeName& to) const override { return host_.MayReply(to); }

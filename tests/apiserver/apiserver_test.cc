@@ -76,9 +76,6 @@ class ApiServerTest : public ::testing::Test {
   Result<json> Create(const json& object) {
     return Do([&](Client::Done done) { client->Create(kConfigMaps, object, std::move(done)); });
   }
-  Result<json> Apply(const json& object) {
-    return Do([&](Client::Done done) { client->Apply(kConfigMaps, object, std::move(done)); });
-  }
   Result<json> Patch(const std::string& name, const json& patch, const Preconditions& expected) {
     return Do([&](Client::Done done) {
       client->Patch(kConfigMaps, {"default", name}, patch, expected, "", std::move(done));
@@ -135,9 +132,10 @@ TEST_F(ApiServerTest, AnswersMeanWhatTheClientTakesThemFor) {
   const std::string first = TextAt(*made, {"metadata", "resourceVersion"});
   EXPECT_EQ(CodeOf(Create(Map("calls", "calls"))), Code::kAlreadyExists);
 
-  const Result<json> applied = Apply(Map("calls", "calls", "1"));
+  const Result<json> applied = Patch("calls", Map("calls", "calls", "1"), {});
   ASSERT_TRUE(applied.ok()) << applied.status().ToString();
-  EXPECT_EQ(*Apply(Map("calls", "calls", "1")), *applied) << "the same again changes nothing";
+  EXPECT_EQ(*Patch("calls", Map("calls", "calls", "1"), {}), *applied)
+      << "the same again changes nothing";
 
   const json change = {{"data", {{"value", "2"}}}};
   EXPECT_EQ(CodeOf(Patch("calls", change, {"", first})), Code::kAborted);
@@ -149,8 +147,7 @@ TEST_F(ApiServerTest, AnswersMeanWhatTheClientTakesThemFor) {
   EXPECT_EQ(CodeOf(wrong), Code::kInvalidArgument);
   EXPECT_NE(wrong.status().message().find("data[no/key]"), std::string::npos)
       << wrong.status().message();
-  EXPECT_EQ(CodeOf(Apply({{"metadata", {{"namespace", "default"}, {"name", "calls"}}}})),
-            Code::kInvalidArgument);
+  EXPECT_EQ(CodeOf(Patch("calls", {{"misspelled", true}}, {})), Code::kInvalidArgument);
 
   EXPECT_EQ(CodeOf(Delete("calls", {"no such uid", ""})), Code::kAborted);
   EXPECT_EQ(*Delete("calls", {uid, ""}), json::object());
@@ -237,8 +234,11 @@ TEST_F(ApiServerTest, ChangesGoOnWhileTheServerIsAway) {
       ++open;
       if (random.Chance(1, 3)) {
         client->Delete(kConfigMaps, {"default", name}, {}, Client::Dependents::kBackground, count);
+      } else if (random.Chance(1, 2)) {
+        client->Create(kConfigMaps, Map(name, "change", std::to_string(random.Next())), count);
       } else {
-        client->Apply(kConfigMaps, Map(name, "change", std::to_string(random.Next())), count);
+        client->Patch(kConfigMaps, {"default", name},
+                      Map(name, "change", std::to_string(random.Next())), {}, "", count);
       }
     }
     RunUntil([] { return false; }, milliseconds(10));

@@ -260,6 +260,11 @@ Status FakeCluster::Do(const CreateForm& a) {
              : Refused("another content");
 }
 
+Status FakeCluster::Do(const CompactForm& a) {
+  forms_[ShardUid(a.form.shard())] = a.form;
+  return OkStatus();
+}
+
 void FakeCluster::CheckRouters(std::uint64_t version, const std::string& what) {
   for (const auto& [name, router] : routers_) {
     Check(!Ready(router) || router.version >= version,

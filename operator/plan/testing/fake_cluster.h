@@ -101,6 +101,7 @@ class FakeCluster {
   Status Do(const CreateTopology& action);
   Status Do(const CreateSettings& action);
   Status Do(const CreateForm& action);
+  Status Do(const CompactForm& action);
   Status Do(const PushTopology& action);
   Status Do(const ApplyTopology& action);
   Status Do(const ApplyAddresses& action);

@@ -42,6 +42,14 @@ void Candidate::OnLost() {
   });
 }
 
+std::string Candidate::WhyNotReady() const {
+  if (lease_ == nullptr) return "the operator is starting";
+  if (!lease_->failure().empty()) return lease_->failure();
+  if (controller_ == nullptr) return "";
+  const std::string failure = controller_->cluster().failure();
+  return !failure.empty() || controller_->synced() ? failure : "the first lists are incomplete";
+}
+
 void Candidate::Stop(UniqueFunction<void()> done) {
   log_.Info("stopping");
   controller_.reset();

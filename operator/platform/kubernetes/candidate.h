@@ -4,6 +4,7 @@
 #pragma once
 
 #include <memory>
+#include <string>
 
 #include "kube/lease/lease.h"
 #include "operator/platform/kubernetes/controller.h"
@@ -20,6 +21,8 @@ class Candidate {
   void Start() { Campaign(); }
   bool leads() const { return lease_ != nullptr && lease_->held(); }
   const Controller* controller() const { return controller_.get(); }  // null: another one works
+  // Why it cannot do its work, or could not if it led. Empty if it can.
+  std::string WhyNotReady() const;
   // Stops working and lets another one take over at once; see Lease::Release.
   void Stop(UniqueFunction<void()> done);
 

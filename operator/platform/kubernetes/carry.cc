@@ -2,23 +2,15 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
+#include <utility>
 
-#include "operator/manifest/quantity.h"
+#include "operator/plan/names.h"
+#include "operator/platform/kubernetes/identity.h"
 #include "operator/platform/kubernetes/platform.h"
 #include "proto/json.h"
 
 namespace etalon::controller {
 namespace {
-
-std::uint32_t OrdinalOf(const std::string& set, const std::string& replica) {
-  std::uint32_t out = 0;
-  const char* const digits = replica.data() + std::min(set.size() + 1, replica.size());
-  std::from_chars(digits, replica.data() + replica.size(), out);
-  return out;
-}
-
-Status NotNow(std::string why) { return Unavailable(Reason::kNone, std::move(why)); }
 
 // In one line: an operator keeps the records of all collections in memory.
 std::string TextOf(const google::protobuf::Message& record) {
@@ -27,28 +19,36 @@ std::string TextOf(const google::protobuf::Message& record) {
 
 // Of the topologies and settings of a collection so many are kept, beside those in use.
 constexpr std::size_t kKeptVersions = 5;
+constexpr std::size_t kQueuedAtOnce = 16;
 
 }  // namespace
 
 void KubernetesPlatform::Carry(SteadyTime, const Action& action, Done done) {
-  if (const auto* a = std::get_if<StartStorage>(&action)) return Start(*a, std::move(done));
+  if (std::holds_alternative<StartStorage>(action) ||
+      std::holds_alternative<controller::Declare>(action)) {
+    queued_.push_back({action, observed_generation_, std::move(done)});
+    return RunQueued();
+  }
   if (const auto* a = std::get_if<StopStorage>(&action)) return Stop(*a, std::move(done));
   if (const auto* a = std::get_if<RestartStorage>(&action)) {
     // The next pod has the same name, and may be here since the round began.
-    const auto storages = Storages();
-    const auto found = storages.find(a->name);
-    if (found == storages.end() || !found->second.process.outdated) return done(OkStatus());
-    return RemovePod(a->name, std::move(done));
+    const kube::StatefulSet* set = inventory_.Set(a->name.substr(0, a->name.rfind('-')));
+    if (!StorageProcess(a->name, set).outdated) return done(OkStatus());
+    return RemoveStoragePod(a->name, std::move(done));
   }
   if (const auto* a = std::get_if<RestartRouter>(&action))
-    return RemovePod(a->name, std::move(done));
+    return RemoveRouterPod(a->name, std::move(done));
   if (const auto* a = std::get_if<ReplaceDisk>(&action)) return NewDisk(a->name, std::move(done));
   if (const auto* a = std::get_if<SetRouters>(&action)) {
-    return Apply(kube::kDeployments, RouterDeployment(WithSpec(), {a->replicas, a->version}),
-                 std::move(done));
+    const Owner owner = WithSpec();
+    ++setting_routers_;
+    return WriteWorkload(kube::kDeployments, RouterDeployment(owner, {a->replicas, a->version}),
+                         IsAutoscaled(owner) ? ReplicaCount::kKeep : ReplicaCount::kSet,
+                         [this, done = std::move(done)](const Status& status) mutable {
+                           --setting_routers_;
+                           done(status);
+                         });
   }
-  if (const auto* a = std::get_if<controller::Declare>(&action))
-    return Declare(a->object, std::move(done));
   if (const auto* a = std::get_if<CreateTopology>(&action)) {
     return AddVersion("topology", a->topology.version(), TextOf(a->topology), std::move(done));
   }
@@ -56,8 +56,10 @@ void KubernetesPlatform::Carry(SteadyTime, const Action& action, Done done) {
     return AddVersion("settings", a->settings.version(), TextOf(a->settings), std::move(done));
   }
   if (const auto* a = std::get_if<CreateForm>(&action)) {
-    return AddRecord(FormName(ShardUid(a->form.shard())), "form", TextOf(a->form), std::move(done));
+    return AddRecord(FormName(owner_.name, ShardUid(a->form.shard())), "form", TextOf(a->form),
+                     std::move(done));
   }
+  if (const auto* a = std::get_if<CompactForm>(&action)) return Compact(a->form, std::move(done));
   if (const auto* a = std::get_if<RecordFormat>(&action)) {
     return AddRecord(RecordName(owner_.name, "format", a->format), "format",
                      std::to_string(a->format), std::move(done));
@@ -69,107 +71,66 @@ void KubernetesPlatform::Carry(SteadyTime, const Action& action, Done done) {
               "action not supported on Kubernetes: " + Key(action)));
 }
 
-void KubernetesPlatform::Apply(const kube::Resource& resource, const Json& object, Done done) {
-  auto shared = std::make_shared<Done>(std::move(done));
-  cluster_.client.Apply(
-      resource, object,
-      [this, shared, resource, alive = std::weak_ptr<bool>(alive_)](const Result<Json>& result) {
-        if (alive.expired()) return;
-        if (result.ok()) NoteApplied(resource, *result);
-        (*shared)(result.status());
-      });
+void KubernetesPlatform::RunQueued() {
+  if (std::exchange(dequeuing_, true)) return;  // an action has finished within the loop below
+  while (!queued_.empty() && running_ < kQueuedAtOnce) {
+    Queued next = std::move(queued_.front());
+    queued_.pop_front();
+    // The planner has not checked a newer spec, which may be paused or rejected.
+    if (next.generation != owner_.generation) {
+      next.done(OkStatus());
+      continue;
+    }
+    ++running_;
+    Done done = [this, finish = std::move(next.done)](const Status& status) mutable {
+      --running_;
+      finish(status);
+      RunQueued();
+    };
+    if (const auto* start = std::get_if<StartStorage>(&next.action)) {
+      Start(*start, std::move(done));
+    } else {
+      Declare(std::get<controller::Declare>(next.action).object, std::move(done));
+    }
+  }
+  dequeuing_ = false;
 }
 
-void KubernetesPlatform::NoteApplied(const kube::Resource& resource, const Json& object) {
-  const Json& meta = object.at("metadata");
-  const kube::Meta* before = cluster_.Find(resource, group(), meta.value("name", ""));
-  const bool same =
-      before != nullptr && before->resource_version == meta.value("resourceVersion", "");
-  ++(same ? cluster_.applies_unchanged : cluster_.applies_changed);
-  cluster_.TakeOver(object);
+// Pods must not run as a ServiceAccount that merely has the collection's name.
+void KubernetesPlatform::WriteWorkload(const kube::Resource& resource, Json object,
+                                       ReplicaCount replicas, Done done) {
+  const Owner owner = WithSpec();
+  const char* const section = resource.kind == kube::kDeployments.kind ? "router" : "storage";
+  if (!UsesOwnAccount(owner, section) ||
+      inventory_.Child(kube::kServiceAccounts, owner.name) != nullptr) {
+    return children_.Write(resource, std::move(object), replicas, std::move(done));
+  }
+  children_.Write(kube::kServiceAccounts, StorageAccount(owner), ReplicaCount::kKeep,
+                  [this, resource, object = std::move(object), replicas,
+                   done = std::move(done)](const Status& status) mutable {
+                    if (!status.ok()) return done(status);
+                    children_.Write(resource, std::move(object), replicas, std::move(done));
+                  });
 }
 
-void KubernetesPlatform::Remove(const kube::Resource& resource, const kube::Meta& meta, Done done,
-                                kube::Client::Dependents dependents) {
-  auto shared = std::make_shared<Done>(std::move(done));
-  cluster_.client.Delete(
-      resource, meta.key(), {meta.uid, ""}, dependents,
-      [this, shared, alive = std::weak_ptr<bool>(alive_)](const Result<Json>& result) {
-        if (alive.expired()) return;
-        if (result.ok()) cluster_.TakeOver(*result);  // it is on its way out
-        (*shared)(result.status());
-      });
-}
-
-void KubernetesPlatform::InTurn(std::vector<Step> steps, Done done) {
-  struct Turns {
-    std::vector<Step> steps;
-    std::size_t next = 0;
-    Done done;
+Children::Step KubernetesPlatform::Removing(const kube::Resource& resource,
+                                            const std::string& name) {
+  return [this, resource, name](Done next) {
+    const kube::Meta* meta = inventory_.Child(resource, name);
+    if (meta == nullptr || meta->deleting) return next(OkStatus());
+    children_.Remove(resource, *meta, std::move(next));
   };
-  auto turns = std::make_shared<Turns>(Turns{std::move(steps), 0, std::move(done)});
-  const auto go = [](const auto& self, const std::shared_ptr<Turns>& t) -> void {
-    if (t->next == t->steps.size()) return t->done(OkStatus());
-    t->steps[t->next++]([self, t](const Status& status) {
-      if (!status.ok()) return t->done(status);
-      self(self, t);
-    });
-  };
-  go(go, turns);
 }
 
-void KubernetesPlatform::GiveUp(const kube::Meta& claim, Done done) {
-  auto shared = std::make_shared<Done>(std::move(done));
-  const Json note = {{"metadata", {{"annotations", {{kGivenUpAnnotation, "true"}}}}}};
-  cluster_.client.Patch(
-      kube::kClaims, claim.key(), note, {claim.uid, ""}, "",
-      [this, shared, alive = std::weak_ptr<bool>(alive_)](const Result<Json>& result) {
-        if (alive.expired()) return;
-        if (result.ok()) cluster_.TakeOver(*result);
-        (*shared)(result.status());
-      });
-}
-
-void KubernetesPlatform::RemovePod(const std::string& name, Done done) {
-  const auto& pods = cluster_.pods.In(group());
-  const auto pod = pods.find(name);
-  if (pod == pods.end() || pod->second.meta.deleting) return done(OkStatus());
-  Remove(kube::kPods, pod->second.meta, std::move(done));
-}
+// ---- records
 
 void KubernetesPlatform::AddRecord(const std::string& name, const std::string& what,
                                    const std::string& text, Done done) {
-  const auto& records = cluster_.records.In(group());
-  const std::map<std::string, kube::Packed> content = {{kRecordKey, kube::Packed(text)}};
-  if (const auto there = records.find(name);
-      there != records.end() && !there->second.meta.deleting && there->second.data == content)
+  const kube::ConfigMap* there = inventory_.Record(name);
+  if (there != nullptr && !there->meta.deleting && RecordText(*there) == text)
     return done(OkStatus());  // an operator did this, and ended then
-  auto shared = std::make_shared<Done>(std::move(done));
-  const std::weak_ptr<bool> alive = alive_;
-  cluster_.client.Create(
-      kube::kConfigMaps, Record(owner_, name, what, text),
-      [this, shared, alive, name, text](Result<Json> result) {
-        if (alive.expired()) return;
-        if (result.ok()) cluster_.TakeOver(*result);
-        if (result.status().code() != Code::kAlreadyExists) return (*shared)(result.status());
-        // Made by an earlier try of this call, or by somebody else with another content.
-        cluster_.client.Get(
-            kube::kConfigMaps, {owner_.ns, name},
-            [this, shared, alive, name, text](const Result<Json>& there) {
-              if (alive.expired()) return;
-              if (!there.ok()) return (*shared)(there.status());
-              const Json data = there->value("data", Json::object());
-              if (data.value(kRecordKey, "") != text) {
-                return (*shared)(FailedPrecondition(
-                    Reason::kTopologyConflict,
-                    fmt::format(
-                        "{} already exists with different content; a version cannot be reused",
-                        name)));
-              }
-              cluster_.TakeOver(*there);
-              (*shared)(OkStatus());
-            });
-      });
+  children_.Write(kube::kConfigMaps, Record(owner_, name, what, text), ReplicaCount::kSet,
+                  std::move(done));
 }
 
 // Those that nobody goes back to are deleted whenever a new one is made, so at rest nothing is
@@ -177,195 +138,215 @@ void KubernetesPlatform::AddRecord(const std::string& name, const std::string& w
 void KubernetesPlatform::AddVersion(const std::string& what, std::uint64_t version,
                                     const std::string& text, Done done) {
   std::vector<const kube::Meta*> old;  // the oldest first: versions have equally many digits
-  for (const auto& [name, record] : cluster_.records.In(group())) {
-    if (record.meta.Label(kRecordLabel) == what) old.push_back(&record.meta);
+  for (const auto& [name, record] : inventory_.Records()) {
+    if (RecordKind(owner_.name, name) == what) old.push_back(&record->meta);
   }
   old.resize(old.size() - std::min(old.size(), kKeptVersions));
+  // A router's pod needs the topology that its template names whenever it is made again. While the
+  // Deployment rolls there are several templates.
+  const kube::Deployment* fleet = inventory_.Routers();
+  const bool rolls = fleet != nullptr && (fleet->observed_generation < fleet->meta.generation ||
+                                          fleet->pods != fleet->updated);
+  const std::string mounted = RecordName(owner_.name, "topology", Fleet().version);
   for (const kube::Meta* record : old) {
-    if (record->deleting || (what == "topology" && MayBeMounted(record->name))) continue;
-    Remove(kube::kConfigMaps, *record, [](const Status&) {});
+    if (record->deleting || (what == "topology" && (rolls || record->name == mounted))) continue;
+    children_.Remove(kube::kConfigMaps, *record, [](const Status&) {});
   }
   AddRecord(RecordName(owner_.name, what, version), what, text, std::move(done));
 }
 
-// A router's pod needs the topology that its template names whenever it is made again. While the
-// Deployment rolls there are several templates.
-bool KubernetesPlatform::MayBeMounted(const std::string& topology) const {
-  const kube::Deployment* fleet = FleetHere();
-  return fleet &&
-         (fleet->observed_generation < fleet->meta.generation || fleet->pods != fleet->updated ||
-          topology == RecordName(owner_.name, "topology", Fleet().version));
+void KubernetesPlatform::Compact(const v1::FormRequest& form, Done done) {
+  const ShardUid shard(form.shard());
+  const std::string name = CompactFormName(owner_.name, shard);
+  const Children::Step add = [this, name, text = TextOf(form)](Done next) {
+    if (inventory_.Record(name) != nullptr) return next(OkStatus());
+    AddRecord(name, "form", text, std::move(next));
+  };
+  Children::InTurn({add, Removing(kube::kConfigMaps, FormName(owner_.name, shard))},
+                   std::move(done));
 }
 
-// ---- storages
-
-// What the last replica of that name left, and is in the way. It is not ours if another collection
-// left it.
-const kube::Meta* KubernetesPlatform::LeftBy(const std::string& replica, ShardUid shard) const {
-  const auto& claims = cluster_.claims.In(group());
-  const auto claim = claims.find(ClaimName(replica));
-  if (claim == claims.end()) return nullptr;
-  const kube::Meta& meta = claim->second.meta;
-  const bool ours = meta.Label(kShardUidLabel) == ToHex(shard.value());
-  return meta.deleting || (ours && !meta.Annotation(kGivenUpAnnotation).empty()) ? &meta : nullptr;
-}
+// ---- pods and volumes
 
 void KubernetesPlatform::Start(const StartStorage& action, Done done) {
-  const std::string set = ShardSetName(owner_.name, action.shard);
-  if (const kube::Meta* left = LeftBy(action.name, action.uid)) {
-    if (left->deleting)
-      return done(NotNow("the old volume of " + action.name + " is still being deleted"));
-    if (action.shard_is_led) return Remove(kube::kClaims, *left, std::move(done));
-    return done(NotNow(fmt::format("the old volume of {} is kept until {} has a leader",
-                                   action.name, action.shard)));
-  }
-  const auto& sets = cluster_.sets.In(group());
-  const auto there = sets.find(set);
-  if (there != sets.end() &&
-      (there->second.meta.deleting ||
-       there->second.meta.Label(kShardUidLabel) != ToHex(action.uid.value()))) {
-    return done(NotNow("the previous StatefulSet " + set + " is still being deleted"));
-  }
-  const Owner owner = WithSpec();
-  std::uint32_t have = 0;
-  if (there != sets.end()) {
-    have = static_cast<std::uint32_t>(std::max(there->second.replicas, 0));
-  } else {  // all at once, up to one whose name is taken
-    const auto all = static_cast<std::uint32_t>(owner.spec.value("replicasPerShard", 3));
-    while (have < all && LeftBy(fmt::format("{}-{}", set, have), action.uid) == nullptr) ++have;
-  }
-  const std::uint32_t replicas = std::max(have, OrdinalOf(set, action.name) + 1);
-  if (there != sets.end() && replicas == have) return done(OkStatus());
-  Apply(kube::kStatefulSets, StorageSet(owner, action.shard, action.uid, replicas),
-        std::move(done));
+  const auto owner = std::make_shared<const Owner>(WithSpec());
+  const ReplicaStarter::Facts facts{
+      .replicas = owner->spec.value("replicasPerShard", 3U),
+      .no_new_claims = topology_ == 0 && volumes_.foreign,
+      .adopting = topology_ == 0 && owner_.adopt == owner_.collection};
+  const auto create = [this, owner, action](std::uint32_t replicas, Done next) {
+    WriteWorkload(kube::kStatefulSets, StorageSet(*owner, action.shard, action.uid, replicas),
+                  ReplicaCount::kKeep, std::move(next));
+  };
+  starter_.Start(action, facts, create, std::move(done));
 }
 
 void KubernetesPlatform::Stop(const StopStorage& action, Done done) {
-  for (const ShardHere& shard : ShardsHere()) {
-    const std::string set = ShardSetName(owner_.name, shard.name);
-    if (action.name.rfind(set + "-", 0) != 0) continue;
-    const std::uint32_t ordinal = OrdinalOf(set, action.name);
-    if (ordinal >= shard.replicas) return done(OkStatus());
-    if (ordinal + 1 != shard.replicas)
-      return done(NotNow(fmt::format(
-          "{} cannot stop until the replicas with higher ordinals have stopped", action.name)));
-    const Json less = StorageSet(WithSpec(), shard.name, shard.uid, ordinal);
-    const auto& claims = cluster_.claims.In(group());
-    const auto claim = claims.find(ClaimName(action.name));
-    if (!action.discard || claim == claims.end())
-      return Apply(kube::kStatefulSets, less, std::move(done));
-    // The note first: a crash between the two leaves a volume that is used, and stays.
-    return InTurn({[this, meta = claim->second.meta](Done next) { GiveUp(meta, std::move(next)); },
-                   [this, less](Done next) { Apply(kube::kStatefulSets, less, std::move(next)); }},
-                  std::move(done));
+  const auto place = ParseReplicaName(action.name);
+  const kube::StatefulSet* set =
+      place ? inventory_.Set(ShardSetName(owner_.name, place->shard)) : nullptr;
+  if (set == nullptr) return done(OkStatus());
+  const auto ordinal = static_cast<std::int32_t>(place->ordinal);
+  if (ordinal >= set->replicas) return done(OkStatus());
+  if (ordinal + 1 != set->replicas) {
+    return done(Unavailable(
+        Reason::kNone,
+        fmt::format("{} cannot stop until the replicas with higher ordinals have stopped",
+                    action.name)));
   }
-  done(OkStatus());
+  std::vector<Children::Step> steps;
+  // The note first: a crash between the two leaves a volume that is used, and stays.
+  if (const kube::Claim* claim = ClaimOf(action.name);
+      action.discard && claim != nullptr && IsClaimOf(owner_, *claim)) {
+    steps.emplace_back([this, meta = claim->meta](Done next) {
+      children_.Patch(kube::kClaims, meta,
+                      {{"metadata", {{"annotations", {{kGivenUpAnnotation, "true"}}}}}},
+                      std::move(next));
+    });
+  }
+  steps.emplace_back([this, meta = set->meta, ordinal](Done next) {
+    children_.Patch(kube::kStatefulSets, meta, {{"spec", {{"replicas", ordinal}}}},
+                    std::move(next));
+  });
+  Children::InTurn(std::move(steps), std::move(done));
+}
+
+void KubernetesPlatform::RemoveStoragePod(const std::string& name, Done done) {
+  const kube::Pod* pod = inventory_.StoragePod(name);
+  if (pod == nullptr || pod->meta.deleting) return done(OkStatus());
+  children_.Remove(kube::kPods, pod->meta, std::move(done));
+}
+
+// A router belongs to our Deployment through a ReplicaSet.
+void KubernetesPlatform::RemoveRouterPod(const std::string& name, Done done) {
+  const auto& pods = cluster_.pods.In(inventory_.group());
+  const auto pod = pods.find(name);
+  const kube::Deployment* fleet = inventory_.Routers();
+  if (pod == pods.end() || pod->second.meta.deleting || pod->second.ready || fleet == nullptr)
+    return done(OkStatus());
+  children_.Read(
+      kube::kReplicaSets, fleet->meta.name + "-" + pod->second.meta.Label("pod-template-hash"),
+      [this, meta = pod->second.meta, deployment = fleet->meta.uid,
+       done = std::move(done)](const Result<Json>& live) mutable {
+        if (!live.ok()) return done(live.status());
+        const Result<kube::Other> set = kube::Decode<kube::Other>(*live);
+        if (!set.ok() || set->meta.uid != meta.owner_uid || set->meta.owner_uid != deployment)
+          return done(OkStatus());
+        children_.Remove(kube::kPods, meta, std::move(done));
+      });
 }
 
 // The log names the replica no longer, so nothing is lost with its volume. The StatefulSet makes
 // another one.
 void KubernetesPlatform::NewDisk(const std::string& replica, Done done) {
-  std::vector<Step> steps;
-  const auto& claims = cluster_.claims.In(group());
-  if (const auto claim = claims.find(ClaimName(replica));
-      claim != claims.end() && !claim->second.meta.deleting) {
-    steps.push_back([this, meta = claim->second.meta](Done next) {
-      Remove(kube::kClaims, meta, std::move(next));
+  std::vector<Children::Step> steps;
+  if (const kube::Claim* claim = ClaimOf(replica); claim != nullptr && !claim->meta.deleting) {
+    if (!IsClaimOf(owner_, *claim)) return done(NameConflict(kube::kClaims, claim->meta, owner_));
+    steps.emplace_back([this, meta = claim->meta](Done next) {
+      children_.Remove(kube::kClaims, meta, std::move(next));
     });
   }
-  steps.push_back([this, replica](Done next) { RemovePod(replica, std::move(next)); });
-  InTurn(std::move(steps), std::move(done));
+  steps.emplace_back([this, replica](Done next) { RemoveStoragePod(replica, std::move(next)); });
+  Children::InTurn(std::move(steps), std::move(done));
+}
+
+void KubernetesPlatform::ChangeClaim(const std::string& name, Done done) {
+  const auto change = volumes_.changes.find(name);
+  const auto claim = Claims().find(name);
+  if (change == volumes_.changes.end() || claim == Claims().end()) return done(OkStatus());
+  const kube::Meta& meta = claim->second.meta;
+  if (change->second.is_null()) {
+    // The cached spec may be outdated, or kept because its successor is invalid.
+    return children_.ReadOwner(
+        [this, meta, done = std::move(done)](const Result<Json>& live) mutable {
+          if (!live.ok()) return done(live.status());
+          if (!DeletesVolumes(live->value("spec", Json()), "whenScaled"))
+            return done(Aborted(Reason::kNone, "volumeRetention.whenScaled is no longer Delete"));
+          children_.Remove(kube::kClaims, meta, std::move(done));
+        });
+  }
+  const std::string advice =
+      change->second.contains("spec")
+          ? "; enable volume expansion in the StorageClass, or set the volume size back to " +
+                VolumeSize()
+          : "";
+  children_.Patch(kube::kClaims, meta, change->second,
+                  [advice, done = std::move(done)](const Status& status) mutable {
+                    if (status.code() != Code::kPermissionDenied) return done(status);
+                    done(Status(status.code(), status.reason(), status.message() + advice));
+                  });
 }
 
 // ---- the collection
+
+void KubernetesPlatform::CreateIdentity(CollectionId candidate, Done done) {
+  OwnerRef with_id = owner_;
+  with_id.collection = candidate;
+  children_.Read(kube::kConfigMaps, IdentityName(owner_.name),
+                 [this, with_id, done = std::move(done)](const Result<Json>& live) mutable {
+                   if (!live.ok()) return done(live.status());
+                   const Result<kube::ConfigMap> record = kube::Decode<kube::ConfigMap>(*live);
+                   const CollectionId recorded(record.ok() ? FromHex(RecordText(*record)) : 0);
+                   if (recorded) with_id.collection = recorded;
+                   const Json wanted = IdentityRecord(with_id);
+                   // Another operator may be creating one, whose ID must not be overwritten.
+                   if (live->is_null()) {
+                     return children_.Create(kube::kConfigMaps, Stamped(with_id, wanted),
+                                             std::move(done));
+                   }
+                   children_.Write(kube::kConfigMaps, wanted, ReplicaCount::kSet, std::move(done));
+                 });
+}
 
 void KubernetesPlatform::Adopt(CollectionId collection, Done done) {
   if (topology_ != 0) {
     return done(
         FailedPrecondition(Reason::kNonEmpty, "cannot adopt: a collection already exists here"));
   }
-  owner_.collection = collection;
-  std::vector<Step> steps = {[this, collection](Done next) {
-    Apply(kube::kConfigMaps,
-          Record(owner_, IdentityName(owner_.name), "identity", IdentityText(collection)),
-          std::move(next));
-  }};
-  // What runs does so for another collection, and UIDs of shards follow from that. It ends; then
-  // the shards of this one are started on the same volumes.
-  for (const ShardHere& shard : ShardsHere()) {
-    steps.push_back([this, shard](Done next) {
-      Apply(kube::kStatefulSets, StorageSet(WithSpec(), shard.name, shard.uid, 0), std::move(next));
-    });
-  }
-  InTurn(std::move(steps), std::move(done));
-}
-
-// The routers of "orders-storages" and the storages of "orders" need the same Service name.
-std::string KubernetesPlatform::OtherOwnerOfService(const std::string& service) const {
-  for (const std::string& other : {service, service.substr(0, service.rfind('-'))}) {
-    if (cluster_.Find(kube::kServices, Cluster::GroupOf(owner_.ns, other), service) != nullptr)
-      return other;
-  }
-  return "";
+  OwnerRef adopted = owner_;
+  adopted.collection = adopted.adopt = collection;
+  children_.Write(kube::kConfigMaps, IdentityRecord(adopted), ReplicaCount::kSet, std::move(done));
 }
 
 void KubernetesPlatform::Declare(const std::string& name, Done done) {
-  const std::map<std::string, Wanted> all = AllWanted();
-  const auto found = all.find(name);
-  if (found == all.end() || IsDeclared(found->second)) return done(OkStatus());
-  const Wanted& wanted = found->second;
-  const kube::Meta* there = cluster_.Find(wanted.resource, group(), wanted.name);
-  if (wanted.object.is_null()) return Remove(wanted.resource, *there, std::move(done));
-  if (wanted.resource.kind == kube::kServices.kind && there == nullptr) {
-    if (const std::string other = OtherOwnerOfService(wanted.name); !other.empty()) {
-      return done(FailedPrecondition(
-          Reason::kInvalidCfg,
-          fmt::format("Service {} belongs to the collection {}; create this collection with "
-                      "another name",
-                      wanted.name, other)));
-    }
+  const std::string claim_prefix = std::string(kube::kClaims.kind) + " ";
+  if (name.starts_with(claim_prefix))
+    return ChangeClaim(name.substr(claim_prefix.size()), std::move(done));
+  const auto found = differences_.find(name);
+  if (found == differences_.end()) return done(OkStatus());
+  const DesiredObject& object = found->second;
+  if (!object.build) return Removing(object.resource, object.name)(std::move(done));
+  // SetRouters may have changed the template since the round began.
+  if (object.resource.kind == kube::kDeployments.kind) {
+    if (Fleet().version == 0 || setting_routers_ > 0) return done(OkStatus());
+    return WriteWorkload(object.resource, RouterDeployment(WithSpec(), Fleet()),
+                         ReplicaCount::kKeep, std::move(done));
   }
-  if (wanted.resource.kind == kube::kStatefulSets.kind && there != nullptr) {
-    // The size of volumes cannot be changed in a StatefulSet: it goes without its pods, and comes
-    // again with the next round. The claims grow by themselves.
-    const Json& claim = wanted.object["spec"]["volumeClaimTemplates"][0]["spec"];
-    const Json& size = claim["resources"]["requests"]["storage"];
-    const auto bytes = ParseQuantity(size.is_string() ? size.get<std::string>() : size.dump());
-    if (ParseQuantity(cluster_.sets.In(group()).at(wanted.name).claim_storage) != bytes) {
-      return Remove(wanted.resource, *there, std::move(done), kube::Client::Dependents::kOrphan);
-    }
-  }
-  if (wanted.resource.kind != kube::kClaims.kind)
-    return Apply(wanted.resource, wanted.object, std::move(done));
-  Apply(wanted.resource, wanted.object,
-        [done = std::move(done), size = VolumeSize()](const Status& status) mutable {
-          if (status.code() != Code::kPermissionDenied) return done(status);
-          done(Status(status.code(), status.reason(),
-                      fmt::format("{}; enable volume expansion in the StorageClass, or set the "
-                                  "volume size back to {}",
-                                  status.message(), size)));
-        });
+  if (object.resource.kind != kube::kStatefulSets.kind)
+    return children_.Write(object.resource, object.build(), ReplicaCount::kKeep, std::move(done));
+  // A StatefulSet's claim template is immutable. Once the server has accepted the rest, the set
+  // goes without its pods, and the next round creates it again.
+  WriteWorkload(object.resource, object.build(), ReplicaCount::kKeep,
+                [this, name = object.name, done = std::move(done)](const Status& status) mutable {
+                  const kube::StatefulSet* set = inventory_.Set(name);
+                  if (!status.ok() || set == nullptr ||
+                      SameVolume(set->claim, WantedVolume(WithSpec().spec))) {
+                    return done(status);
+                  }
+                  children_.Remove(kube::kStatefulSets, set->meta, std::move(done),
+                                   kube::Client::Dependents::kOrphan);
+                });
 }
 
 void KubernetesPlatform::Delete(const DeleteShard& action, Done done) {
   const std::string uid = ToHex(action.shard.value());
-  std::vector<Step> steps = {[this, uid](Done next) {
-    AddRecord(owner_.name + "-doomed-" + uid, "doomed", uid, std::move(next));
+  std::vector<Children::Step> steps = {[this, action, uid](Done next) {
+    AddRecord(DoomedName(owner_.name, action.shard), "doomed", uid, std::move(next));
   }};
-  for (const auto& [name, set] : cluster_.sets.In(group())) {
-    if (set.meta.Label(kShardUidLabel) != uid || set.meta.deleting) continue;
-    steps.push_back(
-        [this, meta = set.meta](Done next) { Remove(kube::kStatefulSets, meta, std::move(next)); });
-  }
-  // What it was formed with nobody asks any more.
-  const auto& records = cluster_.records.In(group());
-  if (const auto form = records.find(FormName(action.shard));
-      form != records.end() && !form->second.meta.deleting) {
-    steps.push_back([this, meta = form->second.meta](Done next) {
-      Remove(kube::kConfigMaps, meta, std::move(next));
-    });
-  }
-  InTurn(std::move(steps), std::move(done));
+  const kube::StatefulSet* set = inventory_.Set(ShardSetName(owner_.name, action.name));
+  if (set != nullptr && set->selector.At(kShardUidLabel) == uid)
+    steps.push_back(Removing(kube::kStatefulSets, set->meta.name));
+  Children::InTurn(std::move(steps), std::move(done));
 }
 
 }  // namespace etalon::controller

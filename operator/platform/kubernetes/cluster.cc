@@ -8,6 +8,11 @@ namespace {
 std::string GroupOfChild(const kube::Meta& meta) {
   return Cluster::GroupOf(meta.ns, meta.Label(kCollectionLabel));
 }
+// A StatefulSet mounts the claim that has the right name, whatever its labels say.
+std::string GroupOfClaim(const kube::Meta& meta) {
+  const auto place = ParseClaimName(meta.name);
+  return Cluster::GroupOf(meta.ns, place ? place->collection : "");
+}
 std::string GroupOfCollection(const kube::Meta& meta) {
   return Cluster::GroupOf(meta.ns, meta.name);
 }
@@ -15,20 +20,21 @@ std::string GroupOfCollection(const kube::Meta& meta) {
 // An API server that is back is heard again soon: collections wait for nothing else.
 constexpr Duration kLongestRetry = std::chrono::seconds(5);
 
-kube::ReflectorOptions Children(const kube::Resource& resource, const std::string& ns) {
+kube::ReflectorOptions All(const kube::Resource& resource, const std::string& ns, Logger& log) {
   kube::ReflectorOptions out;
   out.resource = resource;
   out.ns = ns;
-  out.label_selector = std::string(kManagedBy) + "=" + kOperatorName;
   out.last_retry = kLongestRetry;
+  out.on_failure = [&log, kind = std::string(resource.plural)](const std::string& why) {
+    log.Error("watch_failed", {{"resource", kind}, {"why", why}});
+  };
   return out;
 }
 
-kube::ReflectorOptions All(const kube::Resource& resource, const std::string& ns) {
-  kube::ReflectorOptions out;
-  out.resource = resource;
-  out.ns = ns;
-  out.last_retry = kLongestRetry;
+kube::ReflectorOptions Labelled(const kube::Resource& resource, const std::string& ns,
+                                Logger& log) {
+  kube::ReflectorOptions out = All(resource, ns, log);
+  out.label_selector = std::string(kManagedBy) + "=" + kOperatorName;
   return out;
 }
 
@@ -43,29 +49,29 @@ const kube::Meta* MetaIn(const kube::Informer<T>& informer, const std::string& g
 }  // namespace
 
 Cluster::Cluster(kube::Client& api, const Clock& clock, Executor& executor, Random random,
-                 const std::string& ns, OnChange on_change)
+                 Logger& log, const std::string& ns, OnChange on_change)
     : client(api),
       random_(random),
-      collections(api, clock, executor, random_.Fork(), All(kube::kCollections, ns),
+      collections(api, clock, executor, random_.Fork(), All(kube::kCollections, ns, log),
                   GroupOfCollection, on_change),
-      pods(api, clock, executor, random_.Fork(), Children(kube::kPods, ns), GroupOfChild,
+      pods(api, clock, executor, random_.Fork(), Labelled(kube::kPods, ns, log), GroupOfChild,
            on_change),
-      sets(api, clock, executor, random_.Fork(), Children(kube::kStatefulSets, ns), GroupOfChild,
-           on_change),
-      deployments(api, clock, executor, random_.Fork(), Children(kube::kDeployments, ns),
+      sets(api, clock, executor, random_.Fork(), Labelled(kube::kStatefulSets, ns, log),
+           GroupOfChild, on_change),
+      deployments(api, clock, executor, random_.Fork(), Labelled(kube::kDeployments, ns, log),
                   GroupOfChild, on_change),
-      records(api, clock, executor, random_.Fork(), Children(kube::kConfigMaps, ns), GroupOfChild,
-              on_change),
-      claims(api, clock, executor, random_.Fork(), Children(kube::kClaims, ns), GroupOfChild,
+      records(api, clock, executor, random_.Fork(), Labelled(kube::kConfigMaps, ns, log),
+              GroupOfChild, on_change),
+      claims(api, clock, executor, random_.Fork(), All(kube::kClaims, ns, log), GroupOfClaim,
              on_change),
-      services(api, clock, executor, random_.Fork(), Children(kube::kServices, ns), GroupOfChild,
-               on_change),
-      accounts(api, clock, executor, random_.Fork(), Children(kube::kServiceAccounts, ns),
+      services(api, clock, executor, random_.Fork(), Labelled(kube::kServices, ns, log),
                GroupOfChild, on_change),
-      budgets(api, clock, executor, random_.Fork(), Children(kube::kDisruptionBudgets, ns),
+      accounts(api, clock, executor, random_.Fork(), Labelled(kube::kServiceAccounts, ns, log),
+               GroupOfChild, on_change),
+      budgets(api, clock, executor, random_.Fork(), Labelled(kube::kDisruptionBudgets, ns, log),
               GroupOfChild, on_change),
       nodes(
-          api, clock, executor, random_.Fork(), All(kube::kNodes, ""),
+          api, clock, executor, random_.Fork(), All(kube::kNodes, "", log),
           [](const kube::Meta&) { return std::string(); }, [](const std::string&) {}) {}
 
 void Cluster::Start() {
@@ -89,6 +95,16 @@ bool Cluster::synced() const {
 
 bool Cluster::stale() const {
   return pods.stale() || sets.stale() || deployments.stale() || records.stale() || claims.stale();
+}
+
+std::string Cluster::failure() const {
+  for (const std::string& why :
+       {collections.failure(), pods.failure(), sets.failure(), deployments.failure(),
+        records.failure(), claims.failure(), services.failure(), accounts.failure(),
+        budgets.failure(), nodes.failure()}) {
+    if (!why.empty()) return why;
+  }
+  return "";
 }
 
 const kube::Meta* Cluster::Find(const kube::Resource& resource, const std::string& group,

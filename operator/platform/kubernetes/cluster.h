@@ -7,6 +7,7 @@
 #include <functional>
 #include <string>
 
+#include "common/logger.h"
 #include "kube/informer/informer.h"
 
 namespace etalon::controller {
@@ -17,7 +18,7 @@ class Cluster {
   using OnChange = std::function<void(const std::string& group)>;
 
   // `ns`: the only namespace that is looked at; empty: all.
-  Cluster(kube::Client& client, const Clock& clock, Executor& executor, Random random,
+  Cluster(kube::Client& client, const Clock& clock, Executor& executor, Random random, Logger& log,
           const std::string& ns, OnChange on_change);
 
   void Start();
@@ -25,6 +26,8 @@ class Cluster {
   bool synced() const;
   // The API server is not heard any more: what is here may be old.
   bool stale() const;
+  // Why some list or watch is failing. Empty if all work.
+  std::string failure() const;
 
   // "shop/orders": what belongs to one collection.
   static std::string GroupOf(const std::string& ns, const std::string& collection) {
@@ -50,7 +53,7 @@ class Cluster {
   kube::Informer<kube::StatefulSet> sets;
   kube::Informer<kube::Deployment> deployments;
   kube::Informer<kube::ConfigMap> records;
-  kube::Informer<kube::Claim> claims;
+  kube::Informer<kube::Claim> claims;  // also those of others, grouped by their names
   kube::Informer<kube::Other> services;
   kube::Informer<kube::Other> accounts;
   kube::Informer<kube::Other> budgets;

@@ -4,6 +4,7 @@
 
 #include "operator/manifest/manifest.h"
 #include "operator/metrics/progress.h"
+#include "operator/platform/kubernetes/identity.h"
 #include "operator/platform/kubernetes/status.h"
 
 namespace etalon::controller {
@@ -34,6 +35,10 @@ struct Controller::Managed {
   std::int64_t reported = 0;  // generation of the spec that the report is about
   Progress progress;
 
+  bool making_identity = false;
+  Backoff identity_backoff{std::chrono::milliseconds(500), std::chrono::seconds(5)};
+  Status identity_failure;
+
   SteadyTime next_write;  // of the status
   bool writing = false;
   Executor::TimerId timer = 0;
@@ -49,7 +54,7 @@ Controller::Controller(kube::Client& client, const Clock& clock, Executor& execu
       admin_(admin),
       wall_(std::move(wall)),
       options_(std::move(options)),
-      cluster_(client, clock, executor, random_.Fork(), options_.ns,
+      cluster_(client, clock, executor, random_.Fork(), log, options_.ns,
                [this](const std::string& group) { OnChange(group); }) {}
 
 Controller::~Controller() {
@@ -95,60 +100,73 @@ void Controller::LookAtChanged() {
   for (const std::string& group : std::exchange(changed_, {})) Look(group);
 }
 
-void Controller::Look(const std::string& group) {
-  const auto& objects = cluster_.collections.In(group);
+void Controller::Forget(const std::string& group) {
   const auto found = managed_.find(group);
-  if (objects.empty() || objects.begin()->second.meta.deleting) {
-    if (found == managed_.end()) return;
-    // What it owns goes by the API server's garbage collection; volumes stay.
-    if (found->second->timer != 0) executor_.Cancel(found->second->timer);
-    managed_.erase(found);
-    return;
-  }
-  const kube::Collection& object = objects.begin()->second;
-  // One that was deleted and made again is another.
-  if (found != managed_.end() && found->second->meta.uid != object.meta.uid) {
-    if (found->second->timer != 0) executor_.Cancel(found->second->timer);
-    managed_.erase(found);
-  }
-  const CollectionId collection = IdentityIn(cluster_.records.In(group));
-  if (!collection) return MakeIdentity(object);
-  std::unique_ptr<Managed>& managed = managed_[group];
-  if (managed == nullptr) managed = std::make_unique<Managed>();
-  Follow(*managed, object);
+  if (found == managed_.end()) return;
+  if (found->second->timer != 0) executor_.Cancel(found->second->timer);
+  managed_.erase(found);
 }
 
-void Controller::MakeIdentity(const kube::Collection& object) {
-  const std::string group = Cluster::GroupOf(object.meta.ns, object.meta.name);
-  if (!identities_under_way_.insert(group).second) return;
-  const OwnerRef owner{object.meta.ns, object.meta.name, object.meta.uid, {}, {}};
-  const CollectionId collection(random_.NextId());
-  cluster_.client.Create(
-      kube::kConfigMaps,
-      Record(owner, IdentityName(owner.name), "identity", IdentityText(collection)),
-      [this, group, alive = std::weak_ptr<bool>(alive_)](const Result<Json>& result) {
-        if (alive.expired()) return;
-        identities_under_way_.erase(group);
-        if (result.ok()) {
-          return cluster_.TakeOver(*result);
+void Controller::Look(const std::string& group) {
+  const auto& objects = cluster_.collections.In(group);
+  // One that was deleted and made again is another.
+  if (const auto known = retentions_.find(group);
+      known != retentions_.end() &&
+      (objects.empty() || objects.begin()->second.meta.uid != known->second->uid())) {
+    retentions_.erase(known);
+    Forget(group);
+  }
+  if (objects.empty()) return;
+  const kube::Collection& object = objects.begin()->second;
+  OwnerRef owner = OwnerOf(cluster_, object);
+  owner.options = options_.resources;
+  std::unique_ptr<Retention>& retention = retentions_[group];
+  if (retention == nullptr)
+    retention =
+        std::make_unique<Retention>(cluster_, clock_, executor_, random_.Fork(), log_, owner);
+  retention->Sync(owner);
+  // What it owns goes by the API server's garbage collection.
+  if (object.meta.deleting) return Forget(group);
+  std::unique_ptr<Managed>& managed = managed_[group];
+  if (managed == nullptr) managed = std::make_unique<Managed>();
+  if (!owner.collection && managed->platform != nullptr)
+    owner.collection = managed->platform->owner().collection;
+  const bool identified = static_cast<bool>(owner.collection);
+  Follow(*managed, object, std::move(owner));
+  if (!identified) MakeIdentity(group);
+}
+
+void Controller::MakeIdentity(const std::string& group) {
+  Managed& managed = *managed_.at(group);
+  if (std::exchange(managed.making_identity, true)) return;
+  // The platform drops its callbacks when it is destroyed with `managed`.
+  managed.platform->CreateIdentity(
+      CollectionId(random_.NextId()), [this, group, &managed](const Status& status) {
+        if (!status.ok())
+          log_.Warning("identity_failed", {{"collection", group}, {"why", status.message()}});
+        if (status.code() == Code::kAlreadyExists || status.code() == Code::kPermissionDenied) {
+          managed.identity_failure = status;
+          managed.reported = managed.meta.generation;
+          WriteStatus(group);
         }
-        // Already there: the watch will bring it. Else it is tried again in a while.
-        log_.Warning("identity_failed",
-                     {{"collection", group}, {"why", result.status().message()}});
-        executor_.PostAt(clock_.Now() + options_.first_identity_retry, [this, group, alive] {
-          if (!alive.expired()) Look(group);
-        });
+        executor_.PostAt(clock_.Now() + managed.identity_backoff.Next(random_),
+                         [this, group, alive = std::weak_ptr<bool>(alive_)] {
+                           if (alive.expired() || !managed_.contains(group)) return;
+                           managed_.at(group)->making_identity = false;
+                           OnChange(group);
+                         });
       });
 }
 
-void Controller::Follow(Managed& managed, const kube::Collection& object) {
+void Controller::Follow(Managed& managed, const kube::Collection& object, OwnerRef owner) {
   const std::string group = Cluster::GroupOf(object.meta.ns, object.meta.name);
-  const bool changed = managed.meta.generation != object.meta.generation ||
+  const bool identified = static_cast<bool>(owner.collection);
+  const bool changed = managed.platform == nullptr ||
+                       managed.platform->owner().collection != owner.collection ||
+                       managed.meta.generation != object.meta.generation ||
                        managed.meta.annotations != object.meta.annotations;
   managed.meta = object.meta;
-  OwnerRef owner{object.meta.ns,     object.meta.name,
-                 object.meta.uid,    IdentityIn(cluster_.records.In(group)),
-                 options_.resources, object.meta.generation};
+  if (identified) managed.identity_failure = OkStatus();
   Manifest manifest;
   if (changed) {
     manifest = SpecOf(object);
@@ -169,7 +187,7 @@ void Controller::Follow(Managed& managed, const kube::Collection& object) {
                                managed.errors.empty() ? object.spec : managed.platform->spec());
   }
   if (changed) {
-    if (manifest.spec) managed.node->SetSpec(*std::move(manifest.spec));
+    if (manifest.spec && identified) managed.node->SetSpec(*std::move(manifest.spec));
     for (const std::string& error : managed.errors)
       log_.Error("spec_refused", {{"collection", group}, {"why", error}});
     if (!managed.errors.empty()) {  // no report will be about it
@@ -226,6 +244,7 @@ void Controller::WriteStatus(const std::string& group) {
                     managed.reported,
                     managed.node->spec(),
                     managed.errors,
+                    managed.identity_failure,
                     managed.platform->owner().collection,
                     managed.platform->VolumeSize(),
                     now,

@@ -14,6 +14,7 @@
 #include "operator/metrics/operator_families.h"
 #include "operator/node/node.h"
 #include "operator/platform/kubernetes/platform.h"
+#include "operator/platform/kubernetes/retention.h"
 
 namespace etalon::controller {
 
@@ -26,7 +27,6 @@ struct ControllerOptions {
   ResourceOptions resources;
   NodeOptions node = {.at_rest = kLookAnyway};
   Duration status_pause = std::chrono::seconds(2);  // between two writes of one status
-  Duration first_identity_retry = std::chrono::milliseconds(500);
 };
 
 class Controller {
@@ -51,8 +51,9 @@ class Controller {
   void LookSoon(Duration pause);
   void LookAtChanged();
   void Look(const std::string& group);
-  void MakeIdentity(const kube::Collection& object);
-  void Follow(Managed& managed, const kube::Collection& object);
+  void Forget(const std::string& group);
+  void MakeIdentity(const std::string& group);
+  void Follow(Managed& managed, const kube::Collection& object, OwnerRef owner);
   void OnReport(const std::string& group, const Report& report);
   void WriteStatus(const std::string& group);
   void TellEvents(Managed& managed);
@@ -69,8 +70,8 @@ class Controller {
   std::set<std::string> changed_;  // groups
   bool look_scheduled_ = false;
   bool all_looked_at_ = false;
-  std::map<std::string, std::unique_ptr<Managed>> managed_;  // by group
-  std::set<std::string> identities_under_way_;               // groups
+  std::map<std::string, std::unique_ptr<Managed>> managed_;       // by group
+  std::map<std::string, std::unique_ptr<Retention>> retentions_;  // also while being deleted
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -8,38 +8,39 @@
 #include "common/address.h"
 #include "common/exit_codes.h"
 #include "common/termination.h"
+#include "operator/plan/names.h"
 #include "operator/platform/kubernetes/platform.h"
+#include "operator/platform/kubernetes/retention.h"
 
 namespace etalon::controller {
 namespace {
 
-std::uint32_t OrdinalOf(const std::string& pod) {
-  const std::size_t dash = pod.rfind('-');
-  std::uint32_t out = 0;
-  std::from_chars(pod.data() + dash + 1, pod.data() + pod.size(), out);
-  return out;
-}
-
 // Why a pod does not do its work, in the words of whoever knows.
 std::string WordsOf(const kube::Pod& pod, const kube::Container* container) {
   if (pod.meta.deleting) return "the pod is terminating";
+  if (pod.ended()) return "the pod has failed and will be replaced";
   if (!pod.unschedulable.empty()) return "the pod is unschedulable: " + pod.unschedulable;
-  if (container == nullptr)
-    return pod.node.empty() ? "the pod is not scheduled yet" : "the pod is starting";
-  std::string out = container->waiting;
-  if (container->last_end) {
-    out += fmt::format("{}exited with code {}{}{}", out.empty() ? "" : "; ",
-                       container->last_end->exit_code,
-                       container->last_end->message.empty() ? "" : ", termination message: ",
-                       container->last_end->message);
+  if (pod.node.empty()) return "the pod is not scheduled yet";
+  const std::string trouble = container == nullptr ? "" : ContainerTrouble(*container);
+  return trouble.empty() ? "the pod is starting" : trouble;
+}
+
+// Workloads without the annotation come from an operator that had the old defaults.
+std::string OldDefaultsVersionIn(const Inventory& inventory, const Json& spec) {
+  std::vector<const kube::Meta*> workloads;
+  if (const kube::Deployment* routers = inventory.Routers()) workloads.push_back(&routers->meta);
+  for (const kube::StatefulSet* set : inventory.Sets()) workloads.push_back(&set->meta);
+  for (const kube::Meta* workload : workloads) {
+    std::string version = workload->Annotation(kOldDefaultsAnnotation);
+    if (!version.empty()) return version;
   }
-  return out.empty() ? "the pod is starting" : out;
+  return workloads.empty() ? kNoVersion : spec.value("version", "");
 }
 
 }  // namespace
 
 KubernetesPlatform::KubernetesPlatform(Cluster& cluster, OwnerRef owner, kube::Packed spec)
-    : cluster_(cluster), group_(Cluster::GroupOf(owner.ns, owner.name)) {
+    : cluster_(cluster), owner_(owner) {
   SetOwner(std::move(owner), std::move(spec));
 }
 
@@ -52,112 +53,152 @@ void KubernetesPlatform::SetOwner(OwnerRef owner, kube::Packed spec) {
   changed_ = true;
 }
 
-Owner KubernetesPlatform::WithSpec() const { return {owner_, Json::parse(spec_.Text())}; }
+Owner KubernetesPlatform::WithSpec() const {
+  return {owner_, Json::parse(spec_.Text()), old_defaults_version_.value_or(kNoVersion)};
+}
 
-Observed KubernetesPlatform::Observe(SteadyTime) {
+const kube::Claim* KubernetesPlatform::ClaimOf(const std::string& replica) const {
+  const auto found = Claims().find(ClaimName(replica));
+  return found == Claims().end() ? nullptr : &found->second;
+}
+
+Observed KubernetesPlatform::Observe(SteadyTime now) {
   Observed seen;
   observed_generation_ = owner_.generation;
+  if (!old_defaults_version_)
+    old_defaults_version_ = OldDefaultsVersionIn(inventory_, WithSpec().spec);
   seen.collection = owner_.collection;
   seen.deployment = DeploymentNamed(owner_.ns);
-  records_.Read(cluster_.records.In(group()), &seen);
+  seen.compacts_forms = true;
+  records_.Read(owner_.name, inventory_.Records(), &seen);
   topology_.reset();
   if (const Topologies* all = seen.topologies.get())
     topology_ = all->empty() ? 0 : all->rbegin()->first;
-  doomed_ = seen.doomed.value();
   seen.fleet = Fleet();
-  seen.fleet_changes = FleetChanges();
+  if (const kube::Deployment* fleet = inventory_.Routers()) {
+    seen.fleet_changes = fleet->observed_generation < fleet->meta.generation ||
+                         fleet->pods != fleet->replicas || fleet->updated != fleet->replicas;
+  }
   if (cluster_.stale()) {
     const char* const why = "the API server is not responding";
     seen.storages = Seen<std::map<std::string, StorageSeen>>::Unknown(why);
     seen.routers = Seen<std::map<std::string, RouterSeen>>::Unknown(why);
     return seen;
   }
-  seen.storages = Storages();
-  seen.routers = Routers();
-  for (const auto& [name, pod] : cluster_.pods.In(group())) {
-    if (pod.meta.Label(kComponentLabel) == kRouterComponent && pod.meta.deleting)
-      seen.stopping_routers.push_back(name);
-  }
-  // To build all objects takes longer than the rest of a round.
-  if (std::exchange(changed_, false) || !undeclared_.empty()) {
-    undeclared_.clear();
-    for (const auto& [name, wanted] : AllWanted()) {
-      if (!IsDeclared(wanted)) undeclared_.push_back(name);
+  const Shards shards = ShardsHere(seen.doomed.value());
+  seen.storages = Storages(shards);
+  std::map<std::string, RouterSeen> routers;
+  for (const kube::Pod* pod : inventory_.RouterPods()) {
+    // One that is on its way out finishes what it has, and takes nothing new.
+    if (pod->meta.deleting) {
+      seen.stopping_routers.push_back(pod->meta.name);
+    } else {
+      routers[pod->meta.name].process = ProcessOf(*pod, kRouterContainer);
     }
   }
-  seen.undeclared = undeclared_;
+  seen.routers = std::move(routers);
+  findings_.BeginRound(now);
+  seen.fleet_blocked = diagnosis_.Run(shards);
+  const std::size_t of_pods = findings_.count();
+  if (changed_) Compare(shards, &seen);
+  changed_ = !seen.undeclared.empty() || findings_.count() > of_pods;
+  seen.problems = findings_.EndRound();
   return seen;
 }
 
-// A StatefulSet may be away for a moment, while its pods stay: when volumes grow.
-std::vector<KubernetesPlatform::ShardHere> KubernetesPlatform::ShardsHere() const {
-  std::map<std::string, ShardHere> out;
-  for (const auto& [name, set] : cluster_.sets.In(group())) {
-    out[name] = {set.meta.Label(kShardLabel), ShardUid(FromHex(set.meta.Label(kShardUidLabel))),
-                 static_cast<std::uint32_t>(std::max(set.replicas, 0)), &set};
+void KubernetesPlatform::Compare(const Shards& shards, Observed* seen) {
+  const auto owner = std::make_shared<const Owner>(WithSpec());
+  std::set<ShardUid> removed;
+  if (const Topologies* all = seen->topologies.get(); all != nullptr && !all->empty()) {
+    for (const std::uint64_t uid : all->rbegin()->second.removed_shards()) removed.emplace(uid);
   }
-  for (const auto& [name, pod] : cluster_.pods.In(group())) {
-    const std::string& shard = pod.meta.Label(kShardLabel);
-    if (shard.empty() || pod.meta.deleting) continue;
-    const ShardUid uid(FromHex(pod.meta.Label(kShardUidLabel)));
-    const auto [it, orphan] =
-        out.try_emplace(ShardSetName(owner_.name, shard), ShardHere{shard, uid, 0, nullptr});
-    if (it->second.set != nullptr || doomed_.contains(uid)) continue;
-    it->second.replicas = std::max(it->second.replicas, OrdinalOf(name) + 1);
+  volumes_ = PlanVolumes({*owner, inventory_, Claims(), shards, seen->doomed.value(), removed},
+                         &findings_);
+  differences_ = desired_.Differences({owner, shards, *seen, removed, volumes_.shards});
+  volumes_.shards.clear();
+  for (const auto& [name, object] : differences_) {
+    seen->undeclared.push_back(name);
+    const std::string_view kind = object.resource.kind;
+    if (kind == kube::kStatefulSets.kind || kind == kube::kDeployments.kind)
+      seen->pending_template = name;
   }
-  std::vector<ShardHere> list;
-  for (const auto& [name, shard] : out) list.push_back(shard);
-  return list;
+  for (const auto& [name, change] : volumes_.changes)
+    seen->undeclared.push_back(fmt::format("{} {}", kube::kClaims.kind, name));
+  for (std::string& message : IneffectiveSettings(*owner))
+    findings_.Add({Problem::kNoEffect, "NoEffect", std::move(message)});
+  const auto& collections = cluster_.collections.In(inventory_.group());
+  if (!collections.empty() &&
+      !IsRetentionSettled(cluster_, collections.begin()->second, owner->spec)) {
+    findings_.Add("retention", "Failing",
+                  "volumeRetention.whenDeleted is not in force yet; if this lasts, look for "
+                  "retention_failed in the operator's log");
+  }
 }
 
-std::map<std::string, StorageSeen> KubernetesPlatform::Storages() const {
+KubernetesPlatform::Shards KubernetesPlatform::ShardsHere(const std::set<ShardUid>& doomed) const {
+  Shards shards = inventory_.Shards();
+  for (auto& [name, shard] : shards) {
+    // StatefulSets from before an adoption run with the previous ID. With no replicas they go, and
+    // the adopted shards start on the same claims.
+    const bool before_adoption =
+        topology_ == 0 &&
+        shard.uid != UidOf(owner_.collection, ShardNumber(shard.name).value_or(0));
+    if (before_adoption || (shard.set == nullptr && doomed.contains(shard.uid))) shard.replicas = 0;
+  }
+  return shards;
+}
+
+std::map<std::string, StorageSeen> KubernetesPlatform::Storages(const Shards& shards) const {
   std::map<std::string, StorageSeen> out;
-  const auto& pods = cluster_.pods.In(group());
-  for (const ShardHere& shard : ShardsHere()) {
+  for (const auto& [set, shard] : shards) {
     for (std::uint32_t i = 0; i < shard.replicas; ++i) {
-      const std::string name = fmt::format("{}-{}", ShardSetName(owner_.name, shard.name), i);
+      const std::string name = fmt::format("{}-{}", set, i);
       StorageSeen& seen = out[name];
       seen.uid = shard.uid;
       seen.shard = shard.name;
-      const auto pod = pods.find(name);
-      if (pod == pods.end()) {
-        seen.process.state = ProcessState::kDown;
-        seen.process.last_words = "the pod does not exist yet";
-        seen.process.restart_at = SteadyTime::max();
-      } else {
-        seen.process = ProcessOf(pod->second, kStorageContainer);
-        const std::string& revision = pod->second.meta.Label("controller-revision-hash");
-        const bool is_known = shard.set != nullptr && !shard.set->update_revision.empty() &&
-                              shard.set->observed_generation >= shard.set->meta.generation;
-        // One that is on its way out need not be told again.
-        seen.process.outdated =
-            is_known && !pod->second.meta.deleting && revision != shard.set->update_revision;
-        seen.process.perhaps_outdated = !is_known;
-      }
+      seen.process = StorageProcess(name, shard.set);
       seen.process.address = StorageAddress(owner_, name);
     }
   }
   return out;
 }
 
-std::map<std::string, RouterSeen> KubernetesPlatform::Routers() const {
-  std::map<std::string, RouterSeen> out;
-  for (const auto& [name, pod] : cluster_.pods.In(group())) {
-    // One that is on its way out finishes what it has, and takes nothing new.
-    if (pod.meta.Label(kComponentLabel) != kRouterComponent || pod.meta.deleting) continue;
-    out[name].process = ProcessOf(pod, kRouterContainer);
+Process KubernetesPlatform::StorageProcess(const std::string& name,
+                                           const kube::StatefulSet* set) const {
+  const kube::Pod* pod = inventory_.StoragePod(name);
+  Process out;
+  if (pod == nullptr) {
+    out.state = ProcessState::kDown;
+    out.last_words = "the pod does not exist yet";
+    out.restart_at = SteadyTime::max();
+    return out;
   }
+  out = ProcessOf(*pod, kStorageContainer);
+  // A revision that comes from a manual edit is about to be reverted.
+  const bool is_known = set != nullptr && !set->update_revision.empty() &&
+                        set->observed_generation >= set->meta.generation &&
+                        set->meta.Annotation(kContentAnnotation) == ToHex(set->meta.content);
+  // A restart would complete the deletion of its claim.
+  const kube::Claim* claim = ClaimOf(name);
+  const bool may_restart = !pod->meta.deleting && (claim == nullptr || !claim->meta.deleting);
+  out.outdated = is_known && may_restart &&
+                 pod->meta.Label("controller-revision-hash") != set->update_revision;
+  out.perhaps_outdated = !is_known;
   return out;
 }
 
 // The kubelet starts containers again by itself: nobody else has to.
 Process KubernetesPlatform::ProcessOf(const kube::Pod& pod, const std::string& name) const {
   Process out;
-  out.zone = ZoneOf(pod.node);
+  const auto& nodes = cluster_.nodes.In("");
+  if (const auto node = nodes.find(pod.node); node != nodes.end())
+    out.zone = node->second.meta.Label(zone_key_);
   const kube::Container* container = pod.Find(name);
-  if (container != nullptr && container->running && !pod.meta.deleting && !pod.ip.empty()) {
+  if (container != nullptr && container->running && !pod.meta.deleting && !pod.ended() &&
+      !pod.ip.empty()) {
     out.state = ProcessState::kUp;
     out.direct = JoinHostPort(pod.ip, kGrpcPort);
+    out.ready = pod.ready;
     return out;
   }
   out.state = ProcessState::kDown;
@@ -170,27 +211,8 @@ Process KubernetesPlatform::ProcessOf(const kube::Pod& pod, const std::string& n
   return out;
 }
 
-std::string KubernetesPlatform::ZoneOf(const std::string& node) const {
-  const auto& nodes = cluster_.nodes.In("");
-  const auto found = nodes.find(node);
-  if (found == nodes.end()) return "";
-  return found->second.meta.Label(zone_key_);
-}
-
-const kube::Deployment* KubernetesPlatform::FleetHere() const {
-  const auto& all = cluster_.deployments.In(group());
-  const auto found = all.find(RoutersName(owner_.name));
-  return found == all.end() ? nullptr : &found->second;
-}
-
-bool KubernetesPlatform::FleetChanges() const {
-  const kube::Deployment* fleet = FleetHere();
-  return fleet && (fleet->observed_generation < fleet->meta.generation ||
-                   fleet->pods != fleet->replicas || fleet->updated != fleet->replicas);
-}
-
 RouterFleet KubernetesPlatform::Fleet() const {
-  const kube::Deployment* fleet = FleetHere();
+  const kube::Deployment* fleet = inventory_.Routers();
   if (!fleet) return {};
   const std::string& version = fleet->meta.Annotation(kTopologyAnnotation);
   RouterFleet out;

@@ -1,13 +1,13 @@
 // The platform of one collection on Kubernetes: storages are pods of one StatefulSet a shard,
 // routers pods of a Deployment, records ConfigMaps.
 //
-// Nothing is written that is there already: each object carries a digest of what was applied, and
-// what differs is named to the planner, which has it declared.
+// Nothing is written that is there already: what differs is named to the planner, which has it
+// declared.
 //
 // Threads: everything on the executor.
 #pragma once
 
-#include <functional>
+#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
@@ -16,9 +16,12 @@
 #include <vector>
 
 #include "operator/node/platform.h"
-#include "operator/platform/kubernetes/cluster.h"
+#include "operator/platform/kubernetes/children.h"
+#include "operator/platform/kubernetes/desired_objects.h"
+#include "operator/platform/kubernetes/pod_diagnosis.h"
 #include "operator/platform/kubernetes/records.h"
-#include "operator/resources/resources.h"
+#include "operator/platform/kubernetes/replica_starter.h"
+#include "operator/platform/kubernetes/volumes.h"
 
 namespace etalon::controller {
 
@@ -34,84 +37,77 @@ class KubernetesPlatform final : public Platform {
   const kube::Packed& spec() const { return spec_; }
   // Of the spec that the last Observe went by: what follows from it is about no newer one.
   std::int64_t observed_generation() const { return observed_generation_; }
-  // Of the largest volume that there is, as its claim says it; empty: there is none.
-  std::string VolumeSize() const;
+  std::string VolumeSize() const { return GrantedSize(owner_, Claims()); }
+
+  // Records a new collection ID, unless one is on record. The caller learns it from the cache.
+  void CreateIdentity(CollectionId candidate, Done done);
 
   Observed Observe(SteadyTime now) override;
   void Carry(SteadyTime now, const Action& action, Done done) override;
 
  private:
-  // What should be there; an object of null should not.
-  struct Wanted {
-    kube::Resource resource;
-    std::string name;
-    Json object;
-  };
-  struct ShardHere {  // as its StatefulSet, or its pods alone, tell
-    std::string name;
-    ShardUid uid;
-    std::uint32_t replicas = 0;
-    const kube::StatefulSet* set = nullptr;
+  using Shards = std::map<std::string, ShardHere>;
+  struct Queued {
+    Action action;
+    std::int64_t generation = 0;
+    Done done;
   };
 
   // For who builds objects. The spec is unpacked for each call.
   Owner WithSpec() const;
+  const std::map<std::string, kube::Claim>& Claims() const {
+    return cluster_.claims.In(inventory_.group());
+  }
+  const kube::Claim* ClaimOf(const std::string& replica) const;  // null: there is none
   // observe.cc
-  std::vector<ShardHere> ShardsHere() const;
-  std::map<std::string, StorageSeen> Storages() const;
-  std::map<std::string, RouterSeen> Routers() const;
+  Shards ShardsHere(const std::set<ShardUid>& doomed) const;
+  std::map<std::string, StorageSeen> Storages(const Shards& shards) const;
+  Process StorageProcess(const std::string& name, const kube::StatefulSet* set) const;
   Process ProcessOf(const kube::Pod& pod, const std::string& container) const;
-  std::string ZoneOf(const std::string& node) const;
-  const kube::Deployment* FleetHere() const;  // null if there is none
   RouterFleet Fleet() const;
-  bool FleetChanges() const;
-  // wanted.cc
-  std::map<std::string, Wanted> AllWanted() const;  // by "Service orders"
-  void WantClaims(const Owner& owner, const std::map<std::string, ShardHere>& shards,
-                  std::map<std::string, Wanted>* wanted) const;
-  bool IsDeclared(const Wanted& wanted) const;
+  void Compare(const Shards& shards, Observed* seen);
   // carry.cc
-  void Apply(const kube::Resource& resource, const Json& object, Done done);
-  void NoteApplied(const kube::Resource& resource, const Json& object);
-  void Remove(const kube::Resource& resource, const kube::Meta& meta, Done done,
-              kube::Client::Dependents dependents = kube::Client::Dependents::kBackground);
-  // One after the other, until one fails.
-  using Step = std::function<void(Done)>;
-  void InTurn(std::vector<Step> steps, Done done);
-  void GiveUp(const kube::Meta& claim, Done done);
-  void RemovePod(const std::string& name, Done done);
+  void RunQueued();
+  void WriteWorkload(const kube::Resource& resource, Json object, ReplicaCount replicas, Done done);
   void AddRecord(const std::string& name, const std::string& what, const std::string& text,
                  Done done);
   void AddVersion(const std::string& what, std::uint64_t version, const std::string& text,
                   Done done);
-  bool MayBeMounted(const std::string& topology) const;
-  const kube::Meta* LeftBy(const std::string& replica, ShardUid shard) const;  // null: nothing
+  Children::Step Removing(const kube::Resource& resource, const std::string& name);
+  void Compact(const v1::FormRequest& form, Done done);
   void Start(const StartStorage& action, Done done);
   void Stop(const StopStorage& action, Done done);
+  void RemoveStoragePod(const std::string& name, Done done);
+  void RemoveRouterPod(const std::string& name, Done done);
   void NewDisk(const std::string& replica, Done done);
   void Adopt(CollectionId collection, Done done);
-  std::string OtherOwnerOfService(const std::string& service) const;  // empty: none
   void Declare(const std::string& name, Done done);
+  void ChangeClaim(const std::string& name, Done done);
   void Delete(const DeleteShard& action, Done done);
-
-  const std::string& group() const { return group_; }
-  std::string FormName(ShardUid shard) const {
-    return owner_.name + "-form-" + ToHex(shard.value());
-  }
 
   Cluster& cluster_;
   OwnerRef owner_;
   kube::Packed spec_;     // as the informer has it: JSON objects are much larger
   std::string zone_key_;  // of the spec: asked for in each round
-  const std::string group_;
+  std::optional<std::string> old_defaults_version_;  // see Owner; nullopt before the first round
+  const Inventory inventory_{cluster_, owner_};
+  Children children_{cluster_, owner_};
+  ReplicaStarter starter_{cluster_, owner_, inventory_, children_};
+  DesiredObjects desired_{cluster_, inventory_};
+  Findings findings_;
+  PodDiagnosis diagnosis_{cluster_, inventory_, findings_};
   RecordReader records_;
+  // Starts and declarations come by the thousand, and would time out in the client's queue.
+  std::deque<Queued> queued_;
+  std::size_t running_ = 0;
+  bool dequeuing_ = false;
+  int setting_routers_ = 0;  // writes in flight
   // As the last round found them.
   std::optional<std::uint64_t> topology_;  // newest version, 0: none; nullopt: unknown
-  std::set<ShardUid> doomed_;
-  std::vector<std::string> undeclared_;
-  bool changed_ = true;  // since undeclared_ was found
+  std::map<std::string, DesiredObject> differences_;
+  VolumePlan volumes_;
+  bool changed_ = true;  // since the last comparison, or that found something
   std::int64_t observed_generation_ = 0;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 
 }  // namespace etalon::controller

@@ -4,6 +4,7 @@
 
 #include <map>
 #include <string>
+#include <string_view>
 
 #include "common/ids.h"
 #include "kube/objects/objects.h"
@@ -13,20 +14,25 @@ namespace etalon::controller {
 
 class RecordReader {
  public:
-  using ConfigMaps = std::map<std::string, kube::ConfigMap>;  // by name
+  using ConfigMaps = std::map<std::string, const kube::ConfigMap*>;  // by name
 
   // Puts what is on record into `seen`. A record that cannot be read makes its kind unknown.
-  void Read(const ConfigMaps& maps, Observed* seen);
+  void Read(const std::string& collection, const ConfigMaps& maps, Observed* seen);
 
  private:
-  // Messages in their wire form, by name of the ConfigMap: their JSON is slow to read, and as
+  // Messages in their wire form, by UID of the ConfigMap: their JSON is slow to read, and as
   // objects they are large.
   std::map<std::string, kube::Packed> read_;
 };
 
-// The collection's ID; 0: there is none yet.
-CollectionId IdentityIn(const RecordReader::ConfigMaps& maps);
-std::string IdentityName(const std::string& collection);  // of the ConfigMap
-std::string IdentityText(CollectionId collection);
+// "topology", "settings", "form", "doomed" or "format"; empty for any other name. The label of a
+// record can be edited, and its name cannot.
+std::string_view RecordKind(const std::string& collection, std::string_view name);
+std::string RecordText(const kube::ConfigMap& map);
+
+// The names of the records of one shard. The second replaces the first after the bootstrap.
+std::string FormName(const std::string& collection, ShardUid shard);
+std::string CompactFormName(const std::string& collection, ShardUid shard);
+std::string DoomedName(const std::string& collection, ShardUid shard);
 
 }  // namespace etalon::controller

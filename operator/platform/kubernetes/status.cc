@@ -18,7 +18,8 @@ constexpr std::size_t kMaxMessage = 1024;  // of an event's note
 constexpr std::uint64_t kByteSteps = 16u << 20;
 
 std::string Cut(const std::string& text) {
-  return text.size() <= kMaxMessage ? text : text.substr(0, kMaxMessage - 3) + "...";
+  // A character that is cut in two becomes a replacement character of three bytes.
+  return text.size() <= kMaxMessage ? text : text.substr(0, kMaxMessage - 6) + "...";
 }
 
 std::string Time(const StatusInput& input, SteadyTime when) {
@@ -110,7 +111,7 @@ Json StatusOf(const Report& report, const StatusInput& input) {
   const std::uint32_t wanted = input.spec == nullptr ? 0 : input.spec->shard_num;
   Json out = {
       {"observedGeneration", input.generation},
-      {"collectionID", ToHex(input.collection.value())},
+      {"collectionID", input.collection ? Json(ToHex(input.collection.value())) : Json()},
       {"version", OrNull(report.version)},
       {"format", OrNull(report.format)},
       {"supportedFormat", OrNull(report.supported_format)},
@@ -126,17 +127,21 @@ Json StatusOf(const Report& report, const StatusInput& input) {
        fmt::format("{}={},apps.kubernetes.io/pod-index=0", kCollectionLabel, input.meta.name)},
       {"shards", std::move(shards)},
       {"routers",
-       {{"replicas", input.spec == nullptr ? 0 : input.spec->routers},
+       {{"replicas", report.wanted_routers},
         {"readyReplicas", report.ready_routers},
         {"topologyVersion", OrNull(report.routers_topology)}}},
       {"resharding", Resharding(report, input)},
       {"conditions", Conditions(report, input)}};
-  if (!input.errors.empty()) {
-    std::string all;
+  if (!input.errors.empty() || !input.identity_failure.ok()) {
+    const bool conflict = input.identity_failure.code() == Code::kAlreadyExists;
+    const char* const reason = !input.errors.empty() ? "InvalidSpec"
+                               : conflict            ? "Conflict"
+                                                     : "Failing";
+    std::string all = input.identity_failure.message();
     for (const std::string& error : input.errors) all += (all.empty() ? "" : "; ") + error;
     for (const auto& [type, status] : {std::pair("Ready", ConditionStatus::kFalse),
                                        std::pair("Stalled", ConditionStatus::kTrue)}) {
-      const Json refused = ConditionJson({type, status, "InvalidSpec", all, input.now}, input);
+      const Json refused = ConditionJson({type, status, reason, all, input.now}, input);
       auto& conditions = out["conditions"];
       const auto there = std::find_if(conditions.begin(), conditions.end(),
                                       [&](const Json& c) { return c["type"] == refused["type"]; });

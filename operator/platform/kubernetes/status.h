@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "common/ids.h"
+#include "common/status.h"
 #include "kube/api/wall_time.h"
 #include "kube/objects/objects.h"
 #include "operator/manifest/collection_spec.h"
@@ -21,6 +22,7 @@ struct StatusInput {
   std::int64_t generation = 0;           // of the spec that the report is about
   const CollectionSpec* spec = nullptr;  // null: it was refused
   std::vector<std::string> errors;       // of the spec
+  Status identity_failure;               // why the collection cannot get an ID
   CollectionId collection;
   std::string volume_size;  // of the largest volume; empty: there is none
   SteadyTime now;

@@ -1,0 +1,85 @@
+#include "operator/plan/problems.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+namespace etalon::controller {
+namespace {
+
+template <class Processes>
+void FindUnreachable(const Seen<Processes>& processes, std::vector<Problem>* problems) {
+  if (!processes.known()) return;
+  for (const auto& [name, seen] : processes.value()) {
+    if (!seen.process.ready || seen.info.known()) continue;
+    problems->push_back({Problem::kPending, "Unreachable",
+                         fmt::format("the operator cannot reach {} at {} although its pod is "
+                                     "ready: check NetworkPolicies and the pod network",
+                                     name, seen.process.asked_at())});
+    return;
+  }
+}
+
+void FindIneffectiveSettings(const CollectionSpec& spec, const View& view,
+                             std::vector<Problem>* problems) {
+  const v1::Topology* topology = view.topology();
+  if (topology == nullptr || !topology->complete()) return;
+  const auto add = [problems](std::string message) {
+    problems->push_back({Problem::kNoEffect, "NoEffect", std::move(message)});
+  };
+  std::set<std::string> zones;
+  for (const v1::ShardInfo& shard : topology->shards()) {
+    for (const v1::ReplicaInfo& replica : shard.replicas()) zones.insert(replica.zone());
+  }
+  zones.erase("");
+  if (zones.empty() && (!spec.leader_zone.empty() || !spec.distances.empty())) {
+    add("spec.zones has no effect, because no storage is in any zone: label the nodes or correct "
+        "spec.zones.topologyKey");
+  } else if (!spec.leader_zone.empty() && !zones.contains(spec.leader_zone)) {
+    add(
+        fmt::format("spec.zones.leader has no effect, because no storage is in zone {}: choose one "
+                    "of {}",
+                    spec.leader_zone, fmt::join(zones, ", ")));
+  }
+  const auto& shards = view.shards();
+  if (spec.rebalancing.mode == RebalancingMode::kManual &&
+      std::none_of(shards.begin(), shards.end(),
+                   [&](const ShardView& shard) { return shard.name == spec.rebalancing.shard; })) {
+    add(
+        fmt::format("spec.rebalancing.shard has no effect, because there is no {}: no shard runs "
+                    "the rebalancer",
+                    spec.rebalancing.shard));
+  }
+}
+
+}  // namespace
+
+std::vector<Problem> FindProblems(const CollectionSpec& spec, const Observed& seen,
+                                  const View& view) {
+  std::vector<Problem> problems;
+  std::set<std::string> conflicts;
+  for (const auto& [key, failure] : seen.failures) {
+    if (failure.conflict && conflicts.insert(failure.sentence).second)
+      problems.push_back({Problem::kStalled, "Conflict", failure.sentence});
+  }
+  problems.insert(problems.end(), seen.problems.begin(), seen.problems.end());
+  FindUnreachable(seen.storages, &problems);
+  FindUnreachable(seen.routers, &problems);
+  FindIneffectiveSettings(spec, view, &problems);
+  return problems;
+}
+
+std::string Summary(const std::vector<Problem>& problems, bool (*wanted)(const Problem&)) {
+  constexpr std::size_t kShown = 4;
+  std::string out;
+  std::size_t count = 0;
+  for (const Problem& problem : problems) {
+    if (wanted(problem) && ++count <= kShown) out += (out.empty() ? "" : "; ") + problem.message;
+  }
+  return count > kShown ? fmt::format("{}; and {} more", out, count - kShown) : out;
+}
+
+}  // namespace etalon::controller

@@ -1,0 +1,40 @@
+// Finds out why the pods of a collection cannot be created, scheduled, pulled, mounted or kept
+// alive.
+//
+// Threads: everything on the executor.
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "operator/platform/kubernetes/event_reader.h"
+#include "operator/platform/kubernetes/findings.h"
+#include "operator/platform/kubernetes/inventory.h"
+
+namespace etalon::controller {
+
+// The state of a container that does not run, and how it last ended. Empty if it is just starting.
+std::string ContainerTrouble(const kube::Container& container);
+
+class PodDiagnosis {
+ public:
+  // All arguments outlive this.
+  PodDiagnosis(const Cluster& cluster, const Inventory& inventory, Findings& findings)
+      : cluster_(cluster), inventory_(inventory), findings_(findings), events_(cluster.client) {}
+
+  // Adds one round's problems to the findings. Returns whether a router is among them.
+  bool Run(const std::map<std::string, ShardHere>& shards);
+
+ private:
+  void CheckMissing(const std::string& name, const kube::StatefulSet& set);
+  bool Check(const kube::Pod& pod);
+  std::string WhyNotScheduled(const kube::Pod& pod);
+  std::string Warning(const kube::Meta& object, EventReader::Warnings warnings);
+
+  const Cluster& cluster_;
+  const Inventory& inventory_;
+  Findings& findings_;
+  EventReader events_;
+};
+
+}  // namespace etalon::controller

@@ -1,0 +1,46 @@
+// Decides what happens to the PersistentVolumeClaims of a collection. StatefulSets create them;
+// here they are labelled, enlarged, and deleted after a scale-down. Pure.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+
+#include "operator/platform/kubernetes/findings.h"
+#include "operator/platform/kubernetes/inventory.h"
+
+namespace etalon::controller {
+
+// Whether the claim is proven to belong to the collection. No other claim is changed or deleted.
+bool IsClaimOf(const OwnerRef& owner, const kube::Claim& claim);
+
+// Whether `when`, "whenScaled" or "whenDeleted", is Delete in the spec.
+bool DeletesVolumes(const Json& spec, const char* when);
+
+kube::VolumeRequest WantedVolume(const Json& spec);
+bool SameVolume(const kube::VolumeRequest& a, const kube::VolumeRequest& b);
+
+struct VolumePlan {
+  std::map<std::string, Json> changes;  // a merge patch by name of the claim; null deletes it
+  std::set<ShardUid> shards;            // that have a claim, of whichever collection
+  // A claim that the spec needs belongs to another collection. New claims would carry this
+  // collection's ID and be in the way of an adoption.
+  bool foreign = false;
+};
+
+struct VolumeInput {
+  const Owner& owner;
+  const Inventory& inventory;
+  const std::map<std::string, kube::Claim>& claims;
+  const std::map<std::string, ShardHere>& shards;
+  const std::set<ShardUid>& doomed;
+  const std::set<ShardUid>& removed;  // in the newest topology
+};
+
+VolumePlan PlanVolumes(const VolumeInput& input, Findings* findings);
+
+// The size below which the spec cannot go: the most that any volume has been granted. Empty if
+// there is none.
+std::string GrantedSize(const OwnerRef& owner, const std::map<std::string, kube::Claim>& claims);
+
+}  // namespace etalon::controller

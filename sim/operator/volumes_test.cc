@@ -1,0 +1,175 @@
+// What the operator may do to PersistentVolumeClaims.
+#include "sim/operator/tampering.h"
+#include "sim/operator/testing.h"
+
+namespace etalon::sim {
+namespace {
+
+using std::chrono::minutes;
+using std::chrono::seconds;
+
+constexpr const char* kSize = "/storage/dataVolumeClaim/resources/requests/storage";
+constexpr const char* kWhenDeleted = "/storage/volumeRetention/whenDeleted";
+constexpr const char* kWhenScaled = "/storage/volumeRetention/whenScaled";
+constexpr const char* kFirstClaim = "data-orders-shard-0-0";
+
+Json WithField(Json spec, const char* field, const Json& value) {
+  spec[Json::json_pointer(field)] = value;
+  return spec;
+}
+
+class VolumesTest : public OperatorTest {
+ protected:
+  void DeleteCollection() {
+    (void)kube.server.Delete(kube::kCollections, {"shop", "orders"});
+    ASSERT_TRUE(
+        world.RunUntil([&] { return kube.server.All(kube::kCollections).empty(); }, minutes(1)));
+    world.RunFor(seconds(20));
+  }
+};
+
+TEST_F(VolumesTest, ThoseOfAPredecessorAreNeitherEnlargedNorDeleted) {
+  ASSERT_TRUE(Start(Spec(1, 1)));
+  const std::string id = kube.Object("orders")["status"]["collectionID"];
+  ASSERT_NO_FATAL_FAILURE(DeleteCollection());
+  const Json claim = Get(kube::kClaims, kFirstClaim);
+  const Json careless = WithField(WithField(Spec(2, 3), kWhenDeleted, "Delete"), kSize, "20Gi");
+  kube.Make("orders", careless);
+  EXPECT_TRUE(Says("Stalled", "PersistentVolumeClaim data-orders-shard-0-0 belongs to another"));
+  EXPECT_TRUE(Says("Stalled", id));
+  EXPECT_EQ(Volumes().size(), 1u) << "new claims would be in the way of an adoption";
+  ASSERT_NO_FATAL_FAILURE(DeleteCollection());
+  EXPECT_EQ(Get(kube::kClaims, kFirstClaim), claim);
+
+  // An adoption that is rejected has not happened.
+  const Json adopt = {{"metadata", {{"annotations", {{"etalon.dev/adopt", id}}}}}};
+  kube.Make("orders", WithField(careless, "/bucketCount", 61));
+  kube.Change("orders", adopt);
+  EXPECT_TRUE(Says("Stalled", "recreate the ShardedCollection"));
+  kube.Change("orders", {{"metadata", {{"annotations", nullptr}}}});
+  world.RunFor(seconds(5));
+  ASSERT_NO_FATAL_FAILURE(DeleteCollection());
+  EXPECT_EQ(Get(kube::kClaims, kFirstClaim), claim);
+
+  kube.Make("orders", careless);
+  kube.Change("orders", adopt);
+  ASSERT_TRUE(BecomesReady());
+  EXPECT_EQ(Get(kube::kClaims, kFirstClaim)["status"]["capacity"]["storage"], "20Gi");
+  ASSERT_NO_FATAL_FAILURE(DeleteCollection());
+  EXPECT_EQ(Volumes().size(), 0u);
+  kube.ForgetEnds();
+}
+
+TEST_F(VolumesTest, RetainHoldsThoughNoOperatorSawItInTime) {
+  ASSERT_TRUE(Start(WithField(Spec(2, 1), kWhenDeleted, "Delete")));
+  Set("/shardNum", 1);
+  ASSERT_TRUE(BecomesReady());
+  kube.KillOperator();
+  Set(kWhenDeleted, "Retain");
+  (void)kube.server.Delete(kube::kCollections, {"shop", "orders"});
+  world.RunFor(seconds(10));
+  kube.StartOperator();
+  ASSERT_NO_FATAL_FAILURE(DeleteCollection());
+  EXPECT_EQ(Volumes().size(), 2u);
+}
+
+TEST_F(VolumesTest, DeleteHoldsWhilePausedAndForRemovedShards) {
+  ASSERT_TRUE(Start(Spec(2, 1)));
+  Set("/shardNum", 1);
+  ASSERT_TRUE(BecomesReady());
+  Set("/paused", true);
+  Set(kWhenDeleted, "Delete");
+  world.RunFor(seconds(1));
+  ASSERT_NO_FATAL_FAILURE(DeleteCollection());
+  EXPECT_EQ(Volumes().size(), 0u);
+}
+
+TEST_F(VolumesTest, OwnerReferencesOfAnEarlierOperatorAreRemovedEvenWhilePaused) {
+  ASSERT_TRUE(Start(Spec(1, 1)));
+  Set("/paused", true);
+  (void)kube.server.Create(kube::kClaims, ForeignObject(kube::kClaims, "data-orders-shard-7-0",
+                                                        Disguise::kOperatorLabels));
+  const Json owned = {{"metadata", {{"ownerReferences", {OwnerReference(kube.Object("orders"))}}}}};
+  for (const auto& [name, uid] : Volumes())
+    (void)kube.server.Patch(kube::kClaims, {"shop", name}, owned);
+  world.RunFor(seconds(2));
+  kube.KillOperator();
+  ASSERT_NO_FATAL_FAILURE(DeleteCollection()) << "Retain needs no operator";
+  EXPECT_EQ(Volumes().size(), 2u);
+}
+
+// The operator keeps working with the last valid spec.
+TEST_F(VolumesTest, RetainHoldsInASpecThatIsOtherwiseInvalid) {
+  ASSERT_TRUE(Start(WithField(Spec(2, 1), kWhenScaled, "Delete")));
+  Set("/shardNum", 1);
+  ASSERT_TRUE(Says("Resharding", "True"));
+  Set("/maxFormat", 0);
+  Set(kWhenScaled, "Retain");
+  world.RunFor(minutes(2));
+  EXPECT_TRUE(Get(kube::kStatefulSets, "orders-shard-1").is_null());
+  EXPECT_EQ(Volumes().size(), 2u);
+}
+
+TEST_F(VolumesTest, ASizeWithAFractionTakesEffect) {
+  ASSERT_TRUE(Start(Spec(1, 1)));
+  for (const char* size : {"10.1Gi", "1.2Ti", "1.3Ti"}) {
+    Set(kSize, size);
+    ASSERT_TRUE(BecomesReady());
+    EXPECT_EQ(Get(kube::kClaims, kFirstClaim)["status"]["capacity"]["storage"], size);
+  }
+}
+
+TEST_F(VolumesTest, AResizeThatNeverHappensStallsAndCanBeRetriedSmaller) {
+  ASSERT_TRUE(Start(Spec(1, 1)));
+  kube.server.SetVolumes(ApiServerOptions::Volumes::kNoResizer);
+  Set(kSize, "1000Gi");
+  EXPECT_TRUE(Says("Stalled", "data-orders-shard-0-0 has 10Gi instead of 1000Gi"));
+  EXPECT_TRUE(Says("Ready", "False"));
+  EXPECT_EQ(kube.Object("orders")["status"]["volumeSize"], "10Gi") << "the CRD's lower bound";
+  kube.server.SetVolumes(ApiServerOptions::Volumes::kGrow);
+  Set(kSize, "20Gi");
+  ASSERT_TRUE(BecomesReady());
+  EXPECT_EQ(Get(kube::kClaims, kFirstClaim)["status"]["capacity"]["storage"], "20Gi");
+}
+
+TEST_F(VolumesTest, AnotherStorageClassAppliesToReplacementsAndBlocksNoUpgrade) {
+  ASSERT_TRUE(Start(Spec(1, 3)));
+  Set("/storage/dataVolumeClaim/storageClassName", "fast");
+  Set("/version", "0.2.1");
+  EXPECT_TRUE(Says("Stalled", "instead of \"fast\""));
+  world.RunFor(minutes(1));
+  for (const auto& [key, pod] : kube.server.All(kube::kPods))
+    EXPECT_THAT(pod->dump(), ::testing::HasSubstr(":0.2.1")) << key.name;
+  for (const auto& [claim, uid] : Volumes()) {
+    (void)kube.server.Delete(kube::kClaims, {"shop", claim});
+    EXPECT_TRUE(Says("Ready", claim + " is being deleted"));
+    (void)kube.server.Delete(kube::kPods, {"shop", claim.substr(5)});
+    world.RunFor(seconds(30));
+  }
+  EXPECT_TRUE(BecomesReady());
+}
+
+TEST_F(VolumesTest, NoRollingUpdateCompletesTheDeletionOfAClaim) {
+  ASSERT_TRUE(Start(Spec(1, 1)));
+  const auto volumes = Volumes();
+  (void)kube.server.Delete(kube::kClaims, {"shop", kFirstClaim});
+  Set("/storage/image", "next");
+  EXPECT_TRUE(Says("Stalled", "export the records first"));
+  world.RunFor(seconds(30));
+  EXPECT_EQ(Volumes(), volumes);
+}
+
+TEST_F(VolumesTest, AClaimThatIsHandedOverIsUsedAndThenManaged) {
+  (void)kube.server.Create(kube::kClaims,
+                           ForeignObject(kube::kClaims, kFirstClaim, Disguise::kNone));
+  kube.StartOperator();
+  kube.Make("orders", Spec(1, 1));
+  ASSERT_TRUE(Says("Stalled", "hand it over with the label etalon.dev/collection=orders"));
+  (void)kube.server.Patch(kube::kClaims, {"shop", kFirstClaim},
+                          {{"metadata", {{"labels", {{"etalon.dev/collection", "orders"}}}}}});
+  world.RunFor(seconds(30));
+  EXPECT_EQ(Get(kube::kClaims, kFirstClaim)["status"]["capacity"]["storage"], "10Gi");
+}
+
+}  // namespace
+}  // namespace etalon::sim
