@@ -17,6 +17,7 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <boost/asio/ssl.hpp>
 #include <charconv>
 #include <condition_variable>
@@ -238,6 +239,8 @@ struct Flight {
   const std::shared_ptr<Inbox> inbox;
   std::shared_ptr<http_client> client = {};
   pplx::cancellation_token_source stop = {};
+  // A server cannot act on a request whose headers are incomplete.
+  const std::shared_ptr<std::atomic<bool>> headers_written = std::make_shared<std::atomic<bool>>();
 };
 
 http_request RequestOf(const Flight& flight) {
@@ -261,10 +264,15 @@ http_request RequestOf(const Flight& flight) {
   request.set_response_stream(
       Concurrency::streams::streambuf<uint8_t>(std::make_shared<InboxStream>(flight.inbox))
           .create_ostream());
+  // The library first reports progress when it has written the headers, even without a body.
+  request.set_progress_handler(
+      [written = flight.headers_written](web::http::message_direction::direction,
+                                         utility::size64_t) { *written = true; });
   return request;
 }
 
-// How far a request came shows only in the library's words.
+// The library's error codes lose their category, so only its text tells these failures apart. The
+// text selects the wording of our message and nothing else: all kinds are UNAVAILABLE to callers.
 struct Known {
   std::string_view said;
   HttpFailure::Kind kind;
@@ -281,7 +289,7 @@ constexpr std::array kKnown = {
 
 HttpFailure FailureOf(const Flight& flight, const std::exception_ptr& thrown) {
   using Kind = HttpFailure::Kind;
-  HttpFailure failure{Kind::kClosed, true,
+  HttpFailure failure{Kind::kClosed, false,
                       "the connection closed before the response was complete"};
   try {
     std::rethrow_exception(thrown);
@@ -296,7 +304,6 @@ HttpFailure FailureOf(const Flight& flight, const std::exception_ptr& thrown) {
       failure.kind = known->kind;
       failure.text = known->text;
     }
-    if (failure.kind == Kind::kConnect || failure.kind == Kind::kTls) failure.maybe_sent = false;
     const std::string problem = flight.handshake->problem();
     if (error.error_code().value() == static_cast<int>(std::errc::timed_out)) {
       failure.kind = Kind::kTimeout;
@@ -309,7 +316,7 @@ HttpFailure FailureOf(const Flight& flight, const std::exception_ptr& thrown) {
     failure.kind = Kind::kLocal;
     failure.text = error.what();
   }
-  failure.maybe_sent = flight.handshake->Bar() && failure.maybe_sent;
+  failure.maybe_sent = flight.handshake->Bar() && *flight.headers_written;
   failure.text = fmt::format("{}: {}", flight.server->credentials.server, failure.text);
   return failure;
 }
