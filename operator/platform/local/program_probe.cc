@@ -24,6 +24,8 @@ std::optional<Exit> AwaitExit(const ProcessId& process, Duration timeout) {
 }
 
 std::string VersionIn(const Exit& exit, const std::string& last_line) {
+  // Version 0.1.0 rejects --version with this line, which can no longer change. The exit code alone
+  // would also match a newer program behind a wrapper script that fails with 2.
   if (exit.code == kExitUsage && last_line.starts_with("Run with --help")) return kFirstVersion;
   if (exit.code != 0) return "";
   std::istringstream words(last_line);
