@@ -18,7 +18,7 @@ add_executable(powercut_test ${sources})
 target_compile_options(powercut_test PRIVATE ${ETALON_WARNINGS} -O0)
 target_compile_definitions(powercut_test PRIVATE ETALON_POWERCUT_REPLICA="$<TARGET_FILE:powercut_replica>"
                                                  ETALON_POWERCUT_PRELOAD="$<TARGET_FILE:powercut_preload>")
-target_link_libraries(powercut_test PRIVATE etalon_sim_world etalon_wire GTest::gtest_main)
+target_link_libraries(powercut_test PRIVATE etalon_operator_local etalon_sim_world etalon_wire GTest::gtest_main)
 etalon_precompile(powercut_test wire)
 add_dependencies(powercut_test powercut_preload powercut_replica)
 gtest_discover_tests(

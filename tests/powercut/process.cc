@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <signal.h>
-#include <spawn.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -11,58 +10,44 @@
 #include <cerrno>
 #include <fstream>
 #include <sstream>
-#include <vector>
 
 #include "common/check.h"
 
 namespace etalon::powercut {
 
-namespace {
-
-std::vector<char*> Pointers(std::vector<std::string>& texts) {
-  std::vector<char*> out;
-  for (std::string& text : texts) out.push_back(text.data());
-  out.push_back(nullptr);
-  return out;
-}
-
-}  // namespace
-
 Process::~Process() {
   if (!runs()) return;
-  ::kill(pid_, SIGKILL);
+  controller::SendSignal(child_, SIGKILL);
   Reap();
 }
 
 void Process::Start(std::uint64_t cut_at, bool disk_lies) {
   int ends[2];
   ETALON_CHECK(::socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) == 0, "no socket");
-  posix_spawn_file_actions_t actions;
-  posix_spawn_file_actions_init(&actions);
-  const std::string log = disk_.root() + ".log";
-  posix_spawn_file_actions_addopen(&actions, STDERR_FILENO, log.c_str(),
-                                   O_WRONLY | O_CREAT | O_APPEND, 0600);
-  posix_spawn_file_actions_adddup2(&actions, ends[1], kSocket);
-  std::vector<std::string> command = {ETALON_POWERCUT_REPLICA, name_, disk_.root()};
-  std::vector<std::string> environment = {"LD_PRELOAD=" ETALON_POWERCUT_PRELOAD,
-                                          kRootVariable + ('=' + disk_.root()),
-                                          kCutVariable + ('=' + std::to_string(cut_at)),
-                                          kLieVariable + std::string(disk_lies ? "=1" : "=0")};
-  const int failed = posix_spawn(&pid_, command[0].c_str(), &actions, nullptr,
-                                 Pointers(command).data(), Pointers(environment).data());
-  posix_spawn_file_actions_destroy(&actions);
+  // The replica inherits its end. The test has one thread, so no other child can inherit it too.
+  ETALON_CHECK(::fcntl(ends[1], F_SETFD, 0) == 0, "the socket cannot be inherited");
+  const auto started = controller::Spawn(
+      {.command = {ETALON_POWERCUT_REPLICA, name_, disk_.root(), std::to_string(ends[1])},
+       .log_path = disk_.root() + ".log",
+       .die_with_parent = true,
+       .environment = {"LD_PRELOAD=" ETALON_POWERCUT_PRELOAD, kRootVariable + ('=' + disk_.root()),
+                       kCutVariable + ('=' + std::to_string(cut_at)),
+                       kLieVariable + std::string(disk_lies ? "=1" : "=0")}});
   ::close(ends[1]);
-  ETALON_CHECK(failed == 0, "the replica's program cannot be started");
+  ETALON_CHECK(started.ok(), "the replica's program cannot be started");
+  child_ = *started;
   socket_ = ends[0];
 }
 
 void Process::Reap() {
-  int status = 0;
-  ::waitpid(pid_, &status, 0);
-  was_killed_ = WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL;
+  // A cut is a SIGKILL. Any other signal is a crash, which must fail the test.
+  siginfo_t end = {};
+  ::waitid(P_PID, static_cast<id_t>(child_.pid), &end, WEXITED | WNOWAIT);
+  was_killed_ = end.si_code == CLD_KILLED && end.si_status == SIGKILL;
+  (void)controller::Reap(child_);
   ::close(socket_);
   socket_ = -1;
-  pid_ = 0;
+  child_ = {};
 }
 
 void Process::Send(const Message& message) {

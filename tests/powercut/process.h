@@ -2,13 +2,12 @@
 // replica too, go through the test.
 #pragma once
 
-#include <sys/types.h>
-
 #include <cstdint>
 #include <optional>
 #include <string>
 
 #include "common/ids.h"
+#include "operator/platform/local/child_process.h"
 #include "tests/powercut/cut_disk.h"
 
 namespace etalon::powercut {
@@ -16,7 +15,6 @@ namespace etalon::powercut {
 // What the test and the replica's program agree on.
 inline constexpr CollectionId kCollection{7};
 inline constexpr ShardUid kShard{9};
-inline constexpr int kSocket = 3;                    // the replica's end, a descriptor
 inline constexpr std::size_t kMaxMessage = 1 << 20;  // the kernel takes less
 inline constexpr char kData[] = "/data";  // below the root of the disk; the replica makes it
 
@@ -42,7 +40,7 @@ class Process {
   const std::string& name() const { return name_; }
   // It dies before that call to the disk; 0: never.
   void Start(std::uint64_t cut_at, bool disk_lies);
-  bool runs() const { return pid_ != 0; }
+  bool runs() const { return static_cast<bool>(child_); }
   int socket() const { return socket_; }  // readable: Receive has something
 
   void Send(const Message& message);  // lost if it is dead
@@ -57,7 +55,7 @@ class Process {
 
   const std::string name_;
   const CutDisk& disk_;
-  pid_t pid_ = 0;
+  controller::ProcessId child_;
   int socket_ = -1;
   bool was_killed_ = false;
 };

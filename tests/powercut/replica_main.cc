@@ -1,7 +1,7 @@
 // One replica of a shard for the test of power cuts: the storage's Node on real files, with RocksDB
 // and without gRPC. Its messages go through the socket that it inherits. Its log segments and
 // checkpoints are small, so that seconds see all of what a storage does in days.
-//   replica NAME ROOT
+//   replica NAME ROOT SOCKET
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -25,12 +25,17 @@ using std::chrono::milliseconds;
 
 class SocketTransport final : public Transport {
  public:
+  explicit SocketTransport(int socket) : socket_(socket) {}
+
   SendResult Send(const NodeName& to, Lane, std::string bytes) override {
     const std::string text = Message{to, std::move(bytes)}.Encode();
-    const ssize_t sent = ::send(kSocket, text.data(), text.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+    const ssize_t sent = ::send(socket_, text.data(), text.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
     return sent < 0 ? SendResult::kFull : SendResult::kQueued;
   }
   void SetAddress(const NodeName&, std::string_view) override {}
+
+ private:
+  const int socket_;
 };
 
 storage::NodeOptions OptionsOf(const std::string& name) {
@@ -57,11 +62,11 @@ storage::NodeOptions OptionsOf(const std::string& name) {
   ::_exit(1);
 }
 
-int Serve(const std::string& name, const std::string& data) {
+int Serve(const std::string& name, const std::string& data, int socket) {
   PosixClock clock;
   LoopExecutor loop(clock);
   StderrLogger log(LogLevel::kInfo);
-  SocketTransport net;
+  SocketTransport net(socket);
   const auto disk = PosixDisk::Open(data, loop);
   if (!disk.ok()) End(disk.status());
   const auto stores = store::NewRocksDbFactory(loop, {.root = data, .reclaim_bytes = 4096});
@@ -71,7 +76,7 @@ int Serve(const std::string& name, const std::string& data) {
   std::thread reader([&] {
     std::string buffer(kMaxMessage, '\0');
     ssize_t n = 0;
-    while ((n = ::recv(kSocket, buffer.data(), buffer.size(), 0)) > 0) {
+    while ((n = ::recv(socket, buffer.data(), buffer.size(), 0)) > 0) {
       loop.Post([&node, message = Message::Decode(std::string_view(buffer).substr(0, n))] {
         node.OnMessage(message.peer, Lane::kControl, message.bytes);
       });
@@ -86,6 +91,7 @@ int Serve(const std::string& name, const std::string& data) {
 }  // namespace etalon::powercut
 
 int main(int argc, char** argv) {
-  if (argc != 3) return 2;
-  return etalon::powercut::Serve(argv[1], std::string(argv[2]) + etalon::powercut::kData);
+  if (argc != 4) return 2;
+  return etalon::powercut::Serve(argv[1], std::string(argv[2]) + etalon::powercut::kData,
+                                 std::stoi(argv[3]));
 }
