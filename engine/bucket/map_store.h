@@ -86,7 +86,6 @@ class MapStore final : public store::Store {
   }
   void Checkpoint(Done) override {}
   std::uint64_t ApproximateBytes(std::string_view, std::string_view) const override { return 0; }
-  Status Verify() override { return OkStatus(); }
   Status Health() const override { return OkStatus(); }
 
   Map map;

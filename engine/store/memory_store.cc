@@ -61,11 +61,10 @@ class MemorySnapshot final : public Snapshot {
 
 class MemoryStore final : public Store {
  public:
-  MemoryStore(Disk& disk, std::string dir, PersistentMap map, bool on_disk)
+  MemoryStore(Disk& disk, std::string dir, PersistentMap map)
       : disk_(disk),
         dir_(std::move(dir)),
         map_(std::move(map)),
-        on_disk_(on_disk),
         checkpoints_([this] { BeginCheckpoint(); }) {}
 
   Status Write(Batch&& batch) override {
@@ -98,10 +97,6 @@ class MemoryStore final : public Store {
 
   std::uint64_t ApproximateBytes(std::string_view begin, std::string_view end) const override {
     return map_.Bytes(begin, end);
-  }
-
-  Status Verify() override {
-    return on_disk_ ? ReadCheckpoint(disk_, FilePath(dir_)).status() : OkStatus();
   }
 
   Status Health() const override { return health_; }
@@ -150,7 +145,6 @@ class MemoryStore final : public Store {
   void JobDone(Status status) {
     if (status.ok() && encoder_) return NextPiece();
     if (status.ok()) {
-      on_disk_ = true;
     } else {
       encoder_.reset();
       // Gives the space back; if that fails too, the next checkpoint begins with it.
@@ -164,7 +158,6 @@ class MemoryStore final : public Store {
   Disk& disk_;
   const std::string dir_;
   PersistentMap map_;
-  bool on_disk_;  // a checkpoint is there
   Status health_;
   std::optional<CheckpointEncoder> encoder_;  // of the running checkpoint, until its last job
   std::uint64_t offset_ = 0;
@@ -184,8 +177,8 @@ Result<std::unique_ptr<Store>> MemoryStoreFactory::Open(std::string_view dir, Op
     }
     ETALON_ASSIGN_OR_RETURN(map, std::move(read));
   }
-  std::unique_ptr<Store> store = std::make_unique<MemoryStore>(
-      disk_, std::string(dir), std::move(map), mode == OpenMode::kExisting);
+  std::unique_ptr<Store> store =
+      std::make_unique<MemoryStore>(disk_, std::string(dir), std::move(map));
   return store;
 }
 

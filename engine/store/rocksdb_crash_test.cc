@@ -122,7 +122,6 @@ TEST(RocksDbCrash, AKilledProcessLeavesAPrefixNotBeforeItsCheckpoint) {
     const auto opened = factory->Open("s", OpenMode::kExisting);
     if (!opened.ok() && durable == 0) continue;  // it did not even get to make the store
     ASSERT_TRUE(opened.ok()) << opened.status().ToString();
-    EXPECT_TRUE((*opened)->Verify().ok());
     const Model found = Dump(**opened);
     const std::uint64_t index = IndexOf(found);
     Random history(seed);

@@ -261,8 +261,6 @@ class RocksDbStore final : public Store {
     return waiting + (last < begin ? 0 : BytesOnDisk(begin, last + '\0'));
   }
 
-  Status Verify() override { return Convert(database_->db->VerifyChecksum()); }
-
   Status Health() const override {
     if (Status damage = database_->Damage(); !damage.ok()) return damage;
     if (Status failed = Convert(progress_->error()); !failed.ok()) return failed;

@@ -109,7 +109,6 @@ TEST_F(RocksDbStoreTest, ADamagedTableIsDataLoss) {
   EXPECT_GT(lost, 0);
   EXPECT_LT(lost, 200);
   ExpectDamaged(store_->Health());
-  ExpectDamaged(store_->Verify());
 
   // An iterator's finding counts as well.
   ASSERT_TRUE(Reopen().ok());

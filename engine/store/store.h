@@ -91,9 +91,6 @@ class Store {
   // counted or not. An empty `end` means no end.
   virtual std::uint64_t ApproximateBytes(std::string_view begin, std::string_view end) const = 0;
 
-  // Reads all that is on the disk and checks it. Slow, blocks: for tools and start-up.
-  virtual Status Verify() = 0;
-
   // What the next Write or Checkpoint would meet, without doing it: ok, or the last failure that is
   // not healed yet. DATA_LOSS for good once any read, of a snapshot or iterator too, met damage.
   // RESOURCE_EXHAUSTED/OVERLOADED comes early: there is room left for writes that can no longer be

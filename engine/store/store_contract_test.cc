@@ -218,11 +218,9 @@ TEST_F(StoreContract, BytesOfARangeAreAboutRight) {
 TEST_F(StoreContract, ACheckpointSurvivesACrash) {
   Put("a", "1");
   ASSERT_TRUE(Checkpoint().ok());
-  EXPECT_TRUE(store().Verify().ok());
   EXPECT_TRUE(store().Health().ok());
   CrashAndOpen();
   EXPECT_THAT(Dump(store()), ElementsAre(Pair("a", "1")));
-  EXPECT_TRUE(store().Verify().ok());
 }
 
 TEST_F(StoreContract, ARangeDeleteSurvivesACrash) {

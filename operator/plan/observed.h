@@ -40,7 +40,7 @@ class Seen {
 
  private:
   std::optional<T> value_;
-  std::string why_ = "not asked yet";
+  std::string why_ = "no request has been sent yet";
 };
 
 enum class ProcessState : std::uint8_t {

@@ -25,7 +25,6 @@ class ManualCheckpoints final : public store::Store {
   std::unique_ptr<store::Snapshot> NewSnapshot() const override { return nullptr; }
   void Checkpoint(Done done) override { pending.push_back(std::move(done)); }
   std::uint64_t ApproximateBytes(std::string_view, std::string_view) const override { return 0; }
-  Status Verify() override { return OkStatus(); }
   Status Health() const override { return health; }
 
   void Finish(const Status& status = OkStatus()) {

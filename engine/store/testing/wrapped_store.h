@@ -24,7 +24,6 @@ class WrappedStore : public Store {
   std::uint64_t ApproximateBytes(std::string_view begin, std::string_view end) const override {
     return store_->ApproximateBytes(begin, end);
   }
-  Status Verify() override { return store_->Verify(); }
   Status Health() const override { return store_->Health(); }
 
  private:
