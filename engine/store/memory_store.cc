@@ -144,8 +144,7 @@ class MemoryStore final : public Store {
 
   void JobDone(Status status) {
     if (status.ok() && encoder_) return NextPiece();
-    if (status.ok()) {
-    } else {
+    if (!status.ok()) {
       encoder_.reset();
       // Gives the space back; if that fails too, the next checkpoint begins with it.
       disk_.Submit({DiskOp::Remove(TemporaryPath())}, [](const Status&) {});
