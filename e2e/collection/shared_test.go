@@ -110,7 +110,12 @@ func TestRepair(t *testing.T) {
 	}
 
 	// An evicted router stays as a Failed pod.
-	router := strings.Fields(o.kubectl("get", "pods", "-l", "app.kubernetes.io/component=router", "-o", "name"))[0]
+	var routers []string
+	o.eventually("the extra router is gone", func() bool {
+		routers = strings.Fields(o.kubectl("get", "pods", "-l", "app.kubernetes.io/component=router", "-o", "name"))
+		return len(routers) == 2
+	})
+	router := routers[0]
 	o.kubectl("patch", router, "-p", `{"spec": {"activeDeadlineSeconds": 1}}`)
 	o.eventually("the router has ended", func() bool {
 		return slices.Contains([]string{"Failed", "Succeeded"}, o.field(router, ".status.phase"))

@@ -101,7 +101,7 @@ Observed KubernetesPlatform::Observe(SteadyTime now) {
   seen.fleet_blocked = diagnosis_.Run(shards);
   const std::size_t of_pods = findings_.count();
   if (changed_) Compare(shards, &seen);
-  changed_ = !seen.undeclared.empty() || findings_.count() > of_pods;
+  changed_ = !differences_.empty() || !volumes_.changes.empty() || findings_.count() > of_pods;
   seen.problems = findings_.EndRound();
   return seen;
 }
@@ -117,8 +117,8 @@ void KubernetesPlatform::Compare(const Shards& shards, Observed* seen) {
   differences_ = desired_.Differences({owner, shards, *seen, removed, volumes_.shards});
   volumes_.shards.clear();
   for (const auto& [name, object] : differences_) {
-    seen->undeclared.push_back(name);
     const std::string_view kind = object.resource.kind;
+    if (kind != kube::kDeployments.kind || setting_routers_ == 0) seen->undeclared.push_back(name);
     if (kind == kube::kStatefulSets.kind || kind == kube::kDeployments.kind)
       seen->pending_template = name;
   }
