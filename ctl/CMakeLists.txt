@@ -8,6 +8,6 @@ etalon_library(
   DEPS common ctl_files ctl_kubernetes env_posix operator_manifest operator_plan placement proto rpc_client text wire
   LIBS nlohmann_json::nlohmann_json fmt::fmt
   TESTS bucket_test.cc collection_scan_test.cc manifest_edit_test.cc ordered_writer_test.cc output_test.cc
-        resharding_test.cc)
+        resharding_test.cc local_platform_test.cc)
 
 etalon_program(NAME etalonctl SOURCES main.cc DEPS ctl)

@@ -4,6 +4,7 @@
 #include <sstream>
 #include <utility>
 
+#include "common/text/text_reader.h"
 #include "ctl/manifest_edit.h"
 #include "ctl/platform.h"
 #include "env/posix/deployment.h"
@@ -18,6 +19,18 @@ DeploymentId DeploymentOfTarget(const std::string& data_dir) {
   std::error_code error;
   if (!std::filesystem::exists(data_dir + "/collection.json", error)) return {};
   return DeploymentNamed(DeploymentNameOfDirectory(data_dir));
+}
+
+// On Kubernetes, the operator compresses a file that would not fit in a ConfigMap. The result is
+// not an object if the file is corrupt.
+nlohmann::json ParseEndpoints(std::istream& in) {
+  constexpr std::size_t kMaxEndpointsBytes = std::size_t{64} << 20;
+  std::stringstream file;
+  file << in.rdbuf();
+  auto reader = text::TextReader::Open(text::MemorySource(file.view()), "endpoints.json");
+  if (!reader.ok()) return nullptr;
+  const Result<std::string> content = reader->ReadAll(kMaxEndpointsBytes);
+  return content.ok() ? nlohmann::json::parse(*content, nullptr, false) : nlohmann::json();
 }
 
 // Nothing is replaced before all of it is written.
@@ -59,7 +72,7 @@ class LocalPlatform final : public Platform {
           "DIR, or start a "
           "collection with 'etalon-operator --platform local --manifest FILE --data DIR'");
     }
-    auto json = nlohmann::json::parse(in, nullptr, false);
+    auto json = ParseEndpoints(in);
     if (!json.is_object())
       return DataLoss(data_dir_ +
                       "/endpoints.json is corrupt; restart the operator to write it again");

@@ -11,10 +11,10 @@ etalon_library(
   HEADERS addressee.h channel.h client_call.h completions.h endpoint.h frame_stream.h frames.h limits.h methods.h
           outgoing_stream.h program.h server.h server_call.h server_stream.h standard_services.h status_mapping.h
           stream_pool.h transport.h unary.h
-  DEPS common env env_posix wire services standard_messages
+  DEPS common env env_posix text wire services standard_messages
   LIBS absl::synchronization
   TESTS addressee_test.cc channel_test.cc completions_test.cc frames_test.cc server_test.cc status_mapping_test.cc
-        transport_test.cc unary_test.cc
+        transport_test.cc unary_test.cc program_test.cc
   TEST_DEPS rpc_testing)
 
 # For programs that ask storages and routers: ctl, bench, the operator's admin client.

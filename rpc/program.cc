@@ -12,6 +12,9 @@
 #include <sstream>
 #include <utility>
 
+#include "common/text/text_reader.h"
+#include "rpc/limits.h"
+
 namespace etalon::rpc {
 
 namespace {
@@ -71,9 +74,15 @@ Result<v1::Topology> ReadTopologyFile(const std::string& path) {
   if (path.empty()) return topology;
   std::ifstream in(path);
   if (!in) return NotFound("the topology file " + path + " cannot be read");
-  std::stringstream text;
-  text << in.rdbuf();
-  const auto status = google::protobuf::util::JsonStringToMessage(text.str(), &topology);
+  std::stringstream file;
+  file << in.rdbuf();
+  // The operator compresses a topology that would not fit in a ConfigMap.
+  auto reader = text::TextReader::Open(text::MemorySource(file.view()), path);
+  const Result<std::string> json =
+      reader.ok() ? reader->ReadAll(Limits().message) : Result<std::string>(reader.status());
+  if (!json.ok())
+    return InvalidArgument("the topology file is invalid: " + json.status().message());
+  const auto status = google::protobuf::util::JsonStringToMessage(*json, &topology);
   if (!status.ok())
     return InvalidArgument("the topology file " + path +
                            " is invalid: " + std::string(status.message()));
