@@ -14,7 +14,7 @@ DETERMINISTIC = ("common/", "env/", "placement/", "engine/", "storage/node/", "r
                  "router/call/", "router/node/", "operator/node/", "operator/plan/", "operator/manifest/",
                  "operator/platform/kubernetes/", "operator/resources/", "sim/",
                  "kube/api/", "kube/objects/", "kube/informer/", "kube/lease/")
-EXCEPT = ("env/posix/", "sim/main.cc", "sim/runner/", "sim/operator/collections_bench.cc",
+EXCEPT = ("env/posix/", "sim/main.cc", "sim/runner/", "sim/operator/bench_support.h",
           "engine/store/rocksdb", "engine/store/worker.h", "common/metrics/")
 FORBIDDEN = {
     "a clock": r"\b(system_clock|steady_clock|high_resolution_clock|clock_gettime|gettimeofday)\b",

@@ -8,10 +8,16 @@ etalon_library(
   SLOW_TESTS *Image* *AgainAndAgain* *EachThing* *EveryField* *EveryObject*)
 target_compile_definitions(sim_operator_test PRIVATE ETALON_FIELDS="${PROJECT_SOURCE_DIR}/tests/fixtures/crd-fields.json")
 
-# One run over a thousand collections gives all figures of the operator; no test looks at them.
+# Benchmarks of the operator: many collections, and one collection of many shards.
 if(NOT ETALON_SANITIZE)
+  add_library(operator_bench_support STATIC EXCLUDE_FROM_ALL bench_support.cc)
+  target_compile_options(operator_bench_support PRIVATE ${ETALON_WARNINGS})
+  target_link_libraries(operator_bench_support PUBLIC etalon_sim_operator)
   add_executable(collections_bench EXCLUDE_FROM_ALL collections_bench.cc)
-  target_compile_options(collections_bench PRIVATE ${ETALON_WARNINGS})
-  target_link_libraries(collections_bench PRIVATE etalon_sim_operator ${ETALON_MALLOC})
-  set_property(GLOBAL APPEND PROPERTY ETALON_MICRO collections_bench)
+  add_executable(shards_bench EXCLUDE_FROM_ALL operator_meter.cc scripted_pods.cc shards_bench.cc)
+  foreach(bench collections_bench shards_bench)
+    target_compile_options(${bench} PRIVATE ${ETALON_WARNINGS})
+    target_link_libraries(${bench} PRIVATE operator_bench_support ${ETALON_MALLOC})
+    set_property(GLOBAL APPEND PROPERTY ETALON_MICRO ${bench})
+  endforeach()
 endif()

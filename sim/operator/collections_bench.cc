@@ -12,79 +12,30 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <ctime>
 #include <map>
 #include <memory>
 #include <string>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
 #include "common/check.h"
+#include "sim/operator/bench_support.h"
 #include "sim/operator/kube_world.h"
 
 namespace etalon {
 namespace {
 
+using sim::Answers;
+using sim::EndOf;
 using sim::Json;
+using sim::Mebibytes;
+using sim::WorkTime;
 using std::chrono::milliseconds;
 using std::chrono::minutes;
 using std::chrono::seconds;
 using Milliseconds = std::chrono::duration<double, std::milli>;
 
 constexpr int kChanges = 200;
-
-class WorkTime final : public Clock, public Executor {
- public:
-  SteadyTime Now() const override { return SteadyTime(waited_ + Worked()); }
-  void Post(Task task) override { PostAt(Now(), std::move(task)); }
-  TimerId PostAt(SteadyTime when, Task task) override {
-    tasks_.emplace(std::pair(when, ++last_), std::move(task));
-    times_.emplace(last_, when);
-    return last_;
-  }
-  void Cancel(TimerId timer) override {
-    if (const auto time = times_.extract(timer)) tasks_.erase({time.mapped(), timer});
-  }
-
-  static Duration Worked() {
-    timespec now{};
-    ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now);
-    return seconds(now.tv_sec) + std::chrono::nanoseconds(now.tv_nsec);
-  }
-
-  template <class Condition>
-  bool RunUntil(Condition condition, Duration limit) {
-    const SteadyTime end = Now() + limit;
-    while (!condition()) {
-      const SteadyTime next = tasks_.empty() ? end : std::min(end, tasks_.begin()->first.first);
-      waited_ += std::max(next - Now(), Duration::zero());
-      if (next == end) return condition();
-      auto task = tasks_.extract(tasks_.begin());
-      times_.erase(task.key().second);
-      task.mapped()();
-    }
-    return true;
-  }
-  void RunFor(Duration time) {
-    (void)RunUntil([] { return false; }, time);
-  }
-
- private:
-  Duration waited_ = std::chrono::hours(1);
-  TimerId last_ = 0;
-  std::map<std::pair<SteadyTime, TimerId>, Task> tasks_;
-  std::unordered_map<TimerId, SteadyTime> times_;
-};
-
-// What the pods of one collection answer, by the end of their addresses: "7:7100".
-struct Answers {
-  std::map<std::string, v1::InfoResponse> storages;
-  std::map<std::string, v1::RebalancerStateResponse> rebalancers;
-  std::map<std::string, v1::RouterInfoResponse> routers;
-};
-
-std::string EndOf(const std::string& address) { return address.substr(address.rfind('.') + 1); }
 
 class RecordedPort final : public controller::AdminPort {
  public:
@@ -119,50 +70,6 @@ class RecordedPort final : public controller::AdminPort {
 };
 
 // ---- the one collection
-
-void Record(sim::KubeWorld& kube, Answers* answers) {
-  const CollectionId collection = kube.processes().begin()->second.collection;
-  std::map<std::string, std::string> pods;  // by address
-  const Env env = kube.world.AddNode("recorder");
-  kube.world.net().SetReliable("recorder");
-  std::uint64_t changes = 0;
-  sim::SimAdminPort port(
-      env,
-      [&](const std::string& address) {
-        return sim::SimAdminPort::Peer{pods.at(address), collection};
-      },
-      &changes);
-  kube.world.SetReceiver(
-      "recorder", [&](const NodeName&, Lane, const std::string& bytes) { port.OnMessage(bytes); });
-  std::size_t open = 0;
-  for (const auto& [key, pod] : kube.server.All(kube::kPods)) {
-    const std::string address = (*pod)["status"]["podIP"].get<std::string>() + ":7100";
-    pods[address] = key.name;
-    ++open;
-    if (kube.router(key.name) != nullptr) {
-      port.AskRouter(address, {}, "", seconds(1), [&, address](Result<v1::RouterInfoResponse> r) {
-        answers->routers[EndOf(address)] = *r;
-        --open;
-      });
-      continue;
-    }
-    ++open;
-    v1::AdminRequest info;
-    info.mutable_info();
-    port.AskStorage(address, {}, info, seconds(1), [&, address](Result<v1::AdminResponse> r) {
-      answers->storages[EndOf(address)] = r->info();
-      --open;
-    });
-    v1::AdminRequest rebalancer;
-    rebalancer.mutable_rebalancer_state();
-    port.AskStorage(address, {}, rebalancer, seconds(1), [&, address](Result<v1::AdminResponse> r) {
-      answers->rebalancers[EndOf(address)] = r->rebalancer_state();
-      --open;
-    });
-  }
-  ETALON_CHECK(kube.world.RunUntil([&] { return open == 0; }, minutes(1)), "every pod answers");
-  kube.world.RunFor(seconds(2));  // time-outs that nobody needs any more
-}
 
 void Replace(std::string* text, const std::string& what, const std::string& with) {
   for (std::size_t at = 0; (at = text->find(what, at)) != std::string::npos; at += with.size())
@@ -232,8 +139,6 @@ struct Operator {
   kube::Client client;
   controller::Controller controller;
 };
-
-double Mebibytes(std::size_t bytes) { return static_cast<double>(bytes) / (1 << 20); }
 
 std::size_t Allocated() {
   std::size_t out = 0;
