@@ -61,8 +61,12 @@ OwnerRef OwnerOf(const Cluster& cluster, const kube::Collection& object) {
     if (FromJsonText(topology->meta.name, RecordText(*topology), &recorded).ok())
       id = CollectionId(recorded.collection());
   }
+  // An adoption can still be rejected until the first topology, for example for its bucketCount.
+  const bool generated = record != nullptr && record->meta.Annotation(kAdoptAnnotation).empty() &&
+                         object.meta.Annotation(kAdoptAnnotation).empty();
   bool has_topology = topology != nullptr;
-  if (!id || !has_topology) {
+  // This runs for every change of a child, and the status of many shards is slow to parse.
+  if (!id || (!has_topology && !generated)) {
     const Json status = Json::parse(object.status.Text());
     has_topology = has_topology || status.value("topologyVersion", Json(0)) != 0;
     if (!id && !has_topology) id = owner.adopt;
@@ -73,9 +77,6 @@ OwnerRef OwnerOf(const Cluster& cluster, const kube::Collection& object) {
     if (!id) id = owner.adopt;
   }
   owner.collection = id;
-  // An adoption can still be rejected until the first topology, for example for its bucketCount.
-  const bool generated = record != nullptr && record->meta.Annotation(kAdoptAnnotation).empty() &&
-                         object.meta.Annotation(kAdoptAnnotation).empty();
   owner.owns_volumes = id && (has_topology || generated);
   return owner;
 }
