@@ -15,6 +15,9 @@ namespace {
 constexpr std::size_t kRouteBytes = 256;
 // So many storages are asked for a topology in one round.
 constexpr std::size_t kTopologyAttempts = 3;
+// The shortest period of rounds. A large collection changes all the time while it is created, and
+// would otherwise occupy the executor that all collections share.
+constexpr Duration kPeriodPerShard = std::chrono::milliseconds(1);
 
 SharedRequest InfoRequest() {
   v1::AdminRequest request;
@@ -83,6 +86,8 @@ void Node::WakeAt(SteadyTime when) {
     again_ = again_ || when <= clock_.Now() + options_.after_action;
     return;
   }
+  const Duration period = kPeriodPerShard * static_cast<Duration::rep>(last_.shards.size());
+  if (period > options_.after_action) when = std::max(when, round_began_ + period);
   if (when >= armed_) return;
   if (timer_ != 0) executor_.Cancel(timer_);
   armed_ = when;

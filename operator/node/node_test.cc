@@ -468,6 +468,23 @@ TEST_F(NarrowNode, ChangesNothingUntilAnUnrecordedTopologyIsFetched) {
   EXPECT_THAT(ports_.carried, ::testing::ElementsAre(Pair(record, 1)));
 }
 
+TEST(Node, RoundsOfManyShardsKeepTheirDistance) {
+  FakeCluster cluster(120, 1);
+  ManualExecutor executor;
+  FakePorts ports(cluster, executor);
+  NullLogger log;
+  std::size_t rounds = 0;
+  Node node(executor, executor, Random(1), log, ports, ports, {}, [&](const Report&) { ++rounds; });
+  CollectionSpec spec = Spec(100);
+  spec.paused = true;
+  node.SetSpec(spec);
+  for (int millis = 0; millis < 950; ++millis) {
+    node.Wake();
+    executor.RunUntil(executor.Now() + std::chrono::milliseconds(1));
+  }
+  EXPECT_EQ(rounds, 10u);
+}
+
 TEST(Node, MayEndAtAnyMoment) {
   FakeCluster cluster(120, 1);
   ManualExecutor executor;
