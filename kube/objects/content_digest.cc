@@ -22,7 +22,8 @@ nlohmann::json DigestedSpec(const nlohmann::json& spec) {
     out.erase("replicas");
     return out;
   }
-  nlohmann::json out = Picked(spec, {"type", "selector", "publishNotReadyAddresses"});
+  nlohmann::json out =
+      Picked(spec, {"type", "selector", "publishNotReadyAddresses", "internalTrafficPolicy"});
   for (const nlohmann::json& port : *ports)
     out["ports"].push_back(Picked(port, {"name", "port", "protocol", "targetPort"}));
   return out;

@@ -170,7 +170,16 @@ TEST_F(SharedClusterTest, OrphanedObjectsAreTakenOverOnlyByAnAdoption) {
   world.RunFor(seconds(20));
   kube.Make("orders", spec);
   ASSERT_TRUE(Says("Stalled", "etalon.dev/adopt: " + id));
-  kube.Change("orders", {{"metadata", {{"annotations", {{"etalon.dev/adopt", id}}}}}});
+  const Json adopt = {{"metadata", {{"annotations", {{"etalon.dev/adopt", id}}}}}};
+  // An adoption that is rejected deletes nothing either.
+  Set("/bucketCount", 61);
+  (void)kube.server.Delete(kube::kConfigMaps, {"shop", "orders-identity"});
+  kube.Change("orders", adopt);
+  ASSERT_TRUE(Says("Stalled", "are fixed at creation"));
+  (void)kube.server.Delete(kube::kCollections, {"shop", "orders"});
+  world.RunFor(seconds(20));
+  kube.Make("orders", spec);
+  kube.Change("orders", adopt);
   ASSERT_TRUE(BecomesReady());
   EXPECT_EQ(PodUids(), pods);
   EXPECT_FALSE(IsDeleting(Get(kube::kClaims, "data-orders-shard-0-0")));
@@ -254,8 +263,8 @@ TEST_F(SharedClusterTest, EvictedPodsDoNotKeepReadyFalse) {
   const std::string router = AnyRouter();
   kube.kubelets().Evict({"shop", router});
   kube.kubelets().Evict({"shop", "orders-shard-0-1"});
-  ASSERT_TRUE(Says("Ready", "False"));
-  EXPECT_TRUE(BecomesReady());
+  world.RunFor(seconds(30));
+  EXPECT_THAT(kube.Condition("orders", "Ready"), HasSubstr("True: 1 shards and 2 routers"));
   EXPECT_TRUE(IsFailed(Get(kube::kPods, router)));
 }
 
@@ -309,6 +318,27 @@ TEST_F(SharedClusterTest, NewPodDefaultsWaitForTheNextVersion) {
   Set("/version", "0.2.1");
   ASSERT_TRUE(BecomesReady());
   EXPECT_THAT(Get(kube::kPods, "orders-shard-0-0").dump(), HasSubstr("ETALON_READINESS"));
+}
+
+TEST_F(SharedClusterTest, AVersionThatChangesWithTheOperatorGetsTheNewPodDefaults) {
+  ASSERT_TRUE(Start(Spec(1, 3)));
+  kube.KillOperator();
+  ASSERT_NO_FATAL_FAILURE(MakeAsReleased());
+  Set("/version", "0.2.1");
+  kube.StartOperator();
+  ASSERT_TRUE(BecomesReady());
+  EXPECT_THAT(Get(kube::kPods, "orders-shard-0-0").dump(), HasSubstr("ETALON_READINESS"));
+}
+
+TEST_F(SharedClusterTest, AStatefulSetThatIsScaledByHandIsScaledBack) {
+  ASSERT_TRUE(Start(Spec(1, 1)));
+  for (const int replicas : {12, 0}) {
+    (void)kube.server.Patch(kube::kStatefulSets, {"shop", "orders-shard-0"},
+                            {{"spec", {{"replicas", replicas}}}});
+    world.RunFor(minutes(1));
+    EXPECT_TRUE(BecomesReady());
+    EXPECT_EQ(Get(kube::kStatefulSets, "orders-shard-0")["spec"]["replicas"], 1);
+  }
 }
 
 TEST_F(SharedClusterTest, NoRecordOfAShardHoldsATopologyAndNoneOutlivesItsVolumes) {

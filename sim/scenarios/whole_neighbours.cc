@@ -73,6 +73,8 @@ void Neighbours::Tamper(Random& random) {
   if (children.empty() || !kube_.server.up()) return;
   const ChildName& child = children[random.Below(children.size())];
   const ObjectKey key{KubeWorld::kNamespace, child.name};
+  // An object that loses both its owner reference and its annotations is a conflict, by design.
+  if (IsEdited(*kube_.server.Find(child.resource, key))) return;
   const bool runs_pods = child.resource.group == "apps";
   if (random.Chance(1, 2) || (runs_pods && weather_ == Weather::kCalm)) {
     const std::vector<Json> edits = EditsOf(child.resource);

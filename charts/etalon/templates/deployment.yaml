@@ -7,6 +7,10 @@ metadata:
 spec:
   replicas: {{ .Values.replicas }}
   revisionHistoryLimit: 2
+  {{- if .Values.watchNamespace }}
+  # Version 0.1.0 uses another Lease, so old pods stop before new ones start.
+  strategy: {type: RollingUpdate, rollingUpdate: {maxSurge: 0, maxUnavailable: 100%}}
+  {{- end }}
   selector:
     matchLabels: {{- include "etalon.selector" . | nindent 6 }}
   template:

@@ -188,7 +188,7 @@ void KubernetesPlatform::Stop(const StopStorage& action, Done done) {
   if (set == nullptr) return done(OkStatus());
   const auto ordinal = static_cast<std::int32_t>(place->ordinal);
   if (ordinal >= set->replicas) return done(OkStatus());
-  if (ordinal + 1 != set->replicas) {
+  if (ordinal + 1 != std::min(set->replicas, kMostReplicasSeen)) {
     return done(Unavailable(
         Reason::kNone,
         fmt::format("{} cannot stop until the replicas with higher ordinals have stopped",
@@ -239,6 +239,8 @@ void KubernetesPlatform::RemoveRouterPod(const std::string& name, Done done) {
 // The log names the replica no longer, so nothing is lost with its volume. The StatefulSet makes
 // another one.
 void KubernetesPlatform::NewDisk(const std::string& replica, Done done) {
+  const kube::Pod* pod = inventory_.StoragePod(replica);
+  if (pod == nullptr || !ProcessOf(*pod, kStorageContainer).disk_lost) return done(OkStatus());
   std::vector<Children::Step> steps;
   if (const kube::Claim* claim = ClaimOf(replica); claim != nullptr && !claim->meta.deleting) {
     if (!IsClaimOf(owner_, *claim)) return done(NameConflict(kube::kClaims, claim->meta, owner_));
@@ -246,8 +248,18 @@ void KubernetesPlatform::NewDisk(const std::string& replica, Done done) {
       children_.Remove(kube::kClaims, meta, std::move(next));
     });
   }
-  steps.emplace_back([this, replica](Done next) { RemoveStoragePod(replica, std::move(next)); });
-  Children::InTurn(std::move(steps), std::move(done));
+  steps.emplace_back([this, meta = pod->meta](Done next) {
+    children_.Remove(kube::kPods, meta, std::move(next));
+  });
+  // The cache may show the old pod beside the new claim. A claim cannot be replaced while the pod
+  // that reported it exists.
+  children_.Read(kube::kPods, replica,
+                 [uid = pod->meta.uid, steps = std::move(steps),
+                  done = std::move(done)](const Result<Json>& live) mutable {
+                   if (!live.ok()) return done(live.status());
+                   if (kube::TextAt(*live, {"metadata", "uid"}) != uid) return done(OkStatus());
+                   Children::InTurn(std::move(steps), std::move(done));
+                 });
 }
 
 void KubernetesPlatform::ChangeClaim(const std::string& name, Done done) {

@@ -50,7 +50,8 @@ Status NameConflict(const kube::Resource& resource, const kube::Meta& other,
   if (!collection.empty() && collection != owner.name) {
     whose = fmt::format("belongs to the collection {}: create this collection with another name",
                         collection);
-  } else if (!collection.empty() && other.owner_uid.empty()) {
+  } else if (!collection.empty() && other.owner_uid.empty() &&
+             !other.Annotation(kIntentAnnotation).empty()) {
     const std::string id = other.Annotation(kCollectionIdAnnotation);
     whose = fmt::format(
         "was left by an earlier collection of this name: delete it, or adopt it with the "

@@ -80,13 +80,14 @@ std::vector<const kube::StatefulSet*> Inventory::Sets() const {
 std::map<std::string, ShardHere> Inventory::Shards() const {
   std::map<std::string, ShardHere> out;
   for (const kube::StatefulSet* set : Sets()) {
-    out[set->meta.name] = {set->meta.name.substr(owner_.name.size() + 1),
-                           ShardUid(FromHex(set->selector.At(kShardUidLabel))),
-                           static_cast<std::uint32_t>(std::max(set->replicas, 0)), set};
+    out[set->meta.name] = {
+        set->meta.name.substr(owner_.name.size() + 1),
+        ShardUid(FromHex(set->selector.At(kShardUidLabel))),
+        static_cast<std::uint32_t>(std::clamp(set->replicas, 0, kMostReplicasSeen)), set};
   }
   for (const auto& [name, pod] : cluster_.pods.In(group_)) {
     const auto place = ParseReplicaName(name);
-    if (!place || pod.meta.deleting) continue;
+    if (!place || pod.meta.deleting || place->ordinal >= kMostReplicasSeen) continue;
     const std::string set = ShardSetName(owner_.name, place->shard);
     const auto known = out.find(set);
     if ((known != out.end() && known->second.set != nullptr) || StoragePod(name) == nullptr)

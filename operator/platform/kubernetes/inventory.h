@@ -22,6 +22,10 @@ bool IsChildOf(const OwnerRef& owner, const kube::Meta& meta);
 // derived from the random collection ID.
 bool HasShardUidOf(const OwnerRef& owner, const std::string& shard, const kube::Meta& meta);
 
+// A StatefulSet can be scaled to any size by hand. The operator looks at no more replicas than this
+// while it scales it back.
+inline constexpr std::int32_t kMostReplicasSeen = 8;
+
 struct ShardHere {
   std::string name;
   ShardUid uid;

@@ -9,6 +9,7 @@
 #include "common/exit_codes.h"
 #include "common/termination.h"
 #include "operator/plan/names.h"
+#include "operator/plan/versions.h"
 #include "operator/platform/kubernetes/platform.h"
 #include "operator/platform/kubernetes/retention.h"
 
@@ -34,7 +35,21 @@ std::string OldDefaultsVersionIn(const Inventory& inventory, const Json& spec) {
     std::string version = workload->Annotation(kOldDefaultsAnnotation);
     if (!version.empty()) return version;
   }
-  return workloads.empty() ? kNoVersion : spec.value("version", "");
+  if (workloads.empty()) return kNoVersion;
+  // If the version changed together with the operator, the pods still show the previous one.
+  std::string version = spec.value("version", "");
+  for (const kube::StatefulSet* set : inventory.Sets()) {
+    const kube::Pod* pod = inventory.StoragePod(set->meta.name + "-0");
+    if (pod == nullptr) continue;
+    for (const kube::Container& container : pod->containers) {
+      const bool follows_version =
+          (container.name == kStorageContainer || container.name == "sidecar") &&
+          kube::TextAt(spec, {container.name.c_str(), "image"}).empty();
+      std::string tag = ImageTag(container.image);
+      if (follows_version && !tag.empty() && tag != version) return tag;
+    }
+  }
+  return version;
 }
 
 }  // namespace

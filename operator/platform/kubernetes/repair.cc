@@ -39,7 +39,13 @@ void RepairMetadata(const Json& wanted, Json* live) {
   Json& annotations = (*live)["annotations"];
   for (std::string key; std::getline(written, key, ',');) annotations.erase(key);
   if (annotations.is_object()) annotations.erase(kAnnotationsAnnotation);
+  // An object of an earlier operator stays recognizable as such until it has its first digest.
+  const bool has_digest = annotations.contains(kContentAnnotation);
+  const bool same_intent =
+      annotations.contains(kIntentAnnotation) &&
+      annotations[kIntentAnnotation] == wanted.at("annotations").at(kIntentAnnotation);
   annotations.update(wanted.at("annotations"));
+  if (!has_digest && same_intent) annotations.erase(kContentAnnotation);
   const Json& ours = wanted.at("ownerReferences").at(0);
   Json references = Json::array({ours});
   for (const Json& other : live->value("ownerReferences", Json::array())) {
@@ -91,6 +97,7 @@ bool IsCurrent(const kube::Meta& live, const Json& wanted) {
     if (kept && live.Label(key) != value) return false;
   }
   for (const auto& [key, value] : meta.at("annotations").items()) {
+    if (key == "kubectl.kubernetes.io/last-applied-configuration") continue;  // Meta omits it
     const Json expected = key == kContentAnnotation ? Json(ToHex(live.content)) : value;
     if (live.Annotation(key) != expected) return false;
   }
@@ -105,8 +112,8 @@ Json RepairPatch(const Json& live, const Json& wanted, ReplicaCount replicas) {
     target["spec"] = WorkloadSpec(live, wanted, replicas);
   } else if (kind == kube::kServices.kind) {
     const Json& spec = wanted.at("spec");
-    for (const char* key :
-         {"type", "selector", "ports", "publishNotReadyAddresses", "externalName"})
+    for (const char* key : {"type", "selector", "ports", "publishNotReadyAddresses",
+                            "internalTrafficPolicy", "externalName"})
       CopyField(spec, key, &target["spec"]);
     if (spec.contains("clusterIP")) CopyField(spec, "clusterIP", &target["spec"]);
   } else if (!live.contains("immutable") || !wanted.contains("immutable")) {

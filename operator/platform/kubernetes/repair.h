@@ -2,7 +2,7 @@
 // Pure.
 //
 // The operator owns the whole spec and data of its objects, except for the fields of a Service that
-// the CRD does not offer. Labels and annotations of others stay. After each write it stores the
+// concern load balancers. Labels and annotations of others stay. After each write it stores the
 // ContentDigest of the server's result in an annotation. Defaults and admission webhooks therefore
 // cause no further writes, and any later edit shows as a different digest.
 #pragma once

@@ -23,6 +23,16 @@ const kube::Meta* ReferringClaim(const Cluster& cluster, const kube::Meta& colle
   return nullptr;
 }
 
+// These are left by --cascade=orphan, or belong to an adoption that has not been carried out.
+bool HasOrphans(const Inventory& inventory) {
+  const auto sets = inventory.Sets();
+  const auto records = inventory.Records();
+  return std::any_of(sets.begin(), sets.end(),
+                     [](const auto* set) { return set->meta.owner_uid.empty(); }) ||
+         std::any_of(records.begin(), records.end(),
+                     [](const auto& record) { return record.second->meta.owner_uid.empty(); });
+}
+
 }  // namespace
 
 bool IsRetentionSettled(const Cluster& cluster, const kube::Collection& object, const Json& spec) {
@@ -133,7 +143,7 @@ void Retention::Finalize(Children::Done done) {
          done = std::move(done)](const Result<Json>& child) mutable {
           if (!child.ok()) return done(child.status());
           const bool orphaned =
-              HasFinalizer(object, "orphan") ||
+              HasFinalizer(object, "orphan") || HasOrphans(inventory_) ||
               (!child->is_null() && !child->at("metadata").contains("ownerReferences"));
           std::vector<Children::Step> steps;
           if (!orphaned && DeletesVolumes(Json::parse(object.spec.Text()), "whenDeleted"))
