@@ -15,9 +15,9 @@ import (
 	"etalon.dev/e2e/cluster"
 )
 
-func TestClient(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
-	defer cancel()
+// startAPIServer returns the top of the source tree and a cluster without nodes that ends with the test.
+func startAPIServer(ctx context.Context, t *testing.T) (string, cluster.Cluster) {
+	t.Helper()
 	root, err := cluster.Root()
 	if err != nil {
 		t.Fatal(err)
@@ -31,6 +31,13 @@ func TestClient(t *testing.T) {
 			t.Error(err)
 		}
 	})
+	return root, kube
+}
+
+func TestClient(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	defer cancel()
+	root, kube := startAPIServer(ctx, t)
 
 	program := exec.CommandContext(ctx, filepath.Join(root, "build/dev/tests/apiserver/apiserver_test"), "--gtest_brief=1")
 	program.Env = append(os.Environ(), "KUBECONFIG="+kube.Kubeconfig())

@@ -76,19 +76,7 @@ func (o operator) responds(page string) int {
 func TestTwoOperators(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
 	defer cancel()
-	root, err := cluster.Root()
-	if err != nil {
-		t.Fatal(err)
-	}
-	kube, err := cluster.Start(ctx, cluster.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := kube.Close(); err != nil {
-			t.Error(err)
-		}
-	})
+	root, kube := startAPIServer(ctx, t)
 	kubectl := func(args ...string) string {
 		t.Helper()
 		out, err := cluster.Kubectl(ctx, kube, "", args...)

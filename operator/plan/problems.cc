@@ -25,11 +25,26 @@ void FindUnreachable(const Seen<Processes>& processes, std::vector<Problem>* pro
 
 void FindIneffectiveSettings(const CollectionSpec& spec, const View& view,
                              std::vector<Problem>* problems) {
-  const v1::Topology* topology = view.topology();
-  if (topology == nullptr || !topology->complete()) return;
   const auto add = [problems](std::string message) {
     problems->push_back({Problem::kNoEffect, "NoEffect", std::move(message)});
   };
+  const auto& shards = view.shards();
+  const auto is_emptied = [&](const ShardView& shard) {
+    const ShardOverride wish = spec.Override(shard.name);
+    return wish.weight == 0 || wish.policy == ShardPolicy::kDraining;
+  };
+  const auto takes_buckets = [&](const ShardView& shard) {
+    return spec.Override(shard.name).TakesBuckets();
+  };
+  const v1::Topology* topology = view.topology();
+  const bool creating = topology == nullptr && view.adopted() == nullptr;
+  if (!shards.empty() &&
+      (std::all_of(shards.begin(), shards.end(), is_emptied) ||
+       (creating && std::none_of(shards.begin(), shards.end(), takes_buckets)))) {
+    add("spec.shards leaves no shard for the buckets: give one a weight above 0 and the policy "
+        "Balanced");
+  }
+  if (topology == nullptr || !topology->complete()) return;
   std::set<std::string> zones;
   for (const v1::ShardInfo& shard : topology->shards()) {
     for (const v1::ReplicaInfo& replica : shard.replicas()) zones.insert(replica.zone());
@@ -44,7 +59,6 @@ void FindIneffectiveSettings(const CollectionSpec& spec, const View& view,
                     "of {}",
                     spec.leader_zone, fmt::join(zones, ", ")));
   }
-  const auto& shards = view.shards();
   if (spec.rebalancing.mode == RebalancingMode::kManual &&
       std::none_of(shards.begin(), shards.end(),
                    [&](const ShardView& shard) { return shard.name == spec.rebalancing.shard; })) {

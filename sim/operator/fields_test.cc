@@ -52,7 +52,8 @@ void CheckRow(const Json& base, const Json& row, bool as_change) {
       EXPECT_THAT(TextOfTarget(kube, target), ::testing::HasSubstr(text.get<std::string>()))
           << target;
   }
-  if (stalled.empty()) return;
+  // Nothing else can change in a collection that could not be created.
+  if (stalled.empty() || TextOfTarget(kube, "topology").empty()) return;
   Json spaces = kube.Object("orders")["spec"]["spaces"];
   spaces.push_back({{"name", "unrelated"}});
   kube.Change("orders", {{"spec", {{"spaces", spaces}}}});
