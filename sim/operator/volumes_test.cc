@@ -159,6 +159,19 @@ TEST_F(VolumesTest, NoRollingUpdateCompletesTheDeletionOfAClaim) {
   EXPECT_EQ(Volumes(), volumes);
 }
 
+TEST_F(VolumesTest, APodThatCannotRunDoesNotHoldADeletedClaim) {
+  ASSERT_TRUE(Start(Spec(1, 3)));
+  kube.SetMissingImages({"bad"});
+  Set("/storage/image", "bad");
+  ASSERT_TRUE(Says("Stalled", "ImagePullBackOff", minutes(1)));
+  for (const auto& [claim, uid] : Volumes()) {
+    if (kube.storage(claim.substr(5)) == nullptr)
+      (void)kube.server.Delete(kube::kClaims, {"shop", claim});
+  }
+  Set("/storage/image", nullptr);
+  EXPECT_TRUE(BecomesReady());
+}
+
 TEST_F(VolumesTest, AClaimThatIsHandedOverIsUsedAndThenManaged) {
   (void)kube.server.Create(kube::kClaims,
                            ForeignObject(kube::kClaims, kFirstClaim, Disguise::kNone));

@@ -240,7 +240,7 @@ void KubernetesPlatform::RemoveRouterPod(const std::string& name, Done done) {
 // another one.
 void KubernetesPlatform::NewDisk(const std::string& replica, Done done) {
   const kube::Pod* pod = inventory_.StoragePod(replica);
-  if (pod == nullptr || !ProcessOf(*pod, kStorageContainer).disk_lost) return done(OkStatus());
+  if (pod == nullptr || !StorageProcess(replica, nullptr).disk_lost) return done(OkStatus());
   std::vector<Children::Step> steps;
   if (const kube::Claim* claim = ClaimOf(replica); claim != nullptr && !claim->meta.deleting) {
     if (!IsClaimOf(owner_, *claim)) return done(NameConflict(kube::kClaims, claim->meta, owner_));

@@ -193,9 +193,12 @@ Process KubernetesPlatform::StorageProcess(const std::string& name,
   const bool is_known = set != nullptr && !set->update_revision.empty() &&
                         set->observed_generation >= set->meta.generation &&
                         set->meta.Annotation(kContentAnnotation) == ToHex(set->meta.content);
-  // A restart would complete the deletion of its claim.
+  // A restart would complete the deletion of its claim. If the storage is down anyway, the planner
+  // replaces the volume as soon as the shard can do without it.
   const kube::Claim* claim = ClaimOf(name);
-  const bool may_restart = !pod->meta.deleting && (claim == nullptr || !claim->meta.deleting);
+  const bool doomed = claim != nullptr && claim->meta.deleting;
+  const bool may_restart = !pod->meta.deleting && !doomed;
+  out.disk_lost = out.disk_lost || (doomed && out.state == ProcessState::kDown);
   out.outdated = is_known && may_restart &&
                  pod->meta.Label("controller-revision-hash") != set->update_revision;
   out.perhaps_outdated = !is_known;
