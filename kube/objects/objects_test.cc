@@ -116,7 +116,7 @@ TEST(ObjectsTest, OthersThatTheOperatorLooksAt) {
       "status": {"phase": "Bound", "capacity": {"storage": "10Gi"}, "conditions": [
         {"type": "ControllerResizeError", "status": "True", "message": "quota"},
         {"type": "FileSystemResizePending", "status": "True"}]}})");
-  EXPECT_EQ(Decode<Claim>(claim)->storage + Decode<Claim>(claim)->capacity, "20Gi10Gi");
+  EXPECT_EQ(Decode<Claim>(claim)->request.storage + Decode<Claim>(claim)->capacity, "20Gi10Gi");
   EXPECT_EQ(Decode<Claim>(claim)->resizing, "ControllerResizeError: quota");
 
   const json map = {{"metadata", {{"name", "m"}}}, {"data", {{"a", "1"}, {"b", "2"}}}};
