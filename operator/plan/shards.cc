@@ -425,6 +425,14 @@ void Planner::DeleteRemoved() {
       }
       continue;
     }
+    // The topology can drop a blank shard just after its bootstrap was recorded. No bootstrap
+    // follows, so it will never have a leader to ask.
+    if (!shard.replicas.empty() &&
+        std::all_of(shard.replicas.begin(), shard.replicas.end(),
+                    [](const ReplicaView& replica) { return replica.unformed(); })) {
+      for (const ReplicaView& replica : shard.replicas) Do(StopStorage{replica.name, true});
+      continue;
+    }
     if (!EverybodyForgot(shard)) continue;
     if (shard.leader == nullptr) {
       WaitFor(
