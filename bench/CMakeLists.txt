@@ -1,3 +1,4 @@
+add_subdirectory(limits)
 add_subdirectory(load)
 add_subdirectory(peers)
 add_subdirectory(scenarios)
@@ -5,6 +6,7 @@ add_subdirectory(report)
 add_subdirectory(micro)
 
 etalon_program(NAME etalon-bench SOURCES main.cc DEPS bench_load bench_report bench_scenarios operator_local)
+add_dependencies(etalon-bench etalon_slow_disk)
 
 # Each kind of scenario for a second, and the report: they are run by people only now and then, and must not rot.
 add_test(NAME programs.bench COMMAND ${PROJECT_SOURCE_DIR}/tests/scripts/bench.sh ${PROJECT_BINARY_DIR}/bin)

@@ -9,10 +9,13 @@
 #include <nlohmann/json.hpp>
 #include <string>
 
+#include "bench/limits/slow_disk.h"
 #include "bench/load/collection.h"
+#include "bench/load/fill.h"
 #include "bench/load/report.h"
 #include "bench/load/reshard.h"
 #include "bench/report/page.h"
+#include "bench/report/targets.h"
 #include "bench/scenarios/run.h"
 #include "operator/platform/local/files.h"
 #include "proto/version.h"
@@ -25,6 +28,7 @@ using namespace etalon::bench;  // NOLINT
 // Exit codes besides 0 and 1.
 constexpr int kCallsFailed = 3;
 constexpr int kNotInstalled = 4;
+constexpr int kViolated = 5;
 
 struct Flags {
   std::string data, bin_dir, output = "table";
@@ -35,6 +39,8 @@ struct Flags {
   bool no_request_ids = false, no_fill = false;
   CallsPoint point;
   std::string scenario, system = "etalon", results, file;
+  std::string own_dir, baseline;
+  double scale = 1;
 };
 
 int Fail(const Status& status) {
@@ -85,10 +91,32 @@ int Write(const std::string& file, const std::string& text) {
 }
 
 int RunFile(const Flags& f) {
+  auto scenario = ReadScenario(f.scenario);
+  if (!scenario.ok()) return Fail(scenario.status());
+  scenario->ScaleData(f.scale);
+  const auto result =
+      RunScenario(*scenario, f.system, {f.bin_dir, f.baseline, f.own_dir + "/" + kSlowDiskLibrary});
+  if (!result.ok()) return Fail(result.status());
+  if (const int code = Write(f.file, result->dump(2) + "\n"); code != 0) return code;
+  const Json violations = (*result)["result"].value("violations", Json::object());
+  for (const auto& [what, unused] : violations.items())
+    fmt::print(stderr, "etalon-bench: violation: {}\n", what);
+  return violations.empty() ? 0 : kViolated;
+}
+
+int ListSystems(const Flags& f) {
   const auto scenario = ReadScenario(f.scenario);
   if (!scenario.ok()) return Fail(scenario.status());
-  const auto result = RunScenario(*scenario, f.system, f.bin_dir);
-  return result.ok() ? Write(f.file, result->dump(2) + "\n") : Fail(result.status());
+  fmt::print("{}\n", kOurSystem);
+  for (const std::string& peer : scenario->peers) fmt::print("{}\n", peer);
+  return 0;
+}
+
+int PrintTargets(const Flags& f) {
+  const auto results = ReadResults(f.results);
+  if (!results.ok()) return Fail(results.status());
+  const auto targets = EvaluateTargets(*results);
+  return Write(f.file, targets.empty() ? "" : ToMarkdown(targets));
 }
 
 int WritePage(const Flags& f) {
@@ -100,7 +128,8 @@ int WritePage(const Flags& f) {
 
 int main(int argc, char** argv) {
   Flags f;
-  f.bin_dir = std::filesystem::read_symlink("/proc/self/exe").parent_path().string();
+  f.own_dir = std::filesystem::read_symlink("/proc/self/exe").parent_path().string();
+  f.bin_dir = f.own_dir;
   CLI::App app("Benchmarks a collection: throughput, latency and resource cost.");
   app.set_version_flag("--version", etalon::VersionLine("etalon-bench"));
   app.require_subcommand(1);
@@ -114,12 +143,17 @@ int main(int argc, char** argv) {
   calls->add_option("--connections", f.point.driver.connections);
   calls->add_option("--transport", f.transport)->check(CLI::IsMember({"pipe", "unary"}));
   calls->add_option("--keys", f.point.workload.keys);
+  calls->add_option("--records-per-key", f.point.workload.records_per_key,
+                    "Records under each sharding key");
   calls->add_option("--distribution", f.distribution)->check(CLI::IsMember({"uniform", "zipfian"}));
   calls->add_option("--zipf-exponent", f.point.workload.zipf_exponent);
   calls->add_option("--value-bytes", f.point.workload.value_bytes);
   calls->add_option("--gets", f.point.workload.gets, "Share of reads");
   calls->add_option("--puts", f.point.workload.puts, "Share of writes");
   calls->add_option("--txns", f.point.workload.txns, "Share of two-record transactions");
+  calls->add_option("--updates", f.point.workload.updates, "Share of conditional writes");
+  calls->add_option("--scans", f.point.workload.scans,
+                    "Share of scans of a key's first ten records");
   calls->add_flag("--no-request-ids", f.no_request_ids,
                   "Send writes without request IDs, so they are not retried");
   calls->add_flag("--no-fill", f.no_fill, "Skip loading the keys because they already exist");
@@ -138,10 +172,19 @@ int main(int argc, char** argv) {
   run->add_option("scenario", f.scenario, "Scenario file, see bench/README.md")->required();
   run->add_option("--system", f.system,
                   "System to measure; other systems must already be installed")
-      ->check(CLI::IsMember({"etalon", "vshard", "vshard-15", "redis"}));
+      ->check(CLI::IsMember(kSystems));
+  run->add_option("--baseline", f.baseline,
+                  "Directory of the binaries of the system etalon-baseline");
+  run->add_option("--scale", f.scale, "Factor for dataBytes and bucketBytes")
+      ->check(CLI::Range(0.0001, 10.0));
+  auto* systems = app.add_subcommand("systems", "List the systems that a scenario measures");
+  systems->add_option("scenario", f.scenario, "Scenario file")->required();
   auto* report = app.add_subcommand("report", "Generate a report page from scenario results");
-  report->add_option("results", f.results, "Directory of result files")->required();
-  for (auto* command : {run, report}) command->add_option("-o,--output", f.file, "Output file");
+  auto* targets = app.add_subcommand("targets", "Print the table of targets from scenario results");
+  for (auto* command : {report, targets})
+    command->add_option("results", f.results, "Directory of result files")->required();
+  for (auto* command : {run, report, targets})
+    command->add_option("-o,--output", f.file, "Output file");
   for (auto* command : {calls, reshard, run}) {
     command->add_option("--bin-dir", f.bin_dir, "Directory of the Etalon binaries");
   }
@@ -167,6 +210,8 @@ int main(int argc, char** argv) {
   f.point.driver.duration = of(f.seconds);
   if (const Status bad = f.point.workload.Check(); !bad.ok()) return Fail(bad);
   if (*run) return RunFile(f);
+  if (*systems) return ListSystems(f);
+  if (*targets) return PrintTargets(f);
   if (*report) return WritePage(f);
   return *calls ? Calls(f) : ReshardUnderLoad(f);
 }

@@ -56,6 +56,11 @@ COLLECTION = [
      [(f"max by (replica) (etalon_replication_lag_seconds{{{OF}}})", "{{replica}}")], {}),
     (8, "lines", "Log write and sync latency", "s", quantiles("etalon_wal_fsync_duration_seconds", by="shard"), {}),
     (8, "stacked", "Data size", "bytes", [(f"sum by (shard) (etalon_store_bytes{{{OF}}} {LEADS})", "{{shard}}")], {}),
+    (8, "lines", "Event loop lag", "s", quantiles("etalon_loop_lag_seconds", by="shard"), {}),
+    (8, "lines", "Reads that missed the cache", "reqps",
+     [(f"sum by (shard) (rate(etalon_cold_reads_total{{{OF}}}{RATE}))", "{{shard}}")], {}),
+    (8, "lines", "Write backpressure", "percentunit",
+     [(f"max by (shard) (etalon_store_pressure_ratio{{{OF}}})", "{{shard}}")], {}),
 ]
 
 ROUTER = [

@@ -326,6 +326,36 @@ spec:
                     description: >-
                       Required, the default: two replicas of a shard never share a node. Preferred: they do if there are too
                       few nodes.
+                  memoryBudget:
+                    x-kubernetes-int-or-string: true
+                    maxLength: 32
+                    description: >-
+                      Memory that a storage divides among its cache, changes, request IDs and queues; at least 256Mi. Defaults
+                      to the container's memory limit, which it should not exceed.
+                    x-kubernetes-validations:
+                    - rule: isQuantity(string(self)) && !quantity(string(self)).isLessThan(quantity('256Mi'))
+                      message: must be a size of at least 256Mi
+                  diskReserve:
+                    x-kubernetes-int-or-string: true
+                    maxLength: 32
+                    description: >-
+                      Free space below which a replica treats its volume as full. Defaults to 5 % of the volume, between 64Mi
+                      and 4Gi.
+                    x-kubernetes-validations:
+                    - rule: isQuantity(string(self)) && quantity(string(self)).isGreaterThan(quantity('0'))
+                      message: must be a size such as 1Gi
+                  electionTimeoutMilliseconds:
+                    type: integer
+                    format: int32
+                    minimum: 500
+                    maximum: 60000
+                    description: A follower starts an election after one to two times this without its leader. Defaults to 500.
+                  syncTimeoutMilliseconds:
+                    type: integer
+                    format: int32
+                    minimum: 1000
+                    maximum: 600000
+                    description: A leader steps down when its disk completes no log write for this long. Defaults to 1000.
                   resources: &resources
                     type: object
                     description: CPU and memory of the container, as in a Pod. If set, it replaces all default requests and limits.

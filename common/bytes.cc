@@ -54,6 +54,20 @@ bool GetBe64(std::string_view* in, std::uint64_t* value) { return GetBe(in, valu
 bool GetLe32(std::string_view* in, std::uint32_t* value) { return GetLe(in, value); }
 bool GetLe64(std::string_view* in, std::uint64_t* value) { return GetLe(in, value); }
 
+void PutSized(std::string* out, std::string_view bytes) {
+  PutBe32(out, static_cast<std::uint32_t>(bytes.size()));
+  out->append(bytes);
+}
+
+bool GetSized(std::string_view* in, std::string_view* bytes) {
+  std::string_view rest = *in;
+  std::uint32_t size = 0;
+  if (!GetBe32(&rest, &size) || rest.size() < size) return false;
+  *bytes = rest.substr(0, size);
+  *in = rest.substr(size);
+  return true;
+}
+
 std::string PrefixEnd(std::string_view prefix) {
   std::string end(prefix);
   while (!end.empty() && static_cast<unsigned char>(end.back()) == 0xff) end.pop_back();

@@ -22,6 +22,11 @@ bool GetBe64(std::string_view* in, std::uint64_t* value);
 bool GetLe32(std::string_view* in, std::uint32_t* value);
 bool GetLe64(std::string_view* in, std::uint64_t* value);
 
+// A byte string after its size as be32. The result of GetSized points into *in, which is unchanged
+// on failure.
+void PutSized(std::string* out, std::string_view bytes);
+bool GetSized(std::string_view* in, std::string_view* bytes);
+
 // The smallest string greater than every string that starts with `prefix`; empty when there is none
 // (all 0xff).
 std::string PrefixEnd(std::string_view prefix);

@@ -43,6 +43,25 @@ TEST(Bytes, TooShortLeavesInputAlone) {
   EXPECT_EQ(v, 7u);
 }
 
+TEST(Bytes, SizedStrings) {
+  std::string out;
+  PutSized(&out, "");
+  PutSized(&out, "key");
+  EXPECT_EQ(out, std::string("\0\0\0\0\0\0\0\3key", 11));
+  std::string_view in = out;
+  std::string_view bytes = "old";
+  ASSERT_TRUE(GetSized(&in, &bytes));
+  EXPECT_EQ(bytes, "");
+  for (std::size_t size = 0; size < in.size(); ++size) {
+    std::string_view cut = in.substr(0, size);
+    EXPECT_FALSE(GetSized(&cut, &bytes)) << size;
+    EXPECT_EQ(cut.size(), size);
+  }
+  ASSERT_TRUE(GetSized(&in, &bytes));
+  EXPECT_EQ(bytes, "key");
+  EXPECT_TRUE(in.empty());
+}
+
 TEST(Bytes, PrefixEnd) {
   EXPECT_EQ(PrefixEnd("ab"), "ac");
   EXPECT_EQ(PrefixEnd(std::string("a\xff\xff")), "b");

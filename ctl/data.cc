@@ -168,6 +168,8 @@ Status Scan(Target& target, Format format, const v1::Target& key, const std::str
   v1::ScanArgs args;
   args.set_space(space);
   args.set_whole_bucket(key.target_case() == v1::Target::kBucket);
+  // One page is consistent without a snapshot on the server, which this command would abandon.
+  args.set_stateless(!args.whole_bucket() && limit < 1000);
   int restarts = 0;
   std::vector<v1::Record> rows;
   // One record beyond the limit shows whether there are more.
@@ -184,6 +186,12 @@ Status Scan(Target& target, Format format, const v1::Target& key, const std::str
     if (!page.ParseFromString(*bytes)) return Internal("cannot parse the router's response");
     rows.insert(rows.end(), page.records().begin(), page.records().end());
     if (page.cursor().empty()) break;
+    if (args.stateless() && rows.size() <= limit) {
+      // The records are too large for one page, so read them again from one snapshot.
+      args.set_stateless(false);
+      rows.clear();
+      continue;
+    }
     args.set_cursor(page.cursor());
   }
   const bool truncated = rows.size() > limit;

@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
-#include <set>
+#include <optional>
 
 #include "ctl/commands.h"
+#include "ctl/resharding.h"
+#include "ctl/verify.h"
 #include "proto/format.h"
 
 namespace etalon::ctl {
@@ -47,29 +49,18 @@ std::string UnreachableAt(const Process& process) {
   return process.address + (process.error.empty() ? "" : ": " + process.error);
 }
 
-Status VerifyReplicas(Target& target) {
+// Of all shards that have a leader.
+std::optional<Table> MovesOf(const Target& target) {
+  std::optional<Table> table;
   for (const std::string& shard : target.Shards()) {
-    std::set<std::pair<std::uint64_t, std::uint64_t>> sums;
-    for (const Replica& replica : target.replicas()) {
-      if (replica.shard != shard) continue;
-      const auto storage = target.storage(replica);
-      if (!storage.ok()) return storage.status().Annotate(replica.name);
-      auto sum = (*storage)->Checksum({}, std::chrono::seconds(60));
-      if (!sum.ok()) return sum.status().Annotate(replica.name);
-      sums.emplace(sum->applied_index(), sum->checksum());
+    const auto leader = target.Leader(shard);
+    if (!leader.ok()) continue;
+    for (const Move& move : ProgressOfShard(*(*leader)->info, target.levels().highest).moves) {
+      if (!table) table = MovesTable();
+      table->Row(MoveRow(shard, target.NameOf(move.target), move));
     }
-    std::set<std::uint64_t> indexes;
-    for (const auto& [index, sum] : sums) indexes.insert(index);
-    if (indexes.size() > 1) {
-      return Unavailable(Reason::kNone,
-                         "the replicas of " + shard +
-                             " are at different log indexes; retry when no writes are in progress");
-    }
-    if (sums.size() > 1)
-      return DataLoss("the replicas of " + shard +
-                      " have different checksums at the same log index");
   }
-  return OkStatus();
+  return table;
 }
 
 // Of the processes that respond; 0 if none does.
@@ -119,10 +110,12 @@ Status ShowStatus(Target& target, Format format, bool verify) {
   const nlohmann::json waits = said.value("waits", none);
   const nlohmann::json manifest_errors = said.value("manifestErrors", none);
   const DataFormats formats = DataFormatsOf(target);
+  const std::optional<Table> moves = MovesOf(target);
   if (format == Format::kJson) {
     nlohmann::json out = {{"conditions", conditions},
                           {"waits", waits},
                           {"manifestErrors", manifest_errors},
+                          {"moves", moves ? moves->Json() : none},
                           {"replicas", none},
                           {"routers", none}};
     if (formats.in_force != 0) out["format"] = formats.in_force;
@@ -209,6 +202,7 @@ Status ShowStatus(Target& target, Format format, bool verify) {
   }
   if (formats.in_force != 0)
     std::printf("data format %u, highest supported %u\n", formats.in_force, formats.supported);
+  if (moves) std::printf("\n%s\n", moves->Text().c_str());
   std::fputs(OperatorStatusText(said).c_str(), stdout);
   if (!verify) return OkStatus();
   ETALON_RETURN_IF_ERROR(VerifyReplicas(target));

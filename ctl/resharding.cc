@@ -6,6 +6,26 @@
 
 namespace etalon::ctl {
 
+Table MovesTable() {
+  return Table({"FROM",
+                "TO",
+                "BUCKETS",
+                {"COPIED", "copiedBytes"},
+                "PHASE",
+                {"LEFT", "bytesLeft"},
+                {"ETA", "etaMillis"}});
+}
+
+std::vector<Cell> MoveRow(const std::string& from, const std::string& to, const Move& move) {
+  return {from,
+          to,
+          move.buckets,
+          Bytes(move.copied_bytes),
+          move.phase,
+          move.bytes_left > 0 ? Bytes(move.bytes_left) : None(),
+          move.millis_left > 0 ? Cell(HumanMillis(move.millis_left), move.millis_left) : None()};
+}
+
 ShardProgress ProgressOfShard(const v1::InfoResponse& info, std::uint32_t highest_level) {
   const v1::BucketCounts& counts = info.buckets();
   const std::uint64_t parts = std::uint64_t{1} << (highest_level - info.level());
@@ -24,7 +44,8 @@ ShardProgress ProgressOfShard(const v1::InfoResponse& info, std::uint32_t highes
       continue;
     const auto buckets = static_cast<std::uint64_t>(transfer.buckets_size());
     out.moves.push_back({transfer.peer(), buckets << (highest_level - transfer.level()),
-                         transfer.bytes(), transfer.phase()});
+                         transfer.bytes(), transfer.phase(), transfer.bytes_left(),
+                         transfer.eta_millis()});
   }
   return out;
 }
@@ -42,8 +63,8 @@ WorkLeft EstimateWorkLeft(const std::vector<ShardProgress>& shards, std::uint64_
       const auto moving = static_cast<double>(move.buckets);
       in_flight += move.buckets;
       staying -= moving;
-      bytes +=
-          std::max(0.0, moving * shard.bytes_per_bucket - static_cast<double>(move.copied_bytes));
+      const double guess = moving * shard.bytes_per_bucket - static_cast<double>(move.copied_bytes);
+      bytes += move.bytes_left > 0 ? static_cast<double>(move.bytes_left) : std::max(0.0, guess);
     }
     const double excess = std::max(0.0, staying - shard.etalon.value_or(staying));
     any_above_etalon |= buckets > shard.etalon.value_or(buckets);

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "common/time.h"
+#include "ctl/output.h"
 #include "etalon/v1/admin.pb.h"
 
 namespace etalon::ctl {
@@ -18,7 +19,13 @@ struct Move {
   std::uint64_t buckets = 0;
   std::uint64_t copied_bytes = 0;
   std::string phase = {};
+  std::uint64_t bytes_left = 0;   // As the source estimates it; 0 if it does not.
+  std::uint64_t millis_left = 0;  // The same.
 };
+
+// A table of moves without rows, and one row of it.
+Table MovesTable();
+std::vector<Cell> MoveRow(const std::string& from, const std::string& to, const Move& move);
 
 struct ShardProgress {
   std::uint64_t buckets = 0;

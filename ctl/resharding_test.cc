@@ -43,6 +43,25 @@ TEST(EstimateWorkLeft, UsesTheBucketSizesOfTheSendersAndSubtractsWhatIsCopied) {
   EXPECT_EQ(left.bytes, 10U * 100 - 50 + 8 * 10);
 }
 
+TEST(EstimateWorkLeft, PrefersTheEstimateOfTheSource) {
+  v1::InfoResponse info;
+  info.mutable_buckets()->set_active(2);
+  info.set_store_bytes(2000);
+  v1::TransferInfo& transfer = *info.add_transfers();
+  transfer.set_outgoing(true);
+  transfer.add_buckets(0);
+  transfer.set_bytes(1500);
+  transfer.set_bytes_left(700);
+  transfer.set_eta_millis(9000);
+  const ShardProgress shard = ProgressOfShard(info, 0);
+  EXPECT_EQ(EstimateWorkLeft({shard}, 0).bytes, 700U);
+  Table table = MovesTable();
+  table.Row(MoveRow("a", "b", shard.moves.at(0)));
+  EXPECT_EQ(table.Json()[0]["copiedBytes"], 1500);
+  EXPECT_EQ(table.Json()[0]["bytesLeft"], 700);
+  EXPECT_EQ(table.Json()[0]["etaMillis"], 9000);
+}
+
 TEST(EstimateWorkLeft, ExpectsNoMoreBucketsThanAreAboveTheEtalons) {
   const WorkLeft left = EstimateWorkLeft({{200, 100, 10, {{1, 100, 0}}}, {0, 100}}, 200);
   EXPECT_EQ(left.buckets, 100U);

@@ -18,7 +18,8 @@ namespace {
 // The state of the collection at one moment.
 struct WatchFrame {
   Table shards{{"SHARD", "LEADER", "BUCKETS", "ETALON", "SENDING", "RECEIVING", {"DATA", "bytes"}}};
-  Table moves{{"FROM", "TO", "BUCKETS", {"COPIED", "copiedBytes"}, "PHASE"}};
+  Table moves = MovesTable();
+  std::uint64_t slowest_move_millis = 0;
   bool moving = false;
   std::uint64_t moved = 0;
   std::optional<WorkLeft> left;  // unknown while a shard has no leader
@@ -57,6 +58,9 @@ class FrameSampler {
     } else if (rebalancer.eta_millis() > 0) {
       frame.millis_left = rebalancer.eta_millis();
     }
+    if (frame.slowest_move_millis > frame.millis_left.value_or(0)) {
+      frame.millis_left = frame.slowest_move_millis;
+    }
     return frame;
   }
 
@@ -68,8 +72,8 @@ class FrameSampler {
     for (const Move& move : shard.moves) {
       sending += move.buckets;
       frame->moving = true;
-      frame->moves.Row({leader.shard, target_.NameOf(move.target), move.buckets,
-                        Bytes(move.copied_bytes), move.phase});
+      frame->slowest_move_millis = std::max(frame->slowest_move_millis, move.millis_left);
+      frame->moves.Row(MoveRow(leader.shard, target_.NameOf(move.target), move));
     }
     frame->shards.Row({leader.shard, leader.name, shard.buckets,
                        shard.etalon ? Rounded(*shard.etalon) : Unknown(), sending,

@@ -7,6 +7,7 @@
 
 #include "common/status.h"
 #include "common/unique_function.h"
+#include "env/read_pool.h"
 
 namespace etalon {
 
@@ -54,8 +55,9 @@ using DiskJob = std::vector<DiskOp>;
 // A failed kSync is not: what is on the disk is unknown from then on, every later job fails too
 // (DATA_LOSS), and the owner must end.
 //
-// Reading is synchronous and may block; it belongs to start-up and to rare slow paths. It sees what
-// jobs that were already reported done have written. Threads: core executor only.
+// Reading is synchronous and may block; it belongs to start-up and to jobs of readers(). It sees
+// what jobs that were already reported done have written. Threads: core executor only, except that
+// jobs of readers() may call List, Read and Size.
 class Disk {
  public:
   using Done = UniqueFunction<void(Status)>;
@@ -71,6 +73,9 @@ class Disk {
                                    std::uint64_t size) = 0;
   virtual Result<std::uint64_t> Size(std::string_view path) = 0;
   virtual Result<std::uint64_t> FreeBytes() = 0;
+
+  // For every read of this disk that may wait, including those of a store on it.
+  virtual ReadPool& readers() = 0;
 };
 
 // Whether a Disk takes `path`: relative, '/' between names, no empty name, no ".", no "..". "" is

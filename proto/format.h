@@ -12,9 +12,11 @@ namespace etalon {
 inline constexpr std::uint32_t kFirstFormat = 1;
 // The sharding key is part of a record's identity.
 inline constexpr std::uint32_t kShardingKeyFormat = 2;
+// Transfers survive a change of the source's leader, and the log can hold checksum markers.
+inline constexpr std::uint32_t kResumableFormat = 3;
 
 // The highest format that this program supports.
-inline constexpr std::uint32_t kMaxFormat = kShardingKeyFormat;
+inline constexpr std::uint32_t kMaxFormat = kResumableFormat;
 
 // The format that a message field states. Programs of the first format leave these fields unset.
 constexpr std::uint32_t StatedFormat(std::uint32_t field) { return std::max(field, kFirstFormat); }

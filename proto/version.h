@@ -6,7 +6,7 @@
 
 namespace etalon {
 
-// What `program --version` prints: "etalon-storage 0.2.0 (data formats 1 to 2)".
+// What `program --version` prints: "etalon-storage 0.2.0 (data formats 1 to 3)".
 std::string VersionLine(std::string_view program);
 
 }  // namespace etalon

@@ -1,5 +1,6 @@
 #include "sidecar/storage_families.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <set>
 #include <string_view>
@@ -61,6 +62,43 @@ void AddTransfers(const v1::InfoResponse& info, metrics::Samples* out) {
   out->AddHistogram("etalon_transfer_freeze_seconds", info.freeze_seconds());
 }
 
+void AddTransferProgress(const v1::InfoResponse& info, metrics::Samples* out) {
+  std::uint64_t copied = 0;
+  std::uint64_t remaining = 0;
+  std::uint64_t millis = 0;
+  for (const v1::TransferInfo& transfer : info.transfers()) {
+    if (!info.leader() || !transfer.outgoing()) continue;
+    copied += transfer.bytes();
+    remaining += transfer.bytes_left();
+    millis = std::max<std::uint64_t>(millis, transfer.eta_millis());
+  }
+  out->Add("etalon_transfer_copied_bytes", copied);
+  out->Add("etalon_transfer_remaining_bytes", remaining);
+  out->Add("etalon_transfer_remaining_seconds", static_cast<double>(millis) / 1000);
+}
+
+// The memory store and older storages report no gauges.
+void AddStoreGauges(const v1::InfoResponse& info, metrics::Samples* out) {
+  const auto add = [&](metrics::FamilyName family, metrics::Samples::Values labels,
+                       const char* gauge) {
+    const auto found = info.gauges().find(gauge);
+    if (found != info.gauges().end()) out->Add(family, labels, found->second);
+  };
+  add("etalon_store_tables", {}, "tables");
+  add("etalon_store_table_bytes", {}, "table_bytes");
+  add("etalon_store_level0_files", {}, "level0_files");
+  add("etalon_store_compaction_debt_bytes", {}, "compaction_debt_bytes");
+  add("etalon_store_garbage_bytes", {}, "garbage_bytes");
+  add("etalon_store_pressure_ratio", {}, "pressure");
+  add("etalon_store_cache_lookups_total", {"hit"}, "cache_hits");
+  add("etalon_store_cache_lookups_total", {"miss"}, "cache_misses");
+  add("etalon_store_memory_bytes", {"cache"}, "cache_bytes");
+  add("etalon_store_memory_bytes", {"changes"}, "change_bytes");
+  add("etalon_store_memory_bytes", {"pinned"}, "pinned_change_bytes");
+  add("etalon_store_memory_limit_bytes", {"cache"}, "cache_limit_bytes");
+  add("etalon_store_memory_limit_bytes", {"changes"}, "change_limit_bytes");
+}
+
 void AddCalls(const v1::InfoResponse& info, metrics::Samples* out) {
   for (const v1::CallCounter& calls : info.calls())
     out->Add("etalon_calls_total", {calls.mode(), calls.function(), calls.code()}, calls.count());
@@ -72,6 +110,10 @@ void AddCalls(const v1::InfoResponse& info, metrics::Samples* out) {
   out->Add("etalon_request_ids", info.request_ids());
   out->Add("etalon_request_ids_limit", info.max_request_ids());
   out->Add("etalon_request_ids_rejected_total", CounterOf(info, "request_ids_rejected"));
+  out->Add("etalon_cold_reads_total", CounterOf(info, "cold_reads"));
+  out->Add("etalon_apply_prefetches_total", CounterOf(info, "apply_prefetches"));
+  out->Add("etalon_write_pauses_total", CounterOf(info, "write_pauses"));
+  out->AddHistogram("etalon_loop_lag_seconds", info.loop_lag_seconds());
 }
 
 }  // namespace
@@ -87,6 +129,8 @@ metrics::Families StorageFamilies(const v1::InfoResponse* info, const Identity& 
   if (info->formed()) {  // a blank disk has nothing else to tell
     AddBuckets(*info, &out);
     AddTransfers(*info, &out);
+    AddTransferProgress(*info, &out);
+    AddStoreGauges(*info, &out);
     AddCalls(*info, &out);
   }
   return out.Take();

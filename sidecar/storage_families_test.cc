@@ -94,6 +94,23 @@ TEST(StorageFamilies, EverythingThatALeaderTells) {
   counters["transfers_in_aborted"] = 25;
   counters["transfers_in_bytes"] = 26;
   counters["gc_bytes"] = 27;
+  counters["cold_reads"] = 51;
+  counters["apply_prefetches"] = 52;
+  counters["write_pauses"] = 53;
+  for (const int n : {1, 2, 3}) {
+    v1::TransferInfo& transfer = *info.add_transfers();
+    transfer.set_outgoing(n < 3);
+    transfer.set_bytes(10 * n);
+    transfer.set_bytes_left(100 * n);
+    transfer.set_eta_millis(750 * n);
+  }
+  double next = 60;
+  for (const char* gauge :
+       {"tables", "table_bytes", "level0_files", "compaction_debt_bytes", "garbage_bytes",
+        "pressure", "cache_hits", "cache_misses", "cache_bytes", "change_bytes",
+        "pinned_change_bytes", "cache_limit_bytes", "change_limit_bytes", "unknown"}) {
+    (*info.mutable_gauges())[gauge] = ++next;
+  }
   counters["stranger_messages"] = 28;
   info.mutable_freeze_seconds()->add_bounds(0.001);
   info.mutable_freeze_seconds()->add_counts(30);
@@ -130,6 +147,9 @@ etalon_transfers_total{direction="in",result="done"} 24
 etalon_transfers_total{direction="in",result="aborted"} 25
 etalon_transfer_bytes_total{direction="out"} 23
 etalon_transfer_bytes_total{direction="in"} 26
+etalon_transfer_copied_bytes{} 30
+etalon_transfer_remaining_bytes{} 300
+etalon_transfer_remaining_seconds{} 1.5
 etalon_transfer_freeze_seconds_count{} 31
 etalon_transfer_freeze_seconds_sum{} 0.5
 etalon_transfer_freeze_seconds_bucket{le="0.001"} 30
@@ -137,6 +157,22 @@ etalon_transfer_freeze_seconds_bucket{le="+Inf"} 31
 etalon_gc_bytes_total{} 27
 etalon_calls_total{mode="rw",function="put",code="OK"} 12
 etalon_store_bytes{} 5497558138880
+etalon_store_tables{} 61
+etalon_store_table_bytes{} 62
+etalon_store_level0_files{} 63
+etalon_store_compaction_debt_bytes{} 64
+etalon_store_garbage_bytes{} 65
+etalon_store_pressure_ratio{} 66
+etalon_store_cache_lookups_total{result="hit"} 67
+etalon_store_cache_lookups_total{result="miss"} 68
+etalon_store_memory_bytes{part="cache"} 69
+etalon_store_memory_bytes{part="changes"} 70
+etalon_store_memory_bytes{part="pinned"} 71
+etalon_store_memory_limit_bytes{part="cache"} 72
+etalon_store_memory_limit_bytes{part="changes"} 73
+etalon_cold_reads_total{} 51
+etalon_apply_prefetches_total{} 52
+etalon_write_pauses_total{} 53
 etalon_refs{kind="ro"} 8
 etalon_refs{kind="rw"} 9
 )");
@@ -150,8 +186,10 @@ TEST(StorageFamilies, TimesAreInSeconds) {
   info.set_formed(true);
   *info.mutable_call_seconds() = times.ToProto();
   *info.mutable_fsync_seconds() = times.ToProto();
+  *info.mutable_loop_lag_seconds() = times.ToProto();
   const std::string text = Text(&info);
-  for (const char* name : {"etalon_call_duration_seconds", "etalon_wal_fsync_duration_seconds"}) {
+  for (const char* name : {"etalon_call_duration_seconds", "etalon_wal_fsync_duration_seconds",
+                           "etalon_loop_lag_seconds"}) {
     EXPECT_NE(text.find(std::string(name) + "_bucket{le=\"5e-05\"} 0\n"), text.npos) << text;
     EXPECT_NE(text.find(std::string(name) + "_bucket{le=\"0.0001\"} 1\n"), text.npos) << text;
   }

@@ -20,6 +20,7 @@ storage::NodeOptions SmallStorage() {
   storage::NodeOptions options;
   options.log_segment_bytes = 64u << 10;
   options.reserve_bytes = 1u << 20;
+  options.raft.keep_log_for = std::chrono::seconds(5);  // So that scenarios reach snapshots.
   return options;
 }
 

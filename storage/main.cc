@@ -3,6 +3,7 @@
 #include <CLI/CLI.hpp>
 #include <cstdio>
 #include <filesystem>
+#include <optional>
 
 #include "common/termination.h"
 #include "engine/store/memory_store.h"
@@ -10,6 +11,7 @@
 #include "env/posix/clock.h"
 #include "env/posix/deployment.h"
 #include "env/posix/disk.h"
+#include "env/posix/limits.h"
 #include "env/posix/logger.h"
 #include "env/posix/loop_executor.h"
 #include "env/posix/os.h"
@@ -17,6 +19,7 @@
 #include "rpc/program.h"
 #include "rpc/server.h"
 #include "rpc/transport.h"
+#include "storage/budget.h"
 #include "storage/node/node.h"
 #include "storage/service/admin_service.h"
 #include "storage/service/pipes.h"
@@ -29,6 +32,8 @@ constexpr Duration kCutStreams = std::chrono::seconds(2);  // those that do not 
 
 struct Flags {
   storage::NodeOptions node;
+  store::RocksDbOptions rocksdb;
+  std::optional<std::uint64_t> memory_bytes, max_request_ids;
   std::string collection, shard, data, store = "rocksdb", topology, log_level = "info";
   rpc::Server::Options server{"127.0.0.1:0", "", {}};
   double grace_seconds = 20;
@@ -44,6 +49,38 @@ int Refuse(const Status& status, int code) {
 int RefuseDisk(const Status& status, int code) {
   std::fprintf(stderr, "%s\n", TerminationLine(status).c_str());
   return status.reason() == Reason::kCorrupt ? rpc::kExitDiskLost : code;
+}
+
+CLI::Option* AddMilliseconds(CLI::App& app, const std::string& name, Duration* value,
+                             const std::string& help) {
+  const auto set = [value](std::uint32_t millis) { *value = std::chrono::milliseconds(millis); };
+  return app.add_option_function<std::uint32_t>(name, set, help)
+      ->default_str(std::to_string(*value / std::chrono::milliseconds(1)));
+}
+
+// Sets the limits of the node and the store from what this process may use.
+Status ApplyBudget(Flags* flags) {
+  const CgroupLimits cgroup = ReadCgroupLimits();
+  if (!flags->memory_bytes) {
+    flags->memory_bytes = storage::DefaultMemoryBytes(cgroup.memory_bytes, PhysicalMemoryBytes());
+  }
+  ETALON_ASSIGN_OR_RETURN(
+      const storage::Budget budget,
+      storage::DivideResources({*flags->memory_bytes, UsableCores(cgroup), RaiseDescriptorLimit(),
+                                flags->max_request_ids}));
+  storage::NodeOptions& node = flags->node;
+  node.max_request_ids = budget.max_request_ids;
+  node.checkpoint_bytes = budget.checkpoint_bytes;
+  node.max_queued_bytes = budget.queue_bytes;
+  node.transfers.stream.dirty_bytes = budget.note_bytes;
+  node.raft.pending_bytes = budget.queue_bytes;
+  node.raft.uncommitted_bytes = budget.queue_bytes;
+  flags->rocksdb = {.root = flags->data,
+                    .write_buffer_bytes = budget.write_buffer_bytes,
+                    .block_cache_bytes = budget.block_cache_bytes,
+                    .max_open_tables = budget.max_open_tables,
+                    .compaction_threads = budget.compaction_threads};
+  return OkStatus();
 }
 
 Status Check(Flags* flags) {
@@ -63,7 +100,7 @@ Status Check(Flags* flags) {
   if (of_seed && of_seed != flags->node.collection) flags->node.seed_topology.Clear();
   flags->node.deployment = DeploymentOfProcess(flags->node.replica);
   flags->server.self = {flags->node.collection, flags->node.deployment, flags->node.replica};
-  return OkStatus();
+  return ApplyBudget(flags);
 }
 
 int Serve(Flags flags, LogLevel level, rpc::Signals* signals) {
@@ -84,7 +121,12 @@ int Serve(Flags flags, LogLevel level, rpc::Signals* signals) {
   const auto stores = flags.store == "memory"
                           ? std::unique_ptr<store::StoreFactory>(
                                 std::make_unique<store::MemoryStoreFactory>(**disk))
-                          : store::NewRocksDbFactory(loop, {.root = flags.data});
+                          : store::NewRocksDbFactory(loop, flags.rocksdb);
+  if (flags.store == "rocksdb") {
+    flags.node.check_store_file = [root = flags.data](const std::string& path) {
+      return store::VerifyRocksDbFile(root + '/' + path);
+    };
+  }
   const auto endpoint = std::make_shared<rpc::Endpoint>(rpc::Loop{loop, completions}, log);
   rpc::GrpcTransport transport(endpoint, clock, Random(OsSeed()),
                                {flags.node.replica, rpc::GrpcTransport::kPeerPipe,
@@ -108,6 +150,10 @@ int Serve(Flags flags, LogLevel level, rpc::Signals* signals) {
   auto server = rpc::Server::Start(flags.server, {loop, completions}, {&admin, &peer, &pipes});
   if (!server.ok()) rpc::EndProcess(Refuse(server.status(), rpc::kExitUsage));
   log.Info("started", {{"replica", flags.node.replica}, {"port", (*server)->port()}});
+  log.Info("budget", {{"memory_bytes", flags.memory_bytes.value_or(0)},
+                      {"cache_bytes", flags.rocksdb.block_cache_bytes},
+                      {"max_request_ids", flags.node.max_request_ids},
+                      {"compaction_threads", flags.rocksdb.compaction_threads}});
 
   bool stopping = false;
   std::function<void()> show_health = [&] {
@@ -139,6 +185,7 @@ int Serve(Flags flags, LogLevel level, rpc::Signals* signals) {
 }  // namespace
 
 int main(int argc, char** argv) {
+  LimitMallocArenas();
   Flags flags;
   CLI::App app("One replica of one shard of an Etalon collection.");
   app.set_version_flag("--version", VersionLine("etalon-storage"));
@@ -156,14 +203,35 @@ int main(int argc, char** argv) {
       "--topology", flags.topology,
       "JSON of a topology, whose addresses are used unless the disk has newer ones; may be absent");
   app.add_option("--log-level", flags.log_level, "debug, info, warning or error");
-  app.add_option("--reserve-bytes", flags.node.reserve_bytes,
-                 "Free disk space to reserve. Below it, the replica rejects writes as leader");
-  app.add_option("--max-request-ids", flags.node.max_request_ids,
+  app.add_option_function<std::uint64_t>(
+         "--reserve-bytes",
+         [&flags](std::uint64_t bytes) {
+           flags.node.reserve_bytes = bytes;
+           flags.node.reserve_percent = 0;
+         },
+         "Free disk space to reserve. Below it, the replica rejects writes as leader. Defaults to "
+         "5 % of the volume, between 64 MiB and 4 GiB")
+      ->envname("ETALON_RESERVE_BYTES");
+  AddMilliseconds(app, "--election-timeout-ms", &flags.node.election_timeout,
+                  "A follower starts an election after one to two times this without its leader")
+      ->envname("ETALON_ELECTION_TIMEOUT_MS")
+      ->check(CLI::Range(500, 60'000));
+  AddMilliseconds(app, "--sync-timeout-ms", &flags.node.sync_timeout,
+                  "A leader steps down when its disk completes no log write for this long")
+      ->envname("ETALON_SYNC_TIMEOUT_MS")
+      ->check(CLI::Range(1000, 600'000));
+  app.add_option("--memory-bytes", flags.memory_bytes,
+                 "Memory budget, such as 2Gi; at least 256Mi. Defaults to the cgroup's limit, or "
+                 "without one to a quarter of the host's memory, but at least 2Gi")
+      ->envname("ETALON_MEMORY_BYTES")
+      ->transform(CLI::AsSizeValue(/*kb_is_1000=*/true).description("SIZE"))
+      // A negative number would wrap around.
+      ->check(CLI::Range(std::uint64_t{0}, std::uint64_t{1} << 50).description(""));
+  app.add_option("--max-request-ids", flags.max_request_ids,
                  "Request IDs that the shard may hold, about 80 bytes each. Above it, writes with "
-                 "a new ID are rejected with OVERLOADED")
+                 "a new ID are rejected with OVERLOADED. Defaults to 30 % of the memory budget")
       ->envname("ETALON_MAX_REQUEST_IDS")
-      ->check(CLI::PositiveNumber)
-      ->capture_default_str();
+      ->check(CLI::PositiveNumber);
   app.add_option("--readiness", flags.readiness,
                  "When the health service reports SERVING: serving (the process has started) or "
                  "voter (the replica is also a caught-up voter)")

@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <condition_variable>
+#include <future>
 #include <mutex>
 #include <set>
 #include <utility>
@@ -32,13 +33,21 @@ class RouterChannel final : public Channel {
 
 class UnaryChannel final : public Channel {
  public:
-  explicit UnaryChannel(const std::string& address) : stub_(rpc::MakeChannel(address)) {}
+  UnaryChannel(const std::string& address, Translate translate)
+      : stub_(rpc::MakeChannel(address)), translate_(translate) {}
 
   Status Call(v1::ClientCall call, Duration timeout, Done done) override {
+    ForeignRequest request{"/etalon.v1.Router/Call", {}};
+    if (translate_ != nullptr) {
+      ETALON_ASSIGN_OR_RETURN(request, translate_(call));
+    }
+    const grpc::Slice foreign(request.bytes);
+    const grpc::ByteBuffer bytes =
+        translate_ != nullptr ? grpc::ByteBuffer(&foreign, 1) : rpc::Encode(call);
     auto flight = std::make_unique<Flight>(this, std::move(done));
     flight->context.set_deadline(std::chrono::system_clock::now() + timeout);
-    flight->call = stub_.PrepareUnaryCall(&flight->context, "/etalon.v1.Router/Call",
-                                          rpc::Encode(call), queue_.queue.get());
+    flight->call =
+        stub_.PrepareUnaryCall(&flight->context, request.method, bytes, queue_.queue.get());
     {
       std::lock_guard lock(mutex_);
       flights_.insert(flight.get());
@@ -73,7 +82,12 @@ class UnaryChannel final : public Channel {
   void Land(std::unique_ptr<Flight> flight) {
     v1::ClientReply reply;
     Status status = rpc::FromGrpc(flight->status, flight->context);
-    if (status.ok()) {
+    if (translate_ != nullptr) {
+      grpc::Slice whole;
+      if (status.ok() && flight->response.DumpToSingleSlice(&whole).ok()) {
+        reply.set_result(whole.begin(), whole.size());
+      }
+    } else if (status.ok()) {
       status = rpc::Decode(&flight->response, &reply) ? FromProto(reply.status())
                                                       : Internal("the reply cannot be parsed");
     }
@@ -85,6 +99,7 @@ class UnaryChannel final : public Channel {
   }
 
   grpc::GenericStub stub_;
+  const Translate translate_;  // Null for a router.
   rpc::ServerQueue& queue_ = rpc::ClientLoop().completions.main();
   std::mutex mutex_;
   std::condition_variable changed_;
@@ -98,7 +113,22 @@ std::unique_ptr<Channel> ConnectRouter(const std::string& address, std::uint64_t
 }
 
 std::unique_ptr<Channel> ConnectUnary(const std::string& address) {
-  return std::make_unique<UnaryChannel>(address);
+  return ConnectUnary(address, nullptr);
+}
+
+std::unique_ptr<Channel> ConnectUnary(const std::string& address, Translate translate) {
+  return std::make_unique<UnaryChannel>(address, translate);
+}
+
+Result<std::string> CallAndWait(Channel& channel, v1::ClientCall call, Duration timeout) {
+  std::promise<Result<std::string>> reply;
+  auto future = reply.get_future();
+  ETALON_RETURN_IF_ERROR(
+      channel.Call(std::move(call), timeout,
+                   [reply = std::move(reply)](const Status& status, std::string result) mutable {
+                     reply.set_value(status.ok() ? Result<std::string>(std::move(result)) : status);
+                   }));
+  return future.get();
 }
 
 }  // namespace etalon::bench

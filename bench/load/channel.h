@@ -29,4 +29,16 @@ std::unique_ptr<Channel> ConnectRouter(const std::string& address, std::uint64_t
 // Each is a unary call, all over one connection.
 std::unique_ptr<Channel> ConnectUnary(const std::string& address);
 
+// A call translated to a unary method of another gRPC service.
+struct ForeignRequest {
+  std::string method;
+  std::string bytes;
+};
+using Translate = Result<ForeignRequest> (*)(const v1::ClientCall& call);
+// As above, to another service. The result of a call is the serialized response.
+std::unique_ptr<Channel> ConnectUnary(const std::string& address, Translate translate);
+
+// Blocks until the call ends. Not for use within a `Done`.
+Result<std::string> CallAndWait(Channel& channel, v1::ClientCall call, Duration timeout);
+
 }  // namespace etalon::bench

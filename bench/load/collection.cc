@@ -9,6 +9,7 @@
 #include <filesystem>
 #include <thread>
 
+#include "bench/limits/confinement.h"
 #include "launcher/view.h"
 #include "operator/platform/local/child_process.h"
 #include "operator/platform/local/files.h"
@@ -54,7 +55,11 @@ Result<std::unique_ptr<Collection>> Collection::Start(const std::string& bin_dir
   }
   std::unique_ptr<Collection> out(new Collection(dir, spec, true));
   ETALON_RETURN_IF_ERROR(out->WriteManifest());
-  out->operator_ = std::make_unique<OperatorProcess>(bin_dir, dir, 7600);
+  std::string programs = bin_dir;
+  if (!spec.launcher.empty()) {
+    ETALON_ASSIGN_OR_RETURN(programs, out->WrapPrograms(bin_dir));
+  }
+  out->operator_ = std::make_unique<OperatorProcess>(programs, dir, 7600);
   for (int i = 0; i < 600 && out->operator_->IsAlive(); ++i) {
     if (IsReady(dir)) return out;
     std::this_thread::sleep_for(std::chrono::milliseconds(100));
@@ -77,6 +82,7 @@ Collection::~Collection() {
 Status Collection::Aim(DriverOptions* driver) const {
   ETALON_ASSIGN_OR_RETURN(const Endpoints now, endpoints());
   driver->routers = now.RouterAddresses();
+  if (own_) driver->buckets = spec_.buckets;
   return OkStatus();
 }
 
@@ -107,7 +113,10 @@ Result<Moves> Collection::Reshard(int shards, Duration limit) {
     if (SteadyClock::now() - begin > limit) {
       return DeadlineExceeded("the resharding is not over: " + why);
     }
-    std::this_thread::sleep_for(std::chrono::milliseconds(20));
+    // Polling takes CPU time from the system, so a long run is polled less often.
+    std::this_thread::sleep_for(std::clamp<Duration>((SteadyClock::now() - begin) / 200,
+                                                     std::chrono::milliseconds(20),
+                                                     std::chrono::seconds(1)));
     view.Poll();
   }
   Moves moves;
@@ -127,6 +136,34 @@ Result<Moves> Collection::Reshard(int shards, Duration limit) {
 Status Collection::SetShards(int shards) {
   spec_.shards = shards;
   return WriteManifest();
+}
+
+Status Collection::SetReplicas(int replicas) {
+  spec_.replicas = replicas;
+  return WriteManifest();
+}
+
+Result<std::string> Collection::WrapPrograms(const std::string& bin_dir) const {
+  const std::string wrapped = dir_ + "/bin";
+  const std::filesystem::path real = std::filesystem::absolute(bin_dir);
+  ETALON_RETURN_IF_ERROR(controller::MakeDirs(wrapped));
+  for (const char* program : {"etalon-operator", "etalon-router"}) {
+    std::error_code error;
+    std::filesystem::create_symlink(real / program, wrapped + "/" + program, error);
+    if (error) return Internal(fmt::format("cannot link {}: {}", program, error.message()));
+  }
+  // The operator also runs the storage with --version alone.
+  constexpr char kScript[] = R"(name=probe data=/nonexistent previous=
+for word; do
+  case $previous in --name) name=$word ;; --data) data=$word ;; esac
+  previous=$word
+done
+exec {} "$name" "$data" {} "$@"
+)";
+  ETALON_RETURN_IF_ERROR(WriteScript(wrapped + "/etalon-storage",
+                                     fmt::format(fmt::runtime(kScript), ShellQuote(spec_.launcher),
+                                                 ShellQuote(real / "etalon-storage"))));
+  return wrapped;
 }
 
 Status Collection::WriteManifest() const {

@@ -23,10 +23,11 @@ class Collection final : public System {
   Collection(const Collection&) = delete;
   Collection& operator=(const Collection&) = delete;
 
-  const std::string& dir() const { return dir_; }
+  const std::string& dir() const override { return dir_; }
   Result<Endpoints> endpoints() const { return ReadEndpoints(dir_); }
   // The manifest says another number from now on; the operator does the rest.
   Status SetShards(int shards);
+  Status SetReplicas(int replicas);
 
   const SystemSpec& spec() const override { return spec_; }
   Status Aim(DriverOptions* driver) const override;
@@ -37,6 +38,8 @@ class Collection final : public System {
   Collection(std::string dir, const SystemSpec& spec, bool own)
       : dir_(std::move(dir)), own_(own), spec_(spec) {}
   Status WriteManifest() const;
+  // Returns a directory of programs in which the storage starts through the launcher.
+  Result<std::string> WrapPrograms(const std::string& bin_dir) const;
 
   const std::string dir_;
   const bool own_;  // it was started here

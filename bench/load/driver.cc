@@ -21,13 +21,6 @@ std::string NameOf(const Status& failure) {
   return text.substr(0, text.find(": "));
 }
 
-std::unique_ptr<Channel> Connect(const DriverOptions& options, int n) {
-  if (options.connect) return options.connect(n);
-  const std::string& router = options.routers[static_cast<std::size_t>(n) % options.routers.size()];
-  if (options.transport == Transport::kUnary) return ConnectUnary(router);
-  return ConnectRouter(router, options.seed + static_cast<std::uint64_t>(n));
-}
-
 // One call at a time.
 struct Caller {
   Caller(Random r, std::uint64_t id) : random(r), client(id) {}
@@ -35,7 +28,7 @@ struct Caller {
   Random random;
   const std::uint64_t client;  // 0: no request IDs
   std::uint64_t sequence = 0;
-  std::array<Samples, 3> by_kind;
+  std::array<Samples, kKinds.size()> by_kind;
   std::map<std::string, std::uint64_t> errors;
   std::vector<Duration> longest;
 };
@@ -56,7 +49,8 @@ class Run {
     begin_ = SteadyClock::now();
     measure_from_ = begin_ + o_.warm_up;
     if (o_.count == 0) stop_at_ = measure_from_ + o_.duration;
-    for (int i = 0; i < o_.connections; ++i) channels_.push_back(Connect(o_, i));
+    const int connections = o_.connection_per_caller ? o_.outstanding : o_.connections;
+    for (int i = 0; i < connections; ++i) channels_.push_back(Connect(o_, i));
     if (o_.rate == 0) running_ = o_.outstanding;
     std::thread pace([this] { o_.rate > 0 ? PaceAll() : ResumeAll(); });
     if (o_.rate == 0) {
@@ -96,14 +90,20 @@ class Run {
   void Issue(std::size_t number, TimePoint due) {
     Caller& caller = *callers_[number];
     Kind kind{};
-    v1::ClientCall call = workload_.Next(caller.random, caller.client, ++caller.sequence, &kind);
+    std::uint64_t record = 0;
+    v1::ClientCall call =
+        workload_.Next(caller.random, caller.client, ++caller.sequence, &kind, &record);
+    if (call.has_request()) call.mutable_request()->set_ttl_millis(o_.request_ttl_millis);
     Channel& channel = *channels_[number % channels_.size()];
-    const Status sent = channel.Call(std::move(call), o_.deadline,
-                                     [this, number, kind, due](const Status& status, std::string) {
-                                       Record(*callers_[number], kind, due, status);
-                                       Next(number, status.ok());
-                                     });
+    const Status sent =
+        channel.Call(std::move(call), o_.deadline,
+                     [this, number, kind, record, due](const Status& status, std::string) {
+                       if (!status.ok()) workload_.Failed(kind, record);
+                       Record(*callers_[number], kind, due, status);
+                       Next(number, status.ok());
+                     });
     if (sent.ok()) return;
+    workload_.Failed(kind, record);
     Record(caller, kind, due, sent);
     Next(number, false);
   }
@@ -141,8 +141,9 @@ class Run {
     std::unique_lock lock(mutex_);
     for (std::size_t i = 0; i < callers_.size(); ++i) free_.push_back(i);
     for (std::uint64_t n = 0;; ++n) {
-      const TimePoint due =
-          begin_ + std::chrono::duration_cast<SteadyClock::duration>(gap * static_cast<double>(n));
+      auto offset = std::chrono::duration_cast<Duration>(gap * static_cast<double>(n));
+      if (o_.burst != Duration::zero()) offset -= offset % o_.burst;
+      const TimePoint due = begin_ + offset;
       if (Stopping(due)) break;
       if (due > SteadyClock::now()) {
         lock.unlock();
@@ -216,6 +217,12 @@ std::uint64_t Measured::calls() const {
   return out;
 }
 
+std::uint64_t Measured::failures() const {
+  std::uint64_t out = 0;
+  for (const auto& [why, times] : errors) out += times;
+  return out;
+}
+
 double Measured::longest_millis() const {
   const auto found = std::max_element(longest.begin(), longest.end());
   return found == longest.end() ? 0 : std::chrono::duration<double, std::milli>(*found).count();
@@ -250,32 +257,11 @@ Measured BackgroundLoad::Stop() {
   return std::move(measured_);
 }
 
-Status Fill(const Workload& workload, const DriverOptions& options) {
-  constexpr std::uint64_t kInFlight = 256;
-  std::mutex mutex;
-  std::condition_variable changed;
-  std::uint64_t in_flight = 0;
-  Status first;
-  const std::unique_ptr<Channel> channel = Connect(options, 0);
-  std::unique_lock lock(mutex);
-  for (std::uint64_t i = 0; i < workload.keys() && first.ok(); ++i) {
-    changed.wait(lock, [&] { return in_flight < kInFlight; });
-    ++in_flight;
-    lock.unlock();
-    const Status sent =
-        channel->Call(workload.Load(i), options.deadline, [&](const Status& status, std::string) {
-          std::lock_guard guard(mutex);
-          --in_flight;
-          if (first.ok()) first = status;
-          changed.notify_all();
-        });
-    lock.lock();
-    if (sent.ok()) continue;
-    --in_flight;
-    if (first.ok()) first = sent;
-  }
-  changed.wait(lock, [&] { return in_flight == 0; });
-  return first;
+std::unique_ptr<Channel> Connect(const DriverOptions& options, int n) {
+  if (options.connect) return options.connect(n);
+  const std::string& router = options.routers[static_cast<std::size_t>(n) % options.routers.size()];
+  if (options.transport == Transport::kUnary) return ConnectUnary(router);
+  return ConnectRouter(router, options.seed + static_cast<std::uint64_t>(n));
 }
 
 }  // namespace etalon::bench

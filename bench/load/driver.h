@@ -25,7 +25,9 @@ struct DriverOptions {
   // Makes connection number `n` to a peer; there are no routers then.
   std::function<std::unique_ptr<Channel>(int n)> connect;
   Transport transport = Transport::kPipe;
-  int connections = 1;  // pipes, or channels of the unary callers
+  int connections = 1;                 // pipes, or channels of the unary callers
+  bool connection_per_caller = false;  // Overrides `connections`.
+  std::uint32_t buckets = 0;           // The collection's bucketCount. 0 means unknown.
   // Closed loop: so many callers, each of which sends its next call when it has its answer. Open
   // loop: at most so many calls in flight.
   int outstanding = 64;
@@ -33,6 +35,9 @@ struct DriverOptions {
   // time at which a call was due, so a call that had to wait for its turn shows it (no coordinated
   // omission). That of a closed loop is what one caller sees.
   double rate = 0;
+  // If not zero, the calls of each such period are due together at its start. At high rates that
+  // spares the generator a wake-up, and the system a frame, for every call.
+  Duration burst{};
   Duration warm_up = std::chrono::seconds(2);
   // What is measured ends after this time, or after so many calls if `count` is not 0.
   Duration duration = std::chrono::seconds(10);
@@ -40,13 +45,14 @@ struct DriverOptions {
   const std::atomic<bool>* stop = nullptr;       // ends it too, once it is true
   Duration deadline = std::chrono::seconds(10);  // of a call
   bool request_ids = true;
+  std::uint32_t request_ttl_millis = 0;  // 0 means the server's default.
   std::uint64_t seed = 1;
 
   Status Check() const;
 };
 
 struct Measured {
-  std::array<Samples, 3> by_kind;               // answered without an error
+  std::array<Samples, kKinds.size()> by_kind;   // answered without an error
   std::map<std::string, std::uint64_t> errors;  // by code and reason
   double seconds = 0;                           // from the end of the warm-up to the last answer
 
@@ -56,6 +62,7 @@ struct Measured {
   std::vector<Duration> longest;
 
   std::uint64_t calls() const;
+  std::uint64_t failures() const;
   double rate() const { return static_cast<double>(calls()) / seconds; }
   Samples All() const;
   double longest_millis() const;
@@ -84,7 +91,7 @@ class BackgroundLoad {
   std::thread thread_;
 };
 
-// Writes every key once, over one connection; the first failure ends it.
-Status Fill(const Workload& workload, const DriverOptions& options);
+// Opens connection number `n`.
+std::unique_ptr<Channel> Connect(const DriverOptions& options, int n);
 
 }  // namespace etalon::bench

@@ -1,8 +1,10 @@
 #include "bench/load/report.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <nlohmann/json.hpp>
+#include <vector>
 
 namespace etalon::bench {
 namespace {
@@ -43,17 +45,21 @@ Json PercentilesJson(const Percentiles& p, double seconds) {
           {"p999Micros", p.p999}, {"maxMicros", p.max}};
 }
 
-constexpr Kind kKinds[] = {Kind::kGet, Kind::kPut, Kind::kTxn};
-
 const Samples& Of(const Measured& m, Kind kind) {
   return m.by_kind[static_cast<std::size_t>(kind)];
 }
 
 std::string Mix(const WorkloadOptions& w) {
-  if (w.puts + w.txns == 0) return "get";
-  if (w.gets + w.txns == 0) return "put";
-  if (w.gets + w.puts == 0) return "txn";
-  return fmt::format("get:put:txn {}:{}:{}", w.gets, w.puts, w.txns);
+  std::vector<std::string_view> names;
+  std::vector<std::uint32_t> shares;
+  for (const Kind kind : kKinds) {
+    const std::uint32_t share = ShareOf(w, kind);
+    if (share == w.gets + w.puts + w.txns + w.updates + w.scans) return std::string(KindName(kind));
+    if (share == 0 && kind > Kind::kTxn) continue;
+    names.push_back(KindName(kind));
+    shares.push_back(share);
+  }
+  return fmt::format("{} {}", fmt::join(names, ":"), fmt::join(shares, ":"));
 }
 
 std::string Load(const DriverOptions& d) {
@@ -66,7 +72,7 @@ std::string Load(const DriverOptions& d) {
 const char* PartOf(const std::string& process) {
   if (process == "etalon-bench") return "load generator";
   if (process == "operator") return "operator";
-  return process.find("router") != std::string::npos ? "router" : "storages";
+  return IsStorage(process) ? "storages" : "router";
 }
 
 }  // namespace
@@ -80,7 +86,7 @@ std::string CallsPoint::Describe() const {
                      workload.value_bytes);
 }
 
-Result<Report> MeasureCalls(const System& system, const CallsPoint& point) {
+Result<Report> MeasureCalls(const System& system, const CallsPoint& point, Ledger* ledger) {
   DriverOptions driver = point.driver;
   ETALON_RETURN_IF_ERROR(system.Aim(&driver));
   if (driver.connect && driver.transport == Transport::kUnary) {
@@ -93,7 +99,7 @@ Result<Report> MeasureCalls(const System& system, const CallsPoint& point) {
   Report report;
   report.point = point;
   bool begun = false;
-  report.measured = Drive(Workload(point.workload), driver, [&] {
+  report.measured = Drive(Workload(point.workload, ledger), driver, [&] {
     (begun ? report.after : report.before) = ReadUsages(pids);
     begun = true;
   });

@@ -31,7 +31,8 @@ struct Report {
 };
 
 // The keys are there already.
-Result<Report> MeasureCalls(const System& system, const CallsPoint& point);
+Result<Report> MeasureCalls(const System& system, const CallsPoint& point,
+                            Ledger* ledger = nullptr);
 
 std::string ToTable(const Report& report);
 Json ToJson(const Report& report);

@@ -6,13 +6,16 @@
 #include <chrono>
 #include <nlohmann/json.hpp>
 
+#include "bench/load/fill.h"
+
 namespace etalon::bench {
 
 Workload Records(const SystemSpec& spec, const ReshardOptions& options) {
   WorkloadOptions workload;
   workload.value_bytes = options.record_bytes;
-  workload.keys = std::max<std::uint64_t>(
-      1, std::uint64_t{spec.buckets} * options.bucket_bytes / options.record_bytes);
+  workload.records_per_key = options.records_per_key;
+  workload.keys = std::max<std::uint64_t>(1, std::uint64_t{spec.buckets} * options.bucket_bytes /
+                                                 options.record_bytes / options.records_per_key);
   return Workload(workload);
 }
 
@@ -39,7 +42,7 @@ Result<ReshardReport> Reshard(System& system, const ReshardOptions& options) {
   report.moves = *moves;
   const double share = static_cast<double>(moves->buckets) / static_cast<double>(moves->of);
   report.mebibytes =
-      share * static_cast<double>(workload.keys() * options.record_bytes) / (1 << 20);
+      share * static_cast<double>(workload.records() * options.record_bytes) / (1 << 20);
   return report;
 }
 
@@ -79,6 +82,7 @@ Json ToJson(const ReshardReport& r) {
   Json out = {{"what", r.what},
               {"seconds", r.moves.seconds},
               {"buckets", r.moves.buckets},
+              {"mebibytes", r.mebibytes},
               {"bucketsPerSecond", static_cast<double>(r.moves.buckets) / r.moves.seconds},
               {"mebibytesPerSecond", r.mebibytes / r.moves.seconds},
               {"writesPerSecondBefore", r.undisturbed.rate()},

@@ -13,6 +13,7 @@ struct ReshardOptions {
   int to = 3;
   std::size_t bucket_bytes = 100 << 10;  // on average: records are spread by their keys
   std::size_t record_bytes = 1 << 10;
+  std::uint64_t records_per_key = 1;
   int writers = 16;                            // a closed loop of puts over these records
   Duration before = std::chrono::seconds(3);   // how long they are measured undisturbed
   Duration limit = std::chrono::seconds(600);  // the resharding must be over by then

@@ -13,10 +13,14 @@ namespace etalon::bench {
 
 struct SystemSpec {
   int shards = 1;
-  int replicas = 1;  // a shard; peers have one
+  int replicas = 1;  // a shard; of the peers only etcd has more than one
   int routers = 1;   // where there are any
   std::uint32_t buckets = 3000;
   std::uint64_t transfer_bytes_per_second = 0;  // of each shard of ours; 0: the default
+  std::uint64_t memory_bytes = 0;               // The limit of each storage. 0 means none.
+  Duration disk_delay{};                        // Of each read and sync of a storage.
+  // Confinement::launcher(), through which storages are started to apply the two limits above.
+  std::string launcher;
 };
 
 struct Moves {
@@ -35,6 +39,8 @@ class System {
  public:
   virtual ~System() = default;
   virtual const SystemSpec& spec() const = 0;
+  // The directory that holds all its data.
+  virtual const std::string& dir() const = 0;
   // Fills in where calls go and, where need be, how this system takes them.
   virtual Status Aim(DriverOptions* driver) const = 0;
   // Process IDs of those that run, by name.

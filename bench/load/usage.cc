@@ -28,6 +28,20 @@ std::optional<Usage> ReadUsage(int pid) {
                resident * static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE))};
 }
 
+std::uint64_t PeakResidentBytes(int pid) {
+  std::ifstream status("/proc/" + std::to_string(pid) + "/status");
+  std::uint64_t kibibytes = 0;
+  for (std::string word; status >> word;) {
+    if (word == "VmHWM:" && status >> kibibytes) break;
+  }
+  return kibibytes << 10;
+}
+
+bool IsStorage(const std::string& process) {
+  return process != "etalon-bench" && process != "operator" &&
+         process.find("router") == std::string::npos;
+}
+
 std::map<std::string, Usage> ReadUsages(const std::map<std::string, int>& pids) {
   std::map<std::string, Usage> out;
   for (const auto& [name, pid] : pids) {

@@ -16,6 +16,12 @@ struct Usage {
 // nullopt: there is no such process.
 std::optional<Usage> ReadUsage(int pid);
 
+// The most resident memory that the process has had, or 0 if it does not exist.
+std::uint64_t PeakResidentBytes(int pid);
+
+// Whether a process of this name, as in System::Processes, holds data.
+bool IsStorage(const std::string& process);
+
 // Of these process IDs, by name: those that run, and this process as "etalon-bench".
 std::map<std::string, Usage> ReadUsages(const std::map<std::string, int>& pids);
 

@@ -53,9 +53,11 @@ class NoDisk final : public Disk {
   }
   Result<std::uint64_t> Size(std::string_view) override { return NotFound("no disk"); }
   Result<std::uint64_t> FreeBytes() override { return NotFound("no disk"); }
+  ReadPool& readers() override { return readers_; }
 
  private:
   Executor& executor_;
+  InlineReadPool readers_{executor_};
 };
 
 struct Memory {

@@ -1,7 +1,7 @@
 etalon_library(
   NAME bench_peers
-  SOURCES iproto.cc lines.cc peer_process.cc redis.cc resp.cc vshard.cc
-  HEADERS iproto.h lines.h peer_process.h peers.h resp.h
+  SOURCES etcd.cc iproto.cc kvrocks.cc lines.cc peer_call.cc peer_process.cc redis.cc resp.cc resp_channel.cc vshard.cc
+  HEADERS iproto.h lines.h peer_call.h peer_process.h peers.h resp.h resp_channel.h
   DEPS bench_load common operator_local proto
   LIBS nlohmann_json::nlohmann_json fmt::fmt
   TESTS peers_test.cc)

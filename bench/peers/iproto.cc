@@ -27,6 +27,13 @@ std::string PackText(std::string_view text) {
   return out.append(text);
 }
 
+std::string PackTexts(const std::vector<std::string>& texts) {
+  std::string out(1, '\xdd');  // A list with a length of 32 bits.
+  PutBe32(&out, static_cast<std::uint32_t>(texts.size()));
+  for (const std::string& text : texts) out += PackText(text);
+  return out;
+}
+
 std::string PackNumber(std::uint32_t number) {
   std::string out(1, kU32);
   PutBe32(&out, number);

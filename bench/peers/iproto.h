@@ -16,6 +16,7 @@ inline constexpr std::size_t kIprotoGreeting = 128;
 std::string IprotoCall(std::uint64_t id, std::string_view function,
                        const std::vector<std::string>& arguments);
 std::string PackText(std::string_view text);
+std::string PackTexts(const std::vector<std::string>& texts);
 std::string PackNumber(std::uint32_t number);
 
 // Of an answer the body is the list of what the function returned, in MessagePack.

@@ -13,7 +13,7 @@ namespace etalon::bench {
 
 using std::chrono::milliseconds;
 
-PeerProcesses::PeerProcesses() {
+PeerProcesses::PeerProcesses(std::string launcher) : launcher_(std::move(launcher)) {
   dir_ = (std::filesystem::temp_directory_path() / "etalon-peer-XXXXXX").string();
   if (mkdtemp(dir_.data()) == nullptr) dir_.clear();
 }
@@ -37,7 +37,7 @@ Result<std::string> PeerProcesses::FindProgram(const std::string& name,
   for (std::string dir; std::getline(dirs, dir, ':');) {
     if (access((dir + "/" + name).c_str(), X_OK) == 0) return dir + "/" + name;
   }
-  return NotFound(name + " is not installed (Debian's package " + package + ")");
+  return NotFound(name + " is not installed (" + package + ")");
 }
 
 Status PeerProcesses::Start(const std::string& name, std::vector<std::string> command) {
@@ -48,6 +48,11 @@ Status PeerProcesses::Start(const std::string& name, std::vector<std::string> co
                                                                .log_path = DirOf(name) + "/log",
                                                                .die_with_parent = true}));
   return OkStatus();
+}
+
+Status PeerProcesses::StartStorage(const std::string& name, std::vector<std::string> command) {
+  if (!launcher_.empty()) command.insert(command.begin(), {launcher_, name, DirOf(name)});
+  return Start(name, std::move(command));
 }
 
 Status PeerProcesses::Run(const std::string& name, std::vector<std::string> command,
@@ -76,11 +81,12 @@ std::string PeerProcesses::LastWords(const std::string& name) const {
   return controller::LastLine(DirOf(name) + "/log");
 }
 
-Status AwaitPeer(const std::string& what, Duration limit, const std::function<bool()>& condition) {
+Status AwaitPeer(const std::string& what, Duration limit, const std::function<bool()>& condition,
+                 Duration interval) {
   const auto end = std::chrono::steady_clock::now() + limit;
   while (!condition()) {
     if (std::chrono::steady_clock::now() > end) return DeadlineExceeded("not in time: " + what);
-    std::this_thread::sleep_for(milliseconds(10));
+    std::this_thread::sleep_for(interval);
   }
   return OkStatus();
 }

@@ -1,14 +1,13 @@
 #include <fmt/format.h>
 
-#include <array>
 #include <chrono>
 #include <memory>
-#include <mutex>
 #include <sstream>
 
 #include "bench/peers/peer_process.h"
 #include "bench/peers/peers.h"
 #include "bench/peers/resp.h"
+#include "bench/peers/resp_channel.h"
 
 namespace etalon::bench {
 namespace {
@@ -19,84 +18,16 @@ using std::chrono::seconds;
 // Each node's bus is 10,000 higher: both below the ports that the system gives to clients.
 constexpr int kFirstRedisPort = 17200;
 
-using SlotPorts = std::array<int, kRedisSlots>;
-
-// What a cluster client does: it knows who has which slot, holds a connection to each node, and
-// follows redirections.
-class RedisChannel final : public Channel {
- public:
-  RedisChannel(std::shared_ptr<Lines> lines, const SlotPorts& ports)
-      : lines_(std::move(lines)), ports_(ports) {}
-
-  Status Call(v1::ClientCall call, Duration, Done done) override {
-    const std::string& key = call.target().string_key();
-    std::string command;
-    if (call.function() == "put") {
-      v1::PutArgs args;
-      args.ParseFromString(call.args());
-      command = RespCommand({"SET", key, args.value()});
-    } else if (call.function() == "get") {
-      command = RespCommand({"GET", key});
-    } else {
-      return InvalidArgument("Redis is asked for put and get alone");
-    }
-    const std::uint32_t slot = RedisSlot(key);
-    int port = 0;
-    {
-      std::lock_guard lock(mutex_);
-      port = ports_[slot];
-    }
-    return Send(port, std::move(command), std::move(done));
-  }
-  bool Stop(Duration limit) override { return lines_->AwaitQuiet(limit); }
-
- private:
-  Status Send(int port, std::string command, Done done) {
-    ETALON_ASSIGN_OR_RETURN(const std::size_t line, LineTo(port));
-    const std::string_view request = command;
-    lines_->Send(
-        line, request, 0,
-        [this, command = std::move(command), done = std::move(done)](PeerReply reply) mutable {
-          Redirection to;
-          if (reply.status.ok() || !ParseRedirection(reply.status.message(), &to)) {
-            return done(reply.status, std::move(reply.body));
-          }
-          Follow(to, std::move(command), std::move(done));
-        });
-    return OkStatus();
-  }
-
-  void Follow(const Redirection& to, std::string command, Done done) {
-    const auto line = LineTo(to.port);
-    if (!line.ok()) return done(line.status(), {});
-    if (to.moved) {
-      std::lock_guard lock(mutex_);
-      ports_[to.slot] = to.port;
-    } else {
-      lines_->Send(*line, RespCommand({"ASKING"}), 0, [](const PeerReply&) {});
-    }
-    // The connection is there, so this cannot fail.
-    (void)Send(to.port, std::move(command), std::move(done));
-  }
-
-  Result<std::size_t> LineTo(int port) {
-    std::lock_guard lock(mutex_);
-    if (const auto known = line_of_.find(port); known != line_of_.end()) return known->second;
-    ETALON_ASSIGN_OR_RETURN(const std::size_t line, lines_->Connect(port));
-    line_of_[port] = line;
-    return line;
-  }
-
-  const std::shared_ptr<Lines> lines_;
-  std::mutex mutex_;  // guards what follows
-  SlotPorts ports_;
-  std::map<int, std::size_t> line_of_;
+// What differs between Redis and Valkey.
+struct Flavor {
+  std::string server, cli;
+  std::vector<std::string> rebalance_flags;
 };
 
 class Redis final : public System {
  public:
-  Redis(const SystemSpec& spec, std::string server, std::string cli)
-      : spec_(spec), server_(std::move(server)), cli_(std::move(cli)) {}
+  Redis(const SystemSpec& spec, Flavor flavor)
+      : spec_(spec), flavor_(std::move(flavor)), processes_(spec.launcher) {}
 
   Status Start() {
     const auto shards = static_cast<std::uint32_t>(spec_.shards);
@@ -119,11 +50,10 @@ class Redis final : public System {
 
   const SystemSpec& spec() const override { return spec_; }
 
+  const std::string& dir() const override { return processes_.dir(); }
+
   Status Aim(DriverOptions* driver) const override {
-    const auto lines = std::make_shared<Lines>(ParseResp);
-    driver->connect = [lines, ports = ports_](int) {
-      return std::make_unique<RedisChannel>(lines, ports);
-    };
+    AimAtResp(ports_, driver);
     return OkStatus();
   }
 
@@ -138,16 +68,15 @@ class Redis final : public System {
       const int port = kFirstRedisPort + spec_.shards;
       ETALON_RETURN_IF_ERROR(StartServer(port));
       ETALON_RETURN_IF_ERROR(processes_.Run(
-          "add-node", {cli_, "--cluster", "add-node", fmt::format("127.0.0.1:{}", port), first},
+          "add-node",
+          {flavor_.cli, "--cluster", "add-node", fmt::format("127.0.0.1:{}", port), first},
           seconds(60)));
     }
     ETALON_RETURN_IF_ERROR(AwaitAgreement());
-    // The faster of the two lengths that were tried of its pipeline: 10, the default, and 100.
-    ETALON_RETURN_IF_ERROR(
-        processes_.Run("rebalance",
-                       {cli_, "--cluster", "rebalance", first, "--cluster-use-empty-masters",
-                        "--cluster-pipeline", "100"},
-                       limit));
+    std::vector<std::string> rebalance = {flavor_.cli, "--cluster", "rebalance", first};
+    rebalance.insert(rebalance.end(), flavor_.rebalance_flags.begin(),
+                     flavor_.rebalance_flags.end());
+    ETALON_RETURN_IF_ERROR(processes_.Run("rebalance", std::move(rebalance), limit));
     Moves moves;
     moves.seconds = std::chrono::duration<double>(SteadyClock::now() - begin).count();
     moves.of = kRedisSlots;
@@ -161,8 +90,8 @@ class Redis final : public System {
  private:
   Status StartServer(int port) {
     const std::string name = fmt::format("redis-{}", port - kFirstRedisPort);
-    ETALON_RETURN_IF_ERROR(processes_.Start(
-        name, {server_, "--port", std::to_string(port), "--bind", "127.0.0.1", "--dir",
+    ETALON_RETURN_IF_ERROR(processes_.StartStorage(
+        name, {flavor_.server, "--port", std::to_string(port), "--bind", "127.0.0.1", "--dir",
                processes_.DirOf(name), "--cluster-enabled", "yes", "--cluster-node-timeout", "5000",
                "--appendonly", "yes", "--appendfsync", "always", "--save", "",
                "--auto-aof-rewrite-percentage", "0"}));
@@ -208,23 +137,37 @@ class Redis final : public System {
   }
 
   SystemSpec spec_;
-  const std::string server_, cli_;
+  const Flavor flavor_;
   SlotPorts ports_{};  // as at the start
   PeerProcesses processes_;
   Lines control_{ParseResp};
   std::map<int, std::size_t> lines_;  // of control_, by port
 };
 
+Result<std::unique_ptr<System>> StartCluster(const SystemSpec& spec, const std::string& name,
+                                             const std::string& source,
+                                             std::vector<std::string> rebalance_flags) {
+  if (spec.shards > kMostShards)
+    return InvalidArgument(name + " is measured with 16 shards at most");
+  ETALON_ASSIGN_OR_RETURN(std::string server, PeerProcesses::FindProgram(name + "-server", source));
+  ETALON_ASSIGN_OR_RETURN(std::string cli, PeerProcesses::FindProgram(name + "-cli", source));
+  auto out = std::make_unique<Redis>(
+      spec, Flavor{std::move(server), std::move(cli), std::move(rebalance_flags)});
+  ETALON_RETURN_IF_ERROR(out->Start());
+  return std::unique_ptr<System>(std::move(out));
+}
+
 }  // namespace
 
 Result<std::unique_ptr<System>> StartRedis(const SystemSpec& spec) {
-  if (spec.shards > kMostShards) return InvalidArgument("Redis is measured with 16 shards at most");
-  ETALON_ASSIGN_OR_RETURN(std::string server,
-                          PeerProcesses::FindProgram("redis-server", "redis-server"));
-  ETALON_ASSIGN_OR_RETURN(std::string cli, PeerProcesses::FindProgram("redis-cli", "redis-tools"));
-  auto out = std::make_unique<Redis>(spec, std::move(server), std::move(cli));
-  ETALON_RETURN_IF_ERROR(out->Start());
-  return std::unique_ptr<System>(std::move(out));
+  // The faster of the two lengths that were tried of its pipeline: 10, the default, and 100.
+  return StartCluster(spec, "redis", "Debian's package redis-server",
+                      {"--cluster-use-empty-masters", "--cluster-pipeline", "100"});
+}
+
+Result<std::unique_ptr<System>> StartValkey(const SystemSpec& spec) {
+  return StartCluster(spec, "valkey", "run bench/install-peers",
+                      {"--cluster-use-empty-primaries", "--cluster-use-atomic-slot-migration"});
 }
 
 }  // namespace etalon::bench

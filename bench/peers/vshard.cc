@@ -9,6 +9,7 @@
 
 #include "bench/load/samples.h"
 #include "bench/peers/iproto.h"
+#include "bench/peers/peer_call.h"
 #include "bench/peers/peer_process.h"
 #include "bench/peers/peers.h"
 
@@ -29,15 +30,15 @@ class VshardChannel final : public Channel {
   Status Call(v1::ClientCall call, Duration, Done done) override {
     ETALON_RETURN_IF_ERROR(connected_.status());
     std::vector<std::string> arguments = {PackText(call.target().string_key())};
-    if (call.function() == "put") {
-      v1::PutArgs args;
-      args.ParseFromString(call.args());
-      arguments.push_back(PackText(args.value()));
-    } else if (call.function() != "get") {
-      return InvalidArgument("VShard is asked for put and get alone");
+    ETALON_ASSIGN_OR_RETURN(const PeerCall flat, ToPeerCall(call));
+    std::vector<std::string> texts;
+    for (const auto& [key, value] : flat.records) {
+      texts.push_back(key);
+      if (flat.write) texts.push_back(value);
     }
+    arguments.push_back(PackTexts(texts));
     const std::uint64_t id = ++last_;
-    lines_->Send(*connected_, IprotoCall(id, call.function(), arguments), id,
+    lines_->Send(*connected_, IprotoCall(id, flat.write ? "put" : "get", arguments), id,
                  [done = std::move(done)](PeerReply reply) mutable {
                    done(reply.status, std::move(reply.body));
                  });
@@ -54,7 +55,11 @@ class VshardChannel final : public Channel {
 class Vshard final : public System {
  public:
   Vshard(const SystemSpec& spec, int workers, std::string program, std::string script)
-      : spec_(spec), workers_(workers), program_(std::move(program)), script_(std::move(script)) {}
+      : spec_(spec),
+        workers_(workers),
+        program_(std::move(program)),
+        script_(std::move(script)),
+        processes_(spec.launcher) {}
 
   Status Start() {
     for (int i = 1; i <= spec_.shards; ++i) ETALON_RETURN_IF_ERROR(StartInstance(i));
@@ -67,6 +72,8 @@ class Vshard final : public System {
   }
 
   const SystemSpec& spec() const override { return spec_; }
+
+  const std::string& dir() const override { return processes_.dir(); }
 
   Status Aim(DriverOptions* driver) const override {
     const auto lines = std::make_shared<Lines>(ParseIproto, kIprotoGreeting);
@@ -103,7 +110,9 @@ class Vshard final : public System {
     const std::string command =
         fmt::format("cd '{}' && exec '{}' '{}' {} {} {} {} {}", dir, program_, script_, number,
                     kFirstVshardPort, spec_.shards, spec_.buckets, workers_);
-    ETALON_RETURN_IF_ERROR(processes_.Start(name, {"/bin/sh", "-c", command}));
+    const std::vector<std::string> shell = {"/bin/sh", "-c", command};
+    ETALON_RETURN_IF_ERROR(number == 0 ? processes_.Start(name, shell)
+                                       : processes_.StartStorage(name, shell));
     const Status ready = AwaitPeer(name + " is ready", seconds(20), [&] {
       if (!lines_.contains(number)) {
         const auto line = control_.Connect(kFirstVshardPort + number);
@@ -184,7 +193,7 @@ Result<std::unique_ptr<System>> StartVshard(const SystemSpec& spec, int workers)
   if (spec.shards > kMostShards)
     return InvalidArgument("VShard is measured with 16 shards at most");
   ETALON_ASSIGN_OR_RETURN(std::string program,
-                          PeerProcesses::FindProgram("tarantool", "tarantool"));
+                          PeerProcesses::FindProgram("tarantool", "Debian's package tarantool"));
   const char* source = getenv("VSHARD_SRC");
   if (source == nullptr || !std::filesystem::exists(std::string(source) + "/vshard/init.lua")) {
     return NotFound("VSHARD_SRC names no checkout of https://github.com/tarantool/vshard");

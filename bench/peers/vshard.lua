@@ -25,7 +25,7 @@ function configure(count)
     if number == 0 then
         vshard.router.cfg(cfg)
     else
-        cfg.wal_mode, cfg.memtx_memory = 'fsync', 1024 * 1024 * 1024
+        cfg.wal_mode, cfg.memtx_memory = 'fsync', 16 * 1024 * 1024 * 1024
         vshard.storage.cfg(cfg, uuid('b', number))
     end
     return true
@@ -36,14 +36,15 @@ if number == 0 then
     configure(shards)
     function bootstrap() return assert(vshard.router.bootstrap({timeout = 30})) end
     function known() return vshard.router.info().bucket.unknown == 0 end
-    function put(key, value)
+    -- `records` alternates keys and values.
+    function put(key, records)
         local bucket = vshard.router.bucket_id_strcrc32(key)
-        local done, err = vshard.router.callrw(bucket, 'store', {bucket, key, value})
+        local done, err = vshard.router.callrw(bucket, 'store', {bucket, records})
         if not done then error(err) end
         return true
     end
-    function get(key)
-        local found, err = vshard.router.callro(vshard.router.bucket_id_strcrc32(key), 'find', {key})
+    function get(key, records)
+        local found, err = vshard.router.callro(vshard.router.bucket_id_strcrc32(key), 'find', records)
         if err ~= nil then error(err) end
         return found
     end
@@ -54,7 +55,14 @@ else
         records:create_index('key', {parts = {{1, 'string'}}})
         records:create_index('bucket_id', {parts = {{2, 'unsigned'}}, unique = false})
     end)
-    function store(bucket, key, value) box.space.records:replace({key, bucket, value}) return true end
+    local function replace(bucket, records)
+        for i = 1, #records, 2 do box.space.records:replace({records[i], bucket, records[i + 1]}) end
+        return true
+    end
+    function store(bucket, records)
+        if #records == 2 then return replace(bucket, records) end
+        return box.atomic(replace, bucket, records)
+    end
     function find(key) return box.space.records:get(key) end
     -- When buckets were frozen here and when they became writable here, by the clock of the machine.
     local frozen, active = {}, {}

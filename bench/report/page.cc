@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "bench/report/svg.h"
+#include "bench/report/targets.h"
 
 namespace etalon::bench {
 namespace {
@@ -173,6 +174,7 @@ struct Metric {
 };
 
 const std::vector<Metric>& MetricsOf(const std::string& kind) {
+  constexpr double kPerMebibyte = 1.0 / (1 << 20);
   static const std::map<std::string, std::vector<Metric>> kMetrics = {
       {"reshard",
        {{"seconds", "Until balanced, s", Better::kLess},
@@ -185,6 +187,26 @@ const std::vector<Metric>& MetricsOf(const std::string& kind) {
         {"writesPerSecondMeanwhile", "Writes a second meanwhile", Better::kMore},
         {"rateKeptPercent", "… of those before, %", Better::kMore},
         {"longestWriteMillis", "Longest write meanwhile, ms", Better::kLess}}},
+      {"large",
+       {{"storeBytes", "Data of the shard, MiB", Better::kNeither, kPerMebibyte},
+        {"fillSeconds", "Loading, s", Better::kNeither},
+        {"coldGetsPerSecondAlone", "Cold gets per second, one at a time", Better::kMore},
+        {"diskReadsPerGet", "… disk reads per get", Better::kLess},
+        {"coldGetsPerSecond", "Cold gets per second, 64 outstanding", Better::kMore},
+        {"idlePutP50Micros", "Put when idle, p50, ms", Better::kLess, 1e-3},
+        {"busyPutP50Micros", "Put beside those gets, p50, ms", Better::kLess, 1e-3},
+        {"elections", "Elections meanwhile", Better::kNeither},
+        {"maximumWritesPerSecond", "Maximum writes per second", Better::kMore},
+        {"copyMebibytesPerSecond", "cp with sync, MiB/s", Better::kNeither},
+        {"replicaMebibytesPerSecond", "New replica, MiB/s", Better::kMore},
+        {"replicaRateKeptPercent", "… write rate kept, %", Better::kMore},
+        {"splitMebibytesPerSecond", "Split, MiB/s", Better::kMore},
+        {"splitRateKeptPercent", "… write rate kept, %", Better::kMore},
+        {"verifiedRecords", "Records verified", Better::kNeither},
+        {"peakResidentBytes", "Peak resident memory of a storage, MiB", Better::kLess,
+         kPerMebibyte},
+        {"oomKills", "OOM kills", Better::kNeither},
+        {"peakDiskBytes", "Peak disk use, MiB", Better::kNeither, kPerMebibyte}}},
       {"discovery",
        {{"routerBytesPerBucket", "Memory a bucket, router, bytes", Better::kLess},
         {"storageBytesPerBucket", "Memory a bucket, storage, bytes", Better::kLess}}},
@@ -194,7 +216,7 @@ const std::vector<Metric>& MetricsOf(const std::string& kind) {
         {"longestWriteMillis", "Longest write, ms", Better::kLess}}},
       {"replacement",
        {{"levelSeconds", "Until the new disk is level, s", Better::kLess},
-        {"storeBytes", "Data of the shard, MiB", Better::kNeither, 1.0 / (1 << 20)},
+        {"storeBytes", "Data of the shard, MiB", Better::kNeither, kPerMebibyte},
         {"writesPerSecond", "Writes a second meanwhile", Better::kMore},
         {"longestWriteMillis", "Longest write, ms", Better::kLess}}}};
   static const std::vector<Metric> kNone;
@@ -265,6 +287,12 @@ std::string Errors(const std::string& where, const Json& result) {
   std::string out;
   if (result.is_array() || result.is_object()) {
     for (const auto& [key, value] : result.items()) {
+      if (key == "violations") {
+        for (const auto& [what, unused] : value.items()) {
+          out += fmt::format("<p class=\"error\">{}: {}</p>\n", EscapeXml(where), EscapeXml(what));
+        }
+        continue;
+      }
       if (key != "errors") {
         out += Errors(where, value);
         continue;
@@ -276,6 +304,25 @@ std::string Errors(const std::string& where, const Json& result) {
     }
   }
   return out;
+}
+
+std::string Targets(const Results& results) {
+  std::string rows;
+  for (const Target& row : EvaluateTargets(results)) {
+    rows +=
+        fmt::format("<tr><td>{}</td><td>{}</td><td>{}</td><td>{}</td></tr>\n", EscapeXml(row.work),
+                    EscapeXml(row.measured), EscapeXml(row.target), row.Verdict());
+  }
+  if (rows.empty()) return "";
+  return "<h2>Targets</h2>\n<table><tr><th>work</th><th>measured</th><th>target</th><th></th></"
+         "tr>\n" +
+         rows + "</table>\n";
+}
+
+// The loads of a large scenario, which not every system has run.
+std::string LargePoints(ScenarioResults scenario) {
+  std::erase_if(scenario.by_system, [](const auto& run) { return !run.second.contains("points"); });
+  return scenario.by_system.empty() ? "" : Calls(scenario);
 }
 
 std::string Machine(const Results& results) {
@@ -305,7 +352,7 @@ svg {display: block; margin: 1em 0}
 }  // namespace
 
 std::string RenderPage(const Results& results) {
-  std::string out = kHead + Machine(results);
+  std::string out = kHead + Machine(results) + Targets(results);
   for (const ScenarioResults& scenario : results.scenarios) {
     out += "<h2>" + EscapeXml(scenario.name) + "</h2>\n";
     for (const auto& [system, result] : scenario.by_system) out += Errors(system, result);
@@ -315,6 +362,7 @@ std::string RenderPage(const Results& results) {
     }
     if (scenario.kind == "discovery") out += Discovery(scenario);
     out += Metrics(scenario) + Timelines(scenario);
+    if (scenario.kind == "large") out += LargePoints(scenario);
   }
   if (!results.profiles.empty()) out += "<h2>Where CPU time goes</h2>\n";
   for (const auto& [process, stacks] : results.profiles) out += ToSvg(FlameGraph{process, stacks});

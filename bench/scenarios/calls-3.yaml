@@ -1,6 +1,6 @@
-# The calls that matter most, with three replicas a shard: peers have none here.
+# The calls that matter most, with three replicas a shard: of the peers only etcd replicates as we do.
 kind: calls
-peers: false
+peers: [etcd]
 system: {replicas: 3}
 seconds: 2
 warmUpSeconds: 0.5

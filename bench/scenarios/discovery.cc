@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 #include <thread>
 
+#include "bench/load/fill.h"
 #include "bench/load/report.h"
 #include "bench/load/usage.h"
 #include "bench/peers/peer_process.h"

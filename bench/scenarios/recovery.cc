@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 #include <thread>
 
+#include "bench/load/fill.h"
 #include "bench/scenarios/run.h"
 #include "launcher/view.h"
 

@@ -1,9 +1,13 @@
 #include "bench/scenarios/run.h"
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "bench/limits/confinement.h"
+#include "bench/load/fill.h"
 #include "bench/load/machine.h"
 #include "bench/peers/peers.h"
+#include "bench/scenarios/large.h"
 
 namespace etalon::bench {
 namespace {
@@ -13,6 +17,9 @@ Result<std::unique_ptr<System>> Start(const std::string& system, const SystemSpe
   if (system == "vshard") return StartVshard(spec, 1);
   if (system == "vshard-15") return StartVshard(spec, 15);
   if (system == "redis") return StartRedis(spec);
+  if (system == "valkey") return StartValkey(spec);
+  if (system == "kvrocks") return StartKvrocks(spec);
+  if (system == "etcd") return StartEtcd(spec);
   ETALON_ASSIGN_OR_RETURN(std::unique_ptr<System> ours, Collection::Start(bin_dir, spec));
   return ours;
 }
@@ -26,14 +33,21 @@ Result<Json> MeasurePoints(const System& system, const CallsPlan& plan) {
   }
   Json out = Json::array();
   for (const CallsPoint& point : plan.points) {
-    if (driver.connect && point.workload.txns > 0) continue;  // no peer does them
+    const WorkloadOptions& mix = point.workload;
+    if (driver.connect && mix.txns + mix.updates + mix.scans > 0) continue;  // no peer does them
     ETALON_ASSIGN_OR_RETURN(const Report report, MeasureCalls(system, point));
     out.push_back(ToJson(report));
   }
   return Json{{"points", std::move(out)}};
 }
 
-Result<Json> Measure(const Scenario& s, const std::string& system, const std::string& bin_dir) {
+Result<Json> Measure(const Scenario& s, const std::string& system, const std::string& bin_dir,
+                     Confinement& confinement) {
+  if (const auto* large = std::get_if<LargePlan>(&s.plan)) {
+    ETALON_ASSIGN_OR_RETURN(const auto running, Start(system, s.system, bin_dir));
+    return MeasureLarge(*large, *running, dynamic_cast<Collection*>(running.get()), confinement);
+  }
+  confinement.SetDiskDelay(s.system.disk_delay);
   const auto* calls = std::get_if<CallsPlan>(&s.plan);
   const auto* reshard = std::get_if<ReshardOptions>(&s.plan);
   if (calls != nullptr || reshard != nullptr) {
@@ -42,7 +56,8 @@ Result<Json> Measure(const Scenario& s, const std::string& system, const std::st
     ETALON_ASSIGN_OR_RETURN(const ReshardReport report, Reshard(*running, *reshard));
     return ToJson(report);
   }
-  if (system != "etalon") return NotFound("a peer is measured with calls and reshard alone");
+  if (!system.starts_with(kOurSystem))
+    return NotFound("a peer is measured with calls, reshard and large alone");
   if (const auto* discovery = std::get_if<DiscoveryPlan>(&s.plan)) {
     return MeasureDiscovery(*discovery, s.system, bin_dir);
   }
@@ -56,12 +71,24 @@ Result<Json> Measure(const Scenario& s, const std::string& system, const std::st
 }  // namespace
 
 Result<Json> RunScenario(const Scenario& scenario, const std::string& system,
-                         const std::string& bin_dir) {
-  if (!scenario.peers && system != "etalon") {
-    return NotFound("the scenario has peers: false");
+                         const Programs& programs) {
+  const std::vector<std::string>& peers = scenario.peers;
+  if (system != kOurSystem && std::find(peers.begin(), peers.end(), system) == peers.end()) {
+    return NotFound(system + " is not among the scenario's peers");
   }
+  const std::string& bin_dir =
+      system == kBaselineSystem ? programs.baseline_bin_dir : programs.bin_dir;
+  if (bin_dir.empty()) return NotFound("no baseline was given: see --baseline");
+  const std::uint64_t memory = scenario.system.memory_bytes;
+  const bool slow = scenario.system.disk_delay != Duration::zero();
+  ETALON_ASSIGN_OR_RETURN(const auto confinement,
+                          Confinement::Create({memory, slow ? programs.slow_disk_library : ""}));
+  Scenario confined = scenario;
+  if (memory != 0 || slow) confined.system.launcher = confinement->launcher();
   Json machine = DescribeMachine();
-  ETALON_ASSIGN_OR_RETURN(Json result, Measure(scenario, system, bin_dir));
+  ETALON_ASSIGN_OR_RETURN(Json result, Measure(confined, system, bin_dir, *confinement));
+  if (memory != 0) result["oomKills"] = confinement->OomKills();
+  if (confinement->OomKills() > 0) result["violations"]["a storage was OOM-killed"] = 1;
   return Json{{"scenario", scenario.name},
               {"kind", scenario.kind},
               {"system", system},

@@ -9,10 +9,16 @@
 
 namespace etalon::bench {
 
-// `system`: etalon, or a peer: vshard, vshard-15 (with 15 workers) or redis. NOT_FOUND when it is
-// not installed.
+struct Programs {
+  std::string bin_dir;
+  std::string baseline_bin_dir;  // Empty if there is no baseline.
+  std::string slow_disk_library;
+};
+
+// `system` is one of kSystems. NOT_FOUND when it is not installed or not a peer in this scenario.
+// Requirements that did not hold are listed in the result under "violations".
 Result<Json> RunScenario(const Scenario& scenario, const std::string& system,
-                         const std::string& bin_dir);
+                         const Programs& programs);
 
 // How long a fresh router takes until it knows the owner of each bucket, and what each process
 // holds in memory then.

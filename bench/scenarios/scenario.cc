@@ -3,8 +3,10 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <charconv>
 #include <filesystem>
+#include <utility>
 
 #include "operator/manifest/yaml_reader.h"
 #include "operator/platform/local/files.h"
@@ -25,6 +27,8 @@ SystemSpec ReadSystem(YamlReader reader) {
   out.routers = static_cast<int>(reader.Number("routers", 1, 1, 64));
   out.buckets = static_cast<std::uint32_t>(reader.Number("buckets", 3000, 1, 1 << 20));
   out.transfer_bytes_per_second = reader.Quantity("maxTransferBytesPerSecond", 0);
+  out.memory_bytes = reader.Quantity("memoryBytes", 0);
+  out.disk_delay = Seconds(reader.Real("diskMillis", 0, 0, 1000) / 1000);
   reader.Finish();
   return out;
 }
@@ -42,7 +46,11 @@ CallsPoint ReadPoint(YamlReader reader, CallsPoint point) {
       {{"uniform", Distribution::kUniform}, {"zipfian", Distribution::kZipfian}});
   workload.gets = static_cast<std::uint32_t>(reader.Number("gets", 0, 0, 1'000'000));
   workload.txns = static_cast<std::uint32_t>(reader.Number("txns", 0, 0, 1'000'000));
-  const std::uint32_t otherwise = workload.gets + workload.txns == 0 ? 1 : 0;
+  workload.updates = static_cast<std::uint32_t>(reader.Number("updates", 0, 0, 1'000'000));
+  workload.scans = static_cast<std::uint32_t>(reader.Number("scans", 0, 0, 1'000'000));
+  if (reader.Has("seconds")) driver.duration = Seconds(reader.Real("seconds", 1, 0.1, 86400));
+  const std::uint32_t otherwise =
+      workload.gets + workload.txns + workload.updates + workload.scans == 0 ? 1 : 0;
   workload.puts = static_cast<std::uint32_t>(reader.Number("puts", otherwise, 0, 1'000'000));
   driver.routers = {"some"};  // what a point alone can say is checked here
   for (const Status& bad : {driver.Check(), workload.Check()}) {
@@ -59,6 +67,7 @@ CallsPlan ReadCalls(YamlReader& reader) {
   common.driver.duration = Seconds(reader.Real("seconds", 3, 0.1, 86400));
   common.workload.keys = reader.Number("keys", 100'000, 1, 1'000'000'000);
   common.workload.value_bytes = reader.Number("valueBytes", 100, 0, 1 << 20);
+  common.workload.records_per_key = reader.Number("recordsPerKey", 1, 1, 1000);
   reader.Require("points", "each of them is one load that is measured");
   CallsPlan out;
   for (YamlReader& point : reader.Maps("points")) out.points.push_back(ReadPoint(point, common));
@@ -70,6 +79,8 @@ ReshardOptions ReadReshard(YamlReader& reader) {
   out.to = static_cast<int>(reader.Number("to", 3, 1, 64));
   out.bucket_bytes = reader.Quantity("bucketBytes", out.bucket_bytes);
   out.record_bytes = reader.Number("recordBytes", out.record_bytes, 1, 1 << 20);
+  out.records_per_key = reader.Number("recordsPerKey", 1, 1, 1000);
+  out.limit = Seconds(reader.Real("limitSeconds", 600, 1, 86400));
   out.writers = static_cast<int>(reader.Number("writers", 16, 1, 1000));
   out.before = Seconds(reader.Real("secondsBefore", 3, 0.1, 3600));
   return out;
@@ -89,7 +100,81 @@ DiscoveryPlan ReadDiscovery(YamlReader& reader) {
   return out;
 }
 
+LargePlan ReadLarge(YamlReader& reader, const SystemSpec& system) {
+  const std::vector<std::string> known = {"memory", "cold", "replica", "split", "verify"};
+  LargePlan out;
+  reader.Require("dataBytes", "the size of the shard on disk");
+  out.data_bytes = reader.Quantity("dataBytes", 0);
+  out.record_bytes = reader.Number("recordBytes", 100, 1, 16 << 10);
+  out.max_disk_bytes = reader.Quantity("maxDiskBytes", 0);
+  out.duration = Seconds(reader.Real("seconds", 10, 0.1, 86400));
+  out.limit = Seconds(reader.Real("limitSeconds", 3600, 1, 86400));
+  out.steps = reader.Has("steps") ? reader.Strings("steps") : known;
+  for (const std::string& step : out.steps) {
+    if (std::find(known.begin(), known.end(), step) != known.end()) continue;
+    reader.Error("steps",
+                 fmt::format("must be among {}, one is \"{}\"", fmt::join(known, ", "), step));
+  }
+  if (system.shards != 1) reader.Error("system", "must have one shard");
+  if (out.Has("replica") && system.replicas != 1) {
+    reader.Error("system", "must have one replica for the step replica");
+  }
+  CallsPoint common{out.Data(), {}};
+  common.driver.duration = out.duration;
+  common.driver.warm_up = out.duration / 10;
+  if (!common.workload.Check().ok())
+    reader.Error("dataBytes", "must be at most 1000000000 records");
+  for (YamlReader& point : reader.Maps("points")) {
+    out.points.push_back(ReadPoint(point, common));
+    if (out.points.back().workload.txns > 0) point.Error("txns", "cannot be verified; use updates");
+  }
+  return out;
+}
+
+// `peers` is a list of systems, or a boolean for the usual ones of this kind of scenario.
+std::vector<std::string> ReadPeers(YamlReader& reader, bool is_list, const std::string& kind) {
+  if (!is_list) {
+    if (!reader.Bool("peers", true)) return {};
+    if (kind == "calls") return {"vshard", "redis", "valkey"};
+    if (kind == "reshard") return {"vshard", "vshard-15", "redis", "valkey"};
+    return {};
+  }
+  std::vector<std::string> peers = reader.Strings("peers");
+  for (const std::string& peer : peers) {
+    if (std::find(kSystems.begin() + 1, kSystems.end(), peer) != kSystems.end()) continue;
+    reader.Error("peers", fmt::format("must be among {}, one is \"{}\"",
+                                      fmt::join(kSystems.begin() + 1, kSystems.end(), ", "), peer));
+  }
+  return peers;
+}
+
 }  // namespace
+
+bool LargePlan::Has(const std::string& step) const {
+  return std::find(steps.begin(), steps.end(), step) != steps.end();
+}
+
+WorkloadOptions LargePlan::Data() const {
+  // What a record takes on disk besides its value: a prefix-compressed key, index and filter.
+  constexpr std::uint64_t kOverheadBytes = 16;
+  // With fewer keys, a write could be overtaken by the next one to its record (see Ledger).
+  constexpr std::uint64_t kFewestKeys = 500;
+  WorkloadOptions out;
+  out.value_bytes = record_bytes;
+  out.records_per_key = 100;
+  out.keys =
+      std::max(kFewestKeys, data_bytes / (record_bytes + kOverheadBytes) / out.records_per_key);
+  return out;
+}
+
+void Scenario::ScaleData(double factor) {
+  const auto scale = [factor](std::uint64_t bytes) {
+    return static_cast<std::uint64_t>(static_cast<double>(bytes) * factor);
+  };
+  if (auto* large = std::get_if<LargePlan>(&plan)) large->data_bytes = scale(large->data_bytes);
+  if (auto* reshard = std::get_if<ReshardOptions>(&plan))
+    reshard->bucket_bytes = scale(reshard->bucket_bytes);
+}
 
 Result<Scenario> ParseScenario(const std::string& name, const std::string& yaml) {
   YAML::Node node;
@@ -102,18 +187,21 @@ Result<Scenario> ParseScenario(const std::string& name, const std::string& yaml)
   YamlReader reader(node, "", &errors);
   Scenario out;
   out.name = name;
-  enum Work { kNone, kCalls, kReshard, kDiscovery, kRecovery, kReplacement };
-  reader.Require("kind", "calls, reshard, discovery, recovery or replacement");
+  enum Work { kNone, kCalls, kReshard, kDiscovery, kRecovery, kReplacement, kLarge };
+  reader.Require("kind", "calls, reshard, discovery, recovery, replacement or large");
   const Work kind = reader.Enum<Work>("kind", kNone,
                                       {{"calls", kCalls},
                                        {"reshard", kReshard},
                                        {"discovery", kDiscovery},
                                        {"recovery", kRecovery},
-                                       {"replacement", kReplacement}});
+                                       {"replacement", kReplacement},
+                                       {"large", kLarge}});
   if (kind == kNone) return InvalidArgument(errors.front());
   out.kind = reader.String("kind");
   out.system = ReadSystem(reader.Map("system"));
-  out.peers = reader.Bool("peers", true);
+  const YAML::Node peers = std::as_const(node)["peers"];
+  out.peers = ReadPeers(reader, peers.IsDefined() && peers.IsSequence(), out.kind);
+  if (kind == kLarge) out.plan = ReadLarge(reader, out.system);
   if (kind == kCalls) out.plan = ReadCalls(reader);
   if (kind == kReshard) out.plan = ReadReshard(reader);
   if (kind == kDiscovery) out.plan = ReadDiscovery(reader);

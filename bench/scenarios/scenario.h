@@ -28,12 +28,36 @@ struct ReplacementPlan {
   ReshardOptions data;
 };
 
+// One shard with more data than memory.
+struct LargePlan {
+  std::uint64_t data_bytes = 0;  // On disk, approximately.
+  std::size_t record_bytes = 0;
+  std::uint64_t max_disk_bytes = 0;  // For all storages together. 0 means no limit.
+  Duration duration{};               // Of each load.
+  Duration limit{};                  // For the split, and for the new replica.
+  std::vector<std::string> steps;
+  std::vector<CallsPoint> points;  // Their number of keys is that of Data().
+
+  bool Has(const std::string& step) const;
+  WorkloadOptions Data() const;
+};
+
+inline constexpr char kOurSystem[] = "etalon";
+// Etalon from other programs, usually those of the last release.
+inline constexpr char kBaselineSystem[] = "etalon-baseline";
+inline const std::vector<std::string> kSystems = {
+    kOurSystem, kBaselineSystem, "vshard", "vshard-15", "redis", "valkey", "kvrocks", "etcd"};
+
 struct Scenario {
   std::string name;
-  std::string kind;   // calls, reshard, ...
-  bool peers = true;  // the same work is given to them
+  std::string kind;                // calls, reshard, ...
+  std::vector<std::string> peers;  // the same work is given to them
   SystemSpec system;
-  std::variant<CallsPlan, ReshardOptions, DiscoveryPlan, RecoveryPlan, ReplacementPlan> plan;
+  std::variant<CallsPlan, ReshardOptions, DiscoveryPlan, RecoveryPlan, ReplacementPlan, LargePlan>
+      plan;
+
+  // Multiplies the amount of data of a resharding or a large scenario.
+  void ScaleData(double factor);
 };
 
 // INVALID_ARGUMENT with all errors, each with the path of its field.

@@ -30,6 +30,25 @@ points:
   EXPECT_EQ(points[2].workload.distribution, Distribution::kZipfian);
 }
 
+TEST(Scenario, LargeDataScalesWithoutItsMemoryLimit) {
+  auto scenario = ParseScenario("some", R"(
+kind: large
+peers: [kvrocks]
+system: {memoryBytes: 512Mi, diskMillis: 2}
+dataBytes: 1160M
+points: [{scans: 1, seconds: 0.5}, {gets: 2, updates: 1}])");
+  ASSERT_TRUE(scenario.ok()) << scenario.status().ToString();
+  scenario->ScaleData(0.5);
+  const auto& plan = std::get<LargePlan>(scenario->plan);
+  EXPECT_EQ(plan.Data().keys * plan.Data().records_per_key, 5'000'000u);
+  EXPECT_EQ(scenario->system.memory_bytes, 512u << 20);
+  EXPECT_EQ(scenario->system.disk_delay, milliseconds(2));
+  EXPECT_EQ(scenario->peers, std::vector<std::string>{"kvrocks"});
+  EXPECT_EQ(plan.points[0].Name(), "scan, 64 outstanding");
+  EXPECT_EQ(plan.points[0].driver.duration, milliseconds(500));
+  EXPECT_EQ(plan.points[1].Name(), "get:put:txn:update 2:0:0:1, 64 outstanding");
+}
+
 TEST(Scenario, ErrorsNameTheirFields) {
   const auto error = [](const std::string& yaml) {
     return std::string(ParseScenario("some", yaml).status().message());
@@ -45,6 +64,11 @@ TEST(Scenario, ErrorsNameTheirFields) {
       {"{kind: reshard, bucketBytes: many}", "bucketBytes: must be a quantity"},
       {"{kind: discovery, buckets: [3, x]}", "one is \"x\""},
       {"kind: replacement", "system.replicas: must be 3"},
+      {"kind: large", "dataBytes: is required"},
+      {"{kind: large, dataBytes: 1G, steps: [nap]}", "steps: must be among memory"},
+      {"{kind: large, dataBytes: 1G, system: {replicas: 3}}", "must have one replica"},
+      {"{kind: large, dataBytes: 1G, points: [{txns: 1}]}", "txns: cannot be verified"},
+      {"{kind: reshard, peers: [other]}", "peers: must be among"},
   };
   for (const auto& [yaml, part] : wrong) {
     EXPECT_NE(error(yaml).find(part), std::string::npos) << yaml << " -> " << error(yaml);
@@ -53,7 +77,7 @@ TEST(Scenario, ErrorsNameTheirFields) {
 
 TEST(Scenario, ThoseOfTheRepositoryAreRight) {
   int files = 0;
-  for (const auto& file : std::filesystem::directory_iterator(ETALON_SCENARIOS)) {
+  for (const auto& file : std::filesystem::recursive_directory_iterator(ETALON_SCENARIOS)) {
     if (file.path().extension() != ".yaml") continue;
     ++files;
     const auto scenario = ReadScenario(file.path());

@@ -47,12 +47,12 @@ groups:
   - alert: EtalonShardDegraded
     expr: |
       max by (namespace, collection, shard, code)
-        (etalon_alert{code=~"UNREACHABLE_REPLICA|LOW_REDUNDANCY|UNREACHABLE_REPLICASET"}) == 1
+        (etalon_alert{code=~"UNREACHABLE_REPLICA|LOW_REDUNDANCY|UNREACHABLE_REPLICASET|SNAPSHOT_BLOCKED"}) == 1
     for: 10m
     labels: {severity: warning}
     annotations:
-      summary: '{{ $labels.shard }} of {{ $labels.collection }} has unreachable replicas: {{ $labels.code }}'
-      description: The leader cannot reach some replicas, and another failure may stop writes. Check their pods and the network.
+      summary: '{{ $labels.shard }} of {{ $labels.collection }} has unavailable replicas: {{ $labels.code }}'
+      description: The leader cannot replicate to some replicas, and another failure may stop writes. Check their pods and the network.
       runbook_url: docs/runbooks/EtalonShardDegraded.md
   - alert: EtalonReplicaBehind
     expr: |

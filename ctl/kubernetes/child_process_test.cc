@@ -10,6 +10,7 @@
 #include <thread>
 
 #include "ctl/kubernetes/testing/fake_kubectl.h"
+#include "env/posix/becomes_true.h"
 
 namespace etalon::ctl {
 namespace {

@@ -123,7 +123,7 @@ func TestRepair(t *testing.T) {
 	o.patch(`{"spec": {"rebalancing": {"maxSendingPerShard": 5}}}`)
 	o.ready()
 
-	for _, object := range []string{"configmap/orders-identity", "configmap/orders-topology", "configmap/orders-format-0000000002",
+	for _, object := range []string{"configmap/orders-identity", "configmap/orders-topology", "configmap/orders-format-0000000003",
 		"service/orders", "service/orders-storages", "pdb/orders-router", "serviceaccount/orders", "statefulset/orders-shard-0",
 		"deployment/orders-router"} {
 		o.kubectl("delete", object, "--wait=false")
@@ -178,6 +178,9 @@ func TestEvictions(t *testing.T) {
 			return api.Do(o.ctx, "POST", "/api/v1/namespaces/"+o.ns+"/pods/"+pod+"/eviction", eviction, nil) == nil
 		})
 		t.Logf("%s was evicted after %.1f s", pod, time.Since(begun).Seconds())
+		if i == 1 && !strings.Contains(o.kubectl("logs", "orders-shard-0-0", "-c", "storage"), "snapshot_restored") {
+			o.t.Error("a second replica was evicted before the first had received the data")
+		}
 	}
 	o.says("Ready", "False")
 	o.ready()

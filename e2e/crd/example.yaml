@@ -30,6 +30,10 @@ spec:
     dataVolumeClaim: {storageClassName: fast, accessModes: [ReadWriteOnce], resources: {requests: {storage: 10Gi}}}
     volumeRetention: {whenScaled: Retain, whenDeleted: Delete}
     antiAffinity: Preferred
+    memoryBudget: 1536Mi
+    diskReserve: 1Gi
+    electionTimeoutMilliseconds: 2000
+    syncTimeoutMilliseconds: 5000
     resources: {requests: {cpu: 500m, memory: 1Gi}, limits: {memory: 2Gi, hugepages-2Mi: 0}}
     pod:
       labels: {team: shop}

@@ -226,6 +226,31 @@ TEST(Rebalancer, TheThresholdDecidesWhetherToBeginNotWhenToStop) {
   EXPECT_EQ(Moves(b), 3) << "down to the etalon";
 }
 
+TEST(Rebalancer, ASplitOfTheOnlyShardWithWeightRaisesNoAlert) {
+  Balanced b(Options(2, 30, {{0, 29}}), false);
+  SetWeight(b, 1, 0);
+  b.cluster().RunFor(milliseconds(20));
+  b.Begin();
+  ASSERT_TRUE(Settle(b));
+  // The split stays in its copy phase, in which both shards count as locked.
+  b.cluster().tap = [](transfer::testing::Shard&, transfer::Send& send) {
+    return !send.message.has_chunk();
+  };
+  b.cluster().Fill(0, 29, 1, 10);
+  b.cluster().Fill(0, 0, 1, 10);
+  v1::Control control;
+  control.mutable_split()->set_task("t");
+  control.mutable_split()->set_target(Cluster::Uid(1).value());
+  b.shard(0).Shard::Propose(control);
+  b.cluster().RunFor(seconds(9));
+  EXPECT_EQ(b.shard(0).rebalancer().State().state(), "WAITING");
+  EXPECT_TRUE(b.shard(0).balance_alerts.empty());
+  b.cluster().tap = {};
+  b.cluster().RunFor(seconds(15));
+  EXPECT_EQ(b.Count(1), 15u);
+  EXPECT_TRUE(b.shard(0).balance_alerts.empty());
+}
+
 TEST(Rebalancer, WeightZeroDrainsAndAShardInASplitIsLeftAlone) {
   Balanced b(Options(3, 30, {{0, 9}, {10, 19}, {20, 29}}));
   ASSERT_TRUE(Settle(b));

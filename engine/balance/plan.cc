@@ -178,7 +178,13 @@ void Rebalancer::Plan() {
 bool Rebalancer::CannotPlan(placement::EtalonState state) {
   transfer::Output told;
   std::string why;
-  switch (state) {
+  // A shard reports itself as locked while it takes part in a split, which ends by itself.
+  const auto splitting = std::find_if(shards_.begin(), shards_.end(), [](const auto& entry) {
+    return !entry.second.locked && entry.second.report && entry.second.report->locked();
+  });
+  const bool waits = state != placement::EtalonState::kOk && splitting != shards_.end();
+  if (waits) Show("WAITING", splitting->second.name + " is part of a split");
+  switch (waits ? placement::EtalonState::kOk : state) {
     case placement::EtalonState::kOk:
       alerts_.ClearAll("weights", &told);
       break;

@@ -252,7 +252,8 @@ Status ConditionFailure(Reason failure, std::uint64_t number) {
 }
 
 Result<std::optional<std::size_t>> Calls::Evaluate(RoutingValue routing_value, Txn* txn) {
-  Records records(state_, store_, &changes_, routing_value);
+  Records records(RecordScope::Of(state_, routing_value), {store_, store::ReadMode::kBlocking},
+                  &changes_);
   for (std::size_t i = 0; i < txn->conditions.size(); ++i) {
     const Txn::Condition& condition = txn->conditions[i];
     ETALON_ASSIGN_OR_RETURN(const std::optional<std::string> value, records.Get(condition.key));
@@ -279,16 +280,22 @@ void Calls::Mutate(RoutingValue value, bool captured, std::vector<Mutation>* mut
   for (Mutation& mutation : *mutations) {
     if (state_.MayHold(base_bucket, RecordKind::kKeyless) && store::HasShardingKey(mutation.key)) {
       std::string keyless = store::WithoutShardingKey(mutation.key);
-      if (captured) TellKey(state_.BucketAt(value), keyless);
+      if (captured) Capture(state_.BucketAt(value), keyless);
       changes_.batch().Delete(std::move(keyless));
     }
-    if (captured) TellKey(state_.BucketAt(value), mutation.key);
+    if (captured) Capture(state_.BucketAt(value), mutation.key);
     if (mutation.put) {
       state_.PutRecord(base_bucket, std::move(mutation.key), std::move(*mutation.put));
     } else {
       changes_.batch().Delete(std::move(mutation.key));
     }
   }
+}
+
+void Calls::Capture(std::uint32_t bucket, const std::string& key) {
+  const TransferId id = state_.FindRow(bucket)->transfer;
+  if (state_.outgoing().at(id).resumable) journal_.Add(id, key);
+  TellKey(bucket, key);
 }
 
 void Calls::TellKey(std::uint32_t bucket, const std::string& key) {
@@ -322,6 +329,7 @@ Result<std::vector<CallOutcome>> Calls::Apply(
       outcomes.push_back({InvalidArgument("a call in the log cannot be parsed"), {}});
     }
   }
+  journal_.EndEntry(LogIndex(state_.header().applied_index()), &changes_.batch());
   if (bytes > kKeptBytes) calls_ = {};
   return outcomes;
 }

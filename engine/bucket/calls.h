@@ -11,6 +11,7 @@
 
 #include "common/status.h"
 #include "engine/bucket/changes.h"
+#include "engine/bucket/forward_journal.h"
 #include "engine/bucket/records.h"
 #include "engine/bucket/request_ids.h"
 #include "engine/bucket/shard_state.h"
@@ -78,11 +79,14 @@ class Calls {
   Result<std::optional<std::size_t>> Evaluate(RoutingValue routing_value, Txn* txn);
   void Mutate(RoutingValue value, bool captured, std::vector<Mutation>* mutations);
   void TellKey(std::uint32_t bucket, const std::string& key);
+  // Reports a record of a moving bucket as changed, and journals it if the transfer is resumable.
+  void Capture(std::uint32_t bucket, const std::string& key);
 
   ShardState& state_;
   const store::Store& store_;
   Changes& changes_;
   RequestIds& requests_;
+  ForwardJournal journal_;
   std::vector<v1::Call> calls_;  // of the entry under way; reused: they keep their memory
   Txn txn_;                      // the same, of the call under way
 };

@@ -26,11 +26,13 @@ struct Event {
     kOpened,
     kDataKey,
     kTopology,
+    kChecksum,
   };
   Kind kind;
   std::uint32_t bucket = 0;  // kRow, kDataKey
   TransferId transfer = {};  // kOpened
   std::string text = {};     // kDataKey: the store key
+  std::uint64_t marker = 0;  // kChecksum
 };
 
 class Changes {
@@ -44,10 +46,10 @@ class Changes {
   std::vector<Event> TakeEvents() { return std::exchange(events_, {}); }
 
   // What the batch does last to this key; null: nothing. Whoever only writes pays nothing for it:
-  // the batch is indexed when somebody asks. Not to be asked after a DeleteRange.
+  // the batch is indexed when somebody asks. Not to be asked after a DeleteRange or a PutRun.
   const store::Batch::Op* Find(std::string_view key);
   // The least key from `key` on that the batch leaves with a value. The view is valid until the
-  // batch changes. As with Find, the batch is indexed on demand and must have no DeleteRange.
+  // batch changes. As with Find, the batch is indexed on demand and must have neither.
   std::optional<std::string_view> FirstPutFrom(std::string_view key);
 
   // After the batch was written.

@@ -5,36 +5,37 @@
 #include "common/crc32c.h"
 #include "engine/bucket/meta_codec.h"
 #include "engine/bucket/rows.h"
-#include "engine/store/keys.h"
 
 namespace etalon::bucket {
 
 ChecksumRun::ChecksumRun(std::unique_ptr<store::Snapshot> snapshot, LogIndex applied)
-    : snapshot_(std::move(snapshot)) {
-  const store::KeyRange state = StateKeys();
-  it_ = snapshot_->NewIterator(state.begin, state.end);
+    : snapshot_(std::move(snapshot)), left_(StateKeys()) {
   response_.set_applied_index(applied.value());
 }
 
+// Each part has its own iterator, because an iterator keeps replaced table files on the disk.
 Result<bool> ChecksumRun::Read(std::uint64_t bytes) {
-  for (std::uint64_t read = 0; read < bytes;) {
-    if (it_->Valid()) {
-      hash_ = ChainChunk(hash_, Crc32c(it_->key()), Crc32c(it_->value()));
+  for (std::uint64_t read = 0;;) {
+    const auto it = snapshot_->Iterate(left_.begin, left_.end, store::ReadMode::kBulk);
+    for (; it->Valid(); it->Next()) {
+      if (read >= bytes) {
+        left_.begin = it->key();
+        return false;
+      }
+      hash_ = ChainChunk(hash_, Crc32c(it->key()), Crc32c(it->value()));
       if (in_records_) response_.set_records(response_.records() + 1);
-      read += it_->key().size() + it_->value().size();
-      it_->Next();
-      continue;
+      const std::uint64_t size = it->key().size() + it->value().size();
+      read += size;
+      response_.set_bytes_read(response_.bytes_read() + size);
     }
-    ETALON_RETURN_IF_ERROR(it_->status());
+    ETALON_RETURN_IF_ERROR(it->status());
     if (in_records_) {
       response_.set_checksum(hash_);
       return true;
     }
     in_records_ = true;
-    const store::KeyRange records = store::DataRange();
-    it_ = snapshot_->NewIterator(records.begin, records.end);
+    left_ = store::DataRange();
   }
-  return false;
 }
 
 }  // namespace etalon::bucket

@@ -7,6 +7,7 @@
 
 #include "common/ids.h"
 #include "common/status.h"
+#include "engine/store/keys.h"
 #include "engine/store/store.h"
 #include "etalon/v1/admin.pb.h"
 
@@ -18,12 +19,13 @@ class ChecksumRun {
   ChecksumRun(std::unique_ptr<store::Snapshot> snapshot, LogIndex applied);
 
   // Reads about so many bytes more. True when that was all of it: response() is complete.
+  // It waits for the disk, and may run in the read pool.
   Result<bool> Read(std::uint64_t bytes);
   const v1::ChecksumResponse& response() const { return response_; }
 
  private:
   std::unique_ptr<store::Snapshot> snapshot_;
-  std::unique_ptr<store::Iterator> it_;
+  store::KeyRange left_;
   bool in_records_ = false;  // the state comes first
   std::uint64_t hash_ = 0;
   v1::ChecksumResponse response_;

@@ -39,6 +39,11 @@ Status Commands::Apply(const v1::Control& control, Position at) {
       return Release(control.release(), at);
     case v1::Control::kBump:
       return Bump(control.bump());
+    case v1::Control::kResume:
+      return Resume(control.resume());
+    case v1::Control::kChecksum:
+      changes_.Tell({.kind = Event::Kind::kChecksum, .marker = control.checksum().id()});
+      return OkStatus();
     case v1::Control::COMMAND_NOT_SET:
       break;
   }

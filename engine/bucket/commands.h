@@ -40,13 +40,15 @@ class Commands {
   // transfers.cc
   Status Open(const v1::Open& command, Position at);
   Status Receive(const v1::Receiving& command);
+  Status Resume(const v1::Resume& command);
   Status Take(const v1::Chunk& command);
   Status Step(const v1::TransferStep& command, Position at);
   Status StepAtSource(const v1::TransferStep& command, Position at, const Outgoing& transfer);
   Status StepAtTarget(const v1::TransferStep& command, const Incoming& transfer);
   // A transfer before SENT is undone: its rows are ACTIVE again.
   void Abort(const TransferId& id, std::string_view why);
-  void PutRecords(v1::ChunkPayload payload);
+  // The store has no record of the transfer at or above `watermark`, if that is known.
+  void PutRecords(v1::ChunkPayload payload, std::string_view watermark = {});
   Status CheckRecords(const v1::ChunkPayload& payload, const TransferId& id) const;
   // Removes all records of these buckets of our level.
   void DeleteRanges(const std::vector<BucketEpoch>& set);

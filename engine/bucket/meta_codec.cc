@@ -10,6 +10,7 @@ constexpr std::string_view kBucketPages = "state/buckets/";
 constexpr std::string_view kOutgoing = "state/outgoing/";
 constexpr std::string_view kIncoming = "state/incoming/";
 constexpr std::string_view kIncomingSet = "state/incoming-set/";
+constexpr std::string_view kForward = "state/forward/";
 constexpr std::string_view kSplits = "state/split/";
 
 std::string TransferKey(std::string_view kind, const TransferId& id) {
@@ -57,6 +58,11 @@ std::string BucketPageKey(std::uint32_t page) {
 std::string OutgoingKey(const TransferId& id) { return TransferKey(kOutgoing, id); }
 std::string IncomingKey(const TransferId& id) { return TransferKey(kIncoming, id); }
 std::string IncomingSetKey(const TransferId& id) { return TransferKey(kIncomingSet, id); }
+std::string ForwardKey(const TransferId& id, LogIndex entry) {
+  std::string key = TransferKey(kForward, id);
+  PutBe64(&key, entry.value());
+  return key;
+}
 std::string SplitKey(std::string_view task) {
   return store::MetaKey(std::string(kSplits).append(task));
 }
@@ -109,6 +115,9 @@ v1::OutgoingTransfer ToProto(const Outgoing& transfer) {
   PutSet(transfer.set, out.mutable_set());
   out.set_split_task(transfer.split_task);
   out.set_sending_index(transfer.sending_index.value());
+  out.set_resumable(transfer.resumable);
+  out.set_forwarded_index(transfer.forwarded_index.value());
+  out.set_sent_bytes(transfer.sent_bytes);
   return out;
 }
 
@@ -118,7 +127,24 @@ Outgoing FromProto(const v1::OutgoingTransfer& transfer) {
           .level = static_cast<std::uint8_t>(transfer.level()),
           .set = GetSet(transfer.set()),
           .split_task = transfer.split_task(),
-          .sending_index = LogIndex(transfer.sending_index())};
+          .sending_index = LogIndex(transfer.sending_index()),
+          .resumable = transfer.resumable(),
+          .forwarded_index = LogIndex(transfer.forwarded_index()),
+          .sent_bytes = transfer.sent_bytes()};
+}
+
+v1::CopyPosition ToProto(const CopyPosition& position) {
+  v1::CopyPosition out;
+  out.set_source_term(position.source_term.value());
+  out.set_watermark(position.watermark);
+  out.set_forwarded_index(position.forwarded_index.value());
+  return out;
+}
+
+CopyPosition FromProto(const v1::CopyPosition& position) {
+  return {.source_term = Term(position.source_term()),
+          .watermark = position.watermark(),
+          .forwarded_index = LogIndex(position.forwarded_index())};
 }
 
 v1::IncomingTransfer SetToProto(const Incoming& transfer) {
@@ -138,6 +164,7 @@ v1::IncomingTransfer ProgressToProto(const Incoming& transfer) {
   out.set_prepared(transfer.prepared);
   out.set_mismatch(transfer.mismatch);
   out.set_split(transfer.split);
+  if (transfer.position.source_term) *out.mutable_position() = ToProto(transfer.position);
   return out;
 }
 
@@ -151,7 +178,8 @@ Incoming FromProto(const v1::IncomingTransfer& transfer, const v1::IncomingTrans
           .bytes = transfer.bytes(),
           .prepared = transfer.prepared(),
           .mismatch = transfer.mismatch(),
-          .split = transfer.split()};
+          .split = transfer.split(),
+          .position = FromProto(transfer.position())};
 }
 
 v1::SplitTask ToProto(const SplitTask& task) {

@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "common/bytes.h"
+#include "engine/bucket/changes.h"
+#include "engine/bucket/shard_state.h"
 #include "engine/store/keys.h"
 
 namespace etalon::bucket {
@@ -31,22 +33,25 @@ bool IsCallFailure(const Status& status) {
   return status.reason() == Reason::kAmbiguousKey || status.reason() == Reason::kTooLarge;
 }
 
-Records::Records(const ShardState& state, const store::Store& store, Changes* pending,
-                 RoutingValue value)
-    : state_(state), store_(store), pending_(pending), base_bucket_(state.BaseBucketAt(value)) {}
+RecordScope RecordScope::Of(const ShardState& state, RoutingValue value) {
+  const std::uint32_t base_bucket = state.BaseBucketAt(value);
+  return {.bucket_count = state.bucket_count(),
+          .keyless = state.MayHold(base_bucket, RecordKind::kKeyless),
+          .keyed = state.MayHold(base_bucket, RecordKind::kKeyed)};
+}
 
 Result<std::optional<std::string>> Records::Read(const std::string& key) const {
   if (const store::Batch::Op* op = pending_ == nullptr ? nullptr : pending_->Find(key)) {
     if (op->kind == store::Batch::Kind::kDelete) return std::optional<std::string>();
     return std::optional<std::string>(op->value);
   }
-  return store_.Get(key);
+  return view_.Get(key);
 }
 
 Result<std::optional<std::string>> Records::Get(const std::string& key) {
   if (store::HasShardingKey(key)) {
     Result<std::optional<std::string>> keyed = Read(key);
-    if (!keyed.ok() || keyed->has_value() || !MayHold(RecordKind::kKeyless)) return keyed;
+    if (!keyed.ok() || keyed->has_value() || !scope_.keyless) return keyed;
     return Read(store::WithoutShardingKey(key));
   }
   ETALON_ASSIGN_OR_RETURN(const std::set<std::string> matches, KeyedMatches(key));
@@ -57,7 +62,7 @@ Result<std::optional<std::string>> Records::Get(const std::string& key) {
 Status Records::Resolve(std::vector<Mutation>* mutations) {
   const auto keyed = [](const Mutation& mutation) { return store::HasShardingKey(mutation.key); };
   if (std::all_of(mutations->begin(), mutations->end(), keyed)) return OkStatus();
-  if (!MayHold(RecordKind::kKeyed) && std::none_of(mutations->begin(), mutations->end(), keyed)) {
+  if (!scope_.keyed && std::none_of(mutations->begin(), mutations->end(), keyed)) {
     return OkStatus();
   }
   // The keyed records that each keyless store key can mean, as the transaction proceeds.
@@ -89,11 +94,11 @@ Status Records::Resolve(std::vector<Mutation>* mutations) {
 Result<std::vector<std::string>> Records::PrefixesOf(RoutingValue value,
                                                      std::optional<std::string_view> sharding_key) {
   std::vector<std::string> prefixes;
-  if (MayHold(RecordKind::kKeyless)) {
-    prefixes.push_back(store::RecordPrefix(value, state_.bucket_count(), std::nullopt));
+  if (scope_.keyless) {
+    prefixes.push_back(store::RecordPrefix(value, scope_.bucket_count, std::nullopt));
   }
   if (sharding_key) {
-    prefixes.push_back(store::RecordPrefix(value, state_.bucket_count(), sharding_key));
+    prefixes.push_back(store::RecordPrefix(value, scope_.bucket_count, sharding_key));
     return prefixes;
   }
   ETALON_ASSIGN_OR_RETURN(const std::vector<std::string> keyed, FindKeyedPrefixes(value));
@@ -120,9 +125,9 @@ const Result<std::vector<std::string>>& Records::KeyedPrefixesOf(RoutingValue va
 // changes are still pending.
 Result<std::vector<std::string>> Records::FindKeyedPrefixes(RoutingValue value) {
   std::vector<std::string> prefixes;
-  if (!MayHold(RecordKind::kKeyed)) return prefixes;
-  const store::KeyRange range = store::KeyedRange(value, state_.bucket_count());
-  const auto stored = store_.NewSnapshot()->NewIterator(range.begin, range.end);
+  if (!scope_.keyed) return prefixes;
+  const store::KeyRange range = store::KeyedRange(value, scope_.bucket_count);
+  const auto stored = view_.NewIterator(range.begin, range.end);
   for (std::string from = range.begin;;) {
     if (stored->Valid() && stored->key() < from) stored->Seek(from);
     // A stored record with a pending change is deleted, or is among the pending puts.
@@ -135,7 +140,7 @@ Result<std::vector<std::string>> Records::FindKeyedPrefixes(RoutingValue value) 
     if (first >= range.end) return prefixes;
     if (prefixes.size() == kMaxKeysOfRoutingValue) return TooManyShardingKeys();
     ETALON_ASSIGN_OR_RETURN(const store::DataKeyParts parts,
-                            store::ParseDataKey(first, state_.bucket_count()));
+                            store::ParseDataKey(first, scope_.bucket_count));
     ETALON_RETURN_IF_ERROR(Charge(parts.prefix.size(), prefixes.empty()));
     prefixes.emplace_back(parts.prefix);
     from = PrefixEnd(parts.prefix);
@@ -144,9 +149,9 @@ Result<std::vector<std::string>> Records::FindKeyedPrefixes(RoutingValue value) 
 
 Result<std::set<std::string>> Records::KeyedMatches(const std::string& key) {
   std::set<std::string> matches;
-  if (!MayHold(RecordKind::kKeyed)) return matches;
+  if (!scope_.keyed) return matches;
   ETALON_ASSIGN_OR_RETURN(const store::DataKeyParts parts,
-                          store::ParseDataKey(key, state_.bucket_count()));
+                          store::ParseDataKey(key, scope_.bucket_count));
   const Result<std::vector<std::string>>& prefixes = KeyedPrefixesOf(parts.value);
   if (prefixes.status().reason() == Reason::kAmbiguousKey) {
     // A keyless record proves that no keyed record matches.

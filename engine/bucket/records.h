@@ -23,11 +23,12 @@
 
 #include "common/ids.h"
 #include "common/status.h"
-#include "engine/bucket/changes.h"
-#include "engine/bucket/shard_state.h"
-#include "engine/store/store.h"
+#include "engine/bucket/store_view.h"
 
 namespace etalon::bucket {
+
+class Changes;
+class ShardState;
 
 // A call without a sharding key looks at each sharding key of its routing value. Above this number
 // of them it fails with AMBIGUOUS_KEY, unless a keyless record answers it.
@@ -48,13 +49,23 @@ struct Mutation {
   std::optional<std::string> put;  // No value means a delete.
 };
 
+// All that Records needs of a shard's state, for one base bucket.
+struct RecordScope {
+  // `value` is any routing value of the bucket.
+  static RecordScope Of(const ShardState& state, RoutingValue value);
+
+  std::uint32_t bucket_count = 0;
+  bool keyless = false;  // Whether the bucket may hold records of that kind.
+  bool keyed = false;
+};
+
 // A view of the records of one base bucket, valid for one call. The records must not change while
 // it is used.
 class Records {
  public:
-  // `value` is any routing value of the bucket. `pending` holds changes that the store does not
-  // have yet, and may be null.
-  Records(const ShardState& state, const store::Store& store, Changes* pending, RoutingValue value);
+  // `pending` holds changes that the store does not have yet, and may be null.
+  Records(RecordScope scope, StoreView view, Changes* pending = nullptr)
+      : scope_(scope), view_(view), pending_(pending) {}
 
   // The value of the record that a call with this store key means.
   Result<std::optional<std::string>> Get(const std::string& key);
@@ -67,21 +78,20 @@ class Records {
   Result<std::vector<std::string>> PrefixesOf(RoutingValue value,
                                               std::optional<std::string_view> sharding_key);
 
+  // The store keys of the keyed records that a keyless store key can mean.
+  Result<std::set<std::string>> KeyedMatches(const std::string& key);
+
  private:
-  bool MayHold(RecordKind kind) const { return state_.MayHold(base_bucket_, kind); }
   Result<std::optional<std::string>> Read(const std::string& key) const;
   // The record prefixes of the sharding keys that have a record with this routing value.
   const Result<std::vector<std::string>>& KeyedPrefixesOf(RoutingValue value);
   Result<std::vector<std::string>> FindKeyedPrefixes(RoutingValue value);
   // Counts one use of a sharding key against kMaxSearchBytes.
   Status Charge(std::size_t key_bytes, bool first);
-  // The store keys of the keyed records that a keyless store key can mean.
-  Result<std::set<std::string>> KeyedMatches(const std::string& key);
 
-  const ShardState& state_;
-  const store::Store& store_;
+  const RecordScope scope_;
+  const StoreView view_;
   Changes* const pending_;
-  const std::uint32_t base_bucket_;
   std::map<RoutingValue, Result<std::vector<std::string>>> prefixes_;
   std::size_t search_bytes_ = 0;
 };

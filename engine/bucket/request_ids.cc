@@ -214,8 +214,7 @@ void RequestIds::Put(const RequestKey& key, LogTime end, std::string_view result
   PutKey(&fresh.bytes, key);
   if (plain) return;
   PutBe64(&fresh.bytes, end.value());
-  PutBe32(&fresh.bytes, static_cast<std::uint32_t>(result.size()));
-  fresh.bytes += result;
+  PutSized(&fresh.bytes, result);
 }
 
 void RequestIds::Forget(const store::KeyRange& range) {

@@ -64,7 +64,20 @@ struct Outgoing {
   std::vector<BucketEpoch> set = {};  // sorted by bucket; epochs e
   std::string split_task = {};        // empty: a move
   LogIndex sending_index = {};        // of the SENDING entry; 0 before
+  // Its writes are journaled (forward_journal.h), so a new leader can continue it.
+  bool resumable = false;
+  LogIndex forwarded_index = {};  // The journal starts after this index.
+  std::uint64_t sent_bytes = 0;   // What the source had sent at that time.
   bool operator==(const Outgoing&) const = default;
+};
+
+// How far a resumable transfer has come. The target has no record at or above the watermark, and
+// has every write up to the source's `forwarded_index` below it.
+struct CopyPosition {
+  Term source_term = {};  // Of the leader that may send chunks. 0 means the one that opened it.
+  std::string watermark = {};
+  LogIndex forwarded_index = {};
+  bool operator==(const CopyPosition&) const = default;
 };
 
 // What arrives. `set` is as the source named it (its level, its epochs e); the rows here are at our
@@ -81,6 +94,10 @@ struct Incoming {
   // What arrived is not what the source sent: takes no more chunks; the source must abort.
   bool mismatch = false;
   bool split = false;
+  CopyPosition position = {};
+
+  // Only chunks of this term of the source are applied.
+  Term source_term() const { return position.source_term ? position.source_term : id.term; }
   bool operator==(const Incoming&) const = default;
 };
 

@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "common/check.h"
+#include "engine/bucket/forward_journal.h"
 #include "engine/bucket/meta_codec.h"
 #include "engine/bucket/transitions.h"
 
@@ -157,11 +158,22 @@ void ShardState::RaiseFormat(std::uint32_t format) {
   header_.set_version(format);
 }
 
-void ShardState::PutRecord(std::uint32_t base_bucket, std::string key, std::string value) {
+void ShardState::NoteKind(std::uint32_t base_bucket, std::string_view key) {
   if (stores_sharding_keys()) {
     kinds_.Add(base_bucket, store::HasShardingKey(key) ? RecordKind::kKeyed : RecordKind::kKeyless);
   }
+}
+
+void ShardState::PutRecord(std::uint32_t base_bucket, std::string key, std::string value) {
+  NoteKind(base_bucket, key);
   changes_.batch().Put(std::move(key), std::move(value));
+}
+
+void ShardState::PutRun(store::SortedRun run) {
+  for (std::size_t i = 0; i < run.size(); ++i) {
+    NoteKind(BaseBucketAt(store::RoutingValueOf(run.key(i), bucket_count()).value()), run.key(i));
+  }
+  changes_.batch().PutRun(std::move(run));
 }
 
 void ShardState::FinishBatch() {
@@ -202,7 +214,9 @@ void ShardState::SetOutgoing(Outgoing transfer) {
 }
 
 void ShardState::EraseOutgoing(const TransferId& id) {
-  outgoing_.erase(id);
+  if (const auto erased = outgoing_.extract(id); erased && erased.mapped().resumable) {
+    ForwardJournal::Trim(id, LogIndex(header_.applied_index()), &changes_.batch());
+  }
   changes_.batch().Delete(OutgoingKey(id));
 }
 
@@ -223,6 +237,7 @@ void ShardState::UpdateIncoming(const Incoming& transfer) {
   it->second.bytes = transfer.bytes;
   it->second.prepared = transfer.prepared;
   it->second.mismatch = transfer.mismatch;
+  it->second.position = transfer.position;
   changes_.batch().Put(IncomingKey(transfer.id), ProgressToProto(transfer).SerializeAsString());
 }
 

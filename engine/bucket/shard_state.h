@@ -97,8 +97,11 @@ class ShardState {
   void SetMembers(std::vector<v1::MemberInfo> members);
   // `format` is above the one in force.
   void RaiseFormat(std::uint32_t format);
-  // Puts a record into the batch. Every record is written this way, so that MayHold stays true.
+  // Puts a record into the batch. Every record is written by one of these, so that MayHold stays
+  // true.
   void PutRecord(std::uint32_t base_bucket, std::string key, std::string value);
+  // The keys must be valid data keys.
+  void PutRun(store::SortedRun run);
   void SetRetired() { header_.set_retired(true); }
   // To be called before the batch is written: the header and the changed pages of buckets, each
   // once for all that the batch holds.
@@ -126,6 +129,7 @@ class ShardState {
   void FormBucket(std::uint32_t bucket);
 
  private:
+  void NoteKind(std::uint32_t base_bucket, std::string_view key);
   void IndexTopology();
   void IndexSettings();
   Status CheckLoaded() const;

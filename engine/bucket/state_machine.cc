@@ -69,6 +69,7 @@ class StateMachine::Impl {
   const store::Store& store() const { return store_; }
   LogIndex written() const { return written_; }
   Term written_term() const { return written_term_; }
+  std::uint64_t written_bytes() const { return written_bytes_; }
   const RequestIds& requests() const { return requests_; }
 
  private:
@@ -90,6 +91,7 @@ class StateMachine::Impl {
   Calls calls_{state_, store_, changes_, requests_};
   LogIndex written_;  // what the store holds
   Term written_term_;
+  std::uint64_t written_bytes_ = 0;
   std::vector<EntryOutcome> outcomes_;  // of the group under way
   Status stopped_;                      // why nothing can be applied any more
   v1::LogEntry entry_;                  // reused: it keeps its memory
@@ -174,7 +176,9 @@ Status StateMachine::Impl::Write() {
   const LogIndex applied(state_.header().applied_index());
   if (applied == written_) return OkStatus();
   state_.FinishBatch();
+  const std::uint64_t bytes = changes_.batch().bytes();
   ETALON_RETURN_IF_ERROR(store_.Write(std::move(changes_.batch())));
+  written_bytes_ += bytes;
   changes_.Written();
   written_ = applied;
   written_term_ = Term(state_.header().applied_term());
@@ -194,6 +198,8 @@ void StateMachine::Impl::Tell(const Event& event) {
       return observer_.OnDataKey(event.bucket, event.text);
     case Event::Kind::kTopology:
       return observer_.OnTopology();
+    case Event::Kind::kChecksum:
+      return observer_.OnChecksumMarker(event.marker);
   }
 }
 
@@ -215,12 +221,14 @@ Result<std::vector<EntryOutcome>> StateMachine::Apply(std::span<const consensus:
 
 LogIndex StateMachine::applied_index() const { return impl_->written(); }
 Term StateMachine::applied_term() const { return impl_->written_term(); }
+std::uint64_t StateMachine::written_bytes() const { return impl_->written_bytes(); }
 LogTime StateMachine::log_time() const { return impl_->state().log_time(); }
 std::uint32_t StateMachine::version() const { return impl_->state().header().version(); }
 CollectionId StateMachine::collection() const {
   return CollectionId(impl_->state().header().collection());
 }
 ShardUid StateMachine::shard() const { return impl_->state().shard(); }
+Term StateMachine::recovered_term() const { return Term(impl_->state().header().recovered_term()); }
 bool StateMachine::retired() const { return impl_->state().retired(); }
 const std::vector<v1::MemberInfo>& StateMachine::members() const {
   return impl_->state().members();
@@ -287,22 +295,26 @@ std::optional<std::string_view> StateMachine::ShardingKeyOf(const v1::Call& call
   return impl_->state().ShardingKeyOf(call);
 }
 
-Result<std::vector<std::string>> StateMachine::RecordPrefixes(
-    RoutingValue v, std::optional<std::string_view> sharding_key) const {
-  return Records(impl_->state(), impl_->store(), nullptr, v).PrefixesOf(v, sharding_key);
+RecordScope StateMachine::ScopeOf(RoutingValue v) const {
+  return RecordScope::Of(impl_->state(), v);
+}
+
+Result<GetRead> StateMachine::PlanGet(RoutingValue v, const v1::GetArgs& args,
+                                      std::optional<std::string_view> sharding_key) const {
+  ETALON_ASSIGN_OR_RETURN(const SpaceId space, FindSpace(args.space()));
+  return GetRead{ScopeOf(v), store::DataKey(v, bucket_count(), space, args.key(), sharding_key)};
 }
 
 Result<v1::GetResult> StateMachine::Get(RoutingValue v, const v1::GetArgs& args,
                                         std::optional<std::string_view> sharding_key) const {
-  ETALON_ASSIGN_OR_RETURN(const SpaceId space, FindSpace(args.space()));
-  Records records(impl_->state(), impl_->store(), nullptr, v);
-  ETALON_ASSIGN_OR_RETURN(
-      std::optional<std::string> value,
-      records.Get(store::DataKey(v, bucket_count(), space, args.key(), sharding_key)));
-  v1::GetResult result;
-  result.set_found(value.has_value());
-  if (value) result.set_value(std::move(*value));
-  return result;
+  ETALON_ASSIGN_OR_RETURN(const GetRead read, PlanGet(v, args, sharding_key));
+  return read.Run({impl_->store(), store::ReadMode::kBlocking});
+}
+
+void StateMachine::PredictReads(const consensus::Entry& entry,
+                                std::vector<ApplyReads>* reads) const {
+  if (entry.kind != consensus::EntryKind::kCommands) return;
+  bucket::PredictReads(entry.data, impl_->state(), reads);
 }
 
 ChecksumRun StateMachine::StartChecksum() const {

@@ -19,6 +19,7 @@
 
 #include "common/status.h"
 #include "engine/bucket/bucket_table.h"
+#include "engine/bucket/call_reads.h"
 #include "engine/bucket/checksum.h"
 #include "engine/bucket/rows.h"
 #include "engine/consensus/types.h"
@@ -71,6 +72,8 @@ class Observer {
   // itself.
   virtual void OnDataKey(std::uint32_t bucket, std::string_view store_key) = 0;
   virtual void OnTopology() = 0;
+  // A checksum marker was applied. The store shows exactly the state of this entry now.
+  virtual void OnChecksumMarker(std::uint64_t /*id*/) {}
 };
 
 class StateMachine {
@@ -105,11 +108,13 @@ class StateMachine {
   // ---- applied state; references live until the next Apply ----
   LogIndex applied_index() const;
   Term applied_term() const;
+  std::uint64_t written_bytes() const;  // To the store, since Load. Not replicated.
   LogTime log_time() const;
   std::uint32_t version() const;
   CollectionId collection() const;
   ShardUid shard() const;
   bool retired() const;
+  Term recovered_term() const;  // Of the last forced quorum recovery; 0 if there was none.
   const std::vector<v1::MemberInfo>& members() const;
   const v1::Topology& topology() const;
   const v1::Settings& settings() const;
@@ -154,12 +159,15 @@ class StateMachine {
   // ---- reads of applied records ----
   // The call's sharding key, if it has one and the format in force uses it.
   std::optional<std::string_view> ShardingKeyOf(const v1::Call& call) const;
-  // Both take what ShardingKeyOf returns, and fail with AMBIGUOUS_KEY as records.h describes.
+  RecordScope ScopeOf(RoutingValue v) const;
+  // Takes what ShardingKeyOf returns.
+  Result<GetRead> PlanGet(RoutingValue v, const v1::GetArgs& args,
+                          std::optional<std::string_view> sharding_key) const;
+  // Plans a get and runs it, waiting for the disk: for tests.
   Result<v1::GetResult> Get(RoutingValue v, const v1::GetArgs& args,
                             std::optional<std::string_view> sharding_key = std::nullopt) const;
-  // The record prefixes (store::RecordPrefix) that a scan of one routing value reads.
-  Result<std::vector<std::string>> RecordPrefixes(
-      RoutingValue v, std::optional<std::string_view> sharding_key) const;
+  // Appends what an entry that is not applied yet is expected to read (call_reads.h).
+  void PredictReads(const consensus::Entry& entry, std::vector<ApplyReads>* reads) const;
 
   // Equal for equal state at one applied index.
   ChecksumRun StartChecksum() const;

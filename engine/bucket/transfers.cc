@@ -7,6 +7,8 @@
 #include "common/check.h"
 #include "common/crc32c.h"
 #include "engine/bucket/commands.h"
+#include "engine/bucket/forward_journal.h"
+#include "engine/bucket/meta_codec.h"
 #include "proto/wire.h"
 
 namespace etalon::bucket {
@@ -49,6 +51,30 @@ Result<std::vector<BucketEpoch>> ParseSet(const Repeated& in, std::uint64_t modu
   return set;
 }
 
+// Moves the copied records, as opposed to the forwarded ones, into a run, and leaves the others in
+// `rest`. Each record of the run is the first one of its key, so the run can be applied first.
+store::SortedRun ExtractRun(v1::ChunkPayload& payload, std::string_view watermark,
+                            std::vector<v1::ChunkRecord*>* rest) {
+  std::vector<const v1::ChunkRecord*> copied;
+  std::size_t bytes = 0;
+  std::string_view highest;
+  for (v1::ChunkRecord& record : *payload.mutable_records()) {
+    const bool is_result = ParseRequestKey(record.key()).has_value();
+    const bool ascends = !is_result && highest < record.key();
+    if (ascends) highest = record.key();
+    if (ascends && !record.tombstone() && watermark <= record.key()) {
+      copied.push_back(&record);
+      bytes += record.key().size() + record.value().size();
+    } else {
+      rest->push_back(&record);
+    }
+  }
+  store::SortedRun run;
+  run.Reserve(copied.size(), bytes);
+  for (const v1::ChunkRecord* record : copied) run.Add(record->key(), record->value());
+  return run;
+}
+
 }  // namespace
 
 Status Commands::Open(const v1::Open& command, Position at) {
@@ -79,6 +105,7 @@ Status Commands::Open(const v1::Open& command, Position at) {
   transfer.target = ShardUid(command.target());
   transfer.level = state_.level();
   transfer.split_task = command.split_task();
+  transfer.resumable = state_.header().version() >= kResumableFormat;
   ETALON_ASSIGN_OR_RETURN(transfer.set, ParseSet(command.set(), state_.modulus()));
   for (const BucketEpoch& member : transfer.set) {
     const std::optional<Row> row = state_.FindRow(member.bucket);
@@ -166,6 +193,17 @@ Status Commands::Receive(const v1::Receiving& command) {
   return OkStatus();
 }
 
+Status Commands::Resume(const v1::Resume& command) {
+  const TransferId id = etalon::FromProto(command.id());
+  const auto it = state_.incoming().find(id);
+  if (it == state_.incoming().end()) return InvalidUpdate(id, "no bucket is part of it");
+  if (Term(command.source_term()) <= it->second.source_term()) return OkStatus();
+  Incoming next = it->second;
+  next.position.source_term = Term(command.source_term());
+  state_.UpdateIncoming(next);
+  return OkStatus();
+}
+
 Status Commands::CheckRecords(const v1::ChunkPayload& payload, const TransferId& id) const {
   for (const v1::ChunkRecord& record : payload.records()) {
     const auto parts = store::ParseDataKey(record.key(), state_.bucket_count());
@@ -189,8 +227,11 @@ Status Commands::CheckRecords(const v1::ChunkPayload& payload, const TransferId&
   return OkStatus();
 }
 
-void Commands::PutRecords(v1::ChunkPayload payload) {
-  for (v1::ChunkRecord& record : *payload.mutable_records()) {
+void Commands::PutRecords(v1::ChunkPayload payload, std::string_view watermark) {
+  std::vector<v1::ChunkRecord*> rest;
+  state_.PutRun(ExtractRun(payload, watermark, &rest));
+  for (v1::ChunkRecord* const single : rest) {
+    v1::ChunkRecord& record = *single;
     if (const std::optional<RequestKey> request = ParseRequestKey(record.key())) {
       if (record.tombstone() || record.life_millis() == 0) {
         const LogTime now = state_.log_time();
@@ -230,6 +271,11 @@ Status Commands::Take(const v1::Chunk& command) {
     return DataLoss("transfer " + ToString(id) + ": chunk " + std::to_string(command.number()) +
                     ": " + std::string(what));
   };
+  // Two leaders of the source give the same numbers to different chunks.
+  const Term sender = command.has_position() ? Term(command.position().source_term()) : id.term;
+  if (sender != next.source_term()) {
+    return InvalidUpdate(id, "the chunk is from another leader of the source");
+  }
   if (next.mismatch) return mismatch("earlier chunks do not match what the source sent");
   if (command.number() != next.next_number) {
     return FailedPrecondition(
@@ -251,6 +297,7 @@ Status Commands::Take(const v1::Chunk& command) {
   if (!payload.ParseFromString(command.payload())) return remember("it cannot be parsed");
   if (const Status bad = CheckRecords(payload, id); !bad.ok()) return remember(bad.message());
   ++next.next_number;
+  if (command.has_position()) next.position = FromProto(command.position());
   next.hash = ChainChunk(next.hash, command.number(), command.crc());
   next.records += static_cast<std::uint64_t>(payload.records_size());
   for (const v1::ChunkRecord& record : payload.records()) {
@@ -263,7 +310,7 @@ Status Commands::Take(const v1::Chunk& command) {
     }
     next.prepared = true;
   }
-  PutRecords(std::move(payload));
+  PutRecords(std::move(payload), it->second.position.watermark);
   state_.UpdateIncoming(next);
   return OkStatus();
 }
@@ -285,6 +332,14 @@ Status Commands::StepAtSource(const v1::TransferStep& command, Position at,
   const std::vector<BucketEpoch> set = transfer.set;
   Outgoing next = transfer;
   const auto kind = command.kind();
+  if (kind == v1::TransferStep::FORWARDED && next.resumable &&
+      AllAre(set, id, RowStatus::kActive)) {
+    next.forwarded_index = std::max(next.forwarded_index, LogIndex(command.forwarded_index()));
+    next.sent_bytes = command.sent_bytes();
+    ForwardJournal::Trim(id, next.forwarded_index, &changes_.batch());
+    state_.SetOutgoing(std::move(next));
+    return OkStatus();
+  }
   if (kind == v1::TransferStep::SENDING && AllAre(set, id, RowStatus::kActive)) {
     SetStatus(set, RowStatus::kSending);
     next.sending_index = at.index;

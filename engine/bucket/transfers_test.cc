@@ -250,6 +250,24 @@ TEST(TransfersTest, ChunksAreTakenInOrderOnce) {
             Reason::kUnknownTransfer);
 }
 
+TEST(TransfersTest, CopiedRecordsAreARunAndTheLastChangeOfAKeyWins) {
+  Shard b(kB);
+  const TransferId x{kA, Term(1), LogIndex(9)};
+  ASSERT_TRUE(b.Do(ReceivingCommand(x, 0, {{1, 1}})).ok());
+  v1::ChunkPayload payload;
+  for (const v1::ChunkPayload& part :
+       {One(1, "a", "1"), One(1, "c", "1"), One(1, "a", "2"), Tombstone(1, "c"), Tombstone(1, "e"),
+        One(1, "e", "2"), One(1, "f", "1")}) {
+    payload.MergeFrom(part);
+  }
+  ASSERT_TRUE(b.Do(ChunkCutter(x).Cut(payload)).ok());
+  EXPECT_EQ(b.store.records_in_runs, 3u);
+  EXPECT_EQ(b.Get(1, "a"), "2");
+  EXPECT_EQ(b.Get(1, "c"), std::nullopt);
+  EXPECT_EQ(b.Get(1, "e"), "2");
+  EXPECT_EQ(b.Get(1, "f"), "1");
+}
+
 TEST(TransfersTest, AWholeThatDiffersIsRememberedAndNeverActivated) {
   const TransferId x{kA, Term(1), LogIndex(5)};
   const auto try_last = [&](const std::function<void(v1::Chunk*)>& spoil) {

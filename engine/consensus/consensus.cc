@@ -170,13 +170,24 @@ struct Consensus::Impl {
   std::vector<Entry> entries;  // of the Persist being handed over
   Output output;
   bool contradicted = false;
+  bool withhold = false;
+  bool withheld = false;  // The current Take left out committed entries.
 
   explicit Impl(Log& l) : log(l) {}
   static Impl& Of(void* ctx) { return *static_cast<Impl*>(ctx); }
 
   Callbacks Table();
+  Log::Answer ReadCommitted(LogIndex low, LogIndex high, std::uint64_t max_bytes);
   Proposed Change(int kind, MemberId member, std::string_view context);
 };
+
+// The crate cannot wait for committed entries, but it accepts none and then asks again.
+Log::Answer Consensus::Impl::ReadCommitted(LogIndex low, LogIndex high, std::uint64_t max_bytes) {
+  const Log::Answer answer =
+      withhold ? Log::Answer::kNotNow : log.Read(low, high, max_bytes, true, true, &found);
+  withheld = answer == Log::Answer::kNotNow;
+  return withheld ? Log::Answer::kOk : answer;
+}
 
 Callbacks Consensus::Impl::Table() {
   Callbacks c{};
@@ -195,9 +206,12 @@ Callbacks Consensus::Impl::Table() {
                  std::uint32_t flags, void* sink) noexcept {
     Impl& self = Of(x);
     self.found.clear();
+    // Once the node is open, only a Ready reads data without being able to wait.
+    const bool committed = flags == 0 && self.node != nullptr;
     const Log::Answer answer =
-        self.log.Read(LogIndex(low), LogIndex(high), max, (flags & kBare) == 0,
-                      (flags & kMayWait) != 0, &self.found);
+        committed ? self.ReadCommitted(LogIndex(low), LogIndex(high), max)
+                  : self.log.Read(LogIndex(low), LogIndex(high), max, (flags & kBare) == 0,
+                                  (flags & kMayWait) != 0, &self.found);
     for (const Entry& e : self.found) {
       const CEntry ce = ToC(e);
       raft_sink_add(sink, &ce);
@@ -272,6 +286,7 @@ bool Consensus::Install(const Offer& offer) {
 
 const Output* Consensus::Take() {
   COutput c{};
+  impl_->withheld = false;
   if (!raft_take(impl_->node, &c)) return nullptr;
   Output& out = impl_->output;
   out.send.clear();
@@ -295,8 +310,12 @@ const Output* Consensus::Take() {
   for (const CEntry& e : Items(c.committed)) out.committed.push_back(FromC(e));
   for (const CRead& r : Items(c.reads)) out.reads.push_back({r.tag, LogIndex(r.index)});
   raft_advance(impl_->node);
-  return &out;
+  // The crate has a Ready for as long as committed entries are left, even an empty one.
+  const bool empty = out.send.empty() && out.reads.empty() && out.number == 0 && !out.restored;
+  return impl_->withheld && empty ? nullptr : &out;
 }
+
+void Consensus::WithholdCommitted(bool withhold) { impl_->withhold = withhold; }
 
 void Consensus::Durable(std::uint64_t number) { raft_durable(impl_->node, number); }
 void Consensus::Applied(LogIndex index) { raft_applied(impl_->node, index.value()); }

@@ -121,7 +121,10 @@ class Consensus {
   bool contradicted() const;
   [[nodiscard]] bool Install(const Offer& offer);  // false: no leader is known, call again later
   const Output* Take();                            // null: nothing to do. Calls Log::Append
-  void Durable(std::uint64_t number);              // and everything before it
+  // While set, Take hands out no committed entries; they stay in the log. Nor does it hand out
+  // entries that the log has to fetch first.
+  void WithholdCommitted(bool withhold);
+  void Durable(std::uint64_t number);  // and everything before it
   // Handed out by Take, or a snapshot's whose Persist is durable. The log may be compacted up to
   // here, no further: the crate would skip entries in silence.
   void Applied(LogIndex index);

@@ -10,8 +10,8 @@
 //     bound = (election_ticks - 1) * smallest_gap * (1 - drift_percent / 100)
 //
 // after the round was sent. drift_percent covers clocks that run at different speeds: two that are
-// each wrong by p percent differ by about 2p. smallest_gap and election_ticks are those of the
-// *other* voters: they must not differ within a shard.
+// each wrong by p percent differ by about 2p. smallest_gap and election_ticks must not exceed those
+// of any *other* voter.
 #pragma once
 
 #include <cstdint>

@@ -29,6 +29,19 @@ Status Fits(const log::SegmentedLog& log, const AppliedState& applied) {
       ": the state and the log are inconsistent. The replica must be rebuilt from its peers");
 }
 
+// Recovery may have skipped segments with entries that are not applied yet. Consensus needs their
+// kinds and cannot handle a failure, which the log reports by itself.
+bool ScanAfter(log::SegmentedLog& log, LogIndex applied) {
+  constexpr std::uint64_t kBatch = 4096;
+  std::vector<Entry> entries;
+  for (LogIndex low = applied.Next(); low <= log.Last(); low = entries.back().index.Next()) {
+    entries.clear();
+    const LogIndex high = std::min(LogIndex(low.value() + kBatch), log.Last().Next());
+    if (log.Read(low, high, UINT64_MAX, false, false, &entries) != Log::Answer::kOk) return false;
+  }
+  return true;
+}
+
 }  // namespace
 
 Result<std::unique_ptr<Replica>> Replica::Open(const Options& options, Env& env,
@@ -44,7 +57,11 @@ Replica::Replica(const Options& options, Env& env, log::SegmentedLog& log, Owner
       owner_(owner),
       random_(env.random.Fork()),
       life_(random_.NextId()),
-      lease_({options.election_ticks, options.tick, options.drift_percent}) {
+      lease_({kMinElectionTicks, options.tick, options.drift_percent}),
+      retention_(options.self, std::max(options.keep_log_for, options.snapshot.give_up),
+                 options.log_entries) {
+  ETALON_CHECK(options.election_ticks >= kMinElectionTicks,
+               "an election timeout that breaks leases");
   log_.SetCallbacks({
       .ready = [this] { Start(); },
       .durable = [this](std::uint64_t number) { OnDurable(number); },
@@ -65,7 +82,8 @@ Replica::~Replica() {
 
 void Replica::Start() {
   const AppliedState applied = owner_.Applied();
-  members_ = applied.members;
+  if (!ScanAfter(log_, applied.index)) return;
+  OnMembers(applied.members);
   applied_ = applied.index;
   consensus::Options o;
   o.id = options_.self;
@@ -108,8 +126,30 @@ void Replica::Step(MemberId from, std::string_view payload) {
              kind == kSnapshotPayload &&
              message.ParseFromArray(payload.data(), static_cast<int>(payload.size()))) {
     OnSnapshotMessage(from, std::move(message));
+  } else if (v1::LogNeeds needs;
+             kind == kNeedsPayload && from == status().leader &&
+             needs.ParseFromArray(payload.data(), static_cast<int>(payload.size()))) {
+    retention_.Adopt(needs, env_.clock.Now());
   }
   Schedule();
+}
+
+void Replica::NoteApplied(MemberId member, std::optional<LogIndex> applied) {
+  if (applied && IsMember(member)) {
+    applied_by_[member] = *applied;
+  } else {
+    applied_by_.erase(member);
+  }
+}
+
+std::optional<LogIndex> Replica::AppliedBy(MemberId member) const {
+  if (member == options_.self) return applied_;
+  const auto it = applied_by_.find(member);
+  return it == applied_by_.end() ? std::nullopt : std::optional(it->second);
+}
+
+void Replica::KeepLogFor(MemberId member, LogIndex index) {
+  retention_.OnSnapshot(member, index, env_.clock.Now());
 }
 
 void Replica::OnDurable(std::uint64_t number) {
@@ -131,26 +171,26 @@ void Replica::Pump() {
   pump_scheduled_ = false;
   if (blocked_) return;
   for (;;) {
+    // Take comes before Apply, so that entries are never applied after a snapshot replaced them.
+    consensus_->WithholdCommitted(!to_apply_.empty());
     const Output* out = consensus_->Take();
-    if (out == nullptr) {
-      OnDrained();
-      if ((reads_.WantsRound() || lease_.WantsFirstRound()) && StartRound()) continue;
+    if (out != nullptr) {
+      if (out->number != 0) appended_ = out->number;
+      if (out->restored) OnRestoring(out->number);
+      for (const Message& message : out->send) Send(message);
+      for (const ReadState& read : out->reads) {
+        lease_.RoundConfirmed(read.tag);
+        reads_.RoundConfirmed(read.tag, read.index);
+      }
+      if (!out->committed.empty()) to_apply_.Reset(out->committed);
+    }
+    if (!to_apply_.empty() && !to_apply_.waiting_since()) {
+      if (ApplyTaken()) Schedule();  // the rest in a slice of its own
       break;
     }
-    if (out->number != 0) appended_ = out->number;
-    if (out->restored) OnRestoring(out->number);
-    for (const Message& message : out->send) Send(message);
-    for (const ReadState& read : out->reads) {
-      lease_.RoundConfirmed(read.tag);
-      reads_.RoundConfirmed(read.tag, read.index);
-    }
-    to_apply_ = out->committed;
-    const bool applies = !to_apply_.empty();
-    if (!ApplyTaken()) break;
-    if (applies) {
-      Schedule();  // the rest in a slice of its own
-      break;
-    }
+    if (out != nullptr) continue;
+    OnDrained();
+    if (!(reads_.WantsRound() || lease_.WantsFirstRound()) || !StartRound()) break;
   }
   Observe();
   reads_.Applied(applied_);
@@ -169,11 +209,9 @@ void Replica::Send(const Message& message) {
 
 bool Replica::ApplyTaken() {
   while (!to_apply_.empty()) {
-    const auto change = std::find_if(to_apply_.begin(), to_apply_.end(),
-                                     [](const Entry& e) { return e.kind == EntryKind::kMembers; });
-    const bool changes = change != to_apply_.end();
-    const auto group =
-        to_apply_.first(static_cast<std::size_t>(change - to_apply_.begin()) + (changes ? 1 : 0));
+    const std::span<const Entry> group = to_apply_.NextGroup();
+    if (WaitsFor(group)) break;
+    const bool changes = group.back().kind == EntryKind::kMembers;
     if (changes && !change_) change_ = consensus_->ApplyMembers(group.back());
     if (const Status status = owner_.Apply(group, changes ? &*change_ : nullptr); !status.ok()) {
       blocked_ = true;
@@ -186,17 +224,39 @@ bool Replica::ApplyTaken() {
     }
     refused_ = false;
     if (changes) {
-      members_ = std::move(change_->members);
-      std::erase_if(heard_, [this](const auto& heard) { return !IsMember(heard.first); });
+      OnMembers(std::move(change_->members));
       change_.reset();
     }
     applied_ = group.back().index;
     ObserveLease();
     lease_.Applied(group.back().term);
     consensus_->Applied(applied_);
-    to_apply_ = to_apply_.subspan(group.size());
+    to_apply_.Pop(group.size());
   }
   return true;
+}
+
+bool Replica::WaitsFor(std::span<const Entry> group) {
+  if (to_apply_.ready()) return false;
+  const std::uint64_t wait = to_apply_.BeginWait(env_.clock.Now());
+  if (owner_.ReadyToApply(group, [this, wait, alive = std::weak_ptr<bool>(alive_)] {
+        if (alive.expired()) return;
+        to_apply_.EndWait(wait);
+        Schedule();
+      })) {
+    to_apply_.EndWait(wait);
+    return false;
+  }
+  to_apply_.Own();
+  return true;
+}
+
+void Replica::OnMembers(Members members) {
+  members_ = std::move(members);
+  const auto left = [this](const auto& about) { return !IsMember(about.first); };
+  std::erase_if(heard_, left);
+  std::erase_if(applied_by_, left);
+  retention_.SetMembers(members_, env_.clock.Now());
 }
 
 void Replica::ObserveLease() {
@@ -234,10 +294,12 @@ void Replica::Tick() {
   tick_timer_ = 0;
   const SteadyTime now = env_.clock.Now();
   if (std::exchange(blocked_, false)) (void)ApplyTaken();
-  const bool stalled = blocked_ || DiskHangs(now);
+  const bool apply_hangs = now - to_apply_.waiting_since().value_or(now) >= options_.apply_stall;
+  const bool stalled = blocked_ || DiskHangs(now) || apply_hangs;
   if (stalled && !stalled_) {
-    env_.log.Warning("replica_stalled",
-                     {{"unwritten", appended_ - durable_}, {"apply_refused", blocked_}});
+    env_.log.Warning("replica_stalled", {{"unwritten", appended_ - durable_},
+                                         {"apply_refused", blocked_},
+                                         {"apply_waits", apply_hangs}});
   }
   stalled_ = stalled;
   if (stalled_) {
@@ -252,6 +314,8 @@ void Replica::Tick() {
   reads_.Expire(now);
   WatchSnapshots(now);
   TrimLog();
+  applied_at_ticks_.push_back(applied_);
+  if (applied_at_ticks_.size() > kMinElectionTicks) applied_at_ticks_.pop_front();
   Observe();
   Schedule();
   ScheduleTick();
@@ -265,47 +329,31 @@ bool Replica::DiskHangs(SteadyTime now) {
 }
 
 void Replica::TrimLog() {
-  NoteFollowers();
-  LogIndex up_to = EndOfExcess(options_.log_bytes, options_.log_entries);
+  if (Leads()) NoteFollowers();
+  LogBudget budget = owner_.BudgetForLog();
+  budget.idle = std::min(budget.idle, options_.log_bytes);
+  LogIndex up_to = retention_.TrimPoint(log_, budget, env_.clock.Now());
   if (up_to < log_.First()) return;
-  // Without what follows its snapshot a follower would need another one, and so on for ever if
-  // writes come as quickly as snapshots go.
-  LogIndex needed = up_to;
-  for (const auto& [member, follower] : followers_) needed = std::min(needed, follower.has);
-  if (needed < up_to) {
-    const std::uint64_t most = options_.log_bytes + owner_.LogAllowance();
-    up_to = std::max(needed, EndOfExcess(most, 2 * options_.log_entries));
-  }
   up_to = std::min({up_to, applied_, owner_.CheckpointIndex()});
   if (up_to >= log_.First()) log_.Trim(up_to);
 }
 
-// The last entry that is too much for these bounds; bytes are taken as evenly spread. Below
-// First(): none is.
-LogIndex Replica::EndOfExcess(std::uint64_t max_bytes, std::uint64_t max_entries) const {
-  const std::uint64_t entries = log_.Last().value() - log_.First().value() + 1;
-  const std::uint64_t bytes = log_.SizeBytes();
-  std::uint64_t excess = entries > max_entries ? entries - max_entries : 0;
-  if (bytes > max_bytes) {
-    const double share = static_cast<double>(bytes - max_bytes) / static_cast<double>(bytes);
-    excess = std::max(excess, static_cast<std::uint64_t>(share * static_cast<double>(entries)));
-  }
-  return LogIndex(log_.First().value() - 1 + excess);
-}
-
-// Whoever is behind the log needs a snapshot in any case. What was noted outlasts a moment without
-// leadership, and the time from a snapshot's arrival until its receiver answers as a follower.
+// What was noted for a snapshot lasts until its receiver answers as a follower.
 void Replica::NoteFollowers() {
   const SteadyTime now = env_.clock.Now();
-  const auto lately = [&](SteadyTime at) { return now - at < options_.snapshot.give_up; };
   for (const auto& [member, at] : heard_) {
     const std::optional<Progress> progress = consensus_->GetProgress(member);
-    if (progress && progress->matched.Next() >= log_.First() && lately(at))
-      followers_[member] = {progress->matched, at};
+    if (progress && progress->matched && progress->matched.Next() >= log_.First())
+      retention_.OnProgress(member, progress->matched, at);
   }
-  for (const auto& [member, sender] : outgoing_)
-    followers_[member] = {sender.snapshot().index, now};
-  std::erase_if(followers_, [&](const auto& f) { return !lately(f.second.at); });
+  retention_.OnProgress(options_.self, applied_, now);
+  for (const auto& [member, sender] : outgoing_) KeepLogFor(member, sender.snapshot().index);
+  if (ticks_ % kMinElectionTicks != 0) return;
+  std::string payload(1, kNeedsPayload);
+  retention_.Share(now).AppendToString(&payload);
+  for (const auto& [member, at] : heard_) {
+    if (HeardLately(member)) (void)owner_.SendToMember(member, Lane::kControl, payload);
+  }
 }
 
 // ---- proposals and members ----
@@ -395,6 +443,14 @@ Status Replica::CheckCaughtUp(MemberId member) const {
   const std::uint64_t lag = log_.Last().value() - std::min(log_.Last(), progress->matched).value();
   if (progress->state == Progress::State::kSnapshot || lag > options_.caught_up_entries) {
     return Unavailable(Reason::kNone, "the replica is behind by " + std::to_string(lag) +
+                                          " entries. Let it catch up first");
+  }
+  // A new leader serves nothing until it has applied its log. Entries differ too much in cost for a
+  // count to say how long that takes, so the bound is a time.
+  const std::optional<LogIndex> applied = AppliedBy(member);
+  if (applied && !applied_at_ticks_.empty() && *applied < applied_at_ticks_.front()) {
+    return Unavailable(Reason::kNone, "the replica has yet to apply " +
+                                          std::to_string(applied_.value() - applied->value()) +
                                           " entries. Let it catch up first");
   }
   return OkStatus();
@@ -494,7 +550,7 @@ std::optional<Progress> Replica::GetProgress(MemberId member) const {
 
 bool Replica::HeardLately(MemberId member) const {
   const auto heard = heard_.find(member);
-  const auto timeout = options_.tick * static_cast<Duration::rep>(options_.election_ticks);
+  const auto timeout = options_.tick * static_cast<Duration::rep>(kMinElectionTicks);
   return heard != heard_.end() && env_.clock.Now() - heard->second < timeout;
 }
 

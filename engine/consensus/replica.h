@@ -10,6 +10,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -22,8 +23,10 @@
 #include "common/random.h"
 #include "common/status.h"
 #include "common/unique_function.h"
+#include "engine/consensus/apply_queue.h"
 #include "engine/consensus/consensus.h"
 #include "engine/consensus/lease.h"
+#include "engine/consensus/log_retention.h"
 #include "engine/consensus/read_queue.h"
 #include "engine/consensus/snapshot_stream.h"
 #include "engine/log/log.h"
@@ -40,21 +43,30 @@ struct AppliedState {
 
 class Replica {
  public:
+  // Leases assume this election timeout, the shortest that any replica may have. Replicas can
+  // therefore differ in theirs, and can change it in a restart.
+  static constexpr std::uint64_t kMinElectionTicks = 10;
+  // The first byte of a payload that Step ignores, for the owner's own messages.
+  static constexpr char kOwnerPayload = 4;
+
   struct Options {
     MemberId self;
-    // Gaps between ticks are uniform in [tick, 2 * tick]; a late timer yields one tick. These two
-    // and election_ticks must be the same on all replicas of a shard: leases rest on them.
+    // Gaps between ticks are uniform in [tick, 2 * tick]; a late timer yields one tick. It must
+    // be the same on all replicas of a shard: leases rest on it.
     Duration tick = std::chrono::milliseconds(50);
-    std::uint64_t election_ticks = 10;
+    std::uint64_t election_ticks = kMinElectionTicks;
     std::uint64_t heartbeat_ticks = 2;
     unsigned drift_percent = 10;  // see Lease
     // A leader whose log makes no progress for so long leads no more; a replica does not tick
     // meanwhile.
     Duration disk_stall = std::chrono::seconds(1);
-    // Over either, the log is trimmed (never above the owner's checkpoint). It may be longer for a
-    // follower that is heard of: by what the owner allows, and by as many entries again.
+    // The same for a wait of ReadyToApply.
+    Duration apply_stall = std::chrono::seconds(10);
+    // Over either, the log is trimmed (never above the owner's checkpoint), unless a member that
+    // responded within keep_log_for needs it and the owner's LogBudget allows.
     std::uint64_t log_bytes = 256 << 20;
     std::uint64_t log_entries = 4'000'000;
+    Duration keep_log_for = std::chrono::minutes(15);
     std::uint64_t pending_bytes =
         64 << 20;  // proposals are refused while the log has more than that to write
     std::uint64_t uncommitted_bytes = 64 << 20;
@@ -80,18 +92,22 @@ class Replica {
     // A failure means "not now": the replica stands still (it neither ticks nor leads nor answers)
     // and gives the same group again and again.
     virtual Status Apply(std::span<const Entry> entries, const MembersChange* change) = 0;
+    // Asked once before each group is applied; `entries` is valid only during the call. After false
+    // the replica goes on with everything but Apply until the owner calls `resume`. A snapshot may
+    // replace the group meanwhile, and `resume` then has no effect.
+    virtual bool ReadyToApply(std::span<const Entry> entries, UniqueFunction<void()> resume) = 0;
     virtual AppliedState Applied() = 0;
     // A restart will find at least the state of this index. Never more than that.
     virtual LogIndex CheckpointIndex() = 0;
-    // How many bytes longer than its bound the log may be to spare a follower a snapshot: about as
-    // many as one takes, if the disk has room for them. A restart reads all of the log.
-    virtual std::uint64_t LogAllowance() = 0;
+    // Called at every tick.
+    virtual LogBudget BudgetForLog() = 0;
     // Role, leader or term changed.
     virtual void OnRole(const RaftStatus& status) = 0;
     virtual SendResult SendToMember(MemberId to, Lane lane, std::string bytes) = 0;
 
-    // The applied state as it is now. *meta becomes what it is a snapshot of. Null: not now.
-    virtual std::unique_ptr<SnapshotSource> StartSnapshot(AppliedState* meta) = 0;
+    // A committed state for the member `to`. *meta has a unique name, which the owner may replace,
+    // and receives the rest. Null: not now; it is asked again when the member next responds.
+    virtual std::unique_ptr<SnapshotSource> StartSnapshot(MemberId to, Snapshot* meta) = 0;
     // An empty place for the state of `meta`, on whose way to durability the current one goes on.
     // Its durable form carries meta.name: see the order of things at a restart in
     // docs/internals/replication.md. Null: not now.
@@ -119,6 +135,12 @@ class Replica {
 
   // A payload that another replica's SendToMember sent. What is malformed is ignored.
   void Step(MemberId from, std::string_view payload);
+  // What the member reported with its latest message; nullopt if its version reports nothing.
+  void NoteApplied(MemberId member, std::optional<LogIndex> applied);
+  // That report, or this replica's own applied index.
+  std::optional<LogIndex> AppliedBy(MemberId member) const;
+  // The owner is copying the state as of `index` or later to the member, outside of Raft.
+  void KeepLogFor(MemberId member, LogIndex index);
 
   // Accepted: the entry is applied with this index and this term, or never. UNAVAILABLE/NON_MASTER:
   // not a leader, or one that hands over; the hint has the term, and the leader as hexadecimal
@@ -128,7 +150,8 @@ class Replica {
 
   // One change at a time, none by a leader to itself. ALREADY_EXISTS and NOT_FOUND: nothing to do.
   // UNAVAILABLE: try again later (another change is under way; a learner that lacks more than
-  // caught_up_entries). The context is kept in the entry and comes with MembersChange.
+  // caught_up_entries or is behind in applying). The context is kept in the entry and comes with
+  // MembersChange.
   Result<Proposed> AddLearner(MemberId member, std::string_view context);
   Result<Proposed> AddVoter(MemberId member,
                             std::string_view context);  // a learner that has caught up
@@ -162,10 +185,6 @@ class Replica {
     Deadline deadline;
     UniqueFunction<void(Status)> done;
   };
-  struct Follower {  // what it has of the log, as was known last
-    LogIndex has;
-    SteadyTime at;
-  };
   struct Incoming {
     enum class Phase { kReceiving, kFinishing, kFinished, kInstalling, kPersisting };
     Offer offer;
@@ -182,13 +201,14 @@ class Replica {
   void Pump();
   void Send(const Message& message);
   bool ApplyTaken();  // false: the owner refused, and nothing goes on until it no longer does
+  bool WaitsFor(std::span<const Entry> group);
+  void OnMembers(Members members);
   void ObserveLease();
   void Observe();
   void ScheduleTick();
   void Tick();
   bool DiskHangs(SteadyTime now);
   void TrimLog();
-  LogIndex EndOfExcess(std::uint64_t max_bytes, std::uint64_t max_entries) const;
   void NoteFollowers();
 
   bool Leads() const;
@@ -206,6 +226,8 @@ class Replica {
   std::optional<Snapshot> ProvideSnapshot(MemberId to, LogIndex at_least);
   void EndOutgoing(MemberId to, bool arrived);
   void OnPull(MemberId from, const v1::SnapshotMessage& message);
+  void OnSourceReady(MemberId to);
+  void SendChunks(MemberId to, Result<std::vector<v1::SnapshotChunk>> chunks);
   void OnOffer(Offer offer);
   void OnChunk(v1::SnapshotChunk chunk);
   void InstallIncoming();
@@ -223,6 +245,7 @@ class Replica {
   // First byte of a payload.
   static constexpr char kRaftPayload = 1;
   static constexpr char kSnapshotPayload = 2;
+  static constexpr char kNeedsPayload = 3;
 
   const Options options_;
   Env& env_;
@@ -235,6 +258,7 @@ class Replica {
   std::optional<Consensus> consensus_;  // once what the log recovered is durable
   RaftStatus seen_;                     // as last told to the owner
   Lease lease_;
+  LogRetention retention_;
 
   bool pump_scheduled_ = false;
   Executor::TimerId tick_timer_ = 0;
@@ -244,16 +268,16 @@ class Replica {
   std::uint64_t durable_ = 0;
   SteadyTime progress_at_;
 
-  // What the last Take gave to apply and is not yet applied.
-  std::span<const Entry> to_apply_;
+  ApplyQueue to_apply_;
   std::optional<MembersChange> change_;  // of a group that the owner refused
   bool blocked_ = false;
   bool refused_ = false;  // by Apply, as was logged
 
   std::uint64_t next_tag_ = 1;
   ReadQueue reads_;
-  std::map<MemberId, SteadyTime> heard_;    // members only
-  std::map<MemberId, Follower> followers_;  // heard of within Options::snapshot.give_up
+  std::map<MemberId, SteadyTime> heard_;     // members only
+  std::map<MemberId, LogIndex> applied_by_;  // members only
+  std::deque<LogIndex> applied_at_ticks_;    // applied_ at the last kMinElectionTicks ticks
   std::optional<Handover> handover_;
 
   std::uint64_t next_snapshot_ = 1;

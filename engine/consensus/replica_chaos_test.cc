@@ -70,7 +70,7 @@ class Chaos {
     SimNode* node = Any();
     SimNode* other = Any();
     SimNode* leader = shard_.Leader();
-    switch (random_.Below(14)) {
+    switch (random_.Below(16)) {
       case 0:
       case 1:
         if (node->up()) node->Crash();
@@ -114,6 +114,10 @@ class Chaos {
       case 13:
         if (node->up()) node->RefuseApplies(static_cast<int>(random_.Below(20)));
         break;
+      case 14:
+      case 15:
+        node->DelayApplies(milliseconds(random_.Below(random_.Chance(1, 4) ? 1500 : 3)));
+        break;
     }
   }
 
@@ -144,6 +148,7 @@ class Chaos {
       shard_.world.disk(node->name())
           .SetLatency(std::chrono::microseconds(20), std::chrono::microseconds(200));
       node->RefuseApplies(0);
+      node->DelayApplies({});
       if (!node->up()) node->Start();
     }
     const auto member = [&](std::uint64_t id, const Members& members) {

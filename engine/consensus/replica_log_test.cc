@@ -146,7 +146,7 @@ TEST(ReplicaLog, ABrokenStreamBeginsAnew) {
     }
     EXPECT_TRUE(
         shard.RunUntil([&] { return behind.state().at.index >= shard.truth.floor; }, seconds(30)));
-    EXPECT_GE(shard.truth.restores, 1u);
+    EXPECT_GE(shard.truth.restores + shard.truth.late_swaps, 1u);
     if (!leader.up()) leader.Start();
     shard.Settle();
     EXPECT_EQ(behind.sinks(), 0) << "what was given up keeps its space";

@@ -201,6 +201,12 @@ void SimNode::Checkpoint() {
                     });
 }
 
+bool SimNode::ReadyToApply(std::span<const Entry>, UniqueFunction<void()> resume) {
+  if (apply_delay_ == Duration::zero()) return true;
+  env_->core.PostAt(env_->clock.Now() + apply_delay_, std::move(resume));
+  return false;
+}
+
 Status SimNode::Apply(std::span<const Entry> entries, const MembersChange* change) {
   if (refuse_ > 0) {
     --refuse_;
@@ -259,10 +265,10 @@ SendResult SimNode::SendToMember(MemberId to, Lane lane, std::string bytes) {
   return env_->net.Send(NameOf(to), lane, std::move(bytes));
 }
 
-std::unique_ptr<SnapshotSource> SimNode::StartSnapshot(AppliedState* meta) {
+std::unique_ptr<SnapshotSource> SimNode::StartSnapshot(MemberId, Snapshot* meta) {
   if (refuse_snapshots_) return nullptr;
   ++snapshots_started_;
-  *meta = state_.at;
+  *meta = {state_.at.index, state_.at.term, state_.at.members, meta->name};
   return std::make_unique<StringSource>(state_.Encode());
 }
 
@@ -289,6 +295,7 @@ void SimNode::OnRestored(const Snapshot& meta, std::unique_ptr<SnapshotSink> sin
 Replica::Options SimShard::TestOptions() {
   Replica::Options options;
   options.log_bytes = 96 << 10;
+  options.keep_log_for = seconds(5);
   options.caught_up_entries = 50;
   options.snapshot.chunk_bytes = 500;
   return options;

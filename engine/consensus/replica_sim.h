@@ -67,6 +67,8 @@ class SimNode final : public Replica::Owner {
 
   Deadline In(Duration patience) const { return Deadline::After(env_->clock.Now(), patience); }
   void RefuseApplies(int times) { refuse_ = times; }
+  // Each group of entries waits this long before it is applied.
+  void DelayApplies(Duration delay) { apply_delay_ = delay; }
   void AllowLog(std::uint64_t bytes) { log_allowance_ = bytes; }
   void HoldCheckpoints(bool hold) { hold_checkpoints_ = hold; }
   void RefuseSnapshots(bool refuse) { refuse_snapshots_ = refuse; }
@@ -79,10 +81,14 @@ class SimNode final : public Replica::Owner {
   Status Apply(std::span<const Entry> entries, const MembersChange* change) override;
   AppliedState Applied() override { return state_.at; }
   LogIndex CheckpointIndex() override { return checkpoint_; }
-  std::uint64_t LogAllowance() override { return log_allowance_; }
+  bool ReadyToApply(std::span<const Entry> entries, UniqueFunction<void()> resume) override;
+  LogBudget BudgetForLog() override {
+    const std::uint64_t most = options_.log_bytes + log_allowance_;
+    return {options_.log_bytes, most, most};
+  }
   void OnRole(const RaftStatus& status) override { roles_.push_back(status); }
   SendResult SendToMember(MemberId to, Lane lane, std::string bytes) override;
-  std::unique_ptr<SnapshotSource> StartSnapshot(AppliedState* meta) override;
+  std::unique_ptr<SnapshotSource> StartSnapshot(MemberId to, Snapshot* meta) override;
   std::unique_ptr<SnapshotSink> StartRestore(const Snapshot& meta) override;
   void OnRestored(const Snapshot& meta, std::unique_ptr<SnapshotSink> sink) override;
   void OnLogFailed(const Status&) override { log_failed_ = true; }
@@ -110,6 +116,7 @@ class SimNode final : public Replica::Owner {
   std::map<LogIndex, Term> waiting_;
   std::vector<RaftStatus> roles_;
   int refuse_ = 0;
+  Duration apply_delay_{};
   std::uint64_t log_allowance_ = 96 << 10;
   bool hold_checkpoints_ = false;
   bool refuse_snapshots_ = false;

@@ -19,18 +19,19 @@ std::optional<Snapshot> Replica::ProvideSnapshot(MemberId to, LogIndex at_least)
     if (env_.clock.Now() < wait->second) return std::nullopt;
     retry_at_.erase(wait);
   }
-  AppliedState meta;
-  std::unique_ptr<SnapshotSource> source = owner_.StartSnapshot(&meta);
+  Snapshot snapshot;
+  snapshot.name = "g-" + ToHex(options_.self.value()) + "." + ToHex(life_) + "." +
+                  std::to_string(next_snapshot_);
+  std::unique_ptr<SnapshotSource> source = owner_.StartSnapshot(to, &snapshot);
   const auto names = [to](const std::vector<MemberId>& ids) {
     return std::find(ids.begin(), ids.end(), to) != ids.end();
   };
-  if (!source || meta.index < at_least ||
-      !(names(meta.members.voters) || names(meta.members.learners))) {
+  if (!source || snapshot.index < at_least ||
+      !(names(snapshot.members.voters) || names(snapshot.members.learners))) {
     return std::nullopt;
   }
-  Snapshot snapshot{meta.index, meta.term, meta.members,
-                    "g-" + ToHex(options_.self.value()) + "." + ToHex(life_) + "." +
-                        std::to_string(next_snapshot_++)};
+  ++next_snapshot_;
+  source->SetWake([this, to] { OnSourceReady(to); });
   outgoing_.emplace(
       to, SnapshotSender(snapshot, std::move(source), env_.clock.Now(), options_.snapshot));
   env_.log.Info(
@@ -55,18 +56,26 @@ void Replica::OnPull(MemberId from, const v1::SnapshotMessage& message) {
   if (sender == outgoing_.end() || sender->second.snapshot().name != message.name()) {
     return SendEnd(from, message.name(), false, "no such stream");
   }
-  Result<std::vector<v1::SnapshotChunk>> chunks =
-      sender->second.OnPull(message.pull(), env_.clock.Now());
+  SendChunks(from, sender->second.OnPull(message.pull(), env_.clock.Now()));
+}
+
+void Replica::OnSourceReady(MemberId to) {
+  SendChunks(to, outgoing_.at(to).OnSourceReady());
+  Schedule();
+}
+
+void Replica::SendChunks(MemberId to, Result<std::vector<v1::SnapshotChunk>> chunks) {
+  const std::string& name = outgoing_.at(to).snapshot().name;
   if (!chunks.ok()) {
-    SendEnd(from, message.name(), false, chunks.status().message());
-    return EndOutgoing(from, false);
+    SendEnd(to, name, false, chunks.status().message());
+    return EndOutgoing(to, false);
   }
   for (v1::SnapshotChunk& chunk : *chunks) {
     v1::SnapshotMessage answer;
-    answer.set_name(message.name());
+    answer.set_name(name);
     *answer.mutable_chunk() = std::move(chunk);
     // What finds no room counts as lost: the receiver asks again.
-    if (SendSnapshot(from, Lane::kBulk, answer) != SendResult::kQueued) break;
+    if (SendSnapshot(to, Lane::kBulk, answer) != SendResult::kQueued) break;
   }
 }
 
@@ -105,7 +114,8 @@ void Replica::OnChunk(v1::SnapshotChunk chunk) {
 
 // The new state is durable beside the old one. Now the log, by way of consensus.
 void Replica::InstallIncoming() {
-  if (!consensus_->Install(incoming_->offer)) return;  // no leader is known: again at the next tick
+  // A refused group is retried first, or no leader is known: again at the next tick.
+  if (blocked_ || !consensus_->Install(incoming_->offer)) return;
   incoming_->phase = Incoming::Phase::kInstalling;
   ObserveLease();
   Schedule();
@@ -115,6 +125,7 @@ void Replica::InstallIncoming() {
 void Replica::OnRestoring(std::uint64_t persist_number) {
   incoming_->phase = Incoming::Phase::kPersisting;
   incoming_->persist_number = persist_number;
+  to_apply_.Reset();
 }
 
 // Nothing more is to be taken: had consensus accepted the snapshot, it would have handed it to the
@@ -133,7 +144,7 @@ void Replica::OnPersisted() {
     return;
   const std::unique_ptr<Incoming> in = std::move(incoming_);
   const Snapshot& snapshot = in->offer.snapshot;
-  members_ = snapshot.members;
+  OnMembers(snapshot.members);
   applied_ = snapshot.index;
   owner_.OnRestored(snapshot, in->receiver.TakeSink());
   consensus_->Applied(applied_);

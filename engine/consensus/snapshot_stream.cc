@@ -18,10 +18,15 @@ Result<std::vector<v1::SnapshotChunk>> SnapshotSender::OnPull(const v1::Snapshot
   std::vector<v1::SnapshotChunk> out;
   if (pull.again()) out.assign(kept_.begin(), kept_.end());
   // A pull that was overtaken by a later one names a chunk that is gone: it asks for nothing new.
-  const std::uint64_t end = pull.next() + std::min(pull.credit(), options_.credit);
-  while (next_ < end && !ended_) {
-    ETALON_ASSIGN_OR_RETURN(std::optional<std::string> data,
-                            source_->NextChunk(options_.chunk_bytes));
+  end_ = std::max(end_, pull.next() + std::min(pull.credit(), options_.credit));
+  return Produce(std::move(out));
+}
+
+Result<std::vector<v1::SnapshotChunk>> SnapshotSender::Produce(std::vector<v1::SnapshotChunk> out) {
+  while (next_ < end_ && !ended_) {
+    Result<std::optional<std::string>> next = source_->NextChunk(options_.chunk_bytes);
+    if (next.status().reason() == Reason::kOverloaded) break;
+    ETALON_ASSIGN_OR_RETURN(std::optional<std::string> data, std::move(next));
     v1::SnapshotChunk chunk;
     chunk.set_number(next_++);
     chunk.set_last(!data);

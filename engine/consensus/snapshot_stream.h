@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -30,8 +31,11 @@ class SnapshotSource {
  public:
   virtual ~SnapshotSource() = default;
   // Pieces of at most max_bytes (a record that is larger is a piece of its own), in order; nullopt
-  // after the last one.
+  // after the last one. RESOURCE_EXHAUSTED/OVERLOADED: the next piece is still being read.
   virtual Result<std::optional<std::string>> NextChunk(std::size_t max_bytes) = 0;
+  // `wake` is called from a task of its own when NextChunk has more after OVERLOADED. It may
+  // destroy the source.
+  virtual void SetWake(std::function<void()> /*wake*/) {}
 };
 
 // Where such a state is put together again, beside the owner's current one.
@@ -68,14 +72,19 @@ class SnapshotSender {
   const Snapshot& snapshot() const { return snapshot_; }
   // Chunks that may leave. A failure of the source ends the stream.
   Result<std::vector<v1::SnapshotChunk>> OnPull(const v1::SnapshotPull& pull, SteadyTime now);
+  // The chunks that were pulled before the source had them.
+  Result<std::vector<v1::SnapshotChunk>> OnSourceReady() { return Produce({}); }
   bool SilentTooLong(SteadyTime now) const { return now - heard_ >= options_.give_up; }
 
  private:
+  Result<std::vector<v1::SnapshotChunk>> Produce(std::vector<v1::SnapshotChunk> out);
+
   const Snapshot snapshot_;
   std::unique_ptr<SnapshotSource> source_;
   const SnapshotStreamOptions options_;
   std::deque<v1::SnapshotChunk> kept_;  // sent, but not known to have arrived
   std::uint64_t next_ = 1;              // number of the next chunk made
+  std::uint64_t end_ = 1;               // The chunks below this number were pulled.
   bool ended_ = false;                  // the last one was made
   SteadyTime heard_;
 };

@@ -16,9 +16,9 @@ using consensus::Persist;
 using consensus::Snapshot;
 
 namespace {
-// What one request for old entries may bring into memory, and how many requests wait at a time.
-constexpr std::uint64_t kFetchBytes = 1u << 20;
-constexpr std::size_t kMaxWanted = 8;
+// Four followers and the state machine can each read at another place without evicting each other.
+constexpr std::size_t kMaxFetching = 5;
+constexpr std::size_t kMaxFetched = 6;
 }  // namespace
 
 SegmentedLog::SegmentedLog(Disk& disk, Executor& executor, Logger& logger, Options options)
@@ -35,11 +35,19 @@ Result<std::unique_ptr<SegmentedLog>> SegmentedLog::Open(Disk& disk, Executor& e
                            Reason::kInvalidCfg);
   }
   std::unique_ptr<SegmentedLog> log(new SegmentedLog(disk, executor, logger, std::move(options)));
-  ETALON_ASSIGN_OR_RETURN(
-      Found found, Recover(disk, log->options_.dir,
-                           [&](Position record, const Content& content, std::string_view payload) {
-                             return log->Replay(record, content, payload);
-                           }));
+  const RecoverySink sink{
+      .record = [&](Position record, const Content& content,
+                    std::string_view payload) { return log->Replay(record, content, payload); },
+      .skipped =
+          [&](const SkippedSegment& segment) {
+            ETALON_RETURN_IF_ERROR(log->ReplayStart(segment.start));
+            log->directory_.AddUnscanned(segment.next.base_index, segment.records, segment.bytes);
+            log->slots_.clear();
+            log->hard_state_ = segment.next.hard_state;
+            return OkStatus();
+          }};
+  ETALON_ASSIGN_OR_RETURN(Found found,
+                          Recover(disk, log->options_.dir, log->options_.verified_segments, sink));
   ETALON_RETURN_IF_ERROR(log->FinishReplay(found.torn_bytes));
   log->writer_ =
       std::make_unique<SegmentWriter>(disk, executor, clock, random, logger, log->options_.dir,
@@ -47,38 +55,39 @@ Result<std::unique_ptr<SegmentedLog>> SegmentedLog::Open(Disk& disk, Executor& e
   return log;
 }
 
-Status SegmentedLog::Replay(Position record, const Content& content, std::string_view payload) {
-  if (const auto& start = content.start) {
-    if (recovered_.blank || start->reset) {
-      slots_.clear();
-      base_index_ = start->base_index;
-      base_term_ = start->base_term;
-      recovered_.snapshot = start->reset;
-    } else if (start->base_index != Last() || start->base_term != TermAt(Last()) ||
-               start->hard_state.term != hard_state_.term ||
-               start->hard_state.vote != hard_state_.vote) {
-      return DataLoss("the segment does not continue the previous one");
-    }
-    hard_state_ = start->hard_state;
-    recovered_.blank = false;
+Status SegmentedLog::ReplayStart(const Content::Start& start) {
+  if (recovered_.blank || start.reset) {
+    slots_.clear();
+    directory_.Reset(start.base_index, start.base_term);
+    recovered_.snapshot = start.reset;
+  } else if (start.base_index != Last() || start.base_term != TermAt(Last()) ||
+             start.hard_state.term != hard_state_.term ||
+             start.hard_state.vote != hard_state_.vote) {
+    return DataLoss("the segment does not continue the previous one");
   }
+  hard_state_ = start.hard_state;
+  recovered_.blank = false;
+  return OkStatus();
+}
+
+Status SegmentedLog::Replay(Position record, const Content& content, std::string_view payload) {
+  if (content.start) ETALON_RETURN_IF_ERROR(ReplayStart(*content.start));
   if (content.hard_state) hard_state_ = *content.hard_state;
   if (!content.entries.empty()) {
     const LogIndex before(content.entries.front().index.value() - 1);
     if (before > Last()) return DataLoss("entries are missing before this record");
-    if (before < base_index_) {
+    if (before < directory_.base()) {
       // Overwrites entries of a segment that was trimmed away since: what is kept starts here.
       if (recovered_.snapshot)
         return DataLoss("an entry precedes the snapshot at the start of the log");
       slots_.clear();
-      base_index_ = before;
-      base_term_ = content.prev_term;
+      directory_.Reset(before, content.prev_term);
     }
     if (TermAt(before) != content.prev_term)
       return DataLoss("the entry before this record has another term");
   }
   Remember(record, std::string(payload));
-  Index(content.entries, record, EntriesOffset(content));
+  Index(content);
   Evict();
   return OkStatus();
 }
@@ -94,7 +103,7 @@ Status SegmentedLog::FinishReplay(std::uint64_t torn_bytes) {
                     Last().value(), TermAt(Last())->value()));
   }
   // Only committed entries are trimmed; the record that said so may have been one without sync.
-  hard_state_.commit = std::max(hard_state_.commit, base_index_);
+  hard_state_.commit = std::max(hard_state_.commit, directory_.base());
   recovered_.hard_state = hard_state_;
   recovered_.first = First();
   recovered_.last = Last();
@@ -116,12 +125,7 @@ void SegmentedLog::SetCallbacks(Callbacks callbacks) {
                         if (number != 0) callbacks_.durable(number);
                       },
                   .failed = [this](const Status& status) { callbacks_.failed(status); }});
-}
-
-std::optional<Term> SegmentedLog::TermAt(LogIndex index) const {
-  if (index == base_index_) return base_term_;
-  if (index < base_index_ || index > Last()) return std::nullopt;
-  return SlotAt(index).term;
+  VerifyNext();
 }
 
 void SegmentedLog::Append(const Persist& persist) {
@@ -131,14 +135,14 @@ void SegmentedLog::Append(const Persist& persist) {
   if (persist.hard_state) hard_state_ = *persist.hard_state;
   content.hard_state = persist.hard_state;
   if (const auto& snapshot = persist.snapshot) {
-    start.base_index = base_index_ = snapshot->index;
-    start.base_term = base_term_ = snapshot->term;
+    start.base_index = snapshot->index;
+    start.base_term = snapshot->term;
+    directory_.Reset(snapshot->index, snapshot->term);
     slots_.clear();
   }
   if (!persist.entries.empty()) {
     const LogIndex first = persist.entries.front().index;
-    ETALON_CHECK(first > base_index_ && first <= Last().Next(),
-                 "entries that do not follow the log");
+    ETALON_CHECK(first >= First() && first <= Last().Next(), "entries that do not follow the log");
     content.prev_term = *TermAt(LogIndex(first.value() - 1));
     content.entries.assign(persist.entries.begin(), persist.entries.end());
   }
@@ -153,39 +157,37 @@ void SegmentedLog::Append(const Persist& persist) {
   const Position record =
       writer_->Append(&cache_.back().payload, roll, persist.sync, persist.number);
   cache_.back().record = record;
-  Index(content.entries, record, EntriesOffset(content));
+  Index(content);
   ETALON_CHECK(*TermAt(Last()) <= hard_state_.term, "an entry of a term above the hard state's");
   if (persist.snapshot) writer_->DropBelow(record.segment, record);
   Evict();
 }
 
-void SegmentedLog::Index(std::span<const Entry> entries, Position record, std::uint32_t offset) {
-  if (entries.empty()) return;
-  slots_.resize(entries.front().index.value() -
-                First().value());  // the suffix from there on is replaced
-  for (const Entry& entry : entries) {
-    ETALON_CHECK(entry.index == Last().Next(), "entries that are not consecutive");
-    const auto size = static_cast<std::uint32_t>(entry.data.size());
+void SegmentedLog::Index(const Content& content) {
+  if (content.entries.empty()) return;
+  const auto& [record, payload] = cache_.back();
+  const std::uint64_t replaced = Last().Next().value() - content.entries.front().index.value();
+  slots_.resize(slots_.size() - std::min<std::uint64_t>(slots_.size(), replaced));
+  directory_.Add(content.entries, record, static_cast<std::uint32_t>(RecordBytes(payload.size())));
+  std::size_t offset = EntriesOffset(content);
+  for (const Entry& entry : content.entries) {
     offset += kEntryHeaderBytes;
-    slots_.push_back({entry.term, record, offset, size, entry.kind});
-    offset += size;
+    slots_.push_back({record, std::string_view(payload).substr(offset, entry.data.size())});
+    offset += entry.data.size();
   }
 }
 
 void SegmentedLog::Trim(LogIndex up_to) {
-  if (up_to <= base_index_) return;
+  if (up_to < First()) return;
   ETALON_CHECK(up_to <= Last(), "a trim beyond the end of the log");
   const std::uint32_t keep =
-      up_to < Last() ? SlotAt(up_to.Next()).record.segment : writer_->current();
-  while (!slots_.empty() && slots_.front().record.segment < keep) {
-    base_index_ = base_index_.Next();
-    base_term_ = slots_.front().term;
-    slots_.pop_front();
-  }
+      up_to < Last() ? directory_.ExtentOf(up_to.Next()).start.segment : writer_->current();
+  directory_.DropBelow(keep);
+  fetched_.remove_if([&](const ReadRef& read) { return read->extent().start.segment < keep; });
   // What is kept must stand on its own before the rest goes: the start of its first segment, and
   // its first entry, which may have overwritten one that is going.
   Position after{keep, kSegmentHeaderBytes};
-  if (!slots_.empty()) after = std::max(after, slots_.front().record);
+  if (First() <= Last()) after = std::max(after, directory_.ExtentOf(First()).start);
   writer_->DropBelow(keep, after);
   Evict();
 }
@@ -201,103 +203,119 @@ void SegmentedLog::Evict() {
   while (!cache_.empty()) {
     const Cached& oldest = cache_.front();
     if (writer_ && !writer_->IsWritten(oldest.record)) return;
-    const bool useless = slots_.empty() || oldest.record < slots_.front().record;
+    const bool useless = First() > Last() || oldest.record < directory_.ExtentOf(First()).start;
     if (cached_bytes_ <= options_.cache_bytes && !useless) return;
+    while (!slots_.empty() && slots_.front().record <= oldest.record) slots_.pop_front();
     cached_bytes_ -= sizeof(Cached) + oldest.payload.size();
     cache_.pop_front();
   }
 }
 
-const std::string* SegmentedLog::InMemory(Position record) const {
-  const auto it =
-      std::lower_bound(cache_.begin(), cache_.end(), record,
-                       [](const Cached& cached, Position p) { return cached.record < p; });
-  if (it != cache_.end() && it->record == record) return &it->payload;
-  const auto fetched = fetched_.find(record);
-  return fetched == fetched_.end() ? nullptr : &fetched->second;
+std::optional<std::string_view> SegmentedLog::InMemory(LogIndex index) {
+  const std::uint64_t newer = Last().value() - index.value();
+  if (newer < slots_.size()) return slots_[slots_.size() - 1 - newer].data;
+  const Position start = directory_.ExtentOf(index).start;
+  for (auto it = fetched_.begin(); it != fetched_.end(); ++it) {
+    const auto data = (*it)->extent().start == start ? (*it)->DataOf(index) : std::nullopt;
+    if (!data) continue;
+    if (lent_.empty() || lent_.back() != *it) lent_.push_back(*it);
+    fetched_.splice(fetched_.begin(), fetched_, it);
+    return data;
+  }
+  return std::nullopt;
 }
 
-Result<std::string> SegmentedLog::ReadPayload(Position record) {
-  const std::string path = writer_->Path(record.segment);
-  const std::uint32_t salt_crc = writer_->SaltCrcOf(record.segment);
-  ETALON_ASSIGN_OR_RETURN(const std::string bytes,
-                          disk_.Read(path, record.offset, kRecordHeaderBytes));
-  if (const auto header = DecodeRecordHeader(bytes, salt_crc)) {
-    ETALON_ASSIGN_OR_RETURN(
-        std::string payload,
-        disk_.Read(path, record.offset + kRecordHeaderBytes, header->payload_size));
-    if (PayloadMatches(*header, payload, salt_crc)) return payload;
-  }
-  return DataLoss(
-      fmt::format("{} at offset {}: corrupt record. The replica must be rebuilt from its peers",
-                  path, record.offset));
-}
+// Reading.
 
 consensus::Log::Answer SegmentedLog::Read(LogIndex low, LogIndex high, std::uint64_t max_bytes,
                                           bool with_data, bool may_wait, std::vector<Entry>* out) {
-  read_now_.clear();
-  if (low <= base_index_) return Answer::kCompacted;
+  lent_.clear();
+  if (low < First()) return Answer::kCompacted;
   if (high > Last().Next()) return Answer::kAbsent;
   std::uint64_t bytes = 0;
-  for (LogIndex index = low; index < high; index = index.Next()) {
-    const Slot& slot = SlotAt(index);
-    bytes += slot.data_size;
-    if (index != low && bytes > max_bytes) break;
-    Entry entry{index, slot.term, slot.kind, {}};
-    if (with_data && slot.data_size != 0) {
-      const std::string* payload = InMemory(slot.record);
-      if (payload == nullptr && may_wait) {
-        if (index != low) break;
-        Want({low, high, max_bytes});
-        return Answer::kNotNow;
-      }
-      if (payload == nullptr) {
-        auto it = read_now_.find(slot.record);
-        if (it == read_now_.end()) {
-          Result<std::string> read = ReadPayload(slot.record);
-          if (!read.ok()) {
-            FailLater(read.status());
-            return Answer::kAbsent;
-          }
-          it = read_now_.emplace(slot.record, std::move(*read)).first;
-        }
-        payload = &it->second;
-      }
-      entry.data = std::string_view(*payload).substr(slot.data_offset, slot.data_size);
+  for (LogIndex index = low; index < high;) {
+    std::optional<std::string_view> data;
+    if (with_data) {
+      data = InMemory(index);
+    } else if (directory_.ExtentOf(index).scanned) {
+      data.emplace();
     }
-    out->push_back(entry);
+    if (!data && with_data && may_wait) {
+      if (index != low) break;
+      Fetch(index);
+      return Answer::kNotNow;
+    }
+    if (!data) {
+      const Status read = ReadInPlace(index);
+      if (read.ok()) continue;
+      FailLater(read);
+      return Answer::kAbsent;
+    }
+    bytes += data->size();
+    if (index != low && bytes > max_bytes) break;
+    out->push_back({index, *TermAt(index), directory_.KindAt(index), *data});
+    index = index.Next();
   }
   return Answer::kOk;
 }
 
-void SegmentedLog::Want(const Wanted& wanted) {
-  if (wanted_.empty()) {
-    executor_.Post([this, alive = std::weak_ptr<bool>(alive_)] {
-      if (!alive.expired()) Fetch();
-    });
-  }
-  const auto same = [&](const Wanted& other) { return other.low == wanted.low; };
-  std::erase_if(wanted_, same);
-  if (wanted_.size() < kMaxWanted)
-    wanted_.push_back(wanted);  // else it is asked for again after fetched()
+SegmentedLog::ReadRef SegmentedLog::PrepareRead(LogIndex index) const {
+  const Extent& extent = directory_.ExtentOf(index);
+  return std::make_shared<ExtentRead>(writer_->Path(extent.start.segment),
+                                      writer_->SaltCrcOf(extent.start.segment), extent,
+                                      extent.scanned ? index : directory_.LastInExtentOf(index));
 }
 
-void SegmentedLog::Fetch() {
-  fetched_.clear();
-  for (const Wanted& wanted : std::exchange(wanted_, {})) {
-    const std::uint64_t limit = std::min(wanted.max_bytes, kFetchBytes);
-    std::uint64_t bytes = 0;
-    for (LogIndex index = std::max(wanted.low, First());
-         index < wanted.high && index <= Last() && bytes <= limit; index = index.Next()) {
-      const Slot& slot = SlotAt(index);
-      bytes += slot.data_size;
-      if (InMemory(slot.record) != nullptr) continue;
-      Result<std::string> payload = ReadPayload(slot.record);
-      if (!payload.ok()) return writer_->Fail(payload.status());
-      fetched_.emplace(slot.record, std::move(*payload));
-    }
+Status SegmentedLog::Accept(ReadRef read) {
+  // The extent may have been trimmed, replaced or scanned while it was read.
+  const Extent& extent = read->extent();
+  if (!directory_.Contains(extent.first)) return OkStatus();
+  const Extent& current = directory_.ExtentOf(extent.first);
+  if (current.start != extent.start || current.scanned != extent.scanned) return OkStatus();
+  ETALON_RETURN_IF_ERROR(read->status());
+  if (!extent.scanned) {
+    directory_.Resolve(read->directory());
+    return OkStatus();
   }
-  callbacks_.fetched();
+  fetched_.push_front(std::move(read));
+  if (fetched_.size() > kMaxFetched) fetched_.pop_back();
+  return OkStatus();
+}
+
+Status SegmentedLog::ReadInPlace(LogIndex index) {
+  ReadRef read = PrepareRead(index);
+  read->Run(disk_);
+  return Accept(std::move(read));
+}
+
+// A request over the limit is repeated after fetched().
+void SegmentedLog::Fetch(LogIndex index) {
+  if (fetching_.size() == kMaxFetching) return;
+  const Position start = directory_.ExtentOf(index).start;
+  if (!fetching_.insert(start).second) return;
+  ReadInPool(PrepareRead(index), ReadPriority::kForeground, [this, start] {
+    fetching_.erase(start);
+    callbacks_.fetched();
+  });
+}
+
+// Otherwise corruption would be found only when a follower needs the entries, which is when the
+// shard can least afford to lose this replica. The oldest segments come last, since they may be
+// trimmed first.
+void SegmentedLog::VerifyNext() {
+  const std::optional<LogIndex> next = directory_.NewestUnscanned();
+  if (next) ReadInPool(PrepareRead(*next), ReadPriority::kBackground, [this] { VerifyNext(); });
+}
+
+void SegmentedLog::ReadInPool(const ReadRef& read, ReadPriority priority,
+                              UniqueFunction<void()> then) {
+  disk_.readers().Run(
+      priority, [read, &disk = disk_] { read->Run(disk); },
+      [this, alive = std::weak_ptr<bool>(alive_), read, then = std::move(then)]() mutable {
+        if (alive.expired()) return;
+        if (const Status status = Accept(read); !status.ok()) return writer_->Fail(status);
+        then();
+      });
 }
 
 void SegmentedLog::FailLater(Status status) {

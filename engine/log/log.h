@@ -13,9 +13,9 @@
 // other failure of the disk ends the log: failed(status) once, never durable() again, and the owner
 // must end.
 //
-// Memory: about 32 bytes for each entry kept, Options::cache_bytes of the newest records, plus
-// whatever is not yet on the disk (the owner bounds it: it refuses proposals while Health() is not
-// OK and watches PendingBytes()).
+// Memory: Options::cache_bytes of the newest records, a few MiB of old ones that were read last, a
+// Directory, plus whatever is not yet on the disk (the owner bounds it: it refuses proposals while
+// Health() is not OK and watches PendingBytes()).
 //
 // Threads: core executor only. Callbacks run on it as tasks, never from inside a call of the log
 // (but for snapshot_provider); they may call the log but not destroy it.
@@ -23,10 +23,10 @@
 
 #include <cstdint>
 #include <deque>
-#include <map>
+#include <list>
 #include <memory>
 #include <optional>
-#include <span>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -37,6 +37,8 @@
 #include "common/status.h"
 #include "common/unique_function.h"
 #include "engine/consensus/types.h"
+#include "engine/log/directory.h"
+#include "engine/log/extent_read.h"
 #include "engine/log/format.h"
 #include "engine/log/writer.h"
 #include "env/clock.h"
@@ -65,6 +67,9 @@ class SegmentedLog final : public consensus::Log {
     std::string dir;  // made if absent; belongs to the log alone
     std::uint64_t segment_bytes = 16u << 20;
     std::uint64_t cache_bytes = 32u << 20;
+    // Open reads this many of the newest segments in full. Of an older one in which the term did
+    // not change it reads only the first record; the rest is verified in the background.
+    std::uint32_t verified_segments = 8;
   };
 
   struct Callbacks {
@@ -102,6 +107,8 @@ class SegmentedLog final : public consensus::Log {
   // RESOURCE_EXHAUSTED/DISK_FULL while the disk has no room for what comes next; the final failure
   // after failed().
   Status Health() const { return writer_->health(); }
+  // Whether every segment that Open skipped has been verified or trimmed since.
+  bool Verified() const { return !directory_.NewestUnscanned(); }
   // Appended but not yet durable.
   std::uint64_t PendingBytes() const { return writer_->pending_bytes(); }
   // Bytes of all segments that hold records.
@@ -112,12 +119,16 @@ class SegmentedLog final : public consensus::Log {
   // Entries up to here are no longer needed; drops whole segments, so First() may stay below.
   // `up_to` must be applied and committed. The files go once what is kept is durable on its own.
   void Trim(LogIndex up_to);
+  // The lowest index for Trim that leaves at most `max_bytes`, or else only the newest segment.
+  LogIndex EndOfExcess(std::uint64_t max_bytes) const {
+    return directory_.LastBelow(writer_->OldestWithin(max_bytes));
+  }
 
   // consensus::Log. Read without may_wait reads from the disk in place; should that fail, it
   // answers kAbsent and failed() follows.
-  LogIndex First() const override { return base_index_.Next(); }
-  LogIndex Last() const override { return LogIndex(base_index_.value() + slots_.size()); }
-  std::optional<Term> TermAt(LogIndex index) const override;
+  LogIndex First() const override { return directory_.base().Next(); }
+  LogIndex Last() const override { return directory_.last(); }
+  std::optional<Term> TermAt(LogIndex index) const override { return directory_.TermAt(index); }
   Answer Read(LogIndex low, LogIndex high, std::uint64_t max_bytes, bool with_data, bool may_wait,
               std::vector<consensus::Entry>* out) override;
   std::optional<consensus::Snapshot> SnapshotFor(MemberId to, LogIndex at_least) override;
@@ -125,13 +136,10 @@ class SegmentedLog final : public consensus::Log {
   void Warn(std::string_view text) override;
 
  private:
-  // Where one entry is: the record that holds it, and the data inside the record's payload.
+  // An entry whose record is in the cache.
   struct Slot {
-    Term term;
     Position record;
-    std::uint32_t data_offset;
-    std::uint32_t data_size;
-    consensus::EntryKind kind;
+    std::string_view data;
   };
   // A record whose payload is in memory. Ordered by position; those not yet written are never
   // dropped.
@@ -139,27 +147,25 @@ class SegmentedLog final : public consensus::Log {
     Position record;
     std::string payload;
   };
-  struct Wanted {
-    LogIndex low;
-    LogIndex high;
-    std::uint64_t max_bytes;
-  };
+  using ReadRef = std::shared_ptr<ExtentRead>;
 
   SegmentedLog(Disk& disk, Executor& executor, Logger& logger, Options options);
 
-  const Slot& SlotAt(LogIndex index) const {
-    return slots_[index.value() - base_index_.value() - 1];
-  }
+  Status ReplayStart(const Content::Start& start);
   Status Replay(Position record, const Content& content, std::string_view payload);
   Status FinishReplay(std::uint64_t torn_bytes);
-  void Index(std::span<const consensus::Entry> entries, Position record,
-             std::uint32_t entries_offset);
+  // Adds the entries of the newest record of the cache.
+  void Index(const Content& content);
   void Remember(Position record, std::string payload);
   void Evict();
-  const std::string* InMemory(Position record) const;
-  Result<std::string> ReadPayload(Position record);
-  void Want(const Wanted& wanted);
-  void Fetch();
+  std::optional<std::string_view> InMemory(LogIndex index);
+  ReadRef PrepareRead(LogIndex index) const;
+  Status Accept(ReadRef read);
+  Status ReadInPlace(LogIndex index);
+  void Fetch(LogIndex index);
+  void VerifyNext();
+  // Calls `then` after the read, unless it fails the log.
+  void ReadInPool(const ReadRef& read, ReadPriority priority, UniqueFunction<void()> then);
   void FailLater(Status status);
 
   Disk& disk_;
@@ -170,16 +176,15 @@ class SegmentedLog final : public consensus::Log {
   UniqueFunction<void(Duration)> sync_observer_;
   Recovered recovered_;
 
-  LogIndex base_index_;
-  Term base_term_;
+  Directory directory_;
   consensus::HardState hard_state_;
-  std::deque<Slot> slots_;
+  std::deque<Slot> slots_;  // The newest entries, up to Last().
   std::deque<Cached> cache_;
   std::uint64_t cached_bytes_ = 0;
 
-  std::vector<Wanted> wanted_;                // asked for with kNotNow; one task serves them all
-  std::map<Position, std::string> fetched_;   // what that task read, until the next one
-  std::map<Position, std::string> read_now_;  // what the last Read read in place
+  std::set<Position> fetching_;  // The extents that the read pool is reading.
+  std::list<ReadRef> fetched_;   // The most recently used first.
+  std::vector<ReadRef> lent_;    // Keeps the views of the last Read alive.
 
   std::unique_ptr<SegmentWriter> writer_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  // tasks hold it weakly

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -15,21 +16,28 @@ Status Lost(const std::string& path, std::uint64_t offset, std::string_view what
                               path, offset, what));
 }
 
-// One segment file in memory.
+// Enough for the first record of most segments.
+constexpr std::uint64_t kHeadBytes = 32u << 10;
+
+// One segment file in memory, or its beginning with at least the first record.
 struct Loaded {
   std::uint32_t number = 0;
   std::string path;
+  std::uint64_t size = 0;
   std::string bytes;
   SegmentHeader header;
   std::uint64_t first_sequence = 0;  // of its first record; 0 when there is none
+  std::optional<Content::Start> start;
 };
 
-Result<Loaded> Load(Disk& disk, const std::string& dir, std::uint32_t number) {
+Result<Loaded> Load(Disk& disk, const std::string& dir, std::uint32_t number,
+                    std::uint64_t max_bytes) {
   Loaded segment;
   segment.number = number;
   segment.path = dir + "/" + SegmentName(number);
-  ETALON_ASSIGN_OR_RETURN(const std::uint64_t size, disk.Size(segment.path));
-  ETALON_ASSIGN_OR_RETURN(segment.bytes, disk.Read(segment.path, 0, size));
+  ETALON_ASSIGN_OR_RETURN(segment.size, disk.Size(segment.path));
+  ETALON_ASSIGN_OR_RETURN(segment.bytes,
+                          disk.Read(segment.path, 0, std::min(segment.size, max_bytes)));
   const Result<SegmentHeader> header = DecodeSegmentHeader(segment.bytes);
   if (!header.ok()) {
     const Status status = header.status();
@@ -40,9 +48,23 @@ Result<Loaded> Load(Disk& disk, const std::string& dir, std::uint32_t number) {
   if (header->number != number) {
     return Lost(segment.path, 0, fmt::format("this is segment {}", header->number));
   }
-  RecordReader reader(segment.bytes, segment.header);
-  if (const auto first = reader.Next()) segment.first_sequence = first->sequence;
+  if (const auto first = RecordReader(segment.bytes, segment.header).Next()) {
+    segment.first_sequence = first->sequence;
+    if (auto content = DecodeContent(first->payload); content.ok()) segment.start = content->start;
+  } else if (max_bytes < segment.size) {
+    return Load(disk, dir, number, max_bytes * 8);
+  }
   return segment;
+}
+
+// A replica whose last entry is of its current term holds a prefix of that term's leader's log, so
+// nothing is replaced until the term changes.
+bool IsWithinOneTerm(const Loaded& segment, const Loaded& next) {
+  if (!segment.start || !next.start || segment.start->reset || next.start->reset) return false;
+  const Term term = segment.start->base_term;
+  return segment.start->hard_state.term == term && next.start->hard_state.term == term &&
+         next.start->base_term == term && segment.start->base_index <= next.start->base_index &&
+         segment.first_sequence < next.first_sequence && segment.size <= UINT32_MAX;
 }
 
 // Numbers of the segments, without a gap; paths of unfinished files.
@@ -72,16 +94,18 @@ Result<Listing> ListSegments(Disk& disk, const std::string& dir) {
 
 class Recovery {
  public:
-  explicit Recovery(const RecordSink& sink) : sink_(sink) {}
+  explicit Recovery(const RecoverySink& sink) : sink_(sink) {}
 
   // Segments in order; `next` follows, if there is one.
   Status Take(const Loaded& segment, const Loaded* next);
+  // The same for a segment that IsWithinOneTerm, without its records.
+  Status Skip(const Loaded& segment, const Loaded& next);
   Found Finish() { return std::move(found_); }
 
  private:
   Status TakeRecord(const Loaded& segment, const RecordReader::Record& record, bool first);
 
-  const RecordSink& sink_;
+  const RecoverySink& sink_;
   Found found_;
   std::uint64_t group_offset_ = 0;   // of the group that the last record belongs to
   std::uint64_t group_durable_ = 0;  // by which its records are known
@@ -102,13 +126,33 @@ Status Recovery::TakeRecord(const Loaded& segment, const RecordReader::Record& r
   if (!content.ok()) return lost(content.status().message());
   if (content->start.has_value() != first) return lost("a start record is misplaced");
   const Position position{segment.number, static_cast<std::uint32_t>(record.offset)};
-  if (const Status status = sink_(position, *content, record.payload); !status.ok()) {
+  if (const Status status = sink_.record(position, *content, record.payload); !status.ok()) {
     return lost(status.message());
   }
   if (first || record.durable != group_durable_) group_offset_ = record.offset;
   group_durable_ = record.durable;
   tail.segments[segment.number] = {segment.header.salt, end};
   tail.last_sequence = record.sequence;
+  return OkStatus();
+}
+
+Status Recovery::Skip(const Loaded& segment, const Loaded& next) {
+  const auto lost = [&](std::string_view what) {
+    return Lost(segment.path, kSegmentHeaderBytes, what);
+  };
+  Tail& tail = found_.tail;
+  if (end_ != End::kNotMet) return lost("records after the end of the log");
+  if (!tail.segments.empty() && segment.first_sequence != tail.last_sequence + 1) {
+    return lost("records are missing before this one");
+  }
+  const Status status =
+      sink_.skipped({.start = *segment.start,
+                     .next = *next.start,
+                     .records = {segment.number, kSegmentHeaderBytes},
+                     .bytes = static_cast<std::uint32_t>(segment.size - kSegmentHeaderBytes)});
+  if (!status.ok()) return lost(status.message());
+  tail.segments[segment.number] = {segment.header.salt, segment.size};
+  tail.last_sequence = next.first_sequence - 1;
   return OkStatus();
 }
 
@@ -162,13 +206,23 @@ Status Recovery::Take(const Loaded& segment, const Loaded* next) {
 
 }  // namespace
 
-Result<Found> Recover(Disk& disk, const std::string& dir, const RecordSink& sink) {
+Result<Found> Recover(Disk& disk, const std::string& dir, std::uint32_t verified_segments,
+                      const RecoverySink& sink) {
   ETALON_ASSIGN_OR_RETURN(Listing listing, ListSegments(disk, dir));
   Recovery recovery(sink);
   std::optional<Loaded> segment;
   for (const std::uint32_t number : listing.numbers) {
-    ETALON_ASSIGN_OR_RETURN(Loaded next, Load(disk, dir, number));
-    if (segment) ETALON_RETURN_IF_ERROR(recovery.Take(*segment, &next));
+    const std::uint32_t newer = listing.numbers.back() - number;
+    const bool whole = newer == 0 || newer < verified_segments;
+    ETALON_ASSIGN_OR_RETURN(Loaded next, Load(disk, dir, number, whole ? UINT64_MAX : kHeadBytes));
+    if (segment && newer + 1 >= verified_segments && IsWithinOneTerm(*segment, next)) {
+      ETALON_RETURN_IF_ERROR(recovery.Skip(*segment, next));
+    } else if (segment) {
+      if (segment->bytes.size() < segment->size) {
+        ETALON_ASSIGN_OR_RETURN(segment, Load(disk, dir, segment->number, UINT64_MAX));
+      }
+      ETALON_RETURN_IF_ERROR(recovery.Take(*segment, &next));
+    }
     segment = std::move(next);
   }
   if (segment) ETALON_RETURN_IF_ERROR(recovery.Take(*segment, nullptr));

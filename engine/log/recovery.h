@@ -19,11 +19,25 @@ struct Found {
   std::uint64_t torn_bytes = 0;
 };
 
-// Is given every record that counts, in order. Its failure is annotated with file and offset and
-// ends the recovery.
-using RecordSink = std::function<Status(Position, const Content&, std::string_view payload)>;
+// A segment of which only the first record was read. The term did not change in it, so it holds the
+// entries in (start.base_index, next.base_index], and they all have that term.
+struct SkippedSegment {
+  Content::Start start;
+  Content::Start next;  // Of the following segment.
+  Position records;
+  std::uint32_t bytes = 0;  // From `records` to the end of the file.
+};
 
-// Only reads. A directory that does not exist is an empty one.
-Result<Found> Recover(Disk& disk, const std::string& dir, const RecordSink& sink);
+// Is given every record that counts, in order. A failure is annotated with file and offset and
+// ends the recovery.
+struct RecoverySink {
+  std::function<Status(Position, const Content&, std::string_view payload)> record;
+  std::function<Status(const SkippedSegment&)> skipped;
+};
+
+// Only reads. A directory that does not exist is an empty one. The newest `verified_segments`, and
+// at least one, are never skipped.
+Result<Found> Recover(Disk& disk, const std::string& dir, std::uint32_t verified_segments,
+                      const RecoverySink& sink);
 
 }  // namespace etalon::log

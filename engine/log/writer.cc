@@ -120,6 +120,15 @@ std::uint32_t SegmentWriter::SaltCrcOf(std::uint32_t segment) const {
   return SaltCrc({.number = segment, .salt = it->second.salt});
 }
 
+std::uint32_t SegmentWriter::OldestWithin(std::uint64_t max_bytes) const {
+  std::uint64_t bytes = size_bytes();
+  for (const auto& [number, segment] : segments_) {
+    if (bytes <= max_bytes || number >= current_) return number;
+    bytes -= segment.end;
+  }
+  return current_;
+}
+
 // Allocation: always one segment ahead of the current one.
 
 void SegmentWriter::Allocate() {

@@ -69,6 +69,8 @@ class SegmentWriter {
   void Fail(const Status& status);
   std::uint64_t pending_bytes() const { return pending_bytes_; }
   std::uint64_t size_bytes() const { return written_bytes_ + pending_bytes_; }
+  // The oldest segment from which on the records take at most `max_bytes`; at most current().
+  std::uint32_t OldestWithin(std::uint64_t max_bytes) const;
 
   std::string Path(std::uint32_t segment) const { return dir_ + "/" + SegmentName(segment); }
   // Of a segment that has written records.

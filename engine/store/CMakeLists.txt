@@ -3,10 +3,14 @@ set(store_contract_tests store_contract_test.cc store_set_test.cc)
 
 etalon_library(
   NAME store
-  SOURCES delta.cc keys.cc memory_checkpoint.cc memory_store.cc persistent_map.cc store_set.cc
-  HEADERS batch.h checkpoint_queue.h delta.h keys.h memory_checkpoint.h memory_store.h persistent_map.h store.h store_set.h
+  SOURCES checkpoint_plan.cc delta.cc keys.cc memory_checkpoint.cc memory_store.cc pending_changes.cc persistent_map.cc
+          run_list.cc sorted_run.cc store_set.cc table_list.cc table_summary.cc tree_remover.cc
+  HEADERS batch.h checkpoint_plan.h checkpoint_queue.h delta.h keys.h memory_checkpoint.h memory_store.h pending_changes.h
+          persistent_map.h run_list.h sorted_run.h store.h store_set.h table_list.h table_summary.h tree_remover.h
+          write_pressure.h
   DEPS common env
-  TESTS delta_test.cc keys_test.cc memory_store_test.cc persistent_map_test.cc ${store_contract_tests} testing/sim_harness.cc
+  TESTS checkpoint_plan_test.cc delta_test.cc keys_test.cc memory_store_test.cc persistent_map_test.cc
+        table_list_test.cc tree_remover_test.cc write_pressure_test.cc ${store_contract_tests} testing/sim_harness.cc
   TEST_DEPS sim_world)
 
 # The only code that sees RocksDB; the memory store builds without it.
@@ -15,16 +19,20 @@ if(ETALON_ROCKSDB)
   etalon_library(
     NAME store_rocksdb_testing
     SOURCES testing/faulty_fs.cc testing/layered_store.cc testing/rocksdb_harness.cc testing/tables.cc
-    HEADERS testing/faulty_fs.h testing/layered_store.h testing/rocksdb_harness.h testing/tables.h
+    HEADERS testing/faulty_fs.h testing/layered_store.h testing/rocksdb_fixture.h testing/rocksdb_harness.h
+            testing/tables.h
     DEPS store_rocksdb
     LIBS GTest::gtest)
   etalon_library(
     NAME store_rocksdb
-    SOURCES rocksdb_database.cc rocksdb_read_guard.cc rocksdb_store.cc
-    HEADERS rocksdb_database.h rocksdb_read_guard.h rocksdb_store.h worker.h
+    SOURCES rocksdb_catalog.cc rocksdb_database.cc rocksdb_files.cc rocksdb_frontiers.cc rocksdb_options.cc
+            rocksdb_read_guard.cc rocksdb_reclaimer.cc rocksdb_store.cc rocksdb_writer.cc
+    HEADERS rocksdb_catalog.h rocksdb_database.h rocksdb_files.h rocksdb_frontiers.h rocksdb_options.h
+            rocksdb_read_guard.h rocksdb_reclaimer.h rocksdb_store.h rocksdb_writer.h worker.h
     DEPS store
     LIBS RocksDB::rocksdb-shared
-    TESTS rocksdb_crash_test.cc rocksdb_damage_test.cc rocksdb_store_test.cc ${store_contract_tests}
+    TESTS rocksdb_bulk_test.cc rocksdb_crash_test.cc rocksdb_damage_test.cc rocksdb_read_mode_test.cc
+          rocksdb_reclaim_test.cc rocksdb_store_test.cc ${store_contract_tests}
     TEST_DEPS store_rocksdb_testing)
   set_property(TEST store_rocksdb APPEND PROPERTY LABELS threads)
   # Thousands of real syncs: seconds on a machine that is free, minutes on one that is not.

@@ -1,10 +1,13 @@
 #pragma once
 
 #include <cstddef>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
+
+#include "engine/store/sorted_run.h"
 
 namespace etalon::store {
 
@@ -13,11 +16,12 @@ namespace etalon::store {
 // what is put after it).
 class Batch {
  public:
-  enum class Kind : unsigned char { kPut, kDelete, kDeleteRange };
+  enum class Kind : unsigned char { kPut, kDelete, kDeleteRange, kPutRun };
   struct Op {
     Kind kind;
     std::string key;    // kDeleteRange: the first key that goes
     std::string value;  // kPut: the value; kDeleteRange: the first key that stays
+    std::shared_ptr<const SortedRun> run = nullptr;  // Only for kPutRun, and never empty.
   };
 
   void Put(std::string key, std::string value) {
@@ -29,6 +33,14 @@ class Batch {
   // end of all keys".
   void DeleteRange(std::string begin, std::string end) {
     if (begin < end) Add({Kind::kDeleteRange, std::move(begin), std::move(end)});
+  }
+
+  // Has the effect of a Put for each record. It is much cheaper if the store has no other key
+  // between the first and the last one of the run.
+  void PutRun(SortedRun run) {
+    if (run.empty()) return;
+    bytes_ += run.HeapBytes();
+    Add({Kind::kPutRun, {}, {}, std::make_shared<const SortedRun>(std::move(run))});
   }
 
   bool empty() const { return ops_.empty(); }

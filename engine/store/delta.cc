@@ -11,14 +11,15 @@ constexpr std::size_t kAhead = 16;  // changes whose places are looked for at th
 
 class DeltaIterator final : public Iterator {
  public:
-  DeltaIterator(const Delta& delta, std::unique_ptr<Iterator> below, std::string_view begin,
-                std::string_view end)
-      : delta_(delta),
-        records_(delta_.records()),
-        dropped_(delta_.dropped()),
+  DeltaIterator(std::shared_ptr<const Delta> delta, std::unique_ptr<Iterator> below,
+                std::string_view begin, std::string_view end, ReadMode mode)
+      : delta_(std::move(delta)),
+        records_(*delta_),
+        dropped_(delta_->dropped()),
         below_(std::move(below)),
         begin_(begin),
-        end_(end) {
+        end_(end),
+        mode_(mode) {
     records_.Seek(begin_);
     dropped_.Seek(begin_);
     Settle();
@@ -46,17 +47,18 @@ class DeltaIterator final : public Iterator {
     below_->Seek(from);
     Settle();
   }
-  Status status() const override { return below_->status(); }
+  Status status() const override { return skipped_too_many_ ? WouldBlock() : below_->status(); }
 
  private:
   enum class At : unsigned char { kRecord, kBelow, kEnd };
 
   // To the first key, from where both inputs stand, that is there.
   void Settle() {
-    for (;;) {
+    for (std::size_t skipped = 0;; ++skipped) {
+      if (mode_ == ReadMode::kCached && skipped > kMaxCachedSkips) skipped_too_many_ = true;
       SkipDropped();
       const bool more_below = below_->Valid();
-      if (!more_below && !below_->status().ok()) {
+      if (skipped_too_many_ || (!more_below && !below_->status().ok())) {
         at_ = At::kEnd;
         return;
       }
@@ -86,30 +88,57 @@ class DeltaIterator final : public Iterator {
     }
   }
 
-  const Delta delta_;
-  PersistentMap::Cursor records_;
+  const std::shared_ptr<const Delta> delta_;
+  Delta::Cursor records_;
   PersistentMap::Cursor dropped_;  // on the first range that ends after the key below
   const std::unique_ptr<Iterator> below_;
   const std::string begin_;
   const std::string end_;
+  const ReadMode mode_;
   At at_ = At::kEnd;
+  bool skipped_too_many_ = false;
 };
 
 }  // namespace
 
-void Delta::Apply(std::span<const Batch::Op> ops) {
+void Delta::Cursor::Seek(std::string_view key) {
+  records_.Seek(key);
+  runs_.Seek(key);
+  Settle();
+}
+
+void Delta::Cursor::Next() {
+  if (in_run_) {
+    runs_.Next();
+  } else {
+    records_.Next();
+  }
+  Settle();
+}
+
+void Delta::Cursor::Settle() {
+  in_run_ = runs_.Valid();
+  if (!in_run_ || !records_.Valid()) return;
+  const int order = runs_.key().compare(records_.key());
+  if (order == 0) runs_.Next();
+  in_run_ = order < 0;
+}
+
+std::size_t Delta::Apply(std::span<const Batch::Op> ops) {
+  std::size_t singles = 0;
   std::vector<std::string_view> keys;
   while (!ops.empty()) {
     const auto some = ops.first(std::min(ops.size(), kAhead));
     keys.clear();
     for (const Batch::Op& op : some) keys.push_back(op.key);
     records_.ReadAhead(keys);
-    for (const Batch::Op& op : some) Apply(op);
+    for (const Batch::Op& op : some) singles += Apply(op);
     ops = ops.subspan(some.size());
   }
+  return singles;
 }
 
-void Delta::Apply(const Batch::Op& op) {
+std::size_t Delta::Apply(const Batch::Op& op) {
   switch (op.kind) {
     case Batch::Kind::kPut:
       records_.Put(op.key, op.value);
@@ -120,11 +149,24 @@ void Delta::Apply(const Batch::Op& op) {
     case Batch::Kind::kDeleteRange:
       Drop(op.key, op.value);
       break;
+    case Batch::Kind::kPutRun:
+      return PutRun(op.run);
   }
+  return 1;
+}
+
+// Records hide runs, so a run can stay whole only if no older record lies in its range.
+std::size_t Delta::PutRun(const RunList::Run& run) {
+  PersistentMap::Cursor older(records_);
+  older.Seek(run->first_key());
+  if ((!older.Valid() || run->last_key() < older.key()) && runs_.Add(run)) return 0;
+  for (std::size_t i = 0; i < run->size(); ++i) records_.Put(run->key(i), run->value(i));
+  return run->size();
 }
 
 void Delta::Drop(const std::string& begin, const std::string& end) {
   records_.EraseRange(begin, end);
+  runs_.EraseRange(begin, end);
   std::string from = begin;
   std::string to = end;
   PersistentMap::Cursor range(dropped_);
@@ -142,6 +184,10 @@ bool Delta::Get(std::string_view key, std::optional<std::string>* value) const {
     if (!record->tombstone()) value->emplace(record->value());
     return true;
   }
+  if (const std::optional<std::string_view> found = runs_.Find(key)) {
+    value->emplace(*found);
+    return true;
+  }
   if (dropped_.empty()) return false;
   PersistentMap::Cursor range(dropped_);
   range.Seek(key);
@@ -149,9 +195,10 @@ bool Delta::Get(std::string_view key, std::optional<std::string>* value) const {
   return range.Valid() && range.value() <= key;
 }
 
-std::unique_ptr<Iterator> NewDeltaIterator(const Delta& delta, std::unique_ptr<Iterator> below,
-                                           std::string_view begin, std::string_view end) {
-  return std::make_unique<DeltaIterator>(delta, std::move(below), begin, end);
+std::unique_ptr<Iterator> NewDeltaIterator(std::shared_ptr<const Delta> delta,
+                                           std::unique_ptr<Iterator> below, std::string_view begin,
+                                           std::string_view end, ReadMode mode) {
+  return std::make_unique<DeltaIterator>(std::move(delta), std::move(below), begin, end, mode);
 }
 
 }  // namespace etalon::store

@@ -11,30 +11,6 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::Pair;
 
-class ModelIterator final : public Iterator {
- public:
-  ModelIterator(const Model& model, std::string begin, const std::string& end)
-      : begin_(std::move(begin)),
-        end_(end.empty() ? model.end() : model.lower_bound(end)),
-        model_(model),
-        at_(model.lower_bound(begin_)) {}
-  bool Valid() const override { return at_ != end_; }
-  std::string_view key() const override { return at_->first; }
-  std::string_view value() const override { return at_->second; }
-  void Next() override { ++at_; }
-  void Seek(std::string_view key) override {
-    at_ = model_.lower_bound(std::max<std::string>(std::string(key), begin_));
-    if (end_ != model_.end() && (at_ == model_.end() || at_->first > end_->first)) at_ = end_;
-  }
-  Status status() const override { return OkStatus(); }
-
- private:
-  const std::string begin_;
-  const Model::const_iterator end_;
-  const Model& model_;
-  Model::const_iterator at_;
-};
-
 // Two deltas over a map, as a store has them.
 struct Layers {
   Model below;
@@ -43,8 +19,8 @@ struct Layers {
 
   std::unique_ptr<Iterator> Walk(const std::string& begin, const std::string& end) const {
     std::unique_ptr<Iterator> it = std::make_unique<ModelIterator>(below, begin, end);
-    it = NewDeltaIterator(older, std::move(it), begin, end);
-    return NewDeltaIterator(newer, std::move(it), begin, end);
+    it = NewDeltaIterator(std::make_shared<Delta>(older), std::move(it), begin, end);
+    return NewDeltaIterator(std::make_shared<Delta>(newer), std::move(it), begin, end);
   }
   std::optional<std::string> Get(const std::string& key) const {
     std::optional<std::string> value;
@@ -94,6 +70,31 @@ TEST(Delta, LayersOfChangesReadAsOneMap) {
                           : Model());
     }
   }
+}
+
+TEST(Delta, ARunStaysWholeUnlessItMeetsOlderChanges) {
+  Delta delta;
+  const auto put_run = [&delta](const char* first, const char* last) {
+    SortedRun run;
+    run.Add(first, "1");
+    run.Add(last, "2");
+    Batch batch;
+    batch.PutRun(std::move(run));
+    return delta.Apply(batch.ops());
+  };
+  EXPECT_EQ(put_run("m", "p"), 0U);
+  EXPECT_EQ(put_run("c", "f"), 0U);
+  EXPECT_TRUE(delta.records().empty());
+  EXPECT_EQ(delta.Bytes("d", "n"), 4U);
+  EXPECT_EQ(put_run("f", "h"), 2U) << "a run";
+  EXPECT_EQ(put_run("g", "i"), 2U) << "a record";
+  EXPECT_EQ(delta.runs().runs().size(), 2U);
+  for (std::size_t i = 0; i < RunList::kMaxRuns; ++i) {
+    const std::string prefix = "x" + std::to_string(10'000 + i);
+    put_run((prefix + "a").c_str(), (prefix + "b").c_str());
+  }
+  EXPECT_EQ(delta.runs().runs().size(), RunList::kMaxRuns);
+  EXPECT_FALSE(delta.records().empty());
 }
 
 TEST(Delta, DroppedRangesThatMeetBecomeOne) {

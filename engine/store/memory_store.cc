@@ -1,6 +1,7 @@
 #include "engine/store/memory_store.h"
 
 #include <algorithm>
+#include <list>
 #include <optional>
 #include <utility>
 
@@ -17,8 +18,9 @@ constexpr std::uint64_t kSyncEvery = 8u << 20;
 
 class MemoryIterator final : public Iterator {
  public:
-  MemoryIterator(const PersistentMap& map, std::string_view begin, std::string_view end)
-      : map_(map), cursor_(map_), begin_(begin), end_(end) {
+  MemoryIterator(std::shared_ptr<const PersistentMap> map, std::string_view begin,
+                 std::string_view end)
+      : map_(std::move(map)), cursor_(*map_), begin_(begin), end_(end) {
     cursor_.Seek(begin_);
   }
 
@@ -32,7 +34,7 @@ class MemoryIterator final : public Iterator {
   Status status() const override { return OkStatus(); }
 
  private:
-  const PersistentMap map_;
+  const std::shared_ptr<const PersistentMap> map_;
   PersistentMap::Cursor cursor_;
   const std::string begin_;
   const std::string end_;
@@ -45,10 +47,10 @@ std::optional<std::string> Lookup(const PersistentMap& map, std::string_view key
 
 class MemorySnapshot final : public Snapshot {
  public:
-  explicit MemorySnapshot(const PersistentMap& map) : map_(map) {}
+  explicit MemorySnapshot(const PersistentMap& map) : map_(std::make_shared<PersistentMap>(map)) {}
 
   Result<std::optional<std::string>> Get(std::string_view key) const override {
-    return Lookup(map_, key);
+    return Lookup(*map_, key);
   }
   std::unique_ptr<Iterator> NewIterator(std::string_view begin,
                                         std::string_view end) const override {
@@ -56,61 +58,27 @@ class MemorySnapshot final : public Snapshot {
   }
 
  private:
-  const PersistentMap map_;
+  const std::shared_ptr<const PersistentMap> map_;
 };
 
-class MemoryStore final : public Store {
+// Replaces the checkpoint file of one directory. Its end drops the callback of a Write in progress.
+class CheckpointWriter {
  public:
-  MemoryStore(Disk& disk, std::string dir, PersistentMap map)
-      : disk_(disk),
-        dir_(std::move(dir)),
-        map_(std::move(map)),
-        checkpoints_([this] { BeginCheckpoint(); }) {}
-
-  Status Write(Batch&& batch) override {
-    for (const Batch::Op& op : batch.ops()) {
-      switch (op.kind) {
-        case Batch::Kind::kPut:
-          map_.Put(op.key, op.value);
-          break;
-        case Batch::Kind::kDelete:
-          map_.Erase(op.key);
-          break;
-        case Batch::Kind::kDeleteRange:
-          map_.EraseRange(op.key, op.value);
-          break;
-      }
-    }
-    batch.clear();
-    return OkStatus();
-  }
-
-  Result<std::optional<std::string>> Get(std::string_view key) const override {
-    return Lookup(map_, key);
-  }
-
-  std::unique_ptr<Snapshot> NewSnapshot() const override {
-    return std::make_unique<MemorySnapshot>(map_);
-  }
-
-  void Checkpoint(Done done) override { checkpoints_.Add(std::move(done)); }
-
-  std::uint64_t ApproximateBytes(std::string_view begin, std::string_view end) const override {
-    return map_.Bytes(begin, end);
-  }
-
-  Status Health() const override { return health_; }
+  CheckpointWriter(Disk& disk, std::string dir) : disk_(disk), dir_(std::move(dir)) {}
 
   static std::string FilePath(std::string_view dir) { return std::string(dir) + "/CHECKPOINT"; }
 
+  // One at a time. `prepare` runs before anything is written.
+  void Write(PersistentMap map, Store::Done done, DiskJob prepare = {}) {
+    encoder_.emplace(std::move(map));
+    offset_ = 0;
+    done_ = std::move(done);
+    prepare.push_back(DiskOp::Remove(TemporaryPath()));
+    Submit(std::move(prepare));
+  }
+
  private:
   std::string TemporaryPath() const { return FilePath(dir_) + ".new"; }
-
-  void BeginCheckpoint() {
-    encoder_.emplace(map_);
-    offset_ = 0;
-    Submit({DiskOp::Remove(TemporaryPath())});
-  }
 
   // One piece at a time: other users of the disk get their turn between them, and the pieces of a
   // large store do not gather in memory.
@@ -150,16 +118,92 @@ class MemoryStore final : public Store {
       disk_.Submit({DiskOp::Remove(TemporaryPath())}, [](const Status&) {});
       status = status.Annotate("checkpoint of the store in " + dir_);
     }
-    health_ = status;
-    checkpoints_.Finish(status);
+    std::exchange(done_, nullptr)(std::move(status));  // It may destroy this writer.
   }
 
   Disk& disk_;
   const std::string dir_;
-  PersistentMap map_;
-  Status health_;
   std::optional<CheckpointEncoder> encoder_;  // of the running checkpoint, until its last job
   std::uint64_t offset_ = 0;
+  Store::Done done_;
+  std::shared_ptr<void> alive_ = std::make_shared<char>();
+};
+
+class MemoryStore final : public Store {
+ public:
+  MemoryStore(Disk& disk, std::string dir, PersistentMap map)
+      : disk_(disk),
+        map_(std::move(map)),
+        writer_(disk, std::move(dir)),
+        checkpoints_([this] { BeginCheckpoint(); }) {}
+
+  Status Write(Batch&& batch) override {
+    for (const Batch::Op& op : batch.ops()) {
+      switch (op.kind) {
+        case Batch::Kind::kPut:
+          map_.Put(op.key, op.value);
+          break;
+        case Batch::Kind::kDelete:
+          map_.Erase(op.key);
+          break;
+        case Batch::Kind::kDeleteRange:
+          map_.EraseRange(op.key, op.value);
+          break;
+        case Batch::Kind::kPutRun:
+          for (std::size_t i = 0; i < op.run->size(); ++i) {
+            map_.Put(op.run->key(i), op.run->value(i));
+          }
+          break;
+      }
+    }
+    batch.clear();
+    return OkStatus();
+  }
+
+  Result<std::optional<std::string>> Get(std::string_view key) const override {
+    return Lookup(map_, key);
+  }
+
+  std::unique_ptr<Snapshot> NewSnapshot() const override {
+    return std::make_unique<MemorySnapshot>(map_);
+  }
+
+  void Checkpoint(Done done) override { checkpoints_.Add(std::move(done)); }
+
+  // A Disk has no hard links, so the file is written a second time.
+  void Export(std::string_view dir, Done done) override {
+    Checkpoint([this, alive = std::weak_ptr<void>(alive_), path = std::string(dir),
+                done = std::move(done)](const Status& status) mutable {
+      if (alive.expired()) return;  // An earlier callback of the same checkpoint ended the store.
+      if (!status.ok()) return done(status);
+      const auto writer = exports_.emplace(exports_.end(), disk_, path);
+      auto finish = [this, writer, done = std::move(done)](const Status& written) mutable {
+        exports_.erase(writer);
+        done(written);
+      };
+      writer->Write(map_, std::move(finish), {DiskOp::MakeDir(path)});
+    });
+  }
+
+  std::uint64_t ApproximateBytes(std::string_view begin, std::string_view end) const override {
+    return map_.Bytes(begin, end);
+  }
+
+  Status Health() const override { return health_; }
+
+ private:
+  void BeginCheckpoint() {
+    writer_.Write(map_, [this](const Status& status) {
+      health_ = status;
+      checkpoints_.Finish(status);
+    });
+  }
+
+  Disk& disk_;
+  PersistentMap map_;
+  Status health_;
+  CheckpointWriter writer_;
+  std::list<CheckpointWriter> exports_;
   CheckpointQueue checkpoints_;
   std::shared_ptr<void> alive_ = std::make_shared<char>();
 };
@@ -169,7 +213,7 @@ class MemoryStore final : public Store {
 Result<std::unique_ptr<Store>> MemoryStoreFactory::Open(std::string_view dir, OpenMode mode) {
   PersistentMap map;
   if (mode == OpenMode::kExisting) {
-    auto read = ReadCheckpoint(disk_, MemoryStore::FilePath(dir));
+    auto read = ReadCheckpoint(disk_, CheckpointWriter::FilePath(dir));
     if (!read.ok() && read.status().code() == Code::kNotFound) {
       return DataLoss("the store in " + std::string(dir) +
                       " has lost its checkpoint. The replica must be rebuilt from its peers");

@@ -34,6 +34,7 @@ class WatchedDisk final : public Disk {
   }
   Result<std::uint64_t> Size(std::string_view path) override { return disk_.Size(path); }
   Result<std::uint64_t> FreeBytes() override { return disk_.FreeBytes(); }
+  ReadPool& readers() override { return disk_.readers(); }
 
   std::uint64_t largest_op = 0;
   int writing_jobs = 0;

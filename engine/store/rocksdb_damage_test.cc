@@ -65,6 +65,32 @@ TEST_P(RocksDbDamageTest, IterationOverEverything) {
       Expected());
 }
 
+TEST_P(RocksDbDamageTest, BulkIteration) {
+  const auto read = [this](Output& out) {
+    return Read(*layered_.store().NewSnapshot()->Iterate("", "", ReadMode::kBulk), out);
+  };
+  EXPECT_EQ(layered_.ExpectCompleteOrError(read), Expected());
+}
+
+// Partitions of the index are read on demand, like data blocks.
+TEST_P(RocksDbDamageTest, DamagedIndexPartitions) {
+  const Output whole = Expected();
+  int failures = 0;
+  for (const LayeredStore::Table& table : layered_.tables()) {
+    // The filter and the index take less than this.
+    for (std::uint64_t offset = table.data_bytes; offset < table.data_bytes + 900; offset += 29) {
+      FlipBit(table.path, offset);
+      Output out;
+      const Status status = Read(*NewIterator(), out);
+      FlipBit(table.path, offset);
+      ASSERT_EQ(std::mismatch(out.begin(), out.end(), whole.begin(), whole.end()).first, out.end());
+      ASSERT_TRUE(out == whole || status.code() == Code::kDataLoss) << status.ToString();
+      failures += status.ok() ? 0 : 1;
+    }
+  }
+  EXPECT_GT(failures, 0);
+}
+
 TEST_P(RocksDbDamageTest, IterationOverAdjacentRanges) {
   const auto read = [this](Output& out) -> Status {
     for (int i = 0; i < LayeredStore::kKeys; i += 50) {
@@ -137,7 +163,7 @@ TEST_P(RocksDbDamageTest, HealthReportsDamageEvenIfTheReaderIgnoresIt) {
 
 INSTANTIATE_TEST_SUITE_P(WithChangesInMemory, RocksDbDamageTest, ::testing::Bool());
 
-// Filter, index, range deletions, properties and footer are read when the store is opened.
+// All metadata of a table in level 0 is read when the store is opened.
 TEST(RocksDbMetadataDamageTest, TheStoreDoesNotOpenOrIsComplete) {
   LayeredStore layered(NumberedKey);
   const LayeredStore::Table& table = layered.tables().front();

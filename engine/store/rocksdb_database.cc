@@ -3,24 +3,37 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/store/delta.h"
+#include "engine/store/rocksdb_files.h"
 #include "engine/store/rocksdb_read_guard.h"
 
 namespace etalon::store {
 namespace {
+
+// ReadGuard needs fill_cache in every mode; the cache itself resists bulk reads.
+rocksdb::ReadOptions ToReadOptions(const rocksdb::Snapshot* snapshot, ReadMode mode) {
+  rocksdb::ReadOptions options;
+  options.snapshot = snapshot;
+  if (mode == ReadMode::kCached) {
+    options.read_tier = rocksdb::kBlockCacheTier;
+    options.max_skippable_internal_keys = kMaxCachedSkips;
+  }
+  return options;
+}
 
 // The first failed read ends the iterator permanently; a Seek does not clear it.
 class RocksIterator final : public Iterator {
  public:
   RocksIterator(std::shared_ptr<const Database> database,
                 std::shared_ptr<const rocksdb::Snapshot> snapshot, std::string_view begin,
-                std::string_view end)
+                std::string_view end, ReadMode mode)
       : database_(std::move(database)),
         snapshot_(std::move(snapshot)),
         begin_(begin),
         end_(end),
-        end_slice_(end_) {
-    rocksdb::ReadOptions options;
-    options.snapshot = snapshot_.get();
+        end_slice_(end_),
+        mode_(mode) {
+    rocksdb::ReadOptions options = ToReadOptions(snapshot_.get(), mode_);
     if (!end_.empty()) options.iterate_upper_bound = &end_slice_;
     Move([&] {
       iterator_.reset(database_->db->NewIterator(options));
@@ -43,12 +56,13 @@ class RocksIterator final : public Iterator {
   template <class Operation>
   void Move(const Operation& operation) {
     if (!status_.ok()) return;
+    const ReadScope scope(mode_);
     guard_.Run(operation);
     valid_ = guard_.status().ok() && iterator_->Valid();
     if (valid_) return;
     // RocksDB's own error, if it kept one, describes the damage in more detail.
     const rocksdb::Status reported = iterator_->status();
-    status_ = database_->Convert(reported.ok() ? guard_.status() : reported);
+    status_ = database_->ConvertRead(reported.ok() ? guard_.status() : reported, mode_);
   }
 
   const std::shared_ptr<const Database> database_;
@@ -56,6 +70,7 @@ class RocksIterator final : public Iterator {
   const std::string begin_;
   const std::string end_;
   const rocksdb::Slice end_slice_;
+  const ReadMode mode_;
   std::unique_ptr<rocksdb::Iterator> iterator_;
   ReadGuard guard_;
   bool valid_ = false;
@@ -79,6 +94,9 @@ Status Database::Translate(const rocksdb::Status& status) const {
   if (status.IsIncomplete() || status.IsBusy() || status.IsTimedOut()) {
     return Behind(status.ToString());
   }
+  if (status.IsPathNotFound() && abandoned) {
+    return Aborted(Reason::kNone, "the store in " + dir + " was replaced during a read");
+  }
   if (status.IsCorruption() || status.IsNotFound() || status.IsPathNotFound() ||
       status.IsInvalidArgument()) {
     return DataLoss("the store in " + dir + " is corrupt (" + status.ToString() +
@@ -97,24 +115,32 @@ Status Database::Convert(const rocksdb::Status& status) const {
   return converted;
 }
 
+Status Database::ConvertRead(const rocksdb::Status& status, ReadMode mode) const {
+  return mode == ReadMode::kCached && !status.ok() ? WouldBlock() : Convert(status);
+}
+
 Status Database::Damage() const {
   const std::lock_guard lock(mutex_);
   return damage_;
 }
 
-Result<std::optional<std::string>> Database::Get(const rocksdb::ReadOptions& options,
-                                                 std::string_view key) const {
+Result<std::optional<std::string>> Database::Get(const rocksdb::Snapshot* snapshot,
+                                                 std::string_view key, ReadMode mode) const {
+  const ReadScope scope(mode);
   std::string value;
-  const rocksdb::Status status = db->Get(options, db->DefaultColumnFamily(), ToSlice(key), &value);
+  const rocksdb::Status status =
+      db->Get(ToReadOptions(snapshot, mode), db->DefaultColumnFamily(), ToSlice(key), &value);
   if (status.IsNotFound()) return std::optional<std::string>();
-  if (!status.ok()) return Convert(status);
+  if (!status.ok()) return ConvertRead(status, mode);
   return std::optional<std::string>(std::move(value));
 }
 
 std::unique_ptr<Iterator> NewDatabaseIterator(std::shared_ptr<const Database> database,
                                               std::shared_ptr<const rocksdb::Snapshot> snapshot,
-                                              std::string_view begin, std::string_view end) {
-  return std::make_unique<RocksIterator>(std::move(database), std::move(snapshot), begin, end);
+                                              std::string_view begin, std::string_view end,
+                                              ReadMode mode) {
+  return std::make_unique<RocksIterator>(std::move(database), std::move(snapshot), begin, end,
+                                         mode);
 }
 
 }  // namespace etalon::store

@@ -3,6 +3,7 @@
 
 #include <rocksdb/db.h>
 
+#include <atomic>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -19,7 +20,10 @@ inline std::string_view ToView(const rocksdb::Slice& slice) { return {slice.data
 // Snapshots and iterators share an open database, so that they may outlive the store.
 struct Database {
   std::string dir;
+  std::shared_ptr<rocksdb::Env> env;
   std::unique_ptr<rocksdb::DB> db;
+  // The store has ended, so its owner may have removed the files.
+  std::atomic<bool> abandoned = false;
 
   // Damage that was met once stands, whoever met it: a retry may find a copy of the block in
   // memory.
@@ -28,8 +32,13 @@ struct Database {
   // The disk does not keep up, as `what` shows.
   Status Behind(const std::string& what) const;
 
-  Result<std::optional<std::string>> Get(const rocksdb::ReadOptions& options,
-                                         std::string_view key) const;
+  // The same for a read. In mode kCached nothing was read from the disk, so every failure is
+  // WouldBlock, and a read in another mode will find the cause.
+  Status ConvertRead(const rocksdb::Status& status, ReadMode mode) const;
+
+  // A null `snapshot` reads the latest state.
+  Result<std::optional<std::string>> Get(const rocksdb::Snapshot* snapshot, std::string_view key,
+                                         ReadMode mode) const;
 
  private:
   Status Translate(const rocksdb::Status& status) const;
@@ -42,6 +51,7 @@ struct Database {
 // deletions.
 std::unique_ptr<Iterator> NewDatabaseIterator(std::shared_ptr<const Database> database,
                                               std::shared_ptr<const rocksdb::Snapshot> snapshot,
-                                              std::string_view begin, std::string_view end);
+                                              std::string_view begin, std::string_view end,
+                                              ReadMode mode);
 
 }  // namespace etalon::store

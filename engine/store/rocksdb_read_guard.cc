@@ -4,6 +4,9 @@
 #include <rocksdb/statistics.h>
 
 #include <memory>
+#include <optional>
+
+#include "engine/store/rocksdb_files.h"
 
 namespace etalon::store {
 namespace {
@@ -14,12 +17,13 @@ thread_local ReadGuard* running_guard = nullptr;
 
 }  // namespace
 
-// Receives RocksDB's counters as events and keeps no totals.
+// Receives RocksDB's counters as events, and keeps totals only for the block cache.
 class ReadGuard::Tickers final : public rocksdb::Statistics {
  public:
   Tickers() { set_stats_level(rocksdb::StatsLevel::kExceptHistogramOrTimers); }
 
-  void recordTick(std::uint32_t ticker, std::uint64_t /*count*/) override {
+  void recordTick(std::uint32_t ticker, std::uint64_t count) override {
+    CountLookups(ticker, count);
     ReadGuard* const guard = running_guard;
     if (guard == nullptr) return;
     switch (ticker) {
@@ -47,6 +51,22 @@ class ReadGuard::Tickers final : public rocksdb::Statistics {
   void histogramData(std::uint32_t /*type*/, rocksdb::HistogramData* data) const override {
     *data = {};
   }
+
+  const CacheCounters& lookups() const { return lookups_; }
+
+ private:
+  void CountLookups(std::uint32_t ticker, std::uint64_t count) {
+    if (ticker != rocksdb::BLOCK_CACHE_HIT && ticker != rocksdb::BLOCK_CACHE_MISS) return;
+    const std::optional<ReadMode> mode = ReadScope::Current();
+    if (!mode) return;
+    if (ticker == rocksdb::BLOCK_CACHE_HIT) {
+      lookups_.hits.fetch_add(count, std::memory_order_relaxed);
+    } else if (mode != ReadMode::kCached) {
+      lookups_.misses.fetch_add(count, std::memory_order_relaxed);
+    }
+  }
+
+  CacheCounters lookups_;
 };
 
 // Supplies the location and the cause of a failure.
@@ -63,9 +83,11 @@ class ReadGuard::FileListener final : public rocksdb::EventListener {
   }
 };
 
-void ReadGuard::Install(rocksdb::DBOptions& options) {
-  options.statistics = std::make_shared<Tickers>();
+std::shared_ptr<const CacheCounters> ReadGuard::Install(rocksdb::DBOptions& options) {
+  const auto tickers = std::make_shared<Tickers>();
+  options.statistics = tickers;
   options.listeners.push_back(std::make_shared<FileListener>());
+  return {tickers, &tickers->lookups()};
 }
 
 void ReadGuard::Begin() { running_guard = this; }

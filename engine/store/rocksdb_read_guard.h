@@ -15,10 +15,18 @@
 #include <rocksdb/options.h>
 #include <rocksdb/status.h>
 
+#include <atomic>
 #include <cstdint>
+#include <memory>
 #include <string>
 
 namespace etalon::store {
+
+// Lookups in the block cache by the store's readers. A miss counts when it leads to a file read.
+struct CacheCounters {
+  std::atomic<std::uint64_t> hits = 0;
+  std::atomic<std::uint64_t> misses = 0;
+};
 
 // One guard belongs to one iterator. The database needs a block cache, and the iterator must read
 // with fill_cache and without async_io, which are the defaults; otherwise intact blocks are
@@ -26,7 +34,7 @@ namespace etalon::store {
 class ReadGuard {
  public:
   // Makes a database that is opened with `options` report to guards. Sets `options.statistics`.
-  static void Install(rocksdb::DBOptions& options);
+  static std::shared_ptr<const CacheCounters> Install(rocksdb::DBOptions& options);
 
   // Runs an operation that creates or moves the iterator.
   template <class Operation>

@@ -18,24 +18,36 @@ namespace etalon::store {
 struct RocksDbOptions {
   // Path on the file system of the root of the node's Disk: directories of Open are relative to it.
   std::string root;
-  // Changes are held in memory up to about this; then a checkpoint is taken though nobody asked.
+  // Changes take up to about this much heap; then a checkpoint is taken though nobody asked.
   std::size_t write_buffer_bytes = 64u << 20;
+  // Shared by the stores of one factory. It includes indexes and filters.
   std::size_t block_cache_bytes = 64u << 20;
-  // Once checkpoints have written range deletes of about so many bytes, the files that hold these
-  // are compacted.
+  // Deleted ranges are compacted away once they take about this much of the disk.
   std::uint64_t reclaim_bytes = 64u << 20;
+  // The size of the tables that compactions write.
+  std::uint64_t table_bytes = 64u << 20;
+  // Sorted runs of at least this size get a table of their own. See checkpoint_plan.h.
+  // Off by default, because a full disk can corrupt a store that uses them.
+  std::uint64_t min_bulk_bytes = UINT64_MAX;
+  // File descriptors for the tables of all stores of one factory. See rocksdb_files.h.
+  std::int64_t max_open_tables = 512;
+  int compaction_threads = 2;
   // Null: the default one of RocksDB. Tests put a failing one here.
   rocksdb::Env* env = nullptr;
 };
 
 // Changes are held in a table of our own, whose log is the replica's (delta.h). A checkpoint writes
-// them, sorted, as one file that RocksDB takes over as a whole; so after a crash the store is at
+// them, sorted, as files that RocksDB takes over all at once; so after a crash the store is at
 // the last checkpoint that was completed. RocksDB's memtable, log and LOG file are not used; Health
 // says what went wrong.
 //
-// Each store owns two threads: one writes checkpoints, one compacts what range deletes have
-// dropped. `core` gets the completions; it must outlive the stores. The end of a Store waits for a
+// Each store owns two threads: one writes checkpoints, one frees the space of deleted
+// ranges. `core` gets the completions; it must outlive the stores. The end of a Store waits for a
 // running checkpoint or compaction to notice (on a disk that hangs, for ever), and writes nothing.
 std::unique_ptr<StoreFactory> NewRocksDbFactory(Executor& core, RocksDbOptions options);
+
+// Verifies the checksums of one file of an Export: DATA_LOSS if a table is corrupt. Other files are
+// verified when the store is opened. Waits for the disk; thread-safe.
+Status VerifyRocksDbFile(const std::string& path);
 
 }  // namespace etalon::store

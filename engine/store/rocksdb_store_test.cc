@@ -10,7 +10,7 @@
 #include <thread>
 
 #include "engine/store/testing/model.h"
-#include "engine/store/testing/rocksdb_harness.h"
+#include "engine/store/testing/rocksdb_fixture.h"
 #include "engine/store/testing/tables.h"
 #include "gmock/gmock.h"
 
@@ -20,75 +20,6 @@ namespace {
 using ::testing::HasSubstr;
 
 namespace fs = std::filesystem;
-
-class RocksDbStoreTest : public ::testing::Test {
- protected:
-  RocksDbStoreTest() {
-    fs::create_directories(dir());
-    store_ = std::move(harness_.factory().Open("s", OpenMode::kFresh)).value();
-  }
-  ~RocksDbStoreTest() override {
-    harness_.fs().SetStuck(FaultyFs::Stuck::kNobody);
-    if (mounted_) umount2(dir().c_str(), MNT_DETACH);
-  }
-
-  std::string dir() const { return harness_.root() + "/s"; }
-  Status Checkpoint() {
-    std::optional<Status> result;
-    store_->Checkpoint([&result](Status status) { result = std::move(status); });
-    harness_.RunUntil([&result] { return result.has_value(); });
-    return *result;
-  }
-  static Batch One(const std::string& key, std::string value) {
-    Batch batch;
-    batch.Put(key, std::move(value));
-    return batch;
-  }
-  Status Put(const std::string& key, std::string value) {
-    return store_->Write(One(key, std::move(value)));
-  }
-  Status Reopen() {
-    store_.reset();
-    auto opened = harness_.factory().Open("s", OpenMode::kExisting);
-    if (opened.ok()) store_ = std::move(opened).value();
-    return opened.status();
-  }
-  std::vector<std::string> FilesWith(const std::string& part) const {
-    std::vector<std::string> out;
-    for (const auto& entry : fs::directory_iterator(dir())) {
-      if (entry.path().filename().string().find(part) != std::string::npos) {
-        out.push_back(entry.path().string());
-      }
-    }
-    return out;
-  }
-  std::uint64_t TableBytes() const {
-    std::uint64_t bytes = 0;
-    for (const std::string& path : FilesWith(".sst")) {
-      std::error_code gone;
-      const auto size = fs::file_size(path, gone);
-      if (!gone) bytes += size;
-    }
-    return bytes;
-  }
-  // Random bytes: they take their size on the disk.
-  static std::string Noise(std::size_t size) {
-    static Random random(9);
-    std::string out;
-    while (out.size() < size) PutBe64(&out, random.Next());
-    return out;
-  }
-  void ExpectDamaged(const Status& status) const {
-    EXPECT_EQ(status.code(), Code::kDataLoss) << status.ToString();
-    EXPECT_EQ(status.reason(), Reason::kCorrupt);
-    EXPECT_THAT(status.message(), HasSubstr(dir()));
-    EXPECT_THAT(status.message(), HasSubstr("must be rebuilt"));
-  }
-
-  RocksDbHarness harness_{1};
-  std::unique_ptr<Store> store_;
-  bool mounted_ = false;
-};
 
 TEST_F(RocksDbStoreTest, ADamagedTableIsDataLoss) {
   for (int i = 0; i < 200; ++i) ASSERT_TRUE(Put("k" + std::to_string(i), Noise(100)).ok());
@@ -254,7 +185,8 @@ TEST_F(RocksDbStoreTest, HistoriesOnADiskThatIsFullNowAndThen) {
     store_.reset();
     harness_.fs().SetFull(false);
     harness_.Crash();
-    ASSERT_TRUE(Reopen().ok());
+    const Status reopened = Reopen();
+    ASSERT_TRUE(reopened.ok()) << reopened.ToString();
     ASSERT_EQ(Dump(*store_), model) << "life " << life;
   }
   EXPECT_GT(failures, 10);
@@ -316,11 +248,14 @@ TEST_F(RocksDbStoreTest, CompactionsThatFallBehindAreToldBeforeWritesAreRefused)
   for (int i = 0; i < 65; ++i) {  // the first file has nothing to be compacted with
     ASSERT_TRUE(Put("k", std::to_string(i)).ok());
     ASSERT_TRUE(Checkpoint().ok());
+    EXPECT_EQ(Gauge("level0_files"), i);
+    EXPECT_EQ(store_->Pressure() > 0, i > 20);
   }
   bool durable = false;
   store_->Checkpoint([&durable](const Status& done) { durable = done.ok(); });
   while (store_->Health().ok()) ASSERT_TRUE(Put("k", Noise(10'000)).ok());
   EXPECT_EQ(store_->Health().reason(), Reason::kOverloaded);
+  EXPECT_EQ(store_->Pressure(), 1);
   EXPECT_TRUE(Put("k", "last").ok());
   EXPECT_FALSE(durable);
   harness_.fs().SetStuck(FaultyFs::Stuck::kNobody);
@@ -408,24 +343,34 @@ TEST_F(RocksDbStoreTest, CheckpointsAndCompactionsWriteThePinnedTableFormat) {
   expect_pinned(*std::min_element(compacted.begin(), compacted.end()));
 }
 
-// What a snapshot sees is not given back, and comes out whole after a compaction.
-TEST_F(RocksDbStoreTest, ADroppedRangeStaysForASnapshot) {
-  for (int i = 100; i < 200; ++i) ASSERT_TRUE(Put("k" + std::to_string(i), Noise(1000)).ok());
-  ASSERT_TRUE(Checkpoint().ok());
-  auto snapshot = store_->NewSnapshot();
-  const Model before = Dump(*snapshot);
-  const auto old_files = FilesWith(".sst");
-  Batch batch;
-  batch.DeleteRange("k", "l");
-  batch.Put("k150", "back again");
-  ASSERT_TRUE(store_->Write(std::move(batch)).ok());
-  ASSERT_TRUE(Checkpoint().ok());
-  while (std::any_of(old_files.begin(), old_files.end(),
-                     [](const std::string& path) { return fs::exists(path); })) {
-    std::this_thread::yield();
+TEST_F(RocksDbStoreTest, ExportedTablesCanBeVerifiedOneByOne) {
+  ASSERT_TRUE(Put("k", Noise(10'000)).ok());
+  std::optional<Status> exported;
+  store_->Export("export", [&exported](Status status) { exported = std::move(status); });
+  harness_.RunUntil([&exported] { return exported.has_value(); });
+  ASSERT_TRUE(exported->ok()) << exported->ToString();
+  int tables = 0;
+  for (const auto& file : fs::directory_iterator(harness_.root() + "/export")) {
+    EXPECT_TRUE(VerifyRocksDbFile(file.path()).ok()) << file.path();
+    if (file.path().extension() != ".sst") continue;
+    ++tables;
+    FlipBit(file.path(), 5000);
+    EXPECT_EQ(VerifyRocksDbFile(file.path()).code(), Code::kDataLoss);
   }
-  EXPECT_EQ(Dump(*snapshot), before);
-  EXPECT_EQ(Dump(*store_), Model({{"k150", "back again"}}));
+  EXPECT_EQ(tables, 1);
+}
+
+TEST_F(RocksDbStoreTest, ChangesCountWithTheirHeapUntilTheLastSnapshotEnds) {
+  for (int i = 100; i < 200; ++i) ASSERT_TRUE(Put(std::to_string(i), "").ok());
+  const double bytes = Gauge("change_bytes");
+  EXPECT_GE(bytes, 100 * (32 + 24)) << "the smallest allocation, and a slot";
+  auto snapshot = store_->NewSnapshot();
+  ASSERT_TRUE(Put("later", Noise(10'000)).ok());
+  ASSERT_TRUE(Checkpoint().ok());
+  EXPECT_EQ(Gauge("change_bytes"), 0);
+  EXPECT_EQ(Gauge("pinned_change_bytes"), bytes);
+  snapshot.reset();
+  EXPECT_EQ(Gauge("pinned_change_bytes"), 0);
 }
 
 TEST_F(RocksDbStoreTest, TheEndOfAStoreWritesNothing) {

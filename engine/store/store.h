@@ -8,10 +8,13 @@
 // of a batch, never a hole. So an owner that puts the index of what it applied into the same batch
 // as the effects reads after a restart where to go on.
 //
-// Threads: everything on the node's core executor.
+// Threads: everything on the node's core executor, except that a job of the disk's ReadPool may
+// read a Snapshot. Iterators that a job creates may be destroyed in it while the snapshot lives;
+// the snapshot itself is destroyed on the core executor.
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -22,6 +25,17 @@
 #include "engine/store/batch.h"
 
 namespace etalon::store {
+
+// How a read may use the disk. A store that holds everything in memory treats all alike.
+enum class ReadMode : unsigned char {
+  kBlocking,  // Waits for the disk.
+  kCached,    // Fails with WouldBlock() instead of waiting or of skipping very many deleted keys.
+  kBulk,      // Waits for the disk, reads ahead, and avoids displacing cached data.
+};
+
+// The failure of a kCached read that needs the disk. It says nothing about the store's health.
+inline Status WouldBlock() { return Unavailable(Reason::kNone, "not cached"); }
+inline bool IsWouldBlock(const Status& status) { return status.code() == Code::kUnavailable; }
 
 // Walks the keys of a range in ascending order. Sees the moment its snapshot was taken, and may
 // outlive the snapshot.
@@ -54,6 +68,15 @@ class Snapshot {
   // Over [begin, end), standing on the first key. An empty `end` means no end.
   virtual std::unique_ptr<Iterator> NewIterator(std::string_view begin,
                                                 std::string_view end) const = 0;
+
+  // The same two in a given mode. The ones above are kBlocking.
+  virtual Result<std::optional<std::string>> Read(std::string_view key, ReadMode /*mode*/) const {
+    return Get(key);
+  }
+  virtual std::unique_ptr<Iterator> Iterate(std::string_view begin, std::string_view end,
+                                            ReadMode /*mode*/) const {
+    return NewIterator(begin, end);
+  }
 };
 
 // Errors of every function:
@@ -78,6 +101,11 @@ class Store {
   // nullopt: no such key.
   virtual Result<std::optional<std::string>> Get(std::string_view key) const = 0;
 
+  // The same in a given mode. Get is kBlocking.
+  virtual Result<std::optional<std::string>> Read(std::string_view key, ReadMode /*mode*/) const {
+    return Get(key);
+  }
+
   // Cheap. Delays the release of what is deleted while it lives.
   virtual std::unique_ptr<Snapshot> NewSnapshot() const = 0;
 
@@ -96,6 +124,22 @@ class Store {
   // RESOURCE_EXHAUSTED/OVERLOADED comes early: there is room left for writes that can no longer be
   // refused, and an owner that begins no others never sees Write fail. Cheap: for every call.
   virtual Status Health() const = 0;
+
+  // How far background work has fallen behind: 0 if it keeps up, and 1 where Health reports
+  // OVERLOADED. The owner delays writes in proportion. Cheap: for every call.
+  virtual double Pressure() const { return 0; }
+
+  // Measurements by name, for metrics.
+  virtual std::map<std::string, double> Gauges() const { return {}; }
+
+  // Takes a checkpoint and then fills `dir`, which must not exist, with hard links or copies of its
+  // files. StoreFactory::Open accepts a copy of that directory as kExisting. It holds a prefix of
+  // the Writes that includes all before this call. The files never change, and the caller removes
+  // them. UNIMPLEMENTED if this kind of store has no such files; only then is `done` called from
+  // within.
+  virtual void Export(std::string_view /*dir*/, Done done) {
+    done(Status(Code::kUnimplemented, Reason::kNone, "this store cannot export its files"));
+  }
 };
 
 enum class OpenMode : unsigned char {

@@ -223,6 +223,26 @@ TEST_F(StoreContract, ACheckpointSurvivesACrash) {
   EXPECT_THAT(Dump(store()), ElementsAre(Pair("a", "1")));
 }
 
+TEST_F(StoreContract, AnExportOpensAsAStoreWithTheEarlierWrites) {
+  Put("a", "1");
+  ASSERT_TRUE(Checkpoint().ok());
+  Put("b", "2");
+  std::vector<Status> results;
+  for (const char* dir : {"first", "second"}) {
+    store().Export(dir, [&results](Status status) { results.push_back(std::move(status)); });
+  }
+  EXPECT_THAT(results, IsEmpty());
+  harness_->RunUntil([&results] { return results.size() == 2; });
+  for (const Status& status : results) ASSERT_TRUE(status.ok()) << status.ToString();
+  Put("a", "later");
+  ASSERT_TRUE(Checkpoint().ok());
+  for (const char* dir : {"first", "second"}) {
+    const auto copy = harness_->factory().Open(dir, OpenMode::kExisting);
+    ASSERT_TRUE(copy.ok()) << copy.status().ToString();
+    EXPECT_THAT(Dump(**copy), ElementsAre(Pair("a", "1"), Pair("b", "2")));
+  }
+}
+
 TEST_F(StoreContract, ARangeDeleteSurvivesACrash) {
   for (const char* key : {"a", "b", "c"}) Put(key, "x");
   ASSERT_TRUE(Checkpoint().ok());

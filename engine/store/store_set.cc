@@ -47,14 +47,13 @@ void SyncParents(std::string_view path, DiskJob* job) {
 }  // namespace
 
 StoreSet::StoreSet(Disk& disk, StoreFactory& factory, std::string dir)
-    : disk_(disk), factory_(factory), dir_(std::move(dir)), alive_(std::make_shared<char>()) {}
+    : disk_(disk),
+      factory_(factory),
+      dir_(std::move(dir)),
+      remover_(disk),
+      alive_(std::make_shared<char>()) {}
 
 std::string StoreSet::PathOf(std::string_view name) const { return dir_ + '/' + std::string(name); }
-
-// Failure is harmless: the next Open tries again.
-void StoreSet::Remove(std::string_view name) {
-  disk_.Submit({DiskOp::RemoveTree(PathOf(name))}, [](const Status&) {});
-}
 
 // Empty: no generation is current.
 Result<std::string> StoreSet::ReadPointer(const std::vector<std::string>& entries,
@@ -84,18 +83,30 @@ Status StoreSet::Open(std::string_view wanted) {
   DiskJob job;
   // The pointer may still name an older one, which stays until the pointer is durable.
   if (name == wanted) job = ReplaceFile(PathOf(kPointer), EncodePointer(name));
-  // In the same job, so that a generation made later under one of these names is not removed.
-  for (std::string entry : *entries) {
-    if (entry.back() != '/') continue;
-    entry.pop_back();
-    if (IsName(entry) && entry != name) job.push_back(DiskOp::RemoveTree(PathOf(entry)));
-  }
   // Failure is harmless: the next Open tries again.
-  disk_.Submit(std::move(job), [](const Status&) {});
+  disk_.Submit(std::move(job), [this, alive = std::weak_ptr<void>(alive_),
+                                entries = *std::move(entries), name](const Status& status) {
+    if (alive.expired() || !status.ok()) return;
+    for (std::string entry : entries) {
+      if (entry.back() != '/') continue;
+      entry.pop_back();
+      // A generation may have been made under one of these names meanwhile.
+      if (IsName(entry) && entry != name && entry != fresh_name_) Remove(entry);
+    }
+  });
   return OkStatus();
 }
 
 void StoreSet::CreateFresh(std::string name, FreshDone done) {
+  BeginFresh(std::move(name), "", std::move(done));
+}
+
+void StoreSet::AdoptFresh(std::string name, std::string from, FreshDone done) {
+  BeginFresh(std::move(name), std::move(from), std::move(done));
+}
+
+void StoreSet::BeginFresh(std::string name, std::string from, FreshDone done) {
+  const OpenMode mode = from.empty() ? OpenMode::kFresh : OpenMode::kExisting;
   Status refusal;
   if (!IsName(name)) {
     refusal =
@@ -110,23 +121,49 @@ void StoreSet::CreateFresh(std::string name, FreshDone done) {
     fresh_.reset();
     if (!fresh_name_.empty() && fresh_name_ != name) Remove(fresh_name_);
     fresh_name_ = name;
+    remover_.Cancel(PathOf(name));
     job.push_back(DiskOp::RemoveTree(PathOf(name)));
-    job.push_back(DiskOp::MakeDir(PathOf(name)));
+    job.push_back(DiskOp::MakeDir(from.empty() ? PathOf(name) : dir_));
+    if (!from.empty()) job.push_back(DiskOp::Rename(std::move(from), PathOf(name)));
     SyncParents(PathOf(name), &job);
   }
-  disk_.Submit(std::move(job), [this, alive = std::weak_ptr<void>(alive_), refusal,
+  disk_.Submit(std::move(job), [this, alive = std::weak_ptr<void>(alive_), refusal, mode,
                                 done = std::move(done)](Status status) mutable {
     if (alive.expired()) return;
     if (!refusal.ok()) return done(refusal);
-    OpenFresh(std::move(status), std::move(done));
+    OpenFresh(std::move(status), mode, std::move(done));
   });
 }
 
-void StoreSet::OpenFresh(Status wiped, FreshDone done) {
+void StoreSet::OpenFresh(Status prepared, OpenMode mode, FreshDone done) {
+  if (fresh_dropped_ || !prepared.ok()) {
+    return OnFreshOpened(prepared.ok()
+                             ? Aborted(Reason::kNone, "not opened")
+                             : prepared.Annotate("creating the generation " + fresh_name_),
+                         std::move(done));
+  }
+  // Opening a full store reads a part of each of its files.
+  auto opened = std::make_shared<Result<std::unique_ptr<Store>>>(std::unique_ptr<Store>());
+  Task open = [&factory = factory_, path = PathOf(fresh_name_), mode, opened] {
+    *opened = factory.Open(path, mode);
+  };
+  if (mode == OpenMode::kFresh) {
+    open();
+    return OnFreshOpened(std::move(*opened), std::move(done));
+  }
+  disk_.readers().Run(
+      ReadPriority::kBackground, std::move(open),
+      [this, alive = std::weak_ptr<void>(alive_), opened, done = std::move(done)]() mutable {
+        if (!alive.expired()) OnFreshOpened(std::move(*opened), std::move(done));
+      });
+}
+
+void StoreSet::OnFreshOpened(Result<std::unique_ptr<Store>> opened, FreshDone done) {
   busy_ = false;
-  if (fresh_name_.empty()) return done(Aborted(Reason::kNone, "the generation was discarded"));
-  if (!wiped.ok()) return done(wiped.Annotate("creating the generation " + fresh_name_));
-  auto opened = factory_.Open(PathOf(fresh_name_), OpenMode::kFresh);
+  if (std::exchange(fresh_dropped_, false)) {
+    opened = Aborted(Reason::kNone, "the generation was discarded");
+    Remove(std::exchange(fresh_name_, {}));
+  }
   if (!opened.ok()) return done(opened.status());
   fresh_ = std::move(opened).value();
   done(fresh_.get());
@@ -135,9 +172,11 @@ void StoreSet::OpenFresh(Status wiped, FreshDone done) {
 void StoreSet::DropFresh(std::string_view name) {
   if (fresh_name_.empty() || name != fresh_name_) return;
   ETALON_CHECK(!busy_ || fresh_ == nullptr, "a generation is not dropped while it is activated");
+  // Its files are removed only once nothing writes to them.
+  fresh_dropped_ = busy_;
+  if (busy_) return;
   fresh_.reset();
-  Remove(fresh_name_);
-  fresh_name_.clear();
+  Remove(std::exchange(fresh_name_, {}));
 }
 
 void StoreSet::Activate(std::string_view name, Done done) {

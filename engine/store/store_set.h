@@ -14,6 +14,7 @@
 #include "common/status.h"
 #include "common/unique_function.h"
 #include "engine/store/store.h"
+#include "engine/store/tree_remover.h"
 #include "env/disk.h"
 
 namespace etalon::store {
@@ -59,6 +60,9 @@ class StoreSet {
   // still open here. The store belongs to the set. FAILED_PRECONDITION for the name of the current
   // generation, and while a CreateFresh or an Activate runs.
   void CreateFresh(std::string name, FreshDone done);
+  // The same for a generation that consists of the durable files in the directory `from`, which is
+  // moved. It is opened in the disk's read pool, so the factory must outlive that job.
+  void AdoptFresh(std::string name, std::string from, FreshDone done);
   // Null when there is none.
   Store* Fresh() const { return fresh_.get(); }
   // Gives up the fresh generation and has it removed, if it has that name. One that is still being
@@ -71,21 +75,29 @@ class StoreSet {
   // again.
   void Activate(std::string_view name, Done done);
 
- private:
+  // The directory of a generation. Open removes all but the current one, so the owner may keep
+  // temporary files under such a name.
   std::string PathOf(std::string_view name) const;
-  void Remove(std::string_view name);
-  void OpenFresh(Status wiped, FreshDone done);
+  // Removes a directory that is neither the current nor the fresh generation, in the background.
+  void Remove(std::string_view name) { remover_.Remove(PathOf(name)); }
+
+ private:
+  void BeginFresh(std::string name, std::string from, FreshDone done);
+  void OpenFresh(Status prepared, OpenMode mode, FreshDone done);
+  void OnFreshOpened(Result<std::unique_ptr<Store>> opened, FreshDone done);
   void Swap(Done done);
   Result<std::string> ReadPointer(const std::vector<std::string>& entries, std::string_view wanted);
 
   Disk& disk_;
   StoreFactory& factory_;
   const std::string dir_;
+  TreeRemover remover_;
   std::string current_name_;
   std::string fresh_name_;
   std::unique_ptr<Store> current_;
   std::unique_ptr<Store> fresh_;
   bool busy_ = false;            // a CreateFresh or Activate runs
+  bool fresh_dropped_ = false;   // DropFresh came while the generation was being made.
   std::shared_ptr<void> alive_;  // completions hold it weakly
 };
 

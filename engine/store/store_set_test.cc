@@ -1,6 +1,8 @@
 // Generations, for every kind of store. Compiled into the tests of each kind.
 #include "engine/store/store_set.h"
 
+#include <algorithm>
+#include <cstdint>
 #include <string>
 
 #include "engine/store/testing/harness.h"
@@ -76,11 +78,12 @@ class StoreSetTest : public ::testing::Test {
     Fill(**fresh, value);
     ASSERT_TRUE(Activate(set, name).ok());
   }
-  // What is in the directory once the disk has done all it was told.
-  std::vector<std::string> Entries() {
+  // What is in the directory once the disk has done all it was told, and removals in the background
+  // have left at most `count` entries.
+  std::vector<std::string> Entries(std::size_t count = SIZE_MAX) {
     bool idle = false;
     harness_->disk().Submit({DiskOp::MakeDir(kSetDir)}, [&idle](const Status&) { idle = true; });
-    harness_->RunUntil([&idle] { return idle; });
+    harness_->RunUntil([&] { return idle && harness_->disk().List(kSetDir)->size() <= count; });
     return *harness_->disk().List(kSetDir);
   }
   void Corrupt(const std::string& path, const std::string& content) {
@@ -134,7 +137,7 @@ TEST_F(StoreSetTest, TheCurrentGenerationServesUntilTheNewOneIsActivated) {
   ASSERT_TRUE(Activate(*set, "g-2").ok());
   EXPECT_EQ(set->CurrentName(), "g-2");
   EXPECT_EQ(*set->Current()->Get("a"), "two");
-  EXPECT_THAT(Entries(), ElementsAre("CURRENT", "g-2/"));
+  EXPECT_THAT(Entries(2), ElementsAre("CURRENT", "g-2/"));
   // A scan that goes on in the old one is not disturbed.
   EXPECT_EQ(Dump(*snapshot).at("a"), "one");
 }
@@ -148,13 +151,13 @@ TEST_F(StoreSetTest, AFreshGenerationBeginsEmptyAlsoInThePlaceOfAnUnfinishedOne)
   EXPECT_TRUE(Dump(**again).empty());
   // Another name takes its place as well.
   ASSERT_TRUE(Create(*set, "g-3").ok());
-  EXPECT_THAT(Entries(), ElementsAre("CURRENT", "g-1/", "g-3/"));
+  EXPECT_THAT(Entries(3), ElementsAre("CURRENT", "g-1/", "g-3/"));
   EXPECT_EQ(Activate(*set, "g-2").code(), Code::kFailedPrecondition);
   set->DropFresh("g-2");  // it is gone already
   EXPECT_NE(set->Fresh(), nullptr);
   set->DropFresh("g-3");
   EXPECT_EQ(set->Fresh(), nullptr);
-  EXPECT_THAT(Entries(), ElementsAre("CURRENT", "g-1/"));
+  EXPECT_THAT(Entries(2), ElementsAre("CURRENT", "g-1/"));
 }
 
 TEST_F(StoreSetTest, AGenerationIsDroppedWhileItIsBeingMade) {
@@ -165,7 +168,7 @@ TEST_F(StoreSetTest, AGenerationIsDroppedWhileItIsBeingMade) {
   harness_->RunUntil([&made] { return made.has_value(); });
   EXPECT_EQ(made->code(), Code::kAborted);
   EXPECT_EQ(set->Fresh(), nullptr);
-  EXPECT_THAT(Entries(), ElementsAre());
+  EXPECT_THAT(Entries(0), ElementsAre());
   MakeCurrent(*set, "g-2", "two");
 }
 
@@ -185,6 +188,24 @@ TEST_F(StoreSetTest, AGenerationThatIsNotDurableDoesNotTakeOver) {
   EXPECT_EQ(OpenSet()->CurrentName(), "g-1");
 }
 
+TEST_F(StoreSetTest, AnExportIsAdoptedAndActivated) {
+  auto set = OpenSet();
+  MakeCurrent(*set, "g-1", "one");
+  std::optional<Status> status;
+  set->Current()->Export(set->PathOf("g-export"), [&](Status s) { status = std::move(s); });
+  harness_->RunUntil([&] { return status.has_value(); });
+  ASSERT_TRUE(status->ok()) << status->ToString();
+  Fill(*set->Current(), "later");
+  status.reset();
+  set->AdoptFresh("g-2", set->PathOf("g-export"),
+                  [&](const Result<Store*>& fresh) { status = fresh.status(); });
+  harness_->RunUntil([&] { return status.has_value(); });
+  ASSERT_TRUE(status->ok()) << status->ToString();
+  ASSERT_TRUE(Activate(*set, "g-2").ok());
+  EXPECT_EQ(*set->Current()->Get("a"), "one");
+  EXPECT_THAT(Entries(2), ElementsAre("CURRENT", "g-2/"));
+}
+
 TEST_F(StoreSetTest, OpenRemovesLeftovers) {
   auto set = OpenSet();
   MakeCurrent(*set, "g-1", "one");
@@ -194,7 +215,7 @@ TEST_F(StoreSetTest, OpenRemovesLeftovers) {
   set = OpenSet();
   EXPECT_EQ(set->CurrentName(), "g-1");
   EXPECT_EQ(*set->Current()->Get("a"), "one");
-  EXPECT_THAT(Entries(), ElementsAre("CURRENT", "g-1/"));
+  EXPECT_THAT(Entries(2), ElementsAre("CURRENT", "g-1/"));
 }
 
 // The owner's log began at the generation before the pointer to it was durable.
@@ -237,7 +258,7 @@ TEST_F(StoreSetTest, AGenerationMadeAtOnceInThePlaceOfALeftoverStays) {
     ASSERT_TRUE(set->Open(wanted).ok());
     const auto fresh = Create(*set, "g-2");  // before the leftover of Open is gone
     ASSERT_TRUE(fresh.ok()) << fresh.status().ToString();
-    EXPECT_THAT(Entries(), ElementsAre("CURRENT", "g-1/", "g-2/"));
+    EXPECT_THAT(Entries(3), ElementsAre("CURRENT", "g-1/", "g-2/"));
   }
 }
 
@@ -283,7 +304,7 @@ TEST_F(StoreSetTest, ADamagedPointerIsDataLossAndRemovesNothing) {
     const Status status = set->Open();
     EXPECT_EQ(status.code(), Code::kDataLoss) << bad;
     EXPECT_THAT(status.message(), ::testing::HasSubstr(pointer));
-    EXPECT_THAT(Entries(), ElementsAre("CURRENT", "g-1/"));
+    EXPECT_THAT(Entries(2), ElementsAre("CURRENT", "g-1/"));
     set.reset();
   }
   Corrupt(pointer, good);
@@ -356,13 +377,12 @@ TEST(StoreSetCrash, AtEveryStep) {
         }
         ++(name == "g-2" ? new_found : old_found);
         ASSERT_EQ(Dump(*set.Current()), Model({{"a", name}, {"b", name}}));
-        bool idle = false;
-        harness->disk().Submit({DiskOp::MakeDir(kSetDir)}, [&idle](const Status&) { idle = true; });
-        harness->RunUntil([&idle] { return idle; });
-        const auto entries = *harness->disk().List(kSetDir);
-        for (const std::string& entry : entries) {
-          EXPECT_TRUE(entry.back() != '/' || entry == name + "/") << entry << " was left over";
-        }
+        harness->RunUntil([&] {
+          const auto entries = *harness->disk().List(kSetDir);
+          return std::all_of(entries.begin(), entries.end(), [&](const std::string& entry) {
+            return entry.back() != '/' || entry == name + "/";
+          });
+        });
       }
       EXPECT_GT(old_found, 3);
       EXPECT_GT(new_found, 0);

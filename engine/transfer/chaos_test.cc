@@ -14,6 +14,13 @@ ClusterOptions Small(std::uint64_t seed) {
   options.shards = 3;
   options.bucket_count = 6;
   options.ranges = {{0, 3}, {4, 5}};
+  options.format = seed % 3 == 0 ? kFirstFormat : kMaxFormat;
+  if (seed % 2 == 0) {
+    // The watermark moves record by record, and the journal is both trimmed and needed.
+    options.source.stream.chunk_bytes = 1;
+    options.source.stream.dirty_bytes = seed % 4 == 0 ? 200 : 1 << 20;
+    options.source.trim_every = std::chrono::milliseconds(5);
+  }
   return options;
 }
 
@@ -31,6 +38,7 @@ void RunSeed(std::uint64_t seed, Totals& totals) {
   cluster.late = static_cast<int>(random.Below(100));
   cluster.confirmed_always = random.Chance(1, 2);
   const std::uint64_t changes = random.Below(15);
+  for (int i = 0; i < 20; ++i) cluster.RandomWrite(8);
   for (int round = 0; round < 60; ++round) {
     cluster.RunFor(random.Between(Duration(0), Duration(std::chrono::milliseconds(8))));
     for (std::uint64_t i = random.Below(4); i > 0; --i) cluster.RandomWrite(8);
@@ -71,7 +79,7 @@ TEST(TransferChaos, NoBucketIsDoubledAndNoAcknowledgedWriteIsLost) {
   }
   // The dice must have reached everything.
   for (const char* name : {"OPEN", "RECEIVING", "CHUNK", "PREPARED", "SENDING", "SENT", "ACTIVATE",
-                           "SOURCE_GARBAGE", "REMOVE", "ABORT"}) {
+                           "SOURCE_GARBAGE", "REMOVE", "ABORT", "RESUME", "FORWARDED"}) {
     EXPECT_GT(totals.applied[name], kSeeds / 4) << name;
   }
   EXPECT_GT(totals.applied["TARGET_GARBAGE"], kSeeds / 20);

@@ -4,8 +4,8 @@
 #include <string_view>
 #include <utility>
 
-#include "engine/bucket/request_ids.h"
 #include "etalon/v1/log.pb.h"
+#include "proto/elements.h"
 
 namespace etalon::transfer {
 
@@ -14,136 +14,125 @@ namespace {
 // The target journals the results of a chunk by their end of life, so there had better be few.
 std::uint64_t WholeSeconds(std::uint64_t millis) { return (millis + 999) / 1000 * 1000; }
 
+// Appends records to a list of pieces, and starts a new piece when the last one is full.
+class PieceWriter {
+ public:
+  PieceWriter(const ReadLimits& limits, std::vector<Piece>* pieces)
+      : limits_(limits), pieces_(*pieces) {}
+
+  bool full() const { return bytes_ > 0 && bytes_ >= limits_.total_bytes; }
+
+  // No value means a tombstone. Returns whether the record starts a piece.
+  bool Add(std::string_view key, std::optional<std::string_view> value,
+           std::uint64_t life_millis = 0) {
+    const std::string_view bytes = value.value_or("");
+    record_.mutable_key()->assign(key);
+    record_.mutable_value()->assign(bytes);
+    record_.set_tombstone(!value);
+    record_.set_life_millis(life_millis);
+    record_.SerializeToString(&serialized_);
+
+    const Piece one{.payload = {}, .records = 1, .bytes = key.size() + bytes.size()};
+    const bool starts = pieces_.empty() || !pieces_.back().HasRoomFor(one, limits_.chunk_bytes);
+    if (starts) pieces_.emplace_back();
+    pieces_.back().Append(one);
+    AddElement(&pieces_.back().payload, v1::ChunkPayload::kRecordsFieldNumber, serialized_);
+    bytes_ += one.bytes;
+    return starts;
+  }
+
+ private:
+  const ReadLimits limits_;
+  std::vector<Piece>& pieces_;
+  std::size_t bytes_ = 0;
+  // These two are reused for their memory.
+  v1::ChunkRecord record_;
+  std::string serialized_;
+};
+
 }  // namespace
 
-// Walks what is to be sent; a deleted key has no value, and that of a result is not asked for.
-class ChunkReader::Cursor {
- public:
-  virtual ~Cursor() = default;
-  // Stands on a record, or is at the end; not OK: the store failed.
-  virtual Result<bool> Valid(LogTime now) = 0;
-  virtual std::string_view key() const = 0;
-  virtual std::optional<std::string_view> value() const = 0;
-  virtual void Next() = 0;
-};
+bool Piece::HasRoomFor(const Piece& next, std::size_t chunk_bytes) const {
+  return records + next.records <= kChunkRecords && bytes + next.bytes <= chunk_bytes;
+}
 
-// Of each range the records, then the results.
-class ChunkReader::RangeCursor final : public Cursor {
- public:
-  RangeCursor(std::unique_ptr<store::Snapshot> snapshot, const bucket::RequestIds& requests,
-              std::vector<store::KeyRange> ranges)
-      : snapshot_(std::move(snapshot)), requests_(requests), ranges_(std::move(ranges)) {}
+// Serialized lists can be concatenated.
+void Piece::Append(const Piece& next) {
+  payload += next.payload;
+  records += next.records;
+  bytes += next.bytes;
+}
 
-  Result<bool> Valid(LogTime now) override {
-    while (result_key_.empty()) {
-      if (iterator_ != nullptr) {
-        if (iterator_->Valid()) return true;
-        ETALON_RETURN_IF_ERROR(iterator_->status());
-        if (const auto request = results_->Next(now)) {
-          result_key_ = bucket::StoreKey(*request);
-          break;
-        }
+Result<RangeRead> ReadRanges(const store::Snapshot& snapshot,
+                             std::span<const store::KeyRange> ranges, const std::string& from,
+                             const ReadLimits& limits) {
+  RangeRead read{.pieces = {}, .ends = {}, .next = ranges.back().end};
+  PieceWriter writer(limits, &read.pieces);
+  const auto copied = [&](const store::KeyRange& range) { return range.end <= from; };
+  bool stopped = false;
+  for (auto range = std::partition_point(ranges.begin(), ranges.end(), copied);
+       range != ranges.end() && !stopped; ++range) {
+    const auto it =
+        snapshot.Iterate(std::max(range->begin, from), range->end, store::ReadMode::kBulk);
+    for (; it->Valid(); it->Next()) {
+      stopped = writer.full();
+      if (stopped) {
+        read.next = it->key();
+        break;
       }
-      if (next_range_ == ranges_.size()) return false;
-      const store::KeyRange& range = ranges_[next_range_++];
-      iterator_ = snapshot_->NewIterator(range.begin, range.end);
-      results_.emplace(requests_, range);
-    }
-    return true;
-  }
-  std::string_view key() const override {
-    return result_key_.empty() ? iterator_->key() : std::string_view(result_key_);
-  }
-  std::optional<std::string_view> value() const override { return iterator_->value(); }
-  void Next() override { result_key_.empty() ? iterator_->Next() : result_key_.clear(); }
-
- private:
-  std::unique_ptr<store::Snapshot> snapshot_;
-  const bucket::RequestIds& requests_;
-  std::vector<store::KeyRange> ranges_;
-  std::size_t next_range_ = 0;
-  std::unique_ptr<store::Iterator> iterator_;
-  std::optional<bucket::RequestIds::Walk> results_;
-  std::string result_key_;  // empty: it stands on none
-};
-
-class ChunkReader::KeyCursor final : public Cursor {
- public:
-  KeyCursor(std::unique_ptr<store::Snapshot> snapshot, std::set<std::string, std::less<>> keys)
-      : snapshot_(std::move(snapshot)), keys_(std::move(keys)) {}
-
-  Result<bool> Valid(LogTime) override {
-    if (keys_.empty()) return false;
-    if (!read_ && !bucket::ParseRequestKey(key())) {
-      ETALON_ASSIGN_OR_RETURN(value_, snapshot_->Get(*keys_.begin()));
-      read_ = true;
-    }
-    return true;
-  }
-  std::string_view key() const override { return *keys_.begin(); }
-  std::optional<std::string_view> value() const override { return value_; }
-  void Next() override {
-    keys_.erase(keys_.begin());
-    read_ = false;
-  }
-
- private:
-  std::unique_ptr<store::Snapshot> snapshot_;
-  std::set<std::string, std::less<>> keys_;
-  bool read_ = false;
-  std::optional<std::string> value_;
-};
-
-ChunkReader::ChunkReader(std::unique_ptr<store::Snapshot> snapshot,
-                         const bucket::RequestIds& requests, std::vector<store::KeyRange> ranges)
-    : requests_(requests),
-      cursor_(std::make_unique<RangeCursor>(std::move(snapshot), requests, std::move(ranges))) {}
-
-ChunkReader::ChunkReader(std::unique_ptr<store::Snapshot> snapshot,
-                         const bucket::RequestIds& requests,
-                         std::set<std::string, std::less<>> keys)
-    : requests_(requests),
-      cursor_(std::make_unique<KeyCursor>(std::move(snapshot), std::move(keys))) {}
-
-ChunkReader::~ChunkReader() = default;
-
-Result<std::optional<Piece>> ChunkReader::Next(std::size_t chunk_bytes, LogTime now) {
-  v1::ChunkPayload payload;
-  std::size_t bytes = 0;
-  for (;; cursor_->Next()) {
-    ETALON_ASSIGN_OR_RETURN(const bool valid, cursor_->Valid(now));
-    if (!valid) {
-      exhausted_ = true;
-      break;
-    }
-    const std::string_view key = cursor_->key();
-    std::optional<std::string_view> value;
-    std::string result;
-    std::uint64_t life = 0;
-    if (const auto request = bucket::ParseRequestKey(key)) {
-      if (const auto kept = requests_.Find(*request, now)) {
-        value = result = bucket::EncodeRequestValue(kept->end, kept->result);
-        life = WholeSeconds(kept->end.value() - now.value());
+      if (writer.Add(it->key(), it->value()) && read.pieces.size() > 1) {
+        read.ends.emplace_back(it->key());
       }
-    } else {
-      value = cursor_->value();
     }
-    const std::size_t size = key.size() + (value ? value->size() : 0);
-    if (payload.records_size() == kChunkRecords) break;
-    if (payload.records_size() > 0 && bytes + size > chunk_bytes) break;
-    v1::ChunkRecord& record = *payload.add_records();
-    record.set_key(key.data(), key.size());
-    if (value) {
-      record.set_value(value->data(), value->size());
-      record.set_life_millis(life);
-    } else {
-      record.set_tombstone(true);
-    }
-    bytes += size;
+    ETALON_RETURN_IF_ERROR(it->status());
   }
-  if (payload.records_size() == 0) return std::optional<Piece>();
-  return std::optional<Piece>(Piece{payload.SerializeAsString(),
-                                    static_cast<std::uint64_t>(payload.records_size()), bytes});
+  if (!read.pieces.empty()) read.ends.push_back(read.next);
+  return read;
+}
+
+Result<KeyRead> ReadKeys(const store::Snapshot& snapshot, std::span<const std::string> keys,
+                         const ReadLimits& limits, store::ReadMode mode) {
+  KeyRead read;
+  PieceWriter writer(limits, &read.pieces);
+  for (; read.keys < keys.size() && !writer.full(); ++read.keys) {
+    ETALON_ASSIGN_OR_RETURN(const std::optional<std::string> value,
+                            snapshot.Read(keys[read.keys], mode));
+    writer.Add(keys[read.keys], value);
+  }
+  return read;
+}
+
+KeyRead ReadResults(const bucket::RequestIds& requests, std::span<const std::string> keys,
+                    const ReadLimits& limits, LogTime now) {
+  KeyRead read;
+  PieceWriter writer(limits, &read.pieces);
+  for (; read.keys < keys.size() && !writer.full(); ++read.keys) {
+    const std::string& key = keys[read.keys];
+    const std::optional<bucket::RequestKey> request = bucket::ParseRequestKey(key);
+    if (const auto kept = request ? requests.Find(*request, now) : std::nullopt) {
+      writer.Add(key, bucket::EncodeRequestValue(kept->end, kept->result),
+                 WholeSeconds(kept->end.value() - now.value()));
+    } else {
+      writer.Add(key, std::nullopt);
+    }
+  }
+  return read;
+}
+
+std::vector<std::string> ResultWalk::Next(LogTime now) {
+  std::vector<std::string> keys;
+  while (keys.size() < kChunkRecords && !done()) {
+    if (!walk_) {
+      walk_.emplace(requests_, ranges_.front());
+      ranges_ = ranges_.subspan(1);
+    }
+    if (const std::optional<bucket::RequestKey> request = walk_->Next(now)) {
+      keys.push_back(bucket::StoreKey(*request));
+    } else {
+      walk_.reset();
+    }
+  }
+  return keys;
 }
 
 std::vector<store::KeyRange> RangesOf(std::uint8_t level, const std::vector<std::uint32_t>& buckets,

@@ -1,26 +1,23 @@
-// Reads what a transfer sends from a store snapshot, cut into the payloads of chunks.
+// Reads what a transfer sends, cut into the payloads of chunks.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
-#include <memory>
 #include <optional>
-#include <set>
+#include <span>
 #include <string>
 #include <vector>
 
 #include "common/ids.h"
 #include "common/status.h"
+#include "engine/bucket/request_ids.h"
 #include "engine/store/keys.h"
 #include "engine/store/store.h"
 
-namespace etalon::bucket {
-class RequestIds;
-}
-
 namespace etalon::transfer {
 
-// Of keys and values, at most; a larger record is a chunk of its own. Calls wait while one is read
-// or applied.
+// Of keys and values, at most; a larger record is a chunk of its own. Calls wait while one is
+// applied.
 inline constexpr std::size_t kChunkBytes = 256 << 10;
 // At most. Small ones take their time by their number, not by their bytes.
 inline constexpr int kChunkRecords = 1024;
@@ -29,34 +26,60 @@ struct Piece {
   std::string payload;  // serialized v1::ChunkPayload
   std::uint64_t records = 0;
   std::uint64_t bytes = 0;  // of keys and values
+
+  // Whether one chunk can hold both, and joining them.
+  bool HasRoomFor(const Piece& next, std::size_t chunk_bytes) const;
+  void Append(const Piece& next);
 };
 
-// One pass: all records of ranges, or the present value (or tombstone) of each of some keys.
-// Results of request IDs are read from `requests`, which outlives the reader, when their turn
-// comes. They travel with what is left of their life then, rounded up to seconds; one that has died
-// since it was found, as a tombstone.
-class ChunkReader {
- public:
-  ChunkReader(std::unique_ptr<store::Snapshot> snapshot, const bucket::RequestIds& requests,
-              std::vector<store::KeyRange> ranges);
-  ChunkReader(std::unique_ptr<store::Snapshot> snapshot, const bucket::RequestIds& requests,
-              std::set<std::string, std::less<>> keys);
-  ~ChunkReader();
+struct ReadLimits {
+  std::size_t chunk_bytes = kChunkBytes;
+  std::size_t total_bytes = kChunkBytes;  // A read ends with the record that reaches this.
+};
 
-  // The next payload, never empty of records; nullopt: everything was read. Not OK: the store
-  // failed.
-  Result<std::optional<Piece>> Next(std::size_t chunk_bytes, LogTime now);
-  // The last piece was the last: the next call of Next would return nullopt.
-  bool exhausted() const { return exhausted_; }
+// ---- Records. These may wait for the disk, and touch nothing but the snapshot. ----
+
+struct RangeRead {
+  std::vector<Piece> pieces;
+  // For each piece, a key above its records and not above any record that follows.
+  std::vector<std::string> ends;
+  std::string next;  // Where the next read starts. The end of the last range if nothing is left.
+};
+// The records of `ranges` (sorted, not empty) from the key `from` on.
+Result<RangeRead> ReadRanges(const store::Snapshot& snapshot,
+                             std::span<const store::KeyRange> ranges, const std::string& from,
+                             const ReadLimits& limits);
+
+struct KeyRead {
+  std::vector<Piece> pieces;
+  std::size_t keys = 0;  // How many of the keys were read, from the first on.
+};
+// The current value of each key, or a tombstone.
+Result<KeyRead> ReadKeys(const store::Snapshot& snapshot, std::span<const std::string> keys,
+                         const ReadLimits& limits, store::ReadMode mode);
+
+// ---- Results of request IDs, which are in memory. Core executor only. ----
+// A result travels with its remaining TTL, rounded up to seconds.
+
+// The results that these store keys name, or tombstones for those that have expired.
+KeyRead ReadResults(const bucket::RequestIds& requests, std::span<const std::string> keys,
+                    const ReadLimits& limits, LogTime now);
+
+// Walks the results of some ranges. It may miss those that are added after it was created.
+class ResultWalk {
+ public:
+  // Both outlive the walk.
+  ResultWalk(const bucket::RequestIds& requests, std::span<const store::KeyRange> ranges)
+      : requests_(requests), ranges_(ranges) {}
+
+  // The store keys of up to kChunkRecords more results. Fewer only at the end.
+  std::vector<std::string> Next(LogTime now);
+  bool done() const { return !walk_ && ranges_.empty(); }
 
  private:
-  class Cursor;
-  class RangeCursor;
-  class KeyCursor;
-
   const bucket::RequestIds& requests_;
-  std::unique_ptr<Cursor> cursor_;
-  bool exhausted_ = false;
+  std::span<const store::KeyRange> ranges_;  // Those that are not started yet.
+  std::optional<bucket::RequestIds::Walk> walk_;
 };
 
 // The ranges of these buckets, sorted, adjacent ones joined.

@@ -28,20 +28,25 @@ class Chunks : public ::testing::Test {
     batch.Put(store::DataKey(RoutingValue(bucket), kBuckets, space, key), value);
     ASSERT_TRUE(store_->Write(std::move(batch)).ok());
   }
-  // All chunks of a reader; the last one says that it is.
-  std::vector<v1::ChunkPayload> Read(ChunkReader& reader, LogTime now = {}) {
+  static std::vector<v1::ChunkPayload> Parse(const std::vector<Piece>& pieces) {
     std::vector<v1::ChunkPayload> all;
-    while (true) {
-      auto piece = reader.Next(kChunkBytes, now);
-      EXPECT_TRUE(piece.ok());
-      if (!*piece) break;
-      EXPECT_TRUE(all.emplace_back().ParseFromString((*piece)->payload));
-      EXPECT_EQ((*piece)->records, static_cast<std::uint64_t>(all.back().records_size()));
+    for (const Piece& piece : pieces) {
+      EXPECT_TRUE(all.emplace_back().ParseFromString(piece.payload));
+      EXPECT_EQ(piece.records, static_cast<std::uint64_t>(all.back().records_size()));
     }
-    EXPECT_TRUE(reader.exhausted());
     return all;
   }
+  std::vector<v1::ChunkPayload> Read(const std::vector<std::uint32_t>& buckets) {
+    const auto ranges = RangesOf(0, buckets, kBuckets);
+    const RangeRead read = ReadRanges(*store_->NewSnapshot(), ranges, "", kAll).value();
+    EXPECT_EQ(read.next, ranges.back().end);
+    return Parse(read.pieces);
+  }
+  std::vector<v1::ChunkPayload> Results(const std::vector<std::string>& keys, LogTime now = {}) {
+    return Parse(ReadResults(requests_, keys, kAll, now).pieces);
+  }
 
+  static constexpr ReadLimits kAll{kChunkBytes, 1 << 30};
   sim::Events events_;
   sim::SimDisk disk_;
   store::MemoryStoreFactory factory_;
@@ -51,9 +56,7 @@ class Chunks : public ::testing::Test {
 
 TEST_F(Chunks, TheSnapshotOfExactlyTheBucketsOfTheSet) {
   for (std::uint64_t b = 0; b < 4; ++b) Put(b, "k", "of " + std::to_string(b));
-  ChunkReader reader(store_->NewSnapshot(), requests_, RangesOf(0, {1, 3}, kBuckets));
-  Put(1, "later", "x");
-  const auto chunks = Read(reader);
+  const auto chunks = Read({1, 3});
   ASSERT_EQ(chunks.size(), 1u);
   ASSERT_EQ(chunks[0].records_size(), 2);
   EXPECT_EQ(chunks[0].records(0).value(), "of 1");
@@ -65,8 +68,7 @@ TEST_F(Chunks, AreBoundedAndALargeRecordIsOneOfItsOwn) {
     Put(1, "a" + std::to_string(i), std::string(kChunkBytes * 2 / 5, 'a'));
   Put(1, "b", std::string(1 << 20, 'b'));
   Put(1, "c", "small");
-  ChunkReader reader(store_->NewSnapshot(), requests_, RangesOf(0, {1}, kBuckets));
-  const auto chunks = Read(reader);
+  const auto chunks = Read({1});
   ASSERT_EQ(chunks.size(), 7u);
   for (int i = 0; i < 5; ++i) EXPECT_EQ(chunks[i].records_size(), 2);
   EXPECT_EQ(chunks[5].records_size(), 1);
@@ -76,26 +78,54 @@ TEST_F(Chunks, AreBoundedAndALargeRecordIsOneOfItsOwn) {
 
 TEST_F(Chunks, OfSmallRecordsAreBoundedByTheirNumber) {
   for (int i = 0; i <= kChunkRecords; ++i) Put(1, std::to_string(i), "");
-  ChunkReader reader(store_->NewSnapshot(), requests_, RangesOf(0, {1}, kBuckets));
-  const auto chunks = Read(reader);
+  const auto chunks = Read({1});
   ASSERT_EQ(chunks.size(), 2u);
   EXPECT_EQ(chunks[0].records_size(), kChunkRecords);
   EXPECT_EQ(chunks[1].records_size(), 1);
 }
 
+TEST_F(Chunks, EachPieceEndsWhereTheNextBegins) {
+  std::vector<std::string> keys;
+  for (const std::uint64_t bucket : {1u, 3u}) {
+    for (const char* key : {"", "a", "b"}) {
+      Put(bucket, key, "v");
+      keys.push_back(store::DataKey(RoutingValue(bucket), kBuckets, kSpace, key));
+    }
+  }
+  const auto ranges = RangesOf(0, {1, 3}, kBuckets);
+  keys.push_back(ranges.back().end);
+  for (const std::size_t total_bytes : {1u, 30u, 1000u}) {
+    std::size_t count = 0;
+    for (std::string from; from != ranges.back().end;) {
+      const RangeRead read =
+          ReadRanges(*store_->NewSnapshot(), ranges, from, {1, total_bytes}).value();
+      const auto chunks = Parse(read.pieces);
+      for (std::size_t i = 0; i < chunks.size(); ++i, ++count) {
+        EXPECT_EQ(chunks[i].records(0).key(), keys.at(count));
+        EXPECT_EQ(read.ends.at(i), keys.at(count + 1));
+      }
+      from = read.next;
+    }
+    EXPECT_EQ(count, 6u);
+  }
+}
+
 TEST_F(Chunks, ARoundCarriesPresentValuesAndTombstones) {
   Put(1, "kept", "new");
-  const std::string kept = store::DataKey(RoutingValue(1), kBuckets, kSpace, "kept");
-  const std::string gone = store::DataKey(RoutingValue(1), kBuckets, kSpace, "gone");
-  ChunkReader reader(store_->NewSnapshot(), requests_,
-                     std::set<std::string, std::less<>>{kept, gone});
-  const auto chunks = Read(reader);
+  Put(1, "empty", "");
+  std::vector<std::string> keys;
+  for (const char* key : {"kept", "gone", "empty"}) {
+    keys.push_back(store::DataKey(RoutingValue(1), kBuckets, kSpace, key));
+  }
+  const auto snapshot = store_->NewSnapshot();
+  const auto chunks =
+      Parse(ReadKeys(*snapshot, keys, kAll, store::ReadMode::kBlocking).value().pieces);
   ASSERT_EQ(chunks.size(), 1u);
-  std::map<std::string, v1::ChunkRecord> records;
-  for (const auto& r : chunks[0].records()) records[r.key()] = r;
-  EXPECT_EQ(records[kept].value(), "new");
-  EXPECT_FALSE(records[kept].tombstone());
-  EXPECT_TRUE(records[gone].tombstone());
+  EXPECT_EQ(chunks[0].records(0).value(), "new");
+  EXPECT_FALSE(chunks[0].records(0).tombstone());
+  EXPECT_TRUE(chunks[0].records(1).tombstone());
+  EXPECT_FALSE(chunks[0].records(2).tombstone());
+  EXPECT_EQ(ReadKeys(*snapshot, keys, {1, 1}, store::ReadMode::kBlocking).value().keys, 1u);
 }
 
 bucket::RequestKey Request(std::uint64_t bucket, std::uint64_t sequence) {
@@ -103,61 +133,40 @@ bucket::RequestKey Request(std::uint64_t bucket, std::uint64_t sequence) {
 }
 
 TEST_F(Chunks, ResultsOfRequestIdsCarryWhatIsLeftOfTheirLife) {
-  Put(1, "k", "v");
   for (const std::uint64_t end : {400u, 1000u, 2500u}) {
     for (const std::uint64_t b : {1u, 2u, 3u}) requests_.Put(Request(b, end), LogTime(end), "r");
   }
-  ChunkReader reader(store_->NewSnapshot(), requests_, RangesOf(0, {1, 3}, kBuckets));
-  const auto chunks = Read(reader, LogTime(1000));
+  const auto ranges = RangesOf(0, {1, 3}, kBuckets);
+  const auto chunks = Results(ResultWalk(requests_, ranges).Next(LogTime(1000)), LogTime(1000));
   ASSERT_EQ(chunks.size(), 1u);
-  ASSERT_EQ(chunks[0].records_size(), 3) << "the dead stay behind";
-  EXPECT_EQ(chunks[0].records(0).value(), "v");
-  EXPECT_EQ(chunks[0].records(1).key(), bucket::StoreKey(Request(1, 2500)));
-  EXPECT_EQ(chunks[0].records(1).value(), bucket::EncodeRequestValue(LogTime(2500), "r"));
-  EXPECT_EQ(chunks[0].records(1).life_millis(), 2000u) << "in whole seconds";
-  EXPECT_EQ(chunks[0].records(2).key(), bucket::StoreKey(Request(3, 2500)));
+  ASSERT_EQ(chunks[0].records_size(), 2) << "the dead stay behind";
+  EXPECT_EQ(chunks[0].records(0).key(), bucket::StoreKey(Request(1, 2500)));
+  EXPECT_EQ(chunks[0].records(0).value(), bucket::EncodeRequestValue(LogTime(2500), "r"));
+  EXPECT_EQ(chunks[0].records(0).life_millis(), 2000u) << "in whole seconds";
+  EXPECT_EQ(chunks[0].records(1).key(), bucket::StoreKey(Request(3, 2500)));
 }
 
 TEST_F(Chunks, NoResultIsLostBetweenTwo) {
   for (int i = 0; i <= kChunkRecords; ++i) requests_.Put(Request(1, i), LogTime(1), "");
-  ChunkReader reader(store_->NewSnapshot(), requests_, RangesOf(0, {1}, kBuckets));
-  const auto chunks = Read(reader);
-  ASSERT_EQ(chunks.size(), 2u);
-  ASSERT_EQ(chunks[1].records_size(), 1);
-  EXPECT_EQ(chunks[1].records(0).key(), bucket::StoreKey(Request(1, kChunkRecords)));
-}
-
-TEST_F(Chunks, ARoundCarriesTheResultsThatItNames) {
-  for (const std::uint64_t sequence : {1u, 2u}) requests_.Put(Request(1, sequence), LogTime(9), "");
-  std::set<std::string, std::less<>> keys{bucket::StoreKey(Request(1, 2)),
-                                          bucket::StoreKey(Request(1, 3))};
-  ChunkReader reader(store_->NewSnapshot(), requests_, std::move(keys));
-  const auto chunks = Read(reader);
-  ASSERT_EQ(chunks.size(), 1u);
-  ASSERT_EQ(chunks[0].records_size(), 2);
-  EXPECT_EQ(chunks[0].records(0).key(), bucket::StoreKey(Request(1, 2)));
-  EXPECT_FALSE(chunks[0].records(0).tombstone());
-  EXPECT_TRUE(chunks[0].records(1).tombstone()) << "it is gone";
+  const auto ranges = RangesOf(0, {1}, kBuckets);
+  ResultWalk walk(requests_, ranges);
+  EXPECT_EQ(walk.Next({}).size(), std::size_t{kChunkRecords});
+  EXPECT_FALSE(walk.done());
+  EXPECT_EQ(walk.Next({}), std::vector{bucket::StoreKey(Request(1, kChunkRecords))});
+  EXPECT_TRUE(walk.done());
 }
 
 TEST_F(Chunks, LifeIsWhatIsLeftWhenTheChunkIsCut) {
-  for (const std::uint64_t end : {9000u, 9001u, 9002u})
-    requests_.Put(Request(1, end), LogTime(end), "");
-  ChunkReader reader(store_->NewSnapshot(), requests_, RangesOf(0, {1}, kBuckets));
-  const auto next = [&](std::uint64_t now) {
-    v1::ChunkPayload payload;
-    EXPECT_TRUE(payload.ParseFromString(reader.Next(1, LogTime(now)).value().value().payload));
-    return payload.records(0);
+  requests_.Put(Request(1, 1), LogTime(9000), "");
+  const auto at = [&](std::uint64_t now) {
+    return Results({bucket::StoreKey(Request(1, 1))}, LogTime(now)).at(0).records(0);
   };
-  EXPECT_EQ(next(0).life_millis(), 9000u);
-  EXPECT_EQ(next(7001).life_millis(), 2000u);
-  EXPECT_TRUE(next(9002).tombstone());
+  EXPECT_EQ(at(0).life_millis(), 9000u);
+  EXPECT_EQ(at(7001).life_millis(), 2000u);
+  EXPECT_TRUE(at(9000).tombstone());
 }
 
-TEST_F(Chunks, NothingIsNoChunk) {
-  ChunkReader reader(store_->NewSnapshot(), requests_, RangesOf(0, {1}, kBuckets));
-  EXPECT_TRUE(Read(reader).empty());
-}
+TEST_F(Chunks, NothingIsNoChunk) { EXPECT_TRUE(Read({1}).empty()); }
 
 TEST(RangesOf, NeighboursAreJoined) {
   EXPECT_EQ(RangesOf(0, {0, 1, 2, 3}, kBuckets).size(), 1u);

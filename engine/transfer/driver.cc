@@ -51,7 +51,7 @@ void Driver::Deliver(v1::TransferMessage message, bool confirmed) {
 void Driver::ToSource(Event event) { Step(source_slot_, {host_.HasLease(), std::move(event)}); }
 
 std::vector<v1::TransferInfo> Driver::Describe() const {
-  auto transfers = source_.Describe();
+  auto transfers = source_.Describe(context_.clock.Now());
   for (auto& incoming : target_.Describe()) transfers.push_back(std::move(incoming));
   return transfers;
 }
@@ -88,6 +88,14 @@ void Driver::Execute(Slot& slot, Action action) {
     host_.OnHoldWrites(*hold);
   } else if (const auto* release = std::get_if<ReleaseWrites>(&action)) {
     host_.OnReleaseWrites(*release);
+  } else if (const auto* pause = std::get_if<PauseWrites>(&action)) {
+    host_.OnPauseWrites(*pause);
+  } else if (auto* read = std::get_if<StartRead>(&action)) {
+    context_.readers.Run(read->urgent ? ReadPriority::kForeground : ReadPriority::kBackground,
+                         std::move(read->job),
+                         [this, alive = std::weak_ptr<bool>(alive_), token = read->token] {
+                           if (!alive.expired()) ToSource(ReadDone{token});
+                         });
   } else if (const auto* opened = std::get_if<OrderOpened>(&action)) {
     host_.OnOrderOpened(*opened);
   } else if (const auto* finished = std::get_if<OrderFinished>(&action)) {

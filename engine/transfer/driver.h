@@ -18,6 +18,7 @@
 #include "engine/transfer/target.h"
 #include "env/clock.h"
 #include "env/executor.h"
+#include "env/read_pool.h"
 
 namespace etalon::transfer {
 
@@ -44,6 +45,7 @@ class Driver {
     virtual void OnSend(Send send) = 0;
     virtual void OnHoldWrites(const HoldWrites& hold) = 0;
     virtual void OnReleaseWrites(const ReleaseWrites& release) = 0;
+    virtual void OnPauseWrites(const PauseWrites& pause) = 0;
     virtual void OnOrderOpened(const OrderOpened& opened) = 0;
     virtual void OnOrderFinished(const OrderFinished& finished) = 0;
     virtual void OnAlert(const Alert& alert) = 0;
@@ -55,6 +57,7 @@ class Driver {
     Executor& executor;
     const bucket::StateMachine& state;
     const store::Store& store;
+    ReadPool& readers;
   };
 
   // Each machine gets a fork of `random`.

@@ -71,6 +71,7 @@ class TransferDriver : public ::testing::Test, public Driver::Host, public RefCo
   void OnSend(Send send) override { sent_.push_back(std::move(send)); }
   void OnHoldWrites(const HoldWrites&) override {}
   void OnReleaseWrites(const ReleaseWrites&) override {}
+  void OnPauseWrites(const PauseWrites&) override {}
   void OnOrderOpened(const OrderOpened&) override {}
   void OnOrderFinished(const OrderFinished&) override {}
   void OnAlert(const Alert&) override {}
@@ -87,7 +88,8 @@ class TransferDriver : public ::testing::Test, public Driver::Host, public RefCo
   std::vector<UniqueFunction<void(Proposed)>> proposals_;
   std::vector<Send> sent_;
   std::unique_ptr<Driver> driver_ = std::make_unique<Driver>(
-      Driver::Context{env_.clock, env_.core, *shard_.sm, shard_.store}, *this, *this, env_.random);
+      Driver::Context{env_.clock, env_.core, *shard_.sm, shard_.store, env_.disk.readers()}, *this,
+      *this, env_.random);
 };
 
 TEST_F(TransferDriver, AnswersAQuestionImmediatelyUnderALease) {

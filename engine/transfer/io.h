@@ -16,6 +16,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -93,6 +94,11 @@ struct Suspicion {
   BucketId bucket;
 };
 
+// Source only: the job of a StartRead has run.
+struct ReadDone {
+  Token token = 0;
+};
+
 struct Input {
   // Leadership was confirmed after this input arose: the lease is valid now, or a read index that
   // was begun after it has completed (and its index is applied). Questions and answers without it
@@ -100,7 +106,7 @@ struct Input {
   // there is a lease.
   bool confirmed = false;
   std::variant<RoleChanged, Message, Proposed, Applied, Wake, StartTransfer, CancelOrders,
-               RefsReleased, Suspicion>
+               RefsReleased, Suspicion, ReadDone>
       event;
 };
 
@@ -137,6 +143,21 @@ struct ReleaseWrites {
   std::optional<ShardUid> moved;
 };
 
+// The owner holds writes to these buckets as for HoldWrites, but only to slow their writers. A
+// HoldWrites of the same id outlasts the pause.
+struct PauseWrites {
+  TransferId id;
+  std::vector<std::uint32_t> buckets;
+  bool paused = false;  // False ends the pause.
+};
+
+// The owner runs `job` in the read pool, and then steps the source with ReadDone.
+struct StartRead {
+  Token token = 0;
+  bool urgent = false;  // Writes wait for it.
+  std::function<void()> job;
+};
+
 struct OrderOpened {
   OrderId order = 0;
   TransferId id;
@@ -169,8 +190,8 @@ inline constexpr std::string_view kAlertStuck = "STUCK_TRANSFER";     // waits f
 inline constexpr std::string_view kAlertSplitWaits =
     "STUCK_TRANSFER";  // a split task does not get on
 
-using Action =
-    std::variant<Propose, Send, HoldWrites, ReleaseWrites, OrderOpened, OrderFinished, Alert>;
+using Action = std::variant<Propose, Send, HoldWrites, ReleaseWrites, PauseWrites, StartRead,
+                            OrderOpened, OrderFinished, Alert>;
 
 struct Output {
   std::vector<Action> actions;

@@ -33,6 +33,10 @@ void ByteBudget::Spend(std::uint64_t bytes) {
   if (rate_ != 0) tokens_ -= static_cast<double>(bytes);
 }
 
+void ByteBudget::Refund(std::uint64_t bytes) {
+  if (rate_ != 0) tokens_ += static_cast<double>(bytes);
+}
+
 SteadyTime ByteBudget::NextAt(SteadyTime now) const {
   if (rate_ == 0 || tokens_ >= 0) return now;
   // Rounded up: a timer that fires a moment too early would only be set again.

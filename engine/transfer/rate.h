@@ -14,7 +14,9 @@ class ByteBudget {
   // 0: no limit. Holds at most a tenth of a second.
   void SetRate(std::uint64_t bytes_per_second, SteadyTime now);
   bool MaySend(SteadyTime now);
+  std::uint64_t rate() const { return rate_; }
   void Spend(std::uint64_t bytes);
+  void Refund(std::uint64_t bytes);
   // When MaySend becomes true, if nothing is spent meanwhile.
   SteadyTime NextAt(SteadyTime now) const;
 

@@ -65,7 +65,7 @@ enum class TargetSays : std::uint8_t {
 
 struct SourceFacts {
   SourceRow row = SourceRow::kOpen;
-  bool mine = false;  // opened in this leader's term, so this leader has the capture and the stream
+  bool mine = false;  // this leader has the stream, or may resume it
   TargetSays says = TargetSays::kNothing;
   bool expired = false;  // open: no progress within the bound; SENDING: for 1 s
 };

@@ -38,12 +38,19 @@ Output Source::Step(SteadyTime now, const Input& input) {
 
 void Source::OnOpened(const bucket::Outgoing& transfer) {
   if (!leader_ || transfer.id.term != term_) return;
-  Transfer& t = transfers_[transfer.id];
+  StartStream(transfer, transfers_[transfer.id], {});
+}
+
+void Source::StartStream(const bucket::Outgoing& x, Transfer& t, const v1::Progress& from) {
   Window& window =
-      windows_
-          .try_emplace(transfer.target, options_.stream.chunk_bytes, options_.stream.window_bytes)
+      windows_.try_emplace(x.target, options_.stream.chunk_bytes, options_.stream.window_bytes)
           .first->second;
-  t.stream = std::make_unique<Stream>(state_, store_, transfer, options_.stream, window);
+  t.stream = std::make_unique<Stream>(state_, store_, x, from, options_.stream, window);
+}
+
+// A forced recovery may have discarded writes that the target has, and reused their log indexes.
+bool Source::MayResume(const bucket::Outgoing& x) const {
+  return x.resumable && x.id.term > state_.recovered_term();
 }
 
 void Source::OnDataKey(std::uint32_t bucket, std::string_view store_key) {
@@ -91,6 +98,7 @@ void Source::Handle(const RoleChanged& role) {
   for (auto it = jobs_.begin(); it != jobs_.end();) it = FinishJob(it, gone);
   for (auto& [id, t] : transfers_) {
     if (t.draining) StopDraining(t);
+    SetPaused(id, t, false);
     Release(id, t, std::nullopt);
     if (t.order != 0 && !t.reported) out_.actions.push_back(OrderFinished{t.order, id, gone, 0});
   }
@@ -170,11 +178,8 @@ void Source::OnProgress(ShardUid from, const v1::Progress& progress) {
     }
     case v1::Progress::RECEIVING:
     case v1::Progress::PREPARED:
-      if (!t.had) t.progress_at = now_;
-      t.had = true;
-      if (t.stream && t.stream->OnAcknowledged(progress.next_number(), now_)) t.progress_at = now_;
-      if (progress.state() == v1::Progress::PREPARED && t.says != TargetSays::kOwns) {
-        t.says = TargetSays::kPrepared;
+      if (const auto x = state_.outgoing().find(id); x != state_.outgoing().end()) {
+        OnReceiving(x->second, t, progress);
       }
       break;
     case v1::Progress::ACTIVE:
@@ -189,6 +194,36 @@ void Source::OnProgress(ShardUid from, const v1::Progress& progress) {
       break;
     default:  // of a newer program
       break;
+  }
+}
+
+void Source::OnReceiving(const bucket::Outgoing& x, Transfer& t, const v1::Progress& progress) {
+  if (progress.state() == v1::Progress::PREPARED && t.says != TargetSays::kOwns) {
+    t.says = TargetSays::kPrepared;
+  }
+  // Until the target has switched to this leader, chunks of another one can still change it.
+  const v1::CopyPosition& position = progress.position();
+  if ((progress.has_position() ? Term(position.source_term()) : x.id.term) != term_) return;
+  if (!t.stream) {
+    if (t.row != bucket::RowStatus::kActive || !MayResume(x)) return;
+    // Only a target that lost its disks can be behind what it once acknowledged.
+    if (!position.watermark().empty() && LogIndex(position.forwarded_index()) < x.forwarded_index) {
+      t.says = TargetSays::kRefused;
+      t.refusal = Aborted(Reason::kNone, "the target has lost writes that were forwarded to it");
+      return;
+    }
+    StartStream(x, t, progress);
+  }
+  if (!t.had) t.progress_at = now_;
+  t.had = true;
+  if (t.stream->OnAcknowledged(progress.next_number(), now_)) t.progress_at = now_;
+}
+
+void Source::Handle(const ReadDone& done) {
+  for (auto& [id, t] : transfers_) {
+    if (t.read != done.token) continue;
+    t.read = 0;
+    if (t.stream) t.stream->OnRead();
   }
 }
 
@@ -371,17 +406,21 @@ void Source::AddJob(StartTransfer order, std::string split_task) {
   for (const std::uint32_t bucket : added.order.buckets) {
     added.set.push_back({bucket, state_.FindRow(bucket)->epoch});
   }
+  added.bytes = EstimateBytes(added.order.level, added.order.buckets);
+}
+
+std::uint64_t Source::EstimateBytes(std::uint8_t level,
+                                    const std::vector<std::uint32_t>& buckets) const {
   constexpr std::size_t kAskEach = 64;
-  if (added.set.size() <= kAskEach) {
-    for (const store::KeyRange& range :
-         RangesOf(added.order.level, added.order.buckets, state_.bucket_count())) {
-      added.bytes += store_.ApproximateBytes(range.begin, range.end);
-    }
-  } else {  // their share of everything
+  if (buckets.size() > kAskEach) {  // their share of everything
     const store::KeyRange all = store::DataRange();
-    added.bytes =
-        store_.ApproximateBytes(all.begin, all.end) / state_.rows().size() * added.set.size();
+    return store_.ApproximateBytes(all.begin, all.end) / state_.rows().size() * buckets.size();
   }
+  std::uint64_t bytes = 0;
+  for (const store::KeyRange& range : RangesOf(level, buckets, state_.bucket_count())) {
+    bytes += store_.ApproximateBytes(range.begin, range.end);
+  }
+  return bytes;
 }
 
 Source::Jobs::iterator Source::FinishJob(Jobs::iterator it, Status status) {

@@ -2,8 +2,8 @@
 // and the split tasks.
 //
 // One machine per replica; it acts while the replica leads. Which transfers exist, and how far they
-// are, it reads from the applied state; of its own it has the captures and streams of the transfers
-// that it opened itself, orders not opened yet, and what it waits for.
+// are, it reads from the applied state; of its own it has the streams of the transfers
+// that it opened or resumed, orders not opened yet, and what it waits for.
 #pragma once
 
 #include <algorithm>
@@ -42,7 +42,11 @@ struct SourceOptions {
   Duration reserve_timeout =
       std::chrono::seconds(3);  // the target does not answer a Reserve at all
   Duration progress_timeout = std::chrono::seconds(10);  // an open transfer without progress
-  Duration freeze_timeout = std::chrono::seconds(1);     // SENDING
+  // A resumable one waits a second for each so many bytes that it would have to copy again.
+  std::uint64_t bytes_per_waiting_second = 1 << 20;
+  Duration max_progress_timeout = std::chrono::minutes(10);
+  Duration trim_every = std::chrono::seconds(2);      // How often the journal is trimmed.
+  Duration freeze_timeout = std::chrono::seconds(1);  // SENDING
   Duration drain_timeout = std::chrono::milliseconds(500);
   int drain_attempts = 5;
   Duration stuck_after = std::chrono::seconds(30);  // then the alert
@@ -50,6 +54,8 @@ struct SourceOptions {
       std::chrono::seconds(1);  // held writes of a SENT that nobody confirms are let go
   // For so long the copies of others wait for a transfer whose buckets cannot be written.
   Duration close_first = std::chrono::milliseconds(100);
+  // A copy that waits behind older ones gets a turn after this long.
+  Duration longest_wait = std::chrono::seconds(5);
   StreamOptions stream;
 };
 
@@ -69,7 +75,7 @@ class Source {
   // Transfers that use a send slot: before SENT, orders that are not opened yet included.
   std::uint32_t slots_in_use() const;
   // Outgoing transfers with phase and what they wait for, for Info.
-  std::vector<v1::TransferInfo> Describe() const;
+  std::vector<v1::TransferInfo> Describe(SteadyTime now) const;
 
  private:
   // An order without OPEN yet: it costs nobody anything.
@@ -92,6 +98,9 @@ class Source {
   // own.
   Status CheckLocks(ShardUid target, std::string_view split_task) const;
   Duration MaxFreeze() const;
+  // Whether this leader may continue a transfer that an earlier one opened.
+  bool MayResume(const bucket::Outgoing& x) const;
+  std::uint64_t EstimateBytes(std::uint8_t level, const std::vector<std::uint32_t>& buckets) const;
 
   // source.cc: events and orders
   void Handle(const RoleChanged& role);
@@ -100,11 +109,14 @@ class Source {
   void Handle(const StartTransfer& order);
   void Handle(const CancelOrders& cancel);
   void Handle(const Suspicion& suspicion);
+  void Handle(const ReadDone& done);
   void Handle(const Applied&) {}
   void Handle(const Wake&) {}
   void Handle(const RefsReleased&) {}
   void OnReserveReply(ShardUid from, std::uint32_t format, const v1::ReserveReply& reply);
   void OnProgress(ShardUid from, const v1::Progress& progress);
+  void OnReceiving(const bucket::Outgoing& x, Transfer& t, const v1::Progress& progress);
+  void StartStream(const bucket::Outgoing& x, Transfer& t, const v1::Progress& from);
   void OnAnswer(ShardUid from, const v1::Answer& answer);
   void OnNotLeader(ShardUid peer);
   Status CheckOrder(const StartTransfer& order, std::string_view split_task,
@@ -122,6 +134,9 @@ class Source {
   void ContinueCopy(const bucket::Outgoing& x, Transfer& t);
   void PumpStream(const bucket::Outgoing& x, Transfer& t, bool may_begin_round);
   SteadyTime WaitsForOthersUntil(const Transfer& t) const;
+  Duration ProgressTimeout(const bucket::Outgoing& x) const;
+  void TrimJournal(const bucket::Outgoing& x, Transfer& t);
+  void SetPaused(const TransferId& id, Transfer& t, bool paused);
   void StopDraining(Transfer& t);
   void AskAboutSent(const bucket::Outgoing& x, Transfer& t);
   void JudgeRemoved(const bucket::Outgoing& x, Transfer& t);
@@ -162,7 +177,6 @@ class Source {
   Jobs jobs_;                           // by the number of their reservation
   std::map<ShardUid, Window> windows_;  // of the streams to each shard, which they outlive
   std::map<TransferId, Transfer> transfers_;
-  TransferId last_sent_;
   std::map<std::string, SplitDriver> splits_;
   std::map<std::uint64_t, ShardUid> suspicions_;  // questions that are about no transfer
 

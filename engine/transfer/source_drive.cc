@@ -1,5 +1,7 @@
 // The source's transfers from OPEN to the end: what each state of the rows calls for.
+#include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "common/check.h"
 #include "engine/transfer/source.h"
@@ -42,13 +44,16 @@ void Source::DriveTransfers() {
     Vanished(it->first, it->second);
     it = transfers_.erase(it);
   }
-  // Whoever sent last comes last: there may be room for one chunk alone.
-  const auto& all = state_.outgoing();
-  auto next = all.upper_bound(last_sent_);
-  for (std::size_t i = 0; i < all.size(); ++i, ++next) {
-    if (next == all.end()) next = all.begin();
-    Drive(next->second, transfers_[next->first]);
-  }
+  // There may be room for one chunk alone. Transfers that have only writes left to forward go
+  // first. The others copy one after another, so the target receives its records in key order, but
+  // none waits for so long that its target takes it for stuck.
+  std::vector<const bucket::Outgoing*> order;
+  for (const auto& [id, x] : state_.outgoing()) order.push_back(&x);
+  std::stable_partition(order.begin(), order.end(), [this](const bucket::Outgoing* x) {
+    const Transfer& t = transfers_[x->id];
+    return t.stream && (t.stream->copied() || now_ - t.chunk_at >= options_.longest_wait);
+  });
+  for (const bucket::Outgoing* x : order) Drive(*x, transfers_[x->id]);
 
   if (const std::uint64_t doubled = state_.counts().quarantined(); doubled > 0) {
     alerts_.Raise(kAlertDoubled, "quarantined",
@@ -68,6 +73,7 @@ void Source::Vanished(const TransferId& id, Transfer& t) {
   const bool committed =
       t.seen && !bucket::IsReadable(t.row) && (!row || !bucket::IsReadable(row->status));
   if (t.draining) StopDraining(t);
+  SetPaused(id, t, false);
   Release(id, t, committed ? std::optional(t.target) : std::nullopt);
   alerts_.ClearAll(ToString(id), &out_);
   if (t.reported) return;
@@ -94,11 +100,13 @@ void Source::Drive(const bucket::Outgoing& x, Transfer& t) {
     }
     t.seen = true;
     t.row = row->status;
-    t.since = t.progress_at = t.send_at = now_;
+    t.since = t.progress_at = t.send_at = t.chunk_at = now_;
     t.says = TargetSays::kNothing;
     t.first_question = next_number_;
     t.answers.clear();
     t.backoff.Reset();
+    t.trim_at = now_ + options_.trim_every;
+    SetPaused(x.id, t, false);
   }
   switch (RowOf(t.row)) {
     case SourceRow::kOpen:
@@ -114,8 +122,14 @@ void Source::Drive(const bucket::Outgoing& x, Transfer& t) {
 }
 
 void Source::DriveOpen(const bucket::Outgoing& x, Transfer& t) {
-  SourceFacts facts{SourceRow::kOpen, t.stream != nullptr, t.says,
-                    now_ - t.progress_at >= options_.progress_timeout};
+  const bool resumes = !t.stream && MayResume(x);
+  // Waiting for the rate limit or for the local disk is not the target's fault.
+  if (t.had && t.stream && t.stream->waits_for_source() && !t.stream->NearEnd(MaxFreeze())) {
+    t.progress_at = now_;
+  }
+  const Duration timeout = ProgressTimeout(x);
+  SourceFacts facts{SourceRow::kOpen, t.stream != nullptr || resumes, t.says,
+                    now_ - t.progress_at >= timeout};
   if (IsRemoved(state_.topology(), x.target)) facts.says = TargetSays::kRemoved;
   if (facts.expired && t.refusal.ok()) {
     t.refusal = Unavailable(Reason::kUnreachableReplicaset, "the target is not making progress");
@@ -125,19 +139,52 @@ void Source::DriveOpen(const bucket::Outgoing& x, Transfer& t) {
   if (!locks.ok() || !t.cancelled.empty() || ResolveSource(facts) == SourceVerdict::kAbort) {
     // SENDING that is on its way comes first; what then remains to be done is seen after it.
     if (t.draining && t.pending == 0) StopDraining(t);
+    SetPaused(x.id, t, false);
     return ProposeStep(x.id, t, v1::TransferStep::ABORT,
                        !t.cancelled.empty() ? t.cancelled : t.refusal.message());
   }
-  WakeBy(t.progress_at + options_.progress_timeout);
-  if (t.had) return ContinueCopy(x, t);
+  WakeBy(t.progress_at + timeout);
+  if (t.had) {
+    ContinueCopy(x, t);
+    TrimJournal(x, t);
+    // After ContinueCopy, so that a freeze takes over the writes that are paused.
+    return SetPaused(x.id, t, t.stream->MustPauseWrites(now_, MaxFreeze()));
+  }
   // Another OPEN of the same apply group is being answered: which reservation this one has is told
   // next, and a Start without it would be refused its own slot.
-  if (t.reservation == 0) return;
+  if (t.reservation == 0 && !resumes) return;
   if (now_ >= t.send_at) {
     SendStart(x, t);
     t.send_at = now_ + t.backoff.Next(random_);
   }
   WakeBy(t.send_at);
+}
+
+// Giving up means copying everything again, so a large transfer outwaits a restart of the target.
+Duration Source::ProgressTimeout(const bucket::Outgoing& x) const {
+  const Duration invested = std::chrono::seconds(x.sent_bytes / options_.bytes_per_waiting_second);
+  return std::max(options_.progress_timeout, std::min(invested, options_.max_progress_timeout));
+}
+
+void Source::TrimJournal(const bucket::Outgoing& x, Transfer& t) {
+  const LogIndex acknowledged = t.stream->acknowledged_index();
+  if (now_ < t.trim_at || t.holding || acknowledged <= x.forwarded_index) return;
+  t.trim_at = now_ + options_.trim_every;
+  v1::Control control;
+  v1::TransferStep& step = *control.mutable_step();
+  step.set_kind(v1::TransferStep::FORWARDED);
+  *step.mutable_id() = ToProto(x.id);
+  step.set_forwarded_index(acknowledged.value());
+  step.set_sent_bytes(t.stream->bytes_cut());
+  ProposeControl(std::move(control));  // If it fails, the next one trims more.
+}
+
+void Source::SetPaused(const TransferId& id, Transfer& t, bool paused) {
+  // No event comes when the target falls silent, and the pause must end then.
+  if (paused) WakeBy(now_ + Throttle::kPatience);
+  if (std::exchange(t.paused, paused) != paused) {
+    out_.actions.push_back(PauseWrites{id, t.buckets, paused});
+  }
 }
 
 void Source::ContinueCopy(const bucket::Outgoing& x, Transfer& t) {
@@ -162,7 +209,7 @@ void Source::ContinueCopy(const bucket::Outgoing& x, Transfer& t) {
     }
     t.drain_at = now_ + random_.Between(options_.drain_timeout, 2 * options_.drain_timeout);
   }
-  if (!near) return WakeBy(waits ? others_first : t.stream->next_at(now_, budget_));
+  if (!near) return WakeBy(waits ? others_first : t.stream->next_at());
   if (now_ - t.heard_at > options_.freeze_timeout / 2) {
     // A freeze that a silent target lets run out would stop writes for nothing, and end a split
     // task.
@@ -188,26 +235,29 @@ void Source::ContinueCopy(const bucket::Outgoing& x, Transfer& t) {
 }
 
 void Source::PumpStream(const bucket::Outgoing& x, Transfer& t, bool may_begin_round) {
-  Result<std::vector<v1::Chunk>> chunks = t.stream->Pump(now_, budget_, may_begin_round, random_);
-  if (!chunks.ok()) {
+  Result<Stream::Work> work = t.stream->Pump(now_, budget_, may_begin_round, random_);
+  if (!work.ok()) {
     t.says = TargetSays::kRefused;
-    t.refusal = chunks.status();
+    t.refusal = work.status();
     return WakeBy(now_);
   }
-  for (v1::Chunk& chunk : *chunks) {
+  if (work->read) {
+    t.read = next_number_++;
+    out_.actions.push_back(StartRead{t.read, t.holding || t.paused, std::move(work->read)});
+  }
+  for (v1::Chunk& chunk : work->chunks) {
     // Writes wait for the last one.
     const Lane lane = chunk.last() ? Lane::kControl : Lane::kBulk;
     v1::TransferMessage message;
     *message.mutable_chunk()->mutable_chunk() = std::move(chunk);
     Emit(x.target, std::move(message), lane);
   }
-  if (!chunks->empty()) last_sent_ = x.id;
-  if (!budget_.MaySend(now_)) t.progress_at = now_;  // it is we who wait
-  // Or it waits for other transfers to that shard, as long as these get on.
+  if (!work->chunks.empty()) t.chunk_at = now_;
+  // It waits for other transfers to that shard, as long as these get on.
   if (t.stream->gives_way()) {
     t.progress_at = std::max(t.progress_at, windows_.at(x.target).acknowledged_at());
   }
-  WakeBy(t.stream->next_at(now_, budget_));
+  WakeBy(t.stream->next_at());
 }
 
 SteadyTime Source::WaitsForOthersUntil(const Transfer& t) const {
@@ -226,7 +276,7 @@ void Source::StopDraining(Transfer& t) {
 }
 
 void Source::DriveSending(const bucket::Outgoing& x, Transfer& t) {
-  if (t.stream) {
+  if (t.stream && t.says != TargetSays::kRefused) {
     t.stream->Finish();
     PumpStream(x, t, true);
   }
@@ -361,7 +411,7 @@ void Source::CheckDoubled(const v1::Answer& answer) {
   }
 }
 
-std::vector<v1::TransferInfo> Source::Describe() const {
+std::vector<v1::TransferInfo> Source::Describe(SteadyTime now) const {
   std::vector<v1::TransferInfo> all;
   for (const auto& [id, t] : transfers_) {
     if (!t.seen) continue;
@@ -371,7 +421,11 @@ std::vector<v1::TransferInfo> Source::Describe() const {
     info.set_peer(t.target.value());
     info.set_level(t.level);
     info.mutable_buckets()->Add(t.buckets.begin(), t.buckets.end());
-    info.set_bytes(t.stream ? t.stream->bytes_cut() : 0);
+    if (t.stream && bucket::IsReadable(t.row)) {
+      t.stream->Describe(now, EstimateBytes(t.level, t.buckets), &info);
+    } else {
+      info.set_bytes(t.stream ? t.stream->bytes_cut() : 0);
+    }
     const std::string peer = NameOf(state_.topology(), t.target);
     switch (RowOf(t.row)) {
       case SourceRow::kOpen:
@@ -379,6 +433,9 @@ std::vector<v1::TransferInfo> Source::Describe() const {
         info.set_waiting_for(!t.had       ? peer + " to accept the transfer"
                              : t.draining ? "stored functions to finish"
                                           : peer + " to apply the data sent");
+        if (t.stream && t.stream->throttles()) {
+          *info.mutable_waiting_for() += "; writes to these buckets are slowed until it catches up";
+        }
         break;
       case SourceRow::kSending:
         info.set_phase("sending");

@@ -12,8 +12,12 @@
 namespace etalon::transfer {
 
 struct Source::Transfer {
+  std::unique_ptr<Stream> stream;  // null: of an earlier term, and not resumed
+  Token read = 0;                  // The stream's read that is in the pool.
+  SteadyTime trim_at;
+  SteadyTime chunk_at;  // When it last sent a chunk.
+  bool paused = false;
   // Set when it opened under this leader.
-  std::unique_ptr<Stream> stream;  // null: of an earlier term
   OrderId order = 0;
   std::uint64_t reservation = 0;
   bool from_rebalancer = false;

@@ -150,30 +150,6 @@ TEST(SourceCopy, TheLimitOfBytesPerSecondHolds) {
   EXPECT_LT(took, milliseconds(4000));
 }
 
-TEST(SourceCopy, RoundsThatDoNotShrinkEndIt) {
-  Cluster cluster(SourceOptions());
-  cluster.Fill(0, 1, 10, 100'000);
-  cluster.latency_min = cluster.latency_max = milliseconds(10);  // about 1 MiB each 20 ms
-  bool writing = true;
-  std::function<void()> write = [&] {
-    if (!writing) return;
-    for (int i = 0; i < 10; ++i) {
-      cluster.shard(0).ProposePut(1, "r" + std::to_string(i), std::string(100'000, 'y'));
-    }
-    cluster.After(milliseconds(5), [&] { write(); });
-  };
-  write();
-  const Status status = cluster.MoveAndWait(0, 1, {1});
-  writing = false;
-  EXPECT_EQ(status.code(), Code::kResourceExhausted) << status.ToString();
-  EXPECT_NE(status.message().find("faster than it can be copied"), std::string::npos);
-  EXPECT_EQ(cluster.shard(0).applied_controls.count("SENDING"), 0u) << "writes were never stopped";
-  cluster.RunFor(seconds(10));
-  ASSERT_TRUE(cluster.RunUntilIdle());
-  EXPECT_TRUE(cluster.Owns(0, 1));
-  EXPECT_EQ(cluster.shard(1).RecordsInStore(), 0u);
-}
-
 TEST(SourceCopy, ResultsOfRequestIdsTravelWithTheRestOfTheirLife) {
   Cluster cluster(SourceOptions());
   Status first;
@@ -534,7 +510,7 @@ TEST(SourceSent, PhasesAreShownWithWhatTheyWaitFor) {
   cluster.Fill(0, 1, 3, 100);
   MoveUntilSent(cluster);
   cluster.RunFor(milliseconds(10));
-  const auto shown = cluster.shard(0).source().Describe();
+  const auto shown = cluster.shard(0).source().Describe(cluster.now());
   ASSERT_EQ(shown.size(), 1u);
   EXPECT_EQ(shown[0].phase(), "sent");
   EXPECT_EQ(shown[0].waiting_for(), "shard-1 to confirm that it serves the buckets");

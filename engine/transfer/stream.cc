@@ -4,92 +4,75 @@
 #include <utility>
 
 #include "common/crc32c.h"
-#include "engine/transfer/peers.h"
+#include "engine/bucket/meta_codec.h"
 #include "proto/wire.h"
 
 namespace etalon::transfer {
+namespace {
+
+// Each read seeks in every level of the store, so it takes several chunks at once.
+constexpr std::size_t kChunksPerRead = 8;
+// Writers are not slowed for a target that has been silent for this long.
+constexpr Duration kUnresponsiveAfter = std::chrono::milliseconds(500);
+
+}  // namespace
 
 Stream::Stream(const bucket::StateMachine& state, const store::Store& store,
-               const bucket::Outgoing& transfer, StreamOptions options, Window& window)
-    : state_(state),
-      store_(store),
-      options_(options),
+               const bucket::Outgoing& transfer, const v1::Progress& from, StreamOptions options,
+               Window& window)
+    : options_(options),
       id_(transfer.id),
-      reader_(std::make_unique<ChunkReader>(
-          store.NewSnapshot(), state.requests(),
-          RangesOf(transfer.level, Numbers(transfer.set), state.bucket_count()))),
+      term_(state.applied_term()),
+      resumable_(transfer.resumable),
+      copier_(state, store, transfer, bucket::FromProto(from.position()), options.dirty_bytes),
+      acknowledged_(std::max<std::uint64_t>(from.next_number(), 1)),
+      next_number_(acknowledged_),
+      hash_(from.hash()),
+      records_(from.records()),
+      bytes_(from.bytes()),
+      bytes_at_start_(bytes_),
       window_(window),
       meter_(options.assumed_rate),
       resend_(options.resend_after, options.resend_cap) {}
 
 Stream::~Stream() { window_.Drop(unacknowledged_bytes_); }
 
-void Stream::NoteKey(std::string_view store_key) {
-  if (overflow_) return;
-  if (dirty_.find(store_key) != dirty_.end()) return;
-  dirty_key_bytes_ += store_key.size();
-  if (dirty_key_bytes_ > options_.dirty_bytes) {
-    overflow_ = true;
-    dirty_.clear();
-    return;
-  }
-  dirty_.emplace(store_key);
+// Under a rate limit a read takes about a tenth of a second's worth, which keeps the rate even.
+ReadLimits Stream::Limits(const ByteBudget& budget) const {
+  const std::uint64_t chunk = window_.chunk();
+  const std::uint64_t most = kChunksPerRead * chunk;
+  return {chunk, budget.rate() == 0 ? most : std::clamp(budget.rate() / 10, chunk, most)};
 }
 
-std::uint64_t Stream::DirtyBytes() const {
-  if (dirty_.empty()) return 0;
-  // Keys are known; values are taken to be as large as those sent lately.
-  const std::uint64_t records = round_records_ > 0 ? round_records_ : records_;
-  const std::uint64_t bytes = round_records_ > 0 ? round_bytes_ : bytes_;
-  const std::uint64_t average = records > 0 ? bytes / records : 0;
-  return std::max<std::uint64_t>(dirty_key_bytes_, dirty_.size() * average);
+// The last round is not held up by the window: it stops writes, and it is short. Its last piece
+// waits until it is known to be the last.
+bool Stream::HasNextChunk() const {
+  if (!finishing_) return !copier_.ready().empty() && window_.HasRoom();
+  return !finished_ &&
+         (copier_.ready().size() > 1 || (copier_.only_notes_left() && !copier_.has_notes()));
 }
 
-Status Stream::BeginRound() {
-  if (overflow_) {
-    return ResourceExhausted("too many keys were written during the copy to track");
-  }
-  if (rounds_ > 0) {  // the snapshot is no measure for the first round
-    flat_ = round_bytes_ * 5 > previous_round_bytes_ * 4 ? flat_ + 1 : 0;
-  }
-  if (!finishing_ && (flat_ >= options_.flat_rounds || rounds_ >= options_.max_rounds)) {
-    return ResourceExhausted("the bucket is written faster than it can be copied: the last of " +
-                             std::to_string(rounds_) + " rounds had " +
-                             std::to_string(round_bytes_) + " bytes");
-  }
-  previous_round_bytes_ = round_bytes_;
-  round_bytes_ = 0;
-  round_records_ = 0;
-  ++rounds_;
-  last_round_ = finishing_;
-  reader_ = std::make_unique<ChunkReader>(store_.NewSnapshot(), state_.requests(),
-                                          std::exchange(dirty_, {}));
-  dirty_key_bytes_ = 0;
-  return OkStatus();
-}
-
-Status Stream::Cut() {
-  ETALON_ASSIGN_OR_RETURN(std::optional<Piece> piece,
-                          reader_->Next(window_.chunk(), state_.log_time()));
-  const bool last = last_round_ && reader_->exhausted();
-  if (reader_->exhausted()) reader_.reset();
-  if (!piece) {
-    if (!last) return OkStatus();
-    piece.emplace();  // the last chunk carries the totals, with or without records
-  }
+void Stream::Cut() {
+  // The last chunk carries the totals, with or without records.
+  Copier::Ready next = copier_.ready().empty()
+                           ? Copier::Ready{{}, copier_.watermark(), copier_.forwarded_index()}
+                           : copier_.TakeReady();
+  Piece& piece = next.piece;
   v1::Chunk chunk;
   *chunk.mutable_id() = ToProto(id_);
   chunk.set_number(next_number_++);
-  chunk.set_crc(Crc32c(piece->payload));
-  records_ += piece->records;
-  round_records_ += piece->records;
-  bytes_ += piece->bytes;
-  round_bytes_ += piece->bytes;
-  unacknowledged_bytes_ += piece->payload.size();
-  window_.Add(piece->payload.size());
+  chunk.set_crc(Crc32c(piece.payload));
+  if (resumable_) {
+    *chunk.mutable_position() = bucket::ToProto(
+        bucket::CopyPosition{term_, std::move(next.watermark), next.forwarded_index});
+  }
+  records_ += piece.records;
+  bytes_ += piece.bytes;
+  unacknowledged_bytes_ += piece.payload.size();
+  window_.Add(piece.payload.size());
   hash_ = bucket::ChainChunk(hash_, chunk.number(), chunk.crc());
-  chunk.set_payload(std::move(piece->payload));
-  if (last) {
+  chunk.set_payload(std::move(piece.payload));
+  if (finishing_ && copier_.ready().empty()) {
     chunk.set_last(true);
     chunk.set_hash(hash_);
     chunk.set_records(records_);
@@ -98,43 +81,57 @@ Status Stream::Cut() {
   }
   unacknowledged_.push_back({std::move(chunk), {}, 0});
   ++unsent_;
-  return OkStatus();
 }
 
-Result<std::vector<v1::Chunk>> Stream::Pump(SteadyTime now, ByteBudget& budget,
-                                            bool may_begin_round, Random& random) {
-  std::vector<v1::Chunk> out;
-  bool cut = false;
+Result<Stream::Work> Stream::Pump(SteadyTime now, ByteBudget& budget, bool may_begin_round,
+                                  Random& random) {
+  started_at_ = std::min(started_at_, now);
   if (now >= resend_at_) {
     if (!unacknowledged_.empty()) window_.OnSilence();
     unsent_ = unacknowledged_.size();
     resend_at_ = SteadyTime::max();
   }
-  while (true) {
-    if (unsent_ == 0) {
-      if (finished_ || (cut && !finishing_)) break;
-      if (!finishing_ && !(window_.HasRoom() && budget.MaySend(now))) break;
-      if (reader_ == nullptr) {
-        const bool begin =
-            may_begin_round && unacknowledged_.empty() && (!dirty_.empty() || overflow_);
-        if (!finishing_ && !begin) break;
-        ETALON_RETURN_IF_ERROR(BeginRound());
-      }
-      ETALON_RETURN_IF_ERROR(Cut());
-      cut = true;
-      continue;
+  while (HasNextChunk()) Cut();
+
+  Work work;
+  pump_at_ = SteadyTime::max();
+  // One step at a time, so that calls need not wait for more, except while they wait anyway.
+  for (bool more = !finished_; more;) {
+    budget.Spend(copier_.TakeCopiedBytes());
+    if (!copier_.copying()) budget.Refund(std::exchange(prepaid_, 0));
+    const bool may_copy = finishing_ || budget.MaySend(now);
+    ETALON_ASSIGN_OR_RETURN(Copier::Step step,
+                            copier_.Advance({.limits = Limits(budget),
+                                             .copy = may_copy,
+                                             .round = finishing_ || may_begin_round,
+                                             .small_round = finishing_ || waits_for_source(),
+                                             .frozen = finishing_}));
+    work.read = std::move(step.read);
+    if (work.read && copier_.copying()) {
+      // Otherwise every stream would start a read on the same allowance.
+      prepaid_ = Limits(budget).total_bytes;
+      budget.Spend(prepaid_);
     }
-    // The last round is not held up by a limit: it stops writes, and it is short.
-    if (!finishing_ && !budget.MaySend(now)) break;
+    const bool on_loop = step.progressed && !work.read;
+    more = on_loop && finishing_;
+    if (on_loop && !finishing_) {
+      pump_at_ = now;
+    } else if (!may_copy && !copier_.copied()) {
+      pump_at_ = budget.NextAt(now);
+    }
+  }
+  while (HasNextChunk()) Cut();
+
+  for (; unsent_ > 0; --unsent_) {
     Unacknowledged& next = unacknowledged_[unacknowledged_.size() - unsent_];
-    budget.Spend(next.chunk.payload().size());
     next.sent = meter_.OnSent(now);
     ++next.sends;
-    out.push_back(next.chunk);
-    --unsent_;
+    work.chunks.push_back(next.chunk);
   }
-  if (!out.empty() && resend_at_ == SteadyTime::max()) resend_at_ = now + resend_.Next(random);
-  return out;
+  if (!work.chunks.empty() && resend_at_ == SteadyTime::max()) {
+    resend_at_ = now + resend_.Next(random);
+  }
+  return work;
 }
 
 bool Stream::OnAcknowledged(std::uint64_t next_number, SteadyTime now) {
@@ -146,10 +143,12 @@ bool Stream::OnAcknowledged(std::uint64_t next_number, SteadyTime now) {
     bytes += unacknowledged_.front().chunk.payload().size();
     sent = unacknowledged_.front().sent;
     sends = unacknowledged_.front().sends;
+    acknowledged_index_ = LogIndex(unacknowledged_.front().chunk.position().forwarded_index());
     unacknowledged_.pop_front();
   }
   if (next_number <= acknowledged_) return false;
   acknowledged_ = next_number;
+  acknowledged_at_ = now;
   unacknowledged_bytes_ -= bytes;
   window_.Acknowledge(bytes, now);
   if (bytes > 0) meter_.OnAcknowledged(bytes, sent, now);
@@ -169,17 +168,37 @@ void Stream::ResendSoon(SteadyTime now) {
 bool Stream::NearEnd(Duration freeze) const {
   // One round at least tells how large the records are that are written now. The last chunk waits
   // at the target for all that came before it, and nobody can write the buckets meanwhile.
-  return reader_ == nullptr && unacknowledged_.empty() && !overflow_ &&
-         (dirty_.empty() || rounds_ > 0) && meter_.TimeFor(DirtyBytes()) <= freeze;
+  return copier_.only_notes_left() && waits_for_source() && copier_.knows_record_size() &&
+         meter_.TimeFor(copier_.BacklogBytes()) <= freeze;
 }
 
 void Stream::Finish() { finishing_ = true; }
 
-SteadyTime Stream::next_at(SteadyTime now, const ByteBudget& budget) const {
-  SteadyTime at = resend_at_;
-  if (unsent_ > 0 || (window_.HasRoom() && reader_ != nullptr))
-    at = std::min(at, budget.NextAt(now));
-  return at;
+bool Stream::MustPauseWrites(SteadyTime now, Duration freeze) {
+  // During the copy, forwarding may take up to two reads for each read of the copy.
+  const bool behind = copier_.copied()
+                          ? !NearEnd(freeze)
+                          : copier_.in_journal() || copier_.notes_half_full() ||
+                                copier_.BacklogBytes() > 2 * kChunksPerRead * options_.chunk_bytes;
+  const bool responsive = waits_for_source() || acknowledged_at_ > now - kUnresponsiveAfter;
+  return throttle_.Update(now, behind && responsive, copier_.keys_noted(),
+                          copier_.keys_forwarded());
+}
+
+void Stream::Describe(SteadyTime now, std::uint64_t set_bytes, v1::TransferInfo* info) const {
+  // The store knows only compressed sizes, so what was sent is the better measure once there is
+  // enough of it.
+  constexpr double kEnough = 0.02;
+  const double left = copier_.ShareLeft();
+  const double whole = 1 - left >= kEnough ? static_cast<double>(bytes_) / (1 - left)
+                                           : static_cast<double>(set_bytes);
+  const double bytes_left = whole * left + static_cast<double>(copier_.BacklogBytes());
+  info->set_bytes(bytes_);
+  info->set_bytes_left(static_cast<std::uint64_t>(bytes_left));
+  if (bytes_ == bytes_at_start_ || now <= started_at_) return;
+  const double millis = std::chrono::duration<double, std::milli>(now - started_at_).count();
+  info->set_eta_millis(static_cast<std::uint64_t>(millis * bytes_left /
+                                                  static_cast<double>(bytes_ - bytes_at_start_)));
 }
 
 }  // namespace etalon::transfer

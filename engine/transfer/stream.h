@@ -1,18 +1,11 @@
-// The data of one transfer, cut into numbered chunks: a snapshot, then rounds of the keys that were
-// written since.
-//
-// The capture is complete because it starts inside the apply of OPEN: the snapshot shows the state
-// of that entry, and every key written from then on is noted; a round reads the noted keys from a
-// snapshot that is taken when the note book is emptied. A chunk once cut keeps its number and its
-// bytes until the target has applied it.
+// Sends the pieces of one transfer (copier.h) as numbered chunks. A chunk once cut keeps its number
+// and its bytes until the target has applied it.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
-#include <memory>
-#include <optional>
-#include <set>
-#include <string>
+#include <functional>
 #include <string_view>
 #include <vector>
 
@@ -20,41 +13,47 @@
 #include "common/status.h"
 #include "engine/bucket/state_machine.h"
 #include "engine/store/store.h"
-#include "engine/transfer/chunks.h"
+#include "engine/transfer/copier.h"
 #include "engine/transfer/rate.h"
+#include "engine/transfer/throttle.h"
 #include "engine/transfer/window.h"
 #include "etalon/v1/log.pb.h"
+#include "etalon/v1/peer.pb.h"
 
 namespace etalon::transfer {
 
 struct StreamOptions {
   std::size_t chunk_bytes = kChunkBytes;  // of the largest
   std::uint64_t window_bytes = 2 << 20;   // most that may be under way to one shard
-  std::uint64_t dirty_bytes = 64 << 20;   // of noted keys
+  std::uint64_t dirty_bytes = 64 << 20;   // of memory for the noted keys of all streams
   Duration resend_after = std::chrono::milliseconds(200);
   Duration resend_cap = std::chrono::seconds(2);
   double assumed_rate = 16 << 20;  // bytes per second, until measured
-  int flat_rounds = 5;             // rounds that did not shrink by a fifth
-  int max_rounds = 50;
 };
 
 class Stream {
  public:
-  // Inside the apply of OPEN. `window` is shared by all streams to that shard, and outlives them.
+  // What Pump wants done.
+  struct Work {
+    std::vector<v1::Chunk> chunks;  // To be sent now.
+    std::function<void()> read;     // If set, to be run in the read pool, followed by OnRead.
+  };
+
+  // Continues from what the target has applied; an empty `from` means the start. `window` is shared
+  // by all streams to that shard, and outlives them.
   Stream(const bucket::StateMachine& state, const store::Store& store,
-         const bucket::Outgoing& transfer, StreamOptions options, Window& window);
+         const bucket::Outgoing& transfer, const v1::Progress& from, StreamOptions options,
+         Window& window);
   ~Stream();
 
   // Inside each apply from then on, for keys of the set.
-  void NoteKey(std::string_view store_key);
+  void NoteKey(std::string_view store_key) { copier_.NoteKey(store_key); }
 
-  // Chunks to be sent now, as far as the window and the budget allow: new ones, and all
-  // unacknowledged ones again when nothing was acknowledged for long. Reads one new chunk at a time
-  // (but the last ones all), so that calls need not wait for more. Cuts further rounds only if
-  // `may_begin_round`. Not OK: the store failed, or the rounds do not shrink (RESOURCE_EXHAUSTED);
-  // the transfer must be given up.
-  Result<std::vector<v1::Chunk>> Pump(SteadyTime now, ByteBudget& budget, bool may_begin_round,
-                                      Random& random);
+  // Sends new chunks as far as the window allows, and all unacknowledged ones again when nothing
+  // was acknowledged for long. The budget limits copying, not forwarding. Starts further rounds
+  // only if `may_begin_round`. Not OK: the transfer must be given up.
+  Result<Work> Pump(SteadyTime now, ByteBudget& budget, bool may_begin_round, Random& random);
+  void OnRead() { copier_.OnRead(); }
 
   // The target has applied everything below `next_number`.
   // True: that is news.
@@ -68,26 +67,33 @@ class Stream {
   // After SENDING was applied: the next chunks are the last round, ending with the last chunk.
   void Finish();
 
-  SteadyTime next_at(SteadyTime now, const ByteBudget& budget) const;
+  // Whether the writers of the set must wait now, so that the transfer ends.
+  bool MustPauseWrites(SteadyTime now, Duration freeze);
+
+  SteadyTime next_at() const { return std::min(resend_at_, pump_at_); }
   // Nothing of this stream is under way, since other streams to that shard fill the window.
   bool gives_way() const { return unacknowledged_.empty() && !window_.HasRoom(); }
+  // The target has acknowledged everything, so a lack of progress is not its fault.
+  bool waits_for_source() const { return unacknowledged_.empty() && copier_.ready().empty(); }
+  bool copied() const { return copier_.copied(); }
+  bool throttles() const { return throttle_.active(); }
   std::uint64_t bytes_cut() const { return bytes_; }
-  int rounds() const { return rounds_; }
+  // The target has durably applied every write up to this index that it needs.
+  LogIndex acknowledged_index() const { return acknowledged_index_; }
+  // Sets bytes, bytes_left and eta_millis. `set_bytes` is the store's estimate for the whole set.
+  void Describe(SteadyTime now, std::uint64_t set_bytes, v1::TransferInfo* info) const;
 
  private:
-  Status BeginRound();
-  Status Cut();
-  std::uint64_t DirtyBytes() const;
+  ReadLimits Limits(const ByteBudget& budget) const;
+  bool HasNextChunk() const;
+  void Cut();
 
-  const bucket::StateMachine& state_;
-  const store::Store& store_;
   StreamOptions options_;
   TransferId id_;
-
-  std::unique_ptr<ChunkReader> reader_;  // of the round that is being cut; null: exhausted
-  std::set<std::string, std::less<>> dirty_;
-  std::uint64_t dirty_key_bytes_ = 0;
-  bool overflow_ = false;
+  Term term_;
+  bool resumable_;
+  Copier copier_;
+  Throttle throttle_;
 
   struct Unacknowledged {
     v1::Chunk chunk;
@@ -103,14 +109,16 @@ class Stream {
   std::uint64_t records_ = 0;
   std::uint64_t bytes_ = 0;
 
+  LogIndex acknowledged_index_;
+  SteadyTime acknowledged_at_ = SteadyTime::min();
+  // For the estimate of the time left.
+  SteadyTime started_at_ = SteadyTime::max();
+  std::uint64_t bytes_at_start_ = 0;
+
+  std::uint64_t prepaid_ = 0;  // What the budget was charged for the read in flight.
   bool finishing_ = false;
-  bool last_round_ = false;  // the round that is being cut began after SENDING
-  bool finished_ = false;    // the last chunk is cut
-  int rounds_ = 0;           // begun after the snapshot
-  int flat_ = 0;
-  std::uint64_t round_bytes_ = 0;
-  std::uint64_t round_records_ = 0;
-  std::uint64_t previous_round_bytes_ = 0;
+  bool finished_ = false;  // the last chunk is cut
+  SteadyTime pump_at_ = SteadyTime::max();
 
   Window& window_;
   RateMeter meter_;

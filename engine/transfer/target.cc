@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "common/crc32c.h"
+#include "engine/bucket/meta_codec.h"
 #include "engine/transfer/target_state.h"
 #include "placement/modulus.h"
 #include "proto/wire.h"
@@ -90,7 +91,8 @@ void Target::AskNow(ShardUid source) {
   }
 }
 
-// A new leader of a source goes on with nothing that the one before had reserved or was copying.
+// A new leader of a source goes on with nothing that the one before had reserved, and may have
+// aborted what it was copying.
 void Target::ForgetEarlier(ShardUid source, Term term) {
   reservations_.erase(reservations_.lower_bound({source, Term(), 0}),
                       reservations_.lower_bound({source, term, 0}));
@@ -207,6 +209,7 @@ void Target::OnStart(ShardUid from, Term term, const v1::Start& start) {
   const TransferId id = FromProto(start.id());
   if (id.source != from || starting_.count(id) != 0) return;
   if (const auto it = state_.incoming().find(id); it != state_.incoming().end()) {
+    if (term > it->second.source_term()) return OnResume(it->second, term);
     return SendProgressOf(it->second);
   }
   const ReservationId reservation{from, term, start.reservation()};
@@ -229,6 +232,16 @@ void Target::OnStart(ShardUid from, Term term, const v1::Start& start) {
   starting_[id] = {token, set->size() << (state_.level() - start.level())};
 }
 
+// Only a resumable transfer is started by a later leader. Its apply is answered with the position.
+void Target::OnResume(const bucket::Incoming& x, Term term) {
+  const auto it = arrivals_.find(x.id);
+  if (it == arrivals_.end() || it->second.resume != 0) return;
+  v1::Control control;
+  *control.mutable_resume()->mutable_id() = ToProto(x.id);
+  control.mutable_resume()->set_source_term(term.value());
+  it->second.resume = ProposeControl(std::move(control));
+}
+
 void Target::OnChunk(ShardUid from, const v1::Chunk& chunk) {
   const TransferId id = FromProto(chunk.id());
   if (id.source != from) return;
@@ -244,6 +257,7 @@ void Target::OnChunk(ShardUid from, const v1::Chunk& chunk) {
   if (chunk.number() < x->second.next_number || x->second.prepared || x->second.mismatch) {
     return SendProgressOf(x->second);
   }
+  if (chunk.has_position() && Term(chunk.position().source_term()) != a.source_term) return;
   if (chunk.number() < a.propose_next && !a.again) return;  // in the log
   if (Crc32c(chunk.payload()) != chunk.crc()) return;       // damaged on its way: it comes again
   const std::size_t size = chunk.payload().size();
@@ -334,6 +348,7 @@ void Target::Handle(const Proposed& proposed) {
       if (!proposed.status.ok()) a.again = true;
       return;
     }
+    if (a.resume == proposed.token) a.resume = 0;
     if (a.step != proposed.token) continue;
     a.step = 0;
     if (!proposed.status.ok()) {
@@ -382,7 +397,18 @@ void Target::SendProgressOf(const bucket::Incoming& x) {
     return SendProgress(x.id, v1::Progress::REFUSED, x.next_number,
                         DataLoss("the received data does not match what the source sent"));
   }
-  SendProgress(x.id, x.prepared ? v1::Progress::PREPARED : v1::Progress::RECEIVING, x.next_number);
+  v1::TransferMessage message;
+  v1::Progress& progress = *message.mutable_progress();
+  *progress.mutable_id() = ToProto(x.id);
+  progress.set_state(x.prepared ? v1::Progress::PREPARED : v1::Progress::RECEIVING);
+  progress.set_next_number(x.next_number);
+  if (x.position.source_term) {
+    *progress.mutable_position() = bucket::ToProto(x.position);
+    progress.set_hash(x.hash);
+    progress.set_records(x.records);
+    progress.set_bytes(x.bytes);
+  }
+  Emit(x.id.source, std::move(message));
 }
 
 void Target::Emit(ShardUid to, v1::TransferMessage message) {

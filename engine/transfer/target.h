@@ -70,8 +70,10 @@ class Target {
   void Handle(const CancelOrders&) {}
   void Handle(const RefsReleased&) {}
   void Handle(const Suspicion&) {}
+  void Handle(const ReadDone&) {}
   void OnReserve(ShardUid from, Term term, const v1::Reserve& reserve);
   void OnStart(ShardUid from, Term term, const v1::Start& start);
+  void OnResume(const bucket::Incoming& x, Term term);
   void OnChunk(ShardUid from, const v1::Chunk& chunk);
   void OnActivate(ShardUid from, const v1::Activate& activate);
   void OnQuestion(ShardUid from, const v1::Question& question);

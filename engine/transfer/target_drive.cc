@@ -47,7 +47,14 @@ void Target::Drive(const bucket::Incoming& x, Arrival& a) {
   const std::optional<bucket::Row> row = state_.FindRow(x.set.front().bucket);
   ETALON_CHECK(row && row->transfer == x.id, "a transfer's rows carry it");
   if (!a.seen || a.row != row->status || a.prepared != x.prepared || a.mismatch != x.mismatch ||
-      a.next_number != x.next_number) {
+      a.next_number != x.next_number || a.source_term != x.source_term()) {
+    if (a.seen && a.source_term != x.source_term()) {
+      // The new leader of the source uses the numbers of the queued chunks again.
+      a.queue.clear();
+      a.queue_bytes = 0;
+      a.again = true;
+    }
+    a.source_term = x.source_term();
     if (!a.seen || a.row != row->status || a.prepared != x.prepared) {
       a.first_question = next_number_;
     }

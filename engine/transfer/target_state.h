@@ -16,6 +16,7 @@ struct Target::Arrival {
   bool prepared = false;
   bool mismatch = false;
   std::uint64_t next_number = 0;
+  Term source_term;
   SteadyTime since;
 
   std::map<std::uint64_t, v1::Chunk> queue;  // by number; not proposed yet
@@ -25,6 +26,8 @@ struct Target::Arrival {
   std::size_t bytes_in_log = 0;
   bool again = false;  // a chunk was not taken: begin again from the applied state once the log is
                        // empty of ours
+
+  Token resume = 0;  // A Resume is proposed.
 
   bool closes = false;  // its last chunk has come
   SteadyTime closes_since;

@@ -8,6 +8,7 @@ namespace {
 // RFC 6817 allows 100 ms of queueing. Here it is part of the time for which a bucket cannot be
 // written, of which the settings want 5 ms by default.
 constexpr Duration kQueueing = std::chrono::milliseconds(5);
+constexpr Duration kMaxQueueing = std::chrono::milliseconds(25);
 constexpr Duration kPeriod = std::chrono::minutes(1);
 
 }  // namespace
@@ -36,9 +37,12 @@ void Window::OnDelay(std::uint64_t bytes, Duration took, SteadyTime now) {
     period_end_ = now + kPeriod;
   }
   shortest_ = std::min(shortest_, took);
-  const Duration queueing = took - std::min(shortest_, shortest_before_);
+  const Duration base = std::min(shortest_, shortest_before_);
+  const Duration queueing = took - base;
+  // A chunk waits for a sync that is under way, so a slow disk alone adds up to its own delay.
+  const Duration target = std::clamp(base, kQueueing, kMaxQueueing);
   const double off =
-      1.0 - static_cast<double>(queueing.count()) / static_cast<double>(kQueueing.count());
+      1.0 - static_cast<double>(queueing.count()) / static_cast<double>(target.count());
   // Up by the smallest chunk in the time of a window at most, down by half of it.
   const double acknowledged = static_cast<double>(bytes);
   const double change = std::max(off * acknowledged * (least_ / 2) / size_, -acknowledged / 2);

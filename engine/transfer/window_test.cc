@@ -57,7 +57,7 @@ TEST(Window, FillsALongLine) {
   Line line{milliseconds(40), 100e6, {}, {}};
   line.Run(window, seconds(5));
   line.arrived = 0;
-  EXPECT_LT(line.Run(window, seconds(1)), milliseconds(40 + 10));
+  EXPECT_LT(line.Run(window, seconds(1)), milliseconds(40 + 25 + 5));
   EXPECT_GT(static_cast<double>(line.arrived), 0.9 * line.rate);
 }
 
@@ -66,6 +66,17 @@ TEST(Window, LeavesNoQueueAtASlowShard) {
   Line line{milliseconds(1), 20e6, {}, {}};  // 3.3 ms a chunk
   EXPECT_LT(line.Run(window, seconds(5)), milliseconds(1 + 4 + 10));
   EXPECT_GT(static_cast<double>(line.arrived), 0.9 * 5 * line.rate);
+}
+
+// The log of a busy target is always syncing, so a chunk waits for the rest of that sync first.
+TEST(Window, GrowsThoughASlowDiskMakesTheDelayVary) {
+  Window window(kChunkBytes, 2 << 20);
+  SteadyTime now;
+  for (int i = 0; i < 2000; ++i) {
+    now += milliseconds(10);
+    window.OnDelay(window.chunk(), milliseconds(15 + i % 15), now);
+  }
+  EXPECT_GT(window.size(), 1u << 20);
 }
 
 TEST(Window, GoesDownWhenOthersNeedTheShard) {

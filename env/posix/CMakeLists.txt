@@ -1,10 +1,11 @@
 # The real outside world. Threads are started here and nowhere below.
 etalon_library(
   NAME env_posix
-  SOURCES clock.cc deployment.cc disk.cc errno_status.cc logger.cc loop_executor.cc os.cc
-  HEADERS clock.h deployment.h disk.h errno_status.h fd.h logger.h loop_executor.h no_disk.h os.h
+  SOURCES clock.cc deployment.cc disk.cc errno_status.cc limits.cc logger.cc loop_executor.cc os.cc read_pool.cc
+  HEADERS clock.h deployment.h disk.h errno_status.h fd.h limits.h logger.h loop_executor.h no_disk.h os.h read_pool.h
   DEPS common env
   LIBS fmt::fmt
   TESTS disk_contract_test.cc disk_test.cc executor_contract_test.cc logger_test.cc loop_executor_test.cc os_test.cc
+        limits_test.cc read_pool_test.cc
   TEST_DEPS sim_world)
 set_property(TEST env_posix APPEND PROPERTY LABELS threads)

@@ -23,6 +23,7 @@ constexpr std::uint64_t kZeroChunk = 1u << 20;
 constexpr std::uint64_t kZerosAhead = 256u << 10;
 // Writes of this size would use the zeros up at once: the disk would write everything twice.
 constexpr std::uint64_t kLargeWrite = kZerosAhead / 4;
+constexpr std::uint64_t kEarlyWriteBack = 256u << 10;
 
 // The root itself is ".", for the *at family.
 std::string AtPath(std::string_view path) { return path.empty() ? "." : std::string(path); }
@@ -222,6 +223,12 @@ Status PosixDisk::Write(const DiskOp& op) {
   ETALON_ASSIGN_OR_RETURN(OpenFile * file, OpenForWrite(op.path, true));
   const int fd = file->fd.get();
   ETALON_RETURN_IF_ERROR(WriteAll(fd, op.bytes, op.offset, op.path));
+  // Starting the write-back now overlaps it with the next writes and shortens the sync. It neither
+  // waits for the disk nor consumes an error that the sync must report.
+  if (op.bytes.size() >= kEarlyWriteBack) {
+    (void)::sync_file_range(fd, static_cast<off_t>(op.offset), static_cast<off_t>(op.bytes.size()),
+                            SYNC_FILE_RANGE_WRITE);
+  }
   const std::uint64_t end = op.offset + op.bytes.size();
   if (end <= file->written_end) return OkStatus();
   const std::uint64_t ahead = op.bytes.size() < kLargeWrite ? kZerosAhead : 0;

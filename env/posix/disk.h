@@ -14,6 +14,7 @@
 #include "env/disk.h"
 #include "env/executor.h"
 #include "env/posix/fd.h"
+#include "env/posix/read_pool.h"
 
 namespace etalon {
 
@@ -34,6 +35,7 @@ class PosixDisk final : public Disk {
                            std::uint64_t size) override;
   Result<std::uint64_t> Size(std::string_view path) override;
   Result<std::uint64_t> FreeBytes() override;
+  ReadPool& readers() override { return readers_; }
 
  private:
   struct Job {
@@ -69,6 +71,7 @@ class PosixDisk final : public Disk {
 
   const Fd root_;
   Executor& core_;
+  ThreadReadPool readers_{core_};
 
   std::mutex mutex_;
   std::condition_variable wake_;

@@ -1,6 +1,7 @@
 // The disk of a node that has no state to keep: nothing is there, and whoever writes gets an error.
 #pragma once
 
+#include "common/check.h"
 #include "env/disk.h"
 
 namespace etalon {
@@ -14,6 +15,7 @@ class NoDisk final : public Disk {
   }
   Result<std::uint64_t> Size(std::string_view) override { return None(); }
   Result<std::uint64_t> FreeBytes() override { return None(); }
+  ReadPool& readers() override { ETALON_CHECK(false, "a node without a disk reads nothing"); }
 
  private:
   static Status None() { return NotFound("this node has no disk"); }

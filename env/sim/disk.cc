@@ -1,6 +1,7 @@
 #include "env/sim/disk.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "common/check.h"
 #include "common/crc32c.h"
@@ -25,6 +26,18 @@ Status Poisoned() {
 void SimDisk::Submit(DiskJob job, Done done) {
   jobs_.push_back({std::move(job), std::move(done)});
   if (jobs_.size() == 1) ScheduleStep();
+}
+
+// The latency is divided at random, so the node can change both before and after the job runs.
+void SimDisk::Run(ReadPriority /*priority*/, Task job, Task done) {
+  const Duration latency = random_.Between(read_min_, read_max_);
+  const SteadyTime start = events_.now() + random_.Between(Duration::zero(), latency);
+  events_.Schedule(start, owner_, EventKind::kDisk, [this, job = std::move(job)]() mutable {
+    in_read_job_ = true;
+    job();
+    in_read_job_ = false;
+  });
+  events_.Schedule(events_.now() + latency, owner_, EventKind::kDisk, std::move(done));
 }
 
 void SimDisk::ScheduleStep() {

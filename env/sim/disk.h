@@ -16,7 +16,7 @@
 namespace etalon::sim {
 
 // What a loss of power does to it: platter.h. Of the job in flight the ops already done count.
-class SimDisk final : public Disk {
+class SimDisk final : public Disk, private ReadPool {
  public:
   SimDisk(Events& events, Events::Owner owner, Random random)
       : events_(events), owner_(owner), random_(random) {}
@@ -27,9 +27,14 @@ class SimDisk final : public Disk {
                            std::uint64_t size) override;
   Result<std::uint64_t> Size(std::string_view path) override;
   Result<std::uint64_t> FreeBytes() override;
+  // Each job runs after a latency of its own, so jobs overtake each other. A crash drops them.
+  ReadPool& readers() override { return *this; }
+  // Whether a job of readers() is running, as opposed to a task of the core executor.
+  bool in_read_job() const { return in_read_job_; }
 
   // Faults and conditions; they hold until changed, over crashes too.
   void SetLatency(Duration min, Duration max) { latency_min_ = min, latency_max_ = max; }  // an op
+  void SetReadLatency(Duration min, Duration max) { read_min_ = min, read_max_ = max; }    // a job
   static constexpr std::uint64_t kAmple = std::uint64_t{1} << 40;
   void SetCapacity(std::uint64_t bytes) { capacity_ = bytes; }  // sum of the sizes of all files
   // The n-th kSync from now fails (1 = the next): the disk is poisoned until the next crash, and
@@ -62,6 +67,7 @@ class SimDisk final : public Disk {
     std::size_t next = 0;
   };
 
+  void Run(ReadPriority priority, Task job, Task done) override;
   void ScheduleStep();
   void Step();
   Status Execute(DiskOp& op);
@@ -77,6 +83,9 @@ class SimDisk final : public Disk {
   Random random_;
   Duration latency_min_ = std::chrono::microseconds(20);
   Duration latency_max_ = std::chrono::microseconds(200);
+  Duration read_min_ = std::chrono::microseconds(20);
+  Duration read_max_ = std::chrono::microseconds(500);
+  bool in_read_job_ = false;
   std::uint64_t capacity_ = kAmple;
   std::uint64_t fail_sync_ = 0;
   bool poisoned_ = false;

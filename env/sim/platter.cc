@@ -84,6 +84,15 @@ void Platter::Rename(const std::string& from, const std::string& to) {
 }
 
 void Platter::Make(NameChange change) {
+  // Changes are recorded by path. Those in a former directory of the same name must become durable
+  // before the new directory does, or they would be applied to it.
+  for (const auto& [path, file] : change.becomes) {
+    const bool makes_directory = file.has_value() && *file == nullptr;
+    if (!makes_directory) continue;
+    for (NameChange& earlier : unsynced_names_) {
+      if (earlier.dir == path) earlier.dir = change.dir;
+    }
+  }
   Apply(change, &names_);
   unsynced_names_.push_back(std::move(change));
 }

@@ -189,7 +189,9 @@ void ReadZones(YamlReader reader, CollectionSpec* spec) {
 
 void ReadStorage(YamlReader reader, CollectionSpec* spec) {
   spec->storage_image = reader.String("image");
-  for (const char* key : {"dataVolumeClaim", "volumeRetention", "resources", "pod", "antiAffinity"})
+  for (const char* key :
+       {"dataVolumeClaim", "volumeRetention", "resources", "pod", "antiAffinity", "memoryBudget",
+        "diskReserve", "electionTimeoutMilliseconds", "syncTimeoutMilliseconds"})
     reader.Ignore(key);
   reader.Finish();
 }

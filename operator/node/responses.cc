@@ -21,6 +21,8 @@ v1::InfoResponse ForPlanner(v1::InfoResponse info) {
   info.clear_call_seconds();
   info.clear_fsync_seconds();
   info.clear_freeze_seconds();
+  info.clear_gauges();
+  info.clear_loop_lag_seconds();
   return info;
 }
 

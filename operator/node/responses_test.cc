@@ -19,6 +19,7 @@ TEST(ForPlanner, FreesTheMetricsOfAStorage) {
     info.add_calls()->set_function("put");
     info.add_alert_codes("DISK_FULL");
     info.mutable_call_seconds()->add_counts(1);
+    info.mutable_loop_lag_seconds()->add_counts(1);
   }
   const v1::InfoResponse kept = ForPlanner(std::move(info));
   EXPECT_EQ(kept.SerializeAsString(), state.SerializeAsString());

@@ -8,7 +8,7 @@ etalon_library(
   DEPS common proto wire placement operator_manifest
   LIBS fmt::fmt
   TESTS forecast_test.cc format_test.cc names_test.cc plan_cluster_test.cc plan_processes_test.cc plan_shards_test.cc plan_test.cc
-        versions_test.cc
+        members_test.cc versions_test.cc
         testing/fake_cluster.cc testing/fake_progress.cc testing/fake_rolls.cc testing/fixture.cc testing/situations.cc
         addresses_test.cc
   SLOW_TESTS *AfterEachAction*)

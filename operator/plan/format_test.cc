@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "operator/plan/testing/situations.h"
+#include "proto/format.h"
 
 namespace etalon::controller::testing {
 namespace {
@@ -14,29 +15,30 @@ using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::Not;
 
-constexpr char kRecordFormat2[] = "record data format 2";
+constexpr char kRecordNewest[] = "record data format 3";
 
-void SupportFormat2(Fixture* f) {
-  for (auto& [name, storage] : *f->seen.storages.get()) storage.info.get()->set_max_format(2);
-  for (auto& [name, router] : *f->seen.routers.get()) router.info.get()->set_max_format(2);
+void SupportNewest(Fixture* f) {
+  for (auto& [name, storage] : *f->seen.storages.get())
+    storage.info.get()->set_max_format(kMaxFormat);
+  for (auto& [name, router] : *f->seen.routers.get()) router.info.get()->set_max_format(kMaxFormat);
 }
 
-void PutShardInFormat2(Fixture* f, std::uint32_t shard) {
-  for (std::uint32_t i = 0; i < 3; ++i) f->Info(shard, i).set_state_version(2);
+void PutShardInNewest(Fixture* f, std::uint32_t shard) {
+  for (std::uint32_t i = 0; i < 3; ++i) f->Info(shard, i).set_state_version(kMaxFormat);
 }
 
-// Two shards in format 1, on programs that support format 2.
+// Two shards in format 1, on programs that support the newest format.
 Fixture Upgraded() {
   Fixture f = Fixture::AtRest(2, 3);
-  SupportFormat2(&f);
+  SupportNewest(&f);
   return f;
 }
 
 Fixture Raised() {
   Fixture f = Upgraded();
-  f.seen.recorded_format = 2;
-  PutShardInFormat2(&f, 0);
-  PutShardInFormat2(&f, 1);
+  f.seen.recorded_format = kMaxFormat;
+  PutShardInNewest(&f, 0);
+  PutShardInNewest(&f, 1);
   return f;
 }
 
@@ -47,7 +49,7 @@ void DeclareEmptyShard(Fixture* f, std::uint32_t shard) {
   f->seen.forms.get()->erase(f->Uid(shard));
   for (std::uint32_t i = 0; i < 3; ++i) {
     f->AddBlank(shard, i);
-    f->Info(shard, i).set_max_format(2);
+    f->Info(shard, i).set_max_format(kMaxFormat);
   }
 }
 
@@ -70,7 +72,7 @@ std::optional<std::uint32_t> RequestedFormat(const Fixture& f) {
 }
 
 std::string RaiseKey(const Fixture& f, std::uint32_t shard) {
-  return Key(RaiseFormat{f.Uid(shard), 2});
+  return Key(RaiseFormat{f.Uid(shard), kMaxFormat});
 }
 
 // "True Reason: message"
@@ -82,15 +84,15 @@ std::string ConditionText(const Fixture& f, const char* type) {
 
 TEST(Format, IsRecordedBeforeAnyShardIsRaised) {
   Fixture f = Upgraded();
-  EXPECT_THAT(f.Keys(), ElementsAre(kRecordFormat2));
-  f.seen.recorded_format = 2;
+  EXPECT_THAT(f.Keys(), ElementsAre(kRecordNewest));
+  f.seen.recorded_format = kMaxFormat;
   EXPECT_THAT(f.Keys(), ElementsAre(RaiseKey(f, 0), RaiseKey(f, 1)));
-  PutShardInFormat2(&f, 0);
+  PutShardInNewest(&f, 0);
   EXPECT_THAT(f.Keys(), ElementsAre(RaiseKey(f, 1)));
   EXPECT_EQ(f.Plan().report.format, 1u);
-  PutShardInFormat2(&f, 1);
+  PutShardInNewest(&f, 1);
   EXPECT_THAT(f.Keys(), IsEmpty());
-  EXPECT_EQ(f.Plan().report.format, 2u);
+  EXPECT_EQ(f.Plan().report.format, kMaxFormat);
   EXPECT_THAT(ConditionText(f, "FormatUpToDate"), HasSubstr("True UpToDate"));
 }
 
@@ -131,17 +133,26 @@ TEST(Format, ACollectionThatIsHeldBackIsReady) {
   f.spec.max_format = 1;
   EXPECT_THAT(ConditionText(f, "Ready"), HasSubstr("True"));
   EXPECT_EQ(f.Plan().report.format, 1u);
-  EXPECT_EQ(f.Plan().report.supported_format, 2u);
+  EXPECT_EQ(f.Plan().report.supported_format, kMaxFormat);
   f.spec.max_format = 7;
-  EXPECT_THAT(f.Keys(), ElementsAre(kRecordFormat2));
+  EXPECT_THAT(f.Keys(), ElementsAre(kRecordNewest));
+}
+
+TEST(Format, StopsAtAnIntermediateFormatThatIsTheLimit) {
+  Fixture held = Upgraded();
+  held.spec.max_format = 2;
+  EXPECT_THAT(held.Keys(), ElementsAre("record data format 2"));
+  Fixture mixed = Upgraded();
+  mixed.Info(1, 2).set_max_format(2);
+  EXPECT_THAT(mixed.Keys(), ElementsAre("record data format 2"));
 }
 
 TEST(Format, ARaiseThatHasBegunIsCompleted) {
   Fixture f = Upgraded();
-  f.seen.recorded_format = 2;
+  f.seen.recorded_format = kMaxFormat;
   f.Router(0).info = {};
   EXPECT_THAT(f.Keys(), IsEmpty()) << "no shard is raised yet, and the router may be an old one";
-  PutShardInFormat2(&f, 0);
+  PutShardInNewest(&f, 0);
   f.spec.max_format = 1;
   EXPECT_THAT(f.Keys(), ElementsAre(RaiseKey(f, 1)));
   f.spec.max_format = 0;
@@ -154,7 +165,7 @@ TEST(Format, AMissingRecordIsWrittenAgain) {
   Fixture f = Raised();
   f.seen.recorded_format = 0;
   f.spec.version = "0.1.0";
-  EXPECT_THAT(f.Keys(), ElementsAre(kRecordFormat2));
+  EXPECT_THAT(f.Keys(), ElementsAre(kRecordNewest));
   EXPECT_THAT(ConditionText(f, "Stalled"), HasSubstr("True"));
 }
 
@@ -184,13 +195,13 @@ TEST(Format, LocalProgramsCountInsteadOfTheVersionField) {
   Fixture f = Upgraded();
   f.spec.version = "0.1.0";
   f.seen.programs = ProgramVersions{"0.2.0", "0.2.0"};
-  EXPECT_THAT(f.Keys(), ElementsAre(kRecordFormat2));
+  EXPECT_THAT(f.Keys(), ElementsAre(kRecordNewest));
 }
 
 TEST(Format, ATagThatIsNoVersionIsJudgedByWhatRuns) {
   Fixture f = Upgraded();
   f.spec.version = "nightly";
-  EXPECT_THAT(f.Keys(), ElementsAre(kRecordFormat2));
+  EXPECT_THAT(f.Keys(), ElementsAre(kRecordNewest));
   f = Raised();
   f.spec.version = "nightly";
   f.RouterInfo(1).clear_max_format();
@@ -210,9 +221,9 @@ TEST(Format, AMaxFormatBelowItIsReportedAndRepairsGoOn) {
 
 TEST(Format, ANewCollectionStartsInTheHighestThatIsKnownToWork) {
   const std::vector<std::pair<std::uint32_t, Change>> cases = {
-      {2, [](Fixture&) {}},
-      {2, [](Fixture& f) { f.spec.version = "nightly"; }},
-      {2, [](Fixture& f) { f.spec.storage_image = "s@sha256:ab"; }},
+      {kMaxFormat, [](Fixture&) {}},
+      {kMaxFormat, [](Fixture& f) { f.spec.version = "nightly"; }},
+      {kMaxFormat, [](Fixture& f) { f.spec.storage_image = "s@sha256:ab"; }},
       {0, [](Fixture& f) { f.spec.max_format = 1; }},
       {0, [](Fixture& f) { f.Info(0, 2).clear_max_format(); }},
       {0, [](Fixture& f) { f.Storage(0, 2).process.outdated = true; }},
@@ -232,7 +243,7 @@ TEST(Format, ALaterShardStartsInTheFormatInForce) {
   EXPECT_EQ(RequestedFormat(held), 0u);
   Fixture f = Raised();
   DeclareEmptyShard(&f, 2);
-  EXPECT_EQ(RequestedFormat(f), 2u);
+  EXPECT_EQ(RequestedFormat(f), kMaxFormat);
   f.Info(2, 1).clear_max_format();
   f.Storage(2, 1).process.outdated = true;
   EXPECT_EQ(RequestedFormat(f), std::nullopt);

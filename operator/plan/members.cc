@@ -3,7 +3,7 @@
 namespace etalon::controller {
 namespace {
 
-// A log this close to the end of the leader's counts as caught up.
+// A member that is this close to the leader, in its log and in applying it, counts as caught up.
 constexpr std::uint64_t kCaughtUpEntries = 256;
 
 struct Voters {
@@ -46,8 +46,10 @@ bool Answers(const v1::InfoResponse& leader, const v1::MemberInfo& member) {
 bool CaughtUp(const v1::InfoResponse& leader, const v1::MemberInfo& member) {
   if (member.member() == leader.member()) return true;
   const v1::MemberProgress* progress = FindProgress(leader, member.member());
-  return progress != nullptr && progress->recent() && progress->match_index() > 0 &&
-         progress->match_index() + kCaughtUpEntries >= leader.last_index();
+  if (progress == nullptr || !progress->recent() || progress->match_index() == 0) return false;
+  return progress->match_index() + kCaughtUpEntries >= leader.last_index() &&
+         (!progress->has_applied_index() ||
+          progress->applied_index() + kCaughtUpEntries >= leader.applied_index());
 }
 
 bool QuorumSurvives(const v1::InfoResponse& leader, std::uint64_t without) {

@@ -13,7 +13,8 @@ const v1::MemberInfo* FindMember(const v1::InfoResponse& leader, MemberId member
 const v1::MemberProgress* FindProgress(const v1::InfoResponse& leader, std::uint64_t member);
 // The leader itself, or somebody that it heard from recently.
 bool Answers(const v1::InfoResponse& leader, const v1::MemberInfo& member);
-// It answers, and its log ends close to the leader's.
+// It answers, and its log and its applied index are close to the leader's. Version 0.1.0 reports no
+// applied index.
 bool CaughtUp(const v1::InfoResponse& leader, const v1::MemberInfo& member);
 // Without that member, the voters that answer are still a majority of those that remain.
 bool QuorumSurvives(const v1::InfoResponse& leader, std::uint64_t without);

@@ -466,5 +466,20 @@ TEST(PlanShards, Table) {
   });
 }
 
+TEST(Plan, ASplitShowsItsBytesAndTimeLeft) {
+  const Fixture splitting = Grown(1, [](Fixture& f) {
+    AddTask(&f.Info(0), "split-shard-0-shard-1-1", f.Uid(1), v1::SPLIT_COPYING);
+    v1::TransferInfo& transfer = *f.Info(0).add_transfers();
+    transfer.set_outgoing(true);
+    transfer.set_peer(f.Uid(1).value());
+    transfer.set_bytes(5 << 20);
+    transfer.set_bytes_left(7 << 20);
+    transfer.set_eta_millis(3000);
+  });
+  const std::string message = splitting.Plan().report.Find("Resharding")->message;
+  EXPECT_NE(message.find("remaining: 7 MiB, about 3 s; 5 MiB copied"), std::string::npos)
+      << message;
+}
+
 }  // namespace
 }  // namespace etalon::controller::testing

@@ -214,6 +214,17 @@ TEST(Plan, RemovedShardsAreNamedForEver) {
   EXPECT_THAT(topology.removed_shards(), ElementsAre(f.Uid(2).value()));
 }
 
+TEST(Plan, AShardThatWasRemovedJustBeforeItsBootstrapIsStopped) {
+  Fixture f = Fixture::AtRest(2);
+  f.AddCreating(2);
+  f.AddBlank(2);
+  v1::Topology& topology = f.NextTopology();
+  topology.mutable_shards()->RemoveLast();
+  topology.add_removed_shards(f.Uid(2).value());
+  ASSERT_TRUE(f.seen.forms.get()->contains(f.Uid(2)));
+  EXPECT_THAT(f.Keys(), ::testing::Contains("stop storage " + f.Replica(2)));
+}
+
 // ---- what is told ----
 
 TEST(Plan, ConditionsExplain) {

@@ -17,6 +17,18 @@ std::string TaskPrefix(const ShardView& source, const ShardView& target) {
   return fmt::format("split-{}-{}-", source.name, target.name);
 }
 
+// The task's state stands in if the source has no estimate, as in version 0.1.0.
+std::string SplitRemaining(const v1::InfoResponse& source, const v1::SplitTask& task) {
+  for (const v1::TransferInfo& transfer : source.transfers()) {
+    if (!transfer.outgoing() || transfer.peer() != task.target() || transfer.eta_millis() == 0) {
+      continue;
+    }
+    return fmt::format("{} MiB, about {} s; {} MiB copied", transfer.bytes_left() >> 20,
+                       transfer.eta_millis() / 1000, transfer.bytes() >> 20);
+  }
+  return v1::SplitState_Name(task.state());
+}
+
 std::string NextTask(const ShardView& source, const ShardView& target) {
   const std::string prefix = TaskPrefix(source, target);
   std::uint32_t tries = 1;
@@ -114,7 +126,7 @@ void Planner::PlanSplits() {
         WaitFor("split " + task.task(),
                 fmt::format("waiting for {} to transfer half of its buckets to {}", shard.name,
                             target->name),
-                v1::SplitState_Name(task.state()),
+                SplitRemaining(*shard.leader, task),
                 "next: close the split and set the new shard's weight");
       }
     }

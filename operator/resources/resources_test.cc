@@ -95,6 +95,20 @@ TEST(Resources, TheDigestFollowsTheContentAndNothingElse) {
       << "more shards restart no pod";
 }
 
+TEST(Resources, StorageSettingsBecomeVariables) {
+  Owner owner = Upgraded(Orders());
+  owner.spec["storage"] = Json::parse(R"({"memoryBudget": "0.5Gi", "diskReserve": 1000,
+    "electionTimeoutMilliseconds": 2000, "syncTimeoutMilliseconds": 5000,
+    "pod": {"env": [{"name": "ETALON_RESERVE_BYTES", "value": "1"}]}})");
+  Json set = StorageSet(owner, "shard-0", ShardUid(1), 3);
+  Json& env = set["spec"]["template"]["spec"]["containers"][0]["env"];
+  env.erase(0);  // POD_NAME
+  EXPECT_EQ(env, Json::parse(R"([{"name": "ETALON_RESERVE_BYTES", "value": "1000"},
+    {"name": "ETALON_MEMORY_BYTES", "value": "536870912"},
+    {"name": "ETALON_ELECTION_TIMEOUT_MS", "value": "2000"},
+    {"name": "ETALON_SYNC_TIMEOUT_MS", "value": "5000"}])"));
+}
+
 TEST(Resources, AddressesNeedNoSearchList) {
   EXPECT_EQ(StorageAddress(Orders(), "orders-shard-0-1"),
             "orders-shard-0-1.orders-storages.shop.svc.cluster.local:7100");

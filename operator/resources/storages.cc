@@ -2,7 +2,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
+#include <string>
+#include <utility>
 
+#include "operator/manifest/quantity.h"
 #include "operator/plan/versions.h"
 #include "operator/resources/build.h"
 
@@ -29,6 +33,35 @@ Json Sidecar(const Owner& owner, const std::string& shard) {
   return out;
 }
 
+// Fields of spec.storage, and the variables that pass them on. They have no defaults in the CRD, so
+// the pods of a collection that sets none stay as they are.
+constexpr std::array<std::pair<const char*, const char*>, 4> kStorageSettings = {{
+    {"memoryBudget", "ETALON_MEMORY_BYTES"},
+    {"diskReserve", "ETALON_RESERVE_BYTES"},
+    {"electionTimeoutMilliseconds", "ETALON_ELECTION_TIMEOUT_MS"},
+    {"syncTimeoutMilliseconds", "ETALON_SYNC_TIMEOUT_MS"},
+}};
+
+// A field replaces the variable of the same name in spec.storage.pod.env.
+void AddStorageSettings(const Owner& owner, Json* env) {
+  for (const auto& [field, name] : kStorageSettings) {
+    const Json setting = Setting(owner, "storage", field, nullptr);
+    if (setting.is_null()) continue;
+    const auto number =
+        ParseQuantity(setting.is_string() ? setting.get<std::string>() : setting.dump());
+    if (!number) continue;  // The CRD rejects it.
+    const Json variable = {{"name", name}, {"value", std::to_string(*number)}};
+    const auto same = std::find_if(env->begin(), env->end(), [&variable](const Json& other) {
+      return other.at("name") == variable.at("name");
+    });
+    if (same == env->end()) {
+      env->push_back(variable);
+    } else {
+      *same = variable;
+    }
+  }
+}
+
 Json Storage(const Owner& owner, ShardUid uid) {
   Json out = ContainerBase(owner, "storage", kStorageContainer, "etalon-storage");
   out["args"] = {"--name=$(POD_NAME)",
@@ -46,6 +79,7 @@ Json Storage(const Owner& owner, ShardUid uid) {
   out["readinessProbe"] = Probe("", 2, 2);
   out["volumeMounts"] = {{{"name", "data"}, {"mountPath", "/data"}},
                          {{"name", "topology"}, {"mountPath", "/etc/etalon"}, {"readOnly", true}}};
+  AddStorageSettings(owner, &out["env"]);
   if (HasOldDefaults(owner)) return out;
   SetDefaultResources("100m", "256Mi", "2", "2Gi", &out);
   // The disruption budget counts ready pods. An older program would reject a flag, but ignores a

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "placement/modulus.h"
+#include "proto/elements.h"
 #include "proto/wire.h"
 #include "router/call/verdict.h"
 
@@ -31,13 +32,19 @@ void MapMachine::Again(std::uint32_t bucket, std::uint8_t level) {
 
 void MapMachine::Record(std::uint32_t bucket, std::uint8_t level, ShardUid shard,
                         const Status& status, std::string result) {
-  bytes_ += result.size();
-  v1::MapResult& out = *response_.add_results();
+  v1::MapResult out;
   out.set_level(level);
   out.set_bucket(bucket);
   out.set_shard(shard.value());
   if (!status.ok()) *out.mutable_status() = ToProto(unsure_ ? AfterLostTry(status) : status);
   out.set_result(std::move(result));
+  const std::uint64_t size = out.ByteSizeLong() + kElementOverhead;
+  if (bytes_ + size > options_.result_bytes) {
+    ++dropped_;
+    return;
+  }
+  bytes_ += size;
+  *response_.add_results() = std::move(out);
 }
 
 void MapMachine::Lose(const Out& run, const Status& why) {
@@ -132,12 +139,12 @@ MapMachine::Output MapMachine::Proceed(SteadyTime now, std::uint8_t level, bool 
                                        Routing& routing, Random& random) {
   Output out;
   const bool over = now >= deadline_;
-  if (bytes_ > options_.result_bytes) {
+  if (dropped_ != 0) {
     last_ = ResourceExhausted(
         fmt::format("the results exceed {} bytes: request fewer buckets", options_.result_bytes),
         Reason::kTooLarge);
   }
-  if (over || bytes_ > options_.result_bytes) {
+  if (over || dropped_ != 0) {
     out.finished = Result(now);
     return out;
   }
@@ -156,7 +163,7 @@ MapMachine::Output MapMachine::Proceed(SteadyTime now, std::uint8_t level, bool 
 
 v1::MapCallResponse MapMachine::Result(SteadyTime now) {
   if (!refusal_.ok() && lost_ == 0) last_ = refusal_;
-  std::uint64_t missing = lost_ + again_.size();
+  std::uint64_t missing = lost_ + dropped_ + again_.size();
   for (const auto& [shard, queue] : queues_) missing += queue.size();
   for (const auto& [ticket, run] : out_) missing += run.buckets.size();
   if (missing != 0) {

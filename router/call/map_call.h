@@ -31,7 +31,8 @@ struct MapOptions {
   Duration run_try = std::chrono::seconds(2);  // at least, for a run that may be sent twice
   Duration deposed_grace = std::chrono::milliseconds(300);  // as of CallOptions
   std::size_t run_buckets = 4096;
-  std::uint64_t result_bytes = 64u << 20;
+  // Of the encoded results. It leaves space for the status in a gRPC message of 64 MiB.
+  std::uint64_t result_bytes = (64u << 20) - (64u << 10);
 };
 
 class MapMachine {
@@ -108,9 +109,10 @@ class MapMachine {
   std::uint64_t tickets_ = 0;
   v1::MapCallResponse response_;
   std::uint64_t bytes_ = 0;
-  bool unsure_ = false;     // some run of a write was lost, and is asked for again
-  std::uint64_t lost_ = 0;  // buckets of which it cannot be known whether they were run
-  Status refusal_;          // a shard does not know the function: none of the rest is run
+  std::uint64_t dropped_ = 0;  // results that did not fit the response
+  bool unsure_ = false;        // some run of a write was lost, and is asked for again
+  std::uint64_t lost_ = 0;     // buckets of which it cannot be known whether they were run
+  Status refusal_;             // a shard does not know the function: none of the rest is run
   Status last_;
 };
 

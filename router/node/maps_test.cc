@@ -306,6 +306,9 @@ TEST(RouterMaps, ResultsAndRunningCallsAreBounded) {
   c.leader(0).map_run = ResultsOf(400);
   c.leader(1).mute_calls = true;
   EXPECT_EQ(c.Ask(Map()).map_call().status().reason(), v1::REASON_TOO_LARGE);
+  v1::ClientRequest partial = Map();
+  partial.mutable_map_call()->set_partial(true);
+  EXPECT_EQ(c.Ask(partial).map_call().results_size(), 2) << "a third would exceed the limit";
   c.leader(1).mute_calls = false;
   c.leader(0).mute_calls = true;
   const auto first = c.Send(Map());

@@ -7,17 +7,13 @@
 #include <utility>
 
 #include "common/check.h"
+#include "env/posix/becomes_true.h"
 #include "rpc/channel.h"
 
 namespace etalon::rpc::testing {
 
 bool Eventually(const std::function<bool()>& condition) {
-  const auto end = std::chrono::steady_clock::now() + kPatience;
-  while (!condition()) {
-    if (std::chrono::steady_clock::now() > end) return false;
-    std::this_thread::sleep_for(std::chrono::milliseconds(2));
-  }
-  return true;
+  return BecomesTrue(condition, kPatience);
 }
 
 Process::Process(NodeName name, std::string method, const Limits& limits)

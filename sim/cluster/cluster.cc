@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "sim/stores.h"
+
 namespace etalon::sim {
 
 namespace {
@@ -118,8 +120,7 @@ void Cluster::StartStorage(const NodeName& name, Env env) {
     options.raft.log_entries = 200;
   }
   auto& factory = factories_[name];
-  factory = options_.stores ? options_.stores(name, env.disk)
-                            : std::make_unique<store::MemoryStoreFactory>(env.disk);
+  factory = options_.stores ? options_.stores(name, env.disk) : SeededStores(world_, name);
   auto node = std::make_unique<storage::Node>(
       env, options, *factory, [this, name](const Status& status) { Died(name, status); });
   storage::Node* raw = node.get();

@@ -30,7 +30,7 @@ struct ClusterOptions {
   std::int64_t drift_ppm = 100;       // clocks run fast or slow by up to this
   std::uint32_t format = kMaxFormat;  // The data format that shards are bootstrapped in.
   storage::NodeOptions node = SmallStorage();  // what all storages have in common
-  // What a storage keeps its state in; by default a MemoryStoreFactory on its disk.
+  // What a storage keeps its state in; by default SeededStores.
   std::function<std::unique_ptr<store::StoreFactory>(const NodeName&, Disk&)> stores = {};
 };
 

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "proto/format.h"
 #include "proto/wire.h"
 #include "sim/scenarios/moves.h"
 #include "sim/scenarios/run.h"
@@ -21,8 +22,9 @@ using std::chrono::seconds;
 constexpr int kSource = 0;
 constexpr int kTarget = 2;
 
-ClusterOptions Options() {
+ClusterOptions Options(std::uint32_t format) {
   ClusterOptions options;
+  options.format = format;
   options.bucket_count = 8;
   options.shards_with_buckets = 2;
   options.fast_checkpoints = true;
@@ -31,9 +33,9 @@ ClusterOptions Options() {
 
 class SplitContract : public ::testing::Test {
  protected:
-  explicit SplitContract(std::uint64_t seed = 13)
+  explicit SplitContract(std::uint64_t seed = 13, std::uint32_t format = kMaxFormat)
       : world(seed),
-        cluster(world, Options()),
+        cluster(world, Options(format)),
         chains(cluster, {.keys = 16, .readers = 1, .pause = milliseconds(30), .value_bytes = 200}),
         run(cluster) {
     run.Add(chains);
@@ -165,8 +167,16 @@ class SplitContract : public ::testing::Test {
   std::vector<std::uint32_t> owned;  // by the source, in the beginning
 };
 
+class SplitInFormat : public SplitContract, public ::testing::WithParamInterface<std::uint32_t> {
+ protected:
+  SplitInFormat() : SplitContract(13, GetParam()) {}
+};
+
+INSTANTIATE_TEST_SUITE_P(Each, SplitInFormat,
+                         ::testing::Values(kShardingKeyFormat, kResumableFormat));
+
 // The contract's test case T13, with the restarts of leaders in each state of a task.
-TEST_F(SplitContract, T13FenceIsCommittedOnce) {
+TEST_P(SplitInFormat, T13FenceIsCommittedOnce) {
   // No task ID: refused, nothing is fenced.
   EXPECT_EQ(FromProto(Split("").status()).code(), Code::kInvalidArgument);
   EXPECT_TRUE(cluster.LeaderState(kSource)->splits().empty());
@@ -183,7 +193,7 @@ TEST_F(SplitContract, T13FenceIsCommittedOnce) {
   ExpectAllServed();
 
   // Copying, which stands still while nothing arrives. A new leader of the target goes on with it,
-  // one of the source begins again.
+  // one of the source begins again, or resumes it from format 3 on.
   HealShards(cluster, kSource, kTarget);
   ASSERT_TRUE(Until("task-7", SplitState::kCopying)) << run.failure();
   CutShards(cluster, kSource, kTarget);
@@ -198,8 +208,18 @@ TEST_F(SplitContract, T13FenceIsCommittedOnce) {
   const auto copies_again = [&] {
     return Is("task-7", SplitState::kCopying) && Task("task-7")->transfer != first;
   };
-  ASSERT_TRUE(run.Until(copies_again, seconds(60), "the same task gets no new transfer"))
-      << run.failure();
+  const auto resumed = [&] {
+    const auto* target = cluster.LeaderState(kTarget);
+    return Is("task-7", SplitState::kCopying) && Task("task-7")->transfer == first &&
+           target != nullptr && target->incoming().contains(first) &&
+           target->incoming().at(first).source_term() > first.term;
+  };
+  if (GetParam() < kResumableFormat) {
+    ASSERT_TRUE(run.Until(copies_again, seconds(60), "the same task gets no new transfer"))
+        << run.failure();
+  } else {
+    ASSERT_TRUE(run.Until(resumed, seconds(60), "the transfer is not resumed")) << run.failure();
+  }
   CutShards(cluster, kSource, kTarget);
   EXPECT_EQ(Split("task-7").split().state(), v1::SPLIT_COPYING);
   ExpectAllServed();

@@ -8,6 +8,7 @@
 #include "operator/plan/versions.h"
 #include "operator/resources/resources.h"
 #include "proto/json.h"
+#include "sim/stores.h"
 
 namespace etalon::sim {
 namespace {
@@ -287,7 +288,7 @@ void KubeWorld::StartStorage(const std::string& name, const Json& pod, Env env) 
   const std::string tag = controller::ImageTag(TextAt(pod["spec"]["containers"][0], {"image"}));
   options.max_format = controller::FormatOfVersion(tag).value_or(options.max_format);
   options.seed_topology = TopologyIn(pod);
-  process.factory = std::make_unique<store::MemoryStoreFactory>(env.disk);
+  process.factory = SeededStores(world, name);
   process.storage = std::make_unique<storage::Node>(
       env, options, *process.factory,
       [this, name](const Status& status) { Died(name, status, kExitFailed); });

@@ -334,7 +334,7 @@ TEST_F(OperatorTest, TheFormatIsRaisedWhenItIsAllowedAndEveryReplicaResponds) {
   kube.Make("orders", spec);
   ASSERT_TRUE(kube.UntilReady("orders", minutes(5))) << kube.Condition("orders", "Ready");
   EXPECT_EQ(kube.Object("orders")["status"]["format"], 1);
-  EXPECT_EQ(kube.Object("orders")["status"]["supportedFormat"], 2);
+  EXPECT_EQ(kube.Object("orders")["status"]["supportedFormat"], kMaxFormat);
   // The released operator fails on a record with a field that it does not know.
   for (const auto& [key, map] : kube.server.All(kube::kConfigMaps))
     EXPECT_THAT((*map)["data"].dump(), ::testing::Not(HasSubstr("format"))) << key.name;
@@ -346,9 +346,9 @@ TEST_F(OperatorTest, TheFormatIsRaisedWhenItIsAllowedAndEveryReplicaResponds) {
   EXPECT_THAT(kube.Condition("orders", "FormatUpToDate"), HasSubstr("does not respond"));
   kube.StartNode(node);
   ASSERT_TRUE(kube.UntilReady("orders", minutes(5))) << kube.Condition("orders", "Ready");
-  EXPECT_EQ(kube.Object("orders")["status"]["format"], 2);
+  EXPECT_EQ(kube.Object("orders")["status"]["format"], kMaxFormat);
   world.RunFor(seconds(2));
-  EXPECT_THAT(Formats(), ElementsAre(2u));
+  EXPECT_THAT(Formats(), ElementsAre(kMaxFormat));
 }
 
 TEST_F(OperatorTest, AnUpgradeRaisesTheFormatAfterTheLastOldPodHasEnded) {
@@ -360,20 +360,20 @@ TEST_F(OperatorTest, AnUpgradeRaisesTheFormatAfterTheLastOldPodHasEnded) {
   EXPECT_THAT(Formats(), ElementsAre(1u));
   kube.Change("orders", {{"spec", {{"version", "0.2.1"}}}});
   const auto recorded = [&] {
-    return kube.server.Find(kube::kConfigMaps, {"shop", "orders-format-0000000002"}) != nullptr;
+    return kube.server.Find(kube::kConfigMaps, {"shop", "orders-format-0000000003"}) != nullptr;
   };
   ASSERT_TRUE(world.RunUntil(recorded, minutes(10))) << kube.Condition("orders", "Ready");
   for (const auto& [key, pod] : kube.server.All(kube::kPods))
     EXPECT_THAT((*pod)["spec"]["containers"][0]["image"].dump(), HasSubstr(":0.2.1")) << key.name;
   ASSERT_TRUE(kube.UntilReady("orders", minutes(5))) << kube.Condition("orders", "Ready");
-  EXPECT_EQ(kube.Object("orders")["status"]["format"], 2);
+  EXPECT_EQ(kube.Object("orders")["status"]["format"], kMaxFormat);
 }
 
 TEST_F(OperatorTest, AVersionBelowTheFormatChangesNothing) {
   kube.StartOperator();
   kube.Make("orders", Spec(1, 1));
   ASSERT_TRUE(kube.UntilReady("orders", minutes(5))) << kube.Condition("orders", "Ready");
-  EXPECT_THAT(Formats(), ElementsAre(2u));
+  EXPECT_THAT(Formats(), ElementsAre(kMaxFormat));
   const std::uint64_t deeds = kube.Deeds();
   // The planner never sees a spec with an error.
   kube.Change("orders", {{"spec", {{"version", "0.1.0"}, {"maxFormat", 0}}}});

@@ -59,6 +59,7 @@ const std::vector<Chaos::Fault>& Chaos::Faults() {
       {"process stands still", 2, &Chaos::StandStill},
       {"clock jumps", 1, &Chaos::JumpClock},
       {"slow disk", 2, &Chaos::SlowDisk},
+      {"slow reads", 2, &Chaos::SlowReads},
       {"failed sync", 2, &Chaos::FailSync},
       {"full disk", 1, &Chaos::FillDisk},
       {"lost disk", 1, &Chaos::LoseDisk},
@@ -287,6 +288,19 @@ Chaos::Deed Chaos::SlowDisk(Random& random) {
   };
 }
 
+Chaos::Deed Chaos::SlowReads(Random& random) {
+  const NodeName name = AnyStorage(random);
+  if (!collection_.IsUp(name)) return nullptr;
+  const Duration slowest = random.Between(milliseconds(2), milliseconds(800));
+  const Duration duration = random.Between(milliseconds(200), seconds(3));
+  return [this, name, slowest, duration] {
+    world().disk(name).SetReadLatency(milliseconds(1), slowest);
+    world().After(duration, [this, name] {
+      world().disk(name).SetReadLatency(microseconds(20), microseconds(500));
+    });
+  };
+}
+
 Chaos::Deed Chaos::FailSync(Random& random) {
   const NodeName name = AnyStorage(random);
   if (!collection_.IsUp(name)) return nullptr;
@@ -375,12 +389,14 @@ Chaos::Deed Chaos::FlipBit(Random& random) {
   };
 }
 
-// A storage reads all of its disk when it starts. If it serves then, the bit meant nothing.
+// A storage reads all of its disk after it starts. If it still serves then, the bit meant nothing.
 void Chaos::WatchDamage(const NodeName& name) {
   world().After(kReadOver, [this, name] {
     if (!damaged_.contains(name)) return;
     const storage::Node* node = collection_.storage(name);
-    if (node == nullptr || !node->Serving()) return WatchDamage(name);
+    if (node == nullptr || !node->Serving() || !node->shard()->log().Verified()) {
+      return WatchDamage(name);
+    }
     damaged_.erase(name);
   });
 }

@@ -55,6 +55,7 @@ class Chaos {
   Deed StandStill(Random& random);
   Deed JumpClock(Random& random);
   Deed SlowDisk(Random& random);
+  Deed SlowReads(Random& random);
   Deed FailSync(Random& random);
   Deed FillDisk(Random& random);
   Deed LoseDisk(Random& random);

@@ -20,6 +20,8 @@ const std::vector<Scenario>& Scenarios() {
       {"clocks", "clocks that are wrong by more than leases allow for", 5, 0, nullptr, RunClocks},
       {"traffic", "buckets change places all the time; messages come late and twice", 10, 0,
        nullptr, RunTraffic},
+      {"copy", "slow copies under writes; leaders of both sides are replaced", 5, 0, nullptr,
+       RunCopy},
       {"leases", "the leadership of a shard is contested all the time", 5, 0, nullptr, RunLeases},
       {"upgrade", "replicas are upgraded and shards raise their format while buckets move", 10, 0,
        nullptr, RunUpgrade},

@@ -26,7 +26,7 @@ void DoubleMessages(SimWorld& world) {
   net.late_max = seconds(2);
 }
 
-// Its leader hands over: whoever comes next gives up the transfers that it finds.
+// Its leader hands over: the next one resumes the open transfers and aborts the frozen ones.
 void GiveUp(Cluster& cluster) {
   const auto leader = cluster.LeaderOf(static_cast<int>(cluster.world().random().Below(3)));
   if (!leader) return;

@@ -38,7 +38,11 @@ std::string CheckFormats(Cluster& cluster) {
 
 void AskToRaise(Cluster& cluster, int shard) {
   const auto leader = cluster.LeaderOf(shard);
-  if (!leader) return;
+  const bucket::StateMachine* state = cluster.LeaderState(shard);
+  if (!leader || state == nullptr) return;
+  // A shard checks only its members. The operator also waits for a replica that has been removed
+  // after losing its disk and will join again.
+  if (state->members().size() < cluster.StoragesOf(shard).size()) return;
   v1::AdminRequest request;
   request.mutable_raise_format()->set_format(kMaxFormat);
   cluster.Admin(*leader, request, [](const v1::AdminResponse&) {});

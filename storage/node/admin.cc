@@ -15,7 +15,6 @@ namespace etalon::storage {
 namespace {
 
 constexpr Duration kDefaultTimeout = std::chrono::seconds(10);
-constexpr std::uint64_t kPartOfSum = 256u << 10;  // bytes; takes less than a millisecond
 
 std::uint64_t Millis(Duration d) {
   return static_cast<std::uint64_t>(
@@ -114,14 +113,14 @@ void Admin::Handle(const v1::AdminRequest& request, Done done) {
       return shard_.Checkpoint([done = std::move(done)](const Status& status) mutable {
         done(status.ok() ? AdminDone() : AdminFailure(status));
       });
-    case v1::AdminRequest::kChecksum: {
-      if (shard_.state().applied_index().value() < request.checksum().at_least_index()) {
-        return done(AdminFailure(
-            Unavailable(Reason::kNone, "this replica has not applied that index yet")));
-      }
-      return GoOn(std::make_shared<Summing>(
-          Summing{shard_.state().StartChecksum(), deadline, std::move(done)}));
-    }
+    case v1::AdminRequest::kChecksum:
+      return Checksum(request.checksum(), deadline,
+                      [done = std::move(done)](Result<v1::ChecksumResponse> sum) mutable {
+                        if (!sum.ok()) return done(AdminFailure(sum.status()));
+                        v1::AdminResponse out;
+                        *out.mutable_checksum() = *std::move(sum);
+                        done(std::move(out));
+                      });
     case v1::AdminRequest::kRaiseFormat:
       return RaiseFormat(request.raise_format().format(), std::move(done));
     case v1::AdminRequest::kForm:
@@ -134,22 +133,41 @@ void Admin::Handle(const v1::AdminRequest& request, Done done) {
                            "this version does not support the request")));
 }
 
-// Everything else on this thread waits for a part.
-void Admin::GoOn(const std::shared_ptr<Summing>& summing) {
-  if (summing->deadline.Passed(env_.clock.Now()))
-    return summing->done(
-        AdminFailure(DeadlineExceeded("the deadline passed before all data was read")));
-  const Result<bool> complete = summing->run.Read(kPartOfSum);
-  if (!complete.ok()) return summing->done(AdminFailure(complete.status()));
-  if (*complete) {
-    v1::AdminResponse out;
-    *out.mutable_checksum() = summing->run.response();
-    return summing->done(std::move(out));
+void Admin::Checksum(const v1::ChecksumRequest& request, Deadline deadline, Checksums::Done done) {
+  const std::uint64_t applied = shard_.state().applied_index().value();
+  const bool behind = applied < request.at_least_index();
+  if (request.marker() == 0) {
+    if (behind)
+      return done(Unavailable(Reason::kNone, "this replica has not applied that index yet"));
+    return checksums_.Start(shard_.state().StartChecksum(), deadline, std::move(done));
   }
-  env_.core.Post([this, summing, alive = std::weak_ptr<bool>(alive_)] {
-    if (!alive.expired()) return GoOn(summing);
-    summing->done(AdminFailure(Unavailable(Reason::kNone, "this replica was reinitialized")));
-  });
+  if (auto found = checksums_.Poll(request.marker())) return done(*std::move(found));
+  if (request.log_marker()) return LogMarker(request.marker(), std::move(done));
+  if (!behind) {
+    return done(NotFound(
+        "this replica has no checksum for the marker: it restarted or received a snapshot, or the "
+        "checksum expired or was replaced by newer ones"));
+  }
+  v1::ChecksumResponse waiting;
+  waiting.set_pending(true);
+  waiting.set_applied_index(applied);
+  done(std::move(waiting));
+}
+
+void Admin::LogMarker(std::uint64_t marker, Checksums::Done done) {
+  // A member that runs an older program would stop at the entry.
+  if (shard_.state().version() < kResumableFormat) {
+    return done(FailedPrecondition(Reason::kFormatTooOld, "a checksum marker needs data format 3",
+                                   {.number = shard_.state().version()}));
+  }
+  v1::Control control;
+  control.mutable_checksum()->set_id(marker);
+  shard_.ProposeControl(std::move(control),
+                        [this, marker, done = std::move(done)](const Status& status) mutable {
+                          if (!status.ok()) return done(status);
+                          done(checksums_.Poll(marker).value_or(
+                              Unavailable(Reason::kNone, "too many checksums are running")));
+                        });
 }
 
 void Admin::Change(v1::Control control, Done done) {
@@ -343,6 +361,7 @@ v1::InfoResponse Admin::Info() const {
   out.set_log_bytes(log_.SizeBytes());
   out.set_leader_name(shard_.leader_name());
   if (auto free = env_.disk.FreeBytes(); free.ok()) out.set_free_bytes(*free);
+  *out.mutable_loop_lag_seconds() = stats_.loop_lag_seconds.ToProto();
   if (!shard_.formed()) return out;
 
   const auto& state = shard_.state();
@@ -373,6 +392,9 @@ v1::InfoResponse Admin::Info() const {
     p.set_member(member.member());
     p.set_name(member.name());
     p.set_learner(member.learner());
+    if (const auto applied = shard_.replica().AppliedBy(MemberId(member.member()))) {
+      p.set_applied_index(applied->value());
+    }
     if (member.member() == identity_.member.value()) {
       p.set_match_index(log_.Last().value());
       p.set_recent(true);
@@ -402,6 +424,7 @@ v1::InfoResponse Admin::Info() const {
   *out.mutable_call_seconds() = stats_.call_seconds.ToProto();
   *out.mutable_fsync_seconds() = stats_.fsync_seconds.ToProto();
   *out.mutable_freeze_seconds() = stats_.freeze_seconds.ToProto();
+  for (const auto& [name, value] : shard_.store().Gauges()) (*out.mutable_gauges())[name] = value;
   for (const auto& [name, count] : stats_.counters) (*out.mutable_counters())[name] = count;
   return out;
 }

@@ -2,11 +2,11 @@
 // the shard's log.
 #pragma once
 
-#include <memory>
+#include <cstdint>
 
 #include "common/unique_function.h"
-#include "engine/bucket/checksum.h"
 #include "etalon/v1/admin.pb.h"
+#include "storage/node/checksums.h"
 #include "storage/node/shard.h"
 
 namespace etalon::storage {
@@ -28,6 +28,10 @@ class Admin {
 
   void Handle(const v1::AdminRequest& request, Done done);
   v1::InfoResponse Info() const;
+  // As in bucket::Observer.
+  void OnChecksumMarker(std::uint64_t id) {
+    checksums_.StartMarked(shard_.state().StartChecksum(), id);
+  }
 
  private:
   void Change(v1::Control control, Done done);
@@ -39,12 +43,8 @@ class Admin {
   void ApplySettings(const v1::ApplySettingsRequest& request, Done done);
   void RaiseFormat(std::uint32_t format, Done done);
   void TransferLeader(const v1::TransferLeaderRequest& request, Deadline deadline, Done done);
-  struct Summing {
-    bucket::ChecksumRun run;
-    Deadline deadline;
-    Done done;
-  };
-  void GoOn(const std::shared_ptr<Summing>& summing);
+  void Checksum(const v1::ChecksumRequest& request, Deadline deadline, Checksums::Done done);
+  void LogMarker(std::uint64_t marker, Checksums::Done done);
 
   Env& env_;
   Shard& shard_;
@@ -52,7 +52,7 @@ class Admin {
   Stats& stats_;
   log::SegmentedLog& log_;
   const SteadyTime started_;
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  // tasks hold it weakly
+  Checksums checksums_{env_.clock, env_.disk.readers()};
 };
 
 v1::AdminResponse AdminFailure(const Status& status);

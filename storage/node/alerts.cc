@@ -115,6 +115,9 @@ std::vector<StorageAlert> StorageAlerts(const AlertFacts& f) {
   if (!f.stuck.empty()) out.push_back({"STUCK_TRANSFER", Join(f.stuck), Severity::kYellow});
   if (!f.disk_full.empty()) out.push_back({"DISK_FULL", f.disk_full, Severity::kRed});
   if (!f.store_failure.empty()) out.push_back({"STORE_FAILURE", f.store_failure, Severity::kRed});
+  if (!f.snapshot_blocked.empty()) {
+    out.push_back({"SNAPSHOT_BLOCKED", f.snapshot_blocked, Severity::kOrange});
+  }
   if (f.store_behind) {
     out.push_back({"STORE_OVERLOADED",
                    "the disk is overloaded: writes are rejected until it catches up",
@@ -148,18 +151,28 @@ Severity StatusOf(const std::vector<StorageAlert>& alerts) {
 }
 
 const std::vector<std::string>& StorageAlertCodes() {
-  static const std::vector<std::string> kCodes = {
-      "ALL_SHARDS_LOCKED",     "ALL_WEIGHTS_ZERO",
-      "COLLECTION_INCOMPLETE", "DISK_FULL",
-      "DOUBLED_BUCKETS",       "HELD_TRANSFER",
-      "HIGH_REPLICATION_LAG",  "INVALID_CFG",
-      "INVALID_REBALANCING",   "LOST_BUCKETS",
-      "LOW_REDUNDANCY",        "MISSING_MASTER",
-      "OUT_OF_SYNC",           "REBALANCER_SHARD_UNREACHABLE",
-      "STORE_FAILURE",         "STORE_OVERLOADED",
-      "STUCK_TRANSFER",        "UNFORMED",
-      "UNREACHABLE_MASTER",    "UNREACHABLE_REPLICA",
-      "UNREACHABLE_REPLICASET"};
+  static const std::vector<std::string> kCodes = {"ALL_SHARDS_LOCKED",
+                                                  "ALL_WEIGHTS_ZERO",
+                                                  "COLLECTION_INCOMPLETE",
+                                                  "DISK_FULL",
+                                                  "DOUBLED_BUCKETS",
+                                                  "HELD_TRANSFER",
+                                                  "HIGH_REPLICATION_LAG",
+                                                  "INVALID_CFG",
+                                                  "INVALID_REBALANCING",
+                                                  "LOST_BUCKETS",
+                                                  "LOW_REDUNDANCY",
+                                                  "MISSING_MASTER",
+                                                  "OUT_OF_SYNC",
+                                                  "REBALANCER_SHARD_UNREACHABLE",
+                                                  "SNAPSHOT_BLOCKED",
+                                                  "STORE_FAILURE",
+                                                  "STORE_OVERLOADED",
+                                                  "STUCK_TRANSFER",
+                                                  "UNFORMED",
+                                                  "UNREACHABLE_MASTER",
+                                                  "UNREACHABLE_REPLICA",
+                                                  "UNREACHABLE_REPLICASET"};
   return kCodes;
 }
 

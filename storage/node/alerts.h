@@ -44,6 +44,7 @@ struct AlertFacts {
   std::string disk_full;           // what writes lack; empty: nothing
   std::string store_failure;       // not empty: the store or the log refuses work
   bool store_behind = false;       // the disk does not keep up with the store
+  std::string snapshot_blocked;    // Not empty: why a member cannot receive its snapshot.
   // On the shard that runs the rebalancer.
   bool all_weights_zero = false;
   bool all_locked = false;

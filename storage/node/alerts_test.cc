@@ -77,6 +77,8 @@ std::vector<AlertRow> Rows() {
        [](AlertFacts& f) { f.disk_full = "x"; }},
       {"store", "STORE_FAILURE", Severity::kRed, Healthy(),
        [](AlertFacts& f) { f.store_failure = "x"; }},
+      {"snapshot_blocked", "SNAPSHOT_BLOCKED", Severity::kOrange, Healthy(),
+       [](AlertFacts& f) { f.snapshot_blocked = "s-2 has too little free space"; }},
       {"store_behind", "STORE_OVERLOADED", Severity::kOrange, Healthy(),
        [](AlertFacts& f) { f.store_behind = true; }},
       {"weights", "ALL_WEIGHTS_ZERO", Severity::kOrange, Healthy(),

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/check.h"
 #include "engine/bucket/request_ids.h"
 #include "placement/modulus.h"
 #include "proto/functions.h"
@@ -16,7 +17,9 @@ Status HeldTooLong() {
                 "the deadline passed while the bucket was being transferred to another shard");
 }
 
-Status ReadTooLate() { return DeadlineExceeded("the deadline passed before the read ran"); }
+Status WriteTooLate() {
+  return DeadlineExceeded("the deadline passed before the write was proposed");
+}
 
 }  // namespace
 
@@ -26,8 +29,14 @@ Status UnknownFunction(std::string_view function) {
                     "': use get, put, insert, update, delete, scan or txn");
 }
 
-Calls::Calls(CallHost& host, Stats& stats, Random random, std::uint64_t max_request_ids)
-    : host_(host), stats_(stats), max_request_ids_(max_request_ids), scans_(random) {}
+Calls::Calls(CallHost& host, Stats& stats, Random random, std::uint64_t max_request_ids,
+             CallLimits limits)
+    : host_(host),
+      stats_(stats),
+      max_request_ids_(max_request_ids),
+      max_queued_bytes_(limits.queued_bytes),
+      reads_(host, *this, stats, random, limits.checkpoint_bytes),
+      prefetcher_(host, stats) {}
 
 void Calls::Handle(const NodeName& from, std::string bytes, TopologyVersion topology,
                    CallTicket::Sink sink) {
@@ -49,6 +58,19 @@ void Calls::Handle(const NodeName& from, v1::CallFrame frame) {
   for (std::string& bytes : *frame.mutable_calls()) Admit(ticket, std::move(bytes), &call);
 }
 
+Duration Calls::TimeoutOf(std::uint32_t millis) {
+  if (millis == 0) return kDefaultTimeout;
+  return std::min<Duration>(std::chrono::milliseconds(millis), kMaxTimeout);
+}
+
+void Calls::Later(UniqueFunction<void()> task) {
+  ++later_;
+  host_.Later([this, task = std::move(task)]() mutable {
+    --later_;
+    task();
+  });
+}
+
 void Calls::Admit(CallTicket ticket, std::string bytes, v1::Call* parsed) {
   if (!parsed->ParseFromString(bytes)) {
     // Without an ID there is nobody to answer on a stream; a sink is answered all the same.
@@ -59,12 +81,10 @@ void Calls::Admit(CallTicket ticket, std::string bytes, v1::Call* parsed) {
   ticket.id = call.id();
   ticket.function = FunctionNamed(call.function());
   ticket.value = RoutingValue(call.routing_value());
-  const Duration timeout = call.timeout_millis() == 0
-                               ? kDefaultTimeout
-                               : Duration(std::chrono::milliseconds(call.timeout_millis()));
-  ticket.deadline = Deadline::After(ticket.arrived, std::min(timeout, kMaxTimeout));
+  ticket.deadline = Deadline::After(ticket.arrived, TimeoutOf(call.timeout_millis()));
   const std::uint64_t size = bytes.size();
-  if (queued_bytes_ + size > kMaxQueuedBytes) {
+  // An idle replica admits a call of any size, whatever the limit is.
+  if (queued_bytes_ != 0 && queued_bytes_ + size > max_queued_bytes_) {
     host_.Reply(ticket, ResourceExhausted("too many calls are queued on this storage: back off"),
                 {});
     return;
@@ -89,17 +109,26 @@ void Calls::HandleWrite(CallTicket ticket, const v1::Call& call) {
   if (!host_.IsLeader()) return Finish(ticket, host_.NotLeader());
   if (Status s = CheckLevel(call); !s.ok()) return Finish(ticket, s);
   if (Status s = host_.State().CheckArguments(call); !s.ok()) return Finish(ticket, s);
-  if (Status s = host_.WritesAllowed(); !s.ok()) return Finish(ticket, s);
+  if (Status s = CheckAllowed(ticket); !s.ok()) return Finish(ticket, s);
   if (Status s = host_.State().CheckWrite(ticket.value, Epoch(call.epoch())); !s.ok()) {
     if (Hold(ticket)) return;
     return Finish(ticket, s);
+  }
+  if (!held_.empty() && held_.contains(host_.State().BucketAt(ticket.value))) {
+    if (Hold(ticket)) return;
+    return Finish(ticket, ResourceExhausted("this bucket is written faster than it can be copied "
+                                            "to its new shard. Back off and retry"));
   }
   if (Status s = CheckRequestId(call); !s.ok()) return Finish(ticket, s);
   writes_.push_back(std::move(ticket));
   if (!flush_scheduled_) {
     flush_scheduled_ = true;
-    host_.Later([this] { Flush(); });
+    host_.Later([this] { Flush(/*paused=*/false); });
   }
+}
+
+Status Calls::CheckAllowed(const CallTicket& ticket) const {
+  return ticket.function == Function::kDelete ? host_.DeletesAllowed() : host_.WritesAllowed();
 }
 
 Status Calls::CheckLevel(const v1::Call& call) const {
@@ -130,23 +159,34 @@ Status Calls::CheckRequestId(const v1::Call& call) {
 // A write of a bucket that is about to be given up waits: it is decided within milliseconds.
 bool Calls::Hold(CallTicket& ticket) {
   auto it = held_.find(host_.State().BucketAt(ticket.value));
-  if (it == held_.end() || held_bytes_ + ticket.bytes.size() > kMaxHeldBytes) return false;
+  // The other half of the queue stays free for the calls of other buckets.
+  const std::uint64_t most = std::min(kMaxHeldBytes, max_queued_bytes_ / 2);
+  if (it == held_.end() || (held_bytes_ > 0 && held_bytes_ + ticket.bytes.size() > most)) {
+    return false;
+  }
   held_bytes_ += ticket.bytes.size();
   it->second.push_back(std::move(ticket));
   return true;
 }
 
-void Calls::Flush() {
+void Calls::Flush(bool paused) {
   flush_scheduled_ = false;
   while (!writes_.empty()) {
+    const SteadyTime now = host_.Now();
+    if (now < pacer_.next()) {
+      flush_scheduled_ = true;
+      stats_.Count("write_pauses");
+      return host_.LaterAt(pacer_.next(), [this] { Flush(/*paused=*/true); });
+    }
     std::vector<CallTicket> batch;
     batch.reserve(std::min(writes_.size(), kMaxEntryCalls));
     std::uint64_t bytes = 0;
-    const SteadyTime now = host_.Now();
     while (!writes_.empty()) {
       CallTicket& next = writes_.front();
-      if (next.deadline.Passed(now)) {
-        Finish(next, DeadlineExceeded("the deadline passed before the write was proposed"));
+      Status status = paused ? CheckAllowed(next) : OkStatus();
+      if (next.deadline.Passed(now)) status = WriteTooLate();
+      if (!status.ok()) {
+        Finish(next, status);
         writes_.pop_front();
         continue;
       }
@@ -157,6 +197,7 @@ void Calls::Flush() {
       writes_.pop_front();
     }
     if (batch.empty()) return;
+    pacer_.OnProposed(bytes, host_.Store().Pressure(), now);
     if (Status s = host_.ProposeCalls(batch); !s.ok()) {
       for (const CallTicket& ticket : batch) Finish(ticket, s);
     }
@@ -179,18 +220,19 @@ void Calls::Resume(const NodeName& peer) {
   while (!tickets.empty() && host_.MayReply(peer)) {
     CallTicket ticket = std::move(tickets.front());
     tickets.pop_front();
-    v1::Call call;
-    if (!call.ParseFromString(ticket.bytes)) continue;  // it was parsed when it came
-    if (ticket.deadline.Passed(host_.Now())) {
-      Finish(ticket, ReadTooLate());
-    } else {
-      HandleRead(std::move(ticket), call);
-    }
+    Retry(std::move(ticket));
   }
   if (tickets.empty()) return;
   auto& again = put_off_[peer];
   for (CallTicket& ticket : again) tickets.push_back(std::move(ticket));
   again = std::move(tickets);
+}
+
+void Calls::Retry(CallTicket ticket) {
+  if (ticket.deadline.Passed(host_.Now())) return Finish(ticket, ReadTooLate());
+  v1::Call call;
+  ETALON_CHECK(call.ParseFromString(ticket.bytes), "the call was parsed when it arrived");
+  HandleRead(std::move(ticket), call);
 }
 
 void Calls::Forget(const NodeName& peer) {
@@ -234,27 +276,13 @@ void Calls::Read(CallTicket ticket, const v1::Call& call) {
   }
   if (Status s = CheckLevel(call); !s.ok()) return Finish(ticket, s);
   if (Status s = host_.State().CheckRead(ticket.value, Epoch(call.epoch())); !s.ok()) {
-    if (next_page && !scan.cursor().empty() && !scan.has_position()) {
+    if (next_page && Scans::NeedsSnapshot(scan)) {
       s = Status(Code::kAborted, Reason::kScanRestarted, "the bucket moved. Restart its scan",
                  s.hint());
     }
     return Finish(ticket, s);
   }
-  if (next_page) {
-    const std::uint8_t level =
-        call.has_level() ? static_cast<std::uint8_t>(call.level()) : host_.State().level();
-    auto page = scans_.Page(ticket.value, host_.State().ShardingKeyOf(call), level, scan,
-                            host_.State(), host_.Store(), now);
-    return page.ok() ? Finish(ticket, OkStatus(), page->SerializeAsString())
-                     : Finish(ticket, page.status());
-  }
-  v1::GetArgs args;
-  if (!args.ParseFromString(call.args())) {
-    return Finish(ticket, InvalidArgument("the arguments of 'get' cannot be parsed"));
-  }
-  auto result = host_.State().Get(ticket.value, args, host_.State().ShardingKeyOf(call));
-  result.ok() ? Finish(ticket, OkStatus(), result->SerializeAsString())
-              : Finish(ticket, result.status());
+  next_page ? reads_.Scan(std::move(ticket), call, scan) : reads_.Get(std::move(ticket), call);
 }
 
 void Calls::OnOutcome(CallTicket ticket, bucket::CallOutcome outcome) {
@@ -268,10 +296,10 @@ void Calls::OnOutcome(CallTicket ticket, bucket::CallOutcome outcome) {
 void Calls::OnLost(CallTicket ticket, const Status& status) { Finish(ticket, status); }
 
 void Calls::OnRow(std::uint32_t bucket, const std::optional<bucket::Row>& row) {
-  if (!row || !bucket::IsReadable(row->status)) scans_.OnBucketGone(bucket);
+  if (!row || !bucket::IsReadable(row->status)) reads_.scans().OnBucketGone(bucket);
 }
 
-void Calls::OnRebase() { scans_.OnRebase(); }
+void Calls::OnRebase() { reads_.scans().OnRebase(); }
 
 void Calls::EndHold(std::uint32_t bucket) {
   auto it = held_.find(bucket);
@@ -302,14 +330,17 @@ void Calls::OnLeadershipLost() {
 
 void Calls::OnTick() {
   const SteadyTime now = host_.Now();
-  scans_.Expire(now);
+  reads_.Expire(now);
+  prefetcher_.Expire(now);
   const auto passed = [now](const CallTicket& t) { return t.deadline.Passed(now); };
-  for (auto& [peer, tickets] : put_off_) {
+  const auto expire = [&](std::deque<CallTicket>& tickets, Status (*why)()) {
     for (const CallTicket& ticket : tickets) {
-      if (passed(ticket)) Finish(ticket, ReadTooLate());
+      if (passed(ticket)) Finish(ticket, why());
     }
     std::erase_if(tickets, passed);
-  }
+  };
+  expire(writes_, WriteTooLate);
+  for (auto& [peer, tickets] : put_off_) expire(tickets, ReadTooLate);
   std::erase_if(put_off_, [](const auto& waiting) { return waiting.second.empty(); });
   for (auto it = held_.begin(); it != held_.end();) {
     auto& tickets = it->second;

@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -20,49 +21,27 @@
 #include "common/time.h"
 #include "common/unique_function.h"
 #include "engine/bucket/state_machine.h"
-#include "engine/store/store.h"
 #include "env/transport.h"
 #include "etalon/v1/call.pb.h"
+#include "storage/node/call_host.h"
+#include "storage/node/prefetcher.h"
 #include "storage/node/proposals.h"
-#include "storage/node/scans.h"
+#include "storage/node/reads.h"
 #include "storage/node/stats.h"
+#include "storage/node/write_pacer.h"
 
 namespace etalon::storage {
 
 // What a function is answered with that is not built in.
 Status UnknownFunction(std::string_view function);
 
-class CallHost {
- public:
-  virtual ~CallHost() = default;
-  virtual SteadyTime Now() const = 0;
-  // On a leader, the log time that an entry proposed now would get.
-  virtual LogTime NextLogTime() const = 0;
-  virtual const bucket::StateMachine& State() const = 0;
-  virtual const store::Store& Store() const = 0;
-  virtual bool IsLeader() const = 0;
-  virtual Status NotLeader() const = 0;  // NON_MASTER with the hint
-  // OK, or why no write can be taken now (disk full, handing over, retired).
-  virtual Status WritesAllowed() const = 0;
-  // How far this replica may be behind its leader; 0 on a leader with a lease.
-  virtual Duration Staleness() const = 0;
-  // Of a leader: a read of applied state is linearizable now.
-  virtual bool HasLease() const = 0;
-  // Done when a read of applied state is linearizable, or with a failure at the deadline.
-  virtual void ReadBarrier(Deadline deadline, UniqueFunction<void(Status)> done) = 0;
-  // Proposes one entry. On success the tickets are taken, and OnOutcome or OnLost follows for each
-  // of them; on failure they are left as they are.
-  virtual Status ProposeCalls(std::vector<CallTicket>& tickets) = 0;
-  virtual void Reply(const CallTicket& ticket, const Status& status, std::string result) = 0;
-  // No: so much waits to be sent to that peer that reads for it are put off until Calls::Resume.
-  virtual bool MayReply(const NodeName& to) const = 0;
-  // Runs `task` once after everything that is queued on the core executor now.
-  virtual void Later(UniqueFunction<void()> task) = 0;
+struct CallLimits {
+  std::uint64_t queued_bytes = 64u << 20;      // Of calls that are admitted and not answered.
+  std::uint64_t checkpoint_bytes = 32u << 20;  // As in NodeOptions.
 };
 
-class Calls {
+class Calls : private ColdReads::Owner {
  public:
-  static constexpr std::uint64_t kMaxQueuedBytes = 64u << 20;  // admitted and not answered
   static constexpr std::uint64_t kMaxHeldBytes = 16u << 20;
   // Of one log entry; a larger call stands alone. Few calls, so that the first of many that came
   // together are answered, and the next ones on their way, while the others are still applied.
@@ -71,7 +50,8 @@ class Calls {
   static constexpr Duration kDefaultTimeout = std::chrono::seconds(10);
   static constexpr Duration kMaxTimeout = std::chrono::minutes(10);
 
-  Calls(CallHost& host, Stats& stats, Random random, std::uint64_t max_request_ids);
+  Calls(CallHost& host, Stats& stats, Random random, std::uint64_t max_request_ids,
+        CallLimits limits = {});
 
   // A serialized v1::Call from `from`, whose topology has that version. `sink`, if set, gets the
   // answer instead of Host::Reply.
@@ -80,14 +60,25 @@ class Calls {
   // The same for all calls of a frame, in order.
   void Handle(const NodeName& from, v1::CallFrame frame);
 
+  // What Call.timeout_millis means.
+  static Duration TimeoutOf(std::uint32_t millis);
+  SteadyTime Now() const { return host_.Now(); }
+  // Runs `task` in a later turn of the loop, unless this object has ended. Until then it is not
+  // idle.
+  void Later(UniqueFunction<void()> task);
+
   // ---- told by the owner ----
+  // See Prefetcher::Ready.
+  bool ReadyToApply(std::span<const consensus::Entry> entries, UniqueFunction<void()> resume) {
+    return prefetcher_.Ready(entries, std::move(resume));
+  }
   void OnOutcome(CallTicket ticket, bucket::CallOutcome outcome);
   // It will never be applied (NON_MASTER), or nobody here can tell (OUTCOME_UNKNOWN).
   void OnLost(CallTicket ticket, const Status& status);
   void OnRow(std::uint32_t bucket, const std::optional<bucket::Row>& row);
   void OnRebase();
   // From now on writes of this bucket wait, bounded in bytes and by their deadlines, those too that
-  // come back from apply with TRANSFER_IS_IN_PROGRESS.
+  // come back from apply with TRANSFER_IS_IN_PROGRESS. Over the bound they are rejected.
   void StartHold(std::uint32_t bucket) { held_[bucket]; }
   // Held calls are decided by what applied state says now: tried again here, or answered with where
   // the bucket is.
@@ -102,9 +93,9 @@ class Calls {
 
   std::uint64_t queued_bytes() const { return queued_bytes_; }
   std::uint64_t held_bytes() const { return held_bytes_; }
-  bool idle() const { return queued_bytes_ == 0; }
+  bool idle() const { return queued_bytes_ == 0 && later_ == 0; }
   std::uint64_t open_writes() const { return open_writes_; }
-  const Scans& scans() const { return scans_; }
+  const Scans& scans() const { return reads_.scans(); }
 
  private:
   void Admit(CallTicket ticket, std::string bytes, v1::Call* parsed);
@@ -112,17 +103,23 @@ class Calls {
   void HandleRead(CallTicket ticket, const v1::Call& call);
   void Read(CallTicket ticket, const v1::Call& call);
   Status CheckLevel(const v1::Call& call) const;
+  Status CheckAllowed(const CallTicket& ticket) const;
   Status CheckRequestId(const v1::Call& call);
   Status WithTopology(const CallTicket& ticket, const Status& status) const;
   bool Hold(CallTicket& ticket);
   bool PutOff(CallTicket& ticket);
-  void Flush();
-  void Finish(const CallTicket& ticket, const Status& status, std::string result = {});
+  // `paused`: the writes have waited for the pacer since they were admitted.
+  void Flush(bool paused);
+  void Finish(const CallTicket& ticket, const Status& status, std::string result = {}) override;
+  void Retry(CallTicket ticket) override;
 
   CallHost& host_;
   Stats& stats_;
   const std::uint64_t max_request_ids_;
-  Scans scans_;
+  const std::uint64_t max_queued_bytes_;
+  Reads reads_;
+  Prefetcher prefetcher_;
+  WritePacer pacer_;
   std::deque<CallTicket> writes_;  // admitted, not yet proposed
   bool flush_scheduled_ = false;
   std::map<std::uint32_t, std::deque<CallTicket>> held_;
@@ -130,6 +127,7 @@ class Calls {
   std::uint64_t queued_bytes_ = 0;
   std::uint64_t open_writes_ = 0;  // admitted and not answered
   std::uint64_t held_bytes_ = 0;
+  std::size_t later_ = 0;  // tasks of Later that have not run
 };
 
 }  // namespace etalon::storage

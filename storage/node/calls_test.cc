@@ -82,8 +82,8 @@ TEST(StorageCalls, BytesAreBoundedBeforeAnythingIsQueued) {
   EXPECT_EQ(w.StatusOf(refused).code(), Code::kResourceExhausted);
   EXPECT_EQ(w.StatusOf(refused).reason(), Reason::kOverloaded);
   EXPECT_EQ(admitted.size(), 63u);
-  EXPECT_LE(w.calls.queued_bytes(), Calls::kMaxQueuedBytes);
-  EXPECT_GT(w.calls.queued_bytes(), Calls::kMaxQueuedBytes - (2u << 20));
+  EXPECT_LE(w.calls.queued_bytes(), CallLimits().queued_bytes);
+  EXPECT_GT(w.calls.queued_bytes(), CallLimits().queued_bytes - (2u << 20));
   EXPECT_TRUE(w.Answered(w.Send(GetCall(1, "k")))) << "a small call still finds room";
   w.EndTurn();
   EXPECT_GT(w.calls.queued_bytes(), 0u) << "what is proposed counts until it is answered";
@@ -246,6 +246,14 @@ TEST_F(HeldWrites, AWriteThatMetTheFreezeAtApplyIsHeldToo) {
   other.ApplyAll();
   EXPECT_TRUE(other.StatusOf(late).ok());
   EXPECT_EQ(other.shard.Get(1, "k"), "v");
+}
+
+TEST(HeldWritesOfASmallQueue, LeaveRoomForOtherBuckets) {
+  CallWorld w(testing::buckets::TestForm(testing::buckets::kA), 1000, {.queued_bytes = 8u << 20});
+  w.calls.StartHold(1);
+  for (int i = 0; i < 10; ++i) w.Send(PutCall(1, "k", Megabyte()));
+  EXPECT_GT(w.calls.held_bytes(), 0u);
+  EXPECT_TRUE(w.Do(PutCall(2, "k", Megabyte())).status.ok());
 }
 
 TEST_F(HeldWrites, AreBoundedInBytes) {

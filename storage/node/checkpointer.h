@@ -36,6 +36,7 @@ class Checkpointer {
   // still in progress no longer counts. Required before Begin and BeginIfDue.
   void SetStore(store::Store& store, LogIndex index);
   void OnApplied(std::uint64_t entry_bytes) { applied_bytes_ += entry_bytes; }
+  void SetAppliedBytesLimit(std::uint64_t bytes) { limits_.applied_bytes = bytes; }
 
   // `applied` is the index of the last entry that the store contains.
   void BeginIfDue(LogIndex applied);
@@ -50,7 +51,7 @@ class Checkpointer {
 
   const Clock& clock_;
   Logger& log_;
-  const Limits limits_;
+  Limits limits_;
   UniqueFunction<void(const Status&)> fatal_;
   store::Store* store_ = nullptr;
   LogIndex index_;

@@ -40,14 +40,17 @@ class DamagedTableTest : public ::testing::Test {
 
   // Reads all pages of each bucket. A bucket has the records of one routing value.
   Status Scan(const v1::ScanArgs& first, Output& out) {
-    Scans scans(Random(1));
+    Scans scans(Random(1), 1);
     for (std::uint32_t number = 0; number < kBucketCount; ++number) {
+      v1::Call call;
+      call.set_routing_value(number);
       v1::ScanArgs args = first;
       args.set_limit(17);
       for (bool more = true; more;) {
-        ETALON_ASSIGN_OR_RETURN(const v1::ScanResult page,
-                                scans.Page(RoutingValue(number), std::nullopt, 0, args, *shard_.sm,
-                                           layered_.store(), SteadyTime()));
+        ETALON_ASSIGN_OR_RETURN(const auto read,
+                                scans.Plan(call, args, *shard_.sm, layered_.store()));
+        ETALON_ASSIGN_OR_RETURN(auto records, read.Run(store::ReadMode::kBlocking));
+        const v1::ScanResult page = scans.Complete(read, std::move(records), *shard_.sm, {});
         out.push_back(page.SerializeAsString());
         args.set_cursor(page.cursor());
         if (args.has_position()) args.set_position(page.next().position());
@@ -63,12 +66,13 @@ class DamagedTableTest : public ::testing::Test {
 
 TEST_F(DamagedTableTest, Transfer) {
   ExpectAllValues(layered_.ExpectCompleteOrError([this](Output& out) -> Status {
-    transfer::ChunkReader reader(layered_.store().NewSnapshot(), shard_.sm->requests(),
-                                 transfer::RangesOf(0, {0, 1, 2, 3}, kBucketCount));
-    // The stream marks a chunk as the last one when the reader is exhausted.
-    while (!reader.exhausted()) {
-      ETALON_ASSIGN_OR_RETURN(auto piece, reader.Next(kPieceBytes, LogTime(0)));
-      if (piece) out.push_back(std::move(piece->payload));
+    const auto ranges = transfer::RangesOf(0, {0, 1, 2, 3}, kBucketCount);
+    for (std::string from; from < ranges.back().end;) {
+      ETALON_ASSIGN_OR_RETURN(auto read,
+                              transfer::ReadRanges(*layered_.store().NewSnapshot(), ranges, from,
+                                                   {kPieceBytes, 4 * kPieceBytes}));
+      for (transfer::Piece& piece : read.pieces) out.push_back(std::move(piece.payload));
+      from = read.next;
     }
     return OkStatus();
   }));

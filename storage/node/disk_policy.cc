@@ -12,10 +12,13 @@ constexpr std::string_view kMajorityFullText =
 
 }  // namespace
 
-void DiskPolicy::OnMeasured(const Result<std::uint64_t>& free_bytes, SteadyTime now) {
+void DiskPolicy::OnMeasured(const Result<std::uint64_t>& free_bytes, SteadyTime now, Usage usage) {
   measured_at_ = now;
   if (!free_bytes.ok()) return;
   free_bytes_ = *free_bytes;
+  usage_ = usage;
+  const std::uint64_t share = VolumeBytes() / 100 * options_.reserve_percent;
+  reserve_bytes_ = std::max(options_.reserve_bytes, std::min(share, kMaxGrownReserveBytes));
   const bool low = free_bytes_ < reserve_bytes_ * (low_ ? 2 : 1);
   if (low != low_) log_.Warning(low ? "disk_full" : "disk_has_room", {{"free", free_bytes_}});
   low_ = low;
@@ -27,13 +30,30 @@ Status DiskPolicy::CheckLocal() const {
                            Reason::kDiskFull);
 }
 
+Status DiskPolicy::CheckDeletes() const {
+  return free_bytes_ < reserve_bytes_ / 4 ? CheckLocal() : OkStatus();
+}
+
 std::uint64_t DiskPolicy::SpareBytes() const {
   return free_bytes_ - std::min(free_bytes_, 2 * reserve_bytes_);
 }
 
-std::uint64_t DiskPolicy::LogAllowance(std::uint64_t snapshot_bytes,
-                                       std::uint64_t min_bytes) const {
-  return std::min({std::max(snapshot_bytes, min_bytes), SpareBytes() / 2, kMaxExtraLogBytes});
+consensus::LogBudget DiskPolicy::LogBudget() const {
+  const std::uint64_t available = free_bytes_ + usage_.log_bytes;
+  const std::uint64_t half = (available - std::min(available, 2 * reserve_bytes_)) / 2;
+  // With fewer segments, a follower that is a moment behind would need a snapshot.
+  const std::uint64_t least = 2 * options_.log_segment_bytes;
+  const std::uint64_t most = std::max(std::min(half, kMaxLogBytes), least);
+  const std::uint64_t tenth = std::clamp(VolumeBytes() / 10, least, most);
+  // Beyond this, copying the store is much quicker than replaying the log.
+  const std::uint64_t useful = std::max(usage_.store_bytes, 16 * options_.raft.log_bytes);
+  return {.idle = std::min(tenth, options_.raft.log_bytes),
+          .lagging = std::min(tenth, useful),
+          .snapshot = most};
+}
+
+std::uint64_t DiskPolicy::CheckpointBytes() const {
+  return std::min(options_.checkpoint_bytes, LogBudget().snapshot / 2);
 }
 
 void DiskPolicy::UpdateMajority(const std::vector<MemberId>& voters, MemberId self, bool self_full,

@@ -11,6 +11,7 @@
 #include "common/logger.h"
 #include "common/status.h"
 #include "common/time.h"
+#include "storage/node/options.h"
 #include "storage/node/peer_liveness.h"
 
 namespace etalon::storage {
@@ -21,25 +22,38 @@ class DiskPolicy {
   // The successor's disk may fill up just as fast, and leadership must not keep circulating.
   static constexpr Duration kStepDownEvery = std::chrono::seconds(10);
   static constexpr Duration kStepDownRetry = std::chrono::seconds(1);
-  // A restart reads the whole log before it serves, which takes about ten seconds at this size.
-  static constexpr std::uint64_t kMaxExtraLogBytes = std::uint64_t{4} << 30;
+  // Enough for the largest compaction.
+  static constexpr std::uint64_t kMaxGrownReserveBytes = std::uint64_t{4} << 30;
+  // A restart reads the first record of each segment, which takes seconds at this size.
+  static constexpr std::uint64_t kMaxLogBytes = std::uint64_t{32} << 30;
 
-  // Writes stop below `reserve_bytes` of free space and resume at twice that much, because a
+  // What this replica has on the disk. Together with the free space, that is its volume: other
+  // users of the same file system do not count.
+  struct Usage {
+    std::uint64_t log_bytes;
+    std::uint64_t store_bytes;
+  };
+
+  // Writes stop below the reserve of free space and resume at twice that much, because a
   // checkpoint or a trimmed log frees a little space only temporarily.
-  DiskPolicy(std::uint64_t reserve_bytes, const PeerLiveness& peers, Logger& log)
-      : reserve_bytes_(reserve_bytes), peers_(peers), log_(log) {}
+  // The arguments must outlive the instance.
+  DiskPolicy(const NodeOptions& options, const PeerLiveness& peers, Logger& log)
+      : options_(options), peers_(peers), log_(log), reserve_bytes_(options.reserve_bytes) {}
 
   // ---- The local disk. ----
   bool MeasurementDue(SteadyTime now) const { return now - measured_at_ >= kMeasureEvery; }
   // A failed measurement leaves the previous one in effect.
-  void OnMeasured(const Result<std::uint64_t>& free_bytes, SteadyTime now);
+  void OnMeasured(const Result<std::uint64_t>& free_bytes, SteadyTime now, Usage usage = {});
   // RESOURCE_EXHAUSTED/DISK_FULL while free space is below the reserve.
   Status CheckLocal() const;
+  // The same for deletes, which may use three quarters of the reserve.
+  Status CheckDeletes() const;
   // Free space beyond what is kept for client writes.
   std::uint64_t SpareBytes() const;
-  // How much log to keep for a lagging follower, given the size of the snapshot that it would need
-  // otherwise. Spare space shrinks as the log grows, so the log takes at most a third of it.
-  std::uint64_t LogAllowance(std::uint64_t snapshot_bytes, std::uint64_t min_bytes) const;
+  // The log takes at most half of the space that is not in the store or the reserve.
+  consensus::LogBudget LogBudget() const;
+  // The log is trimmed only up to a checkpoint, so a small volume needs them more often.
+  std::uint64_t CheckpointBytes() const;
 
   // ---- The shard. ----
   // Recomputes CheckMajority on the leader. Writes fill the followers' disks too, and a shard in
@@ -62,10 +76,14 @@ class DiskPolicy {
   std::string_view AlertText() const;
 
  private:
-  const std::uint64_t reserve_bytes_;
+  std::uint64_t VolumeBytes() const { return free_bytes_ + usage_.log_bytes + usage_.store_bytes; }
+
+  const NodeOptions& options_;
   const PeerLiveness& peers_;
   Logger& log_;
+  std::uint64_t reserve_bytes_;
   SteadyTime measured_at_;
+  Usage usage_{};
   std::uint64_t free_bytes_ = 0;
   bool low_ = false;
   bool majority_full_ = false;

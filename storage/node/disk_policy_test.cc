@@ -29,7 +29,12 @@ class DiskPolicyTest : public ::testing::Test {
   SteadyTime now_{std::chrono::seconds(100)};
   LogEvents log_;
   PeerLiveness peers_;
-  DiskPolicy policy_{100, peers_, log_};
+  NodeOptions options_ = [] {
+    NodeOptions options;
+    options.reserve_bytes = 100;
+    return options;
+  }();
+  DiskPolicy policy_{options_, peers_, log_};
 };
 
 TEST_F(DiskPolicyTest, WritesStopBelowTheReserveAndResumeAtTwiceTheReserve) {
@@ -54,16 +59,38 @@ TEST_F(DiskPolicyTest, AFailedMeasurementChangesNothingUntilTheNextOne) {
   EXPECT_EQ(policy_.SpareBytes(), 800u);
 }
 
-TEST_F(DiskPolicyTest, TheLogAllowanceIsBoundedBySpareSpaceAndByRestartTime) {
-  Measure(150);
-  EXPECT_EQ(policy_.LogAllowance(300, 50), 0u);
-  Measure(1000);
-  EXPECT_EQ(policy_.LogAllowance(10, 50), 50u);
-  EXPECT_EQ(policy_.LogAllowance(300, 50), 300u);
-  EXPECT_EQ(policy_.LogAllowance(900, 50), 400u);
-  const std::uint64_t huge = std::uint64_t{1} << 50;
-  Measure(huge);
-  EXPECT_EQ(policy_.LogAllowance(huge, 50), DiskPolicy::kMaxExtraLogBytes);
+TEST_F(DiskPolicyTest, DeletesMayUseMostOfTheReserve) {
+  Measure(25);
+  EXPECT_FALSE(policy_.CheckLocal().ok());
+  EXPECT_TRUE(policy_.CheckDeletes().ok());
+  Measure(24);
+  EXPECT_EQ(policy_.CheckDeletes().reason(), Reason::kDiskFull);
+}
+
+TEST_F(DiskPolicyTest, TheReserveGrowsWithTheVolumeUpToALimit) {
+  constexpr std::uint64_t kGiB = 1 << 30;
+  policy_.OnMeasured(5 * kGiB, now_, {0, 500 * kGiB});
+  EXPECT_TRUE(policy_.CheckLocal().ok());
+  policy_.OnMeasured(kGiB, now_, {0, 18 * kGiB});
+  EXPECT_TRUE(policy_.CheckLocal().ok());
+  policy_.OnMeasured(kGiB, now_, {0, 20 * kGiB});
+  EXPECT_FALSE(policy_.CheckLocal().ok());
+}
+
+TEST_F(DiskPolicyTest, TheLogBudgetFollowsTheVolume) {
+  const auto budget = [&](std::uint64_t free, std::uint64_t log, std::uint64_t store) {
+    policy_.OnMeasured(free << 20, now_, {log << 20, store << 20});
+    const consensus::LogBudget b = policy_.LogBudget();
+    return std::vector{b.idle >> 20, b.lagging >> 20, b.snapshot >> 20};
+  };
+  using MiB = std::vector<std::uint64_t>;
+  options_.reserve_bytes = 64 << 20;
+  EXPECT_EQ(budget(240, 0, 0), (MiB{32, 32, 56}));
+  EXPECT_EQ(budget(40, 200, 0), (MiB{32, 32, 56})) << "the log's own size makes no difference";
+  EXPECT_EQ(budget(100'000, 0, 100'000), (MiB{256, 20'000, 32'768}));
+  EXPECT_EQ(budget(200'000, 0, 10), (MiB{256, 4096, 32'768}));
+  EXPECT_EQ(budget(1000, 0, 100'000), (MiB{32, 32, 32}));
+  EXPECT_EQ(policy_.CheckpointBytes(), 16u << 20);
 }
 
 TEST_F(DiskPolicyTest, WritesNeedAMajorityOfResponsiveVotersWithFreeSpace) {

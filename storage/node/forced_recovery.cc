@@ -51,6 +51,7 @@ void ForcedRecovery::ReplaceMembers() {
   v1::StateHeader header;
   if (!bytes.ok() || !*bytes || !header.ParseFromString(**bytes))
     return Finish(DataLoss("the stored state header is corrupt"));
+  header.set_recovered_term(files_.log().hard_state().term.value());
   header.clear_members();
   v1::MemberInfo& self = *header.add_members();
   self.set_member(identity_.member.value());

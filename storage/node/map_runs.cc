@@ -22,28 +22,108 @@ bool IsRoutingRefusal(const Status& status) {
          reason == Reason::kStaleEpoch || reason == Reason::kStaleTopology;
 }
 
-struct Run {
-  v1::MapRunReply reply;
-  std::size_t left = 1;  // calls under way, and one until all are admitted
-  std::uint64_t bytes = 0;
-  bool droppable = false;  // the results are of reads: one that is dropped can be got again
-  UniqueFunction<void(v1::MapRunReply)> done;
+// Callbacks own the run, and `calls` owns the callbacks.
+class Run : public std::enable_shared_from_this<Run> {
+ public:
+  using Parts = std::map<std::uint32_t, std::uint64_t>;  // The epoch of each bucket.
 
-  bool Full() const { return bytes > kMaxMapReplyBytes; }
-  void Ended() {
-    if (--left == 0) done(std::move(reply));
-  }
-  void Take(std::uint32_t bucket, const Status& status, std::string result) {
-    if (droppable && Full()) {
-      reply.set_more(true);
-      return;
+  Run(Calls& calls, const v1::MapRun& request, std::uint8_t at, Parts parts,
+      UniqueFunction<void(v1::MapRunReply)> done)
+      : calls_(calls),
+        reads_(IsRead(request.function())),
+        topology_(request.topology_version()),
+        started_(calls.Now()),
+        deadline_(started_ + Calls::TimeoutOf(request.timeout_millis())),
+        parts_(std::move(parts)),
+        done_(std::move(done)) {
+    reply_.set_id(request.id());
+    reply_.set_level(at);
+    call_.set_level(at);
+    call_.set_mode(v1::MODE_RW);
+    call_.set_function(request.function());
+    call_.set_args(request.args());
+    if (request.client() != 0) {
+      call_.mutable_request()->set_client(request.client());
+      call_.mutable_request()->set_sequence(request.sequence());
+      call_.mutable_request()->set_ttl_millis(request.ttl_millis());
     }
-    v1::BucketResult& r = IsRoutingRefusal(status) ? *reply.add_rest() : *reply.add_results();
+  }
+
+  // Starts one slice of calls, or answers if the run is complete.
+  void Step() {
+    stepping_ = true;
+    const SteadyTime now = calls_.Now();
+    const bool late = now >= deadline_ || (reads_ && now >= started_ + kMapReadTime);
+    const std::size_t window =
+        std::min(reads_ ? kMapReadsInFlight : kMapWritesInFlight,
+                 1 + kMaxMapReplyBytes / std::max<std::size_t>(call_.args().size(), 1));
+    for (std::size_t n = in_flight_; n < window && !parts_.empty(); ++n) {
+      if (late || Full() || begun_ == kMaxMapParts) {
+        reply_.set_more(true);
+        parts_.clear();
+      } else {
+        Begin(now);
+      }
+    }
+    stepping_ = false;
+    // With a full window, the next result continues the run.
+    if (in_flight_ < window) Proceed();
+  }
+
+ private:
+  bool Full() const { return bytes_ > kMaxMapReplyBytes; }
+
+  void Begin(SteadyTime now) {
+    const auto [bucket, epoch] = *parts_.begin();
+    parts_.erase(parts_.begin());
+    ++begun_;
+    ++in_flight_;
+    call_.set_routing_value(bucket);
+    call_.set_epoch(epoch);
+    call_.set_timeout_millis(static_cast<std::uint32_t>(
+        std::chrono::ceil<std::chrono::milliseconds>(deadline_ - now).count()));
+    calls_.Handle(
+        "", call_.SerializeAsString(), topology_,
+        [run = shared_from_this(), bucket = bucket](const Status& status, std::string result) {
+          run->Take(bucket, status, std::move(result));
+          --run->in_flight_;
+          run->Proceed();
+        });
+  }
+
+  void Take(std::uint32_t bucket, const Status& status, std::string result) {
+    // A read can be repeated, so its result may be dropped.
+    if (reads_ && Full()) return reply_.set_more(true);
+    v1::BucketResult& r = IsRoutingRefusal(status) ? *reply_.add_rest() : *reply_.add_results();
     r.set_bucket(bucket);
     if (!status.ok()) *r.mutable_status() = ToProto(status);
     r.set_result(std::move(result));
-    bytes += r.ByteSizeLong();
+    bytes_ += r.ByteSizeLong();
   }
+
+  void Proceed() {
+    if (stepping_) return;
+    if (!parts_.empty()) {
+      stepping_ = true;
+      calls_.Later([run = shared_from_this()] { run->Step(); });
+    } else if (in_flight_ == 0) {
+      done_(std::move(reply_));
+    }
+  }
+
+  Calls& calls_;
+  const bool reads_;
+  const TopologyVersion topology_;
+  const SteadyTime started_;
+  const SteadyTime deadline_;
+  Parts parts_;  // Not begun yet.
+  UniqueFunction<void(v1::MapRunReply)> done_;
+  v1::Call call_;
+  v1::MapRunReply reply_;
+  std::uint64_t bytes_ = 0;
+  std::size_t begun_ = 0;
+  std::size_t in_flight_ = 0;
+  bool stepping_ = false;  // A Step is running or scheduled.
 };
 
 Status Check(const v1::MapRun& request, std::uint8_t level, std::uint32_t bucket_count) {
@@ -67,50 +147,21 @@ Status Check(const v1::MapRun& request, std::uint8_t level, std::uint32_t bucket
 
 void RunMap(Calls& calls, const v1::MapRun& request, std::uint8_t level, std::uint32_t bucket_count,
             UniqueFunction<void(v1::MapRunReply)> done) {
-  auto run = std::make_shared<Run>();
-  run->done = std::move(done);
-  run->droppable = !IsWrite(request.function());
-  run->reply.set_id(request.id());
   const auto named = static_cast<std::uint8_t>(std::min<std::uint32_t>(request.level(), 255));
   if (Status s = Check(request, named, bucket_count); !s.ok()) {
-    *run->reply.mutable_status() = ToProto(s);
-    return run->Ended();
+    v1::MapRunReply reply;
+    reply.set_id(request.id());
+    *reply.mutable_status() = ToProto(s);
+    return done(std::move(reply));
   }
   const std::uint8_t at = std::max(named, level);
-  run->reply.set_level(at);
-  std::map<std::uint32_t, std::uint64_t> parts;  // each once, however often it is named
+  Run::Parts parts;  // each once, however often it is named
   for (const auto& b : request.buckets()) {
     for (std::uint32_t part : placement::ExpandBucket({named, b.bucket()}, at, bucket_count)) {
       parts.emplace(part, b.epoch());
     }
   }
-  std::size_t admitted = 0;
-  for (const auto& [part, epoch] : parts) {
-    if (admitted++ == kMaxMapParts || run->Full()) {
-      run->reply.set_more(true);
-      break;
-    }
-    v1::Call call;
-    call.set_routing_value(part);
-    call.set_level(at);
-    call.set_epoch(epoch);
-    call.set_mode(v1::MODE_RW);
-    call.set_function(request.function());
-    call.set_args(request.args());
-    call.set_timeout_millis(request.timeout_millis());
-    if (request.client() != 0) {
-      call.mutable_request()->set_client(request.client());
-      call.mutable_request()->set_sequence(request.sequence());
-      call.mutable_request()->set_ttl_millis(request.ttl_millis());
-    }
-    ++run->left;
-    calls.Handle("", call.SerializeAsString(), TopologyVersion(request.topology_version()),
-                 [run, bucket = part](const Status& status, std::string result) {
-                   run->Take(bucket, status, std::move(result));
-                   run->Ended();
-                 });
-  }
-  run->Ended();
+  std::make_shared<Run>(calls, request, at, std::move(parts), std::move(done))->Step();
 }
 
 }  // namespace etalon::storage

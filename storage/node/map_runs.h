@@ -12,6 +12,12 @@ inline constexpr int kMaxMapBuckets = 100'000;  // named by one run; over it the
 // More than that, and more bytes of results, do not go into one answer: it says `more`.
 inline constexpr std::size_t kMaxMapParts = 16'384;
 inline constexpr std::uint64_t kMaxMapReplyBytes = 4u << 20;
+// The calls of one run that are in flight, and also the most that it starts in one turn of the
+// loop.
+inline constexpr std::size_t kMapReadsInFlight = 16;
+inline constexpr std::size_t kMapWritesInFlight = 256;
+// A run of reads answers with `more` after this time, well before a router would repeat it.
+inline constexpr Duration kMapReadTime = std::chrono::milliseconds(500);
 
 // Runs the function on each bucket by an ordinary call of its own (so a write's ownership is
 // decided at apply) and answers once, when all are through. A bucket whose outcome is a routing

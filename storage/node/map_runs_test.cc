@@ -60,7 +60,7 @@ class MapRuns : public ::testing::Test {
            });
   }
   v1::MapRunReply Finish() {
-    w.EndTurn();
+    w.Settle();
     w.ApplyAll();
     EXPECT_TRUE(answer);
     const v1::MapRunReply out = answer.value_or(v1::MapRunReply());
@@ -257,6 +257,7 @@ void ExpectBoundedAnswers(bool at_once) {
     w.barriers_open = !at_once;
     RunMap(w.calls, ScanRun(0, todo), 0, 8, [&](v1::MapRunReply r) { reply = std::move(r); });
     for (auto& barrier : std::exchange(w.barriers, {})) barrier(OkStatus());
+    w.Settle();
     EXPECT_LE(reply.ByteSizeLong(), kMaxMapReplyBytes + (2u << 20));
     for (const v1::BucketResult& r : reply.results()) {
       EXPECT_GT(r.result().size(), 1'000'000u);
@@ -279,8 +280,32 @@ TEST_F(MapRuns, PartsOfOneRunAreBounded) {
   v1::MapRunReply reply;
   RunMap(big.calls, RunOf(0, {{0, 1}}, "get", testing::GetCall(0, "k").args()), 16, 1,
          [&](v1::MapRunReply r) { reply = std::move(r); });
+  big.Settle();
   EXPECT_EQ(static_cast<std::size_t>(reply.results_size()), kMaxMapParts);
   EXPECT_TRUE(reply.more());
+}
+
+TEST_F(MapRuns, ReadsProceedInSlicesAndAnswerBeforeTheRouterRepeatsThem) {
+  w.Control(RebaseCommand(6));
+  w.MakeCold();
+  Start(RunOf(0, {{0, 1}}, "get", testing::GetCall(0, "k").args()));
+  EXPECT_EQ(w.stats.counters["cold_reads"], kMapReadsInFlight);
+  w.EndTurn();
+  EXPECT_FALSE(w.calls.idle()) << "a shutdown waits for the next slice";
+  w.EndTurn();
+  w.now += kMapReadTime;
+  const auto reply = Finish();
+  EXPECT_EQ(static_cast<std::size_t>(reply.results_size()), 2 * kMapReadsInFlight);
+  EXPECT_TRUE(reply.more());
+}
+
+TEST_F(MapRuns, WritesProceedInSlices) {
+  w.Control(RebaseCommand(9));
+  Start(PutRun(0, {{0, 1}}));
+  w.Settle();
+  EXPECT_EQ(w.calls.open_writes(), kMapWritesInFlight);
+  w.ApplyAll();
+  EXPECT_EQ(Finish().results_size(), 512);
 }
 
 TEST_F(MapRuns, ASpaceThatTheRoutersTopologyMayHaveReturnsTheBucket) {

@@ -13,6 +13,7 @@ namespace {
 
 // What found no room in a stream tries again after.
 constexpr Duration kReplyRetry = std::chrono::milliseconds(5);
+constexpr Duration kLoopLagInterval = std::chrono::milliseconds(100);
 
 }  // namespace
 
@@ -30,6 +31,15 @@ UniqueFunction<void()> Node::Guarded(UniqueFunction<void()> task) {
   return [alive = std::weak_ptr<bool>(alive_), task = std::move(task)]() mutable {
     if (!alive.expired()) task();
   };
+}
+
+void Node::MeasureLoopLag() {
+  const SteadyTime due = env_.clock.Now() + kLoopLagInterval;
+  env_.core.PostAt(
+      due, Guarded([this, due] {
+        stats_.loop_lag_seconds.Add(std::max(env_.clock.Now() - due, Duration::zero()));
+        MeasureLoopLag();
+      }));
 }
 
 Status Node::Start() {
@@ -70,7 +80,8 @@ void Node::StopShard() {
 
 Status Node::StartShard() {
   StopShard();
-  ETALON_RETURN_IF_ERROR(files_.Open());
+  // A forced recovery keeps the store, which cannot be reopened while the read pool has snapshots.
+  ETALON_RETURN_IF_ERROR(recovery_.running() ? files_.ReopenLog() : files_.Open());
   ETALON_ASSIGN_OR_RETURN(const bool resumed, bootstrap_.ResumeIfInterrupted());
   if (resumed) return OkStatus();
   if (files_.stores().Current() != nullptr && files_.log().recovered().blank) {
@@ -80,6 +91,7 @@ Status Node::StartShard() {
   ETALON_ASSIGN_OR_RETURN(
       shard_, Shard::Open(env_, options_, identity_, files_.stores(), files_.log(), stats_, *this));
   admin_ = std::make_unique<Admin>(env_, *shard_, identity_, stats_, files_.log(), started_);
+  if (!std::exchange(measuring_lag_, true)) MeasureLoopLag();
   return OkStatus();
 }
 
@@ -164,8 +176,8 @@ void Node::OnMessage(const NodeName& from, Lane, std::string_view bytes) {
 
 bool Node::IsCaughtUpVoter() const {
   // Longer than an election, so that a change of leader does not make the whole shard unready.
-  constexpr Duration kTolerance = std::chrono::seconds(3);
-  if (!Serving() || !shard_->formed() || shard_->Staleness() > kTolerance) return false;
+  const Duration tolerance = std::chrono::seconds(2) + 2 * options_.election_timeout;
+  if (!Serving() || !shard_->formed() || shard_->Staleness() > tolerance) return false;
   const auto& voters = shard_->replica().members().voters;
   return std::find(voters.begin(), voters.end(), identity_.member) != voters.end();
 }
@@ -305,6 +317,10 @@ void Node::FlushReplies() {
   }
   if (replies_.empty() || std::exchange(flush_scheduled_, true)) return;
   env_.core.PostAt(env_.clock.Now() + kReplyRetry, Guarded([this] { FlushReplies(); }));
+}
+
+void Node::OnChecksumMarker(std::uint64_t id) {
+  if (admin_) admin_->OnChecksumMarker(id);
 }
 
 void Node::Fatal(const Status& status) {

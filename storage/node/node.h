@@ -57,6 +57,7 @@ class Node final : private Shard::Host, private ReplicaFiles::User {
   void SendReply(const NodeName& to, std::string reply) override;
   bool MayReply(const NodeName& to) const override { return !replies_.Enough(to); }
   void Fatal(const Status& status) override;
+  void OnChecksumMarker(std::uint64_t id) override;
 
   // ReplicaFiles::User, besides Fatal
   void StopShard() override;
@@ -72,6 +73,7 @@ class Node final : private Shard::Host, private ReplicaFiles::User {
   void OnFetchTopology(const NodeName& from, const v1::FetchTopology& request);
   void OnMapRun(const NodeName& from, const v1::MapRun& request);
   void FlushReplies();
+  void MeasureLoopLag();
   void WaitQuiet(Deadline deadline, std::shared_ptr<UniqueFunction<void()>> done);
   Status Unformed() const;
   UniqueFunction<void()> Guarded(UniqueFunction<void()> task);
@@ -83,6 +85,7 @@ class Node final : private Shard::Host, private ReplicaFiles::User {
   Stats stats_;
   SteadyTime started_;
   bool ended_ = false;
+  bool measuring_lag_ = false;
 
   ReplicaFiles files_;
   Bootstrap bootstrap_{env_, identity_, files_, *this};

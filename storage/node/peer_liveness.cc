@@ -1,5 +1,6 @@
 #include "storage/node/peer_liveness.h"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 
@@ -8,8 +9,13 @@
 namespace etalon::storage {
 
 void PeerLiveness::OnMessage(const v1::RaftMessage& message, SteadyTime now) {
-  reports_[MemberId(message.from())] = {now, message.sent_at(), message.takes_no_writes(),
-                                        message.disk_full(), StatedFormat(message.max_format())};
+  reports_[MemberId(message.from())] = {
+      now,
+      message.sent_at(),
+      message.takes_no_writes(),
+      message.disk_full(),
+      StatedFormat(message.max_format()),
+      std::chrono::milliseconds(message.election_timeout_millis())};
 }
 
 const PeerLiveness::Report* PeerLiveness::Find(MemberId member) const {
@@ -34,7 +40,9 @@ Status PeerLiveness::CheckMajorityLost(const std::vector<v1::MemberInfo>& member
     if (info.learner()) continue;
     ++voters;
     const MemberId member(info.member());
-    if (member == self || SeenWithin(member, kMajorityLostAfter, now)) ++seen;
+    const Report* report = Find(member);
+    const Duration period = 4 * (report == nullptr ? Duration() : report->election_timeout);
+    if (member == self || SeenWithin(member, std::max(period, kMajorityLostAfter), now)) ++seen;
   }
   if (seen * 2 <= voters) return OkStatus();
   return FailedPrecondition(
@@ -52,12 +60,12 @@ bool PeerLiveness::IsUnresponsive(MemberId member, SteadyTime now) const {
   return !IsAlive(member, now) && now - leader_since_ >= kAliveFor;
 }
 
-void PeerLiveness::OnProgress(MemberId member, LogIndex matched, LogIndex commit) {
+void PeerLiveness::OnProgress(MemberId member, LogIndex applied, LogIndex commit) {
   const Report* report = Find(member);
   if (report == nullptr) return;
   Freshness& log = logs_[member];
-  log.Applied(matched);
-  log.Heard(commit, matched, report->received_at);
+  log.Applied(applied);
+  log.Heard(commit, applied, report->received_at);
 }
 
 Duration PeerLiveness::LagOf(MemberId member, SteadyTime now) const {

@@ -21,7 +21,8 @@ class PeerLiveness {
  public:
   // Followers answer heartbeats several times within this period.
   static constexpr Duration kAliveFor = std::chrono::seconds(1);
-  // Voters without a leader request votes from each other more often than this.
+  // Voters without a leader request votes from each other more often than this, or than four times
+  // their election timeout if that is longer.
   static constexpr Duration kMajorityLostAfter = std::chrono::seconds(2);
 
   struct Report {
@@ -30,6 +31,7 @@ class PeerLiveness {
     bool takes_no_writes = false;  // As the leader, it would reject all writes because of its disk.
     bool disk_full = false;        // The cause of `takes_no_writes` is a lack of free space.
     std::uint32_t max_format = 0;  // The newest data format that its program supports.
+    Duration election_timeout{};   // Zero for version 0.1.0.
   };
 
   void OnMessage(const v1::RaftMessage& message, SteadyTime now);
@@ -47,9 +49,9 @@ class PeerLiveness {
   void OnBecameLeader(SteadyTime now);
   // Like !IsAlive, but gives each member kAliveFor to respond to a new leader.
   bool IsUnresponsive(MemberId member, SteadyTime now) const;
-  // The member had replicated up to `matched` at its latest report, and the leader has committed up
+  // The member had applied up to `applied` at its latest report, and the leader has committed up
   // to `commit`. Ignored for a member without a report.
-  void OnProgress(MemberId member, LogIndex matched, LogIndex commit);
+  void OnProgress(MemberId member, LogIndex applied, LogIndex commit);
   // The time since the member was last caught up, or since this replica became the leader.
   Duration LagOf(MemberId member, SteadyTime now) const;
 

@@ -220,6 +220,13 @@ void Resharding::OnReleaseWrites(const transfer::ReleaseWrites& release) {
   for (const std::uint32_t bucket : freeze.mapped().buckets) replica_.EndHold(bucket);
 }
 
+void Resharding::OnPauseWrites(const transfer::PauseWrites& pause) {
+  if (freezes_.contains(pause.id)) return;
+  for (const std::uint32_t bucket : pause.buckets) {
+    pause.paused ? replica_.StartHold(bucket) : replica_.EndHold(bucket);
+  }
+}
+
 void Resharding::OnAlert(const transfer::Alert& alert) {
   const auto key = std::pair(std::string(alert.code), alert.key);
   if (alert.raised) {

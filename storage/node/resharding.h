@@ -103,6 +103,7 @@ class Resharding final : private transfer::Driver::Host,
   void OnSend(transfer::Send send) override;
   void OnHoldWrites(const transfer::HoldWrites& hold) override;
   void OnReleaseWrites(const transfer::ReleaseWrites& release) override;
+  void OnPauseWrites(const transfer::PauseWrites& pause) override;
   void OnOrderOpened(const transfer::OrderOpened& opened) override;
   void OnOrderFinished(const transfer::OrderFinished& finished) override;
   void OnAlert(const transfer::Alert& alert) override;

@@ -88,7 +88,7 @@ class ReshardingTest : public ::testing::Test, public Resharding::Replica {
   UniqueFunction<void(Status)> on_applied_;
   std::vector<std::pair<NodeName, v1::NodeMessage>> sent_;
   std::optional<Result<TransferId>> moved_;
-  Resharding resharding_{{env_.clock, env_.core, *shard_.sm, shard_.store},
+  Resharding resharding_{{env_.clock, env_.core, *shard_.sm, shard_.store, env_.disk.readers()},
                          *this,
                          peers_,
                          stats_,

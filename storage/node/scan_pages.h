@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -12,10 +13,10 @@
 
 #include "common/ids.h"
 #include "common/status.h"
-#include "engine/bucket/state_machine.h"
+#include "engine/bucket/store_view.h"
 #include "engine/store/keys.h"
-#include "engine/store/store.h"
 #include "etalon/v1/call.pb.h"
+#include "etalon/v1/topology.pb.h"
 
 namespace etalon::storage {
 
@@ -24,6 +25,16 @@ inline constexpr std::uint64_t kScanPageBytes = std::uint64_t{1} << 20;
 // block the loop.
 inline constexpr std::uint32_t kMaxScanSkips = 2048;
 
+// A copy of what a page needs of the topology.
+struct ScanSchema {
+  explicit ScanSchema(const v1::Topology& topology);
+
+  std::uint64_t version;
+  std::uint32_t bucket_count;
+  v1::ShardBy shard_by;
+  std::map<SpaceId, std::string> space_names;
+};
+
 class ScanPageReader {
  public:
   struct Page {
@@ -31,23 +42,27 @@ class ScanPageReader {
     std::string next;       // The `from` of the next page; empty after the last one.
   };
 
-  // `state` and `snapshot` outlive the reader.
-  ScanPageReader(const bucket::StateMachine& state, const store::Snapshot& snapshot,
-                 std::uint32_t limit)
-      : state_(state), snapshot_(snapshot), limit_(limit) {}
+  // `schema` outlives the reader.
+  ScanPageReader(const ScanSchema& schema, bucket::StoreView view, std::uint32_t limit)
+      : schema_(schema), view_(view), limit_(limit) {}
 
   // The records with store keys in [from, end), in that order. `space` 0 means all spaces.
   Result<Page> ReadRange(std::string_view from, std::string_view end, SpaceId space) const;
 
   // The records under several record prefixes, merged by space and key, and then by prefix.
-  // `suffixes` bounds what follows the prefix. `from` is empty for the first page.
-  // INVALID_ARGUMENT if no page of this scan returned `from`.
+  // `suffixes` bounds what follows the prefix. `from` is empty for the first page, and remains
+  // valid if the list of prefixes changes between pages. INVALID_ARGUMENT if no page of this scan
+  // returned `from`.
   Result<Page> ReadMerged(const std::vector<std::string>& prefixes, const store::KeyRange& suffixes,
                           std::string_view from) const;
 
-  // A page of a resumable scan (ScanArgs.position) with ScanResult.next. It reads only the bucket
-  // that `value` is in. INVALID_ARGUMENT if the position is not in that bucket.
-  Result<v1::ScanResult> ReadResumable(RoutingValue value, std::string_view position,
+  // Like ReadRange, but misses no record if the pages come from different snapshots. `from` is the
+  // start of a bucket or the `next` of such a page, and `end` is the end of a bucket.
+  Result<Page> ReadByValue(std::string_view from, std::string_view end, SpaceId space) const;
+
+  // A page of a resumable scan (ScanArgs.position) with ScanResult.next. It reads only `bucket`.
+  // INVALID_ARGUMENT if the position is not in that bucket.
+  Result<v1::ScanResult> ReadResumable(BucketId bucket, std::string_view position,
                                        SpaceId space) const;
 
  private:
@@ -57,8 +72,8 @@ class ScanPageReader {
   // A page within the records of one routing value: first the keyless ones, then the keyed ones.
   Result<Page> ReadWithinValue(RoutingValue value, std::string_view from, SpaceId space) const;
 
-  const bucket::StateMachine& state_;
-  const store::Snapshot& snapshot_;
+  const ScanSchema& schema_;
+  const bucket::StoreView view_;
   const std::uint32_t limit_;
 };
 

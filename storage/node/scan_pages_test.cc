@@ -92,6 +92,34 @@ TEST_F(ScanPagesTest, ARoutingValueAndAWholeBucketShowEveryShardingKey) {
   EXPECT_THAT(ScanAll("", args), ElementsAre());
 }
 
+TEST_F(ScanPagesTest, AStatelessScanReturnsEveryRecord) {
+  WriteMixed();
+  v1::ScanArgs args;
+  args.set_stateless(true);
+  EXPECT_EQ(ScanAll(keyed::kPlumless, args), ScanAll(keyed::kPlumless));
+  EXPECT_EQ(ScanAll("", args), ScanAll(""));
+  args.set_whole_bucket(true);
+  EXPECT_THAT(ScanAll("", args), ::testing::UnorderedElementsAreArray(ScanAll("")));
+}
+
+TEST_F(ScanPagesTest, AStatelessScanDoesNotMissARecordThatGetsAShardingKey) {
+  const std::uint64_t hash = keyed::HashOf(keyed::kPlumless);
+  for (const bool whole_bucket : {false, true}) {
+    for (const char* key : {"a", "b", "c"}) {
+      Write(keyed::DeleteCall(hash, key));
+      Write(keyed::PutCall(hash, key, "v"));
+    }
+    v1::ScanArgs args;
+    args.set_stateless(true);
+    args.set_whole_bucket(whole_bucket);
+    args.set_limit(1);
+    std::vector<std::string> first;
+    args.set_cursor(ReadInto(testing::ScanCall(hash, args), &first).cursor());
+    WriteKeyed(keyed::kPlumless, "c");
+    EXPECT_THAT(ScanAll("", args), ElementsAre("-/b", "plumless/c"));
+  }
+}
+
 TEST_F(ScanPagesTest, ACursorDoesNotServeAnotherShardingKey) {
   WriteMixed();
   v1::ScanArgs args;

@@ -18,6 +18,9 @@ Status Restarted(std::string_view why) {
 
 // Which scan, and where its next page begins: so that a page that is asked for again, because its
 // answer was lost or the question came twice, is the same page.
+//
+// A stateless cursor has the ID 0, which version 0.1.0 answers with SCAN_RESTARTED. Its `next`
+// starts with one byte, the level of the bucket when the scan began.
 std::string Cursor(std::uint64_t id, std::string_view next) {
   std::string cursor;
   PutBe64(&cursor, id);
@@ -35,34 +38,89 @@ store::KeyRange SuffixesOf(SpaceId space, const v1::ScanArgs& args) {
                              : store::RecordKey("", space, args.end())};
 }
 
+bool IsScanOf(const Scans::Scan& scan, const v1::Call& call, const bucket::StateMachine& state) {
+  const std::optional<std::string_view> key = state.ShardingKeyOf(call);
+  return scan.value.value() == call.routing_value() &&
+         (!key || !scan.sharding_key || *scan.sharding_key == *key);
+}
+
 }  // namespace
 
-Result<v1::ScanResult> Scans::Page(RoutingValue v, std::optional<std::string_view> sharding_key,
-                                   std::uint8_t level, const v1::ScanArgs& args,
-                                   const bucket::StateMachine& state, const store::Store& store,
-                                   SteadyTime now) {
-  const std::uint32_t limit = args.limit() == 0 ? kDefaultLimit : args.limit();
-  if (!args.cursor().empty() && !args.has_position()) {
-    std::string_view from = args.cursor();
-    std::uint64_t id = 0;
-    if (!GetBe64(&from, &id) || from.empty()) {
+std::uint64_t Scans::Scan::KeyBytes() const {
+  return (sharding_key ? sharding_key->size() : 0) + range.begin.size() + range.end.size();
+}
+
+Result<ScanPageReader::Page> Scans::Read::Run(store::ReadMode mode) const {
+  const bucket::StoreView view(*scan->snapshot, mode);
+  const ScanPageReader reader(*schema, view, limit);
+  if (paging == Paging::kResumable) {
+    ETALON_ASSIGN_OR_RETURN(v1::ScanResult result,
+                            reader.ReadResumable(scan->bucket, from, scan->space));
+    return ScanPageReader::Page{std::move(result), {}};
+  }
+  if (!scan->whole_bucket) {
+    ETALON_ASSIGN_OR_RETURN(
+        const std::vector<std::string> prefixes,
+        bucket::Records(scan->scope, view).PrefixesOf(scan->value, scan->sharding_key));
+    return reader.ReadMerged(prefixes, scan->range, from);
+  }
+  const std::string& begin = from.empty() ? scan->range.begin : from;
+  if (!scan->range.Contains(begin)) {
+    return InvalidArgument("the cursor was not returned by this scan");
+  }
+  return paging == Paging::kStateless ? reader.ReadByValue(begin, scan->range.end, scan->space)
+                                      : reader.ReadRange(begin, scan->range.end, scan->space);
+}
+
+bool Scans::NeedsSnapshot(const v1::ScanArgs& args) {
+  std::string_view cursor = args.cursor();
+  std::uint64_t id = 0;
+  return !args.has_position() && GetBe64(&cursor, &id) && id != 0;
+}
+
+Result<Scans::Read> Scans::Plan(const v1::Call& call, const v1::ScanArgs& args,
+                                const bucket::StateMachine& state, const store::Store& store) {
+  if (!schema_ || schema_->version != state.topology().version()) {
+    schema_ = std::make_shared<const ScanSchema>(state.topology());
+  }
+  Read read;
+  read.schema = schema_;
+  read.limit = args.limit() == 0 ? kDefaultLimit : args.limit();
+  if (args.stateless()) read.paging = Read::Paging::kStateless;
+  auto part_level = call.has_level() ? static_cast<std::uint8_t>(call.level()) : state.level();
+
+  if (args.has_position()) {
+    read.paging = Read::Paging::kResumable;
+    read.from = args.position();
+  } else if (std::string_view from = args.cursor(); !from.empty()) {
+    if (!GetBe64(&from, &read.id) || from.empty()) {
       return InvalidArgument("the cursor was not returned by a scan");
     }
-    auto it = open_.find(id);
-    if (it == open_.end() || it->second.value != v ||
-        (!it->second.whole_bucket && sharding_key && it->second.sharding_key &&
-         it->second.sharding_key != sharding_key))
-      return Restarted("its cursor is unknown or has expired");
-    ETALON_ASSIGN_OR_RETURN(ScanPageReader::Page page, Read(it->second, from, limit, state));
-    if (page.next.empty()) {
-      open_.erase(it);
-    } else {
-      it->second.expires = now + kLease;
-      page.result.set_cursor(Cursor(id, page.next));
+    if (read.id != 0) {
+      const auto found = open_.find(read.id);
+      if (found == open_.end() || !IsScanOf(*found->second->scan, call, state)) {
+        return Restarted("its cursor is unknown, has expired or was evicted");
+      }
+      read.paging = Read::Paging::kSnapshot;
+      read.scan = found->second->scan;
+      read.from = from;
+      return read;
     }
-    return std::move(page.result);
+    part_level = static_cast<std::uint8_t>(from.front());
+    read.from = from.substr(1);
+    if (!args.stateless() || !placement::CheckLevel(state.bucket_count(), part_level).ok()) {
+      return InvalidArgument("a stateless cursor needs the arguments of its scan's first page");
+    }
+    if (args.whole_bucket() && part_level < state.level()) return Restarted("the modulus doubled");
   }
+  ETALON_ASSIGN_OR_RETURN(Scan scan, Describe(call, args, part_level, state, store));
+  read.scan = std::make_shared<const Scan>(std::move(scan));
+  return read;
+}
 
+Result<Scans::Scan> Scans::Describe(const v1::Call& call, const v1::ScanArgs& args,
+                                    std::uint8_t part_level, const bucket::StateMachine& state,
+                                    const store::Store& store) const {
   Scan scan;
   const bool bounded = !args.start().empty() || !args.end().empty();
   if (!args.space().empty()) {
@@ -70,62 +128,96 @@ Result<v1::ScanResult> Scans::Page(RoutingValue v, std::optional<std::string_vie
   } else if (bounded) {
     return InvalidArgument("a scan from or to a key needs a space");
   }
-  scan.snapshot = store.NewSnapshot();
-  if (args.has_position()) {
-    if (bounded || !args.cursor().empty()) {
-      return InvalidArgument("a resumable scan takes no start, end or cursor");
-    }
-    return ScanPageReader(state, *scan.snapshot, limit)
-        .ReadResumable(v, args.position(), scan.space);
+  if (args.has_position() && (bounded || !args.cursor().empty())) {
+    return InvalidArgument("a resumable scan takes no start, end or cursor");
   }
-  scan.bucket = state.BucketAt(v);
-  scan.value = v;
+  scan.value = RoutingValue(call.routing_value());
+  scan.scope = state.ScopeOf(scan.value);
+  scan.bucket = {state.level(), state.BucketAt(scan.value)};
+  scan.part_level = part_level;
   scan.whole_bucket = args.whole_bucket();
+  scan.of_map_run = call.has_level();
   if (scan.whole_bucket) {
     if (bounded) return InvalidArgument("a scan of the whole bucket cannot start or end at a key");
-    scan.range = store::BucketRange(placement::BucketOf(v, state.bucket_count(), level),
-                                    state.bucket_count());
+    scan.range = store::BucketRange(
+        placement::BucketOf(scan.value, state.bucket_count(), part_level), state.bucket_count());
   } else {
-    scan.sharding_key = sharding_key;
-    ETALON_ASSIGN_OR_RETURN(scan.prefixes, state.RecordPrefixes(v, sharding_key));
+    scan.sharding_key = state.ShardingKeyOf(call);
     scan.range = SuffixesOf(scan.space, args);
   }
-  scan.expires = now + kLease;
-  ETALON_ASSIGN_OR_RETURN(ScanPageReader::Page page, Read(scan, "", limit, state));
-  if (!page.next.empty()) {
-    if (open_.size() >= kMaxOpen)
-      return ResourceExhausted("too many open scans on this replica: finish some first");
-    std::uint64_t id = random_.NextId();
-    while (open_.contains(id)) id = random_.NextId();
-    page.result.set_cursor(Cursor(id, page.next));
-    open_.emplace(id, std::move(scan));
+  scan.snapshot = store.NewSnapshot();
+  scan.generation = state.written_bytes() / std::max<std::uint64_t>(checkpoint_bytes_, 1);
+  return scan;
+}
+
+v1::ScanResult Scans::Complete(const Read& read, ScanPageReader::Page page,
+                               const bucket::StateMachine& state, SteadyTime now) {
+  if (const auto found = open_.find(read.id); found != open_.end()) {
+    if (page.next.empty()) {
+      Close(found->second);
+    } else {
+      found->second->expires = now + kLease;
+      leases_.splice(leases_.end(), leases_, found->second);
+    }
+  }
+  if (page.next.empty()) return std::move(page.result);
+  if (read.paging == Read::Paging::kStateless) {
+    page.result.set_cursor(Cursor(0, static_cast<char>(read.scan->part_level) + page.next));
+  } else {
+    page.result.set_cursor(Cursor(read.id != 0 ? read.id : Open(read.scan, state, now), page.next));
   }
   return std::move(page.result);
 }
 
-Result<ScanPageReader::Page> Scans::Read(const Scan& scan, std::string_view from,
-                                         std::uint32_t limit, const bucket::StateMachine& state) {
-  const ScanPageReader reader(state, *scan.snapshot, limit);
-  if (!scan.whole_bucket) return reader.ReadMerged(scan.prefixes, scan.range, from);
-  if (from.empty()) from = scan.range.begin;
-  if (!scan.range.Contains(from)) {
-    return InvalidArgument("the cursor was not returned by this scan");
+std::uint64_t Scans::Open(const std::shared_ptr<const Scan>& scan,
+                          const bucket::StateMachine& state, SteadyTime now) {
+  std::uint64_t id = 0;
+  while (id == 0 || open_.contains(id)) id = random_.NextId();
+  // The scan may have ended while its first page was in the read pool.
+  if (scan->bucket.level != state.level() || !state.CheckRead(scan->value, Epoch()).ok()) return id;
+  // A map call opens a scan for every bucket, which must not displace those of other clients.
+  open_[id] = leases_.insert(scan->of_map_run ? leases_.begin() : leases_.end(),
+                             Lease{id, scan, now + kLease});
+  ++generations_[scan->generation];
+  key_bytes_ += scan->KeyBytes();
+  while (open_.size() > kMaxOpen || key_bytes_ > kMaxKeyBytes ||
+         generations_.size() > kMaxGenerations) {
+    Close(leases_.begin());
   }
-  return reader.ReadRange(from, scan.range.end, scan.space);
+  return id;
+}
+
+Scans::Leases::iterator Scans::Close(Leases::iterator lease) {
+  const Scan& scan = *lease->scan;
+  if (--generations_[scan.generation] == 0) generations_.erase(scan.generation);
+  key_bytes_ -= scan.KeyBytes();
+  open_.erase(lease->id);
+  return leases_.erase(lease);
+}
+
+template <class Predicate>
+void Scans::CloseIf(Predicate predicate) {
+  for (auto it = leases_.begin(); it != leases_.end();) {
+    it = predicate(*it) ? Close(it) : std::next(it);
+  }
 }
 
 void Scans::OnBucketGone(std::uint32_t bucket) {
-  std::erase_if(open_, [&](const auto& entry) { return entry.second.bucket == bucket; });
+  CloseIf([bucket](const Lease& lease) { return lease.scan->bucket.number == bucket; });
+}
+
+void Scans::OnRebase() {
+  CloseIf([](const Lease&) { return true; });
 }
 
 void Scans::Expire(SteadyTime now) {
-  std::erase_if(open_, [&](const auto& entry) { return entry.second.expires <= now; });
+  CloseIf([now](const Lease& lease) { return lease.expires <= now; });
 }
 
 std::uint32_t Scans::RefsOf(std::uint32_t bucket) const {
   return static_cast<std::uint32_t>(
-      std::count_if(open_.begin(), open_.end(),
-                    [&](const auto& entry) { return entry.second.bucket == bucket; }));
+      std::count_if(leases_.begin(), leases_.end(),
+                    [bucket](const Lease& lease) { return lease.scan->bucket.number == bucket; }));
 }
 
 }  // namespace etalon::storage

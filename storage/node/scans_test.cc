@@ -201,14 +201,69 @@ TEST_F(ScansTest, ReferencesAreLeased) {
   EXPECT_EQ(Refusal(1, Orders(1, page.cursor())).reason(), Reason::kScanRestarted);
 }
 
-TEST_F(ScansTest, OpenScansAreBounded) {
+TEST_F(ScansTest, TheScanThatWasUsedLeastRecentlyIsEvicted) {
+  for (const char* key : {"a", "b", "c"}) Put(1, key);
+  v1::ScanResult continued = Page(1, Orders(1));
+  const v1::ScanResult abandoned = Page(1, Orders(1));
+  continued = Page(1, Orders(1, continued.cursor()));
+  for (std::size_t i = 1; i < Scans::kMaxOpen; ++i) Page(1, Orders(1));
+  v1::Call of_map_run = ScanCall(1, Orders(1));
+  of_map_run.set_level(0);
+  EXPECT_TRUE(w.Do(of_map_run).status.ok());
+  EXPECT_EQ(w.calls.scans().refs(), Scans::kMaxOpen);
+  EXPECT_EQ(Refusal(1, Orders(1, abandoned.cursor())).reason(), Reason::kScanRestarted);
+  EXPECT_EQ(KeysOf(Page(1, Orders(1, continued.cursor()))), (Keys{"c"}));
+}
+
+TEST_F(ScansTest, TheKeysOfOpenScansAreBounded) {
   for (const char* key : {"a", "b"}) Put(1, key);
-  v1::ScanResult last;
-  for (std::size_t i = 0; i < Scans::kMaxOpen; ++i) last = Page(1, Orders(1));
-  EXPECT_EQ(Refusal(1, Orders(1)).code(), Code::kResourceExhausted);
-  EXPECT_EQ(KeysOf(Page(1, Orders(10))), (Keys{"a", "b"})) << "one page needs no reference";
-  Page(1, Orders(1, last.cursor()));
-  Page(1, Orders(1));
+  v1::ScanArgs args = Orders(1);
+  args.set_end(std::string(Scans::kMaxKeyBytes / 3, 'z'));
+  for (int i = 0; i < 4; ++i) Page(1, args);
+  EXPECT_EQ(w.calls.scans().refs(), 2u);
+}
+
+TEST(ScanGenerations, OpenScansPinFewGenerationsOfWrites) {
+  CallWorld w(testing::buckets::TestForm(testing::buckets::kA), 10, {.checkpoint_bytes = 1000});
+  for (std::size_t i = 0; i < 3 * Scans::kMaxGenerations; ++i) {
+    ASSERT_TRUE(w.Do(PutCall(1, std::to_string(i), std::string(1000, 'v'))).status.ok());
+    for (int twice = 0; twice < 2; ++twice) ASSERT_TRUE(w.Do(ScanCall(1, Orders(1))).status.ok());
+  }
+  EXPECT_EQ(w.calls.scans().refs(), 2 * Scans::kMaxGenerations);
+}
+
+TEST_F(ScansTest, AStatelessScanKeepsNothingAndSeesLaterWrites) {
+  for (const char* key : {"a", "c"}) Put(1, key);
+  v1::ScanArgs args = Orders(1);
+  args.set_stateless(true);
+  args.set_cursor(Page(1, args).cursor());
+  EXPECT_EQ(w.calls.scans().refs(), 0u);
+  Put(1, "d");
+  w.Control(RebaseCommand(1));
+  args.set_limit(10);
+  EXPECT_EQ(KeysOf(Page(1, args)), (Keys{"c", "d"}));
+  EXPECT_EQ(Refusal(1, Orders(1, args.cursor())).code(), Code::kInvalidArgument);
+  w.MoveAway(1);
+  EXPECT_EQ(Refusal(1, args).reason(), Reason::kWrongBucket) << "the router follows the bucket";
+}
+
+TEST_F(ScansTest, AStatelessScanOfABucketRestartsWhenTheBucketIsHalved) {
+  for (const std::uint64_t value : {1u, 5u}) Put(value, "a");
+  v1::ScanArgs args = WholeBucket();
+  args.set_limit(1);
+  args.set_stateless(true);
+  args.set_cursor(Page(1, args).cursor());
+  w.Control(RebaseCommand(1));
+  EXPECT_EQ(Refusal(1, args).reason(), Reason::kScanRestarted);
+}
+
+// Version 0.1.0 ignores the field and returns the cursor of a snapshot.
+TEST_F(ScansTest, AStatelessRequestDoesNotMisreadTheCursorOfASnapshot) {
+  for (const char* key : {"a", "b"}) Put(1, key);
+  v1::ScanArgs args = Orders(1, Page(1, Orders(1)).cursor());
+  args.set_stateless(true);
+  EXPECT_EQ(KeysOf(Page(1, args)), (Keys{"b"}));
+  EXPECT_EQ(Refusal(1, args).reason(), Reason::kScanRestarted);
 }
 
 // The answer was lost, or the network doubled the question: no record may be left out.

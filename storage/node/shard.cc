@@ -8,40 +8,11 @@
 #include "proto/elements.h"
 #include "proto/replies.h"
 #include "proto/wire.h"
-#include "storage/node/snapshot_io.h"
+#include "storage/node/member_names.h"
 
 namespace etalon::storage {
 
 namespace {
-
-consensus::Members MembersOf(const std::vector<v1::MemberInfo>& infos) {
-  consensus::Members out;
-  for (const auto& info : infos)
-    (info.learner() ? out.learners : out.voters).push_back(MemberId(info.member()));
-  std::sort(out.voters.begin(), out.voters.end());
-  std::sort(out.learners.begin(), out.learners.end());
-  return out;
-}
-
-// The members after a change, with their names: known ones keep theirs, the new one's came with the
-// change.
-std::vector<v1::MemberInfo> Named(const consensus::MembersChange& change,
-                                  const std::vector<v1::MemberInfo>& before) {
-  std::vector<v1::MemberInfo> out;
-  const auto add = [&](MemberId member, bool learner) {
-    v1::MemberInfo info;
-    info.set_member(member.value());
-    info.set_learner(learner);
-    info.set_name(change.context);
-    for (const auto& old : before) {
-      if (old.member() == member.value()) info.set_name(old.name());
-    }
-    out.push_back(std::move(info));
-  };
-  for (MemberId m : change.members.voters) add(m, false);
-  for (MemberId m : change.members.learners) add(m, true);
-  return out;
-}
 
 Status OutcomeUnknown() {
   return Unavailable(
@@ -61,9 +32,11 @@ Shard::Shard(Env& env, const NodeOptions& options, const Identity& identity,
       stats_(stats),
       host_(host),
       random_(env.random.Fork()),
-      disk_(options.reserve_bytes, liveness_, env.log),
+      link_(env, options_, identity_, peers_),
+      disk_(options_, link_.liveness(), env.log),
       checkpointer_(env.clock, env.log, {options.checkpoint_bytes, options.checkpoint_every},
-                    [&host](const Status& status) { host.Fatal(status); }) {}
+                    [&host](const Status& status) { host.Fatal(status); }),
+      snapshots_({env, options_, stores, log, *this}) {}
 
 Shard::~Shard() { env_.core.Cancel(tick_); }
 
@@ -72,14 +45,14 @@ Result<std::unique_ptr<Shard>> Shard::Open(Env& env, const NodeOptions& options,
                                            log::SegmentedLog& log, Stats& stats, Host& host) {
   std::unique_ptr<Shard> shard(new Shard(env, options, identity, stores, log, stats, host));
   shard->calls_ = std::make_unique<Calls>(static_cast<CallHost&>(*shard), stats,
-                                          shard->random_.Fork(), options.max_request_ids);
+                                          shard->random_.Fork(), options.max_request_ids,
+                                          CallLimits{.queued_bytes = options.max_queued_bytes,
+                                                     .checkpoint_bytes = options.checkpoint_bytes});
   if (options.seed_topology.version() != 0)
     shard->peers_.SetTopology(options.seed_topology, &env.net);
   if (stores.Current() != nullptr) ETALON_RETURN_IF_ERROR(shard->LoadEngine(*stores.Current()));
-  shard->heard_leader_ = shard->started_ = env.clock.Now();
   shard->CheckDisk();
-  consensus::Replica::Options raft = options.raft;
-  raft.self = identity.member;
+  consensus::Replica::Options raft = RaftOptionsOf(options, identity.member);
   ETALON_ASSIGN_OR_RETURN(shard->replica_, consensus::Replica::Open(raft, env, log, *shard));
   shard->Tick();
   return shard;
@@ -98,7 +71,7 @@ Status Shard::LoadEngine(store::Store& store) {
                                                         ". Nothing was modified");
   }
   engine->resharding = std::make_unique<Resharding>(
-      transfer::Driver::Context{env_.clock, env_.core, *engine->state, store},
+      transfer::Driver::Context{env_.clock, env_.core, *engine->state, store, env_.disk.readers()},
       static_cast<Resharding::Replica&>(*this), peers_, stats_, env_.log, random_,
       options_.transfers);
   engine_ = std::move(engine);
@@ -122,20 +95,14 @@ bool Shard::is_leader() const {
 NodeName Shard::leader_name() const { return peers_.NameOf(raft_.leader).value_or(""); }
 
 Duration Shard::since_leader() const {
-  return raft_.role == consensus::Role::kLeader ? Duration::zero() : Now() - heard_leader_;
+  return raft_.role == consensus::Role::kLeader ? Duration::zero() : link_.SinceLeader();
 }
 Duration Shard::lag() const {
-  return raft_.role == consensus::Role::kLeader ? Duration::zero()
-                                                : Now() - freshness_.level_at().value_or(started_);
+  return raft_.role == consensus::Role::kLeader ? Duration::zero() : link_.Lag();
 }
-std::uint64_t Shard::lag_entries() const {
-  const std::uint64_t committed = freshness_.heard().value();
-  return committed - std::min(committed, state().applied_index().value());
-}
+std::uint64_t Shard::lag_entries() const { return link_.LagEntries(state().applied_index()); }
 Duration Shard::Staleness() const {
-  if (is_leader() && replica_->HasLease()) return Duration::zero();
-  const auto level_at = freshness_.level_at();
-  return level_at ? Now() - *level_at : Duration::max();
+  return is_leader() && replica_->HasLease() ? Duration::zero() : link_.Staleness();
 }
 
 Status Shard::NotLeader() const {
@@ -156,22 +123,11 @@ Status Shard::MajorityIsLost() const {
                                                  (leader.empty() ? "name unknown" : leader) +
                                                  "): there is nothing to recover");
   }
-  return liveness_.CheckMajorityLost(state().members(), identity_.member, Now());
+  return liveness().CheckMajorityLost(state().members(), identity_.member, Now());
 }
 
 Status Shard::CheckMembersSupport(std::uint32_t format) const {
-  ETALON_RETURN_IF_ERROR(bucket::CheckSupported(format, options_.max_format, identity_.replica));
-  for (const v1::MemberInfo& info : state().members()) {
-    const MemberId member(info.member());
-    if (member == identity_.member) continue;
-    if (!liveness_.IsAlive(member, Now())) {
-      return Unavailable(Reason::kUnreachableReplicaset,
-                         info.name() + " has not responded recently, so its version is unknown");
-    }
-    ETALON_RETURN_IF_ERROR(
-        bucket::CheckSupported(format, liveness_.Find(member)->max_format, info.name()));
-  }
-  return OkStatus();
+  return link_.CheckSupport(state().members(), format);
 }
 
 bool Shard::IsMember(MemberId member) const {
@@ -185,11 +141,22 @@ void Shard::WithLeader(Status* status) const {
   if (status->reason() == Reason::kNonMaster) *status = NotLeader();
 }
 
-Status Shard::WritesAllowed() const {
+Status Shard::AdmitsWrites() const {
   if (handing_over_) return NotLeader();
   if (state().retired()) return FailedPrecondition(Reason::kShardRetired, "this shard is retired");
+  return OkStatus();
+}
+
+Status Shard::WritesAllowed() const {
+  ETALON_RETURN_IF_ERROR(AdmitsWrites());
   ETALON_RETURN_IF_ERROR(DiskTakesWrites());
   return disk_.CheckMajority();
+}
+
+Status Shard::DeletesAllowed() const {
+  ETALON_RETURN_IF_ERROR(AdmitsWrites());
+  ETALON_RETURN_IF_ERROR(disk_.CheckDeletes());
+  return engine_->store->Health();
 }
 
 Status Shard::DiskTakesWrites() const {
@@ -302,7 +269,7 @@ Status Shard::Apply(std::span<const consensus::Entry> entries,
                     const consensus::MembersChange* change) {
   ETALON_CHECK(formed(), "entries for a replica without state: its log must begin with a snapshot");
   auto outcomes = engine_->state->Apply(
-      entries, [&](const consensus::Entry&) { return Named(*change, state().members()); });
+      entries, [&](const consensus::Entry&) { return NamedMembers(*change, state().members()); });
   if (!outcomes.ok()) {
     const Status& why = outcomes.status();
     if (why.code() == Code::kResourceExhausted) {
@@ -318,7 +285,7 @@ Status Shard::Apply(std::span<const consensus::Entry> entries,
   for (const consensus::Entry& entry : entries) checkpointer_.OnApplied(entry.data.size());
   if (change != nullptr) peers_.SetMembers(state().members());
   for (bucket::EntryOutcome& outcome : *outcomes) Complete(std::move(outcome));
-  freshness_.Applied(state().applied_index());
+  link_.OnApplied(state().applied_index());
   if (raft_.role == consensus::Role::kLeader) resharding().OnApplied();
   FlushFeed();
   checkpointer_.BeginIfDue(state().applied_index());
@@ -345,10 +312,8 @@ consensus::AppliedState Shard::Applied() {
   return {state().applied_index(), state().applied_term(), MembersOf(state().members())};
 }
 
-std::uint64_t Shard::LogAllowance() {
-  if (!formed()) return 0;
-  const auto all = store::DataRange();
-  return disk_.LogAllowance(store().ApproximateBytes(all.begin, all.end), options_.raft.log_bytes);
+bool Shard::ReadyToApply(std::span<const consensus::Entry> entries, UniqueFunction<void()> resume) {
+  return calls_->ReadyToApply(entries, std::move(resume));
 }
 
 void Shard::OnRole(const consensus::RaftStatus& status) {
@@ -357,7 +322,7 @@ void Shard::OnRole(const consensus::RaftStatus& status) {
   const bool new_reign = leads && (!led || status.term != raft_.term);
   const bool lost = led && (!leads || status.term != raft_.term);
   if (status.leader != raft_.leader || status.term != raft_.term) {
-    heard_leader_ = Now();
+    link_.OnLeaderContact();
     env_.log.Info("role", {{"leads", leads ? 1 : 0},
                            {"term", status.term.value()},
                            {"leader", ToHex(status.leader.value())}});
@@ -372,7 +337,7 @@ void Shard::OnRole(const consensus::RaftStatus& status) {
   if (new_reign && formed()) {
     log_time_base_ = state().log_time();
     log_time_at_ = Now();
-    liveness_.OnBecameLeader(log_time_at_);
+    link_.liveness().OnBecameLeader(log_time_at_);
   }
   if ((new_reign || lost) && formed()) resharding().OnRole({leads, status.term});
 }
@@ -382,27 +347,13 @@ void Shard::Send(const NodeName& to, Lane lane, v1::NodeMessage message) {
 }
 
 SendResult Shard::SendToMember(MemberId to, Lane lane, std::string bytes) {
-  const auto name = peers_.NameOf(to);
-  if (!name) return SendResult::kUnknown;
-  v1::NodeMessage message;
-  message.set_collection(identity_.collection.value());
-  v1::RaftMessage& raft = *message.mutable_raft();
-  raft.set_shard(identity_.shard.value());
-  raft.set_from(identity_.member.value());
-  raft.set_to(to.value());
-  raft.set_max_format(options_.max_format);
-  raft.set_sent_at(static_cast<std::uint64_t>(Now().time_since_epoch().count()));
-  const Status disk = formed() ? DiskTakesWrites() : OkStatus();
-  raft.set_takes_no_writes(!disk.ok());
-  raft.set_disk_full(disk.reason() == Reason::kDiskFull);
-  if (const auto* report = liveness_.Find(to);
-      report != nullptr && is_leader() && replica_->HasLease()) {
-    raft.set_commit(replica_->status().commit.value());
-    raft.set_heard_at(report->sent_at);
-    freshness_.Heard(replica_->status().commit, state().applied_index(), Now());  // it is level
+  MemberLink::Local local;
+  if (formed()) {
+    local.applied = state().applied_index();
+    local.disk = DiskTakesWrites();
   }
-  raft.set_payload(std::move(bytes));
-  return env_.net.Send(*name, lane, message.SerializeAsString());
+  if (is_leader() && replica_->HasLease()) local.commit = replica_->status().commit;
+  return link_.Send(to, lane, std::move(bytes), local);
 }
 
 void Shard::OnRaft(const NodeName& from, const v1::RaftMessage& message) {
@@ -413,28 +364,20 @@ void Shard::OnRaft(const NodeName& from, const v1::RaftMessage& message) {
   if (raft_.role == consensus::Role::kLeader && formed() && !IsMember(sender)) {
     return stats_.Count("stranger_messages");
   }
-  peers_.Learn(sender, from);
-  liveness_.OnMessage(message, Now());
+  link_.OnMessage(from, message, formed() ? std::optional(state().applied_index()) : std::nullopt);
+  replica_->NoteApplied(sender, message.has_applied_index()
+                                    ? std::optional(LogIndex(message.applied_index()))
+                                    : std::nullopt);
   replica_->Step(sender, message.payload());
-  if (sender == replica_->status().leader) heard_leader_ = Now();
-  if (message.heard_at() == 0 || !formed()) return;
-  const SteadyTime then{Duration(static_cast<Duration::rep>(message.heard_at()))};
-  // A moment of the clock before this machine was started anew would mean nothing.
-  if (then < started_ || then > Now()) return;
-  freshness_.Heard(LogIndex(message.commit()), state().applied_index(), then);
+  const bool from_leader = sender == replica_->status().leader;
+  if (from_leader) link_.OnLeaderContact();
+  snapshots_.OnPayload(sender, from_leader, message.payload());
 }
 
-std::unique_ptr<consensus::SnapshotSource> Shard::StartSnapshot(consensus::AppliedState* meta) {
-  if (!formed() || apply_failed_) return nullptr;
-  *meta = Applied();
-  return MakeSnapshotSource(engine_->store->NewSnapshot());
-}
-
-std::unique_ptr<consensus::SnapshotSink> Shard::StartRestore(const consensus::Snapshot& meta) {
-  if (meta.name == stores_.CurrentName()) return nullptr;
-  return MakeSnapshotSink(stores_, meta.name, [this](const Status& status) {
-    host_.Fatal(status.Annotate("receiving a snapshot"));
-  });
+std::unique_ptr<consensus::SnapshotSource> Shard::StartSnapshot(MemberId to,
+                                                                consensus::Snapshot* meta) {
+  const PeerLiveness::Report* report = liveness().Find(to);
+  return snapshots_.StartSnapshot(to, report == nullptr ? kFirstFormat : report->max_format, meta);
 }
 
 void Shard::OnRestored(const consensus::Snapshot& meta,
@@ -442,6 +385,7 @@ void Shard::OnRestored(const consensus::Snapshot& meta,
   store::Store* fresh = stores_.Fresh();
   ETALON_CHECK(fresh != nullptr, "a finished snapshot has its generation");
   sink.reset();
+  snapshots_.OnRestored();
   if (formed()) resharding().OnRole({false, raft_.term});
   if (Status s = LoadEngine(*fresh); !s.ok())
     return host_.Fatal(s.Annotate("loading a received snapshot"));
@@ -451,7 +395,6 @@ void Shard::OnRestored(const consensus::Snapshot& meta,
     if (!alive.expired() && !status.ok())
       host_.Fatal(status.Annotate("activating a received snapshot"));
   });
-  env_.log.Info("snapshot_restored", {{"index", meta.index.value()}, {"generation", meta.name}});
 }
 
 // ---- bucket::Observer ---------------------------------------------------------------------------
@@ -525,7 +468,9 @@ void Shard::FlushFeed() {
 
 void Shard::Tick() {
   tick_ = env_.core.PostAt(Now() + options_.tick, [this] { Tick(); });
-  if (replica_ == nullptr || !formed()) return;
+  if (disk_.MeasurementDue(Now())) CheckDisk();
+  snapshots_.OnTick(Staleness() < PeerLiveness::kAliveFor, !disk_.CheckLocal().ok());
+  if (!formed()) return;
   if (Status health = engine_->store->Health(); health.code() == Code::kDataLoss)
     return host_.Fatal(health);
   calls_->OnTick();
@@ -537,15 +482,23 @@ void Shard::Tick() {
 
 void Shard::ObserveMembers() {
   if (!is_leader()) return;
-  for (const auto& [member, report] : liveness_.reports()) {
-    if (const auto progress = replica_->GetProgress(member))
-      liveness_.OnProgress(member, progress->matched, replica_->status().commit);
+  for (const auto& [member, report] : liveness().reports()) {
+    const auto progress = replica_->GetProgress(member);
+    if (!progress) continue;
+    const LogIndex applied = replica_->AppliedBy(member).value_or(progress->matched);
+    link_.liveness().OnProgress(member, applied, replica_->status().commit);
   }
+}
+
+void Shard::CheckDisk() {
+  const auto all = store::DataRange();
+  const std::uint64_t store_bytes = formed() ? store().ApproximateBytes(all.begin, all.end) : 0;
+  disk_.OnMeasured(env_.disk.FreeBytes(), Now(), {log_.SizeBytes(), store_bytes});
+  checkpointer_.SetAppliedBytesLimit(disk_.CheckpointBytes());
 }
 
 // A leader whose disk is full transfers leadership to a replica that can take writes.
 void Shard::ApplyDiskPolicy() {
-  if (disk_.MeasurementDue(Now())) CheckDisk();
   if (!is_leader()) return disk_.ResetMajority();
   const Status local = DiskTakesWrites();
   const bool full = local.reason() == Reason::kDiskFull;
@@ -583,7 +536,7 @@ AlertFacts Shard::Facts() const {
     for (const auto& member : state().members()) {
       if (member.member() == identity_.member.value()) continue;
       f.others.push_back(
-          {member.name(), member.learner(), liveness_.IsAlive(MemberId(member.member()), Now())});
+          {member.name(), member.learner(), liveness().IsAlive(MemberId(member.member()), Now())});
     }
   }
   f.sending = !state().outgoing().empty();
@@ -591,6 +544,7 @@ AlertFacts Shard::Facts() const {
   f.quarantined = state().counts().quarantined();
   resharding().AddAlerts(&f);
   f.disk_full = disk_.AlertText();
+  f.snapshot_blocked = snapshots_.Blocked();
   for (const Status& s : {log_.Health(), engine_->store->Health()}) {
     if (s.reason() == Reason::kOverloaded) {
       f.store_behind = true;

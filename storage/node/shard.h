@@ -1,5 +1,5 @@
 // One replica of one shard: the state machine under consensus, the machines that move buckets,
-// calls, feed and scans, wired together. Resharding, DiskPolicy, Checkpointer and PeerLiveness make
+// calls, feed and scans, wired together. Resharding, DiskPolicy, Checkpointer and MemberLink make
 // the decisions in their areas; this class gives them events and acts on their answers.
 //
 // A replica on a blank disk that is to join has no state machine until its first snapshot has
@@ -22,13 +22,13 @@
 #include "storage/node/checkpointer.h"
 #include "storage/node/disk_policy.h"
 #include "storage/node/feed_publisher.h"
-#include "storage/node/freshness.h"
 #include "storage/node/identity.h"
+#include "storage/node/member_link.h"
 #include "storage/node/options.h"
-#include "storage/node/peer_liveness.h"
 #include "storage/node/peers.h"
 #include "storage/node/proposals.h"
 #include "storage/node/resharding.h"
+#include "storage/node/shard_snapshots.h"
 #include "storage/node/stats.h"
 
 namespace etalon::storage {
@@ -36,6 +36,7 @@ namespace etalon::storage {
 class Shard final : private consensus::Replica::Owner,
                     private bucket::Observer,
                     private CallHost,
+                    private SnapshotHost,
                     private Resharding::Replica {
  public:
   // What the node does for its shard.
@@ -48,6 +49,8 @@ class Shard final : private consensus::Replica::Owner,
     virtual bool MayReply(const NodeName& to) const = 0;                // as in CallHost
     // This replica cannot go on: the process must end.
     virtual void Fatal(const Status& status) = 0;
+    // As in bucket::Observer.
+    virtual void OnChecksumMarker(std::uint64_t /*id*/) {}
   };
 
   // `stores` has its current generation open, if it has one, and `log` is as recovered; they must
@@ -70,7 +73,7 @@ class Shard final : private consensus::Replica::Owner,
   const NodeOptions& options() const { return options_; }
   Calls& calls() { return *calls_; }
   Peers& peers() { return peers_; }
-  const PeerLiveness& liveness() const { return liveness_; }
+  const PeerLiveness& liveness() const { return link_.liveness(); }
   bool is_leader() const;        // leads and has applied an entry of its term
   NodeName leader_name() const;  // empty: unknown
   LogIndex checkpoint_index() const { return checkpointer_.index(); }
@@ -126,16 +129,28 @@ class Shard final : private consensus::Replica::Owner,
   // consensus::Replica::Owner
   Status Apply(std::span<const consensus::Entry> entries,
                const consensus::MembersChange* change) override;
+  bool ReadyToApply(std::span<const consensus::Entry> entries,
+                    UniqueFunction<void()> resume) override;
   consensus::AppliedState Applied() override;
   LogIndex CheckpointIndex() override { return checkpointer_.index(); }
-  std::uint64_t LogAllowance() override;
+  consensus::LogBudget BudgetForLog() override { return disk_.LogBudget(); }
   void OnRole(const consensus::RaftStatus& status) override;
   SendResult SendToMember(MemberId to, Lane lane, std::string bytes) override;
-  std::unique_ptr<consensus::SnapshotSource> StartSnapshot(consensus::AppliedState* meta) override;
-  std::unique_ptr<consensus::SnapshotSink> StartRestore(const consensus::Snapshot& meta) override;
+  std::unique_ptr<consensus::SnapshotSource> StartSnapshot(MemberId to,
+                                                           consensus::Snapshot* meta) override;
+  std::unique_ptr<consensus::SnapshotSink> StartRestore(const consensus::Snapshot& meta) override {
+    return snapshots_.StartRestore(meta);
+  }
   void OnRestored(const consensus::Snapshot& meta,
                   std::unique_ptr<consensus::SnapshotSink> sink) override;
   void OnLogFailed(const Status& status) override { host_.Fatal(status); }
+
+  // SnapshotHost, besides the methods that it shares with consensus::Replica::Owner
+  store::Store* UsableStore() override {
+    return formed() && !apply_failed_ ? engine_->store : nullptr;
+  }
+  void KeepLogFor(MemberId member, LogIndex index) override { replica_->KeepLogFor(member, index); }
+  void Fatal(const Status& status) override { host_.Fatal(status); }
 
   // bucket::Observer
   void OnRow(std::uint32_t bucket, const std::optional<bucket::Row>& row) override;
@@ -143,18 +158,26 @@ class Shard final : private consensus::Replica::Owner,
   void OnOpened(const bucket::Outgoing& transfer) override;
   void OnDataKey(std::uint32_t bucket, std::string_view store_key) override;
   void OnTopology() override;
+  void OnChecksumMarker(std::uint64_t id) override { host_.OnChecksumMarker(id); }
 
   // CallHost
   SteadyTime Now() const override { return env_.clock.Now(); }
   LogTime NextLogTime() const override;
   const bucket::StateMachine& State() const override { return *engine_->state; }
   const store::Store& Store() const override { return *engine_->store; }
+  ReadPool& Readers() override { return env_.disk.readers(); }
   bool IsLeader() const override { return is_leader(); }
   Status WritesAllowed() const override;
+  Status DeletesAllowed() const override;
   Status ProposeCalls(std::vector<CallTicket>& tickets) override;
   void Reply(const CallTicket& ticket, const Status& status, std::string result) override;
   bool MayReply(const NodeName& to) const override { return host_.MayReply(to); }
   void Later(UniqueFunction<void()> task) override { Post(std::move(task)); }
+  void LaterAt(SteadyTime when, UniqueFunction<void()> task) override {
+    env_.core.PostAt(when, [alive = std::weak_ptr<bool>(alive_), task = std::move(task)]() mutable {
+      if (!alive.expired()) task();
+    });
+  }
 
   // Resharding::Replica, besides the methods that it shares with CallHost
   std::uint64_t SpareBytes() const override { return disk_.SpareBytes(); }
@@ -168,7 +191,8 @@ class Shard final : private consensus::Replica::Owner,
   void FlushFeed();
   void SendFeed(const NodeName& to, v1::FeedMessage feed);
   void ObserveMembers();
-  void CheckDisk() { disk_.OnMeasured(env_.disk.FreeBytes(), Now()); }
+  void CheckDisk();
+  Status AdmitsWrites() const;
   Status DiskTakesWrites() const;
   void ApplyDiskPolicy();
   Result<consensus::Proposed> ProposeEntry(v1::LogEntry entry,
@@ -204,13 +228,11 @@ class Shard final : private consensus::Replica::Owner,
   TopologyVersion topology_conflict_;  // 0: none was seen
   SettingsVersion settings_conflict_;
 
-  PeerLiveness liveness_;
+  MemberLink link_;
   DiskPolicy disk_;
   Checkpointer checkpointer_;
+  ShardSnapshots snapshots_;
 
-  SteadyTime heard_leader_;
-  SteadyTime started_;
-  Freshness freshness_;
   Executor::TimerId tick_ = 0;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  // tasks hold it weakly
 };

@@ -1,7 +1,9 @@
 #include "storage/node/snapshot_io.h"
 
+#include <deque>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "common/bytes.h"
 
@@ -16,9 +18,10 @@ using consensus::SnapshotSource;
 class StoreSource final : public SnapshotSource {
  public:
   explicit StoreSource(std::unique_ptr<store::Snapshot> snapshot)
-      : snapshot_(std::move(snapshot)), it_(snapshot_->NewIterator("", "")) {}
+      : snapshot_(std::move(snapshot)) {}
 
   Result<std::optional<std::string>> NextChunk(std::size_t max_bytes) override {
+    if (!it_) it_ = snapshot_->Iterate("", "", store::ReadMode::kBulk);
     std::string chunk;
     for (; it_->Valid(); it_->Next()) {
       const std::size_t size = 8 + it_->key().size() + it_->value().size();
@@ -36,6 +39,55 @@ class StoreSource final : public SnapshotSource {
  private:
   std::unique_ptr<store::Snapshot> snapshot_;
   std::unique_ptr<store::Iterator> it_;
+};
+
+class PooledSource final : public SnapshotSource {
+ public:
+  PooledSource(std::unique_ptr<SnapshotSource> source, ReadPool& pool)
+      : source_(std::move(source)), pool_(pool) {}
+
+  using Chunk = Result<std::optional<std::string>>;
+
+  Chunk NextChunk(std::size_t max_bytes) override {
+    if (!reading_ && !ended_ && chunks_.size() <= kChunksPerJob) Read(max_bytes);
+    if (chunks_.empty()) return ResourceExhausted("the next chunk is being read");
+    Chunk next = std::move(chunks_.front());
+    chunks_.pop_front();
+    return next;
+  }
+  void SetWake(std::function<void()> wake) override { wake_ = std::move(wake); }
+
+ private:
+  static constexpr std::size_t kChunksPerJob = 4;
+
+  static bool IsLast(const Chunk& chunk) { return !chunk.ok() || !*chunk; }
+
+  void Read(std::size_t max_bytes) {
+    reading_ = true;
+    auto read = std::make_shared<std::vector<Chunk>>();
+    pool_.Run(
+        ReadPriority::kBackground,
+        [source = source_, read, max_bytes] {
+          do {
+            read->push_back(source->NextChunk(max_bytes));
+          } while (read->size() < kChunksPerJob && !IsLast(read->back()));
+        },
+        [this, alive = std::weak_ptr<bool>(alive_), read] {
+          if (alive.expired()) return;
+          reading_ = false;
+          ended_ = IsLast(read->back());
+          for (Chunk& chunk : *read) chunks_.push_back(std::move(chunk));
+          if (const auto wake = wake_) wake();  // A copy, because it may destroy this source.
+        });
+  }
+
+  const std::shared_ptr<SnapshotSource> source_;
+  ReadPool& pool_;
+  std::function<void()> wake_;
+  std::deque<Chunk> chunks_;
+  bool reading_ = false;
+  bool ended_ = false;
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 
 class StoreSink final : public SnapshotSink {
@@ -98,6 +150,10 @@ class StoreSink final : public SnapshotSink {
 
 std::unique_ptr<SnapshotSource> MakeSnapshotSource(std::unique_ptr<store::Snapshot> snapshot) {
   return std::make_unique<StoreSource>(std::move(snapshot));
+}
+
+std::unique_ptr<SnapshotSource> ReadAhead(std::unique_ptr<SnapshotSource> source, ReadPool& pool) {
+  return std::make_unique<PooledSource>(std::move(source), pool);
 }
 
 std::unique_ptr<SnapshotSink> MakeSnapshotSink(store::StoreSet& stores, std::string generation,

@@ -11,8 +11,13 @@
 
 namespace etalon::storage {
 
+// Its NextChunk waits for the disk.
 std::unique_ptr<consensus::SnapshotSource> MakeSnapshotSource(
     std::unique_ptr<store::Snapshot> snapshot);
+
+// Reads `source` ahead in jobs of `pool`, several chunks at a time. Its NextChunk never waits.
+std::unique_ptr<consensus::SnapshotSource> ReadAhead(
+    std::unique_ptr<consensus::SnapshotSource> source, ReadPool& pool);
 
 // Builds a fresh generation named `generation` in `stores`. Chunks that come before the generation
 // is there are refused as OVERLOADED, so they come again. DATA_LOSS for a chunk that is no sequence

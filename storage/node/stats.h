@@ -16,6 +16,7 @@ struct Stats {
   LatencyHistogram call_seconds;
   LatencyHistogram fsync_seconds;      // the disk's time for each group of the log, with its sync
   LatencyHistogram freeze_seconds{2};  // people want 5 ms: 6.4 would say little
+  LatencyHistogram loop_lag_seconds;
   std::map<std::pair<Function, Code>, std::uint64_t> calls;
   // Transfers and their bytes are counted by the replica that leads; bytes as often as they are
   // sent, gc_bytes when a bucket that left, or was given up, is deleted.
@@ -32,6 +33,9 @@ struct Stats {
       {"unexpected_messages", 0},
       {"stranger_messages", 0},
       {"request_ids_rejected", 0},
+      {"cold_reads", 0},
+      {"apply_prefetches", 0},
+      {"write_pauses", 0},
   };
 
   void Count(const std::string& name, std::uint64_t n = 1) { counters[name] += n; }

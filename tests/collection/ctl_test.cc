@@ -13,6 +13,7 @@
 
 #include "tests/collection/calls.h"
 #include "tests/collection/collection.h"
+#include "tests/collection/load.h"
 
 namespace etalon::e2e {
 namespace {
@@ -70,6 +71,18 @@ void ExpectTypes(const json& object, const std::map<std::string, json::value_t>&
 
 std::string Line(const std::string& customer, const std::string& key, const std::string& value) {
   return json{{"shardKey", customer}, {"space", "accounts"}, {"key", key}, {"value", value}}.dump();
+}
+
+TEST(CtlVerify, ComparesReplicasUnderWrites) {
+  Collection collection(Settings{.routers = 1});
+  ASSERT_NO_FATAL_FAILURE(collection.Start());
+  Load load(collection);
+  load.Start();
+  load.AwaitProgress(10);
+  const auto output = collection.Ctl({"status", "--verify", "--timeout", "60"});
+  load.Stop();
+  EXPECT_EQ(output.code, 0) << output.text;
+  EXPECT_THAT(output.text, HasSubstr("replicas equal"));
 }
 
 TEST_F(Ctl, Records) {

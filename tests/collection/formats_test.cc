@@ -103,11 +103,14 @@ TEST(Formats, DataOfFormatOneOpensWholeBeforeAndAfterTheRaise) {
   ExpectFixtureRecords(collection);
 }
 
-TEST(Formats, DataOfFormatTwoOpensWhole) {
-  Collection collection({.shards = 2, .replicas = 1, .routers = 1, .buckets = 1});
-  ASSERT_NO_FATAL_FAILURE(StartFromFixture(collection, 2));
-  ExpectFixtureRecords(collection);
-  EXPECT_EQ(ProfileOf(collection, "buckeroo"), "absent");
+TEST(Formats, DataOfLaterFormatsOpensWhole) {
+  for (int format = kShardingKeyFormat; format <= static_cast<int>(kMaxFormat); ++format) {
+    Collection collection({.shards = 2, .replicas = 1, .routers = 1, .buckets = 1});
+    ASSERT_NO_FATAL_FAILURE(StartFromFixture(collection, format));
+    AwaitNewestFormat(collection);
+    ExpectFixtureRecords(collection);
+    EXPECT_EQ(ProfileOf(collection, "buckeroo"), "absent") << format;
+  }
 }
 
 TEST(Formats, ShardingKeysWithOneHashKeepTheirRecordsThroughASplit) {

@@ -9,6 +9,7 @@
 import sys
 import time
 
+from copying import CopyBounds, Copying, CopyRules
 from protocol import Protocol
 from rules import Rules
 from search import search
@@ -28,6 +29,8 @@ CLEAN = {
     "buckets that move alone and as a set": Bounds(buckets=2, transfers=2),
     "a set that is scattered": SCATTERED,
     "a loss of disks": Bounds(losses=1),
+    "a copy with a new leader": CopyBounds(),
+    "a copy with lost notes": CopyBounds(changes=0, overflows=1),
 }
 
 LARGE = {
@@ -37,6 +40,7 @@ LARGE = {
     "three shards, a change of leaders, a write": Bounds(shards=3, transfers=2, changes=1, writes=1, retirements=1),
     "sets, a change of leaders": Bounds(buckets=2, transfers=2, changes=1, proposals=2),
     "a set that is scattered, with timers": SCATTERED._replace(timers=True),
+    "a copy of one key, two new leaders, lost notes": CopyBounds(keys=1, changes=2, overflows=1),
 }
 
 USUAL = Bounds(changes=1, writes=1, proposals=2)
@@ -62,23 +66,30 @@ WITHOUT = {
     ("own_entry_to_judge",): USUAL,
     ("answers_repeat_question",): USUAL,
     ("each_bucket",): SCATTERED,
+    **{(rule,): CopyBounds(overflows=1) for rule in CopyRules._fields},
 }
+ALL_RULES = Rules._fields + CopyRules._fields
+
+
+def model(bounds, disabled=()):
+    kind, rules = (Copying, CopyRules) if isinstance(bounds, CopyBounds) else (Protocol, Rules)
+    return kind(bounds, rules(**{name: False for name in disabled}))
 
 
 def print_way(title, result, nothing_wrong):
     print(f"{title}:")
     for number, step in enumerate(result.way, 1):
-        print(f"{number:4} {describe(*step)}")
+        print(f"{number:4} {step if isinstance(step, str) else describe(*step)}")
     print(f"  -> {result.wrong or nothing_wrong}")
 
 
 def without(names):
-    return search(Protocol(WITHOUT[names], Rules()._replace(**{name: False for name in names})))
+    return search(model(WITHOUT[names], names))
 
 
 def is_clean(what, bounds):
     began = time.monotonic()
-    result = search(Protocol(bounds))
+    result = search(model(bounds))
     good = not result.wrong and result.moved
     print(f"{'clean ' if good else 'FAILED'} {result.states:8} states {time.monotonic() - began:5.1f} s  {what}", flush=True)
     if not good:
@@ -98,7 +109,7 @@ def show(rule):
         if rule in names:
             print_way(f"Without {' and '.join(names)}", without(names), "nothing goes wrong")
             return True
-    print(f"unknown rule '{rule}'; choose one of: {', '.join(Rules._fields)}")
+    print(f"unknown rule '{rule}'; choose one of: {', '.join(ALL_RULES)}")
     return False
 
 
@@ -106,7 +117,7 @@ def main(arguments):
     if arguments and arguments != ["--large"]:
         return all([show(rule) for rule in arguments])
     cases = {**CLEAN, **(LARGE if arguments else {})}
-    untried = set(Rules._fields) - {name for names in WITHOUT for name in names}
+    untried = set(ALL_RULES) - {name for names in WITHOUT for name in names}
     if untried:
         print(f"FAILED: no check covers the removal of {', '.join(sorted(untried))}")
     good = [is_clean(what, bounds) for what, bounds in cases.items()] + [is_missed(names) for names in WITHOUT]

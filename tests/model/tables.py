@@ -22,7 +22,7 @@ EVIDENCE = {
     "nothing": "SILENT",
     # at the source: what it knows of the target
     "not asked": "NOT_ASKED",
-    "rejected, gone after T had it, removed, no progress for 10 s": "REFUSED",
+    "rejected, gone after T had it, removed, timeout": "REFUSED",
     "PREPARED(x)": "PREPARED",
     "rejected, mismatch, 1 s timeout": "REFUSED",
     "own >= e+1 for each bucket": "OWNS",
@@ -33,8 +33,8 @@ EVIDENCE = {
     "": "",
 }
 STATE = {
-    "ACTIVE (open) or SENDING of an earlier term": ("EARLIER_TERM",),
-    "ACTIVE (open), my term": ("ACTIVE",),
+    "of an earlier term: SENDING, or ACTIVE (open) and not resumable": ("EARLIER_TERM",),
+    "ACTIVE (open), mine or resumable": ("ACTIVE",),
     "SENDING, my term": ("SENDING",),
     "SENT": ("SENT",),
     "GARBAGE": ("GARBAGE",),

@@ -61,6 +61,8 @@ TEST(PowerCut, NothingAcknowledgedIsLost) {
   EXPECT_GT(voters["link data/store/g-form/CHECKPOINT.new"], cuts);
   // The first snapshot makes the learner's store, each later one replaces it.
   EXPECT_GT(learners["rename data/store/CURRENT.new"], stories);
+  const auto download = learners.lower_bound("rename data/incoming/");
+  EXPECT_TRUE(download->first.starts_with("rename data/incoming/")) << "no snapshot came as files";
 }
 
 // Were it not so, the test above would prove nothing.

@@ -46,9 +46,11 @@ storage::NodeOptions OptionsOf(const std::string& name) {
   options.log_segment_bytes = 16 << 10;
   options.checkpoint_bytes = 16 << 10;
   options.reserve_bytes = 0;
+  options.reserve_percent = 0;
   options.raft.tick = milliseconds(2);
-  options.raft.disk_stall = std::chrono::seconds(30);  // machines that run tests are busy
+  options.sync_timeout = std::chrono::seconds(30);  // machines that run tests are busy
   options.raft.log_bytes = 64 << 10;
+  options.raft.keep_log_for = milliseconds(1000);
   options.raft.message_bytes = 32 << 10;
   options.raft.snapshot.chunk_bytes = 16 << 10;
   options.raft.snapshot.pull_every = milliseconds(20);

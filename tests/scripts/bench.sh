@@ -23,10 +23,17 @@ bucketBytes: 10Ki'
 scenario replacement 'kind: replacement
 system: {replicas: 3, buckets: 30}
 bucketBytes: 10Ki'
+scenario large 'kind: large
+system: {buckets: 30, diskMillis: 2}
+dataBytes: 6M
+seconds: 0.2
+limitSeconds: 120
+points: [{outstanding: 8, updates: 1}]'
 
 "$here/run" --bin "$1" --scenarios "$dir/scenarios" --systems etalon --no-profiles "$dir/out" || exit 1
 for part in "put, 8 outstanding" "get:put:txn 1:0:1, 8 unary callers" "Latency by load" "Until balanced" \
-  "<td>3k</td>" "until the storage serves" "Until the new disk is level"; do
+  "<td>3k</td>" "until the storage serves" "Until the new disk is level" "update, 8 outstanding" "Records verified" \
+  "<td>finishes</td><td>holds</td>"; do
   grep -qF "$part" "$dir/out/report.html" || { echo "the page lacks: $part"; exit 1; }
 done
 if grep 'class="error"' "$dir/out/report.html"; then exit 1; fi

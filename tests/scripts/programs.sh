@@ -53,6 +53,12 @@ expect "a host that is no address" 2 "--host" "$bin/etalon-operator" --manifest 
 expect "no flags" 2 "--name" "$bin/etalon-storage"
 expect "unknown flag" 2 "--nonsense" "$bin/etalon-router" --name r --nonsense 1
 expect "bad collection" 2 "hexadecimal" "$bin/etalon-storage" --name s --shard-uid 1 --collection xyz --data "$work/a"
+minimal=("$bin/etalon-storage" --name s --shard-uid 1 --collection 2 --data "$work/a")
+expect "too little memory" 2 "its budget is 100 MiB" "${minimal[@]}" --memory-bytes 100Mi
+expect "too little memory, by variable" 2 "its budget is 1 MiB" env ETALON_MEMORY_BYTES=1048576 "${minimal[@]}"
+expect "a negative budget" 2 "--memory-bytes" "${minimal[@]}" --memory-bytes -5
+expect "too few descriptors" 2 "the hard limit is 100" prlimit --nofile=50:100 "${minimal[@]}"
+expect "too short an election timeout" 2 "--election-timeout-ms" env ETALON_ELECTION_TIMEOUT_MS=10 "${minimal[@]}"
 expect "bad level" 2 "--log-level" "$bin/etalon-router" --name r --log-level loud
 echo '{"version": "1", "colection": "5"}' >"$work/bad.json"
 expect "unknown field in a topology" 2 "bad.json" "$bin/etalon-router" --name r --topology "$work/bad.json"

@@ -1,27 +1,15 @@
 #pragma once
 
-#include <chrono>
 #include <filesystem>
 #include <fstream>
-#include <functional>
 #include <nlohmann/json.hpp>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "ctl/kubernetes/kubectl.h"
 #include "env/posix/temp_dir.h"
 
 namespace etalon::ctl {
-
-inline bool BecomesTrue(const std::function<bool()>& condition) {
-  const auto end = std::chrono::steady_clock::now() + std::chrono::minutes(1);
-  while (!condition()) {
-    if (std::chrono::steady_clock::now() > end) return false;
-    std::this_thread::sleep_for(std::chrono::milliseconds(5));
-  }
-  return true;
-}
 
 // An empty `shard` makes it a router.
 inline nlohmann::json PodObject(const std::string& name, const std::string& shard = "",

@@ -12,6 +12,8 @@ using rocksdb::IODebugContext;
 using rocksdb::IOOptions;
 using rocksdb::IOStatus;
 
+thread_local std::uint64_t table_accesses = 0;
+
 class FaultyFile final : public rocksdb::FSWritableFileOwnerWrapper {
  public:
   FaultyFile(std::unique_ptr<rocksdb::FSWritableFile> file, FaultyFs& fs, std::string path)
@@ -52,8 +54,14 @@ class FaultyReader final : public rocksdb::FSRandomAccessFileOwnerWrapper {
 
   IOStatus Read(std::uint64_t offset, std::size_t size, const IOOptions& options,
                 rocksdb::Slice* result, char* scratch, IODebugContext* debug) const override {
+    ++table_accesses;
     const IOStatus status = fs_.CheckRead(path_, offset, size);
     return status.ok() ? target()->Read(offset, size, options, result, scratch, debug) : status;
+  }
+  IOStatus Prefetch(std::uint64_t offset, std::size_t size, const IOOptions& options,
+                    IODebugContext* debug) override {
+    ++table_accesses;
+    return target()->Prefetch(offset, size, options, debug);
   }
 
  private:
@@ -82,6 +90,8 @@ class FaultyDirectory final : public rocksdb::FSDirectory {
 };
 
 }  // namespace
+
+std::uint64_t FaultyFs::TableAccesses() { return table_accesses; }
 
 void FaultyFs::SetStuck(Stuck stuck) {
   const std::lock_guard lock(mutex_);
@@ -126,6 +136,7 @@ void FaultyFs::LoseUnsynced(Random& random) {
 }
 
 void FaultyFs::Appended(const std::string& path, std::uint64_t bytes) {
+  room_ -= static_cast<std::int64_t>(bytes);
   const std::lock_guard lock(mutex_);
   files_[path].size += bytes;
 }
@@ -157,6 +168,7 @@ IOStatus FaultyFs::NewWritableFile(const std::string& path, const rocksdb::FileO
 IOStatus FaultyFs::NewRandomAccessFile(const std::string& path, const rocksdb::FileOptions& options,
                                        std::unique_ptr<rocksdb::FSRandomAccessFile>* result,
                                        IODebugContext* debug) {
+  ++table_accesses;
   std::unique_ptr<rocksdb::FSRandomAccessFile> file;
   IOStatus status = target()->NewRandomAccessFile(path, options, &file, debug);
   if (status.ok()) *result = std::make_unique<FaultyReader>(std::move(file), *this, path);

@@ -23,8 +23,10 @@ class FaultyFs final : public rocksdb::FileSystemWrapper {
   const char* Name() const override { return "FaultyFs"; }
 
   // While set, nothing can be appended to any file.
-  void SetFull(bool full) { full_ = full; }
-  bool full() const { return full_; }
+  void SetFull(bool full) { room_ = full ? 0 : kUnlimited; }
+  // The disk is full once this many more bytes have been appended.
+  void SetRoom(std::int64_t bytes) { room_ = bytes; }
+  bool full() const { return room_ <= 0; }
   // While set, whoever appends to any file, or compactions only, wait.
   enum class Stuck : unsigned char { kNobody, kCompactions, kAll };
   void SetStuck(Stuck stuck);
@@ -34,6 +36,9 @@ class FaultyFs final : public rocksdb::FileSystemWrapper {
   // previous fault.
   void FailReads(std::string path, std::uint64_t offset, int times);
   rocksdb::IOStatus CheckRead(const std::string& path, std::uint64_t offset, std::size_t size);
+
+  // How often the calling thread has opened, read or prefetched a table.
+  static std::uint64_t TableAccesses();
 
   // Cuts every file at a random length not below what was synced, and removes new files whose
   // directory was not synced, or not. No file is open.
@@ -63,6 +68,8 @@ class FaultyFs final : public rocksdb::FileSystemWrapper {
                                rocksdb::IODebugContext* debug) override;
 
  private:
+  static constexpr std::int64_t kUnlimited = INT64_MAX;
+
   struct File {
     std::uint64_t size = 0;
     std::uint64_t synced = 0;
@@ -75,7 +82,7 @@ class FaultyFs final : public rocksdb::FileSystemWrapper {
     int times = 0;
   };
 
-  std::atomic<bool> full_ = false;
+  std::atomic<std::int64_t> room_ = kUnlimited;
   std::mutex mutex_;
   Stuck stuck_ = Stuck::kNobody;
   std::condition_variable unstuck_;

@@ -35,6 +35,11 @@ void WriteThrough(rocksdb::DB& db, Batch& batch, Model* model) {
       case Batch::Kind::kDeleteRange:
         MustSucceed(db.DeleteRange({}, db.DefaultColumnFamily(), op.key, op.value));
         break;
+      case Batch::Kind::kPutRun:
+        for (std::size_t i = 0; i < op.run->size(); ++i) {
+          MustSucceed(db.Put({}, op.run->key(i), op.run->value(i)));
+        }
+        break;
     }
   }
   Apply(batch, model);
@@ -102,6 +107,9 @@ void LayeredStore::WriteTables() {
   options.compression = rocksdb::kLZ4Compression;
   rocksdb::BlockBasedTableOptions format;
   format.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
+  format.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
+  format.partition_filters = true;
+  format.metadata_block_size = 32;  // Even these tables get several partitions.
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(format));
   rocksdb::DB* opened = nullptr;
   MustSucceed(rocksdb::DB::Open(options, harness_.root() + '/' + kLayeredDir, &opened));

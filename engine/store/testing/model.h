@@ -1,7 +1,9 @@
 // A store as it should be: a plain map, and random histories for both.
 #pragma once
 
+#include <algorithm>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -27,9 +29,38 @@ inline void Apply(const Batch& batch, Model* model) {
       case Batch::Kind::kDeleteRange:
         model->erase(model->lower_bound(op.key), model->lower_bound(op.value));
         break;
+      case Batch::Kind::kPutRun:
+        for (std::size_t i = 0; i < op.run->size(); ++i) {
+          (*model)[std::string(op.run->key(i))] = op.run->value(i);
+        }
+        break;
     }
   }
 }
+
+class ModelIterator final : public Iterator {
+ public:
+  ModelIterator(const Model& model, std::string begin, const std::string& end)
+      : begin_(std::move(begin)),
+        end_(end.empty() ? model.end() : model.lower_bound(end)),
+        model_(model),
+        at_(model.lower_bound(begin_)) {}
+  bool Valid() const override { return at_ != end_; }
+  std::string_view key() const override { return at_->first; }
+  std::string_view value() const override { return at_->second; }
+  void Next() override { ++at_; }
+  void Seek(std::string_view key) override {
+    at_ = model_.lower_bound(std::max<std::string>(std::string(key), begin_));
+    if (end_ != model_.end() && (at_ == model_.end() || at_->first > end_->first)) at_ = end_;
+  }
+  Status status() const override { return OkStatus(); }
+
+ private:
+  const std::string begin_;
+  const Model::const_iterator end_;
+  const Model& model_;
+  Model::const_iterator at_;
+};
 
 // All of [begin, end) as an iterator shows it; a read error fails the test.
 inline Model Dump(const Snapshot& snapshot, std::string_view begin = "",
@@ -72,11 +103,27 @@ inline std::string RandomKey(Random& random) {
   return key;
 }
 
+// Its keys share a prefix, so it often fits between the keys that exist.
+inline SortedRun RandomRun(Random& random) {
+  const std::string prefix = RandomKey(random).substr(0, 2);
+  std::set<std::string> keys;
+  for (std::uint64_t left = random.Between(1, 6); left > 0; --left) {
+    keys.insert(prefix + RandomKey(random).substr(0, random.Below(3)));
+  }
+  SortedRun run;
+  for (const std::string& key : keys) {
+    run.Add(key, std::string(random.Below(200), static_cast<char>(random.Next())));
+  }
+  return run;
+}
+
 inline Batch RandomBatch(Random& random) {
   Batch batch;
   for (std::uint64_t left = random.Between(1, 8); left > 0; --left) {
-    const std::uint64_t dice = random.Below(10);
-    if (dice < 6) {
+    const std::uint64_t dice = random.Below(12);
+    if (dice >= 10) {
+      batch.PutRun(RandomRun(random));
+    } else if (dice < 6) {
       const std::uint64_t size = random.Chance(1, 200) ? 400'000 : random.Below(200);
       batch.Put(RandomKey(random), std::string(size, static_cast<char>(random.Next())));
     } else if (dice < 8) {

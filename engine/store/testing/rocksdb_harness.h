@@ -45,6 +45,7 @@ class RealDisk final : public Disk {
                            std::uint64_t size) override;
   Result<std::uint64_t> Size(std::string_view path) override;
   Result<std::uint64_t> FreeBytes() override;
+  ReadPool& readers() override { return readers_; }
 
  private:
   struct Job {
@@ -60,6 +61,7 @@ class RealDisk final : public Disk {
   Executor& core_;
   const std::string root_;
   std::deque<Job> jobs_;
+  InlineReadPool readers_{core_};
 };
 
 class RocksDbHarness final : public Harness {

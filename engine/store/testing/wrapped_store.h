@@ -19,6 +19,11 @@ class WrappedStore : public Store {
   Result<std::optional<std::string>> Get(std::string_view key) const override {
     return store_->Get(key);
   }
+  Result<std::optional<std::string>> Read(std::string_view key, ReadMode mode) const override {
+    return store_->Read(key, mode);
+  }
+  double Pressure() const override { return store_->Pressure(); }
+  void Export(std::string_view dir, Done done) override { store_->Export(dir, std::move(done)); }
   std::unique_ptr<Snapshot> NewSnapshot() const override { return store_->NewSnapshot(); }
   void Checkpoint(Done done) override { store_->Checkpoint(std::move(done)); }
   std::uint64_t ApproximateBytes(std::string_view begin, std::string_view end) const override {

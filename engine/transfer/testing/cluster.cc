@@ -15,6 +15,8 @@ std::string NameOfCommand(const v1::Control& control) {
       return "OPEN";
     case v1::Control::kReceiving:
       return "RECEIVING";
+    case v1::Control::kResume:
+      return "RESUME";
     case v1::Control::kChunk:
       return control.chunk().last() ? "PREPARED" : "CHUNK";
     case v1::Control::kStep:
@@ -44,9 +46,9 @@ Shard::Shard(Cluster& cluster, ShardUid uid, const v1::FormRequest& form)
   auto state = bucket::StateMachine::Load(*store_, *this);
   ETALON_CHECK(state.ok(), state.status().ToString());
   state_ = std::move(*state);
-  driver_ = std::make_unique<Driver>(Driver::Context{clock_, executor_, *state_, *store_}, *this,
-                                     *this, cluster.random(), cluster.options().source,
-                                     cluster.options().target);
+  driver_ = std::make_unique<Driver>(
+      Driver::Context{clock_, executor_, *state_, *store_, disk_.readers()}, *this, *this,
+      cluster.random(), cluster.options().source, cluster.options().target);
 }
 
 Shard::~Shard() = default;
@@ -61,7 +63,7 @@ void Shard::ChangeLeader(std::size_t survive) {
   last_index_ = log_.empty() ? state_->applied_index() : log_.back().index;
   leads_ = false;
   OnRole({false, term_});
-  ETALON_CHECK(held.empty(), "a deposed leader holds no writes");
+  ETALON_CHECK(held.empty() && paused.empty(), "a deposed leader holds no writes");
   ETALON_CHECK(closed.empty(), "a deposed leader keeps no references closed");
   alerts.clear();
   term_ = term_.Next();
@@ -219,6 +221,12 @@ void Shard::OnReleaseWrites(const ReleaseWrites& release) {
   released.emplace_back(release.id, release);
 }
 
+void Shard::OnPauseWrites(const PauseWrites& pause) {
+  ETALON_CHECK(pause.paused ? paused.insert(pause.id).second : paused.erase(pause.id) == 1,
+               "a pause begins and ends once");
+  pauses += pause.paused ? 1 : 0;
+}
+
 void Shard::OnOrderOpened(const OrderOpened& order) { opened[order.order] = order.id; }
 
 void Shard::OnOrderFinished(const OrderFinished& order) {
@@ -258,7 +266,7 @@ std::size_t Shard::RecordsInStore() const {
 
 bool Shard::Idle() const {
   return state_->outgoing().empty() && state_->incoming().empty() &&
-         driver_->source().slots_in_use() == 0 && held.empty() && log_.empty();
+         driver_->source().slots_in_use() == 0 && held.empty() && paused.empty() && log_.empty();
 }
 
 void Shard::CloseRw(std::uint8_t, const std::vector<std::uint32_t>& buckets) {
@@ -314,6 +322,7 @@ Cluster::Cluster(ClusterOptions options, MakeShard make)
   for (int i = 0; i < options_.shards; ++i) {
     v1::FormRequest form;
     form.set_collection(9);
+    form.set_format(options_.format);
     form.set_shard(Uid(i).value());
     v1::MemberInfo& member = *form.add_members();
     member.set_member(1);

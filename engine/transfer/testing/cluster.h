@@ -38,6 +38,7 @@ struct ClusterOptions {
   Duration commit_max = std::chrono::milliseconds(2);
   SourceOptions source;
   TargetOptions target;
+  std::uint32_t format = kFirstFormat;
 };
 
 class Cluster;
@@ -73,12 +74,15 @@ class Shard : public bucket::Observer, public RefCounter, public Driver::Host {
   bucket::StateMachine& mutable_state() { return *state_; }
   Source& source() { return driver_->source(); }
   Target& target() { return driver_->target(); }
+  sim::SimDisk& disk() { return disk_; }
   store::Store& store() { return *store_; }
 
   std::map<OrderId, Status> finished;  // orders
   std::map<OrderId, TransferId> opened;
   std::map<TransferId, HoldWrites> held;
   std::vector<std::pair<TransferId, ReleaseWrites>> released;
+  std::set<TransferId> paused;
+  int pauses = 0;
   std::set<std::pair<std::string, std::string>> alerts;  // standing: (code, key)
   std::multiset<std::string> raised;                     // codes, ever
   std::map<std::uint32_t, int> refs;                     // rw, by bucket
@@ -112,6 +116,7 @@ class Shard : public bucket::Observer, public RefCounter, public Driver::Host {
   void OnSend(transfer::Send send) override;
   void OnHoldWrites(const HoldWrites& hold) override;
   void OnReleaseWrites(const ReleaseWrites& release) override;
+  void OnPauseWrites(const PauseWrites& pause) override;
   void OnOrderOpened(const OrderOpened& order) override;
   void OnOrderFinished(const OrderFinished& order) override;
   void OnAlert(const Alert& alert) override;

@@ -90,16 +90,17 @@ Json Stamped(const OwnerRef& owner, Json object) {
 
 bool IsCurrent(const kube::Meta& live, const Json& wanted) {
   const Json& meta = wanted.at("metadata");
-  if (live.deleting || live.owner_uid != meta.at("ownerReferences").at(0).at("uid")) return false;
+  if (live.deleting || Json(live.owner_uid) != meta.at("ownerReferences").at(0).at("uid"))
+    return false;
   for (const auto& [key, value] : meta.at("labels").items()) {
     // Meta omits the other labels. The digest covers them.
     const bool kept = key.starts_with("etalon.dev/") || key == kComponentLabel;
-    if (kept && live.Label(key) != value) return false;
+    if (kept && Json(live.Label(key)) != value) return false;
   }
   for (const auto& [key, value] : meta.at("annotations").items()) {
     if (key == "kubectl.kubernetes.io/last-applied-configuration") continue;  // Meta omits it
     const Json expected = key == kContentAnnotation ? Json(ToHex(live.content)) : value;
-    if (live.Annotation(key) != expected) return false;
+    if (Json(live.Annotation(key)) != expected) return false;
   }
   return true;
 }

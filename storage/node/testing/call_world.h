@@ -5,11 +5,14 @@
 #include <gtest/gtest.h>
 
 #include <map>
+#include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "engine/bucket/testing.h"
+#include "engine/store/testing/cold_store.h"
 #include "storage/node/calls.h"
 
 namespace etalon::storage::testing {
@@ -21,12 +24,45 @@ struct Answer {
   std::string result;
 };
 
-class CallWorld final : public CallHost {
+// The store as calls see it. The state machine bypasses it.
+class StoreOfCalls final : public store::Store {
+ public:
+  explicit StoreOfCalls(const store::Store& below) : below_(below) {}
+
+  Status Write(store::Batch&&) override { return Internal("calls do not write to the store"); }
+  Result<std::optional<std::string>> Get(std::string_view key) const override {
+    return Read(key, store::ReadMode::kBlocking);
+  }
+  Result<std::optional<std::string>> Read(std::string_view key,
+                                          store::ReadMode mode) const override {
+    if (cache) ETALON_RETURN_IF_ERROR(cache->Access(key, mode));
+    return below_.Get(key);
+  }
+  std::unique_ptr<store::Snapshot> NewSnapshot() const override {
+    if (!cache) return below_.NewSnapshot();
+    return std::make_unique<store::ColdSnapshot>(below_.NewSnapshot(), cache);
+  }
+  void Checkpoint(Done done) override { done(Internal("calls take no checkpoints")); }
+  std::uint64_t ApproximateBytes(std::string_view begin, std::string_view end) const override {
+    return below_.ApproximateBytes(begin, end);
+  }
+  Status Health() const override { return below_.Health(); }
+  double Pressure() const override { return pressure; }
+
+  std::shared_ptr<store::SimCache> cache;  // Null if everything is cached.
+  double pressure = 0;
+
+ private:
+  const store::Store& below_;
+};
+
+class CallWorld final : public CallHost, public ReadPool {
  public:
   explicit CallWorld(std::uint32_t bucket_count = buckets::kBuckets)
       : CallWorld(buckets::TestForm(buckets::kA, bucket_count)) {}
-  explicit CallWorld(const v1::FormRequest& form, std::uint64_t max_request_ids = 1'000'000)
-      : shard(form), calls(*this, stats, Random(1), max_request_ids) {}
+  explicit CallWorld(const v1::FormRequest& form, std::uint64_t max_request_ids = 1'000'000,
+                     CallLimits limits = {})
+      : shard(form), calls(*this, stats, Random(1), max_request_ids, limits) {}
 
   // ---- the test's side ----
   // Sends the call and returns its ID.
@@ -43,6 +79,16 @@ class CallWorld final : public CallHost {
   // The turn of the loop ends: what was put off until then runs.
   void EndTurn() {
     for (auto& task : std::exchange(later_, {})) task();
+  }
+  // Ends turns until no task is left.
+  void Settle() {
+    while (!later_.empty()) EndTurn();
+  }
+  // A job of the read pool counts twice.
+  std::size_t pending_tasks() const { return later_.size(); }
+  // From now on a record is cached only after a job of the read pool has read it.
+  void MakeCold() {
+    view.cache = std::make_shared<store::SimCache>(1 << 16, [this] { return in_job_; });
   }
   // Applies what was proposed, an entry after the other.
   void ApplyAll() {
@@ -94,7 +140,8 @@ class CallWorld final : public CallHost {
   SteadyTime Now() const override { return now; }
   LogTime NextLogTime() const override { return LogTime(shard.now); }
   const bucket::StateMachine& State() const override { return *shard.sm; }
-  const store::Store& Store() const override { return shard.store; }
+  const store::Store& Store() const override { return view; }
+  ReadPool& Readers() override { return *this; }
   bool IsLeader() const override { return leader; }
   Status NotLeader() const override {
     return Unavailable(Reason::kNonMaster, "not the leader", {.leader = "s-1", .term = Term(7)});
@@ -118,8 +165,21 @@ class CallWorld final : public CallHost {
   }
   bool MayReply(const NodeName&) const override { return replies_fit; }
   void Later(UniqueFunction<void()> task) override { later_.push_back(std::move(task)); }
+  void LaterAt(SteadyTime when, UniqueFunction<void()> task) override {
+    timers.emplace(when, std::move(task));
+  }
+  // ---- ReadPool ----
+  void Run(ReadPriority, Task job, Task done) override {
+    Later([this, job = std::move(job)]() mutable {
+      in_job_ = true;
+      job();
+      in_job_ = false;
+    });
+    Later(std::move(done));
+  }
 
   buckets::Shard shard;
+  StoreOfCalls view{shard.store};
   TopologyVersion callers_topology;
   SteadyTime now{std::chrono::seconds(1000)};
   bool leader = true;
@@ -131,12 +191,14 @@ class CallWorld final : public CallHost {
   std::vector<UniqueFunction<void(Status)>> barriers;
   std::vector<std::vector<CallTicket>> proposed;
   std::map<std::uint64_t, Answer> answers;
+  std::multimap<SteadyTime, UniqueFunction<void()>> timers;
   Stats stats;
   Calls calls;
 
  private:
   std::vector<UniqueFunction<void()>> later_;
   std::uint64_t last_id_ = 0;
+  bool in_job_ = false;
 };
 
 inline v1::Call GetCall(std::uint64_t value, std::string key, v1::Mode mode = v1::MODE_RW) {

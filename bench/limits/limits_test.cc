@@ -1,0 +1,101 @@
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <cstdlib>
+#include <filesystem>
+#include <fstream>
+#include <string>
+
+#include "bench/limits/cgroup.h"
+#include "bench/limits/confinement.h"
+#include "env/posix/temp_dir.h"
+
+namespace etalon::bench {
+namespace {
+
+constexpr char kMounts[] =
+    "30 25 0:26 / /sys/fs/cgroup/unified rw shared:4 - cgroup2 cgroup2 rw\n"
+    "31 25 0:27 / /sys/fs/cgroup/cpu rw - cgroup cgroup rw,cpu\n"
+    "32 25 0:28 /pod /sys/fs/cgroup/memory rw - cgroup cgroup rw,memory\n";
+
+TEST(FindMemoryCgroup, PrefersTheVersionThatHasTheController) {
+  EXPECT_EQ(*FindMemoryCgroup("4:memory:/pod/a\n1:cpu:/b\n0::/c\n", kMounts),
+            "/sys/fs/cgroup/memory/a");
+  EXPECT_EQ(*FindMemoryCgroup("1:cpu:/b\n0::/c\n", kMounts), "/sys/fs/cgroup/unified/c");
+}
+
+TEST(FindMemoryCgroup, FailsIfTheCgroupIsNotMounted) {
+  EXPECT_FALSE(FindMemoryCgroup("4:memory:/pod2\n", kMounts).ok());
+  EXPECT_FALSE(FindMemoryCgroup("", kMounts).ok());
+}
+
+// Runs a shell command as a confined server whose data is in `data`, and reports its success.
+bool RunConfined(const Confinement& confinement, const std::string& data,
+                 const std::string& command) {
+  const std::string line = ShellQuote(confinement.launcher()) + " server " + ShellQuote(data) +
+                           " /bin/sh -c " + ShellQuote(command);
+  return std::system(line.c_str()) == 0;  // NOLINT(concurrency-mt-unsafe): the test has one thread.
+}
+
+TEST(Confinement, SlowsOnlyDataFilesAndOnlyWhileADelayIsSet) {
+  const TempDir dir;
+  const std::string data = dir.path() + "/data";
+  std::filesystem::create_directory(data);
+  std::ofstream(data + "/file") << "x";
+  std::ofstream(data + "-other") << "x";
+  const auto created = Confinement::Create({.slow_disk_library = ETALON_SLOW_DISK});
+  ASSERT_TRUE(created.ok()) << created.status().ToString();
+  Confinement& confinement = **created;
+  ASSERT_TRUE(RunConfined(confinement, data, "sync " + data + "/file"));
+  EXPECT_EQ(confinement.slow_syncs(), 0u);
+
+  constexpr std::chrono::milliseconds kDelay(50);
+  confinement.SetDiskDelay(kDelay);
+  const auto begin = std::chrono::steady_clock::now();
+  ASSERT_TRUE(RunConfined(confinement, data, "sync " + data + "/file " + data + "-other"));
+  EXPECT_GE(std::chrono::steady_clock::now() - begin, kDelay);
+  EXPECT_EQ(confinement.slow_syncs(), 1u);
+}
+
+TEST(Confinement, SlowsReadsOnlyIfTheyMissThePageCache) {
+  const TempDir dir;
+  const auto created = Confinement::Create({.slow_disk_library = ETALON_SLOW_DISK});
+  ASSERT_TRUE(created.ok()) << created.status().ToString();
+  (*created)->SetDiskDelay(std::chrono::milliseconds(1));
+  const auto python = [&](const std::string& code) {
+    return RunConfined(**created, dir.path(),
+                       "python3 -c 'import os; f = os.open(\"" + dir.path() +
+                           "/file\", os.O_RDWR | os.O_CREAT); " + code + "'");
+  };
+  if (!python("os.write(f, bytes(9999)); os.preadv(f, [bytearray(1)], 0, os.RWF_NOWAIT)")) {
+    GTEST_SKIP() << "the file system does not report cache hits";
+  }
+  ASSERT_TRUE(python("assert os.pread(f, 20000, 0) == bytes(9999)"));
+  EXPECT_EQ((*created)->slow_reads(), 0u);
+  // Eviction is only advice, so it is repeated.
+  ASSERT_TRUE(python(
+      "[(os.fsync(f), os.posix_fadvise(f, 0, 0, os.POSIX_FADV_DONTNEED), os.pread(f, 9999, 0)) "
+      "for i in range(20)]"));
+  EXPECT_GT((*created)->slow_reads(), 0u);
+}
+
+TEST(Confinement, CountsOomKillsAndCleansUp) {
+  auto created = Confinement::Create({.memory_bytes = 16 << 20, .slow_disk_library = ""});
+  if (!created.ok()) GTEST_SKIP() << created.status().ToString();
+  const std::string launcher = (*created)->launcher();
+  EXPECT_TRUE(
+      RunConfined(**created, "/", "dd if=/dev/zero of=/dev/null bs=1M count=1 status=none"));
+  EXPECT_EQ((*created)->OomKills(), 0u);
+  EXPECT_FALSE(RunConfined(**created, "/", "exec dd if=/dev/zero of=/dev/null bs=64M count=1"));
+  EXPECT_GE((*created)->OomKills(), 1u);
+  created->reset();
+  EXPECT_FALSE(std::filesystem::exists(launcher));
+}
+
+TEST(Confinement, NamesAMissingShim) {
+  const auto created = Confinement::Create({.slow_disk_library = "/missing.so"});
+  EXPECT_NE(created.status().message().find("/missing.so"), std::string::npos);
+}
+
+}  // namespace
+}  // namespace etalon::bench

@@ -1,0 +1,184 @@
+#include "bench/report/targets.h"
+
+#include <fmt/format.h>
+
+#include <cmath>
+#include <cstdint>
+#include <utility>
+
+namespace etalon::bench {
+namespace {
+
+constexpr char kEtalon[] = "etalon";
+constexpr char kNotMeasured[] = "not measured";
+
+using Number = std::optional<double>;
+
+struct Bound {
+  enum Kind : std::uint8_t { kAtLeast, kAtMost } kind;
+  double value;
+
+  bool Admits(double figure) const { return kind == kAtLeast ? figure >= value : figure <= value; }
+  std::string Text(std::string_view unit) const {
+    return fmt::format("{} {:g}{}", kind == kAtLeast ? "at least" : "at most", value, unit);
+  }
+};
+
+std::string Rounded(double value) {
+  return fmt::format("{:.{}f}", value,
+                     value >= 100 || value == std::floor(value) ? 0
+                     : value >= 10                              ? 1
+                                                                : 2);
+}
+
+Number Scaled(Number value, double divisor) { return value ? Number(*value / divisor) : value; }
+
+// Adds the rows of one scenario.
+class TargetRows {
+ public:
+  TargetRows(const ScenarioResults& scenario, std::vector<Target>* rows)
+      : scenario_(scenario), rows_(*rows) {}
+
+  void Cold() {
+    // Data that fits in cache would meet the other targets without proving anything.
+    Limit("disk reads per cold get", Field("diskReadsPerGet"), {Bound::kAtLeast, 0.5});
+    const Number many = Field("coldGetsPerSecond");
+    Compare("cold gets per second, 64 outstanding / one at a time", many,
+            Field("coldGetsPerSecondAlone"), {Bound::kAtLeast, 16});
+    Compare("cold gets per second, Etalon / Kvrocks", many, Field("coldGetsPerSecond", "kvrocks"),
+            {Bound::kAtLeast, 1});
+    Compare("put p50 in µs, beside those gets / idle", Field("busyPutP50Micros"),
+            Field("idlePutP50Micros"), {Bound::kAtMost, 4});
+    Limit("elections during those gets", Field("elections"), {Bound::kAtMost, 0});
+  }
+
+  void Split() {
+    const Number seconds = Field("splitSeconds");
+    Target row{"split under writers at half their maximum", "finishes", kNotMeasured, {}};
+    // The writers' figures exist even if the split timed out.
+    if (Field("splitRateKeptPercent")) {
+      row.holds = seconds.has_value();
+      row.measured = seconds ? Rounded(*seconds) + " s" : "did not finish";
+    }
+    rows_.push_back(std::move(row));
+    Limit("share of that write rate kept", Field("splitRateKeptPercent"), {Bound::kAtLeast, 80},
+          "%");
+    Limit("failed calls during the split", Field("splitFailedCalls"), {Bound::kAtMost, 0});
+  }
+
+  void Replica() {
+    Limit("snapshots for a new replica", Field("replicaSnapshots"), {Bound::kAtMost, 1});
+    Compare("MiB/s, new replica / cp with sync", Field("replicaMebibytesPerSecond"),
+            Field("copyMebibytesPerSecond"), {Bound::kAtLeast, 0.5});
+  }
+
+  void Memory() {
+    const auto mebibytes = [this](const char* field) { return Scaled(Field(field), 1 << 20); };
+    for (const auto& [when, field] :
+         {std::pair("with a tenth of the data", "residentBytesAtATenth"),
+          std::pair("with all data", "residentBytesWhenFull"),
+          std::pair("at the peak", "peakResidentBytes")}) {
+      Compare(fmt::format("resident MiB {} / limit", when), mebibytes(field),
+              mebibytes("memoryLimitBytes"), {Bound::kAtMost, 1});
+    }
+    Limit("OOM kills", Field("oomKills"), {Bound::kAtMost, 0});
+  }
+
+  void Reshard(const std::string& records) {
+    std::string best = "best peer";
+    Number best_rate;
+    for (const auto& [system, result] : scenario_.by_system) {
+      const Number rate = Field("mebibytesPerSecond", system);
+      if (system.starts_with(kEtalon) || rate <= best_rate) continue;
+      best = system;
+      best_rate = rate;
+    }
+    Compare(fmt::format("resharding MiB/s, {} records, Etalon / {}", records, best),
+            Field("mebibytesPerSecond"), best_rate, {Bound::kAtLeast, 5});
+  }
+
+  void Calls(const std::string& point, const std::string& peer, double at_least) {
+    Compare(fmt::format("calls per second, {}, {}, Etalon / {}", scenario_.name, point, peer),
+            Rate(point, kEtalon), Rate(point, peer), {Bound::kAtLeast, at_least});
+  }
+
+  // A median hides what went wrong in one round only, but the list of violations keeps it.
+  void Violations() {
+    const auto ours = scenario_.by_system.find(kEtalon);
+    if (ours == scenario_.by_system.end() || !ours->second.contains("violations")) return;
+    for (const auto& [what, unused] : ours->second["violations"].items()) {
+      rows_.push_back({scenario_.name + ", any round", "no violation", what, false});
+    }
+  }
+
+ private:
+  Number Field(const char* name, const std::string& system = kEtalon) const {
+    const auto result = scenario_.by_system.find(system);
+    if (result == scenario_.by_system.end() || !result->second.contains(name)) return {};
+    return result->second[name].get<double>();
+  }
+
+  Number Rate(const std::string& name, const std::string& system) const {
+    const auto result = scenario_.by_system.find(system);
+    if (result == scenario_.by_system.end()) return {};
+    for (const Json& point : result->second.value("points", Json::array())) {
+      if (point["name"] == name) return point["all"]["callsPerSecond"].get<double>();
+    }
+    return {};
+  }
+
+  void Limit(const std::string& work, Number figure, Bound bound, const std::string& unit = "") {
+    Target row{work, bound.Text(unit), kNotMeasured, {}};
+    if (figure) {
+      row.measured = Rounded(*figure) + unit;
+      row.holds = bound.Admits(*figure);
+    }
+    rows_.push_back(std::move(row));
+  }
+
+  void Compare(const std::string& work, Number above, Number below, Bound bound) {
+    if (!above || !below || *below <= 0) return Limit(work, {}, bound, "×");
+    Limit(work, *above / *below, bound, "×");
+    rows_.back().measured += fmt::format(" ({} / {})", Rounded(*above), Rounded(*below));
+  }
+
+  const ScenarioResults& scenario_;
+  std::vector<Target>& rows_;
+};
+
+}  // namespace
+
+std::vector<Target> EvaluateTargets(const Results& results) {
+  std::vector<Target> out;
+  for (const ScenarioResults& scenario : results.scenarios) {
+    TargetRows rows(scenario, &out);
+    if (scenario.name == "large") {
+      rows.Cold();
+      rows.Split();
+      rows.Replica();
+      rows.Memory();
+    } else if (scenario.name == "reshard-100b") {
+      rows.Reshard("100 B");
+    } else if (scenario.name == "reshard-1kib") {
+      rows.Reshard("1 KiB");
+    } else if (scenario.name == "cached") {
+      rows.Calls("put, 512 outstanding", "etalon-baseline", 1);
+      rows.Calls("get, 512 outstanding", "etalon-baseline", 1);
+    } else if (scenario.name == "replicated") {
+      rows.Calls("put, 512 outstanding", "etcd", 3);
+    }
+    rows.Violations();
+  }
+  return out;
+}
+
+std::string ToMarkdown(const std::vector<Target>& targets) {
+  std::string out = "| work | measured | target | |\n|---|---|---|---|\n";
+  for (const Target& row : targets) {
+    out +=
+        fmt::format("| {} | {} | {} | {} |\n", row.work, row.measured, row.target, row.Verdict());
+  }
+  return out;
+}
+
+}  // namespace etalon::bench

@@ -1,0 +1,47 @@
+#include "bench/report/targets.h"
+
+#include <gtest/gtest.h>
+
+#include <string>
+
+namespace etalon::bench {
+namespace {
+
+void ExpectRow(const ScenarioResults& scenario, const std::string& row) {
+  Results results;
+  results.scenarios = {scenario};
+  const std::string table = ToMarkdown(EvaluateTargets(results));
+  EXPECT_NE(table.find(row), std::string::npos) << row << "\n" << table;
+}
+
+TEST(Targets, AreRatiosWithAVerdict) {
+  const Json ours = {{"coldGetsPerSecond", 9000},
+                     {"coldGetsPerSecondAlone", 450},
+                     {"idlePutP50Micros", 2000},
+                     {"busyPutP50Micros", 9000},
+                     {"splitRateKeptPercent", 85}};
+  const ScenarioResults large{"large", "large", {{"etalon", ours}}};
+  ExpectRow(large, "| 20× (9000 / 450) | at least 16× | holds |");
+  ExpectRow(large, "| 4.50× (9000 / 2000) | at most 4× | MISSED |");
+  ExpectRow(large, "Etalon / Kvrocks | not measured | at least 1× |  |");
+  ExpectRow(large, "| did not finish | finishes | MISSED |");
+}
+
+TEST(Targets, ReshardingIsComparedWithTheBestPeer) {
+  const auto rate = [](double value) { return Json{{"mebibytesPerSecond", value}}; };
+  ExpectRow(
+      {"reshard-1kib",
+       "reshard",
+       {{"etalon", rate(60)}, {"redis", rate(2)}, {"valkey", rate(15)}, {"vshard", rate(10)}}},
+      "Etalon / valkey | 4× (60 / 15) | at least 5× | MISSED |");
+}
+
+TEST(Targets, AViolationInOneRoundSurvivesTheMedian) {
+  const Json good = {{"oomKills", 0}};
+  const Json bad = {{"oomKills", 1}, {"violations", {{"killed", 1}}}};
+  ExpectRow({"large", "large", {{"etalon", Median({good, bad, good})}}},
+            "| killed | no violation | MISSED |");
+}
+
+}  // namespace
+}  // namespace etalon::bench

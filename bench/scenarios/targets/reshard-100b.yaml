@@ -1,0 +1,10 @@
+# From 2 shards to 3 under 16 writers: just over 1 GB of 100-byte records moves.
+kind: reshard
+system: {shards: 2}
+to: 3
+bucketBytes: 1000Ki
+recordBytes: 100
+recordsPerKey: 100
+writers: 16
+secondsBefore: 10
+limitSeconds: 7200

@@ -1,0 +1,89 @@
+#include "engine/bucket/call_reads.h"
+
+#include <optional>
+#include <utility>
+
+#include "engine/bucket/calls.h"
+#include "engine/bucket/shard_state.h"
+#include "engine/store/keys.h"
+#include "etalon/v1/log.pb.h"
+#include "proto/elements.h"
+
+namespace etalon::bucket {
+namespace {
+
+// False for a put or delete that needs no search for a sharding key, and for a malformed call.
+bool MayReadAtApply(std::string_view call, const ShardState& state) {
+  using protozero::pbf_wire_type;
+  using protozero::tag_and_type;
+  RoutingValue value;
+  bool keyed = false;
+  try {
+    for (protozero::pbf_reader fields(call.data(), call.size()); fields.next();) {
+      switch (fields.tag_and_type()) {
+        case tag_and_type(v1::Call::kRoutingValueFieldNumber, pbf_wire_type::varint):
+          value = RoutingValue(fields.get_uint64());
+          break;
+        case tag_and_type(v1::Call::kFunctionFieldNumber, pbf_wire_type::length_delimited): {
+          const protozero::data_view name = fields.get_view();
+          const std::string_view function(name.data(), name.size());
+          if (function != "put" && function != "delete") return true;
+          break;
+        }
+        default:
+          keyed = keyed || fields.tag() == v1::Call::kShardingKeyFieldNumber;
+          fields.skip();
+      }
+    }
+  } catch (const protozero::exception&) {
+    return false;
+  }
+  return !keyed && state.MayHold(state.BaseBucketAt(value), RecordKind::kKeyed);
+}
+
+}  // namespace
+
+Result<v1::GetResult> GetRead::Run(StoreView view) const {
+  ETALON_ASSIGN_OR_RETURN(std::optional<std::string> value, Records(scope, view).Get(key));
+  v1::GetResult result;
+  result.set_found(value.has_value());
+  if (value) result.set_value(std::move(*value));
+  return result;
+}
+
+std::vector<ApplyReads::Key> ApplyReads::Touch(StoreView view) const {
+  Records records(scope, view);
+  std::vector<Key> cold;
+  for (const Key& one : keys) {
+    const Status status =
+        one.condition ? records.Get(one.key).status() : records.KeyedMatches(one.key).status();
+    if (store::IsWouldBlock(status)) {
+      cold.push_back(one);
+    } else if (!status.ok()) {
+      break;
+    }
+  }
+  return cold;
+}
+
+void PredictReads(std::string_view entry, const ShardState& state, std::vector<ApplyReads>* reads) {
+  v1::Call call;
+  Txn txn;
+  ForEachElement(entry, v1::LogEntry::kCallsFieldNumber, [&](std::string_view bytes) {
+    if (!MayReadAtApply(bytes, state)) return;
+    if (!call.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return;
+    if (!Compile(call, state, &txn).ok()) return;
+    ApplyReads found{RecordScope::Of(state, RoutingValue(call.routing_value())), {}};
+    for (Txn::Condition& condition : txn.conditions) {
+      found.keys.push_back({std::move(condition.key), true});
+    }
+    for (Mutation& mutation : txn.mutations) {
+      if (found.scope.keyed && !store::HasShardingKey(mutation.key)) {
+        found.keys.push_back({std::move(mutation.key), false});
+      }
+    }
+    if (!found.keys.empty()) reads->push_back(std::move(found));
+  });
+}
+
+}  // namespace etalon::bucket

@@ -1,0 +1,65 @@
+#include "engine/store/pending_changes.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace etalon::store {
+namespace {
+
+// What a record takes beyond Batch::bytes: its header, the allocator's header and padding, and a
+// slot in a leaf that is two thirds full.
+constexpr std::uint64_t kHeapBytesPerChange = 56;
+
+// Frees a map in pieces of less than a millisecond: a large one at once would hold the core up.
+void FreeInPieces(Executor& core, PersistentMap map) {
+  core.Post([&core, map = std::move(map)]() mutable {
+    PersistentMap::Cursor piece(map);
+    piece.Seek("");
+    for (int i = 0; i < 1000 && piece.Valid(); ++i) piece.Next();
+    if (!piece.Valid()) return;
+    map.EraseRange("", std::string(piece.key()));
+    FreeInPieces(core, std::move(map));
+  });
+}
+
+}  // namespace
+
+void PendingChanges::Apply(const Batch& batch) {
+  recent_bytes_ += batch.bytes() + view_.recent.Apply(batch.ops()) * kHeapBytesPerChange;
+}
+
+void PendingChanges::Freeze() {
+  view_.frozen = std::exchange(view_.recent, {});
+  view_.frozen_pin = std::exchange(view_.recent_pin, std::make_shared<std::uint64_t>());
+  frozen_bytes_ = std::exchange(recent_bytes_, 0);
+  older_generations_.emplace_back(std::exchange(view_.generation, std::make_shared<char>()));
+  std::erase_if(older_generations_, [](const auto& generation) { return generation.expired(); });
+}
+
+bool PendingChanges::HasOlderViews() const {
+  return std::any_of(older_generations_.begin(), older_generations_.end(),
+                     [](const auto& generation) { return !generation.expired(); });
+}
+
+void PendingChanges::ReleaseFrozen(Executor& core) {
+  FreeInPieces(core, std::exchange(view_.frozen, {}).records());
+  frozen_bytes_ = 0;
+  released_pins_.emplace_back(std::exchange(view_.frozen_pin, std::make_shared<std::uint64_t>()));
+  std::erase_if(released_pins_, [](const auto& pin) { return pin.expired(); });
+}
+
+std::shared_ptr<const PendingChanges::View> PendingChanges::Share() const {
+  *view_.recent_pin = recent_bytes_;
+  *view_.frozen_pin = frozen_bytes_;
+  return std::make_shared<View>(view_);
+}
+
+std::uint64_t PendingChanges::PinnedBytes() const {
+  std::uint64_t bytes = 0;
+  for (const auto& released : released_pins_) {
+    if (const auto pin = released.lock()) bytes += *pin;
+  }
+  return bytes;
+}
+
+}  // namespace etalon::store

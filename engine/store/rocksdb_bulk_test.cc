@@ -1,0 +1,141 @@
+// Sorted runs go straight into the deepest level.
+#include <rocksdb/db.h>
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "engine/store/testing/rocksdb_fixture.h"
+#include "env/posix/becomes_true.h"
+
+namespace etalon::store {
+namespace {
+
+class BulkTest : public RocksDbStoreTest {
+ protected:
+  static constexpr int kRecordsPerRun = 100;
+
+  void SetUp() override {
+    RocksDbOptions options = harness_.SmallOptions();
+    options.min_bulk_bytes = 1;
+    ASSERT_TRUE(ReopenWith(options).ok());
+  }
+
+  static std::string KeyAt(int number) { return "k" + std::to_string(100'000 + number); }
+
+  // As the target of a transfer does: a run, a forwarded write below it, and the applied index.
+  void WriteRun() {
+    SortedRun run;
+    for (int i = 0; i < kRecordsPerRun; ++i) run.Add(KeyAt(next_++), Noise(200));
+    Batch batch;
+    batch.PutRun(std::move(run));
+    batch.Put(KeyAt(0), Noise(10));
+    Write(std::move(batch));
+  }
+  void Write(Batch batch) {
+    batch.Put(kIndexKey, Noise(8));
+    Apply(batch, &model_);
+    MustWrite(harness_, *store_, std::move(batch));
+  }
+
+  // The store must be closed, or its compactions stuck.
+  rocksdb::LiveFileMetaData TableOfLatestRun() const {
+    rocksdb::DB* opened = nullptr;
+    EXPECT_TRUE(rocksdb::DB::OpenForReadOnly({}, dir(), &opened).ok());
+    const std::unique_ptr<rocksdb::DB> db(opened);
+    std::vector<rocksdb::LiveFileMetaData> files;
+    db->GetLiveFilesMetaData(&files);
+    for (const rocksdb::LiveFileMetaData& file : files) {
+      if (file.smallestkey == KeyAt(next_ - kRecordsPerRun)) return file;
+    }
+    return {};
+  }
+
+  Model model_;
+  int next_ = 0;
+};
+
+TEST_F(BulkTest, ARunIntoADeletedRangeNeedsNoCompaction) {
+  harness_.fs().SetStuck(FaultyFs::Stuck::kCompactions);
+  Batch batch;
+  batch.DeleteRange("k", "l");
+  Write(std::move(batch));
+  for (int i = 0; i < 3; ++i) {
+    ASSERT_TRUE(Checkpoint().ok());
+    WriteRun();
+  }
+  ASSERT_TRUE(Checkpoint().ok());
+  const rocksdb::LiveFileMetaData table = TableOfLatestRun();
+  EXPECT_EQ(table.level, 6);
+  EXPECT_EQ(table.largest_seqno, 0U);
+  harness_.fs().SetStuck(FaultyFs::Stuck::kNobody);
+  ASSERT_TRUE(Reopen().ok());
+  EXPECT_TRUE(Dump(*store_) == model_);
+}
+
+TEST_F(BulkTest, RangeDeletionsAlwaysGetASequenceNumber) {
+  harness_.fs().SetStuck(FaultyFs::Stuck::kCompactions);
+  Write(One("j", "a record that is deleted"));
+  ASSERT_TRUE(Checkpoint().ok());
+  Batch batch;
+  batch.DeleteRange("j", "l");
+  Write(std::move(batch));
+  WriteRun();
+  ASSERT_TRUE(Checkpoint().ok());
+  EXPECT_GT(TableOfLatestRun().smallest_seqno, 0U);
+}
+
+TEST_F(BulkTest, OlderSnapshotsDoNotSeeARun) {
+  WriteRun();
+  ASSERT_TRUE(Checkpoint().ok());
+  const Model before = model_;
+  const std::unique_ptr<Snapshot> snapshot = store_->NewSnapshot();
+  for (int i = 0; i < 2; ++i) {
+    WriteRun();
+    ASSERT_TRUE(Checkpoint().ok());
+    EXPECT_TRUE(Dump(*snapshot) == before);
+  }
+}
+
+TEST_F(BulkTest, ACompactionOpensTheGapInATableThatSpansIt) {
+  Write(One("z", "the key of another bucket"));
+  ASSERT_TRUE(Checkpoint().ok());
+  // Each of these puts two tables into level 0, where the eighth one starts a compaction.
+  for (int i = 0; i < 4; ++i) {
+    WriteRun();
+    ASSERT_TRUE(Checkpoint().ok());
+  }
+  ASSERT_TRUE(BecomesTrue([this] { return Gauge("level0_files") < 8; }));
+  WriteRun();
+  ASSERT_TRUE(Checkpoint().ok());
+  EXPECT_TRUE(Dump(*store_) == model_);
+  store_.reset();
+  EXPECT_EQ(TableOfLatestRun().level, 6);
+}
+
+TEST_F(BulkTest, AFullDiskLeavesAllTablesOfACheckpointOrNone) {
+  WriteRun();
+  ASSERT_TRUE(Checkpoint().ok());
+  Model durable = model_;
+  int failures = 0;
+  for (std::int64_t room = 0; room < 28'000; room += 700) {
+    WriteRun();
+    harness_.fs().SetRoom(room);
+    const bool written = Checkpoint().ok();
+    store_.reset();
+    harness_.fs().SetFull(false);
+    harness_.Crash();
+    ASSERT_TRUE(Reopen().ok());
+    EXPECT_TRUE(FilesWith("CHECKPOINT").empty());
+    const Model found = Dump(*store_);
+    ASSERT_TRUE(found == model_ || (!written && found == durable)) << room;
+    failures += written ? 0 : 1;
+    durable = model_ = found;
+  }
+  EXPECT_GT(failures, 5);
+}
+
+}  // namespace
+}  // namespace etalon::store

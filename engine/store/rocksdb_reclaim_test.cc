@@ -1,0 +1,137 @@
+// The disk space of deleted ranges comes back, and nothing else is lost.
+#include <cstdint>
+#include <filesystem>
+#include <string>
+#include <utility>
+
+#include "engine/store/testing/rocksdb_fixture.h"
+#include "engine/store/testing/tables.h"
+#include "env/posix/becomes_true.h"
+
+namespace etalon::store {
+namespace {
+
+class ReclaimTest : public RocksDbStoreTest {
+ protected:
+  static constexpr int kRecords = 10'000;
+  static constexpr double kBytes = kRecords * 200;
+
+  // The records lie in about 15 tables of the last level.
+  void SetUp() override {
+    Batch batch;
+    for (int i = 0; i < kRecords; ++i) batch.Put(KeyAt(i), Noise(200));
+    Commit(std::move(batch));
+    store_.reset();
+    ASSERT_TRUE(CompactIntoTables(dir(), 128U << 10).ok());
+    ASSERT_TRUE(Reopen().ok());
+  }
+
+  // Evenly spread, like the keys of buckets.
+  static std::string KeyAt(int number) {
+    std::string key = "k";
+    PutBe32(&key, static_cast<std::uint32_t>(number));
+    return key;
+  }
+  void Commit(Batch batch) {
+    Apply(batch, &model_);
+    MustWrite(harness_, *store_, std::move(batch));
+    ASSERT_TRUE(Checkpoint().ok());
+  }
+  void Drop(int from, int to) {
+    Batch batch;
+    batch.DeleteRange(KeyAt(from), KeyAt(to));
+    Commit(std::move(batch));
+  }
+  void ExpectShrinksTo(double share) {
+    EXPECT_TRUE(BecomesTrue([&] { return static_cast<double>(TableBytes()) < share * kBytes; }))
+        << TableBytes();
+    EXPECT_TRUE(Dump(*store_) == model_);
+  }
+
+  Model model_;
+};
+
+TEST_F(ReclaimTest, WholeTablesGoWithoutACompactionAndNewerRecordsStay) {
+  harness_.fs().SetStuck(FaultyFs::Stuck::kCompactions);
+  Batch batch;
+  batch.DeleteRange(KeyAt(100), KeyAt(kRecords - 100));
+  batch.Put(KeyAt(kRecords / 2), "newer");
+  Commit(std::move(batch));
+  ExpectShrinksTo(0.2);
+  harness_.fs().SetStuck(FaultyFs::Stuck::kNobody);
+  ExpectShrinksTo(0.04);
+  store_.reset();
+  harness_.Crash();
+  ASSERT_TRUE(Reopen().ok());
+  EXPECT_TRUE(Dump(*store_) == model_);
+}
+
+TEST_F(ReclaimTest, ASnapshotKeepsItsRecordsUntilItEnds) {
+  auto snapshot = store_->NewSnapshot();
+  const Model before = model_;
+  Drop(0, kRecords);
+  ASSERT_TRUE(BecomesTrue([this] { return Gauge("garbage_bytes") > 0.9 * kBytes; }));
+  EXPECT_TRUE(Dump(*snapshot) == before);
+  snapshot.reset();
+  ExpectShrinksTo(0.01);
+}
+
+TEST_F(ReclaimTest, ContinuesAfterARestart) {
+  auto snapshot = store_->NewSnapshot();
+  Drop(0, kRecords / 2);
+  store_.reset();
+  snapshot.reset();
+  ASSERT_GT(TableBytes(), kBytes);
+  ASSERT_TRUE(Reopen().ok());
+  ExpectShrinksTo(0.56);
+}
+
+TEST_F(ReclaimTest, ContinuesAfterTheDiskWasFull) {
+  auto snapshot = store_->NewSnapshot();
+  Drop(100, 500);
+  harness_.fs().SetFull(true);
+  snapshot.reset();
+  ASSERT_TRUE(BecomesTrue([this] { return store_->Health().reason() == Reason::kDiskFull; }));
+  const auto before = static_cast<double>(TableBytes());
+  harness_.fs().SetFull(false);
+  ExpectShrinksTo(before / kBytes - 0.03);
+}
+
+TEST_F(ReclaimTest, ThousandsOfRangesThatAreDeletedDuringACompaction) {
+  harness_.fs().SetStuck(FaultyFs::Stuck::kCompactions);
+  Drop(100, 500);
+  Batch batch;
+  for (int i = 1000; i < kRecords; i += 2) batch.DeleteRange(KeyAt(i), KeyAt(i + 1));
+  Commit(std::move(batch));
+  harness_.fs().SetStuck(FaultyFs::Stuck::kNobody);
+  ExpectShrinksTo(0.58);
+}
+
+// RocksDB compacts such tables by itself only after a further write.
+TEST_F(ReclaimTest, RecordsThatACompactionKeptForASnapshot) {
+  const auto tables = FilesWith(".sst");
+  auto snapshot = store_->NewSnapshot();
+  Batch batch;
+  batch.DeleteRange(KeyAt(0), KeyAt(kRecords));
+  // These overfill the level above the last one.
+  for (int i = 0; i < kRecords; i += 100) batch.Put(KeyAt(i), Noise(15'000));
+  Commit(std::move(batch));
+  ASSERT_TRUE(BecomesTrue([&] { return !std::filesystem::exists(tables.front()); }));
+  snapshot.reset();
+  ExpectShrinksTo(0.8);
+}
+
+TEST_F(ReclaimTest, RecordsThatArriveAfterTheDeletionOfAnEmptyRangeAreNoGarbage) {
+  Batch batch;
+  batch.DeleteRange(KeyAt(kRecords), KeyAt(2 * kRecords));
+  for (int i = 0; i < 1000; ++i) batch.Put(KeyAt(kRecords + i), Noise(200));
+  Commit(std::move(batch));
+  // The snapshot keeps this garbage, so the gauge shows it alone.
+  const auto snapshot = store_->NewSnapshot();
+  Drop(100, 150);
+  ASSERT_TRUE(BecomesTrue([this] { return Gauge("garbage_bytes") > 0; }));
+  EXPECT_NEAR(Gauge("garbage_bytes"), 50 * 200, 2000);
+}
+
+}  // namespace
+}  // namespace etalon::store

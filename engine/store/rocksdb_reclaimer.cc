@@ -1,0 +1,122 @@
+#include "engine/store/rocksdb_reclaimer.h"
+
+#include <rocksdb/snapshot.h>
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <memory>
+#include <optional>
+#include <span>
+#include <vector>
+
+namespace etalon::store {
+namespace {
+
+constexpr std::chrono::milliseconds kFirstReclaimRetry{50};
+constexpr std::chrono::milliseconds kLastReclaimRetry{2000};
+// No compaction starts while these are removed.
+constexpr std::size_t kTablesPerRemoval = 32;
+// A marked table is merged with about ten others, which must free this fraction of `min_bytes`.
+constexpr std::uint64_t kMinGarbageDivisor = 16;
+
+}  // namespace
+
+Reclaimer::Reclaimer(rocksdb::DB& db, TableCatalog& catalog, std::uint64_t min_bytes)
+    : db_(db), catalog_(catalog), min_bytes_(min_bytes), thread_([this] { Run(); }) {}
+
+Reclaimer::~Reclaimer() {
+  catalog_.Close();
+  thread_.join();
+}
+
+void Reclaimer::Run() {
+  std::shared_ptr<const TableList> tables;
+  std::optional<std::chrono::milliseconds> retry;
+  while (catalog_.AwaitChange(tables, retry)) {
+    tables = catalog_.tables();
+    if (Step(*tables)) {
+      retry = retry ? std::min(*retry * 2, kLastReclaimRetry) : kFirstReclaimRetry;
+    } else {
+      retry.reset();
+    }
+  }
+}
+
+bool Reclaimer::Step(const TableList& tables) {
+  const ReclaimPlan plan = PlanReclaim(tables, OldestSnapshot());
+  garbage_bytes_ = plan.garbage_bytes + plan.held_bytes;
+  // A compaction would read these tables, so it waits until they are gone.
+  if (!plan.dead.empty()) return !RemoveDeadTables(plan);
+  if (plan.garbage_bytes == 0 || plan.garbage_bytes < min_bytes_) return plan.held_bytes > 0;
+  // RocksDB marks no table of the last level that is in use.
+  for (const ReclaimPlan::Source& source : plan.sources) {
+    if (source.table->level == tables.back().level && IsWorthCompacting(source)) {
+      return !Rewrite(*source.table);
+    }
+  }
+  MarkForCompaction(plan);
+  return plan.held_bytes > 0;
+}
+
+std::uint64_t Reclaimer::OldestSnapshot() const {
+  // Without this one, the property would be 0 when there is no snapshot.
+  const rocksdb::ManagedSnapshot newest(&db_);
+  std::uint64_t sequence = 0;
+  db_.GetIntProperty(rocksdb::DB::Properties::kOldestSnapshotSequence, &sequence);
+  return sequence;
+}
+
+// DeleteFilesInRange would also remove newer records, and the tables that hold the deletion.
+// DeleteFile removes one table, but does not stop a compaction from choosing it meanwhile. It
+// leaves a table alone that a compaction has already chosen.
+bool Reclaimer::RemoveDeadTables(const ReclaimPlan& plan) {
+  const auto dead = std::span(plan.dead).first(std::min(plan.dead.size(), kTablesPerRemoval));
+  rocksdb::Status status = db_.SetOptions({{"disable_auto_compactions", "true"}});
+  for (const TableInfo* table : dead) {
+    if (status.ok()) status = db_.DeleteFile(table->name);
+  }
+  // The option takes effect even if it cannot be saved.
+  db_.SetOptions({{"disable_auto_compactions", "false"}}).PermitUncheckedError();
+
+  std::vector<rocksdb::LiveFileMetaData> files;
+  db_.GetLiveFilesMetaData(&files);
+  std::set<std::string> live;
+  for (const rocksdb::LiveFileMetaData& file : files) live.insert(file.name);
+  const bool removed = std::any_of(dead.begin(), dead.end(), [&](const TableInfo* table) {
+    return !live.contains(table->name);
+  });
+  if (removed) catalog_.Refresh(db_);
+  return removed;
+}
+
+bool Reclaimer::IsWorthCompacting(const ReclaimPlan::Source& source) const {
+  return source.garbage_bytes >= min_bytes_ / kMinGarbageDivisor;
+}
+
+bool Reclaimer::Rewrite(const TableInfo& table) {
+  rocksdb::CompactRangeOptions options;
+  options.exclusive_manual_compaction = false;
+  options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
+  const rocksdb::Slice begin(table.bounds.smallest);
+  const rocksdb::Slice end(table.bounds.largest);
+  return db_.CompactRange(options, &begin, &end).ok();
+}
+
+// Each request also marks the tables above, including all of level 0, so a round starts only when
+// the previous one has ended. RocksDB retries a failed compaction by itself.
+void Reclaimer::MarkForCompaction(const ReclaimPlan& plan) {
+  for (const ReclaimPlan::Source& source : plan.sources) {
+    if (marked_.contains({source.table->name, source.table->level})) return;
+  }
+  marked_.clear();
+  for (const ReclaimPlan::Source& source : plan.sources) {
+    if (!IsWorthCompacting(source)) continue;
+    const rocksdb::Slice key(source.table->summary->deleted().front().begin);
+    if (db_.SuggestCompactRange(db_.DefaultColumnFamily(), &key, &key).ok()) {
+      marked_.emplace(source.table->name, source.table->level);
+    }
+  }
+}
+
+}  // namespace etalon::store

@@ -1,0 +1,58 @@
+// Frees the disk space of deleted ranges, which RocksDB's choice of compactions ignores.
+//
+// Tables of the last level that a deletion covers are removed without being read. For the rest,
+// the tables that hold the deletions are marked, level by level; RocksDB compacts marked tables
+// only while no level is over its size, so writes go first. All work is derived from the current
+// tables, so it continues after a restart or a failure.
+#pragma once
+
+#include <rocksdb/db.h>
+
+#include <atomic>
+#include <cstdint>
+#include <set>
+#include <string>
+#include <thread>
+#include <utility>
+
+#include "engine/store/rocksdb_catalog.h"
+#include "engine/store/table_list.h"
+
+namespace etalon::store {
+
+class Reclaimer {
+ public:
+  // Starts a thread. Less garbage than `min_bytes` is not worth a compaction. `db` and `catalog`
+  // outlive the reclaimer.
+  Reclaimer(rocksdb::DB& db, TableCatalog& catalog, std::uint64_t min_bytes);
+  // Closes the catalog and waits for the thread.
+  ~Reclaimer();
+  Reclaimer(const Reclaimer&) = delete;
+  Reclaimer& operator=(const Reclaimer&) = delete;
+  Reclaimer(Reclaimer&&) = delete;
+  Reclaimer& operator=(Reclaimer&&) = delete;
+
+  // The estimated bytes of deleted ranges that are still on the disk.
+  std::uint64_t garbage_bytes() const { return garbage_bytes_; }
+
+ private:
+  void Run();
+  // Returns whether to try again even if the tables do not change.
+  bool Step(const TableList& tables);
+  std::uint64_t OldestSnapshot() const;
+  // Returns whether any table was removed.
+  bool RemoveDeadTables(const ReclaimPlan& plan);
+  bool IsWorthCompacting(const ReclaimPlan::Source& source) const;
+  // Waits for the compaction, and returns whether it succeeded.
+  bool Rewrite(const TableInfo& table);
+  void MarkForCompaction(const ReclaimPlan& plan);
+
+  rocksdb::DB& db_;
+  TableCatalog& catalog_;
+  const std::uint64_t min_bytes_;
+  std::atomic<std::uint64_t> garbage_bytes_ = 0;
+  std::set<std::pair<std::string, int>> marked_;  // Names and levels of the latest round.
+  std::thread thread_;                            // Last, because it uses the other members.
+};
+
+}  // namespace etalon::store

@@ -1,0 +1,181 @@
+#include "engine/store/rocksdb_writer.h"
+
+#include <rocksdb/snapshot.h>
+#include <rocksdb/sst_file_writer.h>
+#include <rocksdb/utilities/checkpoint.h>
+#include <rocksdb/version.h>
+
+#include <algorithm>
+#include <functional>
+#include <limits>
+#include <memory>
+#include <string_view>
+#include <utility>
+
+namespace etalon::store {
+namespace {
+
+// The files that a checkpoint writes. RocksDB takes each over by giving it a second name and
+// removing this one; both may be there after a crash or a failure, so a new file never takes the
+// place of an old one: the old name goes first.
+constexpr std::string_view kNewTableName = "CHECKPOINT.new";
+
+std::string NewTablePath(const std::string& dir, std::size_t number) {
+  return dir + '/' + std::string(kNewTableName) + (number == 0 ? "" : '.' + std::to_string(number));
+}
+
+// Whether the tables should get sequence number 0. RocksDB 7.8 can fail an assertion when it
+// compacts a range deletion with that number.
+bool GainsFromZero(const std::vector<TablePlan>& plan) {
+  const auto deletes = [](const TablePlan& table) { return !table.deletions.empty(); };
+  return std::any_of(plan.begin(), plan.end(), std::mem_fn(&TablePlan::bulk)) &&
+         std::none_of(plan.begin(), plan.end(), deletes);
+}
+
+}  // namespace
+
+// A full disk must not stop RocksDB: 7.8 takes no file any more after that, not even after its
+// Resume. It need not: compactions are tried again, and a manifest that was cut is followed by a
+// new one.
+void BackgroundState::OnBackgroundError(rocksdb::BackgroundErrorReason /*reason*/,
+                                        rocksdb::Status* error) {
+  SetError(*error);
+  if (error->IsNoSpace()) *error = rocksdb::Status::OK();
+}
+
+void BackgroundState::OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason /*reason*/,
+                                           rocksdb::Status /*error*/, bool* auto_recovery) {
+  *auto_recovery = false;
+}
+
+void BackgroundState::OnStallConditionsChanged(const rocksdb::WriteStallInfo& /*info*/) {
+  const std::lock_guard lock(mutex_);
+  ++stall_changes_;
+  changed_.notify_all();
+}
+
+void BackgroundState::SetError(const rocksdb::Status& error) {
+  const std::lock_guard lock(mutex_);
+  error_ = error;
+  changed_.notify_all();
+}
+
+rocksdb::Status BackgroundState::error() const {
+  const std::lock_guard lock(mutex_);
+  return error_;
+}
+
+void BackgroundState::Stop() {
+  const std::lock_guard lock(mutex_);
+  stopped_ = true;
+  changed_.notify_all();
+}
+
+rocksdb::Status BackgroundState::AwaitLevel0(rocksdb::DB& db) {
+  std::unique_lock lock(mutex_);
+  while (!stopped_ && error_.ok()) {
+    const std::uint64_t seen = stall_changes_;
+    lock.unlock();  // RocksDB may report a change while it holds the lock that this call takes.
+    std::uint64_t full = 0;
+    db.GetIntProperty(rocksdb::DB::Properties::kIsWriteStopped, &full);
+    lock.lock();
+    if (full == 0) break;
+    changed_.wait(lock,
+                  [this, seen] { return stopped_ || !error_.ok() || stall_changes_ != seen; });
+  }
+  return stopped_ ? rocksdb::Status::ShutdownInProgress() : error_;
+}
+
+rocksdb::Status TableWriter::RemoveLeftovers(rocksdb::Env& env, const std::string& dir) {
+  std::vector<std::string> names;
+  rocksdb::Status status = env.GetChildren(dir, &names);
+  if (status.IsNotFound() || status.IsPathNotFound()) return rocksdb::Status::OK();
+  const std::string prefix = dir + '/';
+  for (const std::string& name : names) {
+    if (status.ok() && name.starts_with(kNewTableName)) status = env.DeleteFile(prefix + name);
+  }
+  return status;
+}
+
+rocksdb::Status TableWriter::Write(const Delta& delta, bool older_snapshots) {
+  if (!state_.error().ok()) {
+    keeps_files_ = true;
+    state_.SetError(rocksdb::Status::OK());
+  }
+  rocksdb::Status status = state_.AwaitLevel0(db_);
+  if (status.ok() && !delta.empty()) status = WriteAndIngest(delta, older_snapshots);
+  if (!status.ok()) state_.SetError(status);
+  return status;
+}
+
+rocksdb::Status TableWriter::Export(const std::string& path) {
+  rocksdb::Checkpoint* created = nullptr;
+  rocksdb::Status status = rocksdb::Checkpoint::Create(&db_, &created);
+  const std::unique_ptr<rocksdb::Checkpoint> checkpoint(created);
+  if (!status.ok()) return status;
+  // The memtable is empty, and a flush would wait while level 0 is full.
+  return checkpoint->CreateCheckpoint(
+      path, /*log_size_for_flush=*/std::numeric_limits<std::uint64_t>::max());
+}
+
+rocksdb::Status TableWriter::WriteAndIngest(const Delta& delta, bool older_snapshots) {
+  rocksdb::Status status = RemoveLeftovers(*db_.GetEnv(), db_.GetName());
+  // Nothing else writes to the database, so the plan stays valid.
+  const std::vector<TablePlan> plan =
+      PlanCheckpoint(delta, *NewDatabaseIterator(database_, nullptr, "", "", ReadMode::kBlocking),
+                     min_bulk_bytes_);
+  std::vector<std::string> paths;
+  for (const TablePlan& table : plan) {
+    paths.push_back(NewTablePath(db_.GetName(), paths.size()));
+    if (status.ok()) status = WriteFile(delta, table, paths.back());
+    if (table.bulk) frontiers_.Add(table.end);
+  }
+  if (!status.ok() || paths.empty()) return status;
+  // Compactions overlook a snapshot at sequence number 0, so the first table needs a number too.
+  return Ingest(paths,
+                older_snapshots || !GainsFromZero(plan) || db_.GetLatestSequenceNumber() == 0);
+}
+
+rocksdb::Status TableWriter::WriteFile(const Delta& delta, const TablePlan& plan,
+                                       const std::string& path) const {
+  const rocksdb::EnvOptions files(db_.GetDBOptions());
+  rocksdb::SstFileWriter table(files, db_.GetOptions(), db_.DefaultColumnFamily(),
+                               /*invalidate_page_cache=*/false);
+  rocksdb::Status status = table.Open(path);
+  Delta::Cursor record(delta);
+  for (record.Seek(plan.begin); status.ok() && record.Valid(); record.Next()) {
+    if (state_.stopped()) return rocksdb::Status::ShutdownInProgress();
+    if (!plan.end.empty() && plan.end <= record.key()) break;
+    const rocksdb::Slice key = ToSlice(record.key());
+    status = record.tombstone() ? table.Delete(key) : table.Put(key, ToSlice(record.value()));
+  }
+  // A range that is deleted here hides nothing of the same file.
+  for (const KeyRange& range : plan.deletions) {
+    if (status.ok()) status = table.DeleteRange(range.begin, range.end);
+  }
+  return status.ok() ? table.Finish() : status;
+}
+
+rocksdb::Status TableWriter::Ingest(const std::vector<std::string>& paths, bool numbered) {
+  rocksdb::IngestExternalFileOptions options;
+  options.move_files = true;
+  options.allow_blocking_flush = false;  // there is nothing to flush
+  options.write_global_seqno = false;
+  // While there is a snapshot, this gives every file a sequence number of its own. Otherwise one
+  // that overlaps nothing gets 0 and is visible to all snapshots. That saves the compaction with
+  // which RocksDB clears the numbers of a table in the deepest level.
+  options.snapshot_consistency = numbered;
+  const rocksdb::ManagedSnapshot snapshot(&db_);
+  rocksdb::Status taken = db_.IngestExternalFile(paths, options);
+  // The manifest is whole again by now.
+  if (taken.ok() && std::exchange(keeps_files_, false)) {
+#if ROCKSDB_MAJOR >= 9
+    taken = db_.EnableFileDeletions();
+#else
+    taken = db_.EnableFileDeletions(/*force=*/true);
+#endif
+  }
+  return taken;
+}
+
+}  // namespace etalon::store

@@ -1,0 +1,84 @@
+// Adds the changes of a checkpoint to a database as tables, and exports the database's files.
+#pragma once
+
+#include <rocksdb/db.h>
+#include <rocksdb/listener.h>
+
+#include <atomic>
+#include <condition_variable>
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "engine/store/checkpoint_plan.h"
+#include "engine/store/delta.h"
+#include "engine/store/rocksdb_database.h"
+#include "engine/store/rocksdb_frontiers.h"
+
+namespace etalon::store {
+
+// The latest failure of a compaction or checkpoint, and whether level 0 is full. Thread-safe.
+class BackgroundState final : public rocksdb::EventListener {
+ public:
+  void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) override;
+  void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason reason, rocksdb::Status error,
+                            bool* auto_recovery) override;
+  void OnStallConditionsChanged(const rocksdb::WriteStallInfo& info) override;
+
+  void SetError(const rocksdb::Status& error);
+  rocksdb::Status error() const;
+  // Ends AwaitLevel0 and any checkpoint, now and in the future.
+  void Stop();
+  bool stopped() const { return stopped_; }
+
+  // Waits until level 0 can take another file, or until a failure.
+  rocksdb::Status AwaitLevel0(rocksdb::DB& db);
+
+ private:
+  mutable std::mutex mutex_;
+  std::condition_variable changed_;
+  rocksdb::Status error_;
+  std::uint64_t stall_changes_ = 0;
+  std::atomic<bool> stopped_ = false;
+};
+
+// Waits for the disk. One thread at a time may use it.
+class TableWriter {
+ public:
+  // `state` and `frontiers` outlive the writer. `min_bulk_bytes` is as in PlanCheckpoint.
+  TableWriter(std::shared_ptr<const Database> database, BackgroundState& state,
+              Frontiers& frontiers, std::uint64_t min_bulk_bytes)
+      : database_(std::move(database)),
+        db_(*database_->db),
+        state_(state),
+        frontiers_(frontiers),
+        min_bulk_bytes_(min_bulk_bytes) {}
+
+  // Removes the files that an interrupted Write may have left in the database's directory.
+  static rocksdb::Status RemoveLeftovers(rocksdb::Env& env, const std::string& dir);
+
+  // Makes all of `delta` a durable part of the database, or nothing. `older_snapshots` says
+  // whether a snapshot may be open that must not see the changes.
+  rocksdb::Status Write(const Delta& delta, bool older_snapshots);
+  // Creates the directory `path` with hard links to the tables and copies of the other files.
+  rocksdb::Status Export(const std::string& path);
+
+ private:
+  rocksdb::Status WriteAndIngest(const Delta& delta, bool older_snapshots);
+  rocksdb::Status WriteFile(const Delta& delta, const TablePlan& plan,
+                            const std::string& path) const;
+  rocksdb::Status Ingest(const std::vector<std::string>& paths, bool numbered);
+
+  const std::shared_ptr<const Database> database_;
+  rocksdb::DB& db_;
+  BackgroundState& state_;
+  Frontiers& frontiers_;
+  const std::uint64_t min_bulk_bytes_;
+  // After an error, RocksDB may keep obsolete files until deletions are enabled again.
+  bool keeps_files_ = false;
+};
+
+}  // namespace etalon::store

@@ -1,0 +1,48 @@
+// The table files of a store at one moment, and how the space of deleted ranges is freed in them.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "engine/store/table_summary.h"
+
+namespace etalon::store {
+
+struct TableInfo {
+  std::string name;
+  int level = 0;
+  std::uint64_t bytes = 0;
+  TableBounds bounds;
+  std::shared_ptr<const TableSummary> summary;
+
+  // An empty `end` means no end.
+  std::uint64_t BytesIn(std::string_view begin, std::string_view end) const;
+};
+
+// Ordered by level, and from new to old within level 0.
+using TableList = std::vector<TableInfo>;
+
+struct ReclaimPlan {
+  // A table with range deletions that hide records in older tables, or in itself if it belongs to
+  // the last level.
+  struct Source {
+    const TableInfo* table = nullptr;
+    std::uint64_t garbage_bytes = 0;
+  };
+
+  std::vector<Source> sources;
+  // Tables of the last level in which every record is deleted. They can simply be removed.
+  std::vector<const TableInfo*> dead;
+  std::uint64_t garbage_bytes = 0;  // The sum over `sources`.
+  std::uint64_t held_bytes = 0;     // Deleted, but still visible to a snapshot.
+};
+
+// Finds the records that range deletions hide from every snapshot. Records that were written to a
+// range after its deletion do not count: they never lie in a deeper level than the deletion. The
+// plan points into `tables`.
+ReclaimPlan PlanReclaim(const TableList& tables, std::uint64_t oldest_snapshot);
+
+}  // namespace etalon::store

@@ -1,0 +1,33 @@
+// Removes directories one file at a time. The disk runs its jobs in order, so the log's syncs wait
+// for at most one unlink, however large the directory is. Core executor only.
+#pragma once
+
+#include <deque>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "env/disk.h"
+
+namespace etalon::store {
+
+// Failures are ignored, and the destructor abandons the rest: owners look for leftovers at start.
+class TreeRemover {
+ public:
+  explicit TreeRemover(Disk& disk) : disk_(disk) {}
+
+  void Remove(std::string dir);
+  // No disk job that is submitted after this call is followed by a removal in `dir`.
+  void Cancel(const std::string& dir);
+
+ private:
+  void Start();
+  void RemoveNext(std::vector<std::string> files);
+
+  Disk& disk_;
+  std::deque<std::string> dirs_;  // The first is being removed.
+  // Completions hold it weakly. It is replaced for each directory.
+  std::shared_ptr<bool> run_;
+};
+
+}  // namespace etalon::store

@@ -1,0 +1,220 @@
+// Snapshots that are copied as files: their interruptions, and when records are used instead.
+#include <gtest/gtest.h>
+
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "engine/store/testing/wrapped_store.h"
+#include "sim/cluster/catch_up_fixture.h"
+
+namespace etalon::sim {
+namespace {
+
+constexpr std::size_t kPaddingFiles = 20;
+constexpr std::size_t kPaddingFileBytes = 50'000;
+
+// Exports many files, as RocksDB does. The first of the additional ones is empty.
+class PaddedStore final : public store::WrappedStore {
+ public:
+  PaddedStore(std::unique_ptr<Store> store, Disk& disk)
+      : WrappedStore(std::move(store)), disk_(disk) {}
+
+  void Export(std::string_view dir, Done done) override {
+    WrappedStore::Export(
+        dir, [this, dir = std::string(dir), done = std::move(done)](const Status& status) mutable {
+          if (!status.ok()) return done(status);
+          DiskJob job;
+          for (std::size_t i = 0; i < kPaddingFiles; ++i) {
+            job.push_back(DiskOp::Write(dir + "/pad" + std::to_string(i), 0,
+                                        std::string(i == 0 ? 0 : kPaddingFileBytes, 'p')));
+          }
+          disk_.Submit(std::move(job), std::move(done));
+        });
+  }
+
+ private:
+  Disk& disk_;
+};
+
+class PaddedStoreFactory final : public store::StoreFactory {
+ public:
+  explicit PaddedStoreFactory(Disk& disk) : disk_(disk), memory_(disk) {}
+  Result<std::unique_ptr<store::Store>> Open(std::string_view dir, store::OpenMode mode) override {
+    ETALON_ASSIGN_OR_RETURN(auto opened, memory_.Open(dir, mode));
+    return std::unique_ptr<store::Store>(std::make_unique<PaddedStore>(std::move(opened), disk_));
+  }
+
+ private:
+  Disk& disk_;
+  store::MemoryStoreFactory memory_;
+};
+
+class FileSnapshotsTest : public CatchUpFixture {
+ protected:
+  FileSnapshotsTest() {
+    options_.stores = [](const NodeName&, Disk& disk) {
+      return std::make_unique<PaddedStoreFactory>(disk);
+    };
+    options_.node.log_segment_bytes = 16U << 10U;
+    options_.node.checkpoint_bytes = 16U << 10U;
+    options_.node.raft.log_bytes = 32U << 10U;  // And 16 times as much for an absent member.
+    options_.node.raft.keep_log_for = std::chrono::minutes(15);
+    options_.node.raft.snapshot.chunk_bytes = 4000;
+    options_.node.check_store_file = [this](const std::string& path) {
+      ++checked_;
+      copies_.insert(std::string(ParentOf(path)));
+      return verdict_;
+    };
+  }
+
+  void FallBehind() {
+    Form();
+    behind_ = Follower();
+    cluster_->Crash(behind_);
+    WriteLog(700'000);
+    world_.RunFor(std::chrono::seconds(2));
+    sender_ = Leader();
+  }
+  void CopyHalf() {
+    FallBehind();
+    world_.net().options().reorder = false;
+    world_.disk(behind_).SetLatency(std::chrono::milliseconds(10), std::chrono::milliseconds(20));
+    cluster_->Restart(behind_);
+    ASSERT_TRUE(world_.RunUntil([&] { return checked_ > kPaddingFiles / 2; }, kPatience));
+  }
+  // It catches up, nothing is left over, and the state survives a loss of power.
+  void ExpectRestored(bool from_files) {
+    world_.disk(behind_).SetLatency(std::chrono::microseconds(20), std::chrono::microseconds(200));
+    ASSERT_TRUE(CatchesUp(behind_));
+    world_.RunFor(std::chrono::seconds(1));
+    EXPECT_EQ(CountFiles(behind_, "store/g-files.") != 0, from_files);
+    EXPECT_EQ(CountFiles(behind_, "store/g-form/") + CountFiles(behind_, "incoming/"), 0U);
+    for (const NodeName& name : cluster_->storages()) EXPECT_EQ(CountFiles(name, "g-export."), 0U);
+    cluster_->Crash(behind_);
+    cluster_->Restart(behind_);
+    WriteLog(1);
+    EXPECT_TRUE(CatchesUp(behind_));
+    EXPECT_TRUE(cluster_->fatal().empty());
+  }
+
+  NodeName behind_;
+  NodeName sender_;
+  std::size_t checked_ = 0;
+  std::set<std::string> copies_;
+  Status verdict_;
+};
+
+TEST_F(FileSnapshotsTest, OneCopySufficesOnALossyNetwork) {
+  FallBehind();
+  world_.net().options().loss_permille = 50;
+  world_.net().options().duplicate_permille = 50;
+  cluster_->Restart(behind_);
+  ASSERT_TRUE(CatchesUp(behind_));
+  world_.net().options().loss_permille = 0;
+  ExpectRestored(true);
+  EXPECT_EQ(checked_, kPaddingFiles + 1);
+}
+
+TEST_F(FileSnapshotsTest, ACopyKeepsItsLogAndResumesAfterAPartition) {
+  CopyHalf();
+  world_.net().Isolate(behind_);
+  WriteLog(1'000'000);
+  world_.RunFor(std::chrono::seconds(30));
+  world_.net().Join(behind_);
+  ExpectRestored(true);
+  EXPECT_EQ(checked_, kPaddingFiles + 1);
+}
+
+TEST_F(FileSnapshotsTest, ACopyResumesAfterTheReceiverLosesPower) {
+  CopyHalf();
+  cluster_->Crash(behind_);
+  world_.RunFor(std::chrono::seconds(30));
+  cluster_->Restart(behind_);
+  ExpectRestored(true);
+  EXPECT_EQ(copies_.size(), 1U);
+  EXPECT_LE(checked_, kPaddingFiles + 4) << "only files that were in progress are copied again";
+}
+
+TEST_F(FileSnapshotsTest, ANewLeaderInstallsTheCopyOfTheFormerOne) {
+  CopyHalf();
+  v1::AdminRequest transfer;
+  transfer.mutable_transfer_leader();
+  cluster_->Admin(sender_, transfer, [](const v1::AdminResponse&) {});
+  ASSERT_TRUE(world_.RunUntil([&] { return cluster_->LeaderOf(0).value_or(sender_) != sender_; },
+                              kPatience));
+  ASSERT_LT(checked_, kPaddingFiles);
+  ExpectRestored(true);
+  EXPECT_EQ(checked_, kPaddingFiles + 1);
+}
+
+TEST_F(FileSnapshotsTest, ACopyStartsAgainWhenItsSenderIsGone) {
+  CopyHalf();
+  cluster_->Crash(sender_);
+  ASSERT_TRUE(world_.RunUntil([&] { return copies_.size() == 2; }, kPatience));
+  cluster_->Restart(sender_);
+  ExpectRestored(true);
+}
+
+TEST_F(FileSnapshotsTest, TheReceiverMayLosePowerAtAnyStepOfTheInstallation) {
+  for (int steps = 0; steps < 40 && !HasFailure(); steps += 3) {
+    SCOPED_TRACE(steps);
+    if (steps == 0) {
+      FallBehind();
+    } else {
+      world_.RunFor(std::chrono::seconds(2));
+      cluster_->Crash(behind_);
+      WriteLog(700'000);
+      world_.RunFor(std::chrono::seconds(2));
+    }
+    checked_ = 0;
+    cluster_->Restart(behind_);
+    ASSERT_TRUE(world_.RunUntil([&] { return checked_ > kPaddingFiles; }, kPatience));
+    const std::uint64_t until = world_.disk(behind_).ops() + static_cast<std::uint64_t>(steps);
+    world_.RunUntil([&] { return world_.disk(behind_).ops() >= until; }, std::chrono::seconds(2));
+    cluster_->Crash(behind_);
+    cluster_->Restart(behind_);
+    ASSERT_TRUE(CatchesUp(behind_));
+    EXPECT_TRUE(cluster_->fatal().empty());
+  }
+}
+
+TEST_F(FileSnapshotsTest, NothingIsCopiedWithoutFreeSpaceAndTheLeaderSaysWhy) {
+  FallBehind();
+  SimDisk& disk = world_.disk(behind_);
+  disk.SetCapacity(disk.used() + kPaddingFiles * kPaddingFileBytes / 2);
+  cluster_->Restart(behind_);
+  world_.RunFor(std::chrono::seconds(10));
+  EXPECT_NE(ShardOf(Leader()).Facts().snapshot_blocked.find(behind_ + " needs 2 MiB"),
+            std::string::npos);
+  EXPECT_EQ(checked_, 0U);
+  EXPECT_EQ(CountFiles(sender_, "g-export."), 0U);
+  disk.SetCapacity(SimDisk::kAmple);
+  ExpectRestored(true);
+  EXPECT_EQ(ShardOf(Leader()).Facts().snapshot_blocked, "");
+}
+
+TEST_F(FileSnapshotsTest, ACorruptFileIsNotInstalled) {
+  verdict_ = DataLoss("a block has a wrong checksum");
+  FallBehind();
+  cluster_->Restart(behind_);
+  ExpectRestored(false);
+}
+
+TEST_F(FileSnapshotsTest, AnOlderPeerGetsRecords) {
+  options_.format = options_.node.max_format = kShardingKeyFormat;
+  Form();
+  for (const NodeName& name : cluster_->storages()) {
+    if (name != cluster_->StoragesOf(0)[0]) cluster_->Upgrade(name);
+  }
+  behind_ = cluster_->StoragesOf(0)[0];
+  cluster_->Crash(behind_);
+  WriteLog(700'000);
+  cluster_->Restart(behind_);
+  ExpectRestored(false);
+  EXPECT_EQ(checked_, 0U);
+}
+
+}  // namespace
+}  // namespace etalon::sim

@@ -1,0 +1,97 @@
+#include "storage/node/shard_snapshots.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "proto/format.h"
+#include "storage/node/snapshot_io.h"
+
+namespace etalon::storage {
+namespace {
+
+// The stream for a snapshot whose files the receiver already has. Its one chunk is no valid record,
+// so a receiver that was rolled back meanwhile rejects it instead of installing an empty store.
+class CopiedSource final : public consensus::SnapshotSource {
+ public:
+  Result<std::optional<std::string>> NextChunk(std::size_t /*max_bytes*/) override {
+    return std::exchange(chunk_, std::nullopt);
+  }
+
+ private:
+  std::optional<std::string> chunk_ = "files";
+};
+
+// The other end. If Raft gives up, the copy stays for the next offer.
+class CopiedSink final : public consensus::SnapshotSink {
+ public:
+  CopiedSink(Executor& core, std::shared_ptr<bool> alive) : core_(core), alive_(std::move(alive)) {}
+
+  Status Add(std::string_view /*chunk*/) override { return OkStatus(); }
+  void Finish(UniqueFunction<void(Status)> done) override {
+    core_.Post([alive = std::weak_ptr<bool>(alive_), done = std::move(done)]() mutable {
+      if (!alive.expired()) done(OkStatus());
+    });
+  }
+  void GiveUp() override {}
+
+ private:
+  Executor& core_;
+  const std::shared_ptr<bool> alive_;
+};
+
+}  // namespace
+
+std::unique_ptr<consensus::SnapshotSource> ShardSnapshots::StartSnapshot(
+    MemberId to, std::uint32_t peer_max_format, consensus::Snapshot* meta) {
+  const store::Store* store = context_.host.UsableStore();
+  if (store == nullptr) return nullptr;
+  // File snapshots came with the programs that support this format, but do not depend on it.
+  if (std::min(peer_max_format, context_.options.max_format) >= kResumableFormat) {
+    const SnapshotExporter::Progress progress = exporter_.Poll(to, meta);
+    if (progress == SnapshotExporter::Progress::kPending) return nullptr;
+    if (progress == SnapshotExporter::Progress::kCopied) return std::make_unique<CopiedSource>();
+  }
+  consensus::AppliedState applied = context_.host.Applied();
+  meta->index = applied.index;
+  meta->term = applied.term;
+  meta->members = std::move(applied.members);
+  return ReadAhead(MakeSnapshotSource(store->NewSnapshot()), context_.env.disk.readers());
+}
+
+std::unique_ptr<consensus::SnapshotSink> ShardSnapshots::StartRestore(
+    const consensus::Snapshot& meta) {
+  if (meta.name == context_.stores.CurrentName()) return nullptr;
+  auto restoring = std::make_shared<bool>();
+  restoring_ = restoring;
+  if (importer_.IsReady(meta.name)) {
+    return std::make_unique<CopiedSink>(context_.env.core, std::move(restoring));
+  }
+  if (meta.name.starts_with(kFileSnapshotPrefix)) return nullptr;
+  importer_.Discard();
+  return MakeSnapshotSink(context_.stores, meta.name, [this, restoring](const Status& status) {
+    context_.host.Fatal(status.Annotate("receiving a snapshot"));
+  });
+}
+
+void ShardSnapshots::OnPayload(MemberId from, bool from_leader, std::string_view payload) {
+  if (!payload.starts_with(consensus::Replica::kOwnerPayload)) return;
+  payload.remove_prefix(1);
+  v1::FileSnapshotMessage message;
+  if (!message.ParseFromArray(payload.data(), static_cast<int>(payload.size()))) return;
+  exporter_.OnMessage(from, message);
+  if (restoring_.expired()) importer_.OnMessage(from, from_leader, std::move(message));
+}
+
+void ShardSnapshots::OnTick(bool caught_up, bool disk_full) {
+  exporter_.OnTick(disk_full);
+  if (restoring_.expired()) importer_.OnTick(caught_up);
+}
+
+std::string ShardSnapshots::Blocked() const {
+  std::string out;
+  for (const auto& [member, why] : exporter_.Blocked()) out += (out.empty() ? "" : "; ") + why;
+  return out;
+}
+
+}  // namespace etalon::storage

@@ -1,0 +1,43 @@
+// The snapshots of one replica: chooses between files and the record stream, and gives Raft the
+// sources and sinks of either kind. Core executor only.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "storage/node/snapshot_exporter.h"
+#include "storage/node/snapshot_host.h"
+#include "storage/node/snapshot_importer.h"
+
+namespace etalon::storage {
+
+class ShardSnapshots {
+ public:
+  explicit ShardSnapshots(const SnapshotContext& context)
+      : context_(context), exporter_(context), importer_(context) {}
+
+  // These two are as in consensus::Replica::Owner. `peer_max_format` tells the member's version.
+  std::unique_ptr<consensus::SnapshotSource> StartSnapshot(MemberId to,
+                                                           std::uint32_t peer_max_format,
+                                                           consensus::Snapshot* meta);
+  std::unique_ptr<consensus::SnapshotSink> StartRestore(const consensus::Snapshot& meta);
+  void OnRestored() { importer_.OnInstalled(); }
+
+  // Ignores the payloads that are not about file snapshots.
+  void OnPayload(MemberId from, bool from_leader, std::string_view payload);
+  void OnTick(bool caught_up, bool disk_full);
+
+  // On the leader: why members cannot receive the snapshot that they need, or empty.
+  std::string Blocked() const;
+
+ private:
+  const SnapshotContext context_;
+  SnapshotExporter exporter_;
+  SnapshotImporter importer_;
+  // Held by the sink that Raft is using. The importer leaves the fresh generation alone meanwhile.
+  std::weak_ptr<bool> restoring_;
+};
+
+}  // namespace etalon::storage
