@@ -17,12 +17,6 @@ class BulkTest : public RocksDbStoreTest {
  protected:
   static constexpr int kRecordsPerRun = 100;
 
-  void SetUp() override {
-    RocksDbOptions options = harness_.SmallOptions();
-    options.min_bulk_bytes = 1;
-    ASSERT_TRUE(ReopenWith(options).ok());
-  }
-
   static std::string KeyAt(int number) { return "k" + std::to_string(100'000 + number); }
 
   // As the target of a transfer does: a run, a forwarded write below it, and the applied index.

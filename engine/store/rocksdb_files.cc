@@ -7,6 +7,8 @@
 #include <string>
 #include <utility>
 
+#include "engine/store/rocksdb_full_disk.h"
+
 namespace etalon::store {
 namespace {
 
@@ -102,7 +104,7 @@ std::optional<ReadMode> ReadScope::Current() { return ModeOfThread(); }
 
 std::shared_ptr<rocksdb::Env> NewTableEnv(const rocksdb::Env& base, std::int64_t max_open_tables) {
   auto descriptors = std::make_shared<Descriptors>();
-  descriptors->base = base.GetFileSystem();
+  descriptors->base = NewFullDiskGuard(base.GetFileSystem());
   descriptors->available = max_open_tables;
   return rocksdb::NewCompositeEnv(std::make_shared<TableFileSystem>(std::move(descriptors)));
 }

@@ -33,7 +33,7 @@ class ReadScope {
 
 // An Env over the files of `base`, in which reads of a table fail in mode kCached, and read ahead
 // into a growing buffer in mode kBulk. Up to `max_open_tables` tables keep a descriptor; any
-// further one is opened for each read.
+// further one is opened for each read. Writes pass through NewFullDiskGuard.
 std::shared_ptr<rocksdb::Env> NewTableEnv(const rocksdb::Env& base, std::int64_t max_open_tables);
 
 }  // namespace etalon::store

@@ -22,7 +22,8 @@ class FaultyFile final : public rocksdb::FSWritableFileOwnerWrapper {
   IOStatus Append(const rocksdb::Slice& data, const IOOptions& options,
                   IODebugContext* debug) override {
     fs_.WaitWhileStuck(GetIOPriority() == rocksdb::Env::IO_LOW);
-    if (fs_.full()) return IOStatus::NoSpace("the test wants a full disk");
+    const bool reserved = GetFileSize(options, debug) + data.size() <= reserved_;
+    if (fs_.full() && !reserved) return Full();
     const IOStatus status = target()->Append(data, options, debug);
     if (status.ok()) fs_.Appended(path_, data.size());
     return status;
@@ -31,7 +32,19 @@ class FaultyFile final : public rocksdb::FSWritableFileOwnerWrapper {
                   const rocksdb::DataVerificationInfo&, IODebugContext* debug) override {
     return Append(data, options, debug);
   }
+  IOStatus Allocate(std::uint64_t offset, std::uint64_t size, const IOOptions&,
+                    IODebugContext*) override {
+    if (fs_.full()) return Full();
+    reserved_ = offset + size;
+    return IOStatus::OK();
+  }
+  IOStatus Truncate(std::uint64_t size, const IOOptions& options, IODebugContext* debug) override {
+    const IOStatus status = target()->Truncate(size, options, debug);
+    if (status.ok()) fs_.Truncated(path_, size);
+    return status;
+  }
   IOStatus Sync(const IOOptions& options, IODebugContext* debug) override {
+    if (fs_.SyncFails(path_)) return Full();
     const IOStatus status = target()->Sync(options, debug);
     if (status.ok()) fs_.Synced(path_);
     return status;
@@ -43,8 +56,11 @@ class FaultyFile final : public rocksdb::FSWritableFileOwnerWrapper {
   }
 
  private:
+  static IOStatus Full() { return IOStatus::NoSpace("the test wants a full disk"); }
+
   FaultyFs& fs_;
   const std::string path_;
+  std::uint64_t reserved_ = 0;
 };
 
 class FaultyReader final : public rocksdb::FSRandomAccessFileOwnerWrapper {
@@ -106,6 +122,18 @@ void FaultyFs::WaitWhileStuck(bool compaction) {
   });
 }
 
+void FaultyFs::FailSyncs(std::string part, int skip) {
+  const std::lock_guard lock(mutex_);
+  failing_syncs_ = std::move(part);
+  good_syncs_left_ = skip;
+}
+
+bool FaultyFs::SyncFails(const std::string& path) {
+  const std::lock_guard lock(mutex_);
+  return !failing_syncs_.empty() && path.find(failing_syncs_) != std::string::npos &&
+         --good_syncs_left_ < 0;
+}
+
 void FaultyFs::FailReads(std::string path, std::uint64_t offset, int times) {
   const std::lock_guard lock(mutex_);
   read_fault_ = {std::move(path), offset, times};
@@ -139,6 +167,11 @@ void FaultyFs::Appended(const std::string& path, std::uint64_t bytes) {
   room_ -= static_cast<std::int64_t>(bytes);
   const std::lock_guard lock(mutex_);
   files_[path].size += bytes;
+}
+
+void FaultyFs::Truncated(const std::string& path, std::uint64_t size) {
+  const std::lock_guard lock(mutex_);
+  files_[path].size = size;
 }
 
 void FaultyFs::Synced(const std::string& path) {

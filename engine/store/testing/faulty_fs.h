@@ -22,11 +22,15 @@ class FaultyFs final : public rocksdb::FileSystemWrapper {
   FaultyFs() : FileSystemWrapper(rocksdb::FileSystem::Default()) {}
   const char* Name() const override { return "FaultyFs"; }
 
-  // While set, nothing can be appended to any file.
+  // While set, nothing can be appended to any file beyond the space that it has reserved.
   void SetFull(bool full) { room_ = full ? 0 : kUnlimited; }
   // The disk is full once this many more bytes have been appended.
   void SetRoom(std::int64_t bytes) { room_ = bytes; }
   bool full() const { return room_ <= 0; }
+  // After `skip` successes, syncs of files whose path contains `part` find no space. An empty
+  // `part` ends the fault.
+  void FailSyncs(std::string part, int skip);
+  bool SyncFails(const std::string& path);
   // While set, whoever appends to any file, or compactions only, wait.
   enum class Stuck : unsigned char { kNobody, kCompactions, kAll };
   void SetStuck(Stuck stuck);
@@ -45,6 +49,7 @@ class FaultyFs final : public rocksdb::FileSystemWrapper {
   void LoseUnsynced(Random& random);
 
   void Appended(const std::string& path, std::uint64_t bytes);
+  void Truncated(const std::string& path, std::uint64_t size);
   void Synced(const std::string& path);
   void DirectorySynced(const std::string& dir);
 
@@ -88,6 +93,8 @@ class FaultyFs final : public rocksdb::FileSystemWrapper {
   std::condition_variable unstuck_;
   std::map<std::string, File> files_;
   ReadFault read_fault_;
+  std::string failing_syncs_;
+  int good_syncs_left_ = 0;
 };
 
 }  // namespace etalon::store

@@ -1,0 +1,19 @@
+// Works around three faults that RocksDB 7.8 has on a full disk. It normally stops at the first
+// failure; the store keeps it running.
+//
+//  * If it fails to switch to a new manifest, it later deletes the one that CURRENT still names.
+//  * It deletes the new tables of a failed update, although the update may be in the manifest.
+//  * It fails an assertion if a compaction drops all its records and cannot write the empty table.
+#pragma once
+
+#include <rocksdb/file_system.h>
+
+#include <memory>
+
+namespace etalon::store {
+
+// A file system over `base` that never deletes the current manifest, cuts a manifest back to its
+// last sync when it is closed, and creates a table only if an empty one fits.
+std::shared_ptr<rocksdb::FileSystem> NewFullDiskGuard(std::shared_ptr<rocksdb::FileSystem> base);
+
+}  // namespace etalon::store
