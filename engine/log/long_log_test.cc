@@ -67,6 +67,21 @@ TEST(LongLog, CorruptionInASkippedSegmentIsFoundWithoutARead) {
   EXPECT_EQ(node.failed[0].code(), Code::kDataLoss);
 }
 
+TEST(LongLog, AReadThatComesBeforeTheVerificationFindsTheCorruption) {
+  LogNode node(1);
+  FillLongLog(node, 300);
+  node.world.disk("n").FlipBit("log/0000000003.seg", 2000, 1);
+  node.world.disk("n").SetReadLatency(std::chrono::hours(1), std::chrono::hours(1));
+  node.Restart();
+  ASSERT_TRUE(node.failed.empty());
+  std::vector<Entry> out;
+  EXPECT_NE(node.log->Read(LogIndex(1), node.log->Last().Next(), UINT64_MAX, false, false, &out),
+            Answer::kOk);
+  node.world.RunUntil([&] { return !node.failed.empty(); }, kSoon);
+  ASSERT_EQ(node.failed.size(), 1U);
+  EXPECT_EQ(node.failed[0].code(), Code::kDataLoss);
+}
+
 TEST(LongLog, SkippedSegmentsKeepMembershipChangesAndCanBeReplacedInPart) {
   LogNode node(1, {.dir = "log", .segment_bytes = 4096, .cache_bytes = 0});
   FillLongLog(node, 300);
