@@ -23,11 +23,13 @@ Client::Client(const std::vector<std::string>& routers, const std::string& colle
     : pool_(routers, OsSeed(), deadline, {.collection = CollectionId(FromHex(collection))}) {}
 
 void Client::Get(const std::string& source, const std::string& space, const std::string& key,
-                 v1::Mode mode, Done done) {
+                 std::uint32_t max_staleness_millis, Done done) {
   v1::GetArgs args;
   args.set_space(space);
   args.set_key(key);
-  v1::ClientCall call = MakeCall("get", args, mode);
+  v1::ClientCall call =
+      MakeCall("get", args, max_staleness_millis == 0 ? v1::MODE_RW : v1::MODE_RO);
+  call.set_max_staleness_millis(max_staleness_millis);
   call.mutable_target()->set_string_key(source);
   pool_.Read(std::move(call), std::move(done));
 }

@@ -18,8 +18,10 @@ class Client {
   Client(const std::vector<std::string>& routers, const std::string& collection, Duration deadline);
 
   // `done` runs once, on another thread, at the deadline at the latest.
+  // With `max_staleness_millis`, the nearest replica that is at most that far behind may respond;
+  // with 0, only the leader.
   void Get(const std::string& source, const std::string& space, const std::string& key,
-           v1::Mode mode, Done done);
+           std::uint32_t max_staleness_millis, Done done);
   void Txn(const std::string& source, const v1::TxnArgs& txn, Done done);
   // Writes a record that belongs to a bucket itself, to no sharding key.
   void PutInBucket(std::uint32_t bucket, const std::string& space, const std::string& key,

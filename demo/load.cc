@@ -71,7 +71,7 @@ Load::Load(Client& client, const std::map<std::string, std::vector<Package>>& in
 Load::~Load() { Stop(); }
 
 void Load::Start() {
-  taken_ = SteadyClock::now();
+  started_ = taken_ = SteadyClock::now();
   stopping_ = false;
   pace_ended_ = false;
   pacer_ = std::make_unique<std::thread>([this] {
@@ -158,15 +158,18 @@ void Load::Account(SteadyClock::time_point begin, const Status& status, bool wri
 void Load::ReadOne(std::size_t reader) {
   Random& random = readers_[reader];
   const Package& package = *packages_[random.Below(packages_.size())];
-  const v1::Mode mode = random.Chance(1, 2) ? v1::MODE_RW : v1::MODE_RO;
   const auto begin = SteadyClock::now();
-  client_.Get(package.source, "packages", package.key, mode,
+  // Only a replica that has been caught up since the import is certain to have the document.
+  const auto since_import = (begin - started_) / std::chrono::milliseconds(1);
+  const auto staleness = static_cast<std::uint32_t>(random.Chance(1, 2) ? 0 : since_import);
+  client_.Get(package.source, "packages", package.key, staleness,
               [this, reader, begin, &package](const Status& status, const std::string& bytes) {
                 Account(begin, status, false, "get " + package.key);
                 v1::GetResult result;
                 if (status.ok() && (!result.ParseFromString(bytes) || !result.found() ||
                                     result.value() != package.json)) {
-                  Error("get " + package.key + ": the document differs from the one written");
+                  Error("get " + package.key + ": the document " +
+                        (result.found() ? "differs from the one written" : "is missing"));
                 }
                 Pace([this, reader] { ReadOne(reader); });
               });
@@ -239,7 +242,7 @@ std::vector<std::string> Load::Verify() {
   const auto check = [&](const std::string& source, const std::string& key,
                          const std::optional<std::string>& expected) {
     window.Enter();
-    client_.Get(source, "load", key, v1::MODE_RW,
+    client_.Get(source, "load", key, /*max_staleness_millis=*/0,
                 [&, source, key, expected](const Status& status, const std::string& bytes) {
                   v1::GetResult result;
                   const bool parsed = status.ok() && result.ParseFromString(bytes);

@@ -77,6 +77,7 @@ class Load {
   Latency window_;
   Latency writes_;
   std::atomic<std::chrono::steady_clock::time_point> writes_from_{};
+  std::chrono::steady_clock::time_point started_;
   std::chrono::steady_clock::time_point taken_;
   std::atomic<bool> stopping_{false};
   std::atomic<std::size_t> running_{0};

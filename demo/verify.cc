@@ -19,7 +19,7 @@ std::vector<std::string> VerifyDocuments(Client& client,
   const auto check = [&](const std::string& source, const char* space, const std::string& key,
                          const std::string& expected) {
     window.Enter();
-    client.Get(source, space, key, v1::MODE_RW,
+    client.Get(source, space, key, /*max_staleness_millis=*/0,
                [&, space, key, expected](const Status& status, const std::string& bytes) {
                  v1::GetResult result;
                  if (!status.ok() || !result.ParseFromString(bytes) || !result.found() ||
