@@ -6,6 +6,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "engine/store/testing/cold_store.h"
 #include "proto/wire.h"
@@ -49,21 +50,25 @@ class ColdShard : public ::testing::Test {
     for (const auto& [name, cache] : caches_) EXPECT_EQ(cache->loop_reads(), 0U) << name;
   }
 
-  void Send(const std::string& function, int key) {
+  void Send(const std::string& function, int key, v1::Mode mode = v1::MODE_RW) {
     v1::PutArgs args;  // A get and a scan read the same two fields.
     args.set_space("rows");
     args.set_key(std::to_string(key));
     v1::ClientRequest request;
     request.mutable_call()->mutable_target()->set_string_key(args.key());
     request.mutable_call()->set_function(function);
+    request.mutable_call()->set_mode(mode);
     request.mutable_call()->set_args(args.SerializeAsString());
     ++open_[function];
-    cluster_.Client(cluster_.routers().front(), request,
-                    [this, function](const v1::ClientResponse& response) {
-                      EXPECT_TRUE(response.has_call());
-                      EXPECT_EQ(response.call().status().message(), "");
-                      if (--open_[function] == 0) open_.erase(function);
-                    });
+    cluster_.Client(
+        cluster_.routers().front(), request, [this, function](const v1::ClientResponse& response) {
+          EXPECT_TRUE(response.has_call());
+          EXPECT_EQ(response.call().status().message(), "");
+          if (v1::GetResult result; function == "get") {
+            EXPECT_TRUE(result.ParseFromString(response.call().result()) && result.found());
+          }
+          if (--open_[function] == 0) open_.erase(function);
+        });
   }
   void AwaitCalls() {
     ASSERT_TRUE(world_.RunUntil([this] { return open_.empty(); }, seconds(20)));
@@ -78,10 +83,11 @@ class ColdShard : public ::testing::Test {
   v1::AdminResponse Ask(const NodeName& name, const v1::AdminRequest& request) {
     return cluster_.AskReplica(name, request, seconds(5)).value_or(v1::AdminResponse());
   }
-  v1::InfoResponse Info() {
+  v1::InfoResponse Info() { return InfoOf(leader_); }
+  v1::InfoResponse InfoOf(const NodeName& name) {
     v1::AdminRequest request;
     request.mutable_info();
-    return Ask(leader_, request).info();
+    return Ask(name, request).info();
   }
   v1::AdminResponse Checksum(const NodeName& name, std::uint64_t marker, std::uint64_t index) {
     v1::AdminRequest request;
@@ -122,6 +128,27 @@ TEST_F(ColdShard, EveryReplicaPrefetchesTheRecordsOfConditions) {
   for (const v1::MemberProgress& member : info.progress()) {
     EXPECT_EQ(member.applied_index(), info.applied_index()) << member.name();
   }
+}
+
+TEST_F(ColdShard, ARestartedReplicaServesNoReadsFromBeforeItsLog) {
+  Send("insert", kKeys);  // Its condition makes the replay wait for the disk.
+  AwaitCalls();
+  Send("put", 0);  // The commit index reaches the disk with the next entry.
+  AwaitCalls();
+  ASSERT_TRUE(world_.RunUntil([this] { return AllApplied(); }, seconds(10)));
+  const std::vector<NodeName>& names = cluster_.StoragesOf(0);
+  const NodeName follower = names[names[0] == leader_ ? 1 : 0];
+  cluster_.Crash(follower, CrashKind::kProcess);
+  caches_[follower]->Clear();
+  cluster_.Restart(follower);
+  ASSERT_FALSE(AllApplied());
+  for (int i = 0; i < 100; ++i) {
+    Send("get", kKeys, v1::MODE_BRE);
+    world_.RunFor(milliseconds(30));
+  }
+  AwaitCalls();
+  EXPECT_GT(InfoOf(follower).counters().at("reads_during_replay"), 0U);
+  caches_.erase(follower);  // A start reads the state on the loop.
 }
 
 TEST_F(ColdShard, ReplicasAgreeAtAMarkerWhileWritesContinue) {

@@ -32,6 +32,8 @@ class CallHost {
   virtual Status DeletesAllowed() const { return WritesAllowed(); }
   // How far this replica may be behind its leader; 0 on a leader with a lease.
   virtual Duration Staleness() const = 0;
+  // True after a restart, until the entries that its own log marks as committed are applied again.
+  virtual bool Replaying() const = 0;
   // Of a leader: a read of applied state is linearizable now.
   virtual bool HasLease() const = 0;
   // Done when a read of applied state is linearizable, or with a failure at the deadline.

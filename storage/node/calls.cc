@@ -256,6 +256,11 @@ void Calls::HandleRead(CallTicket ticket, const v1::Call& call) {
     });
     return;
   }
+  // The last checkpoint can be far older than what this replica served before its restart.
+  if (host_.Replaying()) {
+    stats_.Count("reads_during_replay");
+    return Finish(ticket, Unavailable(Reason::kNone, "this replica is still replaying its log"));
+  }
   if (call.max_staleness_millis() != 0 &&
       host_.Staleness() > Duration(std::chrono::milliseconds(call.max_staleness_millis()))) {
     return Finish(ticket,

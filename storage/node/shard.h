@@ -167,6 +167,7 @@ class Shard final : private consensus::Replica::Owner,
   const store::Store& Store() const override { return *engine_->store; }
   ReadPool& Readers() override { return env_.disk.readers(); }
   bool IsLeader() const override { return is_leader(); }
+  bool Replaying() const override { return state().applied_index() < recovered_commit_; }
   Status WritesAllowed() const override;
   Status DeletesAllowed() const override;
   Status ProposeCalls(std::vector<CallTicket>& tickets) override;
@@ -210,6 +211,7 @@ class Shard final : private consensus::Replica::Owner,
   Stats& stats_;
   Host& host_;
   Random random_;
+  const LogIndex recovered_commit_;
 
   std::unique_ptr<Engine> engine_;
   std::unique_ptr<consensus::Replica> replica_;

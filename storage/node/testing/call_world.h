@@ -148,6 +148,7 @@ class CallWorld final : public CallHost, public ReadPool {
   }
   Status WritesAllowed() const override { return writes; }
   Duration Staleness() const override { return staleness; }
+  bool Replaying() const override { return false; }
   bool HasLease() const override { return barriers_open; }
   void ReadBarrier(Deadline, UniqueFunction<void(Status)> done) override {
     if (!barriers_open) return barriers.push_back(std::move(done));
