@@ -87,8 +87,9 @@ class FullDiskGuard final : public rocksdb::FileSystemWrapper {
 
 }  // namespace
 
-std::shared_ptr<rocksdb::FileSystem> NewFullDiskGuard(std::shared_ptr<rocksdb::FileSystem> base) {
-  return std::make_shared<FullDiskGuard>(std::move(base));
+std::shared_ptr<rocksdb::FileSystem> NewFullDiskGuard(
+    const std::shared_ptr<rocksdb::FileSystem>& base) {
+  return std::make_shared<FullDiskGuard>(base);
 }
 
 }  // namespace etalon::store

@@ -14,6 +14,7 @@ namespace etalon::store {
 
 // A file system over `base` that never deletes the current manifest, cuts a manifest back to its
 // last sync when it is closed, and creates a table only if an empty one fits.
-std::shared_ptr<rocksdb::FileSystem> NewFullDiskGuard(std::shared_ptr<rocksdb::FileSystem> base);
+std::shared_ptr<rocksdb::FileSystem> NewFullDiskGuard(
+    const std::shared_ptr<rocksdb::FileSystem>& base);
 
 }  // namespace etalon::store
