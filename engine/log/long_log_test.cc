@@ -14,6 +14,13 @@ void FillLongLog(LogNode& node, std::size_t entry_bytes) {
   ASSERT_TRUE(node.WaitDurable());
 }
 
+void RestartWithACorruptSegment(LogNode& node, Duration read_latency) {
+  FillLongLog(node, 300);
+  node.world.disk("n").FlipBit("log/0000000003.seg", 2000, 1);
+  node.world.disk("n").SetReadLatency(read_latency, read_latency);
+  node.Restart();
+}
+
 // Reads like a leader that sends to a follower, and returns the number of fetches.
 int FetchAll(LogNode& node, std::size_t entry_bytes) {
   const int before = node.fetched;
@@ -57,10 +64,7 @@ TEST(LongLog, SkippedSegmentsAreVerifiedInTheBackground) {
 
 TEST(LongLog, CorruptionInASkippedSegmentIsFoundWithoutARead) {
   LogNode node(1);
-  FillLongLog(node, 300);
-  node.world.disk("n").FlipBit("log/0000000003.seg", 2000, 1);
-  node.world.disk("n").SetReadLatency(std::chrono::seconds(1), std::chrono::seconds(1));
-  node.Restart();
+  RestartWithACorruptSegment(node, std::chrono::seconds(1));
   EXPECT_EQ(node.log->Last(), LogIndex(kLongLogEntries));
   node.world.RunUntil([&] { return !node.failed.empty(); }, std::chrono::minutes(5));
   ASSERT_EQ(node.failed.size(), 1U);
@@ -69,10 +73,7 @@ TEST(LongLog, CorruptionInASkippedSegmentIsFoundWithoutARead) {
 
 TEST(LongLog, AReadThatComesBeforeTheVerificationFindsTheCorruption) {
   LogNode node(1);
-  FillLongLog(node, 300);
-  node.world.disk("n").FlipBit("log/0000000003.seg", 2000, 1);
-  node.world.disk("n").SetReadLatency(std::chrono::hours(1), std::chrono::hours(1));
-  node.Restart();
+  RestartWithACorruptSegment(node, std::chrono::hours(1));
   ASSERT_TRUE(node.failed.empty());
   std::vector<Entry> out;
   EXPECT_NE(node.log->Read(LogIndex(1), node.log->Last().Next(), UINT64_MAX, false, false, &out),
