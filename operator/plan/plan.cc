@@ -71,7 +71,7 @@ PlanOutput Planner::Run() {
     if (!spec_.paused) Do(CreateTopology{*view_.unrecorded()});
     refused_.push_back(
         fmt::format("the operator's records are older than the collection, possibly restored from "
-                    "a backup; recovering topology {} from the storages first",
+                    "a backup; recovering topology {} first",
                     view_.unrecorded()->version()));
   }
   for (const std::string& sentence : view_.foreign()) {

@@ -225,6 +225,28 @@ TEST(Plan, AShardThatWasRemovedJustBeforeItsBootstrapIsStopped) {
   EXPECT_THAT(f.Keys(), ::testing::Contains("stop storage " + f.Replica(2)));
 }
 
+TEST(Plan, ADeletedTopologyThatOnlyAFormHoldsIsRecordedAgain) {
+  Fixture f = Fixture::AtRest(2);
+  f.AddCreating(2);
+  f.AddBlank(2);
+  const v1::Topology lost = f.NextTopology();
+  v1::FormRequest& form = f.seen.forms.get()->at(f.Uid(2));
+  form.set_collection(testing::kCollection);
+  *form.mutable_topology() = lost;
+  f.seen.topologies.get()->erase(lost.version());
+  f.Topology().mutable_shards()->RemoveLast();
+  EXPECT_EQ(Only<CreateTopology>(f).topology.SerializeAsString(), lost.SerializeAsString());
+}
+
+TEST(Plan, AnEmptyShardThatNoTopologyNamesIsStoppedDespiteItsForm) {
+  Fixture f = Fixture::AtRest(2);
+  f.AddCreating(2);
+  f.Topology().mutable_shards()->RemoveLast();
+  EXPECT_THAT(f.Keys(), ::testing::Not(::testing::Contains("stop storage " + f.Replica(2))));
+  f.AddBlank(2);
+  EXPECT_THAT(f.Keys(), ::testing::Contains("stop storage " + f.Replica(2)));
+}
+
 // ---- what is told ----
 
 TEST(Plan, ConditionsExplain) {

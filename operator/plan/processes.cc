@@ -52,7 +52,7 @@ void Planner::StopStrays() {
   for (const ShardView& shard : view_.shards()) {
     if (shard.role != Role::kStray) continue;
     for (const ReplicaView& replica : shard.replicas) {
-      if (replica.unformed() && shard.form == nullptr) {
+      if (replica.unformed() && (shard.form == nullptr || shard.AllUnformed())) {
         Do(StopStorage{replica.name});  // of a shard that was never made
       } else if (replica.info != nullptr) {
         WaitFor(

@@ -427,9 +427,7 @@ void Planner::DeleteRemoved() {
     }
     // The topology can drop a blank shard just after its bootstrap was recorded. No bootstrap
     // follows, so it will never have a leader to ask.
-    if (!shard.replicas.empty() &&
-        std::all_of(shard.replicas.begin(), shard.replicas.end(),
-                    [](const ReplicaView& replica) { return replica.unformed(); })) {
+    if (shard.AllUnformed()) {
       for (const ReplicaView& replica : shard.replicas) Do(StopStorage{replica.name, true});
       continue;
     }

@@ -15,6 +15,11 @@ const ReplicaView* ShardView::Find(const std::string& replica) const {
   return it == replicas.end() ? nullptr : &*it;
 }
 
+bool ShardView::AllUnformed() const {
+  return !replicas.empty() && std::all_of(replicas.begin(), replicas.end(),
+                                          [](const ReplicaView& r) { return r.unformed(); });
+}
+
 std::uint64_t RowsOf(const v1::InfoResponse& info) {
   const v1::BucketCounts& c = info.buckets();
   return c.active() + c.pinned() + c.sending() + c.sent() + c.receiving() + c.garbage() +
@@ -89,15 +94,19 @@ View::View(const CollectionSpec& spec, const Observed& observed)
 }
 
 void View::FindTold() {
-  const auto* storages = observed_.storages.get();
-  if (storages == nullptr) return;
-  for (const auto& [name, storage] : *storages) {
-    const v1::InfoResponse* info = storage.info.get();
-    if (info == nullptr || !info->has_topology() ||
-        CollectionId(info->collection()) != observed_.collection)
-      continue;
+  const auto consider = [&](const auto& holder) {
+    if (!holder.has_topology() || CollectionId(holder.collection()) != observed_.collection) return;
     const std::uint64_t newest = told_ == nullptr ? topology_version() : told_->version();
-    if (newest < info->topology().version()) told_ = &info->topology();
+    if (newest < holder.topology().version()) told_ = &holder.topology();
+  };
+  if (const auto* storages = observed_.storages.get()) {
+    for (const auto& [name, storage] : *storages) {
+      if (const v1::InfoResponse* info = storage.info.get()) consider(*info);
+    }
+  }
+  // Before any storage has a topology, the form of its new shard may be the only copy of it.
+  if (const Forms* forms = observed_.forms.get(); forms != nullptr && topology_ != nullptr) {
+    for (const auto& [uid, form] : *forms) consider(form);
   }
 }
 

@@ -56,6 +56,8 @@ struct ShardView {
   bool creating() const { return declared != nullptr && declared->state() == v1::SHARD_CREATING; }
   std::uint64_t weight() const { return settings == nullptr ? 0 : settings->weight(); }
   const ReplicaView* Find(const std::string& replica) const;
+  // Every replica reports an empty volume, so a recorded bootstrap was never carried out.
+  bool AllUnformed() const;
 };
 
 // Rows of any status: what keeps a shard from retiring.
@@ -121,7 +123,7 @@ class View {
   const CollectionSpec& spec_;
   const Observed& observed_;
   const v1::Topology* topology_ = nullptr;
-  const v1::Topology* told_ = nullptr;  // newest that storages have, if none so new is stored
+  const v1::Topology* told_ = nullptr;  // newest in a storage or form, if none so new is stored
   const v1::Settings* settings_ = nullptr;
   std::uint64_t highest_topology_ = 0;
   std::uint64_t highest_settings_ = 0;
