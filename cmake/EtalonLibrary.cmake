@@ -20,20 +20,22 @@ function(etalon_own_code_first target)
 endfunction()
 
 # etalon_library(NAME name SOURCES a.cc ... HEADERS a.h ... DEPS other ... LIBS third::party ...
-#                TESTS a_test.cc ... TEST_DEPS other ... SLOW_TESTS pattern ... ALONE b.cc ...)
+#                TESTS a_test.cc ... TEST_DEPS other ... SLOW_TESTS pattern ... ALONE b.cc ...
+#                [SANITIZED])
 #
 # ALONE are those of SOURCES and TESTS with options of their own: nothing is compiled as one with them.
 #
 # SLOW_TESTS are a test by themselves, <name>.slow, and left out of sanitizer builds: tests that take one and the same
 # path hundreds of times, of which other tests take every part once.
 #
-# A test that the asan build runs too has the label sanitized: a run of everything does not build and run it a
-# second time (target unsanitized, ./test). Directories that need gRPC, which asan does not, set ETALON_WITH_GRPC.
+# SANITIZED is for libraries that work on raw bytes and files. Their tests have the label sanitized, and ./test runs them
+# in the asan build (target sanitized) and all others in the dev build (target unsanitized). Compiling every library with
+# sanitizers takes too long for CI. Directories that need gRPC, which asan does not, set ETALON_WITH_GRPC.
 #
 # Makes etalon_<name> (static), <name>_test (ctest label unit), a check that every header compiles alone, and a link
 # test: the library as a whole must link against nothing but what it declares, so a hidden dependency cannot appear.
 function(etalon_library)
-  cmake_parse_arguments(A "" "NAME" "SOURCES;ALONE;HEADERS;DEPS;LIBS;TESTS;TEST_DEPS;SLOW_TESTS" ${ARGN})
+  cmake_parse_arguments(A "SANITIZED" "NAME" "SOURCES;ALONE;HEADERS;DEPS;LIBS;TESTS;TEST_DEPS;SLOW_TESTS" ${ARGN})
   set(target etalon_${A_NAME})
   set(deps ${A_DEPS})
   list(TRANSFORM deps PREPEND etalon_)
@@ -72,8 +74,12 @@ function(etalon_library)
   if(NOT ETALON_SANITIZE)
     file(CONFIGURE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/alone/${A_NAME}_main.cc
          CONTENT "int main() { return 0; }\n" @ONLY)
-    add_executable(${A_NAME}_linktest ${CMAKE_CURRENT_BINARY_DIR}/alone/${A_NAME}_main.cc ${alone})
-    target_compile_options(${A_NAME}_linktest PRIVATE ${ETALON_WARNINGS} -Wno-unused-function -O0 -g0)
+    add_executable(${A_NAME}_linktest ${CMAKE_CURRENT_BINARY_DIR}/alone/${A_NAME}_main.cc)
+    if(alone)
+      add_library(${A_NAME}_headers OBJECT ${alone})
+      target_compile_options(${A_NAME}_headers PRIVATE ${ETALON_WARNINGS} -Wno-unused-function -O0 -g0)
+      target_link_libraries(${A_NAME}_headers PRIVATE ${target})
+    endif()
     target_link_libraries(${A_NAME}_linktest PRIVATE "$<LINK_LIBRARY:WHOLE_ARCHIVE,${target}>")
     add_test(NAME ${A_NAME}.link COMMAND ${A_NAME}_linktest)
     set_tests_properties(${A_NAME}.link PROPERTIES LABELS "unit;link")
@@ -97,10 +103,11 @@ function(etalon_library)
       add_test(NAME ${A_NAME}.slow COMMAND ${A_NAME}_test --gtest_brief=1 --gtest_filter=${slow})
       set_tests_properties(${A_NAME}.slow PROPERTIES LABELS unit TIMEOUT 900)
     endif()
-    if(NOT ETALON_WITH_GRPC)
+    if(A_SANITIZED)
       set_property(TEST ${A_NAME} APPEND PROPERTY LABELS sanitized)
+      set_property(GLOBAL APPEND PROPERTY ETALON_SANITIZED ${A_NAME}_test)
     endif()
-    if(ETALON_WITH_GRPC OR A_SLOW_TESTS)
+    if(NOT A_SANITIZED OR A_SLOW_TESTS)
       set_property(GLOBAL APPEND PROPERTY ETALON_UNSANITIZED ${A_NAME}_test)
     endif()
   endif()

@@ -1,5 +1,6 @@
 etalon_library(
   NAME placement
+  SANITIZED
   SOURCES etalon.cc hash.cc modulus.cc moves.cc routing_table.cc shard_by.cc split.cc
   HEADERS etalon.h hash.h modulus.h moves.h routing_table.h shard_by.h split.h
   DEPS common

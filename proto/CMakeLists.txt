@@ -6,6 +6,7 @@ etalon_proto(
 
 etalon_library(
   NAME wire
+  SANITIZED
   SOURCES elements.cc functions.cc json.cc latency_histogram.cc replies.cc version.cc wire.cc
   HEADERS elements.h format.h functions.h json.h latency_histogram.h replies.h version.h wire.h
   DEPS common proto

@@ -4,6 +4,7 @@ find_library(ETALON_CSV csv REQUIRED)
 # The files of import and export. No gRPC, so the sanitizer builds and the fuzzer cover it.
 etalon_library(
   NAME ctl_files
+  SANITIZED
   SOURCES csv_reader.cc input_file.cc json_reader.cc output_file.cc record.cc record_reader.cc
   HEADERS csv_reader.h document.h input_file.h json_reader.h output_file.h record.h record_reader.h
   DEPS common env_posix placement text

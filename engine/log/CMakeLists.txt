@@ -1,5 +1,6 @@
 etalon_library(
   NAME log
+  SANITIZED
   SOURCES directory.cc extent_read.cc format.cc log.cc recovery.cc writer.cc
   HEADERS directory.h extent_read.h format.h log.h recovery.h writer.h
   DEPS common env

@@ -3,6 +3,7 @@ set(store_contract_tests store_contract_test.cc store_set_test.cc)
 
 etalon_library(
   NAME store
+  SANITIZED
   SOURCES checkpoint_plan.cc delta.cc keys.cc memory_checkpoint.cc memory_store.cc pending_changes.cc persistent_map.cc
           run_list.cc sorted_run.cc store_set.cc table_list.cc table_summary.cc tree_remover.cc
   HEADERS batch.h checkpoint_plan.h checkpoint_queue.h delta.h keys.h memory_checkpoint.h memory_store.h pending_changes.h
@@ -25,6 +26,7 @@ if(ETALON_ROCKSDB)
     LIBS GTest::gtest)
   etalon_library(
     NAME store_rocksdb
+    SANITIZED
     SOURCES rocksdb_catalog.cc rocksdb_database.cc rocksdb_files.cc rocksdb_frontiers.cc rocksdb_full_disk.cc
             rocksdb_options.cc rocksdb_read_guard.cc rocksdb_reclaimer.cc rocksdb_store.cc rocksdb_writer.cc
     HEADERS rocksdb_catalog.h rocksdb_database.h rocksdb_files.h rocksdb_frontiers.h rocksdb_full_disk.h

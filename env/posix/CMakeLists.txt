@@ -1,6 +1,7 @@
 # The real outside world. Threads are started here and nowhere below.
 etalon_library(
   NAME env_posix
+  SANITIZED
   SOURCES clock.cc deployment.cc disk.cc errno_status.cc limits.cc logger.cc loop_executor.cc os.cc read_pool.cc
   HEADERS clock.h deployment.h disk.h errno_status.h fd.h limits.h logger.h loop_executor.h no_disk.h os.h read_pool.h
   DEPS common env
