@@ -160,7 +160,7 @@ void AddUserSettings(const Owner& owner, const char* section, const Json& select
 }
 
 std::vector<std::string> IneffectiveSettings(const Owner& owner) {
-  std::vector<std::string> out;
+  std::vector<std::string> out = IgnoredStorageSettings(owner);
   if (owner.spec.contains("functionsConfigMapRef")) {
     out.emplace_back(
         "spec.functionsConfigMapRef has no effect, because stored functions are not implemented: "

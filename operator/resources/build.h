@@ -20,6 +20,8 @@ Json RouterSelector(const Owner& owner);
 // spec[section][key], or `otherwise` when it is absent.
 Json Setting(const Owner& owner, const char* section, const char* key, Json otherwise);
 std::string ImageOf(const Owner& owner, const char* section, const std::string& program);
+// A message for each field of spec.storage that is set although the storages' version ignores it.
+std::vector<std::string> IgnoredStorageSettings(const Owner& owner);
 
 bool HasOldDefaults(const Owner& owner);
 // Seals a StatefulSet or Deployment, and notes which pod defaults it has.

@@ -9,6 +9,7 @@
 #include "operator/manifest/quantity.h"
 #include "operator/plan/versions.h"
 #include "operator/resources/build.h"
+#include "proto/format.h"
 
 namespace etalon::controller {
 namespace {
@@ -42,8 +43,14 @@ constexpr std::array<std::pair<const char*, const char*>, 4> kStorageSettings = 
     {"syncTimeoutMilliseconds", "ETALON_SYNC_TIMEOUT_MS"},
 }};
 
+// Version 0.1 reads no variables, so setting one would restart its pods to no effect.
+bool IgnoresSettings(const Owner& owner) {
+  return FormatOfVersion(ImageTag(ImageOf(owner, "storage", "etalon-storage"))) == kFirstFormat;
+}
+
 // A field replaces the variable of the same name in spec.storage.pod.env.
 void AddStorageSettings(const Owner& owner, Json* env) {
+  if (IgnoresSettings(owner)) return;
   for (const auto& [field, name] : kStorageSettings) {
     const Json setting = Setting(owner, "storage", field, nullptr);
     if (setting.is_null()) continue;
@@ -108,6 +115,17 @@ void KeepApart(const Owner& owner, const Json& selector, Json* pod) {
 }
 
 }  // namespace
+
+std::vector<std::string> IgnoredStorageSettings(const Owner& owner) {
+  std::vector<std::string> out;
+  for (const auto& [field, name] : kStorageSettings) {
+    if (IgnoresSettings(owner) && !Setting(owner, "storage", field, nullptr).is_null()) {
+      out.push_back(fmt::format(
+          "spec.storage.{} has no effect before version 0.2.0: upgrade, or remove it", field));
+    }
+  }
+  return out;
+}
 
 Json StorageService(const Owner& owner) {
   Json out = Child(owner, "v1", "Service", StorageServiceName(owner.name), kStorageComponent);
