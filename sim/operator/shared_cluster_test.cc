@@ -1,5 +1,6 @@
 // The operator among other applications, quotas and people who make mistakes.
 #include <algorithm>
+#include <tuple>
 
 #include "operator/platform/kubernetes/repair.h"
 #include "sim/operator/tampering.h"
@@ -145,6 +146,45 @@ TEST_F(SharedClusterTest, EveryObjectIsRepairedAfterAnEditOrADeletion) {
   EXPECT_TRUE(BecomesReady());
   EXPECT_EQ(kube.Object("orders")["status"]["collectionID"], id);
   EXPECT_EQ(Volumes(), volumes);
+}
+
+TEST_F(SharedClusterTest, EditedLabelsAreRepairedOnAClaimAndReportedOnAPod) {
+  ASSERT_TRUE(Start(Spec(1, 3)));
+  const auto label = [&](const kube::Resource& resource, const std::string& name, const char* key,
+                         const Json& value) {
+    const Json patch = {{"metadata", {{"labels", {{key, value}}}}}};
+    ASSERT_EQ(kube.server.Patch(resource, {"shop", name}, patch).status, 200);
+  };
+  const auto pods = PodUids();
+  label(kube::kClaims, "data-orders-shard-0-1", controller::kShardUidLabel, "edited");
+  world.RunFor(seconds(5));
+  EXPECT_THAT(Get(kube::kClaims, "data-orders-shard-0-1").dump(), Not(HasSubstr("edited")));
+
+  const std::string storage = "orders-shard-0-1";
+  for (const auto& [pod, key, value, says] :
+       {std::tuple(storage, controller::kManagedBy, controller::kOperatorName,
+                   "Pod orders-shard-0-1 exists but lacks the label app.kubernetes.io/managed-by"),
+        std::tuple(storage, controller::kCollectionLabel, "orders",
+                   "Pod orders-shard-0-1 exists but lacks the label etalon.dev/collection"),
+        std::tuple(AnyRouter(), controller::kManagedBy, controller::kOperatorName,
+                   "Deployment orders-router has 2 pods, but only 1 with the label")}) {
+    label(kube::kPods, pod, key, nullptr);
+    EXPECT_TRUE(Says("Stalled", says, seconds(40)));
+    label(kube::kPods, pod, key, value);
+    EXPECT_TRUE(BecomesReady());
+  }
+  EXPECT_EQ(PodUids(), pods);
+}
+
+TEST_F(SharedClusterTest, ASettingThatTheVersionIgnoresIsReportedAndRestartsNothing) {
+  Json spec = Spec(1, 1);
+  spec["version"] = "0.1.0";
+  ASSERT_TRUE(Start(spec));
+  const auto pods = PodUids();
+  Set("/storage/memoryBudget", "1Gi");
+  EXPECT_TRUE(Says("Stalled", "spec.storage.memoryBudget has no effect before version 0.2.0"));
+  world.RunFor(seconds(20));
+  EXPECT_EQ(PodUids(), pods);
 }
 
 TEST_F(SharedClusterTest, TheIdSurvivesItsConfigMap) {

@@ -5,13 +5,12 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
-#include <memory>
 #include <string>
 
 #include "common/time.h"
 #include "kube/api/client.h"
 #include "kube/objects/objects.h"
+#include "operator/platform/kubernetes/throttled_reads.h"
 
 namespace etalon::controller {
 
@@ -26,19 +25,11 @@ class EventReader {
   // The newest warning as last read, or empty. Starts a read if one is due.
   std::string Warning(const kube::Meta& object, Warnings warnings, SteadyTime now);
   // Forgets the objects that were not asked about since the last call.
-  void EndRound();
+  void EndRound() { reads_.EndRound(); }
 
  private:
-  struct Subject {
-    std::string warning;
-    SteadyTime next_read;
-    Duration pause{};
-    bool reading = false;
-    bool asked = false;
-  };
-
   kube::Client& client_;
-  std::map<std::string, std::shared_ptr<Subject>> subjects_;  // by UID
+  ThrottledReads reads_;  // by UID
 };
 
 }  // namespace etalon::controller

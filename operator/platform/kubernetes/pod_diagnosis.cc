@@ -3,14 +3,17 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "common/exit_codes.h"
 #include "common/termination.h"
+#include "kube/api/json.h"
 
 namespace etalon::controller {
 namespace {
 
 constexpr const char* kPodFailing = "PodFailing";
+constexpr const char* kPodConflict = "Conflict";
 constexpr const char* kOomKilled = "OOMKilled";
 // A pod normally gets past each step of its start within this time.
 constexpr Duration kBeforeEvents = std::chrono::seconds(2);
@@ -54,7 +57,9 @@ bool PodDiagnosis::Run(const std::map<std::string, ShardHere>& shards) {
     routers = true;
   }
   for (const kube::Pod* pod : inventory_.RouterPods()) routers = Check(*pod) || routers;
+  if (const kube::Deployment* fleet = inventory_.Routers()) CheckRouterCount(*fleet);
   events_.EndRound();
+  missing_pods_.EndRound();
   return routers;
 }
 
@@ -70,12 +75,46 @@ void PodDiagnosis::CheckMissing(const std::string& name, const kube::StatefulSet
   if (!warning.empty()) {
     findings_.Add(subject, kPodFailing, fmt::format("pod {} cannot be created: {}", name, warning));
   } else if (age >= kProblemGrace && cluster_.pods.In(inventory_.group()).contains(name)) {
-    findings_.Add(subject, "Conflict",
+    findings_.Add(subject, kPodConflict,
                   fmt::format("Pod {} already exists and does not belong to the StatefulSet {}: "
                               "delete it",
                               name, set.meta.name),
                   3 * kProblemGrace);
+  } else if (const std::string why = age >= kProblemGrace ? WhyHidden(name, set) : "";
+             !why.empty()) {
+    findings_.Add(subject, kPodConflict, why);
   }
+}
+
+// The operator has no permission to change pods, so it only reports their labels.
+std::string PodDiagnosis::WhyHidden(const std::string& name, const kube::StatefulSet& set) {
+  const auto describe = [name, collection = set.meta.Label(kCollectionLabel)](const Json& pod) {
+    for (const auto& [label, value] : {std::pair(kManagedBy, std::string(kOperatorName)),
+                                       std::pair(kCollectionLabel, collection)}) {
+      if (kube::TextAt(pod, {"metadata", "labels", label}) == value) continue;
+      return fmt::format("Pod {} exists but lacks the label {}={}: restore it, or delete the pod",
+                         name, label, value);
+    }
+    return std::string();
+  };
+  return missing_pods_.Get(name, findings_.now(), [&](ThrottledReads::Done done) {
+    cluster_.client.Get(kube::kPods, {set.meta.ns, name},
+                        [describe, done = std::move(done)](const Result<Json>& pod) {
+                          done(pod.ok() ? describe(*pod) : "");
+                        });
+  });
+}
+
+// The Deployment keeps a pod that has lost the label by which the operator finds it.
+void PodDiagnosis::CheckRouterCount(const kube::Deployment& fleet) {
+  const std::size_t seen = inventory_.RouterPods().size();
+  if (std::cmp_less_equal(fleet.pods, seen) || findings_.Age("router count") < kProblemGrace)
+    return;
+  findings_.Add("router count", kPodConflict,
+                fmt::format("Deployment {} has {} pods, but only {} with the label {}={}: restore "
+                            "it, or delete the pods that lack it",
+                            fleet.meta.name, fleet.pods, seen, kManagedBy, kOperatorName),
+                3 * kProblemGrace);
 }
 
 std::string PodDiagnosis::WhyNotScheduled(const kube::Pod& pod) {

@@ -10,6 +10,7 @@
 #include "operator/platform/kubernetes/event_reader.h"
 #include "operator/platform/kubernetes/findings.h"
 #include "operator/platform/kubernetes/inventory.h"
+#include "operator/platform/kubernetes/throttled_reads.h"
 
 namespace etalon::controller {
 
@@ -27,6 +28,9 @@ class PodDiagnosis {
 
  private:
   void CheckMissing(const std::string& name, const kube::StatefulSet& set);
+  // Why the watch does not deliver a pod that exists. Empty if that is not known to be the case.
+  std::string WhyHidden(const std::string& name, const kube::StatefulSet& set);
+  void CheckRouterCount(const kube::Deployment& fleet);
   bool Check(const kube::Pod& pod);
   std::string WhyNotScheduled(const kube::Pod& pod);
   std::string Warning(const kube::Meta& object, EventReader::Warnings warnings);
@@ -35,6 +39,7 @@ class PodDiagnosis {
   const Inventory& inventory_;
   Findings& findings_;
   EventReader events_;
+  ThrottledReads missing_pods_;  // by name
 };
 
 }  // namespace etalon::controller
