@@ -53,6 +53,23 @@ TEST_F(ServerTest, HealthAnswersOnBothPorts) {
   for (const int port : {server_->port(), server_->health_port()}) EXPECT_EQ(Health(port), 2);
 }
 
+// Pods listen on 0.0.0.0, and a kubelet probes them at their address of either family.
+TEST(ServerOnIpv6, HealthAnswers) {
+  for (const char* listen : {"[::1]:0", "0.0.0.0:0"}) {
+    Process process("a");
+    process.OnCore([] {});
+    PipeService service(process.endpoint());
+    auto server = Server::Start({.listen = listen, .health_listen = listen, .limits = {}},
+                                process.endpoint()->loop(), {&service});
+    if (!server.ok() && listen[0] == '[') GTEST_SKIP() << server.status().ToString();
+    ASSERT_TRUE(server.ok()) << server.status().ToString();
+    std::string response;
+    const std::string address = "[::1]:" + std::to_string((*server)->health_port());
+    EXPECT_TRUE(RawUnary(address, kHealth, "", &response).ok()) << listen;
+    (*server)->Stop(std::chrono::seconds(5));
+  }
+}
+
 TEST_F(ServerTest, TheHealthPortServesNothingElse) {
   RawClient client(Local(server_->health_port()), GrpcTransport::kStoragePipe);
   EXPECT_EQ(client.Finish().error_code(), grpc::StatusCode::UNIMPLEMENTED);

@@ -62,6 +62,16 @@ TEST_F(RaiseFormatTest, EveryMemberMustBeUpgradedAndReachable) {
   }
 }
 
+TEST_F(RaiseFormatTest, AChecksumMarkerIsLoggedOnlyAfterTheRaise) {
+  UpgradeAll();
+  v1::AdminRequest request;
+  request.mutable_checksum()->set_marker(1);
+  request.mutable_checksum()->set_log_marker(true);
+  EXPECT_EQ(Ask(0, request).reason(), Reason::kFormatTooOld);
+  ASSERT_TRUE(Raise(0).ok());
+  EXPECT_TRUE(Ask(0, request).ok());
+}
+
 TEST_F(RaiseFormatTest, BucketsMoveOnlyToTheSameOrALaterFormat) {
   UpgradeAll();
   ASSERT_TRUE(Raise(0).ok());

@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "engine/bucket/checksum.h"
+#include "engine/bucket/forward_journal.h"
+#include "engine/bucket/meta_codec.h"
 #include "engine/bucket/testing.h"
 #include "engine/store/keys.h"
 #include "engine/store/testing/layered_store.h"
@@ -115,6 +117,24 @@ TEST_F(DamagedTableTest, Checksum) {
     return OkStatus();
   });
   EXPECT_EQ(sum.at(0), std::to_string(layered_.model().size()));
+}
+
+TEST(DamagedTable, JournalOfATransfer) {
+  const TransferId id{ShardUid(1), Term(1), LogIndex(1)};
+  const LogIndex last(store::LayeredStore::kKeys + 1);
+  store::LayeredStore layered(
+      [&](int number) { return bucket::ForwardKey(id, LogIndex(number + 1)); });
+  const auto keys = layered.ExpectCompleteOrError([&](store::LayeredStore::Output& out) -> Status {
+    for (LogIndex after; after < last;) {
+      ETALON_ASSIGN_OR_RETURN(
+          const auto slice,
+          bucket::ForwardJournal::Read(*layered.store().NewSnapshot(), id, after, last, 2000));
+      out.insert(out.end(), slice.keys.begin(), slice.keys.end());
+      after = slice.up_to;
+    }
+    return OkStatus();
+  });
+  EXPECT_EQ(keys.size(), layered.model().size());
 }
 
 }  // namespace

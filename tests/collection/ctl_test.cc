@@ -365,6 +365,8 @@ TEST_F(Ctl, ImportShowsItsProgressOnATerminalOnly) {
     before = full;
   }
   EXPECT_EQ(Json({"scan", "accounts", "customer-7"}).size(), 34u);
+  const auto exported = collection_.CtlOnTerminal({"export", path + ".out"});
+  EXPECT_THAT(exported.text, AllOf(HasSubstr("\r[#"), HasSubstr("Exported 1700 records")));
 }
 
 TEST_F(Ctl, ImportNamesTheLineThatIsWrong) {

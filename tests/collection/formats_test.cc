@@ -85,6 +85,9 @@ TEST(Formats, DataOfFormatOneOpensWholeBeforeAndAfterTheRaise) {
   for (const Process& storage : collection.storages()) {
     EXPECT_EQ(collection.Info(storage.name).value_or(v1::InfoResponse()).state_version(), 1U);
   }
+  collection.Await("the replicas are verified without a marker", [&] {
+    return collection.Ctl({"status", "--verify"}).code == 0;
+  });
 
   collection.Change([](Settings* settings) { settings->more = ""; });
   AwaitNewestFormat(collection);

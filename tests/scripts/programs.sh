@@ -45,7 +45,7 @@ at=127.0.0.1:$port
 
 # --version works without the flags that a program otherwise requires.
 version=$(sed -n 's/^project(etalon VERSION \([0-9.]*\) .*/\1/p' "$(dirname "$0")/../../CMakeLists.txt")
-for program in etalon-storage etalon-router etalon-sidecar etalon-operator etalon-show; do
+for program in etalon-storage etalon-router etalon-sidecar etalon-operator etalon-show etalonctl etalon-bench etalon-sim; do
   expect "$program --version" 0 "$program $version (data formats 1 to " "$bin/$program" --version
 done
 

@@ -94,6 +94,7 @@ Status LayeredStore::Reopen() {
 void LayeredStore::PutEvery(int step, int first, Batch& batch) {
   for (int i = first; i < kKeys; i += step) {
     std::string value;
+    PutBe32(&value, kLayeredValueBytes);
     while (value.size() < kLayeredValueBytes) PutBe64(&value, random_.Next());
     batch.Put(key_of_(i), std::move(value));
   }

@@ -49,7 +49,8 @@ class LayeredStore {
 
  private:
   void WriteTables();
-  // Overwrites every `step`-th key from `first` on with bytes that do not compress.
+  // Overwrites every `step`-th key from `first` on with bytes that do not compress. Their size
+  // comes first, which makes each value a valid list of a transfer's journal as well.
   void PutEvery(int step, int first, Batch& batch);
 
   const KeyOf key_of_;
