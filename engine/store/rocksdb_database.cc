@@ -57,7 +57,11 @@ class RocksIterator final : public Iterator {
   void Move(const Operation& operation) {
     if (!status_.ok()) return;
     const ReadScope scope(mode_);
-    guard_.Run(operation);
+    if constexpr (ReadGuard::kNeeded) {
+      guard_.Run(operation);
+    } else {
+      operation();
+    }
     valid_ = guard_.status().ok() && iterator_->Valid();
     if (valid_) return;
     // RocksDB's own error, if it kept one, describes the damage in more detail.

@@ -14,6 +14,7 @@
 
 #include <rocksdb/options.h>
 #include <rocksdb/status.h>
+#include <rocksdb/version.h>
 
 #include <atomic>
 #include <cstdint>
@@ -33,6 +34,10 @@ struct CacheCounters {
 // reported as failed.
 class ReadGuard {
  public:
+  // From 8.7 on, RocksDB reports these errors itself, and a guard must not be used: its read-ahead
+  // probes the cache for blocks that it may never read, which looks like a failure.
+  static constexpr bool kNeeded = ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR < 807;
+
   // Makes a database that is opened with `options` report to guards. Sets `options.statistics`.
   static std::shared_ptr<const CacheCounters> Install(rocksdb::DBOptions& options);
 

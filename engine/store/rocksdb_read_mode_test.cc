@@ -108,6 +108,19 @@ TEST_F(ReadModeTest, ABulkScanReadsAheadAndLeavesHotBlocksCached) {
   EXPECT_LE(Gauge("cache_bytes"), Gauge("cache_limit_bytes"));
 }
 
+// With an upper bound, RocksDB 9 looks up blocks in the cache before it reads ahead.
+TEST_F(ReadModeTest, ReadAheadInABoundedScanIsNotTakenForDamage) {
+  Fill(1);
+  for (const ReadMode mode : {ReadMode::kBlocking, ReadMode::kBulk}) {
+    ASSERT_TRUE(ReopenWith(harness_.SmallOptions()).ok());
+    const auto it = store_->NewSnapshot()->Iterate("", KeyAt(kRecords - 1), mode);
+    int records = 0;
+    for (; it->Valid(); it->Next()) ++records;
+    EXPECT_TRUE(it->status().ok()) << it->status().ToString();
+    EXPECT_EQ(records, kRecords - 1);
+  }
+}
+
 TEST_F(ReadModeTest, OtherThreadsReadASnapshotWhileTheStoreChanges) {
   Fill(1, 100);
   ASSERT_TRUE(Put(KeyAt(0), model_[KeyAt(0)] = "in memory").ok());
