@@ -24,6 +24,8 @@ constexpr std::uint64_t kZerosAhead = 256u << 10;
 // Writes of this size would use the zeros up at once: the disk would write everything twice.
 constexpr std::uint64_t kLargeWrite = kZerosAhead / 4;
 constexpr std::uint64_t kEarlyWriteBack = 256u << 10;
+// A reserved file leaves the page cache in steps of this size.
+constexpr std::uint64_t kEvictionStep = 1u << 20;
 
 // The root itself is ".", for the *at family.
 std::string AtPath(std::string_view path) { return path.empty() ? "." : std::string(path); }
@@ -269,11 +271,25 @@ Status PosixDisk::Rename(const DiskOp& op) {
 Status PosixDisk::Sync(const DiskOp& op) {
   // Any descriptor will do: it is the file's pages that are written, and a write-back error that
   // nobody has seen yet is reported to a descriptor opened after it, too.
-  ETALON_ASSIGN_OR_RETURN(const OpenFile* file, OpenForWrite(op.path, false));
-  if (::fdatasync(file->fd.get()) == 0) return OkStatus();
+  ETALON_ASSIGN_OR_RETURN(OpenFile * file, OpenForWrite(op.path, false));
+  if (::fdatasync(file->fd.get()) == 0) {
+    EvictSynced(file);
+    return OkStatus();
+  }
   poisoned_ =
       true;  // the kernel may have dropped the pages: trying again would succeed and prove nothing
   return DataLoss(ErrnoStatus(errno, "syncing " + op.path).message(), Reason::kNone);
+}
+
+// Reserved files are the segments of a log, which are kept long and rarely read. Without this they
+// would fill the page cache and displace the store's tables.
+void PosixDisk::EvictSynced(OpenFile* file) {
+  const std::uint64_t data_end = file->written_end - std::min(file->written_end, kZerosAhead);
+  const std::uint64_t end = data_end / kEvictionStep * kEvictionStep;
+  if (file->reserved_end == 0 || end <= file->evicted_end) return;
+  (void)::posix_fadvise(file->fd.get(), static_cast<off_t>(file->evicted_end),
+                        static_cast<off_t>(end - file->evicted_end), POSIX_FADV_DONTNEED);
+  file->evicted_end = end;
 }
 
 Status PosixDisk::MakeDir(const std::string& path) {

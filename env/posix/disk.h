@@ -48,6 +48,7 @@ class PosixDisk final : public Disk {
     // What Allocate has reserved: nothing was written between these offsets since then.
     std::uint64_t written_end = 0;
     std::uint64_t reserved_end = 0;
+    std::uint64_t evicted_end = 0;  // The pages before this offset have left the page cache.
   };
 
   PosixDisk(Fd root, Executor& core);
@@ -60,6 +61,7 @@ class PosixDisk final : public Disk {
   Status Allocate(const DiskOp& op);
   Status Rename(const DiskOp& op);
   Status Sync(const DiskOp& op);
+  static void EvictSynced(OpenFile* file);
   Status MakeDir(const std::string& path);
   Status SyncDir(const std::string& path);
   // From the cache; valid until the next call.
