@@ -108,6 +108,22 @@ TEST_F(ReadModeTest, ABulkScanReadsAheadAndLeavesHotBlocksCached) {
   EXPECT_LE(Gauge("cache_bytes"), Gauge("cache_limit_bytes"));
 }
 
+TEST_F(ReadModeTest, ACachedRecordIsNotReturnedAfterItWasChanged) {
+  Fill(1, 10);
+  for (int i = 0; i < 3; ++i) ASSERT_EQ(store_->Get(KeyAt(i)).value(), model_.at(KeyAt(i)));
+  Batch batch;
+  batch.Put(KeyAt(0), "new");
+  batch.Delete(KeyAt(1));
+  batch.DeleteRange(KeyAt(2), KeyAt(3));
+  MustWrite(harness_, *store_, std::move(batch));
+  for (const char* where : {"in memory", "in tables"}) {
+    EXPECT_EQ(store_->Get(KeyAt(0)).value(), "new") << where;
+    EXPECT_EQ(store_->Get(KeyAt(1)).value(), std::nullopt) << where;
+    EXPECT_EQ(store_->Get(KeyAt(2)).value(), std::nullopt) << where;
+    ASSERT_TRUE(Checkpoint().ok());
+  }
+}
+
 // With an upper bound, RocksDB 9 looks up blocks in the cache before it reads ahead.
 TEST_F(ReadModeTest, ReadAheadInABoundedScanIsNotTakenForDamage) {
   Fill(1);

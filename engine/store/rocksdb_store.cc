@@ -9,11 +9,13 @@
 #include <rocksdb/advanced_cache.h>
 #endif
 
+#include <algorithm>
 #include <map>
 #include <utility>
 
 #include "engine/store/checkpoint_queue.h"
 #include "engine/store/pending_changes.h"
+#include "engine/store/record_cache.h"
 #include "engine/store/rocksdb_catalog.h"
 #include "engine/store/rocksdb_database.h"
 #include "engine/store/rocksdb_files.h"
@@ -67,6 +69,11 @@ class RocksSnapshot final : public Snapshot {
   const std::shared_ptr<const rocksdb::Snapshot> snapshot_;  // Iterators share it.
 };
 
+// The part of the cache's memory that holds single records instead of blocks.
+std::size_t RecordCacheBytes(const RocksDbOptions& options) {
+  return std::min(options.block_cache_bytes / 8, std::size_t{64} << 20);
+}
+
 // What an open database reports to.
 struct Monitors {
   std::shared_ptr<BackgroundState> background;
@@ -117,7 +124,13 @@ class RocksDbStore final : public Store {
 
   Result<std::optional<std::string>> Read(std::string_view key, ReadMode mode) const override {
     if (std::optional<std::string> value; changes_.view().Get(key, &value)) return value;
-    return database_->Get(nullptr, key, mode);
+    if (const auto cached = records_.Get(key)) {
+      ++record_hits_;
+      return std::optional<std::string>(*cached);
+    }
+    ETALON_ASSIGN_OR_RETURN(std::optional<std::string> value, database_->Get(nullptr, key, mode));
+    if (value) records_.Put(key, *value);
+    return value;
   }
 
   std::unique_ptr<Snapshot> NewSnapshot() const override {
@@ -172,10 +185,10 @@ class RocksDbStore final : public Store {
         {"level0_files", catalog.level0_files()},
         {"compaction_debt_bytes", catalog.debt_bytes()},
         {"garbage_bytes", reclaimer_.garbage_bytes()},
-        {"cache_hits", monitors_.lookups->hits.load()},
+        {"cache_hits", monitors_.lookups->hits.load() + record_hits_},
         {"cache_misses", monitors_.lookups->misses.load()},
-        {"cache_bytes", monitors_.cache->GetUsage()},
-        {"cache_limit_bytes", monitors_.cache->GetCapacity()},
+        {"cache_bytes", monitors_.cache->GetUsage() + records_.bytes()},
+        {"cache_limit_bytes", monitors_.cache->GetCapacity() + records_.max_bytes()},
         {"change_bytes", changes_.bytes()},
         {"change_limit_bytes", kWriteBuffers * options_.write_buffer_bytes},
         {"pinned_change_bytes", changes_.PinnedBytes()}};
@@ -232,6 +245,7 @@ class RocksDbStore final : public Store {
   void Written(bool last, const rocksdb::Status& status) {
     if (status.ok()) {
       changes_.ReleaseFrozen(core_);
+      records_.Clear();  // Until now, the frozen changes hid the records that they outdate.
       if (!last) {
         changes_.Freeze();
         return WriteFrozen(/*last=*/true);
@@ -248,6 +262,8 @@ class RocksDbStore final : public Store {
   const Monitors monitors_;
   CheckpointQueue checkpoints_;
   PendingChanges changes_;
+  mutable RecordCache records_{RecordCacheBytes(options_)};
+  mutable std::uint64_t record_hits_ = 0;
   bool writing_ = false;  // a checkpoint goes on
   std::shared_ptr<void> alive_ = std::make_shared<char>();
   TableWriter writer_;  // Only the flusher uses it.
@@ -262,7 +278,7 @@ class RocksDbFactory final : public StoreFactory {
         options_(std::move(options)),
         env_(NewTableEnv(options_.env != nullptr ? *options_.env : *rocksdb::Env::Default(),
                          options_.max_open_tables)),
-        cache_(NewBlockCache(options_.block_cache_bytes)) {}
+        cache_(NewBlockCache(options_.block_cache_bytes - RecordCacheBytes(options_))) {}
 
   Result<std::unique_ptr<Store>> Open(std::string_view dir, OpenMode mode) override {
     ETALON_RETURN_IF_ERROR(CheckRocksDbLibrary());

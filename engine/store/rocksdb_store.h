@@ -20,7 +20,7 @@ struct RocksDbOptions {
   std::string root;
   // Changes take up to about this much heap; then a checkpoint is taken though nobody asked.
   std::size_t write_buffer_bytes = 64u << 20;
-  // Shared by the stores of one factory. It includes indexes and filters.
+  // Shared by the stores of one factory. It includes indexes, filters and the record cache.
   std::size_t block_cache_bytes = 64u << 20;
   // Deleted ranges are compacted away once they take about this much of the disk.
   std::uint64_t reclaim_bytes = 64u << 20;
