@@ -63,18 +63,28 @@ func TestRoutersFirst(t *testing.T) {
 		o.t.Fatalf("%d routers are ready with topology %s", len(routers), version)
 	}
 	var told []time.Time
+	pushed := map[string]time.Time{}
 	o.eachDone(func(at time.Time, action string) {
 		if at.After(begun) && action == "apply topology "+version {
 			told = append(told, at)
 		}
+		router, is := strings.CutPrefix(action, "push topology "+version+" to router ")
+		if _, again := pushed[router]; is && !again && at.After(begun) {
+			pushed[router] = at
+		}
 	})
+	// A warning about a new pod, as a busy kubelet gives, makes the operator send the topology to the old routers instead of
+	// waiting for the roll. The new pods start with it.
+	if len(pushed) > 0 {
+		routers = pushed
+	}
 	if len(told) == 0 {
 		o.t.Fatalf("no storage was told of topology %s", version)
 	}
 	for router, ready := range routers {
 		for _, at := range told {
 			if !ready.Before(at) {
-				o.t.Errorf("storages were told at %s, %s] was ready at %s", at, router, ready)
+				o.t.Errorf("storages were told at %s, %s had the topology at %s", at, router, ready)
 			}
 		}
 	}
