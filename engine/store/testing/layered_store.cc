@@ -94,8 +94,9 @@ Status LayeredStore::Reopen() {
 void LayeredStore::PutEvery(int step, int first, Batch& batch) {
   for (int i = first; i < kKeys; i += step) {
     std::string value;
-    PutBe32(&value, kLayeredValueBytes);
+    PutBe32(&value, kLayeredValueBytes - 4);
     while (value.size() < kLayeredValueBytes) PutBe64(&value, random_.Next());
+    value.resize(kLayeredValueBytes);
     batch.Put(key_of_(i), std::move(value));
   }
 }
