@@ -79,7 +79,8 @@ Status ApplyBudget(Flags* flags) {
                     .write_buffer_bytes = budget.write_buffer_bytes,
                     .block_cache_bytes = budget.block_cache_bytes,
                     .max_open_tables = budget.max_open_tables,
-                    .compaction_threads = budget.compaction_threads};
+                    .compaction_threads = budget.compaction_threads,
+                    .nice_compactions = true};
   return OkStatus();
 }
 

@@ -8,6 +8,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "engine/store/batch.h"
 #include "engine/store/persistent_map.h"
@@ -19,6 +20,10 @@ namespace etalon::store {
 // Copies are free and independent of each other. Threads: as PersistentMap.
 class Delta {
  public:
+  Delta() = default;
+  // `retained` is as in PersistentMap.
+  explicit Delta(std::shared_ptr<std::uint64_t> retained) : records_(std::move(retained)) {}
+
   // Returns the number of changes that were stored one by one, as opposed to in runs.
   std::size_t Apply(std::span<const Batch::Op> ops);
 

@@ -29,7 +29,7 @@ void PendingChanges::Apply(const Batch& batch) {
 }
 
 void PendingChanges::Freeze() {
-  view_.frozen = std::exchange(view_.recent, {});
+  view_.frozen = std::exchange(view_.recent, Delta(retained_));
   view_.frozen_pin = std::exchange(view_.recent_pin, std::make_shared<std::uint64_t>());
   frozen_bytes_ = std::exchange(recent_bytes_, 0);
   older_generations_.emplace_back(std::exchange(view_.generation, std::make_shared<char>()));

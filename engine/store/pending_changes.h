@@ -32,6 +32,8 @@ class PendingChanges {
     }
   };
 
+  PendingChanges() { view_.recent = Delta(retained_); }
+
   void Apply(const Batch& batch);
   // The recent changes become the frozen ones, of which there must be none.
   void Freeze();
@@ -46,10 +48,13 @@ class PendingChanges {
   std::uint64_t bytes() const { return recent_bytes_ + frozen_bytes_; }
   // Released changes that shared Views keep in memory.
   std::uint64_t PinnedBytes() const;
+  // Tree nodes that later changes have replaced, and that shared Views keep in memory.
+  std::uint64_t RetainedBytes() const { return *retained_; }
   // Whether a View is still shared that dates from before the last Freeze.
   bool HasOlderViews() const;
 
  private:
+  std::shared_ptr<std::uint64_t> retained_ = std::make_shared<std::uint64_t>();
   View view_;
   std::uint64_t recent_bytes_ = 0;
   std::uint64_t frozen_bytes_ = 0;

@@ -53,6 +53,7 @@ void PersistentMap::Release(const Slot& slot) {
 void PersistentMap::Release(Node* node) {
   if (node == nullptr || --node->references > 0) return;
   for (std::size_t i = 0; i < node->size; ++i) Release(node->slots[i]);
+  if (node->counted_in) *node->counted_in -= sizeof(Node);
   delete node;
 }
 
@@ -61,6 +62,11 @@ void PersistentMap::Own(Node** node) {
   if ((*node)->references == 1) return;
   auto* copy = new Node(**node);
   copy->references = 1;
+  copy->counted_in.reset();
+  if (retained_ && !(*node)->counted_in) {
+    (*node)->counted_in = retained_;
+    *retained_ += sizeof(Node);
+  }
   for (std::size_t i = 0; i < copy->size; ++i) Retain(copy->slots[i]);
   --(*node)->references;
   *node = copy;

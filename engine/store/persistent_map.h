@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <span>
 #include <string_view>
 #include <utility>
@@ -19,10 +20,16 @@ namespace etalon::store {
 class PersistentMap {
  public:
   PersistentMap() = default;
+  // `*retained` includes the bytes of the nodes that a change of this map has replaced, for as long
+  // as a copy keeps them.
+  explicit PersistentMap(std::shared_ptr<std::uint64_t> retained)
+      : retained_(std::move(retained)) {}
   PersistentMap(const PersistentMap& other);
-  PersistentMap(PersistentMap&& other) noexcept : root_(std::exchange(other.root_, nullptr)) {}
+  PersistentMap(PersistentMap&& other) noexcept
+      : root_(std::exchange(other.root_, nullptr)), retained_(std::move(other.retained_)) {}
   PersistentMap& operator=(PersistentMap other) noexcept {
     std::swap(root_, other.root_);
+    std::swap(retained_, other.retained_);
     return *this;
   }
   ~PersistentMap();
@@ -82,6 +89,7 @@ class PersistentMap {
     bool leaf = true;
     std::uint64_t bytes = 0;  // of keys and values below
     Slot slots[kSlots] = {};  // `size` of them, by key; never all between two changes
+    std::shared_ptr<std::uint64_t> counted_in;  // Set once the node has been replaced.
   };
   struct Key;
 
@@ -91,7 +99,7 @@ class PersistentMap {
   static void Retain(const Slot& slot);
   static void Release(const Slot& slot);
   static void Release(Node* node);
-  static void Own(Node** node);
+  void Own(Node** node);
 
   static int Compare(const Slot& slot, const Key& key);
   static std::span<const Slot> WithPrefix(const Node& node, const Key& key);
@@ -102,15 +110,16 @@ class PersistentMap {
   static void InsertSlot(Node* node, std::size_t at, const Slot& slot);
   static void RemoveSlots(Node* node, std::size_t from, std::size_t to);
   static Node* Split(Node* node, std::size_t keep);
-  static void Join(Node* node, std::size_t at);
+  void Join(Node* node, std::size_t at);
 
   void Insert(Record* record);
-  static Node* Insert(Node* node, Record* record, const Key& key);
-  static void EraseRange(Node* node, const Key& begin, const Key& end);
-  static void EraseInChild(Node* node, std::size_t at, const Key& begin, const Key& end);
+  Node* Insert(Node* node, Record* record, const Key& key);
+  void EraseRange(Node* node, const Key& begin, const Key& end);
+  void EraseInChild(Node* node, std::size_t at, const Key& begin, const Key& end);
   std::uint64_t BytesBelow(std::string_view key) const;
 
   Node* root_ = nullptr;
+  std::shared_ptr<std::uint64_t> retained_;  // Copies do not inherit it.
 
  public:
   // Walks a map that stays as it is; whoever wants to change it meanwhile walks a copy.

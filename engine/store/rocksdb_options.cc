@@ -3,7 +3,9 @@
 #include <rocksdb/convenience.h>
 #include <rocksdb/env.h>
 #include <rocksdb/filter_policy.h>
+#include <rocksdb/listener.h>
 #include <rocksdb/table.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cstdarg>
@@ -31,6 +33,17 @@ class NoLog final : public rocksdb::Logger {
   void Logv(const char* /*format*/, va_list /*arguments*/) override {}
 };
 
+// On busy cores, calls should not wait for compactions. RocksDB's own setting is a niceness of 19,
+// at which other programs could starve them.
+class NiceCompactions final : public rocksdb::EventListener {
+ public:
+  void OnCompactionBegin(rocksdb::DB* /*db*/, const rocksdb::CompactionJobInfo& /*job*/) override {
+    constexpr int kIncrement = 10;
+    // On Linux this changes only the calling thread. A failure is harmless.
+    [[maybe_unused]] thread_local const int niceness = ::nice(kIncrement);
+  }
+};
+
 rocksdb::BlockBasedTableOptions TableOptions(std::shared_ptr<rocksdb::Cache> cache) {
   rocksdb::BlockBasedTableOptions table;
   table.format_version = kTableFormatVersion;
@@ -52,6 +65,7 @@ rocksdb::BlockBasedTableOptions TableOptions(std::shared_ptr<rocksdb::Cache> cac
 }
 
 void SetCompactionOptions(const RocksDbOptions& options, rocksdb::Options& out) {
+  if (options.nice_compactions) out.listeners.push_back(std::make_shared<NiceCompactions>());
   out.max_background_flushes = 1;
   out.max_background_compactions = options.compaction_threads;
   // Only one compaction at a time can take files out of level 0, so it is divided.

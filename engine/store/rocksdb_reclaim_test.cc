@@ -76,6 +76,32 @@ TEST_F(ReclaimTest, ASnapshotKeepsItsRecordsUntilItEnds) {
   ExpectShrinksTo(0.01);
 }
 
+// On a full disk, deletes are the only writes.
+TEST_F(ReclaimTest, DeletedRecordsFreeTheirSpaceWithoutFurtherWrites) {
+  Batch batch;
+  for (int i = 0; i < kRecords; i += 5) batch.Delete(KeyAt(i));
+  Commit(std::move(batch));
+  const std::uint64_t before = TableBytes();
+  EXPECT_TRUE(BecomesTrue([&] {
+    store_->CompactDeletions();
+    EXPECT_TRUE(Checkpoint().ok());  // It lets the core executor run.
+    return TableBytes() < before / 100 * 85;
+  })) << TableBytes();
+  EXPECT_TRUE(Dump(*store_) == model_);
+}
+
+TEST_F(ReclaimTest, DeletedRecordsAreNotCompactedWithoutSpaceForIt) {
+  Batch batch;
+  for (int i = 0; i < kRecords; i += 5) batch.Delete(KeyAt(i));
+  Commit(std::move(batch));
+  harness_.fs().SetRoom(4096);
+  for (int i = 0; i < 200; ++i) {
+    store_->CompactDeletions();
+    ASSERT_TRUE(Checkpoint().ok());
+  }
+  EXPECT_FALSE(harness_.fs().full());
+}
+
 TEST_F(ReclaimTest, ContinuesAfterARestart) {
   auto snapshot = store_->NewSnapshot();
   Drop(0, kRecords / 2);

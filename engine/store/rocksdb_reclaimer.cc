@@ -19,6 +19,7 @@ constexpr std::chrono::milliseconds kLastReclaimRetry{2000};
 constexpr std::size_t kTablesPerRemoval = 32;
 // A marked table is merged with about ten others, which must free this fraction of `min_bytes`.
 constexpr std::uint64_t kMinGarbageDivisor = 16;
+constexpr std::uint64_t kTablesPerCompaction = 12;
 
 }  // namespace
 
@@ -117,6 +118,26 @@ void Reclaimer::MarkForCompaction(const ReclaimPlan& plan) {
       marked_.emplace(source.table->name, source.table->level);
     }
   }
+}
+
+rocksdb::Status MarkTombstones(rocksdb::DB& db) {
+  std::vector<rocksdb::LiveFileMetaData> files;
+  db.GetLiveFilesMetaData(&files);
+  std::uint64_t entries = 0;
+  std::uint64_t tombstones = 0;
+  std::uint64_t bytes = 0;
+  for (const rocksdb::LiveFileMetaData& file : files) {
+    entries += file.num_entries;
+    bytes += file.size;
+    if (file.level < files.back().level) tombstones += file.num_deletions;
+  }
+  if (tombstones <= entries / 100) return rocksdb::Status::OK();
+  // A compaction that runs out of space would stop the deletes too, and would be repeated.
+  std::uint64_t free = 0;
+  rocksdb::Status status = db.GetEnv()->GetFreeSpace(db.GetName(), &free);
+  const std::uint64_t needed = kTablesPerCompaction * db.GetOptions().target_file_size_base;
+  if (!status.ok() || free < std::min(bytes, needed)) return status;
+  return db.SuggestCompactRange(db.DefaultColumnFamily(), nullptr, nullptr);
 }
 
 }  // namespace etalon::store

@@ -55,4 +55,9 @@ class Reclaimer {
   std::thread thread_;                            // Last, because it uses the other members.
 };
 
+// If tombstones of single records above the last level amount to 1 % of all records, marks the
+// upper levels for compaction, which moves the tombstones one level down. It does nothing if the
+// disk lacks space for a compaction.
+rocksdb::Status MarkTombstones(rocksdb::DB& db);
+
 }  // namespace etalon::store

@@ -177,6 +177,14 @@ class RocksDbStore final : public Store {
                           .table_bytes = catalog.table_bytes()});
   }
 
+  void CompactDeletions() override {
+    if (std::exchange(marking_, true)) return;
+    OnFlusher([this] { return MarkTombstones(*database_->db); },
+              [this](const rocksdb::Status&) { marking_ = false; });
+  }
+
+  std::uint64_t SnapshotIndexBytes() const override { return changes_.RetainedBytes(); }
+
   std::map<std::string, double> Gauges() const override {
     const TableCatalog& catalog = *monitors_.catalog;
     const std::map<std::string, std::uint64_t> counts = {
@@ -191,7 +199,7 @@ class RocksDbStore final : public Store {
         {"cache_limit_bytes", monitors_.cache->GetCapacity() + records_.max_bytes()},
         {"change_bytes", changes_.bytes()},
         {"change_limit_bytes", kWriteBuffers * options_.write_buffer_bytes},
-        {"pinned_change_bytes", changes_.PinnedBytes()}};
+        {"pinned_change_bytes", changes_.PinnedBytes() + changes_.RetainedBytes()}};
     std::map<std::string, double> gauges = {{"pressure", Pressure()}};
     for (const auto& [name, count] : counts) gauges[name] = static_cast<double>(count);
     return gauges;
@@ -265,6 +273,7 @@ class RocksDbStore final : public Store {
   mutable RecordCache records_{RecordCacheBytes(options_)};
   mutable std::uint64_t record_hits_ = 0;
   bool writing_ = false;  // a checkpoint goes on
+  bool marking_ = false;  // The flusher has yet to run MarkTombstones.
   std::shared_ptr<void> alive_ = std::make_shared<char>();
   TableWriter writer_;  // Only the flusher uses it.
   Worker flusher_;

@@ -31,6 +31,8 @@ struct RocksDbOptions {
   // File descriptors for the tables of all stores of one factory. See rocksdb_files.h.
   std::int64_t max_open_tables = 512;
   int compaction_threads = 2;
+  // Lowers the CPU priority of RocksDB's compaction threads, which the whole process shares.
+  bool nice_compactions = false;
   // Null: the default one of RocksDB. Tests put a failing one here.
   rocksdb::Env* env = nullptr;
 };

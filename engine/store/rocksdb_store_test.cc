@@ -2,6 +2,7 @@
 
 #include <rocksdb/sst_file_reader.h>
 #include <sys/mount.h>
+#include <sys/resource.h>
 
 #include <algorithm>
 #include <deque>
@@ -9,6 +10,7 @@
 #include <fstream>
 #include <thread>
 
+#include "engine/store/rocksdb_options.h"
 #include "engine/store/testing/model.h"
 #include "engine/store/testing/rocksdb_fixture.h"
 #include "engine/store/testing/tables.h"
@@ -371,6 +373,36 @@ TEST_F(RocksDbStoreTest, ChangesCountWithTheirHeapUntilTheLastSnapshotEnds) {
   EXPECT_EQ(Gauge("pinned_change_bytes"), bytes);
   snapshot.reset();
   EXPECT_EQ(Gauge("pinned_change_bytes"), 0);
+}
+
+TEST_F(RocksDbStoreTest, CountsTheIndexThatEachSnapshotKeeps) {
+  std::vector<std::unique_ptr<Snapshot>> snapshots;
+  for (int i = 0; i < 200; ++i) ASSERT_TRUE(Put(std::to_string(i), "v").ok());
+  EXPECT_EQ(store_->SnapshotIndexBytes(), 0U);
+  for (int i = 0; i < 100; ++i) {
+    snapshots.push_back(store_->NewSnapshot());
+    ASSERT_TRUE(Put(std::to_string(i), "w").ok());
+  }
+  ASSERT_TRUE(Checkpoint().ok());
+  // Each write replaced the root and a leaf.
+  const std::uint64_t all = store_->SnapshotIndexBytes();
+  EXPECT_GT(all, 100U * 2 * 700);
+  snapshots.erase(snapshots.begin(), snapshots.begin() + 90);
+  EXPECT_LT(store_->SnapshotIndexBytes(), all / 5);
+  snapshots.clear();
+  EXPECT_EQ(store_->SnapshotIndexBytes(), 0U);
+}
+
+TEST(NiceCompactions, LowerOnlyTheirOwnThreadAndOnlyOnce) {
+  RocksDbOptions options;
+  options.nice_compactions = true;
+  const rocksdb::Options rocks = ToRocksOptions(options, NewBlockCache(0), OpenMode::kFresh);
+  const int before = getpriority(PRIO_PROCESS, 0);
+  std::thread([&] {
+    for (int twice = 0; twice < 2; ++twice) rocks.listeners.at(0)->OnCompactionBegin(nullptr, {});
+    EXPECT_EQ(getpriority(PRIO_PROCESS, 0), std::min(before + 10, 19));
+  }).join();
+  EXPECT_EQ(getpriority(PRIO_PROCESS, 0), before);
 }
 
 TEST_F(RocksDbStoreTest, TheEndOfAStoreWritesNothing) {

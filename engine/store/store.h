@@ -129,6 +129,15 @@ class Store {
   // OVERLOADED. The owner delays writes in proportion. Cheap: for every call.
   virtual double Pressure() const { return 0; }
 
+  // Asks for the space of individually deleted records, which otherwise returns only with later
+  // writes. It may rewrite the whole store in the background, so it is for a full disk. Each call
+  // starts one step, and does nothing if few deletions are left.
+  virtual void CompactDeletions() {}
+
+  // Memory that snapshots cost because each has its own version of the index of recent writes. It
+  // grows with every write between two snapshots. Cheap.
+  virtual std::uint64_t SnapshotIndexBytes() const { return 0; }
+
   // Measurements by name, for metrics.
   virtual std::map<std::string, double> Gauges() const { return {}; }
 

@@ -113,6 +113,9 @@ Result<Scans::Read> Scans::Plan(const v1::Call& call, const v1::ScanArgs& args,
     }
     if (args.whole_bucket() && part_level < state.level()) return Restarted("the modulus doubled");
   }
+  while (!leases_.empty() && store.SnapshotIndexBytes() > 2 * checkpoint_bytes_) {
+    Close(leases_.begin());
+  }
   ETALON_ASSIGN_OR_RETURN(Scan scan, Describe(call, args, part_level, state, store));
   read.scan = std::make_shared<const Scan>(std::move(scan));
   return read;

@@ -3,7 +3,7 @@
 // scan is evicted, the client must restart it.
 //
 // A page takes three steps, so that the second can run in the read pool: Plan, Read::Run and
-// Complete. Only Complete changes anything.
+// Complete. Plan may evict scans, and Run changes nothing.
 #pragma once
 
 #include <cstdint>
@@ -33,7 +33,8 @@ class Scans {
   static constexpr std::size_t kMaxOpen = 1024;
   static constexpr std::uint64_t kMaxKeyBytes = 8u << 20;  // Of their sharding keys and bounds.
   // A snapshot keeps the store's unflushed writes in memory, and snapshots share them if they are
-  // taken close together. A generation lasts for `checkpoint_bytes` of writes.
+  // taken close together. A generation lasts for `checkpoint_bytes` of writes. The snapshots' own
+  // versions of the index of those writes may take twice `checkpoint_bytes`.
   static constexpr std::size_t kMaxGenerations = 4;
 
   // What all pages of a scan have in common.

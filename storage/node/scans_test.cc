@@ -232,6 +232,14 @@ TEST(ScanGenerations, OpenScansPinFewGenerationsOfWrites) {
   EXPECT_EQ(w.calls.scans().refs(), 2 * Scans::kMaxGenerations);
 }
 
+TEST(ScanGenerations, ScansAreEvictedWhileTheirIndexesTakeTooMuchMemory) {
+  CallWorld w(testing::buckets::TestForm(testing::buckets::kA), 10, {.checkpoint_bytes = 10'000});
+  w.view.index_bytes = [&] { return 1000 * w.calls.scans().refs(); };
+  for (const char* key : {"a", "b"}) ASSERT_TRUE(w.Do(PutCall(1, key, "v")).status.ok());
+  for (int i = 0; i < 100; ++i) ASSERT_TRUE(w.Do(ScanCall(1, Orders(1))).status.ok());
+  EXPECT_EQ(w.calls.scans().refs(), 21U);
+}
+
 TEST_F(ScansTest, AStatelessScanKeepsNothingAndSeesLaterWrites) {
   for (const char* key : {"a", "c"}) Put(1, key);
   v1::ScanArgs args = Orders(1);

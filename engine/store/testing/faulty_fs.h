@@ -69,6 +69,11 @@ class FaultyFs final : public rocksdb::FileSystemWrapper {
   rocksdb::IOStatus LinkFile(const std::string& from, const std::string& to,
                              const rocksdb::IOOptions& options,
                              rocksdb::IODebugContext* debug) override;
+  rocksdb::IOStatus GetFreeSpace(const std::string& /*path*/, const rocksdb::IOOptions& /*options*/,
+                                 std::uint64_t* free, rocksdb::IODebugContext* /*debug*/) override {
+    *free = full() ? 0 : static_cast<std::uint64_t>(room_.load());
+    return rocksdb::IOStatus::OK();
+  }
   rocksdb::IOStatus DeleteFile(const std::string& path, const rocksdb::IOOptions& options,
                                rocksdb::IODebugContext* debug) override;
 

@@ -23,6 +23,8 @@ class WrappedStore : public Store {
     return store_->Read(key, mode);
   }
   double Pressure() const override { return store_->Pressure(); }
+  std::uint64_t SnapshotIndexBytes() const override { return store_->SnapshotIndexBytes(); }
+  void CompactDeletions() override { store_->CompactDeletions(); }
   void Export(std::string_view dir, Done done) override { store_->Export(dir, std::move(done)); }
   std::unique_ptr<Snapshot> NewSnapshot() const override { return store_->NewSnapshot(); }
   void Checkpoint(Done done) override { store_->Checkpoint(std::move(done)); }

@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -48,9 +49,11 @@ class StoreOfCalls final : public store::Store {
   }
   Status Health() const override { return below_.Health(); }
   double Pressure() const override { return pressure; }
+  std::uint64_t SnapshotIndexBytes() const override { return index_bytes ? index_bytes() : 0; }
 
   std::shared_ptr<store::SimCache> cache;  // Null if everything is cached.
   double pressure = 0;
+  std::function<std::uint64_t()> index_bytes;
 
  private:
   const store::Store& below_;
@@ -147,6 +150,7 @@ class CallWorld final : public CallHost, public ReadPool {
     return Unavailable(Reason::kNonMaster, "not the leader", {.leader = "s-1", .term = Term(7)});
   }
   Status WritesAllowed() const override { return writes; }
+  Status DeletesAllowed() const override { return deletes.value_or(writes); }
   Duration Staleness() const override { return staleness; }
   bool Replaying() const override { return false; }
   bool HasLease() const override { return barriers_open; }
@@ -185,6 +189,7 @@ class CallWorld final : public CallHost, public ReadPool {
   SteadyTime now{std::chrono::seconds(1000)};
   bool leader = true;
   Status writes;
+  std::optional<Status> deletes;
   Status propose;
   Duration staleness{};
   bool barriers_open = true;
