@@ -88,6 +88,7 @@ int raft_propose(Node*, View<char>, std::uint64_t* index, std::uint64_t* term);
 int raft_change(Node*, int kind, std::uint64_t member, View<char> context, std::uint64_t* index);
 int raft_apply_change(Node*, View<char>, CMembers*, View<char>* context);
 int raft_step(Node*, View<char>, CSnapshot*);
+void raft_refuse_entries(Node*, bool);
 int raft_install(Node*, View<char>);
 int raft_take(Node*, COutput*);
 void raft_advance(Node*);
@@ -316,6 +317,7 @@ const Output* Consensus::Take() {
 }
 
 void Consensus::WithholdCommitted(bool withhold) { impl_->withhold = withhold; }
+void Consensus::RefuseEntries(bool refuse) { raft_refuse_entries(impl_->node, refuse); }
 
 void Consensus::Durable(std::uint64_t number) { raft_durable(impl_->node, number); }
 void Consensus::Applied(LogIndex index) { raft_applied(impl_->node, index.value()); }

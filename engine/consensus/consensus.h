@@ -124,6 +124,8 @@ class Consensus {
   // While set, Take hands out no committed entries; they stay in the log. Nor does it hand out
   // entries that the log has to fetch first.
   void WithholdCommitted(bool withhold);
+  // While set, Step drops the messages that carry entries. The leader sends them again.
+  void RefuseEntries(bool refuse);
   void Durable(std::uint64_t number);  // and everything before it
   // Handed out by Take, or a snapshot's whose Persist is durable. The log may be compacted up to
   // here, no further: the crate would skip entries in silence.
@@ -158,6 +160,7 @@ class Consensus {
       MemberId member) const;  // nullopt: not the leader, or no such member
 
   static constexpr std::uint32_t kSnapshotMessage = 7;  // Message::kind: SnapshotDone is owed
+  static constexpr std::uint32_t kPreVoteMessage = 17;
 
  private:
   struct Impl;

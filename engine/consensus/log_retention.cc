@@ -74,4 +74,19 @@ LogIndex LogRetention::TrimPoint(const log::SegmentedLog& log, const LogBudget& 
   return up_to;
 }
 
+double LogRetention::Pressure(const log::SegmentedLog& log, const LogBudget& budget,
+                              SteadyTime heard_since) const {
+  double pressure = 0;
+  for (const auto& [member, need] : needs_) {
+    if (!need.snapshot || !need.after || need.after->Next() < log.First()) continue;
+    if (member == self_ || need.at < heard_since) continue;
+    // The pressure doubles with each eighth of the budget.
+    for (unsigned eighths = 4; eighths < 8; ++eighths) {
+      if (*need.after >= log.EndOfExcess(budget.snapshot / 8 * eighths)) break;
+      pressure = std::max(pressure, 1.0 / (1U << (7 - eighths)));
+    }
+  }
+  return pressure;
+}
+
 }  // namespace etalon::consensus

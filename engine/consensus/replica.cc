@@ -114,6 +114,10 @@ void Replica::Step(MemberId from, std::string_view payload) {
   const char kind = payload.front();
   payload.remove_prefix(1);
   if (kind == kRaftPayload) {
+    // Unapplied entries cannot be trimmed. Uncommitted ones do not count, since only further
+    // entries may commit or replace them.
+    consensus_->RefuseEntries(applied_ < log_.EndOfExcess(max_unapplied_bytes_) &&
+                              applied_ < status().commit);
     std::optional<Offer> offer = consensus_->Step(payload);
     ObserveLease();
     if (consensus_->contradicted()) {
@@ -197,6 +201,12 @@ void Replica::Pump() {
 }
 
 void Replica::Send(const Message& message) {
+  // As the leader it could serve nothing until it has applied its log, so another voter should win.
+  // The empty table in place of the request shows that this replica is alive.
+  if (message.kind == Consensus::kPreVoteMessage && applied_ < status().commit) {
+    (void)owner_.SendToMember(message.to, Lane::kControl, std::string(1, kNeedsPayload));
+    return;
+  }
   std::string payload;
   payload.reserve(message.bytes.size() + 1);
   payload += kRaftPayload;
@@ -313,7 +323,7 @@ void Replica::Tick() {
   ObserveLease();
   reads_.Expire(now);
   WatchSnapshots(now);
-  TrimLog();
+  BoundLog();
   applied_at_ticks_.push_back(applied_);
   if (applied_at_ticks_.size() > kMinElectionTicks) applied_at_ticks_.pop_front();
   Observe();
@@ -328,10 +338,17 @@ bool Replica::DiskHangs(SteadyTime now) {
   return now - progress_at_ >= options_.disk_stall;
 }
 
-void Replica::TrimLog() {
+void Replica::BoundLog() {
   if (Leads()) NoteFollowers();
   LogBudget budget = owner_.BudgetForLog();
   budget.idle = std::min(budget.idle, options_.log_bytes);
+  TrimLog(budget);
+  max_unapplied_bytes_ = budget.lagging;
+  const SteadyTime heard_since = env_.clock.Now() - options_.snapshot.give_up;
+  log_pressure_ = Leads() ? retention_.Pressure(log_, budget, heard_since) : 0;
+}
+
+void Replica::TrimLog(const LogBudget& budget) {
   LogIndex up_to = retention_.TrimPoint(log_, budget, env_.clock.Now());
   if (up_to < log_.First()) return;
   up_to = std::min({up_to, applied_, owner_.CheckpointIndex()});

@@ -175,6 +175,8 @@ class Replica {
   std::optional<Progress> GetProgress(MemberId member) const;
   // Something came from that member within the shortest election timeout.
   bool HeardLately(MemberId member) const;
+  // On a leader, LogRetention::Pressure as of the last tick. The owner delays writes in proportion.
+  double log_pressure() const { return log_pressure_; }
   bool stalled() const { return stalled_; }  // no ticks: the disk hangs, or Apply failed
 
  private:
@@ -208,7 +210,8 @@ class Replica {
   void ScheduleTick();
   void Tick();
   bool DiskHangs(SteadyTime now);
-  void TrimLog();
+  void BoundLog();
+  void TrimLog(const LogBudget& budget);
   void NoteFollowers();
 
   bool Leads() const;
@@ -259,6 +262,8 @@ class Replica {
   RaftStatus seen_;                     // as last told to the owner
   Lease lease_;
   LogRetention retention_;
+  double log_pressure_ = 0;
+  std::uint64_t max_unapplied_bytes_ = UINT64_MAX;  // Known from the first tick on.
 
   bool pump_scheduled_ = false;
   Executor::TimerId tick_timer_ = 0;

@@ -88,6 +88,66 @@ TEST(ReplicaCatchUp, LeadershipAndPromotionWaitForTheAppliedIndex) {
   EXPECT_TRUE(replica.AddVoter(MemberId(3), "").ok());
 }
 
+TEST(ReplicaCatchUp, AFollowerThatHasYetToApplyItsLogLosesTheElection) {
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    SimShard shard(seed);
+    shard.Form(3);
+    shard.WriteSome(5);
+    SimNode& leader = shard.WaitForLeader();
+    SimNode& slow = shard.Other(leader);
+    slow.DelayApplies(seconds(8));
+    shard.WriteSome(20);
+    shard.world.RunFor(milliseconds(500));
+    leader.Crash();
+    ASSERT_TRUE(shard.RunUntil([&] { return shard.Leader() != nullptr; }, seconds(3)));
+    EXPECT_NE(shard.Leader(), &slow) << "seed " << seed;
+  }
+}
+
+TEST(ReplicaCatchUp, AFollowerTakesNoMoreLogThanItCanApply) {
+  SimShard shard(8);
+  shard.options.message_bytes = 8 << 10;
+  shard.options.inflight_messages = 4;
+  shard.Form(3);
+  shard.WriteSome(5);
+  SimNode& leader = shard.WaitForLeader();
+  SimNode& slow = shard.Other(leader);
+  leader.AllowLog(16 << 20);
+  slow.DelayApplies(milliseconds(500));
+  WriteLargeEntriesFor(shard, seconds(3));
+  EXPECT_GT(leader.log().SizeBytes(), 3 * slow.BudgetForLog().lagging);
+  EXPECT_LT(slow.log().SizeBytes(), 2 * slow.BudgetForLog().lagging);
+  slow.DelayApplies({});
+  shard.Settle();
+  EXPECT_EQ(shard.truth.restores, 0U);
+}
+
+TEST(ReplicaCatchUp, PressureRisesBeforeTheLogPassesASnapshotThatIsBeingCopied) {
+  SimShard shard(9);
+  shard.Form(3);
+  shard.WriteSome(5);
+  SimNode& leader = shard.WaitForLeader();
+  SimNode& copying = shard.Other(leader);
+  copying.Crash();
+  WriteLargeEntriesFor(shard, seconds(2));
+  leader.AllowLog(2 << 20);
+  const LogIndex index = leader.state().at.index;
+  const auto copy_until = [&](double pressure) {
+    return shard.Every([&] {
+      leader.replica().KeepLogFor(copying.id(), index);
+      leader.Write(500);
+      return leader.replica().log_pressure() >= pressure;
+    });
+  };
+  ASSERT_TRUE(copy_until(0.01));
+  EXPECT_LT(leader.replica().log_pressure(), 1);
+  EXPECT_GT(leader.log().SizeBytes(), 1U << 20);
+  ASSERT_TRUE(copy_until(1));
+  EXPECT_LE(leader.log().First(), index.Next());
+  shard.world.RunFor(seconds(6));
+  EXPECT_EQ(leader.replica().log_pressure(), 0) << "an unresponsive member slows nobody";
+}
+
 TEST(ReplicaCatchUp, TheNextLeaderHasKeptTheLogForAnAbsentMember) {
   SimShard shard(5);
   shard.options.keep_log_for = minutes(15);

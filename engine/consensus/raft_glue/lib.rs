@@ -64,6 +64,7 @@ pub struct Node {
     sole: bool,           // no other member is or may become a voter by the log, applied or not
     ready: Option<Ready>, // between raft_take and raft_advance
     needs_sync: bool,
+    refuses_entries: bool,
     held: VecDeque<Held>, // Readys the disk has not confirmed, with the messages that wait for it
     released: Vec<Sent>,
     durable: u64,
@@ -212,6 +213,7 @@ pub extern "C" fn raft_open(o: &COptions, c: &Callbacks) -> *mut Node {
         sole: o.members.voters.slice().contains(&o.id),
         ready: None,
         needs_sync: false,
+        refuses_entries: false,
         held: VecDeque::new(),
         released: vec![],
         durable: 0,
@@ -367,6 +369,7 @@ pub extern "C" fn raft_step(n: &mut Node, bytes: View<u8>, offer: &mut CSnapshot
         _ if n.contradicts(&m) => return 4,
         MessageType::MsgPropose | MessageType::MsgTransferLeader => return 1, // never forwarded here
         MessageType::MsgRequestVote | MessageType::MsgRequestPreVote if n.withholds_vote(&m) => return 1,
+        MessageType::MsgAppend if n.refuses_entries && !m.entries.is_empty() => return 1,
         MessageType::MsgTimeoutNow if n.must_not_campaign() => return 1,
         MessageType::MsgSnapshot => {
             let r = &n.raw.raft;
@@ -389,6 +392,11 @@ pub extern "C" fn raft_step(n: &mut Node, bytes: View<u8>, offer: &mut CSnapshot
         (n.vote_from, n.holdoff) = (n.ticks + n.election_ticks, false);
     }
     failed as i32
+}
+/// While set, messages with entries are dropped as if they were lost.
+#[no_mangle]
+pub extern "C" fn raft_refuse_entries(n: &mut Node, refuse: bool) {
+    n.refuses_entries = refuse;
 }
 /// The data of an offer is complete. 1: nobody leads now, ask again later.
 #[no_mangle]
