@@ -84,8 +84,25 @@ TEST_F(SlowStores, NewWritesAreRefusedAndReadsGoOn) {
   EXPECT_TRUE(Get(0, 0, "k").ok());
   EXPECT_EQ(Alerts(), std::set<std::string>{"STORE_OVERLOADED"});
   SetRoom(std::nullopt);
+  world.RunFor(seconds(1));  // The followers report it with their next response.
   EXPECT_TRUE(Put(0, 0, "k").ok());
   EXPECT_EQ(Alerts(), std::set<std::string>{});
+}
+
+TEST_F(SlowStores, WritesWaitForTheFollowersThatAMajorityNeeds) {
+  std::vector<NodeName> followers = cluster.StoragesOf(0);
+  std::erase(followers, leader);
+  room[followers.at(0)] = 30;
+  world.RunFor(seconds(1));
+  ASSERT_TRUE(Put(0, 0, "k").ok());
+  room[followers.at(1)] = 30;
+  world.RunFor(seconds(1));
+  for (int i = 0; i < 100; ++i) ASSERT_EQ(Put(0, 0, "k").reason(), Reason::kOverloaded);
+  ExpectTheSameLeader();
+  EXPECT_TRUE(Get(0, 0, "k").ok());
+  SetRoom(std::nullopt);
+  world.RunFor(seconds(1));
+  EXPECT_TRUE(Put(0, 0, "k").ok());
 }
 
 // Received data is written like any other.

@@ -30,6 +30,8 @@ class CallHost {
   virtual Status WritesAllowed() const = 0;
   // The same for a delete, which may use reserved disk space because it frees more.
   virtual Status DeletesAllowed() const { return WritesAllowed(); }
+  // As Store::Pressure, for whatever falls behind the writes.
+  virtual double WritePressure() const { return Store().Pressure(); }
   // How far this replica may be behind its leader; 0 on a leader with a lease.
   virtual Duration Staleness() const = 0;
   // True after a restart, until the entries that its own log marks as committed are applied again.

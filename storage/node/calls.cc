@@ -21,6 +21,15 @@ Status WriteTooLate() {
   return DeadlineExceeded("the deadline passed before the write was proposed");
 }
 
+bool IsTxnOfDeletes(const CallTicket& ticket) {
+  v1::Call call;
+  v1::TxnArgs args;
+  return ticket.function == Function::kTxn && call.ParseFromString(ticket.bytes) &&
+         args.ParseFromString(call.args()) && !args.mutations().empty() &&
+         std::all_of(args.mutations().begin(), args.mutations().end(),
+                     [](const v1::Mutation& mutation) { return mutation.delete_(); });
+}
+
 }  // namespace
 
 Status UnknownFunction(std::string_view function) {
@@ -128,7 +137,10 @@ void Calls::HandleWrite(CallTicket ticket, const v1::Call& call) {
 }
 
 Status Calls::CheckAllowed(const CallTicket& ticket) const {
-  return ticket.function == Function::kDelete ? host_.DeletesAllowed() : host_.WritesAllowed();
+  Status status = host_.WritesAllowed();
+  if (status.reason() != Reason::kDiskFull) return status;
+  const bool frees_space = ticket.function == Function::kDelete || IsTxnOfDeletes(ticket);
+  return frees_space ? host_.DeletesAllowed() : status;
 }
 
 Status Calls::CheckLevel(const v1::Call& call) const {
@@ -197,7 +209,7 @@ void Calls::Flush(bool paused) {
       writes_.pop_front();
     }
     if (batch.empty()) return;
-    pacer_.OnProposed(bytes, host_.Store().Pressure(), now);
+    pacer_.OnProposed(bytes, host_.WritePressure(), now);
     if (Status s = host_.ProposeCalls(batch); !s.ok()) {
       for (const CallTicket& ticket : batch) Finish(ticket, s);
     }

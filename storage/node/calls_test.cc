@@ -350,6 +350,22 @@ TEST(StorageCalls, AFullDiskRefusesWritesOnly) {
   EXPECT_TRUE(w.Do(PutCall(1, "k", "v")).status.ok());
 }
 
+TEST(StorageCalls, AFullDiskTakesTransactionsThatOnlyDelete) {
+  CallWorld w;
+  w.writes = ResourceExhausted("the disk is full", Reason::kDiskFull);
+  w.deletes = OkStatus();
+  v1::TxnArgs args;
+  for (const char* key : {"a", "b"}) {
+    v1::Mutation& mutation = *args.add_mutations();
+    mutation.set_space("orders");
+    mutation.set_key(key);
+    mutation.set_delete_(true);
+  }
+  EXPECT_TRUE(w.Do(testing::buckets::TxnCall(1, args)).status.ok());
+  args.mutable_mutations(1)->set_delete_(false);
+  EXPECT_EQ(w.Do(testing::buckets::TxnCall(1, args)).status.reason(), Reason::kDiskFull);
+}
+
 TEST(StorageCalls, ABarrierThatFailsIsTheAnswer) {
   CallWorld w;
   w.barriers_open = false;

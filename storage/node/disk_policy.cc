@@ -59,19 +59,25 @@ std::uint64_t DiskPolicy::CheckpointBytes() const {
 void DiskPolicy::UpdateMajority(const std::vector<MemberId>& voters, MemberId self, bool self_full,
                                 SteadyTime now) {
   std::size_t writable = 0;
+  std::size_t overloaded = 0;  // These are among the writable ones.
   bool any_full = false;
   for (const MemberId voter : voters) {
     const PeerLiveness::Report* report = peers_.Find(voter);
     const bool full = voter == self ? self_full : report != nullptr && report->disk_full;
     any_full = any_full || full;
-    if (!full && (voter == self || !peers_.IsUnresponsive(voter, now))) ++writable;
+    if (full || (voter != self && peers_.IsUnresponsive(voter, now))) continue;
+    ++writable;
+    if (voter != self && !MayLead(voter)) ++overloaded;
   }
+  majority_overloaded_ = overloaded > 0 && writable - overloaded <= voters.size() / 2;
   majority_full_ = any_full && writable <= voters.size() / 2;
 }
 
 Status DiskPolicy::CheckMajority() const {
-  if (!majority_full_) return OkStatus();
-  return ResourceExhausted(std::string(kMajorityFullText), Reason::kDiskFull);
+  if (majority_full_) return ResourceExhausted(std::string(kMajorityFullText), Reason::kDiskFull);
+  if (!majority_overloaded_) return OkStatus();
+  return ResourceExhausted("the disks of this shard's followers are overloaded: try again later",
+                           Reason::kOverloaded);
 }
 
 bool DiskPolicy::MayLead(MemberId member) const {

@@ -60,9 +60,10 @@ class DiskPolicy {
   // which most disks are completely full cannot even serve reads.
   void UpdateMajority(const std::vector<MemberId>& voters, MemberId self, bool self_full,
                       SteadyTime now);
-  void ResetMajority() { majority_full_ = false; }
+  void ResetMajority() { majority_full_ = majority_overloaded_ = false; }
   // RESOURCE_EXHAUSTED/DISK_FULL if some voter's disk is full and the responsive voters with free
-  // space are no majority.
+  // space are no majority. OVERLOADED if followers whose stores have fallen behind are needed for a
+  // majority: they would soon stop responding, and the leader would lose its quorum.
   Status CheckMajority() const;
 
   // False if the member last reported that its disk takes no writes.
@@ -87,6 +88,7 @@ class DiskPolicy {
   std::uint64_t free_bytes_ = 0;
   bool low_ = false;
   bool majority_full_ = false;
+  bool majority_overloaded_ = false;
   SteadyTime next_step_down_;
 };
 

@@ -10,12 +10,24 @@ bool Prefetcher::Ready(std::span<const consensus::Entry> entries, UniqueFunction
     round_->resume = std::move(resume);
     return false;
   }
-  std::vector<Share> shares = FindCold(entries);
+  std::vector<bucket::ApplyReads> calls;
+  for (const consensus::Entry& entry : entries) {
+    if (entry.index > ready_) host_.State().PredictReads(entry, &calls);
+  }
+  std::vector<Share> shares = FindCold(calls);
   if (shares.empty()) return true;
   stats_.Count("apply_prefetches");
-  round_ =
-      std::make_shared<Round>(Round{entries.back().index, Deadline::After(host_.Now(), kMaxWait),
-                                    shares.size(), std::move(resume)});
+  round_ = std::make_shared<Round>(Round{.last = entries.back().index,
+                                         .deadline = Deadline::After(host_.Now(), kMaxWait),
+                                         .calls = std::move(calls),
+                                         .resume = std::move(resume)});
+  BeginPass(std::move(shares));
+  return false;
+}
+
+void Prefetcher::BeginPass(std::vector<Share> shares) {
+  ++round_->passes;
+  round_->jobs_left = shares.size();
   const std::shared_ptr<const store::Snapshot> snapshot = host_.Store().NewSnapshot();
   for (Share& share : shares) {
     host_.Readers().Run(
@@ -24,19 +36,20 @@ bool Prefetcher::Ready(std::span<const consensus::Entry> entries, UniqueFunction
           for (const auto& reads : share) reads.Touch({*snapshot, store::ReadMode::kBlocking});
         },
         [this, round = std::weak_ptr<Round>(round_)] {
-          if (!round.expired() && --round_->jobs_left == 0) EndRound();
+          if (!round.expired() && --round_->jobs_left == 0) EndPass();
         });
   }
-  return false;
+}
+
+void Prefetcher::EndPass() {
+  std::vector<Share> shares;
+  if (round_->passes < kMaxPasses) shares = FindCold(round_->calls);
+  shares.empty() ? EndRound() : BeginPass(std::move(shares));
 }
 
 // Deals the cold keys out to the jobs in turn, so that one large transaction uses all of them.
 std::vector<Prefetcher::Share> Prefetcher::FindCold(
-    std::span<const consensus::Entry> entries) const {
-  std::vector<bucket::ApplyReads> calls;
-  for (const consensus::Entry& entry : entries) {
-    if (entry.index > ready_) host_.State().PredictReads(entry, &calls);
-  }
+    std::span<const bucket::ApplyReads> calls) const {
   std::vector<Share> shares;
   std::size_t dealt = 0;
   for (const bucket::ApplyReads& call : calls) {

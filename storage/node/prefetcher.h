@@ -20,6 +20,8 @@ namespace etalon::storage {
 class Prefetcher {
  public:
   static constexpr std::size_t kMaxJobs = 64;
+  // A checkpoint or compaction that ends during a pass makes other records cold.
+  static constexpr int kMaxPasses = 3;
   // After this time apply proceeds and blocks. A leader whose disk hangs then loses its leadership,
   // instead of leading without progress.
   static constexpr Duration kMaxWait = std::chrono::seconds(10);
@@ -37,12 +39,16 @@ class Prefetcher {
   struct Round {
     LogIndex last;
     Deadline deadline;
+    std::vector<bucket::ApplyReads> calls;
+    int passes = 0;
     std::size_t jobs_left = 0;
     UniqueFunction<void()> resume;
   };
   using Share = std::vector<bucket::ApplyReads>;  // The work of one job.
 
-  std::vector<Share> FindCold(std::span<const consensus::Entry> entries) const;
+  std::vector<Share> FindCold(std::span<const bucket::ApplyReads> calls) const;
+  void BeginPass(std::vector<Share> shares);
+  void EndPass();
   void EndRound();
 
   CallHost& host_;

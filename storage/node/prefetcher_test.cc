@@ -47,6 +47,16 @@ TEST_F(PrefetcherTest, ConditionsAreLoadedOnce) {
   EXPECT_TRUE(Ready(calls)) << "eviction must not delay the same entries again";
 }
 
+TEST_F(PrefetcherTest, ARecordThatTurnsColdDuringTheWaitIsLoadedToo) {
+  const v1::Call get = testing::buckets::By("carol", testing::GetCall(0, "stored"));
+  EXPECT_TRUE(world_.Do(get).status.ok());
+  EXPECT_FALSE(Ready({Keyed("insert", "a"), Keyed("update", "stored")}));
+  world_.view.cache->Clear();
+  world_.Settle();
+  EXPECT_EQ(resumed_, 1);
+  EXPECT_TRUE(world_.Answered(world_.Send(get))) << "it is cached";
+}
+
 TEST_F(PrefetcherTest, CachedConditionsNeedNothing) {
   EXPECT_TRUE(world_.Do(testing::buckets::By("carol", testing::GetCall(0, "stored"))).status.ok());
   EXPECT_TRUE(Ready({Keyed("update", "stored")}));

@@ -93,7 +93,10 @@ void Resharding::OnTransfer(const NodeName& from, v1::TransferMessage message) {
   }
   if (message.has_chunk()) {
     // Chunks are subject to backpressure like client writes. The source sends a dropped one again.
-    if (store_.Health().reason() == Reason::kOverloaded) return;
+    // The last one may use the disk reserve, because all the others would be lost without it.
+    const Status status =
+        message.chunk().chunk().last() ? store_.Health() : replica_.WritesAllowed();
+    if (status.code() == Code::kResourceExhausted) return;
     stats_.Count("transfers_in_bytes", message.chunk().chunk().payload().size());
   }
   transfers_.OnMessage(std::move(message));

@@ -43,6 +43,8 @@ class Resharding final : private transfer::Driver::Host,
     virtual void ReadBarrier(Deadline deadline, UniqueFunction<void(Status)> done) = 0;
     virtual std::uint64_t SpareBytes() const = 0;
 
+    // As in CallHost.
+    virtual Status WritesAllowed() const = 0;
     // NON_MASTER, with the current term and the leader (if known) as its hint.
     virtual Status NotLeader() const = 0;
     // Appends `control` to the log. If that succeeds, `done` is called later with the command's

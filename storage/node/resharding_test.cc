@@ -8,6 +8,7 @@
 
 #include "engine/bucket/testing.h"
 #include "env/sim/world.h"
+#include "proto/wire.h"
 
 namespace etalon::storage::testing {
 namespace {
@@ -58,6 +59,7 @@ class ReshardingTest : public ::testing::Test, public Resharding::Replica {
   bool HasLease() const override { return leader_; }
   void ReadBarrier(Deadline, UniqueFunction<void(Status)> done) override { done(NotLeader()); }
   std::uint64_t SpareBytes() const override { return 0; }
+  Status WritesAllowed() const override { return writes_; }
   Status NotLeader() const override {
     Hint hint;
     hint.leader = "a-2";
@@ -84,6 +86,7 @@ class ReshardingTest : public ::testing::Test, public Resharding::Replica {
   Stats stats_;
   bool leader_ = false;
   bool log_full_ = false;
+  Status writes_;
   v1::Control appended_;
   UniqueFunction<void(Status)> on_applied_;
   std::vector<std::pair<NodeName, v1::NodeMessage>> sent_;
@@ -159,6 +162,18 @@ TEST_F(ReshardingTest, AManualMoveAtAnotherLevelIsRejected) {
   ASSERT_TRUE(moved_);
   EXPECT_EQ(moved_->status().code(), Code::kInvalidArgument);
   EXPECT_TRUE(sent_.empty());
+}
+
+TEST_F(ReshardingTest, OnlyTheLastChunkMayUseTheDiskReserve) {
+  writes_ = ResourceExhausted("full", Reason::kDiskFull);
+  auto message = FromB<v1::TransferMessage>();
+  v1::Chunk& chunk = *message.mutable_chunk()->mutable_chunk();
+  *chunk.mutable_id() = ToProto(TransferId{bucket::testing::kB, Term(1), LogIndex(5)});
+  resharding_.OnTransfer("b-0", message);
+  EXPECT_TRUE(sent_.empty());
+  chunk.set_last(true);
+  resharding_.OnTransfer("b-0", message);
+  EXPECT_EQ(sent_.size(), 1U) << "the target responds that it has no such transfer";
 }
 
 }  // namespace

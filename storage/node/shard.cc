@@ -160,6 +160,10 @@ Status Shard::DeletesAllowed() const {
   return engine_->store->Health();
 }
 
+double Shard::WritePressure() const {
+  return std::max(engine_->store->Pressure(), replica_->log_pressure());
+}
+
 Status Shard::DiskTakesWrites() const {
   ETALON_RETURN_IF_ERROR(disk_.CheckLocal());
   ETALON_RETURN_IF_ERROR(log_.Health());
@@ -496,6 +500,7 @@ void Shard::CheckDisk() {
   const std::uint64_t store_bytes = formed() ? store().ApproximateBytes(all.begin, all.end) : 0;
   disk_.OnMeasured(env_.disk.FreeBytes(), Now(), {log_.SizeBytes(), store_bytes});
   checkpointer_.SetAppliedBytesLimit(disk_.CheckpointBytes());
+  if (formed() && !disk_.CheckLocal().ok()) engine_->store->CompactDeletions();
 }
 
 // A leader whose disk is full transfers leadership to a replica that can take writes.

@@ -170,6 +170,7 @@ class Shard final : private consensus::Replica::Owner,
   bool Replaying() const override { return state().applied_index() < recovered_commit_; }
   Status WritesAllowed() const override;
   Status DeletesAllowed() const override;
+  double WritePressure() const override;
   Status ProposeCalls(std::vector<CallTicket>& tickets) override;
   void Reply(const CallTicket& ticket, const Status& status, std::string result) override;
   bool MayReply(const NodeName& to) const override { return host_.MayReply(to); }
