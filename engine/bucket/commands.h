@@ -3,12 +3,14 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "common/status.h"
 #include "engine/bucket/changes.h"
+#include "engine/bucket/chunk_records.h"
 #include "engine/bucket/request_ids.h"
 #include "engine/bucket/shard_state.h"
 #include "etalon/v1/log.pb.h"
@@ -48,8 +50,8 @@ class Commands {
   // A transfer before SENT is undone: its rows are ACTIVE again.
   void Abort(const TransferId& id, std::string_view why);
   // The store has no record of the transfer at or above `watermark`, if that is known.
-  void PutRecords(v1::ChunkPayload payload, std::string_view watermark = {});
-  Status CheckRecords(const v1::ChunkPayload& payload, const TransferId& id) const;
+  void PutRecords(std::span<const ChunkRecord> records, std::string_view watermark = {});
+  Status CheckRecords(std::span<const ChunkRecord> records, const TransferId& id) const;
   // Removes all records of these buckets of our level.
   void DeleteRanges(const std::vector<BucketEpoch>& set);
   void RemoveRows(const std::vector<BucketEpoch>& set);

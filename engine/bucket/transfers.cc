@@ -53,25 +53,25 @@ Result<std::vector<BucketEpoch>> ParseSet(const Repeated& in, std::uint64_t modu
 
 // Moves the copied records, as opposed to the forwarded ones, into a run, and leaves the others in
 // `rest`. Each record of the run is the first one of its key, so the run can be applied first.
-store::SortedRun ExtractRun(v1::ChunkPayload& payload, std::string_view watermark,
-                            std::vector<v1::ChunkRecord*>* rest) {
-  std::vector<const v1::ChunkRecord*> copied;
+store::SortedRun ExtractRun(std::span<const ChunkRecord> records, std::string_view watermark,
+                            std::vector<const ChunkRecord*>* rest) {
+  std::vector<const ChunkRecord*> copied;
   std::size_t bytes = 0;
   std::string_view highest;
-  for (v1::ChunkRecord& record : *payload.mutable_records()) {
-    const bool is_result = ParseRequestKey(record.key()).has_value();
-    const bool ascends = !is_result && highest < record.key();
-    if (ascends) highest = record.key();
-    if (ascends && !record.tombstone() && watermark <= record.key()) {
+  for (const ChunkRecord& record : records) {
+    const bool is_result = ParseRequestKey(record.key).has_value();
+    const bool ascends = !is_result && highest < record.key;
+    if (ascends) highest = record.key;
+    if (ascends && !record.tombstone && watermark <= record.key) {
       copied.push_back(&record);
-      bytes += record.key().size() + record.value().size();
+      bytes += record.key.size() + record.value.size();
     } else {
       rest->push_back(&record);
     }
   }
   store::SortedRun run;
   run.Reserve(copied.size(), bytes);
-  for (const v1::ChunkRecord* record : copied) run.Add(record->key(), record->value());
+  for (const ChunkRecord* record : copied) run.Add(record->key, record->value);
   return run;
 }
 
@@ -204,21 +204,25 @@ Status Commands::Resume(const v1::Resume& command) {
   return OkStatus();
 }
 
-Status Commands::CheckRecords(const v1::ChunkPayload& payload, const TransferId& id) const {
-  for (const v1::ChunkRecord& record : payload.records()) {
-    const auto parts = store::ParseDataKey(record.key(), state_.bucket_count());
+Status Commands::CheckRecords(std::span<const ChunkRecord> records, const TransferId& id) const {
+  std::optional<std::uint32_t> checked;  // Most records are in the bucket of the one before.
+  for (const ChunkRecord& record : records) {
+    const auto parts = store::ParseDataKey(record.key, state_.bucket_count());
     if (!parts.ok()) return parts.status();
-    const std::optional<Row> row = state_.FindRow(state_.BucketAt(parts->value));
-    if (!row || row->transfer != id)
-      return DataLoss("a record is outside the buckets being transferred");
+    if (const std::uint32_t bucket = state_.BucketAt(parts->value); checked != bucket) {
+      const std::optional<Row> row = state_.FindRow(bucket);
+      if (!row || row->transfer != id)
+        return DataLoss("a record is outside the buckets being transferred");
+      checked = bucket;
+    }
     if (parts->sharding_key && !state_.stores_sharding_keys()) {
       return DataLoss("a record has a sharding key, which the format in force does not allow");
     }
     if (parts->space != store::kRequestSpace) continue;
     std::string_view result;
-    if (!ParseRequestKey(record.key())) return DataLoss("the key of a request ID is corrupt");
-    if (record.tombstone()) continue;
-    ETALON_RETURN_IF_ERROR(ParseRequestValue(record.value(), &result).status());
+    if (!ParseRequestKey(record.key)) return DataLoss("the key of a request ID is corrupt");
+    if (record.tombstone) continue;
+    ETALON_RETURN_IF_ERROR(ParseRequestValue(record.value, &result).status());
     v1::RequestResult parsed;
     if (!parsed.ParseFromArray(result.data(), static_cast<int>(result.size()))) {
       return DataLoss("the stored result of a request ID is corrupt");
@@ -227,27 +231,27 @@ Status Commands::CheckRecords(const v1::ChunkPayload& payload, const TransferId&
   return OkStatus();
 }
 
-void Commands::PutRecords(v1::ChunkPayload payload, std::string_view watermark) {
-  std::vector<v1::ChunkRecord*> rest;
-  state_.PutRun(ExtractRun(payload, watermark, &rest));
-  for (v1::ChunkRecord* const single : rest) {
-    v1::ChunkRecord& record = *single;
-    if (const std::optional<RequestKey> request = ParseRequestKey(record.key())) {
-      if (record.tombstone() || record.life_millis() == 0) {
+void Commands::PutRecords(std::span<const ChunkRecord> records, std::string_view watermark) {
+  std::vector<const ChunkRecord*> rest;
+  state_.PutRun(ExtractRun(records, watermark, &rest));
+  for (const ChunkRecord* const single : rest) {
+    const ChunkRecord& record = *single;
+    if (const std::optional<RequestKey> request = ParseRequestKey(record.key)) {
+      if (record.tombstone || record.life_millis == 0) {
         const LogTime now = state_.log_time();
         if (requests_.Find(*request, now)) requests_.Put(*request, now, {});  // its life ends here
         continue;
       }
       std::string_view result;
-      ETALON_CHECK(ParseRequestValue(record.value(), &result).ok(), "records are checked before");
+      ETALON_CHECK(ParseRequestValue(record.value, &result).ok(), "records are checked before");
       // Life goes on in our own log time.
-      requests_.Put(*request, EndOfLife(state_.log_time(), record.life_millis()), result);
-    } else if (record.tombstone()) {
-      changes_.batch().Delete(std::move(*record.mutable_key()));
+      requests_.Put(*request, EndOfLife(state_.log_time(), record.life_millis), result);
+    } else if (record.tombstone) {
+      changes_.batch().Delete(std::string(record.key));
     } else {
-      const RoutingValue value = store::RoutingValueOf(record.key(), state_.bucket_count()).value();
-      state_.PutRecord(state_.BaseBucketAt(value), std::move(*record.mutable_key()),
-                       std::move(*record.mutable_value()));
+      const RoutingValue value = store::RoutingValueOf(record.key, state_.bucket_count()).value();
+      state_.PutRecord(state_.BaseBucketAt(value), std::string(record.key),
+                       std::string(record.value));
     }
   }
 }
@@ -293,15 +297,15 @@ Status Commands::Take(const v1::Chunk& command) {
     state_.UpdateIncoming(next);
     return mismatch(what);
   };
-  v1::ChunkPayload payload;
-  if (!payload.ParseFromString(command.payload())) return remember("it cannot be parsed");
-  if (const Status bad = CheckRecords(payload, id); !bad.ok()) return remember(bad.message());
+  const std::optional<std::vector<ChunkRecord>> records = ParseChunkRecords(command.payload());
+  if (!records) return remember("it cannot be parsed");
+  if (const Status bad = CheckRecords(*records, id); !bad.ok()) return remember(bad.message());
   ++next.next_number;
   if (command.has_position()) next.position = FromProto(command.position());
   next.hash = ChainChunk(next.hash, command.number(), command.crc());
-  next.records += static_cast<std::uint64_t>(payload.records_size());
-  for (const v1::ChunkRecord& record : payload.records()) {
-    next.bytes += record.key().size() + record.value().size();
+  next.records += records->size();
+  for (const ChunkRecord& record : *records) {
+    next.bytes += record.key.size() + record.value.size();
   }
   if (command.last()) {
     if (command.hash() != next.hash || command.records() != next.records ||
@@ -310,7 +314,7 @@ Status Commands::Take(const v1::Chunk& command) {
     }
     next.prepared = true;
   }
-  PutRecords(std::move(payload), it->second.position.watermark);
+  PutRecords(*records, it->second.position.watermark);
   state_.UpdateIncoming(next);
   return OkStatus();
 }

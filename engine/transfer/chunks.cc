@@ -4,8 +4,7 @@
 #include <string_view>
 #include <utility>
 
-#include "etalon/v1/log.pb.h"
-#include "proto/elements.h"
+#include "engine/bucket/chunk_records.h"
 
 namespace etalon::transfer {
 
@@ -26,17 +25,15 @@ class PieceWriter {
   bool Add(std::string_view key, std::optional<std::string_view> value,
            std::uint64_t life_millis = 0) {
     const std::string_view bytes = value.value_or("");
-    record_.mutable_key()->assign(key);
-    record_.mutable_value()->assign(bytes);
-    record_.set_tombstone(!value);
-    record_.set_life_millis(life_millis);
-    record_.SerializeToString(&serialized_);
-
     const Piece one{.payload = {}, .records = 1, .bytes = key.size() + bytes.size()};
     const bool starts = pieces_.empty() || !pieces_.back().HasRoomFor(one, limits_.chunk_bytes);
-    if (starts) pieces_.emplace_back();
+    if (starts) {
+      // The pieces of one read have about the same size.
+      const std::size_t previous = pieces_.empty() ? 0 : pieces_.back().payload.size();
+      pieces_.emplace_back().payload.reserve(std::min(previous, limits_.chunk_bytes) / 8 * 9);
+    }
     pieces_.back().Append(one);
-    AddElement(&pieces_.back().payload, v1::ChunkPayload::kRecordsFieldNumber, serialized_);
+    bucket::AppendChunkRecord({key, bytes, !value, life_millis}, &pieces_.back().payload);
     bytes_ += one.bytes;
     return starts;
   }
@@ -45,9 +42,6 @@ class PieceWriter {
   const ReadLimits limits_;
   std::vector<Piece>& pieces_;
   std::size_t bytes_ = 0;
-  // These two are reused for their memory.
-  v1::ChunkRecord record_;
-  std::string serialized_;
 };
 
 }  // namespace

@@ -18,7 +18,7 @@ namespace etalon::transfer {
 
 // Of keys and values, at most; a larger record is a chunk of its own. Calls wait while one is
 // applied.
-inline constexpr std::size_t kChunkBytes = 256 << 10;
+inline constexpr std::size_t kChunkBytes = 512 << 10;
 // At most. Small ones take their time by their number, not by their bytes.
 inline constexpr int kChunkRecords = 1024;
 

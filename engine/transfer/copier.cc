@@ -55,8 +55,10 @@ void Copier::NoteKey(std::string_view store_key) {
   // A read that is in flight has an older snapshot, and it is not known where it will end.
   const bool missed = result ? walk_.has_value() : copying_ || store_key < watermark_;
   if (!missed || !failure_.ok()) return;
-  if (!(result ? noted_results_ : noted_records_).emplace(store_key).second) return;
-  ++keys_noted_;
+  const bool added = (result ? noted_results_ : noted_records_).emplace(store_key).second;
+  // If the notes overflow again, the journal has every write of a key, not one.
+  if (added || in_journal()) ++keys_noted_;
+  if (!added) return;
   note_bytes_ += store_key.size() + kNoteOverhead;
   if (note_bytes_ > NoteLimit()) Overflow();
 }

@@ -81,6 +81,7 @@ class Copier {
   bool only_notes_left() const { return copied() && !round_ && !reading() && !in_journal(); }
   bool has_notes() const { return !noted_records_.empty() || !noted_results_.empty(); }
   bool notes_half_full() const { return 2 * note_bytes_ > NoteLimit(); }
+  bool notes_nearly_full() const { return 4 * note_bytes_ > 3 * NoteLimit(); }
   // Writes that are not in the notes remain to be forwarded, and their number is unknown.
   bool in_journal() const { return (round_ ? round_->up_to : forwarded_) < noted_after_; }
   // Whether the size of the records that are being written has been measured.

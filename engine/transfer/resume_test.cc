@@ -136,6 +136,29 @@ TEST(Forwarding, WritersThatOutrunTheCopyAreSlowedAndItFinishes) {
   }
 }
 
+TEST(Forwarding, ItFinishesThoughFastWritersOverflowTheNotes) {
+  ClusterOptions options = LargeMove::Options();
+  options.source.stream.chunk_bytes = 16 << 10;
+  options.source.stream.window_bytes = 32 << 10;
+  options.source.stream.dirty_bytes = 100 << 10;
+  LargeMove move(options);
+  move.cluster.latency_min = move.cluster.latency_max = milliseconds(10);
+  move.Write(50, milliseconds(5));
+  move.ExpectFinishesWithoutRestart();
+}
+
+TEST(Forwarding, TheLongestFreezeSettingDoesNotMakeTheFreezeFail) {
+  ClusterOptions options = LargeMove::Options();
+  options.settings.set_max_freeze_millis(10'000);
+  options.source.stream.chunk_bytes = 16 << 10;
+  options.source.stream.window_bytes = 32 << 10;
+  options.target.queue_bytes = 64 << 10;
+  LargeMove move(options);
+  move.cluster.latency_min = move.cluster.latency_max = milliseconds(10);
+  move.Write(50, milliseconds(5));
+  move.ExpectFinishesWithoutRestart();
+}
+
 TEST(Forwarding, TheRateLimitDoesNotApplyToItSoWritersAreNotSlowed) {
   LargeMove move;
   move.Write(50, milliseconds(5));
@@ -165,7 +188,9 @@ TEST(Forwarding, TheJournalIsTrimmedAndEndsWithTheTransfer) {
 }
 
 TEST(Forwarding, ShowsBytesAndTimeLeft) {
-  LargeMove move;
+  ClusterOptions options = LargeMove::Options();
+  options.source.stream.chunk_bytes = 64 << 10;
+  LargeMove move(options);
   move.cluster.RunFor(seconds(1));
   const v1::TransferInfo info = move.source.source().Describe(move.cluster.now()).at(0);
   EXPECT_NEAR(static_cast<double>(info.bytes()), 0.25 * LargeMove::kBytes,
@@ -201,6 +226,19 @@ TEST(Resuming, AnAbsentTargetSlowsNoWriterAndOverflowsNothing) {
   EXPECT_TRUE(move.source.paused.empty());
   EXPECT_EQ(move.source.pauses, pauses);
   move.target.silent = false;
+  move.ExpectFinishesWithoutRestart();
+}
+
+TEST(Resuming, TheFreezeOfALargeTransferOutwaitsAnElectionAtTheTarget) {
+  ClusterOptions options = LargeMove::Options();
+  options.source.bytes_per_waiting_second = LargeMove::kBytes / 1000;
+  LargeMove move(options);
+  move.Write(1, milliseconds(10));
+  ASSERT_TRUE(move.cluster.RunUntil([&] { return !move.source.held.empty(); }));
+  move.target.silent = true;
+  move.cluster.RunFor(seconds(2));
+  move.target.silent = false;
+  move.target.ChangeLeader(0);
   move.ExpectFinishesWithoutRestart();
 }
 

@@ -42,9 +42,11 @@ void Source::OnOpened(const bucket::Outgoing& transfer) {
 }
 
 void Source::StartStream(const bucket::Outgoing& x, Transfer& t, const v1::Progress& from) {
+  // A split also forwards half of the shard's writes, so its copy must leave more to the writers.
+  const std::size_t most = options_.stream.chunk_bytes;
+  const std::size_t chunk_bytes = x.split_task.empty() ? most : (most + 1) / 2;
   Window& window =
-      windows_.try_emplace(x.target, options_.stream.chunk_bytes, options_.stream.window_bytes)
-          .first->second;
+      windows_.try_emplace(x.target, chunk_bytes, options_.stream.window_bytes).first->second;
   t.stream = std::make_unique<Stream>(state_, store_, x, from, options_.stream, window);
 }
 
@@ -87,7 +89,9 @@ Status Source::CheckLocks(ShardUid target, std::string_view split_task) const {
 
 Duration Source::MaxFreeze() const {
   const std::uint32_t millis = state_.settings().max_freeze_millis();
-  return millis == 0 ? kDefaultMaxFreeze : Duration(std::chrono::milliseconds(millis));
+  // A longer last round could exceed the timeout in every attempt.
+  return std::min(millis == 0 ? kDefaultMaxFreeze : Duration(std::chrono::milliseconds(millis)),
+                  options_.freeze_timeout / 4);
 }
 
 // ---- events -------------------------------------------------------------------------------------

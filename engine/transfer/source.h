@@ -45,8 +45,9 @@ struct SourceOptions {
   // A resumable one waits a second for each so many bytes that it would have to copy again.
   std::uint64_t bytes_per_waiting_second = 1 << 20;
   Duration max_progress_timeout = std::chrono::minutes(10);
-  Duration trim_every = std::chrono::seconds(2);      // How often the journal is trimmed.
-  Duration freeze_timeout = std::chrono::seconds(1);  // SENDING
+  Duration trim_every = std::chrono::seconds(2);          // How often the journal is trimmed.
+  Duration freeze_timeout = std::chrono::seconds(1);      // SENDING
+  Duration max_freeze_timeout = std::chrono::seconds(5);  // The same for a large transfer.
   Duration drain_timeout = std::chrono::milliseconds(500);
   int drain_attempts = 5;
   Duration stuck_after = std::chrono::seconds(30);  // then the alert
@@ -135,6 +136,7 @@ class Source {
   void PumpStream(const bucket::Outgoing& x, Transfer& t, bool may_begin_round);
   SteadyTime WaitsForOthersUntil(const Transfer& t) const;
   Duration ProgressTimeout(const bucket::Outgoing& x) const;
+  Duration FreezeTimeout(const bucket::Outgoing& x) const;
   void TrimJournal(const bucket::Outgoing& x, Transfer& t);
   void SetPaused(const TransferId& id, Transfer& t, bool paused);
   void StopDraining(Transfer& t);

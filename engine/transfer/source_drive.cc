@@ -42,7 +42,10 @@ void Source::DriveTransfers() {
       continue;
     }
     Vanished(it->first, it->second);
+    const bool split = !it->second.split_task.empty();
     it = transfers_.erase(it);
+    // The window of a split is not meant for later moves to that shard.
+    if (split && transfers_.empty()) windows_.clear();
   }
   // There may be room for one chunk alone. Transfers that have only writes left to forward go
   // first. The others copy one after another, so the target receives its records in key order, but
@@ -166,6 +169,12 @@ Duration Source::ProgressTimeout(const bucket::Outgoing& x) const {
   return std::max(options_.progress_timeout, std::min(invested, options_.max_progress_timeout));
 }
 
+// For the same reason, the freeze of a large transfer outwaits an election at the target.
+Duration Source::FreezeTimeout(const bucket::Outgoing& x) const {
+  return std::max(options_.freeze_timeout,
+                  std::min(ProgressTimeout(x) / 100, options_.max_freeze_timeout));
+}
+
 void Source::TrimJournal(const bucket::Outgoing& x, Transfer& t) {
   const LogIndex acknowledged = t.stream->acknowledged_index();
   if (now_ < t.trim_at || t.holding || acknowledged <= x.forwarded_index) return;
@@ -280,10 +289,11 @@ void Source::DriveSending(const bucket::Outgoing& x, Transfer& t) {
     t.stream->Finish();
     PumpStream(x, t, true);
   }
-  const SourceVerdict verdict = ResolveSource({SourceRow::kSending, t.stream != nullptr, t.says,
-                                               now_ - t.since >= options_.freeze_timeout});
+  const SteadyTime expires = t.since + FreezeTimeout(x);
+  const SourceVerdict verdict =
+      ResolveSource({SourceRow::kSending, t.stream != nullptr, t.says, now_ >= expires});
   if (verdict == SourceVerdict::kCommit) return ProposeStep(x.id, t, v1::TransferStep::SENT);
-  if (verdict == SourceVerdict::kWait) return WakeBy(t.since + options_.freeze_timeout);
+  if (verdict == SourceVerdict::kWait) return WakeBy(expires);
   ETALON_CHECK(verdict == SourceVerdict::kAbort, "SENDING goes to SENT or back");
   if (t.refusal.ok()) {
     t.refusal = t.stream

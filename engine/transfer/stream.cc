@@ -11,7 +11,9 @@ namespace etalon::transfer {
 namespace {
 
 // Each read seeks in every level of the store, so it takes several chunks at once.
-constexpr std::size_t kChunksPerRead = 8;
+constexpr std::size_t kChunksPerRead = 4;
+// The last round ignores the window, so it must fit into the target's queue.
+constexpr std::uint64_t kMaxLastRoundBytes = 1 << 20;
 // Writers are not slowed for a target that has been silent for this long.
 constexpr Duration kUnresponsiveAfter = std::chrono::milliseconds(500);
 
@@ -169,6 +171,7 @@ bool Stream::NearEnd(Duration freeze) const {
   // One round at least tells how large the records are that are written now. The last chunk waits
   // at the target for all that came before it, and nobody can write the buckets meanwhile.
   return copier_.only_notes_left() && waits_for_source() && copier_.knows_record_size() &&
+         copier_.BacklogBytes() <= kMaxLastRoundBytes &&
          meter_.TimeFor(copier_.BacklogBytes()) <= freeze;
 }
 
@@ -181,8 +184,12 @@ bool Stream::MustPauseWrites(SteadyTime now, Duration freeze) {
                           : copier_.in_journal() || copier_.notes_half_full() ||
                                 copier_.BacklogBytes() > 2 * kChunksPerRead * options_.chunk_bytes;
   const bool responsive = waits_for_source() || acknowledged_at_ > now - kUnresponsiveAfter;
+  // An overflow starts the copy of the request IDs again, so it must not recur. The next round
+  // empties the notes, unless the journal comes first.
+  const bool overflowing = responsive && copier_.notes_nearly_full() && !copier_.in_journal();
   return throttle_.Update(now, behind && responsive, copier_.keys_noted(),
-                          copier_.keys_forwarded());
+                          copier_.keys_forwarded()) ||
+         overflowing;
 }
 
 void Stream::Describe(SteadyTime now, std::uint64_t set_bytes, v1::TransferInfo* info) const {

@@ -44,6 +44,7 @@ void Target::Handle(const RoleChanged& role) {
   reservations_.clear();
   arrivals_.clear();
   starting_.clear();
+  expected_bytes_.clear();
   rebase_ = 0;
   peers_.Clear();
   alerts_.Reset(&out_);
@@ -99,6 +100,18 @@ void Target::ForgetEarlier(ShardUid source, Term term) {
   AskNow(source);
 }
 
+std::uint64_t Target::BytesToCome() {
+  std::erase_if(expected_bytes_, [this](const auto& each) {
+    return !starting_.contains(each.first) && !state_.incoming().contains(each.first);
+  });
+  std::uint64_t bytes = 0;
+  for (const auto& [id, expected] : expected_bytes_) {
+    const auto x = state_.incoming().find(id);
+    bytes += expected - std::min(expected, x == state_.incoming().end() ? 0 : x->second.bytes);
+  }
+  return bytes;
+}
+
 Status Target::CheckRoom(ShardUid from, std::uint32_t level,
                          const std::vector<bucket::BucketEpoch>& set, std::uint64_t bytes,
                          std::uint64_t limit, const ReservationId& own) {
@@ -147,7 +160,7 @@ Status Target::CheckRoom(ShardUid from, std::uint32_t level,
     }
   }
   std::size_t taken = state_.incoming().size() + starting_.size();
-  std::uint64_t promised = 0;
+  std::uint64_t promised = BytesToCome();
   const v1::BucketCounts counts = state_.counts();
   std::uint64_t held = counts.active() + counts.pinned() + counts.sending() + counts.quarantined() +
                        counts.receiving();
@@ -230,6 +243,7 @@ void Target::OnStart(ShardUid from, Term term, const v1::Start& start) {
   receiving.set_split(start.split());
   const Token token = ProposeControl(std::move(control));
   starting_[id] = {token, set->size() << (state_.level() - start.level())};
+  expected_bytes_[id] = bytes;
 }
 
 // Only a resumable transfer is started by a later leader. Its apply is answered with the position.

@@ -29,7 +29,7 @@ struct TargetOptions {
   std::size_t chunks_in_log = 4;      // proposed and not applied yet, for each transfer
   // Of all transfers: whatever else is written waits behind them, the ends of moves too, which
   // writes of whole buckets wait for.
-  std::size_t all_bytes_in_log = 512 << 10;
+  std::size_t all_bytes_in_log = 1 << 20;
   // For so long other transfers wait once the last chunk of one is here.
   Duration close_first = std::chrono::milliseconds(100);
 };
@@ -80,6 +80,8 @@ class Target {
   void OnAnswer(ShardUid from, const v1::Answer& answer);
   void ForgetEarlier(ShardUid source, Term term);
   void AskNow(ShardUid source);  // about all that it sends
+  // What the transfers that have started will yet write. It forgets those that have ended.
+  std::uint64_t BytesToCome();
   // Whether there is room for a transfer. `own` is its reservation, which does not count against
   // it.
   Status CheckRoom(ShardUid from, std::uint32_t level, const std::vector<bucket::BucketEpoch>& set,
@@ -121,8 +123,9 @@ class Target {
     Token token = 0;
     std::uint64_t buckets = 0;  // at our level
   };
-  std::map<TransferId, Starting> starting_;  // RECEIVING is proposed
-  TransferId last_served_;                   // whose chunk was the last that was proposed
+  std::map<TransferId, Starting> starting_;             // RECEIVING is proposed
+  std::map<TransferId, std::uint64_t> expected_bytes_;  // As reserved under this leader.
+  TransferId last_served_;  // whose chunk was the last that was proposed
   Token rebase_ = 0;
   SteadyTime rebase_at_;  // not before
 

@@ -187,6 +187,17 @@ TEST(TargetReserve, DiskHeadRoomCountsWhatIsPromised) {
   EXPECT_TRUE(peer.Reserve(2, 1).ok());
 }
 
+TEST(TargetReserve, ARunningTransferKeepsTheSpaceThatItReserved) {
+  Cluster cluster(TargetOptions());
+  Peer peer(cluster);
+  cluster.shard(1).headroom = 150;
+  ASSERT_TRUE(peer.Reserve(1, 0).ok());
+  peer.Start({Cluster::Uid(0), cluster.shard(0).term(), LogIndex(9)}, 0, 1);
+  cluster.RunFor(seconds(3));
+  ASSERT_EQ(cluster.shard(1).state().incoming().size(), 1U);
+  EXPECT_EQ(peer.Reserve(2, 1).reason(), Reason::kNoSpaceForTransfer);
+}
+
 // The source may not have the newest settings yet.
 TEST(TargetReserve, ALockedShardTakesNothingWhoeverAsks) {
   Cluster cluster(TargetOptions());

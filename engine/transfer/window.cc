@@ -8,6 +8,9 @@ namespace {
 // RFC 6817 allows 100 ms of queueing. Here it is part of the time for which a bucket cannot be
 // written, of which the settings want 5 ms by default.
 constexpr Duration kQueueing = std::chrono::milliseconds(5);
+// Larger chunks wait longer for a busy core, which would keep the window at its minimum.
+constexpr double kLargeChunkBytes = 256 << 10;
+constexpr Duration kLargeChunkQueueing = std::chrono::milliseconds(15);
 constexpr Duration kMaxQueueing = std::chrono::milliseconds(25);
 constexpr Duration kPeriod = std::chrono::minutes(1);
 
@@ -40,7 +43,8 @@ void Window::OnDelay(std::uint64_t bytes, Duration took, SteadyTime now) {
   const Duration base = std::min(shortest_, shortest_before_);
   const Duration queueing = took - base;
   // A chunk waits for a sync that is under way, so a slow disk alone adds up to its own delay.
-  const Duration target = std::clamp(base, kQueueing, kMaxQueueing);
+  const Duration least = largest_chunk_ > kLargeChunkBytes ? kLargeChunkQueueing : kQueueing;
+  const Duration target = std::clamp(base, least, kMaxQueueing);
   const double off =
       1.0 - static_cast<double>(queueing.count()) / static_cast<double>(target.count());
   // Up by the smallest chunk in the time of a window at most, down by half of it.

@@ -63,8 +63,8 @@ TEST(Window, FillsALongLine) {
 
 TEST(Window, LeavesNoQueueAtASlowShard) {
   Window window(kChunkBytes, 64 << 20);
-  Line line{milliseconds(1), 20e6, {}, {}};  // 3.3 ms a chunk
-  EXPECT_LT(line.Run(window, seconds(5)), milliseconds(1 + 4 + 10));
+  Line line{milliseconds(1), 20e6, {}, {}};  // 6.6 ms for the smallest chunk
+  EXPECT_LT(line.Run(window, seconds(5)), milliseconds(1 + 7 + 25));
   EXPECT_GT(static_cast<double>(line.arrived), 0.9 * 5 * line.rate);
 }
 
@@ -74,7 +74,7 @@ TEST(Window, GrowsThoughASlowDiskMakesTheDelayVary) {
   SteadyTime now;
   for (int i = 0; i < 2000; ++i) {
     now += milliseconds(10);
-    window.OnDelay(window.chunk(), milliseconds(15 + i % 15), now);
+    window.OnDelay(window.chunk(), milliseconds(25 + i % 40), now);
   }
   EXPECT_GT(window.size(), 1u << 20);
 }

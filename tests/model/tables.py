@@ -24,7 +24,7 @@ EVIDENCE = {
     "not asked": "NOT_ASKED",
     "rejected, gone after T had it, removed, timeout": "REFUSED",
     "PREPARED(x)": "PREPARED",
-    "rejected, mismatch, 1 s timeout": "REFUSED",
+    "rejected, mismatch, freeze timeout": "REFUSED",
     "own >= e+1 for each bucket": "OWNS",
     "RECEIVING(x), prepared": "PREPARED",
     "anything else": "KNOWS_NOTHING",
