@@ -96,10 +96,13 @@ groups:
       summary: 'Bucket transfers of {{ $labels.collection }} are stuck: {{ $labels.code }}'
       description: A transfer is waiting for an unresponsive shard, or is blocking calls to its bucket. Check that both shards have a leader.
       runbook_url: docs/runbooks/EtalonTransferStuck.md
+  # A large bucket may take longer than 15 minutes, so a copy that gets further than before counts as progress.
   - alert: EtalonReshardingStuck
     expr: |
       max by (namespace, collection) (etalon_reshard_remaining_buckets) > 0
       and time() - max by (namespace, collection) (etalon_reshard_last_progress_timestamp_seconds) > 900
+      unless sum by (namespace, collection) (etalon_transfer_remaining_bytes > 0)
+        < min_over_time((sum by (namespace, collection) (etalon_transfer_remaining_bytes > 0))[15m:1m] offset 2m)
     for: 5m
     labels: {severity: warning}
     annotations:

@@ -263,6 +263,11 @@ TEST(Plan, ConditionsExplain) {
   report = f.Plan().report;
   EXPECT_EQ(report.Find("Ready")->message, "7 buckets remain to be moved");
   EXPECT_EQ(report.Find("Resharding")->reason, "BucketsMove");
+  f.seen.rebalancer.get()->set_moved(2);
+  f.seen.rebalancer.get()->set_bytes(10 << 20);
+  f.seen.rebalancer.get()->set_eta_millis(4000);
+  EXPECT_THAT(f.Plan().report.Find("Resharding")->message,
+              HasSubstr("7 remain (35 MiB, about 4 s; 10 MiB copied)"));
   f.seen.rebalancer.get()->set_remaining(0);
 
   f.spec.shard_num = 2;

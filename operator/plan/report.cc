@@ -40,6 +40,16 @@ std::string First(const std::vector<Wait>& waits) {
   return out;
 }
 
+// The remaining buckets are assumed to be as large as those that have moved.
+std::string DescribeMoves(const v1::RebalancerStateResponse& state) {
+  std::string text = fmt::format("{} of {} planned moves are done, {} remain", state.moved(),
+                                 state.planned(), state.remaining());
+  if (state.moved() == 0 || state.eta_millis() == 0) return text;
+  return fmt::format("{} ({} MiB, about {} s; {} MiB copied)", text,
+                     (state.bytes() / state.moved() * state.remaining()) >> 20,
+                     state.eta_millis() / 1000, state.bytes() >> 20);
+}
+
 bool Stalls(const Problem& problem) { return problem.severity != Problem::kPending; }
 bool Degrades(const Problem& problem) { return problem.severity != Problem::kNoEffect; }
 
@@ -274,9 +284,7 @@ Condition Planner::Resharding() const {
   }
   const bool moves = state != nullptr && state->remaining() > 0;
   if (!births && !moves) return Make("Resharding", false, "AtRest", "");
-  std::string message = moves ? fmt::format("{} of {} planned moves are done, {} remain",
-                                            state->moved(), state->planned(), state->remaining())
-                              : "shards are being added or removed";
+  std::string message = moves ? DescribeMoves(*state) : "shards are being added or removed";
   if (!waits_.empty()) message += "; " + First(waits_);
   return Make("Resharding", true, births ? "ShardsChange" : "BucketsMove", message);
 }

@@ -20,11 +20,13 @@ std::string TaskPrefix(const ShardView& source, const ShardView& target) {
 // The task's state stands in if the source has no estimate, as in version 0.1.0.
 std::string SplitRemaining(const v1::InfoResponse& source, const v1::SplitTask& task) {
   for (const v1::TransferInfo& transfer : source.transfers()) {
-    if (!transfer.outgoing() || transfer.peer() != task.target() || transfer.eta_millis() == 0) {
-      continue;
-    }
-    return fmt::format("{} MiB, about {} s; {} MiB copied", transfer.bytes_left() >> 20,
-                       transfer.eta_millis() / 1000, transfer.bytes() >> 20);
+    if (!transfer.outgoing() || transfer.peer() != task.target()) continue;
+    if (transfer.eta_millis() == 0 && transfer.bytes_left() == 0) continue;
+    // A new leader knows the bytes before it has measured a rate.
+    const std::string time =
+        transfer.eta_millis() == 0 ? "" : fmt::format(", about {} s", transfer.eta_millis() / 1000);
+    return fmt::format("{} MiB{}; {} MiB copied", transfer.bytes_left() >> 20, time,
+                       transfer.bytes() >> 20);
   }
   return v1::SplitState_Name(task.state());
 }

@@ -141,6 +141,11 @@ def troubles():
     yield {"EtalonReshardingStuck"}, {f"etalon_reshard_remaining_buckets{{{OF}}}": WRONG.format(0, 70)}
     yield set(), {f"etalon_reshard_remaining_buckets{{{OF}}}": WRONG.format(0, 70),
                   f"etalon_reshard_last_progress_timestamp_seconds{{{OF}}}": "0+60x140"}
+    yield set(), {f"etalon_reshard_remaining_buckets{{{OF}}}": WRONG.format(0, 1),
+                  f'etalon_transfer_remaining_bytes{{{STORAGE}0"}}': "0x9 9000-100x89 0x40"}
+    yield {"EtalonReshardingStuck"}, {  # The copy keeps starting over.
+        f"etalon_reshard_remaining_buckets{{{OF}}}": WRONG.format(0, 1),
+        f'etalon_transfer_remaining_bytes{{{STORAGE}0"}}': "0x9" + " 9000-100x4" * 18 + " 0x40"}
     yield {"EtalonScaleDownBlocked"}, {f'etalon_scale_down_blocked{{{OF}, reason="NoRoom"}}': WRONG.format(0, 1)}
     yield {"EtalonRouterErrors"}, {
         f'etalon_router_calls_total{{{OF}, router="orders-router-a", mode="rw", code="UNAVAILABLE"}}': "0x9 0+600x89 54000x40"}
