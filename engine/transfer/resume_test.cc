@@ -52,8 +52,9 @@ class LargeMove {
     for (int i = 0; i < count && source.paused.empty() && source.held.empty(); ++i) {
       const std::string key =
           "r" + std::to_string(cluster.random().Below(std::uint64_t{2} * kRecords));
-      const std::string value =
-          cluster.random().Chance(1, 4) ? "" : std::to_string(++writes) + std::string(900, 'w');
+      const std::string value = cluster.random().Chance(1, 4)
+                                    ? ""
+                                    : std::to_string(++writes) + std::string(written_bytes, 'w');
       const auto done = [this, key, value](const Status& status) {
         if (!status.ok()) return;
         cluster.truth.erase({1, key});
@@ -84,6 +85,7 @@ class LargeMove {
   Cluster cluster;
   Shard& source = cluster.shard(0);
   Shard& target = cluster.shard(1);
+  std::size_t written_bytes = 900;  // Of each value.
   std::uint64_t writes = 0;
   std::uint64_t sent_bytes = 0;
   std::size_t accepted_puts = 0;  // Each has a request ID.
@@ -147,16 +149,25 @@ TEST(Forwarding, ItFinishesThoughFastWritersOverflowTheNotes) {
   move.ExpectFinishesWithoutRestart();
 }
 
-TEST(Forwarding, TheLongestFreezeSettingDoesNotMakeTheFreezeFail) {
+TEST(Forwarding, TheLastRoundFitsTheTargetsQueueAtAnyFreezeSetting) {
   ClusterOptions options = LargeMove::Options();
   options.settings.set_max_freeze_millis(10'000);
-  options.source.stream.chunk_bytes = 16 << 10;
-  options.source.stream.window_bytes = 32 << 10;
-  options.target.queue_bytes = 64 << 10;
+  options.settings.clear_max_transfer_bytes_per_second();
   LargeMove move(options);
-  move.cluster.latency_min = move.cluster.latency_max = milliseconds(10);
-  move.Write(50, milliseconds(5));
+  move.cluster.latency_min = move.cluster.latency_max = milliseconds(100);
+  std::uint64_t frozen_bytes = 0;
+  std::uint64_t highest = 0;  // Chunks that are sent again do not count.
+  move.cluster.tap = [&](Shard&, Send& send) {
+    const v1::Chunk& chunk = send.message.chunk().chunk();
+    if (chunk.number() <= highest) return true;
+    highest = chunk.number();
+    if (!move.source.held.empty()) frozen_bytes += chunk.payload().size();
+    return true;
+  };
+  move.written_bytes = 100'000;
+  move.Write(1, milliseconds(5));
   move.ExpectFinishesWithoutRestart();
+  EXPECT_LT(frozen_bytes, options.target.queue_bytes * 3 / 4);
 }
 
 TEST(Forwarding, TheRateLimitDoesNotApplyToItSoWritersAreNotSlowed) {
