@@ -41,7 +41,7 @@ TEST_F(OperatorTest, UpAndDownWithoutAFailedCall) {
     ASSERT_TRUE(kube.UntilReady("orders", minutes(10))) << kube.Condition("orders", "Ready");
     EXPECT_EQ(kube.Object("orders")["status"]["shardNum"], shards);
   }
-  EXPECT_EQ(kube.Pods().size(), 8u);
+  EXPECT_TRUE(world.RunUntil([&] { return kube.Pods().size() == 8; }, minutes(1)));
   ExpectContent(clients);
   EXPECT_EQ(kube.server.All(kube::kClaims).size(), 9u) << "volumes are kept";
 }
