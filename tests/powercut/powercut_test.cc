@@ -38,7 +38,12 @@ TEST(PowerCut, NothingAcknowledgedIsLost) {
   std::uint64_t acknowledged = 0;
   const std::uint64_t first = Number("ETALON_POWERCUT_FIRST", 1);
   const std::uint64_t stories = Number("ETALON_POWERCUT_STORIES", 4);
-  for (std::uint64_t seed = first; seed < first + stories; ++seed) {
+  // The first snapshot makes the learner's store, each later one replaces it. Whether a story has
+  // a later one depends on timing, so further stories are told until one has.
+  std::uint64_t told = 0;
+  const auto replaced = [&] { return learners["rename data/store/CURRENT.new"] > told; };
+  for (; told < stories || (!replaced() && told < 4 * stories); ++told) {
+    const std::uint64_t seed = first + told;
     const TempDir dir;
     Story story(Root(dir), seed, /*disks_lie=*/false);
     const Status status = story.Run(kCuts);
@@ -49,7 +54,9 @@ TEST(PowerCut, NothingAcknowledgedIsLost) {
     Add(story.voters_disk(), &voters);
     Add(story.learners_disk(), &learners);
   }
-  std::cout << cuts << " cuts, " << acknowledged << " acknowledged writes\n";
+  std::cout << cuts << " cuts, " << acknowledged << " acknowledged writes, "
+            << learners["rename data/store/CURRENT.new"] << " snapshots in " << told
+            << " stories\n";
   // All that a storage does with its disk was done, and the disks did their worst.
   const char* const segment_made = "rename data/log/#.seg.new";
   const char* const segment_trimmed = "remove data/log/#.seg";
@@ -59,8 +66,7 @@ TEST(PowerCut, NothingAcknowledgedIsLost) {
   }
   EXPECT_GT(voters["torn writes"] + learners["torn writes"], 0u);
   EXPECT_GT(voters["link data/store/g-form/CHECKPOINT.new"], cuts);
-  // The first snapshot makes the learner's store, each later one replaces it.
-  EXPECT_GT(learners["rename data/store/CURRENT.new"], stories);
+  EXPECT_TRUE(replaced());
   const auto download = learners.lower_bound("rename data/incoming/");
   EXPECT_TRUE(download->first.starts_with("rename data/incoming/")) << "no snapshot came as files";
 }

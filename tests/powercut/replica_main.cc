@@ -49,7 +49,7 @@ storage::NodeOptions OptionsOf(const std::string& name) {
   options.reserve_percent = 0;
   options.raft.tick = milliseconds(2);
   options.sync_timeout = std::chrono::seconds(30);  // machines that run tests are busy
-  options.raft.log_bytes = 64 << 10;
+  options.raft.log_bytes = 4 << 10;  // An absent learner gets at least 16 times as much.
   options.raft.keep_log_for = milliseconds(1000);
   options.raft.message_bytes = 32 << 10;
   options.raft.snapshot.chunk_bytes = 16 << 10;
