@@ -370,7 +370,8 @@ TEST_F(RocksDbStoreTest, ChangesCountWithTheirHeapUntilTheLastSnapshotEnds) {
   ASSERT_TRUE(Put("later", Noise(10'000)).ok());
   ASSERT_TRUE(Checkpoint().ok());
   EXPECT_EQ(Gauge("change_bytes"), 0);
-  EXPECT_EQ(Gauge("pinned_change_bytes"), bytes);
+  EXPECT_EQ(Gauge("pinned_change_bytes"),
+            bytes + static_cast<double>(store_->SnapshotIndexBytes()));
   snapshot.reset();
   EXPECT_EQ(Gauge("pinned_change_bytes"), 0);
 }
