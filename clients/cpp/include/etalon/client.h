@@ -1,0 +1,229 @@
+// The C++ client of Etalon. It balances calls over routers, batches concurrent calls, and retries
+// each call until its deadline. Writes carry a request ID, so a retry never applies one twice.
+#pragma once
+
+#include <chrono>
+#include <concepts>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <iterator>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "etalon/api/v1/store.pb.h"
+#include "etalon/result.h"
+
+namespace grpc {
+class ChannelCredentials;
+}
+
+namespace etalon::client {
+
+namespace internal {
+class Dispatcher;
+}
+
+struct Options {
+  // The default time limit of a call, retries included. For scans and map calls it limits the time
+  // without progress.
+  std::chrono::milliseconds timeout = std::chrono::seconds(30);
+  // Null means plaintext.
+  std::shared_ptr<grpc::ChannelCredentials> credentials = nullptr;
+  // Sent with every gRPC call. Keys are lower case.
+  std::map<std::string, std::string> metadata = {};
+  // Bounds on the single calls in flight. Further calls wait, until their deadline at most.
+  std::size_t max_calls_in_flight = 4096;
+  std::size_t max_bytes_in_flight = std::size_t{64} << 20;
+  // If false, calls fail with UNAVAILABLE as soon as every router has refused a connection. This
+  // suits interactive tools, but calls then fail while the only router restarts.
+  bool wait_for_router = true;
+};
+
+struct CallOptions {
+  // Replaces Options::timeout. For a scan or map call it limits the whole iteration.
+  std::optional<std::chrono::milliseconds> timeout = std::nullopt;
+  // The consistency of a read, unless the request message sets it. The default is linearizable.
+  std::optional<api::v1::ReadOptions> read = std::nullopt;
+  // Replaces the generated request ID, unless the request message has one. Use it to repeat a write
+  // safely from another process or after ErrorType::kOutcomeUnknown.
+  std::optional<api::v1::RequestId> request_id = std::nullopt;
+};
+
+// An integer for a collection that is sharded by Int64, or any bytes for one sharded by String.
+class ShardingKey {
+ public:
+  // NOLINTBEGIN(google-explicit-constructor)
+  template <std::integral Integer>
+  ShardingKey(Integer value) {
+    key_.set_int_(static_cast<std::int64_t>(value));
+  }
+  ShardingKey(std::string value) { key_.set_raw(std::move(value)); }
+  ShardingKey(std::string_view value) : ShardingKey(std::string(value)) {}
+  ShardingKey(const char* value) : ShardingKey(std::string(value)) {}
+  ShardingKey(api::v1::ShardingKey key) : key_(std::move(key)) {}
+  // NOLINTEND(google-explicit-constructor)
+
+  const api::v1::ShardingKey& proto() const { return key_; }
+
+ private:
+  api::v1::ShardingKey key_;
+};
+
+// The conditions and mutations of a transaction on the records of one sharding key.
+class Transaction {
+ public:
+  explicit Transaction(const ShardingKey& sharding_key);
+
+  Transaction& IfExists(std::string space, std::string key);
+  Transaction& IfMissing(std::string space, std::string key);
+  Transaction& IfEquals(std::string space, std::string key, std::string value);
+  Transaction& Put(std::string space, std::string key, std::string value);
+  Transaction& Delete(std::string space, std::string key);
+
+  const api::v1::TxnRequest& proto() const { return request_; }
+
+ private:
+  api::v1::TxnRequest request_;
+};
+
+// The items of a scan or map call, fetched as they are consumed. After a failure it resumes on any
+// router, without gaps or repeats. Check error() after the last item. Use it from one thread at a
+// time. Destroying it cancels the call.
+template <class Item>
+class Cursor {
+ public:
+  // Returns the next page, or an empty one at the end.
+  using Fetch = std::function<Result<std::vector<Item>>()>;
+
+  class Iterator {
+   public:
+    using value_type = Item;
+    using difference_type = std::ptrdiff_t;
+
+    explicit Iterator(Cursor* cursor) : cursor_(cursor), item_(cursor->Next()) {}
+    Item& operator*() const { return *item_; }
+    Iterator& operator++() {
+      item_ = cursor_->Next();
+      return *this;
+    }
+    void operator++(int) { ++*this; }
+    bool operator==(std::default_sentinel_t) const { return item_ == nullptr; }
+
+   private:
+    Cursor* cursor_;
+    Item* item_;
+  };
+
+  explicit Cursor(Fetch fetch) : fetch_(std::move(fetch)) {}
+  Cursor(Cursor&&) noexcept = default;
+  Cursor& operator=(Cursor&&) noexcept = default;
+
+  // The next item, valid until the next call. Null at the end and after an error.
+  Item* Next() {
+    if (next_ == page_.size() && fetch_) {
+      Result<std::vector<Item>> page = fetch_();
+      if (!page.ok()) error_ = page.error();
+      page_ = page.ok() ? *std::move(page) : std::vector<Item>();
+      next_ = 0;
+      if (page_.empty()) fetch_ = nullptr;
+    }
+    return next_ < page_.size() ? &page_[next_++] : nullptr;
+  }
+  Iterator begin() { return Iterator(this); }
+  std::default_sentinel_t end() const { return {}; }
+
+  // Why the iteration ended early, if it did.
+  const std::optional<Error>& error() const { return error_; }
+
+ private:
+  Fetch fetch_;
+  std::vector<Item> page_;
+  std::size_t next_ = 0;
+  std::optional<Error> error_;
+};
+
+// The error of a map call on one bucket, for a result whose has_error() is true.
+Error ErrorOf(const api::v1::MapResult& result);
+
+// Thread-safe. Share one client among all threads, so that their calls are batched. A client does
+// not survive fork(): in the child its calls fail.
+class Client {
+ public:
+  // Receives the outcome of a single call. A Response never holds the `error` case.
+  using Callback = std::function<void(Result<api::v1::Response>)>;
+
+  // Each address is "host:port", and every IP address of a host name is used as a router.
+  // Connections open on demand, so this fails only for malformed addresses or options.
+  static Result<std::unique_ptr<Client>> Connect(const std::vector<std::string>& addresses,
+                                                 Options options = {});
+  // Calls Close(). Do not destroy a client in a callback.
+  ~Client();
+  Client(const Client&) = delete;
+  Client& operator=(const Client&) = delete;
+
+  // Returns the value, or nullopt if there is no such record.
+  Result<std::optional<std::string>> Get(const ShardingKey& sharding_key, std::string space,
+                                         std::string key, const CallOptions& options = {});
+  // Reads up to 1,000 records of any sharding keys. The values are in the order of the requests.
+  Result<std::vector<std::optional<std::string>>> BatchGet(
+      std::vector<api::v1::GetRequest> requests, const CallOptions& options = {});
+
+  // Creates or replaces a record.
+  Status Put(const ShardingKey& sharding_key, std::string space, std::string key, std::string value,
+             const CallOptions& options = {});
+  // Creates a record, or fails with kKeyExists.
+  Status Insert(const ShardingKey& sharding_key, std::string space, std::string key,
+                std::string value, const CallOptions& options = {});
+  // Replaces a record, or fails with kKeyNotFound.
+  Status Update(const ShardingKey& sharding_key, std::string space, std::string key,
+                std::string value, const CallOptions& options = {});
+  // Deletes a record. A missing record is not an error.
+  Status Delete(const ShardingKey& sharding_key, std::string space, std::string key,
+                const CallOptions& options = {});
+  // Applies all mutations atomically, or fails with kConditionFailed.
+  Status Txn(const Transaction& transaction, const CallOptions& options = {});
+
+  // Runs the stored function "module.function" and returns its result as JSON.
+  Result<std::string> Call(const ShardingKey& sharding_key, std::string function,
+                           std::string args_json = {}, const CallOptions& options = {});
+
+  // Iterates over the records of a sharding key, a bucket or the collection.
+  Cursor<api::v1::Record> Scan(api::v1::ScanRequest request, const CallOptions& options = {});
+  // Iterates over the records of one sharding key in one space, sorted by key.
+  Cursor<api::v1::Record> Scan(const ShardingKey& sharding_key, std::string space,
+                               const CallOptions& options = {});
+  // Runs a stored function on each bucket. A function's error is part of its bucket's result.
+  Cursor<api::v1::MapResult> MapCall(api::v1::MapCallRequest request,
+                                     const CallOptions& options = {});
+
+  // Starts any single call. The client sets the request's `id` and `timeout_millis`. Submit blocks
+  // only while the bounds on calls in flight are reached.
+  //
+  // `done` runs exactly once: on the client's thread, or before Submit returns if the call is
+  // rejected without being queued. It must not block or throw. It may call Submit, which then never
+  // waits, but no blocking method.
+  void Submit(api::v1::Request request, const CallOptions& options, Callback done);
+  // The blocking form of Submit.
+  Result<api::v1::Response> Execute(api::v1::Request request, const CallOptions& options = {});
+
+  // The number of retries so far, in total and by cause, such as "UNAVAILABLE/NON_MASTER".
+  std::uint64_t retries() const;
+  std::map<std::string, std::uint64_t> retries_by_cause() const;
+
+  // Fails all calls in flight and all later ones with CANCELLED, or with kOutcomeUnknown for writes
+  // that were sent. Unless a callback calls it, it returns after the last callback.
+  void Close();
+
+ private:
+  explicit Client(std::shared_ptr<internal::Dispatcher> dispatcher);
+
+  std::shared_ptr<internal::Dispatcher> dispatcher_;
+};
+
+}  // namespace etalon::client
