@@ -1,0 +1,12 @@
+apiVersion: sharding.etalon.dev/v1alpha1
+kind: ShardedCollection
+metadata: {name: bank}
+spec:
+  version: 0.2.0
+  shardNum: 2
+  bucketCount: 400
+  shardBy: {field: customer, type: String, hash: Murmur3}
+  replicasPerShard: 3
+  spaces: [{name: customers}, {name: accounts}, {name: transfers}]
+  functionsConfigMapRef: {name: functions}
+  router: {replicas: 2}
