@@ -1,0 +1,203 @@
+// Package etalon is the Go client of Etalon, a sharded, Raft-replicated key-value store.
+//
+// Create one [Client] per collection and share it between goroutines. It balances over the routers,
+// batches concurrent calls, and retries until the deadline. Every write carries a request ID, so a
+// retry never applies it twice.
+//
+// Keys are strings of any bytes, and values are byte slices. The client keeps no reference to an
+// argument after a method returns. Failed calls return an [*Error].
+package etalon
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"sync/atomic"
+	"time"
+
+	"etalon.dev/clients/go/storepb"
+	"google.golang.org/grpc/codes"
+)
+
+// A Client is a connection to the routers of one collection. It is safe for concurrent use.
+type Client struct {
+	timeout  time.Duration
+	id       uint64
+	sequence atomic.Uint64
+	slots    chan struct{} // Holds one element per call in flight.
+	queue    *queue
+	routers  *routerSet
+	ctx      context.Context // Ends on Close.
+	cancel   context.CancelFunc
+}
+
+// Connect returns a client for the routers at the given "host:port" addresses. A host name stands
+// for all its IP addresses and is resolved again while the client runs.
+//
+// Connect does not wait for a connection. Calls wait for one until their deadline.
+func Connect(addresses []string, options ...Option) (*Client, error) {
+	config := defaultConfig()
+	for _, option := range options {
+		option(&config)
+	}
+	if config.timeout <= 0 || config.maxInFlight <= 0 {
+		return nil, invalidArgument("the default timeout and the limit of calls in flight must be positive")
+	}
+	c := &Client{
+		timeout: config.timeout,
+		id:      rand.Uint64N(1<<64-1) + 1,
+		slots:   make(chan struct{}, config.maxInFlight),
+		queue:   newQueue(),
+	}
+	c.ctx, c.cancel = context.WithCancel(context.Background())
+	var err error
+	if c.routers, err = startRouterSet(c.ctx, addresses, config, c.queue); err != nil {
+		c.cancel()
+		return nil, err
+	}
+	return c, nil
+}
+
+// Close ends all calls and closes the connections. A write that was already sent fails with
+// [ErrOutcomeUnknown], and any other call with [ErrClosed]. Close may be called more than once.
+func (c *Client) Close() error {
+	c.queue.close()
+	c.cancel()
+	c.routers.wait()
+	return nil
+}
+
+// Get reads one record. A missing record is not an error.
+func (c *Client) Get(ctx context.Context, shardingKey ShardingKey, space, key string, options ...CallOption) (value []byte, found bool, err error) {
+	get := &storepb.GetRequest{ShardingKey: shardingKey.proto(), Space: space, Key: []byte(key), Read: collect(options).read}
+	retry := c.newRetry(ctx)
+	response, err := c.do(&retry, &storepb.Request{Call: &storepb.Request_Get{Get: get}})
+	return response.GetGet().GetValue(), response.GetGet().GetFound(), err
+}
+
+// BatchGet reads up to 1,000 records of any sharding keys and returns the results in the same order.
+// The reads are independent, and the call fails if one of them does.
+func (c *Client) BatchGet(ctx context.Context, refs []Ref, options ...CallOption) ([]Lookup, error) {
+	read := collect(options).read
+	request := &storepb.BatchGetRequest{Requests: make([]*storepb.GetRequest, len(refs))}
+	for i, ref := range refs {
+		request.Requests[i] = &storepb.GetRequest{ShardingKey: ref.ShardingKey.proto(), Space: ref.Space, Key: []byte(ref.Key), Read: read}
+	}
+	if _, err := encode(nil, request); err != nil {
+		return nil, err
+	}
+	retry := c.newRetry(ctx)
+	ctx, cancel := context.WithDeadline(ctx, retry.deadline)
+	defer cancel()
+	for {
+		var response *storepb.BatchGetResponse
+		store, err := c.routers.pick(ctx)
+		if err == nil {
+			response, err = store.BatchGet(ctx, request)
+		}
+		if err == nil {
+			lookups := make([]Lookup, len(response.Responses))
+			for i, get := range response.Responses {
+				lookups[i] = Lookup{Value: get.Value, Found: get.Found}
+			}
+			return lookups, nil
+		}
+		if err := retry.after(fromGRPC(err)); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// Put creates or replaces a record.
+func (c *Client) Put(ctx context.Context, shardingKey ShardingKey, space, key string, value []byte, options ...CallOption) error {
+	retry := c.newRetry(ctx)
+	write := writeRequest(shardingKey, space, key, value, retry.identify(options))
+	_, err := c.do(&retry, &storepb.Request{Call: &storepb.Request_Put{Put: write}})
+	return err
+}
+
+// Insert creates a record. It fails with [ErrKeyExists] if there is one.
+func (c *Client) Insert(ctx context.Context, shardingKey ShardingKey, space, key string, value []byte, options ...CallOption) error {
+	retry := c.newRetry(ctx)
+	write := writeRequest(shardingKey, space, key, value, retry.identify(options))
+	_, err := c.do(&retry, &storepb.Request{Call: &storepb.Request_Insert{Insert: write}})
+	return err
+}
+
+// Update replaces a record. It fails with [ErrKeyNotFound] if there is none.
+func (c *Client) Update(ctx context.Context, shardingKey ShardingKey, space, key string, value []byte, options ...CallOption) error {
+	retry := c.newRetry(ctx)
+	write := writeRequest(shardingKey, space, key, value, retry.identify(options))
+	_, err := c.do(&retry, &storepb.Request{Call: &storepb.Request_Update{Update: write}})
+	return err
+}
+
+// Delete deletes a record. A missing record is not an error.
+func (c *Client) Delete(ctx context.Context, shardingKey ShardingKey, space, key string, options ...CallOption) error {
+	retry := c.newRetry(ctx)
+	request := &storepb.DeleteRequest{ShardingKey: shardingKey.proto(), Space: space, Key: []byte(key), RequestId: retry.identify(options)}
+	_, err := c.do(&retry, &storepb.Request{Call: &storepb.Request_Delete{Delete: request}})
+	return err
+}
+
+// Txn applies the mutations to the records of one sharding key atomically, if all conditions hold.
+// Otherwise it fails with [ErrConditionFailed], and [Error.Condition] is the index of the condition.
+func (c *Client) Txn(ctx context.Context, shardingKey ShardingKey, conditions []Condition, mutations []Mutation, options ...CallOption) error {
+	retry := c.newRetry(ctx)
+	txn := &storepb.TxnRequest{ShardingKey: shardingKey.proto(), RequestId: retry.identify(options)}
+	for _, condition := range conditions {
+		txn.Conditions = append(txn.Conditions, condition.proto)
+	}
+	for _, mutation := range mutations {
+		txn.Mutations = append(txn.Mutations, mutation.proto)
+	}
+	_, err := c.do(&retry, &storepb.Request{Call: &storepb.Request_Txn{Txn: txn}})
+	return err
+}
+
+// Call runs the stored function "module.function" on the records of one sharding key. It encodes args
+// and decodes the function's result into result with encoding/json. Either may be nil.
+//
+// If the function returns an error, Call fails with [ErrFunctionFailed] and [Error.FunctionCode] is
+// its code. The client cannot tell whether a function writes, so it treats every call on the leader
+// as a write.
+func (c *Client) Call(ctx context.Context, shardingKey ShardingKey, function string, args, result any, options ...CallOption) error {
+	argsJSON, err := encodeArgs(args)
+	if err != nil {
+		return err
+	}
+	request := &storepb.CallRequest{ShardingKey: shardingKey.proto(), Function: function, ArgsJson: argsJSON, Read: collect(options).read}
+	retry := c.newRetry(ctx)
+	if request.Read.GetMode() == storepb.ReadMode_READ_MODE_LEADER {
+		request.RequestId = retry.identify(options)
+	}
+	response, err := c.do(&retry, &storepb.Request{Call: &storepb.Request_Function{Function: request}})
+	if err != nil || result == nil {
+		return err
+	}
+	return decodeResult([]byte(response.GetFunction().GetResultJson()), result)
+}
+
+func writeRequest(shardingKey ShardingKey, space, key string, value []byte, id *storepb.RequestId) *storepb.WriteRequest {
+	return &storepb.WriteRequest{ShardingKey: shardingKey.proto(), Space: space, Key: []byte(key), Value: value, RequestId: id}
+}
+
+func encodeArgs(args any) (string, error) {
+	if args == nil {
+		return "", nil
+	}
+	text, err := json.Marshal(args)
+	if err != nil {
+		return "", invalidArgument("cannot encode the function's argument: %v", err)
+	}
+	return string(text), nil
+}
+
+func decodeResult(text []byte, result any) error {
+	if err := json.Unmarshal(text, result); err != nil {
+		message := fmt.Sprintf("the function succeeded, but its result cannot be decoded: %v", err)
+		return &Error{Code: codes.Unknown, Message: message, cause: err}
+	}
+	return nil
+}

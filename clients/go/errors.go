@@ -1,0 +1,169 @@
+package etalon
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+
+	"etalon.dev/clients/go/storepb"
+	"google.golang.org/genproto/googleapis/rpc/errdetails"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+)
+
+// The kinds of [Error], for errors.Is. An error has at most one kind.
+var (
+	ErrKeyExists       = errors.New("etalon: the key exists")
+	ErrKeyNotFound     = errors.New("etalon: the key was not found")
+	ErrConditionFailed = errors.New("etalon: a condition failed")
+	ErrFunctionFailed  = errors.New("etalon: the function failed")
+	ErrFunctionLimit   = errors.New("etalon: the function exceeded a limit")
+	ErrUnknownFunction = errors.New("etalon: unknown function")
+	ErrUnknownSpace    = errors.New("etalon: unknown space")
+	ErrTooLarge        = errors.New("etalon: too large")
+	ErrInvalidArgument = errors.New("etalon: invalid argument")
+	ErrClosed          = errors.New("etalon: the client is closed")
+
+	// ErrDeadlineExceeded means that the deadline passed and the call changed nothing.
+	ErrDeadlineExceeded = errors.New("etalon: deadline exceeded")
+	// ErrOutcomeUnknown means that a write may or may not have been applied. To find out, repeat it
+	// with [Error.RequestID] before the ID expires, or read the record.
+	ErrOutcomeUnknown = errors.New("etalon: the outcome is unknown")
+)
+
+const (
+	errorDomain          = "etalon.dev"
+	reasonOutcomeUnknown = "OUTCOME_UNKNOWN"
+	reasonOverloaded     = "OVERLOADED"
+)
+
+var kindOfReason = map[string]error{
+	"KEY_EXISTS":         ErrKeyExists,
+	"KEY_NOT_FOUND":      ErrKeyNotFound,
+	"CONDITION_FAILED":   ErrConditionFailed,
+	"FUNCTION_FAILED":    ErrFunctionFailed,
+	"FUNCTION_LIMIT":     ErrFunctionLimit,
+	"UNKNOWN_FUNCTION":   ErrUnknownFunction,
+	"UNKNOWN_SPACE":      ErrUnknownSpace,
+	"TOO_LARGE":          ErrTooLarge,
+	reasonOutcomeUnknown: ErrOutcomeUnknown,
+}
+
+// An Error describes a failed call. Use errors.Is for its kind and errors.As for its fields. If the
+// call ended by cancellation or at its deadline, it also matches context.Canceled or
+// context.DeadlineExceeded.
+type Error struct {
+	Code         codes.Code // The gRPC status code.
+	Reason       string     // The specific cause, such as "KEY_EXISTS". May be empty.
+	Message      string     // An explanation for people. The text may change between versions.
+	Condition    int        // With ErrConditionFailed: the index of the condition.
+	FunctionCode string     // With ErrFunctionFailed: the code that the function gave, if any.
+	RequestID    RequestID  // With ErrOutcomeUnknown: the ID of the write.
+
+	kind, cause error
+}
+
+func (e *Error) Error() string { return "etalon: " + e.describe() }
+
+// Is reports whether target is the kind of e.
+func (e *Error) Is(target error) bool { return e.kind != nil && target == e.kind }
+
+// Unwrap returns the error of the context or of encoding/json that caused e, or nil.
+func (e *Error) Unwrap() error { return e.cause }
+
+// GRPCStatus makes status.Code and status.FromError work on e.
+func (e *Error) GRPCStatus() *status.Status { return status.New(e.Code, e.Message) }
+
+// FunctionCode returns the code with which a stored function failed, or "" for any other error or nil.
+func FunctionCode(err error) string {
+	var e *Error
+	if errors.As(err, &e) {
+		return e.FunctionCode
+	}
+	return ""
+}
+
+func (e *Error) describe() string {
+	switch {
+	case e.FunctionCode != "":
+		return fmt.Sprintf("%s: %s: %s", e.Reason, e.FunctionCode, e.Message)
+	case e.Reason != "":
+		return fmt.Sprintf("%s: %s", e.Reason, e.Message)
+	}
+	return fmt.Sprintf("%s: %s", e.Code, e.Message)
+}
+
+func newError(code codes.Code, reason, message string, metadata map[string]string) *Error {
+	e := &Error{Code: code, Reason: reason, Message: message, FunctionCode: metadata["code"], kind: kindOfReason[reason]}
+	e.Condition, _ = strconv.Atoi(metadata["condition"]) // Other errors have no index.
+	switch {
+	case e.kind != nil:
+	case code == codes.InvalidArgument || code == codes.OutOfRange:
+		e.kind = ErrInvalidArgument
+	case code == codes.DeadlineExceeded:
+		e.kind = ErrDeadlineExceeded
+	case code == codes.Unimplemented && reason == "":
+		e.Message = "the server has no etalon.api.v1.Store service: check the address, or upgrade the router"
+	}
+	return e
+}
+
+func fromProto(e *storepb.Error) *Error {
+	return newError(codes.Code(e.Code), e.Reason, e.Message, e.Metadata)
+}
+
+func fromGRPC(err error) *Error {
+	s := status.Convert(err)
+	for _, detail := range s.Details() {
+		if info, ok := detail.(*errdetails.ErrorInfo); ok && info.Domain == errorDomain {
+			return newError(s.Code(), info.Reason, s.Message(), info.Metadata)
+		}
+	}
+	return newError(s.Code(), "", s.Message(), nil)
+}
+
+func invalidArgument(format string, args ...any) *Error {
+	return newError(codes.InvalidArgument, "MALFORMED", fmt.Sprintf(format, args...), nil)
+}
+
+func closedError() *Error {
+	return &Error{Code: codes.Canceled, Message: "the client is closed", kind: ErrClosed}
+}
+
+// retryable reports whether another attempt may succeed.
+func (e *Error) retryable() bool {
+	switch e.Code {
+	case codes.Unavailable, codes.Aborted, codes.Canceled, codes.DeadlineExceeded:
+		return true
+	case codes.Internal:
+		// gRPC reports a stream that a proxy has reset in this way.
+		return e.Reason == ""
+	}
+	return e.Reason == reasonOverloaded
+}
+
+// inconclusive reports whether an attempt that the router failed with e may have been applied.
+func (e *Error) inconclusive() bool {
+	switch e.Code {
+	case codes.Canceled, codes.DeadlineExceeded, codes.Internal, codes.Unknown:
+		return true
+	case codes.Unavailable:
+		return e.Reason == "" || e.kind == ErrOutcomeUnknown
+	}
+	return false
+}
+
+// definitive reports whether e is the result of executing a write. The shard checks the request ID
+// first, so such a result also holds for all earlier attempts.
+func (e *Error) definitive() bool {
+	switch e.kind {
+	case ErrKeyExists, ErrKeyNotFound, ErrConditionFailed, ErrFunctionFailed, ErrFunctionLimit:
+		return true
+	}
+	return false
+}
+
+// rejectsClient reports whether the server will not serve this client at all.
+func (e *Error) rejectsClient() bool {
+	return e.Code == codes.Unimplemented || e.Code == codes.Unauthenticated || e.Code == codes.PermissionDenied
+}

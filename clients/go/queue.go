@@ -1,0 +1,182 @@
+package etalon
+
+import (
+	"runtime"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"etalon.dev/clients/go/storepb"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/protobuf/encoding/protowire"
+)
+
+const (
+	maxBatchBytes = 1 << 20
+	maxYields     = 8
+
+	// Field numbers in store.proto.
+	requestsField = 1 // BatchRequest.requests
+	idField       = 1 // Request.id
+	timeoutField  = 2 // Request.timeout_millis
+)
+
+// The queue holds the calls that wait for a Batch stream. The streams of all routers take turns at
+// emptying it, so batches do not shrink with the number of routers, and a blocked stream takes none.
+type queue struct {
+	ready  chan struct{} // Holds a token while calls wait and no stream is about to take them.
+	waking atomic.Int32  // Calls that have a response and whose goroutines have not run yet.
+
+	mu      sync.Mutex // Also guards the pending calls of each stream.
+	waiting []*call
+	lastID  uint64
+	closed  bool
+}
+
+func newQueue() *queue { return &queue{ready: make(chan struct{}, 1)} }
+
+func (q *queue) signal() {
+	select {
+	case q.ready <- struct{}{}:
+	default:
+	}
+}
+
+func (q *queue) add(c *call) {
+	c.stream = nil
+	q.mu.Lock()
+	if q.closed {
+		q.mu.Unlock()
+		c.finish(nil, closedError())
+		return
+	}
+	q.waiting = append(q.waiting, c)
+	first := len(q.waiting) == 1
+	q.mu.Unlock()
+	if first {
+		q.signal()
+	}
+}
+
+// withdraw takes a call back and returns true, or returns false once the call has finished.
+func (q *queue) withdraw(c *call) bool {
+	q.mu.Lock()
+	found := false
+	if c.stream != nil {
+		_, found = c.stream.pending[c.id]
+		delete(c.stream.pending, c.id)
+	} else if i := slices.Index(q.waiting, c); i >= 0 {
+		found = true
+		q.waiting = slices.Delete(q.waiting, i, i+1)
+	}
+	q.mu.Unlock()
+	if !found {
+		<-c.done
+	}
+	return found
+}
+
+// gather lets the goroutines that just received responses queue their next calls. A batch costs the
+// servers as much as dozens of calls, and gRPC's Send returns too early for calls to pile up behind it.
+func (q *queue) gather() {
+	for i := 0; i < maxYields && q.waking.Load() > 0; i++ {
+		runtime.Gosched()
+	}
+}
+
+// take moves the next batch to the stream's pending calls and returns it, or nil if there is none.
+// The caller must have received the token from q.ready.
+func (q *queue) take(s *stream) *storepb.BatchRequest {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	count, size := 0, 0
+	for ; count < len(q.waiting) && !s.ended; count++ {
+		next := len(q.waiting[count].body) + callOverhead
+		if count > 0 && size+next > maxBatchBytes {
+			break
+		}
+		size += next
+	}
+	encoded := make([]byte, 0, size)
+	now := time.Now()
+	for _, c := range q.waiting[:count] {
+		left := c.deadline.Sub(now)
+		if left <= 0 {
+			c.finish(nil, newError(codes.DeadlineExceeded, "", "the call was not sent in time", nil))
+			continue
+		}
+		q.lastID++
+		c.id, c.stream = q.lastID, s
+		s.pending[c.id] = c
+		encoded = appendRequest(encoded, c, millis(left))
+	}
+	if q.waiting = slices.Delete(q.waiting, 0, count); len(q.waiting) > 0 {
+		q.signal()
+	}
+	if len(encoded) == 0 {
+		return nil
+	}
+	// Protobuf sends unknown fields as they are, so the calls are not encoded a second time.
+	batch := &storepb.BatchRequest{}
+	batch.ProtoReflect().SetUnknown(encoded)
+	return batch
+}
+
+// appendRequest appends c as an element of BatchRequest.requests.
+func appendRequest(batch []byte, c *call, timeoutMillis uint32) []byte {
+	head := make([]byte, 0, callOverhead)
+	head = protowire.AppendVarint(protowire.AppendTag(head, idField, protowire.VarintType), c.id)
+	head = protowire.AppendVarint(protowire.AppendTag(head, timeoutField, protowire.VarintType), uint64(timeoutMillis))
+	batch = protowire.AppendTag(batch, requestsField, protowire.BytesType)
+	batch = protowire.AppendVarint(batch, uint64(len(head)+len(c.body)))
+	return append(append(batch, head...), c.body...)
+}
+
+// answer finishes the pending calls that have responses. Withdrawn calls are skipped.
+func (q *queue) answer(s *stream, responses []*storepb.Response) {
+	s.answered = s.answered[:0]
+	q.mu.Lock()
+	for _, response := range responses {
+		if c, ok := s.pending[response.Id]; ok {
+			delete(s.pending, response.Id)
+			c.response = response
+			s.answered = append(s.answered, c)
+		}
+	}
+	q.mu.Unlock()
+	// The goroutines are woken outside the mutex, because they need it for their next calls.
+	q.waking.Add(int32(len(s.answered)))
+	for _, c := range s.answered {
+		c.finish(c.response, nil)
+	}
+}
+
+// end fails the pending calls of a stream that has ended.
+func (q *queue) end(s *stream, failure *Error) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	s.ended = true
+	for _, c := range s.pending {
+		c.finish(nil, failure)
+	}
+	clear(s.pending)
+}
+
+// reject fails the waiting calls.
+func (q *queue) reject(failure *Error) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, c := range q.waiting {
+		c.finish(nil, failure)
+	}
+	q.waiting = nil
+}
+
+// close fails the waiting calls and all later ones.
+func (q *queue) close() {
+	q.mu.Lock()
+	q.closed = true
+	q.mu.Unlock()
+	q.reject(closedError())
+}

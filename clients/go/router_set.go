@@ -1,0 +1,222 @@
+package etalon
+
+import (
+	"context"
+	"net"
+	"net/url"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"etalon.dev/clients/go/storepb"
+	"google.golang.org/grpc"
+	grpcbackoff "google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/keepalive"
+	"google.golang.org/grpc/status"
+)
+
+const (
+	// Names are resolved at the longer interval, and at the shorter one while streams end or fail.
+	minResolveInterval = 500 * time.Millisecond
+	maxResolveInterval = 10 * time.Second
+	resolveTimeout     = 10 * time.Second
+)
+
+func dialOptions() []grpc.DialOption {
+	return []grpc.DialOption{
+		grpc.WithTransportCredentials(insecure.NewCredentials()),
+		grpc.WithNoProxy(),
+		grpc.WithUserAgent("etalon-go"),
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessageBytes), grpc.MaxCallSendMsgSize(maxMessageBytes)),
+		// gRPC for Go pings at most every 10 s.
+		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 3 * time.Second}),
+		grpc.WithConnectParams(grpc.ConnectParams{
+			Backoff:           grpcbackoff.Config{BaseDelay: minBackoff, Multiplier: 2, Jitter: 0.2, MaxDelay: maxBackoff},
+			MinConnectTimeout: 5 * time.Second,
+		}),
+		// Fixed windows turn off the bandwidth estimate, which adds a ping to most responses.
+		grpc.WithInitialWindowSize(4 << 20),
+		grpc.WithInitialConnWindowSize(16 << 20),
+	}
+}
+
+// A routerSet keeps one router for each IP address of the given names. gRPC's round_robin would
+// balance streams, not calls, and does not reveal how many streams it takes to reach every router.
+type routerSet struct {
+	config  config
+	queue   *queue
+	ctx     context.Context
+	running sync.WaitGroup
+	resolve []chan struct{} // One for each name.
+
+	mu      sync.Mutex
+	serving []*router     // The routers with an open stream.
+	changed chan struct{} // Closed and replaced when the other fields change.
+	next    int
+	failure *Error // Why the last lookup, connection or stream failed.
+}
+
+func startRouterSet(ctx context.Context, addresses []string, config config, queue *queue) (*routerSet, error) {
+	if len(addresses) == 0 {
+		return nil, invalidArgument("no router address was given")
+	}
+	s := &routerSet{config: config, queue: queue, ctx: ctx, changed: make(chan struct{})}
+	for _, address := range addresses {
+		host, port, err := net.SplitHostPort(address)
+		if number, portErr := strconv.ParseUint(port, 10, 16); err != nil || host == "" || portErr != nil || number == 0 {
+			return nil, invalidArgument("the router address %q is not of the form host:port", address)
+		}
+		s.resolve = append(s.resolve, make(chan struct{}, 1))
+	}
+	for i, address := range addresses {
+		s.spawn(func() { s.watch(address, s.resolve[i]) })
+	}
+	return s, nil
+}
+
+func (s *routerSet) spawn(run func()) {
+	s.running.Add(1)
+	go func() {
+		defer s.running.Done()
+		run()
+	}()
+}
+
+// wait returns when all connections are closed, after the context has ended.
+func (s *routerSet) wait() { s.running.Wait() }
+
+// watch starts and retires routers as the IP addresses of one name change.
+func (s *routerSet) watch(address string, resolve <-chan struct{}) {
+	routers := map[string]*router{}
+	for {
+		interval := maxResolveInterval
+		if err := s.refresh(address, routers); err != nil {
+			s.failed(nil, newError(codes.Unavailable, "", err.Error(), nil))
+			interval = 0
+		}
+		select {
+		case <-time.After(minResolveInterval):
+		case <-s.ctx.Done():
+			return
+		}
+		select {
+		case <-time.After(interval):
+		case <-resolve:
+		case <-s.ctx.Done():
+			return
+		}
+	}
+}
+
+// refresh resolves a name once. If that fails, the known routers stay in use.
+func (s *routerSet) refresh(address string, routers map[string]*router) error {
+	host, port, _ := net.SplitHostPort(address) // Checked by startRouterSet.
+	ctx, cancel := context.WithTimeout(s.ctx, resolveTimeout)
+	defer cancel()
+	ips, err := s.config.lookupHost(ctx, host)
+	if err != nil {
+		return err
+	}
+	for _, ip := range ips {
+		if routers[ip] != nil {
+			continue
+		}
+		// The authority is the name, so that a certificate for the name matches.
+		options := slices.Concat(dialOptions(), []grpc.DialOption{grpc.WithAuthority(address)}, s.config.dial)
+		target := url.URL{Scheme: "passthrough", Path: "/" + net.JoinHostPort(ip, port)}
+		conn, err := grpc.NewClient(target.String(), options...)
+		if err != nil {
+			return err
+		}
+		r := &router{set: s, conn: conn, store: storepb.NewStoreClient(conn), retired: make(chan struct{})}
+		routers[ip] = r
+		s.spawn(func() { r.run(s.ctx) })
+	}
+	for ip, r := range routers {
+		if !slices.Contains(ips, ip) {
+			close(r.retired)
+			delete(routers, ip)
+		}
+	}
+	return nil
+}
+
+func (s *routerSet) resolveSoon() {
+	for _, resolve := range s.resolve {
+		select {
+		case resolve <- struct{}{}:
+		default:
+		}
+	}
+}
+
+func (s *routerSet) setServing(r *router, serving bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if serving {
+		s.serving, s.failure = append(s.serving, r), nil
+	} else {
+		s.serving = slices.DeleteFunc(s.serving, func(other *router) bool { return other == r })
+	}
+	s.notify()
+}
+
+func (s *routerSet) notify() {
+	close(s.changed)
+	s.changed = make(chan struct{})
+}
+
+// failed records a failure of r, or of a lookup if r is nil. If r rejects this client and no other
+// router is serving, waiting is pointless: failed then rejects the queued calls and returns true.
+func (s *routerSet) failed(r *router, failure *Error) bool {
+	s.mu.Lock()
+	s.failure = failure
+	s.notify()
+	final := failure.rejectsClient() && !slices.ContainsFunc(s.serving, func(other *router) bool { return other != r })
+	s.mu.Unlock()
+	if final {
+		s.queue.reject(failure)
+	}
+	return final
+}
+
+// outage returns why no router is serving, or "" if one is.
+func (s *routerSet) outage() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case len(s.serving) > 0:
+		return ""
+	case s.failure == nil:
+		return "no connection attempt has finished"
+	}
+	return s.failure.Message
+}
+
+// pick waits for a serving router, for an RPC of its own. The routers take turns.
+func (s *routerSet) pick(ctx context.Context) (storepb.StoreClient, error) {
+	for {
+		s.mu.Lock()
+		if len(s.serving) > 0 {
+			s.next = (s.next + 1) % len(s.serving)
+			r := s.serving[s.next]
+			s.mu.Unlock()
+			return r.store, nil
+		}
+		changed, failure := s.changed, s.failure
+		s.mu.Unlock()
+		if failure != nil && failure.rejectsClient() {
+			return nil, failure.GRPCStatus().Err()
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return nil, status.FromContextError(ctx.Err()).Err()
+		case <-s.ctx.Done():
+			return nil, closedError().GRPCStatus().Err()
+		}
+	}
+}
