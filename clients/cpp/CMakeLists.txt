@@ -1,0 +1,14 @@
+# The C++ client. It builds as part of Etalon or on its own, and either way defines etalon::client.
+cmake_minimum_required(VERSION 3.25)
+
+set(client_sources
+    src/balancer.cc src/batch_stream.cc src/client.cc src/dispatcher.cc src/errors.cc src/requests.cc src/resolver.cc
+    src/retry.cc src/routers.cc src/session.cc src/streaming_call.cc)
+
+if(TARGET etalon_api_messages)
+  include(cmake/InTree.cmake)
+else()
+  project(EtalonClient VERSION 0.2.0 LANGUAGES C CXX)
+  include(cmake/Standalone.cmake)
+endif()
+add_library(etalon::client ALIAS etalon_client)

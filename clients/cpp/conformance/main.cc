@@ -1,0 +1,190 @@
+// The conformance adapter: runs the requests on standard input, one JSON object per line,
+// concurrently through the public API, and writes one line for each. clients/conformance/run.py
+// drives it.
+
+#include <google/protobuf/util/json_util.h>
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <future>
+#include <iostream>
+#include <list>
+#include <memory>
+#include <mutex>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <sstream>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "etalon/client.h"
+
+namespace {
+
+namespace api = etalon::api::v1;
+using etalon::client::CallOptions;
+using etalon::client::Client;
+using etalon::client::Error;
+using etalon::client::ErrorType;
+using etalon::client::Result;
+using nlohmann::json;
+
+constexpr int kInvalidArgumentCode = 3;
+
+Error BadInput(const std::string& message) {
+  return {ErrorType::kInvalidArgument, kInvalidArgumentCode, "MALFORMED", message, {}};
+}
+
+std::optional<Error> Parse(const json& request, google::protobuf::Message* message) {
+  const auto status = google::protobuf::util::JsonStringToMessage(request.dump(), message);
+  if (status.ok()) return std::nullopt;
+  return BadInput(status.ToString());
+}
+
+void Print(const json& id, const char* field, const std::string& value) {
+  static std::mutex mutex;
+  const std::lock_guard lock(mutex);
+  std::cout << R"({"id":)" << id << R"(,")" << field << R"(":)" << value << "}" << std::endl;
+}
+
+void Reply(const json& id, const google::protobuf::Message& response) {
+  std::string text;
+  static_cast<void>(google::protobuf::util::MessageToJsonString(response, &text));
+  Print(id, "response", text);
+}
+
+void Reply(const json& id, const Error& error) {
+  const json object = {{"type", ErrorTypeName(error.type)},
+                       {"code", error.code},
+                       {"reason", error.reason},
+                       {"message", error.message},
+                       {"metadata", error.metadata}};
+  Print(id, "error", object.dump(-1, ' ', false, json::error_handler_t::replace));
+}
+
+// Null if `op` is not a single call.
+google::protobuf::Message* SelectCall(const std::string& op, api::Request* request) {
+  if (op == "get") return request->mutable_get();
+  if (op == "put") return request->mutable_put();
+  if (op == "insert") return request->mutable_insert();
+  if (op == "update") return request->mutable_update();
+  if (op == "delete") return request->mutable_delete_();
+  if (op == "txn") return request->mutable_txn();
+  if (op == "call") return request->mutable_function();
+  return nullptr;
+}
+
+void ReplyToCall(const json& id, const Result<api::Response>& result) {
+  if (!result.ok()) return Reply(id, result.error());
+  if (result->has_get()) return Reply(id, result->get());
+  if (result->has_function()) return Reply(id, result->function());
+  Reply(id, result->write());
+}
+
+void BatchGet(Client& client, const json& id, const json& input, const CallOptions& options) {
+  api::BatchGetRequest request;
+  if (const auto error = Parse(input, &request)) return Reply(id, *error);
+  const auto values =
+      client.BatchGet({request.requests().begin(), request.requests().end()}, options);
+  if (!values.ok()) return Reply(id, values.error());
+  api::BatchGetResponse response;
+  for (const std::optional<std::string>& value : *values) {
+    api::GetResponse* get = response.add_responses();
+    get->set_found(value.has_value());
+    get->set_value(value.value_or(""));
+  }
+  Reply(id, response);
+}
+
+void Scan(Client& client, const json& id, const json& input, const CallOptions& options) {
+  api::ScanRequest request;
+  if (const auto error = Parse(input, &request)) return Reply(id, *error);
+  api::ScanResponse response;
+  auto records = client.Scan(request, options);
+  for (api::Record& record : records) *response.add_records() = std::move(record);
+  if (records.error()) return Reply(id, *records.error());
+  Reply(id, response);
+}
+
+void MapCall(Client& client, const json& id, const json& input, const CallOptions& options) {
+  api::MapCallRequest request;
+  if (const auto error = Parse(input, &request)) return Reply(id, *error);
+  api::MapCallResponse response;
+  auto results = client.MapCall(request, options);
+  for (api::MapResult& result : results) *response.add_results() = std::move(result);
+  if (results.error()) return Reply(id, *results.error());
+  Reply(id, response);
+}
+
+// Starts one request. The future is ready once its line has been written.
+std::future<void> Start(Client& client, const json& line) {
+  const json id = line.value("id", json());
+  const std::string op = line.value("op", "");
+  const json input = line.value("request", json::object());
+  CallOptions options;
+  if (const json timeout = line.value("timeout_ms", json()); timeout.is_number())
+    options.timeout = std::chrono::milliseconds(timeout.get<std::int64_t>());
+
+  const auto blocking = op == "batch_get"  ? BatchGet
+                        : op == "scan"     ? Scan
+                        : op == "map_call" ? MapCall
+                                           : nullptr;
+  if (blocking != nullptr)
+    return std::async(std::launch::async, blocking, std::ref(client), id, input, options);
+
+  const auto replied = std::make_shared<std::promise<void>>();
+  std::future<void> future = replied->get_future();
+  const auto done = [id, replied](const Result<api::Response>& result) {
+    ReplyToCall(id, result);
+    replied->set_value();
+  };
+  api::Request request;
+  google::protobuf::Message* call = SelectCall(op, &request);
+  if (call == nullptr) {
+    done(BadInput("unknown op '" + op + "'"));
+  } else if (const auto error = Parse(input, call)) {
+    done(*error);
+  } else {
+    client.Submit(std::move(request), options, done);
+  }
+  return future;
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {
+  if (argc != 2) {
+    std::cerr << "usage: etalon-conformance ADDR[,ADDR...]\n";
+    return 2;
+  }
+  std::vector<std::string> addresses;
+  std::istringstream list(argv[1]);
+  for (std::string address; std::getline(list, address, ',');) addresses.push_back(address);
+  const auto client = Client::Connect(addresses);
+  if (!client.ok()) {
+    std::cerr << client.error().ToString() << "\n";
+    return 2;
+  }
+
+  std::ios::sync_with_stdio(false);
+  std::cin.tie(nullptr);
+  std::list<std::future<void>> running;
+  const auto finished = [](const std::future<void>& future) {
+    return future.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
+  };
+  int exit_code = 0;
+  for (std::string text; std::getline(std::cin, text);) {
+    const json line = json::parse(text, nullptr, /*allow_exceptions=*/false);
+    if (!line.is_object() || !line.value("op", json()).is_string()) {
+      std::cerr << "each line must be a JSON object with an op\n";
+      exit_code = 2;
+      break;
+    }
+    while (!running.empty() && finished(running.front())) running.pop_front();
+    running.push_back(Start(**client, line));
+  }
+  for (const std::future<void>& future : running) future.wait();
+  return exit_code;
+}

@@ -1,0 +1,213 @@
+#include "balancer.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "errors.h"
+
+namespace etalon::client::internal {
+namespace {
+
+// Few calls live until a sweep, so sweeping is cheaper than ordering all calls by deadline.
+constexpr std::chrono::milliseconds kSweepInterval{20};
+// The router's own response at the deadline names the cause, so it is worth a short wait.
+constexpr std::chrono::milliseconds kResponseGrace{50};
+// Calls that travel together tend to stay together. Dividing them into a few batches keeps the
+// client, the router and the storages busy at the same time.
+constexpr std::size_t kBatchesInFlight = 4;
+constexpr std::size_t kSmallestBatchLimit = 32;
+
+}  // namespace
+
+Balancer::Balancer(Session* session, grpc::CompletionQueue* queue, Completion completion)
+    : session_(session),
+      queue_(queue),
+      completion_(std::move(completion)),
+      turn_(session->NextTurn()) {}
+
+void Balancer::Add(CallPtr call) {
+  ++calls_;
+  queued_.push_back(std::move(call));
+}
+
+void Balancer::UpdateRouters() {
+  Routers::List list = session_->routers().Get();
+  lookup_failure_ = std::move(list.failure);
+  std::vector<Link> links;
+  for (const std::shared_ptr<Router>& router : list.routers) {
+    const auto old = std::find_if(links_.begin(), links_.end(),
+                                  [&](const Link& link) { return link.router == router; });
+    links.push_back(old == links_.end() ? Link{router} : std::exchange(*old, {}));
+  }
+  for (const Link& removed : std::exchange(links_, std::move(links))) {
+    if (removed.stream != nullptr) removed.stream->Drain();
+  }
+}
+
+TimePoint Balancer::Advance() {
+  const TimePoint now = Clock::now();
+  while (!delayed_.empty() && delayed_.begin()->first <= now)
+    queued_.push_back(std::move(delayed_.extract(delayed_.begin()).mapped()));
+  if (now >= next_sweep_) {
+    ExpireCalls(now);
+    next_sweep_ = now + kSweepInterval;
+  }
+  TimePoint next = TimePoint::max();
+  if (!queued_.empty()) {
+    next = OpenStreams(now);
+    SendQueued(now);
+    FailQueuedIfHopeless();
+  }
+  if (!delayed_.empty()) next = std::min(next, delayed_.begin()->first);
+  const bool sweep = calls_ > 0 || std::any_of(streams_.begin(), streams_.end(),
+                                               [](const auto& s) { return s->draining(); });
+  return sweep ? std::min(next, next_sweep_) : next;
+}
+
+void Balancer::Close() {
+  links_.clear();
+  for (const auto& stream : streams_) {
+    stream->Cancel();
+    for (CallPtr& call : stream->TakeCalls()) {
+      call->retry.MarkLost();
+      Fail(std::move(call), ClosedError());
+    }
+  }
+  for (auto& [time, call] : std::exchange(delayed_, {})) Fail(std::move(call), ClosedError());
+  for (CallPtr& call : std::exchange(queued_, {})) Fail(std::move(call), ClosedError());
+}
+
+void Balancer::OnResponse(CallPtr call, api::v1::Response& response) {
+  if (response.outcome_case() == call->expected)
+    return Complete(std::move(call), std::move(response));
+  if (!response.has_error()) {
+    call->retry.MarkLost();
+    return Fail(std::move(call),
+                MakeError(grpc::INTERNAL, "", "the router's response does not match the call"));
+  }
+  const Error error = FromMessage(response.error());
+  if (IsRetryable(error)) return RetryLater(std::move(call), error);
+  Fail(std::move(call), error);
+}
+
+void Balancer::OnClosing(BatchStream& stream) {
+  if (Link* link = Detach(stream)) link->failure.reset();
+}
+
+void Balancer::OnEnd(BatchStream& stream, const Error& error) {
+  const bool rejected = !stream.responded() && IsRejection(error);
+  if (Link* link = Detach(stream))
+    link->failure = rejected || !stream.connected() ? std::optional(error) : std::nullopt;
+  for (CallPtr& call : stream.TakeCalls()) {
+    if (rejected) {
+      // The call was not executed, so another router may take it at once.
+      queued_.push_front(std::move(call));
+    } else {
+      // Whatever the stream's status says, the router may have executed the call.
+      call->retry.MarkLost();
+      RetryLater(std::move(call), error);
+    }
+  }
+  std::erase_if(streams_, [&](const auto& owned) { return owned.get() == &stream; });
+  if (rejected) FailQueuedIfHopeless();
+}
+
+Balancer::Link* Balancer::Detach(const BatchStream& stream) {
+  const auto link = std::find_if(links_.begin(), links_.end(),
+                                 [&](const Link& each) { return each.stream == &stream; });
+  if (link == links_.end()) return nullptr;
+  link->stream = nullptr;
+  link->router->Discard(stream.channel());
+  if (stream.responded()) {
+    link->backoff.Reset();
+  } else {
+    link->reopen = Clock::now() + link->backoff.Next();
+  }
+  session_->routers().Refresh();
+  return &*link;
+}
+
+TimePoint Balancer::OpenStreams(TimePoint now) {
+  TimePoint next = TimePoint::max();
+  for (Link& link : links_) {
+    if (link.stream != nullptr) {
+      if (link.stream->connected()) link.failure.reset();
+    } else if (link.reopen > now) {
+      next = std::min(next, link.reopen);
+    } else {
+      BatchStream::Observer* observer = this;
+      streams_.push_back(
+          std::make_unique<BatchStream>(*session_, link.router->Channel(), queue_, observer));
+      link.stream = streams_.back().get();
+    }
+  }
+  return next;
+}
+
+void Balancer::SendQueued(TimePoint now) {
+  const std::size_t max_calls = std::max(kSmallestBatchLimit, calls_ / kBatchesInFlight);
+  for (std::size_t tried = 0; tried < links_.size(); ++tried) {
+    while (!queued_.empty() && queued_.front()->retry.send_limit() <= now) {
+      Expire(std::move(queued_.front()));
+      queued_.pop_front();
+    }
+    if (queued_.empty()) return;
+    BatchStream* stream = links_[turn_++ % links_.size()].stream;
+    if (stream != nullptr && stream->writable()) stream->Send(&queued_, max_calls, now);
+  }
+}
+
+void Balancer::FailQueuedIfHopeless() {
+  const Error* cause = lookup_failure_ ? &*lookup_failure_ : nullptr;
+  for (const Link& link : links_) {
+    if (!link.failure || link.stream != nullptr) return;
+    if (cause == nullptr || IsRejection(*link.failure)) cause = &*link.failure;
+  }
+  if (cause == nullptr || (session_->options().wait_for_router && !IsRejection(*cause))) return;
+  for (CallPtr& call : std::exchange(queued_, {})) Fail(std::move(call), *cause);
+}
+
+void Balancer::ExpireCalls(TimePoint now) {
+  for (CallPtr& call : queued_) {
+    if (call->retry.send_limit() <= now) Expire(std::move(call));
+  }
+  std::erase(queued_, nullptr);
+  for (const auto& stream : streams_) {
+    for (CallPtr& call : stream->TakeCalls(now - kResponseGrace)) {
+      call->retry.MarkLost();
+      const Error error = call->retry.Expired();
+      Complete(std::move(call), error);
+    }
+    stream->CancelIfDrained(now);
+  }
+}
+
+void Balancer::RetryLater(CallPtr call, const Error& error) {
+  const TimePoint time = call->retry.Schedule(error, /*sent=*/true, Clock::now());
+  if (time < call->retry.send_limit()) session_->CountRetry(error);
+  delayed_.emplace(time, std::move(call));
+}
+
+void Balancer::Expire(CallPtr call) {
+  const auto failed = [](const Link& link) { return link.failure.has_value(); };
+  if (lookup_failure_) {
+    call->retry.Note(*lookup_failure_);
+  } else if (!links_.empty() && std::all_of(links_.begin(), links_.end(), failed)) {
+    call->retry.Note(*links_.front().failure);
+  }
+  const Error error = call->retry.Expired();
+  Complete(std::move(call), error);
+}
+
+void Balancer::Fail(CallPtr call, const Error& error) {
+  Error final = call->retry.Final(error);
+  Complete(std::move(call), std::move(final));
+}
+
+void Balancer::Complete(CallPtr call, Result<api::v1::Response> result) {
+  --calls_;
+  completion_(std::move(call), std::move(result));
+}
+
+}  // namespace etalon::client::internal

@@ -1,0 +1,102 @@
+// One Store.Batch stream to one router. Only the thread that polls its completion queue uses it.
+#pragma once
+
+#include <grpcpp/generic/generic_stub.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "etalon/client.h"
+#include "retry.h"
+#include "session.h"
+
+namespace etalon::client::internal {
+
+// A single call, from Submit until its callback.
+struct PendingCall {
+  std::string body;  // The serialized Request, without the id and timeout of an attempt.
+  api::v1::Response::OutcomeCase expected;
+  Retry retry;
+  Client::Callback done;
+};
+using CallPtr = std::unique_ptr<PendingCall>;
+
+class BatchStream {
+ public:
+  class Observer {
+   public:
+    virtual ~Observer() = default;
+    virtual void OnResponse(CallPtr call, api::v1::Response& response) = 0;
+    // The router has asked for a new stream. This one has begun to drain.
+    virtual void OnClosing(BatchStream& stream) = 0;
+    // No operation is pending any more, so the observer may destroy the stream.
+    virtual void OnEnd(BatchStream& stream, const Error& error) = 0;
+  };
+
+  // The tags on the completion queue point to these.
+  struct Event {
+    BatchStream* stream;
+    void (BatchStream::*handler)(bool ok);
+
+    void Run(bool ok) const { (stream->*handler)(ok); }
+  };
+
+  BatchStream(const Session& session, std::shared_ptr<grpc::Channel> channel,
+              grpc::CompletionQueue* queue, Observer* observer);
+
+  const std::shared_ptr<grpc::Channel>& channel() const { return channel_; }
+  bool connected() const { return connected_; }
+  bool responded() const { return responded_; }
+  bool draining() const { return drain_start_ != TimePoint::max(); }
+  bool writable() const { return connected_ && !writing_ && !broken_ && !draining(); }
+
+  // Sends one BatchRequest with up to `max_calls` calls from the front of `queue`. It stops before
+  // a call that may not be sent any more, which the first one must not be. Requires writable().
+  void Send(std::deque<CallPtr>* queue, std::size_t max_calls, TimePoint now);
+  // Half-closes the stream. Calls that were sent still get responses.
+  void Drain();
+  void Cancel();
+  // Cancels a drained stream that the router has not ended in time.
+  void CancelIfDrained(TimePoint now);
+
+  // Removes the calls without a response whose deadline is not after `time`.
+  std::vector<CallPtr> TakeCalls(TimePoint time = TimePoint::max());
+
+ private:
+  void OnStarted(bool ok);
+  void OnWritten(bool ok);
+  void OnRead(bool ok);
+  void OnFinished(bool ok);
+  void HalfCloseIfDue();
+  void Finish();
+  void EndIfDone();
+
+  const std::shared_ptr<grpc::Channel> channel_;
+  Observer* const observer_;
+  grpc::ClientContext context_;
+  std::unique_ptr<grpc::GenericClientAsyncReaderWriter> stream_;
+  Event started_event_{this, &BatchStream::OnStarted};
+  Event written_event_{this, &BatchStream::OnWritten};
+  Event read_event_{this, &BatchStream::OnRead};
+  Event finished_event_{this, &BatchStream::OnFinished};
+
+  grpc::ByteBuffer incoming_;
+  grpc::Status status_;
+  std::unordered_map<std::uint64_t, CallPtr> calls_;
+  std::uint64_t last_id_ = 0;
+  TimePoint drain_start_ = TimePoint::max();
+  bool connected_ = false;
+  bool responded_ = false;
+  bool writing_ = false;
+  bool half_closed_ = false;
+  bool broken_ = false;
+  bool unparsable_ = false;
+  bool finished_ = false;
+};
+
+}  // namespace etalon::client::internal

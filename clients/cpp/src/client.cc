@@ -1,0 +1,310 @@
+#include "etalon/client.h"
+
+#include <algorithm>
+#include <future>
+
+#include "dispatcher.h"
+#include "errors.h"
+#include "requests.h"
+#include "streaming_call.h"
+
+namespace etalon::client {
+namespace {
+
+using internal::Dispatcher;
+
+Error InvalidOption(const std::string& message) {
+  return internal::MakeError(grpc::INVALID_ARGUMENT, "MALFORMED", message);
+}
+
+// gRPC aborts the process on malformed metadata.
+std::optional<Error> CheckMetadata(const std::string& key, const std::string& value) {
+  if (key.empty() ||
+      key.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-_.") != std::string::npos) {
+    return InvalidOption("the metadata key '" + key + "' must consist of a-z, 0-9, '-', '_', '.'");
+  }
+  if (!key.ends_with("-bin") &&
+      !std::all_of(value.begin(), value.end(), [](char c) { return c >= ' ' && c <= '~'; })) {
+    return InvalidOption("the value of the metadata key '" + key + "' must be printable ASCII");
+  }
+  return std::nullopt;
+}
+
+template <class Request>
+void SetRecord(const ShardingKey& sharding_key, std::string space, std::string key,
+               Request* request) {
+  *request->mutable_sharding_key() = sharding_key.proto();
+  request->set_space(std::move(space));
+  request->set_key(std::move(key));
+}
+
+// `select` is the accessor of put, insert or update.
+api::v1::Request MakeWrite(api::v1::WriteRequest* (api::v1::Request::*select)(),
+                           const ShardingKey& sharding_key, std::string space, std::string key,
+                           std::string value) {
+  api::v1::Request request;
+  api::v1::WriteRequest* write = (request.*select)();
+  SetRecord(sharding_key, std::move(space), std::move(key), write);
+  write->set_value(std::move(value));
+  return request;
+}
+
+template <class Step>
+Step* Named(Step* step, std::string space, std::string key) {
+  step->set_space(std::move(space));
+  step->set_key(std::move(key));
+  return step;
+}
+
+Status StatusOf(const Result<api::v1::Response>& result) {
+  return result.ok() ? Status(std::monostate()) : Status(result.error());
+}
+
+std::optional<std::string> TakeValue(api::v1::GetResponse* response) {
+  if (!response->found()) return std::nullopt;
+  return std::move(*response->mutable_value());
+}
+
+// Moves the items out of a page, and adjusts the request for what remains. Sets `*last` if the
+// request's limit is reached.
+std::vector<api::v1::Record> TakeItems(api::v1::ScanResponse* page, api::v1::ScanRequest* request,
+                                       bool* last) {
+  auto& records = *page->mutable_records();
+  if (const std::uint64_t limit = request->limit(); limit > 0) {
+    request->set_limit(limit - std::min<std::uint64_t>(limit, records.size()));
+    if (request->limit() == 0) *last = true;
+  }
+  return {std::make_move_iterator(records.begin()), std::make_move_iterator(records.end())};
+}
+
+std::vector<api::v1::MapResult> TakeItems(api::v1::MapCallResponse* page,
+                                          api::v1::MapCallRequest* /*request*/, bool* /*last*/) {
+  auto& results = *page->mutable_results();
+  return {std::make_move_iterator(results.begin()), std::make_move_iterator(results.end())};
+}
+
+// Fetches the pages of a scan or map call, and keeps the request's resume token current.
+template <class Request, class Response, class Item>
+struct Pager {
+  Pager(std::shared_ptr<Dispatcher> owner, const char* method, Request first,
+        const CallOptions& options)
+      : dispatcher(std::move(owner)),
+        request(std::move(first)),
+        invalid(internal::CheckRequest(request)),
+        call(&dispatcher->session(), method, options, /*whole=*/options.timeout.has_value()) {}
+
+  Result<std::vector<Item>> Fetch() {
+    if (invalid) return *invalid;
+    if (auto error = dispatcher->CheckMayBlock()) return *std::move(error);
+    std::vector<Item> items;
+    while (items.empty() && !last) {
+      Response page;
+      const Result<bool> read = call.Read(request, &page);
+      if (!read.ok()) return read.error();
+      last = !*read || page.resume_token().empty();
+      request.set_resume_token(page.resume_token());
+      items = TakeItems(&page, &request, &last);
+      if (last) call.Finish();
+    }
+    return items;
+  }
+
+  const std::shared_ptr<Dispatcher> dispatcher;  // Keeps the session of `call` alive.
+  Request request;
+  const std::optional<Error> invalid;
+  internal::StreamingCall call;
+  bool last = false;
+};
+
+}  // namespace
+
+Transaction::Transaction(const ShardingKey& sharding_key) {
+  *request_.mutable_sharding_key() = sharding_key.proto();
+}
+
+Transaction& Transaction::IfExists(std::string space, std::string key) {
+  Named(request_.add_conditions(), std::move(space), std::move(key))->set_exists(true);
+  return *this;
+}
+
+Transaction& Transaction::IfMissing(std::string space, std::string key) {
+  Named(request_.add_conditions(), std::move(space), std::move(key))->set_exists(false);
+  return *this;
+}
+
+Transaction& Transaction::IfEquals(std::string space, std::string key, std::string value) {
+  Named(request_.add_conditions(), std::move(space), std::move(key))->set_equals(std::move(value));
+  return *this;
+}
+
+Transaction& Transaction::Put(std::string space, std::string key, std::string value) {
+  Named(request_.add_mutations(), std::move(space), std::move(key))->set_put(std::move(value));
+  return *this;
+}
+
+Transaction& Transaction::Delete(std::string space, std::string key) {
+  Named(request_.add_mutations(), std::move(space), std::move(key))->set_delete_(true);
+  return *this;
+}
+
+Error ErrorOf(const api::v1::MapResult& result) { return internal::FromMessage(result.error()); }
+
+Result<std::unique_ptr<Client>> Client::Connect(const std::vector<std::string>& addresses,
+                                                Options options) {
+  if (addresses.empty()) return InvalidOption("at least one router address is required");
+  if (options.timeout.count() <= 0) return InvalidOption("timeout must be positive");
+  if (options.max_calls_in_flight == 0 || options.max_bytes_in_flight == 0)
+    return InvalidOption("max_calls_in_flight and max_bytes_in_flight must be positive");
+  for (const auto& [key, value] : options.metadata) {
+    if (auto error = CheckMetadata(key, value)) return *std::move(error);
+  }
+  std::vector<internal::HostPort> parsed;
+  for (const std::string& address : addresses) {
+    Result<internal::HostPort> one = internal::ParseAddress(address);
+    if (!one.ok()) return one.error();
+    parsed.push_back(*std::move(one));
+  }
+  return std::unique_ptr<Client>(
+      new Client(std::make_shared<Dispatcher>(std::move(parsed), std::move(options))));
+}
+
+Client::Client(std::shared_ptr<Dispatcher> dispatcher) : dispatcher_(std::move(dispatcher)) {}
+
+Client::~Client() {
+  Close();
+  // The child of a fork must not run destructors that wait for the parent's threads.
+  if (dispatcher_->session().CheckProcess())
+    static_cast<void>(new std::shared_ptr<Dispatcher>(dispatcher_));
+}
+
+Result<std::optional<std::string>> Client::Get(const ShardingKey& sharding_key, std::string space,
+                                               std::string key, const CallOptions& options) {
+  api::v1::Request request;
+  SetRecord(sharding_key, std::move(space), std::move(key), request.mutable_get());
+  Result<api::v1::Response> response = Execute(std::move(request), options);
+  if (!response.ok()) return response.error();
+  return TakeValue(response->mutable_get());
+}
+
+Result<std::vector<std::optional<std::string>>> Client::BatchGet(
+    std::vector<api::v1::GetRequest> requests, const CallOptions& options) {
+  if (auto error = dispatcher_->CheckMayBlock()) return *std::move(error);
+  api::v1::BatchGetRequest batch;
+  for (api::v1::GetRequest& get : requests) {
+    if (options.read && !get.has_read()) *get.mutable_read() = *options.read;
+    *batch.add_requests() = std::move(get);
+  }
+  if (auto error = internal::CheckRequest(batch)) return *std::move(error);
+  internal::StreamingCall call(&dispatcher_->session(), "BatchGet", options, /*whole=*/true);
+  api::v1::BatchGetResponse response;
+  if (const Result<bool> read = call.Read(batch, &response); !read.ok()) return read.error();
+  call.Finish();
+  if (response.responses_size() != batch.requests_size())
+    return internal::MakeError(grpc::INTERNAL, "", "the router's response does not match the call");
+  std::vector<std::optional<std::string>> values;
+  values.reserve(requests.size());
+  for (api::v1::GetResponse& get : *response.mutable_responses()) values.push_back(TakeValue(&get));
+  return values;
+}
+
+Status Client::Put(const ShardingKey& sharding_key, std::string space, std::string key,
+                   std::string value, const CallOptions& options) {
+  return StatusOf(Execute(MakeWrite(&api::v1::Request::mutable_put, sharding_key, std::move(space),
+                                    std::move(key), std::move(value)),
+                          options));
+}
+
+Status Client::Insert(const ShardingKey& sharding_key, std::string space, std::string key,
+                      std::string value, const CallOptions& options) {
+  return StatusOf(Execute(MakeWrite(&api::v1::Request::mutable_insert, sharding_key,
+                                    std::move(space), std::move(key), std::move(value)),
+                          options));
+}
+
+Status Client::Update(const ShardingKey& sharding_key, std::string space, std::string key,
+                      std::string value, const CallOptions& options) {
+  return StatusOf(Execute(MakeWrite(&api::v1::Request::mutable_update, sharding_key,
+                                    std::move(space), std::move(key), std::move(value)),
+                          options));
+}
+
+Status Client::Delete(const ShardingKey& sharding_key, std::string space, std::string key,
+                      const CallOptions& options) {
+  api::v1::Request request;
+  SetRecord(sharding_key, std::move(space), std::move(key), request.mutable_delete_());
+  return StatusOf(Execute(std::move(request), options));
+}
+
+Status Client::Txn(const Transaction& transaction, const CallOptions& options) {
+  api::v1::Request request;
+  *request.mutable_txn() = transaction.proto();
+  return StatusOf(Execute(std::move(request), options));
+}
+
+Result<std::string> Client::Call(const ShardingKey& sharding_key, std::string function,
+                                 std::string args_json, const CallOptions& options) {
+  api::v1::Request request;
+  api::v1::CallRequest* call = request.mutable_function();
+  *call->mutable_sharding_key() = sharding_key.proto();
+  call->set_function(std::move(function));
+  call->set_args_json(std::move(args_json));
+  Result<api::v1::Response> response = Execute(std::move(request), options);
+  if (!response.ok()) return response.error();
+  return std::move(*response->mutable_function()->mutable_result_json());
+}
+
+Cursor<api::v1::Record> Client::Scan(api::v1::ScanRequest request, const CallOptions& options) {
+  if (options.read && !request.has_read()) *request.mutable_read() = *options.read;
+  auto pager =
+      std::make_shared<Pager<api::v1::ScanRequest, api::v1::ScanResponse, api::v1::Record>>(
+          dispatcher_, "Scan", std::move(request), options);
+  return Cursor<api::v1::Record>([pager] { return pager->Fetch(); });
+}
+
+Cursor<api::v1::Record> Client::Scan(const ShardingKey& sharding_key, std::string space,
+                                     const CallOptions& options) {
+  api::v1::ScanRequest request;
+  *request.mutable_sharding_key() = sharding_key.proto();
+  request.set_space(std::move(space));
+  return Scan(std::move(request), options);
+}
+
+Cursor<api::v1::MapResult> Client::MapCall(api::v1::MapCallRequest request,
+                                           const CallOptions& options) {
+  auto pager = std::make_shared<
+      Pager<api::v1::MapCallRequest, api::v1::MapCallResponse, api::v1::MapResult>>(
+      dispatcher_, "MapCall", std::move(request), options);
+  if (pager->request.write()) pager->call.MarkWrite(options, pager->request.mutable_request_id());
+  return Cursor<api::v1::MapResult>([pager] { return pager->Fetch(); });
+}
+
+void Client::Submit(api::v1::Request request, const CallOptions& options, Callback done) {
+  if (!done) done = [](const Result<api::v1::Response>&) {};
+  dispatcher_->Submit(std::move(request), options, std::move(done));
+}
+
+Result<api::v1::Response> Client::Execute(api::v1::Request request, const CallOptions& options) {
+  if (auto error = dispatcher_->CheckMayBlock()) return *std::move(error);
+  // The callback shares the promise, because this function may return while set_value still runs.
+  const auto promise = std::make_shared<std::promise<Result<api::v1::Response>>>();
+  auto future = promise->get_future();
+  Submit(std::move(request), options,
+         [promise](Result<api::v1::Response> result) { promise->set_value(std::move(result)); });
+  return future.get();
+}
+
+std::uint64_t Client::retries() const {
+  std::uint64_t total = 0;
+  for (const auto& [cause, count] : retries_by_cause()) total += count;
+  return total;
+}
+
+std::map<std::string, std::uint64_t> Client::retries_by_cause() const {
+  return dispatcher_->session().retries();
+}
+
+void Client::Close() {
+  if (!dispatcher_->session().CheckProcess()) dispatcher_->Close();
+}
+
+}  // namespace etalon::client

@@ -1,0 +1,178 @@
+#include "dispatcher.h"
+
+#include <chrono>
+#include <memory>
+#include <utility>
+
+#include "errors.h"
+#include "requests.h"
+
+namespace etalon::client::internal {
+namespace {
+
+// The dispatcher that owns the calling thread, if any.
+thread_local const Dispatcher* current_dispatcher = nullptr;
+
+template <class Request>
+void ApplyReadOptions(const CallOptions& options, Request* request) {
+  if (options.read && !request->has_read()) *request->mutable_read() = *options.read;
+}
+
+// Null for a call that cannot write.
+api::v1::RequestId* RequestIdOf(api::v1::Request* request) {
+  if (request->has_put()) return request->mutable_put()->mutable_request_id();
+  if (request->has_insert()) return request->mutable_insert()->mutable_request_id();
+  if (request->has_update()) return request->mutable_update()->mutable_request_id();
+  if (request->has_delete_()) return request->mutable_delete_()->mutable_request_id();
+  if (request->has_txn()) return request->mutable_txn()->mutable_request_id();
+  if (request->has_function() && request->function().read().mode() == api::v1::READ_MODE_LEADER)
+    return request->mutable_function()->mutable_request_id();
+  return nullptr;
+}
+
+api::v1::Response::OutcomeCase ExpectedOutcome(const api::v1::Request& request) {
+  if (request.has_get()) return api::v1::Response::kGet;
+  return request.has_function() ? api::v1::Response::kFunction : api::v1::Response::kWrite;
+}
+
+}  // namespace
+
+Dispatcher::Dispatcher(std::vector<HostPort> addresses, Options options, Lookup lookup)
+    : session_(std::move(addresses), std::move(options), std::move(lookup),
+               [this] { OnRoutersChange(); }),
+      balancer_(&session_, &queue_,
+                [this](CallPtr call, Result<api::v1::Response> result) {
+                  Complete(std::move(call), std::move(result));
+                }),
+      thread_([this] { Run(); }) {}
+
+std::optional<Error> Dispatcher::CheckMayBlock() const {
+  if (current_dispatcher != this) return session_.CheckProcess();
+  return MakeError(grpc::FAILED_PRECONDITION, "",
+                   "a callback must not call a blocking method; use Submit");
+}
+
+void Dispatcher::Submit(api::v1::Request request, const CallOptions& options,
+                        Client::Callback done) {
+  if (auto error = session_.CheckProcess()) return done(*std::move(error));
+  if (auto error = CheckRequest(request)) return done(*std::move(error));
+  const TimePoint now = Clock::now();
+  auto call = std::make_unique<PendingCall>(PendingCall{
+      {}, ExpectedOutcome(request), Retry(session_.Deadline(options, now)), std::move(done)});
+  if (request.has_get()) ApplyReadOptions(options, request.mutable_get());
+  if (request.has_function()) ApplyReadOptions(options, request.mutable_function());
+  if (api::v1::RequestId* id = RequestIdOf(&request)) {
+    session_.AssignRequestId(options, id);
+    call->retry.MarkWrite(id, now);
+  }
+  request.clear_id();
+  request.clear_timeout_millis();
+  request.SerializeToString(&call->body);
+  if (auto error = Admit(call)) call->done(*std::move(error));
+}
+
+std::optional<Error> Dispatcher::Admit(CallPtr& call) {
+  const Options& options = session_.options();
+  const std::size_t bytes = call->body.size();
+  const auto fits = [&](std::size_t factor) {
+    return calls_ == 0 || (calls_ / factor < options.max_calls_in_flight &&
+                           (bytes_ + bytes) / factor <= options.max_bytes_in_flight);
+  };
+  std::unique_lock lock(mutex_);
+  if (current_dispatcher == this) {
+    // A callback cannot wait, and another thread may have taken the place that it just released.
+    if (!closed_ && !fits(2))
+      return MakeError(grpc::RESOURCE_EXHAUSTED, "OVERLOADED", "too many calls are in flight");
+  } else if (!released_.wait_until(lock, call->retry.deadline(),
+                                   [&] { return closed_ || fits(1); })) {
+    return MakeError(grpc::DEADLINE_EXCEEDED, "OVERLOADED",
+                     "the deadline has passed while too many calls were in flight");
+  }
+  if (closed_) return ClosedError();
+  ++calls_;
+  bytes_ += bytes;
+  inbox_.push_back(std::move(call));
+  Wake();
+  return std::nullopt;
+}
+
+void Dispatcher::Complete(CallPtr call, Result<api::v1::Response> result) {
+  {
+    const std::lock_guard lock(mutex_);
+    --calls_;
+    bytes_ -= call->body.size();
+  }
+  released_.notify_all();
+  call->done(std::move(result));
+}
+
+void Dispatcher::Close() {
+  session_.Close();
+  {
+    const std::lock_guard lock(mutex_);
+    closed_ = true;
+    Wake();
+  }
+  released_.notify_all();
+  if (current_dispatcher != this) std::call_once(joined_, [this] { thread_.join(); });
+}
+
+void Dispatcher::OnRoutersChange() {
+  const std::lock_guard lock(mutex_);
+  routers_changed_ = true;
+  Wake();
+}
+
+void Dispatcher::Wake() {
+  if (!waiting_ || alarm_set_) return;
+  alarm_set_ = true;
+  // A deadline in the past fires at once. The current time would be rounded up to a millisecond.
+  alarm_.Set(&queue_, std::chrono::system_clock::time_point(), &alarm_);
+}
+
+void Dispatcher::Run() {
+  current_dispatcher = this;
+  std::vector<CallPtr> added;
+  std::unique_lock lock(mutex_);
+  while (true) {
+    added.swap(inbox_);
+    const bool closed = closed_;
+    const bool routers_changed = std::exchange(routers_changed_, false);
+    lock.unlock();
+    if (routers_changed) balancer_.UpdateRouters();
+    for (CallPtr& call : added) balancer_.Add(std::move(call));
+    added.clear();
+    if (closed) break;
+    const TimePoint next = balancer_.Advance();
+
+    lock.lock();
+    // Work that arrived meanwhile has set no alarm. Pending events are still handled first, so that
+    // a steady flow of calls cannot starve them.
+    waiting_ = inbox_.empty() && !closed_ && !routers_changed_;
+    const TimePoint deadline = waiting_ ? next : TimePoint::min();
+    lock.unlock();
+    Poll(deadline);
+    lock.lock();
+  }
+  balancer_.Close();
+  while (balancer_.has_streams()) Poll(TimePoint::max());
+  queue_.Shutdown();
+  void* tag = nullptr;
+  bool ok = false;
+  while (queue_.Next(&tag, &ok)) continue;
+}
+
+void Dispatcher::Poll(TimePoint deadline) {
+  void* tag = nullptr;
+  bool ok = false;
+  const auto status = queue_.AsyncNext(&tag, &ok, ToSystemTime(deadline));
+  {
+    const std::lock_guard lock(mutex_);
+    waiting_ = false;
+    if (tag == &alarm_) alarm_set_ = false;
+  }
+  if (status == grpc::CompletionQueue::GOT_EVENT && tag != &alarm_)
+    static_cast<const BatchStream::Event*>(tag)->Run(ok);
+}
+
+}  // namespace etalon::client::internal

@@ -1,0 +1,20 @@
+// Checks requests before they are sent. A router cannot parse a message that is too large or holds
+// invalid UTF-8, and would end the stream for all calls on it.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+
+#include "etalon/api/v1/store.pb.h"
+#include "etalon/result.h"
+
+namespace etalon::client::internal {
+
+inline constexpr std::size_t kMaxMessageBytes = std::size_t{64} << 20;
+
+std::optional<Error> CheckRequest(const api::v1::Request& request);
+std::optional<Error> CheckRequest(const api::v1::BatchGetRequest& request);
+std::optional<Error> CheckRequest(const api::v1::ScanRequest& request);
+std::optional<Error> CheckRequest(const api::v1::MapCallRequest& request);
+
+}  // namespace etalon::client::internal

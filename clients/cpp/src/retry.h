@@ -1,0 +1,77 @@
+// Decides whether and when a failed call is sent again, and which error it ends with.
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+#include <string>
+
+#include "etalon/api/v1/store.pb.h"
+#include "etalon/result.h"
+
+namespace etalon::client::internal {
+
+using Clock = std::chrono::steady_clock;
+using TimePoint = Clock::time_point;
+
+// The same instant on the clock that gRPC's deadlines use.
+std::chrono::system_clock::time_point ToSystemTime(TimePoint time);
+
+// Jittered exponential delays from 10 ms to 500 ms.
+class Backoff {
+ public:
+  Clock::duration Next();
+  void Reset() { ceiling_ = kFirst; }
+
+ private:
+  static constexpr std::chrono::milliseconds kFirst{10};
+  static constexpr std::chrono::milliseconds kLast{500};
+
+  Clock::duration ceiling_ = kFirst;
+};
+
+// Whether a gRPC status means that the server accepts no call of this client: it lacks the API,
+// denies access or belongs to another collection.
+bool IsRejection(const Error& error);
+// Whether the same call may succeed later.
+bool IsRetryable(const Error& error);
+
+// The retry state of one call.
+class Retry {
+ public:
+  explicit Retry(TimePoint deadline) : deadline_(deadline) {}
+
+  // Marks the call as a write, and gives `id` a TTL that outlasts the deadline unless it has one.
+  void MarkWrite(api::v1::RequestId* id, TimePoint now);
+  // A scan or map call has made progress, so its time limit starts again.
+  void Restart(TimePoint deadline);
+
+  TimePoint deadline() const { return deadline_; }
+  // From this time on no attempt is sent.
+  TimePoint send_limit() const { return std::min(deadline_, last_send_); }
+  // How long a router may work on an attempt that is sent at `now`.
+  std::chrono::milliseconds AttemptTimeout(TimePoint now) const;
+
+  // An attempt may have been executed, and its result is lost.
+  void MarkLost() { lost_ = true; }
+  // Records the retryable failure of an attempt, and returns the time of the next one.
+  TimePoint Schedule(const Error& error, bool sent, TimePoint now);
+  // Records why the call is waiting, for the error that Expired returns.
+  void Note(const Error& error);
+
+  // The error for the caller: `error`, or kOutcomeUnknown if it leaves a write in doubt.
+  Error Final(Error error) const;
+  // The error for the caller once the time is up.
+  Error Expired() const;
+
+ private:
+  TimePoint deadline_;
+  TimePoint id_expiry_ = TimePoint::max();
+  TimePoint last_send_ = TimePoint::max();
+  Backoff backoff_;
+  bool write_ = false;
+  bool lost_ = false;
+  std::string last_reason_;
+  std::string last_error_;
+};
+
+}  // namespace etalon::client::internal

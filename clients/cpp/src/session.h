@@ -1,0 +1,71 @@
+// The state that all calls of one client share.
+#pragma once
+
+#include <grpcpp/client_context.h>
+
+#include <atomic>
+#include <condition_variable>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "etalon/client.h"
+#include "retry.h"
+#include "routers.h"
+
+namespace etalon::client::internal {
+
+// Thread-safe.
+class Session {
+ public:
+  // See Routers for `lookup` and `on_routers_change`.
+  Session(std::vector<HostPort> addresses, Options options, Lookup lookup,
+          std::function<void()> on_routers_change);
+
+  const Options& options() const { return options_; }
+  Routers& routers() { return routers_; }
+  // Increases with each call, to choose routers in turn.
+  std::size_t NextTurn() { return turn_++; }
+
+  TimePoint Deadline(const CallOptions& call, TimePoint now) const;
+  // Unless `id` names a client, sets it to the ID in `call` or to a new one.
+  void AssignRequestId(const CallOptions& call, api::v1::RequestId* id);
+  void AddMetadata(grpc::ClientContext* context) const;
+
+  void CountRetry(const Error& cause);
+  std::map<std::string, std::uint64_t> retries() const;
+
+  // An error in the child of a fork, which has neither the client's threads nor its connections.
+  std::optional<Error> CheckProcess() const;
+
+  // Close cancels `context` until it is unregistered. Returns false if Close has been called.
+  bool Register(grpc::ClientContext* context);
+  void Unregister(grpc::ClientContext* context);
+  // Returns false, without waiting any longer, once Close has been called.
+  bool SleepUntil(TimePoint time);
+  bool closed() const;
+  void Close();
+
+ private:
+  const Options options_;
+  const std::uint64_t client_id_;
+  const std::uint64_t forks_;
+  std::atomic<std::uint64_t> sequence_ = 0;
+  std::atomic<std::size_t> turn_;
+
+  mutable std::mutex mutex_;
+  std::condition_variable closing_;
+  bool closed_ = false;
+  std::set<grpc::ClientContext*> contexts_;
+  std::map<std::string, std::uint64_t> retries_;
+
+  Routers routers_;
+};
+
+}  // namespace etalon::client::internal
