@@ -35,6 +35,7 @@ ARROWS = {
     "engine/log": ["common", "env", "engine/consensus/types.h"],
     "engine/store": ["common", "env"],
     "engine/bucket": ["common", "env", "placement", "proto", "engine/store", "engine/consensus/types.h"],
+    "engine/function": ["common", "env"],
     "engine/transfer": ["common", "env", "placement", "proto", "engine/store", "engine/bucket"],
     "engine/balance": ["common", "env", "placement", "proto", "engine/store", "engine/bucket", "engine/transfer"],
     "storage": ["common", "env", "engine", "proto", "rpc"],

@@ -1,0 +1,13 @@
+find_package(absl REQUIRED)
+# In Lua's C++ build, errors are exceptions and run destructors. Programs get its archive: see cmake/link_static.py.
+find_library(ETALON_LUA lua5.4-c++ REQUIRED)
+
+etalon_library(
+  NAME function
+  SANITIZED
+  SOURCES budget.cc failure.cc interpreter.cc json.cc modules.cc pattern.cc sandbox.cc string_library.cc
+          table_library.cc transaction_binding.cc
+  HEADERS budget.h failure.h interpreter.h json.h lua_api.h modules.h pattern.h sandbox.h string_library.h
+          table_library.h transaction.h transaction_binding.h
+  DEPS common env text
+  LIBS ${ETALON_LUA} absl::cleanup absl::function_ref absl::strings nlohmann_json::nlohmann_json fmt::fmt)
