@@ -1,0 +1,179 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"time"
+	"unicode/utf8"
+
+	etalon "etalon.dev/clients/go"
+	"etalon.dev/clients/go/storepb"
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+)
+
+// An operation translates a request message into a call of the public API, and its result back.
+type operation func(ctx context.Context, client *etalon.Client, request []byte) (proto.Message, error)
+
+var operations = map[string]operation{
+	"get":       parsed(get),
+	"batch_get": parsed(batchGet),
+	"put":       write((*etalon.Client).Put),
+	"insert":    write((*etalon.Client).Insert),
+	"update":    write((*etalon.Client).Update),
+	"delete":    parsed(remove),
+	"txn":       parsed(txn),
+	"scan":      parsed(scan),
+	"call":      parsed(call),
+	"map_call":  parsed(mapCall),
+}
+
+func parsed[R any](run func(context.Context, *etalon.Client, *R) (proto.Message, error)) operation {
+	return func(ctx context.Context, client *etalon.Client, text []byte) (proto.Message, error) {
+		request := new(R)
+		if err := protojson.Unmarshal(text, any(request).(proto.Message)); err != nil {
+			return nil, err
+		}
+		return run(ctx, client, request)
+	}
+}
+
+func get(ctx context.Context, client *etalon.Client, r *storepb.GetRequest) (proto.Message, error) {
+	value, found, err := client.Get(ctx, keyOf(r.ShardingKey), r.Space, string(r.Key), readFrom(r.Read))
+	return &storepb.GetResponse{Found: found, Value: value}, err
+}
+
+func batchGet(ctx context.Context, client *etalon.Client, r *storepb.BatchGetRequest) (proto.Message, error) {
+	var refs []etalon.Ref
+	var read *storepb.ReadOptions // The client has one read mode for the whole batch.
+	for _, one := range r.Requests {
+		refs, read = append(refs, etalon.Ref{ShardingKey: keyOf(one.ShardingKey), Space: one.Space, Key: string(one.Key)}), one.Read
+	}
+	lookups, err := client.BatchGet(ctx, refs, readFrom(read))
+	response := &storepb.BatchGetResponse{}
+	for _, lookup := range lookups {
+		response.Responses = append(response.Responses, &storepb.GetResponse{Found: lookup.Found, Value: lookup.Value})
+	}
+	return response, err
+}
+
+func write(method func(*etalon.Client, context.Context, etalon.ShardingKey, string, string, []byte, ...etalon.CallOption) error) operation {
+	return parsed(func(ctx context.Context, client *etalon.Client, r *storepb.WriteRequest) (proto.Message, error) {
+		return &storepb.WriteResponse{}, method(client, ctx, keyOf(r.ShardingKey), r.Space, string(r.Key), r.Value, withID(r.RequestId))
+	})
+}
+
+func remove(ctx context.Context, client *etalon.Client, r *storepb.DeleteRequest) (proto.Message, error) {
+	return &storepb.WriteResponse{}, client.Delete(ctx, keyOf(r.ShardingKey), r.Space, string(r.Key), withID(r.RequestId))
+}
+
+func txn(ctx context.Context, client *etalon.Client, r *storepb.TxnRequest) (proto.Message, error) {
+	conditions := make([]etalon.Condition, len(r.Conditions))
+	for i, c := range r.Conditions {
+		switch check := c.Check.(type) {
+		case *storepb.Condition_Equals:
+			conditions[i] = etalon.Equals(c.Space, string(c.Key), check.Equals)
+		case *storepb.Condition_Exists:
+			conditions[i] = etalon.Missing(c.Space, string(c.Key))
+			if check.Exists {
+				conditions[i] = etalon.Exists(c.Space, string(c.Key))
+			}
+		}
+	}
+	mutations := make([]etalon.Mutation, len(r.Mutations))
+	for i, m := range r.Mutations {
+		if put, ok := m.Change.(*storepb.Mutation_Put); ok {
+			mutations[i] = etalon.Put(m.Space, string(m.Key), put.Put)
+		} else if m.GetDelete() {
+			mutations[i] = etalon.Delete(m.Space, string(m.Key))
+		}
+	}
+	return &storepb.WriteResponse{}, client.Txn(ctx, keyOf(r.ShardingKey), conditions, mutations, withID(r.RequestId))
+}
+
+func scan(ctx context.Context, client *etalon.Client, r *storepb.ScanRequest) (proto.Message, error) {
+	scope := etalon.Range{ShardingKey: keyOf(r.GetShardingKey()), Space: r.Space, Start: string(r.Start), End: string(r.End), Limit: r.Limit}
+	if bucket, ok := r.Scope.(*storepb.ScanRequest_Bucket); ok {
+		scope.Bucket = &bucket.Bucket
+	}
+	response := &storepb.ScanResponse{}
+	for record, err := range client.Scan(ctx, scope, readFrom(r.Read)) {
+		if err != nil {
+			return nil, err
+		}
+		response.Records = append(response.Records,
+			&storepb.Record{ShardingKey: protoOf(record.ShardingKey), Space: record.Space, Key: []byte(record.Key), Value: record.Value})
+	}
+	return response, nil
+}
+
+func call(ctx context.Context, client *etalon.Client, r *storepb.CallRequest) (proto.Message, error) {
+	var result json.RawMessage
+	err := client.Call(ctx, keyOf(r.ShardingKey), r.Function, argsOf(r.ArgsJson), &result, readFrom(r.Read), withID(r.RequestId))
+	return &storepb.CallResponse{ResultJson: string(result)}, err
+}
+
+func mapCall(ctx context.Context, client *etalon.Client, r *storepb.MapCallRequest) (proto.Message, error) {
+	options := []etalon.CallOption{etalon.OnBuckets(r.Buckets...), withID(r.RequestId)}
+	if r.Write {
+		options = append(options, etalon.Writing())
+	}
+	response := &storepb.MapCallResponse{}
+	for result, err := range client.MapCall(ctx, r.Function, argsOf(r.ArgsJson), options...) {
+		if err != nil {
+			return nil, err
+		}
+		one := &storepb.MapResult{Bucket: result.Bucket, Level: result.Level, Outcome: &storepb.MapResult_ResultJson{ResultJson: string(result.JSON)}}
+		if result.Err != nil {
+			f := failureOf(result.Err)
+			one.Outcome = &storepb.MapResult_Error{Error: &storepb.Error{Code: f.Code, Reason: f.Reason, Message: f.Message, Metadata: f.Metadata}}
+		}
+		response.Results = append(response.Results, one)
+	}
+	return response, nil
+}
+
+func argsOf(text string) any {
+	if text == "" {
+		return nil
+	}
+	return json.RawMessage(text)
+}
+
+func readFrom(read *storepb.ReadOptions) etalon.CallOption {
+	return etalon.ReadFrom(etalon.ReadMode(read.GetMode()), time.Duration(read.GetMaxStalenessMillis())*time.Millisecond)
+}
+
+func withID(id *storepb.RequestId) etalon.CallOption {
+	ttl := time.Duration(id.GetTtlMillis()) * time.Millisecond
+	return etalon.WithRequestID(etalon.RequestID{Client: id.GetClient(), Sequence: id.GetSequence(), TTL: ttl})
+}
+
+func keyOf(key *storepb.ShardingKey) etalon.ShardingKey {
+	switch value := key.GetValue().(type) {
+	case *storepb.ShardingKey_Int:
+		return etalon.Int(value.Int)
+	case *storepb.ShardingKey_Text:
+		return etalon.String(value.Text)
+	case *storepb.ShardingKey_Raw:
+		return etalon.Bytes(value.Raw)
+	case *storepb.ShardingKey_RoutingValue:
+		return etalon.RoutingValue(value.RoutingValue)
+	}
+	return etalon.ShardingKey{}
+}
+
+func protoOf(key etalon.ShardingKey) *storepb.ShardingKey {
+	switch value := key.Value().(type) {
+	case int64:
+		return &storepb.ShardingKey{Value: &storepb.ShardingKey_Int{Int: value}}
+	case uint64:
+		return &storepb.ShardingKey{Value: &storepb.ShardingKey_RoutingValue{RoutingValue: value}}
+	case string:
+		if utf8.ValidString(value) {
+			return &storepb.ShardingKey{Value: &storepb.ShardingKey_Text{Text: value}}
+		}
+		return &storepb.ShardingKey{Value: &storepb.ShardingKey_Raw{Raw: []byte(value)}}
+	}
+	return nil
+}
