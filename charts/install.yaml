@@ -530,9 +530,11 @@ spec:
               functionsConfigMapRef:
                 type: object
                 required: [name]
-                description: Has no effect, which the Stalled condition reports. Stored functions are not implemented.
+                description: >-
+                  Source of the stored functions. Each key NAME.lua of this ConfigMap is a Lua module. Changes roll out without
+                  a restart, and the FunctionsReady condition reports the result. Needs data format 4.
                 properties:
-                  name: {type: string, minLength: 1, maxLength: 253, description: Name of the ConfigMap.}
+                  name: {type: string, minLength: 1, maxLength: 253, description: 'Name of a ConfigMap in the same namespace. Locally, a directory, relative to that of the manifest.'}
           status:
             type: object
             description: Observed state of the collection. Written by the operator.
@@ -542,6 +544,7 @@ spec:
               version: {type: string, description: Oldest Etalon version that is running.}
               format: {type: integer, format: int32, description: The data format in force on every shard.}
               supportedFormat: {type: integer, format: int32, description: The highest data format that all running storages and routers support.}
+              functionsVersion: {type: integer, format: int64, description: The version of the stored functions that every shard has. Absent if there never were any.}
               volumeSize: {type: string, maxLength: 32, description: The largest size that a volume has requested and been granted.}
               shardNum: {type: integer, format: int32, description: Number of shards that are not being removed (Normal or Creating).}
               readyShards: {type: integer, format: int32, description: Shards that serve reads and writes.}
@@ -579,6 +582,8 @@ spec:
                   replicas: {type: integer, format: int32, description: Desired number of routers.}
                   readyReplicas: {type: integer, format: int32, description: Ready routers.}
                   topologyVersion: {type: integer, format: int64, description: Oldest topology version among the ready routers.}
+                  address: {type: string, description: 'Address of the router Service, which balances connections.'}
+                  headlessAddress: {type: string, description: 'Address that resolves to all ready routers, for clients that balance calls themselves.'}
               resharding:
                 type: object
                 description: Progress of the current resharding.
@@ -599,7 +604,7 @@ spec:
                 x-kubernetes-list-map-keys: [type]
                 description: >-
                   Ready, Available, Reconciling, Stalled, Resharding, ScaleDownBlocked, TopologyConverged, FormatUpToDate,
-                  Paused and others.
+                  FunctionsReady, Paused and others.
                 items:
                   type: object
                   required: [type, status, lastTransitionTime, reason, message]

@@ -10,6 +10,7 @@
 #include "operator/admin/grpc_admin_port.h"
 #include "operator/node/node.h"
 #include "operator/platform/local/files.h"
+#include "operator/platform/local/function_directory.h"
 #include "operator/platform/local/manifest_file.h"
 #include "operator/platform/local/program_probe.h"
 #include "operator/platform/local/status_file.h"
@@ -74,6 +75,14 @@ int RunLocal(LocalFlags flags, LogLevel level, rpc::Signals* signals) {
               shown = report;
               show();
             });
+  FunctionDirectory functions(flags.manifest);
+  const auto poll_functions = [&] {
+    if (!manifest.spec() || !functions.Poll(manifest.spec()->functions_ref)) return;
+    if (const auto& source = functions.source(); source != nullptr && !source->reason.empty())
+      log.Error("functions_rejected", {{"why", source->message}});
+    platform.SetFunctionSource(functions.source());
+    node.Wake();
+  };
   std::function<void()> follow = [&] {
     const ProgramVersions programs{storage.Version(clock.Now()), router.Version(clock.Now())};
     if (platform.SetPrograms(programs)) {
@@ -96,6 +105,7 @@ int RunLocal(LocalFlags flags, LogLevel level, rpc::Signals* signals) {
   };
   std::function<void()> watch = [&] {
     if (platform.HasNews()) node.Wake();
+    poll_functions();
     loop.PostAt(clock.Now() + kLookAtProcesses, [&] { watch(); });
   };
   follow();

@@ -199,6 +199,8 @@ struct Reflector::State final : WatchSink, std::enable_shared_from_this<Reflecto
     if (!options.label_selector.empty()) {
       query += "&labelSelector=" + Encoded(options.label_selector);
     }
+    if (!options.name.empty())
+      query += "&fieldSelector=" + Encoded("metadata.name=" + options.name);
     return query;
   }
 

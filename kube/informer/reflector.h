@@ -19,6 +19,7 @@ struct ReflectorOptions {
   Resource resource;
   std::string ns = {};              // empty: all
   std::string label_selector = {};  // empty: every object
+  std::string name = {};            // only the object of this name; empty: any
   std::uint32_t page = 100;         // objects; reading 100 pods takes about 30 ms
   Duration watch_min =
       std::chrono::seconds(300);  // the server ends a watch at a random time between

@@ -75,6 +75,9 @@ v1::AdminResponse Ask(rpc::StorageClient& client, const v1::AdminRequest& reques
     case v1::AdminRequest::kApplyAddresses:
       done(client.ApplyAddresses(request.apply_addresses(), timeout));
       break;
+    case v1::AdminRequest::kFunctions:
+      put(client.Functions(request.functions(), timeout), out.mutable_functions());
+      break;
     case v1::AdminRequest::kBucketsInfo:
     case v1::AdminRequest::kRecover:
     case v1::AdminRequest::kReleaseQuarantine:

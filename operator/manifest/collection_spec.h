@@ -71,6 +71,7 @@ struct CollectionSpec {
   std::string leader_zone;
   std::vector<ZoneDistance> distances;
   std::map<std::string, std::string> zones;  // local platform only: process name -> zone
+  std::string functions_ref;  // functionsConfigMapRef.name; empty: no stored functions
 
   // The shard as the user named it, or the defaults.
   ShardOverride Override(const std::string& shard) const;

@@ -207,6 +207,13 @@ void ReadRouter(YamlReader reader, CollectionSpec* spec) {
   reader.Finish();
 }
 
+void ReadFunctionsRef(YamlReader reader, CollectionSpec* spec) {
+  spec->functions_ref = reader.String("name");
+  if (spec->functions_ref.empty())
+    reader.Error("name", "must name the ConfigMap, or locally the directory, with the Lua modules");
+  reader.Finish();
+}
+
 void ReadSpec(YamlReader reader, CollectionSpec* spec) {
   reader.Require("version", "set it to the Etalon version to run, such as 0.2.0");
   reader.Require("shardNum", "choose how many shards the collection has");
@@ -247,7 +254,8 @@ void ReadSpec(YamlReader reader, CollectionSpec* spec) {
   sidecar.Ignore("resources");
   sidecar.Finish();
   ReadZones(reader.Map("zones"), spec);
-  reader.Ignore("functionsConfigMapRef");
+  if (reader.Has("functionsConfigMapRef"))
+    ReadFunctionsRef(reader.Map("functionsConfigMapRef"), spec);
   reader.Finish();
 }
 

@@ -117,6 +117,7 @@ TEST(Manifest, EveryField) {
   EXPECT_EQ(spec.storage_image, "x");
   EXPECT_EQ(spec.routers, 5u);
   EXPECT_EQ(spec.config_update, ConfigUpdate::kLive);
+  EXPECT_EQ(spec.functions_ref, "f");
   EXPECT_EQ(spec.leader_zone, "a");
   EXPECT_THAT(spec.distances, ElementsAre(ZoneDistance{"a", "b", 10}));
   EXPECT_EQ(spec.zones.at("orders-router-0"), "a");
@@ -161,6 +162,8 @@ TEST(Manifest, RefusesWithASentenceThatNamesTheField) {
       {"  shardNum: 3\n  rebalancing: {maxTransferBytesPerSecond: fast}\n",
        "must be a quantity of bytes"},
       {"  shardNum: 3\n  rebalancing: {disbalanceThresholdPercent: -1}\n", "must be 0 to 100"},
+      {"  shardNum: 3\n  functionsConfigMapRef: {}\n",
+       "spec.functionsConfigMapRef.name: must name"},
       {"  shardNum: 3\n  paused: yes\n", "spec.paused: must be true or false"},
       {"  shardNum: 3\n  scaleDown: Drain\n", "spec.scaleDown: must be a map of fields"},
       {"  shardNum: 3\n  shardnum: 4\n", "spec.\"shardnum\": unknown field"},

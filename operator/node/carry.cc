@@ -74,6 +74,8 @@ void Node::Carry(const Action& action) {
     return AskReplicas(apply->replicas, std::move(request), key);
   }
   if (const auto* apply = std::get_if<ApplySettings>(&action)) return CarrySettings(*apply, key);
+  if (const auto* check = std::get_if<CheckFunctions>(&action)) return CarryCheck(*check, key);
+  if (const auto* fetch = std::get_if<FetchFunctions>(&action)) return CarryFetch(*fetch, key);
   if (const auto* change = std::get_if<ChangeMember>(&action)) {
     request.mutable_change_members()->set_kind(change->kind);
     request.mutable_change_members()->set_member(change->member.value());

@@ -96,6 +96,8 @@ class Node {
   void CarrySettings(const ApplySettings& action, const std::string& key);
   void CarryPush(const PushTopology& action, const std::string& key);
   void CarryTopology(const ApplyTopology& action, const std::string& key);
+  void CarryCheck(const CheckFunctions& action, const std::string& key);  // function_calls.cc
+  void CarryFetch(const FetchFunctions& action, const std::string& key);  // function_calls.cc
   void CarryDelete(const DeleteShard& action, const std::string& key);
   void AskLeader(ShardUid shard, v1::AdminRequest request, const std::string& key);
   SharedRequest ForAction(v1::AdminRequest request) const;
@@ -148,6 +150,8 @@ class Node {
   // The pause after the restart of an unresponsive router doubles while restarts do not help.
   Duration router_restart_pause_{};
   SteadyTime next_router_restart_;
+  std::shared_ptr<const FunctionCheck> function_check_;
+  std::shared_ptr<const v1::FunctionSet> fetched_functions_;
   Report last_;
   bool news_ = false;
   Executor::TimerId timer_ = 0;

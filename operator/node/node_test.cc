@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "operator/plan/testing/fake_cluster.h"
+#include "proto/format.h"
 #include "proto/wire.h"
 
 namespace etalon::controller {
@@ -76,6 +77,7 @@ class FakePorts final : public Platform, public AdminPort {
       }
     }
     out.rebalancer = {};
+    out.function_source = function_source;
     if (records_up_to) {
       std::erase_if(*out.topologies.get(),
                     [&](const auto& one) { return one.first > *records_up_to; });
@@ -136,6 +138,9 @@ class FakePorts final : public Platform, public AdminPort {
   std::optional<std::uint64_t> records_up_to;  // Newer topologies are missing from the records.
   std::vector<std::string> fetched_from;       // storages that were asked for their topology
   std::size_t failing_fetches = 0;             // So many of the next such calls fail.
+  std::shared_ptr<const FunctionSource> function_source;
+  Status check_result;                  // of Admin.Functions
+  std::vector<std::string> checked_by;  // storages that received that call
 
  private:
   Result<v1::AdminResponse> Answer(const std::string& address, const v1::AdminRequest& request) {
@@ -211,6 +216,11 @@ class FakePorts final : public Platform, public AdminPort {
         break;
       case v1::AdminRequest::kRetire:
         act(Retire{uid});
+        break;
+      case v1::AdminRequest::kFunctions:
+        checked_by.push_back(name);
+        *out.mutable_status() = ToProto(check_result);
+        out.mutable_functions()->add_declarations()->set_name("bank.total");
         break;
       default:
         ADD_FAILURE() << "asked for " << request.request_case();
@@ -293,6 +303,40 @@ TEST(Node, AnActionThatEndsDuringARoundIsNotCarriedOutAgain) {
   ASSERT_TRUE(Until(cluster, executor, report, 2));
   ASSERT_GT(ports.carried.size(), 6u);
   EXPECT_THAT(ports.carried, Each(Pair(_, 1)));
+}
+
+TEST(Node, OnlyARejectionEndsTheChecksOfModules) {
+  FakeCluster cluster(120, 1);
+  cluster.max_format = kFunctionsFormat;
+  ManualExecutor executor;
+  FakePorts ports(cluster, executor);
+  NullLogger log;
+  Report report;
+  Node node(executor, executor, Random(1), log, ports, ports, {},
+            [&](const Report& r) { report = r; });
+  CollectionSpec spec = Spec(1);
+  node.SetSpec(spec);
+  ASSERT_TRUE(Until(cluster, executor, report, 1));
+  const auto offer = [&](const std::string& text, Status result) {
+    ports.function_source =
+        std::make_shared<FunctionSource>(SourceOfFiles("lua", {{"bank.lua", text}}));
+    ports.check_result = std::move(result);
+    ports.checked_by.clear();
+    executor.RunUntil(executor.Now() + std::chrono::seconds(30));
+    return report.Find("FunctionsReady")->reason;
+  };
+  spec.functions_ref = "lua";
+  node.SetSpec(spec);
+  EXPECT_EQ(offer("one", Status(Code::kInvalidArgument, Reason::kMalformed, "?")), "RollingOut");
+  EXPECT_GE(ports.checked_by.size(), 5U);
+  EXPECT_LE(ports.checked_by.size(), 30U) << "retries back off";
+  EXPECT_EQ(std::set(ports.checked_by.begin(), ports.checked_by.end()).size(), 3U);
+  EXPECT_EQ(offer("one", Status(Code::kInvalidArgument, Reason::kInvalidCfg, "bank.lua:1")),
+            "InvalidModule");
+  EXPECT_EQ(ports.checked_by.size(), 1U);
+  EXPECT_EQ(offer("two", OkStatus()), "UpToDate");
+  EXPECT_EQ(ports.checked_by.size(), 1U);
+  EXPECT_EQ(report.functions_version, 1U);
 }
 
 TEST(Node, FailuresAreCountedAndTriedAgainLater) {

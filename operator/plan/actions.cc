@@ -60,6 +60,10 @@ struct KeyOf {
   std::string operator()(const ApplySettings& a) const {
     return fmt::format("apply settings {} to shard {}", a.version, ToHex(a.shard.value()));
   }
+  std::string operator()(const CheckFunctions&) const { return "check stored functions"; }
+  std::string operator()(const FetchFunctions& a) const {
+    return fmt::format("fetch version {} of the stored functions", a.version);
+  }
   std::string operator()(const Form& a) const {
     return "bootstrap shard " + ToHex(a.shard.value());
   }

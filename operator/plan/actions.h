@@ -95,6 +95,18 @@ struct ApplySettings {
   ShardUid shard;
 };
 
+// ---- stored functions ----
+// Has a storage load the modules without putting them in force. A rejection is a result too.
+struct CheckFunctions {
+  std::string replica;
+  v1::FunctionSet functions;
+};
+// Reads the functions in force on a storage, which has at least `version`.
+struct FetchFunctions {
+  std::string replica;
+  std::uint64_t version = 0;
+};
+
 // ---- shards ----
 struct Form {  // as recorded; on these replicas
   ShardUid shard;
@@ -139,7 +151,7 @@ using Action =
                  StopRouter, SetRouters, RestartStorage, Declare, CreateTopology, CreateSettings,
                  CreateForm, PushTopology, ApplyTopology, ApplySettings, Form, ChangeMember,
                  TransferLeader, Split, AbortSplit, Retire, DeleteShard, RecordFormat, RaiseFormat,
-                 ApplyAddresses, CompactForm>;
+                 ApplyAddresses, CompactForm, CheckFunctions, FetchFunctions>;
 
 // "form shard 00c4..." : the same for the same purpose, whatever the details; also what people
 // read.

@@ -16,8 +16,8 @@ namespace etalon::controller {
 enum class ConditionStatus : std::uint8_t { kFalse, kTrue, kUnknown };
 
 // Types: Ready, Available, Reconciling, Stalled, Resharding, Balanced, ScaleDownBlocked,
-// TopologyConverged, FewBuckets, FormatUpToDate, Paused. docs/reference/conditions.md says what
-// each means.
+// TopologyConverged, FewBuckets, FormatUpToDate, FunctionsReady, Paused.
+// docs/reference/conditions.md says what each means.
 struct Condition {
   std::string type;
   ConditionStatus status = ConditionStatus::kUnknown;
@@ -83,10 +83,11 @@ struct Report {
   std::uint64_t modulus = 0;
   std::uint32_t wanted_routers = 0;
   std::uint32_t ready_routers = 0;
-  std::uint64_t routers_topology = 0;  // the oldest that a ready router has; 0: none is ready
-  std::string version;                 // the oldest that runs, as far as it was ever told
-  std::uint32_t format = 0;            // data format in force on every shard; 0: unknown
-  std::uint32_t supported_format = 0;  // highest that all running programs support; 0: unknown
+  std::uint64_t routers_topology = 0;   // the oldest that a ready router has; 0: none is ready
+  std::string version;                  // the oldest that runs, as far as it was ever told
+  std::uint32_t format = 0;             // data format in force on every shard; 0: unknown
+  std::uint32_t supported_format = 0;   // highest that all running programs support; 0: unknown
+  std::uint64_t functions_version = 0;  // of the stored functions on every shard; 0: none
 
   const Condition* Find(std::string_view type) const;
   bool operator==(const Report&) const = default;

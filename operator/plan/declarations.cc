@@ -403,11 +403,17 @@ v1::Settings Planner::DesiredSettings() {
                   view_.settings()->closed_splits().end());
   }
   for (const std::string& task : closed) settings.add_closed_splits(task);
+  // The field stays absent until there are functions, because older operators reject it.
+  if (functions_.next) {
+    *settings.mutable_functions() = *functions_.next;
+  } else if (view_.settings() != nullptr && view_.settings()->has_functions()) {
+    *settings.mutable_functions() = view_.settings()->functions();
+  }
   return settings;
 }
 
 void Planner::PlanSettings() {
-  if (view_.topology() == nullptr) return;
+  if (view_.topology() == nullptr || functions_.holds_settings) return;
   v1::Settings settings = DesiredSettings();
   if (view_.settings() != nullptr && view_.highest_settings() == view_.settings_version() &&
       SameButVersion(settings, *view_.settings())) {

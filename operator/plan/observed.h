@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -17,6 +18,7 @@
 #include "etalon/v1/router.pb.h"
 #include "etalon/v1/topology.pb.h"
 #include "operator/plan/conditions.h"
+#include "operator/plan/function_source.h"
 
 namespace etalon::controller {
 
@@ -117,6 +119,12 @@ struct Problem {
   std::string message;
 };
 
+// The result of CheckFunctions.
+struct FunctionCheck {
+  v1::FunctionSet functions;             // The modules, and their declarations if they load.
+  std::optional<std::string> rejection;  // Why they do not load, with file and line.
+};
+
 using Topologies = std::map<std::uint64_t, v1::Topology>;  // by version, as stored: immutable
 using SettingsByVersion = std::map<std::uint64_t, v1::Settings>;
 using Forms =
@@ -148,12 +156,15 @@ struct Observed {
   std::vector<Problem> problems;
   bool compacts_forms = false;                   // the platform supports CompactForm
   Seen<v1::RebalancerStateResponse> rebalancer;  // from the leader of the shard that runs it
+  std::shared_ptr<const FunctionSource> function_source;  // null: none is named, or not read yet
 
   // What earlier rounds saw, kept by whoever calls the planner. All may be empty after a restart.
   std::map<ShardUid, SteadyTime> led;       // when a leader with a lease last answered
   std::map<std::string, Failure> failures;  // by Key(action)
   SteadyTime next_router_restart;           // no unresponsive router is restarted before
   Report last;                              // of the last round
+  std::shared_ptr<const FunctionCheck> function_check;       // by the last CheckFunctions
+  std::shared_ptr<const v1::FunctionSet> fetched_functions;  // by the last FetchFunctions
 };
 
 }  // namespace etalon::controller

@@ -19,7 +19,8 @@ Planner::Planner(const CollectionSpec& spec, const Observed& observed, SteadyTim
       seen_(observed),
       now_(now),
       view_(spec, observed),
-      format_(PlanFormat(spec, observed, view_)) {}
+      format_(PlanFormat(spec, observed, view_)),
+      functions_(PlanFunctions(spec, observed, view_, format_)) {}
 
 PlanOutput Planner::Run() {
   const auto need = [this](bool known, const std::string& why, std::string_view what) {
@@ -98,6 +99,8 @@ PlanOutput Planner::Run() {
       DeleteRemoved();
       RollStorages();
       PlanLeaderZones();
+      if (functions_.action) Do(*functions_.action);
+      if (functions_.wait) waits_.push_back(*functions_.wait);
     }
   }
   problems_ = FindProblems(spec_, seen_, view_);

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "operator/plan/format.h"
+#include "operator/plan/functions.h"
 #include "operator/plan/plan.h"
 #include "operator/plan/view.h"
 
@@ -129,6 +130,7 @@ class Planner {
   const SteadyTime now_;
   View view_;
   const FormatPlan format_;
+  const FunctionsPlan functions_;
   Splits splits_;
   std::vector<Action> actions_;
   std::vector<Wait> waits_;

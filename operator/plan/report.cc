@@ -82,6 +82,7 @@ void Planner::MakeReport() {
   report.wanted_routers = WantedRouters();
   report.format = format_.in_force;
   report.supported_format = format_.supported;
+  report.functions_version = functions_.in_force;
   ReportShards(&report);
   if (const auto* state = seen_.rebalancer.get(); state != nullptr && state->runs_here()) {
     MovesReport& moves = report.moves.emplace();
@@ -100,6 +101,7 @@ void Planner::MakeReport() {
   out.push_back(Balanced());
   out.push_back(FewBuckets());
   out.push_back(format_.condition);
+  if (functions_.condition) out.push_back(*functions_.condition);
   out.push_back(Make(
       "Paused", spec_.paused, spec_.paused ? "Paused" : "Running",
       spec_.paused ? "spec.paused is true: the operator reports status but makes no changes" : ""));
@@ -215,7 +217,8 @@ Condition Planner::Ready() const {
   }
   return Make(
       "Ready", true, "AsSpecified",
-      fmt::format("{} shards and {} routers are ready", report_.shards.size(), WantedRouters()));
+      fmt::format("{} shards and {} routers are ready{}", report_.shards.size(), WantedRouters(),
+                  functions_.blocked ? "; stored functions are not: see FunctionsReady" : ""));
 }
 
 // Every cause is named, so that a lasting one does not hide the next. The first gives the reason.

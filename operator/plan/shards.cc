@@ -33,7 +33,9 @@ bool Planner::SupportsFormat(const ShardView& shard, std::uint32_t format) {
 std::size_t Planner::FreeBootstrapSlots() const {
   constexpr std::size_t kReplicasInAllForms = 16384;
   constexpr std::size_t kFewestSlots = 16;
-  std::size_t replicas = 1;
+  // A form also holds the stored functions, which count as replicas of the same size.
+  constexpr std::size_t kReplicaBytes = 128;
+  std::size_t replicas = 1 + view_.settings()->functions().ByteSizeLong() / kReplicaBytes;
   std::size_t taken = 0;
   for (const ShardView& shard : view_.shards()) {
     if (shard.declared == nullptr) continue;

@@ -161,11 +161,6 @@ void AddUserSettings(const Owner& owner, const char* section, const Json& select
 
 std::vector<std::string> IneffectiveSettings(const Owner& owner) {
   std::vector<std::string> out = IgnoredStorageSettings(owner);
-  if (owner.spec.contains("functionsConfigMapRef")) {
-    out.emplace_back(
-        "spec.functionsConfigMapRef has no effect, because stored functions are not implemented: "
-        "remove it");
-  }
   for (const char* section : {"storage", "router"}) {
     const Json labels = UserPod(owner, section).value("labels", Json::object());
     const Json ours =

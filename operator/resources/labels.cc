@@ -8,6 +8,9 @@ namespace etalon::controller {
 
 std::string StorageServiceName(const std::string& collection) { return collection + "-storages"; }
 std::string RouterServiceName(const std::string& collection) { return collection; }
+std::string HeadlessRouterServiceName(const std::string& collection) {
+  return collection + "-router-headless";
+}
 std::string RoutersName(const std::string& collection) { return collection + "-router"; }
 std::string ShardSetName(const std::string& collection, const std::string& shard) {
   return collection + "-" + shard;

@@ -54,6 +54,8 @@ inline constexpr char kRouterContainer[] = "router";
 
 std::string StorageServiceName(const std::string& collection);  // "orders-storages", headless
 std::string RouterServiceName(const std::string& collection);   // "orders"
+// "orders-router-headless"
+std::string HeadlessRouterServiceName(const std::string& collection);
 std::string RoutersName(const std::string& collection);  // "orders-router": Deployment, budget
 std::string ShardSetName(const std::string& collection, const std::string& shard);
 std::string ClaimName(const std::string& replica);      // of a storage: "data-orders-shard-0-1"

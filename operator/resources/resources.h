@@ -43,6 +43,8 @@ using Json = nlohmann::json;
 
 Json StorageService(const Owner& owner);
 Json RouterService(const Owner& owner);
+// Resolves to the ready routers, for clients that balance their calls themselves.
+Json HeadlessRouterService(const Owner& owner);
 Json StorageAccount(const Owner& owner);  // one for all pods of the collection; no token
 // False if the spec names another ServiceAccount for "storage" or "router".
 bool UsesOwnAccount(const Owner& owner, const char* section);

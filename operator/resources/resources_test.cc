@@ -77,6 +77,7 @@ TEST(Resources, Golden) {
   ExpectGolden("account", StorageAccount(Orders()));
   ExpectGolden("routers", RouterDeployment(Upgraded(Orders()), {2, 12}));
   ExpectGolden("routers-openshift", RouterDeployment(OnOpenShift(), {2, 12}));
+  ExpectGolden("router-headless-service", HeadlessRouterService(Particular()));
   ExpectGolden("router-service", RouterService(Particular()));
   ExpectGolden("router-budget", RouterBudget(Orders()));
   ExpectGolden("record", Record(Orders(), "orders-form-1", "form", "{}"));

@@ -42,6 +42,16 @@ Json RouterService(const Owner& owner) {
   return Sealed(std::move(out));
 }
 
+Json HeadlessRouterService(const Owner& owner) {
+  Json out = Child(owner, "v1", "Service", HeadlessRouterServiceName(owner.name), kRouterComponent);
+  out["spec"] = {
+      {"clusterIP", "None"},
+      {"selector", RouterSelector(owner)},
+      {"ports",
+       {{{"name", "grpc"}, {"port", kGrpcPort}, {"protocol", "TCP"}, {"targetPort", "grpc"}}}}};
+  return Sealed(std::move(out));
+}
+
 Json RouterBudget(const Owner& owner) {
   Json out =
       Child(owner, "policy/v1", "PodDisruptionBudget", RoutersName(owner.name), kRouterComponent);

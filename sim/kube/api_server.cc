@@ -223,7 +223,8 @@ Answer ApiServer::List(const Target& target) const {
   if (!target.Query("watch").empty()) return BadRequest("a watch is asked for as a call");
   const std::string& field = target.Query("fieldSelector");
   constexpr std::string_view kRegarding = "regarding.uid=";
-  if (!field.empty() && !field.starts_with(kRegarding))
+  constexpr std::string_view kNamed = "metadata.name=";
+  if (!field.empty() && !field.starts_with(kRegarding) && !field.starts_with(kNamed))
     return BadRequest("the simulated API server does not know the field selector " + field);
   const auto number = [&](const std::string& text) -> std::uint64_t {
     return text.empty() ? 0 : std::strtoull(text.c_str(), nullptr, 10);
@@ -259,8 +260,11 @@ Answer ApiServer::List(const Target& target) const {
     const auto& [key, object] = *it;
     if (!target.key.ns.empty() && key.ns != target.key.ns) continue;
     if (!selector->Matches(*object)) continue;
-    if (!field.empty() && TextAt(*object, {"regarding", "uid"}) != field.substr(kRegarding.size()))
+    if (field.starts_with(kRegarding) &&
+        TextAt(*object, {"regarding", "uid"}) != field.substr(kRegarding.size())) {
       continue;
+    }
+    if (field.starts_with(kNamed) && key.name != field.substr(kNamed.size())) continue;
     if (limit != 0 && items.size() == limit) {
       meta["continue"] = fmt::format("{}/{}/{}", revision, last.ns, last.name);
       break;

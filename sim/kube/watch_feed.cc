@@ -19,7 +19,9 @@ WatchFeed::WatchFeed(const Store& store, Target target, Selector selector)
 
 std::vector<std::string> WatchFeed::Take() {
   std::vector<std::string> lines;
+  const std::string& field = target_.Query("fieldSelector");
   const auto concerns = [&](const ObjectKey& key) {
+    if (!field.empty() && field != "metadata.name=" + key.name) return false;
     return (target_.key.ns.empty() || key.ns == target_.key.ns) &&
            (target_.key.name.empty() || key.name == target_.key.name);
   };

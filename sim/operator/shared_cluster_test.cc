@@ -59,6 +59,7 @@ class SharedClusterTest : public OperatorTest {
 TEST(SharedCluster, EveryObjectOfAnotherApplicationIsNamedAndLeftAlone) {
   const std::vector<ChildName> names = {{kube::kServices, "orders"},
                                         {kube::kServices, "orders-storages"},
+                                        {kube::kServices, "orders-router-headless"},
                                         {kube::kServiceAccounts, "orders"},
                                         {kube::kDeployments, "orders-router"},
                                         {kube::kStatefulSets, "orders-shard-0"},

@@ -62,6 +62,7 @@ v1::InfoResponse FakeCluster::InfoOf(const std::string& name, const Storage& sto
   const Shard& shard = shards_.at(storage.uid);
   info.set_topology_version(shard.topology);
   info.set_settings_version(shard.settings);
+  info.set_functions_version(settings_.at(shard.settings).functions().version());
   info.set_state_version(shard.format);
   info.set_retired(shard.retired);
   info.set_term(shard.term);
@@ -315,6 +316,10 @@ Status FakeCluster::Do(const ApplySettings& a) {
   }
   return OkStatus();
 }
+
+// Their results are data, so the tests' AdminPort provides them.
+Status FakeCluster::Do(const CheckFunctions&) { return Refused("no Lua here"); }
+Status FakeCluster::Do(const FetchFunctions&) { return Refused("no Lua here"); }
 
 Status FakeCluster::Do(const Form& a) {
   const v1::FormRequest& form = forms_.at(a.shard);

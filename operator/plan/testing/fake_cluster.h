@@ -106,6 +106,8 @@ class FakeCluster {
   Status Do(const ApplyTopology& action);
   Status Do(const ApplyAddresses& action);
   Status Do(const ApplySettings& action);
+  Status Do(const CheckFunctions& action);
+  Status Do(const FetchFunctions& action);
   Status Do(const Form& action);
   Status Do(const ChangeMember& action);
   Status Do(const TransferLeader& action);

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "kube/api/json.h"
 #include "operator/manifest/manifest.h"
 #include "operator/metrics/progress.h"
 #include "operator/platform/kubernetes/identity.h"
@@ -101,6 +102,7 @@ void Controller::LookAtChanged() {
 }
 
 void Controller::Forget(const std::string& group) {
+  functions_.erase(group);
   const auto found = managed_.find(group);
   if (found == managed_.end()) return;
   if (found->second->timer != 0) executor_.Cancel(found->second->timer);
@@ -127,13 +129,34 @@ void Controller::Look(const std::string& group) {
   retention->Sync(owner);
   // What it owns goes by the API server's garbage collection.
   if (object.meta.deleting) return Forget(group);
+  const auto functions = WatchFunctions(group, object);
+  // A first round without the modules would make a collection unready after each operator restart.
+  if (functions != nullptr && !managed_.contains(group) && functions->Source() == nullptr) return;
   std::unique_ptr<Managed>& managed = managed_[group];
   if (managed == nullptr) managed = std::make_unique<Managed>();
   if (!owner.collection && managed->platform != nullptr)
     owner.collection = managed->platform->owner().collection;
   const bool identified = static_cast<bool>(owner.collection);
   Follow(*managed, object, std::move(owner));
+  managed->platform->SetFunctionWatch(functions);
   if (!identified) MakeIdentity(group);
+}
+
+std::shared_ptr<const FunctionWatch> Controller::WatchFunctions(const std::string& group,
+                                                                const kube::Collection& object) {
+  WatchedFunctions& watched = functions_[group];
+  if (std::exchange(watched.generation, object.meta.generation) == object.meta.generation)
+    return watched.watch;
+  const kube::ObjectKey key{object.meta.ns, kube::TextAt(Json::parse(object.spec.Text()),
+                                                         {"functionsConfigMapRef", "name"})};
+  if (key.name.empty()) {
+    watched.watch = nullptr;
+  } else if (watched.watch == nullptr || watched.watch->key() != key) {
+    watched.watch =
+        std::make_shared<FunctionWatch>(cluster_.client, clock_, executor_, random_.Fork(), key,
+                                        [this, group] { OnChange(group); });
+  }
+  return watched.watch;
 }
 
 void Controller::MakeIdentity(const std::string& group) {
@@ -249,7 +272,8 @@ void Controller::WriteStatus(const std::string& group) {
                     managed.platform->VolumeSize(),
                     now,
                     zero,
-                    written};
+                    written,
+                    options_.resources.cluster_domain};
   const Json status = StatusOf(managed.node->report(), input);
   Json merged = written;
   merged.merge_patch(status);

@@ -46,12 +46,19 @@ class Controller {
 
  private:
   struct Managed;
+  struct WatchedFunctions {
+    std::int64_t generation = -1;  // of the spec
+    std::shared_ptr<const FunctionWatch> watch;
+  };
 
   void OnChange(const std::string& group);
   void LookSoon(Duration pause);
   void LookAtChanged();
   void Look(const std::string& group);
   void Forget(const std::string& group);
+  // Starts, replaces or ends the watch as the spec requires. Null if it names no functions.
+  std::shared_ptr<const FunctionWatch> WatchFunctions(const std::string& group,
+                                                      const kube::Collection& object);
   void MakeIdentity(const std::string& group);
   void Follow(Managed& managed, const kube::Collection& object, OwnerRef owner);
   void OnReport(const std::string& group, const Report& report);
@@ -72,6 +79,7 @@ class Controller {
   bool all_looked_at_ = false;
   std::map<std::string, std::unique_ptr<Managed>> managed_;       // by group
   std::map<std::string, std::unique_ptr<Retention>> retentions_;  // also while being deleted
+  std::map<std::string, WatchedFunctions> functions_;             // by group
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -57,6 +57,8 @@ std::map<std::string, DesiredObject> DesiredObjects::Differences(const DesiredIn
     Want(kube::kServiceAccounts, name, 0, [owner] { return StorageAccount(*owner); });
   Want(kube::kServices, StorageServiceName(name), 0, [owner] { return StorageService(*owner); });
   Want(kube::kServices, RouterServiceName(name), 0, [owner] { return RouterService(*owner); });
+  Want(kube::kServices, HeadlessRouterServiceName(name), 0,
+       [owner] { return HeadlessRouterService(*owner); });
   Want(kube::kDisruptionBudgets, RoutersName(name), 0, [owner] { return RouterBudget(*owner); });
   // Without a template, SetRouters creates the Deployment.
   if (const RouterFleet fleet = input.seen.fleet.value_or(RouterFleet()); fleet.version != 0) {

@@ -85,6 +85,7 @@ Observed KubernetesPlatform::Observe(SteadyTime now) {
   seen.collection = owner_.collection;
   seen.deployment = DeploymentNamed(owner_.ns);
   seen.compacts_forms = true;
+  if (function_watch_ != nullptr) seen.function_source = function_watch_->Source();
   records_.Read(owner_.name, inventory_.Records(), &seen);
   topology_.reset();
   if (const Topologies* all = seen.topologies.get())

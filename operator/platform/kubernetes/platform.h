@@ -13,11 +13,13 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "operator/node/platform.h"
 #include "operator/platform/kubernetes/children.h"
 #include "operator/platform/kubernetes/desired_objects.h"
+#include "operator/platform/kubernetes/function_watch.h"
 #include "operator/platform/kubernetes/pod_diagnosis.h"
 #include "operator/platform/kubernetes/records.h"
 #include "operator/platform/kubernetes/replica_starter.h"
@@ -33,6 +35,10 @@ class KubernetesPlatform final : public Platform {
   // The collection as it now is. Called whenever something of it has changed in the cluster: until
   // then what is declared is not looked at again.
   void SetOwner(OwnerRef owner, kube::Packed spec);
+  // Null if the spec names no functions.
+  void SetFunctionWatch(std::shared_ptr<const FunctionWatch> watch) {
+    function_watch_ = std::move(watch);
+  }
   const OwnerRef& owner() const { return owner_; }
   const kube::Packed& spec() const { return spec_; }
   // Of the spec that the last Observe went by: what follows from it is about no newer one.
@@ -97,6 +103,7 @@ class KubernetesPlatform final : public Platform {
   Findings findings_;
   PodDiagnosis diagnosis_{cluster_, inventory_, findings_};
   RecordReader records_;
+  std::shared_ptr<const FunctionWatch> function_watch_;
   // Starts and declarations come by the thousand, and would time out in the client's queue.
   std::deque<Queued> queued_;
   std::size_t running_ = 0;

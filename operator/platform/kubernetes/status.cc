@@ -13,6 +13,7 @@ namespace {
 
 using Json = nlohmann::json;
 
+constexpr char kFunctionsReady[] = "FunctionsReady";
 constexpr std::size_t kMaxMessage = 1024;  // of an event's note
 // At rest sizes still waver a little; nobody is told of less.
 constexpr std::uint64_t kByteSteps = 16u << 20;
@@ -93,6 +94,28 @@ Json Resharding(const Report& report, const StatusInput& input) {
   return out;
 }
 
+std::string ServiceAddress(const std::string& service, const StatusInput& input) {
+  return fmt::format("{}.{}.svc.{}:{}", service, input.meta.ns, input.cluster_domain, kGrpcPort);
+}
+
+std::string ToldOf(const std::string& type, std::string_view status, const std::string& message) {
+  return type == kFunctionsReady ? fmt::format("{}: {}", status, message) : std::string(status);
+}
+
+// Of FunctionsReady only outcomes are events, not the steps towards them.
+bool IsEvent(const Condition& condition, const Told& before) {
+  const auto was = before.find(condition.type);
+  if (was != before.end() &&
+      was->second == ToldOf(condition.type, StatusName(condition.status), condition.message)) {
+    return false;
+  }
+  if (condition.type == kFunctionsReady) {
+    return condition.status != ConditionStatus::kUnknown && condition.reason != "RollingOut" &&
+           condition.reason != "Paused";
+  }
+  return was != before.end() || condition.status == ConditionStatus::kTrue;
+}
+
 }  // namespace
 
 Json StatusOf(const Report& report, const StatusInput& input) {
@@ -115,6 +138,7 @@ Json StatusOf(const Report& report, const StatusInput& input) {
       {"version", OrNull(report.version)},
       {"format", OrNull(report.format)},
       {"supportedFormat", OrNull(report.supported_format)},
+      {"functionsVersion", OrNull(report.functions_version)},
       {"volumeSize", OrNull(input.volume_size)},
       {"shardNum", staying},
       {"readyShards", serving},
@@ -129,7 +153,9 @@ Json StatusOf(const Report& report, const StatusInput& input) {
       {"routers",
        {{"replicas", report.wanted_routers},
         {"readyReplicas", report.ready_routers},
-        {"topologyVersion", OrNull(report.routers_topology)}}},
+        {"topologyVersion", OrNull(report.routers_topology)},
+        {"address", ServiceAddress(RouterServiceName(input.meta.name), input)},
+        {"headlessAddress", ServiceAddress(HeadlessRouterServiceName(input.meta.name), input)}}},
       {"resharding", Resharding(report, input)},
       {"conditions", Conditions(report, input)}};
   if (!input.errors.empty() || !input.identity_failure.ok()) {
@@ -159,15 +185,17 @@ Told ToldIn(const Json& status) {
   Told out;
   const auto conditions = status.find("conditions");
   if (conditions == status.end()) return out;
-  for (const Json& condition : *conditions)
-    out[condition.value("type", "")] = condition.value("status", "");
+  for (const Json& condition : *conditions) {
+    const std::string type = condition.value("type", "");
+    out[type] = ToldOf(type, condition.value("status", ""), condition.value("message", ""));
+  }
   return out;
 }
 
 Told ToldBy(const Report& report) {
   Told out;
   for (const Condition& condition : report.conditions)
-    out[condition.type] = StatusName(condition.status);
+    out[condition.type] = ToldOf(condition.type, StatusName(condition.status), condition.message);
   return out;
 }
 
@@ -177,18 +205,16 @@ std::vector<Json> EventsOf(const Told& before, const Report& now, const kube::Me
     const char* type;
     ConditionStatus bad;  // the status that is a warning
   };
-  constexpr std::array<Watched, 5> kWatched = {{{"Ready", ConditionStatus::kUnknown},  // none
+  constexpr std::array<Watched, 6> kWatched = {{{"Ready", ConditionStatus::kUnknown},  // none
                                                 {"Available", ConditionStatus::kFalse},
+                                                {kFunctionsReady, ConditionStatus::kFalse},
                                                 {"Resharding", ConditionStatus::kUnknown},
                                                 {"ScaleDownBlocked", ConditionStatus::kTrue},
                                                 {"Stalled", ConditionStatus::kTrue}}};
   std::vector<Json> out;
   for (const Watched& watched : kWatched) {
-    const auto was = before.find(watched.type);
     const Condition* is = now.Find(watched.type);
-    if (is == nullptr || (was != before.end() && was->second == StatusName(is->status))) continue;
-    if (was == before.end() && is->status != ConditionStatus::kTrue)
-      continue;  // nothing has turned
+    if (is == nullptr || !IsEvent(*is, before)) continue;
     const std::string message = is->message.empty() ? is->reason : is->message;
     out.push_back(
         {{"apiVersion", "events.k8s.io/v1"},

@@ -28,13 +28,15 @@ struct StatusInput {
   SteadyTime now;
   std::chrono::microseconds wall_of_zero;  // wall-clock time of the steady clock's zero
   const nlohmann::json& written;           // the status as it stands
+  std::string cluster_domain;
 };
 
 // As the CRD has it. A merge patch: what is absent now is null. A condition keeps the time that
 // stands there until it turns, whichever operator saw that.
 nlohmann::json StatusOf(const Report& report, const StatusInput& input);
 
-// What people were told of each condition: "True", by type.
+// What people were told of each condition: "True", by type. Of FunctionsReady also the message,
+// since each version and each error is news.
 using Told = std::map<std::string, std::string>;
 Told ToldIn(const nlohmann::json& status);
 Told ToldBy(const Report& report);

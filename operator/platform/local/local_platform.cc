@@ -93,6 +93,7 @@ Observed LocalPlatform::Observe(SteadyTime now) {
   seen.doomed = records_.doomed();
   seen.recorded_format = records_.format();
   seen.programs = programs_;
+  seen.function_source = function_source_;
   std::map<std::string, StorageSeen> storages;
   std::map<std::string, RouterSeen> routers;
   for (const auto& [name, record] : records_.processes()) {

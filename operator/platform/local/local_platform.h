@@ -7,6 +7,7 @@
 #pragma once
 
 #include <map>
+#include <memory>
 #include <string>
 #include <utility>
 
@@ -63,6 +64,9 @@ class LocalPlatform final : public Platform {
   bool SetPrograms(const ProgramVersions& programs) {
     return std::exchange(programs_, programs) != programs;
   }
+  void SetFunctionSource(std::shared_ptr<const FunctionSource> source) {
+    function_source_ = std::move(source);
+  }
   CollectionId collection() const { return records_.collection(); }
   std::vector<Endpoint> Endpoints() const;  // of those that are to run; by name
   // SIGTERM to all, SIGKILL to those that are left after the grace; blocks until all are gone.
@@ -104,6 +108,7 @@ class LocalPlatform final : public Platform {
   Logger& log_;
   std::map<std::string, std::string> zones_;
   ProgramVersions programs_;
+  std::shared_ptr<const FunctionSource> function_source_;
   std::map<std::string, Life> lives_;
 };
 

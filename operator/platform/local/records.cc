@@ -168,6 +168,17 @@ Status Records::AddSettings(const v1::Settings& settings) {
   ETALON_RETURN_IF_ERROR(CreateFile(fmt::format("{}/settings-{}.json", dir_, settings.version()),
                                     ToJsonText(settings)));
   settings_.emplace(settings.version(), settings);
+  // Every version repeats the modules. A file that cannot be removed is tried again next time.
+  constexpr std::uint64_t kKeptWithModules = 5;
+  std::erase_if(settings_, [&](const auto& old) {
+    if (old.first + kKeptWithModules > settings.version() ||
+        old.second.functions().modules().empty()) {
+      return false;
+    }
+    std::error_code error;
+    std::filesystem::remove(fmt::format("{}/settings-{}.json", dir_, old.first), error);
+    return !error;
+  });
   return OkStatus();
 }
 

@@ -25,6 +25,7 @@ std::string StatusJson(const Report& report, const StatusContext& context) {
                       {"readyRouters", report.ready_routers}};
   if (report.format != 0) out["format"] = report.format;
   if (report.supported_format != 0) out["supportedFormat"] = report.supported_format;
+  if (report.functions_version != 0) out["functionsVersion"] = report.functions_version;
   out["conditions"] = ordered_json::array();
   for (const Condition& c : report.conditions) {
     out["conditions"].push_back({{"type", c.type},
@@ -58,7 +59,8 @@ std::string StatusJson(const Report& report, const StatusContext& context) {
     if (s.bytes) shard["bytes"] = *s.bytes;
     out["shards"].push_back(std::move(shard));
   }
-  return out.dump(2) + "\n";
+  // Messages quote file names, which need not be UTF-8.
+  return out.dump(2, ' ', false, ordered_json::error_handler_t::replace) + "\n";
 }
 
 std::string EndpointsJson(const std::string& collection_name, CollectionId collection,
