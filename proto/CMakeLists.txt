@@ -16,10 +16,20 @@ set_source_files_properties(version.cc PROPERTIES COMPILE_DEFINITIONS ETALON_VER
 set_source_files_properties(wire_test.cc PROPERTIES
   COMPILE_DEFINITIONS ETALON_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 
+# The typed API for applications. It is not in the precompiled header, because few sources use it.
+etalon_proto(NAME api_messages FILES etalon/api/v1/store.proto)
+
+etalon_library(
+  NAME api_mapping
+  SOURCES api_mapping.cc
+  HEADERS api_mapping.h
+  DEPS api_messages common proto text wire)
+
 # Only rpc/, the programs and their service adapters may link this.
 if(ETALON_GRPC)
   find_package(gRPC CONFIG REQUIRED)
   etalon_proto(NAME service_messages FILES etalon/v1/services.proto)
   target_link_libraries(etalon_service_messages PUBLIC etalon_proto)
   etalon_grpc(NAME services FILES etalon/v1/services.proto DEPS service_messages)
+  etalon_grpc(NAME api_services FILES etalon/api/v1/store.proto DEPS api_messages)
 endif()

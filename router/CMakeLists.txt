@@ -28,6 +28,7 @@ add_subdirectory(metrics)
 if(ETALON_GRPC)
   set(ETALON_WITH_GRPC ON)
   add_subdirectory(service)
-  etalon_program(NAME etalon-router SOURCES main.cc DEPS env_posix router router_metrics router_service rpc)
+  etalon_program(NAME etalon-router SOURCES main.cc DEPS env_posix router router_metrics router_service rpc
+                 store_service)
   target_compile_definitions(etalon-router PRIVATE ETALON_VERSION="${PROJECT_VERSION}")
 endif()

@@ -14,6 +14,7 @@
 #include "router/metrics/router_families.h"
 #include "router/node/node.h"
 #include "router/service/router_service.h"
+#include "router/service/store_service.h"
 #include "rpc/program.h"
 #include "rpc/server.h"
 #include "rpc/transport.h"
@@ -30,6 +31,7 @@ struct Flags {
   std::string collection, topology, metrics_listen, log_level = "info";
   rpc::Server::Options server{"127.0.0.1:0", "", {}};
   double grace_seconds = 20;
+  int max_connection_age_seconds = 300;
 };
 
 int Refuse(const Status& status, int code) {
@@ -77,7 +79,9 @@ int Serve(Flags flags, LogLevel level, rpc::Signals* signals) {
   });
 
   router::RouterService service(endpoint, flags.node.collection);
-  auto server = rpc::Server::Start(flags.server, {loop, completions}, {&service});
+  router::StoreService store(endpoint, Random(OsSeed()),
+                             {.max_stream_age = flags.server.max_connection_age});
+  auto server = rpc::Server::Start(flags.server, {loop, completions}, {&service, &store});
   if (!server.ok()) rpc::EndProcess(Refuse(server.status(), rpc::kExitUsage));
   log.Info("started", {{"router", flags.node.name}, {"port", (*server)->port()}});
 
@@ -131,6 +135,12 @@ int main(int argc, char** argv) {
   app.add_option("--log-level", flags.log_level, "debug, info, warning or error");
   app.add_option("--grace-seconds", flags.grace_seconds,
                  "Time allowed for in-flight calls to finish after SIGTERM");
+  app.add_option("--max-connection-age-seconds", flags.max_connection_age_seconds,
+                 "Age at which clients are asked to renew a connection or a Batch stream, so that "
+                 "load spreads to new routers; 0 disables it")
+      ->envname("ETALON_MAX_CONNECTION_AGE_SECONDS")
+      ->check(CLI::Range(0, 86'400))
+      ->capture_default_str();
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& e) {
@@ -152,6 +162,7 @@ int main(int argc, char** argv) {
     flags.node.collection = CollectionId(flags.node.topology->collection());
   flags.node.deployment = DeploymentOfProcess(flags.node.name);
   flags.server.self = {flags.node.collection, flags.node.deployment, flags.node.name};
+  flags.server.max_connection_age = std::chrono::seconds(flags.max_connection_age_seconds);
   rpc::Signals signals;
   return Serve(std::move(flags), *level, &signals);
 }

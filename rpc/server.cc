@@ -142,6 +142,12 @@ Result<std::unique_ptr<Server>> Server::Start(const Options& options, Loop loop,
   for (Service* service : services) service->AddTo(methods.get());
   AddHealth(methods.get(), server->serving_);
   AddReflection(methods.get());
+  if (options.max_connection_age > Duration::zero()) {
+    // gRPC adds a jitter of 10 %, and its default grace period is unlimited.
+    const auto age = std::chrono::ceil<std::chrono::milliseconds>(options.max_connection_age);
+    loop.completions.main().builder.AddChannelArgument(GRPC_ARG_MAX_CONNECTION_AGE_MS,
+                                                       static_cast<int>(age.count()));
+  }
   auto listening =
       Listen(options.listen, options, loop.completions.main(), std::move(methods), &server->port_);
   if (!listening.ok()) {

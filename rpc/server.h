@@ -25,6 +25,9 @@ class Server {
     std::string health_listen;  // the same; empty: none
     Limits limits;
     Addressee self = {};  // calls that name another addressee are rejected
+    // At about this age, a connection to the main port asks its client to reconnect. Calls and
+    // streams in progress continue for as long as they need. Zero means never.
+    Duration max_connection_age = Duration::zero();
   };
 
   // UNAVAILABLE when an address cannot be had (in use, or not of this machine). The services must

@@ -118,7 +118,9 @@ void ServerStream::FinishLocked(const Status& why) {
   StopWritingLocked();
   reads_ended_ = true;
   finished_ = true;
-  Finish(ToGrpc(why, context()));
+  Finish(FinishingLocked(why));
 }
+
+grpc::Status ServerStream::FinishingLocked(const Status& why) { return ToGrpc(why, context()); }
 
 }  // namespace etalon::rpc

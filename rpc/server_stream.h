@@ -42,6 +42,8 @@ class ServerStream : public FrameStream<ServerCall>,
   virtual SendResult AnswerLocked(std::string_view message);
   // Nothing that was received waits for an answer.
   virtual bool QuietLocked() const { return unhandled_ == 0; }
+  // Called once, when the stream finishes. Returns its gRPC status.
+  virtual grpc::Status FinishingLocked(const Status& why);
   // Ends the stream at once, whatever is queued.
   void EndLocked(Status why);
 

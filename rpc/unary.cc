@@ -18,12 +18,17 @@ std::chrono::milliseconds TimeLeft(const grpc::ServerContextBase& context,
   return named_millis == 0 ? left : std::min(left, named);
 }
 
-UnaryCall::UnaryCall(std::shared_ptr<Endpoint> endpoint, std::unique_ptr<Incoming> call, Ask ask)
-    : ServerCall(std::move(call)), endpoint_(std::move(endpoint)), ask_(std::move(ask)) {}
+UnaryCall::UnaryCall(std::shared_ptr<Endpoint> endpoint, std::unique_ptr<Incoming> call, Ask ask,
+                     EncodeStatus encode)
+    : ServerCall(std::move(call)),
+      endpoint_(std::move(endpoint)),
+      ask_(std::move(ask)),
+      encode_(encode) {}
 
 void UnaryCall::Start(std::shared_ptr<Endpoint> endpoint, std::unique_ptr<Incoming> incoming,
-                      Ask ask) {
-  auto call = std::make_shared<UnaryCall>(std::move(endpoint), std::move(incoming), std::move(ask));
+                      Ask ask, EncodeStatus encode) {
+  auto call =
+      std::make_shared<UnaryCall>(std::move(endpoint), std::move(incoming), std::move(ask), encode);
   call->self_ = call;
   call->StartRead(&call->request_);
   call->AtLast([call = call.get()] { call->AwaitRequest(); });
@@ -49,7 +54,7 @@ void UnaryCall::OnReadDone(bool ok) {
       ok ? ask_(context(), &request_) : InvalidArgument("the call has no request message");
   if (!question.ok()) {
     answered_ = true;
-    return Finish(ToGrpc(question.status(), context()));
+    return Finish(encode_(question.status(), context()));
   }
   question_ = std::move(question).value();
   Post(question_.message, question_.timeout);
@@ -101,7 +106,7 @@ bool UnaryCall::Answer(Result<v1::NodeMessage> reply) {
     const grpc::Slice slice(response);
     Finish(grpc::ByteBuffer(&slice, 1));
   } else {
-    Finish(ToGrpc(status, context()));
+    Finish(encode_(status, context()));
   }
   return true;
 }

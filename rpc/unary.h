@@ -14,6 +14,7 @@
 #include "rpc/endpoint.h"
 #include "rpc/frames.h"
 #include "rpc/methods.h"
+#include "rpc/status_mapping.h"
 
 namespace etalon::rpc {
 
@@ -44,9 +45,13 @@ class UnaryCall final : public ServerCall,
   using Ask = std::function<Result<Question<std::string>>(const grpc::ServerContextBase& context,
                                                           grpc::ByteBuffer* request)>;
 
-  static void Start(std::shared_ptr<Endpoint> endpoint, std::unique_ptr<Incoming> call, Ask ask);
-  UnaryCall(std::shared_ptr<Endpoint> endpoint, std::unique_ptr<Incoming> call,
-            Ask ask);  // for Start
+  // Turns every failure of the call into its gRPC status.
+  using EncodeStatus = grpc::Status (*)(const Status& status, grpc::ServerContextBase& context);
+
+  static void Start(std::shared_ptr<Endpoint> endpoint, std::unique_ptr<Incoming> call, Ask ask,
+                    EncodeStatus encode = ToGrpc);
+  UnaryCall(std::shared_ptr<Endpoint> endpoint, std::unique_ptr<Incoming> call, Ask ask,
+            EncodeStatus encode);  // for Start
 
   SendResult Push(std::string_view message) override;
   void BeginClose() override {}  // it is answered soon anyway
@@ -64,6 +69,7 @@ class UnaryCall final : public ServerCall,
 
   const std::shared_ptr<Endpoint> endpoint_;
   const Ask ask_;
+  const EncodeStatus encode_;
   NodeName address_;
   bool admitted_ = false;
   bool answered_ = false;
@@ -81,7 +87,7 @@ class UnaryCall final : public ServerCall,
 // Question<Response>(const grpc::ServerContextBase&, Request), or a Result of it.
 template <class Request, class Response, class AskNode>
 void AddUnary(Methods* methods, const std::string& method, std::shared_ptr<Endpoint> endpoint,
-              AskNode ask) {
+              AskNode ask, UnaryCall::EncodeStatus encode = ToGrpc) {
   const UnaryCall::Ask raw = [ask](const grpc::ServerContextBase& context,
                                    grpc::ByteBuffer* bytes) -> Result<Question<std::string>> {
     Request request;
@@ -97,8 +103,8 @@ void AddUnary(Methods* methods, const std::string& method, std::shared_ptr<Endpo
                                    return status;
                                  }};
   };
-  methods->Add(method, [endpoint, raw](std::unique_ptr<ServerCall::Incoming> call) {
-    UnaryCall::Start(endpoint, std::move(call), raw);
+  methods->Add(method, [endpoint, raw, encode](std::unique_ptr<ServerCall::Incoming> call) {
+    UnaryCall::Start(endpoint, std::move(call), raw, encode);
   });
 }
 

@@ -7,3 +7,16 @@ etalon_library(
   DEPS common env wire services rpc
   TESTS router_service_test.cc
   TEST_DEPS rpc_client rpc_testing)
+
+# The paging logic of the typed API. It does not use gRPC.
+etalon_library(
+  NAME router_pagers
+  SOURCES batch_get_pager.cc map_pager.cc pager.cc resume_token.cc scan_pager.cc
+  HEADERS batch_get_pager.h map_pager.h pager.h resume_token.h scan_pager.h
+  DEPS api_mapping common wire)
+
+etalon_library(
+  NAME store_service
+  SOURCES api_status.cc batch_stream.cc paged_call.cc store_service.cc
+  HEADERS api_status.h batch_stream.h paged_call.h store_service.h
+  DEPS api_mapping common env router_pagers rpc wire)

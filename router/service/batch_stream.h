@@ -1,0 +1,61 @@
+// Store.Batch: translates each BatchRequest into one frame of calls for the node, and its replies
+// into responses.
+#pragma once
+
+#include <grpcpp/alarm.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/time.h"
+#include "etalon/api/v1/store.pb.h"
+#include "rpc/server_stream.h"
+
+namespace etalon::router {
+
+// An invalid request fails alone. The flow control is that of ClientStream: the stream is not read
+// while too many calls or bytes are unanswered, or while the client does not read the responses.
+class BatchStream final : public rpc::ServerStream {
+ public:
+  // At `max_age`, unless it is zero, the client is asked to replace the stream.
+  static void Start(std::shared_ptr<rpc::Endpoint> endpoint, std::unique_ptr<Incoming> call,
+                    Duration max_age);
+  // For Start.
+  BatchStream(std::shared_ptr<rpc::Endpoint> endpoint, std::unique_ptr<Incoming> call);
+
+ private:
+  // A call in flight. The node knows it by its index, because a client's IDs may repeat.
+  struct Slot {
+    std::uint64_t id = 0;
+    api::v1::Request::CallCase kind = api::v1::Request::CALL_NOT_SET;
+    bool may_write = false;
+  };
+
+  rpc::Frame ForNode(rpc::Frame requests) override;
+  SendResult AnswerLocked(std::string_view message) override;
+  bool BusyLocked() const override;
+  bool QuietLocked() const override { return unanswered() == 0 && ServerStream::QuietLocked(); }
+  grpc::Status FinishingLocked(const Status& why) override;
+
+  // Gives `request` a slot and adds it to `calls`. `millis_left` is that of the stream.
+  Status AdmitLocked(api::v1::Request* request, std::optional<std::uint32_t> millis_left,
+                     rpc::Frame* calls);
+  void OnReplyLocked(std::string_view reply);
+  void RespondLocked(const Slot& slot, const Status& status, std::string_view result);
+  void OnMaxAge(bool reached);
+  std::size_t unanswered() const { return slots_.size() - free_slots_.size(); }
+
+  std::vector<Slot> slots_;
+  std::vector<std::size_t> free_slots_;
+  std::size_t unanswered_bytes_ = 0;
+  std::string scratch_;  // One serialized call or response.
+  grpc::Alarm age_alarm_;
+  rpc::Tag<BatchStream, &BatchStream::OnMaxAge> aged_{this};
+};
+
+}  // namespace etalon::router

@@ -1,0 +1,182 @@
+#include "router/service/paged_call.h"
+
+#include <grpc/grpc.h>
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "etalon/v1/peer.pb.h"
+#include "router/service/api_status.h"
+#include "rpc/frames.h"
+#include "rpc/unary.h"
+
+namespace etalon::router {
+namespace {
+
+// How often a call checks whether it has waited too long for its client.
+constexpr std::chrono::milliseconds kPagedCallTick{500};
+// Replaces PagedMethod::max_stall while the router stops.
+constexpr Duration kStallWhileStopping = std::chrono::seconds(1);
+// The node finishes a request even if its call is cancelled, so a long deadline is not passed on.
+constexpr std::uint32_t kMaxPageMillis = 60'000;
+
+SteadyTime SteadyNow() { return SteadyTime(std::chrono::steady_clock::now().time_since_epoch()); }
+
+}  // namespace
+
+PagedCall::PagedCall(std::shared_ptr<rpc::Endpoint> endpoint, std::shared_ptr<PagedMethod> method,
+                     std::unique_ptr<Incoming> call)
+    : ServerCall(std::move(call)),
+      endpoint_(std::move(endpoint)),
+      method_(std::move(method)),
+      began_(SteadyNow()) {}
+
+void PagedCall::Start(std::shared_ptr<rpc::Endpoint> endpoint, std::shared_ptr<PagedMethod> method,
+                      std::unique_ptr<Incoming> incoming) {
+  const auto call =
+      std::make_shared<PagedCall>(std::move(endpoint), std::move(method), std::move(incoming));
+  call->self_ = call;
+  call->StartRead(&call->buffer_);
+  call->ArmTick();
+}
+
+void PagedCall::OnReadDone(bool ok) {
+  if (end_) return;
+  const Status status = ok ? Admit() : InvalidArgument("the call has no request message");
+  if (!status.ok()) return End(status);
+  Pump();
+}
+
+Status PagedCall::Admit() {
+  if (method_->calls >= method_->max_calls) {
+    return ResourceExhausted("too many calls of this method are in progress: back off");
+  }
+  ETALON_ASSIGN_OR_RETURN(pager_, method_->create(&buffer_));
+  address_ = endpoint_->Register("paged", self_);
+  if (address_.empty()) return endpoint_->Stopping();
+  ++method_->calls;
+  return OkStatus();
+}
+
+void PagedCall::Pump() {
+  if (end_) return;
+  if (!writing_since_) {
+    if (const std::optional<std::string> message = pager_->TakeMessage()) {
+      const grpc::Slice slice(*message);
+      buffer_ = grpc::ByteBuffer(&slice, 1);
+      writing_since_ = SteadyNow();
+      StartWrite(&buffer_);
+    } else if (pager_->end()) {
+      return End(Status(*pager_->end()));
+    }
+  }
+  SendRequests();
+}
+
+void PagedCall::SendRequests() {
+  const std::uint32_t timeout = TimeoutMillis();
+  // With a message in flight, the call ends once that is written.
+  if (timeout == 0 && writing_since_) return;
+  std::vector<v1::ClientRequest> requests = pager_->TakeRequests(SteadyNow());
+  if (requests.empty()) return;
+  if (timeout == 0) return End(DeadlineExceeded("the deadline passed before the call finished"));
+  rpc::Frame frame;
+  v1::NodeMessage message;
+  for (v1::ClientRequest& request : requests) {
+    if (request.has_call()) request.mutable_call()->set_timeout_millis(timeout);
+    if (request.has_map_call()) request.mutable_map_call()->set_timeout_millis(timeout);
+    message.set_client_request(request.SerializeAsString());
+    frame.Add(message.SerializeAsString());
+  }
+  endpoint_->Deliver(address_, Lane::kControl, std::move(frame), [] {});
+}
+
+std::uint32_t PagedCall::TimeoutMillis() {
+  if (const std::optional<std::uint32_t> left = MillisForNode(context())) {
+    return method_->unary ? *left : std::min(*left, kMaxPageMillis);
+  }
+  std::chrono::milliseconds left = rpc::kDefaultCallTimeout;
+  if (method_->unary) left -= std::chrono::floor<std::chrono::milliseconds>(SteadyNow() - began_);
+  return static_cast<std::uint32_t>(std::max<std::int64_t>(left.count(), 0));
+}
+
+SendResult PagedCall::Push(std::string_view bytes) {
+  if (end_) return SendResult::kUnknown;
+  v1::NodeMessage message;
+  v1::ClientResponse response;
+  if (!message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())) ||
+      !response.ParseFromString(message.client_reply())) {
+    End(Internal("the node's response cannot be parsed"));
+    return SendResult::kUnknown;
+  }
+  pager_->OnResponse(SteadyNow(), std::move(response));
+  // The responses of one turn of the loop form one message.
+  if (!std::exchange(pump_due_, true)) {
+    endpoint_->Later([self = self_] {
+      self->pump_due_ = false;
+      self->Pump();
+    });
+  }
+  return SendResult::kQueued;
+}
+
+void PagedCall::BeginClose() {
+  endpoint_->Later([self = shared_from_this()] {
+    if (self->end_) return;
+    self->stopping_ = true;
+    self->pager_->Stop(self->endpoint_->Stopping());
+    self->Pump();
+  });
+}
+
+void PagedCall::OnWriteDone(bool ok) {
+  writing_since_.reset();
+  buffer_.Clear();
+  if (end_) return Finish(ToApiStatus(*end_, context()));
+  if (!ok) return OnCancel();
+  Pump();
+}
+
+void PagedCall::ArmTick() {
+  Hold();
+  alarm_.Set(queue(), std::chrono::system_clock::now() + kPagedCallTick, tick_.tag());
+}
+
+void PagedCall::OnTick(bool fired) {
+  if (fired && !end_) {
+    const SteadyTime now = SteadyNow();
+    const Duration max_stall = stopping_ ? kStallWhileStopping : method_->max_stall;
+    if (!pager_ && now - began_ >= endpoint_->limits().request_wait) {
+      End(DeadlineExceeded("timed out waiting for the request message"));
+    } else if (writing_since_ && now - *writing_since_ >= max_stall) {
+      End(stopping_ ? endpoint_->Stopping()
+                    : Unavailable(Reason::kNone, "the responses were not read: resume the call"));
+    } else {
+      ArmTick();
+    }
+  }
+  Release();
+}
+
+void PagedCall::OnCancel() { End({Code::kCancelled, Reason::kNone, "the call was cancelled"}); }
+
+void PagedCall::End(const Status& why) {
+  if (end_) return;
+  end_ = why;
+  pager_.reset();
+  alarm_.Cancel();
+  if (!address_.empty()) --method_->calls;
+  if (!writing_since_) return Finish(ToApiStatus(why, context()));
+  // A status in the ordinary way would wait behind the message. OnWriteDone finishes the call.
+  grpc_call_cancel_with_status(context().c_call(), static_cast<grpc_status_code>(why.code()),
+                               why.message().c_str(), nullptr);
+}
+
+void PagedCall::OnDone() {
+  if (!address_.empty()) endpoint_->Unregister(address_);
+  const std::shared_ptr<PagedCall> self = std::move(self_);
+}
+
+}  // namespace etalon::router

@@ -1,0 +1,79 @@
+// Drives a Pager for one gRPC call: reads the request, exchanges the pager's requests and responses
+// with the node, and writes its messages one at a time.
+#pragma once
+
+#include <grpcpp/alarm.h>
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string_view>
+
+#include "common/time.h"
+#include "router/service/pager.h"
+#include "rpc/endpoint.h"
+#include "rpc/server_call.h"
+
+namespace etalon::router {
+
+// What the calls of one method share. It is used only on the loop.
+struct PagedMethod {
+  std::function<Result<std::unique_ptr<Pager>>(grpc::ByteBuffer* request)> create;
+  // A unary call without a deadline gets the default timeout as a whole. In a stream, each request
+  // to the node gets it.
+  bool unary = false;
+  std::size_t max_calls = 0;  // Further calls fail with OVERLOADED.
+  // A call ends with UNAVAILABLE when its client does not take a message for this long.
+  Duration max_stall = Duration::zero();
+  std::size_t calls = 0;  // In progress.
+};
+
+class PagedCall final : public rpc::ServerCall,
+                        public rpc::Sink,
+                        public std::enable_shared_from_this<PagedCall> {
+ public:
+  static void Start(std::shared_ptr<rpc::Endpoint> endpoint, std::shared_ptr<PagedMethod> method,
+                    std::unique_ptr<Incoming> call);
+  // For Start.
+  PagedCall(std::shared_ptr<rpc::Endpoint> endpoint, std::shared_ptr<PagedMethod> method,
+            std::unique_ptr<Incoming> call);
+
+  SendResult Push(std::string_view message) override;
+  void BeginClose() override;
+
+ private:
+  void OnReadDone(bool ok) override;
+  void OnWriteDone(bool ok) override;
+  void OnCancel() override;
+  void OnDone() override;
+
+  Status Admit();
+  // Does everything that the pager is ready for.
+  void Pump();
+  void SendRequests();
+  // For the next request to the node. Zero when the call's deadline has passed.
+  std::uint32_t TimeoutMillis();
+  void ArmTick();
+  void OnTick(bool fired);
+  // Ends the call without waiting for the client to take the message being written.
+  void End(const Status& why);
+
+  const std::shared_ptr<rpc::Endpoint> endpoint_;
+  const std::shared_ptr<PagedMethod> method_;
+  const SteadyTime began_;
+  std::shared_ptr<PagedCall> self_;  // Until OnDone.
+  NodeName address_;                 // Empty unless the call was admitted.
+  std::unique_ptr<Pager> pager_;     // From the request until the end.
+  grpc::ByteBuffer buffer_;          // The request, and then the message being written.
+  std::optional<SteadyTime> writing_since_;
+  std::optional<Status> end_;
+  bool pump_due_ = false;
+  bool stopping_ = false;
+  grpc::Alarm alarm_;
+  rpc::Tag<PagedCall, &PagedCall::OnTick> tick_{this};
+};
+
+}  // namespace etalon::router

@@ -1,0 +1,122 @@
+#include "router/service/store_service.h"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "proto/api_mapping.h"
+#include "router/service/api_status.h"
+#include "router/service/batch_get_pager.h"
+#include "router/service/batch_stream.h"
+#include "router/service/map_pager.h"
+#include "router/service/paged_call.h"
+#include "router/service/scan_pager.h"
+#include "rpc/unary.h"
+
+namespace etalon::router {
+namespace {
+
+// The node reports its own timeout, with the cause. The service's timer only backs it up.
+constexpr std::chrono::milliseconds kBackstop{500};
+
+std::string StoreMethod(const char* name) { return std::string("/etalon.api.v1.Store/") + name; }
+
+template <class Response>
+Status ReadNodeReply(const Result<v1::NodeMessage>& reply, bool may_write, Response* response) {
+  if (!reply.ok()) {
+    const Status why = reply.status();
+    // The service reports any other failure before the node has seen the call.
+    const bool abandoned = why.code() == Code::kDeadlineExceeded || why.code() == Code::kCancelled;
+    return may_write && abandoned ? Status(why.code(), Reason::kOutcomeUnknown, why.message())
+                                  : why;
+  }
+  v1::ClientResponse answer;
+  if (!answer.ParseFromString(reply->client_reply())) {
+    return Internal("the router's response cannot be parsed");
+  }
+  ETALON_ASSIGN_OR_RETURN(const std::string result, TakeCallResult(&answer));
+  return ReadApiResult(result, response);
+}
+
+template <class Response>
+Result<rpc::Question<Response>> AskNode(const grpc::ServerContextBase& context,
+                                        api::v1::Request request) {
+  const std::uint32_t millis =
+      MillisForNode(context).value_or(static_cast<std::uint32_t>(rpc::kDefaultCallTimeout.count()));
+  if (millis == 0) return DeadlineExceeded("the deadline had passed when the call arrived");
+  request.set_timeout_millis(millis);
+  v1::ClientRequest call;
+  ETALON_ASSIGN_OR_RETURN(*call.mutable_call(), ToClientCall(request));
+  v1::NodeMessage message;
+  message.set_client_request(call.SerializeAsString());
+  return rpc::Question<Response>{
+      std::move(message), std::chrono::milliseconds(millis) + kBackstop,
+      [may_write = MayWrite(request)](const Result<v1::NodeMessage>& reply, Response* response) {
+        return ReadNodeReply(reply, may_write, response);
+      }};
+}
+
+// Adds a unary method that equals one call of a Batch stream, the one in `field`.
+template <class Response, class Request>
+void AddSingleCall(rpc::Methods* methods, const std::shared_ptr<rpc::Endpoint>& endpoint,
+                   const char* name, Request* (api::v1::Request::*field)()) {
+  rpc::AddUnary<Request, Response>(
+      methods, StoreMethod(name), endpoint,
+      [field](const grpc::ServerContextBase& context, Request typed) {
+        api::v1::Request request;
+        *(request.*field)() = std::move(typed);
+        return AskNode<Response>(context, std::move(request));
+      },
+      ToApiStatus);
+}
+
+template <class Request>
+void AddPagedCall(rpc::Methods* methods, const std::shared_ptr<rpc::Endpoint>& endpoint,
+                  const char* name, Result<std::unique_ptr<Pager>> (*create)(const Request&),
+                  PagedMethod method) {
+  method.create = [create](grpc::ByteBuffer* bytes) -> Result<std::unique_ptr<Pager>> {
+    Request request;
+    if (!rpc::Decode(bytes, &request)) return InvalidArgument("the request cannot be parsed");
+    return create(request);
+  };
+  methods->Add(StoreMethod(name),
+               [endpoint, shared = std::make_shared<PagedMethod>(std::move(method))](
+                   std::unique_ptr<rpc::ServerCall::Incoming> call) {
+                 PagedCall::Start(endpoint, shared, std::move(call));
+               });
+}
+
+}  // namespace
+
+StoreService::StoreService(std::shared_ptr<rpc::Endpoint> endpoint, Random random,
+                           const StoreServiceOptions& options)
+    : endpoint_(std::move(endpoint)), options_(options), random_(random) {}
+
+void StoreService::AddTo(rpc::Methods* methods) {
+  using api::v1::Request;
+  using api::v1::WriteResponse;
+  AddSingleCall<api::v1::GetResponse>(methods, endpoint_, "Get", &Request::mutable_get);
+  AddSingleCall<WriteResponse>(methods, endpoint_, "Put", &Request::mutable_put);
+  AddSingleCall<WriteResponse>(methods, endpoint_, "Insert", &Request::mutable_insert);
+  AddSingleCall<WriteResponse>(methods, endpoint_, "Update", &Request::mutable_update);
+  AddSingleCall<WriteResponse>(methods, endpoint_, "Delete", &Request::mutable_delete_);
+  AddSingleCall<WriteResponse>(methods, endpoint_, "Txn", &Request::mutable_txn);
+  AddSingleCall<api::v1::CallResponse>(methods, endpoint_, "Call", &Request::mutable_function);
+
+  PagedMethod paged;
+  paged.max_calls = options_.max_paged_calls;
+  paged.max_stall = options_.max_stall;
+  AddPagedCall(methods, endpoint_, "Scan", ScanPager::Create, paged);
+  AddPagedCall(methods, endpoint_, "MapCall", MapPager::Create, paged);
+  paged.unary = true;
+  AddPagedCall(methods, endpoint_, "BatchGet", BatchGetPager::Create, paged);
+
+  methods->Add(StoreMethod("Batch"), [this](std::unique_ptr<rpc::ServerCall::Incoming> call) {
+    // The jitter keeps streams that began together from being replaced together.
+    const Duration age = options_.max_stream_age;
+    BatchStream::Start(endpoint_, std::move(call), random_.Between(age - age / 10, age + age / 10));
+  });
+}
+
+}  // namespace etalon::router

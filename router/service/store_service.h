@@ -1,0 +1,37 @@
+// etalon.api.v1.Store, the typed API. It translates to the same node requests as RouterService.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <memory>
+
+#include "common/random.h"
+#include "common/time.h"
+#include "rpc/endpoint.h"
+#include "rpc/methods.h"
+
+namespace etalon::router {
+
+struct StoreServiceOptions {
+  // A Batch stream gets `closing` within 10 % of this age. Zero means never.
+  Duration max_stream_age = Duration::zero();
+  // Of each of Scan, MapCall and BatchGet.
+  std::size_t max_paged_calls = 1024;
+  // How long such a call waits for its client to take a message.
+  Duration max_stall = std::chrono::minutes(5);
+};
+
+class StoreService final : public rpc::Service {
+ public:
+  StoreService(std::shared_ptr<rpc::Endpoint> endpoint, Random random,
+               const StoreServiceOptions& options);
+
+  void AddTo(rpc::Methods* methods) override;
+
+ private:
+  const std::shared_ptr<rpc::Endpoint> endpoint_;
+  const StoreServiceOptions options_;
+  Random random_;  // Used on the loop.
+};
+
+}  // namespace etalon::router
