@@ -1,11 +1,13 @@
-"""A small Etalon client with request IDs and retries. docs/start/first-application.md shows how to generate the stubs."""
-# The stubs are generated at run time, and Debian's gRPC packages have no type information.
-# mypy: disable-error-code="import-not-found,import-untyped"
+"""A small Etalon client with request IDs and retries. docs/develop/router-service.md shows how to generate the stubs."""
+# The stubs are generated at run time.
+# mypy: disable-error-code="import-not-found"
 
 import itertools
 import random
 import secrets
 import time
+from collections.abc import Iterable
+from typing import cast
 
 import grpc
 from etalon.v1 import call_pb2, common_pb2, router_pb2, services_pb2_grpc
@@ -70,7 +72,7 @@ class Client:
             return self.router.Call(call, timeout=ATTEMPT_SECONDS + 1)
         except grpc.RpcError as error:
             status = common_pb2.Status(code=error.code().value[0], message=error.details())
-            for key, value in error.trailing_metadata() or ():
+            for key, value in cast("Iterable[tuple[str, bytes]]", error.trailing_metadata() or ()):
                 if key == "etalon-status-bin":
                     status.ParseFromString(value)
             return router_pb2.ClientReply(status=status)

@@ -1,0 +1,139 @@
+#!/usr/bin/env python3
+"""Runs the conformance suite: the same cases for all given clients at once, against real local collections."""
+
+import argparse
+import asyncio
+import contextlib
+import functools
+import random
+import re
+import shutil
+import signal
+import sys
+import tempfile
+import time
+from collections.abc import Awaitable, Callable, Sequence
+from pathlib import Path
+
+import connection_cases
+import operation_cases
+from adapter import Adapter, Program
+from checks import Mismatch, together
+from collection import Collection
+from fixtures import LARGE, PAGES, store
+from load import under_load
+
+PORTS_PER_COLLECTION = 30
+
+
+class Report:
+    """Runs the selected cases and prints a line for each."""
+
+    def __init__(self, only: str) -> None:
+        self.passed = 0
+        self.failed = 0
+        self._only = only
+
+    async def once(self, name: str, case: Callable[[], Awaitable[str | None]]) -> None:
+        if not re.search(self._only, name):
+            return
+        started = time.monotonic()
+        try:
+            summary = await case()
+        except Mismatch as mismatch:
+            self.failed += 1
+            print(f"FAILED {name}: {mismatch}", flush=True)
+        else:
+            self.passed += 1
+            print(f"ok     {name} ({time.monotonic() - started:.1f} s{'; ' + summary if summary else ''})", flush=True)
+
+    async def each(self, clients: Sequence[Adapter], case: Callable[..., Awaitable[None]], *arguments: object) -> None:
+        async def run_all() -> None:
+            problems = [problem for problem in await together(run_one(client) for client in clients) if problem]
+            if problems:
+                raise Mismatch("".join(problems))
+
+        async def run_one(client: Adapter) -> str:
+            try:
+                await case(client, *arguments)
+            except Mismatch as mismatch:
+                return f"\n  [{client.name}] {mismatch}"
+            return ""
+
+        await self.once(case.__name__, run_all)
+
+
+async def connect(stack: contextlib.AsyncExitStack, options: argparse.Namespace, collection: Collection, port: int) -> list[Adapter]:
+    await stack.enter_async_context(collection.running(options.bin.resolve(), port))
+    await collection.ready()
+    return [await stack.enter_async_context(program.connect(*collection.addresses())) for program in options.adapter]
+
+
+async def run(options: argparse.Namespace, work: Path, report: Report) -> None:
+    if task := asyncio.current_task():
+        asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, task.cancel)  # So that the collections are stopped.
+    async with contextlib.AsyncExitStack() as stack:
+        integers = Collection(work / "integers", {"shardNum": 1, "replicasPerShard": 1, "router": {"replicas": 2},
+                                                  "shardBy": {"field": "owner", "type": "Int64", "hash": "Murmur3"}})
+        clients = await connect(stack, options, integers, options.base_port + PORTS_PER_COLLECTION)
+        await report.each(clients, operation_cases.integer_sharding_keys)
+        await report.each(clients, connection_cases.load_reaches_two_routers, integers)
+
+    async with contextlib.AsyncExitStack() as stack:
+        strings = Collection(work / "strings", {"shardNum": 2, "replicasPerShard": 3, "router": {"replicas": 1},
+                                                "shardBy": {"field": "owner", "type": "String", "hash": "Crc32"},
+                                                "functionsConfigMapRef": {"name": "functions"}})
+        shutil.copytree(Path(__file__).parent / "functions", strings.directory / "functions")
+        clients = await connect(stack, options, strings, options.base_port)
+        # All clients read what each of them wrote.
+        await together(store(client, (PAGES + LARGE)[index::len(clients)]) for index, client in enumerate(clients))
+        for operation_case in operation_cases.CASES:
+            await report.each(clients, operation_case)
+        for connection_case in connection_cases.CASES:
+            await report.each(clients, connection_case, strings)
+        faults: dict[str, Callable[[], Awaitable[None]]] = {
+            "only_router_restarts": lambda: strings.restart_router(signal.SIGTERM),
+            "only_router_is_killed": lambda: strings.restart_router(signal.SIGKILL),
+            "leader_is_killed": strings.kill_leader,
+            "two_shards_become_four": lambda: strings.scale(4),
+        }
+        for name, fault in faults.items():
+            await report.once(name, functools.partial(under_load, clients, name, fault))
+
+
+def program(text: str) -> Program:
+    name, _, command = text.partition("=")
+    if not name or not command:
+        raise argparse.ArgumentTypeError(f"expected NAME=COMMAND, not {text!r}")
+    return Program(name, command)
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--bin", type=Path, required=True, metavar="BIN_DIR", help="the directory of etalon-operator")
+    parser.add_argument("--adapter", type=program, action="append", required=True, metavar="NAME=COMMAND", help="may be repeated")
+    parser.add_argument("--only", default="", metavar="REGEX", help="run only the cases whose name matches")
+    # Below the range from which the kernel takes the ports of outgoing connections.
+    parser.add_argument("--base-port", type=int, default=random.randrange(10000, 30000), help="default: a random one")
+    options = parser.parse_args()
+    if len({one.name for one in options.adapter}) < len(options.adapter):
+        parser.error("each adapter needs a name of its own")
+    work, report = Path(tempfile.mkdtemp(prefix="etalon-conformance-")), Report(options.only)
+    try:
+        asyncio.run(run(options, work, report))
+    except (Mismatch, OSError) as error:
+        report.failed += 1
+        print(f"FAILED: {error}")
+    finally:
+        for data in work.glob("*/storage"):
+            shutil.rmtree(data)
+    print(f"conformance of {', '.join(one.name for one in options.adapter)}: {report.passed} cases passed, {report.failed} failed")
+    if report.failed:
+        print(f"The logs of the collections are in {work}")
+    else:
+        shutil.rmtree(work)
+    return 0 if report.passed and not report.failed else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,33 @@
+"""The conformance adapter of `etalon.AsyncClient`: asyncio_adapter.py ADDR[,ADDR...]"""
+
+import asyncio
+import json
+import sys
+
+import etalon
+import protocol
+
+
+async def serve(client: etalon.AsyncClient, line: protocol.Json) -> None:
+    try:
+        call = getattr(client, line["op"])(**protocol.arguments(line))
+        answer = protocol.response(line, [item async for item in call] if line["op"] in ("scan", "map_call") else await call)
+    except Exception as error:  # noqa: BLE001 (The suite must see every failure.)
+        answer = protocol.failure(line, error)
+    print(answer, flush=True)
+
+
+async def main() -> None:
+    tasks: set[asyncio.Task[None]] = set()
+    lines = asyncio.StreamReader(limit=256 << 20)
+    await asyncio.get_running_loop().connect_read_pipe(lambda: asyncio.StreamReaderProtocol(lines), sys.stdin)
+    async with etalon.AsyncClient(sys.argv[1]) as client:
+        while text := await lines.readline():
+            task = asyncio.create_task(serve(client, json.loads(text)))
+            tasks.add(task)
+            task.add_done_callback(tasks.discard)
+        await asyncio.gather(*tasks)
+
+
+if __name__ == "__main__":
+    asyncio.run(main())

@@ -1,0 +1,129 @@
+"""Translates the lines of the conformance protocol (clients/conformance/README.md) to and from the client's public API."""
+
+import base64
+import json
+from typing import Any
+
+import etalon
+
+Json = dict[str, Any]
+
+
+def _bytes(message: Json, field: str) -> bytes:
+    return base64.b64decode(message.get(field, ""))
+
+
+def _text(data: bytes) -> str:
+    return base64.b64encode(data).decode()
+
+
+def _sharding_key(key: Json) -> etalon.ShardingKey:
+    if "int" in key:
+        return int(key["int"])
+    if "routingValue" in key:
+        return etalon.RoutingValue(int(key["routingValue"]))
+    return str(key["text"]) if "text" in key else _bytes(key, "raw")
+
+
+def _sharding_key_json(key: etalon.ShardingKey) -> Json:
+    if isinstance(key, etalon.RoutingValue):
+        return {"routingValue": str(key.value)}
+    if isinstance(key, bytes):
+        return {"raw": _text(key)}
+    return {"text": key} if isinstance(key, str) else {"int": str(key)}
+
+
+def _condition(condition: Json) -> etalon.Condition:
+    space, key = condition.get("space", ""), _bytes(condition, "key")
+    if "equals" in condition:
+        return etalon.Equals(space, key, _bytes(condition, "equals"))
+    return etalon.Exists(space, key) if condition["exists"] else etalon.Absent(space, key)
+
+
+def _mutation(mutation: Json) -> etalon.Mutation:
+    space, key = mutation.get("space", ""), _bytes(mutation, "key")
+    return etalon.Put(space, key, _bytes(mutation, "put")) if "put" in mutation else etalon.Delete(space, key)
+
+
+def _read_options(request: Json) -> Json:
+    read = request.get("read", {})
+    return {"mode": etalon.ReadMode[read.get("mode", "LEADER").removeprefix("READ_MODE_")],
+            "max_staleness": read.get("maxStalenessMillis", 0) / 1000 or None}
+
+
+def arguments(line: Json) -> Json:
+    """Returns the keyword arguments of the client's method that has the name of the operation."""
+    request = line["request"]
+    found: Json = {"timeout": line["timeout_ms"] / 1000 if line.get("timeout_ms") else None}
+    if "shardingKey" in request:
+        found["sharding_key"] = _sharding_key(request["shardingKey"])
+    if "requestId" in request:
+        given = request["requestId"]
+        found["request_id"] = etalon.RequestId(int(given["client"]), int(given.get("sequence", 0)), given.get("ttlMillis", 0) / 1000 or None)
+    record = {"space": request.get("space", ""), "key": _bytes(request, "key")}
+    function = {"function": request.get("function", ""), "args": json.loads(request.get("argsJson") or "null")}
+    match line["op"]:
+        case "get":
+            return found | record | _read_options(request)
+        case "batch_get":
+            gets = request.get("requests", [])
+            keys = [(_sharding_key(get["shardingKey"]), get.get("space", ""), _bytes(get, "key")) for get in gets]
+            return found | {"keys": keys} | _read_options(gets[0] if gets else {})
+        case "put" | "insert" | "update":
+            return found | record | {"value": _bytes(request, "value")}
+        case "delete":
+            return found | record
+        case "txn":
+            return found | {"conditions": [_condition(one) for one in request.get("conditions", [])],
+                            "mutations": [_mutation(one) for one in request.get("mutations", [])]}
+        case "scan":
+            return found | _read_options(request) | {
+                "space": record["space"], "bucket": request.get("bucket"), "start": _bytes(request, "start"),
+                "end": _bytes(request, "end"), "limit": int(request.get("limit", 0)) or None}
+        case "call":
+            return found | function | _read_options(request)
+        case "map_call":
+            return found | function | {"buckets": request.get("buckets") or None, "write": request.get("write", False)}
+    raise ValueError(f"unknown operation {line['op']!r}")
+
+
+def _get_json(value: bytes | None) -> Json:
+    return {} if value is None else {"found": True, "value": _text(value)}
+
+
+def _error_json(error: etalon.Error) -> Json:
+    metadata = {}
+    if isinstance(error, etalon.ConditionFailed):
+        metadata["condition"] = str(error.index)
+    if isinstance(error, etalon.FunctionFailed) and error.function_code:
+        metadata["code"] = error.function_code
+    return {"code": error.code.value[0], "reason": error.reason, "message": error.message, "metadata": metadata}
+
+
+def _map_result_json(result: etalon.MapResult) -> Json:
+    outcome: Json = {"error": _error_json(result.error)} if result.error else {"resultJson": json.dumps(result.value)}
+    return {"bucket": result.bucket, "level": result.level} | outcome
+
+
+def response(line: Json, result: Any) -> str:
+    """Formats what a method returned. The result of a scan or a map call is the list of all items."""
+    message: Json = {}
+    match line["op"]:
+        case "get":
+            message = _get_json(result)
+        case "batch_get":
+            message = {"responses": [_get_json(value) for value in result]}
+        case "scan":
+            message = {"records": [{"shardingKey": _sharding_key_json(record.sharding_key), "space": record.space,
+                                    "key": _text(record.key), "value": _text(record.value)} for record in result]}
+        case "call":
+            message = {"resultJson": json.dumps(result)}
+        case "map_call":
+            message = {"results": [_map_result_json(one) for one in result]}
+    return json.dumps({"id": line["id"], "response": message})
+
+
+def failure(line: Json, error: Exception) -> str:
+    if isinstance(error, etalon.Error):
+        return json.dumps({"id": line["id"], "error": {"type": type(error).__name__} | _error_json(error)})
+    return json.dumps({"id": line["id"], "error": {"type": "Error", "code": 2, "message": repr(error)}})

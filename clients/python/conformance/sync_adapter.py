@@ -1,0 +1,31 @@
+"""The conformance adapter of `etalon.Client`: sync_adapter.py ADDR[,ADDR...]"""
+
+import json
+import sys
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+import etalon
+import protocol
+
+output_lock = threading.Lock()
+
+
+def serve(client: etalon.Client, line: protocol.Json) -> None:
+    try:
+        result = getattr(client, line["op"])(**protocol.arguments(line))
+        answer = protocol.response(line, list(result) if line["op"] in ("scan", "map_call") else result)
+    except Exception as error:  # noqa: BLE001 (The suite must see every failure.)
+        answer = protocol.failure(line, error)
+    with output_lock:
+        print(answer, flush=True)
+
+
+def main() -> None:
+    with etalon.Client(sys.argv[1]) as client, ThreadPoolExecutor(max_workers=64) as threads:
+        for text in sys.stdin.buffer:
+            threads.submit(serve, client, json.loads(text))
+
+
+if __name__ == "__main__":
+    main()

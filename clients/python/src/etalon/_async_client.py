@@ -1,0 +1,150 @@
+"""The asyncio client."""
+
+import asyncio
+import contextlib
+from collections.abc import AsyncGenerator, Iterable, Sequence
+from typing import Any, Self, TypeVar
+
+import grpc
+
+from . import _messages
+from ._attempt import Failure
+from ._core import DEFAULT_TIMEOUT, Core
+from ._generated import store_pb2 as pb
+from ._operations import Operation
+from ._types import (
+    Condition,
+    Data,
+    MapResult,
+    Mutation,
+    ReadMode,
+    Record,
+    RequestId,
+    ShardingKey,
+)
+
+T = TypeVar("T")
+
+
+async def _attempt(operation: Operation[T], time_left: float) -> T | Failure | None:
+    """Returns the outcome of one attempt, or None if the time ran out."""
+    loop = asyncio.get_running_loop()
+    future: asyncio.Future[T | Failure | None] = loop.create_future()
+
+    def settle(outcome: T | Failure | None) -> None:
+        if not future.done():
+            future.set_result(outcome)
+
+    def done(outcome: T | Failure) -> None:
+        with contextlib.suppress(RuntimeError):  # The loop has been closed, so nothing waits for the outcome.
+            loop.call_soon_threadsafe(settle, outcome)
+
+    attempt = operation.start(done)
+    timer = loop.call_later(time_left, settle, None)
+    outcome = None
+    try:
+        outcome = await future
+        return outcome
+    finally:
+        timer.cancel()
+        if outcome is None:
+            operation.abandon(attempt)
+
+
+async def _run(operation: Operation[T]) -> T:
+    while time_left := operation.retry.time_left():
+        outcome = await _attempt(operation, time_left)
+        if outcome is None:
+            break
+        if not isinstance(outcome, Failure):
+            return outcome
+        await asyncio.sleep(operation.failed(outcome))
+    raise operation.expired()
+
+
+class AsyncClient:
+    """`Client` for asyncio, with the same arguments, results and errors. It is not tied to one event loop.
+
+    A cancelled call raises `asyncio.CancelledError`, as asyncio requires. The outcome of a cancelled write is unknown.
+    """
+
+    def __init__(self, addresses: str | Sequence[str], *, timeout: float = DEFAULT_TIMEOUT,
+                 credentials: grpc.ChannelCredentials | None = None) -> None:
+        self._core = Core(addresses, timeout, credentials)
+        self._core.close_with(self)
+
+    async def close(self) -> None:
+        """Closes the connections. Calls in progress fail; a write that was sent fails with `OutcomeUnknown`."""
+        await asyncio.to_thread(self._core.close)
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *exception: object) -> None:
+        await self.close()
+
+    async def get(self, sharding_key: ShardingKey, space: str, key: Data, *, mode: ReadMode = ReadMode.LEADER,
+                  max_staleness: float | None = None, timeout: float | None = None) -> bytes | None:
+        """Returns a record's value, or None if it does not exist."""
+        request = pb.Request(get=_messages.get(sharding_key, space, key, mode, max_staleness))
+        return _messages.value_of((await _run(self._core.read(request, timeout))).get)
+
+    async def batch_get(self, keys: Iterable[tuple[ShardingKey, str, Data]], *, mode: ReadMode = ReadMode.LEADER,
+                  max_staleness: float | None = None, timeout: float | None = None) -> list[bytes | None]:
+        """Reads up to 1,000 records, each given as (sharding key, space, key). The reads are independent."""
+        response = await _run(self._core.batch_get(_messages.batch_get(keys, mode, max_staleness), timeout))
+        return [_messages.value_of(one) for one in response.responses]
+
+    async def put(self, sharding_key: ShardingKey, space: str, key: Data, value: Data, *, request_id: RequestId | None = None,
+                  timeout: float | None = None) -> None:
+        """Creates or replaces a record."""
+        await _run(self._core.write(pb.Request(put=_messages.write(sharding_key, space, key, value)), request_id, timeout))
+
+    async def insert(self, sharding_key: ShardingKey, space: str, key: Data, value: Data, *, request_id: RequestId | None = None,
+                     timeout: float | None = None) -> None:
+        """Creates a record, or raises `KeyExists`."""
+        await _run(self._core.write(pb.Request(insert=_messages.write(sharding_key, space, key, value)), request_id, timeout))
+
+    async def update(self, sharding_key: ShardingKey, space: str, key: Data, value: Data, *, request_id: RequestId | None = None,
+                     timeout: float | None = None) -> None:
+        """Replaces a record, or raises `KeyNotFound`."""
+        await _run(self._core.write(pb.Request(update=_messages.write(sharding_key, space, key, value)), request_id, timeout))
+
+    async def delete(self, sharding_key: ShardingKey, space: str, key: Data, *, request_id: RequestId | None = None,
+                     timeout: float | None = None) -> None:
+        """Deletes a record. A missing record is not an error."""
+        await _run(self._core.write(pb.Request(delete=_messages.delete(sharding_key, space, key)), request_id, timeout))
+
+    async def txn(self, sharding_key: ShardingKey, *, conditions: Iterable[Condition] = (), mutations: Iterable[Mutation] = (),
+                  request_id: RequestId | None = None, timeout: float | None = None) -> None:
+        """Applies the mutations atomically if all conditions hold, or raises `ConditionFailed`."""
+        await _run(self._core.write(pb.Request(txn=_messages.txn(sharding_key, conditions, mutations)), request_id, timeout))
+
+    async def call(self, sharding_key: ShardingKey, function: str, args: object = None, *, mode: ReadMode = ReadMode.LEADER,
+                   max_staleness: float | None = None, request_id: RequestId | None = None, timeout: float | None = None) -> Any:
+        """Runs the stored function "module.function" and returns its result. `args` and the result travel as JSON."""
+        request = _messages.call(sharding_key, function, args, mode, max_staleness)
+        return _messages.result_of((await _run(self._core.call(request, request_id, timeout))).function.result_json)
+
+    async def scan(self, sharding_key: ShardingKey | None = None, space: str = "", *, bucket: int | None = None, start: Data = b"",
+                   end: Data = b"", limit: int | None = None, mode: ReadMode = ReadMode.LEADER, max_staleness: float | None = None,
+                   timeout: float | None = None) -> AsyncGenerator[Record, None]:
+        """Yields the records of a sharding key, a bucket or the collection, in one space or in all."""
+        scan = self._core.scan(_messages.scan(sharding_key, space, bucket, start, end, limit, mode, max_staleness), timeout)
+        try:
+            while not scan.finished:
+                for record in scan.accept(await _run(scan.next_page())):
+                    yield _messages.record_of(record)
+        finally:
+            scan.close()
+
+    async def map_call(self, function: str, args: object = None, *, buckets: Iterable[int] | None = None, write: bool = False,
+                       request_id: RequestId | None = None, timeout: float | None = None) -> AsyncGenerator[MapResult, None]:
+        """Runs a stored function once on each of the buckets, by default all, and yields the results."""
+        call = self._core.map_call(_messages.map_call(function, args, buckets, write), request_id, timeout)
+        try:
+            while not call.finished:
+                for result in call.accept(await _run(call.next_page())):
+                    yield _messages.map_result_of(result)
+        finally:
+            call.close()

@@ -1,0 +1,155 @@
+"""Sends single calls on Batch streams. All streams of a client take their calls from one queue."""
+
+import math
+import threading
+import time
+from collections import OrderedDict
+from collections.abc import Iterator
+
+from ._attempt import Done, Failure, error_of, reported
+from ._generated import store_pb2 as pb
+
+MAX_FRAME_BYTES = 1 << 20
+MAX_IN_FLIGHT = 1024  # Per stream.
+CALL_OVERHEAD_BYTES = 32  # At least what the id, the timeout and the framing add to a call.
+# After this time the router reports why it could not finish, and the next attempt may go to another router.
+MAX_ATTEMPT_SECONDS = 10.0
+
+
+class BatchCall:
+    """One attempt. Whoever removes it from the queue or from its stream may report its outcome."""
+
+    def __init__(self, queue: "CallQueue", request: pb.Request, size: int, deadline: float, done: Done[pb.Response]) -> None:
+        self.request = request
+        self.size = size + CALL_OVERHEAD_BYTES
+        self.deadline = deadline
+        self.done = done
+        self.stream: BatchStream | None = None
+        self.id = 0
+        self._queue = queue
+
+    def withdraw(self) -> bool:
+        with self._queue.lock:
+            self._queue.waiting.pop(self, None)
+            if self.stream is None:
+                return False
+            self.stream.take_back(self.id)
+            return True
+
+
+class CallQueue:
+    """The calls that no stream has taken yet. Each belongs to a caller that waits for it, which bounds their number."""
+
+    def __init__(self) -> None:
+        self.lock = threading.Lock()  # Also guards the streams.
+        self.waiting: OrderedDict[BatchCall, None] = OrderedDict()
+        self.idle: OrderedDict[BatchStream, None] = OrderedDict()
+        self._closed: Failure | None = None
+
+    def submit(self, request: pb.Request, size: int, deadline: float, done: Done[pb.Response]) -> BatchCall:
+        call = BatchCall(self, request, size, deadline, done)
+        with self.lock:
+            if self._closed is None:
+                self.waiting[call] = None
+                self.wake_one()
+                return call
+        done(self._closed)
+        return call
+
+    def wake_one(self) -> None:
+        """Wakes the stream that has been idle longest, so routers take turns. The caller holds the lock."""
+        if self.waiting and self.idle:
+            self.idle.popitem(last=False)[0].wakeup.notify()
+
+    def fail_waiting(self, failure: Failure) -> None:
+        with self.lock:
+            calls, self.waiting = self.waiting, OrderedDict()
+        for call in calls:
+            call.done(failure)
+
+    def close(self, failure: Failure) -> None:
+        with self.lock:
+            self._closed = failure
+        self.fail_waiting(failure)
+
+
+class BatchStream:
+    """The state of one stream. gRPC draws from `frames` on its own thread, whenever the previous frame is written."""
+
+    def __init__(self, queue: CallQueue) -> None:
+        self.wakeup = threading.Condition(queue.lock)
+        self._queue = queue
+        self._in_flight: dict[int, BatchCall] = {}
+        self._last_id = 0
+        self._connected = False
+        self._sending = True
+
+    @property
+    def ready(self) -> bool:
+        return self._connected and self._sending
+
+    def frames(self) -> Iterator[pb.BatchRequest]:
+        # gRPC takes the first frame before it has a connection. An empty one keeps the calls available to other
+        # routers, and keeps it certain that they were never sent.
+        yield pb.BatchRequest()
+        self._connected = True
+        while calls := self._take():
+            frame, now = pb.BatchRequest(), time.monotonic()
+            for call in calls:
+                request = frame.requests.add()
+                request.CopyFrom(call.request)
+                request.id = call.id
+                request.timeout_millis = max(math.ceil(min(call.deadline - now, MAX_ATTEMPT_SECONDS) * 1000), 1)
+            yield frame
+
+    def receive(self, frame: pb.BatchResponse) -> None:
+        with self._queue.lock:
+            answered = [(self.take_back(response.id), response) for response in frame.responses]
+        for call, response in answered:
+            if call is not None:
+                call.done(reported(error_of(response.error)) if response.HasField("error") else response)
+
+    def half_close(self) -> None:
+        """Ends `frames`. The calls in flight still get their responses."""
+        with self._queue.lock:
+            self._sending = False
+            self._queue.idle.pop(self, None)
+            self.wakeup.notify()
+            self._queue.wake_one()  # This stream may have been woken for a call that it will now not take.
+
+    def end(self, failure: Failure) -> None:
+        """Fails the calls in flight."""
+        self.half_close()
+        with self._queue.lock:
+            calls, self._in_flight = self._in_flight, {}
+        for call in calls.values():
+            call.done(failure)
+
+    def take_back(self, call_id: int) -> BatchCall | None:
+        """Removes a call in flight. The caller holds the lock."""
+        if len(self._in_flight) >= MAX_IN_FLIGHT:
+            self.wakeup.notify()
+        return self._in_flight.pop(call_id, None)
+
+    def _take(self) -> list[BatchCall]:
+        """Waits for the calls of the next frame. Returns none once the stream is half-closed."""
+        queue = self._queue
+        with queue.lock:
+            while self._sending and not (queue.waiting and len(self._in_flight) < MAX_IN_FLIGHT):
+                if len(self._in_flight) < MAX_IN_FLIGHT:
+                    queue.idle[self] = None
+                self.wakeup.wait()
+            calls: list[BatchCall] = []
+            size = 0
+            while self._sending and queue.waiting and len(self._in_flight) < MAX_IN_FLIGHT:
+                call = next(iter(queue.waiting))
+                size += call.size
+                if calls and size > MAX_FRAME_BYTES:
+                    break
+                del queue.waiting[call]
+                self._last_id += 1
+                call.stream, call.id = self, self._last_id
+                self._in_flight[call.id] = call
+                calls.append(call)
+            queue.wake_one()
+            return calls

@@ -1,0 +1,142 @@
+"""The blocking client."""
+
+import queue
+import time
+from collections.abc import Generator, Iterable, Sequence
+from typing import Any, Self, TypeVar
+
+import grpc
+
+from . import _messages
+from ._attempt import Failure
+from ._core import DEFAULT_TIMEOUT, Core
+from ._generated import store_pb2 as pb
+from ._operations import Operation
+from ._types import (
+    Condition,
+    Data,
+    MapResult,
+    Mutation,
+    ReadMode,
+    Record,
+    RequestId,
+    ShardingKey,
+)
+
+T = TypeVar("T")
+
+
+def _run(operation: Operation[T]) -> T:
+    while time_left := operation.retry.time_left():
+        outcomes: queue.SimpleQueue[T | Failure] = queue.SimpleQueue()
+        attempt = operation.start(outcomes.put)
+        try:
+            outcome = outcomes.get(timeout=time_left)
+        except queue.Empty:
+            operation.abandon(attempt)
+            break
+        except BaseException:
+            operation.abandon(attempt)
+            raise
+        if not isinstance(outcome, Failure):
+            return outcome
+        time.sleep(operation.failed(outcome))
+    raise operation.expired()
+
+
+class Client:
+    """A client of one collection. Share it between threads: their calls then travel in batches.
+
+    `addresses` are routers as "HOST:PORT", in a list or separated by commas. The client connects at its first call and uses
+    every IP address of every name. Without `credentials`, connections are plaintext.
+
+    Times are in seconds. Each call is retried until its `timeout`, which defaults to the client's, and a write is applied at
+    most once. A failed call raises `etalon.Error`. Keys and values may be `str`, which is encoded as UTF-8.
+    """
+
+    def __init__(self, addresses: str | Sequence[str], *, timeout: float = DEFAULT_TIMEOUT,
+                 credentials: grpc.ChannelCredentials | None = None) -> None:
+        self._core = Core(addresses, timeout, credentials)
+        self._core.close_with(self)
+
+    def close(self) -> None:
+        """Closes the connections. Calls in progress fail; a write that was sent fails with `OutcomeUnknown`."""
+        self._core.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self.close()
+
+    def get(self, sharding_key: ShardingKey, space: str, key: Data, *, mode: ReadMode = ReadMode.LEADER,
+            max_staleness: float | None = None, timeout: float | None = None) -> bytes | None:
+        """Returns a record's value, or None if it does not exist."""
+        request = pb.Request(get=_messages.get(sharding_key, space, key, mode, max_staleness))
+        return _messages.value_of(_run(self._core.read(request, timeout)).get)
+
+    def batch_get(self, keys: Iterable[tuple[ShardingKey, str, Data]], *, mode: ReadMode = ReadMode.LEADER,
+                  max_staleness: float | None = None, timeout: float | None = None) -> list[bytes | None]:
+        """Reads up to 1,000 records, each given as (sharding key, space, key). The reads are independent."""
+        response = _run(self._core.batch_get(_messages.batch_get(keys, mode, max_staleness), timeout))
+        return [_messages.value_of(one) for one in response.responses]
+
+    def put(self, sharding_key: ShardingKey, space: str, key: Data, value: Data, *, request_id: RequestId | None = None,
+            timeout: float | None = None) -> None:
+        """Creates or replaces a record."""
+        _run(self._core.write(pb.Request(put=_messages.write(sharding_key, space, key, value)), request_id, timeout))
+
+    def insert(self, sharding_key: ShardingKey, space: str, key: Data, value: Data, *, request_id: RequestId | None = None,
+               timeout: float | None = None) -> None:
+        """Creates a record, or raises `KeyExists`."""
+        _run(self._core.write(pb.Request(insert=_messages.write(sharding_key, space, key, value)), request_id, timeout))
+
+    def update(self, sharding_key: ShardingKey, space: str, key: Data, value: Data, *, request_id: RequestId | None = None,
+               timeout: float | None = None) -> None:
+        """Replaces a record, or raises `KeyNotFound`."""
+        _run(self._core.write(pb.Request(update=_messages.write(sharding_key, space, key, value)), request_id, timeout))
+
+    def delete(self, sharding_key: ShardingKey, space: str, key: Data, *, request_id: RequestId | None = None,
+               timeout: float | None = None) -> None:
+        """Deletes a record. A missing record is not an error."""
+        _run(self._core.write(pb.Request(delete=_messages.delete(sharding_key, space, key)), request_id, timeout))
+
+    def txn(self, sharding_key: ShardingKey, *, conditions: Iterable[Condition] = (), mutations: Iterable[Mutation] = (),
+            request_id: RequestId | None = None, timeout: float | None = None) -> None:
+        """Applies the mutations atomically if all conditions hold, or raises `ConditionFailed`."""
+        _run(self._core.write(pb.Request(txn=_messages.txn(sharding_key, conditions, mutations)), request_id, timeout))
+
+    def call(self, sharding_key: ShardingKey, function: str, args: object = None, *, mode: ReadMode = ReadMode.LEADER,
+             max_staleness: float | None = None, request_id: RequestId | None = None, timeout: float | None = None) -> Any:
+        """Runs the stored function "module.function" and returns its result. `args` and the result travel as JSON."""
+        request = _messages.call(sharding_key, function, args, mode, max_staleness)
+        return _messages.result_of(_run(self._core.call(request, request_id, timeout)).function.result_json)
+
+    def scan(self, sharding_key: ShardingKey | None = None, space: str = "", *, bucket: int | None = None, start: Data = b"",
+             end: Data = b"", limit: int | None = None, mode: ReadMode = ReadMode.LEADER, max_staleness: float | None = None,
+             timeout: float | None = None) -> Generator[Record, None, None]:
+        """Yields the records of a sharding key, a bucket or the collection, in one space or in all.
+
+        `start` is inclusive and `end` exclusive; both need a space and a sharding key. `timeout` limits the whole scan.
+        Without it, the client's timeout limits the wait for each page.
+        """
+        scan = self._core.scan(_messages.scan(sharding_key, space, bucket, start, end, limit, mode, max_staleness), timeout)
+        try:
+            while not scan.finished:
+                yield from map(_messages.record_of, scan.accept(_run(scan.next_page())))
+        finally:
+            scan.close()
+
+    def map_call(self, function: str, args: object = None, *, buckets: Iterable[int] | None = None, write: bool = False,
+                 request_id: RequestId | None = None, timeout: float | None = None) -> Generator[MapResult, None, None]:
+        """Runs a stored function once on each of the buckets, by default all, and yields the results.
+
+        Set `write` for a read-write function. The call starts with the iteration, and only iterating to the end reaches
+        every bucket. `timeout` works as in `scan`.
+        """
+        call = self._core.map_call(_messages.map_call(function, args, buckets, write), request_id, timeout)
+        try:
+            while not call.finished:
+                yield from map(_messages.map_result_of, call.accept(_run(call.next_page())))
+        finally:
+            call.close()

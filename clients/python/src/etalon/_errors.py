@@ -1,0 +1,96 @@
+"""The exceptions of failed calls."""
+
+from collections.abc import Mapping
+
+import grpc
+
+
+class Error(Exception):
+    """A failed call. Decide on the class or on `reason`; the text of `message` may change between versions."""
+
+    def __init__(self, code: grpc.StatusCode, reason: str, message: str, metadata: Mapping[str, str] | None = None) -> None:
+        self.code = code
+        self.reason = reason
+        self.message = message
+        self.metadata = dict(metadata or {})
+        super().__init__(code, reason, message, self.metadata)  # Pickle rebuilds an exception from these.
+
+    def __str__(self) -> str:
+        return f"{self.reason or self.code.name}: {self.message}"
+
+
+class KeyExists(Error):
+    """`insert` found a record."""
+
+
+class KeyNotFound(Error):
+    """`update` found no record."""
+
+
+class ConditionFailed(Error):
+    """A condition of a transaction is false. Nothing changed."""
+
+    @property
+    def index(self) -> int:
+        """The position of the first false condition."""
+        return int(self.metadata.get("condition", 0))
+
+
+class FunctionFailed(Error):
+    """A stored function raised or returned an error. Nothing changed."""
+
+    @property
+    def function_code(self) -> str:
+        """The code that the function gave, such as "INSUFFICIENT_FUNDS", or an empty string."""
+        return self.metadata.get("code", "")
+
+
+class FunctionLimit(Error):
+    """A stored function exceeded a limit of its sandbox. Nothing changed."""
+
+
+class UnknownFunction(Error):
+    """The collection has no stored function of this name."""
+
+
+class UnknownSpace(Error):
+    """The collection has no space of this name."""
+
+
+class TooLarge(Error):
+    """The request or its result exceeds a size limit."""
+
+
+class InvalidArgument(Error):
+    """The request is invalid, for example because its sharding key has the wrong type."""
+
+
+class DeadlineExceeded(Error):
+    """The call timed out. If it was a write, it was not applied."""
+
+
+class OutcomeUnknown(Error):
+    """A write may or may not have been applied."""
+
+
+_BY_REASON: dict[str, type[Error]] = {
+    "KEY_EXISTS": KeyExists,
+    "KEY_NOT_FOUND": KeyNotFound,
+    "CONDITION_FAILED": ConditionFailed,
+    "FUNCTION_FAILED": FunctionFailed,
+    "FUNCTION_LIMIT": FunctionLimit,
+    "UNKNOWN_FUNCTION": UnknownFunction,
+    "UNKNOWN_SPACE": UnknownSpace,
+    "TOO_LARGE": TooLarge,
+    "OUTCOME_UNKNOWN": OutcomeUnknown,
+}
+_BY_CODE: dict[grpc.StatusCode, type[Error]] = {
+    grpc.StatusCode.INVALID_ARGUMENT: InvalidArgument,
+    grpc.StatusCode.OUT_OF_RANGE: InvalidArgument,
+    grpc.StatusCode.DEADLINE_EXCEEDED: DeadlineExceeded,
+}
+
+
+def typed_error(code: grpc.StatusCode, reason: str, message: str, metadata: Mapping[str, str] | None = None) -> Error:
+    """Returns an error of the class that belongs to the reason, or else to the code."""
+    return (_BY_REASON.get(reason) or _BY_CODE.get(code, Error))(code, reason, message, metadata)

@@ -1,0 +1,1 @@
+"""Protobuf messages, written by generate.py."""

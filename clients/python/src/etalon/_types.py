@@ -1,0 +1,125 @@
+"""The arguments and results of calls."""
+
+import enum
+import secrets
+from dataclasses import dataclass
+from typing import Any, TypeAlias
+
+from ._errors import Error
+
+
+@dataclass(frozen=True)
+class RoutingValue:
+    """A hash in place of a sharding key. It addresses keyless records."""
+
+    value: int
+
+
+ShardingKey: TypeAlias = int | str | bytes | RoutingValue
+Data: TypeAlias = bytes | str  # A string is encoded as UTF-8.
+
+
+class ReadMode(enum.Enum):
+    """Which replica serves a read. Only LEADER is linearizable."""
+
+    LEADER = 0
+    NEAREST = 1
+    NEAREST_FOLLOWER = 2
+    BALANCED = 3
+    BALANCED_FOLLOWER = 4
+
+
+@dataclass(frozen=True)
+class RequestId:
+    """Identifies a write across calls, so that repeating it returns the first result.
+
+    The result is kept for `ttl` seconds, at most 600. The default is the call's timeout plus 10 seconds.
+    """
+
+    client: int
+    sequence: int
+    ttl: float | None = None
+
+    def __post_init__(self) -> None:
+        if not (0 < self.client < 2**64 and 0 <= self.sequence < 2**64):
+            raise ValueError("a request ID needs a non-zero client and a sequence, both unsigned 64-bit numbers")
+        if self.ttl is not None and not 5 < self.ttl <= 600:
+            raise ValueError(f"the TTL of a request ID must be above 5 and at most 600 seconds, not {self.ttl}")
+
+    @classmethod
+    def random(cls, ttl: float | None = None) -> "RequestId":
+        """Returns a new, unique ID."""
+        return cls(secrets.randbits(64) or 1, secrets.randbits(63), ttl)
+
+
+@dataclass(frozen=True)
+class Exists:
+    """The condition that a record exists."""
+
+    space: str
+    key: Data
+
+
+@dataclass(frozen=True)
+class Absent:
+    """The condition that a record does not exist."""
+
+    space: str
+    key: Data
+
+
+@dataclass(frozen=True)
+class Equals:
+    """The condition that a record exists and has this value."""
+
+    space: str
+    key: Data
+    value: Data
+
+
+@dataclass(frozen=True)
+class Put:
+    """The mutation that creates or replaces a record."""
+
+    space: str
+    key: Data
+    value: Data
+
+
+@dataclass(frozen=True)
+class Delete:
+    """The mutation that deletes a record, if it exists."""
+
+    space: str
+    key: Data
+
+
+Condition: TypeAlias = Exists | Absent | Equals
+Mutation: TypeAlias = Put | Delete
+
+
+@dataclass(frozen=True)
+class Record:
+    """A record of a scan. A String sharding key is a `str` if it is valid UTF-8, and otherwise `bytes`."""
+
+    sharding_key: ShardingKey
+    space: str
+    key: bytes
+    value: bytes
+
+
+@dataclass(frozen=True)
+class MapResult:
+    """The outcome of a map call on one bucket, which has been halved `level` times."""
+
+    bucket: int
+    level: int
+    error: Error | None
+    _value: Any
+
+    @property
+    def value(self) -> Any:
+        """The function's result. Raises `error` if the function failed on this bucket."""
+        if self.error is not None:
+            raise self.error
+        return self._value
