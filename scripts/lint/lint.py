@@ -20,6 +20,8 @@ ROOT = Path(__file__).resolve().parents[2]
 PYTHON_TOOLS = ROOT / "build/lint/venv/bin"
 FIRST_RELEASE = "4027816d4782d5136e84feb2159f835cefd74d3a"
 EXIT_NO_HISTORY = 3
+# These files are checked only when they are named, because compiling go-ycsb and the clients of its peers takes 40 s.
+ON_REQUEST = "bench/go"
 
 
 def run(directory: Path, *command: str | Path) -> str:
@@ -131,7 +133,8 @@ def main(arguments: Sequence[str], root: Path = ROOT) -> int:
     parser.add_argument("--list", action="store_true", help="print the language and name of each file, and check nothing")
     options = parser.parse_args(arguments)
     try:
-        paths = [path.resolve() for path in options.files] or added_since(root, options.since)
+        paths = [path.resolve() for path in options.files]
+        paths = paths or [path for path in added_since(root, options.since) if not path.is_relative_to(root / ON_REQUEST)]
     except NoHistoryError as error:
         print(f"lint: {error}", file=sys.stderr)
         return EXIT_NO_HISTORY

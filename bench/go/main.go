@@ -1,0 +1,100 @@
+// This program measures the Go client against unary gRPC calls and VShard, and runs go-ycsb against
+// Etalon, etcd and Valkey. bench/clients builds and starts it; README.md describes the method.
+package main
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"io"
+	"log"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"runtime/pprof"
+	"syscall"
+	"time"
+)
+
+type settings struct {
+	root, bin, only, profile  string
+	duration                  time.Duration
+	rounds, callers, basePort int
+}
+
+func parseFlags() settings {
+	var s settings
+	flag.StringVar(&s.root, "root", ".", "the root of the repository")
+	flag.StringVar(&s.bin, "bin", "", "the directory of Etalon's programs (default: ROOT/build/release/bin)")
+	flag.StringVar(&s.only, "only", "", "run only this part: speed or ycsb")
+	flag.StringVar(&s.profile, "cpu-profile", "", "write a CPU profile of this program to a file")
+	flag.IntVar(&s.rounds, "rounds", 3, "measurements of each load; the tables show medians")
+	flag.IntVar(&s.callers, "callers", 64, "goroutines, each with one call in flight")
+	flag.IntVar(&s.basePort, "base-port", 17600, "the first of 40 ports on 127.0.0.1")
+	seconds := flag.Float64("seconds", 3, "the length of each measurement")
+	flag.Parse()
+	s.duration = time.Duration(*seconds * float64(time.Second))
+	switch {
+	case flag.NArg() > 0:
+		usageError("unexpected argument " + flag.Arg(0))
+	case s.only != "" && s.only != "speed" && s.only != "ycsb":
+		usageError("--only must be speed or ycsb")
+	case s.duration <= 0 || s.rounds <= 0 || s.callers <= 0:
+		usageError("--seconds, --rounds and --callers must be positive")
+	}
+	if s.bin == "" {
+		s.bin = filepath.Join(s.root, "build/release/bin")
+	}
+	// The servers run in their own directories.
+	for _, path := range []*string{&s.root, &s.bin} {
+		absolute, err := filepath.Abs(*path)
+		if err != nil {
+			log.Fatal(err)
+		}
+		*path = absolute
+	}
+	return s
+}
+
+func usageError(message string) {
+	log.Print(message)
+	os.Exit(2)
+}
+
+func run(s settings, out io.Writer) error {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	if s.profile != "" {
+		file, err := os.Create(s.profile)
+		if err != nil {
+			return err
+		}
+		defer file.Close()
+		if err := pprof.StartCPUProfile(file); err != nil {
+			return err
+		}
+		defer pprof.StopCPUProfile()
+	}
+	if s.only != "ycsb" {
+		if err := compareSpeed(ctx, s, out); err != nil {
+			return fmt.Errorf("speed: %w", err)
+		}
+	}
+	if s.only != "speed" {
+		if err := compareYCSB(ctx, s, out); err != nil {
+			return fmt.Errorf("ycsb: %w", err)
+		}
+	}
+	return nil
+}
+
+func main() {
+	log.SetFlags(0)
+	log.SetPrefix("bench: ")
+	// go-ycsb prints notes to standard output, which is reserved for the tables.
+	out := os.Stdout
+	os.Stdout = os.Stderr
+	if err := run(parseFlags(), out); err != nil {
+		log.Fatal(err)
+	}
+}
