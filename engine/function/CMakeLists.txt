@@ -10,4 +10,6 @@ etalon_library(
   HEADERS budget.h failure.h interpreter.h json.h lua_api.h modules.h pattern.h sandbox.h string_library.h
           table_library.h transaction.h transaction_binding.h
   DEPS common env text
-  LIBS ${ETALON_LUA} absl::cleanup absl::function_ref absl::strings nlohmann_json::nlohmann_json fmt::fmt)
+  LIBS ${ETALON_LUA} absl::cleanup absl::function_ref absl::strings nlohmann_json::nlohmann_json fmt::fmt
+  TESTS budget_test.cc interpreter_test.cc json_test.cc library_test.cc sandbox_test.cc transaction_binding_test.cc)
+target_compile_definitions(function_test PRIVATE ETALON_SOURCE_DIR="${PROJECT_SOURCE_DIR}")

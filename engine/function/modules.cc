@@ -33,9 +33,11 @@ Result<std::string_view> SourceText(const Module& module) {
   if (source.starts_with('#')) {
     source.remove_prefix(std::min(source.find_first_of("\r\n"), source.size()));
   }
+  // Lua takes anything that starts with an escape character for bytecode.
   if (source.starts_with(LUA_SIGNATURE[0])) {
-    return InvalidModule(
-        fmt::format("{}.lua:1: the file is bytecode; only source text is accepted", module.name));
+    return InvalidModule(fmt::format(
+        "{}.lua:1: the file {}; only source text is accepted", module.name,
+        source.starts_with(LUA_SIGNATURE) ? "is bytecode" : "starts with an escape character"));
   }
   return source;
 }

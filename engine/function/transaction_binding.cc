@@ -29,12 +29,10 @@ constexpr std::uint64_t kStepsPerScannedRecord = 20;
 Transaction& CurrentTransaction(lua_State* lua) { return *BoundObject<Transaction*>(lua); }
 
 // Raises {code=, message=}.
-[[noreturn]] void RaiseCoded(lua_State* lua, Reason reason, std::string_view message) {
+[[noreturn]] void RaiseCoded(lua_State* lua, std::string_view code, std::string_view message) {
   lua_createtable(lua, 0, 2);
-  if (reason != Reason::kNone) {
-    PushView(lua, ReasonName(reason));
-    lua_setfield(lua, -2, "code");
-  }
+  PushView(lua, code);
+  lua_setfield(lua, -2, "code");
   PushView(lua, SourceLine::Current(lua).Prefix(message));
   lua_setfield(lua, -2, "message");
   luaL_setmetatable(lua, kErrorMetatable);
@@ -49,7 +47,9 @@ int ErrorToString(lua_State* lua) {
 // Follows each use of the transaction, which may have waited for the disk.
 void CheckOutcome(lua_State* lua, const Status& status) {
   if (status.code() == Code::kInvalidArgument || status.code() == Code::kNotFound) {
-    RaiseCoded(lua, status.reason(), status.message());
+    const bool generic = status.reason() == Reason::kNone || status.reason() == Reason::kMalformed;
+    RaiseCoded(lua, generic ? CodeName(status.code()) : ReasonName(status.reason()),
+               status.message());
   }
   if (!status.ok()) Budget::Of(lua).Abort(status);
   Budget::Of(lua).Check();
@@ -129,7 +129,7 @@ int SpaceWrite(lua_State* lua) {
   if constexpr (kExpect != Expect::kAnything) {
     const bool present = ReadRecord(lua, table, key).has_value();
     if (present != (kExpect == Expect::kPresent)) {
-      RaiseCoded(lua, present ? Reason::kKeyExists : Reason::kKeyNotFound,
+      RaiseCoded(lua, ReasonName(present ? Reason::kKeyExists : Reason::kKeyNotFound),
                  fmt::format("the key \"{}\" {} in space {}", text::Printable(key),
                              present ? "already exists" : "does not exist", table.space));
     }
