@@ -87,20 +87,29 @@ async def invalid_calls(client: Adapter) -> None:
     await fails(client.scan("records", bucket=BUCKETS), "InvalidArgument", OUT_OF_RANGE, "BUCKET_OUT_OF_RANGE")
 
 
-async def oversized_calls_fail_alone(client: Adapter) -> None:
-    owner = f"{client.name} oversized"
-    oversized: list[Awaitable[object]] = [
-        client.put("records", owner, b"k" * 4097, b""),
-        client.put("records", owner, b"value", bytes(MIB + 1)),
-        client.txn(owner, [], [put_json("records", b"%d" % number, bytes(MIB)) for number in range(5)]),
-        client.send("put", record_json("records", owner, b"message"), value=HUGE)]
-    good = [Record(owner, "records", b"good %d" % number, b"") for number in range(8)]
-    calls: list[Awaitable[object]] = []
-    for index, call in enumerate(oversized):
-        calls += [store(client, good[2 * index:2 * index + 1]), fails(call, "TooLarge", reason="TOO_LARGE"),
-                  store(client, good[2 * index + 1:2 * index + 2])]
-    await together(calls)
+async def _fails_alone(client: Adapter, owner: str, oversized: Awaitable[object]) -> None:
+    good = [Record(owner, "records", b"good %d" % number, b"") for number in range(4)]
+    calls: list[Awaitable[object]] = [client.write("insert", "records", owner, record.key, b"") for record in good]
+    await together([*calls[:2], fails(oversized, "TooLarge", reason="TOO_LARGE"), *calls[2:]])
     expect("the records", await client.scan("records", owner), good)
+
+
+async def oversized_calls_fail_alone(client: Adapter) -> None:
+    key, value, txn = (f"{client.name} oversized {what}" for what in ("key", "value", "txn"))
+    await _fails_alone(client, key, client.put("records", key, b"k" * 4097, b""))
+    await _fails_alone(client, value, client.put("records", value, b"k", bytes(MIB + 1)))
+    await _fails_alone(client, txn, client.txn(txn, [], [put_json("records", b"%d" % number, bytes(MIB)) for number in range(4)]))
+
+
+async def oversized_message_fails_alone(client: Adapter) -> None:
+    owner = f"{client.name} oversized message"
+    await _fails_alone(client, owner, client.send("put", record_json("records", owner, b"k"), value=HUGE))
+
+
+async def more_responses_than_a_router_buffers(client: Adapter) -> None:
+    owner, value = f"{client.name} large responses", secrets.token_bytes(MIB)
+    await client.put("records", owner, b"k", value)
+    expect("48 gets of 1 MiB", await together(client.get("records", owner, b"k") for _ in range(48)), [value] * 48)
 
 
 async def many_calls_at_once(client: Adapter) -> None:
@@ -186,3 +195,4 @@ async def integer_sharding_keys(client: Adapter) -> None:
 
 CASES = (single_records, batch_get, transactions, awkward_data, colliding_hashes, invalid_calls, oversized_calls_fail_alone,
          many_calls_at_once, scans, read_modes, functions, map_calls, own_request_ids)
+SLOW_CASES = (oversized_message_fails_alone, more_responses_than_a_router_buffers)

@@ -87,7 +87,7 @@ async def run(options: argparse.Namespace, work: Path, report: Report) -> None:
         clients = await connect(stack, options, strings, options.base_port)
         # All clients read what each of them wrote.
         await together(store(client, (PAGES + LARGE)[index::len(clients)]) for index, client in enumerate(clients))
-        for operation_case in operation_cases.CASES:
+        for operation_case in (*operation_cases.CASES, *(operation_cases.SLOW_CASES if options.slow else ())):
             await report.each(clients, operation_case)
         for connection_case in connection_cases.CASES:
             await report.each(clients, connection_case, strings)
@@ -113,6 +113,7 @@ def main() -> int:
     parser.add_argument("--bin", type=Path, required=True, metavar="BIN_DIR", help="the directory of etalon-operator")
     parser.add_argument("--adapter", type=program, action="append", required=True, metavar="NAME=COMMAND", help="may be repeated")
     parser.add_argument("--only", default="", metavar="REGEX", help="run only the cases whose name matches")
+    parser.add_argument("--slow", action="store_true", help="add the cases that move more than 64 MiB through each adapter")
     # Below the range from which the kernel takes the ports of outgoing connections.
     parser.add_argument("--base-port", type=int, default=random.randrange(10000, 30000), help="default: a random one")
     options = parser.parse_args()
