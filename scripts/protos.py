@@ -7,7 +7,9 @@ import subprocess
 from dataclasses import dataclass, field
 
 PROTOS = pathlib.Path(__file__).resolve().parent.parent / "proto"
-PACKAGE = ".etalon.v1."
+# Types are named without their package, but those of the typed API get this prefix, because some names are in both.
+API = "api."
+PACKAGES = {".etalon.v1.": "", ".etalon.api.v1.": API}
 
 
 @dataclass
@@ -50,9 +52,17 @@ def parse(lines):
     return out
 
 
+def short_name(full_name: str) -> str:
+    """Turns .etalon.v1.Call into Call, and .etalon.api.v1.Record into api.Record."""
+    for package, prefix in PACKAGES.items():
+        if full_name.startswith(package):
+            return prefix + full_name.removeprefix(package)
+    raise ValueError(f"{full_name} is in an unknown package: add it to PACKAGES in scripts/protos.py")
+
+
 def type_name(this):
     if "type_name" in this:
-        return this["type_name"][0].removeprefix(PACKAGE)
+        return short_name(this["type_name"][0])
     return this["type"][0].removeprefix("TYPE_").lower()
 
 
@@ -99,10 +109,10 @@ def reserve(out, this, last):
         out.reserved_numbers.append(range(int(one["start"][0]), int(one["end"][0]) + last))
 
 
-def service(this, path, comments):
-    out = Type(this["name"][0], "service", comments.get(path, ""))
+def service(this, path, comments, prefix):
+    out = Type(prefix + this["name"][0], "service", comments.get(path, ""))
     for i, one in enumerate(this["method"]):
-        of, to = ("stream " * (f"{side}_streaming" in one) + one[key][0].removeprefix(PACKAGE)
+        of, to = ("stream " * (f"{side}_streaming" in one) + short_name(one[key][0])
                   for side, key in (("client", "input_type"), ("server", "output_type")))
         out.members.append(Member(one["name"][0], 0, f"({of}) {to}", comments.get((*path, 2, i), "")))
     return out
@@ -118,14 +128,15 @@ def read(protos=PROTOS):
     out = []
     for file in parse(iter(text.splitlines()))["file"]:
         first = len(out)
+        prefix = short_name(f".{file['package'][0]}.")
         comments = {}
         for place in file["source_code_info"][0]["location"]:
             text = "".join(place.get("leading_comments", []) + place.get("trailing_comments", []))
             comments[tuple(int(step) for step in place.get("path", []))] = re.sub("^ ", "", text, flags=re.M).strip("\n")
         for i, one in enumerate(file.get("message_type", [])):
-            out.extend(message(one, (4, i), comments, ""))
-        out.extend(enum(one, (5, i), comments, "") for i, one in enumerate(file.get("enum_type", [])))
-        out.extend(service(one, (6, i), comments) for i, one in enumerate(file.get("service", [])))
+            out.extend(message(one, (4, i), comments, prefix))
+        out.extend(enum(one, (5, i), comments, prefix) for i, one in enumerate(file.get("enum_type", [])))
+        out.extend(service(one, (6, i), comments, prefix) for i, one in enumerate(file.get("service", [])))
         for one in out[first:]:
             one.file = pathlib.PurePath(file["name"][0]).name
     return {one.name: one for one in out}

@@ -31,8 +31,18 @@ See also [conditions](conditions.md).
 API_HEAD = """\
 # API
 
-Generated from `proto/etalon/v1/` by `scripts/reference.py`. Applications need only the service `Router`, on port 7100.
-See [operations](../develop/operations.md) for examples and [errors](errors.md) for codes and reasons.
+Generated from `proto/etalon/api/v1/store.proto` by `scripts/reference.py`. Routers serve `etalon.api.v1.Store` on port 7100.
+The client libraries are built on it. See [using gRPC directly](../develop/grpc.md) for examples, deadlines and the rules for
+streams, and [errors](errors.md) for codes and reasons.
+
+Field numbers, names and types never change, so a client keeps working with later versions.
+"""
+ROUTER_API_HEAD = """\
+# Router API
+
+Generated from `proto/etalon/v1/` by `scripts/reference.py`. Routers serve `etalon.v1.Router` on port 7100. New applications
+should use the typed [API](api.md). This service remains supported, and also offers routing information and snapshot scans.
+See [errors](errors.md) for codes and reasons.
 
 Field numbers, names and types never change, so a client keeps working with later versions.
 """
@@ -44,6 +54,8 @@ Generated from `proto/etalon/v1/` by `scripts/reference.py`. Storages serve thes
 """
 # These travel inside `bytes` fields of the Router service, so no method signature leads to them.
 PAYLOADS = re.compile(r"\w+(Args|Result)")
+TYPE_NAME = re.compile(rf"(?:{re.escape(protos.API)})?[A-Z][\w.]*")
+STORE = protos.API + "Store"
 
 
 def cell(text):
@@ -145,10 +157,15 @@ def collection_page():
 
 # ---- gRPC
 
-def link(text, pages):
+def title(name: str) -> str:
+    """Returns the name of a type as its own .proto file has it."""
+    return name.removeprefix(protos.API)
+
+
+def link(text: str, pages: dict[str, str]) -> str:
     """Turns type names into links. `pages` gives the page of each type, or "" for the current one."""
-    names = re.compile(r"[A-Z]\w*(\.\w+)?")
-    return names.sub(lambda m: f"[{m[0]}]({pages[m[0]]}#{m[0].replace('.', '').lower()})" if m[0] in pages else m[0], text)
+    return TYPE_NAME.sub(
+        lambda m: f"[{title(m[0])}]({pages[m[0]]}#{title(m[0]).replace('.', '').lower()})" if m[0] in pages else m[0], text)
 
 
 def prose(comment):
@@ -179,12 +196,12 @@ def reachable(types, names):
             continue
         found.add(name)
         for member in types[name].members:
-            todo.extend(re.findall(r"[A-Z][\w.]*", member.type))
+            todo.extend(TYPE_NAME.findall(member.type))
     return found
 
 
 def type_section(this, pages):
-    out = [f"### {this.name}\n"] + [this.comment + "\n"] * bool(this.comment)
+    out = [f"### {title(this.name)}\n"] + [this.comment + "\n"] * bool(this.comment)
     if this.kind == "enum":
         if this.name == "Reason":
             out.append("[Errors](errors.md#reasons) describes each value.\n")
@@ -199,11 +216,11 @@ def type_section(this, pages):
     return out
 
 
-def public_types(types: dict[str, protos.Type]) -> tuple[set[str], set[str]]:
-    """Returns the types of the API page and those of the admin page. The service Peer is internal to storages."""
+def public_types(types: dict[str, protos.Type]) -> tuple[set[str], set[str], set[str]]:
+    """Returns the types of the API, Router and admin pages. The service Peer is internal to storages."""
     payloads = [name for name, one in types.items() if one.file == "call.proto" and PAYLOADS.fullmatch(name)]
-    api = reachable(types, ["Router", *payloads])
-    return api, reachable(types, ["Admin", "Storage"]) - api
+    router = reachable(types, ["Router", *payloads])
+    return reachable(types, [STORE]), router, reachable(types, ["Admin", "Storage"]) - router
 
 
 def undocumented(types: dict[str, protos.Type]) -> list[str]:
@@ -220,10 +237,10 @@ def undocumented(types: dict[str, protos.Type]) -> list[str]:
 def grpc_page(head: str, types: dict[str, protos.Type], services: list[str], pages: dict[str, str]) -> str:
     out = [head]
     for name in services:
-        out += [f"## {name}\n", prose(types[name].comment)]
+        out += [f"## {title(name)}\n", prose(types[name].comment)]
         for method in types[name].members:
             of, to = method.type.removeprefix("(").split(") ")
-            out += [f"### {name}.{method.name}\n", f"{link(of, pages)} → {link(to, pages)}\n", prose(method.comment)]
+            out += [f"### {title(name)}.{method.name}\n", f"{link(of, pages)} → {link(to, pages)}\n", prose(method.comment)]
     out.append("## Messages\n")
     for this in types.values():
         if pages.get(this.name) == "" and this.kind != "service":
@@ -250,14 +267,15 @@ def main():
     if broken:
         return 1
     history |= protos.history_of(types)
-    api, admin = public_types(types)
+    api, router, admin = public_types(types)
     stale = 0
     for path, text in {
         HISTORY: HISTORY_HEAD + "".join(f"{name} {member} {was}\n" for (name, member), was in sorted(history.items())),
         ROOT / "docs/reference/collection.md": collection_page(),
-        ROOT / "docs/reference/api.md": grpc_page(API_HEAD, types, ["Router"], dict.fromkeys(api, "")),
+        ROOT / "docs/reference/api.md": grpc_page(API_HEAD, types, [STORE], dict.fromkeys(api, "")),
+        ROOT / "docs/reference/router-api.md": grpc_page(ROUTER_API_HEAD, types, ["Router"], dict.fromkeys(router, "")),
         ROOT / "docs/reference/admin-api.md": grpc_page(ADMIN_API_HEAD, types, ["Admin", "Storage"],
-                                                        dict.fromkeys(api, "api.md") | dict.fromkeys(admin, "")),
+                                                        dict.fromkeys(router, "router-api.md") | dict.fromkeys(admin, "")),
     }.items():
         if path.exists() and path.read_text() == text:
             continue

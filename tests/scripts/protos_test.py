@@ -14,12 +14,12 @@ import reference  # noqa: E402
 class OnlyGrow(unittest.TestCase):
     history = protos.history_of(protos.read())
 
-    def told(self, old, new):
-        """What is said when `old` becomes `new` in call.proto."""
+    def told(self, old, new, file="etalon/v1/call.proto"):
+        """What is said when `old` becomes `new` in `file`."""
         with tempfile.TemporaryDirectory() as folder:
             copy = pathlib.Path(folder) / "proto"
             shutil.copytree(protos.PROTOS, copy)
-            path = copy / "etalon/v1/call.proto"
+            path = copy / file
             text = path.read_text()
             self.assertIn(old, text)
             path.write_text(text.replace(old, new, 1))
@@ -38,6 +38,13 @@ class OnlyGrow(unittest.TestCase):
         self.assertIn("Mode.MODE_BRE was removed", self.told("MODE_BRE = 4;", "reserved 4;"))
         self.assertEqual(self.told("MODE_BRE = 4;", "reserved 4; reserved \"MODE_BRE\";"), "")
 
+    def test_the_typed_api_is_guarded_apart_from_types_of_the_same_name(self) -> None:
+        store = "etalon/api/v1/store.proto"
+        self.assertEqual(self.told("bytes put = 3;", "bytes put = 9;", store),
+                         "api.Mutation.put was '3 bytes' and is '9 bytes': revert the change and add a new member instead")
+        self.assertIn("api.Store.Scan was '0 (api.ScanRequest) stream api.ScanResponse'",
+                      self.told("(stream ScanResponse)", "(ScanResponse)", store))
+
 
 class Documented(unittest.TestCase):
     def test_a_public_member_without_a_comment_is_reported(self):
@@ -46,7 +53,8 @@ class Documented(unittest.TestCase):
         types["PutArgs"].members[0].comment = ""  # reached only through ClientCall.args
         types["InfoResponse"].comment = ""
         types["LogEntry"].comment = ""  # internal
-        self.assertEqual(reference.undocumented(types), ["InfoResponse", "PutArgs.space"])
+        types["api.Record"].members[0].comment = ""
+        self.assertEqual(reference.undocumented(types), ["InfoResponse", "PutArgs.space", "api.Record.sharding_key"])
 
 
 if __name__ == "__main__":
