@@ -134,7 +134,7 @@ func (c *Client) attempt(retry *retry, call *call) bool {
 		}
 	}
 	if call.response != nil {
-		c.queue.waking.Add(-1)
+		c.queue.resumed()
 	}
 	return true
 }

@@ -1,7 +1,6 @@
 package etalon
 
 import (
-	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -14,7 +13,8 @@ import (
 
 const (
 	maxBatchBytes = 1 << 20
-	maxYields     = 8
+	// So many calls are sent without waiting for goroutines that may add more.
+	enoughCalls = 128
 
 	// Field numbers in store.proto.
 	requestsField = 1 // BatchRequest.requests
@@ -25,7 +25,7 @@ const (
 // The queue holds the calls that wait for a Batch stream. The streams of all routers take turns at
 // emptying it, so batches do not shrink with the number of routers, and a blocked stream takes none.
 type queue struct {
-	ready  chan struct{} // Holds a token while calls wait and no stream is about to take them.
+	ready  chan struct{} // Holds a token when a stream should take the waiting calls.
 	waking atomic.Int32  // Calls that have a response and whose goroutines have not run yet.
 
 	mu      sync.Mutex // Also guards the pending calls of each stream.
@@ -46,15 +46,16 @@ func (q *queue) signal() {
 func (q *queue) add(c *call) {
 	c.stream = nil
 	q.mu.Lock()
+	defer q.mu.Unlock()
 	if q.closed {
-		q.mu.Unlock()
 		c.finish(nil, closedError())
 		return
 	}
 	q.waiting = append(q.waiting, c)
-	first := len(q.waiting) == 1
-	q.mu.Unlock()
-	if first {
+	// A batch costs the servers as much as dozens of calls, and gRPC's Send returns too early for calls
+	// to pile up behind it. Goroutines that just got responses are runnable and will probably call
+	// again, so the last of them starts the batch.
+	if q.waking.Load() == 0 || len(q.waiting) >= enoughCalls {
 		q.signal()
 	}
 }
@@ -77,19 +78,25 @@ func (q *queue) withdraw(c *call) bool {
 	return found
 }
 
-// gather lets the goroutines that just received responses queue their next calls. A batch costs the
-// servers as much as dozens of calls, and gRPC's Send returns too early for calls to pile up behind it.
-func (q *queue) gather() {
-	for i := 0; i < maxYields && q.waking.Load() > 0; i++ {
-		runtime.Gosched()
+// resumed is called by each goroutine that a response has woken.
+func (q *queue) resumed() {
+	if q.waking.Add(-1) == 0 {
+		q.mu.Lock()
+		defer q.mu.Unlock()
+		if len(q.waiting) > 0 {
+			q.signal()
+		}
 	}
 }
 
 // take moves the next batch to the stream's pending calls and returns it, or nil if there is none.
-// The caller must have received the token from q.ready.
 func (q *queue) take(s *stream) *storepb.BatchRequest {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	select {
+	case <-q.ready: // This token is for calls that are taken now.
+	default:
+	}
 	count, size := 0, 0
 	for ; count < len(q.waiting) && !s.ended; count++ {
 		next := len(q.waiting[count].body) + callOverhead

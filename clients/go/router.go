@@ -94,7 +94,6 @@ func (r *router) send(s *stream) {
 		case <-r.retired:
 			return
 		}
-		queue.gather()
 		if batch := queue.take(s); batch != nil && s.rpc.Send(batch) != nil {
 			return
 		}

@@ -71,6 +71,18 @@ func TestWaitingCallsFormBatchesOfLimitedSize(t *testing.T) {
 	}
 }
 
+func TestTheLastWokenGoroutineStartsTheBatch(t *testing.T) {
+	q := newQueue()
+	q.waking.Store(2)
+	q.resumed()
+	if q.add(&call{}); len(q.ready) != 0 {
+		t.Fatal("the batch was started while another goroutine was waking")
+	}
+	if q.resumed(); len(q.ready) != 1 {
+		t.Fatal("the batch was not started, although the last goroutine may never call again")
+	}
+}
+
 func TestUnsendableCallsFailAlone(t *testing.T) {
 	router, streams := manual()
 	client := connect(t, router)
