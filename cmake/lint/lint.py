@@ -8,6 +8,7 @@ import subprocess
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
+INCLUDE_PATH = (ROOT, *(ROOT / "clients/cpp" / part for part in ("include", "src", "test")))
 
 # Decision code: told the time, given its randomness, run by its owner's executor.
 DETERMINISTIC = ("common/", "env/", "placement/", "engine/", "storage/node/", "router/table/", "router/feed/",
@@ -58,14 +59,17 @@ ARROWS = {
     "sidecar": ["common", "env", "proto", "rpc"],
     "ctl/files": ["common", "env", "placement"],
     "ctl/kubernetes": ["common", "env", "operator/plan/names.h", "operator/resources/labels.h"],
+    # Applications build a client without the rest of the repository.
+    "clients": [],
+    "examples": [],
     # What `plan` foretells follows from the planner's own rules.
     "ctl": ["common", "env", "placement", "proto", "rpc", "operator/manifest", "operator/plan"],
 }
 OWN = ("common/", "env/", "placement/", "proto/", "engine/", "storage/", "router/", "operator/", "rpc/", "ctl/", "sim/",
        "bench/", "demo/", "launcher/", "fuzz/", "sidecar/", "kube/")
 GRPC_OK = ("rpc/", "storage/service/", "storage/main.cc", "router/service/", "router/main.cc", "ctl/", "bench/",
-           "demo/", "launcher/",
-           "operator/admin/", "operator/main.cc", "sidecar/")
+           "demo/", "launcher/", "clients/cpp/src/", "clients/cpp/test/",
+           "operator/admin/", "operator/main.cc", "sidecar/", "tests/collection/")
 UNORDERED = r"(?:unordered|flat_hash|node_hash)_(?:map|set)<[^;{}]*>\s+(\w+)\s*[;={]"
 ANY_ORDER = "// In any order: "  # and why, in the line above a walk whose order cannot show
 # Compiled as one with others, or after a precompiled header, a source finds names whose header it forgot.
@@ -116,8 +120,8 @@ def standard_headers(text):
             given.add(name)
         elif name.endswith(".pb.h"):
             given |= {"cstdint", "string"}
-        elif (ROOT / name).exists():
-            given |= standard_headers((ROOT / name).read_text())
+        elif header := next((base / name for base in INCLUDE_PATH if (base / name).exists()), None):
+            given |= standard_headers(header.read_text())
     return frozenset(given)
 
 
@@ -204,6 +208,8 @@ def self_test():
         "operator/admin/p.cc": '#include "storage/node/node.h"\n',
         "operator/node/q.cc": '#include "rpc/client/router_client.h"\n',
         "ctl/v.cc": "#include <string>\nstd::vector<int> v;\n",
+        "clients/cpp/src/w.cc": '#include "common/status.h"\n',
+        "clients/cpp/include/etalon/x.h": "#include <grpcpp/channel.h>\n",
         "ctl/r.cc": '#include "operator/node/node.h"\n',
         "proto/s.proto": "service S {\n  // Said.\n  rpc A(B) returns (C);\n  rpc D(B) returns (C);\n}\n",
     }

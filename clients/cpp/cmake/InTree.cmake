@@ -11,8 +11,14 @@ etalon_library(
   NAME client
   SOURCES ${client_sources}
   DEPS api_messages
-  LIBS gRPC::grpc++ absl::base absl::synchronization)
+  LIBS gRPC::grpc++ absl::base absl::synchronization
+  TESTS test/calls_test.cc test/cursors_test.cc test/fake_router.cc
+  TEST_DEPS api_services)
 target_include_directories(etalon_client PUBLIC include)
 
 etalon_program(NAME etalon-conformance SOURCES conformance/main.cc DEPS client LIBS nlohmann_json::nlohmann_json)
-target_compile_options(etalon-conformance PRIVATE -O0)
+
+# install-test runs the example. This target lets the linters see it.
+add_executable(bank_example EXCLUDE_FROM_ALL ${PROJECT_SOURCE_DIR}/examples/bank/cpp/bank.cc)
+target_compile_options(bank_example PRIVATE ${ETALON_WARNINGS} -O0)
+target_link_libraries(bank_example PRIVATE etalon_client)

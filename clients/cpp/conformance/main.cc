@@ -119,10 +119,10 @@ void MapCall(Client& client, const json& id, const json& input, const CallOption
 }
 
 // Starts one request. The future is ready once its line has been written.
-std::future<void> Start(Client& client, const json& line) {
+std::future<void> Start(Client& client, json line) {
   const json id = line.value("id", json());
   const std::string op = line.value("op", "");
-  const json input = line.value("request", json::object());
+  const json input = line.contains("request") ? std::move(line["request"]) : json::object();
   CallOptions options;
   if (const json timeout = line.value("timeout_ms", json()); timeout.is_number())
     options.timeout = std::chrono::milliseconds(timeout.get<std::int64_t>());
@@ -176,14 +176,14 @@ int main(int argc, char** argv) {
   };
   int exit_code = 0;
   for (std::string text; std::getline(std::cin, text);) {
-    const json line = json::parse(text, nullptr, /*allow_exceptions=*/false);
+    json line = json::parse(text, nullptr, /*allow_exceptions=*/false);
     if (!line.is_object() || !line.value("op", json()).is_string()) {
       std::cerr << "each line must be a JSON object with an op\n";
       exit_code = 2;
       break;
     }
     while (!running.empty() && finished(running.front())) running.pop_front();
-    running.push_back(Start(**client, line));
+    running.push_back(Start(**client, std::move(line)));
   }
   for (const std::future<void>& future : running) future.wait();
   return exit_code;

@@ -45,7 +45,8 @@ ErrorType TypeOf(int code, std::string_view reason) {
   for (const KnownType& known : kKnownTypes) {
     if (!reason.empty() && known.reason == reason) return known.type;
   }
-  return code == grpc::INVALID_ARGUMENT ? ErrorType::kInvalidArgument : ErrorType::kOther;
+  const bool invalid = code == grpc::INVALID_ARGUMENT || code == grpc::OUT_OF_RANGE;
+  return invalid ? ErrorType::kInvalidArgument : ErrorType::kOther;
 }
 
 // The values of a string or message field. Reading google.rpc.Status this way avoids linking its

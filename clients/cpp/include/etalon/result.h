@@ -20,7 +20,7 @@ enum class ErrorType {
   kUnknownFunction,   // No module defines the function.
   kUnknownSpace,      // The collection has no such space.
   kTooLarge,          // A key, value or call exceeds a size limit.
-  kInvalidArgument,   // The call is malformed.
+  kInvalidArgument,   // The call is malformed, or names a bucket that does not exist.
   kDeadlineExceeded,  // The call timed out and changed nothing.
   kOutcomeUnknown,    // A write may or may not have been applied.
 };

@@ -1,0 +1,188 @@
+// Scans, map calls and batch reads: resuming, errors and closing.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <future>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "fake_router.h"
+
+namespace etalon::client::testing {
+namespace {
+
+using ::testing::ElementsAre;
+
+api::ScanResponse Page(const std::vector<std::string>& keys, const std::string& token) {
+  api::ScanResponse page;
+  for (const std::string& key : keys) page.add_records()->set_key(key);
+  page.set_resume_token(token);
+  return page;
+}
+
+std::vector<std::string> KeysOf(Cursor<api::Record>& cursor) {
+  std::vector<std::string> keys;
+  for (const api::Record& record : cursor) keys.push_back(record.key());
+  return keys;
+}
+
+// A length-delimited protobuf field of fewer than 128 bytes.
+std::string ShortField(int number, const std::string& value) {
+  return std::string{static_cast<char>(number << 3 | 2), static_cast<char>(value.size())} + value;
+}
+
+grpc::Status WithErrorInfo(grpc::StatusCode code, const std::string& reason) {
+  const std::string info = ShortField(1, reason) + ShortField(2, "etalon.dev") +
+                           ShortField(3, ShortField(1, "code") + ShortField(2, "MINE"));
+  const std::string any =
+      ShortField(1, "type.googleapis.com/google.rpc.ErrorInfo") + ShortField(2, info);
+  return {code, "scripted", ShortField(3, any)};
+}
+
+class Cursors : public ::testing::Test {
+ protected:
+  ~Cursors() override {
+    released_.set_value();
+    router_.Stop();
+  }
+
+  // Makes a scan return one page and then nothing until the test ends.
+  void StallScans() {
+    router_.on_scan = [release = released_.get_future().share()](const auto&, auto* writer) {
+      writer->Write(Page({"a"}, "more"));
+      release.wait();
+      return grpc::Status::OK;
+    };
+  }
+
+  std::promise<void> released_;
+  FakeRouter router_;
+  std::unique_ptr<Client> client_ = MustConnect({router_.address()});
+};
+
+TEST_F(Cursors, AScanResumesAfterItsLastPageWithTheRestOfItsLimit) {
+  std::vector<std::string> seen;
+  router_.on_scan = [&](const api::ScanRequest& request, auto* writer) {
+    seen.push_back(request.resume_token() + "/" + std::to_string(request.limit()));
+    if (seen.size() == 2) return grpc::Status(grpc::CANCELLED, "stopping");
+    if (seen.size() == 3) {
+      writer->Write(Page({"c"}, "after-c"));
+      return grpc::Status(grpc::UNAVAILABLE, "the limit is reached, so this is not retried");
+    }
+    writer->Write(Page({"a", "b"}, "after-b"));
+    writer->Write(Page({}, "gap"));
+    return WithErrorInfo(grpc::UNAVAILABLE, "NON_MASTER");
+  };
+  router_.Start();
+  api::ScanRequest request;
+  request.set_limit(3);
+  auto scan = client_->Scan(request);
+  EXPECT_THAT(KeysOf(scan), ElementsAre("a", "b", "c"));
+  EXPECT_FALSE(scan.error());
+  EXPECT_EQ(scan.Next(), nullptr);
+  router_.Stop();
+  EXPECT_THAT(seen, ElementsAre("/3", "gap/1", "gap/1"));
+  EXPECT_EQ(client_->retries(), 2u);
+}
+
+TEST_F(Cursors, AScanDoesNotStartAgainAfterItsLastPage) {
+  router_.on_scan = [](const auto&, auto* writer) {
+    writer->Write(Page({"a"}, ""));
+    return grpc::Status(grpc::UNAVAILABLE, "broken before the status");
+  };
+  router_.Start();
+  FakeRouter down;
+  client_ = MustConnect({down.address(), router_.address()});
+  for (int turn = 0; turn < 2; ++turn) {
+    auto scan = client_->Scan("alice", "s");
+    EXPECT_THAT(KeysOf(scan), ElementsAre("a"));
+    EXPECT_FALSE(scan.error());
+  }
+}
+
+TEST_F(Cursors, ErrorsComeFromTheStatusDetails) {
+  router_.on_scan = [](const auto&, auto*) {
+    return WithErrorInfo(grpc::NOT_FOUND, "UNKNOWN_SPACE");
+  };
+  router_.Start();
+  auto scan = client_->Scan("alice", "s");
+  EXPECT_EQ(scan.Next(), nullptr);
+  EXPECT_EQ(scan.error().value().type, ErrorType::kUnknownSpace);
+  EXPECT_EQ(scan.error().value().function_code(), "MINE");
+
+  auto map = client_->MapCall({});
+  EXPECT_EQ(map.Next(), nullptr);
+  EXPECT_THAT(map.error().value().message, ::testing::HasSubstr("0.2.0 or later"));
+
+  auto invalid = client_->Scan("alice", "\xff");
+  EXPECT_EQ(invalid.Next(), nullptr);
+  EXPECT_EQ(invalid.error().value().type, ErrorType::kInvalidArgument);
+}
+
+TEST_F(Cursors, AScanWithoutProgressTimesOut) {
+  StallScans();
+  router_.Start();
+  client_ = MustConnect({router_.address()}, {.timeout = std::chrono::milliseconds(100)});
+  auto scan = client_->Scan("alice", "s");
+  KeysOf(scan);
+  EXPECT_EQ(scan.error().value().type, ErrorType::kDeadlineExceeded);
+}
+
+TEST_F(Cursors, CloseEndsAWaitingScanAndACursorMayOutliveItsClient) {
+  StallScans();
+  router_.Start();
+  auto waiting = client_->Scan("alice", "s");
+  auto abandoned = client_->Scan("alice", "s");
+  ASSERT_NE(waiting.Next(), nullptr);
+  ASSERT_NE(abandoned.Next(), nullptr);
+  auto next = std::async(std::launch::async, [&] { return waiting.Next(); });
+  client_.reset();
+  EXPECT_EQ(next.get(), nullptr);
+  EXPECT_EQ(waiting.error().value().code, grpc::CANCELLED);
+}
+
+TEST_F(Cursors, AWritingMapCallResumesWithItsRequestId) {
+  std::vector<api::MapCallRequest> seen;
+  router_.on_map_call = [&](const api::MapCallRequest& request, auto* writer) {
+    seen.push_back(request);
+    if (seen.size() == 3) return WithErrorInfo(grpc::RESOURCE_EXHAUSTED, "DISK_FULL");
+    api::MapCallResponse page;
+    page.add_results()->set_bucket(static_cast<std::uint32_t>(seen.size()));
+    page.set_resume_token(std::to_string(seen.size()));
+    writer->Write(page);
+    return grpc::Status(grpc::UNAVAILABLE, "stopping");
+  };
+  router_.Start();
+  api::MapCallRequest request;
+  request.set_write(true);
+  auto results = client_->MapCall(request);
+  std::vector<std::uint32_t> buckets;
+  for (const api::MapResult& result : results) buckets.push_back(result.bucket());
+  EXPECT_THAT(buckets, ElementsAre(1, 2));
+  EXPECT_EQ(results.error().value().type, ErrorType::kOutcomeUnknown);
+  router_.Stop();
+  ASSERT_EQ(seen.size(), 3u);
+  EXPECT_NE(seen[0].request_id().client(), 0u);
+  EXPECT_EQ(seen[2].request_id().SerializeAsString(), seen[0].request_id().SerializeAsString());
+  EXPECT_EQ(seen[2].resume_token(), "2");
+}
+
+TEST_F(Cursors, BatchGetRetriesAndTellsMissingFromEmpty) {
+  int attempts = 0;
+  router_.on_batch_get = [&](const api::BatchGetRequest&, api::BatchGetResponse* response) {
+    if (++attempts == 1) return WithErrorInfo(grpc::RESOURCE_EXHAUSTED, "OVERLOADED");
+    response->add_responses()->set_found(true);
+    response->add_responses();
+    return grpc::Status::OK;
+  };
+  router_.Start();
+  EXPECT_THAT(*client_->BatchGet(std::vector<api::GetRequest>(2)),
+              ElementsAre(std::string(), std::nullopt));
+  EXPECT_EQ(client_->BatchGet(std::vector<api::GetRequest>(3)).error().code, grpc::INTERNAL);
+}
+
+}  // namespace
+}  // namespace etalon::client::testing
