@@ -34,7 +34,7 @@ struct Flags {
   std::string data, bin_dir, output = "table";
   SystemSpec spec;  // of a collection that is started for the measurement
   ReshardOptions reshard;
-  std::string distribution = "uniform", transport = "pipe";
+  std::string distribution = "uniform", transport = "client";
   double seconds = 10, warm_up = 2;
   bool no_request_ids = false, no_fill = false;
   CallsPoint point;
@@ -94,6 +94,7 @@ int RunFile(const Flags& f) {
   auto scenario = ReadScenario(f.scenario);
   if (!scenario.ok()) return Fail(scenario.status());
   scenario->ScaleData(f.scale);
+  scenario->system.base_port = f.spec.base_port;
   const auto result =
       RunScenario(*scenario, f.system, {f.bin_dir, f.baseline, f.own_dir + "/" + kSlowDiskLibrary});
   if (!result.ok()) return Fail(result.status());
@@ -141,7 +142,7 @@ int main(int argc, char** argv) {
   calls->add_option("--rate", f.point.driver.rate,
                     "Calls per second in an open loop; 0 selects a closed loop");
   calls->add_option("--connections", f.point.driver.connections);
-  calls->add_option("--transport", f.transport)->check(CLI::IsMember({"pipe", "unary"}));
+  calls->add_option("--transport", f.transport)->check(CLI::IsMember({"client", "pipe", "unary"}));
   calls->add_option("--keys", f.point.workload.keys);
   calls->add_option("--records-per-key", f.point.workload.records_per_key,
                     "Records under each sharding key");
@@ -187,6 +188,8 @@ int main(int argc, char** argv) {
     command->add_option("-o,--output", f.file, "Output file");
   for (auto* command : {calls, reshard, run}) {
     command->add_option("--bin-dir", f.bin_dir, "Directory of the Etalon binaries");
+    command->add_option("--base-port", f.spec.base_port, "First port of Etalon and of VShard")
+        ->check(CLI::Range(1024, 65000));
   }
   for (auto* command : {calls, reshard}) {
     command->add_option("--shards", f.spec.shards, "Number of shards of the collection to start")
@@ -201,6 +204,7 @@ int main(int argc, char** argv) {
 
   signal(SIGPIPE, SIG_IGN);
   if (f.distribution == "zipfian") f.point.workload.distribution = Distribution::kZipfian;
+  if (f.transport == "pipe") f.point.driver.transport = Transport::kPipe;
   if (f.transport == "unary") f.point.driver.transport = Transport::kUnary;
   f.point.driver.request_ids = !f.no_request_ids;
   const auto of = [](double seconds) {

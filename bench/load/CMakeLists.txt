@@ -1,9 +1,9 @@
 etalon_library(
   NAME bench_load
-  SOURCES channel.cc collection.cc driver.cc fill.cc machine.cc peaks.cc report.cc reshard.cc samples.cc usage.cc
-          verify.cc workload.cc
-  HEADERS channel.h collection.h driver.h fill.h json.h ledger.h machine.h peaks.h report.h reshard.h samples.h system.h
-          usage.h verify.h workload.h
+  SOURCES channel.cc client_channel.cc collection.cc driver.cc fill.cc machine.cc peaks.cc report.cc reshard.cc samples.cc
+          usage.cc verify.cc workload.cc
+  HEADERS channel.h client_channel.h collection.h driver.h fill.h json.h ledger.h machine.h peaks.h report.h reshard.h
+          samples.h system.h usage.h verify.h workload.h
   DEPS bench_limits launcher common env_posix operator_local placement proto rpc rpc_client store wire
-  LIBS nlohmann_json::nlohmann_json fmt::fmt
+  LIBS etalon_client nlohmann_json::nlohmann_json fmt::fmt
   TESTS load_test.cc records_test.cc)

@@ -22,6 +22,8 @@ class Channel {
   virtual Status Call(v1::ClientCall call, Duration timeout, Done done) = 0;
   // Fails what is in flight and waits for the last `done`; false when `limit` passed first.
   virtual bool Stop(Duration limit) = 0;
+  // How often the channel itself has sent a call again.
+  virtual std::uint64_t retries() const { return 0; }
 };
 
 // All calls go over one stream.

@@ -10,6 +10,7 @@
 #include <thread>
 
 #include "bench/limits/confinement.h"
+#include "bench/load/client_channel.h"
 #include "launcher/view.h"
 #include "operator/platform/local/child_process.h"
 #include "operator/platform/local/files.h"
@@ -19,6 +20,20 @@ namespace {
 
 using SteadyClock = std::chrono::steady_clock;
 using Histogram = std::map<double, std::uint64_t>;  // upper bound in seconds -> how many
+
+constexpr int kDefaultBasePort = 7600;
+
+// The function `increment` in bench/peers/vshard.lua does the same work.
+constexpr char kCounterModule[] = R"(local counter = {}
+
+counter.increment = etalon.read_write(function(tx)
+  local value = tonumber(tx.space.load:get("r")) + 1
+  tx.space.load:put("r", tostring(value))
+  return value
+end)
+
+return counter
+)";
 
 Histogram Freezes(const View& view) {
   Histogram out;
@@ -54,12 +69,14 @@ Result<std::unique_ptr<Collection>> Collection::Start(const std::string& bin_dir
     return Internal("a directory for the collection cannot be made in " + parent.string());
   }
   std::unique_ptr<Collection> out(new Collection(dir, spec, true));
+  if (spec.counters) ETALON_RETURN_IF_ERROR(out->WriteModule());
   ETALON_RETURN_IF_ERROR(out->WriteManifest());
   std::string programs = bin_dir;
   if (!spec.launcher.empty()) {
     ETALON_ASSIGN_OR_RETURN(programs, out->WrapPrograms(bin_dir));
   }
-  out->operator_ = std::make_unique<OperatorProcess>(programs, dir, 7600);
+  out->operator_ = std::make_unique<OperatorProcess>(
+      programs, dir, spec.base_port != 0 ? spec.base_port : kDefaultBasePort);
   for (int i = 0; i < 600 && out->operator_->IsAlive(); ++i) {
     if (IsReady(dir)) return out;
     std::this_thread::sleep_for(std::chrono::milliseconds(100));
@@ -83,6 +100,9 @@ Status Collection::Aim(DriverOptions* driver) const {
   ETALON_ASSIGN_OR_RETURN(const Endpoints now, endpoints());
   driver->routers = now.RouterAddresses();
   if (own_) driver->buckets = spec_.buckets;
+  if (!driver->routers.empty() && driver->EffectiveTransport() == Transport::kClient) {
+    driver->bypass_client = LacksTypedApi(driver->routers.front());
+  }
   return OkStatus();
 }
 
@@ -133,6 +153,11 @@ Result<Moves> Collection::Reshard(int shards, Duration limit) {
   return moves;
 }
 
+Result<std::uint64_t> Collection::SumCounters() {
+  ETALON_ASSIGN_OR_RETURN(const Endpoints now, endpoints());
+  return SumOfValues(now.RouterAddresses(), WorkloadOptions().space);
+}
+
 Status Collection::SetShards(int shards) {
   spec_.shards = shards;
   return WriteManifest();
@@ -166,6 +191,11 @@ exec {} "$name" "$data" {} "$@"
   return wrapped;
 }
 
+Status Collection::WriteModule() const {
+  ETALON_RETURN_IF_ERROR(controller::MakeDirs(dir_ + "/modules"));
+  return controller::ReplaceFile(dir_ + "/modules/counter.lua", kCounterModule);
+}
+
 Status Collection::WriteManifest() const {
   // Routers learn a new topology while they run: a client that knows but one would miss it while it
   // starts again, and that would be all that a resharding shows.
@@ -182,6 +212,7 @@ Status Collection::WriteManifest() const {
       "  spaces: [{{name: load}}]\n"
       "  router: {{replicas: {}, configUpdate: Live}}\n",
       spec_.shards, spec_.buckets, spec_.replicas, spec_.routers);
+  if (spec_.counters) text += "  functionsConfigMapRef: {name: modules}\n";
   if (spec_.transfer_bytes_per_second != 0) {
     text += fmt::format("  rebalancing: {{maxTransferBytesPerSecond: {}}}\n",
                         spec_.transfer_bytes_per_second);

@@ -33,11 +33,13 @@ class Collection final : public System {
   Status Aim(DriverOptions* driver) const override;
   std::map<std::string, int> Processes() const override;
   Result<Moves> Reshard(int shards, Duration limit) override;
+  Result<std::uint64_t> SumCounters() override;
 
  private:
   Collection(std::string dir, const SystemSpec& spec, bool own)
       : dir_(std::move(dir)), own_(own), spec_(spec) {}
   Status WriteManifest() const;
+  Status WriteModule() const;
   // Returns a directory of programs in which the storage starts through the launcher.
   Result<std::string> WrapPrograms(const std::string& bin_dir) const;
 

@@ -8,6 +8,8 @@
 #include <mutex>
 #include <thread>
 
+#include "bench/load/client_channel.h"
+
 namespace etalon::bench {
 namespace {
 
@@ -28,6 +30,7 @@ struct Caller {
   Random random;
   const std::uint64_t client;  // 0: no request IDs
   std::uint64_t sequence = 0;
+  std::uint64_t warm_up_calls = 0, warm_up_failures = 0;
   std::array<Samples, kKinds.size()> by_kind;
   std::map<std::string, std::uint64_t> errors;
   std::vector<Duration> longest;
@@ -72,7 +75,10 @@ class Run {
   }
 
   void Record(Caller& caller, Kind kind, TimePoint from, const Status& status) {
-    if (from < measure_from_) return;
+    if (from < measure_from_) {
+      ++(status.ok() ? caller.warm_up_calls : caller.warm_up_failures);
+      return;
+    }
     ++answered_;
     const TimePoint now = SteadyClock::now();
     if (status.ok()) {
@@ -171,11 +177,14 @@ class Run {
   Measured Collect() {
     Measured out;
     out.seconds = std::chrono::duration<double>(ended_ - measure_from_).count();
+    for (const auto& channel : channels_) out.retries += channel->retries();
     for (const auto& caller : callers_) {
       for (std::size_t k = 0; k < out.by_kind.size(); ++k) {
         out.by_kind[k].Append(caller->by_kind[k]);
       }
       for (const auto& [why, times] : caller->errors) out.errors[why] += times;
+      out.warm_up_calls += caller->warm_up_calls;
+      out.warm_up_failures += caller->warm_up_failures;
       out.longest.resize(std::max(out.longest.size(), caller->longest.size()));
       for (std::size_t i = 0; i < caller->longest.size(); ++i) {
         out.longest[i] = std::max(out.longest[i], caller->longest[i]);
@@ -209,6 +218,11 @@ Status DriverOptions::Check() const {
   if (connections < 1 || connections > 1000) return InvalidArgument("--connections is 1 to 1000");
   if (rate < 0) return InvalidArgument("--rate must not be below 0");
   return OkStatus();
+}
+
+Transport DriverOptions::EffectiveTransport() const {
+  const bool bypassed = transport == Transport::kClient && (bypass_client || !request_ids);
+  return bypassed ? Transport::kPipe : transport;
 }
 
 std::uint64_t Measured::calls() const {
@@ -260,7 +274,9 @@ Measured BackgroundLoad::Stop() {
 std::unique_ptr<Channel> Connect(const DriverOptions& options, int n) {
   if (options.connect) return options.connect(n);
   const std::string& router = options.routers[static_cast<std::size_t>(n) % options.routers.size()];
-  if (options.transport == Transport::kUnary) return ConnectUnary(router);
+  const Transport transport = options.EffectiveTransport();
+  if (transport == Transport::kClient) return ConnectClient(router);
+  if (transport == Transport::kUnary) return ConnectUnary(router);
   return ConnectRouter(router, options.seed + static_cast<std::uint64_t>(n));
 }
 

@@ -18,14 +18,18 @@
 
 namespace etalon::bench {
 
-enum class Transport : std::uint8_t { kPipe, kUnary };
+// How calls reach a router: through the C++ client, on Router.Pipe, or as unary Router.Call.
+enum class Transport : std::uint8_t { kClient, kPipe, kUnary };
 
 struct DriverOptions {
   std::vector<std::string> routers;  // addresses; connections go to them in turn
   // Makes connection number `n` to a peer; there are no routers then.
   std::function<std::unique_ptr<Channel>(int n)> connect;
-  Transport transport = Transport::kPipe;
-  int connections = 1;                 // pipes, or channels of the unary callers
+  Transport transport = Transport::kClient;
+  // Replaces the client with the Pipe: for routers without the typed API, and for loads whose
+  // failed calls must not be hidden by the client's retries.
+  bool bypass_client = false;
+  int connections = 1;                 // clients, pipes, or channels of the unary callers
   bool connection_per_caller = false;  // Overrides `connections`.
   std::uint32_t buckets = 0;           // The collection's bucketCount. 0 means unknown.
   // Closed loop: so many callers, each of which sends its next call when it has its answer. Open
@@ -49,12 +53,17 @@ struct DriverOptions {
   std::uint64_t seed = 1;
 
   Status Check() const;
+  // The transport that Connect uses. The client cannot send a write without a request ID.
+  Transport EffectiveTransport() const;
 };
 
 struct Measured {
   std::array<Samples, kKinds.size()> by_kind;   // answered without an error
   std::map<std::string, std::uint64_t> errors;  // by code and reason
   double seconds = 0;                           // from the end of the warm-up to the last answer
+  // Calls that began in the warm-up. The figures above exclude them.
+  std::uint64_t warm_up_calls = 0, warm_up_failures = 0;
+  std::uint64_t retries = 0;  // By the client, including the warm-up.
 
   // The longest latency of the calls that ended, also with an error, in each slice of the measured
   // time.
@@ -68,8 +77,8 @@ struct Measured {
   double longest_millis() const;
 };
 
-// `on_measuring` is called when the warm-up ends and again when the measurement does. Calls that
-// began in the warm-up count for nothing. Returns when every call is answered.
+// `on_measuring` is called when the warm-up ends and again when the measurement does. Returns
+// when every call is answered.
 Measured Drive(const Workload& workload, const DriverOptions& options,
                const std::function<void()>& on_measuring);
 

@@ -67,8 +67,11 @@ Status Fill(const Workload& workload, const DriverOptions& options, std::uint64_
   };
   // A server that handles a connection's calls one at a time needs many to share its syncs.
   std::vector<std::unique_ptr<Channel>> channels(options.connection_per_caller ? 64 : 1);
+  // The client would leave a request ID for each key in the store.
+  DriverOptions plain = options;
+  plain.request_ids = false;
   for (std::size_t i = 0; i < channels.size(); ++i)
-    channels[i] = Connect(options, static_cast<int>(i));
+    channels[i] = Connect(plain, static_cast<int>(i));
   for (std::size_t turn = 0;; ++turn) {
     std::unique_lock lock(mutex);
     const auto has_work = [&] { return failure.ok() && !todo.empty(); };

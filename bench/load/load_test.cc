@@ -85,6 +85,18 @@ TEST(Workload, TheMixIsAsAsked) {
   EXPECT_NEAR(kinds[Kind::kTxn], 2000, 250);
 }
 
+TEST(DriverOptions, TheClientIsTheDefaultUnlessItWouldChangeTheLoad) {
+  DriverOptions driver;
+  EXPECT_EQ(driver.EffectiveTransport(), Transport::kClient);
+  driver.request_ids = false;
+  EXPECT_EQ(driver.EffectiveTransport(), Transport::kPipe);
+  driver.request_ids = true;
+  driver.bypass_client = true;
+  EXPECT_EQ(driver.EffectiveTransport(), Transport::kPipe);
+  driver.transport = Transport::kUnary;
+  EXPECT_EQ(driver.EffectiveTransport(), Transport::kUnary);
+}
+
 TEST(Usage, OfThisProcessGrows) {
   const auto before = ReadUsage(getpid());
   ASSERT_TRUE(before);

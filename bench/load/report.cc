@@ -54,7 +54,7 @@ std::string Mix(const WorkloadOptions& w) {
   std::vector<std::uint32_t> shares;
   for (const Kind kind : kKinds) {
     const std::uint32_t share = ShareOf(w, kind);
-    if (share == w.gets + w.puts + w.txns + w.updates + w.scans) return std::string(KindName(kind));
+    if (share == AllShares(w)) return std::string(KindName(kind));
     if (share == 0 && kind > Kind::kTxn) continue;
     names.push_back(KindName(kind));
     shares.push_back(share);
@@ -68,6 +68,11 @@ std::string Load(const DriverOptions& d) {
          (d.transport == Transport::kUnary ? " unary callers" : " outstanding");
 }
 
+const char* TransportName(Transport transport) {
+  if (transport == Transport::kClient) return "client";
+  return transport == Transport::kPipe ? "pipe" : "unary";
+}
+
 // Rounds are compared by these: which replica leads differs from one to the next.
 const char* PartOf(const std::string& process) {
   if (process == "etalon-bench") return "load generator";
@@ -77,7 +82,11 @@ const char* PartOf(const std::string& process) {
 
 }  // namespace
 
-std::string CallsPoint::Name() const { return Mix(workload) + ", " + Load(driver); }
+std::string CallsPoint::Name() const {
+  return Mix(workload) + ", " + Load(driver) +
+         (driver.transport == Transport::kPipe ? ", Pipe" : "") + (label.empty() ? "" : ", ") +
+         label;
+}
 
 std::string CallsPoint::Describe() const {
   return fmt::format("{}, {} loop over {} connections; {} keys {}, values of {} bytes", Name(),
@@ -94,10 +103,13 @@ Result<Report> MeasureCalls(const System& system, const CallsPoint& point, Ledge
     driver.transport = Transport::kPipe;
     driver.connections = driver.outstanding;
   }
+  // The client opens a stream for each scan, which is other work than reading one page.
+  if (point.workload.scans > 0) driver.bypass_client = true;
   ETALON_RETURN_IF_ERROR(driver.Check());
   const auto pids = system.Processes();
   Report report;
   report.point = point;
+  if (!driver.connect) report.transport = driver.EffectiveTransport();
   bool begun = false;
   report.measured = Drive(Workload(point.workload, ledger), driver, [&] {
     (begun ? report.after : report.before) = ReadUsages(pids);
@@ -108,9 +120,10 @@ Result<Report> MeasureCalls(const System& system, const CallsPoint& point, Ledge
 
 std::string ToTable(const Report& r) {
   const double seconds = r.measured.seconds;
-  std::string out =
-      fmt::format("{}\n\n{:<6}{:>10}{:>12}{:>11}{:>11}{:>11}{:>11}{:>11}\n", r.point.Describe(),
-                  "CALL", "CALLS", "A SECOND", "P50", "P90", "P99", "P99.9", "LONGEST");
+  std::string out = r.point.Describe();
+  if (r.transport) out += fmt::format("; transport {}", TransportName(*r.transport));
+  out += fmt::format("\n\n{:<6}{:>10}{:>12}{:>11}{:>11}{:>11}{:>11}{:>11}\n", "CALL", "CALLS",
+                     "A SECOND", "P50", "P90", "P99", "P99.9", "LONGEST");
   for (const Kind kind : kKinds) {
     const Samples& samples = Of(r.measured, kind);
     if (samples.count() > 0) out += Line(KindName(kind), samples.Take(), seconds);
@@ -119,6 +132,7 @@ std::string ToTable(const Report& r) {
   for (const auto& [why, times] : r.measured.errors) {
     out += fmt::format("ERROR {}: {}\n", why, times);
   }
+  if (r.measured.retries > 0) out += fmt::format("RETRIES: {}\n", r.measured.retries);
   out += fmt::format("\n{:<28}{:>8}{:>16}{:>12}\n", "PROCESS", "CORES", "CPU A CALL", "MEMORY");
   for (const auto& [name, cost] : Costs(r)) {
     out += fmt::format(
@@ -138,6 +152,7 @@ Json ToJson(const Report& r) {
               {"unary", r.point.driver.transport == Transport::kUnary},
               {"rate", r.point.driver.rate},
               {"seconds", seconds}};
+  if (r.transport) out["transport"] = TransportName(*r.transport);
   for (const Kind kind : kKinds) {
     const Samples& samples = Of(r.measured, kind);
     if (samples.count() > 0) {
@@ -146,6 +161,7 @@ Json ToJson(const Report& r) {
   }
   out["all"] = PercentilesJson(r.measured.All().Take(), seconds);
   out["errors"] = r.measured.errors;
+  out["retries"] = r.measured.retries;
   for (const auto& [name, cost] : Costs(r)) {
     out["processes"][name] = {{"cores", cost.cores},
                               {"cpuMicrosPerCall", cost.micros_a_call},

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 
 #include "bench/load/driver.h"
@@ -16,6 +17,7 @@ namespace etalon::bench {
 struct CallsPoint {
   WorkloadOptions workload;
   DriverOptions driver;
+  std::string label = {};  // Ends the name, to tell otherwise equal loads apart.
 
   // "put, 64 outstanding", the same for every system.
   std::string Name() const;
@@ -25,6 +27,7 @@ struct CallsPoint {
 
 struct Report {
   CallsPoint point;
+  std::optional<Transport> transport;  // The one that was used. Empty for a peer.
   Measured measured;
   // Of every process of the system and of the bench itself, when what is measured began and ended.
   std::map<std::string, Usage> before, after;

@@ -28,6 +28,7 @@ Result<ReshardReport> Reshard(System& system, const ReshardOptions& options) {
       options.record_bytes, options.writers);
   const Workload workload = Records(spec, options);
   DriverOptions driver;
+  driver.bypass_client = true;
   ETALON_RETURN_IF_ERROR(system.Aim(&driver));
   ETALON_RETURN_IF_ERROR(Fill(workload, driver).Annotate("the buckets cannot be filled"));
 

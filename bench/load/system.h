@@ -21,6 +21,8 @@ struct SystemSpec {
   Duration disk_delay{};                        // Of each read and sync of a storage.
   // Confinement::launcher(), through which storages are started to apply the two limits above.
   std::string launcher;
+  bool counters = false;  // The system serves kIncrementFunction.
+  int base_port = 0;      // Etalon and VShard listen on ports from this one on. 0 means their own.
 };
 
 struct Moves {
@@ -47,6 +49,10 @@ class System {
   virtual std::map<std::string, int> Processes() const = 0;
   // Changes the number of shards; returns when every shard has its share and nothing moves.
   virtual Result<Moves> Reshard(int shards, Duration limit) = 0;
+  // The sum of all counters of kIncrementFunction. No increment may be in flight.
+  virtual Result<std::uint64_t> SumCounters() {
+    return InvalidArgument("this system is not measured with stored functions");
+  }
 };
 
 }  // namespace etalon::bench

@@ -73,7 +73,9 @@ class Verifier {
 }  // namespace
 
 Result<std::uint64_t> Verify(const Workload& workload, const DriverOptions& options) {
-  Verifier verifier(workload, options);
+  DriverOptions paged = options;
+  paged.bypass_client = true;
+  Verifier verifier(workload, paged);
   std::vector<std::future<Status>> scans(4);
   for (auto& scan : scans) scan = std::async(std::launch::async, [&] { return verifier.Work(); });
   for (auto& scan : scans) ETALON_RETURN_IF_ERROR(scan.get());

@@ -23,12 +23,6 @@ std::uint64_t NumberIn(std::string_view name) {
 
 bool IsWrite(Kind kind) { return kind != Kind::kGet && kind != Kind::kScan; }
 
-std::uint64_t AllShares(const WorkloadOptions& options) {
-  std::uint64_t all = 0;
-  for (const Kind kind : kKinds) all += ShareOf(options, kind);
-  return all;
-}
-
 // Ranks are spread over the key space, each to a key of its own: the factor is a prime that no
 // number of keys here is a multiple of.
 std::uint64_t Spread(std::uint64_t rank, std::uint64_t keys) {
@@ -50,14 +44,22 @@ std::string_view KindName(Kind kind) {
       return "update";
     case Kind::kScan:
       return "scan";
+    case Kind::kIncrement:
+      return "increment";
   }
   return "?";
 }
 
 std::uint32_t ShareOf(const WorkloadOptions& options, Kind kind) {
-  const std::array shares = {options.gets, options.puts, options.txns, options.updates,
-                             options.scans};
+  const std::array shares = {options.gets,    options.puts,  options.txns,
+                             options.updates, options.scans, options.increments};
   return shares[static_cast<std::size_t>(kind)];
+}
+
+std::uint64_t AllShares(const WorkloadOptions& options) {
+  std::uint64_t all = 0;
+  for (const Kind kind : kKinds) all += ShareOf(options, kind);
+  return all;
 }
 
 std::string Value(std::uint64_t record, std::uint64_t version, std::size_t bytes) {
@@ -146,6 +148,13 @@ void Workload::AddPut(const std::string& name, std::uint64_t record, std::uint64
 }
 
 v1::ClientCall Workload::Write(std::uint64_t record, Kind kind, std::uint64_t version) const {
+  if (kind == Kind::kIncrement) {
+    v1::ClientCall call;
+    call.mutable_target()->set_string_key(KeyName(record / options_.records_per_key));
+    call.set_mode(v1::MODE_RW);
+    call.set_function(kIncrementFunction);
+    return call;
+  }
   if (kind == Kind::kTxn) {
     v1::TxnArgs args;
     AddPut(RecordName(record), record, version, &args);
@@ -155,7 +164,7 @@ v1::ClientCall Workload::Write(std::uint64_t record, Kind kind, std::uint64_t ve
   v1::PutArgs args;
   args.set_space(options_.space);
   args.set_key(RecordName(record));
-  args.set_value(Value(record, version, options_.value_bytes));
+  args.set_value(options_.increments > 0 ? "0" : Value(record, version, options_.value_bytes));
   return CallOn(record, kind, args);
 }
 

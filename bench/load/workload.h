@@ -28,6 +28,8 @@ struct WorkloadOptions {
   // An update is a conditional write: it requires that the record exists. A scan reads the first
   // ten records of a sharding key and abandons the rest.
   std::uint32_t updates = 0, scans = 0;
+  // An increment calls the stored function kIncrementFunction. Records are then loaded as "0".
+  std::uint32_t increments = 0;
 
   // INVALID_ARGUMENT with what to do.
   Status Check() const;
@@ -36,11 +38,15 @@ struct WorkloadOptions {
 // Incompressible bytes that depend only on the arguments.
 std::string Value(std::uint64_t record, std::uint64_t version, std::size_t bytes);
 
-enum class Kind : std::uint8_t { kGet, kPut, kTxn, kUpdate, kScan };
-inline constexpr std::array kKinds = {Kind::kGet, Kind::kPut, Kind::kTxn, Kind::kUpdate,
-                                      Kind::kScan};
+// Adds 1 to the record "r" of its sharding key and returns the new value.
+inline constexpr char kIncrementFunction[] = "counter.increment";
+
+enum class Kind : std::uint8_t { kGet, kPut, kTxn, kUpdate, kScan, kIncrement };
+inline constexpr std::array kKinds = {Kind::kGet,    Kind::kPut,  Kind::kTxn,
+                                      Kind::kUpdate, Kind::kScan, Kind::kIncrement};
 std::string_view KindName(Kind kind);
 std::uint32_t ShareOf(const WorkloadOptions& options, Kind kind);
+std::uint64_t AllShares(const WorkloadOptions& options);
 
 // Immutable; shared by all callers.
 class Workload {

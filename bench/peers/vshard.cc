@@ -19,26 +19,30 @@ namespace {
 using SteadyClock = std::chrono::steady_clock;
 using std::chrono::seconds;
 
-constexpr int kFirstVshardPort = 17100;  // of the router; storages have the next ones
+constexpr int kFirstVshardPort = 17100;  // The default.
 
 // One connection to the router; the same call as ours, translated.
 class VshardChannel final : public Channel {
  public:
-  explicit VshardChannel(std::shared_ptr<Lines> lines)
-      : lines_(std::move(lines)), connected_(lines_->Connect(kFirstVshardPort)) {}
+  VshardChannel(std::shared_ptr<Lines> lines, int port)
+      : lines_(std::move(lines)), connected_(lines_->Connect(port)) {}
 
   Status Call(v1::ClientCall call, Duration, Done done) override {
     ETALON_RETURN_IF_ERROR(connected_.status());
     std::vector<std::string> arguments = {PackText(call.target().string_key())};
-    ETALON_ASSIGN_OR_RETURN(const PeerCall flat, ToPeerCall(call));
-    std::vector<std::string> texts;
-    for (const auto& [key, value] : flat.records) {
-      texts.push_back(key);
-      if (flat.write) texts.push_back(value);
+    std::string_view function = "increment";
+    if (call.function() != kIncrementFunction) {
+      ETALON_ASSIGN_OR_RETURN(const PeerCall flat, ToPeerCall(call));
+      std::vector<std::string> texts;
+      for (const auto& [key, value] : flat.records) {
+        texts.push_back(key);
+        if (flat.write) texts.push_back(value);
+      }
+      arguments.push_back(PackTexts(texts));
+      function = flat.write ? "put" : "get";
     }
-    arguments.push_back(PackTexts(texts));
     const std::uint64_t id = ++last_;
-    lines_->Send(*connected_, IprotoCall(id, flat.write ? "put" : "get", arguments), id,
+    lines_->Send(*connected_, IprotoCall(id, function, arguments), id,
                  [done = std::move(done)](PeerReply reply) mutable {
                    done(reply.status, std::move(reply.body));
                  });
@@ -57,6 +61,7 @@ class Vshard final : public System {
   Vshard(const SystemSpec& spec, int workers, std::string program, std::string script)
       : spec_(spec),
         workers_(workers),
+        port_(spec.base_port != 0 ? spec.base_port : kFirstVshardPort),
         program_(std::move(program)),
         script_(std::move(script)),
         processes_(spec.launcher) {}
@@ -77,7 +82,9 @@ class Vshard final : public System {
 
   Status Aim(DriverOptions* driver) const override {
     const auto lines = std::make_shared<Lines>(ParseIproto, kIprotoGreeting);
-    driver->connect = [lines](int) { return std::make_unique<VshardChannel>(lines); };
+    driver->connect = [lines, port = port_](int) {
+      return std::make_unique<VshardChannel>(lines, port);
+    };
     return OkStatus();
   }
 
@@ -102,6 +109,15 @@ class Vshard final : public System {
     return moves;
   }
 
+  Result<std::uint64_t> SumCounters() override {
+    std::uint64_t sum = 0;
+    for (int i = 1; i <= spec_.shards; ++i) {
+      ETALON_ASSIGN_OR_RETURN(const auto part, Ask(i, "sum_counters"));
+      sum += part[0].get<std::uint64_t>();
+    }
+    return sum;
+  }
+
  private:
   Status StartInstance(int number) {
     const std::string name = number == 0 ? "router" : fmt::format("storage-{}", number);
@@ -109,13 +125,13 @@ class Vshard final : public System {
     // It keeps its files where it stands.
     const std::string command =
         fmt::format("cd '{}' && exec '{}' '{}' {} {} {} {} {}", dir, program_, script_, number,
-                    kFirstVshardPort, spec_.shards, spec_.buckets, workers_);
+                    port_, spec_.shards, spec_.buckets, workers_);
     const std::vector<std::string> shell = {"/bin/sh", "-c", command};
     ETALON_RETURN_IF_ERROR(number == 0 ? processes_.Start(name, shell)
                                        : processes_.StartStorage(name, shell));
     const Status ready = AwaitPeer(name + " is ready", seconds(20), [&] {
       if (!lines_.contains(number)) {
-        const auto line = control_.Connect(kFirstVshardPort + number);
+        const auto line = control_.Connect(port_ + number);
         if (line.ok()) lines_[number] = *line;
       }
       return lines_.contains(number) && Ask(number, "ready").ok();
@@ -180,6 +196,7 @@ class Vshard final : public System {
 
   SystemSpec spec_;
   const int workers_;
+  const int port_;  // Of the router. The storages have the next ones.
   const std::string program_, script_;
   PeerProcesses processes_;
   Lines control_{ParseIproto, kIprotoGreeting};

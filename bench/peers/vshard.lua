@@ -48,6 +48,14 @@ if number == 0 then
         if err ~= nil then error(err) end
         return found
     end
+    -- The deadline of Etalon's calls. VShard's default is 0.5 s.
+    local patient = {timeout = 10}
+    function increment(key)
+        local bucket = vshard.router.bucket_id_strcrc32(key)
+        local value, err = vshard.router.callrw(bucket, 'increment', {bucket, key}, patient)
+        if value == nil then error(err) end
+        return value
+    end
 else
     configure(shards)
     box.once('records', function()
@@ -64,6 +72,17 @@ else
         return box.atomic(replace, bucket, records)
     end
     function find(key) return box.space.records:get(key) end
+    -- The same work as counter.increment in bench/load/collection.cc. The fiber does not yield between get and replace.
+    function increment(bucket, key)
+        local value = tonumber(box.space.records:get(key)[3]) + 1
+        box.space.records:replace({key, bucket, value})
+        return value
+    end
+    function sum_counters()
+        local sum = 0
+        for _, record in box.space.records:pairs() do sum = sum + tonumber(record[3]) end
+        return sum
+    end
     -- When buckets were frozen here and when they became writable here, by the clock of the machine.
     local frozen, active = {}, {}
     box.space._bucket:on_replace(function(_, new)

@@ -207,6 +207,9 @@ const std::vector<Metric>& MetricsOf(const std::string& kind) {
          kPerMebibyte},
         {"oomKills", "OOM kills", Better::kNeither},
         {"peakDiskBytes", "Peak disk use, MiB", Better::kNeither, kPerMebibyte}}},
+      {"functions",
+       {{"acknowledgedIncrements", "Acknowledged increments", Better::kNeither},
+        {"counterSum", "Sum of the counters", Better::kNeither}}},
       {"discovery",
        {{"routerBytesPerBucket", "Memory a bucket, router, bytes", Better::kLess},
         {"storageBytesPerBucket", "Memory a bucket, storage, bytes", Better::kLess}}},
@@ -361,6 +364,7 @@ std::string RenderPage(const Results& results) {
       continue;
     }
     if (scenario.kind == "discovery") out += Discovery(scenario);
+    if (scenario.kind == "functions") out += Calls(scenario);
     out += Metrics(scenario) + Timelines(scenario);
     if (scenario.kind == "large") out += LargePoints(scenario);
   }

@@ -52,6 +52,22 @@ class TargetRows {
     Limit("elections during those gets", Field("elections"), {Bound::kAtMost, 0});
   }
 
+  void ColdKibibyte() {
+    Limit("disk reads per cold get, 1 KiB records", Field("diskReadsPerGet"),
+          {Bound::kAtLeast, 0.5});
+    Compare("cold gets per second, 1 KiB records, Etalon / Kvrocks", Field("coldGetsPerSecond"),
+            Field("coldGetsPerSecond", "kvrocks"), {Bound::kAtLeast, 1});
+  }
+
+  void Functions() {
+    Calls("increment, 64 outstanding, hot key", "vshard", 1);
+    Calls("increment, 64 outstanding, uniform keys", "vshard", 2);
+    Limit("increments lost or applied twice", Field("miscountedIncrements"), {Bound::kAtMost, 0});
+    Limit("failed increments", Field("failedCalls"), {Bound::kAtMost, 0});
+    // The ratios mean nothing if the peer did not do the work.
+    Violations("vshard");
+  }
+
   void Split() {
     const Number seconds = Field("splitSeconds");
     Target row{"split under writers at half their maximum", "finishes", kNotMeasured, {}};
@@ -103,11 +119,12 @@ class TargetRows {
   }
 
   // A median hides what went wrong in one round only, but the list of violations keeps it.
-  void Violations() {
-    const auto ours = scenario_.by_system.find(kEtalon);
-    if (ours == scenario_.by_system.end() || !ours->second.contains("violations")) return;
-    for (const auto& [what, unused] : ours->second["violations"].items()) {
-      rows_.push_back({scenario_.name + ", any round", "no violation", what, false});
+  void Violations(const std::string& system = kEtalon) {
+    const auto run = scenario_.by_system.find(system);
+    if (run == scenario_.by_system.end() || !run->second.contains("violations")) return;
+    const std::string work = scenario_.name + (system == kEtalon ? "" : ", " + system);
+    for (const auto& [what, unused] : run->second["violations"].items()) {
+      rows_.push_back({work + ", any round", "no violation", what, false});
     }
   }
 
@@ -157,11 +174,17 @@ std::vector<Target> EvaluateTargets(const Results& results) {
       rows.Split();
       rows.Replica();
       rows.Memory();
+    } else if (scenario.name == "cold-1kib") {
+      rows.ColdKibibyte();
+    } else if (scenario.name == "functions") {
+      rows.Functions();
     } else if (scenario.name == "reshard-100b") {
       rows.Reshard("100 B");
     } else if (scenario.name == "reshard-1kib") {
       rows.Reshard("1 KiB");
     } else if (scenario.name == "cached") {
+      rows.Calls("put, 512 outstanding, Pipe", "etalon-baseline", 1);
+      rows.Calls("get, 512 outstanding, Pipe", "etalon-baseline", 1);
       rows.Calls("put, 512 outstanding", "etalon-baseline", 1);
       rows.Calls("get, 512 outstanding", "etalon-baseline", 1);
     } else if (scenario.name == "replicated") {

@@ -36,6 +36,29 @@ TEST(Targets, ReshardingIsComparedWithTheBestPeer) {
       "Etalon / valkey | 4× (60 / 15) | at least 5× | MISSED |");
 }
 
+TEST(Targets, ColdKibibyteRecordsAreComparedWithKvrocks) {
+  const auto rate = [](double value) { return Json{{"coldGetsPerSecond", value}}; };
+  ExpectRow({"cold-1kib", "large", {{"etalon", rate(600)}, {"kvrocks", rate(400)}}},
+            "1 KiB records, Etalon / Kvrocks | 1.50× (600 / 400) | at least 1× | holds |");
+}
+
+TEST(Targets, FunctionsAreComparedWithAVshardThatCountedCorrectly) {
+  const auto rates = [](double hot, double uniform) {
+    const auto point = [](const std::string& keys, double rate) {
+      return Json{{"name", "increment, 64 outstanding, " + keys},
+                  {"all", {{"callsPerSecond", rate}}}};
+    };
+    return Json{{"points", {point("hot key", hot), point("uniform keys", uniform)}}};
+  };
+  Json vshard = rates(100, 200);
+  vshard["violations"]["calls failed"] = 1;
+  const ScenarioResults functions{
+      "functions", "functions", {{"etalon", rates(150, 300)}, {"vshard", vshard}}};
+  ExpectRow(functions, "hot key, Etalon / vshard | 1.50× (150 / 100) | at least 1× | holds |");
+  ExpectRow(functions, "keys, Etalon / vshard | 1.50× (300 / 200) | at least 2× | MISSED |");
+  ExpectRow(functions, "| functions, vshard, any round | calls failed | no violation | MISSED |");
+}
+
 TEST(Targets, AViolationInOneRoundSurvivesTheMedian) {
   const Json good = {{"oomKills", 0}};
   const Json bad = {{"oomKills", 1}, {"violations", {{"killed", 1}}}};

@@ -95,6 +95,7 @@ class LargeRun {
   // Every load gets a seed of its own. Otherwise it would find the keys of the last one in cache.
   void Personalize(DriverOptions* driver) {
     driver->seed = ++loads_;
+    driver->bypass_client = true;
     // A request ID need only outlive the retries of its call, which end at the deadline.
     driver->request_ttl_millis =
         static_cast<std::uint32_t>(driver->deadline / std::chrono::milliseconds(1));

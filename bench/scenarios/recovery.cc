@@ -40,6 +40,7 @@ Result<std::unique_ptr<Busy>> MakeBusy(const Collection& collection,
   ETALON_RETURN_IF_ERROR(collection.Aim(&out->driver));
   ETALON_RETURN_IF_ERROR(Fill(out->workload, out->driver).Annotate("the buckets cannot be filled"));
   out->driver.outstanding = options.writers;
+  out->driver.bypass_client = true;
   out->writers = std::make_unique<BackgroundLoad>(out->workload, out->driver);
   return out;
 }

@@ -7,6 +7,7 @@
 #include "bench/load/fill.h"
 #include "bench/load/machine.h"
 #include "bench/peers/peers.h"
+#include "bench/scenarios/functions.h"
 #include "bench/scenarios/large.h"
 
 namespace etalon::bench {
@@ -48,6 +49,10 @@ Result<Json> Measure(const Scenario& s, const std::string& system, const std::st
     return MeasureLarge(*large, *running, dynamic_cast<Collection*>(running.get()), confinement);
   }
   confinement.SetDiskDelay(s.system.disk_delay);
+  if (const auto* functions = std::get_if<FunctionsPlan>(&s.plan)) {
+    ETALON_ASSIGN_OR_RETURN(const auto running, Start(system, s.system, bin_dir));
+    return MeasureFunctions(*functions, *running);
+  }
   const auto* calls = std::get_if<CallsPlan>(&s.plan);
   const auto* reshard = std::get_if<ReshardOptions>(&s.plan);
   if (calls != nullptr || reshard != nullptr) {
@@ -57,7 +62,7 @@ Result<Json> Measure(const Scenario& s, const std::string& system, const std::st
     return ToJson(report);
   }
   if (!system.starts_with(kOurSystem))
-    return NotFound("a peer is measured with calls, reshard and large alone");
+    return NotFound("a peer is measured with calls, reshard, large and functions alone");
   if (const auto* discovery = std::get_if<DiscoveryPlan>(&s.plan)) {
     return MeasureDiscovery(*discovery, s.system, bin_dir);
   }

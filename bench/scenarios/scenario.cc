@@ -40,7 +40,8 @@ CallsPoint ReadPoint(YamlReader reader, CallsPoint point) {
   driver.connections = static_cast<int>(reader.Number("connections", 1, 1, 1000));
   driver.rate = reader.Real("rate", 0, 0, 1e7);
   driver.transport = reader.Enum<Transport>(
-      "transport", Transport::kPipe, {{"pipe", Transport::kPipe}, {"unary", Transport::kUnary}});
+      "transport", Transport::kClient,
+      {{"client", Transport::kClient}, {"pipe", Transport::kPipe}, {"unary", Transport::kUnary}});
   workload.distribution = reader.Enum<Distribution>(
       "distribution", Distribution::kUniform,
       {{"uniform", Distribution::kUniform}, {"zipfian", Distribution::kZipfian}});
@@ -72,6 +73,21 @@ CallsPlan ReadCalls(YamlReader& reader) {
   CallsPlan out;
   for (YamlReader& point : reader.Maps("points")) out.points.push_back(ReadPoint(point, common));
   return out;
+}
+
+FunctionsPlan ReadFunctions(YamlReader& reader) {
+  CallsPoint uniform;
+  uniform.label = "uniform keys";
+  uniform.driver.warm_up = Seconds(reader.Real("warmUpSeconds", 1, 0, 3600));
+  uniform.driver.duration = Seconds(reader.Real("seconds", 3, 0.1, 86400));
+  uniform.driver.outstanding = static_cast<int>(reader.Number("outstanding", 64, 1, 100'000));
+  uniform.workload.keys = reader.Number("keys", 100'000, 1, 1'000'000'000);
+  uniform.workload.puts = 0;
+  uniform.workload.increments = 1;
+  CallsPoint hot = uniform;
+  hot.label = "hot key";
+  hot.workload.keys = 1;
+  return {{hot, uniform}};
 }
 
 ReshardOptions ReadReshard(YamlReader& reader) {
@@ -137,10 +153,17 @@ std::vector<std::string> ReadPeers(YamlReader& reader, bool is_list, const std::
     if (!reader.Bool("peers", true)) return {};
     if (kind == "calls") return {"vshard", "redis", "valkey"};
     if (kind == "reshard") return {"vshard", "vshard-15", "redis", "valkey"};
+    if (kind == "functions") return {"vshard"};
     return {};
   }
   std::vector<std::string> peers = reader.Strings("peers");
   for (const std::string& peer : peers) {
+    if (kind == "functions" && peer != "vshard" && peer != kBaselineSystem) {
+      reader.Error("peers",
+                   fmt::format("must be among {}, vshard for stored functions, one is \"{}\"",
+                               kBaselineSystem, peer));
+      continue;
+    }
     if (std::find(kSystems.begin() + 1, kSystems.end(), peer) != kSystems.end()) continue;
     reader.Error("peers", fmt::format("must be among {}, one is \"{}\"",
                                       fmt::join(kSystems.begin() + 1, kSystems.end(), ", "), peer));
@@ -187,15 +210,16 @@ Result<Scenario> ParseScenario(const std::string& name, const std::string& yaml)
   YamlReader reader(node, "", &errors);
   Scenario out;
   out.name = name;
-  enum Work { kNone, kCalls, kReshard, kDiscovery, kRecovery, kReplacement, kLarge };
-  reader.Require("kind", "calls, reshard, discovery, recovery, replacement or large");
+  enum Work { kNone, kCalls, kReshard, kDiscovery, kRecovery, kReplacement, kLarge, kFunctions };
+  reader.Require("kind", "calls, reshard, discovery, recovery, replacement, large or functions");
   const Work kind = reader.Enum<Work>("kind", kNone,
                                       {{"calls", kCalls},
                                        {"reshard", kReshard},
                                        {"discovery", kDiscovery},
                                        {"recovery", kRecovery},
                                        {"replacement", kReplacement},
-                                       {"large", kLarge}});
+                                       {"large", kLarge},
+                                       {"functions", kFunctions}});
   if (kind == kNone) return InvalidArgument(errors.front());
   out.kind = reader.String("kind");
   out.system = ReadSystem(reader.Map("system"));
@@ -203,6 +227,8 @@ Result<Scenario> ParseScenario(const std::string& name, const std::string& yaml)
   out.peers = ReadPeers(reader, peers.IsDefined() && peers.IsSequence(), out.kind);
   if (kind == kLarge) out.plan = ReadLarge(reader, out.system);
   if (kind == kCalls) out.plan = ReadCalls(reader);
+  if (kind == kFunctions) out.plan = ReadFunctions(reader);
+  out.system.counters = kind == kFunctions;
   if (kind == kReshard) out.plan = ReadReshard(reader);
   if (kind == kDiscovery) out.plan = ReadDiscovery(reader);
   if (kind == kRecovery) out.plan = RecoveryPlan{ReadReshard(reader)};

@@ -16,6 +16,10 @@ namespace etalon::bench {
 struct CallsPlan {
   std::vector<CallsPoint> points;  // one after the other, over the same keys
 };
+// Increments of counters by a stored function. The last point has all keys.
+struct FunctionsPlan {
+  std::vector<CallsPoint> points;
+};
 struct DiscoveryPlan {
   std::vector<std::uint32_t> buckets;  // a collection each
 };
@@ -53,7 +57,8 @@ struct Scenario {
   std::string kind;                // calls, reshard, ...
   std::vector<std::string> peers;  // the same work is given to them
   SystemSpec system;
-  std::variant<CallsPlan, ReshardOptions, DiscoveryPlan, RecoveryPlan, ReplacementPlan, LargePlan>
+  std::variant<CallsPlan, ReshardOptions, DiscoveryPlan, RecoveryPlan, ReplacementPlan, LargePlan,
+               FunctionsPlan>
       plan;
 
   // Multiplies the amount of data of a resharding or a large scenario.

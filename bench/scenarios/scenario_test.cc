@@ -68,6 +68,7 @@ TEST(Scenario, ErrorsNameTheirFields) {
       {"{kind: large, dataBytes: 1G, steps: [nap]}", "steps: must be among memory"},
       {"{kind: large, dataBytes: 1G, system: {replicas: 3}}", "must have one replica"},
       {"{kind: large, dataBytes: 1G, points: [{txns: 1}]}", "txns: cannot be verified"},
+      {"{kind: functions, peers: [redis]}", "for stored functions, one is \"redis\""},
       {"{kind: reshard, peers: [other]}", "peers: must be among"},
   };
   for (const auto& [yaml, part] : wrong) {

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Each kind of scenario, small, through bench/run to the page.   bench.sh BIN_DIR
+# Each kind of scenario, small, through bench/run to the page.   bench.sh BIN_DIR [OPTION_OF_BENCH_RUN...]
 set -u
 here=$(cd "$(dirname "$0")/../../bench" && pwd)
 dir=$(mktemp -d)
@@ -10,7 +10,12 @@ scenario calls 'kind: calls
 seconds: 1
 warmUpSeconds: 0.1
 keys: 1000
-points: [{outstanding: 8}, {outstanding: 8, transport: unary, gets: 1, txns: 1}, {outstanding: 8, rate: 200}]'
+points: [{outstanding: 8}, {outstanding: 8, transport: unary, gets: 1, txns: 1}, {outstanding: 8, rate: 200},
+  {outstanding: 8, transport: pipe, seconds: 0.2}, {outstanding: 8, gets: 1, txns: 1, updates: 1, seconds: 0.2}]'
+scenario functions 'kind: functions
+keys: 1000
+seconds: 0.3
+warmUpSeconds: 0.1'
 scenario reshard 'kind: reshard
 system: {shards: 2, buckets: 30, maxTransferBytesPerSecond: 10Mi}
 bucketBytes: 10Ki
@@ -30,10 +35,13 @@ seconds: 0.2
 limitSeconds: 120
 points: [{outstanding: 8, updates: 1}]'
 
-"$here/run" --bin "$1" --scenarios "$dir/scenarios" --systems etalon --no-profiles "$dir/out" || exit 1
+"$here/run" --bin "$1" --scenarios "$dir/scenarios" --systems etalon --no-profiles "${@:2}" "$dir/out" || exit 1
 for part in "put, 8 outstanding" "get:put:txn 1:0:1, 8 unary callers" "Latency by load" "Until balanced" \
   "<td>3k</td>" "until the storage serves" "Until the new disk is level" "update, 8 outstanding" "Records verified" \
-  "<td>finishes</td><td>holds</td>"; do
+  "<td>finishes</td><td>holds</td>" "put, 8 outstanding, Pipe" "increment, 64 outstanding, hot key" \
+  "increments lost or applied twice</td><td>0</td>"; do
   grep -qF "$part" "$dir/out/report.html" || { echo "the page lacks: $part"; exit 1; }
 done
+transports=$(grep -ho '"transport": "[a-z]*"' "$dir"/out/{calls,large}.etalon.1.result.json | cut -d'"' -f4 | xargs)
+[ "$transports" = "client unary client pipe client pipe" ] || { echo "the points used: $transports"; exit 1; }
 if grep 'class="error"' "$dir/out/report.html"; then exit 1; fi
