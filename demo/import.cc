@@ -3,6 +3,7 @@
 #include <atomic>
 #include <chrono>
 #include <mutex>
+#include <string>
 #include <utility>
 
 #include "rpc/client/window.h"
@@ -32,43 +33,36 @@ struct State {
 // counter on.
 void ImportSource(State& state, const std::string& source, const std::vector<Package>& packages,
                   std::size_t from) {
-  v1::TxnArgs txn;
-  v1::Condition& condition = *txn.add_conditions();
-  condition.set_space("sources");
-  condition.set_key(source);
-  condition.set_kind(from == 0 ? v1::Condition::ABSENT : v1::Condition::EQUALS);
-  if (from > 0) condition.set_value(std::to_string(from));
+  client::Transaction txn(source);
+  if (from == 0) {
+    txn.IfMissing("sources", source);
+  } else {
+    txn.IfEquals("sources", source, std::to_string(from));
+  }
   std::size_t to = from;
   std::size_t bytes = 0;
   while (to < packages.size() && to - from < kPackagesInTxn && bytes < kBytesInTxn) {
-    v1::Mutation& mutation = *txn.add_mutations();
-    mutation.set_space("packages");
-    mutation.set_key(packages[to].key);
-    mutation.set_put(packages[to].json);
+    txn.Put("packages", packages[to].key, packages[to].json);
     bytes += packages[to].json.size();
     ++to;
   }
-  v1::Mutation& counter = *txn.add_mutations();
-  counter.set_space("sources");
-  counter.set_key(source);
-  counter.set_put(std::to_string(to));
-  state.client.Txn(
-      source, txn,
-      [&state, &source, &packages, from, to, bytes](const Status& status, const std::string&) {
-        if (!status.ok()) {
-          state.failed += packages.size() - from;
-          {
-            std::lock_guard lock(state.mutex);
-            if (state.first_failure.empty())
-              state.first_failure = source + ": " + status.ToString();
-          }
-          return state.window.Leave();
-        }
-        state.bytes += bytes;
-        state.progress(state.packages += to - from);
-        if (to < packages.size()) return ImportSource(state, source, packages, to);
-        state.window.Leave();
-      });
+  txn.Put("sources", source, std::to_string(to));
+  state.client.Txn(txn,
+                   [&state, &source, &packages, from, to, bytes](const Client::Outcome& outcome) {
+                     if (!outcome.ok()) {
+                       state.failed += packages.size() - from;
+                       {
+                         std::lock_guard lock(state.mutex);
+                         if (state.first_failure.empty())
+                           state.first_failure = source + ": " + outcome.error().ToString();
+                       }
+                       return state.window.Leave();
+                     }
+                     state.bytes += bytes;
+                     state.progress(state.packages += to - from);
+                     if (to < packages.size()) return ImportSource(state, source, packages, to);
+                     state.window.Leave();
+                   });
 }
 
 }  // namespace

@@ -13,19 +13,24 @@ namespace {
 using SteadyClock = std::chrono::steady_clock;
 constexpr std::uint64_t kAccountStart = 1000;
 
-void Put(v1::TxnArgs* txn, const std::string& key, const std::string& value) {
-  v1::Mutation& m = *txn->add_mutations();
-  m.set_space("load");
-  m.set_key(key);
-  m.set_put(value);
+void Replace(client::Transaction* txn, const std::string& key,
+             const std::optional<std::string>& expected, const std::string& value) {
+  if (expected) {
+    txn->IfEquals("load", key, *expected);
+  } else {
+    txn->IfMissing("load", key);
+  }
+  txn->Put("load", key, value);
 }
 
-void Expect(v1::TxnArgs* txn, const std::string& key, const std::optional<std::string>& value) {
-  v1::Condition& c = *txn->add_conditions();
-  c.set_space("load");
-  c.set_key(key);
-  c.set_kind(value ? v1::Condition::EQUALS : v1::Condition::ABSENT);
-  if (value) c.set_value(*value);
+// Enough owners that many of their buckets move, and few enough that transfers meet.
+std::vector<std::string> AccountOwners(const std::map<std::string, std::vector<Package>>& index) {
+  constexpr std::size_t kOwners = 128;
+  std::vector<std::string> owners;
+  for (auto it = index.begin(); it != index.end() && owners.size() < kOwners; ++it) {
+    owners.push_back(it->first);
+  }
+  return owners;
 }
 
 }  // namespace
@@ -47,7 +52,7 @@ struct Load::Writer {
 
 Load::Load(Client& client, const std::map<std::string, std::vector<Package>>& index,
            Options options, std::uint64_t seed)
-    : client_(client), options_(options) {
+    : client_(client), options_(options), accounts_(client, AccountOwners(index)) {
   Random random(seed);
   std::vector<const std::string*> sources;
   for (const auto& [source, packages] : index) {
@@ -71,6 +76,7 @@ Load::Load(Client& client, const std::map<std::string, std::vector<Package>>& in
 Load::~Load() { Stop(); }
 
 void Load::Start() {
+  for (const std::string& error : accounts_.Open()) Error("opening an account: " + error);
   started_ = taken_ = SteadyClock::now();
   stopping_ = false;
   pace_ended_ = false;
@@ -142,14 +148,14 @@ std::string Load::first_error() const {
   return first_error_;
 }
 
-void Load::Account(SteadyClock::time_point begin, const Status& status, bool write,
+void Load::Account(SteadyClock::time_point begin, const Client::Outcome& outcome, bool write,
                    const std::string& what) {
   const auto took = SteadyClock::now() - begin;
   window_.Add(took);
   if (write && begin >= writes_from_.load()) writes_.Add(took);
   ++calls_;
-  if (!status.ok()) {
-    Error(what + ": " + status.ToString());
+  if (!outcome.ok()) {
+    Error(what + ": " + outcome.error().ToString());
   } else if (write) {
     ++acknowledged_;
   }
@@ -163,13 +169,11 @@ void Load::ReadOne(std::size_t reader) {
   const auto since_import = (begin - started_) / std::chrono::milliseconds(1);
   const auto staleness = static_cast<std::uint32_t>(random.Chance(1, 2) ? 0 : since_import);
   client_.Get(package.source, "packages", package.key, staleness,
-              [this, reader, begin, &package](const Status& status, const std::string& bytes) {
-                Account(begin, status, false, "get " + package.key);
-                v1::GetResult result;
-                if (status.ok() && (!result.ParseFromString(bytes) || !result.found() ||
-                                    result.value() != package.json)) {
+              [this, reader, begin, &package](const Client::Outcome& outcome) {
+                Account(begin, outcome, false, "get " + package.key);
+                if (outcome.ok() && outcome->get().value() != package.json) {
                   Error("get " + package.key + ": the document " +
-                        (result.found() ? "differs from the one written" : "is missing"));
+                        (outcome->get().found() ? "differs from the one written" : "is missing"));
                 }
                 Pace([this, reader] { ReadOne(reader); });
               });
@@ -178,17 +182,22 @@ void Load::ReadOne(std::size_t reader) {
 void Load::Write(Writer& writer) {
   Writer::Place& place = writer.places[writer.random.Below(writer.places.size())];
   const auto begin = SteadyClock::now();
-  v1::TxnArgs txn;
+  if (writer.random.Chance(1, 3)) {
+    accounts_.Transfer(writer.random, [this, &writer, begin](const Client::Outcome& outcome) {
+      Account(begin, outcome, true, "accounts.transfer");
+      Pace([this, &writer] { Write(writer); });
+    });
+    return;
+  }
+  client::Transaction txn(place.source);
   if (writer.random.Chance(1, 2)) {
     const std::string value = std::to_string(++writer.number);
-    Expect(&txn, writer.Key("counter"), place.counter);
-    Put(&txn, writer.Key("counter"), value);
-    client_.Txn(place.source, txn,
-                [this, &writer, &place, value, begin](const Status& status, const std::string&) {
-                  Account(begin, status, true, "put");
-                  if (status.ok()) place.counter = value;
-                  Pace([this, &writer] { Write(writer); });
-                });
+    Replace(&txn, writer.Key("counter"), place.counter, value);
+    client_.Txn(txn, [this, &writer, &place, value, begin](const Client::Outcome& outcome) {
+      Account(begin, outcome, true, "put");
+      if (outcome.ok()) place.counter = value;
+      Pace([this, &writer] { Write(writer); });
+    });
     return;
   }
   // Money from one account to the other.
@@ -200,15 +209,12 @@ void Load::Write(Writer& writer) {
   const auto text = [](const std::optional<std::uint64_t>& n) {
     return n ? std::optional<std::string>(std::to_string(*n)) : std::nullopt;
   };
-  Expect(&txn, writer.Key("left"), text(place.left));
-  Expect(&txn, writer.Key("right"), text(place.right));
-  Put(&txn, writer.Key("left"), std::to_string(new_left));
-  Put(&txn, writer.Key("right"), std::to_string(new_right));
-  client_.Txn(place.source, txn,
-              [this, &writer, &place, new_left, new_right, begin](const Status& status,
-                                                                  const std::string&) {
-                Account(begin, status, true, "transaction");
-                if (status.ok()) {
+  Replace(&txn, writer.Key("left"), text(place.left), std::to_string(new_left));
+  Replace(&txn, writer.Key("right"), text(place.right), std::to_string(new_right));
+  client_.Txn(txn,
+              [this, &writer, &place, new_left, new_right, begin](const Client::Outcome& outcome) {
+                Account(begin, outcome, true, "transaction");
+                if (outcome.ok()) {
                   place.left = new_left;
                   place.right = new_right;
                 }
@@ -236,25 +242,24 @@ Load::Sample Load::Take() {
 }
 
 std::vector<std::string> Load::Verify() {
-  std::vector<std::string> wrong;
+  std::vector<std::string> wrong = accounts_.Verify();
   std::mutex mutex;
   rpc::Window window(256);
   const auto check = [&](const std::string& source, const std::string& key,
                          const std::optional<std::string>& expected) {
     window.Enter();
     client_.Get(source, "load", key, /*max_staleness_millis=*/0,
-                [&, source, key, expected](const Status& status, const std::string& bytes) {
-                  v1::GetResult result;
-                  const bool parsed = status.ok() && result.ParseFromString(bytes);
-                  const bool good = parsed && result.found() == expected.has_value() &&
-                                    (!expected || result.value() == *expected);
+                [&, source, key, expected](const Client::Outcome& outcome) {
+                  const bool good = outcome.ok() &&
+                                    outcome->get().found() == expected.has_value() &&
+                                    (!expected || outcome->get().value() == *expected);
                   if (!good) {
                     std::lock_guard lock(mutex);
                     wrong.push_back(source + " " + key + ": " +
-                                    (status.ok() ? "holds '" + result.value() +
-                                                       "', but the acknowledged value is '" +
-                                                       expected.value_or("nothing") + "'"
-                                                 : status.ToString()));
+                                    (outcome.ok() ? "holds '" + outcome->get().value() +
+                                                        "', but the acknowledged value is '" +
+                                                        expected.value_or("nothing") + "'"
+                                                  : outcome.error().ToString()));
                   }
                   window.Leave();
                 });

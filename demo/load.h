@@ -1,6 +1,7 @@
 // A mixed load: reads of documents, writes, and transactions of two records whose sum must not
 // change. Each writer owns its records, knows what it was told is in, and says in each write what
-// it expects to replace.
+// it expects to replace. A third of the writes are instead transfers between shared accounts, made
+// by a stored function.
 #pragma once
 
 #include <atomic>
@@ -16,6 +17,7 @@
 #include <vector>
 
 #include "common/random.h"
+#include "demo/accounts.h"
 #include "demo/client.h"
 #include "demo/latency.h"
 #include "demo/package_index.h"
@@ -35,6 +37,7 @@ class Load {
        std::uint64_t seed);
   ~Load();
 
+  // Opens the accounts first. A failure counts as an error of the load.
   void Start();
   // Waits for what is in flight.
   void Stop();
@@ -54,10 +57,12 @@ class Load {
 
   std::uint64_t calls() const { return calls_; }
   std::uint64_t acknowledged() const { return acknowledged_; }
+  // Of the acknowledged writes, those that the stored function made.
+  std::uint64_t transfers() const { return accounts_.transfers(); }
   std::uint64_t errors() const { return errors_; }
   std::string first_error() const;
 
-  // Reads all that the writers own; what is not as acknowledged. Call after Stop.
+  // Reads the accounts and all that the writers own; what is not as acknowledged. Call after Stop.
   std::vector<std::string> Verify();
 
  private:
@@ -66,11 +71,12 @@ class Load {
   void ReadOne(std::size_t reader);
   void Pace(std::function<void()> next);
   void Error(const std::string& what);
-  void Account(std::chrono::steady_clock::time_point begin, const Status& status, bool write,
-               const std::string& what);
+  void Account(std::chrono::steady_clock::time_point begin, const Client::Outcome& outcome,
+               bool write, const std::string& what);
 
   Client& client_;
   const Options options_;
+  Accounts accounts_;
   std::vector<const Package*> packages_;
   std::vector<std::unique_ptr<Writer>> writers_;
   std::vector<Random> readers_;

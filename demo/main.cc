@@ -11,6 +11,7 @@
 #include <string>
 #include <thread>
 
+#include "demo/accounts.h"
 #include "demo/story.h"
 #include "launcher/operator_process.h"
 #include "proto/version.h"
@@ -41,6 +42,7 @@ int main(int argc, char** argv) {
   std::string data_dir,
       bin_dir = std::filesystem::read_symlink("/proc/self/exe").parent_path().string();
   bool once = false;
+  int base_port = 7100;
   std::uint64_t packages = ~std::uint64_t{0};
   etalon::show::StoryOptions options;
   CLI::App app("Demo: scales a sharded collection with real data up and down under load.");
@@ -51,6 +53,8 @@ int main(int argc, char** argv) {
                  "Request rate of the load, per second");
   app.add_option("--packages", packages, "Import at most this many packages, for a shorter demo")
       ->check(CLI::PositiveNumber);
+  app.add_option("--base-port", base_port, "First port of the collection's processes")
+      ->check(CLI::Range(1024, 65000));
   app.add_flag("--once", once, "Exit after the verdict");
   CLI11_PARSE(app, argc, argv);
 
@@ -73,13 +77,16 @@ int main(int argc, char** argv) {
   sigaction(SIGINT, &action, nullptr);
   sigaction(SIGTERM, &action, nullptr);
 
-  const etalon::Status written =
-      etalon::show::WriteManifest(data_dir + "/collection.yaml", 2, options.bucket_count);
+  etalon::Status written =
+      etalon::show::WriteAccountsModule(data_dir + "/" + etalon::show::kModuleDirectory);
+  if (written.ok()) {
+    written = etalon::show::WriteManifest(data_dir + "/collection.yaml", 2, options.bucket_count);
+  }
   if (!written.ok()) {
     std::fprintf(stderr, "etalon-show: %s\n", written.message().c_str());
     return 2;
   }
-  etalon::bench::OperatorProcess op(bin_dir, data_dir, 7100);
+  etalon::bench::OperatorProcess op(bin_dir, data_dir, base_port);
   bool good = false;
   std::atomic<bool> told{false};
   std::thread story([&] {

@@ -48,9 +48,10 @@ Status WriteManifest(const std::string& path, int shards, std::uint64_t bucket_c
       "  bucketCount: {}\n"
       "  shardBy: {{field: source, type: String, hash: Crc32}}\n"
       "  replicasPerShard: 3\n"
-      "  spaces: [{{name: packages}}, {{name: sources}}, {{name: load}}]\n"
+      "  spaces: [{{name: packages}}, {{name: sources}}, {{name: load}}, {{name: accounts}}]\n"
+      "  functionsConfigMapRef: {{name: {}}}\n"
       "  router: {{replicas: {}}}\n",
-      shards, bucket_count, kRouters);
+      shards, bucket_count, kModuleDirectory, kRouters);
   return controller::ReplaceFile(path, text);
 }
 
@@ -122,20 +123,20 @@ void Story::Kill(const bench::Endpoints::Process& leader) {
   kill(leader.pid, SIGKILL);
   const auto begin = SteadyClock::now();
   if (!bucket) return;
-  const auto written = std::make_shared<std::promise<std::pair<Status, double>>>();
+  const auto written = std::make_shared<std::promise<std::pair<Client::Outcome, double>>>();
   client_->PutInBucket(*bucket, "load", "failover", "over",
-                       [written, begin](const Status& status, const std::string&) {
-                         written->set_value({status, Since(begin)});
+                       [written, begin](const Client::Outcome& outcome) {
+                         written->set_value({outcome, Since(begin)});
                        });
   auto answer = written->get_future();
   do {
     view_.Poll();
     Draw(leader.shard + " elects a leader");
   } while (answer.wait_for(milliseconds(200)) != std::future_status::ready);
-  const auto [status, took] = answer.get();
-  if (!status.ok())
+  const auto [outcome, took] = answer.get();
+  if (!outcome.ok())
     return Wrong(leader.shard +
-                 " accepts no writes after its leader was killed: " + status.ToString());
+                 " accepts no writes after its leader was killed: " + outcome.error().ToString());
   Figure(fmt::format("{} accepted writes again {:.2f} s after its leader was killed", leader.shard,
                      took));
 }
@@ -181,8 +182,13 @@ bool Story::Run() {
                options_.data_dir + "/collection.yaml.");
   if (!WaitSettled(2, seconds(60), "starting the collection")) return Verdict();
   screen_.Line(fmt::format("  Ready after {:.1f} s.", Since(begin_)));
-  client_ = std::make_unique<Client>(view_.endpoints().RouterAddresses(),
-                                     view_.endpoints().collection, seconds(10));
+  auto client = Client::Connect(view_.endpoints().RouterAddresses(), view_.endpoints().collection,
+                                seconds(10));
+  if (!client.ok()) {
+    Wrong("cannot create the client: " + client.status().message());
+    return Verdict();
+  }
+  client_ = *std::move(client);
 
   screen_.Line(fmt::format(
       "\n* Importing {} packages of {} sources, each with its source's counter in one transaction.",
@@ -209,7 +215,9 @@ bool Story::Run() {
                      result.bytes >> 20, result.seconds,
                      static_cast<double>(result.packages) / result.seconds));
 
-  screen_.Line("\n* Starting a continuous load of reads, writes and two-record transactions.");
+  screen_.Line(
+      "\n* Starting a continuous load of reads, writes, two-record transactions\n"
+      "  and transfers by the stored function accounts.transfer.");
   Load::Options load;
   load.calls_per_second = options_.calls_per_second;
   load_ = std::make_unique<Load>(*client_, index_, load, OsSeed());
@@ -248,11 +256,12 @@ bool Story::Verdict() {
   screen_.Line("\nFigures:");
   for (const auto& figure : figures_) screen_.Line("  " + figure);
   if (wrong_.empty()) {
-    screen_.Line(
-        fmt::format("\nVERDICT: good. {} documents match the index, {} source counters correct, {} "
-                    "acknowledged writes found,\n"
-                    "         every bucket has one owner, replicas are identical, no call failed.",
-                    packages_, index_.size(), load_->acknowledged()));
+    screen_.Line(fmt::format(
+        "\nVERDICT: good. {} documents match the index, {} source counters correct, {} "
+        "acknowledged writes found,\n"
+        "         {} transfers by a stored function applied once each, money conserved,\n"
+        "         every bucket has one owner, replicas are identical, no call failed.",
+        packages_, index_.size(), load_->acknowledged(), load_->transfers()));
   } else {
     screen_.Line(fmt::format("\nVERDICT: BAD, {} checks failed (see above).", wrong_.size()));
   }

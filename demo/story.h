@@ -56,6 +56,9 @@ class Story {
   std::vector<std::string> figures_;
 };
 
+// The directory of the stored functions, relative to the manifest.
+inline constexpr char kModuleDirectory[] = "modules";
+
 // The manifest of the show's collection, as a person would write it.
 Status WriteManifest(const std::string& path, int shards, std::uint64_t bucket_count);
 

@@ -19,21 +19,20 @@ std::vector<std::string> VerifyDocuments(Client& client,
   const auto check = [&](const std::string& source, const char* space, const std::string& key,
                          const std::string& expected) {
     window.Enter();
-    client.Get(source, space, key, /*max_staleness_millis=*/0,
-               [&, space, key, expected](const Status& status, const std::string& bytes) {
-                 v1::GetResult result;
-                 if (!status.ok() || !result.ParseFromString(bytes) || !result.found() ||
-                     result.value() != expected) {
-                   std::lock_guard lock(mutex);
-                   if (wrong.size() < kMostNamed) {
-                     wrong.push_back(std::string(space) + " " + key + ": " +
-                                     (!status.ok()     ? status.ToString()
-                                      : result.found() ? "differs from what was written"
-                                                       : "is missing"));
-                   }
-                 }
-                 window.Leave();
-               });
+    client.Get(
+        source, space, key, /*max_staleness_millis=*/0,
+        [&, space, key, expected](const Client::Outcome& outcome) {
+          if (!outcome.ok() || !outcome->get().found() || outcome->get().value() != expected) {
+            std::lock_guard lock(mutex);
+            if (wrong.size() < kMostNamed) {
+              wrong.push_back(std::string(space) + " " + key + ": " +
+                              (!outcome.ok()            ? outcome.error().ToString()
+                               : outcome->get().found() ? "differs from what was written"
+                                                        : "is missing"));
+            }
+          }
+          window.Leave();
+        });
   };
   for (const auto& [source, packages] : index) {
     for (const Package& package : packages) check(source, "packages", package.key, package.json);

@@ -4,7 +4,9 @@
 #include <gtest/gtest.h>
 
 #include <map>
+#include <utility>
 
+#include "demo/accounts.h"
 #include "demo/client.h"
 #include "demo/import.h"
 #include "demo/load.h"
@@ -22,10 +24,13 @@ using ::testing::UnorderedElementsAre;
 class Show : public ::testing::Test {
  protected:
   void SetUp() override {
+    ASSERT_TRUE(show::WriteAccountsModule(collection_.dir() + "/../modules").ok());
     ASSERT_NO_FATAL_FAILURE(collection_.Start());
     std::vector<std::string> routers;
     for (const Process& router : collection_.routers()) routers.push_back(router.address);
-    client_ = std::make_unique<show::Client>(routers, "", kCallDeadline);
+    auto client = show::Client::Connect(routers, "", kCallDeadline);
+    ASSERT_TRUE(client.ok()) << client.status().ToString();
+    client_ = *std::move(client);
     for (const char* source : {"gcc", "glibc", "zlib"}) {
       for (int i = 0; i < 40; ++i) {
         const std::string key = std::string(source) + "-" + std::to_string(i);
@@ -47,8 +52,10 @@ class Show : public ::testing::Test {
     EXPECT_TRUE(gone.ok()) << gone.status().ToString();
   }
 
-  Collection collection_{
-      Settings{.shards = 2, .replicas = 1, .spaces = {"packages", "sources", "load"}}};
+  Collection collection_{Settings{.shards = 2,
+                                  .replicas = 1,
+                                  .spaces = {"packages", "sources", "load", "accounts"},
+                                  .more = "  functionsConfigMapRef: {name: modules}\n"}};
   std::unique_ptr<show::Client> client_;
   std::map<std::string, std::vector<show::Package>> index_;
 };
@@ -69,7 +76,8 @@ TEST_F(Show, NamesDocumentsThatAreNotAsInTheIndex) {
 TEST_F(Show, NamesRecordsThatAreNotAsAcknowledged) {
   show::Load load(*client_, index_, {.writers = 1, .readers = 0, .calls_per_second = 500}, 1);
   load.Start();
-  collection_.Await("every record is written", [&] { return load.acknowledged() >= 100; });
+  collection_.Await("every record is written",
+                    [&] { return load.acknowledged() - load.transfers() >= 100; });
   load.Stop();
   EXPECT_EQ(load.errors(), 0u) << load.first_error();
   EXPECT_THAT(load.Verify(), IsEmpty());
@@ -77,6 +85,22 @@ TEST_F(Show, NamesRecordsThatAreNotAsAcknowledged) {
   Delete("zlib", "load", "writer-0/left");
   EXPECT_THAT(load.Verify(), UnorderedElementsAre(HasSubstr("gcc writer-0/counter: holds '0'"),
                                                   HasSubstr("zlib writer-0/left: holds ''")));
+}
+
+TEST_F(Show, NamesLostMoneyAndATransferThatWasNotAcknowledged) {
+  show::Load load(*client_, index_, {.writers = 16, .readers = 0, .calls_per_second = 5000}, 1);
+  load.Start();
+  collection_.Await("money has moved", [&] { return load.transfers() >= 200; });
+  load.Stop();
+  EXPECT_EQ(load.errors(), 0u) << load.first_error();
+  EXPECT_THAT(load.Verify(), IsEmpty());
+  Put("gcc", "accounts", "extra", R"({"balance": 0, "transfers": 1})");
+  EXPECT_THAT(load.Verify(), UnorderedElementsAre(HasSubstr(std::to_string(load.transfers() + 1) +
+                                                            " transfers were applied")));
+  Put("gcc", "accounts", "extra", R"({"balance": -1, "transfers": 0})");
+  EXPECT_THAT(load.Verify(), UnorderedElementsAre(HasSubstr("hold 11999 instead of 12000")));
+  Put("gcc", "accounts", "extra", "\xff");
+  EXPECT_THAT(load.Verify(), UnorderedElementsAre(HasSubstr("accounts.total failed on bucket")));
 }
 
 }  // namespace
