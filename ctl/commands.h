@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "ctl/files/record_reader.h"
 #include "ctl/output.h"
@@ -62,12 +63,28 @@ Status Delete(Target& target, Format format, const v1::Target& key, const std::s
 Status Scan(Target& target, Format format, const v1::Target& key, const std::string& space,
             std::uint32_t limit);
 // `args` is the JSON form of the function's argument message; the answer is that of its result.
+// A stored function takes and returns any JSON.
 Status Call(Target& target, const v1::Target& key, const std::string& function,
             const std::string& args, v1::Mode mode);
 
 // The key as the collection's shardBy wants it: an Int64 collection takes a number. "bucket:N"
 // names a bucket of the highest level.
 Result<v1::Target> ParseKey(Target& target, const std::string& text);
+
+// ---- functions.cc ----
+Status CallStored(Target& target, const v1::Target& key, const std::string& function,
+                  const std::string& args, v1::Mode mode);
+struct MapCallOptions {
+  std::string function;
+  std::string args;
+  std::vector<std::uint32_t> buckets;  // Empty means all.
+  bool write = false;
+};
+// Prints the result of every bucket. Fails if the function failed on any of them.
+Status MapCall(Target& target, Format format, const MapCallOptions& options);
+Status ShowFunctions(Target& target, Format format);
+// Has a storage load the modules in `directory`, without putting them in force.
+Status CheckFunctions(Target& target, Format format, const std::string& directory);
 
 // ---- import.cc ----
 struct ImportOptions {

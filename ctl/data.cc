@@ -10,7 +10,9 @@
 #include "common/text/utf8.h"
 #include "ctl/commands.h"
 #include "ctl/files/input_file.h"
+#include "ctl/store_client.h"
 #include "env/posix/os.h"
+#include "proto/functions.h"
 
 namespace etalon::ctl {
 
@@ -31,7 +33,21 @@ v1::ClientCall MakeCall(const v1::Target& key, v1::Mode mode, const std::string&
 }
 
 Result<std::string> Run(Target& target, const v1::ClientCall& call) {
-  return target.router().Call(call, std::max<Duration>(target.timeout(), std::chrono::seconds(10)));
+  return target.router().Call(call, CallTimeout(target));
+}
+
+Result<api::v1::Response> RunTyped(Target& target, const api::v1::Request& request) {
+  ETALON_ASSIGN_OR_RETURN(const auto store,
+                          StoreClient::Open(target, StoreClient::Use::kInteractive));
+  return store->Execute(request);
+}
+
+template <class Request>
+void NameRecord(const v1::Target& key, const std::string& space, const std::string& record,
+                Request* request) {
+  *request->mutable_sharding_key() = ToShardingKey(key);
+  request->set_space(space);
+  request->set_key(record);
 }
 
 // JSON text cannot hold arbitrary bytes, so each of them is also given in base64.
@@ -109,13 +125,11 @@ Result<v1::Target> ParseKey(Target& target, const std::string& text) {
 
 Status Get(Target& target, Format format, const v1::Target& key, const std::string& space,
            const std::string& record, v1::Mode mode, bool raw) {
-  v1::GetArgs args;
-  args.set_space(space);
-  args.set_key(record);
-  ETALON_ASSIGN_OR_RETURN(const std::string bytes,
-                          Run(target, MakeCall(key, mode, "get", args.SerializeAsString())));
-  v1::GetResult result;
-  if (!result.ParseFromString(bytes)) return Internal("cannot parse the router's response");
+  api::v1::Request request;
+  NameRecord(key, space, record, request.mutable_get());
+  request.mutable_get()->mutable_read()->set_mode(ToReadMode(mode));
+  ETALON_ASSIGN_OR_RETURN(const api::v1::Response response, RunTyped(target, request));
+  const api::v1::GetResponse& result = response.get();
   if (!result.found())
     return NotFound("record '" + record + "' does not exist in space " + space,
                     Reason::kKeyNotFound);
@@ -142,27 +156,27 @@ Result<std::string> ReadValue(const std::string& file) {
 
 Status Put(Target& target, Format format, const v1::Target& key, const std::string& function,
            const std::string& space, const std::string& record, const std::string& value) {
-  v1::PutArgs args;
-  args.set_space(space);
-  args.set_key(record);
-  args.set_value(value);
-  ETALON_RETURN_IF_ERROR(
-      Run(target, MakeCall(key, v1::MODE_RW, function, args.SerializeAsString())).status());
+  api::v1::Request request;
+  api::v1::WriteRequest* write = function == "insert"   ? request.mutable_insert()
+                                 : function == "update" ? request.mutable_update()
+                                                        : request.mutable_put();
+  NameRecord(key, space, record, write);
+  write->set_value(value);
+  ETALON_RETURN_IF_ERROR(RunTyped(target, request).status());
   if (format == Format::kJson) PrintJson(KeyJson(space, record));
   return OkStatus();
 }
 
 Status Delete(Target& target, Format format, const v1::Target& key, const std::string& space,
               const std::string& record) {
-  v1::DeleteArgs args;
-  args.set_space(space);
-  args.set_key(record);
-  ETALON_RETURN_IF_ERROR(
-      Run(target, MakeCall(key, v1::MODE_RW, "delete", args.SerializeAsString())).status());
+  api::v1::Request request;
+  NameRecord(key, space, record, request.mutable_delete_());
+  ETALON_RETURN_IF_ERROR(RunTyped(target, request).status());
   if (format == Format::kJson) PrintJson(KeyJson(space, record));
   return OkStatus();
 }
 
+// The typed API has neither snapshot scans nor the routing values of records with a sharding key.
 Status Scan(Target& target, Format format, const v1::Target& key, const std::string& space,
             std::uint32_t limit) {
   v1::ScanArgs args;
@@ -212,6 +226,8 @@ Status Scan(Target& target, Format format, const v1::Target& key, const std::str
 
 Status Call(Target& target, const v1::Target& key, const std::string& function,
             const std::string& args, v1::Mode mode) {
+  if (FunctionNamed(function) == Function::kStored)
+    return CallStored(target, key, function, args, mode);
   const auto parse = [&](google::protobuf::Message* message) -> Result<std::string> {
     const auto status =
         google::protobuf::util::JsonStringToMessage(args.empty() ? "{}" : args, message);

@@ -1,49 +1,56 @@
 #include <fmt/format.h>
 
 #include <cstdio>
-#include <functional>
 #include <utility>
+#include <variant>
 
-#include "ctl/collection_scan.h"
 #include "ctl/commands.h"
 #include "ctl/files/output_file.h"
 #include "ctl/progress_bar.h"
 #include "ctl/schema.h"
-#include "env/posix/os.h"
-#include "rpc/client/router_pool.h"
+#include "ctl/store_client.h"
 
 namespace etalon::ctl {
 namespace {
 
-Record FromMessage(const v1::Record& message) {
-  Record record{RoutingValue(message.routing_value()), message.space(), message.key(),
-                message.value()};
-  if (message.has_string_key()) record.shard_key = message.string_key();
-  if (message.has_int_key()) record.shard_key = message.int_key();
+Record FromMessage(api::v1::Record message) {
+  const api::v1::ShardingKey& key = message.sharding_key();
+  Record record{RoutingValue(key.routing_value()), message.space(), message.key(),
+                std::move(*message.mutable_value())};
+  if (key.has_text()) record.shard_key = key.text();
+  if (key.has_raw()) record.shard_key = key.raw();
+  if (key.has_int_()) record.shard_key = key.int_();
   return record;
+}
+
+// The part of the buckets that the scan has finished when it returns `record`.
+double ScannedFraction(const Schema& schema, const Record& record) {
+  const ShardKey hashed = RoutingValueOf(schema, record.shard_key);
+  const auto* value = std::get_if<RoutingValue>(&hashed);
+  if (value == nullptr) return 0;
+  return static_cast<double>(value->value() % schema.bucket_count) / schema.bucket_count;
 }
 
 // Returns the number of records.
 Result<std::uint64_t> WriteRecords(Target& target, const std::string& space, OutputFile* out) {
   ETALON_ASSIGN_OR_RETURN(const Schema schema, FetchSchema(target));
   if (!space.empty()) ETALON_RETURN_IF_ERROR(CheckSpace(schema.spaces, space));
-  rpc::RouterPool routers(target.router_addresses(), OsSeed(), kBulkDeadline, target.addressee());
-  const auto read = [&](v1::ClientCall call, std::function<void(Result<std::string>)> done) {
-    routers.Read(std::move(call), [done = std::move(done)](const Status& status, std::string page) {
-      done(status.ok() ? Result<std::string>(std::move(page)) : Result<std::string>(status));
-    });
-  };
+  ETALON_ASSIGN_OR_RETURN(const auto store, StoreClient::Open(target, StoreClient::Use::kBulk));
+  api::v1::ScanRequest request;
+  request.set_space(space);
+  auto scan = store->client().Scan(std::move(request));
   ProgressBar bar;
   std::uint64_t records = 0;
-  const auto write = [&](const v1::ScanResult& page, double fraction) {
-    for (const v1::Record& record : page.records())
-      ETALON_RETURN_IF_ERROR(out->Write(EnvelopeLine(FromMessage(record))));
-    records += page.records_size();
-    bar.Update(fraction, records);
-    return OkStatus();
-  };
-  ETALON_RETURN_IF_ERROR(ScanCollection(schema.bucket_count, space, read, write));
-  return records;
+  for (api::v1::Record& message : scan) {
+    const Record record = FromMessage(std::move(message));
+    ETALON_RETURN_IF_ERROR(out->Write(EnvelopeLine(record)));
+    bar.Update(ScannedFraction(schema, record), ++records);
+  }
+  if (!scan.error()) return records;
+  const Status status = ToStatus(*scan.error());
+  if (status.reason() != Reason::kFormatTooOld) return status;
+  return Status(Code::kUnimplemented, Reason::kNone,
+                "a storage runs a version without export; finish the upgrade to 0.2.0 or later");
 }
 
 }  // namespace

@@ -12,39 +12,26 @@
 #include "ctl/ordered_writer.h"
 #include "ctl/progress_bar.h"
 #include "ctl/schema.h"
-#include "env/posix/os.h"
-#include "rpc/client/router_pool.h"
+#include "ctl/store_client.h"
 
 namespace etalon::ctl {
 namespace {
 
-v1::ClientCall PutCall(const Record& record) {
-  v1::ClientCall call;
+api::v1::Request PutRequest(const Record& record) {
+  api::v1::Request request;
+  api::v1::WriteRequest* put = request.mutable_put();
+  api::v1::ShardingKey* key = put->mutable_sharding_key();
   if (const auto* bytes = std::get_if<std::string>(&record.shard_key)) {
-    call.mutable_target()->set_string_key(*bytes);
+    key->set_raw(*bytes);
   } else if (const auto* number = std::get_if<std::int64_t>(&record.shard_key)) {
-    call.mutable_target()->set_int_key(*number);
+    key->set_int_(*number);
   } else {
-    call.mutable_target()->set_routing_value(std::get<RoutingValue>(record.shard_key).value());
+    key->set_routing_value(std::get<RoutingValue>(record.shard_key).value());
   }
-  v1::PutArgs args;
-  args.set_space(record.space);
-  args.set_key(record.key);
-  args.set_value(record.value);
-  call.set_mode(v1::MODE_RW);
-  call.set_function("put");
-  args.SerializeToString(call.mutable_args());
-  return call;
-}
-
-// A keyless record, and every record of format 1, is shared by all keys of its routing value.
-ShardKey RoutingValueOf(const Schema& schema, const ShardKey& key) {
-  if (std::holds_alternative<RoutingValue>(key)) return key;
-  const auto* bytes = std::get_if<std::string>(&key);
-  const auto value = bytes != nullptr ? placement::HashKey(schema.key_type, schema.hash, *bytes)
-                                      : placement::HashKey(schema.key_type, schema.hash,
-                                                           std::get<std::int64_t>(key));
-  return value.ok() ? ShardKey(*value) : key;
+  put->set_space(record.space);
+  put->set_key(record.key);
+  put->set_value(record.value);
+  return request;
 }
 
 Result<ReadOptions> CompleteOptions(ReadOptions options, const std::optional<Schema>& schema) {
@@ -113,13 +100,12 @@ Status Import(Target& target, Format format, const ImportOptions& options) {
     ETALON_RETURN_IF_ERROR(fetched.status());
   const auto schema = fetched.ok() ? std::optional(*fetched) : std::nullopt;
 
-  rpc::RouterPool routers(target.router_addresses(), OsSeed(), kBulkDeadline, target.addressee());
+  ETALON_ASSIGN_OR_RETURN(const auto store, StoreClient::Open(target, StoreClient::Use::kBulk));
   OrderedWriter writer(
       [&](const Record& record, OrderedWriter::Done done) {
-        routers.Write(
-            PutCall(record),
-            [done = std::move(done)](const Status& status, const std::string&) { done(status); });
+        store->Submit(PutRequest(record), std::move(done));
       },
+      // A keyless record, and every record of format 1, is shared by all keys of its routing value.
       [&](const ShardKey& key) { return schema ? RoutingValueOf(*schema, key) : key; });
   Status status = ReadRecords(
       options, schema, std::move(file),

@@ -6,11 +6,13 @@
 #include <cstdio>
 #include <cstdlib>
 #include <functional>
+#include <optional>
 #include <vector>
 
 #include "common/text/text_reader.h"
 #include "ctl/commands.h"
 #include "ctl/kubernetes/plugin.h"
+#include "proto/functions.h"
 #include "proto/version.h"
 
 namespace {
@@ -29,6 +31,8 @@ struct Flags {
   std::vector<std::string> routers;
   KubectlOptions kubernetes;
   ImportOptions import;
+  MapCallOptions map_call;
+  std::optional<std::string> check;
 };
 
 v1::Mode ModeOf(const std::string& name) {
@@ -75,6 +79,23 @@ void AddImportOptions(CLI::App* sub, Flags* f) {
   sub->footer(
       "Without --key-field, each JSON object is an envelope, as export writes it:\n"
       R"(  {"shardKey": "alice", "space": "orders", "key": "1", "value": {"amount": 10}})");
+}
+
+void AddMapCallOptions(CLI::App* sub, MapCallOptions* options) {
+  sub->add_option("function", options->function, "Name of the function, such as bank.total")
+      ->required();
+  sub->add_option("args", options->args, "Its argument as JSON");
+  sub->add_flag("--write", options->write, "Allow a read-write function");
+  sub->add_option("--bucket", options->buckets,
+                  "Run it on this bucket only, a number below bucketCount; repeatable")
+      ->type_name("N")
+      ->allow_extra_args(false);
+}
+
+// Otherwise `call alice bank.total` would report that there is no function alice.
+void CheckCallOrder(const Flags& f) {
+  if (FunctionNamed(f.function) == Function::kOther && FunctionNamed(f.key) == Function::kStored)
+    throw CLI::ValidationError("the function comes first: call " + f.key + " " + f.function);
 }
 
 Duration FromSeconds(double seconds) {
@@ -285,16 +306,27 @@ int main(int argc, char** argv) {
   dump->add_option("file", f.file,
                    "File to write, gzipped if it ends in .gz (default: standard output)");
   dump->add_option("--space", f.space, "Export only this space");
-  auto* call = add("call", "Call a function with JSON arguments",
+  auto* call = add("call", "Call a stored or built-in function with JSON arguments",
                    with_key([&](Target& t, Format, const v1::Target& k) {
                      return Call(t, k, f.function, f.args, ModeOf(f.mode));
                    }));
-  call->add_option("function", f.function, "Name of the function, such as txn")->required();
+  call->add_option("function", f.function, "Name of the function, such as bank.transfer or txn")
+      ->required();
   call->add_option("shard-key", f.key, "Sharding key, or bucket:N")->required();
   call->add_option(
       "args", f.args,
       "Arguments, such as '{\"space\": \"orders\", \"key\": \"MQ==\"}' (bytes are base64)");
   call->add_option("--mode", f.mode, "Call mode (default: rw, the leader)")->check(modes);
+  call->parse_complete_callback([&f] { CheckCallOrder(f); });
+  AddMapCallOptions(add("map-call", "Run a stored function on every bucket",
+                        [&](Target& t, Format o) { return MapCall(t, o, f.map_call); }),
+                    &f.map_call);
+  add("functions", "List the stored functions and their version on each shard",
+      [&](Target& t, Format o) {
+        return f.check ? CheckFunctions(t, o, *f.check) : ShowFunctions(t, o);
+      })
+      ->add_option("--check", f.check, "Check the *.lua files of a directory, and change nothing")
+      ->type_name("DIR");
 
   try {
     std::reverse(arguments->begin(), arguments->end());  // CLI11 takes them from the back

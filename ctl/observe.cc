@@ -260,11 +260,20 @@ void AddBucket(Table* table, const Target& target, const std::string& shard, std
               b.has_row() ? Cell(v1::BucketStatus_Name(row.status()).substr(7)) : None(),
               b.has_row() ? Cell(row.epoch()) : None(),
               b.peer() != 0 ? Cell(target.NameOf(b.peer())) : None(), b.refs_ro(),
-              Bytes(b.approximate_bytes())});
+              Bytes(b.approximate_bytes()), b.refs_ro(), b.refs_rw()});
 }
 
-const std::vector<Column> kBucketColumns = {"BUCKET", "LEVEL", "SHARD", "STATUS",
-                                            "EPOCH",  "PEER",  "REFS",  {"DATA", "bytes"}};
+// REFS repeats REFS-RO under its released name.
+const std::vector<Column> kBucketColumns = {"BUCKET",
+                                            "LEVEL",
+                                            "SHARD",
+                                            "STATUS",
+                                            "EPOCH",
+                                            "PEER",
+                                            "REFS",
+                                            {"DATA", "bytes"},
+                                            {"REFS-RO", "refsRo"},
+                                            {"REFS-RW", "refsRw"}};
 
 }  // namespace
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <thread>
+#include <variant>
 
 namespace etalon::ctl {
 namespace {
@@ -38,6 +39,15 @@ Result<Schema> AskRouters(Target& target) {
 }
 
 }  // namespace
+
+ShardKey RoutingValueOf(const Schema& schema, const ShardKey& key) {
+  if (std::holds_alternative<RoutingValue>(key)) return key;
+  const auto* bytes = std::get_if<std::string>(&key);
+  const auto value = bytes != nullptr ? placement::HashKey(schema.key_type, schema.hash, *bytes)
+                                      : placement::HashKey(schema.key_type, schema.hash,
+                                                           std::get<std::int64_t>(key));
+  return value.ok() ? ShardKey(*value) : key;
+}
 
 Result<Schema> FetchSchema(Target& target) {
   const auto end = std::chrono::steady_clock::now() + target.timeout();

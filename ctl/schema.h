@@ -7,6 +7,7 @@
 #include <string>
 
 #include "common/status.h"
+#include "ctl/files/record.h"
 #include "ctl/target.h"
 #include "placement/hash.h"
 
@@ -22,6 +23,9 @@ struct Schema {
   placement::HashFunction hash = placement::HashFunction::kMurmur3;
   std::set<std::string> spaces;
 };
+
+// Returns `key` itself if its type is not that of the collection.
+ShardKey RoutingValueOf(const Schema& schema, const ShardKey& key);
 
 // Asks the routers and takes the newest topology. Retries for the target's timeout while none is
 // ready. UNIMPLEMENTED if a router is too old to report it.

@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <fstream>
 #include <map>
 #include <nlohmann/json.hpp>
@@ -92,6 +93,7 @@ TEST_F(Ctl, Records) {
   Expect({"update", "accounts", "alice", "k", "v2"}, 0, "");
   Expect({"get", "accounts", "alice", "k", "--mode", "bro"}, 0, "v2");
   Expect({"get", "accounts", "alice", "other"}, 3, "record 'other' does not exist");
+  Expect({"get", "nowhere", "alice", "k"}, 2, "INVALID_ARGUMENT/UNKNOWN_SPACE");
   Expect({"get", "accounts", "alice", "k", "--mode", "wo"}, 2, "--mode");
 
   // "a" in base64 is YQ==.
@@ -122,6 +124,52 @@ TEST_F(Ctl, Records) {
   EXPECT_EQ(rows[0].value("key", ""), "bytes");
   EXPECT_EQ(rows[1].value("value", ""), "v2");
   EXPECT_EQ(Json({"scan", "accounts", "alice", "--limit", "1"}).size(), 1u);
+}
+
+TEST_F(Ctl, StoredFunctions) {
+  Expect({"functions"}, 0, "There are no stored functions");
+  const std::string modules = collection_.dir() + "/../modules";
+  Expect({"functions", "--check", modules}, 3, "cannot be read");
+  std::filesystem::create_directory(modules);
+  Expect({"functions", "--check", modules}, 3, "no *.lua file");
+  std::ofstream(modules + "/m.lua") << "local m = {}\nm.x = = 1\n";
+  Expect({"functions", "--check", modules}, 2, "m.lua:2:");
+  std::ofstream(modules + "/m.lua") << R"(
+    return {
+      set = etalon.read_write(function(tx, args) tx.space.accounts:put("k", args) return true end),
+      get = etalon.read_only(function(tx) return tx.space.accounts:get("k") end),
+      touch = etalon.read_write(function() return 9007199254740993 end),
+      picky = etalon.read_only(function(tx)
+        for _ in tx.space.accounts:scan() do error({code = "NOT_EMPTY", message = "a\27b"}) end
+      end),
+    })";
+  Expect({"functions", "--check", modules}, 0, "Checked 1 module;");
+  Expect({"call", "m.get", "alice"}, 2, "UNKNOWN_FUNCTION");
+
+  collection_.Change([](Settings* s) { s->more = "  functionsConfigMapRef: {name: modules}\n"; });
+  collection_.Await("the functions are on both shards", [&] {
+    const json shards = Json({"functions"}).at("shards");
+    return shards.at(0).at("version") == 1 && shards.at(1).at("version") == 1;
+  });
+  EXPECT_EQ(Json({"functions"}).at("functions").at(0),
+            (json{{"function", "m.get"}, {"readOnly", true}}));
+
+  EXPECT_EQ(Json({"call", "m.set", "alice", R"("é")"}), true);
+  EXPECT_EQ(Json({"call", "m.get", "alice", "--mode", "bro"}), "é");
+  Expect({"call", "m.set", "alice", R"("v")", "--mode", "ro"}, 2, "");
+  Expect({"call", "m.get", "alice", "{"}, 2, "MALFORMED");
+  Expect({"call", "m.get", "alice", "\xff"}, 2, "UTF-8");
+  Expect({"call", "alice", "m.get"}, 2, "the function comes first");
+  Expect({"call", "m.picky", "alice"}, 5, "FUNCTION_FAILED: NOT_EMPTY: a\\x1");
+
+  EXPECT_EQ(Json({"map-call", "m.touch", "--write"}).size(), 8u);
+  EXPECT_EQ(Json({"map-call", "m.touch", "--write", "--bucket", "5", "--bucket", "2"}).at(1),
+            (json{{"bucket", 5}, {"level", 0}, {"result", 9007199254740993}}));
+  Expect({"map-call", "m.touch"}, 2, "");
+  Expect({"map-call", "m.picky"}, 5, "failed on 1 of 8 buckets");
+  Expect({"map-call", "m.picky", "-o", "json"}, 5, R"("functionCode":"NOT_EMPTY")");
+  Expect({"map-call", "m.picky", "--bucket", "8"}, 2, "BUCKET_OUT_OF_RANGE");
+  Expect({"map-call", "m.none"}, 2, "UNKNOWN_FUNCTION");
 }
 
 TEST_F(Ctl, Buckets) {
@@ -233,6 +281,8 @@ TEST_F(Ctl, ProgramsGetTypes) {
                      {"epoch", kNumber},
                      {"peer", kNull},
                      {"refs", kNumber},
+                     {"refsRo", kNumber},
+                     {"refsRw", kNumber},
                      {"bytes", kNumber}});
   const std::string bucket = mine.at("bucket").dump();
   for (const char* command : {"pin", "unpin"}) {

@@ -1,0 +1,147 @@
+#include "ctl/store_client.h"
+
+#include <algorithm>
+#include <chrono>
+#include <string>
+#include <utility>
+
+#include "common/random.h"
+#include "ctl/schema.h"
+#include "env/posix/os.h"
+#include "proto/api_mapping.h"
+#include "rpc/addressee.h"
+
+namespace etalon::ctl {
+namespace {
+
+// After a lost attempt on a newer router, the client reports the rejection as OUTCOME_UNKNOWN.
+bool LacksTypedApi(const client::Error& error) {
+  return error.code == static_cast<int>(Code::kUnimplemented) &&
+         (error.reason.empty() || error.type == client::ErrorType::kOutcomeUnknown);
+}
+
+Result<v1::ClientCall> UntypedCall(const api::v1::Request& request,
+                                   const client::CallOptions& options) {
+  ETALON_ASSIGN_OR_RETURN(v1::ClientCall call, ToClientCall(request));
+  if (MayWrite(request)) {
+    call.mutable_request()->set_client(options.request_id->client());
+    call.mutable_request()->set_sequence(options.request_id->sequence());
+  }
+  return call;
+}
+
+}  // namespace
+
+Status ToStatus(const client::Error& error) {
+  const bool known = error.code > 0 && error.code <= static_cast<int>(Code::kUnauthenticated);
+  Code code = known ? static_cast<Code>(error.code) : Code::kUnknown;
+  // The typed API says NOT_FOUND, but exit code 3 would look like a missing record to a script.
+  if (error.type == client::ErrorType::kUnknownSpace) code = Code::kInvalidArgument;
+  v1::Reason reason = v1::REASON_NONE;
+  if (!v1::Reason_Parse("REASON_" + error.reason, &reason) && code == Code::kUnavailable)
+    reason = v1::REASON_UNREACHABLE_REPLICASET;
+  const std::string function_code = error.function_code();
+  const bool named = function_code.empty() || error.message.starts_with(function_code);
+  return {code, static_cast<Reason>(reason),
+          named ? error.message : function_code + ": " + error.message};
+}
+
+api::v1::ShardingKey ToShardingKey(const v1::Target& key) {
+  api::v1::ShardingKey typed;
+  if (key.has_int_key()) typed.set_int_(key.int_key());
+  if (key.has_string_key()) typed.set_raw(key.string_key());
+  if (key.has_bucket()) typed.set_routing_value(key.bucket());
+  if (key.has_routing_value()) typed.set_routing_value(key.routing_value());
+  return typed;
+}
+
+api::v1::ReadMode ToReadMode(v1::Mode mode) {
+  switch (mode) {
+    case v1::MODE_RO:
+      return api::v1::READ_MODE_NEAREST;
+    case v1::MODE_RE:
+      return api::v1::READ_MODE_NEAREST_FOLLOWER;
+    case v1::MODE_BRO:
+      return api::v1::READ_MODE_BALANCED;
+    case v1::MODE_BRE:
+      return api::v1::READ_MODE_BALANCED_FOLLOWER;
+    default:
+      return api::v1::READ_MODE_LEADER;
+  }
+}
+
+Duration CallTimeout(const Target& target) {
+  return std::max<Duration>(target.timeout(), std::chrono::seconds(10));
+}
+
+Result<std::unique_ptr<StoreClient>> StoreClient::Open(Target& target, Use use) {
+  const Duration timeout = use == Use::kBulk ? Duration(kBulkDeadline) : CallTimeout(target);
+  client::Options options;
+  options.timeout = std::chrono::ceil<std::chrono::milliseconds>(timeout);
+  options.metadata = rpc::MetadataFor(target.addressee());
+  options.wait_for_router = use == Use::kBulk;
+  auto client = client::Client::Connect(target.router_addresses(), std::move(options));
+  if (!client.ok()) return ToStatus(client.error());
+  return std::unique_ptr<StoreClient>(new StoreClient(target, timeout, *std::move(client)));
+}
+
+StoreClient::StoreClient(Target& target, Duration timeout, std::unique_ptr<client::Client> client)
+    : target_(target),
+      timeout_(timeout),
+      client_id_(Random(OsSeed()).NextId()),
+      client_(std::move(client)) {}
+
+StoreClient::~StoreClient() = default;
+
+client::CallOptions StoreClient::NewCall() {
+  api::v1::RequestId id;
+  id.set_client(client_id_);
+  id.set_sequence(++sequence_);
+  return {.request_id = std::move(id)};
+}
+
+Result<api::v1::Response> StoreClient::Execute(const api::v1::Request& request) {
+  const client::CallOptions options = NewCall();
+  auto typed = client_->Execute(request, options);
+  if (typed.ok()) return *std::move(typed);
+  if (!LacksTypedApi(typed.error())) return ToStatus(typed.error());
+
+  ETALON_ASSIGN_OR_RETURN(v1::ClientCall call, UntypedCall(request, options));
+  // Version 0.1.0 knows a routing value only as a bucket number.
+  if (call.target().has_routing_value())
+    call.mutable_target()->set_bucket(call.target().routing_value());
+  v1::ClientReply reply;
+  ETALON_ASSIGN_OR_RETURN(*reply.mutable_result(), target_.router().Call(call, timeout_));
+  api::v1::Response response = ToApiResponse(request.call_case(), reply);
+  if (response.has_error()) return Internal(response.error().message());
+  return response;
+}
+
+void StoreClient::Submit(api::v1::Request request, std::function<void(const Status&)> done) {
+  const client::CallOptions options = NewCall();
+  if (untyped_) return SubmitUntyped(request, options, std::move(done));
+  api::v1::Request copy = request;
+  client_->Submit(std::move(copy), options,
+                  [this, request = std::move(request), options,
+                   done = std::move(done)](const client::Result<api::v1::Response>& result) {
+                    if (result.ok()) return done(OkStatus());
+                    if (!LacksTypedApi(result.error())) return done(ToStatus(result.error()));
+                    untyped_ = true;
+                    SubmitUntyped(request, options, done);
+                  });
+}
+
+void StoreClient::SubmitUntyped(const api::v1::Request& request, const client::CallOptions& options,
+                                std::function<void(const Status&)> done) {
+  Result<v1::ClientCall> call = UntypedCall(request, options);
+  if (!call.ok()) return done(call.status());
+  std::call_once(pool_created_, [this] {
+    pool_ = std::make_unique<rpc::RouterPool>(target_.router_addresses(), OsSeed(), timeout_,
+                                              target_.addressee());
+  });
+  // Write would replace the request ID.
+  pool_->Read(*std::move(call),
+              [done = std::move(done)](const Status& status, const std::string&) { done(status); });
+}
+
+}  // namespace etalon::ctl

@@ -1,0 +1,66 @@
+// The typed API for etalonctl: the C++ client, with etalonctl's errors, and a fallback for routers
+// of version 0.1.0.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <mutex>
+
+#include "common/status.h"
+#include "ctl/target.h"
+#include "etalon/client.h"
+#include "rpc/client/router_pool.h"
+
+namespace etalon::ctl {
+
+// The error's function code, if any, becomes a part of the message.
+Status ToStatus(const client::Error& error);
+
+// "bucket:N" becomes the routing value N.
+api::v1::ShardingKey ToShardingKey(const v1::Target& key);
+
+api::v1::ReadMode ToReadMode(v1::Mode mode);
+
+// The time limit of one call on records. It outlasts an election, whatever --timeout says.
+Duration CallTimeout(const Target& target);
+
+class StoreClient {
+ public:
+  enum class Use {
+    kInteractive,  // Calls fail as soon as no router accepts a connection.
+    kBulk,         // Calls wait for a router that restarts.
+  };
+
+  // Requires Target::Connect. `target` outlives the result.
+  static Result<std::unique_ptr<StoreClient>> Open(Target& target, Use use);
+  ~StoreClient();
+
+  // For scans and map calls, which have no fallback.
+  client::Client& client() { return *client_; }
+
+  // If the routers lack the typed API, these two translate the request and send it to the Router
+  // service. `done` runs once, on any thread. Wait for it before destroying this object.
+  Result<api::v1::Response> Execute(const api::v1::Request& request);
+  void Submit(api::v1::Request request, std::function<void(const Status&)> done);
+
+ private:
+  StoreClient(Target& target, Duration timeout, std::unique_ptr<client::Client> client);
+
+  // Both services get the same request ID, so the fallback cannot apply a write twice.
+  client::CallOptions NewCall();
+  void SubmitUntyped(const api::v1::Request& request, const client::CallOptions& options,
+                     std::function<void(const Status&)> done);
+
+  Target& target_;
+  const Duration timeout_;
+  const std::uint64_t client_id_;
+  std::atomic<std::uint64_t> sequence_ = 0;
+  std::atomic<bool> untyped_ = false;
+  std::once_flag pool_created_;
+  std::unique_ptr<rpc::RouterPool> pool_;
+  const std::unique_ptr<client::Client> client_;
+};
+
+}  // namespace etalon::ctl
