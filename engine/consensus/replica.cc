@@ -116,8 +116,8 @@ void Replica::Step(MemberId from, std::string_view payload) {
   if (kind == kRaftPayload) {
     // Unapplied entries cannot be trimmed. Uncommitted ones do not count, since only further
     // entries may commit or replace them.
-    consensus_->RefuseEntries(applied_ < log_.EndOfExcess(max_unapplied_bytes_) &&
-                              applied_ < status().commit);
+    consensus_->RefuseEntries(applied_ < status().commit &&
+                              applied_ < log_.EndOfExcess(max_unapplied_bytes_));
     std::optional<Offer> offer = consensus_->Step(payload);
     ObserveLease();
     if (consensus_->contradicted()) {

@@ -44,9 +44,12 @@ void Source::OnOpened(const bucket::Outgoing& transfer) {
 void Source::StartStream(const bucket::Outgoing& x, Transfer& t, const v1::Progress& from) {
   // A split also forwards half of the shard's writes, so its copy must leave more to the writers.
   const std::size_t most = options_.stream.chunk_bytes;
-  const std::size_t chunk_bytes = x.split_task.empty() ? most : (most + 1) / 2;
+  const bool split = !x.split_task.empty();
   Window& window =
-      windows_.try_emplace(x.target, chunk_bytes, options_.stream.window_bytes).first->second;
+      windows_
+          .try_emplace({x.target, split}, split ? (most + 1) / 2 : most,
+                       options_.stream.window_bytes, split ? kSplitQueueing : kMoveQueueing)
+          .first->second;
   t.stream = std::make_unique<Stream>(state_, store_, x, from, options_.stream, window);
 }
 

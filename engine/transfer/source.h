@@ -13,6 +13,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "common/random.h"
@@ -176,8 +177,9 @@ class Source {
   PeerTerms peers_;
   AlertBook alerts_;
   ByteBudget budget_;
-  Jobs jobs_;                           // by the number of their reservation
-  std::map<ShardUid, Window> windows_;  // of the streams to each shard, which they outlive
+  Jobs jobs_;  // by the number of their reservation
+  // Of the moves or, if the flag is set, the splits to each shard. They outlive their streams.
+  std::map<std::pair<ShardUid, bool>, Window> windows_;
   std::map<TransferId, Transfer> transfers_;
   std::map<std::string, SplitDriver> splits_;
   std::map<std::uint64_t, ShardUid> suspicions_;  // questions that are about no transfer

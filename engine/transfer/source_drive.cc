@@ -42,10 +42,7 @@ void Source::DriveTransfers() {
       continue;
     }
     Vanished(it->first, it->second);
-    const bool split = !it->second.split_task.empty();
     it = transfers_.erase(it);
-    // The window of a split is not meant for later moves to that shard.
-    if (split && transfers_.empty()) windows_.clear();
   }
   // There may be room for one chunk alone. Transfers that have only writes left to forward go
   // first. The others copy one after another, so the target receives its records in key order, but
@@ -264,7 +261,8 @@ void Source::PumpStream(const bucket::Outgoing& x, Transfer& t, bool may_begin_r
   if (!work->chunks.empty()) t.chunk_at = now_;
   // It waits for other transfers to that shard, as long as these get on.
   if (t.stream->gives_way()) {
-    t.progress_at = std::max(t.progress_at, windows_.at(x.target).acknowledged_at());
+    const Window& window = windows_.at({x.target, !x.split_task.empty()});
+    t.progress_at = std::max(t.progress_at, window.acknowledged_at());
   }
   WakeBy(t.stream->next_at());
 }

@@ -5,21 +5,16 @@
 namespace etalon::transfer {
 namespace {
 
-// RFC 6817 allows 100 ms of queueing. Here it is part of the time for which a bucket cannot be
-// written, of which the settings want 5 ms by default.
-constexpr Duration kQueueing = std::chrono::milliseconds(5);
-// Larger chunks wait longer for a busy core, which would keep the window at its minimum.
-constexpr double kLargeChunkBytes = 256 << 10;
-constexpr Duration kLargeChunkQueueing = std::chrono::milliseconds(15);
 constexpr Duration kMaxQueueing = std::chrono::milliseconds(25);
 constexpr Duration kPeriod = std::chrono::minutes(1);
 
 }  // namespace
 
-Window::Window(std::uint64_t largest_chunk, std::uint64_t most)
+Window::Window(std::uint64_t largest_chunk, std::uint64_t most, Duration queueing)
     : largest_chunk_(static_cast<double>(largest_chunk)),
       least_(2 * std::max(largest_chunk_ / 4, 1.0)),
       most_(std::max(static_cast<double>(most), least_)),
+      queueing_(queueing),
       size_(least_) {}
 
 std::uint64_t Window::chunk() const {
@@ -43,8 +38,7 @@ void Window::OnDelay(std::uint64_t bytes, Duration took, SteadyTime now) {
   const Duration base = std::min(shortest_, shortest_before_);
   const Duration queueing = took - base;
   // A chunk waits for a sync that is under way, so a slow disk alone adds up to its own delay.
-  const Duration least = largest_chunk_ > kLargeChunkBytes ? kLargeChunkQueueing : kQueueing;
-  const Duration target = std::clamp(base, least, kMaxQueueing);
+  const Duration target = std::clamp(base, queueing_, kMaxQueueing);
   const double off =
       1.0 - static_cast<double>(queueing.count()) / static_cast<double>(target.count());
   // Up by the smallest chunk in the time of a window at most, down by half of it.

@@ -6,16 +6,24 @@
 // be under way, and else less.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 
 #include "common/time.h"
 
 namespace etalon::transfer {
 
+// RFC 6817 allows 100 ms of queueing. Here it is part of the time for which a bucket cannot be
+// written, of which the settings want 5 ms by default.
+inline constexpr Duration kSplitQueueing = std::chrono::milliseconds(5);
+// The larger chunks of a move wait longer for a busy core, which would keep the window minimal.
+inline constexpr Duration kMoveQueueing = std::chrono::milliseconds(15);
+
 class Window {
  public:
-  // In bytes. Never less than two chunks: one is written while the next one comes.
-  Window(std::uint64_t largest_chunk, std::uint64_t most);
+  // In bytes. Never less than two chunks: one is written while the next one comes. `queueing` is
+  // the delay that it allows on a fast path.
+  Window(std::uint64_t largest_chunk, std::uint64_t most, Duration queueing);
 
   // Bytes of the next chunk, from a quarter of the largest to all of it. Large ones cost less for
   // each byte; small ones hold others up for less where the way is slow.
@@ -39,6 +47,7 @@ class Window {
   const double largest_chunk_;
   const double least_;
   const double most_;
+  const Duration queueing_;
   double size_;
   std::uint64_t under_way_ = 0;
   SteadyTime acknowledged_at_ = SteadyTime::min();

@@ -53,7 +53,7 @@ struct Line {
 };
 
 TEST(Window, FillsALongLine) {
-  Window window(kChunkBytes, 64 << 20);
+  Window window(kChunkBytes, 64 << 20, kMoveQueueing);
   Line line{milliseconds(40), 100e6, {}, {}};
   line.Run(window, seconds(5));
   line.arrived = 0;
@@ -62,15 +62,22 @@ TEST(Window, FillsALongLine) {
 }
 
 TEST(Window, LeavesNoQueueAtASlowShard) {
-  Window window(kChunkBytes, 64 << 20);
+  Window window(kChunkBytes, 64 << 20, kMoveQueueing);
   Line line{milliseconds(1), 20e6, {}, {}};  // 6.6 ms for the smallest chunk
   EXPECT_LT(line.Run(window, seconds(5)), milliseconds(1 + 7 + 25));
   EXPECT_GT(static_cast<double>(line.arrived), 0.9 * 5 * line.rate);
 }
 
+TEST(Window, LeavesAShorterQueueForASplit) {
+  Window window(kChunkBytes / 2, 64 << 20, kSplitQueueing);
+  Line line{milliseconds(1), 20e6, {}, {}};
+  EXPECT_LT(line.Run(window, seconds(5)), milliseconds(15));
+  EXPECT_GT(static_cast<double>(line.arrived), 0.9 * 5 * line.rate);
+}
+
 // The log of a busy target is always syncing, so a chunk waits for the rest of that sync first.
 TEST(Window, GrowsThoughASlowDiskMakesTheDelayVary) {
-  Window window(kChunkBytes, 2 << 20);
+  Window window(kChunkBytes, 2 << 20, kMoveQueueing);
   SteadyTime now;
   for (int i = 0; i < 2000; ++i) {
     now += milliseconds(10);
@@ -80,7 +87,7 @@ TEST(Window, GrowsThoughASlowDiskMakesTheDelayVary) {
 }
 
 TEST(Window, GoesDownWhenOthersNeedTheShard) {
-  Window window(kChunkBytes, 64 << 20);
+  Window window(kChunkBytes, 64 << 20, kMoveQueueing);
   Line line{milliseconds(1), 500e6, {}, {}};
   line.Run(window, seconds(2));
   const std::uint64_t before = window.size();
@@ -91,7 +98,7 @@ TEST(Window, GoesDownWhenOthersNeedTheShard) {
 }
 
 TEST(Window, ChunksAreLargeOnlyWhereTheWayIsQuick) {
-  Window window(kChunkBytes, 64 << 20);
+  Window window(kChunkBytes, 64 << 20, kMoveQueueing);
   Line line{milliseconds(1), 500e6, {}, {}};
   line.Run(window, seconds(2));
   EXPECT_EQ(window.chunk(), kChunkBytes);
@@ -101,7 +108,7 @@ TEST(Window, ChunksAreLargeOnlyWhereTheWayIsQuick) {
 }
 
 TEST(Window, LearnsThatTheWayBecameLonger) {
-  Window window(kChunkBytes, 64 << 20);
+  Window window(kChunkBytes, 64 << 20, kMoveQueueing);
   Line line{milliseconds(1), 100e6, {}, {}};
   line.Run(window, seconds(5));
   line.way = milliseconds(40);
@@ -112,7 +119,7 @@ TEST(Window, LearnsThatTheWayBecameLonger) {
 }
 
 TEST(Window, GoesDownWhenNothingIsHeard) {
-  Window window(kChunkBytes, 64 << 20);
+  Window window(kChunkBytes, 64 << 20, kMoveQueueing);
   Line line{milliseconds(1), 500e6, {}, {}};
   line.Run(window, seconds(2));
   const std::uint64_t before = window.size();
@@ -123,7 +130,7 @@ TEST(Window, GoesDownWhenNothingIsHeard) {
 }
 
 TEST(Window, AChunkOfAnySizePasses) {
-  Window window(kChunkBytes, kChunkBytes);
+  Window window(kChunkBytes, kChunkBytes, kMoveQueueing);
   EXPECT_TRUE(window.HasRoom());
   window.Add(100 * kChunkBytes);
   EXPECT_FALSE(window.HasRoom());
