@@ -112,6 +112,10 @@ std::string_view ReasonName(Reason reason) {
       return "AMBIGUOUS_KEY";
     case Reason::kFormatTooOld:
       return "FORMAT_TOO_OLD";
+    case Reason::kFunctionFailed:
+      return "FUNCTION_FAILED";
+    case Reason::kFunctionLimit:
+      return "FUNCTION_LIMIT";
   }
   return "UNKNOWN";
 }

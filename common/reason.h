@@ -67,6 +67,10 @@ enum class Reason : std::uint16_t {
   kAmbiguousKey = 132,
   // The request needs a higher data format than the one in force or supported.
   kFormatTooOld = 133,
+  // A stored function raised or returned an error. The hint's text is its error code, if any.
+  kFunctionFailed = 134,
+  // A stored function exceeded its limit of steps, time, memory or result size.
+  kFunctionLimit = 135,
 };
 
 // "WRONG_BUCKET"; "UNKNOWN" for a number that this program does not know.

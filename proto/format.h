@@ -14,9 +14,11 @@ inline constexpr std::uint32_t kFirstFormat = 1;
 inline constexpr std::uint32_t kShardingKeyFormat = 2;
 // Transfers survive a change of the source's leader, and the log can hold checksum markers.
 inline constexpr std::uint32_t kResumableFormat = 3;
+// The log can hold the effects of stored functions, and request IDs keep their results.
+inline constexpr std::uint32_t kFunctionsFormat = 4;
 
 // The highest format that this program supports.
-inline constexpr std::uint32_t kMaxFormat = kResumableFormat;
+inline constexpr std::uint32_t kMaxFormat = kFunctionsFormat;
 
 // The format that a message field states. Programs of the first format leave these fields unset.
 constexpr std::uint32_t StatedFormat(std::uint32_t field) { return std::max(field, kFirstFormat); }

@@ -11,7 +11,7 @@ namespace {
 // In the order of the enum.
 constexpr std::array<std::string_view, 7> kFunctionNames = {"delete", "get", "insert", "put",
                                                             "scan",   "txn", "update"};
-static_assert(kFunctionNames.size() == static_cast<std::size_t>(Function::kOther));
+static_assert(kFunctionNames.size() == static_cast<std::size_t>(Function::kStored));
 
 }  // namespace
 
@@ -19,12 +19,12 @@ Function FunctionNamed(std::string_view name) {
   for (std::size_t i = 0; i < kFunctionNames.size(); ++i) {
     if (name == kFunctionNames[i]) return static_cast<Function>(i);
   }
-  return Function::kOther;
+  return name.find('.') == std::string_view::npos ? Function::kOther : Function::kStored;
 }
 
 std::string_view FunctionName(Function function) {
-  return function == Function::kOther ? "other"
-                                      : kFunctionNames[static_cast<std::size_t>(function)];
+  if (function < Function::kStored) return kFunctionNames[static_cast<std::size_t>(function)];
+  return function == Function::kOther ? "other" : "stored";
 }
 
 bool IsRepeatable(const v1::ClientCall& call) {

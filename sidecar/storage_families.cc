@@ -113,6 +113,8 @@ void AddCalls(const v1::InfoResponse& info, metrics::Samples* out) {
   out->Add("etalon_cold_reads_total", CounterOf(info, "cold_reads"));
   out->Add("etalon_apply_prefetches_total", CounterOf(info, "apply_prefetches"));
   out->Add("etalon_write_pauses_total", CounterOf(info, "write_pauses"));
+  out->Add("etalon_functions_version", info.functions_version());
+  out->Add("etalon_function_reruns_total", CounterOf(info, "function_reruns"));
   out->AddHistogram("etalon_loop_lag_seconds", info.loop_lag_seconds());
 }
 

@@ -97,6 +97,8 @@ TEST(StorageFamilies, EverythingThatALeaderTells) {
   counters["cold_reads"] = 51;
   counters["apply_prefetches"] = 52;
   counters["write_pauses"] = 53;
+  counters["function_reruns"] = 54;
+  info.set_functions_version(55);
   for (const int n : {1, 2, 3}) {
     v1::TransferInfo& transfer = *info.add_transfers();
     transfer.set_outgoing(n < 3);
@@ -173,6 +175,8 @@ etalon_store_memory_limit_bytes{part="changes"} 73
 etalon_cold_reads_total{} 51
 etalon_apply_prefetches_total{} 52
 etalon_write_pauses_total{} 53
+etalon_functions_version{} 55
+etalon_function_reruns_total{} 54
 etalon_refs{kind="ro"} 8
 etalon_refs{kind="rw"} 9
 )");

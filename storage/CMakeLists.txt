@@ -12,6 +12,8 @@ etalon_library(
           node/member_link.cc
           node/checksums.cc node/cold_reads.cc node/prefetcher.cc node/reads.cc
           node/file_download.cc node/shard_snapshots.cc node/snapshot_exporter.cc node/snapshot_importer.cc
+          node/function_checks.cc node/function_code.cc node/function_job.cc node/function_refs.cc node/function_txn.cc
+          node/functions.cc node/overlay.cc
   HEADERS node/admin.h node/alerts.h node/calls.h node/feed_publisher.h node/freshness.h node/identity.h node/map_runs.h node/node.h
           node/options.h node/peers.h node/proposals.h node/replies.h node/scan_pages.h node/scans.h node/shard.h node/snapshot_io.h
           node/stats.h
@@ -21,13 +23,16 @@ etalon_library(
           node/call_host.h node/checksums.h node/cold_reads.h node/prefetcher.h node/reads.h node/write_pacer.h
           node/file_download.h node/shard_snapshots.h node/snapshot_exporter.h
           node/snapshot_host.h node/snapshot_importer.h
-  DEPS common env wire placement log consensus replica store bucket transfer balance
+          node/function_checks.h node/function_code.h node/function_job.h node/function_refs.h node/function_txn.h
+          node/functions.h node/overlay.h
+  DEPS common env wire placement log consensus replica store bucket transfer balance function
   TESTS node/alerts_test.cc node/calls_test.cc node/feed_publisher_test.cc node/freshness_test.cc node/identity_test.cc
         node/map_runs_test.cc node/peers_test.cc node/replies_test.cc node/request_bound_test.cc node/scan_pages_test.cc
         node/scans_test.cc node/snapshot_io_test.cc node/testing/call_world.h
         node/bootstrap_test.cc node/checkpointer_test.cc node/disk_policy_test.cc node/forced_recovery_test.cc
         node/peer_liveness_test.cc node/resharding_test.cc node/testing/files_world.h node/testing/log_events.h
         node/checksums_test.cc node/cold_reads_test.cc node/prefetcher_test.cc node/write_pacer_test.cc
+        node/function_txn_test.cc node/functions_test.cc node/overlay_test.cc
         ${rocksdb_tests}
   TEST_DEPS sim_world ${rocksdb_test_deps})
 target_compile_definitions(etalon_storage_node PRIVATE ETALON_VERSION="${PROJECT_VERSION}")

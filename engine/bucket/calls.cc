@@ -6,6 +6,7 @@
 #include "engine/bucket/sharding_keys.h"
 #include "etalon/v1/log.pb.h"
 #include "proto/functions.h"
+#include "proto/wire.h"
 
 namespace etalon::bucket {
 namespace {
@@ -18,12 +19,8 @@ Status TooLarge(std::string_view what, std::size_t bytes, std::size_t limit) {
                          Reason::kTooLarge);
 }
 
-Result<CallOutcome> OutcomeOf(std::string_view kept) {
-  v1::RequestResult result;
-  if (!result.ParseFromArray(kept.data(), static_cast<int>(kept.size()))) {
-    return DataLoss("the stored result of a request ID is corrupt");
-  }
-  CallOutcome outcome;
+CallOutcome OutcomeOf(v1::RequestResult result) {
+  CallOutcome outcome{FromProto(result.failure()), {}};
   const auto reason = static_cast<Reason>(result.reason());
   if (reason == Reason::kAmbiguousKey || reason == Reason::kTooLarge) {
     outcome.status =
@@ -34,6 +31,23 @@ Result<CallOutcome> OutcomeOf(std::string_view kept) {
   }
   outcome.result = std::move(*result.mutable_result());
   return outcome;
+}
+
+// What a request ID keeps of an outcome. It is empty for a write that was applied.
+std::string KeptOf(const CallOutcome& outcome, const Txn& txn) {
+  if (outcome.status.ok() && !txn.effects) return {};
+  v1::RequestResult kept;
+  if (txn.effects) {
+    kept.set_result(outcome.result);
+    if (!outcome.status.ok()) *kept.mutable_failure() = ToProto(outcome.status);
+    if (txn.effects->has_map_level()) kept.set_map_level(txn.effects->map_level());
+  } else {
+    kept.set_reason(static_cast<v1::Reason>(outcome.status.reason()));
+    if (outcome.status.reason() == Reason::kConditionFailed) {
+      kept.set_number(*outcome.status.hint().number);
+    }
+  }
+  return kept.SerializeAsString();
 }
 
 // Builds the Txn of one call.
@@ -52,6 +66,7 @@ class Compiler {
     txn_.failure = Reason::kConditionFailed;
     txn_.unknown = false;
     txn_.names_sharding_key = false;
+    txn_.effects.reset();
     const std::string_view function = call_.function();
     if (function == "put") {
       ETALON_RETURN_IF_ERROR(Put());
@@ -65,6 +80,8 @@ class Compiler {
       ETALON_RETURN_IF_ERROR(Delete());
     } else if (function == "txn") {
       ETALON_RETURN_IF_ERROR(Transaction());
+    } else if (function == kEffectsFunction && state_.header().version() >= kFunctionsFormat) {
+      ETALON_RETURN_IF_ERROR(Effects());
     } else {
       txn_.unknown = true;
       return Status(Code::kUnimplemented, Reason::kUnknownFunction,
@@ -122,7 +139,22 @@ class Compiler {
       ETALON_RETURN_IF_ERROR(AddCondition(condition.space(), condition.key(), owner, test,
                                           std::move(*condition.mutable_value())));
     }
-    for (v1::Mutation& mutation : *args.mutable_mutations()) {
+    return AddMutations(args.mutable_mutations());
+  }
+
+  Status Effects() {
+    v1::Effects& effects = txn_.effects.emplace();
+    ETALON_RETURN_IF_ERROR(Parse(&effects));
+    // Functions that ran together saw each other's writes, so none of them may be applied alone.
+    if (effects.shard_level() != state_.level()) {
+      return Aborted(Reason::kBucketOutOfRange, "the modulus doubled while the function ran",
+                     {.number = state_.level()});
+    }
+    return AddMutations(effects.mutable_mutations());
+  }
+
+  Status AddMutations(google::protobuf::RepeatedPtrField<v1::Mutation>* mutations) {
+    for (v1::Mutation& mutation : *mutations) {
       std::string* put = nullptr;
       if (!mutation.delete_()) {
         put = mutation.mutable_put();
@@ -251,6 +283,19 @@ Status ConditionFailure(Reason failure, std::uint64_t number) {
                             {.number = number});
 }
 
+Result<std::optional<CallOutcome>> FirstOutcome(const v1::Call& call, std::uint32_t bucket_count,
+                                                const RequestIds& requests, LogTime now) {
+  const std::optional<RequestKey> request = KeyOfRequest(call, bucket_count);
+  const auto first = request ? requests.Find(*request, now) : std::nullopt;
+  if (!first) return std::optional<CallOutcome>();
+  v1::RequestResult kept;
+  if (!kept.ParseFromArray(first->result.data(), static_cast<int>(first->result.size()))) {
+    return DataLoss("the stored result of a request ID is corrupt");
+  }
+  if (call.has_level() && kept.map_level() > call.level()) return std::optional<CallOutcome>();
+  return std::optional(OutcomeOf(std::move(kept)));
+}
+
 Result<std::optional<std::size_t>> Calls::Evaluate(RoutingValue routing_value, Txn* txn) {
   Records records(RecordScope::Of(state_, routing_value), {store_, store::ReadMode::kBlocking},
                   &changes_);
@@ -342,11 +387,9 @@ Result<CallOutcome> Calls::Apply(const v1::Call& call) {
   if (Status refused = state_.CheckWrite(value, Epoch(call.epoch())); !refused.ok()) {
     return CallOutcome{std::move(refused), {}};
   }
-  const std::optional<RequestKey> request = KeyOfRequest(call, state_.bucket_count());
-  if (request) {
-    const auto first = requests_.Find(*request, state_.log_time());
-    if (first) return OutcomeOf(first->result);
-  }
+  ETALON_ASSIGN_OR_RETURN(std::optional<CallOutcome> first,
+                          FirstOutcome(call, state_.bucket_count(), requests_, state_.log_time()));
+  if (first) return *std::move(first);
 
   Txn& txn = txn_;
   if (Status bad = Compile(call, state_, &txn); !bad.ok()) {
@@ -366,15 +409,12 @@ Result<CallOutcome> Calls::Apply(const v1::Call& call) {
     outcome.status = ConditionFailure(txn.failure, **evaluated);
   } else {
     Mutate(value, captured, &txn.mutations);
-  }
-  if (request) {
-    std::string result;  // that of a write that was applied is an empty message
-    if (!outcome.status.ok()) {
-      v1::RequestResult failure;
-      failure.set_reason(static_cast<v1::Reason>(outcome.status.reason()));
-      if (outcome.status.reason() == Reason::kConditionFailed) failure.set_number(**evaluated);
-      result = failure.SerializeAsString();
+    if (txn.effects) {
+      outcome = {FromProto(txn.effects->failure()), std::move(*txn.effects->mutable_result())};
     }
+  }
+  if (const std::optional<RequestKey> request = KeyOfRequest(call, state_.bucket_count())) {
+    const std::string result = KeptOf(outcome, txn);
     const std::uint64_t asked = call.request().ttl_millis();
     const std::uint64_t life = asked == 0 ? kDefaultLifeMillis : std::min(asked, kMaxLifeMillis);
     requests_.Put(*request, EndOfLife(state_.log_time(), life), result);

@@ -29,6 +29,9 @@ inline constexpr std::size_t kTxnItemBytes = 16;
 // Each condition and mutation stores its sharding key again. This bounds their sum.
 inline constexpr std::size_t kMaxTxnShardingKeyBytes = 32u << 20;
 
+// The function under which a leader logs v1::Effects.
+inline constexpr std::string_view kEffectsFunction = "effects";
+
 struct Txn {
   enum class Test : unsigned char { kExists, kAbsent, kEquals };
   struct Condition {
@@ -44,6 +47,8 @@ struct Txn {
   bool unknown = false;
   // A condition or mutation has a sharding key, which format 1 ignores.
   bool names_sharding_key = false;
+  // Of a stored function: its outcome. The mutations have been moved out.
+  std::optional<v1::Effects> effects;
 };
 
 // Replaces what `txn` held; one that is used again keeps its memory.
@@ -61,6 +66,11 @@ Status NewerFormat(const std::string& what);
 // The status of a write whose condition did not hold. Built from what is kept of a request, so
 // that a retry gets the same words.
 Status ConditionFailure(Reason failure, std::uint64_t number);
+
+// The outcome of the first attempt with the call's request ID, if it is known. A map call does not
+// get the outcome of one half of its bucket.
+Result<std::optional<CallOutcome>> FirstOutcome(const v1::Call& call, std::uint32_t bucket_count,
+                                                const RequestIds& requests, LogTime now);
 
 class Calls {
  public:

@@ -142,14 +142,21 @@ std::optional<RequestIds::Kept> RequestIds::Find(const RequestKey& key, LogTime 
   return Kept{end->second, result->second};
 }
 
+void RequestIds::EraseResult(Group* group, const RequestKey& key) {
+  if (const auto result = group->results.extract(key)) result_bytes_ -= BytesOf(result.mapped());
+}
+
 LogTime RequestIds::Remember(const RequestKey& key, LogTime end, std::string_view result) {
   if (GroupOf(key.place) >= groups_.size()) groups_.resize(GroupOf(key.place) + 1);
   std::unique_ptr<Group>& group = groups_[GroupOf(key.place)];
   if (!group) group = std::make_unique<Group>();
   const auto [known, is_new] = group->ends.try_emplace(key, end);
   size_ += is_new;
-  if (!is_new) group->results.erase(key);
-  if (!result.empty()) group->results.emplace(key, result);
+  if (!is_new) EraseResult(group.get(), key);
+  if (!result.empty()) {
+    group->results.emplace(key, result);
+    result_bytes_ += BytesOf(result);
+  }
   return is_new ? LogTime() : std::exchange(known->second, end);
 }
 
@@ -159,7 +166,7 @@ void RequestIds::Drop(const RequestKey& key, LogTime end) {
   const auto known = group->ends.find(key);
   if (known == group->ends.end() || known->second > end) return;
   group->ends.erase(known);
-  group->results.erase(key);
+  EraseResult(group, key);
   --size_;
   if (group->ends.empty()) groups_[GroupOf(key.place)].reset();
 }
@@ -170,7 +177,10 @@ void RequestIds::Drop(Places places) {
        ++i) {
     if (!groups_[i]) continue;
     size_ -= absl::erase_if(groups_[i]->ends, goes);
-    std::erase_if(groups_[i]->results, goes);
+    std::erase_if(groups_[i]->results, [&](const auto& result) {
+      if (goes(result)) result_bytes_ -= BytesOf(result.second);
+      return goes(result);
+    });
     if (groups_[i]->ends.empty()) groups_[i].reset();
   }
 }

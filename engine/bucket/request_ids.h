@@ -93,6 +93,8 @@ class RequestIds {
   // nullopt: there is none, or its life is over.
   std::optional<Kept> Find(const RequestKey& key, LogTime now) const;
   std::size_t size() const { return size_; }  // with some whose life is over
+  // The memory that the IDs take, in units of one ID without a result.
+  std::size_t weight() const { return size_ + result_bytes_ / kBytesOfId; }
   // Whether more than `count` results have expired and wait for Expire. Takes time in proportion
   // to `count`.
   bool MoreExpiredThan(std::size_t count, LogTime now) const;
@@ -123,6 +125,11 @@ class RequestIds {
     std::string bytes;
   };
 
+  static constexpr std::size_t kBytesOfId = 80;
+
+  // The memory of one entry of Group::results.
+  static std::size_t BytesOf(std::string_view result) { return kBytesOfId + result.size(); }
+  void EraseResult(Group* group, const RequestKey& key);
   static std::size_t GroupOf(std::uint64_t place) { return place >> 32; }
   Group* FindGroup(std::uint64_t place) const;  // null: it would be empty
   // Returns the end that the ID had before, if any.
@@ -134,6 +141,7 @@ class RequestIds {
 
   std::vector<std::unique_ptr<Group>> groups_;
   std::size_t size_ = 0;
+  std::size_t result_bytes_ = 0;
   std::map<LogTime, Fresh> fresh_;                      // of the entry under way, by end of life
   std::map<std::pair<LogTime, LogIndex>, List> lists_;  // of all others
   std::map<RequestKey, LogTime> listed_later_;  // in `fresh_`, under another end than their own

@@ -20,8 +20,7 @@ MapMachine::MapMachine(v1::MapCallRequest request, std::vector<std::uint32_t> bu
       bucket_count_(bucket_count),
       deadline_(deadline),
       options_(options),
-      backoff_(options.backoff_base, options.backoff_cap),
-      level_(level) {
+      backoff_(options.backoff_base, options.backoff_cap) {
   again_.reserve(buckets.size());
   for (std::uint32_t bucket : buckets) again_.push_back({level, bucket});
 }
@@ -61,16 +60,16 @@ void MapMachine::Lose(const Out& run, const Status& why) {
                           why.message());
 }
 
-void MapMachine::Distribute(std::uint8_t level, Routing& routing, Output& out) {
+void MapMachine::Distribute(std::uint8_t table_level, Routing& routing, Output& out) {
   // What is queued but not sent goes the same way: the table may have grown or moved.
   for (const auto& [shard, queue] : queues_) {
-    for (const auto& [bucket, epoch] : queue) Again(bucket, level_);
+    for (const auto& [bucket, epoch] : queue) again_.push_back(bucket);
   }
   queues_.clear();
-  level_ = level;
   std::vector<BucketId> todo = std::move(again_);
   again_.clear();
   for (const BucketId& coarse : todo) {
+    const std::uint8_t level = at_named_level() ? coarse.level : table_level;
     for (std::uint32_t bucket : placement::ExpandBucket(coarse, level, bucket_count_)) {
       const auto owner = routing.Find(RoutingValue(bucket));
       if (!owner) {
@@ -85,7 +84,7 @@ void MapMachine::Distribute(std::uint8_t level, Routing& routing, Output& out) {
                             "shard " + ToHex(owner->shard.value()) + " is not in the topology");
         Again(bucket, level);
       } else {
-        queues_[owner->shard].emplace_back(bucket, owner->epoch);
+        queues_[owner->shard].emplace_back(BucketId{level, bucket}, owner->epoch);
       }
     }
   }
@@ -104,14 +103,18 @@ void MapMachine::Pump(SteadyTime now, Routing& routing, Output& out) {
     if (!leader) {
       out.ask_replicas.push_back(shard);
       if (last_.ok()) last_ = Unavailable(Reason::kMissingMaster, "no leader of a shard is known");
-      for (const auto& [bucket, epoch] : queue) Again(bucket, level_);
+      for (const auto& [bucket, epoch] : queue) again_.push_back(bucket);
       it = queues_.erase(it);
       continue;
     }
-    const std::size_t count = std::min(queue.size(), options_.run_buckets);
-    const std::size_t keep = queue.size() - count;
+    // A run names buckets of one level.
+    const std::uint8_t level = queue.back().first.level;
+    const auto others = std::stable_partition(
+        queue.begin(), queue.end(), [level](const auto& one) { return one.first.level != level; });
+    const std::size_t keep =
+        queue.size() - std::min<std::size_t>(queue.end() - others, options_.run_buckets);
     Run run{*leader, shard, {}, deadline_, ++tickets_};
-    run.message.set_level(level_);
+    run.message.set_level(level);
     run.message.set_function(request_.function());
     run.message.set_args(request_.args());
     run.message.set_write(request_.write());
@@ -121,12 +124,12 @@ void MapMachine::Pump(SteadyTime now, Routing& routing, Output& out) {
     if (safe()) {
       run.until = std::min(deadline_, now + std::max(options_.run_try, (deadline_ - now) / 3));
     }
-    Out sent{shard, *leader, level_, {}, run.until, false};
+    Out sent{shard, *leader, level, {}, run.until, false};
     for (std::size_t i = keep; i < queue.size(); ++i) {
       v1::BucketEpoch& named = *run.message.add_buckets();
-      named.set_bucket(queue[i].first);
+      named.set_bucket(queue[i].first.number);
       named.set_epoch(queue[i].second.value());
-      sent.buckets.emplace(queue[i].first, queue[i].second);
+      sent.buckets.emplace(queue[i].first.number, queue[i].second);
     }
     queue.resize(keep);
     out_.emplace(run.ticket, std::move(sent));
@@ -194,7 +197,8 @@ MapMachine::Output MapMachine::Start(SteadyTime now, std::uint8_t level, Routing
 
 std::optional<Owner> MapMachine::Asked(std::uint64_t ticket, BucketId bucket) const {
   const auto it = out_.find(ticket);
-  if (it == out_.end() || bucket.level < it->second.level) return std::nullopt;
+  // At a named level, a shard's hint may be true of only a part of the bucket.
+  if (it == out_.end() || bucket.level < it->second.level || at_named_level()) return std::nullopt;
   const Out& run = it->second;
   const auto named = run.buckets.find(
       static_cast<std::uint32_t>(bucket.number % placement::Modulus(bucket_count_, run.level)));
@@ -231,11 +235,21 @@ MapMachine::Output MapMachine::OnReply(SteadyTime now, std::uint64_t ticket,
   }
   const Verdict verdict = Judge(status);
   bool contradicted = false;
+  bool halved = false;
   if (status.ok()) {
     for (const v1::BucketResult& rest : reply.rest()) {
       if (!open.contains(rest.bucket())) continue;
       last_ = FromProto(rest.status());
       contradicted = contradicted || Judge(last_) == Verdict::kReroute;
+      if (at_named_level() && last_.reason() == Reason::kBucketOutOfRange) {
+        open.erase(rest.bucket());
+        halved = true;
+        const auto next = static_cast<std::uint8_t>(at + 1);
+        for (std::uint32_t half :
+             placement::ExpandBucket({at, rest.bucket()}, next, bucket_count_)) {
+          Again(half, next);
+        }
+      }
     }
     for (std::uint32_t bucket : open) Again(bucket, at);
   } else if (status.code() == Code::kUnimplemented) {
@@ -253,7 +267,7 @@ MapMachine::Output MapMachine::OnReply(SteadyTime now, std::uint64_t ticket,
   }
   if (again_.empty()) backoff_.Reset();
   // What was left out for want of room, or is known to be elsewhere, is asked for at once.
-  const bool at_once = news || (reply.more() && open.size() < asked);
+  const bool at_once = news || halved || (reply.more() && open.size() < asked);
   Output out = Proceed(now, level, at_once, routing, random);
   if (verdict == Verdict::kNotLeader) out.ask_replicas.push_back(run.shard);
   if (verdict == Verdict::kTopology) out.ask_topology = true;

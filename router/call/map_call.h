@@ -10,7 +10,7 @@
 // A pure machine. Buckets are numbers of the level that the table has when they are named. A shard
 // that stands at a higher one answers for the parts of the named buckets, by their numbers there;
 // one at a lower level runs on the named parts of its buckets. When the table grows meanwhile,
-// buckets that are still to be run are halved.
+// buckets that are still to be run are halved. For the exception, see RunsAtNamedLevel.
 #pragma once
 
 #include <cstdint>
@@ -94,6 +94,7 @@ class MapMachine {
   Output Proceed(SteadyTime now, std::uint8_t level, bool distribute, Routing& routing,
                  Random& random);
   v1::MapCallResponse Result(SteadyTime now);
+  bool at_named_level() const { return RunsAtNamedLevel(request_.function(), request_.write()); }
   bool safe() const { return IsRepeatable(request_); }
 
   const v1::MapCallRequest request_;
@@ -103,8 +104,7 @@ class MapMachine {
   Backoff backoff_;
   std::vector<BucketId> again_;  // to be distributed
   SteadyTime again_at_ = SteadyTime::min();
-  std::map<ShardUid, std::vector<std::pair<std::uint32_t, Epoch>>> queues_;  // of level_
-  std::uint8_t level_;
+  std::map<ShardUid, std::vector<std::pair<BucketId, Epoch>>> queues_;
   std::map<std::uint64_t, Out> out_;  // by ticket
   std::uint64_t tickets_ = 0;
   v1::MapCallResponse response_;

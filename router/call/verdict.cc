@@ -95,6 +95,8 @@ Verdict Judge(const Status& status) {
     case Reason::kLogTooShort:
     case Reason::kAmbiguousKey:
     case Reason::kFormatTooOld:
+    case Reason::kFunctionFailed:
+    case Reason::kFunctionLimit:
       return Verdict::kFinal;
     case Reason::kNone:
       break;

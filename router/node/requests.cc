@@ -200,14 +200,18 @@ Status Node::StartMap(const NodeName& client, std::uint64_t id, v1::MapCallReque
                            "; the highest known level is " + std::to_string(table.level()),
                        {.number = table.level()});
   }
-  std::set<std::uint32_t> fine;
-  if (call.buckets().empty()) {
-    for (std::uint32_t n = 0; n < table.modulus(); ++n) fine.insert(fine.end(), n);
+  const std::uint8_t named = buckets.empty() ? 0 : level;
+  if (buckets.empty()) {
+    for (std::uint32_t n = 0; n < table.bucket_count(); ++n) buckets.insert(buckets.end(), n);
   }
+  const std::uint8_t first =
+      RunsAtNamedLevel(call.function(), call.write()) ? named : table.level();
+  std::set<std::uint32_t> parts;
   for (std::uint32_t bucket : buckets) {
-    table.ForEachPart({level, bucket}, [&fine](std::uint32_t n) { fine.insert(n); });
+    const auto more = placement::ExpandBucket({named, bucket}, first, table.bucket_count());
+    parts.insert(more.begin(), more.end());
   }
-  return maps_.Admit(now(), client, id, std::move(call), {fine.begin(), fine.end()}, table.level(),
+  return maps_.Admit(now(), client, id, std::move(call), {parts.begin(), parts.end()}, first,
                      table.level(), directory_->bucket_count());
 }
 

@@ -88,5 +88,9 @@ Status StorageClient::RaiseFormat(const v1::RaiseFormatRequest& request, Duratio
 Status StorageClient::ApplyAddresses(const v1::ApplyAddressesRequest& request, Duration timeout) {
   return CallUnary(impl_->connection.stub(), &AdminStub::ApplyAddresses, request, timeout).status();
 }
+Result<v1::FunctionSet> StorageClient::Functions(const v1::FunctionsRequest& request,
+                                                 Duration timeout) {
+  return CallUnary(impl_->connection.stub(), &AdminStub::Functions, request, timeout);
+}
 
 }  // namespace etalon::rpc

@@ -43,6 +43,7 @@ class StorageClient {
   Result<v1::ChecksumResponse> Checksum(const v1::ChecksumRequest& request, Duration timeout);
   Status RaiseFormat(const v1::RaiseFormatRequest& request, Duration timeout);
   Status ApplyAddresses(const v1::ApplyAddressesRequest& request, Duration timeout);
+  Result<v1::FunctionSet> Functions(const v1::FunctionsRequest& request, Duration timeout);
 
  private:
   struct Impl;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "engine/bucket/meta_codec.h"
+#include "engine/bucket/request_ids.h"
 #include "engine/bucket/topology_rules.h"
 #include "engine/store/keys.h"
 #include "proto/wire.h"
@@ -123,6 +124,8 @@ void Admin::Handle(const v1::AdminRequest& request, Done done) {
                       });
     case v1::AdminRequest::kRaiseFormat:
       return RaiseFormat(request.raise_format().format(), std::move(done));
+    case v1::AdminRequest::kFunctions:
+      return DescribeFunctions(request.functions(), std::move(done));
     case v1::AdminRequest::kForm:
     case v1::AdminRequest::kRecover:
     case v1::AdminRequest::kApplyAddresses:
@@ -168,6 +171,17 @@ void Admin::LogMarker(std::uint64_t marker, Checksums::Done done) {
                           done(checksums_.Poll(marker).value_or(
                               Unavailable(Reason::kNone, "too many checksums are running")));
                         });
+}
+
+void Admin::DescribeFunctions(const v1::FunctionsRequest& request, Done done) {
+  auto answer = [done = std::move(done)](Result<v1::FunctionSet> set) mutable {
+    if (!set.ok()) return done(AdminFailure(set.status()));
+    v1::AdminResponse out;
+    *out.mutable_functions() = *std::move(set);
+    done(std::move(out));
+  };
+  if (!request.has_check()) return answer(shard_.state().settings().functions());
+  function_checks_.Check(request.check(), std::move(answer));
 }
 
 void Admin::Change(v1::Control control, Done done) {
@@ -299,7 +313,10 @@ v1::AdminResponse Admin::BucketsInfo(const v1::BucketsInfoRequest& request) cons
       }
       const auto range = store::BucketRange({state.level(), number}, state.bucket_count());
       detail.set_approximate_bytes(shard_.store().ApproximateBytes(range.begin, range.end));
-      detail.set_refs_ro(shard_.calls().scans().RefsOf(number));
+      const FunctionRefs& refs = shard_.calls().functions().refs();
+      detail.set_refs_ro(shard_.calls().scans().RefsOf(number) +
+                         refs.CountOf(state.modulus(), number, /*read_only=*/true));
+      detail.set_refs_rw(refs.CountOf(state.modulus(), number, /*read_only=*/false));
     }
     if (request.with_marks() || !row) *detail.mutable_marks() = bucket::ToProto(number, marks);
   };
@@ -383,7 +400,7 @@ v1::InfoResponse Admin::Info() const {
   }
   out.set_locked(state.locked());
   out.set_state_version(state.version());
-  out.set_request_ids(state.live_request_ids());
+  out.set_request_ids(state.requests().weight());
   out.set_max_request_ids(shard_.options().max_request_ids);
   for (const auto& member : state.members()) {
     *out.add_members() = member;
@@ -409,7 +426,9 @@ v1::InfoResponse Admin::Info() const {
   for (const auto& [name, task] : state.splits()) *out.add_splits() = bucket::ToProto(task);
   const auto data = store::DataRange();
   out.set_store_bytes(shard_.store().ApproximateBytes(data.begin, data.end));
-  out.set_refs_ro(shard_.calls().scans().refs());
+  out.set_functions_version(state.settings().functions().version());
+  out.set_refs_ro(shard_.calls().scans().refs() +
+                  shard_.calls().functions().refs().Count(/*read_only=*/true));
   out.set_refs_rw(shard_.calls().open_writes());
   out.set_lag_millis(Millis(shard_.lag()));
   out.set_lag_entries(shard_.lag_entries());

@@ -7,6 +7,7 @@
 #include "common/unique_function.h"
 #include "etalon/v1/admin.pb.h"
 #include "storage/node/checksums.h"
+#include "storage/node/function_checks.h"
 #include "storage/node/shard.h"
 
 namespace etalon::storage {
@@ -44,6 +45,7 @@ class Admin {
   void RaiseFormat(std::uint32_t format, Done done);
   void TransferLeader(const v1::TransferLeaderRequest& request, Deadline deadline, Done done);
   void Checksum(const v1::ChecksumRequest& request, Deadline deadline, Checksums::Done done);
+  void DescribeFunctions(const v1::FunctionsRequest& request, Done done);
   void LogMarker(std::uint64_t marker, Checksums::Done done);
 
   Env& env_;
@@ -53,6 +55,7 @@ class Admin {
   log::SegmentedLog& log_;
   const SteadyTime started_;
   Checksums checksums_{env_.clock, env_.disk.readers()};
+  FunctionChecks function_checks_{env_.clock, env_.disk.readers()};
 };
 
 v1::AdminResponse AdminFailure(const Status& status);

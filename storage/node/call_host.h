@@ -9,6 +9,7 @@
 #include "common/unique_function.h"
 #include "engine/bucket/state_machine.h"
 #include "engine/store/store.h"
+#include "env/clock.h"
 #include "env/read_pool.h"
 #include "env/transport.h"
 #include "storage/node/proposals.h"
@@ -19,6 +20,8 @@ class CallHost {
  public:
   virtual ~CallHost() = default;
   virtual SteadyTime Now() const = 0;
+  // The clock of Now, for jobs of the pool. It outlives them.
+  virtual const Clock& TimeSource() const = 0;
   // On a leader, the log time that an entry proposed now would get.
   virtual LogTime NextLogTime() const = 0;
   virtual const bucket::StateMachine& State() const = 0;
@@ -46,6 +49,8 @@ class CallHost {
   virtual void Reply(const CallTicket& ticket, const Status& status, std::string result) = 0;
   // No: so much waits to be sent to that peer that reads for it are put off until Calls::Resume.
   virtual bool MayReply(const NodeName& to) const = 0;
+  // Stored functions no longer delay the freeze of any bucket.
+  virtual void OnRefsReleased() = 0;
   // Runs `task` once after everything that is queued on the core executor now.
   virtual void Later(UniqueFunction<void()> task) = 0;
   // Runs `task` at that time, unless the host has ended.

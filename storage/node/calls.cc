@@ -1,16 +1,21 @@
 #include "storage/node/calls.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "common/check.h"
+#include "engine/bucket/calls.h"
 #include "engine/bucket/request_ids.h"
+#include "engine/bucket/sharding_keys.h"
 #include "placement/modulus.h"
 #include "proto/functions.h"
 
 namespace etalon::storage {
 
 namespace {
+
+constexpr std::size_t kMaxFunctionArgsBytes = std::size_t{1} << 20;
 
 Status HeldTooLong() {
   return Status(Code::kDeadlineExceeded, Reason::kTransferIsInProgress,
@@ -19,6 +24,15 @@ Status HeldTooLong() {
 
 Status WriteTooLate() {
   return DeadlineExceeded("the deadline passed before the write was proposed");
+}
+
+Status StillReplaying() {
+  return Unavailable(Reason::kNone, "this replica is still replaying its log");
+}
+
+// Whether the effects of a function were rejected because its bucket changed while it ran.
+bool MustRunAgain(const Status& status) {
+  return status.code() == Code::kAborted || status.reason() == Reason::kTransferIsInProgress;
 }
 
 bool IsTxnOfDeletes(const CallTicket& ticket) {
@@ -35,7 +49,7 @@ bool IsTxnOfDeletes(const CallTicket& ticket) {
 Status UnknownFunction(std::string_view function) {
   return Status(Code::kUnimplemented, Reason::kUnknownFunction,
                 "there is no function '" + std::string(function.substr(0, 64)) +
-                    "': use get, put, insert, update, delete, scan or txn");
+                    "': use get, put, insert, update, delete, scan, txn or module.function");
 }
 
 Calls::Calls(CallHost& host, Stats& stats, Random random, std::uint64_t max_request_ids,
@@ -45,6 +59,7 @@ Calls::Calls(CallHost& host, Stats& stats, Random random, std::uint64_t max_requ
       max_request_ids_(max_request_ids),
       max_queued_bytes_(limits.queued_bytes),
       reads_(host, *this, stats, random, limits.checkpoint_bytes),
+      functions_(host, *this, stats, random.Fork()),
       prefetcher_(host, stats) {}
 
 void Calls::Handle(const NodeName& from, std::string bytes, TopologyVersion topology,
@@ -105,35 +120,140 @@ void Calls::Admit(CallTicket ticket, std::string bytes, v1::Call* parsed) {
   } else if (IsWrite(ticket.function)) {
     ++open_writes_;
     HandleWrite(std::move(ticket), call);
+  } else if (ticket.function == Function::kStored) {
+    HandleStored(std::move(ticket), call);
   } else {
     Finish(ticket, UnknownFunction(call.function()));
   }
 }
 
-void Calls::HandleWrite(CallTicket ticket, const v1::Call& call) {
-  if (call.mode() != v1::MODE_RW) {
-    return Finish(ticket, InvalidArgument("'" + call.function() +
-                                          "' is a write function: call it with mode rw"));
+void Calls::HandleStored(CallTicket ticket, const v1::Call& call) {
+  ticket.function = Function::kOther;
+  const Result<Function> declared = functions_.Classify(call.function());
+  if (!declared.ok()) {
+    // The function of the first attempt may have been removed since.
+    if (!IsFirstAttempt(ticket, call)) return;
+    // A replica that is behind may lack the function.
+    if (call.mode() == v1::MODE_RW && !host_.IsLeader()) return Finish(ticket, host_.NotLeader());
+    if (call.mode() != v1::MODE_RW && host_.Replaying()) return Finish(ticket, StillReplaying());
+    return Finish(ticket, declared.status());
   }
-  if (!host_.IsLeader()) return Finish(ticket, host_.NotLeader());
-  if (Status s = CheckLevel(call); !s.ok()) return Finish(ticket, s);
-  if (Status s = host_.State().CheckArguments(call); !s.ok()) return Finish(ticket, s);
-  if (Status s = CheckAllowed(ticket); !s.ok()) return Finish(ticket, s);
+  if (call.args().size() > kMaxFunctionArgsBytes) {
+    return Finish(ticket, InvalidArgument("the arguments of a stored function exceed " +
+                                              std::to_string(kMaxFunctionArgsBytes) + " bytes",
+                                          Reason::kTooLarge));
+  }
+  ticket.function = *declared;
+  if (IsRead(*declared)) return HandleRead(std::move(ticket), call);
+  ++open_writes_;
+  HandleWrite(std::move(ticket), call);
+}
+
+bool Calls::IsFirstAttempt(const CallTicket& ticket, const v1::Call& call) {
+  if (!host_.IsLeader()) return true;
+  const bucket::StateMachine& state = host_.State();
+  auto first =
+      bucket::FirstOutcome(call, state.bucket_count(), state.requests(), host_.NextLogTime());
+  if (!first.ok()) {
+    Finish(ticket, first.status());
+  } else if (std::optional<bucket::CallOutcome>& outcome = *first; outcome) {
+    Finish(ticket, outcome->status, std::move(outcome->result));
+  } else {
+    return true;
+  }
+  return false;
+}
+
+void Calls::HandleWrite(CallTicket ticket, const v1::Call& call) {
+  if (!MayWrite(ticket, call)) return;
+  if (ticket.function == Function::kStoredWrite) return functions_.Call(std::move(ticket), call);
+  functions_.Write(std::move(ticket));
+}
+
+bool Calls::MayWrite(CallTicket& ticket, const v1::Call& call) {
+  const auto fail = [&](const Status& status) {
+    Finish(ticket, status);
+    return false;
+  };
+  if (call.mode() != v1::MODE_RW) {
+    return fail(
+        InvalidArgument("'" + call.function() + "' is a write function: call it with mode rw"));
+  }
+  if (!host_.IsLeader()) return fail(host_.NotLeader());
+  if (ticket.function == Function::kStoredWrite) {
+    if (!IsFirstAttempt(ticket, call)) return false;
+    if (Status s = CheckFunctionWrite(call); !s.ok()) return fail(s);
+  } else {
+    if (Status s = CheckLevel(call); !s.ok()) return fail(s);
+    if (Status s = host_.State().CheckArguments(call); !s.ok()) return fail(s);
+  }
+  if (Status s = CheckAllowed(ticket); !s.ok()) return fail(s);
   if (Status s = host_.State().CheckWrite(ticket.value, Epoch(call.epoch())); !s.ok()) {
-    if (Hold(ticket)) return;
-    return Finish(ticket, s);
+    return !Hold(ticket) && fail(s);
   }
   if (!held_.empty() && held_.contains(host_.State().BucketAt(ticket.value))) {
-    if (Hold(ticket)) return;
-    return Finish(ticket, ResourceExhausted("this bucket is written faster than it can be copied "
-                                            "to its new shard. Back off and retry"));
+    return !Hold(ticket) &&
+           fail(ResourceExhausted("this bucket is written faster than it can be copied to its new "
+                                  "shard. Back off and retry"));
   }
-  if (Status s = CheckRequestId(call); !s.ok()) return Finish(ticket, s);
+  if (Status s = CheckRequestId(call); !s.ok()) return fail(s);
+  return true;
+}
+
+bool Calls::MayRun(CallTicket& ticket, const v1::Call& call) {
+  Status status;
+  if (IsRead(ticket.function)) {
+    if (PutOff(ticket)) return false;
+    status = CheckLevel(call);
+    if (status.ok()) status = host_.State().CheckRead(ticket.value, Epoch(call.epoch()));
+  } else if (effects_bytes_ > max_queued_bytes_) {
+    status = ResourceExhausted("too many writes of stored functions are queued. Back off");
+  } else {
+    return MayWrite(ticket, call);
+  }
+  if (!status.ok()) Finish(ticket, status);
+  return status.ok();
+}
+
+// BUCKET_OUT_OF_RANGE tells a map call that the function has not run on the bucket as a whole and
+// never will (see RunsAtNamedLevel). Only the owner knows that, so ownership is checked first.
+Status Calls::CheckFunctionWrite(const v1::Call& call) const {
+  if (call.read_only()) {
+    return InvalidArgument(call.function() + " modifies records: set `write` in the request");
+  }
+  const bucket::StateMachine& state = host_.State();
+  const RoutingValue value(call.routing_value());
+  ETALON_RETURN_IF_ERROR(state.CheckRead(value, Epoch(call.epoch())));
+  if (call.has_sharding_key()) {
+    ETALON_RETURN_IF_ERROR(CheckShardingKeySize(call.sharding_key().size()));
+    ETALON_ASSIGN_OR_RETURN(
+        const RoutingValue hash,
+        bucket::HashShardingKey(state.topology().shard_by(), call.sharding_key()));
+    if (hash != value) {
+      return InvalidArgument("the routing value of the call is not the hash of its sharding key");
+    }
+  }
+  const auto id = bucket::KeyOfRequest(call, state.bucket_count());
+  if (call.has_level() && id && state.requests().Find(*id, host_.NextLogTime())) {
+    return Aborted(Reason::kBucketOutOfRange, "this request has run on a part of the bucket");
+  }
+  return CheckLevel(call);
+}
+
+void Calls::Enqueue(CallTicket ticket) {
+  effects_bytes_ += ticket.effects.size();
   writes_.push_back(std::move(ticket));
   if (!flush_scheduled_) {
     flush_scheduled_ = true;
     host_.Later([this] { Flush(/*paused=*/false); });
   }
+}
+
+void Calls::Settle(CallTicket* ticket) {
+  functions_.Settle(*ticket);
+  effects_bytes_ -= ticket->effects.size();
+  ticket->effects = {};
+  ticket->joined = false;
 }
 
 Status Calls::CheckAllowed(const CallTicket& ticket) const {
@@ -158,7 +278,7 @@ Status Calls::CheckRequestId(const v1::Call& call) {
   const bucket::StateMachine& state = host_.State();
   const bucket::RequestIds& ids = state.requests();
   const std::uint64_t others = open_writes_ - 1;
-  if (ids.size() + others < max_request_ids_) return OkStatus();
+  if (ids.weight() + others < max_request_ids_) return OkStatus();
   const auto id = bucket::KeyOfRequest(call, state.bucket_count());
   const LogTime now = host_.NextLogTime();
   if (!id || ids.Find(*id, now) || ids.MoreExpiredThan(others, now)) return OkStatus();
@@ -197,21 +317,23 @@ void Calls::Flush(bool paused) {
       CallTicket& next = writes_.front();
       Status status = paused ? CheckAllowed(next) : OkStatus();
       if (next.deadline.Passed(now)) status = WriteTooLate();
-      if (!status.ok()) {
-        Finish(next, status);
+      // Later functions may have read what these effects write, so they cannot be left out.
+      if (!status.ok() && next.effects.empty()) {
+        OnLost(std::move(next), status);
         writes_.pop_front();
         continue;
       }
-      if (batch.size() == kMaxEntryCalls) break;
-      if (!batch.empty() && bytes + next.bytes.size() > kMaxEntryBytes) break;
-      bytes += next.bytes.size();
+      const bool full = batch.size() >= kMaxEntryCalls ||
+                        (!batch.empty() && bytes + next.logged().size() > kMaxEntryBytes);
+      if (full && !next.joined) break;
+      bytes += next.logged().size();
       batch.push_back(std::move(next));
       writes_.pop_front();
     }
     if (batch.empty()) return;
     pacer_.OnProposed(bytes, host_.WritePressure(), now);
     if (Status s = host_.ProposeCalls(batch); !s.ok()) {
-      for (const CallTicket& ticket : batch) Finish(ticket, s);
+      for (CallTicket& ticket : batch) OnLost(std::move(ticket), s);
     }
   }
 }
@@ -271,7 +393,7 @@ void Calls::HandleRead(CallTicket ticket, const v1::Call& call) {
   // The last checkpoint can be far older than what this replica served before its restart.
   if (host_.Replaying()) {
     stats_.Count("reads_during_replay");
-    return Finish(ticket, Unavailable(Reason::kNone, "this replica is still replaying its log"));
+    return Finish(ticket, StillReplaying());
   }
   if (call.max_staleness_millis() != 0 &&
       host_.Staleness() > Duration(std::chrono::milliseconds(call.max_staleness_millis()))) {
@@ -286,6 +408,7 @@ void Calls::Read(CallTicket ticket, const v1::Call& call) {
   if (PutOff(ticket)) return;
   const SteadyTime now = host_.Now();
   if (ticket.deadline.Passed(now)) return Finish(ticket, ReadTooLate());
+  if (ticket.function == Function::kStoredRead) return functions_.Call(std::move(ticket), call);
   const bool next_page = ticket.function == Function::kScan;
   v1::ScanArgs scan;
   if (next_page && !scan.ParseFromString(call.args())) {
@@ -303,6 +426,12 @@ void Calls::Read(CallTicket ticket, const v1::Call& call) {
 }
 
 void Calls::OnOutcome(CallTicket ticket, bucket::CallOutcome outcome) {
+  Settle(&ticket);
+  if (ticket.function == Function::kStoredWrite && MustRunAgain(outcome.status)) {
+    v1::Call call;
+    ETALON_CHECK(call.ParseFromString(ticket.bytes), "the call was parsed when it arrived");
+    return HandleWrite(std::move(ticket), call);
+  }
   // Ordered after the SENDING of its bucket: refused on every replica alike, so it can wait and be
   // proposed again.
   if (outcome.status.reason() == Reason::kTransferIsInProgress && host_.IsLeader() && Hold(ticket))
@@ -310,7 +439,10 @@ void Calls::OnOutcome(CallTicket ticket, bucket::CallOutcome outcome) {
   Finish(ticket, outcome.status, std::move(outcome.result));
 }
 
-void Calls::OnLost(CallTicket ticket, const Status& status) { Finish(ticket, status); }
+void Calls::OnLost(CallTicket ticket, const Status& status) {
+  Settle(&ticket);
+  Finish(ticket, status);
+}
 
 void Calls::OnRow(std::uint32_t bucket, const std::optional<bucket::Row>& row) {
   if (!row || !bucket::IsReadable(row->status)) reads_.scans().OnBucketGone(bucket);
@@ -337,7 +469,9 @@ void Calls::EndHold(std::uint32_t bucket) {
 }
 
 void Calls::OnLeadershipLost() {
+  functions_.OnLeadershipLost();
   std::deque<CallTicket> out = std::exchange(writes_, {});
+  for (CallTicket& ticket : out) Settle(&ticket);
   for (auto& [bucket, tickets] : std::exchange(held_, {})) {
     for (auto& ticket : tickets) out.push_back(std::move(ticket));
   }
@@ -356,7 +490,14 @@ void Calls::OnTick() {
     }
     std::erase_if(tickets, passed);
   };
-  expire(writes_, WriteTooLate);
+  functions_.Expire(now);
+  for (CallTicket& ticket : std::exchange(writes_, {})) {
+    if (passed(ticket) && ticket.effects.empty()) {
+      OnLost(std::move(ticket), WriteTooLate());
+    } else {
+      writes_.push_back(std::move(ticket));
+    }
+  }
   for (auto& [peer, tickets] : put_off_) expire(tickets, ReadTooLate);
   std::erase_if(put_off_, [](const auto& waiting) { return waiting.second.empty(); });
   for (auto it = held_.begin(); it != held_.end();) {

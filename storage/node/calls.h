@@ -24,6 +24,7 @@
 #include "env/transport.h"
 #include "etalon/v1/call.pb.h"
 #include "storage/node/call_host.h"
+#include "storage/node/functions.h"
 #include "storage/node/prefetcher.h"
 #include "storage/node/proposals.h"
 #include "storage/node/reads.h"
@@ -40,7 +41,7 @@ struct CallLimits {
   std::uint64_t checkpoint_bytes = 32u << 20;  // As in NodeOptions.
 };
 
-class Calls : private ColdReads::Owner {
+class Calls : private ColdReads::Owner, private Functions::Owner {
  public:
   static constexpr std::uint64_t kMaxHeldBytes = 16u << 20;
   // Of one log entry; a larger call stands alone. Few calls, so that the first of many that came
@@ -96,13 +97,23 @@ class Calls : private ColdReads::Owner {
   bool idle() const { return queued_bytes_ == 0 && later_ == 0; }
   std::uint64_t open_writes() const { return open_writes_; }
   const Scans& scans() const { return reads_.scans(); }
+  Functions& functions() { return functions_; }
 
  private:
   void Admit(CallTicket ticket, std::string bytes, v1::Call* parsed);
+  void HandleStored(CallTicket ticket, const v1::Call& call);
   void HandleWrite(CallTicket ticket, const v1::Call& call);
+  // These three return false if they have answered the call or keep it for later.
+  bool MayWrite(CallTicket& ticket, const v1::Call& call);
+  bool MayRun(CallTicket& ticket, const v1::Call& call) override;
+  bool IsFirstAttempt(const CallTicket& ticket, const v1::Call& call);
+  void Enqueue(CallTicket ticket) override;
+  // Takes back an enqueued write that is applied or never will be.
+  void Settle(CallTicket* ticket);
   void HandleRead(CallTicket ticket, const v1::Call& call);
   void Read(CallTicket ticket, const v1::Call& call);
   Status CheckLevel(const v1::Call& call) const;
+  Status CheckFunctionWrite(const v1::Call& call) const;
   Status CheckAllowed(const CallTicket& ticket) const;
   Status CheckRequestId(const v1::Call& call);
   Status WithTopology(const CallTicket& ticket, const Status& status) const;
@@ -118,6 +129,7 @@ class Calls : private ColdReads::Owner {
   const std::uint64_t max_request_ids_;
   const std::uint64_t max_queued_bytes_;
   Reads reads_;
+  Functions functions_;
   Prefetcher prefetcher_;
   WritePacer pacer_;
   std::deque<CallTicket> writes_;  // admitted, not yet proposed
@@ -125,7 +137,8 @@ class Calls : private ColdReads::Owner {
   std::map<std::uint32_t, std::deque<CallTicket>> held_;
   std::map<NodeName, std::deque<CallTicket>> put_off_;  // reads, by who asks
   std::uint64_t queued_bytes_ = 0;
-  std::uint64_t open_writes_ = 0;  // admitted and not answered
+  std::uint64_t effects_bytes_ = 0;  // Of the functions that have run and are not applied yet.
+  std::uint64_t open_writes_ = 0;    // admitted and not answered
   std::uint64_t held_bytes_ = 0;
   std::size_t later_ = 0;  // tasks of Later that have not run
 };

@@ -30,7 +30,7 @@ class Run : public std::enable_shared_from_this<Run> {
   Run(Calls& calls, const v1::MapRun& request, std::uint8_t at, Parts parts,
       UniqueFunction<void(v1::MapRunReply)> done)
       : calls_(calls),
-        reads_(IsRead(request.function())),
+        reads_(IsRead(request.function()) || !request.write()),
         topology_(request.topology_version()),
         started_(calls.Now()),
         deadline_(started_ + Calls::TimeoutOf(request.timeout_millis())),
@@ -42,6 +42,9 @@ class Run : public std::enable_shared_from_this<Run> {
     call_.set_mode(v1::MODE_RW);
     call_.set_function(request.function());
     call_.set_args(request.args());
+    if (FunctionNamed(request.function()) == Function::kStored) {
+      call_.set_read_only(!request.write());
+    }
     if (request.client() != 0) {
       call_.mutable_request()->set_client(request.client());
       call_.mutable_request()->set_sequence(request.sequence());
@@ -131,7 +134,7 @@ Status Check(const v1::MapRun& request, std::uint8_t level, std::uint32_t bucket
     return InvalidArgument("a map run names at most " + std::to_string(kMaxMapBuckets) + " buckets",
                            Reason::kTooLarge);
   }
-  if (!IsRead(request.function()) && !IsWrite(request.function()))
+  if (FunctionNamed(request.function()) == Function::kOther)
     return UnknownFunction(request.function());
   if (IsWrite(request.function()) && !request.write()) {
     return InvalidArgument(request.function() + " modifies records: set `write` in the request");
@@ -154,7 +157,8 @@ void RunMap(Calls& calls, const v1::MapRun& request, std::uint8_t level, std::ui
     *reply.mutable_status() = ToProto(s);
     return done(std::move(reply));
   }
-  const std::uint8_t at = std::max(named, level);
+  const std::uint8_t at =
+      RunsAtNamedLevel(request.function(), request.write()) ? named : std::max(named, level);
   Run::Parts parts;  // each once, however often it is named
   for (const auto& b : request.buckets()) {
     for (std::uint32_t part : placement::ExpandBucket({named, b.bucket()}, at, bucket_count)) {

@@ -27,7 +27,8 @@ inline constexpr Duration kMapReadTime = std::chrono::milliseconds(500);
 // the buckets of this shard that they consist of. Finer ones are run as they are named: a part of a
 // bucket is as good a range of keys as a whole one, and its owner is the bucket's. Each call says
 // which bucket it means (Call.level), so if the modulus doubles before it is executed it is refused
-// instead of running on one half, and the caller names both halves.
+// instead of running on one half, and the caller names both halves. For the one kind of call that
+// is never divided here, see RunsAtNamedLevel.
 void RunMap(Calls& calls, const v1::MapRun& request, std::uint8_t level, std::uint32_t bucket_count,
             UniqueFunction<void(v1::MapRunReply)> done);
 

@@ -30,6 +30,11 @@ struct CallTicket {
   Deadline deadline;
   SteadyTime arrived;
   std::shared_ptr<Sink> sink;  // gets the answer instead of the transport
+  // Of a stored function that has run: the serialized v1::Call that is logged in place of `bytes`.
+  std::string effects;
+  bool joined = false;  // The effects must be in the same entry as the write before them.
+
+  const std::string& logged() const { return effects.empty() ? bytes : effects; }
 };
 
 using ControlDone = UniqueFunction<void(Status)>;

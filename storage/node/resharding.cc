@@ -57,9 +57,9 @@ v1::NodeMessage Envelope(v1::BalanceMessage message) {
 
 }  // namespace
 
-Resharding::Resharding(const transfer::Driver::Context& context, Replica& replica, Peers& peers,
-                       Stats& stats, Logger& log, Random& random,
-                       const transfer::SourceOptions& options)
+Resharding::Resharding(const transfer::Driver::Context& context, Replica& replica,
+                       transfer::RefCounter& refs, Peers& peers, Stats& stats, Logger& log,
+                       Random& random, const transfer::SourceOptions& options)
     : clock_(context.clock),
       state_(context.state),
       store_(context.store),
@@ -67,7 +67,7 @@ Resharding::Resharding(const transfer::Driver::Context& context, Replica& replic
       peers_(peers),
       stats_(stats),
       log_(log),
-      transfers_(context, *this, *this, random, options),
+      transfers_(context, *this, refs, random, options),
       balance_(transfers_, *this, random) {}
 
 void Resharding::OnRole(const transfer::RoleChanged& role) {

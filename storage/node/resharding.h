@@ -24,9 +24,7 @@
 
 namespace etalon::storage {
 
-class Resharding final : private transfer::Driver::Host,
-                         private balance::Driver::Host,
-                         private transfer::RefCounter {
+class Resharding final : private transfer::Driver::Host, private balance::Driver::Host {
  public:
   // The position of a proposed entry in the log.
   struct Position {
@@ -58,13 +56,15 @@ class Resharding final : private transfer::Driver::Host,
   using MoveDone = UniqueFunction<void(Result<TransferId>)>;
 
   // Everything but `random` and `options` must outlive the instance.
-  Resharding(const transfer::Driver::Context& context, Replica& replica, Peers& peers, Stats& stats,
-             Logger& log, Random& random, const transfer::SourceOptions& options);
+  Resharding(const transfer::Driver::Context& context, Replica& replica, transfer::RefCounter& refs,
+             Peers& peers, Stats& stats, Logger& log, Random& random,
+             const transfer::SourceOptions& options);
 
   // ---- Events of the replica. ----
   // On loss of leadership, pending manual moves fail with NON_MASTER and holds are forgotten
   // without EndHold: the replica has already failed the held writes.
   void OnRole(const transfer::RoleChanged& role);
+  void OnRefsReleased() { transfers_.ToSource(transfer::RefsReleased{}); }
   // These three are called on the leader only; the last two from bucket::Observer.
   void OnApplied();
   void OnOpened(const bucket::Outgoing& outgoing) { transfers_.source().OnOpened(outgoing); }
@@ -114,11 +114,6 @@ class Resharding final : private transfer::Driver::Host,
   void OnBalanceSend(const balance::Send& send) override;
   void OnBalanceOrder(transfer::Event order) override { transfers_.ToSource(std::move(order)); }
   void OnBalanceAlert(const transfer::Alert& alert) override { OnAlert(alert); }
-
-  // transfer::RefCounter. Nothing holds write references yet, so there is nothing to drain.
-  void CloseRw(std::uint8_t, const std::vector<std::uint32_t>&) override {}
-  bool Drained(std::uint8_t, const std::vector<std::uint32_t>&) const override { return true; }
-  void OpenRw(std::uint8_t, const std::vector<std::uint32_t>&) override {}
 
   void AnswerMove(transfer::OrderId order, Result<TransferId> result);
   void CountStep(v1::TransferStep::Kind kind, std::uint64_t removed_bytes);

@@ -14,7 +14,9 @@ namespace etalon::storage::testing {
 namespace {
 
 // Shard A, which owns all buckets. The test plays its log and shard B.
-class ReshardingTest : public ::testing::Test, public Resharding::Replica {
+class ReshardingTest : public ::testing::Test,
+                       public Resharding::Replica,
+                       public transfer::RefCounter {
  protected:
   ReshardingTest() {
     v1::Topology topology = bucket::testing::TestTopology();
@@ -58,6 +60,9 @@ class ReshardingTest : public ::testing::Test, public Resharding::Replica {
   bool IsLeader() const override { return leader_; }
   bool HasLease() const override { return leader_; }
   void ReadBarrier(Deadline, UniqueFunction<void(Status)> done) override { done(NotLeader()); }
+  void CloseRw(std::uint8_t, const std::vector<std::uint32_t>&) override {}
+  bool Drained(std::uint8_t, const std::vector<std::uint32_t>&) const override { return true; }
+  void OpenRw(std::uint8_t, const std::vector<std::uint32_t>&) override {}
   std::uint64_t SpareBytes() const override { return 0; }
   Status WritesAllowed() const override { return writes_; }
   Status NotLeader() const override {
@@ -92,6 +97,7 @@ class ReshardingTest : public ::testing::Test, public Resharding::Replica {
   std::vector<std::pair<NodeName, v1::NodeMessage>> sent_;
   std::optional<Result<TransferId>> moved_;
   Resharding resharding_{{env_.clock, env_.core, *shard_.sm, shard_.store, env_.disk.readers()},
+                         *this,
                          *this,
                          peers_,
                          stats_,

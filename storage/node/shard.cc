@@ -73,8 +73,8 @@ Status Shard::LoadEngine(store::Store& store) {
   }
   engine->resharding = std::make_unique<Resharding>(
       transfer::Driver::Context{env_.clock, env_.core, *engine->state, store, env_.disk.readers()},
-      static_cast<Resharding::Replica&>(*this), peers_, stats_, env_.log, random_,
-      options_.transfers);
+      static_cast<Resharding::Replica&>(*this), calls_->functions(), peers_, stats_, env_.log,
+      random_, options_.transfers);
   engine_ = std::move(engine);
   checkpointer_.SetStore(store, state().applied_index());
   peers_.SetMembers(state().members());
@@ -192,12 +192,12 @@ Result<consensus::Proposed> Shard::ProposeEntry(v1::LogEntry entry,
   entry.set_version(state().version());
   entry.set_log_time_millis(NextLogTime().value());
   std::size_t size = entry.ByteSizeLong();
-  for (const CallTicket& call : calls) size += kElementOverhead + call.bytes.size();
+  for (const CallTicket& call : calls) size += kElementOverhead + call.logged().size();
   std::string bytes;
   bytes.reserve(size);
   entry.AppendToString(&bytes);
   for (const CallTicket& call : calls)
-    AddElement(&bytes, v1::LogEntry::kCallsFieldNumber, call.bytes);
+    AddElement(&bytes, v1::LogEntry::kCallsFieldNumber, call.logged());
   auto proposed = replica_->Propose(bytes);
   if (proposed.ok()) return proposed;
   Status status = proposed.status();

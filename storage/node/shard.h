@@ -162,6 +162,7 @@ class Shard final : private consensus::Replica::Owner,
 
   // CallHost
   SteadyTime Now() const override { return env_.clock.Now(); }
+  const Clock& TimeSource() const override { return env_.clock; }
   LogTime NextLogTime() const override;
   const bucket::StateMachine& State() const override { return *engine_->state; }
   const store::Store& Store() const override { return *engine_->store; }
@@ -174,6 +175,9 @@ class Shard final : private consensus::Replica::Owner,
   Status ProposeCalls(std::vector<CallTicket>& tickets) override;
   void Reply(const CallTicket& ticket, const Status& status, std::string result) override;
   bool MayReply(const NodeName& to) const override { return host_.MayReply(to); }
+  void OnRefsReleased() override {
+    Post([this] { resharding().OnRefsReleased(); });
+  }
   void Later(UniqueFunction<void()> task) override { Post(std::move(task)); }
   void LaterAt(SteadyTime when, UniqueFunction<void()> task) override {
     env_.core.PostAt(when, [alive = std::weak_ptr<bool>(alive_), task = std::move(task)]() mutable {

@@ -37,6 +37,7 @@ struct Stats {
       {"cold_reads", 0},
       {"apply_prefetches", 0},
       {"write_pauses", 0},
+      {"function_reruns", 0},
   };
 
   void Count(const std::string& name, std::uint64_t n = 1) { counters[name] += n; }

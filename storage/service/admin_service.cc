@@ -85,6 +85,7 @@ void AdminService::AddTo(rpc::Methods* methods) {
   Add<v1::RaiseFormatRequest, v1::Empty>(methods, "RaiseFormat", &Ask::mutable_raise_format);
   Add<v1::ApplyAddressesRequest, v1::Empty>(methods, "ApplyAddresses",
                                             &Ask::mutable_apply_addresses);
+  Add<v1::FunctionsRequest, v1::FunctionSet>(methods, "Functions", &Ask::mutable_functions);
 }
 
 }  // namespace etalon::storage

@@ -59,7 +59,7 @@ class StoreOfCalls final : public store::Store {
   const store::Store& below_;
 };
 
-class CallWorld final : public CallHost, public ReadPool {
+class CallWorld : public CallHost, public ReadPool, public Clock {
  public:
   explicit CallWorld(std::uint32_t bucket_count = buckets::kBuckets)
       : CallWorld(buckets::TestForm(buckets::kA, bucket_count)) {}
@@ -97,7 +97,7 @@ class CallWorld final : public CallHost, public ReadPool {
   void ApplyAll() {
     for (auto& batch : std::exchange(proposed, {})) {
       v1::LogEntry entry = shard.Entry();
-      for (const CallTicket& ticket : batch) entry.add_calls(ticket.bytes);
+      for (const CallTicket& ticket : batch) entry.add_calls(ticket.logged());
       auto outcomes = shard.Apply({entry});
       ASSERT_EQ(outcomes.size(), 1u);
       for (std::size_t i = 0; i < batch.size(); ++i) {
@@ -141,6 +141,8 @@ class CallWorld final : public CallHost, public ReadPool {
 
   // ---- CallHost ----
   SteadyTime Now() const override { return now; }
+  const Clock& TimeSource() const override { return *this; }
+  void OnRefsReleased() override { ++refs_released; }
   LogTime NextLogTime() const override { return LogTime(shard.now); }
   const bucket::StateMachine& State() const override { return *shard.sm; }
   const store::Store& Store() const override { return view; }
@@ -194,6 +196,7 @@ class CallWorld final : public CallHost, public ReadPool {
   Duration staleness{};
   bool barriers_open = true;
   bool replies_fit = true;
+  int refs_released = 0;
   std::vector<UniqueFunction<void(Status)>> barriers;
   std::vector<std::vector<CallTicket>> proposed;
   std::map<std::uint64_t, Answer> answers;
