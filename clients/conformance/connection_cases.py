@@ -65,8 +65,8 @@ async def streams_resume(direct: Adapter, collection: Collection) -> None:
         relay.cut_after_bytes = 3 << 20
         expect("a scan with a limit", await client.scan("large", "large", limit="90"), LARGE[:90])
         marks = await Marks(client, "resume").create()
-        relay.cut_after_bytes = 2 << 20
-        expect("the buckets of a map call", [one["bucket"] for one in await marks.increment(padding=64 << 10)], list(range(BUCKETS)))
+        relay.cut_after_bytes = 3 << 19
+        expect("the buckets of a map call", [one["bucket"] for one in await marks.increment(padding=48 << 10)], list(range(BUCKETS)))
         await marks.verify()
         expect("the connections that were cut", relay.cuts, 2)
 
