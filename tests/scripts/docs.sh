@@ -21,6 +21,51 @@ ln -s "$root/examples" "$root/proto" "$work"
 cd "$work" || exit 1
 export TMPDIR=$work PYTHONDONTWRITEBYTECODE=1
 
+# The tutorial, and then the pages that use its collection. It ends at the first failure, and stops that collection.
+tutorial() (
+  set -eE
+  page=docs/start/first-application.md
+  exec 3>&2
+  trap 'echo "failed: $BASH_COMMAND" >&3; tail -n 20 "$work/step.out" >&3' ERR
+  # step NAME [PATTERN]: runs a block, and expects the pattern in its output.
+  step() {
+    eval "$(block $page "$1")" >"$work/step.out" 2>&1
+    [ $# -eq 1 ] || grep -q "$2" "$work/step.out"
+  }
+  python3() { /usr/bin/python3 "$@"; }  # The one that ./test installs venv and gRPC for.
+  [ -z "${ETALON_GO:-}" ] || PATH=$(dirname "$ETALON_GO"):$PATH
+  mkdir clients
+  cp -r "$root/clients/python" clients  # pip builds in the source directory.
+  ln -s "$root/clients/go" clients
+
+  step prepare
+  code yaml $page | tee bank.yaml | diff - "$root/examples/bank/bank.yaml"
+  code lua $page | tee functions/bank.lua | diff - "$root/examples/bank/functions/bank.lua"
+  code python $page | tee bank.py | diff -B - "$root/examples/bank/python/bank.py"
+  code go $page | tee main.go | diff -B - "$root/examples/bank/go/main.go"
+  trap 'kill "$operator"; wait' EXIT
+  step start
+  step by-hand '^{"balance":30}$'
+  step python '^[1-9][0-9]* transfers, total 20100$'
+  step go '^[1-9][0-9]* transfers, total 40100$'
+  step scale '^[1-9][0-9]* transfers, total 40100$'
+  end=$((SECONDS + 60))
+  until [ "$(etalonctl shards -o json | tee "$work/step.out" | grep -c '"buckets": 100,')" = 4 ]; do
+    [ $SECONDS -lt $end ]
+    sleep 0.5
+  done
+
+  # The pages build on each other and contain their own assertions. They run with Debian's gRPC; the tutorial had PyPI's.
+  export PYTHONPATH=$root/clients/python/src
+  for name in connecting operations transactions scans read-modes retries; do code python "docs/develop/$name.md"; done >develop.py
+  code python docs/develop/functions.md >>develop.py || true
+  python3 develop.py >"$work/step.out" 2>&1
+  code python clients/python/README.md | python3 >"$work/step.out" 2>&1
+  grep -q '"balance":30' "$work/step.out"
+)
+tutorial  # Bash ignores "set -e" in a function that is called before "||".
+[ $? -eq 0 ] || fail "docs/start/first-application.md and the pages that use its collection"
+
 code yaml README.md | diff - examples/orders.yaml || fail "README.md does not show examples/orders.yaml"
 # On a timeout, the whole process group gets the signal, the operator included.
 timeout 150 bash -e -c "$(block README.md readme-local)" >readme.out || fail "the README's local commands: $(tail -n 5 tmp.*/operator.log)"
@@ -29,13 +74,9 @@ pgrep -af "etalon-(storage|router) .*$work/" && fail "the README's local command
 
 # These two set variables and leave a collection running for the rest of this script.
 eval "$(block docs/start/local.md start)" >/dev/null || fail "the commands of docs/start/local.md"
-eval "$(block docs/start/first-application.md stubs)" || fail "the commands of docs/start/first-application.md"
-[ "$(code python docs/start/first-application.md | /usr/bin/python3)" = '{"amount": 25}' ] || fail "the first application"
-# The pages build on each other and contain their own assertions.
-for page in connecting operations transactions scans read-modes retries; do
-  code python "docs/develop/$page.md" || fail "docs/develop/$page.md has no example" >&2
-done >develop.py
-/usr/bin/python3 develop.py || fail "the examples of docs/develop/"
+eval "$(block docs/develop/router-service.md stubs)" || fail "the commands of docs/develop/router-service.md"
+code python docs/develop/router-service.md >router_service.py && /usr/bin/python3 router_service.py ||
+  fail "the examples of docs/develop/router-service.md"
 
 bash -e -c "$(block docs/start/local.md dry-run)" | grep -q 'is valid' || fail "the dry run of docs/start/local.md"
 bash -e -c "$(block docs/reference/etalonctl.md binary)" | grep -q valueBase64 || fail "the example of docs/reference/etalonctl.md"
