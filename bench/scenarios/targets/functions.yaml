@@ -2,5 +2,5 @@
 kind: functions
 outstanding: 64
 keys: 100000
-seconds: 8
+seconds: 6
 warmUpSeconds: 1
