@@ -1,12 +1,15 @@
 #include "rpc/standard_services.h"
 
 #include <google/protobuf/descriptor.pb.h>
+#include <google/protobuf/text_format.h>
 
 #include <set>
 #include <string>
 #include <utility>
 
+#include "common/check.h"
 #include "common/status.h"
+#include "etalon/v1/services.pb.h"
 #include "grpc/health/v1/health.pb.h"
 #include "grpc/reflection/v1alpha/reflection.pb.h"
 #include "rpc/frames.h"
@@ -49,6 +52,40 @@ class HealthCall final : public ServerCall {
   grpc::ByteBuffer message_;
 };
 
+// Tools decode the details of an error with the types that reflection knows. This one is not in the
+// generated pool, where it would collide with any library that links Google's own definition.
+constexpr char kErrorInfoFile[] = R"pb(
+  name: "google/rpc/error_details.proto"
+  package: "google.rpc"
+  syntax: "proto3"
+  message_type {
+    name: "ErrorInfo"
+    field { name: "reason" number: 1 label: LABEL_OPTIONAL type: TYPE_STRING }
+    field { name: "domain" number: 2 label: LABEL_OPTIONAL type: TYPE_STRING }
+    field { name: "metadata" number: 3 label: LABEL_REPEATED type_name: "MetadataEntry" }
+    nested_type {
+      name: "MetadataEntry"
+      field { name: "key" number: 1 label: LABEL_OPTIONAL type: TYPE_STRING }
+      field { name: "value" number: 2 label: LABEL_OPTIONAL type: TYPE_STRING }
+      options { map_entry: true }
+    }
+  }
+)pb";
+
+// All types of this program, and google.rpc.ErrorInfo.
+const google::protobuf::DescriptorPool* ReflectedPool() {
+  static const auto* const pool = [] {
+    // Nothing else refers to the file that defines the services, so the linker would drop it.
+    auto* all = new google::protobuf::DescriptorPool(v1::Frame::descriptor()->file()->pool());
+    google::protobuf::FileDescriptorProto file;
+    const bool built = google::protobuf::TextFormat::ParseFromString(kErrorInfoFile, &file) &&
+                       all->BuildFile(file) != nullptr;
+    ETALON_CHECK(built, "the descriptor of google.rpc.ErrorInfo is invalid");
+    return all;
+  }();
+  return pool;
+}
+
 // The file and all that it imports, each once.
 void AddFile(const google::protobuf::FileDescriptor* file, std::set<std::string>* added,
              grpc::reflection::v1alpha::FileDescriptorResponse* out) {
@@ -63,7 +100,7 @@ ServerReflectionResponse Answer(const Methods& methods, const ServerReflectionRe
   ServerReflectionResponse response;
   response.set_valid_host(request.host());
   *response.mutable_original_request() = request;
-  const auto* pool = google::protobuf::DescriptorPool::generated_pool();
+  const auto* pool = ReflectedPool();
   const google::protobuf::FileDescriptor* file = nullptr;
   grpc::StatusCode code = grpc::StatusCode::NOT_FOUND;
   switch (request.message_request_case()) {

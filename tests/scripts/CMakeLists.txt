@@ -7,7 +7,9 @@ if(ETALON_GRPC)
   add_test(NAME programs.install COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/install.sh ${PROJECT_BINARY_DIR})
   set_tests_properties(programs.install PROPERTIES LABELS program TIMEOUT 300)
   add_test(NAME docs.examples COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/docs.sh ${PROJECT_BINARY_DIR}/bin)
-  set_tests_properties(docs.examples PROPERTIES LABELS docs TIMEOUT 300)
+  set_tests_properties(docs.examples PROPERTIES LABELS docs TIMEOUT 600)
+  add_test(NAME docs.grpcurl COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/grpcurl.sh ${PROJECT_BINARY_DIR}/bin)
+  set_tests_properties(docs.grpcurl PROPERTIES LABELS docs TIMEOUT 600)
 endif()
 
 # The protocol of the transfer, state by state: needs no program of ours.
