@@ -57,7 +57,7 @@ async def no_response_until_the_deadline(direct: Adapter, collection: Collection
         await together([fails(client.put("records", client.name, b"unknown", b"", timeout_ms=1500), "OutcomeUnknown"),
                         fails(client.get("records", client.name, b"unknown", timeout_ms=1500), "DeadlineExceeded", DEADLINE_EXCEEDED)])
         relay.cut()
-        await _until_stored(client, "records", b"unknown")
+        expect("a get after the connection is reset", await client.get("large", "large", LARGE[0].key), LARGE[0].value)
 
 
 async def streams_resume(direct: Adapter, collection: Collection) -> None:
