@@ -51,6 +51,12 @@ func (p *pager[Page]) attempt() *Error {
 	if retry.id.Client != 0 && time.Now().After(retry.lastAttempt()) {
 		return newError(codes.FailedPrecondition, "", "the map call cannot resume, because its request ID is about to expire", nil)
 	}
+	if retry.id.Client != 0 && retry.uncertain {
+		// A bucket that an earlier stream has run on would run again once the request ID has expired.
+		var release context.CancelFunc
+		ctx, release = context.WithDeadline(ctx, retry.lastAttempt())
+		defer release()
+	}
 	stream, err := p.open(ctx, store, p.token)
 	if err != nil {
 		return fromGRPC(err)
@@ -64,7 +70,11 @@ func (p *pager[Page]) attempt() *Error {
 		} else if err != nil {
 			failure := fromGRPC(err)
 			// Unless the router rejected it as a whole, a map call may have run on some buckets.
-			retry.uncertain = retry.uncertain || failure.retryable() || failure.inconclusive()
+			switch failure.Code {
+			case codes.InvalidArgument, codes.OutOfRange, codes.Unimplemented:
+			default:
+				retry.uncertain = true
+			}
 			return failure
 		}
 		retry.uncertain = true // A map call runs on further buckets while this page is consumed.

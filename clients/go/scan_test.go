@@ -2,6 +2,7 @@ package etalon
 
 import (
 	"context"
+	"errors"
 	"iter"
 	"slices"
 	"strconv"
@@ -159,6 +160,40 @@ func TestAnInterruptedWritingMapCallHasAnUnknownOutcome(t *testing.T) {
 	for _, last = range client.MapCall(ctx, "m.f", nil, Writing()) {
 	}
 	wantError(t, last, ErrOutcomeUnknown, context.Canceled)
+}
+
+func TestAFailedWritingMapCallIsInDoubtUnlessItWasInvalid(t *testing.T) {
+	for code, want := range map[codes.Code]bool{
+		codes.ResourceExhausted: true, codes.InvalidArgument: false, codes.OutOfRange: false, codes.Unimplemented: false,
+	} {
+		client := connect(t, &fakeRouter{mapCall: func(*storepb.MapCallRequest, storepb.Store_MapCallServer) error {
+			return statusWith(code, "SCRIPTED")
+		}})
+		var last error
+		for _, last = range client.MapCall(t.Context(), "m.f", nil, Writing()) {
+		}
+		if errors.Is(wantError(t, last), ErrOutcomeUnknown) != want {
+			t.Errorf("%v: got %v", code, last)
+		}
+	}
+}
+
+func TestAReopenedWritingMapCallEndsBeforeItsIDExpires(t *testing.T) {
+	deadlines := make(chan time.Time, 2)
+	client := connect(t, &fakeRouter{mapCall: func(_ *storepb.MapCallRequest, stream storepb.Store_MapCallServer) error {
+		deadline, _ := stream.Context().Deadline()
+		if deadlines <- deadline; len(deadlines) == 1 {
+			return statusWith(codes.ResourceExhausted, "OVERLOADED")
+		}
+		return stream.Send(&storepb.MapCallResponse{})
+	}})
+	for _, err := range client.MapCall(t.Context(), "m.f", nil, Writing()) {
+		must(t, err)
+	}
+	first, second := await(t, deadlines), await(t, deadlines)
+	if !first.IsZero() || second.IsZero() || time.Until(second) > maxTTL-ttlMargin {
+		t.Errorf("got the deadlines %v and %v", first, second)
+	}
 }
 
 func TestAMapCallDoesNotResumeWhenItsIDExpires(t *testing.T) {

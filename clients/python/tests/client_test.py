@@ -172,6 +172,31 @@ class Streams(WithRouter):
         self.assertRaises(etalon.FunctionFailed, lambda: next(results).value)
         self.assertRaises(etalon.OutcomeUnknown, next, results)
 
+    def test_a_reopened_writing_map_call_ends_before_its_id_expires(self) -> None:
+        time_left: list[float] = []
+
+        def map_call(request: pb.MapCallRequest, context: grpc.ServicerContext) -> Iterator[pb.MapCallResponse]:
+            time_left.append(context.time_remaining())
+            yield pb.MapCallResponse(resume_token=b"" if request.resume_token else b"more")
+            context.abort(Code.UNAVAILABLE, "scripted")
+
+        self.router.map_call = map_call
+        for timeout in (None, 1000):
+            list(self.client.map_call("m.f", write=True, request_id=etalon.RequestId.random(ttl=60), timeout=timeout))
+        # gRPC rounds a timeout up.
+        self.assertTrue(len(time_left) == 4 and min(time_left[::2]) > 900 and max(time_left[1::2]) < 56, time_left)
+
+    def test_the_ttl_does_not_end_the_first_stream_of_a_map_call(self) -> None:
+        def map_call(_: pb.MapCallRequest, context: grpc.ServicerContext) -> Iterator[pb.MapCallResponse]:
+            for bucket in range(2):
+                yield pb.MapCallResponse(results=[pb.MapResult(bucket=bucket, result_json="1")], resume_token=b"more")
+            context.abort(Code.UNAVAILABLE, "scripted")
+
+        self.router.map_call = map_call
+        results = self.client.map_call("m.f", write=True, request_id=etalon.RequestId.random(ttl=5.001), timeout=30)
+        self.assertEqual([next(results).bucket for _ in range(2)], [0, 1])
+        self.assertRaises(etalon.OutcomeUnknown, next, results)
+
 
 class Connections(WithRouter):
     def test_a_router_without_the_api(self) -> None:

@@ -62,7 +62,9 @@ class Core:
 
     def write(self, request: pb.Request, request_id: RequestId | None, timeout: float | None) -> Single:
         body = getattr(request, str(request.WhichOneof("call")))
-        return Single(self._routers, self._identify(body.request_id, request_id, self._seconds(timeout)), request)
+        seconds = self._seconds(timeout)
+        last_send = self._identify(body.request_id, request_id, seconds)
+        return Single(self._routers, Retry(min(time.monotonic() + seconds, last_send), writes=True), request)
 
     def call(self, request: pb.CallRequest, request_id: RequestId | None, timeout: float | None) -> Single:
         """Only the router knows whether a function writes, and only the leader runs one that does."""
@@ -79,9 +81,8 @@ class Core:
 
     def map_call(self, request: pb.MapCallRequest, request_id: RequestId | None, timeout: float | None) -> MapCall:
         seconds, patience = self._stream_limits(timeout)
-        if request.write:
-            return MapCall(self._routers, self._identify(request.request_id, request_id, seconds), patience, request)
-        return MapCall(self._routers, Retry(time.monotonic() + seconds, writes=False), patience, request)
+        last_send = self._identify(request.request_id, request_id, seconds) if request.write else math.inf
+        return MapCall(self._routers, Retry(time.monotonic() + seconds, writes=request.write), patience, request, last_send)
 
     def _close_on_thread(self) -> None:
         """The collector may run on a thread that holds one of the locks that closing needs."""
@@ -100,12 +101,12 @@ class Core:
         """Returns the seconds for the whole stream, and those for each page."""
         return (math.inf, self._timeout) if timeout is None else (_checked_timeout(timeout), None)
 
-    def _identify(self, field: pb.RequestId, given: RequestId | None, seconds: float) -> Retry:
-        """Fills in the request ID. The attempts end early enough for the shard to still know it."""
+    def _identify(self, field: pb.RequestId, given: RequestId | None, seconds: float) -> float:
+        """Fills in the request ID. Returns the time at which attempts must end for the shard to still know it."""
         ttl = (given and given.ttl) or min(seconds + _TTL_BEYOND_DEADLINE, _MAX_TTL)
         field.client, field.sequence = (given.client, given.sequence) if given else (self._client_id, next(self._sequence))
         field.ttl_millis = math.ceil(ttl * 1000)
-        return Retry(time.monotonic() + min(seconds, ttl - _TTL_MARGIN), writes=True)
+        return time.monotonic() + ttl - _TTL_MARGIN
 
 
 _cores: "weakref.WeakSet[Core]" = weakref.WeakSet()

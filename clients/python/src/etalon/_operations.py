@@ -105,13 +105,15 @@ class Paged(Operation[Page]):
     """A server stream. Each successful attempt yields one page; after a failure the stream resumes from the last token.
 
     With `patience`, that many seconds are allowed for each page, and `retry.deadline` is only when attempts must stop.
+    A stream that is opened after a write may have been applied ends at `last_send`, before the request ID expires.
     """
 
-    def __init__(self, routers: Routers, retry: Retry, patience: float | None) -> None:
+    def __init__(self, routers: Routers, retry: Retry, patience: float | None, last_send: float = math.inf) -> None:
         super().__init__(routers, retry)
         self.finished = False
         self._patience = patience
         self._last_attempt = retry.deadline
+        self._last_send = last_send
         self._reader: PageReader[Page] | None = None
 
     def next_page(self) -> "Paged[Page]":
@@ -142,14 +144,14 @@ class Paged(Operation[Page]):
 
     def _open_reader(self, done: Done[Page]) -> PageReader[Page] | None:
         link = self._routers.pick()
-        time_left = self._last_attempt - time.monotonic()
+        time_left = min(self._last_attempt, self._last_send if self.retry.in_doubt() else math.inf) - time.monotonic()
         if time_left <= 0:
             raise self.retry.expired("the stream broke and it is too late to resume it")
         if isinstance(link, Failure):
             done(link)
             return None
         try:
-            return PageReader(self._open(link, None if self._patience is not None or math.isinf(time_left) else time_left), link.address)
+            return PageReader(self._open(link, None if math.isinf(time_left) else time_left), link.address)
         except ValueError:  # Another thread has just closed the channel.
             done(unavailable(_LINK_CLOSED, lost=False))
             return None
@@ -183,8 +185,8 @@ class Scan(Paged[pb.ScanResponse]):
 
 
 class MapCall(Paged[pb.MapCallResponse]):
-    def __init__(self, routers: Routers, retry: Retry, patience: float | None, request: pb.MapCallRequest) -> None:
-        super().__init__(routers, retry, patience)
+    def __init__(self, routers: Routers, retry: Retry, patience: float | None, request: pb.MapCallRequest, last_send: float) -> None:
+        super().__init__(routers, retry, patience, last_send)
         _checked_size(request.ByteSize())
         self._request = request
 

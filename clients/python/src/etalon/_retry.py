@@ -34,6 +34,9 @@ class Retry:
     def time_left(self) -> float:
         return max(self.deadline - time.monotonic(), 0)
 
+    def in_doubt(self) -> bool:
+        return self._maybe_applied
+
     def may_have_applied(self) -> None:
         self._maybe_applied = self._writes
 
