@@ -36,7 +36,7 @@ async def batch_get(client: Adapter) -> None:
            [None, *(record.value for record in wanted), wanted[0].value])
     expect("no reads", await client.batch_get([]), [])
     expect("6 MiB", await client.batch_get([("large", "large", record.key) for record in LARGE]), [record.value for record in LARGE])
-    await fails(client.batch_get([keys[0], ("nowhere", "a", b"a")]), "UnknownSpace", reason="UNKNOWN_SPACE")
+    await fails(client.batch_get([keys[0], ("nowhere", "a", b"a")]), "UnknownSpace", NOT_FOUND, "UNKNOWN_SPACE")
 
 
 async def transactions(client: Adapter) -> None:
@@ -82,7 +82,7 @@ async def colliding_hashes(client: Adapter) -> None:
 
 async def invalid_calls(client: Adapter) -> None:
     for call in (client.get("nowhere", "a", b"a"), client.put("nowhere", "a", b"a", b""), client.scan("nowhere")):
-        await fails(call, "UnknownSpace", reason="UNKNOWN_SPACE")
+        await fails(call, "UnknownSpace", NOT_FOUND, "UNKNOWN_SPACE")
     await fails(client.put("records", 7, b"a", b""), "InvalidArgument", INVALID_ARGUMENT, "MALFORMED")
     await fails(client.scan("records", bucket=BUCKETS), "InvalidArgument", OUT_OF_RANGE, "BUCKET_OUT_OF_RANGE")
 
