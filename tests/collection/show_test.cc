@@ -11,7 +11,7 @@
 #include "demo/import.h"
 #include "demo/load.h"
 #include "demo/verify.h"
-#include "tests/collection/calls.h"
+#include "etalon/client.h"
 #include "tests/collection/collection.h"
 
 namespace etalon::e2e {
@@ -31,6 +31,9 @@ class Show : public ::testing::Test {
     auto client = show::Client::Connect(routers, "", kCallDeadline);
     ASSERT_TRUE(client.ok()) << client.status().ToString();
     client_ = *std::move(client);
+    auto other = client::Client::Connect(routers);
+    ASSERT_TRUE(other.ok()) << other.error().ToString();
+    other_ = *std::move(other);
     for (const char* source : {"gcc", "glibc", "zlib"}) {
       for (int i = 0; i < 40; ++i) {
         const std::string key = std::string(source) + "-" + std::to_string(i);
@@ -40,16 +43,12 @@ class Show : public ::testing::Test {
   }
   void Put(const std::string& source, const std::string& space, const std::string& key,
            const std::string& value) {
-    const auto put =
-        collection_.router().Call(WriteCall("put", source, space, key, value), kCallDeadline);
-    EXPECT_TRUE(put.ok()) << put.status().ToString();
+    const client::Status put = other_->Put(source, space, key, value);
+    EXPECT_TRUE(put.ok()) << put.error().ToString();
   }
   void Delete(const std::string& source, const std::string& space, const std::string& key) {
-    v1::DeleteArgs args;
-    args.set_space(space);
-    args.set_key(key);
-    const auto gone = collection_.router().Call(MakeCall(source, "delete", args), kCallDeadline);
-    EXPECT_TRUE(gone.ok()) << gone.status().ToString();
+    const client::Status gone = other_->Delete(source, space, key);
+    EXPECT_TRUE(gone.ok()) << gone.error().ToString();
   }
 
   Collection collection_{Settings{.shards = 2,
@@ -57,6 +56,7 @@ class Show : public ::testing::Test {
                                   .spaces = {"packages", "sources", "load", "accounts"},
                                   .more = "  functionsConfigMapRef: {name: modules}\n"}};
   std::unique_ptr<show::Client> client_;
+  std::unique_ptr<client::Client> other_;  // Changes records behind the demo's back.
   std::map<std::string, std::vector<show::Package>> index_;
 };
 
