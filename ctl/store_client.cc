@@ -41,9 +41,8 @@ Status ToStatus(const client::Error& error) {
   if (!v1::Reason_Parse("REASON_" + error.reason, &reason) && code == Code::kUnavailable)
     reason = v1::REASON_UNREACHABLE_REPLICASET;
   const std::string function_code = error.function_code();
-  const bool named = function_code.empty() || error.message.starts_with(function_code);
   return {code, static_cast<Reason>(reason),
-          named ? error.message : function_code + ": " + error.message};
+          function_code.empty() ? error.message : function_code + ": " + error.message};
 }
 
 api::v1::ShardingKey ToShardingKey(const v1::Target& key) {

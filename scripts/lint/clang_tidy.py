@@ -68,7 +68,9 @@ class Build:
 
     def _includes(self, path: Path) -> list[Path]:
         names = INCLUDE.findall(path.read_text())
-        return [base / name for name in names for base in (self._root, self._generated) if (base / name).is_file()]
+        # The C++ client also builds outside this tree, so it has an include path of its own.
+        bases = (self._root, self._generated, *(self._root / "clients/cpp" / part for part in ("include", "src", "test")))
+        return [base / name for name in names for base in bases if (base / name).is_file()]
 
 
 class ClangTidy:

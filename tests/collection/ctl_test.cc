@@ -160,7 +160,7 @@ TEST_F(Ctl, StoredFunctions) {
   Expect({"call", "m.get", "alice", "{"}, 2, "MALFORMED");
   Expect({"call", "m.get", "alice", "\xff"}, 2, "UTF-8");
   Expect({"call", "alice", "m.get"}, 2, "the function comes first");
-  Expect({"call", "m.picky", "alice"}, 5, "FUNCTION_FAILED: NOT_EMPTY: a\\x1");
+  Expect({"call", "m.picky", "alice"}, 5, "FUNCTION_FAILED: NOT_EMPTY: m.lua:7: a\\x1bb");
 
   EXPECT_EQ(Json({"map-call", "m.touch", "--write"}).size(), 8u);
   EXPECT_EQ(Json({"map-call", "m.touch", "--write", "--bucket", "5", "--bucket", "2"}).at(1),

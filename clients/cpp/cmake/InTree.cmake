@@ -14,7 +14,9 @@ etalon_library(
   LIBS gRPC::grpc++ absl::base absl::synchronization
   TESTS test/calls_test.cc test/cursors_test.cc test/fake_router.cc
   TEST_DEPS api_services)
-target_include_directories(etalon_client PUBLIC include)
+# The linter reads copies of the sources, so it finds their neighbours only on the include path.
+target_include_directories(etalon_client PUBLIC include PRIVATE src)
+target_include_directories(client_test PRIVATE src test)
 
 etalon_program(NAME etalon-conformance SOURCES conformance/main.cc DEPS client LIBS nlohmann_json::nlohmann_json)
 

@@ -88,6 +88,7 @@ void Balancer::OnResponse(CallPtr call, api::v1::Response& response) {
   }
   const Error error = FromMessage(response.error());
   if (IsRetryable(error)) return RetryLater(std::move(call), error);
+  if (error.code == grpc::INTERNAL || error.code == grpc::UNKNOWN) call->retry.MarkLost();
   Fail(std::move(call), error);
 }
 

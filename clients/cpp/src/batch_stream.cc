@@ -2,6 +2,7 @@
 
 #include <grpcpp/impl/codegen/proto_utils.h>
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -54,6 +55,7 @@ void BatchStream::Send(std::deque<CallPtr>* queue, std::size_t max_calls, TimePo
       break;
     }
     AppendRequest(++last_id_, call.retry.AttemptTimeout(now), call.body, &batch);
+    earliest_deadline_ = std::min(earliest_deadline_, call.retry.deadline());
     calls_.emplace(last_id_, std::move(queue->front()));
     queue->pop_front();
   }
@@ -78,8 +80,11 @@ void BatchStream::CancelIfDrained(TimePoint now) {
 
 std::vector<CallPtr> BatchStream::TakeCalls(TimePoint time) {
   std::vector<CallPtr> taken;
+  if (time < earliest_deadline_) return taken;
+  earliest_deadline_ = TimePoint::max();
   for (auto it = calls_.begin(); it != calls_.end();) {
     if (it->second->retry.deadline() > time) {
+      earliest_deadline_ = std::min(earliest_deadline_, it->second->retry.deadline());
       ++it;
       continue;
     }

@@ -88,6 +88,7 @@ class BatchStream {
   grpc::ByteBuffer incoming_;
   grpc::Status status_;
   std::unordered_map<std::uint64_t, CallPtr> calls_;
+  TimePoint earliest_deadline_ = TimePoint::max();  // A lower bound for `calls_`.
   std::uint64_t last_id_ = 0;
   TimePoint drain_start_ = TimePoint::max();
   bool connected_ = false;

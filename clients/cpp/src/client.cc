@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <future>
+#include <new>
 
 #include "dispatcher.h"
 #include "errors.h"
@@ -174,7 +175,7 @@ Client::~Client() {
   Close();
   // The child of a fork must not run destructors that wait for the parent's threads.
   if (dispatcher_->session().CheckProcess())
-    static_cast<void>(new std::shared_ptr<Dispatcher>(dispatcher_));
+    static_cast<void>(new (std::nothrow) std::shared_ptr<Dispatcher>(dispatcher_));
 }
 
 Result<std::optional<std::string>> Client::Get(const ShardingKey& sharding_key, std::string space,

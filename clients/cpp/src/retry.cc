@@ -70,8 +70,8 @@ void Retry::Restart(TimePoint deadline) {
 }
 
 std::chrono::milliseconds Retry::AttemptTimeout(TimePoint now) const {
-  const TimePoint end = std::min(deadline_, id_expiry_);
-  return std::max(std::chrono::ceil<std::chrono::milliseconds>(end - now),
+  // The router sends attempts of its own until this timeout, so the same limit applies to them.
+  return std::max(std::chrono::ceil<std::chrono::milliseconds>(send_limit() - now),
                   std::chrono::milliseconds(1));
 }
 

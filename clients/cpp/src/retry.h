@@ -48,6 +48,9 @@ class Retry {
   TimePoint deadline() const { return deadline_; }
   // From this time on no attempt is sent.
   TimePoint send_limit() const { return std::min(deadline_, last_send_); }
+  // When a stream that is opened now must end. A map call that may have run on some buckets would
+  // run there again if it reached them after its request ID has expired.
+  TimePoint stream_limit() const { return write_ && lost_ ? last_send_ : TimePoint::max(); }
   // How long a router may work on an attempt that is sent at `now`.
   std::chrono::milliseconds AttemptTimeout(TimePoint now) const;
 

@@ -15,6 +15,12 @@ namespace {
 constexpr std::chrono::milliseconds kFinishWait{100};
 constexpr std::chrono::milliseconds kFirstLookupPoll{1};
 
+// A map call that fails in any other way may have run on some of its buckets.
+bool IsInvalidRequest(const Error& error) {
+  return error.code == grpc::INVALID_ARGUMENT || error.code == grpc::OUT_OF_RANGE ||
+         error.code == grpc::UNIMPLEMENTED;
+}
+
 }  // namespace
 
 // One gRPC call. Every wait cancels it at the given deadline.
@@ -132,6 +138,7 @@ Result<bool> StreamingCall::Read(const google::protobuf::MessageLite& request,
     if (attempt_) {
       Result<bool> read = attempt_->Read(response, retry_.deadline());
       if (read.ok()) {
+        retry_.MarkLost();  // A map call runs on further buckets while this page is consumed.
         unusable_ = 0;
         rejection_.reset();
         return read;
@@ -159,7 +166,8 @@ std::optional<Error> StreamingCall::Start(const google::protobuf::MessageLite& r
   }
   attempt_ = std::make_unique<Attempt>(session_, list.routers[turn_++ % routers_]);
   attempt_->Start(method_, request.SerializeAsString(),
-                  whole_ ? retry_.deadline() : TimePoint::max(), retry_.deadline());
+                  std::min(whole_ ? retry_.deadline() : TimePoint::max(), retry_.stream_limit()),
+                  retry_.deadline());
   return std::nullopt;
 }
 
@@ -170,7 +178,7 @@ std::optional<Error> StreamingCall::Recover(const Error& error) {
   // An error without a reason comes from gRPC. These two also mean that the stream broke.
   const bool broken =
       error.reason.empty() && (error.code == grpc::INTERNAL || error.code == grpc::UNKNOWN);
-  if (sent && (broken || error.code == grpc::CANCELLED)) retry_.MarkLost();
+  if (attempt && attempt->connected() && !IsInvalidRequest(error)) retry_.MarkLost();
   if (session_->closed()) return retry_.Final(ClosedError());
   if (attempt && attempt->timed_out()) {
     if (sent) retry_.MarkLost();

@@ -14,7 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include "../src/dispatcher.h"
+#include "dispatcher.h"
 #include "fake_router.h"
 
 namespace etalon::client::testing {
@@ -139,6 +139,24 @@ TEST_F(Calls, NoRetryIsSentNearTheEndOfTheRequestId) {
   EXPECT_EQ(router_.requests().size(), 1u);
 }
 
+TEST_F(Calls, TheRouterStopsRetryingBeforeTheRequestIdExpires) {
+  router_.Start();
+  api::RequestId id;
+  id.set_client(1);
+  id.set_ttl_millis(25'000);
+  EXPECT_TRUE(client_->Put("a", "s", "k", "v", {.request_id = id}).ok());
+  EXPECT_LE(router_.requests().at(0).timeout_millis(), 20'000u);
+}
+
+TEST_F(Calls, AnInternalErrorLeavesOnlyAWriteInDoubt) {
+  const api::Response internal = Failure(grpc::INTERNAL, "");
+  router_.respond = Script({internal, Failure(grpc::UNKNOWN, ""), internal});
+  router_.Start();
+  EXPECT_EQ(client_->Put("a", "s", "k", "v").error().type, ErrorType::kOutcomeUnknown);
+  EXPECT_EQ(client_->Put("a", "s", "k", "v").error().type, ErrorType::kOutcomeUnknown);
+  EXPECT_NE(client_->Get("a", "s", "k").error().type, ErrorType::kOutcomeUnknown);
+}
+
 TEST_F(Calls, AtTheDeadlineOnlyASentWriteIsInDoubt) {
   EXPECT_EQ(client_->Put("a", "s", "k", "v", {.timeout = milliseconds(30)}).error().type,
             ErrorType::kDeadlineExceeded);
@@ -204,9 +222,9 @@ TEST_F(Calls, AClosingStreamDrainsWhileANewOneTakesCalls) {
 }
 
 TEST_F(Calls, QueuedCallsShareBatchesOfAtMostOneMiB) {
-  std::vector<Future> calls;
-  for (int i = 0; i < 40; ++i)
-    calls.push_back(StartCall(*client_, PutOf(std::string(i == 20 ? 3 << 20 : 100'000, '\xff'))));
+  std::vector<Future> calls(40);
+  for (std::size_t i = 0; i < calls.size(); ++i)
+    calls[i] = StartCall(*client_, PutOf(std::string(i == 20 ? 3 << 20 : 100'000, '\xff')));
   router_.Start();
   for (Future& call : calls) EXPECT_TRUE(call.get().ok());
   const auto batches = router_.batches();

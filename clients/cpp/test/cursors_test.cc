@@ -170,6 +170,55 @@ TEST_F(Cursors, AWritingMapCallResumesWithItsRequestId) {
   EXPECT_EQ(seen[2].resume_token(), "2");
 }
 
+TEST_F(Cursors, AFailedWritingMapCallIsInDoubtUnlessItWasInvalid) {
+  // The arguments name the status code, and the function whether a page precedes it.
+  router_.on_map_call = [](const api::MapCallRequest& request, auto* writer) {
+    api::MapCallResponse page;
+    page.set_resume_token("more");
+    if (request.function() == "page") writer->Write(page);
+    return WithErrorInfo(static_cast<grpc::StatusCode>(std::stoi(request.args_json())), "SCRIPTED");
+  };
+  router_.Start();
+  const auto in_doubt = [&](const std::string& function, grpc::StatusCode code, bool write) {
+    api::MapCallRequest request;
+    request.set_function(function);
+    request.set_args_json(std::to_string(code));
+    request.set_write(write);
+    auto results = client_->MapCall(request);
+    EXPECT_EQ(results.Next(), nullptr);
+    return results.error().value().type == ErrorType::kOutcomeUnknown;
+  };
+  EXPECT_TRUE(in_doubt("none", grpc::RESOURCE_EXHAUSTED, true));
+  EXPECT_FALSE(in_doubt("none", grpc::RESOURCE_EXHAUSTED, false));
+  for (const auto code : {grpc::INVALID_ARGUMENT, grpc::OUT_OF_RANGE, grpc::UNIMPLEMENTED}) {
+    EXPECT_FALSE(in_doubt("none", code, true)) << code;
+    EXPECT_TRUE(in_doubt("page", code, true)) << code;
+  }
+}
+
+TEST_F(Cursors, AReopenedWritingMapCallEndsBeforeItsRequestIdExpires) {
+  std::vector<std::chrono::system_clock::duration> time_left;
+  router_.on_map_call = [&](const auto&, auto* writer) {
+    time_left.push_back(router_.map_call_deadline - std::chrono::system_clock::now());
+    if (time_left.size() == 1) return WithErrorInfo(grpc::RESOURCE_EXHAUSTED, "OVERLOADED");
+    writer->Write(api::MapCallResponse());
+    return grpc::Status::OK;
+  };
+  router_.Start();
+  api::MapCallRequest request;
+  request.set_write(true);
+  api::RequestId id;
+  id.set_client(1);
+  id.set_ttl_millis(60'000);
+  auto results = client_->MapCall(request, {.request_id = id});
+  EXPECT_EQ(results.Next(), nullptr);
+  EXPECT_FALSE(results.error());
+  router_.Stop();
+  ASSERT_EQ(time_left.size(), 2u);
+  EXPECT_TRUE(time_left[0] > std::chrono::seconds(60));
+  EXPECT_TRUE(time_left[1] < std::chrono::seconds(56));  // gRPC rounds a timeout up.
+}
+
 TEST_F(Cursors, BatchGetRetriesAndTellsMissingFromEmpty) {
   int attempts = 0;
   router_.on_batch_get = [&](const api::BatchGetRequest&, api::BatchGetResponse* response) {

@@ -51,8 +51,9 @@ class FakeRouter::Service final : public api::Store::Service {
                     grpc::ServerWriter<api::ScanResponse>* writer) override {
     return Run(router_->on_scan, *request, writer);
   }
-  grpc::Status MapCall(grpc::ServerContext*, const api::MapCallRequest* request,
+  grpc::Status MapCall(grpc::ServerContext* context, const api::MapCallRequest* request,
                        grpc::ServerWriter<api::MapCallResponse>* writer) override {
+    router_->map_call_deadline = context->deadline();
     return Run(router_->on_map_call, *request, writer);
   }
 

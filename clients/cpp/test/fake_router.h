@@ -3,6 +3,7 @@
 
 #include <grpcpp/server.h>
 
+#include <chrono>
 #include <condition_variable>
 #include <functional>
 #include <memory>
@@ -58,6 +59,8 @@ class FakeRouter {
       on_scan;
   std::function<grpc::Status(const api::MapCallRequest&, grpc::ServerWriter<api::MapCallResponse>*)>
       on_map_call;
+  // The gRPC deadline of the latest map call, for its handler.
+  std::chrono::system_clock::time_point map_call_deadline;
 
  private:
   class Service;
