@@ -61,7 +61,14 @@ Status BatchGetPager::Accept(v1::ClientResponse response) {
 std::optional<std::string> BatchGetPager::TakeMessage() {
   if (end() || answered_ < reads_.size()) return std::nullopt;
   End(OkStatus());
+  value_bytes_ = 0;
   return std::exchange(response_, {}).SerializeAsString();
+}
+
+void BatchGetPager::Abort(const Status& why) {
+  End(why);
+  value_bytes_ = 0;
+  api::v1::BatchGetResponse().Swap(&response_);  // Clear would keep the memory.
 }
 
 }  // namespace etalon::router

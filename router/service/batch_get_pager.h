@@ -27,6 +27,8 @@ class BatchGetPager final : public Pager {
   std::optional<std::string> TakeMessage() override;
   // Like any unary call, it finishes.
   void Stop(const Status&) override {}
+  void Abort(const Status& why) override;
+  std::size_t HeldBytes() const override { return value_bytes_; }
 
  private:
   BatchGetPager() = default;

@@ -22,6 +22,23 @@ bool IsFunctionOutcome(const v1::Status& status) {
          status.reason() == v1::REASON_FUNCTION_LIMIT;
 }
 
+// The node retries a window until its timeout. A retry that reaches a shard after the request ID
+// has expired would run the function again.
+std::uint32_t MaxWritingWindowMillis(std::uint32_t ttl_millis) {
+  constexpr std::int64_t kDefaultTtlMillis = 60'000;
+  constexpr std::int64_t kMarginMillis = 5'000;
+  const std::int64_t ttl = ttl_millis == 0 ? kDefaultTtlMillis : ttl_millis;
+  return static_cast<std::uint32_t>(std::max(ttl - kMarginMillis, (ttl + 1) / 2));
+}
+
+// Any other status would invite the client to resume, and so to run these buckets again.
+Status UnsafeToResume(const Status& why) {
+  return Unavailable(Reason::kOutcomeUnknown,
+                     "the function may have run on buckets after the last result: set a request "
+                     "ID so that the call can be resumed safely; " +
+                         why.ToString());
+}
+
 }  // namespace
 
 Result<std::unique_ptr<Pager>> MapPager::Create(const api::v1::MapCallRequest& request) {
@@ -36,6 +53,7 @@ Result<std::unique_ptr<Pager>> MapPager::Create(const api::v1::MapCallRequest& r
     call.mutable_request()->set_client(request.request_id().client());
     call.mutable_request()->set_sequence(request.request_id().sequence());
     call.mutable_request()->set_ttl_millis(request.request_id().ttl_millis());
+    if (call.write()) call.set_timeout_millis(MaxWritingWindowMillis(call.request().ttl_millis()));
   }
   std::vector<std::uint32_t>& buckets = pager->buckets_;
   buckets.assign(request.buckets().begin(), request.buckets().end());
@@ -161,9 +179,9 @@ void MapPager::OnResponse(SteadyTime now, v1::ClientResponse response) {
 
 Status MapPager::Accept(SteadyTime now, v1::MapCallResponse window) {
   const Status status = FromProto(window.status());
-  if (status.reason() == Reason::kTooLarge && running_ > 1 && IsRepeatable(call_) && !stop_) {
+  if (status.reason() == Reason::kTooLarge && running_ > 1 && IsRepeatable(call_)) {
     window_ = running_ / 2;
-    return OkStatus();
+    return stop_.value_or(OkStatus());
   }
   if (!status.ok()) return Failure(status, window);
   if (window.results().empty()) return Internal("the router's map call returned no results");
@@ -206,11 +224,7 @@ Status MapPager::Failure(const Status& why, const v1::MapCallResponse& window) c
         return one.status().code() == 0 || one.status().reason() == v1::REASON_OUTCOME_UNKNOWN;
       });
   if (IsRepeatable(call_) || !wrote || why.reason() == Reason::kOutcomeUnknown) return why;
-  // Any other status would invite the client to resume, and so to run these buckets again.
-  return Unavailable(Reason::kOutcomeUnknown,
-                     "the function may have run on buckets after the last result: set a request "
-                     "ID so that the call can be resumed safely; " +
-                         why.ToString());
+  return UnsafeToResume(why);
 }
 
 std::optional<std::string> MapPager::TakeMessage() {
@@ -230,6 +244,18 @@ std::optional<std::string> MapPager::TakeMessage() {
 void MapPager::Stop(const Status& why) {
   stop_ = why;
   if (!call_.write() || (running_ == 0 && results_.empty())) End(why);
+}
+
+void MapPager::Abort(const Status& why) {
+  const bool unreported = running_ != 0 || !results_.empty();
+  End(unreported && !IsRepeatable(call_) ? UnsafeToResume(why) : why);
+  results_.clear();
+}
+
+std::size_t MapPager::HeldBytes() const {
+  std::size_t bytes = 0;
+  for (const api::v1::MapResult& result : results_) bytes += result.ByteSizeLong();
+  return bytes;
 }
 
 }  // namespace etalon::router

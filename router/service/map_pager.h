@@ -43,6 +43,8 @@ class MapPager final : public Pager {
   std::optional<std::string> TakeMessage() override;
   // The client first gets the results of writes that have started.
   void Stop(const Status& why) override;
+  void Abort(const Status& why) override;
+  std::size_t HeldBytes() const override;
 
  private:
   MapPager() = default;

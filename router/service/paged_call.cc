@@ -53,11 +53,28 @@ Status PagedCall::Admit() {
   if (method_->calls >= method_->max_calls) {
     return ResourceExhausted("too many calls of this method are in progress: back off");
   }
+  request_bytes_ = buffer_.Length();
   ETALON_ASSIGN_OR_RETURN(pager_, method_->create(&buffer_));
+  ETALON_RETURN_IF_ERROR(CheckGrowth());
   address_ = endpoint_->Register("paged", self_);
   if (address_.empty()) return endpoint_->Stopping();
   ++method_->calls;
   return OkStatus();
+}
+
+void PagedCall::CountBytes() {
+  const std::size_t bytes =
+      (pager_ ? request_bytes_ + pager_->HeldBytes() : 0) + (writing_since_ ? buffer_.Length() : 0);
+  method_->memory->bytes -= std::exchange(counted_bytes_, bytes);
+  method_->memory->bytes += bytes;
+}
+
+Status PagedCall::CheckGrowth() {
+  const std::size_t before = counted_bytes_;
+  CountBytes();
+  const PagedMemory& memory = *method_->memory;
+  if (counted_bytes_ <= before || memory.bytes <= memory.max_bytes) return OkStatus();
+  return ResourceExhausted("scans, map calls and batch reads hold too much memory: back off");
 }
 
 void PagedCall::Pump() {
@@ -67,6 +84,7 @@ void PagedCall::Pump() {
       const grpc::Slice slice(*message);
       buffer_ = grpc::ByteBuffer(&slice, 1);
       writing_since_ = SteadyNow();
+      CountBytes();
       StartWrite(&buffer_);
     } else if (pager_->end()) {
       return End(Status(*pager_->end()));
@@ -86,7 +104,10 @@ void PagedCall::SendRequests() {
   v1::NodeMessage message;
   for (v1::ClientRequest& request : requests) {
     if (request.has_call()) request.mutable_call()->set_timeout_millis(timeout);
-    if (request.has_map_call()) request.mutable_map_call()->set_timeout_millis(timeout);
+    if (request.has_map_call()) {
+      const std::uint32_t cap = request.map_call().timeout_millis();
+      request.mutable_map_call()->set_timeout_millis(cap == 0 ? timeout : std::min(cap, timeout));
+    }
     message.set_client_request(request.SerializeAsString());
     frame.Add(message.SerializeAsString());
   }
@@ -112,6 +133,11 @@ SendResult PagedCall::Push(std::string_view bytes) {
     return SendResult::kUnknown;
   }
   pager_->OnResponse(SteadyNow(), std::move(response));
+  if (const Status status = CheckGrowth(); !status.ok()) {
+    // Unlike End, this lets a message in flight arrive, and the status keeps its details.
+    pager_->Abort(status);
+    CountBytes();
+  }
   // The responses of one turn of the loop form one message.
   if (!std::exchange(pump_due_, true)) {
     endpoint_->Later([self = self_] {
@@ -134,6 +160,7 @@ void PagedCall::BeginClose() {
 void PagedCall::OnWriteDone(bool ok) {
   writing_since_.reset();
   buffer_.Clear();
+  CountBytes();
   if (end_) return Finish(ToApiStatus(*end_, context()));
   if (!ok) return OnCancel();
   Pump();
@@ -166,6 +193,7 @@ void PagedCall::End(const Status& why) {
   if (end_) return;
   end_ = why;
   pager_.reset();
+  CountBytes();
   alarm_.Cancel();
   if (!address_.empty()) --method_->calls;
   if (!writing_since_) return Finish(ToApiStatus(why, context()));

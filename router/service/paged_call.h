@@ -19,6 +19,12 @@
 
 namespace etalon::router {
 
+// The requests, results and unwritten messages of all paged calls. It is used only on the loop.
+struct PagedMemory {
+  std::size_t max_bytes = 0;  // A call that grows while the total is higher fails with OVERLOADED.
+  std::size_t bytes = 0;
+};
+
 // What the calls of one method share. It is used only on the loop.
 struct PagedMethod {
   std::function<Result<std::unique_ptr<Pager>>(grpc::ByteBuffer* request)> create;
@@ -29,6 +35,7 @@ struct PagedMethod {
   // A call ends with UNAVAILABLE when its client does not take a message for this long.
   Duration max_stall = Duration::zero();
   std::size_t calls = 0;  // In progress.
+  std::shared_ptr<PagedMemory> memory;
 };
 
 class PagedCall final : public rpc::ServerCall,
@@ -51,6 +58,10 @@ class PagedCall final : public rpc::ServerCall,
   void OnDone() override;
 
   Status Admit();
+  // Updates this call's share of PagedMemory.
+  void CountBytes();
+  // Does the same, and fails if the share has grown and the total is above the limit.
+  Status CheckGrowth();
   // Does everything that the pager is ready for.
   void Pump();
   void SendRequests();
@@ -68,6 +79,8 @@ class PagedCall final : public rpc::ServerCall,
   NodeName address_;                 // Empty unless the call was admitted.
   std::unique_ptr<Pager> pager_;     // From the request until the end.
   grpc::ByteBuffer buffer_;          // The request, and then the message being written.
+  std::size_t request_bytes_ = 0;
+  std::size_t counted_bytes_ = 0;  // This call's share of PagedMemory.
   std::optional<SteadyTime> writing_since_;
   std::optional<Status> end_;
   bool pump_due_ = false;

@@ -1,6 +1,7 @@
 // The logic of a typed call that takes several requests to the node: Scan, MapCall and BatchGet.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -20,7 +21,8 @@ class Pager {
  public:
   virtual ~Pager() = default;
 
-  // New requests for the node. Each has its own ID, and the driver sets its timeout.
+  // New requests for the node. Each has its own ID. The driver sets its timeout, but never
+  // extends one that a map call already has.
   virtual std::vector<v1::ClientRequest> TakeRequests(SteadyTime now) = 0;
   // The response to one of them, in any order.
   virtual void OnResponse(SteadyTime now, v1::ClientResponse response) = 0;
@@ -28,6 +30,11 @@ class Pager {
   virtual std::optional<std::string> TakeMessage() = 0;
   // The router is stopping. The call ends with `why`, unless it is better finished.
   virtual void Stop(const Status& why) = 0;
+  // Discards the results that the client has not taken. The call ends with `why`, or with
+  // OUTCOME_UNKNOWN if resuming it would repeat a write.
+  virtual void Abort(const Status& why) = 0;
+  // The size of the results that the client has not taken.
+  virtual std::size_t HeldBytes() const = 0;
 
   // The call's status, set once no more messages follow.
   const std::optional<Status>& end() const { return end_; }

@@ -132,6 +132,7 @@ std::vector<v1::ClientRequest> ScanPager::TakeRequests(SteadyTime) {
 }
 
 void ScanPager::OnResponse(SteadyTime, v1::ClientResponse response) {
+  if (end()) return;
   if (!begun_) {
     if (Status status = Begin(response); !status.ok()) End(std::move(status));
     return;
@@ -193,6 +194,17 @@ std::optional<std::string> ScanPager::TakeMessage() {
   pages_since_message_ = 0;
   message.set_resume_token(Token());
   return message.SerializeAsString();
+}
+
+void ScanPager::Abort(const Status& why) {
+  End(why);
+  lanes_.clear();
+}
+
+std::size_t ScanPager::HeldBytes() const {
+  std::size_t bytes = 0;
+  for (const Lane& lane : lanes_) bytes += lane.page_bytes;
+  return bytes;
 }
 
 }  // namespace etalon::router

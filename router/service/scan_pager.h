@@ -36,6 +36,8 @@ class ScanPager final : public Pager {
   void OnResponse(SteadyTime now, v1::ClientResponse response) override;
   std::optional<std::string> TakeMessage() override;
   void Stop(const Status& why) override { End(why); }
+  void Abort(const Status& why) override;
+  std::size_t HeldBytes() const override;
 
  private:
   // Where the next page starts. The scan of a sharding key uses only `from`.

@@ -107,6 +107,8 @@ void StoreService::AddTo(rpc::Methods* methods) {
   PagedMethod paged;
   paged.max_calls = options_.max_paged_calls;
   paged.max_stall = options_.max_stall;
+  paged.memory = std::make_shared<PagedMemory>();
+  paged.memory->max_bytes = options_.max_paged_bytes;
   AddPagedCall(methods, endpoint_, "Scan", ScanPager::Create, paged);
   AddPagedCall(methods, endpoint_, "MapCall", MapPager::Create, paged);
   paged.unary = true;

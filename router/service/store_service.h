@@ -19,6 +19,8 @@ struct StoreServiceOptions {
   std::size_t max_paged_calls = 1024;
   // How long such a call waits for its client to take a message.
   Duration max_stall = std::chrono::minutes(5);
+  // What all such calls may hold together.
+  std::size_t max_paged_bytes = std::size_t{256} << 20;
 };
 
 class StoreService final : public rpc::Service {
