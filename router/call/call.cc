@@ -44,9 +44,10 @@ CallMachine::Output CallMachine::SendTo(SteadyTime now, const NodeName& to, cons
   until_ = traits_.deadline;
   if (traits_.safe) {
     Duration bound = Follower() ? options_->read_try : options_->leader_try;
+    if (traits_.stored) bound = options_->function_try;
     bound *= 1u << std::min(silent_, kMaxDoublings);
     // Half of a short time is kept for another replica.
-    if (Follower()) bound = std::min(bound, (traits_.deadline - now) / 2);
+    if (Follower() && !traits_.stored) bound = std::min(bound, (traits_.deadline - now) / 2);
     until_ = std::min(traits_.deadline, now + bound);
   }
   return {Send{to, owner, until_}, Ask::kNothing, {}};

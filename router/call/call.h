@@ -52,6 +52,7 @@ struct CallOptions {
   // that may not be sent twice have no such bound.
   Duration read_try = std::chrono::milliseconds(300);
   Duration leader_try = std::chrono::seconds(1);
+  Duration function_try = std::chrono::seconds(3);  // Longer than a stored function may run.
   // For an answer that may still be on its way when another leader is heard of.
   Duration deposed_grace = std::chrono::milliseconds(300);
   unsigned max_hops = 3;  // redirections that are followed without a wait in between
@@ -62,8 +63,9 @@ class CallMachine {
   struct Traits {
     RoutingValue value;
     v1::Mode mode = v1::MODE_RW;
-    bool read = false;  // changes nothing
-    bool safe = false;  // may be sent again when the outcome of a try is unknown
+    bool read = false;    // changes nothing
+    bool safe = false;    // may be sent again when the outcome of a try is unknown
+    bool stored = false;  // A stored function, which a healthy replica can take seconds for.
     // Calls of one turn go to one replica as long as the same replicas are fit.
     std::optional<std::uint64_t> turn = std::nullopt;
     SteadyTime deadline;

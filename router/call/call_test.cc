@@ -83,6 +83,13 @@ Status Wrong() { return Aborted(Reason::kWrongBucket, "not here"); }
 Status Moving() { return Unavailable(Reason::kTransferIsInProgress, "moves"); }
 Status NotLeader() { return Unavailable(Reason::kNonMaster, "not me"); }
 
+TEST_F(CallTest, AStoredFunctionIsNotRepeatedWhileItMayStillRun) {
+  CallMachine::Traits traits = Read().traits();
+  traits.stored = true;
+  traits.deadline = kStart + seconds(4);
+  EXPECT_EQ(Until(CallMachine(traits, options).Start(kStart, world, random)), kStart + seconds(3));
+}
+
 TEST_F(CallTest, GoesToTheLeaderWithTheEpochAndFinishesWithTheAnswer) {
   auto call = Write();
   auto out = call.Start(kStart, world, random);

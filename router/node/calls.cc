@@ -96,6 +96,7 @@ void Calls::Admit(SteadyTime now, Caller caller, const v1::ClientCall& call, Rou
   traits.mode = call.mode();
   traits.read = IsRead(function) || call.mode() != v1::MODE_RW;
   traits.safe = IsRepeatable(call);
+  traits.stored = function == Function::kStored;
   if (function == Function::kScan) traits.turn = value.value();  // its pages are at one replica
   traits.deadline =
       now + (call.timeout_millis() == 0 ? options_.default_timeout

@@ -139,7 +139,8 @@ Health::Output Health::OnUnreachable(SteadyTime, const NodeName& replica) {
 
 Health::Output Health::OnSilence(SteadyTime, const NodeName& replica) {
   Output out;
-  if (const auto it = replicas_.find(replica); it != replicas_.end()) {
+  // A replica that answers its pings is only slow, for example because of a stored function.
+  if (const auto it = replicas_.find(replica); it != replicas_.end() && it->second.misses > 0) {
     Miss(replica, it->second, 1, out);
   }
   return out;

@@ -125,7 +125,9 @@ TEST_F(HealthTest, AnUnreachableReplicaIsDownAtOnce) {
 
 TEST_F(HealthTest, UnansweredCallsCountToo) {
   for (const char* name : {"r1", "r2", "r3"}) Answer(name);
-  Take(health.OnSilence(now, "r2"));
+  for (int i = 0; i < 10; ++i) Take(health.OnSilence(now, "r2"));
+  EXPECT_TRUE(down.empty()) << "it still answers its pings";
+  while (health.State("r2").misses == 0) Run(std::chrono::milliseconds(10), {"r1", "r3"});
   Take(health.OnSilence(now, "r2"));
   EXPECT_TRUE(down.empty());
   Take(health.OnSilence(now, "r2"));
