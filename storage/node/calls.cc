@@ -281,7 +281,15 @@ Status Calls::CheckRequestId(const v1::Call& call) {
   if (ids.weight() + others < max_request_ids_) return OkStatus();
   const auto id = bucket::KeyOfRequest(call, state.bucket_count());
   const LogTime now = host_.NextLogTime();
-  if (!id || ids.Find(*id, now) || ids.MoreExpiredThan(others, now)) return OkStatus();
+  if (!id || ids.Find(*id, now)) return OkStatus();
+  if (ids.MoreExpiredThan(others, now)) {
+    // The result of a function may be far larger than the one that it replaces.
+    const bool may_grow = FunctionNamed(call.function()) == Function::kStored;
+    if (!may_grow || ids.weight() < max_request_ids_ + max_request_ids_ / 16) return OkStatus();
+    // An empty entry removes expired results without adding one.
+    std::vector<CallTicket> none;
+    (void)host_.ProposeCalls(none);
+  }
   stats_.Count("request_ids_rejected");
   return ResourceExhausted("this shard holds the maximum of " + std::to_string(max_request_ids_) +
                            " request IDs. Back off, shorten ttl_millis, or raise "

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "storage/node/map_runs.h"
 #include "storage/node/testing/function_world.h"
 
 namespace etalon::storage::testing {
@@ -209,6 +210,20 @@ TEST_F(FunctionsTest, AMapCallRunsOnTheHalvesOfABucketThatItHasNotChanged) {
   EXPECT_EQ(w_.Ask(OnBucket(1)), "1");
 }
 
+TEST_F(FunctionsTest, AMapRunOfAReadOnlyFunctionIsBoundedEvenWithWrite) {
+  w_.Deploy("return {big = etalon.read_only(function() return ('x'):rep(1000000) end)}");
+  v1::MapRun run;
+  run.set_function("t.big");
+  run.set_write(true);
+  run.set_level(3);
+  for (std::uint32_t n = 0; n < buckets::kBuckets << 3; ++n) run.add_buckets()->set_bucket(n);
+  v1::MapRunReply reply;
+  RunMap(w_.calls, run, 0, buckets::kBuckets, [&](const v1::MapRunReply& done) { reply = done; });
+  w_.RunAll();
+  EXPECT_TRUE(reply.more());
+  EXPECT_EQ(reply.results_size(), 5);
+}
+
 TEST_F(FunctionsTest, OnlyReadOnlyFunctionsRunInReadModes) {
   v1::Call read = Stored("list");
   v1::Call write = Stored("add");
@@ -248,6 +263,7 @@ TEST(FunctionsMemory, KeptResultsCountAgainstTheLimitOfRequestIds) {
   EXPECT_EQ(w.Ask(buckets::WithId(Stored("big", "10000"), 7, 1, 1000)).size(), 10'002U);
   EXPECT_EQ(w.Ask(buckets::WithId(Stored("add"), 7, 2)), "OVERLOADED");
   w.shard.now += 2000;
+  EXPECT_EQ(w.Ask(buckets::WithId(Stored("add"), 7, 2)), "OVERLOADED") << "until they are removed";
   EXPECT_EQ(w.Ask(buckets::WithId(Stored("add"), 7, 2)), "1");
   EXPECT_LT(w.shard.sm->requests().weight(), 5U);
 }

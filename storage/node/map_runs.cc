@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <string_view>
 #include <utility>
 
 #include "placement/modulus.h"
@@ -22,6 +23,12 @@ bool IsRoutingRefusal(const Status& status) {
          reason == Reason::kStaleEpoch || reason == Reason::kStaleTopology;
 }
 
+bool OnlyReads(Calls& calls, std::string_view function) {
+  if (FunctionNamed(function) != Function::kStored) return IsRead(function);
+  const Result<Function> declared = calls.functions().Classify(function);
+  return declared.ok() && IsRead(*declared);
+}
+
 // Callbacks own the run, and `calls` owns the callbacks.
 class Run : public std::enable_shared_from_this<Run> {
  public:
@@ -30,7 +37,7 @@ class Run : public std::enable_shared_from_this<Run> {
   Run(Calls& calls, const v1::MapRun& request, std::uint8_t at, Parts parts,
       UniqueFunction<void(v1::MapRunReply)> done)
       : calls_(calls),
-        reads_(IsRead(request.function()) || !request.write()),
+        reads_(OnlyReads(calls, request.function())),
         topology_(request.topology_version()),
         started_(calls.Now()),
         deadline_(started_ + Calls::TimeoutOf(request.timeout_millis())),
