@@ -6,12 +6,12 @@ etalon_library(
   NAME sim_collection
   SOURCES checkers/copy_watch.cc checkers/invariants.cc checkers/log_reader.cc checkers/log_watch.cc
           checkers/ownership_watch.cc checkers/register_history.cc client_node.cc collection.cc
-          scenarios/run.cc stores.cc workloads/accounts.cc workloads/chains.cc workloads/keys.cc workloads/maps.cc
+          scenarios/run.cc stores.cc workloads/accounts.cc workloads/chains.cc workloads/keys.cc workloads/ledgers.cc workloads/maps.cc
           workloads/registers.cc workloads/steps.cc workloads/table.cc
   HEADERS checkers/copy_watch.h checkers/invariants.h checkers/log_reader.h checkers/log_watch.h
           checkers/ownership_watch.h checkers/register_history.h client_node.h collection.h
           scenarios/run.h scenarios/scenario.h stores.h workloads/accounts.h workloads/answers.h workloads/chains.h
-          workloads/keys.h workloads/maps.h
+          workloads/keys.h workloads/ledgers.h workloads/maps.h
           workloads/questions.h workloads/registers.h workloads/steps.h workloads/table.h workloads/workload.h
   DEPS sim_world storage_node store wire placement)
 
@@ -22,9 +22,10 @@ etalon_library(
   SOURCES cluster/cluster.cc cluster/requests.cc scenarios/chaos.cc scenarios/clocks.cc scenarios/leases.cc
           scenarios/maps.cc scenarios/money.cc scenarios/moves.cc scenarios/property.cc scenarios/rare_paths.cc
           scenarios/rebalance.cc scenarios/recover.cc scenarios/repairs.cc scenarios/retire.cc scenarios/scenarios.cc scenarios/split.cc scenarios/traffic.cc scenarios/transfer.cc
+          scenarios/functions.cc scenarios/splitting.cc
           scenarios/copy.cc scenarios/upgrade.cc scenarios/whole.cc scenarios/whole_faults.cc scenarios/whole_neighbours.cc scenarios/whole_user.cc
   HEADERS cluster/cluster.h scenarios/chaos.h scenarios/moves.h scenarios/pace.h scenarios/rare_paths.h scenarios/repairs.h
-          scenarios/whole_faults.h scenarios/whole_neighbours.h scenarios/whole_user.h
+          scenarios/splitting.h scenarios/whole_faults.h scenarios/whole_neighbours.h scenarios/whole_user.h
   DEPS sim_collection sim_operator sim_world storage_node router store wire placement
   TESTS cluster/alerts_test.cc cluster/checkers_test.cc cluster/checkpoint_test.cc cluster/cold_reads_test.cc cluster/form_test.cc
         cluster/formats_test.cc cluster/full_disk_test.cc

@@ -7,56 +7,26 @@
 #include <sstream>
 #include <string>
 
-#include "proto/wire.h"
 #include "sim/cluster/cluster.h"
 #include "sim/scenarios/chaos.h"
 #include "sim/scenarios/pace.h"
 #include "sim/scenarios/rare_paths.h"
 #include "sim/scenarios/run.h"
 #include "sim/scenarios/scenario.h"
+#include "sim/scenarios/splitting.h"
 #include "sim/workloads/chains.h"
 
 namespace etalon::sim {
 
-namespace {
-
 using std::chrono::milliseconds;
 using std::chrono::seconds;
-
-constexpr int kTarget = 2;
-
-// Splits `source` into the third shard, asking again and again as an operator does.
-bool Split(Cluster& cluster, CheckedRun& run, Chaos& chaos, int source, int number) {
-  SimWorld& world = cluster.world();
-  const SteadyTime end = world.now() + seconds(120);
-  for (int attempt = 1; world.now() < end;) {
-    const std::string task = "split-" + std::to_string(number) + "-" + std::to_string(attempt);
-    v1::AdminRequest request;
-    request.mutable_split()->set_task(task);
-    request.mutable_split()->set_target(Cluster::Uid(kTarget).value());
-    if (world.now() > end - seconds(60)) chaos.Relent();  // fairness: failures end
-    if (const auto answer = cluster.AskShard(source, request, seconds(30))) {
-      const Reason refused = FromProto(answer->status()).reason();
-      const auto state = answer->split().state();
-      if (refused == Reason::kSplitAborted || state == v1::SPLIT_ABORTED) ++attempt;
-      if (state == v1::SPLIT_COMMITTED || state == v1::SPLIT_DONE) {
-        cluster.settings().add_closed_splits(task);
-        return cluster.ApplySettings(seconds(60)) || run.Fail("settings cannot be applied");
-      }
-    }
-    if (!run.For(milliseconds(20 + world.random().Below(200)))) return false;
-  }
-  return run.Fail("a split never commits");
-}
-
-}  // namespace
 
 Outcome RunMaps(SimWorld& world) {
   Outcome out;
   const bool calm = world.random().Chance(1, 2);
   const Pace pace = AnyPace(world);
   ClusterOptions options;
-  options.shards_with_buckets = kTarget;
+  options.shards_with_buckets = kSplitTarget;
   options.bucket_count = 2;  // one bucket a shard
   if (!calm) {
     options.drift_ppm = RoughClocks(world);
@@ -77,7 +47,7 @@ Outcome RunMaps(SimWorld& world) {
   // The third one brings the shard that was split first to level 2; the second one stays at 1.
   for (int number = 0; number < 3; ++number) {
     if (!run.For(milliseconds(50 + world.random().Below(calm ? 300 : 3000)) * pace.length)) break;
-    if (!Split(cluster, run, chaos, number % 2, number)) break;
+    if (!SplitUntilCommitted(cluster, run, chaos, number % 2, number)) break;
   }
   chaos.Stop();
   // What is still cut heals by itself; then calls that were under way end, and later ones succeed.

@@ -48,6 +48,7 @@ Outcome RunRetire(SimWorld& world);
 Outcome RunRecover(SimWorld& world);
 Outcome RunProperty(SimWorld& world);
 Outcome RunMaps(SimWorld& world);
+Outcome RunFunctions(SimWorld& world);
 Outcome RunClocks(SimWorld& world);
 Outcome RunTraffic(SimWorld& world);
 Outcome RunCopy(SimWorld& world);

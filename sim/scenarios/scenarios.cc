@@ -17,6 +17,8 @@ const std::vector<Scenario>& Scenarios() {
       {"property", "twelve rounds of moves, splits and doublings; 4,096 keys", 2, 0, nullptr,
        RunProperty},
       {"maps", "map calls while splits double the modulus", 10, 0, nullptr, RunMaps},
+      {"functions", "stored functions during moves, splits and rollouts, while everything fails",
+       10, 0, nullptr, RunFunctions},
       {"clocks", "clocks that are wrong by more than leases allow for", 5, 0, nullptr, RunClocks},
       {"traffic", "buckets change places all the time; messages come late and twice", 10, 0,
        nullptr, RunTraffic},
