@@ -25,9 +25,8 @@ void PrepareLocks() {
   absl::base_internal::CycleClock::Frequency();
 }
 
-}  // namespace
-
-std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, const Limits& limits) {
+std::shared_ptr<grpc::Channel> NewChannel(const std::string& address, const Limits& limits,
+                                          bool resend_unseen) {
   PrepareLocks();
   grpc::ChannelArguments args;
   args.SetMaxReceiveMessageSize(static_cast<int>(limits.message));
@@ -40,10 +39,21 @@ std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, const Lim
   args.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, kKeepaliveMillis);
   args.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kKeepaliveTimeoutMillis);
   args.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
-  args.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);  // retrying is the caller's decision
+  // Without a retry policy, this allows only transparent retries. Others are the caller's decision.
+  args.SetInt(GRPC_ARG_ENABLE_RETRIES, resend_unseen ? 1 : 0);
   // Proxy variables are meant for traffic that leaves the cluster; this traffic never does.
   args.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   return grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), args);
+}
+
+}  // namespace
+
+std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, const Limits& limits) {
+  return NewChannel(address, limits, /*resend_unseen=*/false);
+}
+
+std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address) {
+  return NewChannel(address, Limits(), /*resend_unseen=*/true);
 }
 
 void Reconnect(grpc::Channel& channel) {
