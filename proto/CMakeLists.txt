@@ -23,7 +23,8 @@ etalon_library(
   NAME api_mapping
   SOURCES api_mapping.cc
   HEADERS api_mapping.h
-  DEPS api_messages common proto text wire)
+  DEPS api_messages common proto text wire
+  TESTS api_mapping_test.cc)
 
 # Only rpc/, the programs and their service adapters may link this.
 if(ETALON_GRPC)

@@ -13,10 +13,13 @@ etalon_library(
   NAME router_pagers
   SOURCES batch_get_pager.cc map_pager.cc pager.cc resume_token.cc scan_pager.cc
   HEADERS batch_get_pager.h map_pager.h pager.h resume_token.h scan_pager.h
-  DEPS api_mapping common wire)
+  DEPS api_mapping common wire
+  TESTS batch_get_pager_test.cc map_pager_test.cc pager_testing.h scan_pager_test.cc)
 
 etalon_library(
   NAME store_service
   SOURCES api_status.cc batch_stream.cc paged_call.cc store_service.cc
   HEADERS api_status.h batch_stream.h paged_call.h store_service.h
-  DEPS api_mapping common env router_pagers rpc wire)
+  DEPS api_mapping common env router_pagers rpc wire
+  TESTS store_service_test.cc
+  TEST_DEPS api_services rpc_testing)
