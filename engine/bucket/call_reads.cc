@@ -12,7 +12,8 @@
 namespace etalon::bucket {
 namespace {
 
-// False for a put or delete that needs no search for a sharding key, and for a malformed call.
+// False for a write without conditions that needs no search for a sharding key, and for a malformed
+// call.
 bool MayReadAtApply(std::string_view call, const ShardState& state) {
   using protozero::pbf_wire_type;
   using protozero::tag_and_type;
@@ -27,6 +28,7 @@ bool MayReadAtApply(std::string_view call, const ShardState& state) {
         case tag_and_type(v1::Call::kFunctionFieldNumber, pbf_wire_type::length_delimited): {
           const protozero::data_view name = fields.get_view();
           const std::string_view function(name.data(), name.size());
+          if (function == kEffectsFunction) return false;  // Its mutations have sharding keys.
           if (function != "put" && function != "delete") return true;
           break;
         }
