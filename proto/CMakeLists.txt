@@ -26,6 +26,8 @@ etalon_library(
   DEPS api_messages common proto text wire
   TESTS api_mapping_test.cc)
 
+etalon_proto(NAME security_messages FILES etalon/v1/security.proto)
+
 # Only rpc/, the programs and their service adapters may link this.
 if(ETALON_GRPC)
   find_package(gRPC CONFIG REQUIRED)
@@ -33,4 +35,5 @@ if(ETALON_GRPC)
   target_link_libraries(etalon_service_messages PUBLIC etalon_proto)
   etalon_grpc(NAME services FILES etalon/v1/services.proto DEPS service_messages)
   etalon_grpc(NAME api_services FILES etalon/api/v1/store.proto DEPS api_messages)
+  etalon_grpc(NAME security_services FILES etalon/v1/security.proto DEPS security_messages)
 endif()

@@ -11,7 +11,7 @@ etalon_library(
   HEADERS addressee.h channel.h client_call.h completions.h endpoint.h frame_stream.h frames.h limits.h methods.h
           outgoing_stream.h program.h server.h server_call.h server_stream.h standard_services.h status_mapping.h
           stream_pool.h transport.h unary.h
-  DEPS common env env_posix text wire services standard_messages
+  DEPS common env env_posix text wire services standard_messages security security_rules security_messages
   LIBS absl::synchronization
   TESTS addressee_test.cc channel_test.cc completions_test.cc frames_test.cc server_test.cc status_mapping_test.cc
         transport_test.cc unary_test.cc program_test.cc
@@ -21,10 +21,10 @@ etalon_library(
 etalon_library(
   NAME rpc_client
   SOURCES client/client_loop.cc client/router_client.cc client/router_pipe.cc client/router_pool.cc
-          client/storage_client.cc
+          client/security_client.cc client/storage_client.cc
   HEADERS client/client_loop.h client/router_client.h client/router_pipe.h client/router_pool.h client/storage_client.h
-          client/unary_client.h client/window.h
-  DEPS common env_posix wire services rpc)
+          client/security_client.h client/unary_client.h client/window.h
+  DEPS common env_posix wire services security security_services rpc)
 
 etalon_library(
   NAME rpc_testing

@@ -6,6 +6,10 @@
 #include <grpcpp/security/credentials.h>
 
 #include <chrono>
+#include <map>
+#include <utility>
+
+#include "security/crypto.h"
 
 namespace etalon::rpc {
 namespace {
@@ -25,8 +29,34 @@ void PrepareLocks() {
   absl::base_internal::CycleClock::Frequency();
 }
 
+// Adds a password to every call. gRPC uses it only over TLS.
+class BasicLogin final : public grpc::MetadataCredentialsPlugin {
+ public:
+  explicit BasicLogin(const security::ClientCredentials& credentials)
+      : header_("Basic " + security::Base64Encode(credentials.user + ":" + credentials.password)) {}
+
+  bool IsBlocking() const override { return false; }
+  grpc::Status GetMetadata(grpc::string_ref, grpc::string_ref, const grpc::AuthContext&,
+                           std::multimap<std::string, std::string>* metadata) override {
+    metadata->emplace("authorization", header_);
+    return grpc::Status::OK;
+  }
+
+ private:
+  const std::string header_;
+};
+
+std::shared_ptr<grpc::ChannelCredentials> CredentialsOf(const Tls& tls) {
+  if (!tls.credentials) return grpc::InsecureChannelCredentials();
+  const security::ClientCredentials& own = *tls.credentials;
+  auto channel = grpc::SslCredentials({own.trust, own.key, own.certificate});
+  if (own.password.empty()) return channel;
+  return grpc::CompositeChannelCredentials(
+      channel, grpc::MetadataCredentialsFromPlugin(std::make_unique<BasicLogin>(own)));
+}
+
 std::shared_ptr<grpc::Channel> NewChannel(const std::string& address, const Limits& limits,
-                                          bool resend_unseen) {
+                                          const Tls& tls, bool resend_unseen) {
   PrepareLocks();
   grpc::ChannelArguments args;
   args.SetMaxReceiveMessageSize(static_cast<int>(limits.message));
@@ -43,17 +73,21 @@ std::shared_ptr<grpc::Channel> NewChannel(const std::string& address, const Limi
   args.SetInt(GRPC_ARG_ENABLE_RETRIES, resend_unseen ? 1 : 0);
   // Proxy variables are meant for traffic that leaves the cluster; this traffic never does.
   args.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
-  return grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), args);
+  if (tls.credentials) {
+    args.SetSslTargetNameOverride(security::ServerNameOf(tls.credentials->realm, tls.server));
+  }
+  return grpc::CreateCustomChannel(address, CredentialsOf(tls), args);
 }
 
 }  // namespace
 
-std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, const Limits& limits) {
-  return NewChannel(address, limits, /*resend_unseen=*/false);
+std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, const Limits& limits,
+                                           const Tls& tls) {
+  return NewChannel(address, limits, tls, /*resend_unseen=*/false);
 }
 
-std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address) {
-  return NewChannel(address, Limits(), /*resend_unseen=*/true);
+std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, const Tls& tls) {
+  return NewChannel(address, Limits(), tls, /*resend_unseen=*/true);
 }
 
 void Reconnect(grpc::Channel& channel) {

@@ -8,18 +8,27 @@
 #include <string>
 
 #include "rpc/limits.h"
+#include "security/credentials.h"
+#include "security/identity.h"
 
 namespace etalon::rpc {
+
+// How a channel is secured. The server must have a certificate of the same collection for `server`.
+struct Tls {
+  security::SharedCredentials credentials;  // Null means plaintext.
+  security::Role server = security::Role::kRouter;
+};
 
 // A connection of its own (never shared with another channel to the same address). Names are
 // resolved again at most every second; a dead peer is noticed by keep-alive within about 8 s; a
 // connection attempt takes at most 2 s, and the next one follows within half a second: a storage
 // that is back should not stand idle. Proxy variables are ignored.
-std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, const Limits& limits);
+std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, const Limits& limits,
+                                           const Tls& tls = {});
 
 // The same for unary calls. gRPC sends a call again if it is certain that the server has not seen
 // it, which happens when a connection reaches its maximum age. It retries nothing else.
-std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address);
+std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, const Tls& tls = {});
 
 // Before a blocking call: a channel that has failed tries again, and is waited for a moment.
 // Connecting goes on only while a thread waits for the channel, and calls on one that has failed

@@ -10,7 +10,9 @@
 #include <string>
 #include <utility>
 
+#include "common/unique_function.h"
 #include "rpc/completions.h"
+#include "security/caller.h"
 
 namespace etalon::rpc {
 
@@ -28,11 +30,17 @@ class ServerCall {
         : queue(its), server(std::move(whose)) {
       context.AsyncNotifyWhenDone(over_.tag());
     }
+    ~Incoming() {
+      if (on_destroyed) on_destroyed();
+    }
 
     ServerQueue& queue;
     const std::shared_ptr<grpc::Server> server;  // calls use it even after it has stopped
     grpc::GenericServerContext context;
     grpc::GenericServerAsyncReaderWriter stream{&context};
+    // Its grants change on the loop when the policy does, so read them for every request.
+    security::Caller caller{security::Caller::Kind::kUnrestricted};
+    UniqueFunction<void()> on_destroyed;  // May be empty.
 
    private:
     friend class ServerCall;
@@ -47,6 +55,7 @@ class ServerCall {
   virtual ~ServerCall() = default;
 
   grpc::GenericServerContext& context() { return incoming_->context; }
+  const security::Caller& caller() const { return incoming_->caller; }
   grpc::ServerCompletionQueue* queue() { return incoming_->queue.queue.get(); }
 
   // One of each at a time; the buffers stay until it is done.

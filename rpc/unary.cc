@@ -50,8 +50,8 @@ void UnaryCall::OnReadDone(bool ok) {
   read_ = true;
   if (request_alarm_) request_alarm_->Cancel();
   if (answered_) return;
-  Result<Question<std::string>> question =
-      ok ? ask_(context(), &request_) : InvalidArgument("the call has no request message");
+  Result<Question<std::string>> question = ok ? ask_(context(), caller(), &request_)
+                                              : InvalidArgument("the call has no request message");
   if (!question.ok()) {
     answered_ = true;
     return Finish(encode_(question.status(), context()));

@@ -43,6 +43,7 @@ class UnaryCall final : public ServerCall,
  public:
   // The response is in its serialized form.
   using Ask = std::function<Result<Question<std::string>>(const grpc::ServerContextBase& context,
+                                                          const security::Caller& caller,
                                                           grpc::ByteBuffer* request)>;
 
   // Turns every failure of the call into its gRPC status.
@@ -84,15 +85,23 @@ class UnaryCall final : public ServerCall,
 };
 
 // Adds a method whose calls are put to the node behind `endpoint` as `ask` says:
-// Question<Response>(const grpc::ServerContextBase&, Request), or a Result of it.
+// Question<Response>(const grpc::ServerContextBase&, Request), or a Result of it. `ask` may take
+// the security::Caller as a third argument.
 template <class Request, class Response, class AskNode>
 void AddUnary(Methods* methods, const std::string& method, std::shared_ptr<Endpoint> endpoint,
               AskNode ask, UnaryCall::EncodeStatus encode = ToGrpc) {
   const UnaryCall::Ask raw = [ask](const grpc::ServerContextBase& context,
+                                   const security::Caller& caller,
                                    grpc::ByteBuffer* bytes) -> Result<Question<std::string>> {
     Request request;
     if (!Decode(bytes, &request)) return InvalidArgument("the request cannot be parsed");
-    Result<Question<Response>> question = ask(context, std::move(request));
+    Result<Question<Response>> question = [&] {
+      if constexpr (requires { ask(context, std::move(request), caller); }) {
+        return ask(context, std::move(request), caller);
+      } else {
+        return ask(context, std::move(request));
+      }
+    }();
     ETALON_RETURN_IF_ERROR(question.status());
     return Question<std::string>{std::move(question->message), question->timeout,
                                  [fill = std::move(question->fill)](Result<v1::NodeMessage> reply,

@@ -148,6 +148,17 @@ inline constexpr auto kFamilies = [] {
       Gauge(kStorage, "etalon_refs", {"kind"},
             "Bucket references (kind: ro, open scans and read-only functions; rw, writes and "
             "read-write functions in flight)"),
+      Gauge(kStorage, "etalon_certificate_expiry_seconds", {"certificate"},
+            "Time until the certificate in use expires (certificate: leaf, ca)"),
+      Gauge(kStorage, "etalon_security_files_invalid", {},
+            "1 while the security files cannot be loaded and the previous ones stay in force"),
+      Counter(kStorage, "etalon_plaintext_calls_total", {},
+              "Calls and streams accepted without TLS while security is on"),
+      Counter(kStorage, "etalon_rejected_calls_total", {"reason"},
+              "Calls and streams rejected (reason: unauthenticated, permission_denied)"),
+      Counter(kStorage, "etalon_rejected_connections_total", {"reason"},
+              "Connections closed at a limit (reason: total_limit, peer_limit, handshake_timeout, "
+              "byte_limit)"),
 
       Gauge(kRouter, "etalon_router_status", {},
             "Highest alert level: 0 green, 1 yellow, 2 orange, 3 red"),
@@ -162,6 +173,17 @@ inline constexpr auto kFamilies = [] {
                 "Call latency from arrival to response, including retries"),
       Counter(kRouter, "etalon_router_retries_total", {"reason"},
               "Retries, by the reason of the failed attempt"),
+      Gauge(kRouter, "etalon_router_certificate_expiry_seconds", {"certificate"},
+            "Time until the certificate in use expires (certificate: leaf, ca)"),
+      Gauge(kRouter, "etalon_router_security_files_invalid", {},
+            "1 while the security files cannot be loaded and the previous ones stay in force"),
+      Counter(kRouter, "etalon_router_plaintext_calls_total", {},
+              "Calls and streams accepted without TLS while security is on"),
+      Counter(kRouter, "etalon_router_rejected_calls_total", {"reason"},
+              "Calls and streams rejected (reason: unauthenticated, permission_denied)"),
+      Counter(kRouter, "etalon_router_rejected_connections_total", {"reason"},
+              "Connections closed at a limit (reason: total_limit, peer_limit, handshake_timeout, "
+              "byte_limit)"),
 
       Gauge(kOperator, "etalon_operator_leader", {},
             "1 on the operator that holds the lease; the others are on standby"),
@@ -200,6 +222,8 @@ inline constexpr auto kFamilies = [] {
             "When resharding started or last made progress, in Unix time"),
       Gauge(kCollection, "etalon_scale_down_blocked", {"reason"},
             "1 while a shard cannot be removed, otherwise 0"),
+      Gauge(kCollection, "etalon_collection_certificate_expiry_seconds", {"certificate"},
+            "Time until the earliest issued certificate expires (certificate: leaf, ca)"),
   });
 }();
 

@@ -29,7 +29,9 @@ constexpr std::chrono::seconds kStands{1};
 }  // namespace
 
 struct RouterClient::Impl {
-  Impl(const std::string& address, const Addressee& addressee) : connection(address, addressee) {}
+  Impl(const std::string& address, const Addressee& addressee,
+       const security::SharedCredentials& credentials)
+      : connection(address, addressee, {credentials}) {}
 
   // A call that may change records. One that must not be repeated is sent over a connection that
   // stands: without one it surely did not go out, and of all that fails later nobody knows.
@@ -61,8 +63,9 @@ struct RouterClient::Impl {
   std::atomic<std::chrono::steady_clock::time_point> answered_at{};
 };
 
-RouterClient::RouterClient(const std::string& address, const Addressee& addressee)
-    : impl_(new Impl(address, addressee)) {}
+RouterClient::RouterClient(const std::string& address, const Addressee& addressee,
+                           const security::SharedCredentials& credentials)
+    : impl_(new Impl(address, addressee, credentials)) {}
 RouterClient::~RouterClient() = default;
 
 Result<std::string> RouterClient::Call(const v1::ClientCall& call, Duration timeout) {

@@ -8,6 +8,7 @@
 #include "common/time.h"
 #include "etalon/v1/router.pb.h"
 #include "etalon/v1/topology.pb.h"
+#include "security/credentials.h"
 
 namespace etalon::rpc {
 
@@ -19,7 +20,9 @@ namespace etalon::rpc {
 class RouterClient {
  public:
   // Calls fail with FAILED_PRECONDITION if the process at `address` is not `addressee`.
-  explicit RouterClient(const std::string& address, const Addressee& addressee = {});
+  // Without `credentials`, the connection is plaintext.
+  explicit RouterClient(const std::string& address, const Addressee& addressee = {},
+                        const security::SharedCredentials& credentials = nullptr);
   ~RouterClient();
 
   // The function's result, serialized.

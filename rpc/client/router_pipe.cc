@@ -30,8 +30,8 @@ SteadyTime Now() { return SteadyTime(std::chrono::steady_clock::now().time_since
 class RouterPipe::State : public std::enable_shared_from_this<State> {
  public:
   State(const std::string& address, std::uint64_t seed, const Limits& limits,
-        const Addressee& addressee)
-      : channel_(MakeChannel(address, limits)), limits_(limits), random_(seed) {
+        const Addressee& addressee, const security::SharedCredentials& credentials)
+      : channel_(MakeChannel(address, limits, {credentials})), limits_(limits), random_(seed) {
     metadata_ = MetadataFor(addressee);
   }
 
@@ -187,8 +187,8 @@ class RouterPipe::State : public std::enable_shared_from_this<State> {
 };
 
 RouterPipe::RouterPipe(const std::string& address, std::uint64_t seed, const Limits& limits,
-                       const Addressee& addressee)
-    : state_(std::make_shared<State>(address, seed, limits, addressee)) {}
+                       const Addressee& addressee, const security::SharedCredentials& credentials)
+    : state_(std::make_shared<State>(address, seed, limits, addressee, credentials)) {}
 
 RouterPipe::~RouterPipe() { state_->Cancel(); }
 

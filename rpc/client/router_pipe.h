@@ -10,6 +10,7 @@
 #include "common/unique_function.h"
 #include "etalon/v1/router.pb.h"
 #include "rpc/limits.h"
+#include "security/credentials.h"
 
 namespace etalon::rpc {
 
@@ -28,7 +29,8 @@ class RouterPipe {
   // `seed`: of the backoff's jitter. If the router at `address` is not `addressee`, calls fail as
   // if the stream had broken.
   RouterPipe(const std::string& address, std::uint64_t seed, const Limits& limits = {},
-             const Addressee& addressee = {});
+             const Addressee& addressee = {},
+             const security::SharedCredentials& credentials = nullptr);
   // As Stop, without waiting.
   ~RouterPipe();
 

@@ -35,10 +35,12 @@ struct RouterPool::Call {
 };
 
 RouterPool::RouterPool(const std::vector<std::string>& addresses, std::uint64_t seed,
-                       Duration deadline, const Addressee& addressee)
+                       Duration deadline, const Addressee& addressee,
+                       const security::SharedCredentials& credentials)
     : deadline_(deadline), random_(seed), client_(random_.NextId()) {
   for (const std::string& address : addresses)
-    pipes_.push_back(std::make_unique<RouterPipe>(address, random_.Next(), Limits{}, addressee));
+    pipes_.push_back(
+        std::make_unique<RouterPipe>(address, random_.Next(), Limits{}, addressee, credentials));
   resender_ = std::thread([this] { ResendLoop(); });
 }
 

@@ -15,6 +15,7 @@
 #include "common/time.h"
 #include "etalon/v1/router.pb.h"
 #include "rpc/client/router_pipe.h"
+#include "security/credentials.h"
 
 namespace etalon::rpc {
 
@@ -30,7 +31,8 @@ class RouterPool {
   // `seed`: of request IDs and pauses; no two pools may have the same. `deadline`: of each call.
   // `addressee`: as of RouterPipe.
   RouterPool(const std::vector<std::string>& addresses, std::uint64_t seed, Duration deadline,
-             const Addressee& addressee = {});
+             const Addressee& addressee = {},
+             const security::SharedCredentials& credentials = nullptr);
   // Fails what is in flight.
   ~RouterPool();
 

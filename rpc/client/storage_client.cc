@@ -11,8 +11,10 @@ struct StorageClient::Impl {
   Connection<AdminStub> connection;
 };
 
-StorageClient::StorageClient(const std::string& address, const Addressee& addressee)
-    : impl_(new Impl{Connection<AdminStub>(address, addressee)}) {}
+StorageClient::StorageClient(const std::string& address, const Addressee& addressee,
+                             const security::SharedCredentials& credentials)
+    : impl_(new Impl{
+          Connection<AdminStub>(address, addressee, {credentials, security::Role::kStorage})}) {}
 StorageClient::~StorageClient() = default;
 
 Result<v1::InfoResponse> StorageClient::Info(Duration timeout, const v1::InfoRequest& request) {

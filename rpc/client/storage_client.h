@@ -8,6 +8,7 @@
 #include "common/time.h"
 #include "etalon/v1/admin.pb.h"
 #include "etalon/v1/log.pb.h"
+#include "security/credentials.h"
 
 namespace etalon::rpc {
 
@@ -17,7 +18,9 @@ namespace etalon::rpc {
 class StorageClient {
  public:
   // Calls fail with FAILED_PRECONDITION if the process at `address` is not `addressee`.
-  explicit StorageClient(const std::string& address, const Addressee& addressee = {});
+  // Without `credentials`, the connection is plaintext.
+  explicit StorageClient(const std::string& address, const Addressee& addressee = {},
+                         const security::SharedCredentials& credentials = nullptr);
   ~StorageClient();
 
   Result<v1::InfoResponse> Info(Duration timeout, const v1::InfoRequest& request = {});

@@ -26,8 +26,8 @@ struct Callee {
 template <class Stub>
 class Connection {
  public:
-  Connection(const std::string& address, const Addressee& addressee)
-      : channel_(MakeChannel(address)), stub_(channel_), metadata_(MetadataFor(addressee)) {}
+  Connection(const std::string& address, const Addressee& addressee, const Tls& tls)
+      : channel_(MakeChannel(address, tls)), stub_(channel_), metadata_(MetadataFor(addressee)) {}
 
   // For one call; may wait for a moment (see Reconnect).
   Callee<Stub> stub() {

@@ -1,0 +1,20 @@
+find_package(OpenSSL REQUIRED)
+
+etalon_library(
+  NAME security
+  SOURCES authority.cc caller.cc certificate.cc credentials.cc crypto.cc identity.cc openssl.cc policy.cc
+  HEADERS authority.h caller.h certificate.h credentials.h crypto.h identity.h openssl.h policy.h
+  DEPS common text
+  LIBS OpenSSL::Crypto nlohmann_json::nlohmann_json)
+
+etalon_library(
+  NAME security_rules
+  SOURCES rules.cc
+  HEADERS rules.h
+  DEPS common security)
+
+etalon_library(
+  NAME security_testing
+  SOURCES testing/test_realm.cc
+  HEADERS testing/test_realm.h
+  DEPS security)

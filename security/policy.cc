@@ -1,0 +1,50 @@
+#include "security/policy.h"
+
+#include <nlohmann/json.hpp>
+
+namespace etalon::security {
+
+std::string SerializePolicy(const Policy& policy) {
+  nlohmann::json users = nlohmann::json::object();
+  for (const auto& [name, user] : policy.users) {
+    users[name] = {{"admin", user.grants.admin},
+                   {"read", user.grants.read},
+                   {"write", user.grants.write},
+                   {"function", user.grants.function},
+                   {"passwordDigests", user.password_digests},
+                   {"certificate", user.certificate},
+                   {"keyDigests", user.key_digests}};
+  }
+  const nlohmann::json json = {{"acceptPlaintext", policy.accept_plaintext},
+                               {"acceptPlaintextClients", policy.accept_plaintext_clients},
+                               {"dialTls", policy.dial_tls},
+                               {"users", users}};
+  return json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n";
+}
+
+Result<Policy> ParsePolicy(std::string_view json) {
+  using Strings = std::vector<std::string>;
+  try {
+    const nlohmann::json root = nlohmann::json::parse(json);
+    Policy policy;
+    policy.accept_plaintext = root.value("acceptPlaintext", false);
+    policy.accept_plaintext_clients = root.value("acceptPlaintextClients", false);
+    policy.dial_tls = root.value("dialTls", true);
+    for (const auto& [name, user] : root.value("users", nlohmann::json::object_t())) {
+      policy.users[name] = {
+          .grants = {user.value("admin", false), user.value("read", Spaces()),
+                     user.value("write", Spaces()), user.value("function", Spaces())},
+          .password_digests = user.value("passwordDigests", Strings()),
+          .certificate = user.value("certificate", false),
+          .key_digests = user.value("keyDigests", Strings())};
+    }
+    return policy;
+  } catch (const nlohmann::json::parse_error& error) {
+    // The library's message quotes the text, which may hold a digest.
+    return InvalidArgument("the JSON is invalid at byte " + std::to_string(error.byte));
+  } catch (const nlohmann::json::exception& error) {
+    return InvalidArgument(std::string("a value has the wrong type: ") + error.what());
+  }
+}
+
+}  // namespace etalon::security

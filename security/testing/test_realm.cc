@@ -1,0 +1,66 @@
+#include "security/testing/test_realm.h"
+
+#include <cstdint>
+#include <ctime>
+#include <filesystem>
+#include <fstream>
+#include <memory>
+#include <utility>
+
+namespace etalon::security {
+namespace {
+
+constexpr std::int64_t kHour = 3600;
+
+}  // namespace
+
+TestRealm::TestRealm(std::string realm)
+    : realm_(std::move(realm)), authority_(NewAuthority(realm_, Current()).value()) {}
+
+Validity TestRealm::Current() {
+  return {std::time(nullptr) - 3 * kHour, std::time(nullptr) + 24 * kHour};
+}
+
+Validity TestRealm::Expired() {
+  return {std::time(nullptr) - 2 * kHour, std::time(nullptr) - kHour};
+}
+
+KeyPair TestRealm::Leaf(Role role, const std::string& name) const {
+  return Leaf({realm_, role, name}, Current());
+}
+
+KeyPair TestRealm::Leaf(const Identity& identity, Validity validity) const {
+  return Issue(authority_, {identity, validity}).value();
+}
+
+Files TestRealm::ServerFiles(Role role, const std::string& name, const Policy& policy) const {
+  const KeyPair leaf = Leaf(role, name);
+  return {{kTrustFile, authority_.certificate},
+          {kCertificateFile, leaf.certificate},
+          {kKeyFile, leaf.key},
+          {kPolicyFile, SerializePolicy(policy)}};
+}
+
+SharedCredentials TestRealm::With(const KeyPair& leaf) const {
+  return std::make_shared<ClientCredentials>(
+      ClientCredentials{realm_, authority_.certificate, leaf.certificate, leaf.key});
+}
+
+SharedCredentials TestRealm::WithPassword(const std::string& user,
+                                          const std::string& password) const {
+  return std::make_shared<ClientCredentials>(ClientCredentials{
+      .realm = realm_, .trust = authority_.certificate, .user = user, .password = password});
+}
+
+SharedCredentials TestRealm::Anonymous() const { return With({}); }
+
+void WriteFiles(const std::string& directory, const Files& files) {
+  const std::filesystem::path path(directory);
+  std::filesystem::create_directories(path);
+  for (const auto& [name, contents] : files) {
+    std::ofstream(path / ".new", std::ios::binary) << contents;
+    std::filesystem::rename(path / ".new", path / name);
+  }
+}
+
+}  // namespace etalon::security
