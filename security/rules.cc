@@ -24,15 +24,72 @@ struct Rule {
   bool audited = false;
 };
 
+constexpr bool kAudited = true;
+
+// docs/operate/users.md shows this table, and tests/access checks it against real servers.
 constexpr auto kRules = std::to_array<Rule>({
+    // The services check each call against the user's grants (security/access.h).
+    {"/etalon.api.v1.Store/Get", kApplications},
+    {"/etalon.api.v1.Store/BatchGet", kApplications},
+    {"/etalon.api.v1.Store/Put", kApplications},
+    {"/etalon.api.v1.Store/Insert", kApplications},
+    {"/etalon.api.v1.Store/Update", kApplications},
+    {"/etalon.api.v1.Store/Delete", kApplications},
+    {"/etalon.api.v1.Store/Txn", kApplications},
+    {"/etalon.api.v1.Store/Scan", kApplications},
+    {"/etalon.api.v1.Store/Call", kApplications},
+    {"/etalon.api.v1.Store/MapCall", kApplications},
+    {"/etalon.api.v1.Store/Batch", kApplications},
+    {"/etalon.v1.Router/Call", kApplications},
+    {"/etalon.v1.Router/Pipe", kApplications},
+    {"/etalon.v1.Router/MapCall", kApplications},
+
+    // These return routing information and no records, so they need no grant.
+    {"/etalon.v1.Router/Route", kApplications},
+    {"/etalon.v1.Router/RouteAll", kApplications},
+    {"/etalon.v1.Router/BucketId", kApplications},
+    {"/etalon.v1.Router/BucketsInfo", kApplications},
+    {"/etalon.v1.Router/Sync", kApplications},
+    {"/etalon.v1.Router/DescribeCollection", kApplications},
+    {"/etalon.v1.Router/Info", kApplications | kTheOperator},
+    {"/etalon.v1.Router/ApplyTopology", kTheOperator, kAudited},
+
+    // The services check the kind of each message on the two streams.
+    {"/etalon.v1.Storage/Pipe", kRouters},
+    {"/etalon.v1.Storage/Call", kRouters},
+    {"/etalon.v1.Peer/Pipe", kStorages},
+
+    // A sidecar has the identity of its storage.
+    {"/etalon.v1.Admin/Info", kManagers | kStorages},
+    {"/etalon.v1.Security/Info", kManagers | kStorages},
+    {"/etalon.v1.Admin/BucketsInfo", kManagers},
+    {"/etalon.v1.Admin/SplitStatus", kManagers},
+    {"/etalon.v1.Admin/RebalancerState", kManagers},
+    {"/etalon.v1.Admin/Checksum", kManagers},
+    {"/etalon.v1.Admin/Functions", kManagers},
+    {"/etalon.v1.Admin/TransferLeader", kManagers, kAudited},
+    {"/etalon.v1.Admin/Split", kManagers, kAudited},
+    {"/etalon.v1.Admin/AbortSplit", kManagers, kAudited},
+
+    // These apply the manifest, which only the operator may do.
+    {"/etalon.v1.Admin/Form", kTheOperator, kAudited},
+    {"/etalon.v1.Admin/ChangeMembers", kTheOperator, kAudited},
+    {"/etalon.v1.Admin/ApplyTopology", kTheOperator, kAudited},
+    {"/etalon.v1.Admin/ApplySettings", kTheOperator, kAudited},
+    {"/etalon.v1.Admin/ApplyAddresses", kTheOperator, kAudited},
+    {"/etalon.v1.Admin/RaiseFormat", kTheOperator, kAudited},
+    {"/etalon.v1.Admin/Retire", kTheOperator, kAudited},
+
+    // These are a person's decisions, which the operator never makes.
+    {"/etalon.v1.Admin/Recover", kAdmins, kAudited},
+    {"/etalon.v1.Admin/ReleaseQuarantine", kAdmins, kAudited},
+    {"/etalon.v1.Admin/Pin", kAdmins, kAudited},
+    {"/etalon.v1.Admin/Unpin", kAdmins, kAudited},
+    {"/etalon.v1.Admin/Send", kAdmins, kAudited},
+    {"/etalon.v1.Admin/Checkpoint", kAdmins, kAudited},
+
     {"/grpc.health.v1.Health/Check", kAnyone},
     {"/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo", kAuthenticated},
-    {"/etalon.v1.Security/Info", kManagers | kStorages},
-    {"/etalon.v1.Peer/Pipe", kStorages},
-    {"/etalon.v1.Storage/Pipe", kRouters},
-    {"/etalon.v1.Admin/Info", kManagers | kStorages},
-    {"/etalon.v1.Admin/Recover", kManagers, true},
-    {"/etalon.v1.Router/Call", kApplications},
 });
 
 const Rule* FindRule(std::string_view method) {
@@ -49,6 +106,7 @@ unsigned SetsOf(const Caller& caller) {
     case Caller::Kind::kOperator:
       return kAnyone | kTheOperator;
     case Caller::Kind::kPlaintextClient:
+      return kAnyone | kApplications;
     case Caller::Kind::kUser:
       return kAnyone | kApplications | (caller.grants.admin ? kAdmins : 0);
     case Caller::Kind::kAnonymous:
