@@ -173,6 +173,41 @@ groups:
       description: Calls succeed, but some need retries or use a more distant replica. Look up the code in the runbook.
       runbook_url: docs/runbooks/EtalonRouterDegraded.md
 
+- name: etalon-security
+  rules:
+  # The operator reports what it has issued, and each process what it has loaded.
+  - alert: EtalonCertificateExpiring
+    expr: |
+      min by (namespace, collection, certificate)
+        (etalon_certificate_expiry_seconds or etalon_router_certificate_expiry_seconds
+          or etalon_collection_certificate_expiry_seconds) > 0 < 7 * 86400
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: 'A {{ $labels.certificate }} certificate of {{ $labels.collection }} expires in {{ $value | humanizeDuration }}'
+      description: It has not been renewed, or a pod has not loaded its successor. Check the Secure condition.
+      runbook_url: docs/runbooks/EtalonCertificateExpiring.md
+  - alert: EtalonCertificateExpired
+    expr: |
+      min by (namespace, collection, certificate)
+        (etalon_certificate_expiry_seconds or etalon_router_certificate_expiry_seconds
+          or etalon_collection_certificate_expiry_seconds) <= 0
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: 'A {{ $labels.certificate }} certificate of {{ $labels.collection }} has expired'
+      description: New connections that use it fail. Check that the operator is running, and the Secure condition.
+      runbook_url: docs/runbooks/EtalonCertificateExpired.md
+  - alert: EtalonSecurityFilesInvalid
+    expr: |
+      max by (namespace, collection, replica, router) (etalon_security_files_invalid or etalon_router_security_files_invalid) == 1
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: '{{ $labels.replica }}{{ $labels.router }} cannot load its security files'
+      description: The previous certificates and users stay in force, but the process cannot restart. Its log names the file.
+      runbook_url: docs/runbooks/EtalonSecurityFilesInvalid.md
+
 - name: etalon-operator
   rules:
   - alert: EtalonOperatorDown

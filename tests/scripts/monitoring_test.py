@@ -154,6 +154,14 @@ def troubles():
         good, bad = ("True", "False") if kind == "Available" else ("False", "True")
         yield {name}, {f'etalon_collection_condition{{{OF}, type="{kind}", status="{good}"}}': "1x9 _x90 1x40",
                        f'etalon_collection_condition{{{OF}, type="{kind}", status="{bad}"}}': "_x9 1x89 _x40"}
+    router = OF + ', router="orders-router-a"'
+    for metric, labels in (("etalon", STORAGE + '0"'), ("etalon_router", router), ("etalon_collection", OF)):
+        series = f'{metric}_certificate_expiry_seconds{{{labels}, certificate="leaf"}}'
+        healthy = {f'etalon_certificate_expiry_seconds{{{STORAGE}1", certificate="leaf"}}': "2592000x140"}
+        yield {"EtalonCertificateExpiring"}, healthy | {series: WRONG.format(2592000, 500000)}
+        yield {"EtalonCertificateExpired"}, healthy | {series: WRONG.format(2592000, -5)}
+    for metric, labels in (("etalon", STORAGE + '0"'), ("etalon_router", router)):
+        yield {"EtalonSecurityFilesInvalid"}, {f"{metric}_security_files_invalid{{{labels}}}": WRONG.format(0, 1)}
     for metric, labels in (("etalon_alert", STORAGE + '0"'), ("etalon_router_alert", OF + ', router="orders-router-a"')):
         for rule, text in rules().items():
             for group in re.findall(rf'\b{metric}\{{code=~?\s*"([A-Z_|]+)"', text):
