@@ -29,6 +29,6 @@ if(ETALON_GRPC)
   set(ETALON_WITH_GRPC ON)
   add_subdirectory(service)
   etalon_program(NAME etalon-router SOURCES main.cc DEPS env_posix router router_metrics router_service rpc
-                 store_service)
+                 security_metrics store_service)
   target_compile_definitions(etalon-router PRIVATE ETALON_VERSION="${PROJECT_VERSION}")
 endif()

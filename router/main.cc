@@ -2,6 +2,8 @@
 
 #include <CLI/CLI.hpp>
 #include <cstdio>
+#include <ctime>
+#include <functional>
 
 #include "common/metrics/http_endpoint.h"
 #include "env/posix/clock.h"
@@ -16,8 +18,11 @@
 #include "router/service/router_service.h"
 #include "router/service/store_service.h"
 #include "rpc/program.h"
+#include "rpc/security_flags.h"
+#include "rpc/security_service.h"
 #include "rpc/server.h"
 #include "rpc/transport.h"
+#include "security/metrics.h"
 
 namespace {
 
@@ -28,7 +33,7 @@ constexpr Duration kScrape = std::chrono::seconds(5);      // for the loop to te
 
 struct Flags {
   router::Options node;
-  std::string collection, topology, metrics_listen, log_level = "info";
+  std::string collection, topology, metrics_listen, security, log_level = "info";
   rpc::Server::Options server{"127.0.0.1:0", "", {}};
   double grace_seconds = 20;
   int max_connection_age_seconds = 300;
@@ -40,14 +45,22 @@ int Refuse(const Status& status, int code) {
 }
 
 // Asks the node on its loop, which nobody runs before there is a node.
-metrics::Page Scrape(Executor& loop, const std::unique_ptr<router::Node>& node) {
+metrics::Page Scrape(Executor& loop, const std::unique_ptr<router::Node>& node,
+                     const std::function<v1::SecurityInfo()>& describe_security) {
   const auto info = std::make_shared<v1::RouterInfoResponse>();
-  const auto tell = [info, &node](UniqueFunction<void()> done) {
+  const auto secured = std::make_shared<v1::SecurityInfo>();
+  const auto tell = [info, secured, &node, &describe_security](UniqueFunction<void()> done) {
     *info = node->Info();
+    *secured = describe_security();
     done();
   };
-  if (rpc::Await(loop, tell, kScrape)) return metrics::MetricsPage(router::RouterFamilies(*info));
-  return {.code = 503, .body = "the router is busy or shutting down\n"};
+  if (!rpc::Await(loop, tell, kScrape))
+    return {.code = 503, .body = "the router is busy or shutting down\n"};
+  metrics::Families families = router::RouterFamilies(*info);
+  security::AppendSecurityFamilies(
+      security::Role::kRouter, {{"collection", info->collection_name()}, {"router", info->name()}},
+      *secured, std::time(nullptr), &families);
+  return metrics::MetricsPage(std::move(families));
 }
 
 int Serve(Flags flags, LogLevel level, rpc::Signals* signals) {
@@ -55,17 +68,25 @@ int Serve(Flags flags, LogLevel level, rpc::Signals* signals) {
   rpc::Completions completions;
   LoopExecutor loop(clock, &completions);
   StderrLogger log(level);
+  auto security = rpc::OpenSecurity(flags.security, security::Role::kRouter, flags.node.name, log);
+  if (!security.ok()) return Refuse(security.status(), rpc::kExitUsage);
+  flags.server.security = *security;
   NoDisk disk;
   const auto endpoint = std::make_shared<rpc::Endpoint>(rpc::Loop{loop, completions}, log,
                                                         rpc::Limits(), Reason::kRouterIsDisabled);
   rpc::GrpcTransport transport(endpoint, clock, Random(OsSeed()),
                                {flags.node.name, rpc::GrpcTransport::kStoragePipe,
-                                flags.node.collection, flags.node.deployment});
+                                flags.node.collection, flags.node.deployment, *security});
   std::unique_ptr<router::Node> node;
+  Result<std::unique_ptr<rpc::Server>> server(nullptr);
+  const std::function<v1::SecurityInfo()> describe_security = [&] {
+    return rpc::DescribeSecurity(**server, transport);
+  };
   Result<std::unique_ptr<metrics::HttpEndpoint>> http(nullptr);
   if (!flags.metrics_listen.empty()) {
-    http = metrics::HttpEndpoint::Start(flags.metrics_listen,
-                                        {{"/metrics", [&] { return Scrape(loop, node); }}});
+    http = metrics::HttpEndpoint::Start(
+        flags.metrics_listen,
+        {{"/metrics", [&] { return Scrape(loop, node, describe_security); }}});
     if (!http.ok()) return Refuse(http.status(), rpc::kExitUsage);
     flags.node.metrics_address = (*http)->address();
   }
@@ -81,7 +102,9 @@ int Serve(Flags flags, LogLevel level, rpc::Signals* signals) {
   router::RouterService service(endpoint, flags.node.collection);
   router::StoreService store(endpoint, Random(OsSeed()),
                              {.max_stream_age = flags.server.max_connection_age});
-  auto server = rpc::Server::Start(flags.server, {loop, completions}, {&service, &store});
+  rpc::SecurityService security_service(describe_security);
+  server =
+      rpc::Server::Start(flags.server, {loop, completions}, {&service, &store, &security_service});
   if (!server.ok()) rpc::EndProcess(Refuse(server.status(), rpc::kExitUsage));
   log.Info("started", {{"router", flags.node.name}, {"port", (*server)->port()}});
 
@@ -141,6 +164,7 @@ int main(int argc, char** argv) {
       ->envname("ETALON_MAX_CONNECTION_AGE_SECONDS")
       ->check(CLI::Range(0, 86'400))
       ->capture_default_str();
+  rpc::AddSecurityFlags(app, &flags.security, &flags.server.connections);
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& e) {

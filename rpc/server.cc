@@ -6,13 +6,19 @@
 #include <grpcpp/security/server_credentials.h>
 #include <grpcpp/server_builder.h>
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
 #include "common/address.h"
+#include "env/posix/limits.h"
+#include "rpc/access_control.h"
 #include "rpc/addressee.h"
 #include "rpc/channel.h"
+#include "rpc/listener.h"
 #include "rpc/program.h"
+#include "rpc/secured_port.h"
+#include "rpc/server_credentials.h"
 #include "rpc/standard_services.h"
 #include "rpc/status_mapping.h"
 
@@ -30,10 +36,10 @@ class UnknownCall final : public ServerCall {
   void OnDone() override { delete this; }
 };
 
-// A call that is meant for another process.
-class MisdirectedCall final : public ServerCall {
+// A call that is meant for another process, or that its caller may not make.
+class RejectedCall final : public ServerCall {
  public:
-  MisdirectedCall(std::unique_ptr<Incoming> call, const Status& why) : ServerCall(std::move(call)) {
+  RejectedCall(std::unique_ptr<Incoming> call, const Status& why) : ServerCall(std::move(call)) {
     Finish(ToGrpc(why, context()));
   }
 
@@ -45,8 +51,12 @@ class MisdirectedCall final : public ServerCall {
 // no more; the server must be there until then.
 class Acceptor {
  public:
-  Acceptor(std::shared_ptr<const Methods> methods, Addressee self, ServerQueue& queue)
-      : methods_(std::move(methods)), self_(std::move(self)), queue_(queue) {}
+  Acceptor(std::shared_ptr<const Methods> methods, Addressee self, ServerQueue& queue,
+           std::shared_ptr<AccessControl> access)
+      : methods_(std::move(methods)),
+        self_(std::move(self)),
+        queue_(queue),
+        access_(std::move(access)) {}
 
   grpc::AsyncGenericService& service() { return service_; }
 
@@ -72,8 +82,14 @@ class Acceptor {
     }
     Accept();
     const Methods::Taker* taker = methods_->Find(call->context.method());
-    if (const Status ours = CheckAddressee(call->context, self_); !ours.ok()) {
-      new MisdirectedCall(std::move(call), ours);
+    // Access comes first, because the other error names this process. A client of a later version
+    // must still learn that a method is unknown.
+    Status admitted = access_ && taker != nullptr ? access_->Admit(*call) : OkStatus();
+    if (admitted.ok() && (taker != nullptr || !access_)) {
+      admitted = CheckAddressee(call->context, self_);
+    }
+    if (!admitted.ok()) {
+      new RejectedCall(std::move(call), admitted);
     } else if (taker != nullptr) {
       (*taker)(std::move(call));
     } else {
@@ -84,6 +100,7 @@ class Acceptor {
   const std::shared_ptr<const Methods> methods_;
   const Addressee self_;
   ServerQueue& queue_;
+  const std::shared_ptr<AccessControl> access_;  // Null admits every call.
   std::shared_ptr<grpc::Server> server_;
   grpc::AsyncGenericService service_;
   std::unique_ptr<ServerCall::Incoming> next_;
@@ -93,7 +110,7 @@ class Acceptor {
 Result<std::shared_ptr<grpc::Server>> Listen(const std::string& address,
                                              const Server::Options& options, ServerQueue& queue,
                                              std::shared_ptr<Methods> methods, int* port) {
-  auto acceptor = std::make_unique<Acceptor>(std::move(methods), options.self, queue);
+  auto acceptor = std::make_unique<Acceptor>(std::move(methods), options.self, queue, nullptr);
   ConfigureServer(queue.builder, options.limits);
   queue.builder.AddListeningPort(address, grpc::InsecureServerCredentials(), port);
   queue.builder.RegisterAsyncGenericService(&acceptor->service());
@@ -107,6 +124,25 @@ Result<std::shared_ptr<grpc::Server>> Listen(const std::string& address,
                            ": the port is in use or the host is not local; choose another address");
   }
   acceptor.release()->Begin(server);
+  return server;
+}
+
+// Serves the connections of `listener`. Without `access`, it serves everyone, in plaintext.
+Result<std::shared_ptr<grpc::Server>> ListenSecured(Listener& listener,
+                                                    const Server::Options& options,
+                                                    ServerQueue& queue,
+                                                    std::shared_ptr<Methods> methods,
+                                                    const std::shared_ptr<AccessControl>& access) {
+  auto acceptor = std::make_unique<Acceptor>(std::move(methods), options.self, queue, access);
+  ConfigureServer(queue.builder, options.limits);
+  Listener::HandOver hand_over =
+      AcceptFromListener(queue.builder, options.connections,
+                         access ? ReloadingServerCredentials(options.security) : nullptr);
+  queue.builder.RegisterAsyncGenericService(&acceptor->service());
+  std::shared_ptr<grpc::Server> server = queue.builder.BuildAndStart();
+  if (!server) return Internal("gRPC cannot start a server with this certificate");
+  acceptor.release()->Begin(server);
+  listener.Start(std::move(hand_over));
   return server;
 }
 
@@ -129,37 +165,70 @@ void BeginShutdown(grpc::Server& server, ServerQueue& queue) {
 
 Result<std::unique_ptr<Server>> Server::Start(const Options& options, Loop loop,
                                               const std::vector<Service*>& services) {
-  std::unique_ptr<Server> server(new Server(loop));
+  std::unique_ptr<Server> server(new Server(loop, options.security));
   // The health port first: who has found it has found the other one too.
-  if (!options.health_listen.empty()) {
-    auto health = std::make_shared<Methods>();
-    AddHealth(health.get(), server->serving_);
-    ETALON_ASSIGN_OR_RETURN(server->health_server_,
-                            Listen(options.health_listen, options, loop.completions.probes(),
-                                   std::move(health), &server->health_port_));
+  if (!options.health_listen.empty()) ETALON_RETURN_IF_ERROR(server->StartHealthPort(options));
+  if (Status started = server->StartMainPort(options, services); !started.ok()) {
+    server->Stop(Duration::zero());
+    return started;
   }
+  return server;
+}
+
+Status Server::StartHealthPort(Options options) {
+  auto methods = std::make_shared<Methods>();
+  AddHealth(methods.get(), serving_);
+  ServerQueue& queue = loop_.completions.probes();
+  if (!security_) {
+    ETALON_ASSIGN_OR_RETURN(health_server_, Listen(options.health_listen, options, queue,
+                                                   std::move(methods), &health_port_));
+    return OkStatus();
+  }
+  // Nobody authenticates here, so a new probe can always evict an older connection.
+  options.connections = {
+      .total = 128, .per_peer = 128, .streams = 8, .unauthenticated_bytes = 64u << 10};
+  options.limits.message = 4u << 10;
+  ETALON_ASSIGN_OR_RETURN(health_listener_, Listener::Open(options.health_listen,
+                                                           options.connections, security_->log()));
+  health_port_ = health_listener_->port();
+  ETALON_ASSIGN_OR_RETURN(health_server_, ListenSecured(*health_listener_, options, queue,
+                                                        std::move(methods), nullptr));
+  return OkStatus();
+}
+
+Status Server::StartMainPort(const Options& options, const std::vector<Service*>& services) {
   auto methods = std::make_shared<Methods>();
   for (Service* service : services) service->AddTo(methods.get());
-  AddHealth(methods.get(), server->serving_);
+  AddHealth(methods.get(), serving_);
   AddReflection(methods.get());
+  ServerQueue& queue = loop_.completions.main();
   if (options.max_connection_age > Duration::zero()) {
     // gRPC adds a jitter of 10 %, and its default grace period is unlimited.
     const auto age = std::chrono::ceil<std::chrono::milliseconds>(options.max_connection_age);
-    loop.completions.main().builder.AddChannelArgument(GRPC_ARG_MAX_CONNECTION_AGE_MS,
-                                                       static_cast<int>(age.count()));
+    queue.builder.AddChannelArgument(GRPC_ARG_MAX_CONNECTION_AGE_MS, static_cast<int>(age.count()));
   }
-  auto listening =
-      Listen(options.listen, options, loop.completions.main(), std::move(methods), &server->port_);
-  if (!listening.ok()) {
-    server->Stop(Duration::zero());
-    return listening.status();
+  if (!security_) {
+    ETALON_ASSIGN_OR_RETURN(server_,
+                            Listen(options.listen, options, queue, std::move(methods), &port_));
+    return OkStatus();
   }
-  server->server_ = std::move(listening).value();
-  return server;
+  // The store and the outgoing connections need descriptors too.
+  ConnectionLimits limits = options.connections;
+  limits.total = std::min<std::size_t>(limits.total, RaiseDescriptorLimit() / 4);
+  ETALON_ASSIGN_OR_RETURN(listener_, Listener::Open(options.listen, limits, security_->log()));
+  port_ = listener_->port();
+  access_control_ = std::make_shared<AccessControl>(security_, listener_);
+  loop_.executor.Post(
+      [access = access_control_, &loop = loop_.executor] { access->WatchOn(loop); });
+  ETALON_ASSIGN_OR_RETURN(
+      server_, ListenSecured(*listener_, options, queue, std::move(methods), access_control_));
+  return OkStatus();
 }
 
 void Server::Stop(Duration limit) {
   const auto deadline = std::chrono::system_clock::now() + limit;
+  if (listener_) listener_->Stop();
+  if (health_listener_) health_listener_->Stop();
   Await(
       loop_.executor,
       [all = server_, health = health_server_,

@@ -5,16 +5,22 @@
 #include <atomic>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "common/deployment.h"
 #include "common/status.h"
 #include "common/time.h"
 #include "rpc/completions.h"
+#include "rpc/connection_table.h"
 #include "rpc/limits.h"
 #include "rpc/methods.h"
+#include "rpc/security_state.h"
 
 namespace etalon::rpc {
+
+class AccessControl;
+class Listener;
 
 // The gRPC server of a process: its services, health and reflection on one port; health alone on a
 // second, plaintext one for probes. Health answers NOT_SERVING until SetServing(true).
@@ -28,6 +34,10 @@ class Server {
     // At about this age, a connection to the main port asks its client to reconnect. Calls and
     // streams in progress continue for as long as they need. Zero means never.
     Duration max_connection_age = Duration::zero();
+    // If set, the main port takes TLS, and plaintext as the policy says; every call is
+    // authenticated and authorized; and both ports limit their connections.
+    std::shared_ptr<SecurityState> security = nullptr;
+    ConnectionLimits connections = {};
   };
 
   // UNAVAILABLE when an address cannot be had (in use, or not of this machine). The services must
@@ -38,6 +48,10 @@ class Server {
   int port() const { return port_; }
   int health_port() const { return health_port_; }  // 0: none
 
+  // Both are null without security.
+  const SecurityState* security() const { return security_.get(); }
+  const AccessControl* access_control() const { return access_control_.get(); }
+
   void SetServing(bool serving) { *serving_ = serving; }
 
   // No new connections; waits for the calls and streams in progress, and cuts them when `limit` has
@@ -46,9 +60,17 @@ class Server {
   void Stop(Duration limit);
 
  private:
-  explicit Server(Loop loop) : loop_(loop) {}
+  Server(Loop loop, std::shared_ptr<SecurityState> security)
+      : loop_(loop), security_(std::move(security)) {}
+
+  Status StartHealthPort(Options options);
+  Status StartMainPort(const Options& options, const std::vector<Service*>& services);
 
   const Loop loop_;
+  const std::shared_ptr<SecurityState> security_;
+  std::shared_ptr<Listener> listener_;  // Null without security, like the next two.
+  std::shared_ptr<Listener> health_listener_;
+  std::shared_ptr<AccessControl> access_control_;
   const std::shared_ptr<std::atomic<bool>> serving_ = std::make_shared<std::atomic<bool>>(false);
   std::shared_ptr<grpc::Server> server_;
   std::shared_ptr<grpc::Server> health_server_;

@@ -1,5 +1,6 @@
 #include "rpc/transport.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "common/check.h"
@@ -17,6 +18,17 @@ std::string_view LaneName(Lane lane) {
       return "bulk";
   }
   ETALON_CHECK(false, "no such lane");
+}
+
+// A renewed certificate of the same CA needs no new stream: validity matters at the handshake.
+bool NeedsNewStreams(const security::ServerConfig& before, const security::ServerConfig& after) {
+  const auto still_trusted = [&after](const security::Certificate& ca) {
+    return std::ranges::count(after.trusted, ca.fingerprint, &security::Certificate::fingerprint) >
+           0;
+  };
+  if (before.policy.dial_tls != after.policy.dial_tls) return true;
+  return after.policy.dial_tls && (before.issuer.fingerprint != after.issuer.fingerprint ||
+                                   !std::ranges::all_of(before.trusted, still_trusted));
 }
 
 }  // namespace
@@ -42,11 +54,12 @@ SendResult GrpcTransport::Send(const NodeName& to, Lane lane, std::string bytes)
     ++endpoint_->counters().refused_full;
     return SendResult::kFull;
   }
+  FollowSecurity();
   LanePath& path = found->second.paths[lane];
   // A channel resolves its name again only when the connection breaks, and a connection to the
   // wrong process does not break.
   if (std::exchange(path.last->misdirected, false)) path.channel.reset();
-  if (!path.channel) path.channel = MakeChannel(found->second.address, endpoint_->limits());
+  if (!path.channel) path.channel = MakeChannel(found->second.address, endpoint_->limits(), tls_);
   const auto stream = path.link.Get(clock_.Now(), random_, [&] { return Open(to, lane, path); });
   return stream ? stream->Push(bytes) : SendResult::kUnknown;
 }
@@ -68,6 +81,38 @@ void GrpcTransport::SetAddress(const NodeName& node, std::string_view address) {
     path.link = Link();
     path.channel.reset();
   }
+}
+
+std::size_t GrpcTransport::StaleStreams() {
+  FollowSecurity();
+  lingering_.remove_if([](const auto& stream) { return stream->end_told; });
+  return lingering_.size();
+}
+
+void GrpcTransport::FollowSecurity() {
+  if (!options_.security) return;
+  const std::uint64_t version = options_.security->version();
+  if (std::exchange(security_version_, version) == version) return;
+  const auto before = std::exchange(config_, options_.security->config());
+  tls_.credentials = DialCredentials(config_);
+  const bool replace = before && NeedsNewStreams(*before, *config_);
+  lingering_.remove_if([](const auto& stream) { return stream->end_told; });
+  for (auto& [name, peer] : peers_) {
+    for (auto& [lane, path] : peer.paths) {
+      // A channel would reconnect with its old certificate. An open stream keeps its own.
+      path.channel.reset();
+      if (replace && !path.last->end_told) Replace(path);
+    }
+  }
+}
+
+void GrpcTransport::Replace(LanePath& path) {
+  lingering_.push_back(path.last);
+  endpoint_->loop().executor.PostAt(clock_.Now() + options_.linger,
+                                    [old = std::exchange(path, {})]() mutable {
+                                      old.last->replaced = true;
+                                      old.link.Cancel();
+                                    });
 }
 
 SendResult GrpcTransport::SendToSelf(Lane lane, std::string_view message) {
@@ -105,6 +150,10 @@ std::shared_ptr<OutgoingStream> GrpcTransport::Open(const NodeName& to, Lane lan
       .on_end =
           [endpoint = endpoint_, to, lane, last = path.last](
               const std::shared_ptr<OutgoingStream>& stream, const Status& why) {
+            if (last->replaced) {
+              last->end_told = true;
+              return;
+            }
             last->misdirected = why.code() == Code::kFailedPrecondition;
             const bool reached = stream->established() && !last->misdirected;
             if (std::exchange(last->reached, reached) || reached) {

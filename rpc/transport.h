@@ -1,5 +1,8 @@
 #pragma once
 
+#include <chrono>
+#include <cstdint>
+#include <list>
 #include <map>
 #include <memory>
 #include <string>
@@ -9,7 +12,9 @@
 #include "common/random.h"
 #include "env/clock.h"
 #include "env/transport.h"
+#include "rpc/channel.h"
 #include "rpc/endpoint.h"
+#include "rpc/security_state.h"
 #include "rpc/stream_pool.h"
 
 namespace etalon::rpc {
@@ -23,7 +28,10 @@ namespace etalon::rpc {
 // has its own connection, so that bulk data never stands before a heartbeat. A message to this node
 // itself comes back through the executor.
 //
-// Threads: Send and SetAddress on the core executor; Stop on any other thread.
+// When the policy turns TLS on or off, or the CA changes, new messages go to new streams. The old
+// ones stay open for a while to receive their replies, and their end is not reported.
+//
+// Threads: Send, SetAddress and StaleStreams on the core executor; Stop on any other thread.
 class GrpcTransport final : public Transport {
  public:
   struct Options {
@@ -34,6 +42,9 @@ class GrpcTransport final : public Transport {
     // Of this node. Each stream names them and its destination, and any other process rejects it.
     CollectionId collection = {};
     DeploymentId deployment = {};
+    std::shared_ptr<const SecurityState> security = nullptr;  // Null means plaintext.
+    // How long a replaced stream stays open. This is the default time-out of a call.
+    Duration linger = std::chrono::seconds(10);
   };
   static constexpr char kPeerPipe[] = "/etalon.v1.Peer/Pipe";
   static constexpr char kStoragePipe[] = "/etalon.v1.Storage/Pipe";
@@ -46,6 +57,9 @@ class GrpcTransport final : public Transport {
   // The name of a pod in another deployment's namespace counts as empty.
   void SetAddress(const NodeName& node, std::string_view address) override;
 
+  // The streams that are still open with credentials that have been replaced.
+  std::size_t StaleStreams();
+
   // Cancels all outgoing streams and waits for their end; false when `limit` passed first. Later
   // Sends say kUnknown.
   bool Stop(Duration limit) { return pool_->Stop(limit); }
@@ -55,17 +69,20 @@ class GrpcTransport final : public Transport {
     bool end_told = true;
     bool misdirected = false;  // another process has the address
     bool reached = true;       // its peer; as long as none does, the log tells it once
+    bool replaced = false;     // It was closed on purpose, after its replies had time to arrive.
   };
   struct LanePath {
     std::shared_ptr<grpc::Channel> channel;
     Link link;
-    const std::shared_ptr<LastStream> last = std::make_shared<LastStream>();
+    std::shared_ptr<LastStream> last = std::make_shared<LastStream>();
   };
   struct Peer {
     std::string address;
     std::map<Lane, LanePath> paths;
   };
 
+  void FollowSecurity();
+  void Replace(LanePath& path);
   SendResult SendToSelf(Lane lane, std::string_view message);
   // Null while the end of the stream before has not been told.
   std::shared_ptr<OutgoingStream> Open(const NodeName& to, Lane lane, LanePath& path);
@@ -75,6 +92,10 @@ class GrpcTransport final : public Transport {
   Random random_;
   const Options options_;
   std::map<NodeName, Peer> peers_;
+  std::uint64_t security_version_ = 0;
+  std::shared_ptr<const security::ServerConfig> config_;
+  Tls tls_{nullptr, security::Role::kStorage};
+  std::list<std::shared_ptr<const LastStream>> lingering_;
   const std::shared_ptr<std::size_t> to_self_;  // bytes on their way through the executor
   const std::shared_ptr<StreamPool> pool_;
 };

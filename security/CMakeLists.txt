@@ -14,6 +14,19 @@ etalon_library(
   DEPS common security)
 
 etalon_library(
+  NAME security_metrics
+  SOURCES metrics.cc
+  HEADERS metrics.h
+  DEPS metrics security security_messages)
+
+etalon_library(
+  NAME security_access
+  SOURCES access.cc
+  HEADERS access.h
+  DEPS common proto security text wire
+  TESTS access_test.cc)
+
+etalon_library(
   NAME security_testing
   SOURCES testing/test_realm.cc
   HEADERS testing/test_realm.h

@@ -1,9 +1,11 @@
 #include "sidecar/exporter.h"
 
 #include <chrono>
+#include <ctime>
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "security/metrics.h"
 #include "sidecar/status_json.h"
 
 namespace etalon::sidecar {
@@ -18,8 +20,13 @@ const std::string& Either(const std::string& given, const std::string& told) {
 
 }  // namespace
 
-Exporter::Exporter(const Clock& clock, Logger& log, Identity identity, Ask ask)
-    : clock_(clock), log_(log), given_(std::move(identity)), ask_(std::move(ask)) {}
+Exporter::Exporter(const Clock& clock, Logger& log, Identity identity, Ask ask,
+                   AskSecurity ask_security)
+    : clock_(clock),
+      log_(log),
+      given_(std::move(identity)),
+      ask_(std::move(ask)),
+      ask_security_(std::move(ask_security)) {}
 
 Identity Exporter::Named(const v1::InfoResponse& info) const {
   return {Either(given_.collection, info.collection_name()),
@@ -30,6 +37,8 @@ std::shared_ptr<const Exporter::Answer> Exporter::Latest() {
   const std::scoped_lock lock(mutex_);
   if (answer_ && clock_.Now() - answered_ < kFresh) return answer_;
   Result<v1::InfoResponse> info = ask_();
+  const Result<v1::SecurityInfo> secured =
+      info.ok() && ask_security_ ? ask_security_() : v1::SecurityInfo();
   answered_ = clock_.Now();
   const bool was_up = answer_ && answer_->info.ok();
   if (!info.ok() && (was_up || !answer_))
@@ -37,13 +46,19 @@ std::shared_ptr<const Exporter::Answer> Exporter::Latest() {
   if (info.ok() && !was_up)
     log_.Info("storage_answers", {{"replica", info->replica()}, {"version", info->version()}});
   Identity identity = info.ok() ? Named(*info) : answer_ ? answer_->identity : given_;
-  answer_ = std::make_shared<Answer>(Answer{std::move(info), std::move(identity)});
+  answer_ = std::make_shared<Answer>(
+      Answer{std::move(info), std::move(identity), secured.ok() ? *secured : v1::SecurityInfo()});
   return answer_;
 }
 
 metrics::Families Exporter::Families() {
   const auto answer = Latest();
-  return StorageFamilies(answer->info.ok() ? &answer->info.value() : nullptr, answer->identity);
+  const Identity& identity = answer->identity;
+  metrics::Families families =
+      StorageFamilies(answer->info.ok() ? &answer->info.value() : nullptr, identity);
+  security::AppendSecurityFamilies(security::Role::kStorage, LabelsOf(identity), answer->security,
+                                   std::time(nullptr), &families);
+  return families;
 }
 
 metrics::Page Exporter::Status() {

@@ -8,9 +8,9 @@
 #include "env/posix/clock.h"
 #include "env/posix/logger.h"
 #include "proto/version.h"
-#include "rpc/client/storage_client.h"
 #include "rpc/program.h"
 #include "sidecar/exporter.h"
+#include "sidecar/storage_connection.h"
 
 namespace {
 
@@ -18,6 +18,7 @@ using namespace etalon;  // NOLINT: the program's own namespace
 
 struct Flags {
   std::string storage, listen = "0.0.0.0:9400", log_level = "info";
+  std::string security, security_name;
   sidecar::Identity identity;
   double scrape_timeout = 5;
 };
@@ -32,8 +33,15 @@ int Serve(const Flags& flags, LogLevel level, rpc::Signals* signals) {
       std::chrono::duration_cast<Duration>(std::chrono::duration<double>(flags.scrape_timeout));
   PosixClock clock;
   StderrLogger log(level);
-  rpc::StorageClient storage(flags.storage);
-  sidecar::Exporter exporter(clock, log, flags.identity, [&] { return storage.Info(timeout); });
+  const auto security = rpc::OpenSecurity(
+      flags.security, security::Role::kStorage,
+      flags.security_name.empty() ? flags.identity.replica : flags.security_name, log);
+  if (!security.ok()) return Refuse(security.status());
+  sidecar::StorageConnection storage(flags.storage, *security);
+  sidecar::Exporter::AskSecurity ask_security;
+  if (*security) ask_security = [&] { return storage.SecurityInfo(timeout); };
+  sidecar::Exporter exporter(
+      clock, log, flags.identity, [&] { return storage.Info(timeout); }, ask_security);
   const auto endpoint = metrics::HttpEndpoint::Start(
       flags.listen, {{"/metrics", [&] { return metrics::MetricsPage(exporter.Families()); }},
                      {"/status", [&] { return exporter.Status(); }}});
@@ -66,6 +74,12 @@ int main(int argc, char** argv) {
                  "Seconds to wait for the storage; keep it below the Prometheus scrape timeout")
       ->check(CLI::Range(0.1, 60.0))
       ->capture_default_str();
+  app.add_option("--security", flags.security,
+                 "The storage's security directory (default: call the storage in plaintext)")
+      ->envname("ETALON_SECURITY_DIR");
+  app.add_option("--security-name", flags.security_name,
+                 "The replica whose certificate is used (default: --replica)")
+      ->envname("ETALON_SECURITY_NAME");
   app.add_option("--log-level", flags.log_level, "debug, info, warning or error");
   try {
     app.parse(argc, argv);

@@ -120,10 +120,14 @@ void AddCalls(const v1::InfoResponse& info, metrics::Samples* out) {
 
 }  // namespace
 
+metrics::Labels LabelsOf(const Identity& identity) {
+  return {{"collection", identity.collection},
+          {"shard", identity.shard},
+          {"replica", identity.replica}};
+}
+
 metrics::Families StorageFamilies(const v1::InfoResponse* info, const Identity& identity) {
-  metrics::Samples out({{"collection", identity.collection},
-                        {"shard", identity.shard},
-                        {"replica", identity.replica}});
+  metrics::Samples out(LabelsOf(identity));
   out.Add("etalon_up", info != nullptr);
   if (info == nullptr) return out.Take();
   AddHealth(*info, &out);

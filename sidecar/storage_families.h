@@ -14,6 +14,8 @@ struct Identity {
   std::string replica;
 };
 
+metrics::Labels LabelsOf(const Identity& identity);
+
 // What Prometheus is told of a storage that answered `info`; null: it does not answer.
 metrics::Families StorageFamilies(const v1::InfoResponse* info, const Identity& identity);
 

@@ -17,6 +17,8 @@
 #include "env/posix/os.h"
 #include "proto/version.h"
 #include "rpc/program.h"
+#include "rpc/security_flags.h"
+#include "rpc/security_service.h"
 #include "rpc/server.h"
 #include "rpc/transport.h"
 #include "storage/budget.h"
@@ -34,7 +36,7 @@ struct Flags {
   storage::NodeOptions node;
   store::RocksDbOptions rocksdb;
   std::optional<std::uint64_t> memory_bytes, max_request_ids;
-  std::string collection, shard, data, store = "rocksdb", topology, log_level = "info";
+  std::string collection, shard, data, store = "rocksdb", topology, security, log_level = "info";
   rpc::Server::Options server{"127.0.0.1:0", "", {}};
   double grace_seconds = 20;
   std::string readiness = "serving";
@@ -117,6 +119,10 @@ int Serve(Flags flags, LogLevel level, rpc::Signals* signals) {
   rpc::Completions completions;
   LoopExecutor loop(clock, &completions);
   StderrLogger log(level);
+  auto security =
+      rpc::OpenSecurity(flags.security, security::Role::kStorage, flags.node.replica, log);
+  if (!security.ok()) return Refuse(security.status(), rpc::kExitUsage);
+  flags.server.security = *security;
   auto disk = PosixDisk::Open(flags.data, loop);
   if (!disk.ok()) return Refuse(disk.status(), rpc::kExitRefused);
   const auto stores = flags.store == "memory"
@@ -131,7 +137,7 @@ int Serve(Flags flags, LogLevel level, rpc::Signals* signals) {
   const auto endpoint = std::make_shared<rpc::Endpoint>(rpc::Loop{loop, completions}, log);
   rpc::GrpcTransport transport(endpoint, clock, Random(OsSeed()),
                                {flags.node.replica, rpc::GrpcTransport::kPeerPipe,
-                                flags.node.collection, flags.node.deployment});
+                                flags.node.collection, flags.node.deployment, *security});
   int code = 0;
   auto node =
       std::make_unique<storage::Node>(Env{clock, loop, transport, **disk, Random(OsSeed()), log},
@@ -148,7 +154,10 @@ int Serve(Flags flags, LogLevel level, rpc::Signals* signals) {
   storage::AdminService admin(endpoint, flags.node.collection);
   storage::PeerService peer(endpoint);
   storage::StorageService pipes(endpoint, flags.node.collection);
-  auto server = rpc::Server::Start(flags.server, {loop, completions}, {&admin, &peer, &pipes});
+  Result<std::unique_ptr<rpc::Server>> server(nullptr);
+  rpc::SecurityService security_service([&] { return rpc::DescribeSecurity(**server, transport); });
+  server = rpc::Server::Start(flags.server, {loop, completions},
+                              {&admin, &peer, &pipes, &security_service});
   if (!server.ok()) rpc::EndProcess(Refuse(server.status(), rpc::kExitUsage));
   log.Info("started", {{"replica", flags.node.replica}, {"port", (*server)->port()}});
   log.Info("budget", {{"memory_bytes", flags.memory_bytes.value_or(0)},
@@ -241,6 +250,7 @@ int main(int argc, char** argv) {
       ->capture_default_str();
   app.add_option("--grace-seconds", flags.grace_seconds,
                  "Time allowed after SIGTERM to transfer leadership and finish requests in flight");
+  rpc::AddSecurityFlags(app, &flags.security, &flags.server.connections);
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& e) {

@@ -3,10 +3,16 @@ find_package(prometheus-cpp CONFIG REQUIRED)
 find_library(MICROHTTPD_LIBRARY microhttpd REQUIRED)
 
 etalon_library(
+  NAME tcp_listener
+  SOURCES listener.cc
+  HEADERS listener.h
+  DEPS common)
+
+etalon_library(
   NAME metrics
-  SOURCES http_endpoint.cc listener.cc process.cc reference.cc samples.cc
-  HEADERS catalogue.h http_endpoint.h listener.h process.h reference.h samples.h
-  DEPS common
+  SOURCES http_endpoint.cc process.cc reference.cc samples.cc
+  HEADERS catalogue.h http_endpoint.h process.h reference.h samples.h
+  DEPS common tcp_listener
   LIBS prometheus-cpp::core ${MICROHTTPD_LIBRARY}
   TESTS http_endpoint_test.cc reference_test.cc samples_test.cc
   ALONE reference_test.cc)

@@ -1,0 +1,227 @@
+#include "rpc/listener.h"
+
+#include <absl/strings/str_replace.h>
+#include <arpa/inet.h>
+#include <fcntl.h>
+#include <linux/tcp.h>
+#include <netinet/in.h>
+#include <sys/epoll.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+
+#include <array>
+#include <cerrno>
+#include <chrono>
+#include <utility>
+#include <vector>
+
+#include "common/address.h"
+#include "common/metrics/listener.h"
+
+namespace etalon::rpc {
+namespace {
+
+constexpr std::chrono::milliseconds kSweepInterval{100};
+// Authenticated connections are checked less often, and only to learn that they have closed.
+constexpr int kSweepsPerFullSweep = 5;
+// A TLS connection starts with a handshake record, and an HTTP/2 connection with "PRI".
+constexpr unsigned char kTlsHandshakeRecord = 0x16;
+
+// An IPv4 client of a dual-stack socket is named by its IPv4 address, as gRPC names it.
+HostPort PeerOf(const sockaddr_in6& address) {
+  std::array<char, INET6_ADDRSTRLEN> text{};
+  if (address.sin6_family == AF_INET) {
+    const auto* v4 = reinterpret_cast<const sockaddr_in*>(&address);
+    ::inet_ntop(AF_INET, &v4->sin_addr, text.data(), text.size());
+  } else if (IN6_IS_ADDR_V4MAPPED(&address.sin6_addr)) {
+    ::inet_ntop(AF_INET, &address.sin6_addr.s6_addr[12], text.data(), text.size());
+  } else {
+    ::inet_ntop(AF_INET6, &address.sin6_addr, text.data(), text.size());
+  }
+  return {text.data(), ntohs(address.sin6_port)};
+}
+
+// From "ipv4:10.0.0.1:4000" or "ipv6:%5Bfe80::1%252%5D:4000". The zone of an address is dropped.
+Result<HostPort> ParseGrpcPeer(std::string_view peer) {
+  const std::string address(peer.substr(peer.find(':') + 1));
+  ETALON_ASSIGN_OR_RETURN(
+      HostPort parsed, SplitHostPort(absl::StrReplaceAll(address, {{"%5B", "["}, {"%5D", "]"}})));
+  parsed.host = parsed.host.substr(0, parsed.host.find('%'));
+  return parsed;
+}
+
+// Returns 0 if `fd` is not an open socket.
+std::uint64_t SocketInode(int fd) {
+  struct stat status {};
+  return ::fstat(fd, &status) == 0 && S_ISSOCK(status.st_mode) ? status.st_ino : 0;
+}
+
+std::uint64_t BytesReceived(int fd) {
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  return ::getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 ? info.tcpi_bytes_received : 0;
+}
+
+bool WatchReadable(int epoll, int fd) {
+  epoll_event event{.events = EPOLLIN, .data = {.fd = fd}};
+  return ::epoll_ctl(epoll, EPOLL_CTL_ADD, fd, &event) == 0;
+}
+
+}  // namespace
+
+Listener::Listener(Fd socket, int port, const ConnectionLimits& limits, Logger& log)
+    : socket_(std::move(socket)),
+      epoll_(::epoll_create1(EPOLL_CLOEXEC)),
+      port_(port),
+      log_(log),
+      table_(limits),
+      rejected_{{kTotalLimit, 0}, {kPeerLimit, 0}, {kHandshakeTimeout, 0}, {kByteLimit, 0}} {}
+
+Result<std::shared_ptr<Listener>> Listener::Open(const std::string& address,
+                                                 const ConnectionLimits& limits, Logger& log) {
+  ETALON_ASSIGN_OR_RETURN(const HostPort parsed, SplitHostPort(address));
+  const Result<metrics::Listener> bound = metrics::OpenListener(parsed);
+  if (!bound.ok()) return bound.status().Annotate("cannot listen on " + address);
+  std::shared_ptr<Listener> listener(new Listener(Fd(bound->fd), bound->port, limits, log));
+  if (!WatchReadable(listener->epoll_.get(), listener->socket_.get())) {
+    return Unavailable(Reason::kNone, "cannot listen on " + address + ": epoll is unavailable");
+  }
+  return listener;
+}
+
+void Listener::Start(HandOver hand_over) {
+  hand_over_ = std::move(hand_over);
+  thread_ = std::thread(&Listener::Run, this);
+}
+
+void Listener::Stop() {
+  if (stopping_.exchange(true)) return;
+  // This also wakes the thread.
+  ::shutdown(socket_.get(), SHUT_RDWR);
+  if (thread_.joinable()) thread_.join();
+  socket_ = Fd();
+  hand_over_ = nullptr;
+  const std::scoped_lock lock(mutex_);
+  for (const auto& [fd, connection] : table_.connections()) {
+    if (!connection.handed_over) ::close(fd);
+  }
+}
+
+void Listener::MarkAuthenticated(std::string_view grpc_peer) {
+  const Result<HostPort> peer = ParseGrpcPeer(grpc_peer);
+  if (!peer.ok()) return;
+  const std::scoped_lock lock(mutex_);
+  table_.MarkAuthenticated(*peer);
+}
+
+std::map<std::string, std::uint64_t> Listener::Rejected() const {
+  const std::scoped_lock lock(mutex_);
+  return rejected_;
+}
+
+void Listener::Run() {
+  SteadyTime next_sweep = clock_.Now();
+  for (int sweeps = 0; !stopping_;) {
+    // Events are taken one at a time, because handling one can close the socket of another.
+    epoll_event event{};
+    if (::epoll_wait(epoll_.get(), &event, 1, static_cast<int>(kSweepInterval.count())) == 1) {
+      if (event.data.fd == socket_.get()) {
+        AcceptOne();
+      } else {
+        Classify(event.data.fd);
+      }
+    }
+    if (clock_.Now() < next_sweep) continue;
+    sweeps = (sweeps + 1) % kSweepsPerFullSweep;
+    Sweep(/*all=*/sweeps == 0);
+    next_sweep = clock_.Now() + kSweepInterval;
+  }
+}
+
+void Listener::AcceptOne() {
+  sockaddr_in6 address{};
+  socklen_t size = sizeof address;
+  Fd fd(::accept4(socket_.get(), reinterpret_cast<sockaddr*>(&address), &size,
+                  SOCK_NONBLOCK | SOCK_CLOEXEC));
+  if (!fd) {
+    // The port stays readable while descriptors are exhausted.
+    if (errno == EMFILE || errno == ENFILE) std::this_thread::sleep_for(kSweepInterval);
+    return;
+  }
+  HostPort peer = PeerOf(address);
+  const std::scoped_lock lock(mutex_);
+  table_.Remove(fd.get());  // gRPC has closed the socket that had this number.
+  const ConnectionTable::Admission admission = table_.Admit(peer.host);
+  if (!admission.rejected.empty()) return CountLocked(peer.host, admission.rejected);
+  if (admission.evicted) CloseLocked(*admission.evicted, kTotalLimit);
+  const int on = 1;
+  ::setsockopt(fd.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+  if (!WatchReadable(epoll_.get(), fd.get())) return;
+  const std::uint64_t inode = SocketInode(fd.get());
+  table_.Add(fd.Release(), {std::move(peer), inode, clock_.Now()});
+}
+
+void Listener::Classify(int fd) {
+  unsigned char first = 0;
+  const ssize_t peeked = ::recv(fd, &first, 1, MSG_PEEK);
+  if (peeked < 0 && (errno == EAGAIN || errno == EINTR)) return;
+  ::epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, fd, nullptr);
+  {
+    const std::scoped_lock lock(mutex_);
+    if (peeked <= 0) {
+      table_.Remove(fd);
+      ::close(fd);
+      return;
+    }
+    table_.MarkHandedOver(fd);
+  }
+  hand_over_(fd, first == kTlsHandshakeRecord);
+}
+
+void Listener::Sweep(bool all) {
+  // The event loop takes the mutex for every call, so it is not held across the system calls.
+  std::vector<std::pair<int, std::uint64_t>> sockets;
+  {
+    const std::scoped_lock lock(mutex_);
+    for (const auto& [fd, connection] : table_.connections()) {
+      if (all || !connection.authenticated) sockets.emplace_back(fd, connection.inode);
+    }
+  }
+  for (const auto& [fd, inode] : sockets) {
+    const std::uint64_t bytes = BytesReceived(fd);
+    const bool open = SocketInode(fd) == inode;
+    const std::scoped_lock lock(mutex_);
+    if (!open) {
+      table_.Remove(fd);
+    } else if (const std::string_view limit = table_.Check(fd, bytes, clock_.Now());
+               !limit.empty()) {
+      CloseLocked(fd, limit);
+    }
+  }
+}
+
+void Listener::CloseLocked(int fd, std::string_view limit) {
+  const ConnectionTable::Connection connection = table_.connections().at(fd);
+  table_.Remove(fd);
+  if (!connection.handed_over) {
+    ::epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, fd, nullptr);
+    ::close(fd);
+    return CountLocked(connection.peer.host, limit);
+  }
+  // gRPC can close the descriptor at any moment, and the number can then name something else. A
+  // duplicate stays the same between the check and the shutdown.
+  if (SocketInode(fd) != connection.inode) return;
+  const Fd duplicate(::fcntl(fd, F_DUPFD_CLOEXEC, 0));
+  if (SocketInode(duplicate.get()) != connection.inode) return;
+  ::shutdown(duplicate.get(), SHUT_RDWR);
+  CountLocked(connection.peer.host, limit);
+}
+
+void Listener::CountLocked(const std::string& host, std::string_view limit) {
+  ++rejected_[std::string(limit)];
+  if (throttle_.Allow(clock_.Now())) {
+    log_.Warning("connection_rejected", {{"peer", host}, {"port", port_}, {"reason", limit}});
+  }
+}
+
+}  // namespace etalon::rpc
