@@ -1,0 +1,76 @@
+// Keeps the certificates and users of one collection, on any platform. In each pass it reads
+// Secrets, asks the processes what they have loaded, runs ReconcileSecurity, and writes the result.
+//
+// A platform does this much:
+//   1. It constructs a keeper with its SecretStore and the shared GrpcAdminPort, and passes it to
+//      Node::SetSecurity. The node supplies the spec, the processes and the expected replicas. It
+//      also holds back starts until their Secret is stored, and puts the Secure condition and the
+//      expiry of certificates into its Report. The keeper gives the port its credentials.
+//   2. In Observe, it sets Process::secured of every storage and router. A collection in which no
+//      process lacks the directory counts as new, and requires TLS from the start.
+//   3. While mounted() is true, it starts processes with the Secret of secret_names.h as their
+//      ETALON_SECURITY_DIR, and otherwise without. A process that differs is Process::outdated.
+//      mounted() does not follow spec.security at once, in either direction.
+//   4. In `on_change`, it takes note of mounted() and calls Node::Wake.
+//
+// For a collection that has no security, the keeper reads one Secret once, to clean up after an
+// earlier operator, and ignores a failure.
+//
+// Threads: everything on the executor.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "common/logger.h"
+#include "env/clock.h"
+#include "env/executor.h"
+#include "operator/node/security_driver.h"
+#include "operator/security/secret_store.h"
+#include "operator/security/security_port.h"
+
+namespace etalon::controller {
+
+struct KeeperOptions {
+  std::string kubernetes_namespace = {};  // Empty on the local platform.
+  // The `address` file of the users' Secrets. Empty lists the address of each router.
+  std::string address = {};
+  // Names in the routers' certificate beside the server name, such as those of their Service.
+  std::vector<std::string> router_dns_names = {};
+  Duration while_waiting = std::chrono::milliseconds(500);  // Between passes.
+  Duration at_rest = std::chrono::seconds(3);
+  Duration reread = std::chrono::seconds(60);  // Until a change to one of our Secrets is noticed.
+  Duration reread_supplied = std::chrono::seconds(10);
+  Duration ask_timeout = std::chrono::seconds(2);
+};
+
+class SecurityKeeper final : public SecurityDriver {
+ public:
+  using UnixSeconds = std::function<std::int64_t()>;
+
+  // The references outlive the keeper. `on_change` runs as a task of its own when the status has
+  // changed, and must not destroy the keeper.
+  SecurityKeeper(const Clock& clock, Executor& executor, Logger& log, SecretStore& store,
+                 SecurityPort& port, UnixSeconds wall, KeeperOptions options,
+                 std::function<void()> on_change);
+  ~SecurityKeeper() override;
+  SecurityKeeper(const SecurityKeeper&) = delete;
+  SecurityKeeper& operator=(const SecurityKeeper&) = delete;
+
+  // False until the Secrets have been read. The node takes no action before that.
+  bool mounted() const;
+
+  std::shared_ptr<const SecurityStatus> Observe(const CollectionSpec& spec,
+                                                const Observed& seen) override;
+  void Expect(ReplicasByShard replicas) override;
+
+ private:
+  class Impl;
+  std::shared_ptr<Impl> impl_;  // Callbacks hold it weakly.
+};
+
+}  // namespace etalon::controller
