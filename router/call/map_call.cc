@@ -121,6 +121,9 @@ void MapMachine::Pump(SteadyTime now, Routing& routing, Output& out) {
     run.message.set_client(request_.request().client());
     run.message.set_sequence(request_.request().sequence());
     run.message.set_ttl_millis(request_.request().ttl_millis());
+    if (request_.has_allowed_spaces()) {
+      *run.message.mutable_allowed_spaces() = request_.allowed_spaces();
+    }
     // Repeating a run of slow functions would only discard its results.
     if (safe() && FunctionNamed(request_.function()) != Function::kStored) {
       run.until = std::min(deadline_, now + std::max(options_.run_try, (deadline_ - now) / 3));

@@ -53,6 +53,11 @@ std::string FieldsOfAllTries(const v1::ClientCall& client, RoutingValue value) {
   if (client.max_staleness_millis() != 0) {
     call.add_uint32(v1::Call::kMaxStalenessMillisFieldNumber, client.max_staleness_millis());
   }
+  // Other calls are logged as they arrive, so they must not have this field.
+  if (client.has_allowed_spaces() && FunctionNamed(client.function()) == Function::kStored) {
+    call.add_message(v1::Call::kAllowedSpacesFieldNumber,
+                     client.allowed_spaces().SerializeAsString());
+  }
   return bytes;
 }
 

@@ -4,7 +4,7 @@ etalon_library(
   NAME router_service
   SOURCES client_stream.cc router_service.cc
   HEADERS client_stream.h router_service.h
-  DEPS common env wire services rpc
+  DEPS common env wire services rpc security_access
   TESTS router_service_test.cc
   TEST_DEPS rpc_client rpc_testing)
 
@@ -20,6 +20,6 @@ etalon_library(
   NAME store_service
   SOURCES api_status.cc batch_stream.cc paged_call.cc store_service.cc
   HEADERS api_status.h batch_stream.h paged_call.h store_service.h
-  DEPS api_mapping common env router_pagers rpc wire
+  DEPS api_mapping common env router_pagers rpc security_access wire
   TESTS store_service_test.cc
   TEST_DEPS api_services rpc_testing)

@@ -14,6 +14,7 @@
 #include "proto/wire.h"
 #include "router/service/api_status.h"
 #include "rpc/unary.h"
+#include "security/access.h"
 
 namespace etalon::router {
 namespace {
@@ -99,6 +100,12 @@ Status BatchStream::AdmitLocked(api::v1::Request* request, std::optional<std::ui
   const Slot slot{request->id(), request->call_case(), MayWrite(*request)};
   request->set_id(free_slots_.empty() ? slots_.size() : free_slots_.back());
   ETALON_RETURN_IF_ERROR(EncodeClientCall(*request, &scratch_));
+  if (!security::HasAllGrants(caller())) {
+    ETALON_ASSIGN_OR_RETURN(security::CallDecision decision,
+                            security::AuthorizeSerializedCall(caller(), scratch_));
+    ETALON_RETURN_IF_ERROR(decision.status);
+    if (!decision.replacement.empty()) scratch_ = std::move(decision.replacement);
+  }
   if (free_slots_.empty()) {
     slots_.push_back(slot);
   } else {

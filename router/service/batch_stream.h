@@ -18,8 +18,9 @@
 
 namespace etalon::router {
 
-// An invalid request fails alone. The flow control is that of ClientStream: the stream is not read
-// while too many calls or bytes are unanswered, or while the client does not read the responses.
+// An invalid or denied request fails alone. The flow control is that of ClientStream: the stream is
+// not read while too many calls or bytes are unanswered, or while the client does not read the
+// responses.
 class BatchStream final : public rpc::ServerStream {
  public:
   // At `max_age`, unless it is zero, the client is asked to replace the stream.

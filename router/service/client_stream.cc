@@ -6,7 +6,9 @@
 #include "etalon/v1/peer.pb.h"
 #include "etalon/v1/router.pb.h"
 #include "proto/elements.h"
+#include "proto/replies.h"
 #include "proto/wire.h"
+#include "security/access.h"
 
 namespace etalon::router {
 namespace {
@@ -30,6 +32,10 @@ ClientStream::ClientStream(std::shared_ptr<rpc::Endpoint> endpoint, std::unique_
 rpc::Frame ClientStream::ForNode(rpc::Frame calls) {
   {
     std::lock_guard lock(mutex_);
+    if (!security::HasAllGrants(caller())) {
+      calls = AuthorizeLocked(calls);
+      if (calls.messages() == 0) return {};
+    }
     unanswered_ += calls.messages();
     calls.ForEach([this](std::string_view call) { unanswered_bytes_ += call.size(); });
   }
@@ -37,6 +43,30 @@ rpc::Frame ClientStream::ForNode(rpc::Frame calls) {
   message.set_collection(collection_.value());
   message.set_client_calls(std::move(calls).Take());
   return rpc::Frame(message.SerializeAsString());
+}
+
+rpc::Frame ClientStream::AuthorizeLocked(const rpc::Frame& calls) {
+  rpc::Frame allowed;
+  calls.ForEach([&](std::string_view call) {
+    if (closed_) return;
+    const Result<security::CallDecision> decision =
+        security::AuthorizeSerializedCall(caller(), call);
+    if (!decision.ok()) {
+      ++counters_.malformed;
+      ++counters_.streams_cut;
+      EndLocked(decision.status());
+    } else if (decision->status.ok()) {
+      allowed.Add(decision->replacement.empty() ? call : decision->replacement);
+    } else if (EnqueueLocked(EncodeReply(decision->id, decision->status, {})) ==
+                   SendResult::kFull &&
+               !closed_) {
+      // The client must not wait for a reply that is lost.
+      ++counters_.streams_cut;
+      EndLocked(ResourceExhausted("the stream has too many unread replies: send less at once"));
+    }
+  });
+  if (closed_) return {};
+  return allowed;
 }
 
 SendResult ClientStream::AnswerLocked(std::string_view bytes) {

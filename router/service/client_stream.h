@@ -11,7 +11,7 @@ namespace etalon::router {
 
 // Router.Pipe: each frame of calls is one message to the node, which answers with frames of
 // replies. While too many calls or bytes of this client are unanswered, or its replies are not
-// read, its stream is not read either.
+// read, its stream is not read either. A call that the user's grants do not allow fails alone.
 class ClientStream final : public rpc::ServerStream {
  public:
   ClientStream(std::shared_ptr<rpc::Endpoint> endpoint, std::unique_ptr<Incoming> call,
@@ -22,6 +22,9 @@ class ClientStream final : public rpc::ServerStream {
   SendResult AnswerLocked(std::string_view message) override;
   bool BusyLocked() const override;
   bool QuietLocked() const override { return unanswered_ == 0 && ServerStream::QuietLocked(); }
+
+  // Returns the calls that the caller may make, and answers the others.
+  rpc::Frame AuthorizeLocked(const rpc::Frame& calls);
 
   const CollectionId collection_;
   std::size_t unanswered_ = 0;  // calls

@@ -8,9 +8,11 @@
 #include <vector>
 
 #include "etalon/v1/peer.pb.h"
+#include "proto/wire.h"
 #include "router/service/api_status.h"
 #include "rpc/frames.h"
 #include "rpc/unary.h"
+#include "security/access.h"
 
 namespace etalon::router {
 namespace {
@@ -103,6 +105,14 @@ void PagedCall::SendRequests() {
   rpc::Frame frame;
   v1::NodeMessage message;
   for (v1::ClientRequest& request : requests) {
+    if (const Status denied = security::AuthorizeRequest(caller(), &request); !denied.ok()) {
+      // The pager reports it after the results that it already has.
+      v1::ClientResponse response;
+      response.set_id(request.id());
+      *response.mutable_status() = ToProto(denied);
+      OnResponse(std::move(response));
+      continue;
+    }
     if (request.has_call()) request.mutable_call()->set_timeout_millis(timeout);
     if (request.has_map_call()) {
       const std::uint32_t cap = request.map_call().timeout_millis();
@@ -132,6 +142,11 @@ SendResult PagedCall::Push(std::string_view bytes) {
     End(Internal("the node's response cannot be parsed"));
     return SendResult::kUnknown;
   }
+  OnResponse(std::move(response));
+  return SendResult::kQueued;
+}
+
+void PagedCall::OnResponse(v1::ClientResponse response) {
   pager_->OnResponse(SteadyNow(), std::move(response));
   if (const Status status = CheckGrowth(); !status.ok()) {
     // Unlike End, this lets a message in flight arrive, and the status keeps its details.
@@ -145,7 +160,6 @@ SendResult PagedCall::Push(std::string_view bytes) {
       self->Pump();
     });
   }
-  return SendResult::kQueued;
 }
 
 void PagedCall::BeginClose() {

@@ -64,7 +64,10 @@ class PagedCall final : public rpc::ServerCall,
   Status CheckGrowth();
   // Does everything that the pager is ready for.
   void Pump();
+  // Checks each request against the caller's current grants, which may change during the call.
   void SendRequests();
+  // Gives the pager the response to one of its requests.
+  void OnResponse(v1::ClientResponse response);
   // For the next request to the node. Zero when the call's deadline has passed.
   std::uint32_t TimeoutMillis();
   void ArmTick();

@@ -6,6 +6,7 @@
 #include "proto/wire.h"
 #include "router/service/client_stream.h"
 #include "rpc/unary.h"
+#include "security/access.h"
 
 namespace etalon::router {
 namespace {
@@ -65,10 +66,11 @@ void RouterService::Add(rpc::Methods* methods, const char* name,
   };
   rpc::AddUnary<Request, Response>(
       methods, std::string(kService) + name, endpoint_,
-      [this, field, read](const grpc::ServerContextBase& context,
-                          Request request) -> Result<rpc::Question<Response>> {
+      [this, field, read](const grpc::ServerContextBase& context, Request request,
+                          const security::Caller& caller) -> Result<rpc::Question<Response>> {
         v1::ClientRequest call;
         *(call.*field)() = std::move(request);
+        ETALON_RETURN_IF_ERROR(security::AuthorizeRequest(caller, &call));
         const milliseconds timeout = LimitOf(context, &call);
         call.set_id(1);
         v1::NodeMessage message;

@@ -13,7 +13,8 @@ namespace etalon::router {
 // Every unary method of Router is a client_request to the node and its client_reply back; Pipe
 // carries many calls at once (client_stream.h). A caller's deadline shortens the time-out that the
 // request names; at the deadline (10 s without one) the caller is answered whatever the node does.
-// Failures of methods whose response has a status stand there.
+// Failures of methods whose response has a status stand there, except that a call without the
+// grants that it needs fails with a gRPC status.
 class RouterService final : public rpc::Service {
  public:
   RouterService(std::shared_ptr<rpc::Endpoint> endpoint, CollectionId collection)

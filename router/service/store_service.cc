@@ -13,6 +13,7 @@
 #include "router/service/paged_call.h"
 #include "router/service/scan_pager.h"
 #include "rpc/unary.h"
+#include "security/access.h"
 
 namespace etalon::router {
 namespace {
@@ -41,13 +42,14 @@ Status ReadNodeReply(const Result<v1::NodeMessage>& reply, bool may_write, Respo
 
 template <class Response>
 Result<rpc::Question<Response>> AskNode(const grpc::ServerContextBase& context,
-                                        api::v1::Request request) {
+                                        api::v1::Request request, const security::Caller& caller) {
   const std::uint32_t millis =
       MillisForNode(context).value_or(static_cast<std::uint32_t>(rpc::kDefaultCallTimeout.count()));
   if (millis == 0) return DeadlineExceeded("the deadline had passed when the call arrived");
   request.set_timeout_millis(millis);
   v1::ClientRequest call;
   ETALON_ASSIGN_OR_RETURN(*call.mutable_call(), ToClientCall(request));
+  ETALON_RETURN_IF_ERROR(security::AuthorizeRequest(caller, &call));
   v1::NodeMessage message;
   message.set_client_request(call.SerializeAsString());
   return rpc::Question<Response>{
@@ -63,10 +65,11 @@ void AddSingleCall(rpc::Methods* methods, const std::shared_ptr<rpc::Endpoint>& 
                    const char* name, Request* (api::v1::Request::*field)()) {
   rpc::AddUnary<Request, Response>(
       methods, StoreMethod(name), endpoint,
-      [field](const grpc::ServerContextBase& context, Request typed) {
+      [field](const grpc::ServerContextBase& context, Request typed,
+              const security::Caller& caller) {
         api::v1::Request request;
         *(request.*field)() = std::move(typed);
-        return AskNode<Response>(context, std::move(request));
+        return AskNode<Response>(context, std::move(request), caller);
       },
       ToApiStatus);
 }

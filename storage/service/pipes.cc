@@ -1,11 +1,14 @@
 #include "storage/service/pipes.h"
 
 #include <algorithm>
+#include <mutex>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "proto/wire.h"
 #include "rpc/server_stream.h"
+#include "security/access.h"
 
 namespace etalon::storage {
 namespace {
@@ -36,6 +39,36 @@ Status ReadReply(const Result<v1::NodeMessage>& message, v1::CallReply* reply) {
   return OkStatus();
 }
 
+void LogDenial(rpc::Endpoint& endpoint, const grpc::GenericServerContext& context,
+               const security::Caller& caller, const Status& why) {
+  endpoint.Log(LogLevel::kWarning, "stream_denied",
+               {{"method", context.method()},
+                {"caller", security::Describe(caller)},
+                {"peer", context.peer()},
+                {"why", why.message()}});
+}
+
+// Delivers a frame only if the caller may send every message in it.
+class AuthorizedStream final : public rpc::ServerStream {
+ public:
+  using ServerStream::ServerStream;
+
+ private:
+  rpc::Frame ForNode(rpc::Frame frame) override {
+    if (caller().kind == security::Caller::Kind::kUnrestricted) return frame;
+    Status status;
+    frame.ForEach([&](std::string_view message) {
+      if (status.ok()) status = security::AuthorizeMessage(caller(), message);
+    });
+    if (status.ok()) return frame;
+    LogDenial(*endpoint_, context(), caller(), status);
+    const std::lock_guard lock(mutex_);
+    ++counters_.streams_cut;
+    EndLocked(std::move(status));
+    return {};
+  }
+};
+
 }  // namespace
 
 void PeerService::AddTo(rpc::Methods* methods) {
@@ -44,10 +77,14 @@ void PeerService::AddTo(rpc::Methods* methods) {
 }
 
 void PeerService::Pipe(std::unique_ptr<rpc::ServerCall::Incoming> call) const {
-  const std::string node = rpc::MetadataOf(call->context, "etalon-node");
+  const Result<std::string> name =
+      security::PeerName(call->caller, rpc::MetadataOf(call->context, "etalon-node"));
+  if (!name.ok()) LogDenial(*endpoint_, call->context, call->caller, name.status());
+  const NodeName node = name.ok() ? *name : NodeName();
   const std::optional<Lane> lane = LaneOf(call->context);
-  const auto stream = std::make_shared<rpc::ServerStream>(endpoint_, std::move(call), node,
-                                                          lane.value_or(Lane::kControl));
+  const auto stream = std::make_shared<AuthorizedStream>(endpoint_, std::move(call), node,
+                                                         lane.value_or(Lane::kControl));
+  if (!name.ok()) return stream->Refuse(name.status());
   if (node.empty() || IsReplyAddress(node) || !lane) {
     return stream->Refuse(InvalidArgument(
         "Peer.Pipe needs the metadata etalon-node (the sender's name) and etalon-lane"
@@ -70,7 +107,7 @@ void StorageService::Pipe(std::unique_ptr<rpc::ServerCall::Incoming> call) const
   const std::string router = rpc::MetadataOf(call->context, "etalon-node");
   const std::string peer = call->context.peer();
   const std::optional<Lane> lane = LaneOf(call->context);
-  const auto stream = std::make_shared<rpc::ServerStream>(
+  const auto stream = std::make_shared<AuthorizedStream>(
       endpoint_, std::move(call), NodeName(), lane.value_or(Lane::kControl), kRouterReads);
   if (!lane)
     return stream->Refuse(InvalidArgument("the metadata etalon-lane must be control or bulk"));

@@ -1,5 +1,5 @@
 // The streams that a storage serves: Peer.Pipe to other storages, Storage.Pipe and Storage.Call to
-// routers.
+// routers. A message that the caller's role may not send ends its stream.
 #pragma once
 
 #include <memory>
@@ -13,8 +13,8 @@
 
 namespace etalon::storage {
 
-// The sender names itself and the lane in the stream's metadata; the node sees that name as the
-// sender.
+// The node sees the name in the caller's certificate as the sender, or without one the name in the
+// stream's metadata.
 class PeerService final : public rpc::Service {
  public:
   explicit PeerService(std::shared_ptr<rpc::Endpoint> endpoint) : endpoint_(std::move(endpoint)) {}
