@@ -70,7 +70,7 @@ OWN = ("common/", "env/", "placement/", "proto/", "engine/", "storage/", "router
        "bench/", "demo/", "launcher/", "fuzz/", "sidecar/", "kube/", "security/")
 GRPC_OK = ("rpc/", "storage/service/", "storage/main.cc", "router/service/", "router/main.cc", "ctl/", "bench/",
            "demo/", "launcher/", "clients/cpp/src/", "clients/cpp/test/",
-           "operator/admin/", "operator/main.cc", "sidecar/", "tests/collection/")
+           "operator/admin/", "operator/main.cc", "sidecar/", "tests/access/", "tests/collection/")
 UNORDERED = r"(?:unordered|flat_hash|node_hash)_(?:map|set)<[^;{}]*>\s+(\w+)\s*[;={]"
 ANY_ORDER = "// In any order: "  # and why, in the line above a walk whose order cannot show
 # Compiled as one with others, or after a precompiled header, a source finds names whose header it forgot.
