@@ -25,7 +25,7 @@ etalon_library(
           node/snapshot_host.h node/snapshot_importer.h
           node/function_checks.h node/function_code.h node/function_job.h node/function_refs.h node/function_txn.h
           node/functions.h node/overlay.h
-  DEPS common env wire placement log consensus replica store bucket transfer balance function
+  DEPS common env wire placement log consensus replica store bucket transfer balance function text
   TESTS node/alerts_test.cc node/calls_test.cc node/feed_publisher_test.cc node/freshness_test.cc node/identity_test.cc
         node/map_runs_test.cc node/peers_test.cc node/replies_test.cc node/request_bound_test.cc node/scan_pages_test.cc
         node/scans_test.cc node/snapshot_io_test.cc node/testing/call_world.h

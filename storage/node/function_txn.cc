@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "common/bytes.h"
+#include "common/text/utf8.h"
 #include "engine/bucket/calls.h"
 #include "engine/bucket/sharding_keys.h"
 #include "placement/modulus.h"
@@ -41,6 +42,14 @@ std::optional<function::ShardingKey> FunctionTxn::sharding_key() const {
 }
 
 Result<SpaceId> FunctionTxn::SpaceOf(const function::Table& table) const {
+  const auto& allowed = call_.allowed_spaces().names();
+  if (call_.has_allowed_spaces() &&
+      std::find(allowed.begin(), allowed.end(), table.space) == allowed.end()) {
+    // A function cannot catch this code, and nothing is logged for the run.
+    return Status(Code::kPermissionDenied, Reason::kNone,
+                  "the caller has no Function grant on the space \"" +
+                      text::Printable(table.space) + "\", which " + call_.function() + " uses");
+  }
   const auto found = code_.spaces.find(table.space);
   if (found != code_.spaces.end()) return found->second;
   return NotFound("there is no space '" + std::string(table.space.substr(0, 64)) + "'",

@@ -251,6 +251,42 @@ TEST_F(FunctionsTest, ClientsCannotSendEffects) {
   EXPECT_EQ(w_.Ask(call), "UNKNOWN_FUNCTION");
 }
 
+TEST_F(FunctionsTest, ASpaceThatIsNotAllowedEndsTheRunAndLogsNothing) {
+  w_.Deploy(R"lua(
+return {try = etalon.read_write(function(tx, method)
+  tx.space.orders:put("n", "1")
+  local accounts = tx.space.accounts
+  pcall(function()
+    if method == "scan" then accounts:scan()() else accounts[method](accounts, "k", "v") end
+  end)
+  return "caught"
+end)})lua");
+  const std::string before = Counter();
+  v1::Call call = buckets::WithId(Stored("try"), 7, 1);
+  call.mutable_allowed_spaces()->add_names("orders");
+  for (const std::string method : {"get", "put", "insert", "update", "delete", "scan"}) {
+    call.set_args('"' + method + '"');
+    const std::uint64_t id = w_.Send(call);
+    w_.Settle();
+    EXPECT_TRUE(w_.proposed.empty());
+    EXPECT_EQ(w_.StatusOf(id).code(), Code::kPermissionDenied) << method;
+    EXPECT_THAT(w_.StatusOf(id).message(), HasSubstr("Function grant on the space \"accounts\""));
+  }
+  EXPECT_EQ(Counter(), before);
+
+  call.mutable_allowed_spaces()->add_names("accounts");
+  EXPECT_EQ(w_.Ask(call), "\"caught\"") << "the request ID has kept no denial";
+  EXPECT_EQ(Counter(), "1");
+}
+
+TEST_F(FunctionsTest, AnEmptyListAllowsNoSpace) {
+  v1::Call call = Stored("list");
+  call.mutable_allowed_spaces();
+  const std::uint64_t id = w_.Send(call);
+  w_.RunAll();
+  EXPECT_EQ(w_.StatusOf(id).code(), Code::kPermissionDenied);
+}
+
 TEST(FunctionsFormat, NeedsFormatFour) {
   FunctionWorld w(buckets::KeyedForm(kResumableFormat));
   EXPECT_EQ(w.Ask(Stored("add")), "FORMAT_TOO_OLD");

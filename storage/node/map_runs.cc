@@ -51,6 +51,7 @@ class Run : public std::enable_shared_from_this<Run> {
     call_.set_args(request.args());
     if (FunctionNamed(request.function()) == Function::kStored) {
       call_.set_read_only(!request.write());
+      if (request.has_allowed_spaces()) *call_.mutable_allowed_spaces() = request.allowed_spaces();
     }
     if (request.client() != 0) {
       call_.mutable_request()->set_client(request.client());

@@ -77,6 +77,21 @@ std::optional<MemberId> Peers::MemberOf(const NodeName& name) const {
   return std::nullopt;
 }
 
+bool Peers::IsImpostor(const NodeName& sender, MemberId claimed) const {
+  const auto member = members_.find(claimed);
+  return member != members_.end() && member->second != sender;
+}
+
+bool Peers::IsImpostor(const NodeName& sender, ShardUid claimed) const {
+  const auto has_sender = [&sender](const auto& shard) {
+    const std::vector<NodeName>& replicas = shard.second.replicas;
+    return std::find(replicas.begin(), replicas.end(), sender) != replicas.end();
+  };
+  const auto shard = shards_.find(claimed);
+  return shard != shards_.end() && !has_sender(*shard) &&
+         std::any_of(shards_.begin(), shards_.end(), has_sender);
+}
+
 std::optional<NodeName> Peers::LeaderOf(ShardUid shard, SteadyTime now, bool asks) {
   auto it = shards_.find(shard);
   if (it == shards_.end() || it->second.replicas.empty()) return std::nullopt;

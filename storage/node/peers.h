@@ -42,6 +42,12 @@ class Peers {
   std::optional<NodeName> NameOf(MemberId member) const;
   std::optional<MemberId> MemberOf(const NodeName& name) const;
 
+  // Messages name their sender by member ID or shard. These return whether the replica `sender`
+  // claims what is known to be another's. An unknown member or replica is not an impostor, because
+  // this replica may be behind.
+  bool IsImpostor(const NodeName& sender, MemberId claimed) const;
+  bool IsImpostor(const NodeName& sender, ShardUid claimed) const;
+
   // The replica to ask for the leader of a shard: the last hint, else another one each time it is
   // asked, so that a wrong guess is not repeated. nullopt: this topology does not know the shard.
   // A leader that is asked (`asks`: the message wants an answer) and says nothing for a second may

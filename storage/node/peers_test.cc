@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <set>
+#include <utility>
 
 namespace etalon::storage {
 namespace {
@@ -45,6 +46,28 @@ class PeersTest : public ::testing::Test {
   SteadyTime now{std::chrono::hours(1)};
   std::uint64_t version = 0;
 };
+
+TEST_F(PeersTest, AnImpostorClaimsWhatIsKnownToBeAnothers) {
+  v1::MemberInfo member;
+  member.set_member(1);
+  member.set_name("a-0");
+  peers.SetMembers({member});
+  EXPECT_FALSE(peers.IsImpostor("a-0", MemberId(1)));
+  EXPECT_TRUE(peers.IsImpostor("a-1", MemberId(1)));
+  EXPECT_FALSE(peers.IsImpostor("a-0", MemberId(2))) << "its disk may have been replaced";
+
+  v1::Topology topology;
+  for (const auto& [uid, name] : {std::pair(kShardA, "a-0"), std::pair(kShardB, "b-0")}) {
+    v1::ShardInfo& shard = *topology.add_shards();
+    shard.set_uid(uid.value());
+    shard.add_replicas()->set_name(name);
+  }
+  peers.SetTopology(topology, &net);
+  EXPECT_FALSE(peers.IsImpostor("b-0", kShardB));
+  EXPECT_TRUE(peers.IsImpostor("a-0", kShardB));
+  EXPECT_FALSE(peers.IsImpostor("b-1", kShardB)) << "it may be a new replica";
+  EXPECT_FALSE(peers.IsImpostor("b-0", ShardUid(0xc))) << "the shard may have been created again";
+}
 
 TEST_F(PeersTest, AddressesGoToTheTransport) {
   Apply({"b-0", "b-nowhere"});

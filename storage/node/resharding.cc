@@ -85,6 +85,9 @@ void Resharding::OnApplied() {
 
 void Resharding::OnTransfer(const NodeName& from, v1::TransferMessage message) {
   if (message.to_shard() != state_.shard().value()) return;
+  if (peers_.IsImpostor(from, ShardUid(message.from_shard()))) {
+    return stats_.Count("stranger_messages");
+  }
   LearnLeader(from, message, peers_);
   if (!IsLeader()) {
     if (message.body_case() == v1::TransferMessage::kNotLeader) return;
@@ -104,6 +107,9 @@ void Resharding::OnTransfer(const NodeName& from, v1::TransferMessage message) {
 
 void Resharding::OnBalance(const NodeName& from, const v1::BalanceMessage& message) {
   if (message.to_shard() != state_.shard().value()) return;
+  if (peers_.IsImpostor(from, ShardUid(message.from_shard()))) {
+    return stats_.Count("stranger_messages");
+  }
   LearnLeader(from, message, peers_);
   if (message.has_not_leader()) return;
   if (IsLeader()) return balance_.OnMessage(message);

@@ -43,15 +43,27 @@ Result<ScanPageReader::Page> ScanPageReader::ReadRange(std::string_view from, st
   Page page;
   std::uint64_t bytes = 0;
   std::uint32_t skips = 0;
+  RoutingValue previous;
   const auto it = view_.NewIterator(from, end);
   while (it->Valid()) {
     ETALON_ASSIGN_OR_RETURN(const store::DataKeyParts parts,
                             store::ParseDataKey(it->key(), schema_.bucket_count));
     const bool skipped = parts.space == store::kRequestSpace || (space && parts.space != space);
-    if (skipped ? ++skips > kMaxScanSkips : !Add(parts, it->value(), &page, &bytes)) {
+    if (!skipped && !Add(parts, it->value(), &page, &bytes)) {
       page.next = std::string(it->key());
       return page;
     }
+    // The client sees the position and may have no grant on a skipped record. So the position never
+    // holds its key, and holds its sharding key only if one routing value has very many of them.
+    if (skipped && ++skips > kMaxScanSkips && parts.value != previous) {
+      page.next = store::RecordPrefix(parts.value, schema_.bucket_count, std::nullopt);
+      return page;
+    }
+    if (skipped && skips > 2 * kMaxScanSkips) {
+      page.next = store::RecordKey(std::string(parts.prefix), parts.space, "");
+      return page;
+    }
+    previous = parts.value;
     if (!skipped) {
       it->Next();
     } else if (parts.space < space) {

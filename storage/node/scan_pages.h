@@ -21,8 +21,8 @@
 namespace etalon::storage {
 
 inline constexpr std::uint64_t kScanPageBytes = std::uint64_t{1} << 20;
-// How often a page skips records of other spaces. Then it ends, possibly empty, so that it does not
-// block the loop.
+// How often a page skips records of other spaces. Then it ends at the next routing value, or after
+// twice as many skips, so that it does not block the loop. It may be empty.
 inline constexpr std::uint32_t kMaxScanSkips = 2048;
 
 // A copy of what a page needs of the topology.

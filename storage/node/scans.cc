@@ -44,6 +44,15 @@ bool IsScanOf(const Scans::Scan& scan, const v1::Call& call, const bucket::State
          (!key || !scan.sharding_key || *scan.sharding_key == *key);
 }
 
+// Routers authorize each page by the space that it names, so a cursor must not lead to another.
+// A page without a space needs a grant on all of them.
+bool IsInSpaceOf(const Scans::Scan& scan, const v1::ScanArgs& args,
+                 const bucket::StateMachine& state) {
+  if (args.space().empty()) return true;
+  const Result<SpaceId> space = state.FindSpace(args.space());
+  return space.ok() && *space == scan.space;
+}
+
 }  // namespace
 
 std::uint64_t Scans::Scan::KeyBytes() const {
@@ -100,6 +109,9 @@ Result<Scans::Read> Scans::Plan(const v1::Call& call, const v1::ScanArgs& args,
       const auto found = open_.find(read.id);
       if (found == open_.end() || !IsScanOf(*found->second->scan, call, state)) {
         return Restarted("its cursor is unknown, has expired or was evicted");
+      }
+      if (!IsInSpaceOf(*found->second->scan, args, state)) {
+        return InvalidArgument("the cursor was not returned by a scan of this space");
       }
       read.paging = Read::Paging::kSnapshot;
       read.scan = found->second->scan;

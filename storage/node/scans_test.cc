@@ -141,6 +141,27 @@ TEST_F(ScansTest, AWholeBucketIsSearchedForASpaceInBoundedSteps) {
   EXPECT_EQ(pages, 2);
 }
 
+TEST_F(ScansTest, ACursorDoesNotLeadToAnotherSpace) {
+  for (const char* key : {"a", "b", "c"}) Put(1, key);
+  for (v1::ScanArgs first : {Orders(), WholeBucket()}) {
+    first.set_limit(1);
+    v1::ScanArgs next = Orders(1, Page(1, first).cursor());
+    next.set_space("accounts");
+    EXPECT_EQ(Refusal(1, next).code(), Code::kInvalidArgument);
+    next.clear_space();
+    EXPECT_EQ(KeysOf(Page(1, next)), (Keys{"b"}));
+  }
+}
+
+TEST_F(ScansTest, ACursorDoesNotRevealTheKeyOfASkippedRecord) {
+  for (std::uint64_t i = 0; i <= kMaxScanSkips; ++i) Put(1 + 4 * i, "confidential");
+  v1::ScanArgs args = WholeBucket();
+  args.set_space("accounts");
+  const std::string cursor = Page(1, args).cursor();
+  ASSERT_FALSE(cursor.empty());
+  EXPECT_EQ(cursor.find("confidential"), std::string::npos);
+}
+
 TEST_F(ScansTest, AWholeBucketOfAHigherLevelIsAPartOfOurs) {
   Put(1, "low");
   Put(5, "high");  // 4 buckets: 5 is bucket 1 of level 0, bucket 5 of level 1

@@ -364,6 +364,7 @@ SendResult Shard::SendToMember(MemberId to, Lane lane, std::string bytes) {
 void Shard::OnRaft(const NodeName& from, const v1::RaftMessage& message) {
   if (message.to() != identity_.member.value()) return;
   const MemberId sender(message.from());
+  if (peers_.IsImpostor(from, sender)) return stats_.Count("stranger_messages");
   // A leader knows all members. One that was removed, or given up by Recover, must not make it
   // follow, nor learn its term, with which it would win over this leader everywhere.
   if (raft_.role == consensus::Role::kLeader && formed() && !IsMember(sender)) {
