@@ -79,6 +79,8 @@ code python docs/develop/router-service.md >router_service.py && /usr/bin/python
   fail "the examples of docs/develop/router-service.md"
 
 bash -e -c "$(block docs/start/local.md dry-run)" | grep -q 'is valid' || fail "the dry run of docs/start/local.md"
+code yaml docs/operate/users.md >users.yaml
+"$bin/etalon-operator" --dry-run --manifest users.yaml --data "$work/users" | grep -q 'is valid' || fail "the manifest of docs/operate/users.md"
 bash -e -c "$(block docs/reference/etalonctl.md binary)" | grep -q valueBase64 || fail "the example of docs/reference/etalonctl.md"
 bash -e -c "$(block docs/operate/import-export.md import)" >import.out && grep -q '^Exported ' import.out || fail "the examples of docs/operate/import-export.md"
 
