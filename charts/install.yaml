@@ -646,7 +646,7 @@ rules:
   resources: [shardedcollections, shardedcollections/scale]
   verbs: [create, delete, deletecollection, patch, update]
 ---
-# What collections are made of: no secrets, no commands in pods.
+# What collections are made of. The operator cannot list Secrets or run commands in pods.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -679,6 +679,12 @@ rules:
 - apiGroups: [""]
   resources: [configmaps]
   verbs: [get, list, watch, create, patch, delete]
+- apiGroups: [""]
+  resources: [secrets]
+  verbs: [get, create, patch, delete]  # only for collections with spec.security
+- apiGroups: [""]
+  resources: [pods]
+  verbs: [patch]  # an annotation makes the kubelet deliver a changed Secret at once
 - apiGroups: [""]
   resources: [services, serviceaccounts]
   verbs: [get, list, watch, create, patch, delete]  # OpenShift demands delete for restoring an owner reference
