@@ -90,7 +90,7 @@ func (c *Client) do(retry *retry, request *storepb.Request) (*storepb.Response, 
 		}
 		failure := call.failure
 		if call.response == nil {
-			retry.uncertain = retry.uncertain || (call.stream != nil && !failure.rejectsClient())
+			retry.uncertain = retry.uncertain || (call.stream != nil && !failure.unexecuted)
 		} else if reported := call.response.GetError(); reported != nil {
 			failure = fromProto(reported)
 			retry.uncertain = retry.uncertain || failure.inconclusive()

@@ -33,7 +33,8 @@ type Client struct {
 }
 
 // Connect returns a client for the routers at the given "host:port" addresses. A host name stands
-// for all its IP addresses and is resolved again while the client runs.
+// for all its IP addresses and is resolved again while the client runs. With [WithSecret], the
+// addresses may be nil, which selects those in the Secret.
 //
 // Connect does not wait for a connection. Calls wait for one until their deadline.
 func Connect(addresses []string, options ...Option) (*Client, error) {
@@ -90,23 +91,33 @@ func (c *Client) BatchGet(ctx context.Context, refs []Ref, options ...CallOption
 	retry := c.newRetry(ctx)
 	ctx, cancel := context.WithDeadline(ctx, retry.deadline)
 	defer cancel()
+	defer context.AfterFunc(c.ctx, cancel)()
 	for {
-		var response *storepb.BatchGetResponse
-		store, err := c.routers.pick(ctx)
-		if err == nil {
-			response, err = store.BatchGet(ctx, request)
-		}
-		if err == nil {
+		response, failure := c.attemptBatchGet(ctx, request)
+		if failure == nil {
 			lookups := make([]Lookup, len(response.Responses))
 			for i, get := range response.Responses {
 				lookups[i] = Lookup{Value: get.Value, Found: get.Found}
 			}
 			return lookups, nil
 		}
-		if err := retry.after(fromGRPC(err)); err != nil {
+		if err := retry.after(failure); err != nil {
 			return nil, err
 		}
 	}
+}
+
+func (c *Client) attemptBatchGet(ctx context.Context, request *storepb.BatchGetRequest) (*storepb.BatchGetResponse, *Error) {
+	conn, failure := c.routers.pick(ctx)
+	if failure != nil {
+		return nil, failure
+	}
+	defer conn.release()
+	response, err := conn.BatchGet(ctx, request)
+	if err != nil {
+		return nil, conn.failure(err)
+	}
+	return response, nil
 }
 
 // Put creates or replaces a record.

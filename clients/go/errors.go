@@ -24,6 +24,11 @@ var (
 	ErrInvalidArgument = errors.New("etalon: invalid argument")
 	ErrClosed          = errors.New("etalon: the client is closed")
 
+	// ErrUnauthenticated means that the routers require credentials, or reject those in the Secret.
+	ErrUnauthenticated = errors.New("etalon: unauthenticated")
+	// ErrPermissionDenied means that the user lacks a grant that the call needs.
+	ErrPermissionDenied = errors.New("etalon: permission denied")
+
 	// ErrDeadlineExceeded means that the deadline passed and the call changed nothing.
 	ErrDeadlineExceeded = errors.New("etalon: deadline exceeded")
 	// ErrOutcomeUnknown means that a write may or may not have been applied. To find out, repeat it
@@ -60,7 +65,9 @@ type Error struct {
 	FunctionCode string     // With ErrFunctionFailed: the code that the function gave, if any.
 	RequestID    RequestID  // With ErrOutcomeUnknown: the ID of the write.
 
-	kind, cause error
+	kind, cause    error
+	unexecuted     bool   // The router rejected the stream before it read any call.
+	rejectedSecret uint64 // The version of the Secret that the router rejected, or 0.
 }
 
 func (e *Error) Error() string { return "etalon: " + e.describe() }
@@ -102,6 +109,10 @@ func newError(code codes.Code, reason, message string, metadata map[string]strin
 		e.kind = ErrInvalidArgument
 	case code == codes.DeadlineExceeded:
 		e.kind = ErrDeadlineExceeded
+	case code == codes.Unauthenticated:
+		e.kind = ErrUnauthenticated
+	case code == codes.PermissionDenied:
+		e.kind = ErrPermissionDenied
 	case code == codes.Unimplemented && reason == "":
 		e.Message = "the server has no etalon.api.v1.Store service: check the address, or upgrade the router"
 	}

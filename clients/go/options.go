@@ -17,6 +17,7 @@ type Option func(*config)
 type config struct {
 	timeout     time.Duration
 	maxInFlight int
+	secret      *string
 	dial        []grpc.DialOption
 	lookupHost  func(ctx context.Context, host string) ([]string, error)
 }
@@ -35,6 +36,13 @@ func WithDefaultTimeout(timeout time.Duration) Option {
 // calls wait. The default is 4,096.
 func WithMaxInFlight(calls int) Option {
 	return func(c *config) { c.maxInFlight = calls }
+}
+
+// WithSecret connects with TLS as the user whose Secret is in the directory, and overrides
+// [WithCredentials]. The client follows changes of the password, the certificate and the CA without
+// failing a call. It ignores files that are unreadable or do not belong together.
+func WithSecret(directory string) Option {
+	return func(c *config) { c.secret = &directory }
 }
 
 // WithCredentials sets the transport credentials. The default is plaintext.

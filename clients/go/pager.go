@@ -44,10 +44,12 @@ func (p *pager[Page]) attempt() *Error {
 	stalled := time.AfterFunc(time.Until(retry.deadline), cancel)
 	defer stalled.Stop()
 
-	store, err := retry.client.routers.pick(ctx)
-	if err != nil {
-		return fromGRPC(err)
+	conn, failure := retry.client.routers.pick(ctx)
+	if failure != nil {
+		return failure
 	}
+	defer conn.release()
+	defer context.AfterFunc(retry.client.ctx, cancel)()
 	if retry.id.Client != 0 && time.Now().After(retry.lastAttempt()) {
 		return newError(codes.FailedPrecondition, "", "the map call cannot resume, because its request ID is about to expire", nil)
 	}
@@ -57,9 +59,9 @@ func (p *pager[Page]) attempt() *Error {
 		ctx, release = context.WithDeadline(ctx, retry.lastAttempt())
 		defer release()
 	}
-	stream, err := p.open(ctx, store, p.token)
+	stream, err := p.open(ctx, conn, p.token)
 	if err != nil {
-		return fromGRPC(err)
+		return conn.failure(err)
 	}
 	for first := true; ; first = false {
 		page, err := stream.Recv()
@@ -68,7 +70,7 @@ func (p *pager[Page]) attempt() *Error {
 		} else if err == io.EOF {
 			return newError(codes.Unavailable, "", "the router ended the stream before the last page", nil)
 		} else if err != nil {
-			failure := fromGRPC(err)
+			failure := conn.failure(err)
 			// Unless the router rejected it as a whole, a map call may have run on some buckets.
 			switch failure.Code {
 			case codes.InvalidArgument, codes.OutOfRange, codes.Unimplemented:

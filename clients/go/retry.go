@@ -76,7 +76,11 @@ func (r *retry) over() bool {
 // after handles a failed attempt. It waits and returns nil if another should follow, and otherwise
 // returns the error of the call.
 func (r *retry) after(failure *Error) error {
-	if failure.kind == ErrClosed || !failure.retryable() {
+	if failure.rejectedSecret != 0 {
+		if secrets := r.client.routers.secrets; !secrets.rejected(failure.rejectedSecret) {
+			return r.failLogin(failure)
+		}
+	} else if failure.kind == ErrClosed || !failure.retryable() {
 		return r.fail(failure)
 	}
 	// An attempt that the end of the call cut short says less than the one before it.
@@ -104,6 +108,9 @@ func (r *retry) interrupted() error {
 	if r.client.ctx.Err() != nil {
 		return r.fail(closedError())
 	}
+	if r.last != nil && r.last.rejectedSecret != 0 && r.client.routers.rejects() {
+		return r.failLogin(r.last)
+	}
 	e := newError(codes.DeadlineExceeded, "DEADLINE_PASSED", "the deadline passed", nil)
 	e.cause = context.DeadlineExceeded
 	if r.last != nil {
@@ -116,6 +123,13 @@ func (r *retry) interrupted() error {
 		e.Message += "; no router is reachable: " + outage
 	}
 	return r.fail(e)
+}
+
+// failLogin returns the error of a call whose credentials were rejected.
+func (r *retry) failLogin(rejection *Error) error {
+	secrets, e := r.client.routers.secrets, *rejection
+	e.Message = "the router rejects the credentials in " + secrets.directory + ": " + e.Message + secrets.problems()
+	return r.fail(&e)
 }
 
 // fail returns e, or ErrOutcomeUnknown if e would hide that a write may have been applied.

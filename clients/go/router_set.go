@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"etalon.dev/clients/go/storepb"
 	"google.golang.org/grpc"
 	grpcbackoff "google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/codes"
@@ -47,6 +46,7 @@ func dialOptions() []grpc.DialOption {
 // balance streams, not calls, and does not reveal how many streams it takes to reach every router.
 type routerSet struct {
 	config  config
+	secrets *secretWatcher // Nil without a Secret.
 	queue   *queue
 	ctx     context.Context
 	running sync.WaitGroup
@@ -60,10 +60,19 @@ type routerSet struct {
 }
 
 func startRouterSet(ctx context.Context, addresses []string, config config, queue *queue) (*routerSet, error) {
+	s := &routerSet{config: config, queue: queue, ctx: ctx, changed: make(chan struct{})}
+	if config.secret != nil {
+		var err error
+		if s.secrets, err = newSecretWatcher(*config.secret); err == nil && len(addresses) == 0 {
+			addresses, err = readSecretAddresses(*config.secret)
+		}
+		if err != nil {
+			return nil, invalidArgument("cannot use the Secret in %q: %v", *config.secret, err)
+		}
+	}
 	if len(addresses) == 0 {
 		return nil, invalidArgument("no router address was given")
 	}
-	s := &routerSet{config: config, queue: queue, ctx: ctx, changed: make(chan struct{})}
 	for _, address := range addresses {
 		host, port, err := net.SplitHostPort(address)
 		if number, portErr := strconv.ParseUint(port, 10, 16); err != nil || host == "" || portErr != nil || number == 0 {
@@ -73,6 +82,9 @@ func startRouterSet(ctx context.Context, addresses []string, config config, queu
 	}
 	for i, address := range addresses {
 		s.spawn(func() { s.watch(address, s.resolve[i]) })
+	}
+	if s.secrets != nil {
+		s.spawn(func() { s.secrets.run(ctx) })
 	}
 	return s, nil
 }
@@ -127,11 +139,10 @@ func (s *routerSet) refresh(address string, routers map[string]*router) error {
 		// The authority is the name, so that a certificate for the name matches.
 		options := slices.Concat(dialOptions(), []grpc.DialOption{grpc.WithAuthority(address)}, s.config.dial)
 		target := url.URL{Scheme: "passthrough", Path: "/" + net.JoinHostPort(ip, port)}
-		conn, err := grpc.NewClient(target.String(), options...)
-		if err != nil {
+		r := &router{set: s, target: target.String(), options: options, retired: make(chan struct{})}
+		if err := r.dial(); err != nil {
 			return err
 		}
-		r := &router{set: s, conn: conn, store: storepb.NewStoreClient(conn), retired: make(chan struct{})}
 		routers[ip] = r
 		s.spawn(func() { r.run(s.ctx) })
 	}
@@ -193,30 +204,42 @@ func (s *routerSet) outage() string {
 	case s.failure == nil:
 		return "no connection attempt has finished"
 	}
+	if s.secrets != nil {
+		return s.failure.Message + s.secrets.problems()
+	}
 	return s.failure.Message
 }
 
-// pick waits for a serving router, for an RPC of its own. The routers take turns.
-func (s *routerSet) pick(ctx context.Context) (storepb.StoreClient, error) {
+// rejects reports whether no router is serving and the last one rejected this client.
+func (s *routerSet) rejects() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.serving) == 0 && s.failure != nil && s.failure.rejectsClient()
+}
+
+// pick waits for a serving router, for an RPC of its own. The routers take turns. The caller
+// must release the connection.
+func (s *routerSet) pick(ctx context.Context) (*connection, *Error) {
 	for {
 		s.mu.Lock()
 		if len(s.serving) > 0 {
 			s.next = (s.next + 1) % len(s.serving)
-			r := s.serving[s.next]
+			conn := s.serving[s.next].conn
+			conn.acquire()
 			s.mu.Unlock()
-			return r.store, nil
+			return conn, nil
 		}
 		changed, failure := s.changed, s.failure
 		s.mu.Unlock()
 		if failure != nil && failure.rejectsClient() {
-			return nil, failure.GRPCStatus().Err()
+			return nil, failure
 		}
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return nil, status.FromContextError(ctx.Err()).Err()
+			return nil, fromGRPC(status.FromContextError(ctx.Err()).Err())
 		case <-s.ctx.Done():
-			return nil, closedError().GRPCStatus().Err()
+			return nil, closedError()
 		}
 	}
 }

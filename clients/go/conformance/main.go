@@ -2,6 +2,8 @@
 // line, runs the requests concurrently, and writes one line for each.
 //
 //	conformance ADDRESS[,ADDRESS...]
+//
+// With ETALON_SECRET_DIR it connects with that Secret, and the addresses may be empty.
 package main
 
 import (
@@ -52,6 +54,8 @@ var typeNames = map[error]string{
 	etalon.ErrUnknownSpace:     "UnknownSpace",
 	etalon.ErrTooLarge:         "TooLarge",
 	etalon.ErrInvalidArgument:  "InvalidArgument",
+	etalon.ErrUnauthenticated:  "Unauthenticated",
+	etalon.ErrPermissionDenied: "PermissionDenied",
 	etalon.ErrDeadlineExceeded: "DeadlineExceeded",
 	etalon.ErrOutcomeUnknown:   "OutcomeUnknown",
 }
@@ -103,7 +107,11 @@ func main() {
 	if len(os.Args) != 2 {
 		log.Fatal("usage: conformance ADDRESS[,ADDRESS...]")
 	}
-	client, err := etalon.Connect(strings.Split(os.Args[1], ","))
+	var options []etalon.Option
+	if directory := os.Getenv("ETALON_SECRET_DIR"); directory != "" {
+		options = append(options, etalon.WithSecret(directory))
+	}
+	client, err := etalon.Connect(strings.FieldsFunc(os.Args[1], func(r rune) bool { return r == ',' }), options...)
 	if err != nil {
 		log.Fatal(err)
 	}
