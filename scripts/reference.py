@@ -50,12 +50,13 @@ ADMIN_API_HEAD = """\
 # Admin API
 
 Generated from `proto/etalon/v1/` by `scripts/reference.py`. Storages serve these services on port 7100 for the operator,
-[etalonctl](etalonctl.md), the sidecar and routers. Applications use the [API](api.md) instead.
+[etalonctl](etalonctl.md), the sidecar and routers. Routers also serve `Security`. Applications use the [API](api.md) instead.
 """
 # These travel inside `bytes` fields of the Router service, so no method signature leads to them.
 PAYLOADS = re.compile(r"\w+(Args|Result)")
 TYPE_NAME = re.compile(rf"(?:{re.escape(protos.API)})?[A-Z][\w.]*")
 STORE = protos.API + "Store"
+ADMIN_SERVICES = ["Admin", "Storage", "Security"]
 
 
 def cell(text):
@@ -220,7 +221,7 @@ def public_types(types: dict[str, protos.Type]) -> tuple[set[str], set[str], set
     """Returns the types of the API, Router and admin pages. The service Peer is internal to storages."""
     payloads = [name for name, one in types.items() if one.file == "call.proto" and PAYLOADS.fullmatch(name)]
     router = reachable(types, ["Router", *payloads])
-    return reachable(types, [STORE]), router, reachable(types, ["Admin", "Storage"]) - router
+    return reachable(types, [STORE]), router, reachable(types, ADMIN_SERVICES) - router
 
 
 def undocumented(types: dict[str, protos.Type]) -> list[str]:
@@ -274,7 +275,7 @@ def main():
         ROOT / "docs/reference/collection.md": collection_page(),
         ROOT / "docs/reference/api.md": grpc_page(API_HEAD, types, [STORE], dict.fromkeys(api, "")),
         ROOT / "docs/reference/router-api.md": grpc_page(ROUTER_API_HEAD, types, ["Router"], dict.fromkeys(router, "")),
-        ROOT / "docs/reference/admin-api.md": grpc_page(ADMIN_API_HEAD, types, ["Admin", "Storage"],
+        ROOT / "docs/reference/admin-api.md": grpc_page(ADMIN_API_HEAD, types, ADMIN_SERVICES,
                                                         dict.fromkeys(router, "router-api.md") | dict.fromkeys(admin, "")),
     }.items():
         if path.exists() and path.read_text() == text:
