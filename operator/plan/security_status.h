@@ -15,13 +15,13 @@ using ReplicasByShard = std::map<std::string, std::set<std::string>>;
 struct SecurityStatus {
   Condition condition;  // Secure
   // Why it is unknown how to reach or start processes. The planner changes nothing meanwhile.
-  std::string blocker;
+  std::string blocker = {};
   // Processes must run with their security directory. One that differs is outdated.
   bool mounted = false;
-  std::set<std::string> ready_storages;  // The replicas whose files are stored.
+  std::set<std::string> ready_storages = {};  // The replicas whose files are stored.
   bool ready_routers = false;
   bool users_pending = false;  // A user's Secret is missing or may be out of date.
-  CertificateExpiry expiry;
+  CertificateExpiry expiry = {};
 
   bool MayStartStorage(const std::string& replica) const {
     return !mounted || ready_storages.contains(replica);
