@@ -19,8 +19,8 @@ etalon_library(
        tcp_listener
   LIBS absl::strings absl::synchronization
   TESTS addressee_test.cc channel_test.cc completions_test.cc frames_test.cc server_test.cc status_mapping_test.cc
-        transport_test.cc unary_test.cc program_test.cc
-  TEST_DEPS rpc_testing)
+        transport_test.cc unary_test.cc program_test.cc connection_table_test.cc secured_server_test.cc
+  TEST_DEPS rpc_testing security_testing)
 
 # For programs that ask storages and routers: ctl, bench, the operator's admin client.
 etalon_library(

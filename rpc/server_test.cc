@@ -102,7 +102,7 @@ TEST_F(ServerTest, APortInUseIsRefused) {
 // It is at its address again in no time; whoever waits longer leaves its callers without a way.
 TEST_F(ServerTest, AStreamThatTheServerClosesIsOpenedAgainAtOnce) {
   const auto pool = std::make_shared<StreamPool>();
-  const auto channel = MakeChannel(Local(server_->port()), {});
+  const auto channel = MakeChannel(Local(server_->port()), Limits());
   int opened = 0;
   const Link::Opener open = [&] {
     ++opened;

@@ -5,7 +5,9 @@ etalon_library(
   SOURCES authority.cc caller.cc certificate.cc credentials.cc crypto.cc identity.cc openssl.cc policy.cc
   HEADERS authority.h caller.h certificate.h credentials.h crypto.h identity.h openssl.h policy.h
   DEPS common text
-  LIBS OpenSSL::Crypto nlohmann_json::nlohmann_json)
+  LIBS OpenSSL::Crypto nlohmann_json::nlohmann_json
+  TESTS caller_test.cc certificate_test.cc credentials_test.cc
+  TEST_DEPS security_testing)
 
 etalon_library(
   NAME security_rules
