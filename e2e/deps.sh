@@ -17,7 +17,6 @@ iptables iptables
 ip iproute2
 nsenter util-linux
 busybox busybox
-tcpdump tcpdump
 TEXT
   etalon_install "${packages[@]}" && etalon_go
 }

@@ -4,12 +4,7 @@
 {{- define "collection.test.container" -}}
 image: {{ .Values.test.image | default (printf "%setalonctl:%s" (dig "imagePrefix" "etalon/" .Values.test) (include "collection.version" .)) }}
 imagePullPolicy: {{ .Values.test.imagePullPolicy }}
-volumeMounts:
-- {name: endpoints, mountPath: /etc/etalon, readOnly: true}
-{{- if hasKey .Values.spec "security" }}
-- {name: admin, mountPath: /etc/etalon-admin, readOnly: true}
-env: [{name: ETALON_SECRET_DIR, value: /etc/etalon-admin}]
-{{- end }}
+volumeMounts: [{name: endpoints, mountPath: /etc/etalon, readOnly: true}]
 resources: {requests: {cpu: 10m, memory: 16Mi}, limits: {cpu: 200m, memory: 64Mi}}
 securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
 terminationMessagePolicy: FallbackToLogsOnError
@@ -47,10 +42,6 @@ spec:
   - name: endpoints
     downwardAPI:
       items: [{path: endpoints.json, fieldRef: {fieldPath: "metadata.annotations['etalon.dev/endpoints']"}}]
-  {{- if hasKey .Values.spec "security" }}
-  - name: admin
-    secret: {secretName: {{ .Release.Name }}-user-admin}
-  {{- end }}
   initContainers:
   - name: write
     args: [--data=/etc/etalon, put, {{ $space }}, {{ $key | quote }}, {{ $record }}, '{"by":"helm test"}']

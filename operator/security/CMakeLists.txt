@@ -1,8 +1,0 @@
-etalon_library(
-  NAME operator_security
-  SOURCES drafts.cc leaf_cache.cc reconcile.cc record.cc secure_condition.cc security_keeper.cc spread.cc supplied.cc
-          trust_steps.cc user_steps.cc
-  HEADERS drafts.h facts.h leaf_cache.h reconcile.h record.h secret_names.h secret_store.h secure_condition.h
-          security_keeper.h security_port.h spread.h supplied.h trust_steps.h user_steps.h
-  DEPS common env operator_node operator_plan proto security
-  LIBS fmt::fmt nlohmann_json::nlohmann_json)
