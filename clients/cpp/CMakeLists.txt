@@ -3,7 +3,7 @@ cmake_minimum_required(VERSION 3.25)
 
 set(client_sources
     src/balancer.cc src/batch_stream.cc src/client.cc src/dispatcher.cc src/errors.cc src/requests.cc src/resolver.cc
-    src/retry.cc src/routers.cc src/session.cc src/streaming_call.cc)
+    src/retry.cc src/routers.cc src/secret.cc src/secret_watcher.cc src/session.cc src/streaming_call.cc src/tls.cc)
 
 if(TARGET etalon_api_messages)
   include(cmake/InTree.cmake)

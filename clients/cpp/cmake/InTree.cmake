@@ -1,6 +1,7 @@
 # The client as one of Etalon's libraries, with its tests and its conformance adapter.
 find_package(gRPC CONFIG REQUIRED)
 find_package(absl REQUIRED)
+find_package(OpenSSL REQUIRED)
 
 # All sources include gRPC's headers, so one translation unit is much cheaper than two.
 if(ETALON_BATCH GREATER 1)
@@ -11,8 +12,8 @@ etalon_library(
   NAME client
   SOURCES ${client_sources}
   DEPS api_messages
-  LIBS gRPC::grpc++ absl::base absl::synchronization
-  TESTS test/calls_test.cc test/cursors_test.cc test/fake_router.cc
+  LIBS gRPC::grpc++ absl::base absl::synchronization OpenSSL::SSL
+  TESTS test/calls_test.cc test/cursors_test.cc test/fake_router.cc test/secret_test.cc
   TEST_DEPS api_services)
 # The linter reads copies of the sources, so it finds their neighbours only on the include path.
 target_include_directories(etalon_client PUBLIC include PRIVATE src)

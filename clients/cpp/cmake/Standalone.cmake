@@ -6,6 +6,7 @@ find_package(Threads REQUIRED)
 find_package(Protobuf REQUIRED)
 find_package(gRPC CONFIG REQUIRED)
 find_package(absl REQUIRED)
+find_package(OpenSSL REQUIRED)
 
 cmake_path(SET repository NORMALIZE ${PROJECT_SOURCE_DIR}/../..)
 set(proto ${repository}/proto/etalon/api/v1/store.proto)
@@ -25,7 +26,7 @@ target_include_directories(etalon_client PUBLIC $<BUILD_INTERFACE:${PROJECT_SOUR
                                                 $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
 target_include_directories(etalon_client SYSTEM PUBLIC $<BUILD_INTERFACE:${generated}>)
 target_link_libraries(etalon_client PUBLIC protobuf::libprotobuf gRPC::grpc++
-                                    PRIVATE absl::base absl::synchronization Threads::Threads)
+                                    PRIVATE absl::base absl::synchronization OpenSSL::SSL Threads::Threads)
 
 # A project that fetches the client must not install it by accident.
 if(NOT PROJECT_IS_TOP_LEVEL)

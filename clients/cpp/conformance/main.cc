@@ -6,6 +6,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <cstdlib>
 #include <functional>
 #include <future>
 #include <iostream>
@@ -162,7 +163,11 @@ int main(int argc, char** argv) {
   std::vector<std::string> addresses;
   std::istringstream list(argv[1]);
   for (std::string address; std::getline(list, address, ',');) addresses.push_back(address);
-  const auto client = Client::Connect(addresses);
+  etalon::client::Options options;
+  // With a Secret, the list of addresses may be empty.
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread runs yet.
+  if (const char* secret = std::getenv("ETALON_SECRET_DIR")) options.secret_directory = secret;
+  const auto client = Client::Connect(addresses, options);
   if (!client.ok()) {
     std::cerr << client.error().ToString() << "\n";
     return 2;

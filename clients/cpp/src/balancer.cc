@@ -55,6 +55,7 @@ TimePoint Balancer::Advance() {
   }
   TimePoint next = TimePoint::max();
   if (!queued_.empty()) {
+    FollowSecret();
     next = OpenStreams(now);
     SendQueued(now);
     FailQueuedIfHopeless();
@@ -97,9 +98,12 @@ void Balancer::OnClosing(BatchStream& stream) {
 }
 
 void Balancer::OnEnd(BatchStream& stream, const Error& error) {
-  const bool rejected = !stream.responded() && IsRejection(error);
-  if (Link* link = Detach(stream))
-    link->failure = rejected || !stream.connected() ? std::optional(error) : std::nullopt;
+  const bool rejected = !stream.accepted() && IsRejection(error);
+  if (Link* link = Detach(stream)) {
+    link->failure = rejected || !stream.ready() ? std::optional(error) : std::nullopt;
+    if (link->failure && link->secret)
+      link->failure = session_->secrets()->Explain(error, link->router->ip(), *link->secret);
+  }
   for (CallPtr& call : stream.TakeCalls()) {
     if (rejected) {
       // The call was not executed, so another router may take it at once.
@@ -129,17 +133,26 @@ Balancer::Link* Balancer::Detach(const BatchStream& stream) {
   return &*link;
 }
 
+void Balancer::FollowSecret() {
+  const SharedSecret current = session_->CurrentSecret();
+  for (Link& link : links_) {
+    if (link.secret == current) continue;
+    if (link.stream != nullptr) link.stream->Drain();
+    link = {.router = link.router, .secret = current};
+  }
+}
+
 TimePoint Balancer::OpenStreams(TimePoint now) {
   TimePoint next = TimePoint::max();
   for (Link& link : links_) {
     if (link.stream != nullptr) {
-      if (link.stream->connected()) link.failure.reset();
+      if (link.stream->ready()) link.failure.reset();
     } else if (link.reopen > now) {
       next = std::min(next, link.reopen);
     } else {
       BatchStream::Observer* observer = this;
-      streams_.push_back(
-          std::make_unique<BatchStream>(*session_, link.router->Channel(), queue_, observer));
+      streams_.push_back(std::make_unique<BatchStream>(session_, link.router.get(), link.secret,
+                                                       queue_, observer));
       link.stream = streams_.back().get();
     }
   }
@@ -161,10 +174,14 @@ void Balancer::SendQueued(TimePoint now) {
 
 void Balancer::FailQueuedIfHopeless() {
   const Error* cause = lookup_failure_ ? &*lookup_failure_ : nullptr;
+  SharedSecret rejected;
   for (const Link& link : links_) {
     if (!link.failure || link.stream != nullptr) return;
+    if (link.failure->code == grpc::UNAUTHENTICATED) rejected = link.secret;
     if (cause == nullptr || IsRejection(*link.failure)) cause = &*link.failure;
   }
+  if (rejected && session_->secrets()->OnRejected(rejected)) return;
+  if (!links_.empty() && links_.front().secret != session_->CurrentSecret()) return;
   if (cause == nullptr || (session_->options().wait_for_router && !IsRejection(*cause))) return;
   for (CallPtr& call : std::exchange(queued_, {})) Fail(std::move(call), *cause);
 }
@@ -195,7 +212,9 @@ void Balancer::Expire(CallPtr call) {
   if (lookup_failure_) {
     call->retry.Note(*lookup_failure_);
   } else if (!links_.empty() && std::all_of(links_.begin(), links_.end(), failed)) {
-    call->retry.Note(*links_.front().failure);
+    const Error& failure = *links_.front().failure;
+    if (failure.code == grpc::UNAUTHENTICATED) return Fail(std::move(call), failure);
+    call->retry.Note(failure);
   }
   const Error error = call->retry.Expired();
   Complete(std::move(call), error);

@@ -36,6 +36,7 @@ class Balancer final : private BatchStream::Observer {
   struct Link {
     std::shared_ptr<Router> router;
     BatchStream* stream = nullptr;  // The one that takes new calls.
+    SharedSecret secret = nullptr;  // Of the last stream.
     Backoff backoff = {};
     TimePoint reopen = {};
     // Why the last stream did not connect or was rejected.
@@ -48,6 +49,8 @@ class Balancer final : private BatchStream::Observer {
 
   // Stops using `stream` for new calls. Returns its link, or null if it had none any more.
   Link* Detach(const BatchStream& stream);
+  // Drains the streams that use an earlier version of the Secret.
+  void FollowSecret();
   // Returns when the next link may be reopened.
   TimePoint OpenStreams(TimePoint now);
   void SendQueued(TimePoint now);

@@ -38,10 +38,13 @@ void AppendRequest(std::uint64_t id, std::chrono::milliseconds timeout, const st
 
 }  // namespace
 
-BatchStream::BatchStream(const Session& session, std::shared_ptr<grpc::Channel> channel,
+BatchStream::BatchStream(Session* session, Router* router, SharedSecret secret,
                          grpc::CompletionQueue* queue, Observer* observer)
-    : channel_(std::move(channel)), observer_(observer) {
-  session.AddMetadata(&context_);
+    : session_(session),
+      secret_(std::move(secret)),
+      channel_(router->Channel(secret_)),
+      observer_(observer) {
+  session->AddMetadata(secret_, &context_);
   stream_ = grpc::GenericStub(channel_).PrepareCall(&context_, "/etalon.api.v1.Store/Batch", queue);
   stream_->StartCall(&started_event_);
 }
@@ -59,6 +62,10 @@ void BatchStream::Send(std::deque<CallPtr>* queue, std::size_t max_calls, TimePo
     calls_.emplace(last_id_, std::move(queue->front()));
     queue->pop_front();
   }
+  Write(batch);
+}
+
+void BatchStream::Write(const std::string& batch) {
   const grpc::Slice slice(batch);
   writing_ = true;
   stream_->Write(grpc::ByteBuffer(&slice, 1), &written_event_);
@@ -98,6 +105,11 @@ void BatchStream::OnStarted(bool ok) {
   if (!ok) return Finish();
   connected_ = true;
   stream_->Read(&incoming_, &read_event_);
+  if (secret_) {
+    std::string login;
+    AppendRequest(0, {}, {}, &login);
+    Write(login);
+  }
   HalfCloseIfDue();
 }
 
@@ -118,7 +130,11 @@ void BatchStream::OnRead(bool ok) {
     return Finish();
   }
   stream_->Read(&incoming_, &read_event_);
-  if (batch.responses_size() > 0) responded_ = true;
+  if (batch.responses_size() > 0) {
+    if (ready()) responded_ = true;
+    if (!ready()) session_->secrets()->OnAccepted(secret_);
+    accepted_ = true;
+  }
   if (batch.closing() && !draining()) {
     Drain();
     observer_->OnClosing(*this);

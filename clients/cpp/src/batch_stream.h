@@ -46,14 +46,18 @@ class BatchStream {
     void Run(bool ok) const { (stream->*handler)(ok); }
   };
 
-  BatchStream(const Session& session, std::shared_ptr<grpc::Channel> channel,
-              grpc::CompletionQueue* queue, Observer* observer);
+  // With a `secret`, the stream takes calls only after the router has responded to an empty
+  // request. Otherwise a rejected stream would look like one that ended after it executed calls.
+  BatchStream(Session* session, Router* router, SharedSecret secret, grpc::CompletionQueue* queue,
+              Observer* observer);
 
   const std::shared_ptr<grpc::Channel>& channel() const { return channel_; }
   bool connected() const { return connected_; }
+  bool accepted() const { return accepted_; }
+  bool ready() const { return secret_ ? accepted_ : connected_; }
   bool responded() const { return responded_; }
   bool draining() const { return drain_start_ != TimePoint::max(); }
-  bool writable() const { return connected_ && !writing_ && !broken_ && !draining(); }
+  bool writable() const { return ready() && !writing_ && !broken_ && !draining(); }
 
   // Sends one BatchRequest with up to `max_calls` calls from the front of `queue`. It stops before
   // a call that may not be sent any more, which the first one must not be. Requires writable().
@@ -68,6 +72,7 @@ class BatchStream {
   std::vector<CallPtr> TakeCalls(TimePoint time = TimePoint::max());
 
  private:
+  void Write(const std::string& batch);
   void OnStarted(bool ok);
   void OnWritten(bool ok);
   void OnRead(bool ok);
@@ -76,6 +81,8 @@ class BatchStream {
   void Finish();
   void EndIfDone();
 
+  Session* const session_;
+  const SharedSecret secret_;
   const std::shared_ptr<grpc::Channel> channel_;
   Observer* const observer_;
   grpc::ClientContext context_;
@@ -92,7 +99,8 @@ class BatchStream {
   std::uint64_t last_id_ = 0;
   TimePoint drain_start_ = TimePoint::max();
   bool connected_ = false;
-  bool responded_ = false;
+  bool accepted_ = false;   // The router has responded to any request.
+  bool responded_ = false;  // The router has responded to a call.
   bool writing_ = false;
   bool half_closed_ = false;
   bool broken_ = false;

@@ -31,6 +31,25 @@ std::optional<Error> CheckMetadata(const std::string& key, const std::string& va
   return std::nullopt;
 }
 
+// Fills `addresses` from the Secret if it is empty.
+Result<std::shared_ptr<internal::SecretWatcher>> OpenSecret(const Options& options,
+                                                            const std::string& directory,
+                                                            std::vector<std::string>* addresses) {
+  if (options.credentials || options.metadata.contains("authorization"))
+    return InvalidOption("secret_directory excludes credentials and authorization metadata");
+  const auto unusable = [&](const Error& error) {
+    return InvalidOption("cannot use the Secret in '" + directory + "': " + error.message);
+  };
+  Result<internal::Secret> secret = internal::ReadSecret(directory);
+  if (!secret.ok()) return unusable(secret.error());
+  if (addresses->empty()) {
+    Result<std::vector<std::string>> listed = internal::ReadSecretAddresses(directory);
+    if (!listed.ok()) return unusable(listed.error());
+    *addresses = *std::move(listed);
+  }
+  return std::make_shared<internal::SecretWatcher>(directory, *std::move(secret));
+}
+
 template <class Request>
 void SetRecord(const ShardingKey& sharding_key, std::string space, std::string key,
                Request* request) {
@@ -152,7 +171,14 @@ Error ErrorOf(const api::v1::MapResult& result) { return internal::FromMessage(r
 
 Result<std::unique_ptr<Client>> Client::Connect(const std::vector<std::string>& addresses,
                                                 Options options) {
-  if (addresses.empty()) return InvalidOption("at least one router address is required");
+  std::vector<std::string> routers = addresses;
+  std::shared_ptr<internal::SecretWatcher> secrets;
+  if (options.secret_directory) {
+    auto opened = OpenSecret(options, *options.secret_directory, &routers);
+    if (!opened.ok()) return opened.error();
+    secrets = *std::move(opened);
+  }
+  if (routers.empty()) return InvalidOption("at least one router address is required");
   if (options.timeout.count() <= 0) return InvalidOption("timeout must be positive");
   if (options.max_calls_in_flight == 0 || options.max_bytes_in_flight == 0)
     return InvalidOption("max_calls_in_flight and max_bytes_in_flight must be positive");
@@ -160,13 +186,13 @@ Result<std::unique_ptr<Client>> Client::Connect(const std::vector<std::string>& 
     if (auto error = CheckMetadata(key, value)) return *std::move(error);
   }
   std::vector<internal::HostPort> parsed;
-  for (const std::string& address : addresses) {
+  for (const std::string& address : routers) {
     Result<internal::HostPort> one = internal::ParseAddress(address);
     if (!one.ok()) return one.error();
     parsed.push_back(*std::move(one));
   }
-  return std::unique_ptr<Client>(
-      new Client(std::make_shared<Dispatcher>(std::move(parsed), std::move(options))));
+  return std::unique_ptr<Client>(new Client(std::make_shared<Dispatcher>(
+      std::move(parsed), std::move(options), internal::SystemLookup, std::move(secrets))));
 }
 
 Client::Client(std::shared_ptr<Dispatcher> dispatcher) : dispatcher_(std::move(dispatcher)) {}

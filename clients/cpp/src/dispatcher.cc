@@ -37,8 +37,9 @@ api::v1::Response::OutcomeCase ExpectedOutcome(const api::v1::Request& request) 
 
 }  // namespace
 
-Dispatcher::Dispatcher(std::vector<HostPort> addresses, Options options, Lookup lookup)
-    : session_(std::move(addresses), std::move(options), std::move(lookup),
+Dispatcher::Dispatcher(std::vector<HostPort> addresses, Options options, Lookup lookup,
+                       std::shared_ptr<SecretWatcher> secrets)
+    : session_(std::move(addresses), std::move(options), std::move(lookup), std::move(secrets),
                [this] { OnRoutersChange(); }),
       balancer_(&session_, &queue_,
                 [this](CallPtr call, Result<api::v1::Response> result) {

@@ -6,6 +6,7 @@
 
 #include <condition_variable>
 #include <cstddef>
+#include <memory>
 #include <mutex>
 #include <optional>
 #include <thread>
@@ -19,7 +20,8 @@ namespace etalon::client::internal {
 // Thread-safe. Submit and Close behave as those of Client.
 class Dispatcher {
  public:
-  Dispatcher(std::vector<HostPort> addresses, Options options, Lookup lookup = SystemLookup);
+  Dispatcher(std::vector<HostPort> addresses, Options options, Lookup lookup = SystemLookup,
+             std::shared_ptr<SecretWatcher> secrets = nullptr);
   ~Dispatcher() { Close(); }
 
   Session& session() { return session_; }

@@ -18,7 +18,7 @@ struct KnownType {
   std::string_view reason;  // Empty if the code selects the type.
 };
 
-constexpr std::array<KnownType, 11> kKnownTypes = {{
+constexpr std::array<KnownType, 13> kKnownTypes = {{
     {ErrorType::kKeyExists, "KeyExists", "KEY_EXISTS"},
     {ErrorType::kKeyNotFound, "KeyNotFound", "KEY_NOT_FOUND"},
     {ErrorType::kConditionFailed, "ConditionFailed", "CONDITION_FAILED"},
@@ -30,6 +30,8 @@ constexpr std::array<KnownType, 11> kKnownTypes = {{
     {ErrorType::kOutcomeUnknown, "OutcomeUnknown", "OUTCOME_UNKNOWN"},
     {ErrorType::kInvalidArgument, "InvalidArgument", ""},
     {ErrorType::kDeadlineExceeded, "DeadlineExceeded", ""},
+    {ErrorType::kUnauthenticated, "Unauthenticated", ""},
+    {ErrorType::kPermissionDenied, "PermissionDenied", ""},
 }};
 
 constexpr std::array<std::string_view, 17> kCodeNames = {
@@ -45,6 +47,8 @@ ErrorType TypeOf(int code, std::string_view reason) {
   for (const KnownType& known : kKnownTypes) {
     if (!reason.empty() && known.reason == reason) return known.type;
   }
+  if (code == grpc::UNAUTHENTICATED) return ErrorType::kUnauthenticated;
+  if (code == grpc::PERMISSION_DENIED) return ErrorType::kPermissionDenied;
   const bool invalid = code == grpc::INVALID_ARGUMENT || code == grpc::OUT_OF_RANGE;
   return invalid ? ErrorType::kInvalidArgument : ErrorType::kOther;
 }

@@ -87,8 +87,9 @@ struct Resolver::State {
       }
       for (const std::string& ip : ips) {
         const char* scheme = ip.find(':') == std::string::npos ? "ipv4:" : "ipv6:";
-        resolution.entries.push_back(
-            {scheme + HostPort{ip, address.port}.ToString(), address.ToString()});
+        resolution.entries.push_back({scheme + HostPort{ip, address.port}.ToString(),
+                                      address.ToString(),
+                                      {ip, address.port}});
       }
     }
     return resolution;

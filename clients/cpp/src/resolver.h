@@ -30,6 +30,7 @@ struct Resolution {
   struct Entry {
     std::string target;     // For gRPC, such as "ipv4:10.0.0.1:3301".
     std::string authority;  // The address that the user gave. TLS checks it.
+    HostPort ip;
   };
   std::vector<Entry> entries;
   std::string failure;  // Why a name has no address. Empty if all have one.

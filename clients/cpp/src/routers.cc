@@ -27,12 +27,12 @@ void PrepareAbseil() {
 
 }  // namespace
 
-std::shared_ptr<grpc::Channel> Router::Channel() {
+std::shared_ptr<grpc::Channel> Router::Channel(const SharedSecret& secret) {
   const std::lock_guard lock(mutex_);
-  if (channel_) return channel_;
+  if (channel_ && secret == secret_) return channel_;
   PrepareAbseil();
   grpc::ChannelArguments args;
-  args.SetString(GRPC_ARG_DEFAULT_AUTHORITY, address_.authority);
+  args.SetString(GRPC_ARG_DEFAULT_AUTHORITY, secret ? secret->server_name : address_.authority);
   args.SetMaxReceiveMessageSize(static_cast<int>(kMaxMessageBytes));
   args.SetMaxSendMessageSize(static_cast<int>(kMaxMessageBytes));
   args.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
@@ -43,8 +43,13 @@ std::shared_ptr<grpc::Channel> Router::Channel() {
   args.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
   args.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
   args.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
-  channel_ = grpc::CreateCustomChannel(
-      address_.target, credentials_ ? credentials_ : grpc::InsecureChannelCredentials(), args);
+  auto credentials = credentials_ ? credentials_ : grpc::InsecureChannelCredentials();
+  if (secret) {
+    args.SetSslTargetNameOverride(secret->server_name);
+    credentials = grpc::SslCredentials({secret->trust, secret->key, secret->certificate});
+  }
+  channel_ = grpc::CreateCustomChannel(address_.target, credentials, args);
+  secret_ = secret;
   return channel_;
 }
 

@@ -12,6 +12,7 @@
 
 #include "etalon/client.h"
 #include "resolver.h"
+#include "secret_watcher.h"
 
 namespace etalon::client::internal {
 
@@ -22,7 +23,10 @@ class Router {
       : address_(std::move(address)), credentials_(std::move(credentials)) {}
 
   const std::string& target() const { return address_.target; }
-  std::shared_ptr<grpc::Channel> Channel();
+  const HostPort& ip() const { return address_.ip; }
+  // A channel that uses TLS with `secret`, unless that is null. Calls on the channel of another
+  // version of the Secret continue.
+  std::shared_ptr<grpc::Channel> Channel(const SharedSecret& secret);
   // Makes the next call open a new connection, unless `channel` has been replaced already. This
   // avoids gRPC's own reconnection backoff, and lets a load balancer choose another router.
   void Discard(const std::shared_ptr<grpc::Channel>& channel);
@@ -32,6 +36,7 @@ class Router {
   const std::shared_ptr<grpc::ChannelCredentials> credentials_;
   std::mutex mutex_;
   std::shared_ptr<grpc::Channel> channel_;
+  SharedSecret secret_;  // Of `channel_`.
 };
 
 // Thread-safe.

@@ -31,8 +31,9 @@ std::uint64_t ForkCount() {
 }  // namespace
 
 Session::Session(std::vector<HostPort> addresses, Options options, Lookup lookup,
-                 std::function<void()> on_routers_change)
+                 std::shared_ptr<SecretWatcher> secrets, std::function<void()> on_routers_change)
     : options_(std::move(options)),
+      secrets_(std::move(secrets)),
       client_id_(RandomClientId()),
       forks_(ForkCount()),
       turn_(client_id_),
@@ -50,7 +51,9 @@ void Session::AssignRequestId(const CallOptions& call, api::v1::RequestId* id) {
   id->set_sequence(++sequence_);
 }
 
-void Session::AddMetadata(grpc::ClientContext* context) const {
+void Session::AddMetadata(const SharedSecret& secret, grpc::ClientContext* context) const {
+  if (secret && !secret->authorization.empty())
+    context->AddMetadata("authorization", secret->authorization);
   for (const auto& [key, value] : options_.metadata) context->AddMetadata(key, value);
 }
 

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <mutex>
 #include <optional>
 #include <set>
@@ -26,17 +27,21 @@ class Session {
  public:
   // See Routers for `lookup` and `on_routers_change`.
   Session(std::vector<HostPort> addresses, Options options, Lookup lookup,
-          std::function<void()> on_routers_change);
+          std::shared_ptr<SecretWatcher> secrets, std::function<void()> on_routers_change);
 
   const Options& options() const { return options_; }
   Routers& routers() { return routers_; }
+  // Null without a Secret.
+  SecretWatcher* secrets() { return secrets_.get(); }
+  SharedSecret CurrentSecret() { return secrets_ ? secrets_->Current() : nullptr; }
   // Increases with each call, to choose routers in turn.
   std::size_t NextTurn() { return turn_++; }
 
   TimePoint Deadline(const CallOptions& call, TimePoint now) const;
   // Unless `id` names a client, sets it to the ID in `call` or to a new one.
   void AssignRequestId(const CallOptions& call, api::v1::RequestId* id);
-  void AddMetadata(grpc::ClientContext* context) const;
+  // `secret` is the one that the call's channel was made with, so a password travels only over TLS.
+  void AddMetadata(const SharedSecret& secret, grpc::ClientContext* context) const;
 
   void CountRetry(const Error& cause);
   std::map<std::string, std::uint64_t> retries() const;
@@ -54,6 +59,7 @@ class Session {
 
  private:
   const Options options_;
+  const std::shared_ptr<SecretWatcher> secrets_;
   const std::uint64_t client_id_;
   const std::uint64_t forks_;
   std::atomic<std::uint64_t> sequence_ = 0;

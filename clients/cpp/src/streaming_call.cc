@@ -27,7 +27,10 @@ bool IsInvalidRequest(const Error& error) {
 class StreamingCall::Attempt {
  public:
   Attempt(Session* session, std::shared_ptr<Router> router)
-      : session_(session), router_(std::move(router)), channel_(router_->Channel()) {}
+      : session_(session),
+        router_(std::move(router)),
+        secret_(session->CurrentSecret()),
+        channel_(router_->Channel(secret_)) {}
 
   ~Attempt() {
     if (stream_ && !status_) {
@@ -48,7 +51,7 @@ class StreamingCall::Attempt {
       status_ = grpc::Status::CANCELLED;
       return;
     }
-    session_->AddMetadata(&context_);
+    session_->AddMetadata(secret_, &context_);
     context_.set_deadline(ToSystemTime(call_deadline));
     stream_ = grpc::GenericStub(channel_).PrepareCall(&context_, method, &queue_);
     stream_->StartCall(this);
@@ -68,6 +71,7 @@ class StreamingCall::Attempt {
       if (Wait(deadline)) {
         if (grpc::SerializationTraits<google::protobuf::MessageLite>::Deserialize(&buffer, response)
                 .ok()) {
+          if (secret_) session_->secrets()->OnAccepted(secret_);
           return true;
         }
         return MakeError(grpc::INTERNAL, "", "cannot parse the router's response");
@@ -75,7 +79,9 @@ class StreamingCall::Attempt {
       Finish(deadline);
     }
     if (status_->ok()) return false;
-    return FromGrpc(*status_);
+    Error error = FromGrpc(*status_);
+    if (!secret_ || (connected_ && error.code != grpc::UNAUTHENTICATED)) return error;
+    return session_->secrets()->Explain(std::move(error), router_->ip(), *secret_);
   }
 
   void Finish(TimePoint deadline) {
@@ -86,6 +92,11 @@ class StreamingCall::Attempt {
 
   bool connected() const { return connected_; }
   bool timed_out() const { return timed_out_; }
+  // Whether `error` rejects a Secret that has changed since, or may be about to.
+  bool MayLogInLater(const Error& error) {
+    return secret_ && error.code == grpc::UNAUTHENTICATED &&
+           session_->secrets()->OnRejected(secret_);
+  }
   void DiscardChannel() { router_->Discard(channel_); }
 
  private:
@@ -102,6 +113,7 @@ class StreamingCall::Attempt {
 
   Session* const session_;
   const std::shared_ptr<Router> router_;
+  const SharedSecret secret_;
   const std::shared_ptr<grpc::Channel> channel_;
   grpc::CompletionQueue queue_;
   grpc::ClientContext context_;
@@ -189,12 +201,13 @@ std::optional<Error> StreamingCall::Recover(const Error& error) {
   if (!sent) {
     if (attempt) attempt->DiscardChannel();
     session_->routers().Refresh();
-    if (rejected) rejection_ = error;
+    const bool later = attempt && attempt->MayLogInLater(error);
+    if (rejected && !later) rejection_ = error;
     retry_.Note(error);
     // The other routers are tried without a delay.
     if (++unusable_ < routers_) return std::nullopt;
     if (rejection_) return retry_.Final(*rejection_);
-    if (!session_->options().wait_for_router) return retry_.Final(error);
+    if (!later && !session_->options().wait_for_router) return retry_.Final(error);
   }
   unusable_ = 0;
   rejection_.reset();

@@ -87,10 +87,11 @@ FakeRouter::~FakeRouter() {
   close(reservation_);
 }
 
-void FakeRouter::Start() {
+void FakeRouter::Start(std::shared_ptr<grpc::ServerCredentials> credentials) {
+  if (!credentials) credentials = grpc::InsecureServerCredentials();
   service_ = std::make_unique<Service>(this);
   grpc::ServerBuilder builder;
-  builder.AddListeningPort(address(), grpc::InsecureServerCredentials());
+  builder.AddListeningPort(address(), std::move(credentials));
   builder.SetMaxReceiveMessageSize(64 << 20);
   builder.RegisterService(service_.get());
   server_ = builder.BuildAndStart();

@@ -34,7 +34,8 @@ class FakeRouter {
   explicit FakeRouter(std::string host = "127.0.0.1", int port = 0);
   ~FakeRouter();
 
-  void Start();
+  // Null credentials mean plaintext.
+  void Start(std::shared_ptr<grpc::ServerCredentials> credentials = nullptr);
   // Breaks all streams.
   void Stop();
   int port() const { return port_; }

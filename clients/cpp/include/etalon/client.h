@@ -43,6 +43,10 @@ struct Options {
   // If false, calls fail with UNAVAILABLE as soon as every router has refused a connection. This
   // suits interactive tools, but calls then fail while the only router restarts.
   bool wait_for_router = true;
+  // The directory of a user's Secret, to connect with TLS as that user. It excludes `credentials`.
+  // The client follows changes of the password, the certificate and the CA without failing a call.
+  // It ignores files that are unreadable or do not belong together.
+  std::optional<std::string> secret_directory = std::nullopt;
 };
 
 struct CallOptions {
@@ -159,7 +163,8 @@ class Client {
   using Callback = std::function<void(Result<api::v1::Response>)>;
 
   // Each address is "host:port", and every IP address of a host name is used as a router.
-  // Connections open on demand, so this fails only for malformed addresses or options.
+  // With Options::secret_directory, an empty list selects the addresses in the Secret.
+  // Connections open on demand, so this fails only for malformed addresses, options or files.
   static Result<std::unique_ptr<Client>> Connect(const std::vector<std::string>& addresses,
                                                  Options options = {});
   // Calls Close(). Do not destroy a client in a callback.

@@ -23,6 +23,8 @@ enum class ErrorType {
   kInvalidArgument,   // The call is malformed, or names a bucket that does not exist.
   kDeadlineExceeded,  // The call timed out and changed nothing.
   kOutcomeUnknown,    // A write may or may not have been applied.
+  kUnauthenticated,   // The routers require credentials, or reject those in the Secret.
+  kPermissionDenied,  // The user lacks a grant that the call needs.
 };
 
 // "KeyExists", or "Error" for kOther.
