@@ -17,6 +17,14 @@
 namespace etalon::e2e {
 namespace {
 
+// These families exist only while security is on, which it is not here.
+bool NeedsSecurity(std::string_view family) {
+  return family.ends_with("_certificate_expiry_seconds") ||
+         family.ends_with("_security_files_invalid") ||
+         family.ends_with("_plaintext_calls_total") || family.ends_with("_rejected_calls_total") ||
+         family.ends_with("_rejected_connections_total");
+}
+
 using ::testing::DoubleNear;
 using ::testing::ElementsAre;
 using ::testing::Pair;
@@ -197,7 +205,7 @@ TEST_F(PrometheusTest, ReadsBucketsDisbalanceAndAlerts) {
   for (const metrics::Family& family : metrics::kFamilies) {
     if (family.subject == metrics::Subject::kOperator ||
         family.subject == metrics::Subject::kCollection ||
-        family.name == "etalon_router_retries_total")
+        family.name == "etalon_router_retries_total" || NeedsSecurity(family.name))
       continue;
     const bool histogram = family.type == prometheus::MetricType::Histogram;
     EXPECT_TRUE(names.contains(std::string(family.name) + (histogram ? "_bucket" : "")))
