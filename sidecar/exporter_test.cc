@@ -3,6 +3,10 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <ctime>
+#include <map>
+#include <string>
+
 namespace etalon::sidecar {
 namespace {
 
@@ -41,6 +45,32 @@ class ExporterTest : public ::testing::Test {
                                     : info_;
                      }};
 };
+
+TEST_F(ExporterTest, ExportsTheSecurityState) {
+  v1::SecurityInfo security;
+  security.set_enabled(true);
+  security.set_certificate_not_after(std::time(nullptr) - 60);
+  security.set_issuer_not_after(std::time(nullptr) + 86'400);
+  security.set_load_error("tls.key: the key does not belong to the certificate");
+  security.set_plaintext_calls(3);
+  (*security.mutable_rejected_calls())["unauthenticated"] = 4;
+  (*security.mutable_rejected_connections())["peer_limit"] = 5;
+  Exporter secured(
+      clock_, log_, {}, [this] { return info_; }, [&] { return security; });
+  std::map<std::string, double> values;  // By name and last label.
+  for (const auto& family : secured.Families()) {
+    for (const auto& sample : family.metric) {
+      values[family.name + " " + sample.label.back().value] =
+          sample.gauge.value + sample.counter.value;
+    }
+  }
+  EXPECT_LT(values.at("etalon_certificate_expiry_seconds leaf"), 0);
+  EXPECT_GT(values.at("etalon_certificate_expiry_seconds ca"), 0);
+  EXPECT_EQ(values.at("etalon_security_files_invalid r-0"), 1);
+  EXPECT_EQ(values.at("etalon_plaintext_calls_total r-0"), 3);
+  EXPECT_EQ(values.at("etalon_rejected_calls_total unauthenticated"), 4);
+  EXPECT_EQ(values.at("etalon_rejected_connections_total peer_limit"), 5);
+}
 
 TEST_F(ExporterTest, AsksOnceASecond) {
   EXPECT_EQ(Up().first, 1);
