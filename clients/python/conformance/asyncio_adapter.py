@@ -1,7 +1,11 @@
-"""The conformance adapter of `etalon.AsyncClient`: asyncio_adapter.py ADDR[,ADDR...]"""
+"""The conformance adapter of `etalon.AsyncClient`: asyncio_adapter.py ADDR[,ADDR...]
+
+With ETALON_SECRET_DIR it connects with that Secret, and the addresses may be empty.
+"""
 
 import asyncio
 import json
+import os
 import sys
 
 import etalon
@@ -21,7 +25,7 @@ async def main() -> None:
     tasks: set[asyncio.Task[None]] = set()
     lines = asyncio.StreamReader(limit=256 << 20)
     await asyncio.get_running_loop().connect_read_pipe(lambda: asyncio.StreamReaderProtocol(lines), sys.stdin)
-    async with etalon.AsyncClient(sys.argv[1]) as client:
+    async with etalon.AsyncClient(sys.argv[1], secret_directory=os.environ.get("ETALON_SECRET_DIR") or None) as client:
         while text := await lines.readline():
             task = asyncio.create_task(serve(client, json.loads(text)))
             tasks.add(task)

@@ -1,6 +1,10 @@
-"""The conformance adapter of `etalon.Client`: sync_adapter.py ADDR[,ADDR...]"""
+"""The conformance adapter of `etalon.Client`: sync_adapter.py ADDR[,ADDR...]
+
+With ETALON_SECRET_DIR it connects with that Secret, and the addresses may be empty.
+"""
 
 import json
+import os
 import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -22,7 +26,8 @@ def serve(client: etalon.Client, line: protocol.Json) -> None:
 
 
 def main() -> None:
-    with etalon.Client(sys.argv[1]) as client, ThreadPoolExecutor(max_workers=64) as threads:
+    secret = os.environ.get("ETALON_SECRET_DIR") or None
+    with etalon.Client(sys.argv[1], secret_directory=secret) as client, ThreadPoolExecutor(max_workers=64) as threads:
         for text in sys.stdin.buffer:
             threads.submit(serve, client, json.loads(text))
 

@@ -33,6 +33,8 @@ class FakeRouter:
         self.script: list[pb.Response | None] = []
         self.frames: list[pb.BatchRequest] = []
         self.streams = 0
+        self.admit: Callable[[grpc.ServicerContext], None] = lambda _: None  # Runs before a stream and each frame, and may abort.
+        self.executed: Callable[[grpc.ServicerContext], None] = lambda _: None  # Runs before the responses to calls are sent.
         self.half_closed = 0
         self.closing = False  # Announces the end of the stream before the next response, which follows the half-close.
         self.scan: Callable[[pb.ScanRequest, grpc.ServicerContext], Iterator[pb.ScanResponse]] = lambda *_: iter(())
@@ -53,21 +55,27 @@ class FakeRouter:
 
     @property
     def requests(self) -> list[pb.Request]:
-        return [request for frame in list(self.frames) for request in frame.requests]
+        return [request for frame in list(self.frames) for request in frame.requests if request.id]
 
     def stop(self) -> None:
         self._server.stop(None).wait()
 
-    def _batch(self, frames: Iterator[pb.BatchRequest], _: grpc.ServicerContext) -> Iterator[pb.BatchResponse]:
+    def _batch(self, frames: Iterator[pb.BatchRequest], context: grpc.ServicerContext) -> Iterator[pb.BatchResponse]:
         self.streams += 1
+        self.admit(context)
         draining = []
         for frame in frames:
+            self.admit(context)
             self.frames.append(frame)
             responses = []
             for request in frame.requests:
-                if (response := self.script.pop(0) if self.script else ok(request)) is not None:
+                if not request.id:  # A login.
+                    responses.append(error(grpc.StatusCode.INVALID_ARGUMENT, ""))
+                elif (response := self.script.pop(0) if self.script else ok(request)) is not None:
                     response.id = request.id
                     responses.append(response)
+            if any(request.id for request in frame.requests):
+                self.executed(context)
             if responses and self.closing:
                 self.closing, draining = False, responses
                 yield pb.BatchResponse(closing=True)

@@ -14,7 +14,9 @@ from ._errors import (
     KeyExists,
     KeyNotFound,
     OutcomeUnknown,
+    PermissionDenied,
     TooLarge,
+    Unauthenticated,
     UnknownFunction,
     UnknownSpace,
 )
@@ -56,6 +58,7 @@ __all__ = [
     "MapResult",
     "Mutation",
     "OutcomeUnknown",
+    "PermissionDenied",
     "Put",
     "ReadMode",
     "Record",
@@ -63,6 +66,7 @@ __all__ = [
     "RoutingValue",
     "ShardingKey",
     "TooLarge",
+    "Unauthenticated",
     "UnknownFunction",
     "UnknownSpace",
 ]

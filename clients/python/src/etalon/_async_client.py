@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import os
 from collections.abc import AsyncGenerator, Iterable, Sequence
 from typing import Any, Self, TypeVar
 
@@ -68,9 +69,9 @@ class AsyncClient:
     A cancelled call raises `asyncio.CancelledError`, as asyncio requires. The outcome of a cancelled write is unknown.
     """
 
-    def __init__(self, addresses: str | Sequence[str], *, timeout: float = DEFAULT_TIMEOUT,
-                 credentials: grpc.ChannelCredentials | None = None) -> None:
-        self._core = Core(addresses, timeout, credentials)
+    def __init__(self, addresses: str | Sequence[str] = (), *, timeout: float = DEFAULT_TIMEOUT,
+                 credentials: grpc.ChannelCredentials | None = None, secret_directory: str | os.PathLike[str] | None = None) -> None:
+        self._core = Core(addresses, timeout, credentials, secret_directory)
         self._core.close_with(self)
 
     async def close(self) -> None:

@@ -74,25 +74,37 @@ class CallQueue:
 
 
 class BatchStream:
-    """The state of one stream. gRPC draws from `frames` on its own thread, whenever the previous frame is written."""
+    """The state of one stream. gRPC draws from `frames` on its own thread, whenever the previous frame is written.
 
-    def __init__(self, queue: CallQueue) -> None:
+    With `log_in`, it takes calls only after the router has answered an empty request. A stream whose credentials are rejected
+    then has no calls, and cannot be confused with one that is ended after it has executed some.
+    """
+
+    def __init__(self, queue: CallQueue, log_in: bool = False) -> None:
         self.wakeup = threading.Condition(queue.lock)
         self._queue = queue
         self._in_flight: dict[int, BatchCall] = {}
         self._last_id = 0
         self._connected = False
+        self._logging_in = log_in
         self._sending = True
 
     @property
     def ready(self) -> bool:
-        return self._connected and self._sending
+        return self._connected and self._sending and not self._logging_in
+
+    @property
+    def busy(self) -> bool:
+        with self._queue.lock:
+            return bool(self._in_flight)
 
     def frames(self) -> Iterator[pb.BatchRequest]:
         # gRPC takes the first frame before it has a connection. An empty one keeps the calls available to other
         # routers, and keeps it certain that they were never sent.
-        yield pb.BatchRequest()
+        yield pb.BatchRequest(requests=[pb.Request()] if self._logging_in else [])
         self._connected = True
+        with self._queue.lock:
+            self.wakeup.wait_for(lambda: not (self._logging_in and self._sending))
         while calls := self._take():
             frame, now = pb.BatchRequest(), time.monotonic()
             for call in calls:
@@ -104,6 +116,9 @@ class BatchStream:
 
     def receive(self, frame: pb.BatchResponse) -> None:
         with self._queue.lock:
+            if self._logging_in:
+                self._logging_in = False
+                self.wakeup.notify()
             answered = [(self.take_back(response.id), response) for response in frame.responses]
         for call, response in answered:
             if call is not None:

@@ -1,5 +1,6 @@
 """The blocking client."""
 
+import os
 import queue
 import time
 from collections.abc import Generator, Iterable, Sequence
@@ -48,15 +49,19 @@ class Client:
     """A client of one collection. Share it between threads: their calls then travel in batches.
 
     `addresses` are routers as "HOST:PORT", in a list or separated by commas. The client connects at its first call and uses
-    every IP address of every name. Without `credentials`, connections are plaintext.
+    every IP address of every name. Without `secret_directory` or `credentials`, connections are plaintext.
+
+    `secret_directory` holds a user's Secret. The client then connects with TLS as that user, by default to the Secret's
+    addresses, and ignores `credentials`. It follows changes of the password, the certificate and the CA without failing a
+    call. Unusable files raise `ValueError` here; later they are ignored.
 
     Times are in seconds. Each call is retried until its `timeout`, which defaults to the client's, and a write is applied at
     most once. A failed call raises `etalon.Error`. Keys and values may be `str`, which is encoded as UTF-8.
     """
 
-    def __init__(self, addresses: str | Sequence[str], *, timeout: float = DEFAULT_TIMEOUT,
-                 credentials: grpc.ChannelCredentials | None = None) -> None:
-        self._core = Core(addresses, timeout, credentials)
+    def __init__(self, addresses: str | Sequence[str] = (), *, timeout: float = DEFAULT_TIMEOUT,
+                 credentials: grpc.ChannelCredentials | None = None, secret_directory: str | os.PathLike[str] | None = None) -> None:
+        self._core = Core(addresses, timeout, credentials, secret_directory)
         self._core.close_with(self)
 
     def close(self) -> None:

@@ -9,13 +9,16 @@ import threading
 import time
 import weakref
 from collections.abc import Sequence
+from pathlib import Path
 
 import grpc
 
 from ._generated import store_pb2 as pb
 from ._operations import BatchGet, MapCall, Scan, Single
 from ._retry import Retry
-from ._routers import Routers, parse_addresses
+from ._routers import Address, Routers, parse_addresses
+from ._secret import read_addresses, read_secret
+from ._secret_watcher import SecretWatcher
 from ._types import RequestId
 
 DEFAULT_TIMEOUT = 30.0
@@ -31,11 +34,27 @@ def _checked_timeout(timeout: float) -> float:
     return min(max(timeout, 0), _MAX_TIMEOUT)
 
 
+def _open_secret(directory: str, addresses: str | Sequence[str]) -> tuple[SecretWatcher, list[Address]]:
+    if not directory:
+        raise ValueError("secret_directory is empty; pass None to connect without a Secret")
+    path = Path(directory).absolute()
+    given = parse_addresses(addresses) if addresses else []
+    try:
+        return SecretWatcher(path, read_secret(path)), given or parse_addresses(read_addresses(path))
+    except ValueError as error:
+        raise ValueError(f"cannot use the Secret in {directory}: {error}") from None
+
+
 class Core:
-    def __init__(self, addresses: str | Sequence[str], timeout: float, credentials: grpc.ChannelCredentials | None) -> None:
+    def __init__(self, addresses: str | Sequence[str], timeout: float, credentials: grpc.ChannelCredentials | None,
+                 secret_directory: str | os.PathLike[str] | None) -> None:
         if not timeout > 0:
             raise ValueError(f"timeout must be a positive number of seconds, not {timeout}")
-        self._addresses = parse_addresses(addresses)
+        self._watcher: SecretWatcher | None = None
+        if secret_directory is None:
+            self._addresses = parse_addresses(addresses)
+        else:
+            self._watcher, self._addresses = _open_secret(os.fspath(secret_directory), addresses)
         self._timeout = _checked_timeout(timeout)
         self._credentials = credentials
         self._closed = False
@@ -53,6 +72,8 @@ class Core:
     def after_fork(self) -> None:
         """The child must share neither request IDs nor connections with its parent."""
         _inherited.append(self._routers)
+        if self._watcher:  # A thread of the parent may have held its lock.
+            self._watcher = SecretWatcher(self._watcher.directory, self._watcher.current)
         self._begin()
         if self._closed:
             self._routers.close()
@@ -90,7 +111,7 @@ class Core:
             threading.Thread(target=self.close, daemon=True).start()
 
     def _begin(self) -> None:
-        self._routers = Routers(self._addresses, self._credentials)
+        self._routers = Routers(self._addresses, self._credentials, self._watcher)
         self._client_id = secrets.randbits(64) or 1
         self._sequence = itertools.count(1)
 

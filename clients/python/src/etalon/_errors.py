@@ -65,6 +65,14 @@ class InvalidArgument(Error):
     """The request is invalid, for example because its sharding key has the wrong type."""
 
 
+class Unauthenticated(Error):
+    """The routers require credentials, or reject those in the Secret."""
+
+
+class PermissionDenied(Error):
+    """The user lacks a grant that the call needs. Nothing changed."""
+
+
 class DeadlineExceeded(Error):
     """The call timed out. If it was a write, it was not applied."""
 
@@ -88,6 +96,8 @@ _BY_CODE: dict[grpc.StatusCode, type[Error]] = {
     grpc.StatusCode.INVALID_ARGUMENT: InvalidArgument,
     grpc.StatusCode.OUT_OF_RANGE: InvalidArgument,
     grpc.StatusCode.DEADLINE_EXCEEDED: DeadlineExceeded,
+    grpc.StatusCode.UNAUTHENTICATED: Unauthenticated,
+    grpc.StatusCode.PERMISSION_DENIED: PermissionDenied,
 }
 
 

@@ -4,15 +4,22 @@ import threading
 import time
 from collections.abc import Callable
 from dataclasses import replace
+from typing import TypeAlias, TypeVar, cast
 
 import grpc
 
-from ._attempt import Failure, failure_of, is_rejection, unavailable
+from ._attempt import Code, Failure, failure_of, is_rejection, unavailable
 from ._batch import BatchStream, CallQueue
 from ._generated import store_pb2 as pb
+from ._pages import ServerStream
 from ._retry import Backoff
+from ._secret import Secret
+
+Rpc = TypeVar("Rpc")
+Security: TypeAlias = Secret | grpc.ChannelCredentials | None
 
 MAX_MESSAGE_BYTES = 64 << 20
+MAX_DRAIN_SECONDS = 600.0  # No write waits longer for its response.
 _SERVICE = "/etalon.api.v1.Store/"
 _HEALTHY_STREAM_SECONDS = 1.0
 _OPTIONS = (
@@ -31,28 +38,43 @@ _OPTIONS = (
 )
 
 
-class Link:
-    """Keeps a Batch stream open to `address`, an IP address and port, until it is closed.
+def _open_channel(address: str, authority: str, security: Security) -> grpc.Channel:
+    target = f"ipv6:{address}" if address.startswith("[") else f"ipv4:{address}"
+    if isinstance(security, Secret):
+        names = (("grpc.default_authority", security.server_name), ("grpc.ssl_target_name_override", security.server_name))
+        return grpc.secure_channel(target, grpc.ssl_channel_credentials(security.trust, security.key, security.certificate), _OPTIONS + names)
+    options = (*_OPTIONS, ("grpc.default_authority", authority))
+    return grpc.insecure_channel(target, options) if security is None else grpc.secure_channel(target, security, options)
 
-    `authority` is the name that the address came from; TLS checks the certificate against it. `on_rejected` learns of a
-    server that does not accept the stream.
+
+class Link:
+    """Keeps a Batch stream open to `address`, an IP address and port, until it is closed or retired.
+
+    `authority` is the name that the address came from; without a Secret, TLS checks the certificate against it. `on_accepted`
+    and `on_rejected` learn whether the server accepts each stream. Starting an RPC on a closed link raises `ValueError`.
     """
 
-    def __init__(self, address: str, authority: str, credentials: grpc.ChannelCredentials | None, queue: CallQueue,
-                 on_rejected: Callable[[Failure], None]) -> None:
+    def __init__(self, address: str, authority: str, security: Security, queue: CallQueue,
+                 on_accepted: Callable[["Link"], None], on_rejected: Callable[["Link", Failure], None]) -> None:
         self.address = address
-        self.rejection: Failure | None = None
-        target = f"ipv6:{address}" if address.startswith("[") else f"ipv4:{address}"
-        options = (*_OPTIONS, ("grpc.default_authority", authority))
-        channel = grpc.insecure_channel(target, options) if credentials is None else grpc.secure_channel(target, credentials, options)
-        self.batch_get = channel.unary_unary(_SERVICE + "BatchGet", pb.BatchGetRequest.SerializeToString, pb.BatchGetResponse.FromString)
-        self.scan = channel.unary_stream(_SERVICE + "Scan", pb.ScanRequest.SerializeToString, pb.ScanResponse.FromString)
-        self.map_call = channel.unary_stream(_SERVICE + "MapCall", pb.MapCallRequest.SerializeToString, pb.MapCallResponse.FromString)
+        self.secret = security if isinstance(security, Secret) else None
+        self.rejection: Failure | None = None  # Set by the owner while calls should fail. Each new stream clears it.
+        self.login_failure: Failure | None = None  # Why the router rejected the Secret, if it did so on the last stream.
+        channel = _open_channel(address, authority, security)
+        self._batch_get = channel.unary_unary(_SERVICE + "BatchGet", pb.BatchGetRequest.SerializeToString, pb.BatchGetResponse.FromString)
+        self._scan = channel.unary_stream(_SERVICE + "Scan", pb.ScanRequest.SerializeToString, pb.ScanResponse.FromString)
+        self._map_call = channel.unary_stream(_SERVICE + "MapCall", pb.MapCallRequest.SerializeToString, pb.MapCallResponse.FromString)
         self._batch = channel.stream_stream(_SERVICE + "Batch", pb.BatchRequest.SerializeToString, pb.BatchResponse.FromString)
         self._channel = channel
+        self._metadata = self.secret.metadata if self.secret else ()
         self._queue = queue
+        self._on_accepted = on_accepted
         self._on_rejected = on_rejected
-        self._closed = threading.Event()
+        self._changed = threading.Condition()  # Guards the next three, and the replacement of the stream.
+        self._rpcs = 0  # In progress, other than Batch streams.
+        self._streams: set[BatchStream] = set()
+        self.closed = False
+        self._stopped = threading.Event()  # No stream is opened any more.
         self._backoff = Backoff()
         self._open_stream(delay=0)
 
@@ -60,19 +82,70 @@ class Link:
     def ready(self) -> bool:
         return self._stream.ready
 
+    def batch_get(self, request: pb.BatchGetRequest, timeout: float) -> "grpc.Future[pb.BatchGetResponse]":
+        return self._track(lambda: self._batch_get.future(request, timeout=timeout, metadata=self._metadata))
+
+    def scan(self, request: pb.ScanRequest, timeout: float | None) -> ServerStream[pb.ScanResponse]:
+        return self._track(lambda: self._scan(request, timeout=timeout, metadata=self._metadata))
+
+    def map_call(self, request: pb.MapCallRequest, timeout: float | None) -> ServerStream[pb.MapCallResponse]:
+        return self._track(lambda: self._map_call(request, timeout=timeout, metadata=self._metadata))
+
+    def failure_of(self, error: grpc.RpcError) -> Failure:
+        """Classifies the status of one of those RPCs. Whether a rejected Secret is final shows on the next Batch stream."""
+        failure = failure_of(error, self.address)
+        return replace(failure, retryable=True) if self.secret and failure.error.code == Code.UNAUTHENTICATED else failure
+
+    def retire(self) -> None:
+        """Takes no more calls, and closes once those in flight have ended."""
+        self._stop()
+        threading.Thread(target=self._drain, name=f"etalon drain {self.address}", daemon=True).start()
+
     def close(self) -> None:
         """Cancels everything in flight."""
-        self._closed.set()
-        self._stream.half_close()
+        self._stop()
+        with self._changed:
+            self.closed = True
+            self._changed.notify_all()
         self._channel.close()
 
+    def _stop(self) -> None:
+        with self._changed:
+            self._stopped.set()
+            self._stream.half_close()
+
+    def _drain(self) -> None:
+        deadline = time.monotonic() + MAX_DRAIN_SECONDS
+        with self._changed:
+            # A stream without calls is not waited for: it may never connect. Scans last as long as their consumers want.
+            while not self.closed and (self._rpcs or (time.monotonic() < deadline and any(one.busy for one in self._streams))):
+                self._changed.wait(1)
+            self.closed = True
+        self._channel.close()
+
+    def _track(self, start: Callable[[], Rpc]) -> Rpc:
+        with self._changed:
+            if self.closed:
+                raise ValueError("the link is closed")
+            rpc = start()
+            self._rpcs += 1
+        cast("grpc.Future[object]", rpc).add_done_callback(self._untrack)
+        return rpc
+
+    def _untrack(self, _: object) -> None:
+        with self._changed:
+            self._rpcs -= 1
+            self._changed.notify_all()
+
     def _open_stream(self, delay: float) -> None:
-        self._stream = BatchStream(self._queue)
-        threading.Thread(target=self._run, args=(self._stream, delay), name=f"etalon {self.address}", daemon=True).start()
+        with self._changed:
+            if self._stopped.is_set():
+                return
+            self._stream = stream = BatchStream(self._queue, log_in=self.secret is not None)
+            self._streams.add(stream)
+        threading.Thread(target=self._run, args=(stream, delay), name=f"etalon {self.address}", daemon=True).start()
 
     def _renew(self, opened: float, answered: bool) -> None:
-        if self._closed.is_set():
-            return
         if answered or time.monotonic() - opened > _HEALTHY_STREAM_SECONDS:
             self._backoff = Backoff()
             self._open_stream(delay=0)
@@ -80,15 +153,23 @@ class Link:
             self._open_stream(self._backoff.next())
 
     def _run(self, stream: BatchStream, delay: float) -> None:
+        if not self._stopped.wait(delay):
+            self._read(stream)
+        with self._changed:
+            self._streams.remove(stream)
+            self._changed.notify_all()
+
+    def _read(self, stream: BatchStream) -> None:
         """Reads one stream to its end. It opens its successor as soon as it takes no more calls."""
-        if self._closed.wait(delay):
-            return
         self.rejection = None
-        opened, answered, renewed = time.monotonic(), False, False
+        opened, accepted, answered, renewed = time.monotonic(), False, False, False
         failure = unavailable(f"{self.address} ended the stream without a response", lost=True)
         try:
-            for frame in self._batch(stream.frames(), wait_for_ready=True):
-                answered = answered or bool(frame.responses)
+            for frame in self._batch(stream.frames(), wait_for_ready=True, metadata=self._metadata):
+                if not accepted:
+                    accepted, self.login_failure = True, None
+                    self._on_accepted(self)
+                answered = answered or any(response.id for response in frame.responses)  # The login has the ID 0.
                 if frame.closing and not renewed:
                     stream.half_close()
                     self._renew(opened, answered)
@@ -98,13 +179,15 @@ class Link:
             failure = failure_of(error, self.address)
         except ValueError:
             # gRPC raises this for a channel that was closed just before the stream began.
-            if not self._closed.is_set():
+            if not self.closed:
                 raise
-        rejected = is_rejection(failure) and not answered
+        # An accepted stream whose credentials are withdrawn may have executed its calls.
+        rejected = is_rejection(failure) and not accepted
         # The stream's status says nothing about a single call, and another router may serve it.
         stream.end(replace(failure, retryable=True, lost=not rejected))
-        if rejected:
-            self.rejection = replace(failure, retryable=False, lost=False)
-            self._on_rejected(self.rejection)
+        if rejected and not self._stopped.is_set():
+            failure = replace(failure, retryable=False, lost=False)
+            self.login_failure = failure if self.secret and failure.error.code == Code.UNAUTHENTICATED else None
+            self._on_rejected(self, failure)
         if not renewed:
             self._renew(opened, answered)

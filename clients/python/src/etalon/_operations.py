@@ -7,7 +7,7 @@ from typing import Generic, TypeVar
 
 import grpc
 
-from ._attempt import Attempt, Code, Done, Failure, NotSent, failure_of, unavailable
+from ._attempt import Attempt, Code, Done, Failure, NotSent, unavailable
 from ._batch import CALL_OVERHEAD_BYTES, MAX_ATTEMPT_SECONDS
 from ._errors import Error, InvalidArgument, TooLarge
 from ._generated import store_pb2 as pb
@@ -48,6 +48,8 @@ class Operation(abc.ABC, Generic[T]):
             self.retry.may_have_applied()
 
     def expired(self) -> Error:
+        if rejection := self._routers.login_failure():
+            return self.retry.final(rejection.error)
         return self.retry.expired(self._routers.situation())
 
 
@@ -88,12 +90,12 @@ class BatchGet(Operation[pb.BatchGetResponse]):
             try:
                 done(future.result())
             except grpc.RpcError as error:
-                done(failure_of(error, link.address))
+                done(link.failure_of(error))
             except grpc.FutureCancelledError:
                 done(unavailable(_LINK_CLOSED, lost=True))
 
         try:
-            future = link.batch_get.future(self._request, timeout=min(self.retry.time_left(), MAX_ATTEMPT_SECONDS))
+            future = link.batch_get(self._request, timeout=min(self.retry.time_left(), MAX_ATTEMPT_SECONDS))
         except ValueError:  # Another thread has just closed the channel.
             done(unavailable(_LINK_CLOSED, lost=False))
             return NotSent()
@@ -151,7 +153,7 @@ class Paged(Operation[Page]):
             done(link)
             return None
         try:
-            return PageReader(self._open(link, None if math.isinf(time_left) else time_left), link.address)
+            return PageReader(self._open(link, None if math.isinf(time_left) else time_left), link.address, link.failure_of)
         except ValueError:  # Another thread has just closed the channel.
             done(unavailable(_LINK_CLOSED, lost=False))
             return None

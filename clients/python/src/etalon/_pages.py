@@ -2,12 +2,12 @@
 
 import queue
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Generic, Protocol, TypeVar
 
 import grpc
 
-from ._attempt import Done, failure_of, unavailable
+from ._attempt import Done, Failure, unavailable
 
 Page_co = TypeVar("Page_co", covariant=True)
 Page = TypeVar("Page")
@@ -21,9 +21,10 @@ class ServerStream(Protocol[Page_co]):
 class PageReader(Generic[Page]):
     """Reads a page only on demand, so gRPC's flow control slows the router down to the consumer."""
 
-    def __init__(self, stream: ServerStream[Page], address: str) -> None:
+    def __init__(self, stream: ServerStream[Page], address: str, failure_of: Callable[[grpc.RpcError], Failure]) -> None:
         self._stream = stream
         self._address = address
+        self._failure_of = failure_of
         self._demand: queue.SimpleQueue[Done[Page] | None] = queue.SimpleQueue()
         threading.Thread(target=self._run, name=f"etalon pages {address}", daemon=True).start()
 
@@ -44,4 +45,4 @@ class PageReader(Generic[Page]):
             except StopIteration:
                 done(unavailable(f"{self._address} ended the stream before its last page", lost=True))
             except grpc.RpcError as error:
-                done(failure_of(error, self._address))
+                done(self._failure_of(error))

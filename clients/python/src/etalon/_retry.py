@@ -50,7 +50,7 @@ class Retry:
         if failure.lost:
             self.may_have_applied()
         if not failure.retryable:
-            raise failure.error if failure.error.reason in _DEFINITIVE else self._final(failure.error)
+            raise failure.error if failure.error.reason in _DEFINITIVE else self.final(failure.error)
         self._last = failure.error
         return min(self._backoff.next(), self.time_left())
 
@@ -58,9 +58,10 @@ class Retry:
         """Returns the error of a call that has no time left. `situation` says what it was waiting for."""
         detail = situation if self._last is None else f"the last attempt failed with {self._last}"
         reason = "" if self._last is None or self._last.reason == "OUTCOME_UNKNOWN" else self._last.reason
-        return self._final(DeadlineExceeded(Code.DEADLINE_EXCEEDED, reason or "DEADLINE_PASSED", f"timed out: {detail}"))
+        return self.final(DeadlineExceeded(Code.DEADLINE_EXCEEDED, reason or "DEADLINE_PASSED", f"timed out: {detail}"))
 
-    def _final(self, error: Error) -> Error:
+    def final(self, error: Error) -> Error:
+        """Returns `error`, or `OutcomeUnknown` if it would hide that a write may have been applied."""
         if not self._maybe_applied:
             return error
         unknown = OutcomeUnknown(error.code, "OUTCOME_UNKNOWN", f"the write may or may not have been applied ({error})")

@@ -11,17 +11,23 @@ import socket
 import threading
 import time
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import NamedTuple
 
 import grpc
 
 from ._attempt import Attempt, Done, Failure, NotSent, closed, unavailable
 from ._batch import CallQueue
+from ._errors import Unauthenticated
 from ._generated import store_pb2 as pb
+from ._handshake import diagnose
 from ._link import Link
+from ._secret_watcher import SecretWatcher
 
 RESOLVE_SECONDS = 5.0
 URGENT_RESOLVE_SECONDS = 0.5  # While no router is connected.
+SECRET_POLL_SECONDS = 0.5
+DIAGNOSE_SECONDS = 2.0
 
 
 class Address(NamedTuple):
@@ -59,13 +65,16 @@ def _is_ip(host: str) -> bool:
 class Routers:
     """Thread-safe. It starts no thread and no connection before the first call, so a process can fork until then."""
 
-    def __init__(self, names: Sequence[Address], credentials: grpc.ChannelCredentials | None) -> None:
+    def __init__(self, names: Sequence[Address], credentials: grpc.ChannelCredentials | None, watcher: SecretWatcher | None) -> None:
         self._names = names
         self._credentials = credentials
+        self._watcher = watcher
         self._queue = CallQueue()
         self._lock = threading.Lock()
         self._links: dict[tuple[Address, Address], Link] = {}  # Replaced, never changed, so readers need no lock.
+        self._retired: list[Link] = []  # Of earlier versions of the Secret, until their calls have ended.
         self._unresolved: dict[Address, str] = {}
+        self._diagnosis = ""  # Why a handshake with the Secret has failed.
         self._turn = itertools.count()
         self._started = False
         self._closed = threading.Event()
@@ -91,15 +100,20 @@ class Routers:
         """Says what a call without a response is waiting for."""
         if self._ready():
             return "the router did not respond"
-        problems = "".join(f"; {problem}" for problem in list(self._unresolved.values()))
-        return f"cannot connect to a router at {', '.join(map(str, self._names))}{problems}"
+        problems = [*self._unresolved.copy().values(), self._diagnosis, *(self._watcher.problems() if self._watcher else ())]
+        return "; ".join([f"cannot connect to a router at {', '.join(map(str, self._names))}", *filter(None, problems)])
+
+    def login_failure(self) -> Failure | None:
+        """Returns a router's rejection of the Secret, even within the grace period, unless another router is connected."""
+        failure = next(filter(None, (link.login_failure for link in self._links.values())), None)
+        return None if failure is None or self._ready() else self._explained(failure)
 
     def close(self) -> None:
         with self._lock:
             self._closed.set()
-            links, self._links = self._links, {}
+            links, self._links, self._retired = [*self._links.values(), *self._retired], {}, []
         self._queue.close(closed(lost=False))
-        for link in links.values():
+        for link in links:
             link.close()
 
     def _ready(self) -> list[Link]:
@@ -110,7 +124,23 @@ class Routers:
         rejection = next(filter(None, (link.rejection for link in self._links.values())), None)
         return None if rejection is None or self._ready() else rejection
 
-    def _on_rejected(self, failure: Failure) -> None:
+    def _explained(self, failure: Failure) -> Failure:
+        assert self._watcher
+        message = "; ".join([f"the router rejects the credentials in {self._watcher.directory}: {failure.error.message}", *self._watcher.problems()])
+        return replace(failure, error=Unauthenticated(failure.error.code, failure.error.reason, message))
+
+    def _on_accepted(self, link: Link) -> None:
+        if self._watcher:
+            self._watcher.accepted(link.secret)
+            self._diagnosis = ""
+
+    def _on_rejected(self, link: Link, failure: Failure) -> None:
+        if self._watcher and link.login_failure:
+            self._reload(self._watcher)
+            if not self._watcher.rejected(link.secret):
+                return
+            failure = self._explained(failure)
+        link.rejection = failure
         if not self._ready():
             self._queue.fail_waiting(failure)
 
@@ -121,6 +151,9 @@ class Routers:
             if self._started:
                 return
             self._started = True
+        if self._watcher:
+            threading.Thread(target=self._follow_secret, args=(self._watcher,), name="etalon secret", daemon=True).start()
+            threading.Thread(target=self._follow_handshakes, name="etalon handshakes", daemon=True).start()
         for name in self._names:
             if _is_ip(name.host):
                 self._update(name, {name})
@@ -140,6 +173,37 @@ class Routers:
                 due = time.monotonic() + RESOLVE_SECONDS
             self._closed.wait(URGENT_RESOLVE_SECONDS)
 
+    def _follow_secret(self, watcher: SecretWatcher) -> None:
+        while not self._closed.is_set():
+            self._reload(watcher)
+            self._closed.wait(SECRET_POLL_SECONDS)
+
+    def _reload(self, watcher: SecretWatcher) -> None:
+        """Reads the Secret, and replaces the links that have another version of it."""
+        watcher.reload()
+        with self._lock:
+            outdated = {key: link for key, link in self._links.items() if link.secret is not watcher.current}
+            self._links = self._links | {key: self._connect(*key) for key in outdated}
+            self._retired = [link for link in self._retired if not link.closed] + list(outdated.values())
+        for link in outdated.values():
+            link.retire()
+
+    def _follow_handshakes(self) -> None:
+        """While no router is connected, finds out why from one router after another. This can block, so it has its own thread."""
+        turn, delay = itertools.count(), SECRET_POLL_SECONDS
+        while not self._closed.wait(delay):
+            links, delay = list(self._links.items()), SECRET_POLL_SECONDS
+            if not links or any(link.ready or link.login_failure for _, link in links):
+                continue
+            (_, address), link = links[next(turn) % len(links)]
+            assert link.secret
+            cause = diagnose(address.host, address.port, link.secret)
+            self._diagnosis, delay = cause and f"{address}: {cause}", DIAGNOSE_SECONDS
+
+    def _connect(self, name: Address, address: Address) -> Link:
+        security = self._watcher.current if self._watcher else self._credentials
+        return Link(str(address), str(name), security, self._queue, self._on_accepted, self._on_rejected)
+
     def _update(self, name: Address, addresses: set[Address]) -> None:
         with self._lock:
             if self._closed.is_set():
@@ -148,7 +212,7 @@ class Routers:
             gone = [links.pop(key) for key in self._links if key[0] == name and key[1] not in addresses]
             for address in addresses:
                 if (name, address) not in links:
-                    links[name, address] = Link(str(address), str(name), self._credentials, self._queue, self._on_rejected)
+                    links[name, address] = self._connect(name, address)
             self._links = links
         for link in gone:
             link.close()
