@@ -53,7 +53,7 @@ std::string StateOf(const ShardView& shard) {
 
 rpc::StorageClient& View::Client(const std::string& address) {
   auto& client = clients_[address];
-  if (!client) client = std::make_unique<rpc::StorageClient>(address);
+  if (!client) client = std::make_unique<rpc::StorageClient>(address, Addressee{}, admin_);
   return *client;
 }
 

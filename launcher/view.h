@@ -33,9 +33,11 @@ std::string RenderShards(const Shards& shards);
 
 class View {
  public:
-  explicit View(std::string data_dir) : data_dir_(std::move(data_dir)) {}
+  // A secured collection needs the credentials of an admin user.
+  explicit View(std::string data_dir, security::SharedCredentials admin = nullptr)
+      : data_dir_(std::move(data_dir)), admin_(std::move(admin)) {}
 
-  // Asks everybody, each with a short time-out.
+  // Asks everybody, each with a short time-out. With security, it asks as the user admin.
   void Poll();
   const Shards& shards() const { return shards_; }
   const Endpoints& endpoints() const { return endpoints_; }
@@ -55,7 +57,9 @@ class View {
   rpc::StorageClient& Client(const std::string& address);
 
   const std::string data_dir_;
+  const security::SharedCredentials admin_;
   Endpoints endpoints_;
+  security::SharedCredentials credentials_;  // Of `clients_`.
   std::map<std::string, std::unique_ptr<rpc::StorageClient>> clients_;
   Shards shards_;
 };
