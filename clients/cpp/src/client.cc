@@ -31,23 +31,28 @@ std::optional<Error> CheckMetadata(const std::string& key, const std::string& va
   return std::nullopt;
 }
 
-// Fills `addresses` from the Secret if it is empty.
+// Fills `addresses` from a directory if it is empty.
 Result<std::shared_ptr<internal::SecretWatcher>> OpenSecret(const Options& options,
-                                                            const std::string& directory,
                                                             std::vector<std::string>* addresses) {
   if (options.credentials || options.metadata.contains("authorization"))
-    return InvalidOption("secret_directory excludes credentials and authorization metadata");
+    return InvalidOption("a Secret excludes credentials and authorization metadata");
+  const std::optional<std::string>& directory = options.secret_directory;
+  if (directory && options.secret_source)
+    return InvalidOption("secret_directory excludes secret_source");
+  SecretSource source = directory ? internal::DirectorySource(*directory)
+                                  : options.secret_source.value_or(SecretSource());
+  if (!source.read) return InvalidOption("secret_source needs a read function");
   const auto unusable = [&](const Error& error) {
-    return InvalidOption("cannot use the Secret in '" + directory + "': " + error.message);
+    return InvalidOption("cannot use the Secret in '" + source.name + "': " + error.message);
   };
-  Result<internal::Secret> secret = internal::ReadSecret(directory);
+  Result<internal::Secret> secret = internal::ReadSecret(source, /*after_failure=*/false);
   if (!secret.ok()) return unusable(secret.error());
-  if (addresses->empty()) {
-    Result<std::vector<std::string>> listed = internal::ReadSecretAddresses(directory);
+  if (directory && addresses->empty()) {
+    Result<std::vector<std::string>> listed = internal::ReadSecretAddresses(*directory);
     if (!listed.ok()) return unusable(listed.error());
     *addresses = *std::move(listed);
   }
-  return std::make_shared<internal::SecretWatcher>(directory, *std::move(secret));
+  return std::make_shared<internal::SecretWatcher>(std::move(source), *std::move(secret));
 }
 
 template <class Request>
@@ -173,8 +178,8 @@ Result<std::unique_ptr<Client>> Client::Connect(const std::vector<std::string>& 
                                                 Options options) {
   std::vector<std::string> routers = addresses;
   std::shared_ptr<internal::SecretWatcher> secrets;
-  if (options.secret_directory) {
-    auto opened = OpenSecret(options, *options.secret_directory, &routers);
+  if (options.secret_directory || options.secret_source) {
+    auto opened = OpenSecret(options, &routers);
     if (!opened.ok()) return opened.error();
     secrets = *std::move(opened);
   }

@@ -20,7 +20,7 @@ namespace {
 constexpr std::size_t kMaxSecretFileBytes = std::size_t{1} << 20;
 constexpr int kMaxReadPasses = 5;
 
-using SecretFiles = std::map<std::string, std::string>;
+using SecretFiles = SecretSource::Files;
 
 Error BadSecret(std::string message) {
   return MakeError(grpc::INVALID_ARGUMENT, "MALFORMED", std::move(message));
@@ -57,7 +57,7 @@ Result<SecretFiles> ReadExisting(const std::filesystem::path& directory,
     if (bytes.size() > kMaxSecretFileBytes)
       return BadSecret("the file " + name + " is larger than 1 MiB");
     if (!in.eof()) return BadSecret("the file " + name + " cannot be read");
-    files[name] = PlainText(bytes);
+    files[name] = std::move(bytes);
   }
   return files;
 }
@@ -103,23 +103,35 @@ Result<Secret> ParseSecret(const SecretFiles& files) {
   return secret;
 }
 
-}  // namespace
-
-Result<Secret> ReadSecret(const std::string& directory) {
+Result<SecretFiles> ReadOneVersion(const std::string& directory) {
   std::optional<SecretFiles> previous;
   for (int pass = 0; pass < kMaxReadPasses; ++pass) {
     Result<SecretFiles> files = ReadExisting(
         directory, {"ca.crt", "server-name", "username", "password", "tls.crt", "tls.key"});
     if (!files.ok()) return files.error();
-    if (previous == *files) return ParseSecret(*files);
+    if (previous == *files) return files;
     previous = *std::move(files);
   }
   return BadSecret("the files keep changing");
 }
 
+}  // namespace
+
+SecretSource DirectorySource(const std::string& directory) {
+  return {directory, [directory](bool /*after_failure*/) { return ReadOneVersion(directory); }};
+}
+
+Result<Secret> ReadSecret(const SecretSource& source, bool after_failure) {
+  Result<SecretFiles> files = source.read(after_failure);
+  if (!files.ok()) return files.error();
+  for (auto& [name, content] : *files) content = PlainText(content);
+  return ParseSecret(*files);
+}
+
 Result<std::vector<std::string>> ReadSecretAddresses(const std::string& directory) {
   Result<SecretFiles> files = ReadExisting(directory, {"address"});
   if (!files.ok()) return files.error();
+  for (auto& [name, content] : *files) content = PlainText(content);
   if (auto error = CheckPresent(*files, "address")) return *error;
   std::ranges::replace(files->at("address"), ',', ' ');
   std::istringstream list(files->at("address"));

@@ -1,10 +1,11 @@
-// Reads and checks the directory of a user's Secret. Files may have a byte order mark, CRLF line
+// Reads and checks the files of a user's Secret. Files may have a byte order mark, CRLF line
 // ends and surrounding white space. Errors name the file and never quote it.
 #pragma once
 
 #include <string>
 #include <vector>
 
+#include "etalon/client.h"
 #include "etalon/result.h"
 
 namespace etalon::client::internal {
@@ -19,8 +20,9 @@ struct Secret {
   bool operator==(const Secret&) const = default;
 };
 
-// The result never mixes two versions of a directory that is replaced meanwhile.
-Result<Secret> ReadSecret(const std::string& directory);
+// The source never mixes two versions of a directory that is replaced meanwhile.
+SecretSource DirectorySource(const std::string& directory);
+Result<Secret> ReadSecret(const SecretSource& source, bool after_failure);
 Result<std::vector<std::string>> ReadSecretAddresses(const std::string& directory);
 
 }  // namespace etalon::client::internal

@@ -17,13 +17,12 @@ constexpr std::chrono::seconds kDiagnosisLifetime{5};
 
 }  // namespace
 
-SecretWatcher::SecretWatcher(std::string directory, Secret first)
-    : directory_(std::move(directory)),
-      current_(std::make_shared<const Secret>(std::move(first))) {}
+SecretWatcher::SecretWatcher(SecretSource source, Secret first)
+    : source_(std::move(source)), current_(std::make_shared<const Secret>(std::move(first))) {}
 
 SharedSecret SecretWatcher::Current() {
   const std::lock_guard lock(mutex_);
-  if (Clock::now() >= next_read_) Reload();
+  if (Clock::now() >= next_read_) Reload(/*after_failure=*/false);
   return current_;
 }
 
@@ -34,7 +33,7 @@ void SecretWatcher::OnAccepted(const SharedSecret& used) {
 
 bool SecretWatcher::OnRejected(const SharedSecret& used) {
   const std::lock_guard lock(mutex_);
-  if (used == current_) Reload();
+  if (used == current_) Reload(/*after_failure=*/true);
   if (used != current_) return true;
   if (!rejected_since_) rejected_since_ = Clock::now();
   return Clock::now() - *rejected_since_ < kRejectionGrace;
@@ -45,7 +44,7 @@ Error SecretWatcher::Explain(Error error, const HostPort& router, const Secret& 
     return error.message.find(text) != std::string::npos;
   };
   if (error.code == grpc::UNAUTHENTICATED) {
-    error.message = "the router rejects the credentials in " + directory_ + ": " + error.message;
+    error.message = "the router rejects the credentials in " + source_.name + ": " + error.message;
   } else if (mentions("andshake") || mentions("Socket closed")) {
     std::string cause = Diagnosis(router, used);
     if (cause.empty() && !used.certificate.empty()) cause = "the router may not accept tls.crt";
@@ -53,15 +52,15 @@ Error SecretWatcher::Explain(Error error, const HostPort& router, const Secret& 
   }
   if (IsOutOfDate(used.certificate)) error.message += "; tls.crt has expired or is not valid yet";
   const std::lock_guard lock(mutex_);
-  Reload();
+  Reload(/*after_failure=*/true);
   if (!unusable_.empty())
-    error.message += "; the current files in " + directory_ + " are ignored: " + unusable_;
+    error.message += "; the current files in " + source_.name + " are ignored: " + unusable_;
   return error;
 }
 
-void SecretWatcher::Reload() {
+void SecretWatcher::Reload(bool after_failure) {
   next_read_ = Clock::now() + kSecretPollInterval;
-  Result<Secret> read = ReadSecret(directory_);
+  Result<Secret> read = ReadSecret(source_, after_failure);
   unusable_ = read.ok() ? "" : read.error().message;
   if (!read.ok() || *read == *current_) return;
   current_ = std::make_shared<const Secret>(*std::move(read));

@@ -20,7 +20,7 @@ using SharedSecret = std::shared_ptr<const Secret>;
 // Thread-safe. It has no thread: its callers read the files.
 class SecretWatcher {
  public:
-  SecretWatcher(std::string directory, Secret first);
+  SecretWatcher(SecretSource source, Secret first);
 
   // Reads the files again if that was last done more than a second ago.
   SharedSecret Current();
@@ -34,14 +34,14 @@ class SecretWatcher {
 
  private:
   // Requires the mutex.
-  void Reload();
+  void Reload(bool after_failure);
   std::string Diagnosis(const HostPort& router, const Secret& used);
 
-  const std::string directory_;
+  const SecretSource source_;
   std::mutex mutex_;
   SharedSecret current_;
   TimePoint next_read_;
-  std::string unusable_;  // Why the files on disk are not in force.
+  std::string unusable_;  // Why the current files are not in force.
   std::optional<TimePoint> rejected_since_;
   std::map<std::string, std::string> diagnoses_;  // By router.
   TimePoint diagnoses_expire_;

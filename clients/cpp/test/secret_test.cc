@@ -136,6 +136,22 @@ TEST_F(Secrets, WithdrawnPasswordIsReplacedAndTheWriteKeepsItsId) {
   EXPECT_EQ(requests[1].put().SerializeAsString(), requests[3].put().SerializeAsString());
 }
 
+TEST_F(Secrets, ASourceInMemoryIsToldToReadAgainAfterARejection) {
+  SecretSource::Files files = {{"ca.crt", server_.certificate},
+                               {"server-name", kServerName},
+                               {"username", "app\r\n"},
+                               {"password", "first"}};
+  const SecretSource source = {"memory", [&](bool after_failure) -> Result<SecretSource::Files> {
+                                 if (after_failure) files["password"] = "second";
+                                 return files;
+                               }};
+  EXPECT_FALSE(Client::Connect({}, {.secret_directory = directory_, .secret_source = source}).ok());
+  EXPECT_FALSE(Client::Connect({router_.address()}, {.secret_source = SecretSource()}).ok());
+  withdraw_ = true;
+  EXPECT_TRUE(Put(*MustConnect({router_.address()}, {.secret_source = source})).ok());
+  EXPECT_EQ(files["password"], "second");
+}
+
 TEST_F(Secrets, RemovedUserLeavesAWriteInDoubt) {
   withdraw_ = true;
   const Error error = Put(*Connect()).error();

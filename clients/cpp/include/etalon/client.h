@@ -29,6 +29,17 @@ namespace internal {
 class Dispatcher;
 }
 
+// A user's Secret that is not in a directory, such as one from the Kubernetes API.
+struct SecretSource {
+  using Files = std::map<std::string, std::string>;  // By name, as in the directory.
+
+  std::string name;  // For error messages.
+  // Returns the current files. The client calls it about once a second while in use, from any of
+  // its threads but never concurrently, and waits for it. `after_failure` is true if a connection
+  // or a login has just failed, so that a cached version may be out of date.
+  std::function<Result<Files>(bool after_failure)> read;
+};
+
 struct Options {
   // The default time limit of a call, retries included. For scans and map calls it limits the time
   // without progress.
@@ -47,6 +58,8 @@ struct Options {
   // The client follows changes of the password, the certificate and the CA without failing a call.
   // It ignores files that are unreadable or do not belong together.
   std::optional<std::string> secret_directory = std::nullopt;
+  // The same without files on disk. It excludes `secret_directory`, and supplies no addresses.
+  std::optional<SecretSource> secret_source = std::nullopt;
 };
 
 struct CallOptions {
