@@ -100,8 +100,12 @@ Result<v1::Target> ParseKey(Target& target, const std::string& text) {
   v1::Target key;
   ETALON_RETURN_IF_ERROR(target.Connect());
   if (text.rfind("bucket:", 0) == 0) {
-    if (!target.data_dir().empty() || target.levels().bucket_count == 0)
-      ETALON_RETURN_IF_ERROR(target.Observe());
+    if (!target.data_dir().empty() || target.levels().bucket_count == 0) {
+      // A user who is not an admin gets the levels from the routers.
+      const Status observed = target.Observe();
+      if (!IsSecurityFailure(observed) || target.levels().bucket_count == 0)
+        ETALON_RETURN_IF_ERROR(observed);
+    }
     ETALON_ASSIGN_OR_RETURN(const BucketId bucket, target.Bucket(text.substr(7)));
     // Routers know buckets of one level only.
     const std::uint8_t highest = target.levels().highest;

@@ -96,7 +96,8 @@ Status Import(Target& target, Format format, const ImportOptions& options) {
   const std::string name = file->name();
   // Envelopes need no schema, so they also go to routers that are old or still starting.
   const Result<Schema> fetched = FetchSchema(target);
-  if (!options.read.key_field.empty() || target.routers().empty())
+  if (!options.read.key_field.empty() || target.routers().empty() ||
+      IsSecurityFailure(fetched.status()))
     ETALON_RETURN_IF_ERROR(fetched.status());
   const auto schema = fetched.ok() ? std::optional(*fetched) : std::nullopt;
 

@@ -1,9 +1,12 @@
+#include <chrono>
 #include <nlohmann/json.hpp>
 #include <utility>
 
 #include "ctl/kubernetes/objects.h"
 #include "ctl/platform.h"
+#include "ctl/secret_files.h"
 #include "operator/manifest/manifest.h"
+#include "security/crypto.h"
 
 namespace etalon::ctl {
 namespace {
@@ -13,6 +16,14 @@ std::string TextAt(const nlohmann::json& object, const char* pointer) {
 }
 
 Process ProcessOfPod(const Pod& pod) { return {pod.name, pod.address, pod.running}; }
+
+Result<security::Files> ReadKubernetesSecret(const Kubectl& kubectl, const std::string& name) {
+  ETALON_ASSIGN_OR_RETURN(security::Files files, kubectl.GetSecretData(name));
+  for (auto& [file, content] : files) {
+    ETALON_ASSIGN_OR_RETURN(content, security::Base64Decode(content));
+  }
+  return files;
+}
 
 class KubernetesPlatform final : public Platform {
  public:
@@ -56,6 +67,16 @@ class KubernetesPlatform final : public Platform {
   Result<std::string> SetShardNum(std::uint32_t shard_num) override {
     ETALON_RETURN_IF_ERROR(kubectl_.Scale(shard_num));
     return "shardedcollection/" + kubectl_.collection();
+  }
+
+  Result<SecretSource> UserSecret(const std::string& user) const override {
+    ETALON_ASSIGN_OR_RETURN(const std::string name, SecretNameOf(kubectl_.collection(), user));
+    // Each read runs kubectl, and leaves an entry in the cluster's audit log.
+    return SecretSource{
+        .name = name,
+        .read = [kubectl = kubectl_, name] { return ReadKubernetesSecret(kubectl, name); },
+        .poll_interval = std::chrono::minutes(1),
+        .recheck_interval = std::chrono::milliseconds(500)};
   }
 
   const Kubectl* kubectl() const override { return &kubectl_; }

@@ -7,6 +7,7 @@
 #include "common/text/text_reader.h"
 #include "ctl/manifest_edit.h"
 #include "ctl/platform.h"
+#include "ctl/secret_files.h"
 #include "env/posix/deployment.h"
 #include "operator/manifest/manifest.h"
 
@@ -126,6 +127,14 @@ class LocalPlatform final : public Platform {
     ETALON_ASSIGN_OR_RETURN(const std::string after, WithShardNum(text.str(), shard_num, path));
     ETALON_RETURN_IF_ERROR(ReplaceManifest(path, after));
     return path;
+  }
+
+  Result<SecretSource> UserSecret(const std::string& user) const override {
+    const std::string collection = endpoints_.value("name", "");
+    ETALON_ASSIGN_OR_RETURN(const std::string name, SecretNameOf(collection, user));
+    if (collection.empty()) return SecretSource();
+    const std::string directory = data_dir_ + "/secrets/" + name;
+    return SecretSource{directory, [directory] { return ReadSecretDirectory(directory); }};
   }
 
   std::string data_dir() const override { return data_dir_; }

@@ -12,6 +12,7 @@
 #include "common/text/text_reader.h"
 #include "ctl/commands.h"
 #include "ctl/kubernetes/plugin.h"
+#include "ctl/open_target.h"
 #include "proto/functions.h"
 #include "proto/version.h"
 
@@ -21,14 +22,13 @@ using namespace etalon;       // NOLINT: the program's own namespace
 using namespace etalon::ctl;  // NOLINT
 
 struct Flags {
-  std::string data = ".";
+  TargetOptions target;
   std::string output = "table";
   double timeout_seconds = 5, interval_seconds = 2;
   std::string shard, to, status, bucket, space, key, record, value, file, function, args, task,
       replica, release, mode = "rw";
   std::uint32_t limit = 100, shard_num = 0;
   bool verify = false, watch = false, yes = false, raw = false, dry_run = false;
-  std::vector<std::string> routers;
   KubectlOptions kubernetes;
   ImportOptions import;
   MapCallOptions map_call;
@@ -43,6 +43,12 @@ v1::Mode ModeOf(const std::string& name) {
   return v1::MODE_RW;
 }
 
+CLI::Validator NotEmpty() {
+  return {
+      [](const std::string& text) { return std::string(text.empty() ? "must not be empty" : ""); },
+      ""};
+}
+
 void AddRecordArguments(CLI::App* sub, Flags* f) {
   sub->add_option("space", f->space, "Name of the space")->required();
   sub->add_option("shard-key", f->key, "Sharding key, or bucket:N")->required();
@@ -51,15 +57,12 @@ void AddRecordArguments(CLI::App* sub, Flags* f) {
 
 void AddImportOptions(CLI::App* sub, Flags* f) {
   ReadOptions& read = f->import.read;
-  const CLI::Validator not_empty(
-      [](const std::string& text) { return std::string(text.empty() ? "must not be empty" : ""); },
-      "");
   sub->add_option("file", f->import.file, "File to read, optionally gzipped; - is standard input")
       ->required();
   auto* space = sub->add_option("--space", read.space, "Store plain documents in this space");
   auto* key =
       sub->add_option("--key-field", read.key_field, "Field or column that holds the record key")
-          ->check(not_empty)
+          ->check(NotEmpty())
           ->needs(space);
   space->needs(key);
   sub->add_option("--shard-key-field", read.shard_key_field,
@@ -116,6 +119,23 @@ CLI::Option* AddKubernetesOptions(CLI::App* app, KubectlOptions* options) {
   return collection;
 }
 
+void AddLoginOptions(CLI::App* app, TargetOptions* options) {
+  const char* secret = std::getenv("ETALON_SECRET_DIR");
+  if (secret != nullptr && *secret != '\0') options->secret_dir = secret;
+  // An unset variable in a script must not select the user admin.
+  app->add_option_function<std::string>(
+         "--secret", [options](const std::string& directory) { options->secret_dir = directory; },
+         "Connect with the user's Secret in this directory (default: $ETALON_SECRET_DIR)")
+      ->type_name("DIR")
+      ->check(NotEmpty());
+  app->add_option_function<std::string>(
+         "--user", [options](const std::string& name) { options->user = name; },
+         "Connect as this user of the collection (default: admin, if it has security)")
+      ->type_name("NAME")
+      ->check(NotEmpty())
+      ->excludes("--secret", "--router");
+}
+
 void AddStatusOptions(CLI::App* sub, Flags* f) {
   auto* verify = sub->add_flag("--verify", f->verify, "Compare the checksums of the replicas");
   auto* watch = sub->add_flag("-w,--watch", f->watch,
@@ -153,14 +173,16 @@ int main(int argc, char** argv) {
       "4 unavailable (retry), 5 rejected in the current state.");
   app.require_subcommand(1);
   const char* data = std::getenv("ETALON_DATA");
-  if (data != nullptr) f.data = data;
-  const auto* data_option = app.add_option(
-      "--data", f.data, "The operator's data directory (default: $ETALON_DATA, or .)");
-  app.add_option("--router", f.routers,
+  if (data != nullptr) f.target.data_dir = data;
+  app.add_option_function<std::string>(
+      "--data", [&f](const std::string& directory) { f.target.data_dir = directory; },
+      "The operator's data directory (default: $ETALON_DATA, or .)");
+  app.add_option("--router", f.target.routers,
                  "Connect to this router instead of using --data; repeatable")
       ->type_name("HOST:PORT")
       ->allow_extra_args(false);
   const auto* collection = AddKubernetesOptions(&app, &f.kubernetes);
+  AddLoginOptions(&app, &f.target);
   app.add_option("-o,--output", f.output, "Output format")->check(CLI::IsMember({"table", "json"}));
   app.add_option("--timeout", f.timeout_seconds, "Timeout of each request, in seconds (default: 5)")
       ->check(CLI::PositiveNumber);
@@ -336,11 +358,9 @@ int main(int argc, char** argv) {
   }
   const Duration timeout = FromSeconds(f.timeout_seconds);
   const Format format = f.output == "json" ? Format::kJson : Format::kTable;
-  auto target = !f.routers.empty()    ? Target::OpenRouters(f.routers, timeout)
-                : collection->empty() ? Target::Open(OpenLocalPlatform(f.data), timeout)
-                                      : Target::Open(OpenKubernetesPlatform(f.kubernetes), timeout);
-  if (target.ok()) return Finish(command(*target, format));
-  const bool named =
-      data != nullptr || !data_option->empty() || !f.routers.empty() || !collection->empty();
-  return Finish(f.dry_run && !named ? CheckImport(nullptr, format, f.import) : target.status());
+  if (!collection->empty()) f.target.kubernetes = f.kubernetes;
+  Result<Target> target = OpenTarget(f.target, timeout);
+  if (target.ok()) return Finish(target->login().Explain(command(*target, format)));
+  const bool offline = f.dry_run && !f.target.NamesCollection();
+  return Finish(offline ? CheckImport(nullptr, format, f.import) : target.status());
 }

@@ -45,8 +45,9 @@ std::string WaitText(const nlohmann::json& wait) {
                      next.empty() ? "" : "; " + next);
 }
 
-std::string UnreachableAt(const Process& process) {
-  return process.address + (process.error.empty() ? "" : ": " + process.error);
+std::string WhyNoInfo(const Process& process) {
+  return (process.rejected ? "rejects the login at " : "is unreachable at ") + process.address +
+         (process.error.empty() ? "" : ": " + process.error);
 }
 
 // Of all shards that have a leader.
@@ -170,8 +171,7 @@ Status ShowStatus(Target& target, Format format, bool verify) {
     for (const Replica& replica : target.replicas()) {
       if (replica.shard != shard) continue;
       if (!replica.info) {
-        std::printf("  %-24s is unreachable at %s\n", replica.name.c_str(),
-                    UnreachableAt(replica).c_str());
+        std::printf("  %-24s %s\n", replica.name.c_str(), WhyNoInfo(replica).c_str());
         continue;
       }
       const auto& info = *replica.info;
@@ -188,7 +188,7 @@ Status ShowStatus(Target& target, Format format, bool verify) {
   }
   for (const Router& router : target.routers()) {
     if (!router.info) {
-      std::printf("%s  is unreachable at %s\n", router.name.c_str(), UnreachableAt(router).c_str());
+      std::printf("%s  %s\n", router.name.c_str(), WhyNoInfo(router).c_str());
       continue;
     }
     const auto& info = *router.info;

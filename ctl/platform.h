@@ -9,6 +9,7 @@
 #include "common/deployment.h"
 #include "common/status.h"
 #include "ctl/kubernetes/kubectl.h"
+#include "ctl/login.h"
 #include "ctl/processes.h"
 #include "operator/manifest/collection_spec.h"
 
@@ -28,6 +29,9 @@ class Platform {
   virtual Result<controller::CollectionSpec> Spec() const = 0;
   // Returns the name of the manifest that it changed.
   virtual Result<std::string> SetShardNum(std::uint32_t shard_num) = 0;
+  // Where the operator keeps the Secret of `user`. This reads nothing yet, and the result does not
+  // refer to this object.
+  virtual Result<SecretSource> UserSecret(const std::string& user) const = 0;
 
   // Empty unless the platform is local.
   virtual std::string data_dir() const { return ""; }

@@ -14,7 +14,8 @@ struct Process {
   std::string name;
   std::string address;
   bool running = true;     // false if the platform knows that it cannot respond
-  std::string error = {};  // why its port cannot be forwarded
+  std::string error = {};  // why its port cannot be forwarded, or the TLS or login failure
+  bool rejected = false;   // it is reachable, but has rejected the login
 };
 
 struct Replica : Process {

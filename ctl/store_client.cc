@@ -7,6 +7,7 @@
 
 #include "common/random.h"
 #include "ctl/schema.h"
+#include "ctl/secret_files.h"
 #include "env/posix/os.h"
 #include "proto/api_mapping.h"
 #include "rpc/addressee.h"
@@ -28,6 +29,18 @@ Result<v1::ClientCall> UntypedCall(const api::v1::Request& request,
     call.mutable_request()->set_sequence(options.request_id->sequence());
   }
   return call;
+}
+
+// `login` outlives the result. A client cannot change to plaintext, so it keeps the last
+// credentials.
+client::SecretSource SourceOfLogin(Login& login, security::SharedCredentials first) {
+  return {login.name(),
+          [&login, last = std::move(first)](
+              bool after_failure) mutable -> client::Result<client::SecretSource::Files> {
+            if (after_failure) login.Recheck(last);
+            if (const auto current = login.Current(); current.ok() && *current) last = *current;
+            return FilesOfCredentials(*last);
+          }};
 }
 
 }  // namespace
@@ -79,6 +92,8 @@ Result<std::unique_ptr<StoreClient>> StoreClient::Open(Target& target, Use use) 
   options.timeout = std::chrono::ceil<std::chrono::milliseconds>(timeout);
   options.metadata = rpc::MetadataFor(target.addressee());
   options.wait_for_router = use == Use::kBulk;
+  if (target.router_credentials())
+    options.secret_source = SourceOfLogin(target.login(), target.router_credentials());
   auto client = client::Client::Connect(target.router_addresses(), std::move(options));
   if (!client.ok()) return ToStatus(client.error());
   return std::unique_ptr<StoreClient>(new StoreClient(target, timeout, *std::move(client)));
@@ -136,7 +151,7 @@ void StoreClient::SubmitUntyped(const api::v1::Request& request, const client::C
   if (!call.ok()) return done(call.status());
   std::call_once(pool_created_, [this] {
     pool_ = std::make_unique<rpc::RouterPool>(target_.router_addresses(), OsSeed(), timeout_,
-                                              target_.addressee());
+                                              target_.addressee(), target_.router_credentials());
   });
   // Write would replace the request ID.
   pool_->Read(*std::move(call),

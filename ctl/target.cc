@@ -11,13 +11,6 @@
 namespace etalon::ctl {
 namespace {
 
-Status CheckRouterAddress(const std::string& address) {
-  const Result<HostPort> split = SplitHostPort(address);
-  if (split.ok() && split->port != 0 && split->host.find('/') == std::string::npos)
-    return OkStatus();
-  return InvalidArgument("--router must be HOST:PORT or [IPV6]:PORT, but it is '" + address + "'");
-}
-
 template <class T>
 std::vector<T*> PointersTo(std::vector<T>& items) {
   std::vector<T*> pointers;
@@ -28,20 +21,29 @@ std::vector<T*> PointersTo(std::vector<T>& items) {
 
 }  // namespace
 
-Target::Target(std::unique_ptr<Platform> platform, Duration timeout)
-    : platform_(std::move(platform)), timeout_(timeout) {
+bool IsRouterAddress(const std::string& address) {
+  const Result<HostPort> split = SplitHostPort(address);
+  return split.ok() && split->port != 0 && split->host.find('/') == std::string::npos;
+}
+
+Target::Target(std::unique_ptr<Platform> platform, Duration timeout, std::shared_ptr<Login> login,
+               bool login_follows_status)
+    : platform_(std::move(platform)),
+      timeout_(timeout),
+      login_(std::move(login)),
+      login_follows_status_(login_follows_status) {
+  if (login_follows_status_) login_->SetUse(SecretUseFor(OperatorStatus()));
   SetAddressee(platform_ ? platform_->addressee() : Addressee());
 }
 
-Result<Target> Target::Open(Result<std::unique_ptr<Platform>> platform, Duration timeout) {
-  ETALON_RETURN_IF_ERROR(platform.status());
-  return Target(*std::move(platform), timeout);
-}
-
-Result<Target> Target::OpenRouters(const std::vector<std::string>& addresses, Duration timeout) {
-  Target out(nullptr, timeout);
+Result<Target> Target::OpenRouters(const std::vector<std::string>& addresses, Duration timeout,
+                                   std::shared_ptr<Login> login) {
+  Target out(nullptr, timeout, std::move(login), /*login_follows_status=*/false);
   for (const std::string& address : addresses) {
-    ETALON_RETURN_IF_ERROR(CheckRouterAddress(address));
+    if (!IsRouterAddress(address)) {
+      return InvalidArgument("--router must be HOST:PORT or [IPV6]:PORT, but it is '" + address +
+                             "'");
+    }
     out.routers_.push_back({{address, address}});
   }
   ETALON_RETURN_IF_ERROR(out.List());
@@ -51,7 +53,7 @@ Result<Target> Target::OpenRouters(const std::vector<std::string>& addresses, Du
 void Target::SetAddressee(const Addressee& addressee) {
   addressee_ = addressee;
   connections_ = std::make_unique<Connections>(addressee, timeout_,
-                                               platform_ ? platform_->kubectl() : nullptr);
+                                               platform_ ? platform_->kubectl() : nullptr, login_);
 }
 
 Status Target::List() {
@@ -97,6 +99,7 @@ Status Target::Refresh() {
   listed_ = false;
   if (!platform_) return OkStatus();
   ETALON_RETURN_IF_ERROR(platform_->Refresh());
+  if (login_follows_status_) login_->SetUse(SecretUseFor(OperatorStatus()));
   const CollectionId now = platform_->addressee().collection;
   if (!addressee_.collection || !now || now == addressee_.collection) return OkStatus();
   return FailedPrecondition(Reason::kNone,
@@ -104,17 +107,49 @@ Status Target::Refresh() {
 }
 
 Status Target::Connect() {
-  if (RouterTunnel* tunnel = connections_->tunnel()) {
-    ETALON_ASSIGN_OR_RETURN(tunnel_address_, tunnel->Open());
-    listed_ = false;
-    routers_.assign(1, Router{{platform_->kubectl()->collection(), tunnel_address_}});
-    if (auto info = router().Info(timeout_); info.ok()) routers_[0].info = *std::move(info);
-    return OkStatus();
-  }
+  if (RouterTunnel* tunnel = connections_->tunnel()) return ConnectThroughTunnel(*tunnel);
   ETALON_RETURN_IF_ERROR(List());
   if (routers_.empty())
     return Unavailable(Reason::kNone, "the collection has no router; check spec.router.replicas");
-  return connections_->Observe({}, PointersTo(routers_));
+  ETALON_RETURN_IF_ERROR(connections_->Observe({}, PointersTo(routers_)));
+  return UpdateRouterCredentials();
+}
+
+Status Target::ConnectThroughTunnel(RouterTunnel& tunnel) {
+  ETALON_RETURN_IF_ERROR(UpdateRouterCredentials());
+  ETALON_ASSIGN_OR_RETURN(tunnel_address_, tunnel.Open());
+  listed_ = false;
+  routers_.assign(1, Router{{platform_->kubectl()->collection(), tunnel_address_}});
+  auto info = router().Info(timeout_);
+  if (IsSecurityFailure(info.status()) && login_->Recheck(router_credentials_)) {
+    ETALON_RETURN_IF_ERROR(UpdateRouterCredentials());
+    info = router().Info(timeout_);
+  }
+  if (IsSecurityFailure(info.status())) return info.status();
+  if (info.ok()) routers_[0].info = *std::move(info);
+  return OkStatus();
+}
+
+Status Target::UpdateRouterCredentials() {
+  ETALON_ASSIGN_OR_RETURN(security::SharedCredentials credentials, login_->Current());
+  if (credentials != router_credentials_) router_.reset();
+  router_credentials_ = std::move(credentials);
+  return OkStatus();
+}
+
+Status Target::ObserveAsAdmin(const std::vector<Replica*>& replicas,
+                              const std::vector<Router*>& routers) {
+  Status status = connections_->Observe(replicas, routers);
+  if (status.code() != Code::kUnauthenticated) return status;
+  ETALON_ASSIGN_OR_RETURN(const security::SharedCredentials credentials, login_->Current());
+  if (!credentials) return status;
+  // Storages know only the admin users, so they take any other for a wrong credential.
+  if (routers.empty()) ETALON_RETURN_IF_ERROR(connections_->Observe({}, PointersTo(routers_)));
+  if (std::ranges::none_of(routers_, [](const Router& r) { return r.info.has_value(); }))
+    return status;
+  return {Code::kPermissionDenied, Reason::kNone,
+          "this command needs an admin user; the routers accept the Secret " + login_->name() +
+              ", but the storages do not"};
 }
 
 Result<Platform*> Target::RequirePlatform(const std::string& command) const {
@@ -129,7 +164,7 @@ nlohmann::json Target::OperatorStatus() const {
 
 Status Target::Observe() {
   ETALON_RETURN_IF_ERROR(List());
-  return connections_->Observe(PointersTo(replicas_), PointersTo(routers_));
+  return ObserveAsAdmin(PointersTo(replicas_), PointersTo(routers_));
 }
 
 Status Target::ObserveLeaders() {
@@ -141,7 +176,7 @@ Status Target::ObserveLeaders() {
   for (Replica& replica : replicas_) {
     if (expected.contains(replica.name)) ask.push_back(&replica);
   }
-  ETALON_RETURN_IF_ERROR(connections_->Observe(ask, {}));
+  ETALON_RETURN_IF_ERROR(ObserveAsAdmin(ask, {}));
   std::set<std::string> found;
   for (const Replica* replica : ask) {
     if (replica->info && replica->info->leader()) found.insert(replica->shard);
@@ -150,7 +185,7 @@ Status Target::ObserveLeaders() {
   for (Replica& replica : replicas_) {
     if (!found.contains(replica.shard) && !expected.contains(replica.name)) ask.push_back(&replica);
   }
-  return connections_->Observe(ask, {});
+  return ObserveAsAdmin(ask, {});
 }
 
 std::vector<std::string> Target::Shards() const {
@@ -239,13 +274,13 @@ std::uint64_t Target::Parts(const v1::InfoResponse& info) const {
 
 rpc::RouterClient& Target::router() {
   if (!router_ && !tunnel_address_.empty())
-    router_ = std::make_unique<rpc::RouterClient>(tunnel_address_, addressee_);
+    router_ = std::make_unique<rpc::RouterClient>(tunnel_address_, addressee_, router_credentials_);
   if (!router_) {
     auto it = std::find_if(routers_.begin(), routers_.end(),
                            [](const Router& r) { return r.info.has_value(); });
     if (it == routers_.end()) it = routers_.begin();
     ETALON_CHECK(it != routers_.end(), "Connect must succeed before a router is used");
-    router_ = std::make_unique<rpc::RouterClient>(it->address, addressee_);
+    router_ = std::make_unique<rpc::RouterClient>(it->address, addressee_, router_credentials_);
   }
   return *router_;
 }

@@ -10,6 +10,7 @@
 #include "common/status.h"
 #include "ctl/bucket.h"
 #include "ctl/connections.h"
+#include "ctl/login.h"
 #include "ctl/platform.h"
 #include "ctl/processes.h"
 #include "rpc/client/router_client.h"
@@ -17,15 +18,22 @@
 
 namespace etalon::ctl {
 
+// Whether it is HOST:PORT or [IPV6]:PORT.
+bool IsRouterAddress(const std::string& address);
+
 class Target {
  public:
-  // Passes on the failure to open the platform.
-  static Result<Target> Open(Result<std::unique_ptr<Platform>> platform, Duration timeout);
+  // With `login_follows_status`, the collection's condition Secure decides whether `login` uses
+  // its Secret.
+  Target(std::unique_ptr<Platform> platform, Duration timeout, std::shared_ptr<Login> login,
+         bool login_follows_status);
 
   // Finds the storages through the routers at `addresses` (HOST:PORT). Has no platform.
-  static Result<Target> OpenRouters(const std::vector<std::string>& addresses, Duration timeout);
+  static Result<Target> OpenRouters(const std::vector<std::string>& addresses, Duration timeout,
+                                    std::shared_ptr<Login> login = std::make_shared<Login>());
 
-  // Asks every process, at the same time. One that does not respond is not a failure.
+  // Asks every process, at the same time. One that does not respond is not a failure, but it is
+  // one if the storages reject the user.
   Status Observe();
   // Asks only as many replicas as it takes to find the leaders.
   Status ObserveLeaders();
@@ -66,23 +74,32 @@ class Target {
   rpc::RouterClient& router();  // after Connect: the first one that responds, else the first
   std::vector<std::string> router_addresses() const;
   Duration timeout() const { return timeout_; }
+  Login& login() const { return *login_; }
+  // After Connect: what the routers were asked with.
+  const security::SharedCredentials& router_credentials() const { return router_credentials_; }
 
  private:
-  Target(std::unique_ptr<Platform> platform, Duration timeout);
-
   void SetAddressee(const Addressee& addressee);
   // Fills replicas_ and routers_, unless they are current.
   Status List();
   Status ListThroughRouters();
+  Status ConnectThroughTunnel(RouterTunnel& tunnel);
+  // As Connections::Observe, but tells a user who is not an admin from a wrong credential.
+  Status ObserveAsAdmin(const std::vector<Replica*>& replicas, const std::vector<Router*>& routers);
+  // Makes router() use the login's current credentials.
+  Status UpdateRouterCredentials();
 
   std::unique_ptr<Platform> platform_;  // null with --router
   Duration timeout_;
+  std::shared_ptr<Login> login_;
+  bool login_follows_status_;
   Addressee addressee_;
   std::unique_ptr<Connections> connections_;
   bool listed_ = false;
   std::vector<Replica> replicas_;
   std::vector<Router> routers_;
   std::string tunnel_address_;
+  security::SharedCredentials router_credentials_;
   std::unique_ptr<rpc::RouterClient> router_;
 };
 

@@ -32,7 +32,12 @@ MarkedComparison::Ask AskThrough(Target& target, Duration timeout) {
   return [&target, timeout](const std::string& name,
                             const v1::ChecksumRequest& request) -> Result<v1::ChecksumResponse> {
     ETALON_ASSIGN_OR_RETURN(const Replica* replica, target.Find(name));
-    ETALON_ASSIGN_OR_RETURN(const auto storage, target.storage(*replica));
+    ETALON_ASSIGN_OR_RETURN(const auto credentials, target.login().Current());
+    ETALON_ASSIGN_OR_RETURN(auto storage, target.storage(*replica));
+    Result<v1::ChecksumResponse> sum = storage->Checksum(request, timeout);
+    // A verification can outlast a password or a CA.
+    if (!IsSecurityFailure(sum.status()) || !target.login().Recheck(credentials)) return sum;
+    ETALON_ASSIGN_OR_RETURN(storage, target.storage(*replica));
     return storage->Checksum(request, timeout);
   };
 }

@@ -160,6 +160,8 @@ Status WatchStatus(Target& target, Format format, Duration interval) {
     std::this_thread::sleep_for(pause);
     const Status refreshed = target.Refresh();
     frame = refreshed.ok() ? sampler.Sample() : refreshed;
+    // A rejected login is retried, because a mounted Secret can lag behind a rotation.
+    if (!frame.ok()) frame = target.login().Explain(frame.status());
     // Waiting helps with neither missing permissions nor a collection that has been replaced.
     const Code code = frame.status().code();
     if (code == Code::kPermissionDenied || code == Code::kFailedPrecondition) return frame.status();

@@ -64,7 +64,8 @@ ARROWS = {
     "clients": [],
     "examples": [],
     # What `plan` foretells follows from the planner's own rules.
-    "ctl": ["common", "env", "placement", "proto", "rpc", "operator/manifest", "operator/plan", "security"],
+    "ctl": ["common", "env", "placement", "proto", "rpc", "operator/manifest", "operator/plan", "security",
+            "operator/security/secret_names.h"],
 }
 OWN = ("common/", "env/", "placement/", "proto/", "engine/", "storage/", "router/", "operator/", "rpc/", "ctl/", "sim/",
        "bench/", "demo/", "launcher/", "fuzz/", "sidecar/", "kube/", "security/")

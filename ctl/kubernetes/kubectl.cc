@@ -58,6 +58,20 @@ Result<std::vector<Pod>> Kubectl::ListPods(bool only_routers) const {
   return PodsOfList(list);
 }
 
+Result<std::map<std::string, std::string>> Kubectl::GetSecretData(const std::string& name) const {
+  ETALON_ASSIGN_OR_RETURN(
+      const std::string text,
+      Run("read it", {"get", "secret/" + name, "--ignore-not-found", "--output=json"}, false));
+  if (text.empty()) return NotFound("it does not exist");
+  ETALON_ASSIGN_OR_RETURN(const nlohmann::json secret, ParseKubectlOutput(text));
+  const nlohmann::json data = secret.value("data", nlohmann::json::object());
+  std::map<std::string, std::string> values;
+  for (const auto& [key, value] : data.items()) {
+    if (value.is_string()) values[key] = value.get<std::string>();
+  }
+  return values;
+}
+
 Status Kubectl::Scale(std::uint32_t shard_num) const {
   return Run("scale " + collection(),
              {"scale", kCollectionResource + collection(), fmt::format("--replicas={}", shard_num)},

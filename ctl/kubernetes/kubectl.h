@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <nlohmann/json_fwd.hpp>
 #include <string>
@@ -33,6 +34,8 @@ class Kubectl {
   // kubectl writes its messages directly to standard error.
   Result<nlohmann::json> GetCollection(bool interactive = false) const;
   Result<std::vector<Pod>> ListPods(bool only_routers = false) const;
+  // The data of a Secret by key, still in Base64. NOT_FOUND if it does not exist.
+  Result<std::map<std::string, std::string>> GetSecretData(const std::string& name) const;
   Status Scale(std::uint32_t shard_num) const;
 
   // Starts a command that keeps running.

@@ -38,6 +38,20 @@ TEST(Kubectl, ErrorsCarryItsMessage) {
               testing::EndsWith("context \"x\" does not exist"));
 }
 
+TEST(Kubectl, TellsAnAbsentSecretFromAForbiddenOne) {
+  const FakeKubectl fake;
+  fake.Write("output", R"({"data": {"username": "YXBw"}})");
+  EXPECT_THAT(*fake.kubectl().GetSecretData("orders-user-app"),
+              testing::ElementsAre(testing::Pair("username", "YXBw")));
+  EXPECT_THAT(fake.Calls(),
+              testing::ElementsAre("get secret/orders-user-app --ignore-not-found --output=json"));
+  fake.Write("output", "");
+  EXPECT_EQ(fake.kubectl().GetSecretData("orders-user-app").status().code(), Code::kNotFound);
+  fake.Write("error", "Error from server (Forbidden): secrets \"orders-user-app\" is forbidden\n");
+  EXPECT_EQ(fake.kubectl().GetSecretData("orders-user-app").status().code(),
+            Code::kPermissionDenied);
+}
+
 TEST(Kubectl, ReportsOutputThatIsNotJson) {
   const FakeKubectl fake;
   fake.Write("output", "<html>");

@@ -15,8 +15,9 @@ std::optional<std::vector<std::string>> TranslateCommandLine(std::vector<std::st
     words.erase(words.begin());
   }
   if (!plugin) return words;
-  const std::set<std::string_view> with_value = {"-n", "--namespace", "--context", "--kubeconfig",
-                                                 "-o", "--output",    "--timeout"};
+  const std::set<std::string_view> with_value = {"-n",           "--namespace", "--context",
+                                                 "--kubeconfig", "-o",          "--output",
+                                                 "--timeout",    "--secret",    "--user"};
   std::size_t at = 0;
   while (at < words.size() && words[at].starts_with('-')) {
     if (words[at] == "-h" || words[at] == "--help" || words[at] == "--version") return words;

@@ -8,8 +8,8 @@
 namespace etalon::ctl {
 
 inline constexpr char kPluginUsage[] =
-    "Usage: kubectl etalon [-n NAMESPACE] [--context NAME] [--kubeconfig FILE] COLLECTION "
-    "COMMAND...\n"
+    "Usage: kubectl etalon [-n NAMESPACE] [--context NAME] [--kubeconfig FILE] [--user NAME] "
+    "COLLECTION COMMAND...\n"
     "Runs an etalonctl command on a collection, for example: kubectl etalon orders status\n"
     "To list the commands, run: kubectl etalon --help\n";
 

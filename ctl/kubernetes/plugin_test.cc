@@ -18,6 +18,8 @@ TEST(TranslateCommandLine, TurnsThePluginsFirstOperandIntoTheCollection) {
   EXPECT_EQ(
       TranslateCommandLine({"kubectl-etalon", "-n", "shop", "--context=c", "status", "shards"}),
       (CommandWords{"-n", "shop", "--context=c", "--collection=status", "shards"}));
+  EXPECT_EQ(TranslateCommandLine({"kubectl-etalon", "--user", "app", "orders", "status"}),
+            (CommandWords{"--user", "app", "--collection=orders", "status"}));
   EXPECT_EQ(TranslateCommandLine({"etalonctl", "--kubectl-plugin", "orders", "status"}),
             (CommandWords{"--collection=orders", "status"}));
 }
