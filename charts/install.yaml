@@ -93,6 +93,9 @@ spec:
             - rule: '!has(oldSelf.spaces) || (has(self.spaces) ? size(self.spaces + oldSelf.spaces) == size(self.spaces) : size(oldSelf.spaces) == 0)'
               fieldPath: .spaces
               message: 'spaces cannot be removed: restore the missing entry'
+            - rule: '!has(self.users) || size(self.users) == 0 || has(self.security)'
+              fieldPath: .users
+              message: 'users need spec.security: add `security: {}` to turn it on'
             properties:
               version:
                 type: string
@@ -535,6 +538,84 @@ spec:
                   a restart, and the FunctionsReady condition reports the result. Needs data format 4.
                 properties:
                   name: {type: string, minLength: 1, maxLength: 253, description: 'Name of a ConfigMap in the same namespace. Locally, a directory, relative to that of the manifest.'}
+              security:
+                type: object
+                description: >-
+                  Turns on mutual TLS and authentication; {} selects the defaults. Adding it to a running collection, or
+                  removing it, restarts each pod once. The Secure condition reports the progress. If absent, all traffic is
+                  plaintext and nobody is authenticated.
+                properties:
+                  allowPlaintextClients:
+                    type: boolean
+                    default: false
+                    description: >-
+                      Routers also accept applications without TLS and credentials, with access to all data. Set it while
+                      you move applications to their users' Secrets.
+                  certificateLifetimeSeconds:
+                    type: integer
+                    format: int64
+                    default: 7776000
+                    minimum: 30
+                    maximum: 3153600000
+                    description: Lifetime of the certificates that the operator issues. They are renewed after a third of it, without a restart.
+                  caLifetimeSeconds:
+                    type: integer
+                    format: int64
+                    default: 315360000
+                    minimum: 30
+                    maximum: 3153600000
+                    description: Lifetime of the next CA that the operator creates. A CA is rotated after two thirds of its lifetime.
+                  caRotation: {type: integer, format: int64, default: 0, minimum: 0, description: Change this number to rotate the CA now.}
+                  rotationGraceSeconds:
+                    type: integer
+                    format: int64
+                    default: 3600
+                    minimum: 0
+                    maximum: 3153600000
+                    description: >-
+                      Time that applications have to pick up a changed Secret. An old password, user key or CA stays valid
+                      for this long after its successor is in the users' Secrets.
+                  secrets:
+                    type: object
+                    description: >-
+                      Secrets with ca.crt, tls.crt and tls.key, such as those of cert-manager, to use instead of certificates
+                      from the operator's CA. The operator checks and copies them, and never changes them.
+                    properties:
+                      storage: {type: string, maxLength: 253, pattern: '^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$', description: Name of the Secret with the certificate that all storages share.}
+                      router: {type: string, maxLength: 253, pattern: '^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$', description: Name of the Secret with the certificate of the routers.}
+                      operator: {type: string, maxLength: 253, pattern: '^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$', description: Name of the Secret with the client certificate of the operator.}
+              users:
+                type: array
+                maxItems: 100
+                x-kubernetes-list-type: map
+                x-kubernetes-list-map-keys: [name]
+                description: >-
+                  The users, at most 100. Each gets a Secret COLLECTION-user-NAME for applications to mount. The user admin
+                  exists with the admin grant unless this list defines it. Needs spec.security.
+                items:
+                  type: object
+                  required: [name]
+                  properties:
+                    name: {type: string, maxLength: 63, pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?$', description: 'Name of the user: lowercase letters, digits and "-".'}
+                    authentication: {type: string, enum: [Password, Certificate], default: Password, description: The credential that the operator generates.}
+                    admin: {type: boolean, default: false, description: 'Grants everything on every space, and the admin commands of etalonctl.'}
+                    rotation: {type: integer, format: int64, default: 0, minimum: 0, description: Change this number to get a new password or key.}
+                    grants:
+                      type: array
+                      maxItems: 32
+                      x-kubernetes-list-type: atomic
+                      description: What the user may do, in at most 32 entries. Everything else is denied.
+                      items:
+                        type: object
+                        required: [space, allow]
+                        properties:
+                          space: {type: string, minLength: 1, maxLength: 63, description: 'A space of spec.spaces, or "*" for all spaces. The operator rejects a spec with any other name.'}
+                          allow:
+                            type: array
+                            minItems: 1
+                            x-kubernetes-list-type: set
+                            items: {type: string, enum: [Read, Write, Function]}
+                            description: Any of Read, Write and Function. None implies another.
           status:
             type: object
             description: Observed state of the collection. Written by the operator.
@@ -604,7 +685,7 @@ spec:
                 x-kubernetes-list-map-keys: [type]
                 description: >-
                   Ready, Available, Reconciling, Stalled, Resharding, ScaleDownBlocked, TopologyConverged, FormatUpToDate,
-                  FunctionsReady, Paused and others.
+                  FunctionsReady, Paused, Secure and others.
                 items:
                   type: object
                   required: [type, status, lastTransitionTime, reason, message]
@@ -646,7 +727,7 @@ rules:
   resources: [shardedcollections, shardedcollections/scale]
   verbs: [create, delete, deletecollection, patch, update]
 ---
-# What collections are made of: no secrets, no commands in pods.
+# What collections are made of. The operator cannot list Secrets or run commands in pods.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -679,6 +760,12 @@ rules:
 - apiGroups: [""]
   resources: [configmaps]
   verbs: [get, list, watch, create, patch, delete]
+- apiGroups: [""]
+  resources: [secrets]
+  verbs: [get, create, patch, delete]  # only for collections with spec.security
+- apiGroups: [""]
+  resources: [pods]
+  verbs: [patch]  # an annotation makes the kubelet deliver a changed Secret at once
 - apiGroups: [""]
   resources: [services, serviceaccounts]
   verbs: [get, list, watch, create, patch, delete]  # OpenShift demands delete for restoring an owner reference

@@ -17,6 +17,7 @@ iptables iptables
 ip iproute2
 nsenter util-linux
 busybox busybox
+tcpdump tcpdump
 TEXT
   etalon_install "${packages[@]}" && etalon_go
 }

@@ -143,6 +143,7 @@ int RunKubernetes(const KubernetesFlags& flags, LogLevel level, rpc::Signals* si
   options.ns = flags.watch_namespace;
   options.identity = Identity();
   options.resources = {flags.image_prefix, flags.cluster_domain};
+  options.security = &admin;
   Candidate candidate(client, clock, loop, Random(OsSeed()), log, admin, WallNow,
                       {LeaseNamespace(flags), LeaseName(flags)}, options);
 

@@ -9,12 +9,14 @@
 #include "env/posix/os.h"
 #include "operator/admin/grpc_admin_port.h"
 #include "operator/node/node.h"
+#include "operator/platform/local/directory_secret_store.h"
 #include "operator/platform/local/files.h"
 #include "operator/platform/local/function_directory.h"
 #include "operator/platform/local/manifest_file.h"
 #include "operator/platform/local/program_probe.h"
 #include "operator/platform/local/status_file.h"
 #include "operator/run.h"
+#include "operator/security/security_keeper.h"
 
 namespace etalon::controller {
 namespace {
@@ -24,6 +26,16 @@ constexpr Duration kLookAtManifest = std::chrono::milliseconds(50);    // one sy
 constexpr Duration kLookAtProcesses = std::chrono::milliseconds(200);  // a file for each
 // No API server has to be spared here, and a new shard takes half a dozen rounds.
 constexpr NodeOptions kNodeOptions{.after_action = std::chrono::milliseconds(20)};
+
+KeeperOptions LocalKeeperOptions() {
+  return {.while_waiting = std::chrono::milliseconds(200),
+          .reread = std::chrono::seconds(10),
+          .reread_supplied = std::chrono::seconds(2)};
+}
+
+std::int64_t UnixSeconds() {
+  return std::chrono::system_clock::to_time_t(std::chrono::system_clock::now());
+}
 
 }  // namespace
 
@@ -42,6 +54,7 @@ int RunLocal(LocalFlags flags, LogLevel level, rpc::Signals* signals) {
   PosixClock clock;
   LoopExecutor loop(clock);
   StderrLogger log(level);
+  DirectorySecretStore secrets(records->SecretsPath());
   LocalPlatform platform(flags.platform, *std::move(records), Random(OsSeed()), log);
   std::optional<GrpcAdminPort> admin(std::in_place, loop, kAdminThreads);
   ManifestFile manifest(flags.manifest, flags.platform.data_dir);
@@ -75,6 +88,9 @@ int RunLocal(LocalFlags flags, LogLevel level, rpc::Signals* signals) {
               shown = report;
               show();
             });
+  std::optional<SecurityKeeper> keeper(std::in_place, clock, loop, log, secrets, *admin,
+                                       UnixSeconds, LocalKeeperOptions(), [&] { node.Wake(); });
+  node.SetSecurity(*keeper);
   FunctionDirectory functions(flags.manifest);
   const auto poll_functions = [&] {
     if (!manifest.spec() || !functions.Poll(manifest.spec()->functions_ref)) return;
@@ -96,6 +112,8 @@ int RunLocal(LocalFlags flags, LogLevel level, rpc::Signals* signals) {
       if (manifest.spec()) {
         context.collection_name = manifest.spec()->name;
         platform.SetZones(manifest.spec()->zones);
+        platform.SetSecurity({manifest.spec()->name, manifest.spec()->security.has_value(),
+                              [&] { return keeper && keeper->mounted(); }});
         node.SetSpec(*manifest.spec());
       }
       // Until this operator has looked around, the last one's conditions say more than none.
@@ -113,6 +131,7 @@ int RunLocal(LocalFlags flags, LogLevel level, rpc::Signals* signals) {
   signals->Watch([&] { loop.Post([&] { loop.Stop(); }); });
   log.Info("started", {{"manifest", flags.manifest}, {"data", flags.platform.data_dir}});
   loop.Run();
+  keeper.reset();
   admin.reset();  // a process that stops waits for connections that nobody looks after
   if (flags.platform.stop_children_on_exit) platform.StopAll();
   log.Info("stopped");

@@ -75,9 +75,7 @@ Result<OwnCertificate> ReadKeyPair(const Files& files, const std::string& stem,
   return OwnCertificate{chain.front(), *identity};
 }
 
-}  // namespace
-
-Result<Files> ReadFiles(const std::string& directory) {
+Result<Files> ReadEachFile(const std::string& directory) {
   namespace fs = std::filesystem;
   Files files;
   std::size_t total = 0;
@@ -100,6 +98,21 @@ Result<Files> ReadFiles(const std::string& directory) {
   }
   if (error) return NotFound(fmt::format("cannot read {}: {}", directory, error.message()));
   return files;
+}
+
+}  // namespace
+
+Result<Files> ReadFiles(const std::string& directory) {
+  constexpr int kAttempts = 3;
+  const auto revision = [&directory] {
+    std::error_code no_link;
+    return std::filesystem::read_symlink(directory + "/" + kRevisionLink, no_link);
+  };
+  for (int attempt = 1;; ++attempt) {
+    const std::filesystem::path before = revision();
+    Result<Files> files = ReadEachFile(directory);
+    if (revision() == before || attempt == kAttempts) return files;
+  }
 }
 
 Result<ClientCredentials> ParseClientCredentials(const Files& files) {

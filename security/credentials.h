@@ -26,7 +26,11 @@ inline constexpr char kServerNameFile[] = "server-name";
 inline constexpr char kUsernameFile[] = "username";
 inline constexpr char kPasswordFile[] = "password";
 
+// In a mounted Secret, each file is a link through this link, which is replaced with each change.
+inline constexpr char kRevisionLink[] = "..data";
+
 // Reads the regular files of `directory` whose names do not start with a dot, up to 4 MiB in all.
+// It starts again if kRevisionLink changes meanwhile, so that a key matches its certificate.
 Result<Files> ReadFiles(const std::string& directory);
 
 // What a process needs to call storages and routers over TLS.

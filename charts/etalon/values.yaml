@@ -25,6 +25,8 @@ rbac:
   create: true
   # Extend the built-in view and edit roles to collections.
   aggregate: true
+  # Allow the operator to get, create, patch and delete Secrets by name, and to annotate pods. Only spec.security needs this.
+  secrets: true
 serviceAccount:
   create: true
   name: ""               # default: derived from the release name

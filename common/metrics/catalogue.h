@@ -222,6 +222,8 @@ inline constexpr auto kFamilies = [] {
             "When resharding started or last made progress, in Unix time"),
       Gauge(kCollection, "etalon_scale_down_blocked", {"reason"},
             "1 while a shard cannot be removed, otherwise 0"),
+      Gauge(kCollection, "etalon_collection_certificate_expiry_seconds", {"certificate"},
+            "Time until the earliest issued certificate expires (certificate: leaf, ca)"),
   });
 }();
 

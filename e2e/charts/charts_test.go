@@ -248,7 +248,7 @@ func TestRightsOfTheOperator(t *testing.T) {
 			if len(writes) < 10 {
 				t.Errorf("only %d writes", len(writes))
 			}
-			for _, action := range []string{"list secrets", "get secrets", "create pods/exec", "create pods", "list leases", "create clusterroles"} {
+			for _, action := range []string{"list secrets", "watch secrets", "create pods/exec", "create pods", "list leases", "create clusterroles"} {
 				args := append([]string{"auth", "can-i", "-n", shop, "--as=" + user}, strings.Fields(action)...)
 				if out, _ := cluster.Kubectl(t.Context(), kube, "", args...); strings.TrimSpace(out) != "no" {
 					t.Errorf("may it %s? %s", action, out)

@@ -60,6 +60,11 @@ func TestReleasesSideBySide(t *testing.T) {
 	t.Run("monitors", func(t *testing.T) { checkMonitors(t, releases) })
 	t.Run("alerts", func(t *testing.T) { checkAlerts(t, releases) })
 	t.Run("dashboards", func(t *testing.T) { checkDashboardsDiffer(t, releases) })
+	t.Run("without Secrets", func(t *testing.T) {
+		if rules := render(t, "etalon", "rbac.yaml", "rbac: {secrets: false}"); strings.Contains(rules, "[secrets]") {
+			t.Errorf("rbac.secrets=false grants access to Secrets:\n%s", rules)
+		}
+	})
 	t.Run("CRD", func(t *testing.T) {
 		for i, r := range releases {
 			if notes := r.upgrade(t); i > 0 {
@@ -80,10 +85,18 @@ func TestReleasesSideBySide(t *testing.T) {
 func checkPermissions(t *testing.T, r release, foreign string) {
 	for _, action := range []string{"get shardedcollections", "patch shardedcollections", "get statefulsets", "get deployments",
 		"get replicasets", "get services", "get serviceaccounts", "get poddisruptionbudgets", "get pods",
-		"get persistentvolumeclaims", "list events.events.k8s.io"} {
+		"get persistentvolumeclaims", "list events.events.k8s.io", "get secrets", "create secrets", "patch secrets", "delete secrets"} {
 		if !r.may(t, r.watch, action) || r.may(t, foreign, action) {
 			t.Errorf("%s must be allowed in %s only", action, r.watch)
 		}
+	}
+	for _, action := range []string{"list secrets", "watch secrets", "deletecollection secrets"} {
+		if r.may(t, r.watch, action) {
+			t.Errorf("%s must not be allowed", action)
+		}
+	}
+	if r.may(t, r.namespace, "get secrets") {
+		t.Error("the operator may read the Secrets of its own namespace")
 	}
 	for lease, want := range map[string]bool{"etalon-operator": true, "etalon-operator-" + r.watch: true, "etalon-operator-" + foreign: false} {
 		if got := r.may(t, r.namespace, "patch leases/"+lease); got != want {

@@ -28,6 +28,15 @@ func (w Write) String() string {
 
 // Writes are all since a moment, in the order in which they were answered. Only those for which want says true are kept.
 func Writes(ctx context.Context, c Cluster, since time.Time, want func(Write) bool) ([]Write, error) {
+	return audited(ctx, c, since, func(w Write) bool { return w.Verb != "get" && want(w) })
+}
+
+// SecretRequests is like Writes for Secrets alone, and includes the requests that read one.
+func SecretRequests(ctx context.Context, c Cluster, since time.Time, want func(Write) bool) ([]Write, error) {
+	return audited(ctx, c, since, func(w Write) bool { return w.Resource == "secrets" && want(w) })
+}
+
+func audited(ctx context.Context, c Cluster, since time.Time, want func(Write) bool) ([]Write, error) {
 	log, err := c.AuditLog(ctx)
 	if err != nil {
 		return nil, err

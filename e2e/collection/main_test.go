@@ -20,7 +20,7 @@ var kube cluster.Cluster
 var (
 	installFile = "charts/install.yaml"
 	imageNames  = []string{"etalon-operator", "etalon-storage", "etalon-router", "etalon-sidecar", "etalonctl",
-		"etalon-operator-next", "etalon-storage-next", "prometheus"}
+		"etalon-operator-next", "etalon-storage-next", "prometheus", "application"}
 )
 
 func installOperator(ctx context.Context, file string) error {

@@ -29,7 +29,8 @@ func TestChart(t *testing.T) {
 		}
 		return out
 	}
-	helm("install", "orders", filepath.Join(root, "charts/sharded-collection"), "--set", "spec.shardNum=1,spec.replicasPerShard=1")
+	helm("install", "orders", filepath.Join(root, "charts/sharded-collection"), "--set", "spec.shardNum=1,spec.replicasPerShard=1",
+		"--set-json", "spec.security={}")
 	o.ready()
 	helm("test", "orders", "--timeout", "2m")
 	helm("uninstall", "orders")

@@ -218,10 +218,19 @@ void ReadContainerStatus(const Field& status, std::vector<Container>& containers
   }
 }
 
+std::set<std::string> SecretVolumes(const Field& pod_spec) {
+  std::set<std::string> out;
+  pod_spec["volumes"].Each([&](const Field& volume) {
+    if (const Field name = volume["secret"]["secretName"]) out.insert(name.Text());
+  });
+  return out;
+}
+
 void ReadPod(const Field& object, Pod& out) {
   const Field spec = object["spec"];
   const Field status = object["status"];
   out.node = spec["nodeName"].Text();
+  out.secrets = SecretVolumes(spec);
   out.ip = status["podIP"].Text();
   out.phase = status["phase"].Text();
   out.ready = IsReady(status);
@@ -349,6 +358,7 @@ Result<StatefulSet> Decode<StatefulSet>(const json& object) {
         out.observed_generation = in["status"]["observedGeneration"].Whole<std::int64_t>();
         out.update_revision = in["status"]["updateRevision"].Text();
         out.selector = Texts(in["spec"]["selector"]["matchLabels"].Texts());
+        out.secrets = SecretVolumes(in["spec"]["template"]["spec"]);
         bool first = true;
         in["spec"]["volumeClaimTemplates"].Each([&](const Field& claim) {
           if (std::exchange(first, false)) out.claim = ReadVolumeRequest(claim["spec"]);
@@ -362,6 +372,7 @@ Result<Deployment> Decode<Deployment>(const json& object) {
     const Field status = in["status"];
     out.replicas = in["spec"]["replicas"].Whole<std::int32_t>();
     out.observed_generation = status["observedGeneration"].Whole<std::int64_t>();
+    out.secrets = SecretVolumes(in["spec"]["template"]["spec"]);
     out.pods = status["replicas"].Whole<std::int32_t>();
     out.updated = status["updatedReplicas"].Whole<std::int32_t>();
     EachCondition(status, [&](const std::string& type, bool holds, const Field& condition) {

@@ -8,6 +8,7 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -75,6 +76,7 @@ struct Pod {
   bool ready = false;
   std::string unschedulable;          // why; empty: it is not said to be
   std::vector<Container> containers;  // init containers that keep running included
+  std::set<std::string> secrets;      // that it has as volumes
 
   bool ended() const { return phase == "Failed" || phase == "Succeeded"; }
   const Container* Find(const std::string& container) const;
@@ -91,18 +93,20 @@ struct StatefulSet {
   Meta meta;
   std::int32_t replicas = 0;
   std::int64_t observed_generation = 0;
-  std::string update_revision;  // pods carry theirs in the label controller-revision-hash
-  Texts selector;               // its matchLabels, which cannot be changed
-  VolumeRequest claim;          // of the first volume claim template
+  std::string update_revision;    // pods carry theirs in the label controller-revision-hash
+  Texts selector;                 // its matchLabels, which cannot be changed
+  VolumeRequest claim;            // of the first volume claim template
+  std::set<std::string> secrets;  // that its pod template has as volumes
 };
 
 struct Deployment {
   Meta meta;
   std::int32_t replicas = 0;
   std::int64_t observed_generation = 0;
-  std::int32_t pods = 0;     // of all revisions
-  std::int32_t updated = 0;  // of the newest
-  std::string failure;       // why it cannot create pods; empty: it can
+  std::int32_t pods = 0;          // of all revisions
+  std::int32_t updated = 0;       // of the newest
+  std::string failure;            // why it cannot create pods; empty: it can
+  std::set<std::string> secrets;  // that its pod template has as volumes
 };
 
 struct ConfigMap {

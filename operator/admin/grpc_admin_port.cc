@@ -13,6 +13,7 @@
 
 #include "proto/wire.h"
 #include "rpc/client/router_client.h"
+#include "rpc/client/security_client.h"
 #include "rpc/client/storage_client.h"
 
 namespace etalon::controller {
@@ -128,6 +129,7 @@ struct GrpcAdminPort::Pool {
   struct Clients {
     struct Kept {
       std::shared_ptr<Client> client;
+      security::SharedCredentials credentials;
       std::uint64_t used = 0;  // a number that grows with each use
     };
     using Key = std::tuple<std::string, CollectionId, DeploymentId, std::string>;
@@ -137,14 +139,18 @@ struct GrpcAdminPort::Pool {
 
   // Connections stay open between calls, but those that were used last only: one costs about 100
   // KB, and there may be thousands of pods.
-  template <class Client>
-  std::shared_ptr<Client> Get(Clients<Client>& clients, const std::string& address,
-                              const Addressee& addressee) {
+  template <class Client, class... Role>
+  std::shared_ptr<Client> Connect(Clients<Client>& clients, const std::string& address,
+                                  const Addressee& addressee,
+                                  const security::SharedCredentials& credentials, Role... role) {
     const std::lock_guard lock(mutex);
     auto& kept =
         clients.by_address[{address, addressee.collection, addressee.deployment, addressee.name}];
     kept.used = ++clients.uses;
-    if (!kept.client) kept.client = std::make_shared<Client>(address, addressee);
+    if (!kept.client || kept.credentials != credentials) {
+      kept.client = std::make_shared<Client>(address, role..., addressee, credentials);
+      kept.credentials = credentials;
+    }
     std::shared_ptr<Client> out = kept.client;
     if (clients.by_address.size() > kKeptClients) {
       clients.by_address.erase(std::min_element(
@@ -154,12 +160,27 @@ struct GrpcAdminPort::Pool {
     return out;
   }
 
+  security::SharedCredentials CredentialsFor(const Addressee& addressee) {
+    const std::lock_guard lock(mutex);
+    const auto found = credentials_by_process.find({addressee.deployment, addressee.name});
+    return found == credentials_by_process.end() ? nullptr : found->second;
+  }
+
+  template <class Client>
+  std::shared_ptr<Client> Get(Clients<Client>& clients, const std::string& address,
+                              const Addressee& addressee) {
+    return Connect(clients, address, addressee, CredentialsFor(addressee));
+  }
+
   std::mutex mutex;
   std::condition_variable wake;
   std::deque<Work> queue;
   bool stop = false;
   Clients<rpc::StorageClient> storages;
   Clients<rpc::RouterClient> routers;
+  Clients<rpc::SecurityClient> security_clients;
+  std::map<std::pair<DeploymentId, std::string>, security::SharedCredentials>
+      credentials_by_process;
   std::vector<std::thread> threads;
 };
 
@@ -227,6 +248,29 @@ void GrpcAdminPort::PushTopology(const std::string& address, const Addressee& ad
       *pool_, executor_, timeout, std::move(done),
       [pool = pool_.get(), address, addressee, topology = std::move(topology)](Duration left) {
         return pool->Get(pool->routers, address, addressee)->ApplyTopology(topology, left);
+      });
+}
+
+void GrpcAdminPort::SetCredentials(DeploymentId deployment, const std::string& process,
+                                   security::SharedCredentials credentials) {
+  const std::lock_guard lock(pool_->mutex);
+  if (credentials == nullptr) {
+    pool_->credentials_by_process.erase({deployment, process});
+  } else {
+    pool_->credentials_by_process[{deployment, process}] = std::move(credentials);
+  }
+}
+
+void GrpcAdminPort::AskSecurity(const std::string& address, const Addressee& addressee,
+                                security::Role role, security::SharedCredentials credentials,
+                                Duration timeout,
+                                UniqueFunction<void(Result<v1::SecurityInfo>)> done) {
+  Submit<Pool, Result<v1::SecurityInfo>>(
+      *pool_, executor_, timeout, std::move(done),
+      [pool = pool_.get(), address, addressee, role,
+       credentials = std::move(credentials)](Duration left) {
+        return pool->Connect(pool->security_clients, address, addressee, credentials, role)
+            ->Info(left);
       });
 }
 

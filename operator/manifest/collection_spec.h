@@ -4,6 +4,8 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -46,6 +48,45 @@ struct ZoneDistance {
   bool operator==(const ZoneDistance&) const = default;
 };
 
+// Names of Secrets with ca.crt, tls.crt and tls.key. Empty: the operator issues that certificate.
+struct SuppliedSecrets {
+  std::string storage;
+  std::string router;
+  std::string operator_client;
+
+  bool operator==(const SuppliedSecrets&) const = default;
+};
+
+struct SecuritySpec {
+  bool allow_plaintext_clients = false;
+  std::int64_t certificate_lifetime_seconds = 7'776'000;
+  std::int64_t ca_lifetime_seconds = 315'360'000;
+  std::uint64_t ca_rotation = 0;  // Any change starts a rotation.
+  std::int64_t rotation_grace_seconds = 3600;
+  SuppliedSecrets secrets = {};
+
+  bool operator==(const SecuritySpec&) const = default;
+};
+
+enum class Authentication : std::uint8_t { kPassword, kCertificate };
+
+// This user exists in every collection with security, with the admin grant unless the spec
+// defines it otherwise.
+inline constexpr char kAdminUser[] = "admin";
+
+struct UserSpec {
+  std::string name;
+  Authentication authentication = Authentication::kPassword;
+  bool admin = false;
+  std::uint64_t rotation = 0;  // Any change replaces the password or key.
+  // Names of spaces, or "*".
+  std::set<std::string> read = {};
+  std::set<std::string> write = {};
+  std::set<std::string> function = {};
+
+  bool operator==(const UserSpec&) const = default;
+};
+
 struct CollectionSpec {
   std::string name;
   CollectionId adopt;  // annotation etalon.dev/adopt; 0: none
@@ -71,7 +112,9 @@ struct CollectionSpec {
   std::string leader_zone;
   std::vector<ZoneDistance> distances;
   std::map<std::string, std::string> zones;  // local platform only: process name -> zone
-  std::string functions_ref;  // functionsConfigMapRef.name; empty: no stored functions
+  std::string functions_ref;             // functionsConfigMapRef.name; empty: no stored functions
+  std::optional<SecuritySpec> security;  // nullopt: plaintext
+  std::vector<UserSpec> users;           // as the manifest lists them, without the implicit admin
 
   // The shard as the user named it, or the defaults.
   ShardOverride Override(const std::string& shard) const;

@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "operator/manifest/security_reader.h"
 #include "operator/manifest/yaml_documents.h"
 #include "operator/manifest/yaml_reader.h"
 #include "placement/shard_by.h"
@@ -233,6 +234,7 @@ void ReadSpec(YamlReader reader, CollectionSpec* spec) {
   if (reader.Has("shardBy")) ReadShardBy(reader.Map("shardBy"), spec);
   ReadSpaces(&reader, spec);
   ReadShards(&reader, spec);
+  ReadSecurityAndUsers(&reader, spec);
   ReadRebalancing(reader.Map("rebalancing"), spec);
   YamlReader resharding = reader.Map("resharding");
   spec->strategy =

@@ -20,6 +20,13 @@ metrics::Families CollectionFamilies(const std::vector<CollectionFacts>& collect
       out.Add("etalon_reshard_remaining_buckets", *remaining);
     if (one.last_progress)
       out.Add("etalon_reshard_last_progress_timestamp_seconds", *one.last_progress);
+    const auto add_expiry = [&](const char* certificate, std::int64_t not_after) {
+      if (not_after == 0 || !one.unix_now) return;
+      out.Add("etalon_collection_certificate_expiry_seconds", {certificate},
+              static_cast<double>(not_after) - *one.unix_now);
+    };
+    add_expiry("leaf", report.expiry.leaf);
+    add_expiry("ca", report.expiry.ca);
     if (const Condition* blocked = report.Find("ScaleDownBlocked")) {
       out.Add("etalon_scale_down_blocked", {blocked->reason},
               blocked->status == ConditionStatus::kTrue);

@@ -21,6 +21,7 @@ struct CollectionFacts {
   std::string name;
   const Report* report = nullptr;       // the last one; null: none was made yet
   std::optional<double> last_progress;  // Progress::last
+  std::optional<double> unix_now = {};  // Without it, the expiry of certificates is left out.
 };
 
 // `collections` in the order in which they shall be shown.

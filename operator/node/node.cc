@@ -107,6 +107,15 @@ void Node::BeginRound() {
   unseen_ = in_flight_;
   seen_ = platform_.Observe(round_began_);
   deployment_ = seen_.deployment;
+  if (security_ != nullptr) {
+    seen_.security = security_->Observe(*spec_, seen_);
+    if (seen_.security == nullptr) {
+      // Without the credentials, every process would seem unreachable.
+      in_round_ = false;
+      seen_ = Observed();
+      return WakeAt(round_began_ + options_.while_waiting);
+    }
+  }
   open_questions_ = 1;  // this function's own
   AskEverybody();
   OnAnswered();
@@ -257,6 +266,7 @@ void Node::EndRound() {
   Remember();
   const SteadyTime now = clock_.Now();
   PlanOutput plan = Plan(*spec_, seen_, now);
+  if (security_ != nullptr && plan.replicas) security_->Expect(*std::move(plan.replicas));
   const bool news = plan.report != last_;
   // On a busy machine a storage may have slept as long as nobody asked it.
   if (doubts_ && news) {

@@ -20,6 +20,7 @@
 #include "operator/node/admin_port.h"
 #include "operator/node/call_window.h"
 #include "operator/node/platform.h"
+#include "operator/node/security_driver.h"
 #include "operator/plan/plan.h"
 #include "proto/latency_histogram.h"
 
@@ -59,6 +60,9 @@ class Node {
   Node(const Node&) = delete;
   Node& operator=(const Node&) = delete;
 
+  // Call it before SetSpec. `security` outlives the node. Without one, spec.security has no effect
+  // and the report has no Secure condition.
+  void SetSecurity(SecurityDriver& security) { security_ = &security; }
   // What is asked for from now on; the first one starts the loop.
   void SetSpec(CollectionSpec spec);
   const CollectionSpec* spec() const { return spec_ ? &*spec_ : nullptr; }  // null: none yet
@@ -117,6 +121,7 @@ class Node {
   Random random_;
   Logger& log_;
   Platform& platform_;
+  SecurityDriver* security_ = nullptr;
   const NodeOptions options_;
   OnReport on_report_;
   std::optional<CollectionSpec> spec_;

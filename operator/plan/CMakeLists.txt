@@ -4,7 +4,7 @@ etalon_library(
           problems.cc processes.cc report.cc rolls.cc scale.cc
           shards.cc splits.cc versions.cc view.cc function_source.cc functions.cc
   HEADERS actions.h conditions.h forecast.h format.h members.h names.h observed.h plan.h planner.h problems.h scale.h versions.h
-          view.h function_source.h functions.h
+          view.h function_source.h functions.h security_status.h
   DEPS common proto wire placement operator_manifest
   LIBS fmt::fmt
   TESTS forecast_test.cc format_test.cc names_test.cc plan_cluster_test.cc plan_processes_test.cc plan_shards_test.cc plan_test.cc

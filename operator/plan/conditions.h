@@ -16,7 +16,7 @@ namespace etalon::controller {
 enum class ConditionStatus : std::uint8_t { kFalse, kTrue, kUnknown };
 
 // Types: Ready, Available, Reconciling, Stalled, Resharding, Balanced, ScaleDownBlocked,
-// TopologyConverged, FewBuckets, FormatUpToDate, FunctionsReady, Paused.
+// TopologyConverged, FewBuckets, FormatUpToDate, FunctionsReady, Paused, Secure.
 // docs/reference/conditions.md says what each means.
 struct Condition {
   std::string type;
@@ -73,6 +73,14 @@ struct MovesReport {
   bool operator==(const MovesReport&) const = default;
 };
 
+// When the first of the certificates in use expires, in Unix seconds. 0: there is none.
+struct CertificateExpiry {
+  std::int64_t leaf = 0;
+  std::int64_t ca = 0;
+
+  bool operator==(const CertificateExpiry&) const = default;
+};
+
 struct Report {
   std::vector<Condition> conditions;  // by type
   std::vector<Wait> waits;            // by key
@@ -88,6 +96,7 @@ struct Report {
   std::uint32_t format = 0;             // data format in force on every shard; 0: unknown
   std::uint32_t supported_format = 0;   // highest that all running programs support; 0: unknown
   std::uint64_t functions_version = 0;  // of the stored functions on every shard; 0: none
+  CertificateExpiry expiry;
 
   const Condition* Find(std::string_view type) const;
   bool operator==(const Report&) const = default;

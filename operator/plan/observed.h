@@ -19,6 +19,7 @@
 #include "etalon/v1/topology.pb.h"
 #include "operator/plan/conditions.h"
 #include "operator/plan/function_source.h"
+#include "operator/plan/security_status.h"
 
 namespace etalon::controller {
 
@@ -66,6 +67,9 @@ struct Process {
   bool stopping = false;          // kUp: it was told to stop, and may still respond
   bool disk_lost = false;         // kDown: it said that its disk counts as lost
   bool disk_foreign = false;      // kDown: it said that its disk belongs to somebody else
+  // It has the security directory, or will have it when it starts again. On Kubernetes this is a
+  // property of the pod, not of its template.
+  bool secured = false;
 
   const std::string& asked_at() const { return direct.empty() ? address : direct; }
 };
@@ -157,6 +161,7 @@ struct Observed {
   bool compacts_forms = false;                   // the platform supports CompactForm
   Seen<v1::RebalancerStateResponse> rebalancer;  // from the leader of the shard that runs it
   std::shared_ptr<const FunctionSource> function_source;  // null: none is named, or not read yet
+  std::shared_ptr<const SecurityStatus> security;         // set by the node; null: it has no driver
 
   // What earlier rounds saw, kept by whoever calls the planner. All may be empty after a restart.
   std::map<ShardUid, SteadyTime> led;       // when a leader with a lease last answered

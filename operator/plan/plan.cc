@@ -35,6 +35,8 @@ PlanOutput Planner::Run() {
   need(seen_.storages.known(), seen_.storages.why(), "the list of storages");
   need(seen_.routers.known(), seen_.routers.why(), "the list of routers");
   if (!seen_.collection) refused_.push_back("the collection's ID is not known yet");
+  const SecurityStatus* security = seen_.security.get();
+  if (security != nullptr && !security->blocker.empty()) refused_.push_back(security->blocker);
   const v1::Topology* topology = view_.topology() != nullptr ? view_.topology() : view_.adopted();
   if (topology != nullptr && refused_.empty()) {
     if (topology->bucket_count() != spec_.bucket_count ||
@@ -101,6 +103,10 @@ PlanOutput Planner::Run() {
       PlanLeaderZones();
       if (functions_.action) Do(*functions_.action);
       if (functions_.wait) waits_.push_back(*functions_.wait);
+      if (security != nullptr && security->users_pending) {
+        WaitFor("user secrets", "waiting for the users' Secrets to be up to date", "",
+                "see the Secure condition");
+      }
     }
   }
   problems_ = FindProblems(spec_, seen_, view_);
@@ -110,6 +116,12 @@ PlanOutput Planner::Run() {
     wake_at_ = std::min(wake_at_, now_ + std::chrono::seconds(1));
   }
   PlanOutput out;
+  if (refused_.empty() && security != nullptr && (spec_.security || security->mounted)) {
+    ReplicasByShard& replicas = out.replicas.emplace();
+    for (const ShardView& shard : view_.shards()) {
+      for (const ReplicaView& replica : shard.replicas) replicas[shard.name].insert(replica.name);
+    }
+  }
   MakeReport();
   out.actions = std::move(actions_);
   out.wake_at = wake_at_;

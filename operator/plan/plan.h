@@ -8,6 +8,7 @@
 //   after a fresh read of its state.
 #pragma once
 
+#include <optional>
 #include <vector>
 
 #include "common/time.h"
@@ -25,6 +26,9 @@ struct PlanOutput {
   // When to plan again although nothing was seen to change (a restart that waits for its time);
   // max: never.
   SteadyTime wake_at = SteadyTime::max();
+  // The storages that exist or are to be started. nullopt: unknown, or nobody needs them because
+  // the collection has no security.
+  std::optional<ReplicasByShard> replicas;
 };
 
 PlanOutput Plan(const CollectionSpec& spec, const Observed& observed, SteadyTime now);

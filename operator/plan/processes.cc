@@ -30,6 +30,12 @@ void Planner::StartStorages() {
 
 void Planner::StartIfNotRunning(const ShardView& shard, const ReplicaView& replica) {
   const StartStorage start{replica.name, shard.name, shard.uid, shard.leader != nullptr};
+  if (replica.state() != ProcessState::kUp && seen_.security != nullptr &&
+      !seen_.security->MayStartStorage(replica.name)) {
+    return WaitFor("certificates " + shard.name,
+                   fmt::format("waiting for the certificate of {}", replica.name), "",
+                   "next: start it; see the Secure condition");
+  }
   switch (replica.state()) {
     case ProcessState::kUnknown:
     case ProcessState::kUp:
@@ -74,6 +80,10 @@ void Planner::PlanRouters() {
   if (!complete())
     return;  // nothing could be served yet, and their first topology would be outdated at once
   const std::uint64_t version = view_.topology_version();
+  if (seen_.security != nullptr && !seen_.security->MayStartRouters()) {
+    return WaitFor("certificates of routers", "waiting for the certificate of the routers", "",
+                   "next: start them; see the Secure condition");
+  }
   if (seen_.fleet) return PlanFleet(version);
   std::set<std::string> wanted;
   for (std::uint32_t i = 0; i < spec_.routers; ++i) wanted.insert(RouterName(spec_.name, i));

@@ -114,6 +114,10 @@ void Planner::MakeReport() {
   out.push_back(Resharding());
   out.push_back(Make("ScaleDownBlocked", !down_blocked_.empty(),
                      down_blocked_.empty() ? "NotBlocked" : "Blocked", down_blocked_));
+  if (seen_.security != nullptr) {
+    out.push_back(seen_.security->condition);
+    report.expiry = seen_.security->expiry;
+  }
   out.push_back(Stalled());
   std::size_t behind = 0;
   for (const ShardView& shard : view_.shards()) {

@@ -96,6 +96,13 @@ void Planner::RollStorages() {
   }
   if (outdated == 0) return;
   const std::string left = fmt::format("{} storages", outdated);
+  for (const auto& [name, router] : seen_.routers.value()) {
+    if (seen_.security == nullptr || router.process.state != ProcessState::kUp ||
+        router.process.secured == seen_.security->mounted)
+      continue;
+    return WaitFor("outdated storages", fmt::format("waiting for router {} to be replaced", name),
+                   left, "when security is turned on or off, routers restart before storages");
+  }
   for (const ShardView& shard : view_.shards()) {
     if (shard.declared == nullptr || shard.blank) continue;
     if (const std::string why = WhyNotWhole(shard); !why.empty()) {

@@ -11,6 +11,8 @@ namespace {
 
 // Of the user that images run as (images/).
 constexpr int kUser = 65532;
+constexpr char kSecurityVolume[] = "etalon-security";
+constexpr char kSecurityDirectory[] = "/etc/etalon-security";
 
 void MergeInto(Json* object, const Json& more) {
   for (const auto& [key, value] : more.items()) (*object)[key] = value;
@@ -157,6 +159,30 @@ void AddUserSettings(const Owner& owner, const char* section, const Json& select
       constraint["labelSelector"] = {{"matchLabels", selector}};
     (*pod)["topologySpreadConstraints"].push_back(std::move(constraint));
   }
+}
+
+void MountSecurity(const Owner& owner, const std::string& secret, Json* pod) {
+  if (!owner.secured) return;
+  // The files belong to root, so without an fsGroup only the last digit lets the process read them.
+  // The volume is visible to this pod alone.
+  const int mode = pod->at("securityContext").contains("fsGroup") ? 0440 : 0444;
+  (*pod)["volumes"].push_back(
+      {{"name", kSecurityVolume}, {"secret", {{"secretName", secret}, {"defaultMode", mode}}}});
+  for (const char* list : {"initContainers", "containers"}) {
+    if (!pod->contains(list)) continue;
+    for (Json& container : (*pod)[list]) {
+      // A mount with a subPath would never be updated.
+      container["volumeMounts"].push_back(
+          {{"name", kSecurityVolume}, {"mountPath", kSecurityDirectory}, {"readOnly", true}});
+      container["env"].push_back({{"name", "ETALON_SECURITY_DIR"}, {"value", kSecurityDirectory}});
+    }
+  }
+}
+
+Json Secret(const OwnerRef& owner, const std::string& name) {
+  Json out = Child(owner, "v1", "Secret", name, "security");
+  out["type"] = "Opaque";
+  return Sealed(std::move(out));
 }
 
 std::vector<std::string> IneffectiveSettings(const Owner& owner) {

@@ -42,6 +42,8 @@ inline constexpr char kTopologyAnnotation[] = "etalon.dev/topology-version";  //
 inline constexpr char kAdoptAnnotation[] = "etalon.dev/adopt";
 // Of a claim: its replica left the shard, so its data is outdated.
 inline constexpr char kGivenUpAnnotation[] = "etalon.dev/given-up";
+// Of a pod: when the operator last changed a Secret that it mounts.
+inline constexpr char kSecretChangedAnnotation[] = "etalon.dev/secret-changed";
 
 inline constexpr int kGrpcPort = 7100;
 inline constexpr int kHealthPort = 7101;

@@ -37,6 +37,8 @@ struct Owner : OwnerRef {
   // default resources and voter readiness. Its pods stay as they were while it has that version,
   // so that upgrading the operator restarts nothing.
   std::string old_defaults_version = kNoVersion;
+  // Pods mount their Secret. This lags behind spec.security, in both directions.
+  bool secured = false;
 };
 
 using Json = nlohmann::json;
@@ -67,6 +69,8 @@ Json Record(const OwnerRef& owner, const std::string& name, const std::string& w
 // The ConfigMap with the newest topology, as its record has it: for storages that start with a new
 // disk, and, as endpoints.json, for etalonctl.
 Json Newest(const Owner& owner, const std::string& topology);
+// A Secret without data. Its intent digest must not depend on what it holds.
+Json Secret(const OwnerRef& owner, const std::string& name);
 
 // The label of nodes that names their zone.
 std::string ZoneKey(const Owner& owner);

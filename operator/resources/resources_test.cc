@@ -29,6 +29,11 @@ Owner Upgraded(Owner owner) {
   return owner;
 }
 
+Owner Secured(Owner owner) {
+  owner.secured = true;
+  return owner;
+}
+
 Owner OnOpenShift() {
   Owner owner = Orders();
   owner.spec["storage"] =
@@ -72,6 +77,8 @@ TEST(Resources, Golden) {
   ExpectGolden("storage-set", StorageSet(Upgraded(Orders()), "shard-0", uid, 3));
   ExpectGolden("storage-set-openshift", StorageSet(OnOpenShift(), "shard-0", uid, 3));
   ExpectGolden("storage-set-particular", StorageSet(Upgraded(Particular()), "shard-0", uid, 3));
+  ExpectGolden("storage-set-secured", StorageSet(Secured(Orders()), "shard-0", uid, 3));
+  ExpectGolden("routers-secured-openshift", RouterDeployment(Secured(OnOpenShift()), {2, 12}));
   ExpectGolden("storage-service", StorageService(Orders()));
   ExpectGolden("storage-budget", StorageBudget(Orders(), "shard-0", uid, 3));
   ExpectGolden("account", StorageAccount(Orders()));

@@ -2,6 +2,7 @@
 
 #include "kube/objects/config_data.h"
 #include "operator/resources/build.h"
+#include "operator/security/secret_names.h"
 
 namespace etalon::controller {
 namespace {
@@ -94,6 +95,7 @@ Json RouterDeployment(const Owner& owner, const RouterFleet& fleet) {
          {"whenUnsatisfiable", "ScheduleAnyway"},
          {"labelSelector", {{"matchLabels", RouterSelector(owner)}}}});
   }
+  MountSecurity(owner, RouterSecretName(owner.name), &pod);
   AddUserSettings(owner, "router", RouterSelector(owner), &pod);
 
   // An autoscaler's count stays out of the digest, so that scaling causes no write.

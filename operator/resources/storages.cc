@@ -9,6 +9,7 @@
 #include "operator/manifest/quantity.h"
 #include "operator/plan/versions.h"
 #include "operator/resources/build.h"
+#include "operator/security/secret_names.h"
 #include "proto/format.h"
 
 namespace etalon::controller {
@@ -26,6 +27,8 @@ Json Sidecar(const Owner& owner, const std::string& shard) {
                  fmt::format("--listen=0.0.0.0:{}", kSidecarPort), "--collection=" + owner.name,
                  "--shard=" + shard, "--replica=$(POD_NAME)"};
   out["ports"] = {{{"name", "metrics"}, {"containerPort", kSidecarPort}, {"protocol", "TCP"}}};
+  if (owner.secured)
+    out["env"].push_back({{"name", "ETALON_SECURITY_NAME"}, {"value", "$(POD_NAME)"}});
   if (!HasOldDefaults(owner)) SetDefaultResources("10m", "32Mi", "200m", "64Mi", &out);
   if (!out.contains("resources")) {
     out["resources"] = {{"requests", {{"cpu", "10m"}, {"memory", "32Mi"}}},
@@ -191,6 +194,7 @@ Json StorageSet(const Owner& owner, const std::string& shard, ShardUid uid,
   pod["volumes"] = {{{"name", "topology"},
                      {"configMap", {{"name", NewestName(owner.name)}, {"optional", true}}}}};
   KeepApart(owner, selector, &pod);
+  MountSecurity(owner, ShardSecretName(owner.name, shard), &pod);
   AddUserSettings(owner, "storage", selector, &pod);
 
   Json out =

@@ -3,7 +3,7 @@
 {{- $name := include "etalon.name" . }}
 {{- $clusterWide := include "etalon.clusterWideName" . }}
 {{- $own := not .Values.watchNamespace }}
-# What collections are made of: no secrets, no commands in pods.
+# What collections are made of. The operator cannot list Secrets or run commands in pods.
 apiVersion: rbac.authorization.k8s.io/v1
 {{- if $own }}
 kind: ClusterRole
@@ -39,6 +39,14 @@ rules:
 - apiGroups: [""]
   resources: [configmaps]
   verbs: [get, list, watch, create, patch, delete]
+{{- if dig "secrets" true .Values.rbac }}
+- apiGroups: [""]
+  resources: [secrets]
+  verbs: [get, create, patch, delete]  # only for collections with spec.security
+- apiGroups: [""]
+  resources: [pods]
+  verbs: [patch]  # an annotation makes the kubelet deliver a changed Secret at once
+{{- end }}
 - apiGroups: [""]
   resources: [services, serviceaccounts]
   verbs: [get, list, watch, create, patch, delete]  # OpenShift demands delete for restoring an owner reference

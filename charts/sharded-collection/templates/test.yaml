@@ -4,7 +4,12 @@
 {{- define "collection.test.container" -}}
 image: {{ .Values.test.image | default (printf "%setalonctl:%s" (dig "imagePrefix" "etalon/" .Values.test) (include "collection.version" .)) }}
 imagePullPolicy: {{ .Values.test.imagePullPolicy }}
-volumeMounts: [{name: endpoints, mountPath: /etc/etalon, readOnly: true}]
+volumeMounts:
+- {name: endpoints, mountPath: /etc/etalon, readOnly: true}
+{{- if hasKey .Values.spec "security" }}
+- {name: admin, mountPath: /etc/etalon-admin, readOnly: true}
+env: [{name: ETALON_SECRET_DIR, value: /etc/etalon-admin}]
+{{- end }}
 resources: {requests: {cpu: 10m, memory: 16Mi}, limits: {cpu: 200m, memory: 64Mi}}
 securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
 terminationMessagePolicy: FallbackToLogsOnError
@@ -42,6 +47,10 @@ spec:
   - name: endpoints
     downwardAPI:
       items: [{path: endpoints.json, fieldRef: {fieldPath: "metadata.annotations['etalon.dev/endpoints']"}}]
+  {{- if hasKey .Values.spec "security" }}
+  - name: admin
+    secret: {secretName: {{ .Release.Name }}-user-admin}
+  {{- end }}
   initContainers:
   - name: write
     args: [--data=/etc/etalon, put, {{ $space }}, {{ $key | quote }}, {{ $record }}, '{"by":"helm test"}']

@@ -3,6 +3,7 @@ apiVersion: audit.k8s.io/v1
 kind: Policy
 omitStages: [RequestReceived]
 rules:
+- {level: Metadata, verbs: [get], resources: [{group: "", resources: [secrets]}]}
 - {level: None, verbs: [get, list, watch]}
 - level: Metadata
   resources:

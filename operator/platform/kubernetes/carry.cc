@@ -217,23 +217,18 @@ void KubernetesPlatform::RemoveStoragePod(const std::string& name, Done done) {
   children_.Remove(kube::kPods, pod->meta, std::move(done));
 }
 
-// A router belongs to our Deployment through a ReplicaSet.
 void KubernetesPlatform::RemoveRouterPod(const std::string& name, Done done) {
   const auto& pods = cluster_.pods.In(inventory_.group());
   const auto pod = pods.find(name);
   const kube::Deployment* fleet = inventory_.Routers();
   if (pod == pods.end() || pod->second.meta.deleting || pod->second.ready || fleet == nullptr)
     return done(OkStatus());
-  children_.Read(
-      kube::kReplicaSets, fleet->meta.name + "-" + pod->second.meta.Label("pod-template-hash"),
-      [this, meta = pod->second.meta, deployment = fleet->meta.uid,
-       done = std::move(done)](const Result<Json>& live) mutable {
-        if (!live.ok()) return done(live.status());
-        const Result<kube::Other> set = kube::Decode<kube::Other>(*live);
-        if (!set.ok() || set->meta.uid != meta.owner_uid || set->meta.owner_uid != deployment)
-          return done(OkStatus());
-        children_.Remove(kube::kPods, meta, std::move(done));
-      });
+  children_.IfPodOf(
+      fleet->meta, pod->second.meta,
+      [this, meta = pod->second.meta](Done next) {
+        children_.Remove(kube::kPods, meta, std::move(next));
+      },
+      std::move(done));
 }
 
 // The log names the replica no longer, so nothing is lost with its volume. The StatefulSet makes

@@ -99,6 +99,18 @@ void Children::ReadOwner(kube::Client::Done done) {
        });
 }
 
+void Children::IfPodOf(const kube::Meta& deployment, const kube::Meta& pod, Step step, Done done) {
+  Read(kube::kReplicaSets, deployment.name + "-" + pod.Label("pod-template-hash"),
+       [deployment_uid = deployment.uid, set_uid = pod.owner_uid, step = std::move(step),
+        done = std::move(done)](const Result<Json>& live) mutable {
+         if (!live.ok()) return done(live.status());
+         const Result<kube::Other> set = kube::Decode<kube::Other>(*live);
+         if (!set.ok() || set->meta.uid != set_uid || set->meta.owner_uid != deployment_uid)
+           return done(OkStatus());
+         step(std::move(done));
+       });
+}
+
 void Children::Write(const kube::Resource& resource, Json wanted, ReplicaCount replicas,
                      Done done) {
   Attempt(std::make_shared<Writing>(

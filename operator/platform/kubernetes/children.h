@@ -35,6 +35,9 @@ class Children {
   void Remove(const kube::Resource& resource, const kube::Meta& meta, Done done,
               kube::Client::Dependents dependents = kube::Client::Dependents::kBackground);
 
+  // Runs `step` only if the pod belongs to the Deployment through a ReplicaSet.
+  void IfPodOf(const kube::Meta& deployment, const kube::Meta& pod, Step step, Done done);
+
   // From the API server, not from a cache. An absent object is null.
   void Read(const kube::Resource& resource, const std::string& name, kube::Client::Done done);
   // The same for the collection itself. NOT_FOUND if it is gone or has been replaced.

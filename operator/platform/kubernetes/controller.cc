@@ -5,6 +5,7 @@
 #include "kube/api/json.h"
 #include "operator/manifest/manifest.h"
 #include "operator/metrics/progress.h"
+#include "operator/platform/kubernetes/collection_security.h"
 #include "operator/platform/kubernetes/identity.h"
 #include "operator/platform/kubernetes/status.h"
 
@@ -31,7 +32,8 @@ struct Controller::Managed {
   kube::Meta meta;
   std::vector<std::string> errors;
   std::unique_ptr<KubernetesPlatform> platform;
-  std::unique_ptr<Node> node;  // uses the platform
+  std::unique_ptr<CollectionSecurity> security;  // uses the platform; may be null
+  std::unique_ptr<Node> node;                    // uses both
   Told told;
   std::int64_t reported = 0;  // generation of the spec that the report is about
   Progress progress;
@@ -68,9 +70,10 @@ void Controller::Start() { cluster_.Start(); }
 
 std::vector<CollectionFacts> Controller::Collections() const {
   std::vector<CollectionFacts> out;
+  const double now = std::chrono::duration<double>(wall_()).count();
   for (const auto& [group, managed] : managed_) {
-    out.push_back(
-        {managed->meta.ns, managed->meta.name, &managed->node->report(), managed->progress.last()});
+    out.push_back({managed->meta.ns, managed->meta.name, &managed->node->report(),
+                   managed->progress.last(), now});
   }
   return out;
 }
@@ -204,12 +207,14 @@ void Controller::Follow(Managed& managed, const kube::Collection& object, OwnerR
     managed.node = std::make_unique<Node>(
         clock_, executor_, random_.Fork(), log_, *managed.platform, admin_, node_options,
         [this, group](const Report& report) { OnReport(group, report); });
+    if (options_.security != nullptr) StartSecurity(managed);
   } else {
     // The planner never checks a rejected spec, so its images must not reach any template.
     managed.platform->SetOwner(std::move(owner),
                                managed.errors.empty() ? object.spec : managed.platform->spec());
   }
   if (changed) {
+    if (managed.security != nullptr) managed.security->Follow(object);
     if (manifest.spec && identified) managed.node->SetSpec(*std::move(manifest.spec));
     for (const std::string& error : managed.errors)
       log_.Error("spec_refused", {{"collection", group}, {"why", error}});
@@ -219,6 +224,15 @@ void Controller::Follow(Managed& managed, const kube::Collection& object, OwnerR
     }
   }
   managed.node->Wake();
+}
+
+void Controller::StartSecurity(Managed& managed) {
+  managed.security = std::make_unique<CollectionSecurity>(
+      cluster_, managed.platform->owner(), clock_, executor_, log_, *options_.security, wall_,
+      [&managed] { managed.node->Wake(); });
+  SecurityKeeper& keeper = managed.security->keeper();
+  managed.platform->SetSecurity([&keeper] { return keeper.mounted(); });
+  managed.node->SetSecurity(keeper);
 }
 
 void Controller::OnReport(const std::string& group, const Report& report) {

@@ -15,6 +15,7 @@
 #include "operator/node/node.h"
 #include "operator/platform/kubernetes/platform.h"
 #include "operator/platform/kubernetes/retention.h"
+#include "operator/security/security_port.h"
 
 namespace etalon::controller {
 
@@ -27,6 +28,8 @@ struct ControllerOptions {
   ResourceOptions resources;
   NodeOptions node = {.at_rest = kLookAnyway};
   Duration status_pause = std::chrono::seconds(2);  // between two writes of one status
+  // It outlives the controller. Without it, spec.security has no effect.
+  SecurityPort* security = nullptr;
 };
 
 class Controller {
@@ -61,6 +64,7 @@ class Controller {
                                                       const kube::Collection& object);
   void MakeIdentity(const std::string& group);
   void Follow(Managed& managed, const kube::Collection& object, OwnerRef owner);
+  void StartSecurity(Managed& managed);
   void OnReport(const std::string& group, const Report& report);
   void WriteStatus(const std::string& group);
   void TellEvents(Managed& managed);

@@ -27,8 +27,8 @@ void DesiredObjects::Want(const kube::Resource& resource, const std::string& nam
                           std::uint64_t variant, std::function<Json()> build) {
   std::string key = KindAndName(resource, name);
   if (const kube::Meta* live = inventory_.Child(resource, name)) {
-    std::string inputs =
-        fmt::format("{} {} {}", live->resource_version, owner_->generation, variant);
+    std::string inputs = fmt::format("{} {} {} {}", live->resource_version, owner_->generation,
+                                     owner_->secured, variant);
     const auto known = was_current_.find(key);
     if ((known != was_current_.end() && known->second == inputs) ||
         IsCurrent(*live, Stamped(*owner_, build()))) {

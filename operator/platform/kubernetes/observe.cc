@@ -12,6 +12,7 @@
 #include "operator/plan/versions.h"
 #include "operator/platform/kubernetes/platform.h"
 #include "operator/platform/kubernetes/retention.h"
+#include "operator/security/secret_names.h"
 
 namespace etalon::controller {
 namespace {
@@ -69,7 +70,8 @@ void KubernetesPlatform::SetOwner(OwnerRef owner, kube::Packed spec) {
 }
 
 Owner KubernetesPlatform::WithSpec() const {
-  return {owner_, Json::parse(spec_.Text()), old_defaults_version_.value_or(kNoVersion)};
+  return {owner_, Json::parse(spec_.Text()), old_defaults_version_.value_or(kNoVersion),
+          mounted_()};
 }
 
 const kube::Claim* KubernetesPlatform::ClaimOf(const std::string& replica) const {
@@ -109,13 +111,16 @@ Observed KubernetesPlatform::Observe(SteadyTime now) {
     if (pod->meta.deleting) {
       seen.stopping_routers.push_back(pod->meta.name);
     } else {
-      routers[pod->meta.name].process = ProcessOf(*pod, kRouterContainer);
+      Process& process = routers[pod->meta.name].process = ProcessOf(*pod, kRouterContainer);
+      process.secured = pod->secrets.contains(RouterSecretName(owner_.name));
     }
   }
   seen.routers = std::move(routers);
   findings_.BeginRound(now);
   seen.fleet_blocked = diagnosis_.Run(shards);
   const std::size_t of_pods = findings_.count();
+  const bool mounted = mounted_();
+  if (std::exchange(was_mounted_, mounted) != mounted) changed_ = true;
   if (changed_) Compare(shards, &seen);
   changed_ = !differences_.empty() || !volumes_.changes.empty() || findings_.count() > of_pods;
   seen.problems = findings_.EndRound();
@@ -174,6 +179,13 @@ std::map<std::string, StorageSeen> KubernetesPlatform::Storages(const Shards& sh
       seen.shard = shard.name;
       seen.process = StorageProcess(name, shard.set);
       seen.process.address = StorageAddress(owner_, name);
+      const std::string secret = ShardSecretName(owner_.name, shard.name);
+      if (const kube::Pod* pod = inventory_.StoragePod(name)) {
+        seen.process.secured = pod->secrets.contains(secret);
+      } else {
+        seen.process.secured =
+            shard.set != nullptr ? shard.set->secrets.contains(secret) : mounted_();
+      }
     }
   }
   return out;

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -39,6 +40,9 @@ class KubernetesPlatform final : public Platform {
   void SetFunctionWatch(std::shared_ptr<const FunctionWatch> watch) {
     function_watch_ = std::move(watch);
   }
+  // `mounted` says whether pods must have their Secret. It is called whenever that matters, so
+  // that templates never lag behind what the planner is told.
+  void SetSecurity(std::function<bool()> mounted) { mounted_ = std::move(mounted); }
   const OwnerRef& owner() const { return owner_; }
   const kube::Packed& spec() const { return spec_; }
   // Of the spec that the last Observe went by: what follows from it is about no newer one.
@@ -104,6 +108,7 @@ class KubernetesPlatform final : public Platform {
   PodDiagnosis diagnosis_{cluster_, inventory_, findings_};
   RecordReader records_;
   std::shared_ptr<const FunctionWatch> function_watch_;
+  std::function<bool()> mounted_ = [] { return false; };
   // Starts and declarations come by the thousand, and would time out in the client's queue.
   std::deque<Queued> queued_;
   std::size_t running_ = 0;
@@ -113,6 +118,7 @@ class KubernetesPlatform final : public Platform {
   std::optional<std::uint64_t> topology_;  // newest version, 0: none; nullopt: unknown
   std::map<std::string, DesiredObject> differences_;
   VolumePlan volumes_;
+  bool was_mounted_ = false;
   bool changed_ = true;  // since the last comparison, or that found something
   std::int64_t observed_generation_ = 0;
 };

@@ -205,11 +205,12 @@ std::vector<Json> EventsOf(const Told& before, const Report& now, const kube::Me
     const char* type;
     ConditionStatus bad;  // the status that is a warning
   };
-  constexpr std::array<Watched, 6> kWatched = {{{"Ready", ConditionStatus::kUnknown},  // none
+  constexpr std::array<Watched, 7> kWatched = {{{"Ready", ConditionStatus::kUnknown},  // none
                                                 {"Available", ConditionStatus::kFalse},
                                                 {kFunctionsReady, ConditionStatus::kFalse},
                                                 {"Resharding", ConditionStatus::kUnknown},
                                                 {"ScaleDownBlocked", ConditionStatus::kTrue},
+                                                {"Secure", ConditionStatus::kFalse},
                                                 {"Stalled", ConditionStatus::kTrue}}};
   std::vector<Json> out;
   for (const Watched& watched : kWatched) {

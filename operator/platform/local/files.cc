@@ -23,15 +23,9 @@ Status Failed(const std::string& path, std::string_view what) {
   return Internal(fmt::format("{} {}: {}", path, what, std::strerror(errno)));
 }
 
-Status SyncParent(const std::string& path) {
-  const std::string dir = fs::path(path).parent_path().string();
-  const Fd fd(::open(dir.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (!fd || ::fsync(fd.get()) != 0) return Failed(dir, "cannot be synced to disk");
-  return OkStatus();
-}
-
-Status Write(const std::string& path, const std::string& bytes, Durable durable) {
-  const Fd fd(::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644));
+Status Write(const std::string& path, const std::string& bytes, Durable durable,
+             mode_t mode = 0644) {
+  const Fd fd(::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, mode));
   if (!fd) return Failed(path, "cannot be opened");
   std::size_t written = 0;
   while (written < bytes.size()) {
@@ -85,6 +79,17 @@ Status CreateFile(const std::string& path, const std::string& bytes) {
   if (there == bytes) return OkStatus();
   return FailedPrecondition(Reason::kTopologyConflict,
                             path + " already exists with different content");
+}
+
+Status WritePrivateFile(const std::string& path, const std::string& bytes) {
+  return Write(path, bytes, Durable::kYes, 0600);
+}
+
+Status SyncParent(const std::string& path) {
+  const std::string dir = fs::path(path).parent_path().string();
+  const Fd fd(::open(dir.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (!fd || ::fsync(fd.get()) != 0) return Failed(dir, "cannot be synced to disk");
+  return OkStatus();
 }
 
 Status MakeDirs(const std::string& path) {

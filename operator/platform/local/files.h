@@ -16,6 +16,10 @@ Status ReplaceFile(const std::string& path, const std::string& bytes,
 // Makes it, durably, if it is not there. The same content again is success; another content is
 // refused with TOPOLOGY_CONFLICT.
 Status CreateFile(const std::string& path, const std::string& bytes);
+// Writes in place and durably. A new file gets mode 0600.
+Status WritePrivateFile(const std::string& path, const std::string& bytes);
+// Makes the entry of `path` in its directory durable.
+Status SyncParent(const std::string& path);
 Status MakeDirs(const std::string& path);
 // Names in it that begin with `prefix` and end with `suffix`, without both; sorted. An absent
 // directory has none.

@@ -13,11 +13,13 @@
 #include "common/termination.h"
 #include "env/posix/deployment.h"
 #include "operator/platform/local/ports.h"
+#include "operator/security/secret_names.h"
 
 namespace etalon::controller {
 namespace {
 
 constexpr char kNode[] = "local";
+constexpr char kSecurityVariable[] = "ETALON_SECURITY_DIR";
 
 std::string AddressOf(const ProcessRecord& record) {
   return JoinHostPort(record.host, record.port);
@@ -40,6 +42,8 @@ LocalPlatform::LocalPlatform(LocalOptions options, Records records, Random rando
     if (!own.process) records_.DisownProcess(name);
     if (own.process && !record.process)
       log_.Info("process_found", {{"process", name}, {"pid", own.process.pid}});
+    lives_[name].secured =
+        IsAlive(own.process) && !VariableOf(own.process, kSecurityVariable).value_or("").empty();
     // All addresses are settled now, so that one topology names them before any process starts.
     Status status = IsAlive(own.process) ? OkStatus() : AssignAddress(&own);
     if (const Status written = records_.PutProcess(own); status.ok()) status = written;
@@ -96,6 +100,12 @@ Observed LocalPlatform::Observe(SteadyTime now) {
   seen.function_source = function_source_;
   std::map<std::string, StorageSeen> storages;
   std::map<std::string, RouterSeen> routers;
+  const bool mounted = security_.mounted();
+  // If nothing runs, security needs no steps: every process can start with its directory.
+  const bool starts_secured =
+      mounted || (security_.wanted && std::ranges::none_of(lives_, [](const auto& one) {
+                    return one.second.state == ProcessState::kUp;
+                  }));
   for (const auto& [name, record] : records_.processes()) {
     const Life& life = lives_[name];
     Process process;
@@ -105,9 +115,10 @@ Observed LocalPlatform::Observe(SteadyTime now) {
     if (const auto zone = zones_.find(name); zone != zones_.end()) process.zone = zone->second;
     process.restart_at = life.restart_at;
     process.last_words = life.last_words;
+    process.secured = life.state == ProcessState::kUp ? life.secured : starts_secured;
     if (life.state == ProcessState::kUp) {
       const std::string& version = VersionOf(record.kind);
-      process.outdated = !version.empty() && version != record.version;
+      process.outdated = (!version.empty() && version != record.version) || life.secured != mounted;
       process.stopping = record.ending != Ending::kNone;
     }
     process.disk_lost = life.disk_lost;
@@ -256,14 +267,13 @@ Status LocalPlatform::Do(SteadyTime now, const Action& action) {
 
 Status LocalPlatform::Start(SteadyTime now, ProcessRecord record) {
   ETALON_RETURN_IF_ERROR(AssignAddress(&record));
-  ETALON_ASSIGN_OR_RETURN(SpawnOptions spawn, [&]() -> Result<SpawnOptions> {
-    SpawnOptions out;
-    ETALON_ASSIGN_OR_RETURN(out.command, Command(record));
-    out.log_path = records_.LogPath(record.name);
-    out.environment = {fmt::format("{}={}", kDeploymentVariable, deployment_name_)};
-    out.die_with_parent = options_.stop_children_on_exit;
-    return out;
-  }());
+  const std::string security_directory = SecurityDirectory(record);
+  SpawnOptions spawn;
+  ETALON_ASSIGN_OR_RETURN(spawn.command, Command(record));
+  spawn.log_path = records_.LogPath(record.name);
+  spawn.environment = {fmt::format("{}={}", kDeploymentVariable, deployment_name_),
+                       fmt::format("{}={}", kSecurityVariable, security_directory)};
+  spawn.die_with_parent = options_.stop_children_on_exit;
   // Known before it runs: a process that nobody knows of would be started a second time.
   record.process = {};
   record.ending = Ending::kNone;
@@ -274,6 +284,7 @@ Status LocalPlatform::Start(SteadyTime now, ProcessRecord record) {
   life.kill_at = SteadyTime::max();
   life.disk_lost = false;
   life.disk_foreign = false;
+  life.secured = !security_directory.empty();
   ETALON_ASSIGN_OR_RETURN(record.process, Spawn(spawn));
   if (Status status = records_.PutProcess(record); !status.ok()) {
     // Nobody would know of it, and its disk would be locked by nobody known.
@@ -309,6 +320,14 @@ Result<std::vector<std::string>> LocalPlatform::Command(const ProcessRecord& rec
   add("--listen", AddressOf(record));
   if (!newest.empty()) add("--topology", newest);
   return out;
+}
+
+std::string LocalPlatform::SecurityDirectory(const ProcessRecord& record) const {
+  if (!security_.mounted()) return "";
+  return records_.SecretsPath() + "/" +
+         (record.kind == ProcessKind::kRouter
+              ? RouterSecretName(security_.collection)
+              : ShardSecretName(security_.collection, record.shard));
 }
 
 Status LocalPlatform::BeginEnding(SteadyTime now, const std::string& name, Ending ending) {

@@ -6,6 +6,7 @@
 // of the original alone.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -47,6 +48,14 @@ struct Endpoint {
   bool operator==(const Endpoint&) const = default;
 };
 
+// How processes get their security directories.
+struct LocalSecurity {
+  std::string collection = {};  // Its name, which the Secrets' names start with.
+  bool wanted = false;          // The spec has `security`.
+  // Whether processes must have their directory now. See SecurityKeeper::mounted.
+  std::function<bool()> mounted = [] { return false; };
+};
+
 class LocalPlatform final : public Platform {
  public:
   LocalPlatform(LocalOptions options, Records records, Random random, Logger& log);
@@ -67,6 +76,7 @@ class LocalPlatform final : public Platform {
   void SetFunctionSource(std::shared_ptr<const FunctionSource> source) {
     function_source_ = std::move(source);
   }
+  void SetSecurity(LocalSecurity security) { security_ = std::move(security); }
   CollectionId collection() const { return records_.collection(); }
   std::vector<Endpoint> Endpoints() const;  // of those that are to run; by name
   // SIGTERM to all, SIGKILL to those that are left after the grace; blocks until all are gone.
@@ -83,6 +93,7 @@ class LocalPlatform final : public Platform {
     std::string last_words;
     bool disk_lost = false;
     bool disk_foreign = false;
+    bool secured = false;  // The process was started with a security directory.
   };
 
   const std::string& VersionOf(ProcessKind kind) const {
@@ -98,6 +109,8 @@ class LocalPlatform final : public Platform {
   Status Start(SteadyTime now, ProcessRecord record);
   Status BeginEnding(SteadyTime now, const std::string& name, Ending ending);
   Result<std::vector<std::string>> Command(const ProcessRecord& record) const;
+  // Empty while processes run without one.
+  std::string SecurityDirectory(const ProcessRecord& record) const;
   Status Delete(SteadyTime now, const DeleteShard& action);
   Status Adopt(SteadyTime now, CollectionId collection);
 
@@ -109,6 +122,7 @@ class LocalPlatform final : public Platform {
   std::map<std::string, std::string> zones_;
   ProgramVersions programs_;
   std::shared_ptr<const FunctionSource> function_source_;
+  LocalSecurity security_;
   std::map<std::string, Life> lives_;
 };
 

@@ -8,6 +8,7 @@
 //   storage/<name>/                   the disk of a storage
 //   retired/<name>-<uid>-<k>/         disks that were put aside; nothing here is ever deleted
 //   logs/<name>.log
+//   secrets/<name>/                   see directory_secret_store.h
 #pragma once
 
 #include <cstdint>
@@ -77,6 +78,7 @@ class Records {
   std::string LogPath(const std::string& process) const {
     return dir_ + "/logs/" + process + ".log";
   }
+  std::string SecretsPath() const { return dir_ + "/secrets"; }
   std::string TopologyPath(std::uint64_t version) const;
 
  private:

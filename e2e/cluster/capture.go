@@ -1,0 +1,81 @@
+package cluster
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os/exec"
+	"strings"
+	"sync"
+	"sync/atomic"
+)
+
+// ErrNoCapture means that the provider gives no access to the network of its nodes.
+var ErrNoCapture = errors.New("this provider cannot capture packets")
+
+// A Capture searches the packets of some pods for a text. It stores nothing.
+type Capture struct {
+	size, matches atomic.Int64
+	cancel        context.CancelFunc
+	readers       sync.WaitGroup
+}
+
+// StartCapture begins to search the TCP packets on one port that the pods with these addresses send or receive.
+func StartCapture(ctx context.Context, c Cluster, pods []string, port int, text string) (*Capture, error) {
+	b, ok := c.(*bare)
+	if !ok {
+		return nil, ErrNoCapture
+	}
+	capture := &Capture{}
+	ctx, capture.cancel = context.WithCancel(ctx)
+	filter := fmt.Sprintf("tcp port %d and (host %s)", port, strings.Join(pods, " or host "))
+	for _, n := range b.nodes {
+		// "any" is limited to the node's own network namespace. Its bridge exists only once it has run a pod.
+		args := inside(n.number, "tcpdump", "-i", "any", "-Z", "root", "-U", "-w", "-", filter)
+		command := exec.CommandContext(ctx, args[0], args[1:]...)
+		packets, err := command.StdoutPipe()
+		if err == nil {
+			err = command.Start()
+		}
+		if err != nil {
+			capture.Stop()
+			return nil, err
+		}
+		capture.readers.Add(1)
+		go func() {
+			defer capture.readers.Done()
+			capture.search(packets, []byte(text))
+			_ = command.Wait() // It ends by being killed. If it ends earlier, Bytes does not grow.
+		}()
+	}
+	return capture, nil
+}
+
+func (c *Capture) search(packets io.Reader, text []byte) {
+	buffer := make([]byte, 1<<16)
+	for kept := 0; ; {
+		n, err := packets.Read(buffer[kept:])
+		seen := buffer[:kept+n]
+		c.size.Add(int64(n))
+		c.matches.Add(int64(bytes.Count(seen, text)))
+		if err != nil {
+			return
+		}
+		// The text may continue in the next read.
+		kept = copy(buffer, seen[max(0, len(seen)-len(text)+1):])
+	}
+}
+
+// Bytes is the size of what has been searched so far.
+func (c *Capture) Bytes() int64 { return c.size.Load() }
+
+// Matches is how often the text has been found so far.
+func (c *Capture) Matches() int64 { return c.matches.Load() }
+
+// Stop ends the capture. The counts stay readable.
+func (c *Capture) Stop() {
+	c.cancel()
+	c.readers.Wait()
+}
