@@ -21,7 +21,7 @@ from unittest import mock
 
 import etalon
 import grpc
-from etalon import _handshake, _routers, _secret, _secret_watcher
+from etalon import _handshake, _link, _routers, _secret, _secret_watcher
 from etalon._generated import store_pb2 as pb
 from fake_router import FakeRouter, error, wait_until
 
@@ -201,6 +201,15 @@ class Logins(WithSecret):
         self.start_router()
         self.valid = set()
         self.wait_for_error(self.connect(), etalon.Unauthenticated, "rejects the credentials")
+
+    def test_a_router_that_is_gone_no_longer_counts_as_rejecting(self) -> None:
+        self.grace(3600)
+        self.enterContext(mock.patch.object(_link, "REJECTION_LIFETIME_SECONDS", 0.5))
+        router, client = self.start_router(), self.connect()
+        self.valid = set()
+        self.wait_for_error(client, etalon.Unauthenticated, "rejects the credentials")
+        router.stop()
+        self.wait_for_error(client, etalon.DeadlineExceeded, "Connection refused")
 
     def test_a_missing_grant_is_not_retried(self) -> None:
         router = self.start_router()

@@ -20,6 +20,7 @@ Security: TypeAlias = Secret | grpc.ChannelCredentials | None
 
 MAX_MESSAGE_BYTES = 64 << 20
 MAX_DRAIN_SECONDS = 600.0  # No write waits longer for its response.
+REJECTION_LIFETIME_SECONDS = 3.0
 _SERVICE = "/etalon.api.v1.Store/"
 _HEALTHY_STREAM_SECONDS = 1.0
 _OPTIONS = (
@@ -59,7 +60,8 @@ class Link:
         self.address = address
         self.secret = security if isinstance(security, Secret) else None
         self.rejection: Failure | None = None  # Set by the owner while calls should fail. Each new stream clears it.
-        self.login_failure: Failure | None = None  # Why the router rejected the Secret, if it did so on the last stream.
+        self._login_failure: Failure | None = None
+        self._rejected_at = 0.0
         channel = _open_channel(address, authority, security)
         self._batch_get = channel.unary_unary(_SERVICE + "BatchGet", pb.BatchGetRequest.SerializeToString, pb.BatchGetResponse.FromString)
         self._scan = channel.unary_stream(_SERVICE + "Scan", pb.ScanRequest.SerializeToString, pb.ScanResponse.FromString)
@@ -81,6 +83,11 @@ class Link:
     @property
     def ready(self) -> bool:
         return self._stream.ready
+
+    @property
+    def login_failure(self) -> Failure | None:
+        """Why the router rejects the Secret. A router repeats that for each stream, so an old rejection means that it is gone."""
+        return self._login_failure if time.monotonic() - self._rejected_at < REJECTION_LIFETIME_SECONDS else None
 
     def batch_get(self, request: pb.BatchGetRequest, timeout: float) -> "grpc.Future[pb.BatchGetResponse]":
         return self._track(lambda: self._batch_get.future(request, timeout=timeout, metadata=self._metadata))
@@ -167,7 +174,7 @@ class Link:
         try:
             for frame in self._batch(stream.frames(), wait_for_ready=True, metadata=self._metadata):
                 if not accepted:
-                    accepted, self.login_failure = True, None
+                    accepted, self._login_failure = True, None
                     self._on_accepted(self)
                 answered = answered or any(response.id for response in frame.responses)  # The login has the ID 0.
                 if frame.closing and not renewed:
@@ -187,7 +194,8 @@ class Link:
         stream.end(replace(failure, retryable=True, lost=not rejected))
         if rejected and not self._stopped.is_set():
             failure = replace(failure, retryable=False, lost=False)
-            self.login_failure = failure if self.secret and failure.error.code == Code.UNAUTHENTICATED else None
+            self._rejected_at = time.monotonic()
+            self._login_failure = failure if self.secret and failure.error.code == Code.UNAUTHENTICATED else None
             self._on_rejected(self, failure)
         if not renewed:
             self._renew(opened, answered)
