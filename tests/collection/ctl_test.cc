@@ -481,5 +481,121 @@ TEST_F(Ctl, ImportGoesOnWhileRoutersAreStartedAgain) {
             static_cast<std::size_t>(written / 50));
 }
 
+std::string SecuredSpec(int rotation) {
+  return "  security: {rotationGraceSeconds: 1}\n"
+         "  users:\n"
+         "  - {name: admin, admin: true, rotation: " +
+         std::to_string(rotation) +
+         "}\n"
+         "  - {name: app, grants: [{space: accounts, allow: [Read, Write]}]}\n"
+         "  - {name: job, authentication: Certificate, grants: [{space: '*', allow: [Read]}]}\n";
+}
+
+class SecuredCtl : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    ASSERT_NO_FATAL_FAILURE(collection_.Start());
+    ASSERT_TRUE(collection_.Await(
+        "security", [&] { return collection_.Conditions()["Secure"].reason == "Secured"; }));
+  }
+
+  // Runs `prefix etalonctl arguments` in the data directory, which the default --data selects.
+  void Expect(const std::string& arguments, int code, const std::string& says,
+              const std::string& prefix = "") const {
+    const auto output =
+        RunShell("cd '" + collection_.dir() + "' && " + prefix +
+                 " '" ETALON_BIN_DIR "/etalonctl' " + arguments + " --timeout 30 2>&1");
+    EXPECT_EQ(output.code, code) << arguments << ": " << output.text;
+    EXPECT_THAT(output.text, HasSubstr(says)) << arguments;
+  }
+
+  // Writes a kubectl that presents the local collection. Its port-forwards name the real ports.
+  void WriteKubectl() const {
+    const std::string path = collection_.dir() + "/kubectl";
+    const Process storage = collection_.storages().at(0), router = collection_.routers().at(0);
+    std::ofstream(path) << "#!/bin/sh\nstorage=" << storage.address << " router=" << router.address
+                        << R"sh(
+pod() { echo '{"metadata": {"name": "'$1'", "labels": {"app.kubernetes.io/component": "'$2'"'$3'}},
+               "status": {"phase": "Running"}}'; }
+case "$1 $2" in
+  "get shardedcollections"*) echo '{"status": {"conditions": [{"type": "Secure", "status": "True"}]}}' ;;
+  "get pods") echo '{"items": ['$(pod t-shard-0-0 storage ',"etalon.dev/shard":"shard-0"'), $(pod r router)']}' ;;
+  "get secret/t-user-job") echo 'Error from server (Forbidden): secrets is forbidden' >&2; exit 1 ;;
+  "get secret/"*)
+    cd "secrets/${2#secret/}" 2>/dev/null || exit 0
+    echo '{"data": {'$(for file in *; do echo "\"$file\": \"$(base64 -w0 "$file")\","; done)'"x": ""}}' ;;
+  "port-forward pod/r") echo "Forwarding from $router -> 7100"; exec sleep 300 ;;
+  "port-forward "*) echo "Forwarding from $storage -> 7100"; exec sleep 300 ;;
+esac
+)sh";
+    std::filesystem::permissions(path, std::filesystem::perms::owner_all);
+  }
+
+  Collection collection_{
+      Settings{.replicas = 1, .routers = 1, .rebalance = true, .more = SecuredSpec(0)}};
+};
+
+TEST_F(SecuredCtl, ConnectsAsEachKindOfUser) {
+  Expect("status --verify", 0, "replicas equal");
+  Expect("put customers alice k v1", 0, "");
+
+  const std::string as_app = "ETALON_SECRET_DIR=secrets/t-user-app";
+  Expect("put accounts alice k v2", 0, "", as_app);
+  Expect("get accounts alice k", 0, "v2", as_app);
+  Expect("--data . scan accounts bucket:0", 0, "SPACE", as_app);
+  Expect("get customers alice k", 1, "PERMISSION_DENIED", as_app);
+  Expect("export", 1, "PERMISSION_DENIED", as_app);
+  Expect("status", 1, "PERMISSION_DENIED: this command needs an admin user", as_app);
+  Expect("--user app functions", 1, "PERMISSION_DENIED: this command needs an admin user");
+  Expect("--user job export all.jsonl", 0, "Exported 2 records", as_app);
+  Expect("--user app export accounts.jsonl --space accounts", 0, "Exported 1 record");
+  Expect("--user app import accounts.jsonl", 0, "Imported 1 record");
+  Expect("--user job import all.jsonl", 1, "PERMISSION_DENIED");
+  Expect("--user nobody status", 1, "cannot use the Secret ./secrets/t-user-nobody");
+
+  const std::string router = "--router " + collection_.routers().at(0).address;
+  Expect(router + " get accounts alice k", 1, "UNAUTHENTICATED");
+  Expect(router + " status", 1, "pass --secret DIR");
+  Expect("--secret '' status", 2, "--secret");
+  const std::string copy = "rm -rf copy && cp -rL secrets/t-user-admin/ copy && ";
+  Expect("--secret copy --data . status", 1, "UNAUTHENTICATED", copy + "echo x >copy/password &&");
+  Expect("--secret copy import all.jsonl", 1, "the user name or the password is wrong");
+  Expect("--secret copy status", 2, "the file ca.crt is missing", copy + "rm copy/ca.crt &&");
+  Expect("--secret copy status", 4, "that the Secret copy is its current one",
+         copy + "echo router.other.local.etalon.internal >copy/server-name &&");
+
+  WriteKubectl();
+  const std::string path = "PATH=\"$PWD:$PATH\"";
+  Expect("--kubectl-plugin t status --verify", 0, "replicas equal", path);
+  Expect("--kubectl-plugin --user app t get accounts alice k", 0, "v2", path);
+  Expect("--kubectl-plugin t --user app shards", 1, "needs an admin user", path);
+  Expect("--kubectl-plugin t --user nobody get a b c", 1, "t-user-nobody: it does not exist", path);
+  Expect("--kubectl-plugin t --user job status", 1,
+         "PERMISSION_DENIED: cannot use the Secret t-user-job: kubectl cannot read it", path);
+}
+
+TEST_F(SecuredCtl, WatchContinuesThroughAPasswordRotationAndScaling) {
+  const std::string dir = collection_.dir(), log = dir + "/watch.log";
+  const auto watch =
+      controller::Spawn({.command = {ETALON_BIN_DIR "/etalonctl", "--data", dir, "-o", "json",
+                                     "status", "--watch", "--interval", "0.1"},
+                         .log_path = log,
+                         .die_with_parent = true});
+  ASSERT_TRUE(watch.ok());
+  collection_.Await("the first update", [&] { return Times(ReadText(log), "unixMillis") > 0; });
+  std::filesystem::copy(dir + "/secrets/t-user-admin/", dir + "/old");
+  collection_.Change([](Settings* settings) { settings->more = SecuredSpec(1); });
+  collection_.Await("the old password is rejected", [&] {
+    return collection_.Ctl({"--secret", dir + "/old", "shards"}).code == 1;
+  });
+  Expect("scale 2", 0, "Set shardNum to 2");
+  collection_.Await("the new shard's leader in an update",
+                    [&] { return Times(ReadText(log), R"("leader":"t-shard-1-0")") > 0; });
+  controller::SendSignal(*watch, SIGKILL);
+  collection_.Await("the watch has ended", [&] { return !controller::IsAlive(*watch); });
+  (void)controller::Reap(*watch);
+  EXPECT_THAT(ReadText(log), Not(HasSubstr("UNAUTHENTICATED")));
+}
+
 }  // namespace
 }  // namespace etalon::e2e
