@@ -10,10 +10,12 @@ namespace etalon::show {
 
 Result<std::unique_ptr<Client>> Client::Connect(const std::vector<std::string>& routers,
                                                 const std::string& collection,
-                                                std::chrono::milliseconds deadline) {
+                                                std::chrono::milliseconds deadline,
+                                                std::optional<std::string> secret_directory) {
   auto client = client::Client::Connect(
       routers, {.timeout = deadline,
-                .metadata = rpc::MetadataFor({.collection = CollectionId(FromHex(collection))})});
+                .metadata = rpc::MetadataFor({.collection = CollectionId(FromHex(collection))}),
+                .secret_directory = std::move(secret_directory)});
   if (!client.ok()) return InvalidArgument(client.error().message);
   return std::make_unique<Client>(*std::move(client));
 }

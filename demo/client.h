@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -19,10 +20,12 @@ class Client {
   // Runs once, at the deadline at the latest, usually on another thread. It must not block.
   using Done = client::Client::Callback;
 
-  // `collection` is the ID that the routers must have. Empty accepts any.
+  // `collection` is the ID that the routers must have. Empty accepts any. Without the
+  // directory of a user's Secret, the connections are plaintext.
   static Result<std::unique_ptr<Client>> Connect(const std::vector<std::string>& routers,
                                                  const std::string& collection,
-                                                 std::chrono::milliseconds deadline);
+                                                 std::chrono::milliseconds deadline,
+                                                 std::optional<std::string> secret_directory = {});
   explicit Client(std::unique_ptr<client::Client> client) : client_(std::move(client)) {}
 
   // With `max_staleness_millis`, the nearest replica that is at most that far behind may respond;

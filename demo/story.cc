@@ -11,6 +11,7 @@
 #include "demo/import.h"
 #include "demo/verify.h"
 #include "env/posix/os.h"
+#include "launcher/admin_secret.h"
 #include "operator/platform/local/files.h"
 
 namespace etalon::show {
@@ -50,7 +51,8 @@ Status WriteManifest(const std::string& path, int shards, std::uint64_t bucket_c
       "  replicasPerShard: 3\n"
       "  spaces: [{{name: packages}}, {{name: sources}}, {{name: load}}, {{name: accounts}}]\n"
       "  functionsConfigMapRef: {{name: {}}}\n"
-      "  router: {{replicas: {}}}\n",
+      "  router: {{replicas: {}}}\n"
+      "  security: {{}}\n",
       shards, bucket_count, kModuleDirectory, kRouters);
   return controller::ReplaceFile(path, text);
 }
@@ -183,7 +185,7 @@ bool Story::Run() {
   if (!WaitSettled(2, seconds(60), "starting the collection")) return Verdict();
   screen_.Line(fmt::format("  Ready after {:.1f} s.", Since(begin_)));
   auto client = Client::Connect(view_.endpoints().RouterAddresses(), view_.endpoints().collection,
-                                seconds(10));
+                                seconds(10), bench::AdminSecretDirectory(options_.data_dir));
   if (!client.ok()) {
     Wrong("cannot create the client: " + client.status().message());
     return Verdict();

@@ -7,6 +7,9 @@
 #include <cmath>
 #include <set>
 #include <thread>
+#include <utility>
+
+#include "launcher/admin_secret.h"
 
 namespace etalon::bench {
 
@@ -53,12 +56,17 @@ std::string StateOf(const ShardView& shard) {
 
 rpc::StorageClient& View::Client(const std::string& address) {
   auto& client = clients_[address];
-  if (!client) client = std::make_unique<rpc::StorageClient>(address, Addressee{}, admin_);
+  if (!client) client = std::make_unique<rpc::StorageClient>(address, Addressee{}, credentials_);
   return *client;
 }
 
 void View::Poll() {
   if (auto read = ReadEndpoints(data_dir_); read.ok()) endpoints_ = *read;
+  auto current = admin_ ? admin_ : AdminCredentials(data_dir_, credentials_);
+  if (current != credentials_) {
+    credentials_ = std::move(current);
+    clients_.clear();
+  }
   std::vector<std::optional<v1::InfoResponse>> infos(endpoints_.storages.size());
   std::vector<std::thread> threads;
   for (std::size_t i = 0; i < infos.size(); ++i) {

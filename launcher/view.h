@@ -33,11 +33,11 @@ std::string RenderShards(const Shards& shards);
 
 class View {
  public:
-  // A secured collection needs the credentials of an admin user.
+  // Without `admin`, it follows the Secret of the user admin, if the collection has one.
   explicit View(std::string data_dir, security::SharedCredentials admin = nullptr)
       : data_dir_(std::move(data_dir)), admin_(std::move(admin)) {}
 
-  // Asks everybody, each with a short time-out. With security, it asks as the user admin.
+  // Asks everybody, each with a short time-out.
   void Poll();
   const Shards& shards() const { return shards_; }
   const Endpoints& endpoints() const { return endpoints_; }
