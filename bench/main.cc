@@ -7,6 +7,7 @@
 #include <cstdio>
 #include <filesystem>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <string>
 
 #include "bench/limits/slow_disk.h"
@@ -32,6 +33,7 @@ constexpr int kViolated = 5;
 
 struct Flags {
   std::string data, bin_dir, output = "table";
+  std::optional<std::string> secret;
   SystemSpec spec;  // of a collection that is started for the measurement
   ReshardOptions reshard;
   std::string distribution = "uniform", transport = "client";
@@ -56,7 +58,7 @@ int Print(const Flags& f, const Report& report, const Measured& measured) {
 }
 
 Result<std::unique_ptr<Collection>> Open(const Flags& f) {
-  if (!f.data.empty()) return Collection::Attach(f.data);
+  if (!f.data.empty()) return Collection::Attach(f.data, f.secret);
   return Collection::Start(f.bin_dir, f.spec);
 }
 
@@ -135,8 +137,13 @@ int main(int argc, char** argv) {
   app.set_version_flag("--version", etalon::VersionLine("etalon-bench"));
   app.require_subcommand(1);
   auto* calls = app.add_subcommand("calls", "Send calls through the routers for a fixed time");
-  calls->add_option("--data", f.data,
-                    "Data directory of a running local operator (default: start a collection)");
+  auto* data = calls->add_option(
+      "--data", f.data, "Data directory of a running local operator (default: start a collection)");
+  calls
+      ->add_option("--secret", f.secret,
+                   "Directory of a user's Secret, if that collection is secured")
+      ->needs(data)
+      ->check(CLI::ExistingDirectory);
   calls->add_option("--outstanding", f.point.driver.outstanding,
                     "Closed loop: concurrent callers. Open loop: maximum calls in flight");
   calls->add_option("--rate", f.point.driver.rate,
@@ -196,10 +203,13 @@ int main(int argc, char** argv) {
         ->check(CLI::Range(1, 64));
     command->add_option("--replicas", f.spec.replicas, "Replicas per shard")
         ->check(CLI::IsMember({1, 3, 5}));
+    command->add_flag("--secure", f.spec.secure,
+                      "Start the collection with TLS, and log in with a password");
     command->add_option("--routers", f.spec.routers)->check(CLI::Range(1, 64));
     command->add_option("--buckets", f.spec.buckets)->check(CLI::Range(1, 1 << 20));
     command->add_option("-o,--output", f.output)->check(CLI::IsMember({"table", "json"}));
   }
+  data->excludes("--secure");
   CLI11_PARSE(app, argc, argv);
 
   signal(SIGPIPE, SIG_IGN);

@@ -4,6 +4,6 @@ etalon_library(
           usage.cc verify.cc workload.cc
   HEADERS channel.h client_channel.h collection.h driver.h fill.h json.h ledger.h machine.h peaks.h report.h reshard.h
           samples.h system.h usage.h verify.h workload.h
-  DEPS bench_limits launcher common env_posix operator_local placement proto rpc rpc_client store wire
+  DEPS bench_limits launcher common env_posix operator_local placement proto rpc rpc_client security store wire
   LIBS etalon_client nlohmann_json::nlohmann_json fmt::fmt
   TESTS load_test.cc records_test.cc)

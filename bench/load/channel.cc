@@ -21,7 +21,9 @@ namespace {
 
 class RouterChannel final : public Channel {
  public:
-  RouterChannel(const std::string& address, std::uint64_t seed) : pipe_(address, seed) {}
+  RouterChannel(const std::string& address, std::uint64_t seed,
+                const security::SharedCredentials& credentials)
+      : pipe_(address, seed, {}, {}, credentials) {}
   Status Call(v1::ClientCall call, Duration timeout, Done done) override {
     return pipe_.Call(std::move(call), timeout, std::move(done));
   }
@@ -33,8 +35,9 @@ class RouterChannel final : public Channel {
 
 class UnaryChannel final : public Channel {
  public:
-  UnaryChannel(const std::string& address, Translate translate)
-      : stub_(rpc::MakeChannel(address)), translate_(translate) {}
+  UnaryChannel(const std::string& address, Translate translate,
+               const security::SharedCredentials& credentials)
+      : stub_(rpc::MakeChannel(address, rpc::Tls{credentials})), translate_(translate) {}
 
   Status Call(v1::ClientCall call, Duration timeout, Done done) override {
     ForeignRequest request{"/etalon.v1.Router/Call", {}};
@@ -108,16 +111,18 @@ class UnaryChannel final : public Channel {
 
 }  // namespace
 
-std::unique_ptr<Channel> ConnectRouter(const std::string& address, std::uint64_t seed) {
-  return std::make_unique<RouterChannel>(address, seed);
+std::unique_ptr<Channel> ConnectRouter(const std::string& address, std::uint64_t seed,
+                                       const security::SharedCredentials& credentials) {
+  return std::make_unique<RouterChannel>(address, seed, credentials);
 }
 
-std::unique_ptr<Channel> ConnectUnary(const std::string& address) {
-  return ConnectUnary(address, nullptr);
+std::unique_ptr<Channel> ConnectUnary(const std::string& address,
+                                      const security::SharedCredentials& credentials) {
+  return std::make_unique<UnaryChannel>(address, nullptr, credentials);
 }
 
 std::unique_ptr<Channel> ConnectUnary(const std::string& address, Translate translate) {
-  return std::make_unique<UnaryChannel>(address, translate);
+  return std::make_unique<UnaryChannel>(address, translate, nullptr);
 }
 
 Result<std::string> CallAndWait(Channel& channel, v1::ClientCall call, Duration timeout) {

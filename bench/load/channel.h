@@ -9,6 +9,7 @@
 #include "common/time.h"
 #include "common/unique_function.h"
 #include "etalon/v1/router.pb.h"
+#include "security/credentials.h"
 
 namespace etalon::bench {
 
@@ -26,10 +27,12 @@ class Channel {
   virtual std::uint64_t retries() const { return 0; }
 };
 
-// All calls go over one stream.
-std::unique_ptr<Channel> ConnectRouter(const std::string& address, std::uint64_t seed);
+// All calls go over one stream. Null `credentials` mean plaintext.
+std::unique_ptr<Channel> ConnectRouter(const std::string& address, std::uint64_t seed,
+                                       const security::SharedCredentials& credentials);
 // Each is a unary call, all over one connection.
-std::unique_ptr<Channel> ConnectUnary(const std::string& address);
+std::unique_ptr<Channel> ConnectUnary(const std::string& address,
+                                      const security::SharedCredentials& credentials);
 
 // A call translated to a unary method of another gRPC service.
 struct ForeignRequest {

@@ -69,10 +69,10 @@ Result<api::v1::Request> ToTypedRequest(const v1::ClientCall& call) {
 class ClientChannel final : public Channel {
  public:
   // The driver bounds the calls in flight, and a lower bound here would change the load.
-  explicit ClientChannel(const std::string& address)
+  ClientChannel(const std::string& address, const std::optional<std::string>& secret_directory)
       : client_(client::Client::Connect({address}, {.max_calls_in_flight = std::size_t{1} << 20,
-                                                    .max_bytes_in_flight = std::size_t{1} << 40})) {
-  }
+                                                    .max_bytes_in_flight = std::size_t{1} << 40,
+                                                    .secret_directory = secret_directory})) {}
 
   Status Call(v1::ClientCall call, Duration timeout, Done done) override {
     if (!client_.ok()) return FromClientError(client_.error());
@@ -100,8 +100,9 @@ class ClientChannel final : public Channel {
 
 }  // namespace
 
-std::unique_ptr<Channel> ConnectClient(const std::string& address) {
-  return std::make_unique<ClientChannel>(address);
+std::unique_ptr<Channel> ConnectClient(const std::string& address,
+                                       const std::optional<std::string>& secret_directory) {
+  return std::make_unique<ClientChannel>(address, secret_directory);
 }
 
 bool LacksTypedApi(const std::string& address) {

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -13,7 +14,8 @@ namespace etalon::bench {
 
 // One client of one router. It takes the calls of a Workload except scans, keeps their request IDs
 // and TTLs, and retries until the deadline. Results are discarded.
-std::unique_ptr<Channel> ConnectClient(const std::string& address);
+std::unique_ptr<Channel> ConnectClient(const std::string& address,
+                                       const std::optional<std::string>& secret_directory);
 
 // True if the router responds that it does not implement the typed API.
 bool LacksTypedApi(const std::string& address);

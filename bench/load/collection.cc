@@ -14,6 +14,7 @@
 #include "launcher/view.h"
 #include "operator/platform/local/child_process.h"
 #include "operator/platform/local/files.h"
+#include "security/credentials.h"
 
 namespace etalon::bench {
 namespace {
@@ -34,6 +35,21 @@ end)
 
 return counter
 )";
+
+// Not an admin, and without "*": the router must look up the space of every call.
+constexpr char kSecuritySpec[] = R"(  security: {}
+  users:
+  - name: load
+    authentication: Password
+    grants: [{space: load, allow: [Read, Write]}]
+)";
+
+Result<security::SharedCredentials> ReadLogin(const std::string& secret_directory) {
+  ETALON_ASSIGN_OR_RETURN(const security::Files files, security::ReadFiles(secret_directory));
+  auto credentials = security::ParseClientCredentials(files);
+  if (!credentials.ok()) return credentials.status().Annotate(secret_directory);
+  return std::make_shared<const security::ClientCredentials>(*std::move(credentials));
+}
 
 Histogram Freezes(const View& view) {
   Histogram out;
@@ -69,6 +85,7 @@ Result<std::unique_ptr<Collection>> Collection::Start(const std::string& bin_dir
     return Internal("a directory for the collection cannot be made in " + parent.string());
   }
   std::unique_ptr<Collection> out(new Collection(dir, spec, true));
+  if (spec.secure) out->secret_directory_ = out->SecretOf("load");
   if (spec.counters) ETALON_RETURN_IF_ERROR(out->WriteModule());
   ETALON_RETURN_IF_ERROR(out->WriteManifest());
   std::string programs = bin_dir;
@@ -78,15 +95,20 @@ Result<std::unique_ptr<Collection>> Collection::Start(const std::string& bin_dir
   out->operator_ = std::make_unique<OperatorProcess>(
       programs, dir, spec.base_port != 0 ? spec.base_port : kDefaultBasePort);
   for (int i = 0; i < 600 && out->operator_->IsAlive(); ++i) {
-    if (IsReady(dir)) return out;
+    if (IsReady(dir) && (!spec.secure || ReadConditions(dir)["Secure"].reason == "Secured")) {
+      return out;
+    }
     std::this_thread::sleep_for(std::chrono::milliseconds(100));
   }
   return Unavailable(Reason::kNone, "the collection does not start; the operator said last: " +
                                         controller::LastLine(dir + "/operator.log"));
 }
 
-std::unique_ptr<Collection> Collection::Attach(const std::string& dir) {
-  return std::unique_ptr<Collection>(new Collection(dir, SystemSpec{}, false));
+std::unique_ptr<Collection> Collection::Attach(const std::string& dir,
+                                               const std::optional<std::string>& secret_directory) {
+  std::unique_ptr<Collection> out(new Collection(dir, SystemSpec{}, false));
+  out->secret_directory_ = secret_directory;
+  return out;
 }
 
 Collection::~Collection() {
@@ -100,7 +122,10 @@ Status Collection::Aim(DriverOptions* driver) const {
   ETALON_ASSIGN_OR_RETURN(const Endpoints now, endpoints());
   driver->routers = now.RouterAddresses();
   if (own_) driver->buckets = spec_.buckets;
-  if (!driver->routers.empty() && driver->EffectiveTransport() == Transport::kClient) {
+  if (secret_directory_) {
+    driver->secret_directory = secret_directory_;
+    ETALON_ASSIGN_OR_RETURN(driver->credentials, ReadLogin(*secret_directory_));
+  } else if (!driver->routers.empty() && driver->EffectiveTransport() == Transport::kClient) {
     driver->bypass_client = LacksTypedApi(driver->routers.front());
   }
   return OkStatus();
@@ -121,7 +146,11 @@ std::map<std::string, int> Collection::Processes() const {
 
 Result<Moves> Collection::Reshard(int shards, Duration limit) {
   const std::uint32_t count = spec_.buckets;
-  View view(dir_);
+  security::SharedCredentials admin;
+  if (spec_.secure) {
+    ETALON_ASSIGN_OR_RETURN(admin, ReadLogin(SecretOf("admin")));
+  }
+  View view(dir_, admin);
   view.Poll();
   ETALON_ASSIGN_OR_RETURN(const auto before, view.Owners(count));
   const Histogram frozen_before = Freezes(view);
@@ -191,6 +220,10 @@ exec {} "$name" "$data" {} "$@"
   return wrapped;
 }
 
+std::string Collection::SecretOf(const std::string& user) const {
+  return dir_ + "/secrets/bench-user-" + user;
+}
+
 Status Collection::WriteModule() const {
   ETALON_RETURN_IF_ERROR(controller::MakeDirs(dir_ + "/modules"));
   return controller::ReplaceFile(dir_ + "/modules/counter.lua", kCounterModule);
@@ -212,6 +245,7 @@ Status Collection::WriteManifest() const {
       "  spaces: [{{name: load}}]\n"
       "  router: {{replicas: {}, configUpdate: Live}}\n",
       spec_.shards, spec_.buckets, spec_.replicas, spec_.routers);
+  if (spec_.secure) text += kSecuritySpec;
   if (spec_.counters) text += "  functionsConfigMapRef: {name: modules}\n";
   if (spec_.transfer_bytes_per_second != 0) {
     text += fmt::format("  rebalancing: {{maxTransferBytesPerSecond: {}}}\n",

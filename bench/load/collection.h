@@ -4,6 +4,7 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "bench/load/system.h"
@@ -17,8 +18,9 @@ class Collection final : public System {
   // Waits until it is ready, a minute at most.
   static Result<std::unique_ptr<Collection>> Start(const std::string& bin_dir,
                                                    const SystemSpec& spec);
-  // Of this operator directory. Calls are all that it is asked for.
-  static std::unique_ptr<Collection> Attach(const std::string& dir);
+  // Of this operator directory. Calls are all that it is asked for. They use the Secret, if any.
+  static std::unique_ptr<Collection> Attach(
+      const std::string& dir, const std::optional<std::string>& secret_directory = std::nullopt);
   ~Collection() override;
   Collection(const Collection&) = delete;
   Collection& operator=(const Collection&) = delete;
@@ -38,6 +40,7 @@ class Collection final : public System {
  private:
   Collection(std::string dir, const SystemSpec& spec, bool own)
       : dir_(std::move(dir)), own_(own), spec_(spec) {}
+  std::string SecretOf(const std::string& user) const;
   Status WriteManifest() const;
   Status WriteModule() const;
   // Returns a directory of programs in which the storage starts through the launcher.
@@ -46,6 +49,7 @@ class Collection final : public System {
   const std::string dir_;
   const bool own_;  // it was started here
   SystemSpec spec_;
+  std::optional<std::string> secret_directory_;  // Of the user who makes the calls.
   std::unique_ptr<OperatorProcess> operator_;
 };
 

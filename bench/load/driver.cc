@@ -275,9 +275,9 @@ std::unique_ptr<Channel> Connect(const DriverOptions& options, int n) {
   if (options.connect) return options.connect(n);
   const std::string& router = options.routers[static_cast<std::size_t>(n) % options.routers.size()];
   const Transport transport = options.EffectiveTransport();
-  if (transport == Transport::kClient) return ConnectClient(router);
-  if (transport == Transport::kUnary) return ConnectUnary(router);
-  return ConnectRouter(router, options.seed + static_cast<std::uint64_t>(n));
+  if (transport == Transport::kClient) return ConnectClient(router, options.secret_directory);
+  if (transport == Transport::kUnary) return ConnectUnary(router, options.credentials);
+  return ConnectRouter(router, options.seed + static_cast<std::uint64_t>(n), options.credentials);
 }
 
 }  // namespace etalon::bench

@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <thread>
 #include <vector>
@@ -25,6 +26,9 @@ struct DriverOptions {
   std::vector<std::string> routers;  // addresses; connections go to them in turn
   // Makes connection number `n` to a peer; there are no routers then.
   std::function<std::unique_ptr<Channel>(int n)> connect;
+  // A user's Secret for the client, and its contents for the other transports. Unset is plaintext.
+  std::optional<std::string> secret_directory;
+  security::SharedCredentials credentials;
   Transport transport = Transport::kClient;
   // Replaces the client with the Pipe: for routers without the typed API, and for loads whose
   // failed calls must not be hidden by the client's retries.

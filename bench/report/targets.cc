@@ -10,6 +10,7 @@ namespace etalon::bench {
 namespace {
 
 constexpr char kEtalon[] = "etalon";
+constexpr char kSecure[] = "etalon-secure";
 constexpr char kNotMeasured[] = "not measured";
 
 using Number = std::optional<double>;
@@ -23,6 +24,8 @@ struct Bound {
     return fmt::format("{} {:g}{}", kind == kAtLeast ? "at least" : "at most", value, unit);
   }
 };
+
+constexpr Bound kKeptWithSecurity{Bound::kAtLeast, 0.8};
 
 std::string Rounded(double value) {
   return fmt::format("{:.{}f}", value,
@@ -118,6 +121,18 @@ class TargetRows {
             Rate(point, kEtalon), Rate(point, peer), {Bound::kAtLeast, at_least});
   }
 
+  void SecurePuts() {
+    for (const char* point : {"put, 512 outstanding", "put, 512 outstanding, Pipe"}) {
+      Compare(fmt::format("calls per second, {}, with security / without", point),
+              Rate(point, kSecure), Rate(point, kEtalon), kKeptWithSecurity);
+    }
+  }
+
+  void SecureReshard() {
+    Compare("resharding MiB/s, with security / without", Field("mebibytesPerSecond", kSecure),
+            Field("mebibytesPerSecond"), kKeptWithSecurity);
+  }
+
   // A median hides what went wrong in one round only, but the list of violations keeps it.
   void Violations(const std::string& system = kEtalon) {
     const auto run = scenario_.by_system.find(system);
@@ -189,6 +204,10 @@ std::vector<Target> EvaluateTargets(const Results& results) {
       rows.Calls("get, 512 outstanding", "etalon-baseline", 1);
     } else if (scenario.name == "replicated") {
       rows.Calls("put, 512 outstanding", "etcd", 3);
+    } else if (scenario.name == "security-puts") {
+      rows.SecurePuts();
+    } else if (scenario.name == "security-reshard") {
+      rows.SecureReshard();
     }
     rows.Violations();
   }

@@ -59,6 +59,18 @@ TEST(Targets, FunctionsAreComparedWithAVshardThatCountedCorrectly) {
   ExpectRow(functions, "| functions, vshard, any round | calls failed | no violation | MISSED |");
 }
 
+TEST(Targets, SecurityIsComparedWithPlaintext) {
+  const auto puts = [](double rate) {
+    const Json point = {{"name", "put, 512 outstanding"}, {"all", {{"callsPerSecond", rate}}}};
+    return Json{{"points", Json::array({point})}};
+  };
+  ExpectRow({"security-puts", "calls", {{"etalon", puts(1000)}, {"etalon-secure", puts(850)}}},
+            "with security / without | 0.85× (850 / 1000) | at least 0.8× | holds |");
+  const auto moved = [](double rate) { return Json{{"mebibytesPerSecond", rate}}; };
+  ExpectRow({"security-reshard", "reshard", {{"etalon", moved(40)}, {"etalon-secure", moved(30)}}},
+            "with security / without | 0.75× (30 / 40) | at least 0.8× | MISSED |");
+}
+
 TEST(Targets, AViolationInOneRoundSurvivesTheMedian) {
   const Json good = {{"oomKills", 0}};
   const Json bad = {{"oomKills", 1}, {"violations", {{"killed", 1}}}};

@@ -89,6 +89,7 @@ Result<Json> RunScenario(const Scenario& scenario, const std::string& system,
   ETALON_ASSIGN_OR_RETURN(const auto confinement,
                           Confinement::Create({memory, slow ? programs.slow_disk_library : ""}));
   Scenario confined = scenario;
+  confined.system.secure = system == kSecureSystem;
   if (memory != 0 || slow) confined.system.launcher = confinement->launcher();
   Json machine = DescribeMachine();
   ETALON_ASSIGN_OR_RETURN(Json result, Measure(confined, system, bin_dir, *confinement));

@@ -164,6 +164,9 @@ std::vector<std::string> ReadPeers(YamlReader& reader, bool is_list, const std::
                                kBaselineSystem, peer));
       continue;
     }
+    if (peer == kSecureSystem && kind != "calls" && kind != "reshard") {
+      reader.Error("peers", peer + " is measured only with calls and reshard");
+    }
     if (std::find(kSystems.begin() + 1, kSystems.end(), peer) != kSystems.end()) continue;
     reader.Error("peers", fmt::format("must be among {}, one is \"{}\"",
                                       fmt::join(kSystems.begin() + 1, kSystems.end(), ", "), peer));

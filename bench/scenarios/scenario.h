@@ -49,8 +49,11 @@ struct LargePlan {
 inline constexpr char kOurSystem[] = "etalon";
 // Etalon from other programs, usually those of the last release.
 inline constexpr char kBaselineSystem[] = "etalon-baseline";
-inline const std::vector<std::string> kSystems = {
-    kOurSystem, kBaselineSystem, "vshard", "vshard-15", "redis", "valkey", "kvrocks", "etcd"};
+// Etalon with spec.security.
+inline constexpr char kSecureSystem[] = "etalon-secure";
+inline const std::vector<std::string> kSystems = {kOurSystem, kBaselineSystem, kSecureSystem,
+                                                  "vshard",   "vshard-15",     "redis",
+                                                  "valkey",   "kvrocks",       "etcd"};
 
 struct Scenario {
   std::string name;

@@ -69,6 +69,7 @@ TEST(Scenario, ErrorsNameTheirFields) {
       {"{kind: large, dataBytes: 1G, system: {replicas: 3}}", "must have one replica"},
       {"{kind: large, dataBytes: 1G, points: [{txns: 1}]}", "txns: cannot be verified"},
       {"{kind: functions, peers: [redis]}", "for stored functions, one is \"redis\""},
+      {"{kind: recovery, peers: [etalon-secure]}", "only with calls and reshard"},
       {"{kind: reshard, peers: [other]}", "peers: must be among"},
   };
   for (const auto& [yaml, part] : wrong) {

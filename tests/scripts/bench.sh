@@ -20,6 +20,17 @@ scenario reshard 'kind: reshard
 system: {shards: 2, buckets: 30, maxTransferBytesPerSecond: 10Mi}
 bucketBytes: 10Ki
 secondsBefore: 0.5'
+scenario security-puts 'kind: calls
+peers: [etalon-secure]
+seconds: 0.2
+warmUpSeconds: 0.1
+keys: 1000
+points: [{outstanding: 512}, {outstanding: 512, transport: pipe}, {outstanding: 8, transport: unary}]'
+scenario security-reshard 'kind: reshard
+peers: [etalon-secure]
+system: {shards: 2, buckets: 30}
+bucketBytes: 10Ki
+secondsBefore: 0.2'
 scenario discovery 'kind: discovery
 buckets: [30, 3000]'
 scenario recovery 'kind: recovery
@@ -35,13 +46,15 @@ seconds: 0.2
 limitSeconds: 120
 points: [{outstanding: 8, updates: 1}]'
 
-"$here/run" --bin "$1" --scenarios "$dir/scenarios" --systems etalon --no-profiles "${@:2}" "$dir/out" || exit 1
+"$here/run" --bin "$1" --scenarios "$dir/scenarios" --systems "etalon etalon-secure" --no-profiles "${@:2}" "$dir/out" || exit 1
 for part in "put, 8 outstanding" "get:put:txn 1:0:1, 8 unary callers" "Latency by load" "Until balanced" \
   "<td>3k</td>" "until the storage serves" "Until the new disk is level" "update, 8 outstanding" "Records verified" \
   "<td>finishes</td><td>holds</td>" "put, 8 outstanding, Pipe" "increment, 64 outstanding, hot key" \
   "increments lost or applied twice</td><td>0</td>"; do
   grep -qF "$part" "$dir/out/report.html" || { echo "the page lacks: $part"; exit 1; }
 done
+compared=$(grep -o 'with security / without</td><td>[0-9]' "$dir/out/report.html" | wc -l)
+[ "$compared" = 3 ] || { echo "the page compares $compared figures with security, not 3"; exit 1; }
 transports=$(grep -ho '"transport": "[a-z]*"' "$dir"/out/{calls,large}.etalon.1.result.json | cut -d'"' -f4 | xargs)
 [ "$transports" = "client unary client pipe client pipe" ] || { echo "the points used: $transports"; exit 1; }
 if grep 'class="error"' "$dir/out/report.html"; then exit 1; fi
