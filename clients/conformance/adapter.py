@@ -193,7 +193,7 @@ class Program:
     async def connect(self, *addresses: str, environment: dict[str, str] | None = None) -> AsyncIterator[Adapter]:
         process = await asyncio.create_subprocess_exec(
             *shlex.split(self.command), ",".join(addresses), stdin=asyncio.subprocess.PIPE, stdout=asyncio.subprocess.PIPE,
-            limit=MAX_LINE_BYTES, env=os.environ | (environment or {}))
+            limit=MAX_LINE_BYTES, env={name: value for name, value in os.environ.items() if name != "ETALON_SECRET_DIR"} | (environment or {}))
         try:
             adapter = Adapter(self, process)
             yield adapter

@@ -43,6 +43,17 @@ class Collection:
     def addresses(self) -> list[str]:
         return [router["address"] for router in self.routers()]
 
+    def secret(self, user: str) -> Path:
+        return self.directory / "secrets" / f"{self.directory.name}-user-{user}"
+
+    def change(self, **fields: object) -> None:
+        self._spec |= fields
+        self._write_manifest()
+
+    async def secured(self) -> None:
+        await until("the collection is secured and no rotation is in progress", lambda: any(
+            (one["type"], one["reason"]) == ("Secure", "Secured") for one in self._read("status.json")["conditions"]))
+
     async def ready(self) -> None:
         def is_ready() -> bool:
             if self._operator is None or self._operator.returncode is not None:
@@ -64,8 +75,7 @@ class Collection:
         await self._replace("storages", self._read("status.json")["shards"][0]["leader"], signal.SIGKILL)
 
     async def scale(self, shards: int) -> None:
-        self._spec["shardNum"] = shards
-        self._write_manifest()
+        self.change(shardNum=shards)
         await self.ready()
         await until("every shard has buckets", lambda: all(shard.get("buckets") for shard in self._read("status.json")["shards"]))
 

@@ -17,6 +17,7 @@ from pathlib import Path
 
 import connection_cases
 import operation_cases
+import security_cases
 from adapter import Adapter, Program
 from checks import Mismatch, together
 from collection import Collection
@@ -47,13 +48,13 @@ class Report:
             self.passed += 1
             print(f"ok     {name} ({time.monotonic() - started:.1f} s{'; ' + summary if summary else ''})", flush=True)
 
-    async def each(self, clients: Sequence[Adapter], case: Callable[..., Awaitable[None]], *arguments: object) -> None:
+    async def each(self, clients: Sequence[Adapter | Program], case: Callable[..., Awaitable[None]], *arguments: object) -> None:
         async def run_all() -> None:
             problems = [problem for problem in await together(run_one(client) for client in clients) if problem]
             if problems:
                 raise Mismatch("".join(problems))
 
-        async def run_one(client: Adapter) -> str:
+        async def run_one(client: Adapter | Program) -> str:
             try:
                 await case(client, *arguments)
             except Mismatch as mismatch:
@@ -99,6 +100,19 @@ async def run(options: argparse.Namespace, work: Path, report: Report) -> None:
         }
         for name, fault in faults.items():
             await report.once(name, functools.partial(under_load, clients, name, fault))
+
+    secured = Collection(work / "secured", {"shardNum": 2, "replicasPerShard": 1, "router": {"replicas": 2},
+                                            "shardBy": {"field": "owner", "type": "String", "hash": "Crc32"},
+                                            "functionsConfigMapRef": {"name": "functions"},
+                                            "security": security_cases.SECURITY, "users": security_cases.USERS})
+    shutil.copytree(Path(__file__).parent / "functions", secured.directory / "functions")
+    async with secured.running(options.bin.resolve(), options.base_port + 2 * PORTS_PER_COLLECTION):
+        await secured.ready()
+        await secured.secured()
+        for security_case in security_cases.CASES:
+            await report.each(options.adapter, security_case, secured)
+        for shared_case in security_cases.SHARED_CASES:
+            await report.once(shared_case.__name__, functools.partial(shared_case, options.adapter, secured))
 
 
 def program(text: str) -> Program:
