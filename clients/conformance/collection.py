@@ -46,6 +46,9 @@ class Collection:
     def secret(self, user: str) -> Path:
         return self.directory / "secrets" / f"{self.directory.name}-user-{user}"
 
+    def router_secret(self) -> Path:
+        return self.directory / "secrets" / f"{self.directory.name}-router-tls"
+
     def change(self, **fields: object) -> None:
         self._spec |= fields
         self._write_manifest()

@@ -80,8 +80,7 @@ async def no_secret(program: Program, collection: Collection) -> None:
         await _is_rejected(client)
 
 
-async def wrong_password(program: Program, collection: Collection) -> None:
-    wrong = "not the pässword"
+async def wrong_password(program: Program, collection: Collection, wrong: str = "not the pässword") -> None:
     with tempfile.TemporaryDirectory() as directory:
         secret = shutil.copytree(collection.secret("password"), Path(directory, "secret"))
         (secret / "password").write_text(wrong, encoding="utf-8")
@@ -110,13 +109,14 @@ async def removed_user(programs: Sequence[Program], collection: Collection) -> N
 
 async def rotation_under_load(programs: Sequence[Program], collection: Collection) -> str:
     """Replaces the password, the key and the CA at once, and lasts until the old ones are withdrawn."""
-    files = [collection.secret("password") / "password", collection.secret("certificate") / "tls.key", collection.secret("password") / "ca.crt"]
+    password = collection.secret("password") / "password"
+    files = [password, collection.secret("certificate") / "tls.key", password.with_name("ca.crt"), collection.router_secret() / "ca.crt"]
     old = {file: file.read_text() for file in files}
 
     async def rotate() -> None:
         collection.change(security=SECURITY | {"caRotation": 1}, users=[READER, *_users("", rotation=1)])
         await until("the old password, key and CA have left the Secrets", lambda: all(old[file] not in file.read_text() for file in files))
-        await collection.secured()
+        await wrong_password(programs[0], collection, old[password])
 
     async with _log_in_all(programs, collection, "") as clients:
         await together(store(client, PAGES[index::len(clients)]) for index, client in enumerate(clients))
