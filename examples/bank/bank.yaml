@@ -10,3 +10,8 @@ spec:
   spaces: [{name: customers}, {name: accounts}, {name: transfers}]
   functionsConfigMapRef: {name: functions}
   router: {replicas: 2}
+  security: {}
+  users:
+  - name: teller
+    authentication: Password
+    grants: [{space: "*", allow: [Read, Write, Function]}]

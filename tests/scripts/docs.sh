@@ -57,6 +57,7 @@ tutorial() (
 
   # The pages build on each other and contain their own assertions. They run with Debian's gRPC; the tutorial had PyPI's.
   export PYTHONPATH=$root/clients/python/src
+  eval "$(block docs/develop/connecting.md secret)"
   for name in connecting operations transactions scans read-modes retries; do code python "docs/develop/$name.md"; done >develop.py
   code python docs/develop/functions.md >>develop.py || true
   python3 develop.py >"$work/step.out" 2>&1

@@ -18,10 +18,16 @@ work=$(mktemp -d)
 operator=$!
 trap 'kill "$operator" || true; wait "$operator" || true; rm -rf "$work"' EXIT
 
+export ETALON_DATA=$work/data
+# shellcheck disable=SC2016  # The backticks delimit a Markdown code block.
+log_in=$(sed -n '/^```bash$/,/^```$/{/^```/!p}' "$page")
+login=()
+
 # Every shard must have the stored functions.
 ready() {
   ROUTER=$(python3 -c 'import json, sys; print(json.load(sys.stdin)["routers"][0]["address"])' <"$work/data/endpoints.json") &&
-    grpcurl -plaintext -max-time 10 -d '{"function": "bank.total"}' "$ROUTER" etalon.api.v1.Store/MapCall
+    [ -f "$ETALON_DATA/secrets/bank-user-teller/password" ] && eval "$log_in" &&
+    grpcurl "${login[@]}" -max-time 10 -d '{"function": "bank.total"}' "$ROUTER" etalon.api.v1.Store/MapCall
 }
 deadline=$((SECONDS + 120))
 until ready &>"$work/ready.log"; do
@@ -43,7 +49,7 @@ awk -v dir="$work" '
 failed=0
 for commands in "$work"/*.sh; do
   # The page shows JSON on fewer lines. A command may fail, if the page shows its error.
-  printed=$(timeout 60 bash -e "$commands" 2>&1 || true)
+  printed=$(timeout 60 bash -e -c "$log_in; $(<"$commands")" 2>&1 || true)
   if [ "$(tr -d '[:space:]' <<<"$printed")" != "$(tr -d '[:space:]' <"${commands%.sh}.text")" ]; then
     printf 'FAILED: %s shows other output for\n%s\nIt is:\n%s\n' "$page" "$(cat "$commands")" "$printed"
     failed=1
@@ -51,5 +57,5 @@ for commands in "$work"/*.sh; do
 done
 
 # This fails unless reflection describes every service that it lists.
-grpcurl -plaintext "$ROUTER" describe >/dev/null || { echo "FAILED: grpcurl describe"; failed=1; }
+grpcurl "${login[@]}" "$ROUTER" describe >/dev/null || { echo "FAILED: grpcurl describe"; failed=1; }
 [ "$failed" -eq 0 ] && echo "grpcurl: the examples work"

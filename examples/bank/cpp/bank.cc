@@ -1,6 +1,9 @@
 // Opens accounts, moves money between them concurrently, and checks that the total is unchanged.
 //
 //   bank ADDRESS[,ADDRESS...] [SECONDS]
+//
+// If ETALON_SECRET_DIR names a user's Secret, it logs in as that user, and "" selects the Secret's
+// addresses.
 
 #include <array>
 #include <atomic>
@@ -84,7 +87,10 @@ int main(int argc, char** argv) {
   std::vector<std::string> addresses;
   std::istringstream list(argv[1]);
   for (std::string address; std::getline(list, address, ',');) addresses.push_back(address);
-  const auto client = Check(Client::Connect(addresses));
+  etalon::client::Options options;
+  const char* const secret = std::getenv("ETALON_SECRET_DIR");
+  if (secret != nullptr && *secret != '\0') options.secret_directory = secret;
+  const auto client = Check(Client::Connect(addresses, options));
 
   OpenAccounts(*client);
   const std::int64_t before = Total(*client);

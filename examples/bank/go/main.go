@@ -1,6 +1,8 @@
 // Bank opens accounts, moves money between them concurrently, and checks that the total is unchanged.
 //
 //	bank ADDRESS[,ADDRESS...] [SECONDS]
+//
+// If ETALON_SECRET_DIR names a user's Secret, it logs in as that user, and "" selects the Secret's addresses.
 package main
 
 import (
@@ -74,8 +76,12 @@ func main() {
 		check(err)
 	}
 
+	var options []etalon.Option
+	if secret := os.Getenv("ETALON_SECRET_DIR"); secret != "" {
+		options = append(options, etalon.WithSecret(secret))
+	}
 	ctx := context.Background()
-	client, err := etalon.Connect(strings.Split(os.Args[1], ","))
+	client, err := etalon.Connect(strings.FieldsFunc(os.Args[1], func(r rune) bool { return r == ',' }), options...)
 	check(err)
 	defer client.Close()
 

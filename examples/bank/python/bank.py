@@ -1,9 +1,12 @@
 """Opens accounts, moves money between them concurrently, and checks that the total is unchanged.
 
 Usage: bank.py ADDRESS[,ADDRESS...] [SECONDS]
+
+If ETALON_SECRET_DIR names a user's Secret, it logs in as that user, and "" selects the Secret's addresses.
 """
 
 import json
+import os
 import random
 import sys
 import time
@@ -48,7 +51,8 @@ def teller(client: etalon.Client, end: float) -> int:
 
 
 def main(addresses: str, seconds: str = "1") -> None:
-    with etalon.Client(addresses) as client, ThreadPoolExecutor(TELLERS) as threads:
+    secret = os.environ.get("ETALON_SECRET_DIR") or None
+    with etalon.Client(addresses, secret_directory=secret) as client, ThreadPoolExecutor(TELLERS) as threads:
         open_accounts(client)
         before = total(client)
         end = time.monotonic() + float(seconds)
