@@ -7,4 +7,4 @@ etalon_library(
   HEADERS collection_spec.h manifest.h manifest_source.h quantity.h security_reader.h yaml_documents.h yaml_reader.h
   DEPS common placement proto text
   LIBS yaml-cpp fmt::fmt
-  TESTS manifest_source_test.cc manifest_test.cc quantity_test.cc)
+  TESTS manifest_source_test.cc manifest_test.cc quantity_test.cc security_reader_test.cc)

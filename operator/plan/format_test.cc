@@ -250,6 +250,16 @@ TEST(Format, ALaterShardStartsInTheFormatInForce) {
   EXPECT_THAT(f.Keys(), Contains("restart storage orders-shard-2-1"));
 }
 
+TEST(RollingUpdate, RestartsRoutersFirstWhenSecurityIsTurnedOn) {
+  Fixture f = Raised();
+  f.seen.security = std::make_shared<SecurityStatus>(
+      SecurityStatus{.condition = {}, .mounted = true, .ready_routers = true});
+  f.Storage(0, 1).process.outdated = f.Router(0).process.secured = true;
+  EXPECT_THAT(f.Keys(), IsEmpty());
+  f.Router(1).process.secured = true;
+  EXPECT_THAT(f.Keys(), Contains("restart storage orders-shard-0-1"));
+}
+
 TEST(RollingUpdate, WaitsForAStorageThatIsStoppingAndStillResponds) {
   Fixture f = Raised();
   f.Storage(0, 1).process.outdated = f.Storage(0, 2).process.outdated = true;

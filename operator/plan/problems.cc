@@ -80,6 +80,10 @@ std::vector<Problem> FindProblems(const CollectionSpec& spec, const Observed& se
       problems.push_back({Problem::kStalled, "Conflict", failure.sentence});
   }
   problems.insert(problems.end(), seen.problems.begin(), seen.problems.end());
+  if (seen.security != nullptr && seen.security->stalled) {
+    problems.push_back(
+        {Problem::kStalled, seen.security->condition.reason, seen.security->condition.message});
+  }
   FindUnreachable(seen.storages, &problems);
   FindUnreachable(seen.routers, &problems);
   FindIneffectiveSettings(spec, view, &problems);

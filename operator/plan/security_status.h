@@ -16,6 +16,7 @@ struct SecurityStatus {
   Condition condition;  // Secure
   // Why it is unknown how to reach or start processes. The planner changes nothing meanwhile.
   std::string blocker = {};
+  bool stalled = false;  // The condition names a problem that only the user can solve.
   // Processes must run with their security directory. One that differs is outdated.
   bool mounted = false;
   std::set<std::string> ready_storages = {};  // The replicas whose files are stored.

@@ -4,5 +4,7 @@ etalon_library(
           security_keeper.cc spread.cc supplied.cc trust_steps.cc user_steps.cc
   HEADERS drafts.h facts.h job_batch.h leaf_cache.h process_dialer.h reconcile.h record.h secret_cache.h secret_names.h
           secret_store.h secure_condition.h security_keeper.h security_port.h spread.h supplied.h trust_steps.h user_steps.h
-  DEPS common env operator_node operator_plan proto security
-  LIBS fmt::fmt nlohmann_json::nlohmann_json)
+  DEPS common env operator_node operator_plan proto security security_messages
+  LIBS fmt::fmt nlohmann_json::nlohmann_json
+  TESTS security_keeper_test.cc testing/fake_fleet.cc
+  TEST_DEPS sim_world)

@@ -42,6 +42,7 @@ SecurityDecision WithoutRecord(const SecurityFacts& facts, Condition condition) 
   if (out.status.mounted || (facts.wish.security && facts.processes.empty())) {
     out.status.blocker = condition.message;
   }
+  out.status.users_pending = facts.wish.security.has_value();
   out.status.condition = std::move(condition);
   return out;
 }
@@ -318,6 +319,8 @@ SecurityDecision ReconcileSecurity(const SecurityFacts& facts, LeafCache& cache)
         MakeSecure(ConditionStatus::kUnknown, "Paused",
                    "a Secret needs to be renewed or changed, but spec.paused is true");
   }
+  // A blocker is reported as Stalled already.
+  out.status.stalled = out.status.blocker.empty() && NeedsTheUser(out.status.condition);
   return out;
 }
 

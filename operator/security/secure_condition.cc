@@ -2,7 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <array>
 #include <optional>
+#include <string_view>
 #include <utility>
 
 namespace etalon::controller {
@@ -85,6 +88,13 @@ Condition MakeSecure(ConditionStatus status, std::string reason, std::string mes
 Condition PlaintextCondition() {
   return NotSecure("Plaintext",
                    "traffic is not encrypted and nobody is authenticated: set spec.security to {}");
+}
+
+bool NeedsTheUser(const Condition& secure) {
+  constexpr std::array<std::string_view, 6> kReasons = {"Conflict",      "FilesRejected",
+                                                        "InvalidSecret", "IssuingFailed",
+                                                        "ProgramTooOld", "StateDamaged"};
+  return std::ranges::find(kReasons, secure.reason) != kReasons.end();
 }
 
 Condition DescribeSecurity(const SecurityFacts& facts, const SecurityRecord& record,

@@ -16,6 +16,9 @@ Condition MakeSecure(ConditionStatus status, std::string reason, std::string mes
 // For a collection that has no security.
 Condition PlaintextCondition();
 
+// Whether the condition names a problem that waiting does not solve.
+bool NeedsTheUser(const Condition& secure);
+
 // Names the first problem, else the step in progress. `supplied_problem` may be empty.
 Condition DescribeSecurity(const SecurityFacts& facts, const SecurityRecord& record,
                            const SecretDrafts& drafts, const Spread& spread,

@@ -21,6 +21,7 @@ constexpr Kind kKinds[] = {
     {kube::kLeases, false, false},
     {kube::kEvents, false, false},
     {kube::kCollections, true, true},
+    {kube::kSecrets, false, false},
 };
 }  // namespace
 

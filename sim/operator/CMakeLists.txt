@@ -1,9 +1,12 @@
+find_package(absl REQUIRED)
+
 etalon_library(
   NAME sim_operator
-  SOURCES admin_port.cc kube_collection.cc kube_world.cc tampering.cc
-  HEADERS admin_port.h kube_collection.h kube_world.h tampering.h
-  DEPS sim_collection sim_kube sim_world operator_kubernetes operator_node operator_plan operator_resources router storage_node store wire proto
-  LIBS nlohmann_json::nlohmann_json fmt::fmt
+  SOURCES admin_port.cc kube_collection.cc kube_world.cc security_port.cc tampering.cc
+  HEADERS admin_port.h kube_collection.h kube_world.h security_port.h tampering.h
+  DEPS sim_collection sim_kube sim_world operator_kubernetes operator_node operator_plan operator_resources operator_security router
+       security storage_node store wire proto
+  LIBS absl::strings nlohmann_json::nlohmann_json fmt::fmt
   TESTS fields_test.cc functions_test.cc operator_test.cc shared_cluster_test.cc volumes_test.cc
   SLOW_TESTS *Image* *AgainAndAgain* *EachThing* *EveryField* *EveryObject*)
 target_compile_definitions(sim_operator_test PRIVATE ETALON_FIELDS="${PROJECT_SOURCE_DIR}/tests/fixtures/crd-fields.json")

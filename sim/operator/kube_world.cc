@@ -46,9 +46,11 @@ KubeletOptions AsPodsAre(KubeletOptions options) {
   return options;
 }
 
-controller::ControllerOptions OptionsOf(const std::string& name) {
+controller::ControllerOptions OptionsOf(const std::string& name,
+                                        controller::SecurityPort* security) {
   controller::ControllerOptions options;
   options.identity = name;
+  options.security = security;
   return options;
 }
 
@@ -61,13 +63,14 @@ KubeWorld::Operator::Operator(KubeWorld& kube, const std::string& name, Env its_
       admin(
           env, [&kube](const std::string& address) { return kube.PeerAt(address); },
           &kube.admin_changes_),
+      security(kube.server, kNamespace),
       candidate(
           client, env.clock, env.core, env.random.Fork(), env.log, admin,
           [&kube] {
             return std::chrono::duration_cast<std::chrono::microseconds>(
                 kube.world.now().time_since_epoch());
           },
-          {"etalon", "etalon-operator"}, OptionsOf(name)) {
+          {"etalon", "etalon-operator"}, OptionsOf(name, &security)) {
   transport.faults() = kube.faults_;
   candidate.Start();
 }

@@ -19,6 +19,7 @@
 #include "sim/kube/transport.h"
 #include "sim/kube/workloads.h"
 #include "sim/operator/admin_port.h"
+#include "sim/operator/security_port.h"
 #include "storage/node/node.h"
 
 namespace etalon::sim {
@@ -113,6 +114,7 @@ class KubeWorld final : private ApiServer::Listener {
     ApiTransport transport;
     kube::Client client;
     SimAdminPort admin;
+    SimSecurityPort security;
     controller::Candidate candidate;
   };
 
