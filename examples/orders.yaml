@@ -9,3 +9,4 @@ spec:
   replicasPerShard: 3
   spaces: [{name: orders}, {name: accounts}]
   router: {replicas: 2}
+  security: {}

@@ -175,25 +175,28 @@ groups:
 
 - name: etalon-security
   rules:
+  # The operator reports what it has issued, and each process what it has loaded.
   - alert: EtalonCertificateExpiring
     expr: |
       min by (namespace, collection, certificate)
-        (etalon_certificate_expiry_seconds or etalon_router_certificate_expiry_seconds) > 0 < 7 * 86400
+        (etalon_certificate_expiry_seconds or etalon_router_certificate_expiry_seconds
+          or etalon_collection_certificate_expiry_seconds) > 0 < 7 * 86400
     for: 15m
     labels: {severity: warning}
     annotations:
       summary: 'A {{ $labels.certificate }} certificate of {{ $labels.collection }} expires in {{ $value | humanizeDuration }}'
-      description: It has not been renewed, or a process has not loaded its successor.
+      description: It has not been renewed, or a pod has not loaded its successor. Check the Secure condition.
       runbook_url: docs/runbooks/EtalonCertificateExpiring.md
   - alert: EtalonCertificateExpired
     expr: |
       min by (namespace, collection, certificate)
-        (etalon_certificate_expiry_seconds or etalon_router_certificate_expiry_seconds) <= 0
+        (etalon_certificate_expiry_seconds or etalon_router_certificate_expiry_seconds
+          or etalon_collection_certificate_expiry_seconds) <= 0
     for: 1m
     labels: {severity: critical}
     annotations:
       summary: 'A {{ $labels.certificate }} certificate of {{ $labels.collection }} has expired'
-      description: New connections that use it fail. Renew it.
+      description: New connections that use it fail. Check that the operator is running, and the Secure condition.
       runbook_url: docs/runbooks/EtalonCertificateExpired.md
   - alert: EtalonSecurityFilesInvalid
     expr: |

@@ -8,6 +8,8 @@ spec:
   bucketCount: 3000
   shardBy: {field: id, type: String, hash: Murmur3}
   spaces: [{name: records}]
+  # Recommended: turns on TLS and logins. For a running collection, see docs/operate/security.md first.
+  # security: {}
 
 # etalon.dev/adopt: ID adopts the volumes of an earlier collection.
 annotations: {}

@@ -2,11 +2,13 @@
 # The stubs are generated at run time.
 # mypy: disable-error-code="import-not-found"
 
+import base64
 import itertools
 import random
 import secrets
 import time
 from collections.abc import Iterable
+from pathlib import Path
 from typing import cast
 
 import grpc
@@ -31,11 +33,23 @@ def is_retryable(status: common_pb2.Status) -> bool:
     return status.reason == common_pb2.REASON_OVERLOADED or any(status.code == code.value[0] for code in RETRYABLE)
 
 
+def secure_channel(address: str, secret: Path) -> grpc.Channel:
+    """Logs in with a user's password. The files are read once, so create a new channel after a rotation."""
+    login = base64.b64encode(b":".join((secret / name).read_bytes().strip() for name in ("username", "password")))
+    header = ("authorization", "Basic " + login.decode())
+    add_header = cast("grpc.AuthMetadataPlugin", lambda _context, reply: reply((header,), None))
+    credentials = grpc.composite_channel_credentials(
+        grpc.ssl_channel_credentials((secret / "ca.crt").read_bytes()),
+        grpc.metadata_call_credentials(add_header))
+    return grpc.secure_channel(address, credentials, [("grpc.ssl_target_name_override", (secret / "server-name").read_text().strip())])
+
+
 class Client:
     """Calls a collection whose sharding keys are strings."""
 
-    def __init__(self, address: str) -> None:
-        self.router = services_pb2_grpc.RouterStub(grpc.insecure_channel(address))
+    def __init__(self, address: str, secret: str | None = None) -> None:
+        channel = secure_channel(address, Path(secret)) if secret else grpc.insecure_channel(address)
+        self.router = services_pb2_grpc.RouterStub(channel)
         self._client_id = secrets.randbits(64) or 1  # 0 means "no request ID"
         self._sequence = itertools.count(1)
 

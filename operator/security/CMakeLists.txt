@@ -6,5 +6,6 @@ etalon_library(
           secret_store.h secure_condition.h security_keeper.h security_port.h spread.h supplied.h trust_steps.h user_steps.h
   DEPS common env operator_node operator_plan proto security security_messages
   LIBS fmt::fmt nlohmann_json::nlohmann_json
-  TESTS security_keeper_test.cc testing/fake_fleet.cc
+  TESTS record_test.cc security_keeper_test.cc testing/fake_fleet.cc
   TEST_DEPS sim_world)
+target_compile_definitions(operator_security_test PRIVATE ETALON_FIXTURES="${PROJECT_SOURCE_DIR}/tests/fixtures")

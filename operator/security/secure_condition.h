@@ -1,4 +1,4 @@
-// The Secure condition. docs/reference/conditions.md lists its reasons.
+// The Secure condition. docs/operate/security.md lists its reasons.
 #pragma once
 
 #include <string>

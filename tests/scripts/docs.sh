@@ -80,12 +80,12 @@ code python docs/develop/router-service.md >router_service.py && /usr/bin/python
   fail "the examples of docs/develop/router-service.md"
 
 bash -e -c "$(block docs/start/local.md dry-run)" | grep -q 'is valid' || fail "the dry run of docs/start/local.md"
-code bash docs/operate/users.md | bash -e 2>users.err || fail "the commands of docs/operate/users.md: $(cat users.err)"
+code bash docs/reference/security-directory.md | bash -e 2>users.err || fail "the commands of docs/reference/security-directory.md: $(cat users.err)"
 "$bin/etalon-router" --name secured --security router-security 2>secured.log &
 secured=$!
 timeout 60 bash -c "until grep -q '\"started\"' secured.log; do sleep 0.1; done"
 kill "$secured"
-grep -q '"security_loaded".*"users":"1"' secured.log || fail "the directory of docs/operate/users.md: $(cat secured.log)"
+grep -q '"security_loaded".*"users":"1"' secured.log || fail "the directory of docs/reference/security-directory.md: $(cat secured.log)"
 bash -e -c "$(block docs/reference/etalonctl.md binary)" | grep -q valueBase64 || fail "the example of docs/reference/etalonctl.md"
 bash -e -c "$(block docs/operate/import-export.md import)" >import.out && grep -q '^Exported ' import.out || fail "the examples of docs/operate/import-export.md"
 

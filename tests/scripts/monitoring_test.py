@@ -155,7 +155,7 @@ def troubles():
         yield {name}, {f'etalon_collection_condition{{{OF}, type="{kind}", status="{good}"}}': "1x9 _x90 1x40",
                        f'etalon_collection_condition{{{OF}, type="{kind}", status="{bad}"}}': "_x9 1x89 _x40"}
     router = OF + ', router="orders-router-a"'
-    for metric, labels in (("etalon", STORAGE + '0"'), ("etalon_router", router)):
+    for metric, labels in (("etalon", STORAGE + '0"'), ("etalon_router", router), ("etalon_collection", OF)):
         series = f'{metric}_certificate_expiry_seconds{{{labels}, certificate="leaf"}}'
         healthy = {f'etalon_certificate_expiry_seconds{{{STORAGE}1", certificate="leaf"}}': "2592000x140"}
         yield {"EtalonCertificateExpiring"}, healthy | {series: WRONG.format(2592000, 500000)}
