@@ -88,7 +88,10 @@ void AccessControl::Refresh() {
     call->caller = caller.ok() ? *caller : Caller();
     if (caller.ok()) continue;
     const Status why = caller.status();
-    grpc_call_cancel_with_status(call->context.c_call(), static_cast<grpc_status_code>(why.code()),
+    // A plaintext client does not log in first, so it would take UNAUTHENTICATED to mean that its
+    // writes were not applied. Its retry gets that code.
+    const Code code = evidence.tls ? why.code() : Code::kUnavailable;
+    grpc_call_cancel_with_status(call->context.c_call(), static_cast<grpc_status_code>(code),
                                  why.message().c_str(), nullptr);
   }
 }

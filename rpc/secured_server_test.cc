@@ -163,7 +163,7 @@ TEST_F(SecuredServerTest, TakesTlsAndPlaintextOnOnePortUntilThePolicyChanges) {
   ASSERT_TRUE(stream.AwaitAccepted());
 
   SetPolicy(server_dir_, *state_, {});
-  EXPECT_EQ(stream.Finish().error_code(), grpc::UNAUTHENTICATED);
+  EXPECT_EQ(stream.Finish().error_code(), grpc::UNAVAILABLE);
   EXPECT_THAT(CallOver(plaintext, kSecurityInfo).error_message(), HasSubstr("requires TLS"));
   EXPECT_EQ(CodeFor(operator_), grpc::OK);
   EXPECT_TRUE(CallOver(MakeChannel(testing::Local(server_->health_port())), kHealthMethod).ok());
