@@ -173,7 +173,7 @@ Result<security::Files> CompleteDraft(const SecretDraft& draft, const TrustedCa&
   for (const auto& [stem, request] : draft.to_issue) {
     ETALON_ASSIGN_OR_RETURN(security::KeyPair pair, security::Issue(signer.pair, request));
     files[stem + ".crt"] = std::move(pair.certificate);
-    files[stem + ".key"] = request.key.empty() ? std::move(pair.key) : request.key;
+    files[stem + ".key"] = request.key.empty() ? pair.key : request.key;
   }
   return files;
 }

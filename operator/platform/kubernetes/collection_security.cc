@@ -21,8 +21,9 @@ KeeperOptions KeeperOptionsOf(const OwnerRef& owner) {
   out.address = fmt::format("{}.{}.svc.{}:{}", headless, owner.ns, domain, kGrpcPort);
   for (const std::string& service : {RouterServiceName(owner.name), headless}) {
     const std::string name = service + "." + owner.ns;
-    out.router_dns_names.insert(out.router_dns_names.end(),
-                                {service, name, name + ".svc", name + ".svc." + domain});
+    out.router_dns_names.insert(
+        out.router_dns_names.end(),
+        {service, name, name + ".svc", fmt::format("{}.svc.{}", name, domain)});
   }
   return out;
 }
