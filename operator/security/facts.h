@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -58,6 +59,14 @@ struct SecurityFacts {
   bool AnySecured() const {
     return std::ranges::any_of(processes, [](const auto& one) { return one.second.secured; });
   }
+  // Only storages tell how a collection runs. Routers may be left from a deleted predecessor.
+  template <class Predicate>
+  bool AnyStorage(Predicate predicate) const {
+    return std::ranges::any_of(processes, [&](const auto& one) {
+      return !one.second.shard.empty() && std::invoke(predicate, one.second);
+    });
+  }
+  bool NeedsRecord() const { return wish.security || AnyStorage(&ProcessFacts::secured); }
 };
 
 }  // namespace etalon::controller

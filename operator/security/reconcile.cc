@@ -38,8 +38,9 @@ std::set<std::string> RecoveryNames(const SecurityWish& wish) {
 // Processes that run in plaintext stay managed. No other is started or restarted.
 SecurityDecision WithoutRecord(const SecurityFacts& facts, Condition condition) {
   SecurityDecision out;
-  out.status.mounted = facts.AnySecured();
-  if (out.status.mounted || (facts.wish.security && facts.processes.empty())) {
+  out.status.mounted = facts.AnyStorage(&ProcessFacts::secured);
+  const bool is_new = !facts.AnyStorage([](const ProcessFacts&) { return true; });
+  if (out.status.mounted || (facts.wish.security && is_new)) {
     out.status.blocker = condition.message;
   }
   out.status.users_pending = facts.wish.security.has_value();
@@ -57,31 +58,30 @@ SecurityDecision Unreadable(const SecurityFacts& facts, const std::string& name)
       facts, MakeSecure(ConditionStatus::kUnknown, "SecretsUnavailable", facts.WhyUnknown(name)));
 }
 
-TlsLevel NextLevel(const SecurityFacts& facts, const Spread& spread, TlsLevel level) {
+TlsLevel NextLevel(const SecurityFacts& facts, const Spread& spread, const SecurityRecord& record) {
+  const TlsLevel level = record.level;
   if (!facts.processes_known) return level;
   const bool wanted = facts.wish.security.has_value();
-  const bool any_running =
-      std::ranges::any_of(facts.processes, [](const auto& one) { return one.second.running; });
   // If no process has the files, the level is in force nowhere and can be left at once.
-  if (!facts.AnySecured() && (!wanted || (any_running && level >= TlsLevel::kDial))) {
+  if (!facts.AnySecured() &&
+      (!wanted || (facts.AnyStorage(&ProcessFacts::running) && level >= TlsLevel::kDial))) {
     return TlsLevel::kUnmounted;
   }
   const bool stored = spread.server_secret.empty();
-  const bool confirmed = stored && !facts.routers_changing &&
-                         (wanted ? spread.process : spread.secured_process).empty();
-  switch (level) {
-    case TlsLevel::kUnmounted:
-      return wanted && stored && facts.replicas ? TlsLevel::kAccept : level;
-    case TlsLevel::kAccept:
-      if (!confirmed) return level;
-      return wanted ? TlsLevel::kDial : TlsLevel::kUnmounted;
-    case TlsLevel::kDial:
-      if (!confirmed || (wanted && !spread.stream.empty())) return level;
-      return wanted ? TlsLevel::kRequire : TlsLevel::kAccept;
-    case TlsLevel::kRequire:
-      break;
+  if (!wanted) {
+    // The way back must not wait for what may have stopped the way forward, such as a rollout.
+    const bool confirmed = spread.secured_process.empty();
+    if (level == TlsLevel::kRequire) return TlsLevel::kDial;
+    if (level == TlsLevel::kDial) return confirmed && stored ? TlsLevel::kAccept : level;
+    return confirmed ? TlsLevel::kUnmounted : level;
   }
-  return wanted ? level : TlsLevel::kDial;
+  if (level == TlsLevel::kUnmounted) {
+    // A restarted replica could not start without its certificate.
+    return stored && facts.replicas == record.replicas ? TlsLevel::kAccept : level;
+  }
+  if (!spread.Loaded() || facts.routers_changing) return level;
+  if (level == TlsLevel::kAccept) return TlsLevel::kDial;
+  return spread.stream.empty() ? TlsLevel::kRequire : level;
 }
 
 // The steps that were confirmed come before the changes of the spec, which nobody has seen yet.
@@ -91,7 +91,7 @@ Result<SecurityRecord> Advance(const SecurityFacts& facts, const SecretDrafts& d
   const SecurityWish& wish = facts.wish;
   if (record.level == TlsLevel::kRequire && spread.Loaded()) record.enforced = true;
   // A record that is being created has no drafts, and its level is already chosen.
-  if (!drafts.empty()) record.level = NextLevel(facts, spread, record.level);
+  if (!drafts.empty()) record.level = NextLevel(facts, spread, record);
   if (record.level != TlsLevel::kRequire) record.enforced = false;
   if (wish.security) {
     if (wish.security->allow_plaintext_clients != record.settings.allow_plaintext_clients) {
@@ -125,8 +125,9 @@ void RecoverFromRouters(const SecurityFacts& facts, SecurityRecord* record) {
 
 SecurityDecision CreateRecord(const SecurityFacts& facts) {
   const SecurityWish& wish = facts.wish;
-  if (!wish.security && !facts.AnySecured()) {
-    SecurityDecision out = WithoutRecord(facts, PlaintextCondition());
+  if (!facts.NeedsRecord()) {
+    SecurityDecision out;
+    out.status.condition = PlaintextCondition();
     out.settled = true;
     return out;
   }
@@ -138,7 +139,7 @@ SecurityDecision CreateRecord(const SecurityFacts& facts) {
   if (!offers.problem.empty()) return Failed(facts, "InvalidSecret", offers.problem);
 
   SecurityRecord record;
-  if (std::ranges::all_of(facts.processes, [](const auto& one) { return one.second.secured; })) {
+  if (!facts.AnyStorage([](const ProcessFacts& storage) { return !storage.secured; })) {
     record.level = TlsLevel::kRequire;
   }
   RecoverFromRouters(facts, &record);
@@ -271,7 +272,7 @@ SecurityDecision FollowRecord(const SecurityFacts& facts, const StoredSecret& st
 SecurityDecision Decide(const SecurityFacts& facts, LeafCache& cache) {
   const std::string name = StateSecretName(facts.wish.collection);
   const StoredSecret* state = facts.Secret(name);
-  const bool needed = facts.wish.security || facts.AnySecured();
+  const bool needed = facts.NeedsRecord();
   if (state == nullptr) return needed ? Unreadable(facts, name) : CreateRecord(facts);
   if (state->owner == StoredSecret::kAbsent ||
       (state->owner == StoredSecret::kForeign && !needed)) {
@@ -298,7 +299,7 @@ SecurityDecision Decide(const SecurityFacts& facts, LeafCache& cache) {
 std::set<std::string> SecretsToRead(const SecurityFacts& facts) {
   const SecurityWish& wish = facts.wish;
   std::set<std::string> names = {StateSecretName(wish.collection)};
-  if (wish.security || facts.AnySecured()) names.merge(RecoveryNames(wish));
+  if (facts.NeedsRecord()) names.merge(RecoveryNames(wish));
   for (const auto& [role, name] : SuppliedNames(wish.security.value_or(SecuritySpec()))) {
     names.insert(name);
   }

@@ -62,7 +62,7 @@ std::shared_ptr<const SecurityStatus> SecurityKeeper::Observe(const CollectionSp
                                                               const Observed& seen) {
   Input input = InputOf(spec, seen);
   const bool needed = spec.security || std::ranges::any_of(input.processes, [](const auto& one) {
-                        return one.second.secured;
+                        return one.second.secured && !one.second.shard.empty();
                       });
   if (input != input_) {
     const bool first = input_.wish.collection.empty();

@@ -7,7 +7,7 @@
 //      also holds back starts until their Secret is stored, and puts the Secure condition and the
 //      expiry of certificates into its Report. The keeper gives the port its credentials.
 //   2. In Observe, it sets Process::secured of every storage and router. A collection in which no
-//      process lacks the directory counts as new, and requires TLS from the start.
+//      storage lacks the directory counts as new, and requires TLS from the start.
 //   3. While mounted() is true, it starts processes with the Secret of secret_names.h as their
 //      ETALON_SECURITY_DIR, and otherwise without. A process that differs is Process::outdated.
 //      mounted() does not follow spec.security at once, in either direction.

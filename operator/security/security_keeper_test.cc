@@ -230,6 +230,51 @@ TEST_F(SecurityKeeperTest, FollowsSuppliedCertificatesAndKeepsTheLastGoodOne) {
   EXPECT_EQ(fleet_.restarts, 0);
 }
 
+TEST_F(SecurityKeeperTest, RestartsNothingUntilEveryShardHasItsSecret) {
+  fleet_.Await("Plaintext");
+  fleet_.store.Supply("orders-shard-0-tls", {});
+  TurnOn(&fleet_);
+  fleet_.Await("Conflict");
+  fleet_.RunFor(10);
+  EXPECT_FALSE(fleet_.status().mounted);
+}
+
+TEST_F(SecurityKeeperTest, CanBeTurnedOffWhileARolloutOfRoutersIsStuck) {
+  fleet_.Await("Plaintext");
+  fleet_.routers_changing = true;
+  TurnOn(&fleet_);
+  fleet_.Await("restarts", [&] { return fleet_.restarts == 3; });
+  fleet_.spec.security.reset();
+  fleet_.spec.users.clear();
+  fleet_.Await("the way back", [&] { return fleet_.restarts == 6; });
+}
+
+TEST_F(SecurityKeeperTest, TheBuiltInAdminDoesNotInheritTheCredentialsOfAnOrdinaryUser) {
+  TurnOn(&fleet_);
+  fleet_.spec.users = {{.name = "admin", .read = {"*"}}};
+  Start();
+  const security::Files reader = fleet_.Files("orders-user-admin");
+  fleet_.expect_reachable = false;
+  fleet_.spec.users.clear();
+  fleet_.RunFor(20);
+  EXPECT_EQ(fleet_.WhyRejected(reader), "wrong password");
+  EXPECT_EQ(fleet_.WhyRejected(fleet_.Files("orders-user-admin")), "");
+}
+
+TEST(SecurityKeeper, IgnoresTheRoutersOfADeletedPredecessor) {
+  for (const bool secured : {false, true}) {
+    FakeFleet fleet;
+    Process& left_over = fleet.other_routers["old"].process;
+    left_over.state = ProcessState::kUp;
+    left_over.secured = !secured;
+    if (secured) TurnOn(&fleet);
+    fleet.RunFor(10);
+    fleet.other_routers.clear();
+    fleet.Await(secured ? "Secured" : "Plaintext");
+    EXPECT_EQ(fleet.restarts, 0) << secured;
+  }
+}
+
 TEST_F(SecurityKeeperTest, WritesNothingWhilePaused) {
   Start();
   fleet_.RunFor(10);

@@ -71,6 +71,9 @@ Status ApplyUsers(const SecurityFacts& facts, SecurityRecord* record) {
   std::map<std::string, UserRecord> users;
   for (const UserSpec& spec : EffectiveUsers(facts.wish)) {
     UserRecord& user = users[spec.name] = record->users[spec.name];
+    // The built-in admin must not promote the credentials of a removed user with its name.
+    const bool built_in = std::ranges::count(facts.wish.users, spec.name, &UserSpec::name) == 0;
+    if (built_in && !user.spec.admin) user = {};
     const UserCredential& newest = user.next.exists() ? user.next : user.current;
     if (!newest.exists() || newest.kind != spec.authentication ||
         user.spec.rotation != spec.rotation) {

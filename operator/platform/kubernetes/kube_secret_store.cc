@@ -163,6 +163,7 @@ void KubeSecretStore::ReadForChange(const std::string& name, const std::string& 
 void KubeSecretStore::Put(const std::string& name, const security::Files& files,
                           const std::string& version,
                           UniqueFunction<void(Result<std::string>)> done) {
+  open_ = true;  // Get must not report a Secret as absent that this may have created.
   kube::Client::Done finish = [this, name,
                                done = std::move(done)](const Result<Json>& written) mutable {
     if (!written.ok()) return done(written.status());

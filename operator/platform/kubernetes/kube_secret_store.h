@@ -22,8 +22,8 @@ class KubeSecretStore final : public SecretStore {
   // `client` and `owner` outlive this. `on_changed` runs after each successful Put.
   KubeSecretStore(kube::Client& client, const OwnerRef& owner, OnChanged on_changed);
 
-  // Until this is called, Get reports every Secret as absent without a request. Collections that
-  // never had security therefore work with an operator that has no access to Secrets.
+  // Until this or Put is called, Get reports every Secret as absent without a request. Collections
+  // that never had security therefore work with an operator that has no access to Secrets.
   void Open() { open_ = true; }
 
   // Also restores the owner reference of a Secret that the collection has adopted.

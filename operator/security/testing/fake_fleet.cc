@@ -102,7 +102,7 @@ void FakeFleet::Step() {
   world_.RunFor(std::chrono::seconds(1));
   const auto loads = [this] { return now % kLongestDelay == 0 || env_.random.Below(4) == 0; };
   std::map<std::string, StorageSeen> storages;
-  std::map<std::string, RouterSeen> routers;
+  std::map<std::string, RouterSeen> routers = other_routers;
   for (auto& [name, member] : members_) {
     if (!member.running) continue;
     if (member.config && !stuck.contains(name) && loads()) Load(name, &member);
@@ -122,6 +122,7 @@ void FakeFleet::Step() {
   Observed seen;
   seen.storages = std::move(storages);
   seen.routers = std::move(routers);
+  seen.fleet_changes = routers_changing;
   const std::shared_ptr<const SecurityStatus> status = keeper_->Observe(spec, seen);
   observing_ = status != nullptr;
   if (observing_) status_ = *status;

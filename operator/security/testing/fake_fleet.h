@@ -64,6 +64,8 @@ class FakeFleet final : private SecurityPort {
   std::int64_t now = 1'800'000'000;  // Unix time
   bool expect_reachable = true;
   std::set<std::string> stuck;  // These processes neither respond nor load their Secret.
+  bool routers_changing = false;
+  std::map<std::string, RouterSeen> other_routers;  // Listed too, but they do not respond.
   int restarts = 0;
 
  private:
