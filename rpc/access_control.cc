@@ -56,7 +56,10 @@ Status AccessControl::Admit(ServerCall::Incoming& call) {
   ETALON_ASSIGN_OR_RETURN(call.caller, Check(call, evidence));
   if (call.caller.kind != Caller::Kind::kAnonymous) {
     listener_->MarkAuthenticated(call.context.peer());
-    if (!evidence.tls) ++plaintext_calls_;
+    if (!evidence.tls) {
+      ++*plaintext_calls_;
+      call.plaintext_calls = plaintext_calls_;
+    }
   }
   if (security::IsAudited(call.context.method())) {
     state_->log().Info("admin_call", {{"caller", security::Describe(call.caller)},
@@ -67,7 +70,7 @@ Status AccessControl::Admit(ServerCall::Incoming& call) {
 }
 
 void AccessControl::Report(v1::SecurityInfo* info) const {
-  info->set_plaintext_calls(plaintext_calls_);
+  info->set_plaintext_calls(*plaintext_calls_);
   (*info->mutable_rejected_calls())["unauthenticated"] = unauthenticated_;
   (*info->mutable_rejected_calls())["permission_denied"] = denied_;
   for (const auto& [limit, count] : listener_->Rejected()) {

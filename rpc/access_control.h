@@ -2,6 +2,7 @@
 // trust bundle changes while the call is open.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <list>
@@ -57,7 +58,8 @@ class AccessControl : public std::enable_shared_from_this<AccessControl> {
   std::uint64_t version_ = 0;
   std::shared_ptr<const security::ServerConfig> config_;
   std::map<std::string, security::Caller> by_certificate_;  // Verifying one takes about 1 ms.
-  std::uint64_t plaintext_calls_ = 0;
+  const std::shared_ptr<std::atomic<std::uint64_t>> plaintext_calls_ =
+      std::make_shared<std::atomic<std::uint64_t>>(0);
   std::uint64_t unauthenticated_ = 0;
   std::uint64_t denied_ = 0;
   LogThrottle throttle_;

@@ -222,7 +222,7 @@ TEST_F(SecuredServerTest, AReplacedStreamStillBringsItsReplies) {
   SetPolicy(router_dir_, *router_state_, {});
   ASSERT_EQ(router_->Send("s", Lane::kControl, "two"), SendResult::kQueued);
   EXPECT_NE(storage_.Wait(2).at(1).from, old_stream);
-  EXPECT_EQ(Info().plaintext_calls(), 1u);
+  EXPECT_EQ(Info().plaintext_calls(), 2u);  // The first stream and its message.
   EXPECT_EQ(StaleStreams(), 1u);
   ASSERT_EQ(storage_.Send(old_stream, Lane::kControl, "reply"), SendResult::kQueued);
   EXPECT_EQ(router_->Wait(1).at(0).bytes, "reply");

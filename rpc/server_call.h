@@ -6,6 +6,8 @@
 #include <grpcpp/support/byte_buffer.h>
 #include <grpcpp/support/status.h>
 
+#include <atomic>
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <utility>
@@ -41,6 +43,8 @@ class ServerCall {
     // Its grants change on the loop when the policy does, so read them for every request.
     security::Caller caller{security::Caller::Kind::kUnrestricted};
     UniqueFunction<void()> on_destroyed;  // May be empty.
+    // Set if a secured server has accepted this call without TLS.
+    std::shared_ptr<std::atomic<std::uint64_t>> plaintext_calls;
 
    private:
     friend class ServerCall;
@@ -56,6 +60,10 @@ class ServerCall {
 
   grpc::GenericServerContext& context() { return incoming_->context; }
   const security::Caller& caller() const { return incoming_->caller; }
+  // Calls on a stream count too, or an application that keeps one open would seem to have moved.
+  void CountIfPlaintext(std::uint64_t calls) {
+    if (incoming_->plaintext_calls) *incoming_->plaintext_calls += calls;
+  }
   grpc::ServerCompletionQueue* queue() { return incoming_->queue.queue.get(); }
 
   // One of each at a time; the buffers stay until it is done.

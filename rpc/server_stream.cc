@@ -61,6 +61,7 @@ void ServerStream::BeginClose() {
 }
 
 void ServerStream::Received(Frame frame, std::size_t bytes) {
+  CountIfPlaintext(frame.messages());
   endpoint_->Deliver(from_, lane_, ForNode(std::move(frame)),
                      [self = shared_from_this(), bytes] { self->Handled(bytes); });
 }
