@@ -88,6 +88,7 @@ int main(int argc, char** argv) {
   std::istringstream list(argv[1]);
   for (std::string address; std::getline(list, address, ',');) addresses.push_back(address);
   etalon::client::Options options;
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread runs yet.
   const char* const secret = std::getenv("ETALON_SECRET_DIR");
   if (secret != nullptr && *secret != '\0') options.secret_directory = secret;
   const auto client = Check(Client::Connect(addresses, options));
