@@ -16,9 +16,11 @@ inline constexpr std::uint32_t kShardingKeyFormat = 2;
 inline constexpr std::uint32_t kResumableFormat = 3;
 // The log can hold the effects of stored functions, and request IDs keep their results.
 inline constexpr std::uint32_t kFunctionsFormat = 4;
+// A new shard can be loaded from a backup.
+inline constexpr std::uint32_t kRestoreFormat = 5;
 
 // The highest format that this program supports.
-inline constexpr std::uint32_t kMaxFormat = kFunctionsFormat;
+inline constexpr std::uint32_t kMaxFormat = kRestoreFormat;
 
 // The format that a message field states. Programs of the first format leave these fields unset.
 constexpr std::uint32_t StatedFormat(std::uint32_t field) { return std::max(field, kFirstFormat); }

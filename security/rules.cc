@@ -88,6 +88,11 @@ constexpr auto kRules = std::to_array<Rule>({
     {"/etalon.v1.Admin/Send", kAdmins, kAudited},
     {"/etalon.v1.Admin/Checkpoint", kAdmins, kAudited},
 
+    // Backups. Each reads the index of every shard, so the pages need no audit entries.
+    {"/etalon.v1.Admin/ReadIndex", kAdmins, kAudited},
+    {"/etalon.v1.Admin/ReadBucket", kAdmins},
+    {"/etalon.v1.Admin/Restore", kAdmins, kAudited},
+
     {"/grpc.health.v1.Health/Check", kAnyone},
     {"/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo", kAuthenticated},
 });

@@ -13,7 +13,7 @@ etalon_library(
           node/checksums.cc node/cold_reads.cc node/prefetcher.cc node/reads.cc
           node/file_download.cc node/shard_snapshots.cc node/snapshot_exporter.cc node/snapshot_importer.cc
           node/function_checks.cc node/function_code.cc node/function_job.cc node/function_refs.cc node/function_txn.cc
-          node/functions.cc node/overlay.cc
+          node/functions.cc node/overlay.cc node/backup_requests.cc node/bucket_reads.cc
   HEADERS node/admin.h node/alerts.h node/calls.h node/feed_publisher.h node/freshness.h node/identity.h node/map_runs.h node/node.h
           node/options.h node/peers.h node/proposals.h node/replies.h node/scan_pages.h node/scans.h node/shard.h node/snapshot_io.h
           node/stats.h
@@ -24,7 +24,7 @@ etalon_library(
           node/file_download.h node/shard_snapshots.h node/snapshot_exporter.h
           node/snapshot_host.h node/snapshot_importer.h
           node/function_checks.h node/function_code.h node/function_job.h node/function_refs.h node/function_txn.h
-          node/functions.h node/overlay.h
+          node/functions.h node/overlay.h node/backup_requests.h node/bucket_reads.h
   DEPS common env wire placement log consensus replica store bucket transfer balance function text
   TESTS node/alerts_test.cc node/calls_test.cc node/feed_publisher_test.cc node/freshness_test.cc node/identity_test.cc
         node/map_runs_test.cc node/peers_test.cc node/replies_test.cc node/request_bound_test.cc node/scan_pages_test.cc

@@ -14,9 +14,9 @@ INCLUDE_PATH = (ROOT, *(ROOT / "clients/cpp" / part for part in ("include", "src
 DETERMINISTIC = ("common/", "env/", "placement/", "engine/", "storage/node/", "router/table/", "router/feed/",
                  "router/call/", "router/node/", "operator/node/", "operator/plan/", "operator/manifest/",
                  "operator/platform/kubernetes/", "operator/resources/", "sim/",
-                 "kube/api/", "kube/objects/", "kube/informer/", "kube/lease/")
+                 "kube/api/", "kube/objects/", "kube/informer/", "kube/lease/", "backup/")
 EXCEPT = ("env/posix/", "sim/main.cc", "sim/runner/", "sim/operator/bench_support.h",
-          "engine/store/rocksdb", "engine/store/worker.h", "common/metrics/")
+          "engine/store/rocksdb", "engine/store/worker.h", "common/metrics/", "backup/stores/")
 FORBIDDEN = {
     "a clock": r"\b(system_clock|steady_clock|high_resolution_clock|clock_gettime|gettimeofday)\b",
     "sleeping": r"\b(sleep_for|sleep_until|usleep|nanosleep)\b",
@@ -57,6 +57,7 @@ ARROWS = {
     "kube/objects": ["common", "kube/api/resource.h"],
     "kube/informer": ["common", "env", "kube/api", "kube/objects", "kube/http/transport.h"],
     "kube/lease": ["common", "env", "kube/api", "kube/objects", "kube/http/transport.h"],
+    "backup": ["common", "env", "proto", "engine/store/keys.h", "engine/bucket/chunk_records.h", "security/crypto.h"],
     "sidecar": ["common", "env", "proto", "rpc", "security"],
     "ctl/files": ["common", "env", "placement"],
     "ctl/kubernetes": ["common", "env", "operator/plan/names.h", "operator/resources/labels.h"],
@@ -65,10 +66,10 @@ ARROWS = {
     "examples": [],
     # What `plan` foretells follows from the planner's own rules.
     "ctl": ["common", "env", "placement", "proto", "rpc", "operator/manifest", "operator/plan", "security",
-            "operator/security/secret_names.h"],
+            "operator/security/secret_names.h", "backup"],
 }
 OWN = ("common/", "env/", "placement/", "proto/", "engine/", "storage/", "router/", "operator/", "rpc/", "ctl/", "sim/",
-       "bench/", "demo/", "launcher/", "fuzz/", "sidecar/", "kube/", "security/")
+       "bench/", "demo/", "launcher/", "fuzz/", "sidecar/", "kube/", "security/", "backup/")
 GRPC_OK = ("rpc/", "storage/service/", "storage/main.cc", "router/service/", "router/main.cc", "ctl/", "bench/",
            "demo/", "launcher/", "clients/cpp/src/", "clients/cpp/test/",
            "operator/admin/", "operator/main.cc", "sidecar/", "tests/access/", "tests/collection/")

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "common/check.h"
+#include "engine/bucket/restore.h"
 #include "engine/bucket/state_machine.h"
 #include "proto/wire.h"
 
@@ -44,6 +45,8 @@ Status Commands::Apply(const v1::Control& control, Position at) {
     case v1::Control::kChecksum:
       changes_.Tell({.kind = Event::Kind::kChecksum, .marker = control.checksum().id()});
       return OkStatus();
+    case v1::Control::kRestore:
+      return ApplyRestoreStep(control.restore(), state_);
     case v1::Control::COMMAND_NOT_SET:
       break;
   }

@@ -17,6 +17,9 @@ Result<store::Batch> StateMachine::FormState(const v1::FormRequest& request) {
   const std::uint32_t format = StatedFormat(request.format());
   ETALON_RETURN_IF_ERROR(CheckSupported(format, kMaxFormat, "this program"));
   ETALON_RETURN_IF_ERROR(CheckTopology(topology));
+  if (request.restore() && (format < kRestoreFormat || topology.complete())) {
+    return InvalidArgument("a restore requires data format 5 and a new collection");
+  }
   if (topology.collection() != request.collection()) {
     return InvalidArgument("the topology belongs to another collection");
   }
@@ -56,6 +59,7 @@ Result<store::Batch> StateMachine::FormState(const v1::FormRequest& request) {
   state.SetMembers({request.members().begin(), request.members().end()});
   state.SetTopology(topology);
   state.SetSettings(request.settings());
+  if (request.restore()) state.SetRestore({});
   for (std::uint32_t bucket = 0; bucket < here.size(); ++bucket) {
     if (here[bucket]) state.FormBucket(bucket);
   }

@@ -49,6 +49,8 @@ std::vector<BucketEpoch> GetSet(const Repeated& set) {
 
 std::string HeaderKey() { return store::MetaKey("state/header"); }
 std::string TopologyKey() { return store::MetaKey("state/topology"); }
+std::string RestoreKey() { return store::MetaKey("state/restore"); }
+std::string RestoreSchemaKey() { return store::MetaKey("state/restore-schema"); }
 std::string SettingsKey() { return store::MetaKey("state/settings"); }
 std::string BucketPageKey(std::uint32_t page) {
   std::string key = store::MetaKey(kBucketPages);

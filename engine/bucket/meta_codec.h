@@ -15,6 +15,8 @@ namespace etalon::bucket {
 std::string HeaderKey();
 std::string TopologyKey();
 std::string SettingsKey();
+std::string RestoreKey();
+std::string RestoreSchemaKey();  // Separate, because it may be large and never changes.
 std::string BucketPageKey(std::uint32_t page);
 std::string OutgoingKey(const TransferId& id);
 std::string IncomingKey(const TransferId& id);     // all but the set: it changes with each chunk

@@ -6,6 +6,7 @@
 #include "common/check.h"
 #include "engine/bucket/forward_journal.h"
 #include "engine/bucket/meta_codec.h"
+#include "engine/bucket/restore.h"
 #include "engine/bucket/transitions.h"
 
 namespace etalon::bucket {
@@ -83,6 +84,7 @@ Status ShardState::CheckEpoch(std::uint32_t bucket, Epoch here, Epoch named) con
 }
 
 Status ShardState::CheckWrite(RoutingValue v, Epoch named) const {
+  if (restoring()) return StillRestoring();
   const std::uint32_t bucket = BucketAt(v);
   const std::optional<Row> row = FindRow(bucket);
   if (!row) return Elsewhere(bucket);
@@ -104,6 +106,7 @@ Status ShardState::CheckWrite(RoutingValue v, Epoch named) const {
 }
 
 Status ShardState::CheckRead(RoutingValue v, Epoch named) const {
+  if (restoring()) return StillRestoring();
   const std::uint32_t bucket = BucketAt(v);
   const std::optional<Row> row = FindRow(bucket);
   if (!row) return Elsewhere(bucket);
@@ -274,6 +277,16 @@ void ShardState::SetSettings(v1::Settings settings) {
   settings_ = std::move(settings);
   IndexSettings();
   changes_.batch().Put(SettingsKey(), settings_.SerializeAsString());
+}
+
+void ShardState::SetRestore(v1::RestoreState restore) {
+  restore_ = std::move(restore);
+  changes_.batch().Put(RestoreKey(), restore_->SerializeAsString());
+}
+
+void ShardState::SetRestoreSchema(v1::RestoreSchema schema) {
+  restore_schema_ = std::move(schema);
+  changes_.batch().Put(RestoreSchemaKey(), restore_schema_.SerializeAsString());
 }
 
 void ShardState::IndexSettings() {

@@ -76,6 +76,10 @@ class ShardState {
   Marks FindMarks(std::uint32_t bucket) const { return buckets_.FindMarks(bucket); }
   std::uint64_t CountOf(RowStatus status) const { return buckets_.CountOf(status); }
   bool locked() const { return locked_; }
+  // Set if the shard was bootstrapped for a restore.
+  const std::optional<v1::RestoreState>& restore() const { return restore_; }
+  const v1::RestoreSchema& restore_schema() const { return restore_schema_; }
+  bool restoring() const { return restore_ && restore_->phase() != v1::RestoreState::DONE; }
   // The task that is neither Done nor Aborted; null: none. There is at most one.
   const SplitTask* OpenSplit() const;
   Result<SpaceId> FindSpace(std::string_view name) const;
@@ -119,6 +123,8 @@ class ShardState {
   void SetSplit(SplitTask task);
   void SetTopology(v1::Topology topology);
   void SetSettings(v1::Settings settings);
+  void SetRestore(v1::RestoreState restore);
+  void SetRestoreSchema(v1::RestoreSchema schema);
   // Each row and mark r is copied to r + M, r + 2M, ... up to that level, which must be above ours
   // and within kModulusCap.
   void Rebase(std::uint8_t level);
@@ -147,6 +153,8 @@ class ShardState {
   std::map<TransferId, Outgoing> outgoing_;
   std::map<TransferId, Incoming> incoming_;
   std::map<std::string, SplitTask> splits_;
+  std::optional<v1::RestoreState> restore_;
+  v1::RestoreSchema restore_schema_;
   // Follow from the above.
   std::map<std::string, SpaceId, std::less<>> spaces_;
   std::map<SpaceId, std::string> space_names_;

@@ -64,6 +64,11 @@ Status ShardState::Load(const store::Store& store) {
   }
   IndexTopology();
   IndexSettings();
+  ETALON_ASSIGN_OR_RETURN(const bool restored,
+                          GetMessage(store, RestoreKey(), "restore", &restore_.emplace()));
+  if (!restored) restore_.reset();
+  ETALON_RETURN_IF_ERROR(
+      GetMessage(store, RestoreSchemaKey(), "restore", &restore_schema_).status());
 
   const auto snapshot = store.NewSnapshot();
   ETALON_RETURN_IF_ERROR(kinds_.Load(*snapshot, bucket_count()));

@@ -248,6 +248,12 @@ const std::map<std::string, SplitTask>& StateMachine::splits() const {
   return impl_->state().splits();
 }
 bool StateMachine::locked() const { return impl_->state().locked(); }
+const std::optional<v1::RestoreState>& StateMachine::restore() const {
+  return impl_->state().restore();
+}
+const v1::RestoreSchema& StateMachine::restore_schema() const {
+  return impl_->state().restore_schema();
+}
 const RequestIds& StateMachine::requests() const { return impl_->requests(); }
 std::size_t StateMachine::live_request_ids() const { return requests().size(); }
 

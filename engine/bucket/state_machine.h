@@ -137,6 +137,9 @@ class StateMachine {
   // Source or target of a split task that is not Done or Aborted (the target: while it
   // arrives).
   bool busy_with_split() const;
+  // Set if the shard was bootstrapped for a restore.
+  const std::optional<v1::RestoreState>& restore() const;
+  const v1::RestoreSchema& restore_schema() const;
   const RequestIds& requests() const;    // lives as long as this machine
   std::size_t live_request_ids() const;  // about 80 bytes of memory each; with some that are over
 

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "engine/bucket/commands.h"
+#include "engine/bucket/restore.h"
 #include "engine/bucket/topology_rules.h"
 
 namespace etalon::bucket {
@@ -109,6 +110,8 @@ Status CheckTopologyChange(const v1::Topology& old, const v1::Topology& topology
 
 Status Commands::SetTopology(const v1::Topology& topology) {
   ETALON_RETURN_IF_ERROR(CheckTopologyChange(state_.topology(), topology));
+  // Buckets could otherwise move away before they are loaded.
+  if (topology.complete() && state_.restoring()) return StillRestoring();
   if (topology.version() > state_.topology().version()) state_.SetTopology(topology);
   return OkStatus();
 }

@@ -94,5 +94,17 @@ Result<v1::FunctionSet> StorageClient::Functions(const v1::FunctionsRequest& req
                                                  Duration timeout) {
   return CallUnary(impl_->connection.stub(), &AdminStub::Functions, request, timeout);
 }
+Result<v1::ReadIndexResponse> StorageClient::ReadIndex(const v1::ReadIndexRequest& request,
+                                                       Duration timeout) {
+  return CallUnary(impl_->connection.stub(), &AdminStub::ReadIndex, request, timeout);
+}
+Result<v1::ReadBucketResponse> StorageClient::ReadBucket(const v1::ReadBucketRequest& request,
+                                                         Duration timeout) {
+  return CallUnary(impl_->connection.stub(), &AdminStub::ReadBucket, request, timeout);
+}
+Result<v1::RestoreState> StorageClient::Restore(const v1::RestoreRequest& request,
+                                                Duration timeout) {
+  return CallUnary(impl_->connection.stub(), &AdminStub::Restore, request, timeout);
+}
 
 }  // namespace etalon::rpc

@@ -47,6 +47,9 @@ class StorageClient {
   Status RaiseFormat(const v1::RaiseFormatRequest& request, Duration timeout);
   Status ApplyAddresses(const v1::ApplyAddressesRequest& request, Duration timeout);
   Result<v1::FunctionSet> Functions(const v1::FunctionsRequest& request, Duration timeout);
+  Result<v1::ReadIndexResponse> ReadIndex(const v1::ReadIndexRequest& request, Duration timeout);
+  Result<v1::ReadBucketResponse> ReadBucket(const v1::ReadBucketRequest& request, Duration timeout);
+  Result<v1::RestoreState> Restore(const v1::RestoreRequest& request, Duration timeout);
 
  private:
   struct Impl;

@@ -22,6 +22,18 @@ std::uint64_t Millis(Duration d) {
       std::chrono::duration_cast<std::chrono::milliseconds>(d).count());
 }
 
+// Returns a callback that responds with its result in `field`.
+template <class Response>
+UniqueFunction<void(Result<Response>)> Respond(Response* (v1::AdminResponse::*field)(),
+                                               Admin::Done done) {
+  return [field, done = std::move(done)](Result<Response> result) mutable {
+    if (!result.ok()) return done(AdminFailure(result.status()));
+    v1::AdminResponse out;
+    *(out.*field)() = *std::move(result);
+    done(std::move(out));
+  };
+}
+
 }  // namespace
 
 v1::AdminResponse AdminFailure(const Status& status) {
@@ -116,16 +128,21 @@ void Admin::Handle(const v1::AdminRequest& request, Done done) {
       });
     case v1::AdminRequest::kChecksum:
       return Checksum(request.checksum(), deadline,
-                      [done = std::move(done)](Result<v1::ChecksumResponse> sum) mutable {
-                        if (!sum.ok()) return done(AdminFailure(sum.status()));
-                        v1::AdminResponse out;
-                        *out.mutable_checksum() = *std::move(sum);
-                        done(std::move(out));
-                      });
+                      Respond(&v1::AdminResponse::mutable_checksum, std::move(done)));
     case v1::AdminRequest::kRaiseFormat:
       return RaiseFormat(request.raise_format().format(), std::move(done));
     case v1::AdminRequest::kFunctions:
       return DescribeFunctions(request.functions(), std::move(done));
+    case v1::AdminRequest::kReadIndex:
+      return backup_requests_.ReadIndex(
+          request.read_index(), deadline,
+          Respond(&v1::AdminResponse::mutable_read_index, std::move(done)));
+    case v1::AdminRequest::kReadBucket:
+      return backup_requests_.ReadBucket(
+          request.read_bucket(), Respond(&v1::AdminResponse::mutable_read_bucket, std::move(done)));
+    case v1::AdminRequest::kRestore:
+      return backup_requests_.Restore(
+          request.restore(), Respond(&v1::AdminResponse::mutable_restore, std::move(done)));
     case v1::AdminRequest::kForm:
     case v1::AdminRequest::kRecover:
     case v1::AdminRequest::kApplyAddresses:
@@ -174,12 +191,8 @@ void Admin::LogMarker(std::uint64_t marker, Checksums::Done done) {
 }
 
 void Admin::DescribeFunctions(const v1::FunctionsRequest& request, Done done) {
-  auto answer = [done = std::move(done)](Result<v1::FunctionSet> set) mutable {
-    if (!set.ok()) return done(AdminFailure(set.status()));
-    v1::AdminResponse out;
-    *out.mutable_functions() = *std::move(set);
-    done(std::move(out));
-  };
+  auto answer = Respond(&v1::AdminResponse::mutable_functions, std::move(done));
+  if (request.restored()) return answer(shard_.state().restore_schema().functions());
   if (!request.has_check()) return answer(shard_.state().settings().functions());
   function_checks_.Check(request.check(), std::move(answer));
 }
@@ -400,6 +413,8 @@ v1::InfoResponse Admin::Info() const {
   }
   out.set_locked(state.locked());
   out.set_state_version(state.version());
+  if (state.restore()) *out.mutable_restore() = *state.restore();
+  if (!state.topology().complete()) *out.mutable_restore_spaces() = state.restore_schema().spaces();
   out.set_request_ids(state.requests().weight());
   out.set_max_request_ids(shard_.options().max_request_ids);
   for (const auto& member : state.members()) {

@@ -6,6 +6,7 @@
 
 #include "common/unique_function.h"
 #include "etalon/v1/admin.pb.h"
+#include "storage/node/backup_requests.h"
 #include "storage/node/checksums.h"
 #include "storage/node/function_checks.h"
 #include "storage/node/shard.h"
@@ -54,6 +55,7 @@ class Admin {
   Stats& stats_;
   log::SegmentedLog& log_;
   const SteadyTime started_;
+  BackupRequests backup_requests_{env_, shard_};
   Checksums checksums_{env_.clock, env_.disk.readers()};
   FunctionChecks function_checks_{env_.clock, env_.disk.readers()};
 };

@@ -82,6 +82,10 @@ class Shard final : private consensus::Replica::Owner,
   Duration since_leader() const;        // followers: since they heard from it
   Duration Staleness() const override;  // how old its state may be; max: unknown
   Status NotLeader() const override;    // NON_MASTER with what is known of the leader
+  Status WritesAllowed() const override;
+  double WritePressure() const override;
+  // False while a failed store write leaves the state ahead of the store.
+  bool store_is_current() const { return !apply_failed_; }
 
   // ---- messages ----
   void OnRaft(const NodeName& from, const v1::RaftMessage& message);
@@ -169,9 +173,7 @@ class Shard final : private consensus::Replica::Owner,
   ReadPool& Readers() override { return env_.disk.readers(); }
   bool IsLeader() const override { return is_leader(); }
   bool Replaying() const override { return state().applied_index() < recovered_commit_; }
-  Status WritesAllowed() const override;
   Status DeletesAllowed() const override;
-  double WritePressure() const override;
   Status ProposeCalls(std::vector<CallTicket>& tickets) override;
   void Reply(const CallTicket& ticket, const Status& status, std::string result) override;
   bool MayReply(const NodeName& to) const override { return host_.MayReply(to); }

@@ -11,13 +11,13 @@ namespace {
 
 // The part of `message` that has the type of `part`; null when another part, or none, is set.
 template <class Part>
-const Part* PartOf(const google::protobuf::Message& message) {
+Part* PartOf(google::protobuf::Message& message) {
   const google::protobuf::OneofDescriptor* oneof =
       message.GetDescriptor()->FindOneofByName("response");
   const google::protobuf::FieldDescriptor* field =
       message.GetReflection()->GetOneofFieldDescriptor(message, oneof);
   if (field == nullptr) return nullptr;
-  return dynamic_cast<const Part*>(&message.GetReflection()->GetMessage(message, field));
+  return dynamic_cast<Part*>(message.GetReflection()->MutableMessage(&message, field));
 }
 
 constexpr char kService[] = "/etalon.v1.Admin/";
@@ -45,12 +45,12 @@ void AdminService::Add(rpc::Methods* methods, const char* name,
         return rpc::Question<Response>{
             std::move(message), timeout, [](Result<v1::NodeMessage> reply, Response* response) {
               ETALON_RETURN_IF_ERROR(reply.status());
-              const v1::AdminResponse& answer = reply->admin_reply().response();
+              v1::AdminResponse& answer = *reply->mutable_admin_reply()->mutable_response();
               ETALON_RETURN_IF_ERROR(FromProto(answer.status()));
-              const auto* part = PartOf<Response>(answer);
+              auto* part = PartOf<Response>(answer);
               if (part == nullptr)
                 return Internal("the node's response does not match the request");
-              *response = *part;
+              *response = std::move(*part);
               return OkStatus();
             }};
       });
@@ -86,6 +86,10 @@ void AdminService::AddTo(rpc::Methods* methods) {
   Add<v1::ApplyAddressesRequest, v1::Empty>(methods, "ApplyAddresses",
                                             &Ask::mutable_apply_addresses);
   Add<v1::FunctionsRequest, v1::FunctionSet>(methods, "Functions", &Ask::mutable_functions);
+  Add<v1::ReadIndexRequest, v1::ReadIndexResponse>(methods, "ReadIndex", &Ask::mutable_read_index);
+  Add<v1::ReadBucketRequest, v1::ReadBucketResponse>(methods, "ReadBucket",
+                                                     &Ask::mutable_read_bucket);
+  Add<v1::RestoreRequest, v1::RestoreState>(methods, "Restore", &Ask::mutable_restore);
 }
 
 }  // namespace etalon::storage

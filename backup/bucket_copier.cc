@@ -1,0 +1,120 @@
+#include "backup/bucket_copier.h"
+
+#include <algorithm>
+#include <chrono>
+#include <string>
+#include <utility>
+
+#include "backup/retrier.h"
+#include "common/crc32c.h"
+
+namespace etalon::backup {
+namespace {
+
+// A follower that is behind or busy gets this long before another replica is tried.
+constexpr Duration kWaitForReplica = std::chrono::seconds(2);
+// Unused time of the rate limit can be made up for this long.
+constexpr Duration kRateBurst = std::chrono::milliseconds(100);
+
+bool IsBehindOrBusy(const Status& failure) {
+  return (failure.code() == Code::kUnavailable && failure.reason() == Reason::kNone) ||
+         failure.reason() == Reason::kOverloaded;
+}
+
+}  // namespace
+
+Result<BucketCopy> BucketCopier::Copy(const Source& source, BucketId bucket) {
+  v1::ReadBucketRequest request;
+  request.set_shard(source.shard.value());
+  request.mutable_bucket()->set_level(bucket.level);
+  request.mutable_bucket()->set_number(bucket.number);
+  request.set_min_index(source.read_index.value());
+  request.set_read(runtime_.RandomId());
+  request.set_page_bytes(options_.page_bytes);
+  BucketCopy copy{.bucket = bucket, .shard = source.shard};
+  // Files end at places that depend only on the records, so an unchanged bucket has the same files.
+  std::string content;
+  std::uint64_t records = 0;
+  for (bool last = false; !last; request.set_page(request.page() + 1)) {
+    ETALON_RETURN_IF_ERROR(fatal());
+    ETALON_ASSIGN_OR_RETURN(v1::ReadBucketResponse page, ReadPage(source, request));
+    Account(page);
+    copy.epoch = Epoch(page.epoch());
+    copy.applied_index = LogIndex(page.applied_index());
+    last = page.last();
+    records += page.records();
+    if (content.empty()) {
+      content = std::move(*page.mutable_payload());
+    } else {
+      content += page.payload();
+    }
+    if (content.empty() || (!last && content.size() < options_.file_bytes)) continue;
+    Result<DataFile> file = writer_.Add(content, std::exchange(records, 0));
+    if (!file.ok()) {
+      const std::scoped_lock lock(mutex_);
+      if (store_failure_.ok()) store_failure_ = file.status();
+      return store_failure_;
+    }
+    copy.files.push_back(*std::move(file));
+    content.clear();
+  }
+  return copy;
+}
+
+Result<v1::ReadBucketResponse> BucketCopier::ReadPage(const Source& source,
+                                                      const v1::ReadBucketRequest& request) {
+  Retrier retrier(runtime_, kWaitForReplica);
+  for (;;) {
+    auto page = storages_.ReadBucket(source.replica, request, kDataTimeout);
+    if (page.ok() && Crc32c(page->payload()) != page->crc()) {
+      return DataLoss(source.replica.name() + " sent a page with a wrong checksum");
+    }
+    if (page.ok()) return page;
+    const Status failure = page.status().Annotate(source.replica.name());
+    if (request.page() > 0 || !IsBehindOrBusy(failure) || !retrier.Pause(failure).ok()) {
+      return failure;
+    }
+  }
+}
+
+void BucketCopier::Account(const v1::ReadBucketResponse& page) {
+  Duration wait{};
+  {
+    const std::scoped_lock lock(mutex_);
+    totals_.records += page.records();
+    totals_.bytes += page.payload().size();
+    totals_.topology_version = std::max(totals_.topology_version, page.topology_version());
+    totals_.data_format = std::max(totals_.data_format, page.format());
+    runtime_.OnProgress({fraction_, totals_.records, totals_.bytes});
+    if (options_.bytes_per_second == 0) return;
+    const std::chrono::duration<double> cost(static_cast<double>(page.payload().size()) /
+                                             static_cast<double>(options_.bytes_per_second));
+    const SteadyTime now = runtime_.Now();
+    paid_until_ =
+        std::max(paid_until_, now - kRateBurst) + std::chrono::duration_cast<Duration>(cost);
+    wait = paid_until_ - now;
+  }
+  if (wait > Duration::zero()) runtime_.Sleep(wait);
+}
+
+Status BucketCopier::fatal() const {
+  ETALON_RETURN_IF_ERROR(runtime_.Interrupted());
+  const std::scoped_lock lock(mutex_);
+  ETALON_RETURN_IF_ERROR(store_failure_);
+  if (!deadline_.Passed(runtime_.Now())) return OkStatus();
+  return DeadlineExceeded(
+      "the backup had copied " + std::to_string(static_cast<int>(100 * fraction_)) +
+      " % of the buckets at its deadline. Raise the deadline or the rate limit");
+}
+
+void BucketCopier::SetFraction(double fraction) {
+  const std::scoped_lock lock(mutex_);
+  fraction_ = fraction;
+}
+
+BucketCopier::Totals BucketCopier::totals() const {
+  const std::scoped_lock lock(mutex_);
+  return totals_;
+}
+
+}  // namespace etalon::backup

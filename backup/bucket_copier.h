@@ -1,0 +1,71 @@
+// Copies single buckets from replicas into a backup, within its rate limit and deadline.
+#pragma once
+
+#include <cstdint>
+#include <mutex>
+
+#include "backup/backup_writer.h"
+#include "backup/create.h"
+#include "backup/manifest.h"
+#include "backup/runtime.h"
+#include "backup/storages.h"
+#include "common/ids.h"
+#include "common/status.h"
+#include "common/time.h"
+
+namespace etalon::backup {
+
+// Threads: any.
+class BucketCopier {
+ public:
+  struct Source {
+    v1::ReplicaInfo replica;
+    ShardUid shard;
+    LogIndex read_index;
+  };
+
+  struct Totals {
+    std::uint64_t records = 0;  // These two include attempts that failed later.
+    std::uint64_t bytes = 0;
+    std::uint64_t topology_version = 0;  // These two are the highest that any page had.
+    std::uint32_t data_format = 0;
+  };
+
+  // All references must outlive it.
+  BucketCopier(Storages& storages, BackupWriter& writer, Runtime& runtime,
+               const CreateOptions& options, Deadline deadline)
+      : storages_(storages),
+        writer_(writer),
+        runtime_(runtime),
+        options_(options),
+        deadline_(deadline) {}
+
+  // After a failure, fatal() tells whether another replica or a later attempt can help.
+  Result<BucketCopy> Copy(const Source& source, BucketId bucket);
+  // Fails once the object store has failed, the deadline has passed or the run is interrupted.
+  Status fatal() const;
+
+  // Sets the fraction in the progress that it reports.
+  void SetFraction(double fraction);
+  Totals totals() const;
+
+ private:
+  Result<v1::ReadBucketResponse> ReadPage(const Source& source,
+                                          const v1::ReadBucketRequest& request);
+  // Counts the page, and waits as long as the rate limit requires.
+  void Account(const v1::ReadBucketResponse& page);
+
+  Storages& storages_;
+  BackupWriter& writer_;
+  Runtime& runtime_;
+  const CreateOptions& options_;
+  const Deadline deadline_;
+
+  mutable std::mutex mutex_;
+  Status store_failure_;
+  Totals totals_;
+  double fraction_ = 0;
+  SteadyTime paid_until_ = runtime_.Now();  // The rate limit allows the bytes so far at this time.
+};
+
+}  // namespace etalon::backup

@@ -1,0 +1,116 @@
+#include "backup/catalog.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <iterator>
+#include <set>
+#include <tuple>
+#include <utility>
+
+#include "backup/data_files.h"
+#include "backup/layout.h"
+
+namespace etalon::backup {
+namespace {
+
+// A copied or renamed manifest would make a deletion remove the files of another backup.
+Result<Manifest> ManifestAt(const Result<std::string>& text, CollectionId collection,
+                            const std::string& id) {
+  const std::string name = "the manifest " + Layout(collection).ManifestOf(id);
+  Result<Manifest> manifest = text.ok() ? DecodeManifest(*text) : text.status();
+  if (!manifest.ok()) return manifest.status().Annotate(name + " cannot be used");
+  if (manifest->id != id || manifest->collection != collection) {
+    return DataLoss(name + " was moved: it describes the backup " + manifest->id +
+                    " of collection " + ToHex(manifest->collection.value()));
+  }
+  return manifest;
+}
+
+// An ID has the time to the second. A damaged manifest counts as the newest of its second.
+auto AgeOrder(const ListedBackup& backup) {
+  return std::tuple(backup.id.substr(0, backup.id.rfind('-')), !backup.manifest.ok(),
+                    backup.manifest.ok() ? backup.manifest->started_millis : 0, backup.id);
+}
+
+}  // namespace
+
+Result<std::vector<ListedBackup>> ListCollection(ObjectStore& store, CollectionId collection) {
+  const Layout layout(collection);
+  ETALON_ASSIGN_OR_RETURN(const auto objects, store.List(layout.Manifests()));
+  std::vector<std::string> ids;
+  std::vector<ObjectInfo> manifests;
+  for (const ObjectInfo& object : objects) {
+    const std::string id = IdOfObject(object.name);
+    if (id.empty() || object.is_directory) continue;
+    ids.push_back(id);
+    manifests.push_back({layout.ManifestOf(id), std::min(object.size, kMaxManifestBytes)});
+  }
+  std::vector<ListedBackup> backups;
+  if (ids.empty()) return backups;
+  const auto downloads = store.StartDownloads(std::move(manifests));
+  for (const std::string& id : ids) {
+    const Result<std::string> text = downloads->Next();
+    const Code code = text.status().code();
+    if (code == Code::kNotFound) continue;  // It has just been deleted.
+    if (!text.ok() && code != Code::kDataLoss) return text.status();
+    backups.push_back({collection, id, ManifestAt(text, collection, id)});
+  }
+  std::ranges::sort(backups, {}, AgeOrder);
+  return backups;
+}
+
+Result<std::vector<ListedBackup>> ListBackups(ObjectStore& store, const std::string& source) {
+  ETALON_ASSIGN_OR_RETURN(const auto objects, store.List(""));
+  std::vector<ListedBackup> all;
+  const bool by_id = std::ranges::find(objects, source, &ObjectInfo::name) != objects.end() &&
+                     ToHex(FromHex(source)) == source;
+  for (const ObjectInfo& object : objects) {
+    const CollectionId collection(FromHex(object.name));
+    if (!object.is_directory || ToHex(collection.value()) != object.name) continue;
+    if (by_id && object.name != source) continue;
+    ETALON_ASSIGN_OR_RETURN(std::vector<ListedBackup> backups, ListCollection(store, collection));
+    const bool named = std::ranges::any_of(backups, [&source](const ListedBackup& backup) {
+      return backup.manifest.ok() && backup.manifest->collection_name == source;
+    });
+    if (source.empty() || by_id || named) std::ranges::move(backups, std::back_inserter(all));
+  }
+  std::ranges::sort(all, {}, AgeOrder);
+  return all;
+}
+
+Result<ListedBackup> FindBackup(ObjectStore& store, const Selector& selector) {
+  if (!selector.backup.empty() && !IsBackupId(selector.backup)) {
+    return InvalidArgument("a backup ID looks like 20261228-084600-1a2b3c4d");
+  }
+  ETALON_ASSIGN_OR_RETURN(std::vector<ListedBackup> backups, ListBackups(store, selector.source));
+  if (!selector.backup.empty()) {
+    std::erase_if(backups, [&](const ListedBackup& other) { return other.id != selector.backup; });
+  }
+  if (backups.empty()) {
+    return NotFound(store.Describe() + " has no backup" +
+                    (selector.backup.empty() ? "" : " " + selector.backup) +
+                    (selector.source.empty() ? "" : " of the collection " + selector.source));
+  }
+  std::set<CollectionId> collections;
+  for (const ListedBackup& backup : backups) collections.insert(backup.collection);
+  if (collections.size() > 1) {
+    return InvalidArgument(store.Describe() + " has matching backups of " +
+                           std::to_string(collections.size()) + " collections, such as " +
+                           ToHex(collections.begin()->value()) + " and " +
+                           ToHex(collections.rbegin()->value()) +
+                           ". Name the backup, or the ID of its collection as the source");
+  }
+  return std::move(backups.back());
+}
+
+Result<std::vector<BucketCopy>> ReadIndex(ObjectStore& store, const Manifest& manifest) {
+  const Layout layout(manifest.collection);
+  const ObjectInfo object = ObjectOf(layout, manifest.index);
+  ETALON_ASSIGN_OR_RETURN(const std::string text,
+                          Unpack(layout, manifest.index, store.Get(object.name, object.size)));
+  auto buckets = DecodeIndex(text, manifest.bucket_count);
+  if (!buckets.ok()) return buckets.status().Annotate("the index " + object.name + " is invalid");
+  return buckets;
+}
+
+}  // namespace etalon::backup

@@ -1,0 +1,28 @@
+#include "backup/claims.h"
+
+#include "backup/manifest.h"
+
+namespace etalon::backup {
+
+Result<Claims> ReadClaims(ObjectStore& store, const Layout& layout, std::int64_t unix_millis) {
+  ETALON_ASSIGN_OR_RETURN(const auto objects, store.List(layout.Claims()));
+  Claims claims;
+  for (const ObjectInfo& object : objects) {
+    const std::string id = IdOfObject(object.name);
+    if (id.empty() || object.is_directory) continue;
+    const std::string path = layout.ClaimOf(id);
+    const Result<std::string> text = store.Get(path, kMaxManifestBytes);
+    if (text.status().code() == Code::kNotFound) continue;  // Its owner has just finished.
+    const Result<Claim> claim = text.ok() ? DecodeClaim(*text) : text.status();
+    if (!claim.ok()) return claim.status().Annotate("cannot read " + path);
+    if (claim->deadline_millis < unix_millis - kClaimGrace.count()) {
+      claims.expired.push_back(path);
+      continue;
+    }
+    claims.backups.insert(claim->backups.begin(), claim->backups.end());
+    claims.deleting = claims.deleting || claim->deleting;
+  }
+  return claims;
+}
+
+}  // namespace etalon::backup

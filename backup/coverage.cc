@@ -1,0 +1,46 @@
+#include "backup/coverage.h"
+
+#include <iterator>
+
+#include "engine/store/keys.h"
+
+namespace etalon::backup {
+namespace {
+
+constexpr std::uint8_t kHighestLevel = 20;
+
+std::uint64_t PlacesIn(BucketId bucket) { return std::uint64_t{1} << (32 - bucket.level); }
+
+}  // namespace
+
+std::uint64_t FirstPlaceOf(BucketId bucket, std::uint32_t bucket_count) {
+  return store::PlaceOf(RoutingValue(bucket.number), bucket_count);
+}
+
+bool Coverage::Accepts(BucketId bucket) const {
+  if (bucket.level > kHighestLevel) return false;
+  if (bucket.number >= std::uint64_t{bucket_count_} << bucket.level) return false;
+  const std::uint64_t begin = FirstPlaceOf(bucket, bucket_count_);
+  const auto after = ranges_.lower_bound(begin + PlacesIn(bucket));
+  return after == ranges_.begin() || std::prev(after)->second <= begin;
+}
+
+bool Coverage::Add(BucketId bucket) {
+  if (!Accepts(bucket)) return false;
+  const std::uint64_t begin = FirstPlaceOf(bucket, bucket_count_);
+  ranges_.emplace(begin, begin + PlacesIn(bucket));
+  covered_ += PlacesIn(bucket);
+  return true;
+}
+
+std::optional<std::uint32_t> Coverage::FirstMissing() const {
+  std::uint64_t next = 0;
+  for (const auto& [begin, end] : ranges_) {
+    if (begin != next) break;
+    next = end;
+  }
+  if (next == Total()) return std::nullopt;
+  return static_cast<std::uint32_t>(next >> 32);
+}
+
+}  // namespace etalon::backup

@@ -1,0 +1,95 @@
+#include "backup/create.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "backup/backup_writer.h"
+#include "backup/bucket_copier.h"
+#include "backup/collector.h"
+#include "backup/retrier.h"
+#include "backup/shard_finder.h"
+
+namespace etalon::backup {
+namespace {
+
+Status CheckCreateOptions(const CreateOptions& options) {
+  if (!IsLabel(options.label)) {
+    return InvalidArgument("a label has 1 to 63 characters from a-z, 0-9, '.' and '-'");
+  }
+  if (options.bytes_per_second != 0 && options.bytes_per_second < kMinBytesPerSecond) {
+    return InvalidArgument("the rate limit of a backup must be 0 or at least 1 MiB per second");
+  }
+  if (options.workers < 1 || options.workers > kMaxWorkers) {
+    return InvalidArgument("a backup has 1 to " + std::to_string(kMaxWorkers) + " workers");
+  }
+  return OkStatus();
+}
+
+// Returns the functions of the first shard that has a leader and the topology `version`. The
+// finder then knows that topology too, and so every space that a copied record can be in.
+Result<v1::FunctionSet> ReadFunctions(Storages& storages, ShardFinder& finder,
+                                      std::uint64_t version) {
+  Status failure = Unavailable(Reason::kStaleTopology, "no leader has the newest topology");
+  const ShardFinder::TopologyPtr topology = finder.topology();
+  for (const v1::ShardInfo& shard : topology->shards()) {
+    const Result<Leader> leader = finder.FindLeader(shard.uid());
+    if (leader.ok() && leader->info.topology_version() < version) continue;
+    auto functions =
+        leader.ok() ? storages.Functions(leader->replica, kControlTimeout) : leader.status();
+    if (functions.ok()) return functions;
+    failure = functions.status();
+  }
+  return failure;
+}
+
+Result<Manifest> FillBackup(Storages& storages, ShardFinder& finder, BackupWriter& writer,
+                            Runtime& runtime, const CreateOptions& options, Deadline deadline,
+                            Manifest manifest) {
+  ETALON_RETURN_IF_ERROR(writer.Begin(/*reuse=*/!options.full));
+  BucketCopier copier(storages, writer, runtime, options, deadline);
+  ETALON_ASSIGN_OR_RETURN(const std::vector<BucketCopy> buckets,
+                          Collector(storages, finder, copier, runtime, options).Run());
+  const BucketCopier::Totals totals = copier.totals();
+  ETALON_ASSIGN_OR_RETURN(manifest.functions, Retrier(runtime, options.patience).Run([&] {
+    return ReadFunctions(storages, finder, totals.topology_version);
+  }));
+  manifest.functions.clear_version();
+  const ShardFinder::TopologyPtr topology = finder.topology();
+  manifest.data_format = totals.data_format;
+  manifest.bucket_count = topology->bucket_count();
+  manifest.shards = static_cast<std::uint32_t>(topology->shards_size());
+  manifest.shard_by = topology->shard_by();
+  manifest.spaces.assign(topology->spaces().begin(), topology->spaces().end());
+  runtime.OnProgress({1, totals.records, totals.bytes});
+  return writer.Commit(std::move(manifest), buckets);
+}
+
+}  // namespace
+
+Result<Manifest> CreateBackup(Storages& storages, ObjectStore& store, Runtime& runtime,
+                              const CreateOptions& options) {
+  ETALON_RETURN_IF_ERROR(CheckCreateOptions(options));
+  const std::int64_t started = runtime.UnixMillis();
+  const Deadline deadline = Deadline::After(runtime.Now(), options.deadline);
+  CreateOptions bounded = options;
+  bounded.patience = std::min(options.patience, options.deadline);
+  ShardFinder finder(storages);
+  ETALON_ASSIGN_OR_RETURN(
+      const ShardFinder::TopologyPtr topology,
+      Retrier(runtime, bounded.patience).Run([&] { return finder.AskSeeds(); }));
+  const Manifest manifest{.id = NewBackupId(started, runtime.RandomId()),
+                          .label = options.label,
+                          .collection = CollectionId(topology->collection()),
+                          .deployment = finder.deployment(),
+                          .collection_name = topology->collection_name(),
+                          .started_millis = started};
+  BackupWriter writer(
+      store, runtime, manifest.collection, manifest.id,
+      started + std::chrono::duration_cast<std::chrono::milliseconds>(options.deadline).count());
+  auto result = FillBackup(storages, finder, writer, runtime, bounded, deadline, manifest);
+  if (!result.ok()) writer.Abandon();
+  return result;
+}
+
+}  // namespace etalon::backup

@@ -1,0 +1,40 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <string>
+
+#include "backup/manifest.h"
+#include "backup/object_store.h"
+#include "backup/runtime.h"
+#include "backup/storages.h"
+#include "common/status.h"
+#include "common/time.h"
+
+namespace etalon::backup {
+
+inline constexpr int kMaxWorkers = 8;
+// At a lower rate, a storage could end a read between two pages.
+inline constexpr std::uint64_t kMinBytesPerSecond = 1u << 20;
+
+struct CreateOptions {
+  std::string label = "manual";  // Retention applies to the backups of one label.
+  bool full = false;             // Reuses no file of the previous backup.
+  bool from_leaders = false;     // Otherwise a leader is read only if none of its followers can be.
+  std::uint64_t bytes_per_second = 100u << 20;  // Of all reads together. 0 means no limit.
+  int workers = 4;                              // From 1 to kMaxWorkers.
+  Duration deadline = std::chrono::hours(6);
+  // The backup fails if it cannot read anything for this long.
+  Duration patience = std::chrono::minutes(5);
+  // Only tests lower these two.
+  std::uint32_t page_bytes = 1u << 20;
+  std::uint32_t file_bytes = 4u << 20;
+};
+
+// Copies every bucket of a collection and then writes the manifest. The backup has every write
+// that was acknowledged before this call. After any failure or crash, it is either complete or not
+// listed. It does not depend on other backups that are running or have crashed.
+Result<Manifest> CreateBackup(Storages& storages, ObjectStore& store, Runtime& runtime,
+                              const CreateOptions& options);
+
+}  // namespace etalon::backup

@@ -1,0 +1,93 @@
+// What describes a backup, and its encoding (docs/reference/backup-format.md).
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/ids.h"
+#include "common/status.h"
+#include "etalon/v1/topology.pb.h"
+
+namespace etalon::backup {
+
+// The version of everything in an object store. It is independent of the shards' data format.
+inline constexpr std::uint32_t kBackupFormat = 1;
+
+// The limits of the uncompressed sizes.
+inline constexpr std::uint64_t kMaxManifestBytes = 16u << 20;
+inline constexpr std::uint64_t kMaxDataFileBytes = 7680u << 10;
+inline constexpr std::uint64_t kMaxIndexBytes = 1u << 30;
+
+// A compressed file. The backup that uploaded it may be older than those that use it.
+struct DataFile {
+  std::string backup = {};
+  std::string sha256 = {};  // Of the uncompressed content.
+  std::uint64_t bytes = 0;  // Uncompressed.
+  std::uint64_t stored_bytes = 0;
+  std::uint64_t records = 0;
+
+  bool operator==(const DataFile&) const = default;
+};
+
+// One bucket, as it was at one applied index of one shard.
+struct BucketCopy {
+  BucketId bucket = {};
+  ShardUid shard = {};
+  Epoch epoch = {};
+  LogIndex applied_index = {};
+  std::vector<DataFile> files = {};  // In key order. An empty bucket has none.
+
+  bool operator==(const BucketCopy&) const = default;
+};
+
+// A backup exists exactly if its manifest does.
+struct Manifest {
+  std::string id = {};  // "20261228-084600-1a2b3c4d", which starts with the time in UTC.
+  std::string label = {};
+  CollectionId collection = {};
+  std::uint64_t deployment = 0;
+  std::string collection_name = {};
+  std::int64_t started_millis = 0;  // Unix time.
+  std::int64_t finished_millis = 0;
+
+  std::uint32_t data_format = 0;  // The highest of any shard.
+  std::uint32_t bucket_count = 0;
+  std::uint32_t shards = 0;
+  v1::ShardBy shard_by = {};
+  std::vector<v1::Space> spaces = {};
+  v1::FunctionSet functions = {};
+
+  std::uint64_t records = 0;
+  std::uint64_t bytes = 0;           // Uncompressed.
+  std::uint64_t stored_bytes = 0;    // Of all data files that it uses.
+  std::uint64_t uploaded_bytes = 0;  // Of the files that it added, including the index.
+  DataFile index = {};               // Its records are the BucketCopy entries.
+};
+
+// Announces a backup or a deletion in progress (claims.h).
+struct Claim {
+  std::int64_t deadline_millis = 0;    // Unix time.
+  std::set<std::string> backups = {};  // The data directories that a backup uses.
+  bool deleting = false;
+};
+
+std::string NewBackupId(std::int64_t unix_millis, std::uint64_t random);
+// IDs become paths, so nothing else is accepted from a user or a file.
+bool IsBackupId(std::string_view text);
+bool IsSha256(std::string_view text);
+// Labels have 1 to 63 characters from a-z, 0-9, "." and "-".
+bool IsLabel(std::string_view text);
+
+// The decoders fail with DATA_LOSS, or with FAILED_PRECONDITION/NEWER_FORMAT.
+std::string EncodeManifest(const Manifest& manifest);
+Result<Manifest> DecodeManifest(std::string_view text);
+std::string EncodeIndex(const std::vector<BucketCopy>& buckets);
+// Also checks that the buckets cover every routing value exactly once. They are in key order.
+Result<std::vector<BucketCopy>> DecodeIndex(std::string_view text, std::uint32_t bucket_count);
+std::string EncodeClaim(const Claim& claim);
+Result<Claim> DecodeClaim(std::string_view text);
+
+}  // namespace etalon::backup

@@ -1,0 +1,278 @@
+// Backups in an object store: finding, verifying and deleting them, also at the same time.
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "backup/catalog.h"
+#include "backup/claims.h"
+#include "backup/layout.h"
+#include "backup/retention.h"
+#include "backup/testing/backups.h"
+#include "backup/testing/fake_runtime.h"
+#include "backup/testing/memory_object_store.h"
+#include "backup/verify.h"
+#include "engine/store/keys.h"
+
+namespace etalon::backup {
+namespace {
+
+using std::chrono::hours;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+
+constexpr CollectionId kOrders{0xabc};
+
+std::vector<BucketId> TwoBuckets() { return {{0, 0}, {0, 1}}; }
+
+// Bucket 0 is the same in every backup, and bucket 1 has `value`.
+Records RecordsWith(const std::string& value) {
+  return {{store::DataKey(RoutingValue(0), 2, SpaceId(1), "k"), "constant"},
+          {store::DataKey(RoutingValue(1), 2, SpaceId(1), "k"), value}};
+}
+
+struct Repository {
+  Manifest Template() const {
+    Manifest manifest{.label = label,
+                      .collection = collection,
+                      .collection_name = name,
+                      .started_millis = runtime.UnixMillis(),
+                      .bucket_count = 2};
+    manifest.spaces.emplace_back().set_number(1);
+    return manifest;
+  }
+  Result<Manifest> TryWrite(ObjectStore& client, const std::string& value) {
+    runtime.Sleep(std::chrono::minutes(1));
+    return WriteBackup(client, runtime, Template(), RecordsWith(value), TwoBuckets(), 10);
+  }
+  Manifest Write(const std::string& value) { return TryWrite(store, value).value(); }
+  Result<Deletion> Delete(const std::vector<std::string>& ids) {
+    return DeleteBackups(store, runtime, collection, ids);
+  }
+  std::string PathOfBucket(const Manifest& manifest, std::size_t bucket) {
+    return Layout(collection).PathOf(ReadIndex(store, manifest).value()[bucket].files[0]);
+  }
+  // Returns their IDs.
+  std::vector<std::string> ExpectListedBackupsAreWhole() {
+    std::vector<std::string> ids;
+    const std::vector<ListedBackup> backups = ListBackups(store).value();
+    for (const ListedBackup& backup : backups) {
+      const Result<Verification> verified = VerifyBackup(store, runtime, backup.manifest.value());
+      EXPECT_THAT(verified.ok() ? verified->problems : std::vector{verified.status().message()},
+                  IsEmpty());
+      ids.push_back(backup.id);
+    }
+    return ids;
+  }
+
+  MemoryObjectStore::Objects objects;
+  MemoryObjectStore store{objects};
+  FakeRuntime runtime;
+  CollectionId collection = kOrders;
+  std::string name = "orders";
+  std::string label = "schedule";
+};
+
+// Returns a hook that runs `at[n]` before operation n, and counts the operations.
+MemoryObjectStore::Hook Before(int* count, std::map<int, std::function<Status()>> at) {
+  return [count, at = std::move(at)](std::string_view, const std::string&) {
+    const auto found = at.find((*count)++);
+    return found == at.end() ? OkStatus() : found->second();
+  };
+}
+
+TEST(Repository, ALaterBackupSharesUnchangedFilesAndOutlivesTheirBackup) {
+  Repository repo;
+  const Manifest first = repo.Write("a");
+  const Manifest second = repo.Write("b");
+  EXPECT_EQ(repo.PathOfBucket(first, 0), repo.PathOfBucket(second, 0));
+  EXPECT_NE(repo.PathOfBucket(first, 1), repo.PathOfBucket(second, 1));
+  EXPECT_EQ(repo.Delete({first.id}).value().files, 2U);  // Its index, and its copy of bucket 1.
+  EXPECT_EQ(ReadRecords(repo.store, second).value(), RecordsWith("b"));
+  ASSERT_TRUE(repo.Delete({second.id}).ok());
+  EXPECT_THAT(repo.objects, IsEmpty());
+}
+
+TEST(Repository, AMissingOrTruncatedFileIsNotPassedOn) {
+  Repository repo;
+  const Manifest first = repo.Write("a");
+  repo.objects[repo.PathOfBucket(first, 0)].pop_back();
+  repo.objects.erase(repo.PathOfBucket(first, 1));
+  EXPECT_THAT(VerifyBackup(repo.store, repo.runtime, first).value().problems,
+              ElementsAre(HasSubstr("is truncated"), HasSubstr("is missing")));
+  EXPECT_EQ(ReadRecords(repo.store, repo.Write("a")).value(), RecordsWith("a"));
+}
+
+TEST(Repository, VerifyFindsAlteredFilesAndDoesNotMistakeAnOutageForThem) {
+  Repository repo;
+  const Manifest backup = repo.Write("a");
+  const std::string path = repo.PathOfBucket(backup, 0);
+  repo.objects[path].back() ^= 1;
+  repo.objects[repo.PathOfBucket(backup, 1)] += "x";
+  EXPECT_THAT(VerifyBackup(repo.store, repo.runtime, backup).value().problems,
+              ElementsAre(HasSubstr(path + " was altered"), HasSubstr("too large")));
+  repo.store.SetHook([&](std::string_view, const std::string& asked) {
+    return asked == path ? Unavailable(Reason::kNone, "down") : OkStatus();
+  });
+  EXPECT_EQ(VerifyBackup(repo.store, repo.runtime, backup).status().code(), Code::kUnavailable);
+}
+
+TEST(Repository, ACrashAtAnyStepOfABackupLeavesItWholeOrUnlisted) {
+  for (int crash = 0;; ++crash) {
+    Repository repo;
+    repo.Write("a");
+    MemoryObjectStore dying(repo.objects);
+    int count = 0;
+    dying.SetHook([&](std::string_view, const std::string&) {
+      return count++ < crash ? OkStatus() : Unavailable(Reason::kNone, "crashed");
+    });
+    const bool committed = repo.TryWrite(dying, "b").ok();
+    EXPECT_EQ(repo.ExpectListedBackupsAreWhole().size(), committed ? 2U : 1U) << crash;
+    repo.Write("c");
+    // What the crash left behind goes with the first deletion after its claim has expired.
+    repo.runtime.Sleep(hours(1) + kClaimGrace);
+    ASSERT_TRUE(repo.Delete(repo.ExpectListedBackupsAreWhole()).ok());
+    EXPECT_THAT(repo.objects, IsEmpty()) << crash;
+    if (count <= crash) break;
+  }
+}
+
+TEST(Repository, AFailureAtAnyStepOfADeletionLosesNoOtherBackup) {
+  for (int failing = 0;; ++failing) {
+    Repository repo;
+    const Manifest first = repo.Write("a");
+    const Manifest second = repo.Write("b");
+    int count = 0;
+    repo.store.SetHook(Before(&count, {{failing, [] { return Unavailable({}, "down"); }}}));
+    const bool deleted = repo.Delete({first.id}).ok();
+    repo.store.SetHook(nullptr);
+    EXPECT_EQ(deleted, count <= failing);
+    EXPECT_THAT(repo.ExpectListedBackupsAreWhole(), ::testing::Contains(second.id));
+    if (deleted) break;
+  }
+}
+
+TEST(Repository, DeletingTheBaseAtAnyStepOfABackupDoesNotHarmIt) {
+  for (int step = 0, count = 1; step < count; ++step) {
+    Repository repo;
+    const Manifest base = repo.Write("a");
+    MemoryObjectStore client(repo.objects);
+    count = 0;
+    client.SetHook(Before(&count, {{step, [&] { return repo.Delete({base.id}).status(); }}}));
+    const Result<Manifest> next = repo.TryWrite(client, "b");
+    ASSERT_TRUE(next.ok()) << step << ": " << next.status().ToString();
+    EXPECT_THAT(repo.ExpectListedBackupsAreWhole(), ElementsAre(next->id)) << step;
+  }
+}
+
+// The deletion may have read the claims before the backup began, and the manifests after its base
+// was removed by a second deletion.
+TEST(Repository, ABackupThatBeginsAndEndsAtAnyStepsOfADeletionIsNotHarmed) {
+  constexpr int kSteps = 16;
+  for (int begin = 0; begin < kSteps; ++begin) {
+    for (int end = begin + 1; end <= kSteps; ++end) {
+      Repository repo;
+      const Manifest base = repo.Write("a");
+      Manifest next = repo.Template();
+      next.id = NewBackupId(next.started_millis, repo.runtime.RandomId());
+      BackupWriter writer(repo.store, repo.runtime, kOrders, next.id,
+                          next.started_millis + 3'600'000);
+      std::optional<std::vector<BucketCopy>> copies;
+      const auto start = [&] {
+        EXPECT_TRUE(writer.Begin(/*reuse=*/true).ok());
+        copies = AddBuckets(writer, RecordsWith("b"), TwoBuckets(), 2, 10).value();
+        return repo.Delete({base.id}).status();
+      };
+      const auto commit = [&] { return writer.Commit(next, copies.value()).status(); };
+      MemoryObjectStore deleter(repo.objects);
+      int count = 0;
+      deleter.SetHook(Before(&count, {{begin, start}, {end, commit}}));
+      ASSERT_TRUE(DeleteBackups(deleter, repo.runtime, kOrders, {}).ok());
+      if (count <= begin) break;
+      ASSERT_LT(begin + 1, kSteps) << "a deletion has more steps than this test covers";
+      ASSERT_TRUE(count > end || commit().ok());
+      EXPECT_THAT(repo.ExpectListedBackupsAreWhole(), ElementsAre(next.id)) << begin << " " << end;
+    }
+  }
+}
+
+TEST(Repository, ABackupThatHasLostItsClaimIsNotCommitted) {
+  Repository repo;
+  Manifest next = repo.Template();
+  next.id = NewBackupId(next.started_millis, 1);
+  BackupWriter writer(repo.store, repo.runtime, kOrders, next.id, next.started_millis + 1000);
+  ASSERT_TRUE(writer.Begin(/*reuse=*/true).ok());
+  const auto copies = AddBuckets(writer, RecordsWith("a"), TwoBuckets(), 2, 10).value();
+  FakeRuntime clock_ahead;
+  clock_ahead.Sleep(hours(2));
+  ASSERT_TRUE(DeleteBackups(repo.store, clock_ahead, kOrders, {}).ok());
+  EXPECT_THAT(writer.Commit(next, copies).status().message(), HasSubstr("clocks"));
+  writer.Abandon();
+  EXPECT_THAT(repo.objects, IsEmpty());
+}
+
+TEST(Repository, AnUnreadableBackupKeepsAllDataUntilItIsDeleted) {
+  Repository repo;
+  const Manifest first = repo.Write("a");
+  const Manifest second = repo.Write("b");
+  const std::string shared = repo.PathOfBucket(first, 0);
+  const std::string foreign = Layout(kOrders).DataOf(first.id) + "/notes.txt";
+  repo.objects[foreign] = "not ours";
+  repo.objects[Layout(kOrders).ManifestOf(second.id)].resize(100);
+  EXPECT_FALSE(FindBackup(repo.store, {}).value().manifest.ok());
+  EXPECT_THAT(repo.Delete({first.id}).status().message(), HasSubstr(second.id));
+  EXPECT_TRUE(repo.objects.contains(shared));
+  ASSERT_TRUE(repo.Delete({second.id}).ok());
+  EXPECT_THAT(repo.objects, ElementsAre(::testing::Key(foreign)));
+}
+
+TEST(Repository, RetentionKeepsWhatEitherRuleKeepsAndLeavesOtherLabels) {
+  Repository repo;
+  repo.label = "manual";
+  const std::string manual = repo.Write("m").id;
+  repo.label = "schedule";
+  std::vector<Manifest> made;
+  for (const char* value : {"a", "b", "c", "d"}) made.push_back(repo.Write(value));
+  const auto expired = [&](const Manifest& newest, const Retention& retention) {
+    return ExpiredBackups(ListBackups(repo.store).value(), newest, retention);
+  };
+  EXPECT_THAT(expired(made[3], {}), IsEmpty());
+  EXPECT_THAT(expired(made[3], {.keep_last = 2}), ElementsAre(made[1].id, made[0].id));
+  EXPECT_THAT(expired(made[3], {.keep_last = 1, .keep_seconds = 150}), ElementsAre(made[0].id));
+  EXPECT_THAT(expired(made[1], {.keep_last = 1}), ElementsAre(made[0].id));
+  Manifest of_a_copy = made[3];
+  of_a_copy.deployment = 9;
+  EXPECT_THAT(expired(of_a_copy, {.keep_last = 1}), IsEmpty());
+  repo.runtime.Sleep(hours(1000));
+  ASSERT_TRUE(ApplyRetention(repo.store, repo.runtime, made[3], {.keep_seconds = 1}).ok());
+  EXPECT_THAT(repo.ExpectListedBackupsAreWhole(), ElementsAre(manual, made[3].id));
+}
+
+TEST(Repository, FindsTheNewestOnlyIfTheCollectionIsUnambiguous) {
+  Repository repo;
+  EXPECT_EQ(FindBackup(repo.store, {}).status().code(), Code::kNotFound);
+  const Manifest old = repo.Write("a");
+  const Manifest newest = repo.Write("b");
+  EXPECT_EQ(FindBackup(repo.store, {}).value().id, newest.id);
+  repo.collection = CollectionId(0xdef);
+  const Manifest restored = repo.Write("c");
+  EXPECT_EQ(FindBackup(repo.store, {.source = "orders"}).status().code(), Code::kInvalidArgument);
+  EXPECT_EQ(FindBackup(repo.store, {.source = ToHex(0xabc)}).value().id, newest.id);
+  EXPECT_EQ(FindBackup(repo.store, {.backup = old.id}).value().collection, kOrders);
+  EXPECT_EQ(FindBackup(repo.store, {.backup = restored.id, .source = "other"}).status().code(),
+            Code::kNotFound);
+  EXPECT_EQ(FindBackup(repo.store, {.backup = "../x"}).status().code(), Code::kInvalidArgument);
+}
+
+}  // namespace
+}  // namespace etalon::backup

@@ -1,0 +1,168 @@
+#include "backup/restore.h"
+
+#include <algorithm>
+#include <atomic>
+#include <cstddef>
+#include <mutex>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "backup/data_files.h"
+#include "backup/layout.h"
+#include "backup/retrier.h"
+#include "backup/shard_finder.h"
+#include "backup/shard_loader.h"
+#include "proto/format.h"
+
+namespace etalon::backup {
+namespace {
+
+// In the words of a ShardedCollection.
+std::string DescribeShardBy(const v1::ShardBy& shard_by) {
+  const char* hash = shard_by.hash() == v1::HASH_MURMUR3 ? "Murmur3"
+                     : shard_by.hash() == v1::HASH_CRC32 ? "Crc32"
+                                                         : "VshardCrc32c";
+  return "{field: " + shard_by.field() +
+         ", type: " + (shard_by.type() == v1::KEY_TYPE_INT64 ? "Int64" : "String") +
+         ", hash: " + hash + "}";
+}
+
+Status CheckCompatible(const Manifest& backup, const v1::Topology& target) {
+  if (backup.data_format > kMaxFormat) {
+    return FailedPrecondition(Reason::kNewerFormat,
+                              "the backup " + backup.id + " has records in data format " +
+                                  std::to_string(backup.data_format) + ". Use a newer version");
+  }
+  const auto mismatch = [&backup](const std::string& field, const std::string& wanted,
+                                  const std::string& found) {
+    if (wanted == found) return OkStatus();
+    return FailedPrecondition(Reason::kInvalidCfg,
+                              "the backup " + backup.id + " has " + field + " " + wanted +
+                                  ", but this collection has " + found +
+                                  ". Create the collection again with the backup's " + field);
+  };
+  ETALON_RETURN_IF_ERROR(
+      mismatch("shardBy", DescribeShardBy(backup.shard_by), DescribeShardBy(target.shard_by())));
+  return mismatch("bucketCount", std::to_string(backup.bucket_count),
+                  std::to_string(target.bucket_count()));
+}
+
+// Shards begin in order, so the first one decides which backup the collection gets.
+Result<Selector> ResumedSelector(const Leader& first, const Selector& wanted) {
+  if (!first.info.has_restore()) {
+    return FailedPrecondition(Reason::kNonEmpty,
+                              "a backup is restored into a new collection, and this one was not "
+                              "created with spec.restoreFrom. Nothing was changed");
+  }
+  const std::string& begun = first.info.restore().backup();
+  if (begun.empty()) return wanted;
+  if (!wanted.backup.empty() && wanted.backup != begun) {
+    return FailedPrecondition(Reason::kNonEmpty, "this collection already has data of the backup " +
+                                                     begun +
+                                                     ". Create a new collection for another one");
+  }
+  return Selector{.backup = begun, .source = wanted.source};
+}
+
+// Finds missing and truncated files before the collection is bound to the backup.
+Status CheckFilesExist(ObjectStore& store, const Manifest& manifest,
+                       const std::vector<BucketCopy>& buckets) {
+  const Layout layout(manifest.collection);
+  ETALON_ASSIGN_OR_RETURN(const StoredFiles stored,
+                          StoredFiles::List(store, layout, DirectoriesOf(buckets)));
+  for (const BucketCopy& copy : buckets) {
+    for (const DataFile& file : copy.files) ETALON_RETURN_IF_ERROR(stored.Check(layout, file));
+  }
+  return OkStatus();
+}
+
+// The result is parallel to the shards. No bucket moves before the collection is complete.
+Result<std::vector<std::vector<DataFile>>> FilesByShard(const v1::Topology& topology,
+                                                        const std::vector<BucketCopy>& buckets) {
+  std::vector<int> owners(topology.bucket_count(), -1);
+  for (int shard = 0; shard < topology.shards_size(); ++shard) {
+    for (const v1::BucketRange& range : topology.shards(shard).initial()) {
+      for (std::size_t b = range.first(); b <= range.last() && b < owners.size(); ++b) {
+        owners[b] = shard;
+      }
+    }
+  }
+  std::vector<std::vector<DataFile>> files(topology.shards().size());
+  for (const BucketCopy& copy : buckets) {
+    const int owner = owners[copy.bucket.number % owners.size()];
+    if (owner < 0) {
+      return FailedPrecondition(Reason::kUnknownBuckets,
+                                "no shard was created with bucket " + ToString(copy.bucket));
+    }
+    std::vector<DataFile>& own = files[static_cast<std::size_t>(owner)];
+    own.insert(own.end(), copy.files.begin(), copy.files.end());
+  }
+  return files;
+}
+
+Status LoadShards(const ShardLoader::Context& context, std::vector<ShardLoader>& loaders) {
+  std::mutex mutex;
+  Status failure;
+  Progress progress;
+  std::vector<v1::RestoreAmount> loaded(loaders.size());
+  const auto on_loaded = [&](std::size_t shard, const v1::RestoreAmount& amount) {
+    const std::scoped_lock lock(mutex);
+    progress.records += amount.records() - loaded[shard].records();
+    progress.bytes += amount.bytes() - loaded[shard].bytes();
+    progress.fraction = static_cast<double>(progress.bytes) /
+                        static_cast<double>(std::max<std::uint64_t>(context.manifest.bytes, 1));
+    loaded[shard] = amount;
+    context.runtime.OnProgress(progress);
+    return failure;
+  };
+  for (std::size_t i = 0; i < loaders.size(); ++i) {
+    ETALON_ASSIGN_OR_RETURN(const v1::RestoreAmount amount, loaders[i].Begin());
+    ETALON_RETURN_IF_ERROR(on_loaded(i, amount));
+  }
+  std::atomic<std::size_t> next = 0;
+  context.runtime.RunWorkers(context.options.workers, [&] {
+    for (std::size_t i = next++; i < loaders.size(); i = next++) {
+      const Status status =
+          loaders[i].Load([&](const v1::RestoreAmount& amount) { return on_loaded(i, amount); });
+      const std::scoped_lock lock(mutex);
+      if (failure.ok()) failure = status;
+      if (!failure.ok()) return;
+    }
+  });
+  return failure;
+}
+
+}  // namespace
+
+Result<Manifest> RestoreBackup(Storages& storages, ObjectStore& store, Runtime& runtime,
+                               const RestoreOptions& options) {
+  if (options.workers < 1) return InvalidArgument("a restore needs at least one worker");
+  ShardFinder finder(storages);
+  Retrier retrier(runtime, options.patience);
+  ETALON_ASSIGN_OR_RETURN(const Leader first, retrier.Run([&]() -> Result<Leader> {
+    ETALON_ASSIGN_OR_RETURN(const ShardFinder::TopologyPtr seen, finder.AskSeeds());
+    return finder.FindLeader(seen->shards(0).uid());
+  }));
+  const ShardFinder::TopologyPtr topology = finder.topology();
+  ETALON_ASSIGN_OR_RETURN(const Selector selector, ResumedSelector(first, options.selector));
+  ETALON_ASSIGN_OR_RETURN(const ListedBackup found, FindBackup(store, selector));
+  ETALON_ASSIGN_OR_RETURN(const Manifest manifest, found.manifest);
+  // A shard accepts a complete topology only after its restore, and gets it only after all others.
+  if (topology->complete()) return manifest;
+
+  ETALON_RETURN_IF_ERROR(CheckCompatible(manifest, *topology));
+  ETALON_ASSIGN_OR_RETURN(const std::vector<BucketCopy> buckets, ReadIndex(store, manifest));
+  ETALON_RETURN_IF_ERROR(CheckFilesExist(store, manifest, buckets));
+  ETALON_ASSIGN_OR_RETURN(auto files, FilesByShard(*topology, buckets));
+  const ShardLoader::Context context{storages, finder, store, runtime, manifest, options};
+  std::vector<ShardLoader> loaders;
+  loaders.reserve(files.size());
+  for (const v1::ShardInfo& shard : topology->shards()) {
+    loaders.emplace_back(context, ShardUid(shard.uid()), std::move(files[loaders.size()]));
+  }
+  ETALON_RETURN_IF_ERROR(LoadShards(context, loaders));
+  return manifest;
+}
+
+}  // namespace etalon::backup

@@ -1,0 +1,36 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+
+#include "backup/catalog.h"
+#include "backup/manifest.h"
+#include "backup/object_store.h"
+#include "backup/runtime.h"
+#include "backup/storages.h"
+#include "common/status.h"
+#include "common/time.h"
+
+namespace etalon::backup {
+
+struct RestoreOptions {
+  // If the restore has begun, it continues with its backup, and another ID is an error.
+  Selector selector = {};
+  int workers = 4;  // The number of shards that are loaded at a time.
+  // The restore fails if the collection accepts nothing for this long.
+  Duration patience = std::chrono::minutes(10);
+  // Small files are sent together up to this size. Only tests lower it.
+  std::uint32_t step_bytes = 4u << 20;
+};
+
+// Loads a backup into a collection that was created with spec.restoreFrom, and returns once every
+// shard has its part. It resumes where an earlier call stopped, and may run beside another one.
+//   DATA_LOSS            a file is missing, truncated or altered
+//   FAILED_PRECONDITION  shardBy or bucketCount differ, the backup's format is newer, or the
+//                        collection was not created for this restore
+//   NOT_FOUND, INVALID_ARGUMENT  as FindBackup
+//   UNAVAILABLE          the object store or the collection does not respond
+Result<Manifest> RestoreBackup(Storages& storages, ObjectStore& store, Runtime& runtime,
+                               const RestoreOptions& options);
+
+}  // namespace etalon::backup

@@ -1,0 +1,43 @@
+// Deletes backups, and then the files that nothing needs. It is safe beside other deletions and
+// running backups (docs/internals/backup.md), and the next deletion finishes an interrupted one.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "backup/catalog.h"
+#include "backup/manifest.h"
+#include "backup/object_store.h"
+#include "backup/runtime.h"
+#include "common/ids.h"
+#include "common/status.h"
+
+namespace etalon::backup {
+
+// A backup is kept if either rule keeps it. Without any rule, all are kept.
+struct Retention {
+  std::uint32_t keep_last = 0;
+  std::int64_t keep_seconds = 0;
+};
+
+struct Deletion {
+  std::vector<std::string> backups = {};  // Their IDs.
+  std::uint64_t files = 0;
+  std::uint64_t bytes = 0;
+};
+
+// Selects among the readable backups that have the label and deployment of `newest`, which has
+// just been completed and is never selected.
+std::vector<std::string> ExpiredBackups(const std::vector<ListedBackup>& backups,
+                                        const Manifest& newest, const Retention& retention);
+
+// `ids` may be empty, or name backups that are already gone. If the index of a remaining backup
+// cannot be read, the manifests are deleted, but no other file is, and the call fails.
+Result<Deletion> DeleteBackups(ObjectStore& store, Runtime& runtime, CollectionId collection,
+                               const std::vector<std::string>& ids);
+
+Result<Deletion> ApplyRetention(ObjectStore& store, Runtime& runtime, const Manifest& newest,
+                                const Retention& retention);
+
+}  // namespace etalon::backup

@@ -1,0 +1,83 @@
+#include "backup/shard_finder.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "backup/retrier.h"
+
+namespace etalon::backup {
+
+ShardFinder::TopologyPtr ShardFinder::topology() const {
+  const std::scoped_lock lock(mutex_);
+  return topology_;
+}
+
+std::uint64_t ShardFinder::deployment() const {
+  const std::scoped_lock lock(mutex_);
+  return deployment_;
+}
+
+Result<v1::InfoResponse> ShardFinder::Ask(const v1::ReplicaInfo& replica) {
+  const std::string& name = replica.name().empty() ? replica.address() : replica.name();
+  const TopologyPtr known = topology();
+  v1::InfoRequest request;
+  request.set_with_topology(true);
+  request.set_newer_than(known ? known->version() : 0);
+  Result<v1::InfoResponse> info = storages_.Info(replica, request, kControlTimeout);
+  if (!info.ok()) return info.status().Annotate(name);
+  if (!info->formed() || (!known && !info->has_topology())) {
+    return Unavailable(Reason::kUnformed, name + " is not initialized yet");
+  }
+  const std::scoped_lock lock(mutex_);
+  if (topology_ &&
+      (info->collection() != topology_->collection() || info->deployment() != deployment_)) {
+    return FailedPrecondition(Reason::kForeignDisk, name + " belongs to another collection");
+  }
+  if (!topology_ || info->topology().version() > topology_->version()) {
+    topology_ = std::make_shared<const v1::Topology>(info->topology());
+    deployment_ = info->deployment();
+  }
+  return info;
+}
+
+Result<ShardFinder::TopologyPtr> ShardFinder::AskSeeds() {
+  Status failure = Unavailable(Reason::kNone, "no storage is known");
+  for (const v1::ReplicaInfo& seed : storages_.Seeds()) {
+    const Status asked = Ask(seed).status();
+    if (asked.ok()) return topology();
+    if (!IsPermanent(failure)) failure = asked;
+  }
+  return failure;
+}
+
+Result<Leader> ShardFinder::FindLeader(std::uint64_t shard_uid) {
+  const TopologyPtr known = topology();
+  const auto shard = std::ranges::find(known->shards(), shard_uid, &v1::ShardInfo::uid);
+  if (shard == known->shards().end()) {
+    return Unavailable(Reason::kNoSuchReplicaset, "shard " + ToHex(shard_uid) + " was removed");
+  }
+  std::vector<v1::ReplicaInfo> replicas(shard->replicas().begin(), shard->replicas().end());
+  {
+    const std::scoped_lock lock(mutex_);
+    const auto last = std::ranges::find(replicas, leaders_[shard_uid], &v1::ReplicaInfo::name);
+    if (last != replicas.end()) std::swap(*last, replicas.front());
+  }
+  Status failure;
+  bool responded = false;
+  for (v1::ReplicaInfo& replica : replicas) {
+    Result<v1::InfoResponse> info = Ask(replica);
+    responded = responded || info.ok();
+    if (!info.ok() && !IsPermanent(failure)) failure = info.status();
+    if (!info.ok() || !info->leader() || info->shard() != shard_uid) continue;
+    const std::scoped_lock lock(mutex_);
+    leaders_[shard_uid] = replica.name();
+    return Leader{std::move(replica), *std::move(info)};
+  }
+  if (!responded && IsPermanent(failure)) return failure;
+  if (!responded) (void)AskSeeds();
+  return Unavailable(Reason::kMissingMaster, shard->name() + " has no leader that responds" +
+                                                 (failure.ok() ? "" : ": " + failure.message()));
+}
+
+}  // namespace etalon::backup

@@ -1,0 +1,111 @@
+#include "backup/shard_loader.h"
+
+#include <string>
+
+#include "backup/data_files.h"
+#include "backup/layout.h"
+#include "common/crc32c.h"
+
+namespace etalon::backup {
+
+Result<v1::RestoreAmount> ShardLoader::Begin() {
+  v1::RestoreStep step;
+  v1::RestoreAmount& total = *step.mutable_begin()->mutable_total();
+  total.set_files(files_.size());
+  for (const DataFile& file : files_) {
+    total.set_records(total.records() + file.records);
+    total.set_bytes(total.bytes() + file.bytes);
+  }
+  v1::RestoreSchema& schema = *step.mutable_begin()->mutable_schema();
+  for (const v1::Space& space : context_.manifest.spaces) schema.add_spaces(space.name());
+  *schema.mutable_functions() = context_.manifest.functions;
+  ETALON_RETURN_IF_ERROR(Send(std::move(step)));
+  return state_.loaded();
+}
+
+Status ShardLoader::Load(const OnLoaded& on_loaded) {
+  while (state_.phase() != v1::RestoreState::DONE) {
+    if (state_.total().files() != files_.size()) {
+      return FailedPrecondition(Reason::kNone,
+                                "the backup's index has changed since the restore began");
+    }
+    ETALON_ASSIGN_OR_RETURN(const SpaceMap spaces, retrier_.Run([this] { return AwaitSpaces(); }));
+    const Status status = LoadFrom(state_.loaded().files(), spaces, on_loaded);
+    if (status.reason() != Reason::kTransferPending) {
+      ETALON_RETURN_IF_ERROR(status);
+      continue;
+    }
+    // A forced quorum recovery has taken the shard back, possibly to before its first step.
+    ETALON_RETURN_IF_ERROR(Begin().status());
+  }
+  return on_loaded(state_.loaded());
+}
+
+Result<SpaceMap> ShardLoader::AwaitSpaces() {
+  leader_ = context_.finder.FindLeader(shard_.value());
+  ETALON_RETURN_IF_ERROR(leader_.status());
+  const ShardFinder::TopologyPtr topology = context_.finder.topology();
+  if (leader_->info.topology_version() < topology->version()) {
+    return Unavailable(Reason::kStaleTopology, "waiting for the operator to apply topology " +
+                                                   std::to_string(topology->version()) + " to " +
+                                                   leader_->info.shard_name());
+  }
+  return SpaceMap::Create(context_.manifest, *topology);
+}
+
+Status ShardLoader::LoadFrom(std::size_t first, const SpaceMap& spaces, const OnLoaded& on_loaded) {
+  const Layout layout(context_.manifest.collection);
+  std::vector<ObjectInfo> objects;
+  for (std::size_t i = first; i < files_.size(); ++i) {
+    objects.push_back(ObjectOf(layout, files_[i]));
+  }
+  const auto downloads = context_.store.StartDownloads(std::move(objects));
+  for (std::size_t next = first; next < files_.size() && next == state_.loaded().files();) {
+    v1::RestoreStep step;
+    v1::RestoreLoad& load = *step.mutable_load();
+    load.set_first_file(next);
+    std::string payload;
+    do {
+      ETALON_ASSIGN_OR_RETURN(std::string content,
+                              Unpack(layout, files_[next++], downloads->Next()));
+      if (payload.empty()) {
+        payload = std::move(content);
+      } else {
+        payload += content;
+      }
+    } while (next < files_.size() &&
+             payload.size() + files_[next].bytes <= context_.options.step_bytes);
+    load.set_files(next - load.first_file());
+    ETALON_ASSIGN_OR_RETURN(*load.mutable_payload(), spaces.Translate(std::move(payload)));
+    load.set_crc(Crc32c(load.payload()));
+    ETALON_RETURN_IF_ERROR(Send(std::move(step)));
+    ETALON_RETURN_IF_ERROR(on_loaded(state_.loaded()));
+  }
+  return OkStatus();
+}
+
+Status ShardLoader::Send(v1::RestoreStep step) {
+  v1::RestoreRequest request;
+  request.set_shard(shard_.value());
+  *request.mutable_step() = std::move(step);
+  request.mutable_step()->set_backup(context_.manifest.id);
+  for (;;) {
+    ETALON_RETURN_IF_ERROR(context_.runtime.Interrupted());
+    if (!leader_.ok()) leader_ = context_.finder.FindLeader(shard_.value());
+    Status failure = leader_.status();
+    if (leader_.ok()) {
+      auto state = context_.storages.Restore(leader_->replica, request, kDataTimeout);
+      if (state.ok()) {
+        state_ = *std::move(state);
+        retrier_.Reset();
+        return OkStatus();
+      }
+      failure = state.status().Annotate(leader_->replica.name());
+    }
+    if (failure.reason() == Reason::kTransferPending) return failure;
+    if (failure.reason() != Reason::kOverloaded) leader_ = failure;
+    ETALON_RETURN_IF_ERROR(retrier_.Pause(failure));
+  }
+}
+
+}  // namespace etalon::backup

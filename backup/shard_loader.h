@@ -1,0 +1,65 @@
+// Loads one shard's part of a backup, from wherever the shard says that it has got to.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <utility>
+#include <vector>
+
+#include "backup/manifest.h"
+#include "backup/object_store.h"
+#include "backup/restore.h"
+#include "backup/retrier.h"
+#include "backup/runtime.h"
+#include "backup/shard_finder.h"
+#include "backup/space_map.h"
+#include "backup/storages.h"
+#include "common/ids.h"
+#include "common/status.h"
+
+namespace etalon::backup {
+
+// Threads: one at a time.
+class ShardLoader {
+ public:
+  // What the loaders of one restore share. It must outlive them.
+  struct Context {
+    Storages& storages;
+    ShardFinder& finder;
+    ObjectStore& store;
+    Runtime& runtime;
+    const Manifest& manifest;
+    const RestoreOptions& options;
+  };
+  // Receives the shard's progress after each step. A failure ends the load.
+  using OnLoaded = std::function<Status(const v1::RestoreAmount&)>;
+
+  // `files` are those of the shard's buckets, in key order.
+  ShardLoader(const Context& context, ShardUid shard, std::vector<DataFile> files)
+      : context_(context),
+        shard_(shard),
+        files_(std::move(files)),
+        retrier_(context.runtime, context.options.patience) {}
+
+  // Binds the shard to this backup, unless it is bound already. Returns what it has loaded.
+  Result<v1::RestoreAmount> Begin();
+  // Requires Begin.
+  Status Load(const OnLoaded& on_loaded);
+
+ private:
+  Result<SpaceMap> AwaitSpaces();
+  // Returns when the shard is done, or is not where this call expects it to be.
+  Status LoadFrom(std::size_t first, const SpaceMap& spaces, const OnLoaded& on_loaded);
+  // Sends the step to the leader until that decides. Sets `state_`.
+  Status Send(v1::RestoreStep step);
+
+  const Context& context_;
+  const ShardUid shard_;
+  const std::vector<DataFile> files_;
+  Retrier retrier_;
+  Result<Leader> leader_ = Unavailable(Reason::kMissingMaster, "not looked up yet");
+  v1::RestoreState state_;
+};
+
+}  // namespace etalon::backup

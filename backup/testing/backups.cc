@@ -1,0 +1,67 @@
+#include "backup/testing/backups.h"
+
+#include <utility>
+
+#include "backup/catalog.h"
+#include "backup/data_files.h"
+#include "backup/layout.h"
+#include "engine/bucket/chunk_records.h"
+#include "engine/store/keys.h"
+
+namespace etalon::backup {
+
+Result<std::vector<BucketCopy>> AddBuckets(BackupWriter& writer, const Records& records,
+                                           const std::vector<BucketId>& buckets,
+                                           std::uint32_t bucket_count, std::uint64_t per_file) {
+  std::vector<BucketCopy> copies;
+  for (const BucketId id : buckets) {
+    BucketCopy& copy = copies.emplace_back(BucketCopy{.bucket = id});
+    const store::KeyRange range = store::BucketRange(id, bucket_count);
+    const auto end = records.lower_bound(range.end);
+    for (auto it = records.lower_bound(range.begin); it != end;) {
+      std::string content;
+      std::uint64_t count = 0;
+      for (; it != end && count < per_file; ++it, ++count) {
+        bucket::AppendChunkRecord({it->first, it->second}, &content);
+      }
+      ETALON_ASSIGN_OR_RETURN(copy.files.emplace_back(), writer.Add(content, count));
+    }
+  }
+  return copies;
+}
+
+Result<Manifest> WriteBackup(ObjectStore& store, Runtime& runtime, Manifest manifest,
+                             const Records& records, const std::vector<BucketId>& buckets,
+                             std::uint64_t per_file) {
+  manifest.started_millis = runtime.UnixMillis();
+  manifest.id = NewBackupId(manifest.started_millis, runtime.RandomId());
+  BackupWriter writer(store, runtime, manifest.collection, manifest.id,
+                      manifest.started_millis + 3'600'000);
+  ETALON_RETURN_IF_ERROR(writer.Begin(/*reuse=*/true));
+  ETALON_ASSIGN_OR_RETURN(const std::vector<BucketCopy> copies,
+                          AddBuckets(writer, records, buckets, manifest.bucket_count, per_file));
+  return writer.Commit(std::move(manifest), copies);
+}
+
+Result<Records> ReadRecords(ObjectStore& store, const Manifest& manifest) {
+  const Layout layout(manifest.collection);
+  ETALON_ASSIGN_OR_RETURN(const std::vector<BucketCopy> buckets, ReadIndex(store, manifest));
+  Records records;
+  for (const BucketCopy& copy : buckets) {
+    for (const DataFile& file : copy.files) {
+      ETALON_ASSIGN_OR_RETURN(
+          const std::string content,
+          Unpack(layout, file, store.Get(layout.PathOf(file), file.stored_bytes)));
+      const auto parsed = bucket::ParseChunkRecords(content);
+      if (!parsed) return DataLoss("a file cannot be parsed");
+      for (const bucket::ChunkRecord& record : *parsed) {
+        if (!records.emplace(record.key, record.value).second) {
+          return DataLoss("a record of bucket " + ToString(copy.bucket) + " occurs twice");
+        }
+      }
+    }
+  }
+  return records;
+}
+
+}  // namespace etalon::backup

@@ -1,0 +1,123 @@
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "engine/bucket/chunk_records.h"
+#include "engine/bucket/testing.h"
+
+namespace etalon::bucket::testing {
+namespace {
+
+v1::FormRequest FormForRestore() {
+  v1::FormRequest form = TestForm(kA);
+  form.mutable_topology()->set_complete(false);
+  form.mutable_ranges(0)->set_last(2);
+  form.set_format(kRestoreFormat);
+  form.set_restore(true);
+  return form;
+}
+
+// One record for each routing value.
+std::string RestoredFile(const std::vector<std::uint64_t>& values, std::uint16_t space = 1) {
+  std::string payload;
+  for (const std::uint64_t value : values) {
+    AppendChunkRecord({store::DataKey(RoutingValue(value), kBuckets, SpaceId(space), "k"), "old"},
+                      &payload);
+  }
+  return payload;
+}
+
+// Announces one file for each record.
+v1::Control BeginCommand(std::uint64_t files, const std::string& backup = "first") {
+  v1::Control control;
+  control.mutable_restore()->set_backup(backup);
+  v1::RestoreBegin& begin = *control.mutable_restore()->mutable_begin();
+  begin.mutable_total()->set_files(files);
+  begin.mutable_total()->set_records(files);
+  begin.mutable_total()->set_bytes(files * RestoredFile({0}).size());
+  begin.mutable_schema()->add_spaces("orders");
+  return control;
+}
+
+v1::Control LoadCommand(std::uint64_t first_file, const std::string& payload) {
+  v1::Control control;
+  control.mutable_restore()->set_backup("first");
+  v1::RestoreLoad& load = *control.mutable_restore()->mutable_load();
+  load.set_first_file(first_file);
+  load.set_files(1);
+  load.set_payload(payload);
+  load.set_crc(Crc32c(payload));
+  return control;
+}
+
+TEST(Restore, ServesNothingUntilEveryFileIsLoadedAndResumesAfterARestart) {
+  Shard shard(FormForRestore());
+  v1::Topology complete = TestTopology();
+  complete.set_version(2);
+  const auto expect_closed = [&] {
+    EXPECT_EQ(shard.sm->CheckRead(RoutingValue(0), Epoch()).reason(),
+              Reason::kCollectionIncomplete);
+    EXPECT_EQ(shard.Do(PutCall(0, "k", "new")).status.reason(), Reason::kCollectionIncomplete);
+    EXPECT_EQ(shard.Do(TopologyCommand(complete)).reason(), Reason::kCollectionIncomplete);
+  };
+  expect_closed();
+  EXPECT_EQ(shard.Do(LoadCommand(0, RestoredFile({0}))).reason(), Reason::kTransferPending);
+  ASSERT_TRUE(shard.Do(BeginCommand(2)).ok());
+  EXPECT_EQ(shard.Do(LoadCommand(1, RestoredFile({1}))).reason(), Reason::kTransferPending);
+  ASSERT_TRUE(shard.Do(LoadCommand(0, RestoredFile({0}))).ok());
+  shard.Restart();
+  expect_closed();
+  ASSERT_TRUE(shard.Do(BeginCommand(2)).ok());
+  EXPECT_EQ(shard.sm->restore().value().loaded().files(), 1U);
+  EXPECT_EQ(shard.sm->restore_schema().spaces_size(), 1);
+  ASSERT_TRUE(shard.Do(LoadCommand(1, RestoredFile({1}))).ok());
+  EXPECT_TRUE(shard.Do(TopologyCommand(complete)).ok());
+  EXPECT_EQ(shard.Get(0, "k"), "old");
+  EXPECT_EQ(shard.Get(1, "k"), "old");
+}
+
+TEST(Restore, ALateStepNeverOverwritesANewWrite) {
+  Shard shard(FormForRestore());
+  ASSERT_TRUE(shard.Do(BeginCommand(1)).ok());
+  ASSERT_TRUE(shard.Do(LoadCommand(0, RestoredFile({0}))).ok());
+  ASSERT_TRUE(shard.Do(PutCall(0, "k", "new")).status.ok());
+  EXPECT_TRUE(shard.Do(BeginCommand(2)).ok());
+  EXPECT_TRUE(shard.Do(LoadCommand(0, RestoredFile({0}))).ok());
+  EXPECT_TRUE(shard.Do(LoadCommand(1, RestoredFile({0}))).ok());
+  EXPECT_EQ(shard.Get(0, "k"), "new");
+}
+
+TEST(Restore, RejectsInvalidRecordsWithoutAnyEffect) {
+  Shard shard(FormForRestore());
+  ASSERT_TRUE(shard.Do(BeginCommand(2)).ok());
+  v1::Control flipped = LoadCommand(0, RestoredFile({0}));
+  flipped.mutable_restore()->mutable_load()->mutable_payload()->back() ^= 1;
+  std::string metadata;
+  AppendChunkRecord({store::MetaKey("state/header"), ""}, &metadata);
+  for (const v1::Control& bad :
+       {flipped, LoadCommand(0, metadata), LoadCommand(0, "\xff"),
+        LoadCommand(0, RestoredFile({0, 3})), LoadCommand(0, RestoredFile({1, 0})),
+        LoadCommand(0, RestoredFile({0, 0})), LoadCommand(0, RestoredFile({0}, 3))}) {
+    EXPECT_EQ(shard.Do(bad).code(), Code::kInvalidArgument);
+  }
+  EXPECT_EQ(shard.Get(0, "k"), std::nullopt);
+  ASSERT_TRUE(shard.Do(LoadCommand(0, RestoredFile({0}))).ok());
+  EXPECT_EQ(shard.Do(LoadCommand(1, RestoredFile({1, 2}))).code(), Code::kInvalidArgument);
+  EXPECT_EQ(shard.sm->restore().value().phase(), v1::RestoreState::LOADING);
+}
+
+TEST(Restore, NeedsANewShardOfFormatFiveAndOneBackup) {
+  EXPECT_EQ(Shard().Do(BeginCommand(0)).reason(), Reason::kNonEmpty);
+  v1::FormRequest older = FormForRestore();
+  older.set_format(kFunctionsFormat);
+  EXPECT_EQ(StateMachine::FormState(older).status().code(), Code::kInvalidArgument);
+  Shard shard(FormForRestore());
+  ASSERT_TRUE(shard.Do(BeginCommand(0)).ok());
+  EXPECT_EQ(shard.sm->restore().value().phase(), v1::RestoreState::DONE);
+  EXPECT_EQ(shard.Do(BeginCommand(0, "second")).reason(), Reason::kNonEmpty);
+}
+
+}  // namespace
+}  // namespace etalon::bucket::testing

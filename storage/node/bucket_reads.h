@@ -1,0 +1,65 @@
+// Reads whole buckets for backups: each from one store snapshot, a page at a time, in the read
+// pool. A read goes on even if its bucket moves away, so a large bucket always finishes.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+
+#include "common/status.h"
+#include "common/time.h"
+#include "common/unique_function.h"
+#include "engine/store/keys.h"
+#include "engine/store/store.h"
+#include "env/clock.h"
+#include "env/executor.h"
+#include "env/read_pool.h"
+#include "etalon/v1/admin.pb.h"
+
+namespace etalon::storage {
+
+// Core executor only.
+class BucketReads {
+ public:
+  using Done = UniqueFunction<void(Result<v1::ReadBucketResponse>)>;
+
+  // Each read keeps a snapshot, which holds memory and disk space.
+  static constexpr std::size_t kMaxReads = 8;
+  // A read ends when no page has been requested for this long.
+  static constexpr Duration kLease = std::chrono::minutes(2);
+  // At the limit, a new read replaces one that has been idle for this long. The reads of a killed
+  // backup therefore delay the next one only briefly.
+  static constexpr Duration kReplaceAfter = std::chrono::seconds(10);
+  static constexpr std::uint32_t kMaxPageBytes = 1u << 20;
+
+  // All three must outlive the instance.
+  BucketReads(const Clock& clock, Executor& core, ReadPool& readers)
+      : clock_(clock), core_(core), readers_(readers) {}
+  ~BucketReads();
+  BucketReads(const BucketReads&) = delete;
+  BucketReads& operator=(const BucketReads&) = delete;
+
+  // Starts a read of `range` and returns its first page. Every page repeats the fields of `origin`.
+  // OVERLOADED at the limit.
+  void Start(const v1::ReadBucketRequest& request, std::unique_ptr<store::Snapshot> snapshot,
+             store::KeyRange range, v1::ReadBucketResponse origin, Done done);
+  // Returns a later page. SCAN_RESTARTED if the read has ended, or if this is not its next page.
+  void Continue(const v1::ReadBucketRequest& request, Done done);
+
+ private:
+  struct Read;
+
+  Status MakeRoom();
+  void OnPage(std::uint64_t id, Result<v1::ReadBucketResponse> page, Done done);
+  void End(std::uint64_t id);
+
+  const Clock& clock_;
+  Executor& core_;
+  ReadPool& readers_;
+  std::map<std::uint64_t, std::shared_ptr<Read>> reads_;
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace etalon::storage
