@@ -87,6 +87,43 @@ struct UserSpec {
   bool operator==(const UserSpec&) const = default;
 };
 
+// Where backups are kept.
+struct BackupLocation {
+  std::string url;                      // s3://BUCKET/PREFIX, or a directory.
+  std::string claim_name = {};          // Kubernetes only: the volume that holds the directory.
+  std::string endpoint = {};            // Empty means Amazon S3.
+  std::string region = {};              // Empty means the default region.
+  std::string credentials_secret = {};  // credentialsSecretRef.name
+  bool ambient_credentials = false;
+  std::string service_account = {};  // Kubernetes only.
+
+  bool is_s3() const { return url.starts_with("s3://"); }
+  bool operator==(const BackupLocation&) const = default;
+};
+
+// spec.restoreFrom
+struct RestoreSpec {
+  std::optional<BackupLocation> location = {};  // Without it, a user runs `etalonctl restore`.
+  std::string backup = {};                      // A backup's ID. Empty means the newest.
+  std::string source = {};                      // The name or ID of the backed-up collection.
+
+  bool operator==(const RestoreSpec&) const = default;
+};
+
+// spec.backup
+struct BackupSpec {
+  BackupLocation location = {};
+  std::string schedule = {};  // Five cron fields, in UTC. Empty means only on demand.
+  bool suspend = false;
+  std::uint64_t deadline_seconds = 21600;
+  std::uint64_t max_bytes_per_second = 100u << 20;  // 0 means no limit.
+  // A backup is kept if either rule keeps it. If both are 0, every backup is kept.
+  std::uint32_t keep_last = 0;
+  std::uint64_t keep_seconds = 0;
+
+  bool operator==(const BackupSpec&) const = default;
+};
+
 struct CollectionSpec {
   std::string name;
   CollectionId adopt;  // annotation etalon.dev/adopt; 0: none
@@ -115,6 +152,8 @@ struct CollectionSpec {
   std::string functions_ref;             // functionsConfigMapRef.name; empty: no stored functions
   std::optional<SecuritySpec> security;  // nullopt: plaintext
   std::vector<UserSpec> users;           // as the manifest lists them, without the implicit admin
+  std::optional<RestoreSpec> restore_from;
+  std::optional<BackupSpec> backup;
 
   // The shard as the user named it, or the defaults.
   ShardOverride Override(const std::string& shard) const;

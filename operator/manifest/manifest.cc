@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "operator/manifest/backup_reader.h"
 #include "operator/manifest/security_reader.h"
 #include "operator/manifest/yaml_documents.h"
 #include "operator/manifest/yaml_reader.h"
@@ -235,6 +236,7 @@ void ReadSpec(YamlReader reader, CollectionSpec* spec) {
   ReadSpaces(&reader, spec);
   ReadShards(&reader, spec);
   ReadSecurityAndUsers(&reader, spec);
+  ReadRestoreAndBackup(&reader, spec);
   ReadRebalancing(reader.Map("rebalancing"), spec);
   YamlReader resharding = reader.Map("resharding");
   spec->strategy =
@@ -309,7 +311,8 @@ Manifest ParseManifest(std::string_view text) {
 }
 
 std::vector<std::string> CheckCreation(const CollectionSpec& spec) {
-  if (spec.shard_num <= spec.bucket_count) return {};
+  // A restore adds the shards beyond bucketCount once it is finished.
+  if (spec.shard_num <= spec.bucket_count || spec.restore_from) return {};
   return {fmt::format(
       "spec.shardNum: must be at most bucketCount ({}) when the collection is created, got {}",
       spec.bucket_count, spec.shard_num)};

@@ -39,11 +39,7 @@ void ReadSeconds(YamlReader* reader, const std::string& key, std::uint64_t min,
 }
 
 std::string ReadSecretName(YamlReader* reader, const std::string& key) {
-  std::string name = reader->String(key);
-  if (!name.empty() && !IsObjectName(name, kMaxSecretName, "-.")) {
-    reader->Error(key, "must be the name of a Secret: lowercase letters, digits, '-' and '.'");
-  }
-  return name;
+  return ReadObjectName(reader, key, "Secret");
 }
 
 SecuritySpec ReadSecurity(YamlReader reader) {
@@ -108,6 +104,15 @@ UserSpec ReadUser(YamlReader* reader, const std::vector<std::string>& spaces) {
 }
 
 }  // namespace
+
+std::string ReadObjectName(YamlReader* reader, const std::string& key, std::string_view kind) {
+  std::string name = reader->String(key);
+  if (!name.empty() && !IsObjectName(name, kMaxSecretName, "-.")) {
+    reader->Error(
+        key, fmt::format("must be the name of a {}: lowercase letters, digits, '-' and '.'", kind));
+  }
+  return name;
+}
 
 void ReadSecurityAndUsers(YamlReader* spec_reader, CollectionSpec* spec) {
   // A key without a value turns security on too, because ignoring it would leave the data open.

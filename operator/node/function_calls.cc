@@ -43,7 +43,7 @@ void Node::CarryCheck(const CheckFunctions& action, const std::string& key) {
 
 void Node::CarryFetch(const FetchFunctions& action, const std::string& key) {
   v1::AdminRequest request;
-  request.mutable_functions();
+  request.mutable_functions()->set_restored(action.restored);
   declarations_.AskStorage(
       StorageNamed(action.replica), ForAction(std::move(request)), options_.act_timeout,
       [this, key, action](Result<v1::AdminResponse> response) {
@@ -54,7 +54,8 @@ void Node::CarryFetch(const FetchFunctions& action, const std::string& key) {
               key, Unavailable(Reason::kNone, fmt::format("{} returned the older version {}",
                                                           action.replica, fetched->version())));
         }
-        fetched_functions_ = std::make_shared<const v1::FunctionSet>(*std::move(fetched));
+        (action.restored ? restored_functions_ : fetched_functions_) =
+            std::make_shared<const v1::FunctionSet>(*std::move(fetched));
         Finish(key, OkStatus());
       });
 }

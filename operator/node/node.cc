@@ -257,6 +257,7 @@ void Node::Remember() {
   seen_.next_router_restart = next_router_restart_;
   seen_.function_check = function_check_;
   seen_.fetched_functions = fetched_functions_;
+  seen_.restored_functions = restored_functions_;
   seen_.led = led_;
   seen_.last = last_;
   for (const auto& [key, pause] : pauses_) seen_.failures.emplace(key, pause.failure);

@@ -157,6 +157,7 @@ class Node {
   SteadyTime next_router_restart_;
   std::shared_ptr<const FunctionCheck> function_check_;
   std::shared_ptr<const v1::FunctionSet> fetched_functions_;
+  std::shared_ptr<const v1::FunctionSet> restored_functions_;
   Report last_;
   bool news_ = false;
   Executor::TimerId timer_ = 0;

@@ -19,7 +19,8 @@ class Platform {
 
   // One of Adopt, StartStorage, StopStorage, RestartStorage, ReplaceDisk, StartRouter,
   // RestartRouter, StopRouter, SetRouters, Declare, CreateTopology, CreateSettings, CreateForm,
-  // CompactForm, RecordFormat, and DeleteShard, whose proof the caller has read.
+  // CompactForm, RecordFormat, RecordRestore, StartRestore, StopRestore, and DeleteShard, whose
+  // proof the caller has read.
   // `done` runs once, on the executor or from within the call, when it has begun; what it leads to
   // is seen by Observe, from then on. What Create* was given is durable then. ALREADY_EXISTS means
   // that a name is taken by something that does not belong to the collection.

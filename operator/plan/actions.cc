@@ -62,8 +62,14 @@ struct KeyOf {
   }
   std::string operator()(const CheckFunctions&) const { return "check stored functions"; }
   std::string operator()(const FetchFunctions& a) const {
+    if (a.restored) return "fetch the backup's stored functions";
     return fmt::format("fetch version {} of the stored functions", a.version);
   }
+  std::string operator()(const RecordRestore&) const { return "record the restore"; }
+  std::string operator()(const StartRestore& a) const {
+    return fmt::format("start attempt {} of restore {}", a.attempt + 1, a.digest);
+  }
+  std::string operator()(const StopRestore&) const { return "stop the restore"; }
   std::string operator()(const Form& a) const {
     return "bootstrap shard " + ToHex(a.shard.value());
   }

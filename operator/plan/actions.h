@@ -11,6 +11,7 @@
 #include "common/ids.h"
 #include "etalon/v1/admin.pb.h"
 #include "etalon/v1/topology.pb.h"
+#include "operator/manifest/collection_spec.h"
 
 namespace etalon::controller {
 
@@ -105,7 +106,21 @@ struct CheckFunctions {
 struct FetchFunctions {
   std::string replica;
   std::uint64_t version = 0;
+  bool restored = false;  // Reads those of the backup that it restores instead.
 };
+
+// ---- restores ----
+// Records for good that the collection starts from a backup, whatever the spec says later.
+struct RecordRestore {};
+// Starts `etalonctl restore` in place of any other run. Does nothing if the run with this digest
+// and attempt exists, even if it has ended.
+struct StartRestore {
+  RestoreSpec restore;  // It has a location.
+  std::string digest;   // 8 hex digits that change with the spec.
+  std::uint32_t attempt = 0;
+};
+// Ends the run if necessary, and removes it.
+struct StopRestore {};
 
 // ---- shards ----
 struct Form {  // as recorded; on these replicas
@@ -151,7 +166,8 @@ using Action =
                  StopRouter, SetRouters, RestartStorage, Declare, CreateTopology, CreateSettings,
                  CreateForm, PushTopology, ApplyTopology, ApplySettings, Form, ChangeMember,
                  TransferLeader, Split, AbortSplit, Retire, DeleteShard, RecordFormat, RaiseFormat,
-                 ApplyAddresses, CompactForm, CheckFunctions, FetchFunctions>;
+                 ApplyAddresses, CompactForm, CheckFunctions, FetchFunctions, RecordRestore,
+                 StartRestore, StopRestore>;
 
 // "form shard 00c4..." : the same for the same purpose, whatever the details; also what people
 // read.

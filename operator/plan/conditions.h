@@ -16,7 +16,7 @@ namespace etalon::controller {
 enum class ConditionStatus : std::uint8_t { kFalse, kTrue, kUnknown };
 
 // Types: Ready, Available, Reconciling, Stalled, Resharding, Balanced, ScaleDownBlocked,
-// TopologyConverged, FewBuckets, FormatUpToDate, FunctionsReady, Paused, Secure.
+// TopologyConverged, FewBuckets, FormatUpToDate, FunctionsReady, Paused, Secure, Restored.
 // docs/reference/conditions.md says what each means.
 struct Condition {
   std::string type;
@@ -81,6 +81,18 @@ struct CertificateExpiry {
   bool operator==(const CertificateExpiry&) const = default;
 };
 
+// An unfinished restore, summed over the shards.
+struct RestoreReport {
+  std::string backup;  // Its ID. Empty until one is chosen.
+  std::uint64_t loaded_bytes = 0;
+  std::uint64_t total_bytes = 0;
+  std::string failure;     // Why the last run failed, until a later one makes progress.
+  bool permanent = false;  // That failure will not go away by itself.
+  std::uint32_t first_failed_attempt = 0;  // The first to fail since the last progress.
+
+  bool operator==(const RestoreReport&) const = default;
+};
+
 struct Report {
   std::vector<Condition> conditions;  // by type
   std::vector<Wait> waits;            // by key
@@ -97,6 +109,7 @@ struct Report {
   std::uint32_t supported_format = 0;   // highest that all running programs support; 0: unknown
   std::uint64_t functions_version = 0;  // of the stored functions on every shard; 0: none
   CertificateExpiry expiry;
+  std::optional<RestoreReport> restore;
 
   const Condition* Find(std::string_view type) const;
   bool operator==(const Report&) const = default;

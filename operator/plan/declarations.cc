@@ -96,11 +96,13 @@ void Planner::DescribeSpec(v1::Topology* topology) const {
     highest = std::max(highest, space.number());
     names.insert(space.name());
   }
-  for (const std::string& name : spec_.spaces) {
-    if (!names.insert(name).second) continue;
-    v1::Space* space = topology->add_spaces();
-    space->set_name(name);
-    space->set_number(++highest);
+  for (const auto* wanted : {&spec_.spaces, &restore_.spaces}) {
+    for (const std::string& name : *wanted) {
+      if (!names.insert(name).second) continue;
+      v1::Space* space = topology->add_spaces();
+      space->set_name(name);
+      space->set_number(++highest);
+    }
   }
   topology->clear_distances();
   for (const ZoneDistance& d : spec_.distances) {
@@ -236,7 +238,7 @@ v1::Topology Planner::DesiredTopology() {
     }
     shards.push_back(std::move(info));
   }
-  if (!topology.complete() && all_led) {
+  if (!topology.complete() && all_led && !restore_.holds_completion && !functions_.holds_restore) {
     topology.set_complete(true);
     for (v1::ShardInfo& info : shards) info.set_state(v1::SHARD_NORMAL);
   }
@@ -285,7 +287,8 @@ void Planner::PlanTopology() {
     for (const ShardView& shard : view_.shards()) {
       if (shard.role == Role::kNew && !FirstReplicasReady(shard, !adopted)) ready = false;
     }
-    if (!ready || (adopted && !AdoptedIsWhole())) return;
+    if (!ready || restore_.holds_bootstrap || (adopted && !AdoptedIsWhole())) return;
+    if (!adopted && restore_.unrecorded) return Do(RecordRestore{});
     topology = adopted ? AdoptedTopology() : FirstTopology();
     if (topology.shards().empty()) return;
   } else {

@@ -139,6 +139,8 @@ class FormatPlanner {
 
   FormatPlan Run() && {
     plan_.supported = running_.format != 0 ? running_.format : seen_.last.supported_format;
+    plan_.selectable = selected_.Limit(allowed_);
+    plan_.limited_by = selected_.Excludes(allowed_) ? selected_.limited_by : "spec.maxFormat";
     plan_.in_force = committed_;
     for (const ShardView& shard : view_.shards()) {
       if (IsBehind(shard) && shard.leader != nullptr)

@@ -19,6 +19,9 @@ struct FormatPlan {
   std::uint32_t in_force = 0;        // the lowest of any shard; 0: no shard is bootstrapped yet
   std::uint32_t supported = 0;       // by every program that responds; 0: none has responded yet
   std::uint32_t for_new_shards = 0;  // the format to bootstrap a shard in
+  // The highest format that the spec and the selected versions allow, and what sets that limit.
+  std::uint32_t selectable = 0;
+  std::string limited_by;
   // Not empty: the selected programs cannot run this collection, so no process may be started or
   // changed. `actions` are still safe.
   std::string rejection;

@@ -16,6 +16,10 @@ namespace {
 // A follower that has lagged for longer does not hold up a rollout.
 constexpr std::uint64_t kAwaitedLagMillis = 5000;
 
+// In a restored collection this version is reserved for the backup's functions, and those of the
+// spec start above it. That tells them from functions whose functionsConfigMapRef was removed.
+constexpr std::uint64_t kRestoredFunctionsVersion = 1;
+
 // How far one version of the functions has spread.
 struct FunctionsSpread {
   std::optional<std::uint64_t> lowest;  // Of the shards that respond.
@@ -69,16 +73,18 @@ std::string Counted(int count, const char* noun) {
 class FunctionsPlanner {
  public:
   FunctionsPlanner(const CollectionSpec& spec, const Observed& seen, const View& view,
-                   const FormatPlan& format)
+                   const FormatPlan& format, const RestorePlan& restore)
       : spec_(spec),
         seen_(seen),
         view_(view),
         format_(format),
+        restore_(restore),
         current_(view.settings() == nullptr ? &v1::FunctionSet::default_instance()
                                             : &view.settings()->functions()) {}
 
   FunctionsPlan Run() && {
     plan_.in_force = SurveyFunctions(view_, 0).lowest.value_or(seen_.last.functions_version);
+    plan_.holds_restore = restore_.with_functions;
     if (!seen_.settings.known() || !seen_.storages.known()) {
       if (!spec_.functions_ref.empty())
         Set(ConditionStatus::kUnknown, "NoAnswer", "the collection's state cannot be read");
@@ -109,7 +115,11 @@ class FunctionsPlanner {
   }
 
   void Decide() {
-    if (spec_.functions_ref.empty()) return Want(v1::FunctionSet::default_instance());
+    if (spec_.functions_ref.empty()) {
+      if (HasRestored()) return Follow();
+      if (restore_.with_functions) return WantRestored();
+      return Want(v1::FunctionSet::default_instance());
+    }
     const FunctionSource* source = seen_.function_source.get();
     if (source == nullptr || source->ref != spec_.functions_ref)
       return Await("reading the modules in " + spec_.functions_ref, "next: check them");
@@ -117,8 +127,23 @@ class FunctionsPlanner {
     Want(source->functions);
   }
 
+  bool HasRestored() const {
+    return restore_.restored && current_->version() == kRestoredFunctionsVersion;
+  }
+
+  void WantRestored() {
+    // The spec's functions were in force and have been removed, which leaves none.
+    if (current_->version() > 0) return Want(v1::FunctionSet::default_instance());
+    if (seen_.restored_functions != nullptr) return Want(*seen_.restored_functions);
+    std::vector<const ReplicaView*> holders = Storages(0);
+    std::erase_if(holders,
+                  [](const ReplicaView* one) { return !one->info->restore().with_functions(); });
+    Request(FetchFunctions{"", 0, true}, holders);
+    Await("fetching the backup's stored functions", "next: check them");
+  }
+
   void Want(const v1::FunctionSet& desired) {
-    if (SameModules(desired, *current_)) return Follow();
+    if (SameModules(desired, *current_) && !HasRestored()) return Follow();
     if (desired.modules().empty()) return Replace(desired);
     if (seen_.recorded_format < kFunctionsFormat) return AwaitFormat();
     const FunctionCheck* check = seen_.function_check.get();
@@ -131,7 +156,9 @@ class FunctionsPlanner {
   }
 
   void Replace(v1::FunctionSet functions) {
-    functions.set_version(current_->version() + 1);
+    const bool reserved = restore_.restored && !spec_.functions_ref.empty();
+    functions.set_version(std::max(current_->version(), reserved ? kRestoredFunctionsVersion : 0) +
+                          1);
     Await(fmt::format("recording version {} of the stored functions", functions.version()),
           "next: apply it to every shard");
     plan_.next = std::move(functions);
@@ -146,7 +173,8 @@ class FunctionsPlanner {
                                Counted(static_cast<int>(spread.behind), "shard"), version),
                    "");
     }
-    if (spec_.functions_ref.empty()) return;
+    plan_.holds_restore = false;
+    if (spec_.functions_ref.empty() && !HasRestored()) return;
     if (current_->modules().empty()) {
       Set(ConditionStatus::kTrue, "NoModules", spec_.functions_ref + " contains no *.lua modules");
     } else if (!spread.unresponsive.empty()) {
@@ -208,6 +236,8 @@ class FunctionsPlanner {
   }
   void Block(std::string reason, const std::string& message) {
     plan_.blocked = true;
+    // Like any new collection, a restored one serves without the functions that its spec names.
+    if (!spec_.functions_ref.empty()) plan_.holds_restore = false;
     Set(ConditionStatus::kFalse, std::move(reason),
         current_->modules().empty()
             ? message + "; no stored functions are in force"
@@ -218,6 +248,7 @@ class FunctionsPlanner {
   const Observed& seen_;
   const View& view_;
   const FormatPlan& format_;
+  const RestorePlan& restore_;
   const v1::FunctionSet* current_;  // The newest that is on record or on a storage.
   FunctionsPlan plan_;
 };
@@ -225,8 +256,8 @@ class FunctionsPlanner {
 }  // namespace
 
 FunctionsPlan PlanFunctions(const CollectionSpec& spec, const Observed& seen, const View& view,
-                            const FormatPlan& format) {
-  return FunctionsPlanner(spec, seen, view, format).Run();
+                            const FormatPlan& format, const RestorePlan& restore) {
+  return FunctionsPlanner(spec, seen, view, format, restore).Run();
 }
 
 }  // namespace etalon::controller

@@ -10,6 +10,7 @@
 #include "operator/plan/conditions.h"
 #include "operator/plan/format.h"
 #include "operator/plan/observed.h"
+#include "operator/plan/restore.h"
 #include "operator/plan/view.h"
 
 namespace etalon::controller {
@@ -19,6 +20,8 @@ struct FunctionsPlan {
   std::optional<v1::FunctionSet> next;
   // Storages have functions that the records lack, so new settings would undo them.
   bool holds_settings = false;
+  // A restore must not finish yet, because the first calls would not find their functions.
+  bool holds_restore = false;
   std::optional<Action> action;
   std::optional<Wait> wait;
   std::optional<Condition> condition;  // FunctionsReady; absent if the collection has no functions.
@@ -29,6 +32,6 @@ struct FunctionsPlan {
 // Tolerates unknown observations, but `next`, `action` and `wait` are valid only if all lists are
 // known.
 FunctionsPlan PlanFunctions(const CollectionSpec& spec, const Observed& seen, const View& view,
-                            const FormatPlan& format);
+                            const FormatPlan& format, const RestorePlan& restore);
 
 }  // namespace etalon::controller

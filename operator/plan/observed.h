@@ -129,6 +129,22 @@ struct FunctionCheck {
   std::optional<std::string> rejection;  // Why they do not load, with file and line.
 };
 
+// The run of `etalonctl restore` that the last StartRestore began.
+struct RestoreRun {
+  enum State : std::uint8_t {
+    kNone,     // There is none.
+    kUnknown,  // The platform cannot tell. No other field is set.
+    kRunning,  // It runs, or is about to.
+    kEnded,
+  };
+  State state = kNone;
+  std::string digest = {};    // As in StartRestore.
+  std::uint32_t attempt = 0;  // As in StartRestore.
+  int exit_code = 0;          // kEnded: -1 if it was killed, or if the code is unknown.
+  // kEnded: the cause of a failure. kRunning: what keeps it from starting, if anything does.
+  std::string message = {};
+};
+
 using Topologies = std::map<std::uint64_t, v1::Topology>;  // by version, as stored: immutable
 using SettingsByVersion = std::map<std::uint64_t, v1::Settings>;
 using Forms =
@@ -142,7 +158,9 @@ struct Observed {
   Seen<Forms> forms;
   Seen<std::set<ShardUid>>
       doomed;  // shards whose deletion has begun: the proof that they retired is on record
-  std::uint32_t recorded_format = 0;        // the highest of any RecordFormat; 0: none
+  std::uint32_t recorded_format = 0;  // the highest of any RecordFormat; 0: none
+  bool recorded_restore = false;      // RecordRestore was executed
+  RestoreRun restore_run;
   std::optional<ProgramVersions> programs;  // nullopt: the spec selects images
   // Every process and every data directory that the platform knows, by process name. Unknown: it
   // could not list them.
@@ -168,8 +186,9 @@ struct Observed {
   std::map<std::string, Failure> failures;  // by Key(action)
   SteadyTime next_router_restart;           // no unresponsive router is restarted before
   Report last;                              // of the last round
-  std::shared_ptr<const FunctionCheck> function_check;       // by the last CheckFunctions
-  std::shared_ptr<const v1::FunctionSet> fetched_functions;  // by the last FetchFunctions
+  std::shared_ptr<const FunctionCheck> function_check;        // by the last CheckFunctions
+  std::shared_ptr<const v1::FunctionSet> fetched_functions;   // by the last FetchFunctions
+  std::shared_ptr<const v1::FunctionSet> restored_functions;  // the same, with `restored`
 };
 
 }  // namespace etalon::controller

@@ -20,7 +20,8 @@ Planner::Planner(const CollectionSpec& spec, const Observed& observed, SteadyTim
       now_(now),
       view_(spec, observed),
       format_(PlanFormat(spec, observed, view_)),
-      functions_(PlanFunctions(spec, observed, view_, format_)) {}
+      restore_(PlanRestore(spec, observed, view_, format_, now)),
+      functions_(PlanFunctions(spec, observed, view_, format_, restore_)) {}
 
 PlanOutput Planner::Run() {
   const auto need = [this](bool known, const std::string& why, std::string_view what) {
@@ -103,6 +104,9 @@ PlanOutput Planner::Run() {
       PlanLeaderZones();
       if (functions_.action) Do(*functions_.action);
       if (functions_.wait) waits_.push_back(*functions_.wait);
+      actions_.insert(actions_.end(), restore_.actions.begin(), restore_.actions.end());
+      if (restore_.wait) waits_.push_back(*restore_.wait);
+      wake_at_ = std::min(wake_at_, restore_.wake_at);
       if (security != nullptr && security->users_pending) {
         WaitFor("user secrets", "waiting for the users' Secrets to be up to date", "",
                 "see the Secure condition");
@@ -110,6 +114,7 @@ PlanOutput Planner::Run() {
     }
   }
   problems_ = FindProblems(spec_, seen_, view_);
+  if (restore_.problem) problems_.push_back(*restore_.problem);
   // Nothing else tells the operator when a pending problem has lasted too long, or has ended.
   if (std::any_of(problems_.begin(), problems_.end(),
                   [](const Problem& p) { return p.severity == Problem::kPending; })) {

@@ -14,6 +14,7 @@
 #include "operator/plan/format.h"
 #include "operator/plan/functions.h"
 #include "operator/plan/plan.h"
+#include "operator/plan/restore.h"
 #include "operator/plan/view.h"
 
 namespace etalon::controller {
@@ -130,6 +131,7 @@ class Planner {
   const SteadyTime now_;
   View view_;
   const FormatPlan format_;
+  const RestorePlan restore_;
   const FunctionsPlan functions_;
   Splits splits_;
   std::vector<Action> actions_;

@@ -83,6 +83,7 @@ void Planner::MakeReport() {
   report.format = format_.in_force;
   report.supported_format = format_.supported;
   report.functions_version = functions_.in_force;
+  report.restore = restore_.report;
   ReportShards(&report);
   if (const auto* state = seen_.rebalancer.get(); state != nullptr && state->runs_here()) {
     MovesReport& moves = report.moves.emplace();
@@ -112,6 +113,7 @@ void Planner::MakeReport() {
                      : !actions_.empty() ? Key(actions_.front())
                                          : ""));
   out.push_back(Resharding());
+  if (restore_.condition) out.push_back(*restore_.condition);
   out.push_back(Make("ScaleDownBlocked", !down_blocked_.empty(),
                      down_blocked_.empty() ? "NotBlocked" : "Blocked", down_blocked_));
   if (seen_.security != nullptr) {
@@ -255,6 +257,8 @@ Condition Planner::Stalled() const {
 }
 
 Condition Planner::Available() const {
+  if (restore_.unfinished)
+    return Make("Available", false, "Incomplete", "the restore is not finished; see Restored");
   if (!complete())
     return Make("Available", false, "Incomplete", "not all shards are bootstrapped yet");
   for (const ShardView& shard : view_.shards()) {

@@ -61,11 +61,14 @@ void Planner::CompactFormOf(const ShardView& shard) {
   form.set_shard(shard.uid.value());
   *form.mutable_members() = members;
   if (shard.form != nullptr) form.set_format(shard.form->format());
+  form.set_restore(shard.leader->has_restore());
   Do(CompactForm{std::move(form)});
 }
 
 void Planner::PlanForms() {
-  if (view_.settings() == nullptr) return;
+  if (view_.settings() == nullptr || restore_.holds_bootstrap) return;
+  const std::uint32_t format =
+      std::max(format_.for_new_shards, restore_.unfinished ? kRestoreFormat : kFirstFormat);
   std::size_t slots = FreeBootstrapSlots();
   for (const ShardView& shard : view_.shards()) {
     if (shard.declared == nullptr) continue;
@@ -93,7 +96,7 @@ void Planner::PlanForms() {
             "", "next: bootstrap the shard");
         continue;
       }
-      if (!SupportsFormat(shard, format_.for_new_shards)) continue;
+      if (!SupportsFormat(shard, format)) continue;
       if (slots == 0) {
         WaitFor("form slots", "waiting for the current wave of new shards to elect leaders", "",
                 "next: bootstrap " + shard.name);
@@ -101,7 +104,8 @@ void Planner::PlanForms() {
       }
       --slots;
       // Operators and storages of the first format do not know this field.
-      if (format_.for_new_shards > kFirstFormat) form.set_format(format_.for_new_shards);
+      if (format > kFirstFormat) form.set_format(format);
+      form.set_restore(restore_.unfinished);
       form.set_collection(seen_.collection.value());
       form.set_shard(shard.uid.value());
       *form.mutable_topology() = *view_.topology();

@@ -64,7 +64,11 @@ View::View(const CollectionSpec& spec, const Observed& observed)
     }
   } else if (topology_ == nullptr || topology_->complete()) {
     // Shards that are to be made. A collection that is not complete is finished as it was begun.
-    for (std::uint32_t number = 0; active < spec.shard_num; ++number) {
+    // A restore starts with at most one shard per bucket, and adds the others afterwards.
+    const std::uint32_t wanted = topology_ == nullptr && spec.restore_from
+                                     ? std::min(spec.shard_num, spec.bucket_count)
+                                     : spec.shard_num;
+    for (std::uint32_t number = 0; active < wanted; ++number) {
       const ShardUid uid = UidOf(observed.collection, number);
       const bool doomed = observed.doomed.get() != nullptr && observed.doomed.value().contains(uid);
       if (known.contains(uid) || IsRemoved(uid) || doomed) continue;

@@ -321,6 +321,10 @@ Status FakeCluster::Do(const ApplySettings& a) {
 Status FakeCluster::Do(const CheckFunctions&) { return Refused("no Lua here"); }
 Status FakeCluster::Do(const FetchFunctions&) { return Refused("no Lua here"); }
 
+Status FakeCluster::Do(const RecordRestore&) { return Refused("no backups here"); }
+Status FakeCluster::Do(const StartRestore&) { return Refused("no backups here"); }
+Status FakeCluster::Do(const StopRestore&) { return Refused("no backups here"); }
+
 Status FakeCluster::Do(const Form& a) {
   const v1::FormRequest& form = forms_.at(a.shard);
   for (const std::string& name : a.replicas) {

@@ -108,6 +108,9 @@ class FakeCluster {
   Status Do(const ApplySettings& action);
   Status Do(const CheckFunctions& action);
   Status Do(const FetchFunctions& action);
+  Status Do(const RecordRestore& action);
+  Status Do(const StartRestore& action);
+  Status Do(const StopRestore& action);
   Status Do(const Form& action);
   Status Do(const ChangeMember& action);
   Status Do(const TransferLeader& action);

@@ -1,0 +1,51 @@
+#include "operator/manifest/backup_arguments.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace etalon::controller {
+namespace {
+
+void AddFlag(const std::string& flag, const std::string& value, std::vector<std::string>* out) {
+  if (!value.empty()) out->push_back(flag + "=" + value);
+}
+
+}  // namespace
+
+std::vector<std::string> LocationArguments(std::vector<std::string> command,
+                                           const BackupLocation& location,
+                                           const BackupPaths& paths) {
+  AddFlag("--s3-endpoint", location.endpoint, &command);
+  AddFlag("--s3-region", location.region, &command);
+  if (!location.credentials_secret.empty()) {
+    AddFlag("--s3-credentials", paths.credentials, &command);
+  }
+  if (location.ambient_credentials) command.emplace_back("--s3-ambient-credentials");
+  AddFlag("--result-file", paths.result_file, &command);
+  command.emplace_back("--");
+  command.push_back(location.is_s3() ? location.url : paths.directory);
+  return command;
+}
+
+std::vector<std::string> RestoreArguments(const RestoreSpec& restore, const BackupPaths& paths) {
+  std::vector<std::string> command = {"restore"};
+  AddFlag("--backup", restore.backup, &command);
+  AddFlag("--source", restore.source, &command);
+  return LocationArguments(std::move(command), restore.location.value_or(BackupLocation()), paths);
+}
+
+std::string ErrorOfResult(std::string_view result) {
+  const auto json = nlohmann::json::parse(result, nullptr, /*allow_exceptions=*/false);
+  const auto error = json.find("error");
+  if (error == json.end() || !error->is_string()) return "";
+  auto message = error->get<std::string>();
+  std::ranges::replace_if(
+      message, [](char c) { return static_cast<unsigned char>(c) < ' '; }, ' ');
+  return message;
+}
+
+}  // namespace etalon::controller

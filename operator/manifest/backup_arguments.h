@@ -1,0 +1,32 @@
+// The command lines with which both platforms run etalonctl on a backup location. Every value is
+// joined to its flag or follows "--", so that no text of a user can become a flag.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "operator/manifest/collection_spec.h"
+
+namespace etalon::controller {
+
+// Paths as etalonctl sees them.
+struct BackupPaths {
+  std::string directory = {};    // The location, unless it is in S3.
+  std::string credentials = {};  // The Secret's directory, if the location names a Secret.
+  std::string result_file = {};
+};
+
+// `command` (such as {"backup", "create", "--full"}), then the flags of the location, "--" and the
+// location itself. Further operands can be appended.
+std::vector<std::string> LocationArguments(std::vector<std::string> command,
+                                           const BackupLocation& location,
+                                           const BackupPaths& paths);
+
+// The arguments from "restore" on. `restore` must have a location.
+std::vector<std::string> RestoreArguments(const RestoreSpec& restore, const BackupPaths& paths);
+
+// The error message in the content of a result file, as one line. Empty if it has none.
+std::string ErrorOfResult(std::string_view result);
+
+}  // namespace etalon::controller

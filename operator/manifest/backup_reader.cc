@@ -1,0 +1,204 @@
+#include "operator/manifest/backup_reader.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <sstream>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "operator/manifest/security_reader.h"
+#include "proto/format.h"
+
+namespace etalon::controller {
+namespace {
+
+constexpr std::size_t kMaxUrlBytes = 1024;
+constexpr std::uint64_t kMinBackupRate = 1U << 20;
+constexpr std::uint64_t kMaxDeadlineSeconds = 2'592'000;  // 30 days
+constexpr std::uint64_t kMaxKeptBackups = 1'000'000;
+constexpr std::uint64_t kMaxKeepSeconds = 3'153'600'000;  // 100 years
+constexpr std::string_view kLowerHex = "0123456789abcdef";
+
+bool IsLetterOrDigit(char c) {
+  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
+}
+
+bool HasOnly(std::string_view text, std::string_view punctuation) {
+  return std::ranges::all_of(text, [&](char c) {
+    return IsLetterOrDigit(c) || punctuation.find(c) != std::string_view::npos;
+  });
+}
+
+// No error quotes a URL, because a wrong one may contain a password.
+std::string WhyNotUrl(const BackupLocation& location) {
+  const std::string& url = location.url;
+  if (url.empty()) return "is required: set it to s3://BUCKET/PREFIX or a directory";
+  if (url.size() > kMaxUrlBytes) return fmt::format("must have at most {} bytes", kMaxUrlBytes);
+  if (std::ranges::any_of(url, [](unsigned char c) { return c < ' ' || c == 0x7F; })) {
+    return "must not contain control characters";
+  }
+  if (location.is_s3()) {
+    const std::string rest = url.substr(std::string_view("s3://").size());
+    const std::string bucket = rest.substr(0, rest.find('/'));
+    if (bucket.empty() || !HasOnly(bucket, ".-_")) {
+      return "must be s3://BUCKET/PREFIX, with only letters, digits, '.', '-' and '_' in the "
+             "bucket's name; the server belongs in endpoint, and keys in credentialsSecretRef";
+    }
+  } else if (url.find("://") != std::string::npos) {
+    return "must be s3://BUCKET/PREFIX or a directory; an S3 server's address belongs in endpoint";
+  }
+  if ((location.is_s3() || !location.claim_name.empty()) &&
+      ("/" + url + "/").find("/../") != std::string::npos) {
+    return R"(must not contain "..")";
+  }
+  return "";
+}
+
+std::string WhyNotEndpoint(std::string_view endpoint) {
+  if (endpoint.find('@') != std::string_view::npos) {
+    return "must not contain credentials; put them in the Secret that credentialsSecretRef names";
+  }
+  const bool http = endpoint.starts_with("http://") || endpoint.starts_with("https://");
+  const std::string_view rest = http ? endpoint.substr(endpoint.find("//") + 2) : "";
+  if (rest.empty() || rest.starts_with('/') || rest.starts_with(':') ||
+      rest.size() > kMaxUrlBytes || !HasOnly(rest, ".-_:/[]")) {
+    return "must be a URL such as https://s3.example.com:9000, without a query";
+  }
+  return "";
+}
+
+void CheckLocationKind(const BackupLocation& location, YamlReader* reader) {
+  if (location.is_s3()) {
+    if (!location.claim_name.empty()) {
+      reader->Error("claimName", "applies only to a directory, but url is in S3");
+    }
+    if (location.ambient_credentials && !location.credentials_secret.empty()) {
+      reader->Error("ambientCredentials", "cannot be combined with credentialsSecretRef");
+    }
+    return;
+  }
+  for (const auto& [key, set] :
+       {std::pair("endpoint", !location.endpoint.empty()),
+        std::pair("region", !location.region.empty()),
+        std::pair("credentialsSecretRef", !location.credentials_secret.empty()),
+        std::pair("ambientCredentials", location.ambient_credentials)}) {
+    if (set) reader->Error(key, "applies only to a url that starts with s3://");
+  }
+}
+
+bool LooksLikeBackupId(std::string_view id) {
+  constexpr std::string_view kShape = "dddddddd-dddddd-xxxxxxxx";
+  return std::ranges::equal(id, kShape, [](char c, char shape) {
+    if (shape == '-') return c == '-';
+    return kLowerHex.substr(0, shape == 'd' ? 10 : 16).find(c) != std::string_view::npos;
+  });
+}
+
+// Kubernetes checks the ranges of the fields.
+bool LooksLikeSchedule(const std::string& schedule) {
+  std::istringstream fields(schedule);
+  int count = 0;
+  for (std::string field; fields >> field;) ++count;
+  return count == 5 && HasOnly(schedule, " *?,-/");
+}
+
+RestoreSpec ReadRestoreFrom(YamlReader reader) {
+  RestoreSpec out;
+  YamlReader location = reader.Map("location");
+  if (reader.Has("location")) out.location = ReadBackupLocation(std::move(location));
+  out.backup = reader.String("backup");
+  if (!out.backup.empty() && !LooksLikeBackupId(out.backup)) {
+    reader.Error("backup",
+                 "must be an ID such as 20261228-084600-1a2b3c4d, as `etalonctl backup list` "
+                 "shows it; omit it to restore the newest backup");
+  }
+  out.source = reader.String("source");
+  if (out.source.size() > 40 || !HasOnly(out.source, "-")) {
+    reader.Error("source", "must be the name or ID of the collection that was backed up");
+  }
+  if (!out.location && (!out.backup.empty() || !out.source.empty())) {
+    reader.Error("location", "is required with backup or source");
+  }
+  reader.Finish();
+  return out;
+}
+
+BackupSpec ReadBackup(YamlReader reader) {
+  BackupSpec out;
+  reader.Require("location", "it says where backups are kept");
+  YamlReader location = reader.Map("location");
+  if (reader.Has("location")) out.location = ReadBackupLocation(std::move(location));
+  out.schedule = reader.String("schedule");
+  if (!out.schedule.empty() && !LooksLikeSchedule(out.schedule)) {
+    reader.Error(
+        "schedule",
+        R"(must have five fields (minute, hour, day, month, weekday), such as "0 3 * * *")");
+  }
+  out.suspend = reader.Bool("suspend", false);
+  out.deadline_seconds =
+      reader.Number("deadlineSeconds", out.deadline_seconds, 1, kMaxDeadlineSeconds);
+  out.max_bytes_per_second = reader.Quantity("maxBytesPerSecond", out.max_bytes_per_second);
+  if (out.max_bytes_per_second != 0 && out.max_bytes_per_second < kMinBackupRate) {
+    reader.Error("maxBytesPerSecond", "must be at least 1Mi, or 0 for no limit");
+  }
+  YamlReader retention = reader.Map("retention");
+  out.keep_last = static_cast<std::uint32_t>(retention.Number("keepLast", 0, 0, kMaxKeptBackups));
+  out.keep_seconds = retention.Number("keepSeconds", 0, 0, kMaxKeepSeconds);
+  retention.Finish();
+  reader.Finish();
+  return out;
+}
+
+}  // namespace
+
+BackupLocation ReadBackupLocation(YamlReader reader) {
+  BackupLocation out{.url = reader.String("url")};
+  out.claim_name = ReadObjectName(&reader, "claimName", "PersistentVolumeClaim");
+  out.service_account = ReadObjectName(&reader, "serviceAccountName", "ServiceAccount");
+  out.endpoint = reader.String("endpoint");
+  out.region = reader.String("region");
+  out.ambient_credentials = reader.Bool("ambientCredentials", false);
+  YamlReader secret = reader.Map("credentialsSecretRef");
+  out.credentials_secret = ReadObjectName(&secret, "name", "Secret");
+  if (reader.Has("credentialsSecretRef") && out.credentials_secret.empty()) {
+    secret.Error("name", "must name the Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
+  }
+  secret.Finish();
+  if (const std::string why = WhyNotUrl(out); why.empty()) {
+    CheckLocationKind(out, &reader);
+  } else {
+    reader.Error("url", why);
+  }
+  if (const std::string why = WhyNotEndpoint(out.endpoint); !out.endpoint.empty() && !why.empty()) {
+    reader.Error("endpoint", why);
+  }
+  if (out.region.size() > 63 || !HasOnly(out.region, "-_.")) {
+    reader.Error("region", "must be the name of a region, such as eu-west-1");
+  }
+  reader.Finish();
+  return out;
+}
+
+void ReadRestoreAndBackup(YamlReader* spec_reader, CollectionSpec* spec) {
+  YamlReader backup = spec_reader->Map("backup");
+  if (spec_reader->Has("backup")) spec->backup = ReadBackup(std::move(backup));
+  // A key without a value counts, because ignoring it would serve an empty collection.
+  YamlReader restore = spec_reader->Map("restoreFrom");
+  if (!spec_reader->Has("restoreFrom")) return;
+  spec->restore_from = ReadRestoreFrom(std::move(restore));
+  if (spec->max_format != 0 && spec->max_format < kRestoreFormat) {
+    spec_reader->Error("restoreFrom", fmt::format("needs data format {}, but spec.maxFormat is {}",
+                                                  kRestoreFormat, spec->max_format));
+  }
+  if (spec->adopt) {
+    spec_reader->Error("restoreFrom",
+                       "cannot be combined with the annotation etalon.dev/adopt: a collection "
+                       "starts either from a backup or from existing volumes");
+  }
+}
+
+}  // namespace etalon::controller
