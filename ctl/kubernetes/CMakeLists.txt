@@ -1,10 +1,9 @@
 # How etalonctl reaches a collection on Kubernetes. No gRPC, so the sanitizer builds cover it.
 etalon_library(
   NAME ctl_kubernetes
-  SOURCES child_process.cc forward_pool.cc kubectl.cc objects.cc plugin.cc port_forward.cc router_tunnel.cc
-  HEADERS child_process.h forward_pool.h kubectl.h objects.h plugin.h port_forward.h router_tunnel.h
-  DEPS common env_posix operator_plan
+  SOURCES forward_pool.cc kubectl.cc objects.cc plugin.cc port_forward.cc router_tunnel.cc
+  HEADERS forward_pool.h kubectl.h objects.h plugin.h port_forward.h router_tunnel.h
+  DEPS child_process common env_posix operator_plan
   LIBS nlohmann_json::nlohmann_json fmt::fmt
-  TESTS child_process_test.cc forward_pool_test.cc kubectl_test.cc objects_test.cc plugin_test.cc
-        router_tunnel_test.cc)
+  TESTS forward_pool_test.cc kubectl_test.cc objects_test.cc plugin_test.cc router_tunnel_test.cc)
 set_property(TEST ctl_kubernetes APPEND PROPERTY LABELS threads)

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "common/status.h"
-#include "ctl/kubernetes/child_process.h"
 #include "ctl/kubernetes/objects.h"
+#include "env/posix/child_process.h"
 
 namespace etalon::ctl {
 

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "common/status.h"
-#include "ctl/kubernetes/child_process.h"
 #include "ctl/kubernetes/kubectl.h"
+#include "env/posix/child_process.h"
 
 namespace etalon::ctl {
 

@@ -10,3 +10,11 @@ etalon_library(
         limits_test.cc read_pool_test.cc
   TEST_DEPS sim_world)
 set_property(TEST env_posix APPEND PROPERTY LABELS threads)
+
+etalon_library(
+  NAME child_process
+  SOURCES child_process.cc
+  HEADERS child_process.h
+  DEPS common env_posix
+  TESTS child_process_test.cc)
+set_property(TEST child_process APPEND PROPERTY LABELS threads)

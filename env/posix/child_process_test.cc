@@ -1,4 +1,4 @@
-#include "ctl/kubernetes/child_process.h"
+#include "env/posix/child_process.h"
 
 #include <gtest/gtest.h>
 
@@ -9,10 +9,10 @@
 #include <string>
 #include <thread>
 
-#include "ctl/kubernetes/testing/fake_kubectl.h"
 #include "env/posix/becomes_true.h"
+#include "env/posix/temp_dir.h"
 
-namespace etalon::ctl {
+namespace etalon {
 namespace {
 
 constexpr std::chrono::minutes kChildPatience{1};
@@ -41,6 +41,11 @@ TEST(ChildProcess, CapturesBothStreamsAndTheExitCode) {
 TEST(ChildProcess, PassesArgumentsUnchanged) {
   ChildProcess child(ChildProcess::Options{{"printf", "%s|", "a b", "$HOME;*"}});
   EXPECT_EQ(child.Wait(kChildPatience).out, "a b|$HOME;*|");
+}
+
+TEST(ChildProcess, AGivenEnvironmentReplacesTheInheritedOne) {
+  ChildProcess child({.command = {"env"}, .environment = {{"A=b c", "D="}}});
+  EXPECT_EQ(child.Wait(kChildPatience).out, "A=b c\nD=\n");
 }
 
 TEST(ChildProcess, ReportsAMissingProgram) {
@@ -94,4 +99,4 @@ TEST(ChildProcessDeathTest, EndsWhenItsParentIsKilled) {
 }
 
 }  // namespace
-}  // namespace etalon::ctl
+}  // namespace etalon

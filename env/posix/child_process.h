@@ -13,7 +13,7 @@
 
 #include "common/time.h"
 
-namespace etalon::ctl {
+namespace etalon {
 
 // A program whose output is captured. It is killed when this object is destroyed, and when this
 // process ends in any way. Threads: any.
@@ -28,6 +28,8 @@ class ChildProcess {
     // terminal.
     bool interactive = false;
     std::size_t max_output = 64 << 10;  // of each stream; the rest is discarded
+    // Its whole environment, as "NAME=value". If absent, it inherits that of this process.
+    std::optional<std::vector<std::string>> environment = {};
   };
 
   struct Output {
@@ -61,4 +63,4 @@ class ChildProcess {
   std::thread thread_;
 };
 
-}  // namespace etalon::ctl
+}  // namespace etalon

@@ -1,4 +1,4 @@
-#include "ctl/kubernetes/child_process.h"
+#include "env/posix/child_process.h"
 
 #include <fcntl.h>
 #include <poll.h>
@@ -15,7 +15,7 @@
 
 #include "env/posix/fd.h"
 
-namespace etalon::ctl {
+namespace etalon {
 namespace {
 
 struct OutputPipe {
@@ -31,12 +31,19 @@ struct OutputPipe {
   Fd write;
 };
 
+std::vector<char*> NullTerminated(const std::vector<std::string>& words) {
+  std::vector<char*> pointers;
+  pointers.reserve(words.size() + 1);
+  for (const std::string& word : words) pointers.push_back(const_cast<char*>(word.c_str()));
+  pointers.push_back(nullptr);
+  return pointers;
+}
+
 // Returns the process ID, or -1 with errno set.
 pid_t ForkAndExec(const ChildProcess::Options& options, int out, int err) {
-  std::vector<char*> argv;
-  argv.reserve(options.command.size() + 1);
-  for (const std::string& word : options.command) argv.push_back(const_cast<char*>(word.c_str()));
-  argv.push_back(nullptr);
+  const std::vector<char*> argv = NullTerminated(options.command);
+  std::vector<char*> variables;
+  if (options.environment) variables = NullTerminated(*options.environment);
   const bool keep_input = options.interactive && ::isatty(STDIN_FILENO) != 0;
   const pid_t parent = ::getpid();
   const pid_t pid = ::fork();
@@ -51,7 +58,7 @@ pid_t ForkAndExec(const ChildProcess::Options& options, int out, int err) {
     // With its own process group, the children of a wrapper script can be killed too.
     ::setpgid(0, 0);
   }
-  ::execvp(argv[0], argv.data());
+  ::execvpe(argv[0], argv.data(), options.environment ? variables.data() : environ);
   ::_exit(ChildProcess::kNotStarted);
 }
 
@@ -147,4 +154,4 @@ ssize_t ChildProcess::Append(int fd, std::string* text) {
   return size;
 }
 
-}  // namespace etalon::ctl
+}  // namespace etalon
