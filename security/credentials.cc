@@ -12,6 +12,7 @@
 
 #include "common/text/text_reader.h"
 #include "security/crypto.h"
+#include "security/text_files.h"
 
 namespace etalon::security {
 namespace {
@@ -22,23 +23,6 @@ template <class T>
 Result<T> InFile(const std::string& name, Result<T> result) {
   if (!result.ok()) return result.status().Annotate(name);
   return result;
-}
-
-// The file as UTF-8, however an editor has saved it.
-Result<std::string> TextFile(const Files& files, const std::string& name) {
-  const auto found = files.find(name);
-  if (found == files.end()) return InvalidArgument("the file " + name + " is missing");
-  ETALON_ASSIGN_OR_RETURN(auto reader,
-                          text::TextReader::Open(text::MemorySource(found->second), name));
-  return reader.ReadAll(kMaxFilesBytes);
-}
-
-Result<std::string> OneLineFile(const Files& files, const std::string& name) {
-  constexpr std::string_view kSpace = " \t\r\n";
-  ETALON_ASSIGN_OR_RETURN(const std::string line, TextFile(files, name));
-  const std::size_t first = line.find_first_not_of(kSpace);
-  if (first == std::string::npos) return InvalidArgument("the file " + name + " is empty");
-  return line.substr(first, line.find_last_not_of(kSpace) + 1 - first);
 }
 
 Result<std::vector<Certificate>> CertificateFile(const Files& files, const std::string& name) {
@@ -101,6 +85,22 @@ Result<Files> ReadEachFile(const std::string& directory) {
 }
 
 }  // namespace
+
+Result<std::string> TextFile(const Files& files, const std::string& name) {
+  const auto found = files.find(name);
+  if (found == files.end()) return InvalidArgument("the file " + name + " is missing");
+  ETALON_ASSIGN_OR_RETURN(auto reader,
+                          text::TextReader::Open(text::MemorySource(found->second), name));
+  return reader.ReadAll(kMaxFilesBytes);
+}
+
+Result<std::string> OneLineFile(const Files& files, const std::string& name) {
+  constexpr std::string_view kSpace = " \t\r\n";
+  ETALON_ASSIGN_OR_RETURN(const std::string line, TextFile(files, name));
+  const std::size_t first = line.find_first_not_of(kSpace);
+  if (first == std::string::npos) return InvalidArgument("the file " + name + " is empty");
+  return line.substr(first, line.find_last_not_of(kSpace) + 1 - first);
+}
 
 Result<Files> ReadFiles(const std::string& directory) {
   constexpr int kAttempts = 3;

@@ -58,6 +58,7 @@ ARROWS = {
     "kube/informer": ["common", "env", "kube/api", "kube/objects", "kube/http/transport.h"],
     "kube/lease": ["common", "env", "kube/api", "kube/objects", "kube/http/transport.h"],
     "backup": ["common", "env", "proto", "engine/store/keys.h", "engine/bucket/chunk_records.h", "security/crypto.h"],
+    "backup/stores": ["common", "env", "security", "backup/object_store.h"],
     "sidecar": ["common", "env", "proto", "rpc", "security"],
     "ctl/files": ["common", "env", "placement"],
     "ctl/kubernetes": ["common", "env", "operator/plan/names.h", "operator/resources/labels.h"],

@@ -1,0 +1,26 @@
+// Local files, for the directory store and for the temporary files of the S3 store.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "common/status.h"
+#include "env/posix/fd.h"
+
+namespace etalon::backup {
+
+// As ErrnoStatus, but a missing permission or a read-only file system is PERMISSION_DENIED.
+Status FileFailure(int error, std::string_view action, const std::string& path);
+
+// Creates or replaces the file `path` below `root`, and the directories between them. Only their
+// owner can access them. Nothing is synced, and after a failure the file is absent.
+Result<Fd> WriteFileBelow(const std::string& root, const std::string& path, std::string_view bytes);
+
+// NOT_FOUND if it is missing, and DATA_LOSS if it is larger than `max_bytes` or no regular file.
+Result<std::string> ReadWholeFile(const std::string& path, std::uint64_t max_bytes);
+
+// The DATA_LOSS of an object that exceeds its limit.
+Status ObjectTooLarge(const std::string& name, std::uint64_t size, std::uint64_t max_bytes);
+
+}  // namespace etalon::backup
