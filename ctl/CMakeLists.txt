@@ -14,4 +14,11 @@ etalon_library(
         local_platform_test.cc store_client_test.cc verify_test.cc login_test.cc secret_files_test.cc
   TEST_DEPS security_testing)
 
-etalon_program(NAME etalonctl SOURCES main.cc DEPS ctl)
+etalon_library(
+  NAME ctl_backup
+  SOURCES backup/commands.cc backup/listing.cc backup/result_file.cc backup/runtime.cc backup/storages.cc
+  HEADERS backup/commands.h backup/listing.h backup/result_file.h backup/runtime.h backup/storages.h
+  DEPS backup backup_stores common ctl env_posix text
+  LIBS nlohmann_json::nlohmann_json fmt::fmt)
+
+etalon_program(NAME etalonctl SOURCES main.cc DEPS ctl ctl_backup)

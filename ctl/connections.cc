@@ -112,7 +112,7 @@ Result<std::shared_ptr<rpc::StorageClient>> Connections::Storage(
   // A client must not keep dialing a local port that has been released.
   if (forward)
     std::erase_if(storages_, [](const auto& entry) { return entry.second.forward.expired(); });
-  CachedClient& cached = storages_[replica.name];
+  CachedClient& cached = storages_[replica.name.empty() ? address : replica.name];
   if (!cached.client || cached.address != address || cached.credentials != credentials) {
     cached = {address, credentials, forward,
               std::make_shared<rpc::StorageClient>(
@@ -122,6 +122,22 @@ Result<std::shared_ptr<rpc::StorageClient>> Connections::Storage(
   using Owners = std::pair<std::shared_ptr<PortForward>, std::shared_ptr<rpc::StorageClient>>;
   return std::shared_ptr<rpc::StorageClient>(std::make_shared<Owners>(forward, cached.client),
                                              cached.client.get());
+}
+
+Status Connections::CallStorage(const Replica& replica,
+                                const std::function<Status(rpc::StorageClient&)>& call) {
+  for (bool first = true;; first = false) {
+    ETALON_ASSIGN_OR_RETURN(const security::SharedCredentials credentials, login_->Current());
+    ETALON_ASSIGN_OR_RETURN(const auto storage, Storage(replica, credentials));
+    Status status = call(*storage);
+    if (IsSecurityFailure(status)) {
+      if (first && login_->Recheck(credentials)) continue;
+    } else if (forwards_ && (status.reason() == Reason::kUnreachableReplicaset ||
+                             status.code() == Code::kDeadlineExceeded)) {
+      forwards_->Discard(replica.name, status);
+    }
+    return status;
+  }
 }
 
 Result<std::shared_ptr<PortForward>> Connections::Forward(const Process& process) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -29,6 +30,10 @@ class Connections {
   Status Observe(const std::vector<Replica*>& replicas, const std::vector<Router*>& routers);
   // The result keeps its port-forward open.
   Result<std::shared_ptr<rpc::StorageClient>> Storage(const Replica& replica);
+  // Returns the result of `call`, which is repeated once if the login fails and the Secret has
+  // changed. The replica's name may be empty unless ports are forwarded. Threads: any.
+  Status CallStorage(const Replica& replica,
+                     const std::function<Status(rpc::StorageClient&)>& call);
   // Null unless ports are forwarded.
   RouterTunnel* tunnel() const { return tunnel_.get(); }
 
@@ -60,7 +65,7 @@ class Connections {
   std::unique_ptr<ForwardPool> forwards_;
   std::unique_ptr<RouterTunnel> tunnel_;
   std::mutex mutex_;
-  std::map<std::string, CachedClient> storages_;  // by replica
+  std::map<std::string, CachedClient> storages_;  // by replica name, or else by address
 };
 
 }  // namespace etalon::ctl

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "common/text/text_reader.h"
+#include "ctl/backup/command_line.h"
 #include "ctl/commands.h"
 #include "ctl/kubernetes/plugin.h"
 #include "ctl/open_target.h"
@@ -32,6 +33,7 @@ struct Flags {
   KubectlOptions kubernetes;
   ImportOptions import;
   MapCallOptions map_call;
+  BackupOptions backup;
   std::optional<std::string> check;
 };
 
@@ -41,12 +43,6 @@ v1::Mode ModeOf(const std::string& name) {
   if (name == "bro") return v1::MODE_BRO;
   if (name == "bre") return v1::MODE_BRE;
   return v1::MODE_RW;
-}
-
-CLI::Validator NotEmpty() {
-  return {
-      [](const std::string& text) { return std::string(text.empty() ? "must not be empty" : ""); },
-      ""};
 }
 
 void AddRecordArguments(CLI::App* sub, Flags* f) {
@@ -349,6 +345,7 @@ int main(int argc, char** argv) {
       })
       ->add_option("--check", f.check, "Check the *.lua files of a directory, and change nothing")
       ->type_name("DIR");
+  AddBackupCommands(&app, &f.backup);
 
   try {
     std::reverse(arguments->begin(), arguments->end());  // CLI11 takes them from the back
@@ -359,6 +356,8 @@ int main(int argc, char** argv) {
   const Duration timeout = FromSeconds(f.timeout_seconds);
   const Format format = f.output == "json" ? Format::kJson : Format::kTable;
   if (!collection->empty()) f.target.kubernetes = f.kubernetes;
+  if (f.backup.verb || !f.backup.storages.empty())
+    return RunBackupCommand(f.backup, f.target, timeout, format);
   Result<Target> target = OpenTarget(f.target, timeout);
   if (target.ok()) return Finish(target->login().Explain(command(*target, format)));
   const bool offline = f.dry_run && !f.target.NamesCollection();

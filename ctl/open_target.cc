@@ -12,17 +12,6 @@
 namespace etalon::ctl {
 namespace {
 
-Result<std::shared_ptr<Login>> LoginWithDirectory(const std::string& directory) {
-  const auto read = [directory]() -> Result<security::Files> {
-    Result<security::Files> files = ReadSecretDirectory(directory);
-    if (files.status().code() != Code::kNotFound) return files;
-    return InvalidArgument(files.status().message());
-  };
-  auto login = std::make_shared<Login>(SecretSource{directory, read}, SecretUse::kAlways);
-  ETALON_RETURN_IF_ERROR(login->Current().status());
-  return login;
-}
-
 Result<std::vector<std::string>> RoutersOfDirectory(const std::string& directory) {
   ETALON_ASSIGN_OR_RETURN(const security::Files files, ReadSecretDirectory(directory));
   ETALON_ASSIGN_OR_RETURN(std::vector<std::string> routers, RoutersOfSecret(files));
@@ -50,6 +39,17 @@ Result<Target> OpenThroughRouters(const TargetOptions& options, Duration timeout
 }
 
 }  // namespace
+
+Result<std::shared_ptr<Login>> LoginWithDirectory(const std::string& directory) {
+  const auto read = [directory]() -> Result<security::Files> {
+    Result<security::Files> files = ReadSecretDirectory(directory);
+    if (files.status().code() != Code::kNotFound) return files;
+    return InvalidArgument(files.status().message());
+  };
+  auto login = std::make_shared<Login>(SecretSource{directory, read}, SecretUse::kAlways);
+  ETALON_RETURN_IF_ERROR(login->Current().status());
+  return login;
+}
 
 Result<Target> OpenTarget(const TargetOptions& options, Duration timeout) {
   const bool with_directory = options.secret_dir && !options.user;

@@ -1,6 +1,7 @@
 // Chooses the collection and the user from etalonctl's flags.
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -25,6 +26,9 @@ struct TargetOptions {
 
   bool NamesCollection() const { return !routers.empty() || kubernetes || data_dir || secret_dir; }
 };
+
+// Follows the user's Secret in `directory`. INVALID_ARGUMENT if it is missing or unusable.
+Result<std::shared_ptr<Login>> LoginWithDirectory(const std::string& directory);
 
 // `timeout` is of each request.
 Result<Target> OpenTarget(const TargetOptions& options, Duration timeout);

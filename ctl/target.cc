@@ -52,7 +52,7 @@ Result<Target> Target::OpenRouters(const std::vector<std::string>& addresses, Du
 
 void Target::SetAddressee(const Addressee& addressee) {
   addressee_ = addressee;
-  connections_ = std::make_unique<Connections>(addressee, timeout_,
+  connections_ = std::make_shared<Connections>(addressee, timeout_,
                                                platform_ ? platform_->kubectl() : nullptr, login_);
 }
 

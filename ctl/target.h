@@ -32,6 +32,8 @@ class Target {
   static Result<Target> OpenRouters(const std::vector<std::string>& addresses, Duration timeout,
                                     std::shared_ptr<Login> login = std::make_shared<Login>());
 
+  // Fills replicas() and routers(), unless they are current.
+  Status List();
   // Asks every process, at the same time. One that does not respond is not a failure, but it is
   // one if the storages reject the user.
   Status Observe();
@@ -75,13 +77,14 @@ class Target {
   std::vector<std::string> router_addresses() const;
   Duration timeout() const { return timeout_; }
   Login& login() const { return *login_; }
+  const std::shared_ptr<Login>& shared_login() const { return login_; }
+  // Unlike this object, they can be used by several threads.
+  const std::shared_ptr<Connections>& connections() const { return connections_; }
   // After Connect: what the routers were asked with.
   const security::SharedCredentials& router_credentials() const { return router_credentials_; }
 
  private:
   void SetAddressee(const Addressee& addressee);
-  // Fills replicas_ and routers_, unless they are current.
-  Status List();
   Status ListThroughRouters();
   Status ConnectThroughTunnel(RouterTunnel& tunnel);
   // As Connections::Observe, but tells a user who is not an admin from a wrong credential.
@@ -94,7 +97,7 @@ class Target {
   std::shared_ptr<Login> login_;
   bool login_follows_status_;
   Addressee addressee_;
-  std::unique_ptr<Connections> connections_;
+  std::shared_ptr<Connections> connections_;
   bool listed_ = false;
   std::vector<Replica> replicas_;
   std::vector<Router> routers_;

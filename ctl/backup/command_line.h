@@ -1,0 +1,101 @@
+// The command line of etalonctl backup and etalonctl restore. Only main.cc includes it, because
+// CLI11 is slow to compile.
+#pragma once
+
+#include <CLI/CLI.hpp>
+#include <chrono>
+#include <cstdint>
+#include <string>
+
+#include "ctl/backup/commands.h"
+
+namespace etalon::ctl {
+
+// An unset variable in a script must not select a default.
+inline CLI::Validator NotEmpty() {
+  return {
+      [](const std::string& text) { return std::string(text.empty() ? "must not be empty" : ""); },
+      ""};
+}
+
+inline CLI::App* AddBackupVerb(CLI::App* parent, BackupVerb verb, const char* name,
+                               const char* about, BackupOptions* options) {
+  CLI::App* sub = parent->add_subcommand(name, about);
+  sub->callback([options, verb] { options->verb = verb; });
+  sub->add_option("location", options->location, "A directory, or s3://BUCKET/PREFIX")->required();
+  sub->add_option("--s3-endpoint", options->s3.endpoint, "The store's URL (default: Amazon S3)")
+      ->type_name("URL")
+      ->check(NotEmpty());
+  sub->add_option("--s3-region", options->s3.region, "The bucket's region (default: us-east-1)");
+  sub->add_option("--s3-credentials", options->s3.credentials_dir,
+                  "Directory with the files AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY "
+                  "(default: the variables of these names)")
+      ->type_name("DIR")
+      ->check(NotEmpty());
+  sub->add_flag("--s3-ambient-credentials", options->s3.ambient_credentials,
+                "Without keys, use the cloud credentials of this machine or pod");
+  sub->add_option("--result-file", options->result_file, "Write the outcome here as JSON")
+      ->type_name("FILE");
+  if (verb != BackupVerb::kCreate) {
+    sub->add_option("--source", options->selector.source,
+                    "Consider only backups of the collection with this name or ID")
+        ->check(NotEmpty());
+  }
+  return sub;
+}
+
+inline void AddCreateOptions(CLI::App* sub, BackupOptions* options) {
+  constexpr std::int64_t kMaxSeconds = std::int64_t{1} << 32;
+  backup::CreateOptions& create = options->create;
+  sub->add_option("--label", create.label, "Retention applies per label (default: manual)");
+  sub->add_flag("--full", create.full, "Upload everything, and reuse no file of an older backup");
+  sub->add_flag("--from-leaders", create.from_leaders, "Read from leaders instead of followers");
+  sub->add_option("--max-bytes-per-second", create.bytes_per_second,
+                  "Limit of all reads together; 0 is no limit (default: 100Mi)")
+      ->transform(CLI::AsSizeValue(/*kb_is_1000=*/true).description(""))
+      ->type_name("SIZE");
+  sub->add_option("--workers", create.workers, "Buckets to copy at a time (default: 4)")
+      ->check(CLI::Range(1, backup::kMaxWorkers));
+  sub->add_option_function<std::int64_t>(
+         "--deadline",
+         [&create](const std::int64_t& seconds) {
+           create.deadline = std::chrono::seconds(seconds);
+         },
+         "Fail after this many seconds (default: 21600)")
+      ->check(CLI::Range(std::int64_t{1}, kMaxSeconds).description(""));
+  sub->add_option("--keep-last", options->retention.keep_last,
+                  "Afterwards, keep only this many backups of the label");
+  sub->add_option("--keep-seconds", options->retention.keep_seconds,
+                  "Afterwards, keep only backups this young; with --keep-last, either rule keeps")
+      ->check(CLI::Range(std::int64_t{0}, kMaxSeconds).description(""));
+}
+
+// `app` must have the options that select a collection.
+inline void AddBackupCommands(CLI::App* app, BackupOptions* options) {
+  app->add_option("--storage", options->storages,
+                  "For backup create and restore: connect to this storage; repeatable")
+      ->type_name("HOST:PORT")
+      ->allow_extra_args(false)
+      ->excludes("--data", "--router", "--collection", "--user");
+  std::string& id = options->selector.backup;
+  CLI::App* group = app->add_subcommand("backup", "Create, list, verify or delete backups");
+  group->require_subcommand(1);
+  AddCreateOptions(
+      AddBackupVerb(group, BackupVerb::kCreate, "create", "Back up the collection", options),
+      options);
+  AddBackupVerb(group, BackupVerb::kList, "list", "List the backups, oldest first", options);
+  AddBackupVerb(group, BackupVerb::kVerify, "verify", "Read a backup back and check it", options)
+      ->add_option("id", id, "The backup (default: the newest)")
+      ->check(NotEmpty());
+  AddBackupVerb(group, BackupVerb::kDelete, "delete",
+                "Delete a backup and the files that no other one needs", options)
+      ->add_option("id", id, "The backup")
+      ->required();
+  AddBackupVerb(app, BackupVerb::kRestore, "restore",
+                "Load a backup into a new collection that has spec.restoreFrom", options)
+      ->add_option("--backup", id, "The backup (default: the newest)")
+      ->type_name("ID")
+      ->check(NotEmpty());
+}
+
+}  // namespace etalon::ctl

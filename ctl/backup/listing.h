@@ -1,0 +1,18 @@
+// How etalonctl shows backups. Text from a manifest is escaped for the terminal.
+#pragma once
+
+#include <nlohmann/json_fwd.hpp>
+#include <vector>
+
+#include "backup/catalog.h"
+#include "backup/manifest.h"
+#include "ctl/output.h"
+
+namespace etalon::ctl {
+
+// The ID, the collection, the sizes and the times.
+nlohmann::json BackupSummary(const backup::Manifest& manifest);
+
+Table BackupTable(const std::vector<backup::ListedBackup>& backups);
+
+}  // namespace etalon::ctl

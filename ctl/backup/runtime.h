@@ -1,0 +1,43 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <mutex>
+#include <optional>
+
+#include "backup/runtime.h"
+#include "common/status.h"
+#include "common/time.h"
+#include "ctl/progress_bar.h"
+
+namespace etalon::ctl {
+
+// Runs a backup or a restore on real threads and reports on standard error. Once one exists, the
+// first SIGINT or SIGTERM makes Interrupted fail, and the second ends the process.
+class BackupRuntime final : public backup::Runtime {
+ public:
+  BackupRuntime();
+
+  SteadyTime Now() const override;
+  std::int64_t UnixMillis() const override;
+  std::uint64_t RandomId() override;
+  void Sleep(Duration duration) override;
+  Status Interrupted() const override;
+  void RunWorkers(int count, const std::function<void()>& work) override;
+  void OnProgress(const backup::Progress& progress) override;
+  // Prints at most one reason in 5 seconds.
+  void OnRetry(const Status& why) override;
+
+  // Call this before printing anything else.
+  void EraseProgress();
+
+ private:
+  std::mutex mutex_;
+  std::optional<ProgressBar> bar_;
+  SteadyTime next_report_ = SteadyTime::min();
+};
+
+// If a signal has interrupted a BackupRuntime, ends the process as that signal would have.
+void ExitIfInterrupted();
+
+}  // namespace etalon::ctl
