@@ -8,11 +8,13 @@ FROM debian:12 AS build
 SHELL ["/bin/bash", "-euc"]
 WORKDIR /src
 COPY scripts/deps.sh scripts/
-RUN . scripts/deps.sh && etalon_install_all && rm -rf /var/lib/apt/lists
+RUN . scripts/deps.sh && etalon_install_all && etalon_install "${etalon_s3_packages[@]}" && rm -rf /var/lib/apt/lists
 COPY . .
 RUN cmake --preset release && ninja -C build/release programs
 RUN for program in etalon-{operator,storage,router,sidecar} etalonctl; do \
-      images/make_image.py --strip -t "$program:docker" -o image.tar "build/release/bin/$program"; \
+      files=(); \
+      [ "$program" != etalonctl ] || files=(/usr/bin/rclone:/bin/rclone /etc/ssl/certs/ca-certificates.crt:/etc/ssl/certs/ca-certificates.crt); \
+      images/make_image.py --strip -t "$program:docker" -o image.tar "build/release/bin/$program" "${files[@]}"; \
       mkdir -p "/roots/$program"; \
       tar -xOf image.tar --wildcards '*/layer.tar' | tar -xp -C "/roots/$program"; \
     done

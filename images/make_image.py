@@ -172,6 +172,8 @@ def main():
     parser.add_argument("--files", action="store_true", help="list the files in the image")
     parser.add_argument("--sbom", metavar="FILE", help="write a list of packages and versions")
     parser.add_argument("--crates", action="append", default=[], metavar="CARGO_LOCK", help="Cargo.lock of the program, for --sbom")
+    parser.add_argument("--debian-program", action="append", default=[], metavar="FILE",
+                        help="a further program for /bin, which --sbom lists with its Debian package")
     parser.add_argument("program", help="the entry point; installed in /bin")
     parser.add_argument("file", nargs="*", metavar="FILE:PATH")
     args = parser.parse_args()
@@ -179,7 +181,9 @@ def main():
     program = "/bin/" + os.path.basename(args.program)
     files = {path: (text.encode(), 0o644) for path, text in FIXED.items()}
     loaded = set()
-    for named in [f"{args.program}:{program}", *args.file]:
+    packaged = {source: "/bin/" + os.path.basename(source) for source in args.debian_program}
+    loaded.update(packaged.values())
+    for named in [f"{args.program}:{program}", *(f"{source}:{path}" for source, path in packaged.items()), *args.file]:
         source, colon, path = named.rpartition(":")
         if not colon or not path.startswith("/"):
             parser.error(f"'{named}' must be FILE:PATH with the whole path in the image")
