@@ -257,6 +257,7 @@ void ReadSpec(YamlReader reader, CollectionSpec* spec) {
   sidecar.Ignore("image");
   sidecar.Ignore("resources");
   sidecar.Finish();
+  reader.Ignore("jobs");
   ReadZones(reader.Map("zones"), spec);
   if (reader.Has("functionsConfigMapRef"))
     ReadFunctionsRef(reader.Map("functionsConfigMapRef"), spec);
