@@ -55,6 +55,7 @@ int RunLocal(LocalFlags flags, LogLevel level, rpc::Signals* signals) {
   LoopExecutor loop(clock);
   StderrLogger log(level);
   DirectorySecretStore secrets(records->SecretsPath());
+  flags.platform.manifest = flags.manifest;
   LocalPlatform platform(flags.platform, *std::move(records), Random(OsSeed()), log);
   std::optional<GrpcAdminPort> admin(std::in_place, loop, kAdminThreads);
   ManifestFile manifest(flags.manifest, flags.platform.data_dir);
@@ -112,6 +113,7 @@ int RunLocal(LocalFlags flags, LogLevel level, rpc::Signals* signals) {
       if (manifest.spec()) {
         context.collection_name = manifest.spec()->name;
         platform.SetZones(manifest.spec()->zones);
+        platform.SetBackupWanted(manifest.spec()->backup.has_value());
         platform.SetSecurity({manifest.spec()->name, manifest.spec()->security.has_value(),
                               [&] { return keeper && keeper->mounted(); }});
         node.SetSpec(*manifest.spec());

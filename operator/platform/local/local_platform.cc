@@ -32,7 +32,12 @@ LocalPlatform::LocalPlatform(LocalOptions options, Records records, Random rando
       deployment_name_(DeploymentNameOfDirectory(options_.data_dir)),
       records_(std::move(records)),
       random_(random),
-      log_(log) {
+      log_(log),
+      restore_({.program = options_.bin_dir + "/etalonctl",
+                .data = options_.data_dir,
+                .manifest = options_.manifest,
+                .secrets = records_.SecretsPath(),
+                .log = records_.LogPath("restore")}) {
   const std::map<std::string, ProcessRecord> known = records_.processes();
   for (const auto& [name, record] : known) {
     if (record.port == 0) continue;
@@ -96,6 +101,13 @@ Observed LocalPlatform::Observe(SteadyTime now) {
   seen.forms = records_.forms();
   seen.doomed = records_.doomed();
   seen.recorded_format = records_.format();
+  seen.recorded_restore = records_.restored();
+  seen.restore_run = restore_.Observe();
+  if (backup_wanted_) {
+    seen.problems.push_back({Problem::kNoEffect, "NoEffect",
+                             "spec.backup has no effect, because scheduled backups need "
+                             "Kubernetes: remove it, and run `etalonctl backup create` instead"});
+  }
   seen.programs = programs_;
   seen.function_source = function_source_;
   std::map<std::string, StorageSeen> storages;
@@ -259,6 +271,12 @@ Status LocalPlatform::Do(SteadyTime now, const Action& action) {
     return records_.AddSettings(a->settings);
   if (const auto* a = std::get_if<CreateForm>(&action)) return records_.AddForm(a->form);
   if (const auto* a = std::get_if<RecordFormat>(&action)) return records_.AddFormat(a->format);
+  if (std::holds_alternative<RecordRestore>(action)) return records_.AddRestored();
+  if (const auto* a = std::get_if<StartRestore>(&action)) return restore_.Start(*a);
+  if (std::holds_alternative<StopRestore>(action)) {
+    restore_.Stop();
+    return OkStatus();
+  }
   if (const auto* a = std::get_if<DeleteShard>(&action)) return Delete(now, *a);
   if (const auto* a = std::get_if<controller::Adopt>(&action)) return Adopt(now, a->collection);
   return Status(Code::kUnimplemented, Reason::kNone,
@@ -385,6 +403,7 @@ std::vector<Endpoint> LocalPlatform::Endpoints() const {
 }
 
 void LocalPlatform::StopAll() {
+  restore_.Stop();
   const auto any = [this] {
     bool alive = false;
     for (const auto& [name, record] : records_.processes()) {

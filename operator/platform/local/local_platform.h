@@ -16,13 +16,15 @@
 #include "common/random.h"
 #include "operator/node/platform.h"
 #include "operator/platform/local/records.h"
+#include "operator/platform/local/restore_runner.h"
 
 namespace etalon::controller {
 
 struct LocalOptions {
   std::string data_dir;
-  std::string bin_dir;              // of etalon-storage and etalon-router
+  std::string bin_dir;              // of etalon-storage, etalon-router and etalonctl
   std::string host = kDefaultHost;  // the IP address that processes listen on and are reached at
+  std::string manifest;             // Its path. Backup directories are relative to it.
   std::uint16_t base_port = 7100;
   std::string store = "rocksdb";       // --store of storages
   bool stop_children_on_exit = false;  // they get SIGTERM when this thread ends, whatever ends it
@@ -77,6 +79,8 @@ class LocalPlatform final : public Platform {
     function_source_ = std::move(source);
   }
   void SetSecurity(LocalSecurity security) { security_ = std::move(security); }
+  // Whether the spec has `backup`, which this platform reports as having no effect.
+  void SetBackupWanted(bool wanted) { backup_wanted_ = wanted; }
   CollectionId collection() const { return records_.collection(); }
   std::vector<Endpoint> Endpoints() const;  // of those that are to run; by name
   // SIGTERM to all, SIGKILL to those that are left after the grace; blocks until all are gone.
@@ -119,6 +123,8 @@ class LocalPlatform final : public Platform {
   Records records_;
   Random random_;
   Logger& log_;
+  RestoreRunner restore_;
+  bool backup_wanted_ = false;
   std::map<std::string, std::string> zones_;
   ProgramVersions programs_;
   std::shared_ptr<const FunctionSource> function_source_;

@@ -137,6 +137,9 @@ Status Records::Load(std::uint64_t seed) {
     std::from_chars(number.data(), number.data() + number.size(), format);
     format_ = std::max(format_, format);
   }
+  const auto restored = ReadFile(dir_ + "/restored");
+  if (!restored.ok() && restored.status().code() != Code::kNotFound) return restored.status();
+  restored_ = restored.ok();
   ETALON_ASSIGN_OR_RETURN(const auto processes, ListMiddles(dir_ + "/processes", "", ".json"));
   for (const std::string& name : processes) {
     const std::string process_path = fmt::format("{}/processes/{}.json", dir_, name);
@@ -200,6 +203,12 @@ Status Records::AddFormat(std::uint32_t format) {
   ETALON_RETURN_IF_ERROR(
       CreateFile(fmt::format("{}/format-{}", dir_, format), fmt::format("{}\n", format)));
   format_ = std::max(format_, format);
+  return OkStatus();
+}
+
+Status Records::AddRestored() {
+  ETALON_RETURN_IF_ERROR(CreateFile(dir_ + "/restored", "created from a backup\n"));
+  restored_ = true;
   return OkStatus();
 }
 

@@ -4,6 +4,7 @@
 //   topology-<n>.json settings-<n>.json form-<uid>.json    made once each, never changed
 //   doomed-<uid>                      that shard was proven to be empty: its deletion has begun
 //   format-<n>                        the collection has data format n, or is being raised to it
+//   restored                          the collection starts, or started, from a backup
 //   processes/<name>.json             one for each process that should run, or is being stopped
 //   storage/<name>/                   the disk of a storage
 //   retired/<name>-<uid>-<k>/         disks that were put aside; nothing here is ever deleted
@@ -59,6 +60,7 @@ class Records {
   const Forms& forms() const { return forms_; }
   const std::set<ShardUid>& doomed() const { return doomed_; }
   std::uint32_t format() const { return format_; }  // 0: none is recorded
+  bool restored() const { return restored_; }
   const std::map<std::string, ProcessRecord>& processes() const { return processes_; }
 
   Status SetCollection(CollectionId collection);
@@ -67,6 +69,7 @@ class Records {
   Status AddForm(const v1::FormRequest& form);
   Status AddDoomed(ShardUid shard);
   Status AddFormat(std::uint32_t format);
+  Status AddRestored();
   Status PutProcess(const ProcessRecord& record);
   // Forgets the process ID of `name`, in memory only.
   void DisownProcess(const std::string& name) { processes_.at(name).process = {}; }
@@ -92,6 +95,7 @@ class Records {
   Forms forms_;
   std::set<ShardUid> doomed_;
   std::uint32_t format_ = 0;
+  bool restored_ = false;
   std::map<std::string, ProcessRecord> processes_;
 };
 

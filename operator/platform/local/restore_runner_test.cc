@@ -1,0 +1,62 @@
+#include "operator/platform/local/restore_runner.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <sys/stat.h>
+
+#include <chrono>
+#include <string>
+#include <thread>
+
+#include "env/posix/temp_dir.h"
+#include "operator/platform/local/files.h"
+
+namespace etalon::controller {
+namespace {
+
+class RestoreRunnerTest : public ::testing::Test {
+ protected:
+  void UseScript(const std::string& script) {
+    ASSERT_TRUE(ReplaceFile(program_, "#!/bin/sh\n" + script + "\n").ok());
+    ASSERT_EQ(::chmod(program_.c_str(), 0755), 0);
+  }
+  RestoreRun AwaitEnd() {
+    for (int i = 0; i < 6000 && runner_.Observe().state == RestoreRun::kRunning; ++i) {
+      std::this_thread::sleep_for(std::chrono::milliseconds(10));
+    }
+    return runner_.Observe();
+  }
+
+  TempDir dir_;
+  const std::string program_ = dir_.path() + "/etalonctl";
+  const std::string log_ = dir_.path() + "/log";
+  RestoreRunner runner_{{program_, "/data", "/m/orders.yaml", "/secrets", log_}};
+  StartRestore start_{{BackupLocation{.url = "s3://b/$(p)", .credentials_secret = "keys"}}, "d", 0};
+};
+
+TEST_F(RestoreRunnerTest, RunsEachAttemptOnceAndReportsItsOwnError) {
+  EXPECT_FALSE(runner_.Start(start_).ok()) << "the program is missing";
+  UseScript(R"(echo "$4 $7"; echo '{"error": "denied"}' >"${5#*=}"; exit 1)");
+  for (int i = 0; i < 2; ++i) {
+    ASSERT_TRUE(runner_.Start(start_).ok());
+    EXPECT_EQ(AwaitEnd().message, "denied");
+  }
+  EXPECT_EQ(*ReadFile(log_), "--s3-credentials=/secrets/keys s3://b/$(p)\n");
+
+  UseScript("kill -9 $$");
+  start_.attempt = 1;
+  ASSERT_TRUE(runner_.Start(start_).ok());
+  EXPECT_THAT(AwaitEnd().message, ::testing::HasSubstr("killed by signal 9"));
+  EXPECT_EQ(runner_.Observe().exit_code, -1);
+}
+
+TEST_F(RestoreRunnerTest, StopsARunInProgress) {
+  UseScript("exec sleep 600");
+  ASSERT_TRUE(runner_.Start(start_).ok());
+  EXPECT_EQ(runner_.Observe().state, RestoreRun::kRunning);
+  runner_.Stop();
+  EXPECT_EQ(runner_.Observe().state, RestoreRun::kNone);
+}
+
+}  // namespace
+}  // namespace etalon::controller
