@@ -53,6 +53,11 @@ inline void AddCreateOptions(CLI::App* sub, BackupOptions* options) {
   sub->add_option("--max-bytes-per-second", create.bytes_per_second,
                   "Limit of all reads together; 0 is no limit (default: 100Mi)")
       ->transform(CLI::AsSizeValue(/*kb_is_1000=*/true).description(""))
+      // A later transform runs first. AsSizeValue would turn a negative number into a huge one.
+      ->transform([](const std::string& text) {
+        if (text.find('-') != std::string::npos) throw CLI::ValidationError("must not be negative");
+        return text;
+      })
       ->type_name("SIZE");
   sub->add_option("--workers", create.workers, "Buckets to copy at a time (default: 4)")
       ->check(CLI::Range(1, backup::kMaxWorkers));
