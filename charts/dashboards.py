@@ -61,6 +61,11 @@ COLLECTION = [
      [(f"sum by (shard) (rate(etalon_cold_reads_total{{{OF}}}{RATE}))", "{{shard}}")], {}),
     (8, "lines", "Write backpressure", "percentunit",
      [(f"max by (shard) (etalon_store_pressure_ratio{{{OF}}})", "{{shard}}")], {}),
+    (6, "lines", "Time since the last backup", "s",
+     [(f"time() - max(etalon_backup_last_{result}_timestamp_seconds{{{OF}}})", result) for result in ("success", "failure")], {}),
+    (6, "lines", "Backup duration", "s", [(f"max(etalon_backup_last_duration_seconds{{{OF}}})", "duration")], {}),
+    (6, "lines", "Backup size", "bytes", [(f"max by (size) (etalon_backup_last_size_bytes{{{OF}}})", "{{size}}")], {}),
+    (6, "lines", "Restore progress", "percentunit", [(f"max(etalon_restore_progress_ratio{{{OF}}})", "loaded")], {}),
 ]
 
 ROUTER = [

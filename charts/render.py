@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Makes what is generated in charts/: the dashboards; the definition of the ShardedCollection in the operator's chart, and
+"""Makes what is generated in charts/: the dashboards; the CRDs in the operator's chart, and
 the schema of a collection's values, both from crds/; install.yaml from the operator's chart, for people without Helm. With
 --check nothing is written, and what is not current is named."""
 
@@ -14,9 +14,10 @@ import dashboards
 CHARTS = pathlib.Path(__file__).resolve().parent
 PROGRAMS = CHARTS.parent / "build/e2e/bin"
 DEFINITION = CHARTS.parent / "crds/sharding.etalon.dev_shardedcollections.yaml"
+BACKUP_DEFINITION = CHARTS.parent / "crds/sharding.etalon.dev_collectionbackups.yaml"
 
 HEAD = """\
-# The Etalon operator and the ShardedCollection CRD: kubectl apply -f install.yaml
+# The Etalon operator and its CRDs: kubectl apply -f install.yaml
 # Generated from charts/etalon by charts/render.py; a test checks that it is current.
 apiVersion: v1
 kind: Namespace
@@ -91,6 +92,7 @@ def main():
     stale = 0
     made = {f"etalon/dashboards/{name}.json": lambda text=text: text for name, text in dashboards.all_of_them().items()}
     made["etalon/crd.yaml"] = DEFINITION.read_text
+    made["etalon/crd-backups.yaml"] = BACKUP_DEFINITION.read_text
     made["sharded-collection/values.schema.json"] = schema_of_collection
     made["install.yaml"] = plain_yaml  # of the chart as it is after the others
     for name, make in made.items():

@@ -117,7 +117,10 @@ metrics::Families FamiliesOf(const Controller* controller, const kube::Client& c
                      {"services", cluster.services.counters()},
                      {"serviceaccounts", cluster.accounts.counters()},
                      {"poddisruptionbudgets", cluster.budgets.counters()},
-                     {"nodes", cluster.nodes.counters()}};
+                     {"nodes", cluster.nodes.counters()},
+                     {"jobs", cluster.jobs.counters()},
+                     {"cronjobs", cluster.cron_jobs.counters()},
+                     {"collectionbackups", controller->backups().counters()}};
   metrics::Families out = OperatorFamilies(facts);
   for (auto& family : CollectionFamilies(controller->Collections()))
     out.push_back(std::move(family));

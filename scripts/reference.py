@@ -16,6 +16,7 @@ import protos
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 DEFINITION = ROOT / "crds/sharding.etalon.dev_shardedcollections.yaml"
+BACKUP_DEFINITION = ROOT / "crds/sharding.etalon.dev_collectionbackups.yaml"
 HISTORY = ROOT / "proto/history.txt"
 
 HISTORY_HEAD = """\
@@ -26,7 +27,13 @@ COLLECTION_HEAD = """\
 # ShardedCollection
 
 Generated from `crds/` by `scripts/reference.py`. In a cluster, run `kubectl explain shcol.spec --recursive`.
-See also [conditions](conditions.md).
+See also [conditions](conditions.md) and [CollectionBackup](collection-backup.md).
+"""
+BACKUP_HEAD = """\
+# CollectionBackup
+
+Generated from `crds/` by `scripts/reference.py`. In a cluster, run `kubectl explain colbackup.spec --recursive`.
+See also [backups on Kubernetes](../operate/scheduled-backups.md).
 """
 API_HEAD = """\
 # API
@@ -123,8 +130,8 @@ def refusals(schema, path, seen):
         yield from refusals(schema["items"], path + "[]", seen)
 
 
-def crd_version() -> dict[str, Any]:
-    return yaml.safe_load(DEFINITION.read_text())["spec"]["versions"][0]
+def crd_version(definition: pathlib.Path) -> dict[str, Any]:
+    return yaml.safe_load(definition.read_text())["spec"]["versions"][0]
 
 
 def undescribed(schema: dict[str, Any], path: str = "") -> Iterator[str]:
@@ -137,12 +144,12 @@ def undescribed(schema: dict[str, Any], path: str = "") -> Iterator[str]:
         yield from undescribed(field, here + ".")
 
 
-def collection_page():
-    version = crd_version()
+def crd_page(definition: pathlib.Path, head: str) -> str:
+    version = crd_version(definition)
     schema = version["schema"]["openAPIV3Schema"]
     spec, status = schema["properties"]["spec"], schema["properties"]["status"]
     return "\n".join([
-        COLLECTION_HEAD,
+        head,
         schema["description"].strip() + "\n",
         "## Spec\n",
         table(["field", "type", "default", "meaning"], fields(spec, "", {})),
@@ -261,8 +268,9 @@ def main():
     history = read_history()
     broken = list(protos.what_breaks(history, types))
     broken += [f"{name} is public and has no comment: add one in its .proto file" for name in undocumented(types)]
-    broken += [f"{name} has no description: add one in {DEFINITION.relative_to(ROOT)}"
-               for name in undescribed(crd_version()["schema"]["openAPIV3Schema"])]
+    broken += [f"{name} has no description: add one in {definition.relative_to(ROOT)}"
+               for definition in (DEFINITION, BACKUP_DEFINITION)
+               for name in undescribed(crd_version(definition)["schema"]["openAPIV3Schema"])]
     for sentence in broken:
         print(sentence)
     if broken:
@@ -272,7 +280,8 @@ def main():
     stale = 0
     for path, text in {
         HISTORY: HISTORY_HEAD + "".join(f"{name} {member} {was}\n" for (name, member), was in sorted(history.items())),
-        ROOT / "docs/reference/collection.md": collection_page(),
+        ROOT / "docs/reference/collection.md": crd_page(DEFINITION, COLLECTION_HEAD),
+        ROOT / "docs/reference/collection-backup.md": crd_page(BACKUP_DEFINITION, BACKUP_HEAD),
         ROOT / "docs/reference/api.md": grpc_page(API_HEAD, types, [STORE], dict.fromkeys(api, "")),
         ROOT / "docs/reference/router-api.md": grpc_page(ROUTER_API_HEAD, types, ["Router"], dict.fromkeys(router, "")),
         ROOT / "docs/reference/admin-api.md": grpc_page(ADMIN_API_HEAD, types, ADMIN_SERVICES,

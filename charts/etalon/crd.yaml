@@ -24,6 +24,7 @@ spec:
     - {name: Disbalance, type: string, jsonPath: .status.disbalance, description: Largest deviation of a shard from its etalon}
     - {name: Step, type: string, jsonPath: .status.resharding.step, description: Current resharding step}
     - {name: Format, type: integer, priority: 1, jsonPath: .status.format, description: Data format in force}
+    - {name: Backup, type: date, priority: 1, jsonPath: .status.backup.lastSuccess.time, description: Time since the last successful backup}
     - {name: Age, type: date, jsonPath: .metadata.creationTimestamp, description: Time since creation}
     schema:
       openAPIV3Schema:
@@ -40,6 +41,12 @@ spec:
           message: 'the name must be at most 40 characters: pod names and labels are derived from it; choose a shorter one'
         - rule: self.metadata.name.size() > 40 || self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
           message: 'the name must consist of lowercase letters, digits and "-", begin with a letter and not end with "-": Services are named after it'
+        # It can be added back if it was removed before the restore had finished.
+        - rule: >-
+            !has(self.spec.restoreFrom) || has(oldSelf.spec.restoreFrom) ||
+            has(self.status) && has(self.status.conditions) && self.status.conditions.exists(c, c.type == 'Restored' && c.status == 'False')
+          fieldPath: .spec.restoreFrom
+          message: 'can be set only at creation: restore into a new collection'
         # Where the cluster cannot enlarge volumes, a size that was raised can be taken back: to what they have.
         - rule: >-
             !isQuantity(string(self.spec.storage.dataVolumeClaim.resources.requests.storage)) ||
@@ -62,7 +69,7 @@ spec:
             required: [version, shardNum, shardBy]
             description: Desired state of the collection.
             x-kubernetes-validations:
-            - rule: oldSelf.hasValue() || self.bucketCount < 1 || self.shardNum <= self.bucketCount
+            - rule: oldSelf.hasValue() || has(self.restoreFrom) || self.bucketCount < 1 || self.shardNum <= self.bucketCount
               optionalOldSelf: true
               fieldPath: .shardNum
               messageExpression: "'must be at most bucketCount (%d) when the collection is created: lower shardNum or raise bucketCount, which cannot be changed later'.format([self.bucketCount])"
@@ -74,6 +81,9 @@ spec:
             - rule: '!has(self.users) || size(self.users) == 0 || has(self.security)'
               fieldPath: .users
               message: 'users need spec.security: add `security: {}` to turn it on'
+            - rule: '!has(self.restoreFrom) || !has(self.maxFormat) || self.maxFormat >= 5'
+              fieldPath: .maxFormat
+              message: must be at least 5 with restoreFrom
             properties:
               version:
                 type: string
@@ -430,7 +440,7 @@ spec:
                         type: array
                         maxItems: 32
                         x-kubernetes-list-type: atomic
-                        description: Additional mounts of the storage or router container.
+                        description: Additional mounts of the main container.
                         items: {type: object, x-kubernetes-preserve-unknown-fields: true}
                       serviceAccountName: {type: string, maxLength: 253, description: ServiceAccount that the pods run as.}
                       env:
@@ -594,6 +604,103 @@ spec:
                             x-kubernetes-list-type: set
                             items: {type: string, enum: [Read, Write, Function]}
                             description: Any of Read, Write and Function. None implies another.
+              restoreFrom:
+                type: object
+                description: >-
+                  Fills a new collection from a backup, which must have the same bucketCount and shardBy. The collection serves nothing
+                  until the Restored condition is true. This can be set only at creation, corrected during the restore, and removed after
+                  it. {} waits for you to run etalonctl restore.
+                x-kubernetes-validations:
+                - rule: has(self.location) || !has(self.backup) && !has(self.source)
+                  fieldPath: .location
+                  message: is required with backup or source
+                properties:
+                  location: &location
+                    type: object
+                    required: [url]
+                    description: Where the backups are kept.
+                    x-kubernetes-validations:
+                    - rule: self.url.startsWith('s3://') != has(self.claimName)
+                      fieldPath: .claimName
+                      message: is required if url is a directory, and not allowed if it is in S3
+                    - rule: "!self.url.startsWith('s3://') || has(self.credentialsSecretRef) != (has(self.ambientCredentials) && self.ambientCredentials)"
+                      fieldPath: .credentialsSecretRef
+                      message: S3 needs either credentialsSecretRef or ambientCredentials, and not both
+                    - rule: "self.url.startsWith('s3://') || !has(self.endpoint) && !has(self.region) && !has(self.credentialsSecretRef) && !(has(self.ambientCredentials) && self.ambientCredentials)"
+                      fieldPath: .url
+                      message: must start with s3:// if endpoint, region or credentials are set
+                    properties:
+                      url:
+                        type: string
+                        minLength: 1
+                        maxLength: 1024
+                        description: s3://BUCKET/PREFIX, or a directory inside the claim. Locally, a directory is relative to that of the manifest.
+                        x-kubernetes-validations:
+                        - rule: self.matches('^s3://[-._a-zA-Z0-9]+(/|$)') || !self.contains('://')
+                          message: must be s3://BUCKET/PREFIX or a directory; the server's address belongs in endpoint
+                        - rule: "!self.matches('(^|/)[.][.](/|$)|[[:cntrl:]]')"
+                          message: must not contain ".." or control characters
+                      claimName: {type: string, maxLength: 253, pattern: '^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$', description: PersistentVolumeClaim that holds the directory.}
+                      endpoint:
+                        type: string
+                        maxLength: 1024
+                        description: URL of an S3-compatible server. If absent, Amazon S3 is used.
+                        x-kubernetes-validations:
+                        - rule: self.matches('^https?://[-._a-zA-Z0-9\\[][-._:/a-zA-Z0-9\\[\\]]*$')
+                          message: must be a URL such as https://s3.example.com:9000, without credentials or a query
+                      region: {type: string, maxLength: 63, pattern: '^[-._a-zA-Z0-9]+$', description: 'Region of the bucket, such as eu-west-1.'}
+                      credentialsSecretRef:
+                        type: object
+                        required: [name]
+                        description: Secret with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and optionally AWS_SESSION_TOKEN and ca.crt.
+                        properties:
+                          name: {type: string, maxLength: 253, pattern: '^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$', description: Name of a Secret in the same namespace.}
+                      ambientCredentials: {type: boolean, description: 'Uses the cloud identity of the pod or its node, which may involve the metadata service.'}
+                      serviceAccountName: {type: string, maxLength: 253, pattern: '^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$', description: 'ServiceAccount of the Jobs, for ambient credentials. Only with this field may their pods get a token.'}
+                  backup: {type: string, maxLength: 24, pattern: '^[0-9]{8}-[0-9]{6}-[0-9a-f]{8}$', description: 'ID of the backup. If absent, the newest is restored.'}
+                  source: {type: string, maxLength: 40, pattern: '^[-a-zA-Z0-9]+$', description: 'Name or ID of the collection that was backed up, if the location holds several.'}
+              backup:
+                type: object
+                required: [location]
+                description: Scheduled backups, and the default location of CollectionBackups. Kubernetes only.
+                properties:
+                  location: *location
+                  schedule:
+                    type: string
+                    maxLength: 256
+                    description: When to back up, as five cron fields in UTC. If absent, backups run only on demand.
+                    x-kubernetes-validations:
+                    - rule: self.matches('^ *([-*?,/a-zA-Z0-9]+ +){4}[-*?,/a-zA-Z0-9]+ *$')
+                      message: must have five fields (minute, hour, day, month, weekday), such as "0 3 * * *"
+                  suspend: {type: boolean, default: false, description: Starts no more scheduled backups. One that is running continues.}
+                  deadlineSeconds: {type: integer, format: int64, minimum: 1, maximum: 2592000, default: 21600, description: A scheduled backup fails if it has not finished within this time.}
+                  maxBytesPerSecond:
+                    x-kubernetes-int-or-string: true
+                    default: 100Mi
+                    maxLength: 32
+                    description: Limit on the rate at which a backup reads from all storages together. 0 means no limit.
+                    x-kubernetes-validations:
+                    - rule: >-
+                        string(self) == '0' || string(self).matches('^([0-9]+|[0-9]+([.][0-9]+)?([kMGTPE]|[KMGTPE]i|[eE][0-9]{1,2}))$') &&
+                        !quantity(string(self)).isLessThan(quantity('1Mi'))
+                      message: must be a number of bytes of at least 1Mi, or 0 for no limit
+                  retention:
+                    type: object
+                    description: >-
+                      Applied to the scheduled backups after each successful one. A backup is kept if either rule keeps it, and the newest
+                      is always kept. Without any rule, all are kept.
+                    properties:
+                      keepLast: {type: integer, format: int32, minimum: 0, maximum: 1000000, description: Keeps this many of the newest backups.}
+                      keepSeconds: {type: integer, format: int64, minimum: 0, maximum: 3153600000, description: Keeps the backups that are younger than this.}
+              jobs:
+                type: object
+                description: >-
+                  Pods that create, delete and restore backups. They inherit imagePullSecrets, securityContext, nodeSelector, tolerations
+                  and serviceAccountName from router.pod, unless these are set here.
+                properties:
+                  image: *image
+                  resources: *resources
+                  pod: *pod
           status:
             type: object
             description: Observed state of the collection. Written by the operator.
@@ -657,13 +764,39 @@ spec:
                   startTime: {type: string, format: date-time, description: When the resharding started.}
                   lastProgressTime: {type: string, format: date-time, description: When the resharding last made progress.}
                   message: {type: string, description: 'What the operator is waiting for, and the next step.'}
+              backup:
+                type: object
+                description: State of the scheduled backups and the CollectionBackups.
+                properties:
+                  scheduledSince: {type: string, format: date-time, description: When the schedule was set or resumed. Absent while it is suspended.}
+                  message: {type: string, description: What keeps the schedule or its current Job from working.}
+                  lastSuccess:
+                    type: object
+                    description: The last backup that succeeded.
+                    properties:
+                      time: {type: string, format: date-time, description: When it finished.}
+                      job: {type: string, description: Name of its Job.}
+                      backupID: {type: string, description: ID of the backup in its location.}
+                      records: {type: integer, format: int64, description: Number of records.}
+                      bytes: {type: integer, format: int64, description: Uncompressed size.}
+                      storedBytes: {type: integer, format: int64, description: 'Compressed size, including the files shared with earlier backups.'}
+                      uploadedBytes: {type: integer, format: int64, description: Compressed size of the files that this backup added.}
+                      durationMilliseconds: {type: integer, format: int64, description: Time that the successful attempt took.}
+                      message: {type: string, description: 'Why the retention failed afterwards, if it did.'}
+                  lastFailure:
+                    type: object
+                    description: The last backup Job that failed. It stays after a later success.
+                    properties:
+                      time: {type: string, format: date-time, description: When it failed.}
+                      job: {type: string, description: Name of the Job.}
+                      message: {type: string, description: Cause of the failure.}
               conditions:
                 type: array
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys: [type]
                 description: >-
                   Ready, Available, Reconciling, Stalled, Resharding, ScaleDownBlocked, TopologyConverged, FormatUpToDate,
-                  FunctionsReady, Paused, Secure and others.
+                  FunctionsReady, Paused, Restored, Secure and others.
                 items:
                   type: object
                   required: [type, status, lastTransitionTime, reason, message]

@@ -208,6 +208,20 @@ groups:
       description: The previous certificates and users stay in force, but the process cannot restart. Its log names the file.
       runbook_url: docs/runbooks/EtalonSecurityFilesInvalid.md
 
+- name: etalon-backups
+  rules:
+  # The chart replaces the threshold with monitoring.backupMaxAgeSeconds.
+  - alert: EtalonBackupTooOld
+    expr: |
+      time() - max by (namespace, collection) (etalon_backup_schedule_start_timestamp_seconds) > 93600
+        unless time() - max by (namespace, collection) (etalon_backup_last_success_timestamp_seconds) <= 93600
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: '{{ $labels.collection }} has no recent backup'
+      description: No backup has succeeded for 93600 seconds, although there is a schedule. Check status.backup.
+      runbook_url: docs/runbooks/EtalonBackupTooOld.md
+
 - name: etalon-operator
   rules:
   - alert: EtalonOperatorDown

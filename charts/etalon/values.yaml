@@ -1,5 +1,5 @@
-# Prefix of all image names: etalon-operator, and etalon-storage, etalon-router and etalon-sidecar unless a collection
-# overrides them. For a mirror: registry.example/etalon/
+# Prefix of all image names: etalon-operator, and etalon-storage, etalon-router, etalon-sidecar and etalonctl unless a
+# collection overrides them. For a mirror: registry.example/etalon/
 imagePrefix: etalon/
 
 image:
@@ -18,12 +18,12 @@ clusterDomain: cluster.local
 logLevel: info           # debug, info, warning, error
 
 crd:
-  install: true          # skipped if another release owns the CRD
-  keep: true             # keep the CRD on uninstall; deleting it deletes every collection
+  install: true          # skipped if another release owns the CRDs
+  keep: true             # keep the CRDs on uninstall; deleting them deletes every collection
 
 rbac:
   create: true
-  # Extend the built-in view and edit roles to collections.
+  # Extend the built-in view and edit roles to collections and their backups.
   aggregate: true
   # Allow the operator to get, create, patch and delete Secrets by name, and to annotate pods. Only spec.security needs this.
   secrets: true
@@ -55,6 +55,8 @@ monitoring:
   podMonitors: false
   interval: 15s
   rules: false
+  # EtalonBackupTooOld fires if a collection with a schedule has had no successful backup for this long: 26 hours.
+  backupMaxAgeSeconds: 93600
   # Prepended to each alert's docs/runbooks/ path: the URL of your copy of the repository.
   runbookPrefix: ""
   dashboards: false      # as ConfigMaps with the label grafana_dashboard

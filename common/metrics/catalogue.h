@@ -224,6 +224,19 @@ inline constexpr auto kFamilies = [] {
             "1 while a shard cannot be removed, otherwise 0"),
       Gauge(kCollection, "etalon_collection_certificate_expiry_seconds", {"certificate"},
             "Time until the earliest issued certificate expires (certificate: leaf, ca)"),
+      Gauge(kCollection, "etalon_backup_schedule_start_timestamp_seconds", {},
+            "When the backup schedule was set or resumed, in Unix time; absent without a schedule "
+            "and while it is suspended"),
+      Gauge(kCollection, "etalon_backup_last_success_timestamp_seconds", {},
+            "When the last successful backup finished, in Unix time"),
+      Gauge(kCollection, "etalon_backup_last_failure_timestamp_seconds", {},
+            "When a backup last failed, in Unix time"),
+      Gauge(kCollection, "etalon_backup_last_duration_seconds", {},
+            "Duration of the last successful backup"),
+      Gauge(kCollection, "etalon_backup_last_size_bytes", {"size"},
+            "Size of the last successful backup (size: uncompressed, stored, uploaded)"),
+      Gauge(kCollection, "etalon_restore_progress_ratio", {},
+            "Share of the backup that a restore has loaded, from 0 to 1"),
   });
 }();
 

@@ -15,7 +15,10 @@ import (
 	"etalon.dev/e2e/cluster"
 )
 
-const definition = "shardedcollections.sharding.etalon.dev"
+const (
+	definition       = "shardedcollections.sharding.etalon.dev"
+	backupDefinition = "collectionbackups.sharding.etalon.dev"
+)
 
 var (
 	kube cluster.Cluster
@@ -140,7 +143,7 @@ func TestRefusedValues(t *testing.T) {
 func TestEveryTemplateIsTaken(t *testing.T) {
 	kubectl(t, "", "apply", "--server-side", "-f", filepath.Join(root, "crds"))
 	kubectl(t, "", "wait", "--for=condition=Established", "--timeout=30s", "crd/"+definition)
-	t.Cleanup(func() { remove(t, "crd/"+definition) })
+	t.Cleanup(func() { remove(t, "crd/"+definition, "crd/"+backupDefinition) })
 	place := namespace(t, "dry")
 	for _, test := range []struct {
 		chart string
@@ -169,7 +172,7 @@ func replicas(t *testing.T, place string) string {
 // The operator comes and goes; collections and their definition stay.
 func TestInstallUpgradeUninstall(t *testing.T) {
 	place, shop := namespace(t, "operators"), namespace(t, "customers")
-	t.Cleanup(func() { remove(t, "crd/"+definition) })
+	t.Cleanup(func() { remove(t, "crd/"+definition, "crd/"+backupDefinition) })
 	wantText(t, helm(t, "install", "etalon", chart("etalon"), "-n", place), "--set networkPolicy.operatorNamespace=operators")
 	if got := replicas(t, place); got != "2" {
 		t.Errorf("%s replicas", got)
@@ -193,7 +196,7 @@ func TestInstallUpgradeUninstall(t *testing.T) {
 		t.Errorf("the definition has the short names %s", got)
 	}
 
-	wantText(t, helm(t, "uninstall", "etalon", "-n", place), "[CustomResourceDefinition] "+definition)
+	wantText(t, helm(t, "uninstall", "etalon", "-n", place), "[CustomResourceDefinition] "+definition, "[CustomResourceDefinition] "+backupDefinition)
 	if got := kubectl(t, "", "get", "deployment,service,serviceaccount,role", "-n", place, "-o", "name", "-l", "app.kubernetes.io/name=etalon"); got != "" {
 		t.Errorf("left: %s", got)
 	}
@@ -222,7 +225,7 @@ func TestRightsOfTheOperator(t *testing.T) {
 	}{{"all", ""}, {"one", "shop-one"}} {
 		t.Run(test.name, func(t *testing.T) {
 			place, shop := namespace(t, "operator-"+test.name), namespace(t, "shop-"+test.name)
-			t.Cleanup(func() { remove(t, "crd/"+definition) })
+			t.Cleanup(func() { remove(t, "crd/"+definition, "crd/"+backupDefinition) })
 			helm(t, "install", "etalon", chart("etalon"), "-n", place, "--set", "watchNamespace="+test.watch)
 			t.Cleanup(func() { _, _ = cluster.Helm(context.Background(), kube, "uninstall", "etalon", "-n", place) })
 			kubectl(t, "", "wait", "--for=condition=Established", "--timeout=30s", "crd/"+definition)

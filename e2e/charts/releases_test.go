@@ -50,7 +50,7 @@ func TestReleasesSideBySide(t *testing.T) {
 		{"etalon-b", here, namespace(t, "team-b")},
 		{"etalon", there, namespace(t, "team-c")},
 	}
-	t.Cleanup(func() { remove(t, "crd/"+definition) })
+	t.Cleanup(func() { remove(t, "crd/"+definition, "crd/"+backupDefinition) })
 	for _, r := range releases {
 		r.upgrade(t)
 		t.Cleanup(func() { _, _ = cluster.Helm(context.Background(), kube, "uninstall", r.name, "-n", r.namespace) })
@@ -64,6 +64,10 @@ func TestReleasesSideBySide(t *testing.T) {
 		if rules := render(t, "etalon", "rbac.yaml", "rbac: {secrets: false}"); strings.Contains(rules, "[secrets]") {
 			t.Errorf("rbac.secrets=false grants access to Secrets:\n%s", rules)
 		}
+	})
+	t.Run("age of backups", func(t *testing.T) {
+		rules := render(t, "etalon", "prometheusrule.yaml", "monitoring: {rules: true, backupMaxAgeSeconds: 2600000}")
+		wantText(t, rules, "> 2600000", "<= 2600000", "for 2600000 seconds")
 	})
 	t.Run("CRD", func(t *testing.T) {
 		for i, r := range releases {
@@ -85,6 +89,7 @@ func TestReleasesSideBySide(t *testing.T) {
 func checkPermissions(t *testing.T, r release, foreign string) {
 	for _, action := range []string{"get shardedcollections", "patch shardedcollections", "get statefulsets", "get deployments",
 		"get replicasets", "get services", "get serviceaccounts", "get poddisruptionbudgets", "get pods",
+		"create jobs", "patch cronjobs", "watch collectionbackups", "patch collectionbackups",
 		"get persistentvolumeclaims", "list events.events.k8s.io", "get secrets", "create secrets", "patch secrets", "delete secrets"} {
 		if !r.may(t, r.watch, action) || r.may(t, foreign, action) {
 			t.Errorf("%s must be allowed in %s only", action, r.watch)

@@ -59,10 +59,10 @@ func start(ctx context.Context) (err error) {
 		return err
 	}
 	file = filepath.Join(root, "crds", "sharding.etalon.dev_shardedcollections.yaml")
-	if _, err := cluster.Kubectl(ctx, kube, "", "apply", "-f", file); err != nil { // client-side, as people do it
+	if _, err := cluster.Kubectl(ctx, kube, "", "apply", "-f", filepath.Dir(file)); err != nil { // client-side, as people do it
 		return err
 	}
-	if _, err = cluster.Kubectl(ctx, kube, "", "wait", "--for=condition=Established", "--timeout=30s", "-f", file); err != nil {
+	if _, err = cluster.Kubectl(ctx, kube, "", "wait", "--for=condition=Established", "--timeout=30s", "-f", filepath.Dir(file)); err != nil {
 		return err
 	}
 	_, err = cluster.Kubectl(ctx, kube, "", "api-resources") // what kubectl remembers is of before

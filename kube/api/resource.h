@@ -25,12 +25,16 @@ inline constexpr Resource kNodes{"", "v1", "nodes", "Node", false};
 inline constexpr Resource kStatefulSets{"apps", "v1", "statefulsets", "StatefulSet"};
 inline constexpr Resource kDeployments{"apps", "v1", "deployments", "Deployment"};
 inline constexpr Resource kReplicaSets{"apps", "v1", "replicasets", "ReplicaSet"};
+inline constexpr Resource kJobs{"batch", "v1", "jobs", "Job"};
+inline constexpr Resource kCronJobs{"batch", "v1", "cronjobs", "CronJob"};
 inline constexpr Resource kDisruptionBudgets{"policy", "v1", "poddisruptionbudgets",
                                              "PodDisruptionBudget"};
 inline constexpr Resource kLeases{"coordination.k8s.io", "v1", "leases", "Lease"};
 inline constexpr Resource kEvents{"events.k8s.io", "v1", "events", "Event"};
 inline constexpr Resource kCollections{"sharding.etalon.dev", "v1alpha1", "shardedcollections",
                                        "ShardedCollection"};
+inline constexpr Resource kBackups{"sharding.etalon.dev", "v1alpha1", "collectionbackups",
+                                   "CollectionBackup"};
 
 struct ObjectKey {
   std::string ns;  // empty: cluster-wide, or in a path: all namespaces

@@ -53,6 +53,12 @@ TEST(WallTimeTest, AsTheApiWritesIt) {
   EXPECT_EQ(TimeText(time), "2026-12-17T14:40:28Z");
   EXPECT_EQ(MicroTimeText(time), "2026-12-17T14:40:28.012345Z");
   EXPECT_EQ(MicroTimeText(std::chrono::microseconds(0)), "1970-01-01T00:00:00.000000Z");
+  EXPECT_EQ(ParseTime(TimeText(time)), std::chrono::floor<std::chrono::seconds>(time));
+  for (const char* text :
+       {"", "2026-02-30T14:40:28Z", "2026-12-17T24:40:28Z", "2026-12-17 14:40:28Z",
+        "2026-12-17T14:40:-8Z", "2026-12-17T14:40:28+01:00"}) {
+    EXPECT_FALSE(ParseTime(text).has_value()) << text;
+  }
 }
 
 }  // namespace

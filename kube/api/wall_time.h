@@ -1,10 +1,11 @@
-// Times that are written into objects, for people and because the API asks for them. Nothing here
-// decides by them.
+// Wall-clock times as objects have them. Only the deadlines of backups depend on them.
 #pragma once
 
 #include <chrono>
 #include <functional>
+#include <optional>
 #include <string>
+#include <string_view>
 
 namespace etalon::kube {
 
@@ -12,5 +13,7 @@ using WallTime = std::function<std::chrono::microseconds()>;  // since 1970, UTC
 
 std::string TimeText(std::chrono::microseconds since_1970);       // "2026-12-17T14:40:28Z"
 std::string MicroTimeText(std::chrono::microseconds since_1970);  // "2026-12-17T14:40:28.012345Z"
+// The inverse of TimeText. nullopt for any other text.
+std::optional<std::chrono::seconds> ParseTime(std::string_view text);
 
 }  // namespace etalon::kube

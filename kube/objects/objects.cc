@@ -213,8 +213,9 @@ void ReadContainerStatus(const Field& status, std::vector<Container>& containers
   const Field now = state["terminated"];
   const Field end = now ? now : status["lastState"]["terminated"];
   if (end) {
-    found->last_end = std::make_shared<ContainerEnd>(ContainerEnd{
-        end["exitCode"].Whole<std::int32_t>(), end["reason"].Text(), end["message"].Text()});
+    found->last_end = std::make_shared<ContainerEnd>(
+        ContainerEnd{end["exitCode"].Whole<std::int32_t>(), end["reason"].Text(),
+                     end["message"].Text(), end["finishedAt"].Text()});
   }
 }
 
@@ -290,6 +291,15 @@ Result<T> DecodeWithDigest(std::string_view kind, const json& object, Read read)
   Result<T> out = DecodeAs<T>(kind, object, read);
   if (out.ok()) out->meta.content = ContentDigest(object);
   return out;
+}
+
+// For the kinds that a CRD defines.
+template <class T>
+void ReadCustomResource(const Field& in, T& out) {
+  out.spec = Packed(in["spec"].Object().dump());
+  out.status = Packed(in["status"].Object().dump());
+  in["metadata"]["finalizers"].Each(
+      [&](const Field& one) { out.finalizers.push_back(one.Text()); });
 }
 
 using Length = std::uint32_t;
@@ -415,11 +425,32 @@ Result<Other> Decode<Other>(const json& object) {
 
 template <>
 Result<Collection> Decode<Collection>(const json& object) {
-  return DecodeAs<Collection>("ShardedCollection", object, [](const Field& in, Collection& out) {
-    out.spec = Packed(in["spec"].Object().dump());
-    out.status = Packed(in["status"].Object().dump());
-    in["metadata"]["finalizers"].Each(
-        [&](const Field& one) { out.finalizers.push_back(one.Text()); });
+  return DecodeAs<Collection>("ShardedCollection", object, ReadCustomResource<Collection>);
+}
+
+template <>
+Result<Job> Decode<Job>(const json& object) {
+  return DecodeAs<Job>("Job", object, [](const Field& in, Job& out) {
+    EachCondition(in["status"], [&](const std::string& type, bool holds, const Field& condition) {
+      const Job::State state = type == "Complete"        ? Job::State::kComplete
+                               : type == "FailureTarget" ? Job::State::kFailing
+                               : type == "Failed"        ? Job::State::kFailed
+                                                         : Job::State::kActive;
+      if (!holds || state <= out.state) return;
+      out.state = state;
+      // The first of the two conditions of a failure gives its time.
+      if (out.finished.empty()) out.finished = condition["lastTransitionTime"].Text();
+      if (state != Job::State::kComplete) out.failure = condition["reason"].Text();
+    });
+  });
+}
+
+template <>
+Result<Backup> Decode<Backup>(const json& object) {
+  return DecodeAs<Backup>("CollectionBackup", object, [](const Field& in, Backup& out) {
+    ReadCustomResource(in, out);
+    out.created = in["metadata"]["creationTimestamp"].Text();
+    out.deleted = in["metadata"]["deletionTimestamp"].Text();
   });
 }
 

@@ -53,8 +53,9 @@ struct Meta {
 
 struct ContainerEnd {
   std::int32_t exit_code = 0;
-  std::string reason;   // "Error", "OOMKilled"
-  std::string message;  // the end of its log
+  std::string reason;     // "Error", "OOMKilled"
+  std::string message;    // the end of its log
+  std::string time = {};  // as TimeText writes it
 };
 
 struct Container {
@@ -129,6 +130,17 @@ struct Node {
   bool ready = false;
 };
 
+// Times are as TimeText writes them.
+struct Job {
+  // kFailing: it has failed, but some of its pods are still terminating.
+  enum class State : std::uint8_t { kActive, kComplete, kFailing, kFailed };
+
+  Meta meta;
+  State state = State::kActive;
+  std::string finished;  // empty while it is active
+  std::string failure;   // why it failed, such as "DeadlineExceeded"
+};
+
 // Of kinds of which nothing but this is looked at.
 struct Other {
   Meta meta;
@@ -137,6 +149,16 @@ struct Other {
 struct Collection {
   Meta meta;
   Packed spec;  // JSON
+  Packed status;
+  std::vector<std::string> finalizers;
+};
+
+// A CollectionBackup.
+struct Backup {
+  Meta meta;
+  std::string created;
+  std::string deleted;  // when its deletion was requested; empty: it was not
+  Packed spec;          // JSON
   Packed status;
   std::vector<std::string> finalizers;
 };
@@ -161,5 +183,9 @@ template <>
 Result<Other> Decode<Other>(const nlohmann::json& object);
 template <>
 Result<Collection> Decode<Collection>(const nlohmann::json& object);
+template <>
+Result<Job> Decode<Job>(const nlohmann::json& object);
+template <>
+Result<Backup> Decode<Backup>(const nlohmann::json& object);
 
 }  // namespace etalon::kube

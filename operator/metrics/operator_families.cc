@@ -3,6 +3,30 @@
 #include "operator/metrics/progress.h"
 
 namespace etalon::controller {
+namespace {
+
+void AddBackupSamples(const BackupMetrics& backup, metrics::Samples* out) {
+  const auto add = [out](metrics::FamilyName name, std::optional<double> value) {
+    if (value) out->Add(name, *value);
+  };
+  add("etalon_backup_schedule_start_timestamp_seconds", backup.schedule_start);
+  add("etalon_backup_last_success_timestamp_seconds", backup.last_success);
+  add("etalon_backup_last_failure_timestamp_seconds", backup.last_failure);
+  add("etalon_backup_last_duration_seconds", backup.duration_seconds);
+  const auto add_size = [out](const char* size, std::optional<double> value) {
+    if (value) out->Add("etalon_backup_last_size_bytes", {size}, *value);
+  };
+  add_size("uncompressed", backup.bytes);
+  add_size("stored", backup.stored_bytes);
+  add_size("uploaded", backup.uploaded_bytes);
+}
+
+double LoadedRatio(const RestoreReport& restore) {
+  if (restore.total_bytes == 0) return 0;
+  return static_cast<double>(restore.loaded_bytes) / static_cast<double>(restore.total_bytes);
+}
+
+}  // namespace
 
 metrics::Families CollectionFamilies(const std::vector<CollectionFacts>& collections) {
   metrics::Samples out;
@@ -27,6 +51,8 @@ metrics::Families CollectionFamilies(const std::vector<CollectionFacts>& collect
     };
     add_expiry("leaf", report.expiry.leaf);
     add_expiry("ca", report.expiry.ca);
+    AddBackupSamples(one.backup, &out);
+    if (report.restore) out.Add("etalon_restore_progress_ratio", LoadedRatio(*report.restore));
     if (const Condition* blocked = report.Find("ScaleDownBlocked")) {
       out.Add("etalon_scale_down_blocked", {blocked->reason},
               blocked->status == ConditionStatus::kTrue);

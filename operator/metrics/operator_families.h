@@ -16,12 +16,25 @@
 
 namespace etalon::controller {
 
+// From a collection's status.backup. Times are in Unix seconds.
+struct BackupMetrics {
+  std::optional<double> schedule_start = {};
+  std::optional<double> last_success = {};
+  std::optional<double> last_failure = {};
+  // These describe the last successful backup.
+  std::optional<double> duration_seconds = {};
+  std::optional<double> bytes = {};
+  std::optional<double> stored_bytes = {};
+  std::optional<double> uploaded_bytes = {};
+};
+
 struct CollectionFacts {
   std::string ns;
   std::string name;
   const Report* report = nullptr;       // the last one; null: none was made yet
   std::optional<double> last_progress;  // Progress::last
   std::optional<double> unix_now = {};  // Without it, the expiry of certificates is left out.
+  BackupMetrics backup = {};
 };
 
 // `collections` in the order in which they shall be shown.

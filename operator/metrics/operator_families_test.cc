@@ -45,6 +45,20 @@ etalon_scale_down_blocked{namespace="shop",collection="orders",reason="Blocked"}
 )");
 }
 
+TEST(OperatorFamilies, OfBackupsAndRestores) {
+  Report report;
+  report.restore.emplace().loaded_bytes = 1;
+  report.restore->total_bytes = 4;
+  const BackupMetrics backup{.schedule_start = 5, .last_success = 9, .stored_bytes = 0};
+  EXPECT_EQ(Text(CollectionFamilies({{"a", "b", &report, {}, {}, backup}})),
+            R"(etalon_reshard_remaining_buckets{namespace="a",collection="b"} 0
+etalon_backup_schedule_start_timestamp_seconds{namespace="a",collection="b"} 5
+etalon_backup_last_success_timestamp_seconds{namespace="a",collection="b"} 9
+etalon_backup_last_size_bytes{namespace="a",collection="b",size="stored"} 0
+etalon_restore_progress_ratio{namespace="a",collection="b"} 0.25
+)");
+}
+
 TEST(OperatorFamilies, OfTheOperator) {
   OperatorFacts facts;
   facts.version = "1.2.3";

@@ -161,13 +161,16 @@ void AddUserSettings(const Owner& owner, const char* section, const Json& select
   }
 }
 
-void MountSecurity(const Owner& owner, const std::string& secret, Json* pod) {
-  if (!owner.secured) return;
+Json SecretVolume(const Json& pod, const std::string& name, const std::string& secret) {
   // The files belong to root, so without an fsGroup only the last digit lets the process read them.
   // The volume is visible to this pod alone.
-  const int mode = pod->at("securityContext").contains("fsGroup") ? 0440 : 0444;
-  (*pod)["volumes"].push_back(
-      {{"name", kSecurityVolume}, {"secret", {{"secretName", secret}, {"defaultMode", mode}}}});
+  const int mode = pod.at("securityContext").contains("fsGroup") ? 0440 : 0444;
+  return {{"name", name}, {"secret", {{"secretName", secret}, {"defaultMode", mode}}}};
+}
+
+void MountSecurity(const Owner& owner, const std::string& secret, Json* pod) {
+  if (!owner.secured) return;
+  (*pod)["volumes"].push_back(SecretVolume(*pod, kSecurityVolume, secret));
   for (const char* list : {"initContainers", "containers"}) {
     if (!pod->contains(list)) continue;
     for (Json& container : (*pod)[list]) {

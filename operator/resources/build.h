@@ -32,6 +32,8 @@ void SetDefaultResources(const char* cpu, const char* memory, const char* cpu_li
 // Adds the user's volumes to a pod that has its own and its container. The user's spread
 // constraints replace ours, and select `selector` unless they say otherwise.
 void AddUserSettings(const Owner& owner, const char* section, const Json& selector, Json* pod);
+// A volume with the files of a Secret, which the containers of `pod` can read.
+Json SecretVolume(const Json& pod, const std::string& name, const std::string& secret);
 // If the owner is secured, gives every container of the pod the Secret as its security directory.
 void MountSecurity(const Owner& owner, const std::string& secret, Json* pod);
 

@@ -17,8 +17,11 @@ inline constexpr char kComponentLabel[] = "app.kubernetes.io/component";
 inline constexpr char kStorageComponent[] = "storage";  // components
 inline constexpr char kRouterComponent[] = "router";
 inline constexpr char kRecordComponent[] = "record";
+inline constexpr char kBackupComponent[] = "backup";
+inline constexpr char kDeletionComponent[] = "backup-deletion";
+inline constexpr char kRestoreComponent[] = "restore";
 // What is on record, in the label of its ConfigMap: "topology", "settings", "form", "doomed",
-// "identity", "format".
+// "identity", "format", "restore".
 inline constexpr char kRecordLabel[] = "etalon.dev/record";
 // All children have it, so that one watch a kind finds them.
 inline constexpr char kManagedBy[] = "app.kubernetes.io/managed-by";

@@ -9,6 +9,7 @@
 #include <sstream>
 
 #include "kube/objects/objects.h"
+#include "operator/resources/jobs.h"
 
 namespace etalon::controller {
 namespace {
@@ -91,6 +92,45 @@ TEST(Resources, Golden) {
   ExpectGolden("newest",
                Newest(Orders(), R"({"version": "7", "shards": [{"name": "shard-0", "replicas": [
       {"name": "orders-shard-0-0", "address": "pod:7100", "zone": "a"}]}]})"));
+}
+
+TEST(Resources, GoldenJobs) {
+  const BackupLocation s3{.url = "s3://bucket/$(HOME)",
+                          .endpoint = "https://s3.example.com",
+                          .credentials_secret = "s3-keys"};
+  const JobContext secured{Orders(), JobSettings(Orders()), {"seed-0:7100", "seed-1:7100"}, true};
+  ExpectGolden("backup-schedule",
+               BackupCronJob(secured, {.location = s3, .schedule = "0 3 * * *", .keep_last = 7}));
+  const JobContext openshift{Orders(), JobSettings(OnOpenShift()), {"seed-0:7100"}};
+  ExpectGolden("restore-job-openshift",
+               RestoreJob(openshift, "orders-restore",
+                          {BackupLocation{.url = "-daily", .claim_name = "backups"}, "", "old"}));
+}
+
+TEST(Resources, JobsOfACollectionBackup) {
+  kube::Meta resource;
+  resource.name = "a.b" + std::string(250, 'c');
+  resource.uid = "12345678-0000";
+  EXPECT_EQ(BackupJobName(resource), "a-b" + std::string(37, 'c') + "-backup-12345678");
+  Owner owner = Orders();
+  owner.spec["router"]["pod"] = Json::parse(R"({"imagePullSecrets": [{"name": "mirror"}]})");
+  owner.spec["jobs"]["pod"] = Json::parse(R"({"env": [{"name": "PROXY", "value": "private"}]})");
+  EXPECT_EQ(LastingJobSettings(JobSettings(owner)),
+            Json::parse(R"({"image": "etalon/etalonctl:0.2.0",
+      "pod": {"imagePullSecrets": [{"name": "mirror"}], "serviceAccountName": "default"}})"));
+
+  const JobContext context{owner, JobSettings(owner), {"seed:7100"}, true};
+  const BackupLocation cloud{
+      .url = "s3://b", .ambient_credentials = true, .service_account = "aws"};
+  Json job = DeletionJob(context, resource, cloud, "the-id");
+  EXPECT_EQ(job["metadata"]["ownerReferences"][0]["uid"], resource.uid);
+  Json& pod = job["spec"]["template"]["spec"];
+  EXPECT_EQ(pod["containers"][0]["args"],
+            Json::parse(R"(["backup", "delete", "--s3-ambient-credentials",
+                "--result-file=/dev/termination-log", "--", "s3://b", "the-id"])"));
+  EXPECT_EQ(pod["serviceAccountName"], "aws");
+  EXPECT_FALSE(pod.contains("automountServiceAccountToken"));
+  EXPECT_EQ(pod["volumes"].size(), 1u) << "it does not get the admin's Secret";
 }
 
 TEST(Resources, TheDigestFollowsTheContentAndNothingElse) {

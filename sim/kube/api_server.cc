@@ -123,6 +123,9 @@ kube::HttpResponse ApiServer::Handle(const std::string& who, const kube::HttpReq
   Json body = request.body.empty() ? Json() : Json::parse(request.body, nullptr, false);
   if (!target) {
     answer = Refusal(404, "NotFound", "the server could not find the requested resource");
+  } else if (const std::string& why = forbidden_[{target->kind->resource.plural, request.method}];
+             !why.empty()) {
+    answer = Refusal(403, "Forbidden", why);
   } else if (body.is_discarded()) {
     answer = BadRequest("the body of the request is no JSON");
   } else {
@@ -524,8 +527,7 @@ void ApiServer::Restore(Store backup, Revisions revisions) {
 }
 
 std::string ApiServer::TimeText(SteadyTime when) const {
-  constexpr seconds new_year_2026(1'767'225'600);
-  return kube::TimeText(new_year_2026 +
+  return kube::TimeText(kStartOfTime +
                         std::chrono::floor<std::chrono::microseconds>(when.time_since_epoch()));
 }
 

@@ -10,8 +10,11 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 #include "common/random.h"
@@ -22,6 +25,9 @@
 #include "sim/kube/target.h"
 
 namespace etalon::sim {
+
+// The simulation begins with the year 2026.
+inline constexpr std::chrono::seconds kStartOfTime(1'767'225'600);
 
 struct ApiServerOptions {
   std::size_t history = 10'000;                             // changes that a watch can go back
@@ -75,6 +81,10 @@ class ApiServer {
   // A ResourceQuota on the number of pods, which also demands requests and limits of CPU and
   // memory. nullopt removes it.
   void SetPodQuota(std::optional<std::size_t> pods) { pod_quota_ = pods; }
+  // From now on, clients get 403 with this message for these calls. An empty one allows them again.
+  void Forbid(const kube::Resource& resource, kube::Method method, const std::string& message) {
+    forbidden_[{resource.plural, method}] = message;
+  }
   // Creates or updates the one event that an object has for this reason.
   void Warn(const Json& object, const std::string& reason, const std::string& note);
   // The client whose call is being handled; empty for the cluster's own work and for tests.
@@ -100,7 +110,7 @@ class ApiServer {
 
   const Store& store() const { return store_; }
   Later& later() { return later_; }
-  std::string TimeText(SteadyTime when) const;  // the simulation begins with the year 2026
+  std::string TimeText(SteadyTime when) const;
 
   void Subscribe(Listener& listener) { listeners_.push_back(&listener); }
   void Unsubscribe(Listener& listener) { std::erase(listeners_, &listener); }
@@ -134,6 +144,7 @@ class ApiServer {
   std::vector<Write> writes_;
   std::vector<Listener*> listeners_;
   std::optional<std::size_t> pod_quota_;
+  std::map<std::pair<std::string_view, kube::Method>, std::string> forbidden_;
   std::string caller_;
   bool up_ = true;
   bool collecting_ = false;

@@ -22,6 +22,9 @@ constexpr Kind kKinds[] = {
     {kube::kEvents, false, false},
     {kube::kCollections, true, true},
     {kube::kSecrets, false, false},
+    {kube::kJobs, true, true},
+    {kube::kCronJobs, true, true},
+    {kube::kBackups, true, true},
 };
 }  // namespace
 

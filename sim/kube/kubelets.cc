@@ -79,7 +79,7 @@ void Kubelets::Sync(const ObjectKey& key) {
     it = sandboxes_.end();
   }
   if (!pod) return;
-  if (IsFailed(*pod)) {
+  if (IsFailed(*pod) || TextAt(*pod, {"status", "phase"}) == "Succeeded") {
     if (IsDeleting(*pod)) (void)server().Delete(kube::kPods, key, {{"gracePeriodSeconds", 0}});
     return;
   }

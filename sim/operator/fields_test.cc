@@ -8,7 +8,8 @@
 namespace etalon::sim {
 namespace {
 
-// An object by kind and name, the "collection", or the newest "topology" or "settings".
+// An object by kind and name, the "collection", the newest "topology" or "settings", or the
+// Job of the "restore".
 std::string TextOfTarget(const KubeWorld& kube, const std::string& target) {
   if (target == "collection") return kube.Object("orders").dump();
   std::string out;
@@ -17,6 +18,8 @@ std::string TextOfTarget(const KubeWorld& kube, const std::string& target) {
       if (target == std::string(kind.resource.kind) + " " + key.name) return object->dump();
       if (TextAt(*object, {"metadata", "labels", controller::kRecordLabel}) == target)
         out = TextAt(*object, {"data", controller::kRecordKey});
+      if (TextAt(*object, {"metadata", "labels", controller::kComponentLabel}) == target)
+        return object->dump();
     }
   }
   return out;
@@ -39,12 +42,16 @@ void CheckRow(const Json& base, const Json& row, bool as_change) {
   if (!stalled.empty()) {
     world.RunFor(std::chrono::seconds(20));
     EXPECT_THAT(kube.Condition("orders", "Stalled"), ::testing::HasSubstr(stalled));
+  } else if (row.contains("restoring")) {
+    world.RunFor(std::chrono::seconds(20));
+    EXPECT_THAT(TextOfTarget(kube, "collection"), ::testing::HasSubstr(row["restoring"].dump()));
   } else if (row["spec"].value("paused", false)) {
     world.RunFor(std::chrono::seconds(5));
   } else {
     ASSERT_TRUE(kube.UntilReady("orders", std::chrono::minutes(5)))
         << kube.Condition("orders", "Ready");
     EXPECT_EQ(kube.Condition("orders", "Stalled"), "False: ");
+    if (row["spec"].contains("backup")) world.RunFor(std::chrono::seconds(5));
   }
   const Json effects = row.value("effects", Json::object());
   for (const auto& [target, texts] : effects.items()) {

@@ -67,8 +67,8 @@ KubeWorld::Operator::Operator(KubeWorld& kube, const std::string& name, Env its_
       candidate(
           client, env.clock, env.core, env.random.Fork(), env.log, admin,
           [&kube] {
-            return std::chrono::duration_cast<std::chrono::microseconds>(
-                kube.world.now().time_since_epoch());
+            return kStartOfTime + std::chrono::duration_cast<std::chrono::microseconds>(
+                                      kube.world.now().time_since_epoch());
           },
           {"etalon", "etalon-operator"}, OptionsOf(name, &security)) {
   transport.faults() = kube.faults_;

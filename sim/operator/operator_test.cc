@@ -360,7 +360,8 @@ TEST_F(OperatorTest, AnUpgradeRaisesTheFormatAfterTheLastOldPodHasEnded) {
   EXPECT_THAT(Formats(), ElementsAre(1u));
   kube.Change("orders", {{"spec", {{"version", "0.2.1"}}}});
   const auto recorded = [&] {
-    return kube.server.Find(kube::kConfigMaps, {"shop", "orders-format-0000000004"}) != nullptr;
+    return !Get(kube::kConfigMaps, controller::RecordName("orders", "format", kMaxFormat))
+                .is_null();
   };
   ASSERT_TRUE(world.RunUntil(recorded, minutes(10))) << kube.Condition("orders", "Ready");
   for (const auto& [key, pod] : kube.server.All(kube::kPods))

@@ -147,6 +147,12 @@ def troubles():
         f"etalon_reshard_remaining_buckets{{{OF}}}": WRONG.format(0, 1),
         f'etalon_transfer_remaining_bytes{{{STORAGE}0"}}': "0x9" + " 9000-100x4" * 18 + " 0x40"}
     yield {"EtalonScaleDownBlocked"}, {f'etalon_scale_down_blocked{{{OF}, reason="NoRoom"}}': WRONG.format(0, 1)}
+    # The clock starts at 0, so earlier times are negative. The threshold is crossed in the 10th minute.
+    start, success = (f"etalon_backup_{name}_timestamp_seconds{{{OF}}}" for name in ("schedule_start", "last_success"))
+    yield {"EtalonBackupTooOld"}, {start: "-900000x140", success: "-93000x99 6000x40"}
+    yield {"EtalonBackupTooOld"}, {start: "-93000x140", success: "_x100 6000x40"}  # It has never succeeded.
+    yield set(), {start: "0x140", success: "-900000x140"}  # It was resumed a moment ago.
+    yield set(), {success: "-900000x140"}  # There is no schedule.
     yield {"EtalonRouterErrors"}, {
         f'etalon_router_calls_total{{{OF}, router="orders-router-a", mode="rw", code="UNAVAILABLE"}}': "0x9 0+600x89 54000x40"}
     yield {"EtalonOperatorFailing"}, {f'etalon_operator_reconciles_total{{{IN}, result="failed"}}': "0x9 0+20x89 1800x40"}
@@ -217,8 +223,8 @@ class Live(unittest.TestCase):
             if "etalon_operator" in query:  # in a namespace of its own
                 query = query.replace('="$namespace"', '=~".+"')
             query = query.replace("$namespace", namespace).replace("$collection", collection).replace("$__rate_interval", "1m")
-            # What is compared with something may be empty, and retries are there once there was one.
-            if re.search(r'\) [=<>]+ \d|status!="True"', query) or "retries" in query:
+            # What is compared with something may be empty. Retries, backups and restores appear once there was one.
+            if re.search(r'\) [=<>]+ \d|status!="True"|retries|etalon_backup_|etalon_restore_', query):
                 continue
             with self.subTest(query=query):
                 self.assertTrue(self.ask(query))

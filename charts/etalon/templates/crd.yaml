@@ -1,7 +1,10 @@
 {{- if and .Values.crd.install (not (include "etalon.otherOwnerOfCRD" .)) }}
-{{- $crd := .Files.Get "crd.yaml" }}
-{{- if .Values.crd.keep }}
+{{- range list "crd.yaml" "crd-backups.yaml" }}
+{{- $crd := $.Files.Get . }}
+{{- if $.Values.crd.keep }}
 {{- $crd = replace "\nmetadata:\n" "\nmetadata:\n  annotations: {helm.sh/resource-policy: keep}\n" $crd }}
 {{- end }}
+---
 {{ $crd }}
+{{- end }}
 {{- end }}

@@ -11,6 +11,7 @@ metadata:
     {{- end }}
 spec:
   {{- $rules := include "etalon.scopeQueries" (list . (.Files.Get "rules.yaml")) }}
+  {{- $rules = replace " 93600" (printf " %d" (int64 (dig "backupMaxAgeSeconds" 93600 .Values.monitoring))) $rules }}
   {{- with .Values.watchNamespace }}
   {{- /* Alerts about the operator itself have no other label that tells releases apart. */}}
   {{- $rules = replace "labels: {severity:" (printf "labels: {watch_namespace: %q, severity:" .) $rules }}

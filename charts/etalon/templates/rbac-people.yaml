@@ -8,7 +8,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
 - apiGroups: [sharding.etalon.dev]
-  resources: [shardedcollections, shardedcollections/status, shardedcollections/scale]
+  resources: [shardedcollections, shardedcollections/status, shardedcollections/scale, collectionbackups, collectionbackups/status]
   verbs: [get, list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -20,6 +20,6 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
 rules:
 - apiGroups: [sharding.etalon.dev]
-  resources: [shardedcollections, shardedcollections/scale]
+  resources: [shardedcollections, shardedcollections/scale, collectionbackups]
   verbs: [create, delete, deletecollection, patch, update]
 {{- end }}

@@ -18,10 +18,10 @@ metadata:
   labels: {{- include "etalon.labels" . | nindent 4 }}
 rules:
 - apiGroups: [sharding.etalon.dev]
-  resources: [shardedcollections]
+  resources: [shardedcollections, collectionbackups]
   verbs: [get, list, watch, patch]  # patch sets and removes the finalizer
 - apiGroups: [sharding.etalon.dev]
-  resources: [shardedcollections/status]
+  resources: [shardedcollections/status, collectionbackups/status]
   verbs: [patch]
 # Where the API server asks for it, before an object may name a collection as its owner.
 - apiGroups: [sharding.etalon.dev]
@@ -36,6 +36,12 @@ rules:
 - apiGroups: [apps]
   resources: [replicasets]
   verbs: [get]
+- apiGroups: [batch]
+  resources: [jobs]
+  verbs: [get, list, watch, create, delete]  # only for backups and restores
+- apiGroups: [batch]
+  resources: [cronjobs]
+  verbs: [get, list, watch, create, patch, delete]
 - apiGroups: [""]
   resources: [configmaps]
   verbs: [get, list, watch, create, patch, delete]

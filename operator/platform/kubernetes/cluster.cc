@@ -48,6 +48,21 @@ const kube::Meta* MetaIn(const kube::Informer<T>& informer, const std::string& g
 
 }  // namespace
 
+kube::ReflectorOptions BackupWatch(const kube::Resource& resource, const std::string& ns,
+                                   Logger& log) {
+  const bool made_by_users = resource.kind == kube::kBackups.kind;
+  kube::ReflectorOptions out = made_by_users ? All(resource, ns, log) : Labelled(resource, ns, log);
+  out.last_retry = std::chrono::seconds(15);
+  out.on_failure = [&log, kind = std::string(resource.plural)](const std::string& why) {
+    log.Warning(
+        "backups_unavailable",
+        {{"resource", kind},
+         {"why", why},
+         {"advice", "if this lasts, install the CRDs and RBAC permissions of this version"}});
+  };
+  return out;
+}
+
 Cluster::Cluster(kube::Client& api, const Clock& clock, Executor& executor, Random random,
                  Logger& log, const std::string& ns, OnChange on_change)
     : client(api),
@@ -72,7 +87,11 @@ Cluster::Cluster(kube::Client& api, const Clock& clock, Executor& executor, Rand
               GroupOfChild, on_change),
       nodes(
           api, clock, executor, random_.Fork(), All(kube::kNodes, "", log),
-          [](const kube::Meta&) { return std::string(); }, [](const std::string&) {}) {}
+          [](const kube::Meta&) { return std::string(); }, [](const std::string&) {}),
+      jobs(api, clock, executor, random_.Fork(), BackupWatch(kube::kJobs, ns, log), GroupOfChild,
+           on_change),
+      cron_jobs(api, clock, executor, random_.Fork(), BackupWatch(kube::kCronJobs, ns, log),
+                GroupOfChild, on_change) {}
 
 void Cluster::Start() {
   collections.Start();
@@ -85,6 +104,8 @@ void Cluster::Start() {
   accounts.Start();
   budgets.Start();
   nodes.Start();
+  jobs.Start();
+  cron_jobs.Start();
 }
 
 bool Cluster::synced() const {
@@ -107,6 +128,12 @@ std::string Cluster::failure() const {
   return "";
 }
 
+std::string Cluster::JobsFailure() const {
+  if (!jobs.failure().empty()) return "the operator cannot watch Jobs: " + jobs.failure();
+  if (cron_jobs.failure().empty()) return "";
+  return "the operator cannot watch CronJobs: " + cron_jobs.failure();
+}
+
 const kube::Meta* Cluster::Find(const kube::Resource& resource, const std::string& group,
                                 const std::string& name) const {
   if (resource.kind == kube::kStatefulSets.kind) return MetaIn(sets, group, name);
@@ -116,6 +143,8 @@ const kube::Meta* Cluster::Find(const kube::Resource& resource, const std::strin
   if (resource.kind == kube::kServices.kind) return MetaIn(services, group, name);
   if (resource.kind == kube::kServiceAccounts.kind) return MetaIn(accounts, group, name);
   if (resource.kind == kube::kDisruptionBudgets.kind) return MetaIn(budgets, group, name);
+  if (resource.kind == kube::kJobs.kind) return MetaIn(jobs, group, name);
+  if (resource.kind == kube::kCronJobs.kind) return MetaIn(cron_jobs, group, name);
   return nullptr;
 }
 
@@ -130,6 +159,8 @@ void Cluster::TakeOver(const nlohmann::json& object) {
   if (kind == kube::kServices.kind) services.TakeOver(object);
   if (kind == kube::kServiceAccounts.kind) accounts.TakeOver(object);
   if (kind == kube::kDisruptionBudgets.kind) budgets.TakeOver(object);
+  if (kind == kube::kJobs.kind) jobs.TakeOver(object);
+  if (kind == kube::kCronJobs.kind) cron_jobs.TakeOver(object);
 }
 
 }  // namespace etalon::controller

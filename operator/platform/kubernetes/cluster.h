@@ -12,6 +12,10 @@
 
 namespace etalon::controller {
 
+// How to watch a kind that only backups need. Its CRD or permission may be missing for good.
+kube::ReflectorOptions BackupWatch(const kube::Resource& resource, const std::string& ns,
+                                   Logger& log);
+
 class Cluster {
  public:
   // Hears the group of whatever changed; see GroupOf.
@@ -28,6 +32,9 @@ class Cluster {
   bool stale() const;
   // Why some list or watch is failing. Empty if all work.
   std::string failure() const;
+  // The same for `jobs` and `cron_jobs`. The three functions above ignore them, so that collections
+  // are managed without the permissions for backups.
+  std::string JobsFailure() const;
 
   // "shop/orders": what belongs to one collection.
   static std::string GroupOf(const std::string& ns, const std::string& collection) {
@@ -58,6 +65,8 @@ class Cluster {
   kube::Informer<kube::Other> accounts;
   kube::Informer<kube::Other> budgets;
   kube::Informer<kube::Node> nodes;  // in the group ""
+  kube::Informer<kube::Job> jobs;
+  kube::Informer<kube::Other> cron_jobs;
 };
 
 }  // namespace etalon::controller

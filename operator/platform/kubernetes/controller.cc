@@ -5,6 +5,7 @@
 #include "kube/api/json.h"
 #include "operator/manifest/manifest.h"
 #include "operator/metrics/progress.h"
+#include "operator/platform/kubernetes/backup_schedule.h"
 #include "operator/platform/kubernetes/collection_security.h"
 #include "operator/platform/kubernetes/identity.h"
 #include "operator/platform/kubernetes/status.h"
@@ -34,6 +35,7 @@ struct Controller::Managed {
   std::unique_ptr<KubernetesPlatform> platform;
   std::unique_ptr<CollectionSecurity> security;  // uses the platform; may be null
   std::unique_ptr<Node> node;                    // uses both
+  std::unique_ptr<BackupSchedule> schedule;      // uses the platform's owner
   Told told;
   std::int64_t reported = 0;  // generation of the spec that the report is about
   Progress progress;
@@ -58,7 +60,9 @@ Controller::Controller(kube::Client& client, const Clock& clock, Executor& execu
       wall_(std::move(wall)),
       options_(std::move(options)),
       cluster_(client, clock, executor, random_.Fork(), log, options_.ns,
-               [this](const std::string& group) { OnChange(group); }) {}
+               [this](const std::string& group) { OnChange(group); }),
+      backups_(cluster_, clock, executor, random_.Fork(), log, wall_, options_.ns,
+               options_.resources) {}
 
 Controller::~Controller() {
   for (const auto& [group, managed] : managed_) {
@@ -66,14 +70,17 @@ Controller::~Controller() {
   }
 }
 
-void Controller::Start() { cluster_.Start(); }
+void Controller::Start() {
+  cluster_.Start();
+  backups_.Start();
+}
 
 std::vector<CollectionFacts> Controller::Collections() const {
   std::vector<CollectionFacts> out;
   const double now = std::chrono::duration<double>(wall_()).count();
   for (const auto& [group, managed] : managed_) {
     out.push_back({managed->meta.ns, managed->meta.name, &managed->node->report(),
-                   managed->progress.last(), now});
+                   managed->progress.last(), now, managed->schedule->Metrics()});
   }
   return out;
 }
@@ -113,6 +120,7 @@ void Controller::Forget(const std::string& group) {
 }
 
 void Controller::Look(const std::string& group) {
+  backups_.OnCollectionChange(group);
   const auto& objects = cluster_.collections.In(group);
   // One that was deleted and made again is another.
   if (const auto known = retentions_.find(group);
@@ -208,6 +216,8 @@ void Controller::Follow(Managed& managed, const kube::Collection& object, OwnerR
         clock_, executor_, random_.Fork(), log_, *managed.platform, admin_, node_options,
         [this, group](const Report& report) { OnReport(group, report); });
     if (options_.security != nullptr) StartSecurity(managed);
+    managed.schedule = std::make_unique<BackupSchedule>(cluster_, managed.platform->owner(), clock_,
+                                                        executor_, random_.Fork(), log_, wall_);
   } else {
     // The planner never checks a rejected spec, so its images must not reach any template.
     managed.platform->SetOwner(std::move(owner),
@@ -223,6 +233,7 @@ void Controller::Follow(Managed& managed, const kube::Collection& object, OwnerR
       WriteStatus(group);
     }
   }
+  managed.schedule->Sync(managed.errors.empty() ? managed.node->spec() : nullptr);
   managed.node->Wake();
 }
 

@@ -13,6 +13,7 @@
 #include "kube/api/wall_time.h"
 #include "operator/metrics/operator_families.h"
 #include "operator/node/node.h"
+#include "operator/platform/kubernetes/backup_controller.h"
 #include "operator/platform/kubernetes/platform.h"
 #include "operator/platform/kubernetes/retention.h"
 #include "operator/security/security_port.h"
@@ -43,6 +44,7 @@ class Controller {
   void Start();
   bool synced() const { return cluster_.synced(); }
   const Cluster& cluster() const { return cluster_; }
+  const BackupController& backups() const { return backups_; }
   std::vector<CollectionFacts> Collections() const;
   std::size_t waiting() const { return changed_.size(); }  // collections that wait for a look
   const RoundCounters& rounds() const { return rounds_; }
@@ -78,6 +80,7 @@ class Controller {
   RoundCounters rounds_;
   const ControllerOptions options_;
   Cluster cluster_;
+  BackupController backups_;
   std::set<std::string> changed_;  // groups
   bool look_scheduled_ = false;
   bool all_looked_at_ = false;

@@ -89,6 +89,7 @@ Observed KubernetesPlatform::Observe(SteadyTime now) {
   seen.compacts_forms = true;
   if (function_watch_ != nullptr) seen.function_source = function_watch_->Source();
   records_.Read(owner_.name, inventory_.Records(), &seen);
+  seen.restore_run = restore_jobs_.Observe(now);
   topology_.reset();
   if (const Topologies* all = seen.topologies.get())
     topology_ = all->empty() ? 0 : all->rbegin()->first;
@@ -118,6 +119,8 @@ Observed KubernetesPlatform::Observe(SteadyTime now) {
   seen.routers = std::move(routers);
   findings_.BeginRound(now);
   seen.fleet_blocked = diagnosis_.Run(shards);
+  if (seen.recorded_restore && inventory_.Routers() == nullptr && !cluster_.jobs.failure().empty())
+    findings_.Add("jobs", "Failing", "no restore Job can run: " + cluster_.JobsFailure());
   const std::size_t of_pods = findings_.count();
   const bool mounted = mounted_();
   if (std::exchange(was_mounted_, mounted) != mounted) changed_ = true;

@@ -24,6 +24,7 @@
 #include "operator/platform/kubernetes/pod_diagnosis.h"
 #include "operator/platform/kubernetes/records.h"
 #include "operator/platform/kubernetes/replica_starter.h"
+#include "operator/platform/kubernetes/restore_jobs.h"
 #include "operator/platform/kubernetes/volumes.h"
 
 namespace etalon::controller {
@@ -107,6 +108,7 @@ class KubernetesPlatform final : public Platform {
   Findings findings_;
   PodDiagnosis diagnosis_{cluster_, inventory_, findings_};
   RecordReader records_;
+  RestoreJobs restore_jobs_{cluster_, inventory_, children_, [this] { return WithSpec(); }};
   std::shared_ptr<const FunctionWatch> function_watch_;
   std::function<bool()> mounted_ = [] { return false; };
   // Starts and declarations come by the thousand, and would time out in the client's queue.

@@ -62,6 +62,7 @@ void RecordReader::Read(const std::string& collection, const ConfigMaps& maps, O
     const std::string_view kind = RecordKind(collection, name);
     if (kind == "doomed") doomed.emplace(FromHex(RecordText(*map)));
     if (kind == "format") seen->recorded_format = std::max(seen->recorded_format, FormatIn(*map));
+    if (kind == "restore") seen->recorded_restore = true;
   }
   seen->doomed = std::move(doomed);
 }
@@ -72,7 +73,8 @@ std::string_view RecordKind(const std::string& collection, std::string_view name
     return {};
   const std::string_view middle = name.substr(collection.size() + 1, end - collection.size() - 1);
   if (middle == "formed") return "form";
-  for (const std::string_view kind : {"topology", "settings", "form", "doomed", "format"}) {
+  for (const std::string_view kind :
+       {"topology", "settings", "form", "doomed", "format", "restore"}) {
     if (middle == kind) return kind;
   }
   return {};

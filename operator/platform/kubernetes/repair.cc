@@ -11,20 +11,6 @@ namespace {
 
 constexpr const char* kRestartedAt = "kubectl.kubernetes.io/restartedAt";
 
-Json MergePatchBetween(const Json& from, const Json& to) {
-  Json patch = Json::object();
-  for (const auto& [key, value] : from.items()) {
-    if (!to.contains(key)) patch[key] = nullptr;
-  }
-  for (const auto& [key, value] : to.items()) {
-    const auto old = from.find(key);
-    if (old != from.end() && *old == value) continue;
-    const bool nested = old != from.end() && old->is_object() && value.is_object();
-    patch[key] = nested ? MergePatchBetween(*old, value) : value;
-  }
-  return patch;
-}
-
 void CopyField(const Json& from, const char* key, Json* to) {
   if (from.contains(key)) {
     (*to)[key] = from.at(key);
@@ -74,6 +60,20 @@ Json WorkloadSpec(const Json& live, const Json& wanted, ReplicaCount replicas) {
 }
 
 }  // namespace
+
+Json MergePatchBetween(const Json& from, const Json& to) {
+  Json patch = Json::object();
+  for (const auto& [key, value] : from.items()) {
+    if (!to.contains(key)) patch[key] = nullptr;
+  }
+  for (const auto& [key, value] : to.items()) {
+    const auto old = from.find(key);
+    if (old != from.end() && *old == value) continue;
+    const bool nested = old != from.end() && old->is_object() && value.is_object();
+    patch[key] = nested ? MergePatchBetween(*old, value) : value;
+  }
+  return patch;
+}
 
 Json Stamped(const OwnerRef& owner, Json object) {
   Json& annotations = object["metadata"]["annotations"];

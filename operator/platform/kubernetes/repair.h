@@ -16,6 +16,9 @@ namespace etalon::controller {
 
 enum class ReplicaCount : std::uint8_t { kSet, kKeep };
 
+// The JSON merge patch that turns one object into the other.
+Json MergePatchBetween(const Json& from, const Json& to);
+
 // Adds the annotations that tie an object to its collection. They are outside the intent digest.
 Json Stamped(const OwnerRef& owner, Json object);
 

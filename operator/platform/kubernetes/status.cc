@@ -205,10 +205,11 @@ std::vector<Json> EventsOf(const Told& before, const Report& now, const kube::Me
     const char* type;
     ConditionStatus bad;  // the status that is a warning
   };
-  constexpr std::array<Watched, 7> kWatched = {{{"Ready", ConditionStatus::kUnknown},  // none
+  constexpr std::array<Watched, 8> kWatched = {{{"Ready", ConditionStatus::kUnknown},  // none
                                                 {"Available", ConditionStatus::kFalse},
                                                 {kFunctionsReady, ConditionStatus::kFalse},
                                                 {"Resharding", ConditionStatus::kUnknown},
+                                                {"Restored", ConditionStatus::kFalse},
                                                 {"ScaleDownBlocked", ConditionStatus::kTrue},
                                                 {"Secure", ConditionStatus::kFalse},
                                                 {"Stalled", ConditionStatus::kTrue}}};
