@@ -154,7 +154,7 @@ func (b *bare) LoadImages(ctx context.Context, archives ...string) error {
 	return errors.Join(failures...)
 }
 
-const volumesPerNode = 40
+const volumesPerNode = 48
 
 // makeVolumes makes the default StorageClass and its volumes, which are directories. A volume that was given back is not
 // used again, so there are many.

@@ -53,8 +53,12 @@ func run(m *testing.M) (code int, err error) {
 		if err != nil {
 			return 1, err
 		}
-		if info, err := os.Stat(image); err != nil || info.Size() > 60<<20 {
-			return 1, fmt.Errorf("%s has to be there, with less than 60 MiB: %v", image, err)
+		mebibytes := int64(60)
+		if name == "etalonctl" {
+			mebibytes = 100 // It also contains rclone.
+		}
+		if info, err := os.Stat(image); err != nil || info.Size() > mebibytes<<20 {
+			return 1, fmt.Errorf("%s has to be there, with less than %d MiB: %v", image, mebibytes, err)
 		}
 		images = append(images, image)
 	}

@@ -77,7 +77,12 @@ func inTurn(t *testing.T) {
 
 func newNamespace(t *testing.T) *orders {
 	t.Helper()
-	o := &orders{t: &test{T: t}, ctx: t.Context(), ns: strings.ToLower(t.Name())}
+	return newNamespaceNamed(t, strings.ToLower(t.Name()))
+}
+
+func newNamespaceNamed(t *testing.T, name string) *orders {
+	t.Helper()
+	o := &orders{t: &test{T: t}, ctx: t.Context(), ns: name}
 	o.kubectl("create", "namespace", o.ns)
 	o.kubectl("label", "namespace", o.ns, "pod-security.kubernetes.io/enforce=restricted")
 	t.Cleanup(func() {
