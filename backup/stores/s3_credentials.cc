@@ -47,6 +47,7 @@ Result<S3Credentials> ParseS3Credentials(const security::Files& files, bool ambi
 Result<S3Credentials> CredentialsOfEnvironment(bool ambient) {
   security::Files variables;
   for (const char* name : {kKeyIdName, kSecretKeyName, kSessionTokenName}) {
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing changes the environment.
     if (const char* value = std::getenv(name)) variables[name] = value;
   }
   Result<S3Credentials> credentials = ParseS3Credentials(variables, ambient);

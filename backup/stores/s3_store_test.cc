@@ -37,6 +37,7 @@ class S3StoreTest : public ::testing::Test {
       SetVariable(name, "");
   }
 
+  // NOLINTBEGIN(concurrency-mt-unsafe): no store has a thread at these times.
   ~S3StoreTest() override {
     EXPECT_TRUE(std::filesystem::is_empty(temporary()));
     for (const auto& [name, value] : saved_)
@@ -48,6 +49,7 @@ class S3StoreTest : public ::testing::Test {
     saved_.try_emplace(name, old == nullptr ? std::nullopt : std::optional<std::string>(old));
     ::setenv(name.c_str(), value.c_str(), 1);
   }
+  // NOLINTEND(concurrency-mt-unsafe)
 
   void WriteCredential(const std::string& name, const std::string& content) const {
     std::ofstream(server_.credentials_dir() + "/" + name) << content;

@@ -43,6 +43,7 @@ void RemoveAbandoned(const std::filesystem::path& parent) {
 }  // namespace
 
 Result<std::unique_ptr<ScratchDirectory>> ScratchDirectory::Create() {
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing changes the environment.
   const char* variable = std::getenv("TMPDIR");
   std::error_code ignored;
   const std::filesystem::path parent = std::filesystem::absolute(

@@ -27,7 +27,8 @@ std::atomic<int> stop_signal = 0;
 }
 
 void OnStopSignal(int number) {
-  if (stop_signal.exchange(number) != 0) EndBySignal(number);
+  // SIGTERM may arrive twice without any impatience, as from timeout(1).
+  if (stop_signal.exchange(number) != 0 && number == SIGINT) EndBySignal(number);
 }
 
 }  // namespace

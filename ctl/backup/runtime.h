@@ -13,7 +13,7 @@
 namespace etalon::ctl {
 
 // Runs a backup or a restore on real threads and reports on standard error. Once one exists, the
-// first SIGINT or SIGTERM makes Interrupted fail, and the second ends the process.
+// first SIGINT or SIGTERM makes Interrupted fail, and a further SIGINT ends the process.
 class BackupRuntime final : public backup::Runtime {
  public:
   BackupRuntime();

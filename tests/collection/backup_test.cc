@@ -3,7 +3,6 @@
 #include <gtest/gtest.h>
 
 #include <csignal>
-#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <memory>
@@ -60,25 +59,16 @@ class Backups : public ::testing::Test {
 
   void UseS3() {
     ASSERT_NO_FATAL_FAILURE(server_.Start());
-    location_ = {
-        "s3://backups/it's a/pr\xC3\xBC"
-        "fix",
-        "--s3-endpoint", server_.options().endpoint, "--s3-credentials", server_.credentials_dir()};
-    root_ = server_.bucket_dir() +
-            "/it's a/pr\xC3\xBC"
-            "fix";
+    const std::string prefix = "/it's a/\xC3\xBCr";
+    location_ = {"s3://backups" + prefix, "--s3-endpoint", server_.options().endpoint,
+                 "--s3-credentials", server_.credentials_dir()};
+    root_ = server_.bucket_dir() + prefix;
   }
 
   // Only `create` is told of the collection.
   Words BackupCommandLine(const std::string& verb, const Words& more) const {
-    Words words = {"env",
-                   "TMPDIR=" + Path("tmp"),
-                   "PATH=" + Path("bin") + ":" + std::getenv("PATH"),
-                   "sh",
-                   "-c",
-                   R"(echo $$ >"$0"; exec "$@")",
-                   Path("pid"),
-                   std::string(ETALON_BIN_DIR) + "/etalonctl"};
+    const char* script = R"(echo $$ >"$0/pid"; TMPDIR="$0/tmp" PATH="$0/bin:$PATH" exec "$@")";
+    Words words = {"sh", "-c", script, dir_.path(), std::string(ETALON_BIN_DIR) + "/etalonctl"};
     for (const Words& part :
          {verb == "create" ? target_ : Words(), {"backup", verb}, location_, more})
       words.insert(words.end(), part.begin(), part.end());

@@ -567,6 +567,7 @@ TEST_F(SecuredCtl, ConnectsAsEachKindOfUser) {
   WriteKubectl();
   const std::string path = "PATH=\"$PWD:$PATH\"";
   Expect("--kubectl-plugin t status --verify", 0, "replicas equal", path);
+  Expect("--kubectl-plugin t backup create backups", 0, "2 records", path);
   Expect("--kubectl-plugin --user app t get accounts alice k", 0, "v2", path);
   Expect("--kubectl-plugin t --user app shards", 1, "needs an admin user", path);
   Expect("--kubectl-plugin t --user nobody get a b c", 1, "t-user-nobody: it does not exist", path);

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 #include <sys/socket.h>
 
+#include <array>
 #include <filesystem>
 #include <fstream>
 #include <memory>
@@ -61,7 +62,10 @@ class S3Server {
   // Sends SIGKILL.
   void Kill() { process_.reset(); }
 
-  std::string host() const { return inet_ntoa(address_.sin_addr); }
+  std::string host() const {
+    std::array<char, INET_ADDRSTRLEN> text{};
+    return ::inet_ntop(AF_INET, &address_.sin_addr, text.data(), text.size());
+  }
   std::string address() const { return host() + ":" + std::to_string(ntohs(address_.sin_port)); }
   std::string credentials_dir() const { return dir_.path() + "/credentials"; }
   // Each object is a file below this directory.
