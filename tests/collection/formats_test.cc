@@ -113,6 +113,9 @@ TEST(Formats, DataOfLaterFormatsOpensWhole) {
     AwaitNewestFormat(collection);
     ExpectFixtureRecords(collection);
     EXPECT_EQ(ProfileOf(collection, "buckeroo"), "absent") << format;
+    if (format < static_cast<int>(kRestoreFormat)) continue;
+    EXPECT_EQ(collection.Conditions()["Restored"].status, "True");
+    EXPECT_EQ(collection.Ctl({"call", "fixture.put", "new", "\"from the backup\""}).code, 0);
   }
 }
 
