@@ -37,7 +37,8 @@ Events::Event Events::Take(Id id) {
 }
 
 void Events::Cancel(Id id) {
-  if (!IsPending(id)) return;
+  // Callers pass 0 for a timer that they never set, and a free place has that ID too.
+  if (id == 0 || !IsPending(id)) return;
   const Event event = Take(id);  // destroyed last: see Drop
   // Most timers are cancelled long before their turn.
   const std::size_t pending = events_.size() - free_.size();

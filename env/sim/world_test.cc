@@ -237,6 +237,18 @@ TEST(SimWorld, DestroyedTasksMayCancelOthers) {
   EXPECT_FALSE(world.IsUp("a"));
 }
 
+TEST(SimWorld, CancellingATimerThatWasNeverSetLosesNoOtherTask) {
+  SimWorld world(1);
+  Env env = world.AddNode("a");
+  env.core.Post([] {});
+  world.RunFor(seconds(1));
+  env.core.Cancel(0);
+  int ran = 0;
+  for (int i = 0; i < 3; ++i) env.core.Post([&ran] { ++ran; });
+  world.RunFor(seconds(1));
+  EXPECT_EQ(ran, 3);
+}
+
 TEST(SimWorld, PauseStopsANodeAndKeepsItsOrder) {
   Inboxes in(3);
   Env a = in.Add("a");
