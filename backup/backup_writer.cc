@@ -111,17 +111,29 @@ Result<DataFile> BackupWriter::Add(std::string_view content, std::uint64_t recor
 }
 
 Status BackupWriter::CheckClaim() {
-  const Status claim = store_.Get(layout_.ClaimOf(id_), kMaxManifestBytes).status();
-  if (claim.code() == Code::kNotFound) {
-    return Aborted(Reason::kNone, "another program removed " + layout_.ClaimOf(id_) +
-                                      ", and may have deleted files of this backup. Check the "
-                                      "clocks of the machines that use this location");
-  }
-  ETALON_RETURN_IF_ERROR(claim);
+  Status claim = store_.Get(layout_.ClaimOf(id_), kMaxManifestBytes).status();
+  if (claim.code() != Code::kNotFound) return claim;
+  return Aborted(Reason::kNone, "another program removed " + layout_.ClaimOf(id_) +
+                                    ", and may have deleted files of this backup. Check the clocks "
+                                    "of the machines that use this location");
+}
+
+Status BackupWriter::Publish(const Manifest& manifest) {
+  ETALON_RETURN_IF_ERROR(CheckClaim());
+  ETALON_RETURN_IF_ERROR(runtime_.Interrupted());
   if (runtime_.UnixMillis() > deadline_millis_) {
     return DeadlineExceeded("the backup did not finish before its deadline");
   }
-  return runtime_.Interrupted();
+  may_be_committed_ = true;
+  ETALON_RETURN_IF_ERROR(store_.Put(layout_.ManifestOf(id_), EncodeManifest(manifest)));
+  // A deletion that removed the claim just before may not have seen the manifest.
+  if (Status claim = CheckClaim(); claim.code() == Code::kAborted) {
+    may_be_committed_ = !store_.Delete({layout_.ManifestOf(id_)}).ok();
+    return claim;
+  }
+  // A claim that stays behind only delays the deletion of files until it expires.
+  (void)store_.Delete({layout_.ClaimOf(id_)});
+  return OkStatus();
 }
 
 Result<Manifest> BackupWriter::Commit(Manifest manifest, const std::vector<BucketCopy>& buckets) {
@@ -140,13 +152,9 @@ Result<Manifest> BackupWriter::Commit(Manifest manifest, const std::vector<Bucke
   }
   ETALON_ASSIGN_OR_RETURN(manifest.index, Add(index, buckets.size()));
   ETALON_RETURN_IF_ERROR(uploads_->Finish());
-  ETALON_RETURN_IF_ERROR(CheckClaim());
   manifest.uploaded_bytes = uploaded_bytes_;
   manifest.finished_millis = runtime_.UnixMillis();
-  may_be_committed_ = true;
-  ETALON_RETURN_IF_ERROR(store_.Put(layout_.ManifestOf(id_), EncodeManifest(manifest)));
-  // A claim that stays behind only delays the deletion of files until it expires.
-  (void)store_.Delete({layout_.ClaimOf(id_)});
+  ETALON_RETURN_IF_ERROR(Publish(manifest));
   return manifest;
 }
 

@@ -39,7 +39,9 @@ class BackupWriter {
   Result<std::vector<BucketCopy>> ReadNewestBackup(std::string* id);
   Result<bool> WaitForDeletions();
   Status ReuseFiles(const std::string& base, const std::vector<BucketCopy>& buckets);
+  // ABORTED if the claim is gone.
   Status CheckClaim();
+  Status Publish(const Manifest& manifest);
 
   ObjectStore& store_;
   Runtime& runtime_;

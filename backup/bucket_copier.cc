@@ -11,15 +11,13 @@
 namespace etalon::backup {
 namespace {
 
-// A follower that is behind or busy gets this long before another replica is tried.
-constexpr Duration kWaitForReplica = std::chrono::seconds(2);
+// A follower that is behind gets this long before another replica is tried.
+constexpr Duration kWaitWhileBehind = std::chrono::seconds(2);
+// A busy one is mostly busy with this backup's other reads, so moving on would only load the
+// leader.
+constexpr Duration kWaitWhileBusy = std::chrono::minutes(5);
 // Unused time of the rate limit can be made up for this long.
 constexpr Duration kRateBurst = std::chrono::milliseconds(100);
-
-bool IsBehindOrBusy(const Status& failure) {
-  return (failure.code() == Code::kUnavailable && failure.reason() == Reason::kNone) ||
-         failure.reason() == Reason::kOverloaded;
-}
 
 }  // namespace
 
@@ -63,7 +61,8 @@ Result<BucketCopy> BucketCopier::Copy(const Source& source, BucketId bucket) {
 
 Result<v1::ReadBucketResponse> BucketCopier::ReadPage(const Source& source,
                                                       const v1::ReadBucketRequest& request) {
-  Retrier retrier(runtime_, kWaitForReplica);
+  Retrier behind(runtime_, kWaitWhileBehind);
+  Retrier busy(runtime_, kWaitWhileBusy);
   for (;;) {
     auto page = storages_.ReadBucket(source.replica, request, kDataTimeout);
     if (page.ok() && Crc32c(page->payload()) != page->crc()) {
@@ -71,9 +70,11 @@ Result<v1::ReadBucketResponse> BucketCopier::ReadPage(const Source& source,
     }
     if (page.ok()) return page;
     const Status failure = page.status().Annotate(source.replica.name());
-    if (request.page() > 0 || !IsBehindOrBusy(failure) || !retrier.Pause(failure).ok()) {
-      return failure;
-    }
+    const bool is_busy = failure.reason() == Reason::kOverloaded;
+    const bool is_behind =
+        failure.code() == Code::kUnavailable && failure.reason() == Reason::kNone;
+    if (request.page() > 0 || (!is_busy && !is_behind) || !fatal().ok()) return failure;
+    if (!(is_busy ? busy : behind).Pause(failure).ok()) return failure;
   }
 }
 

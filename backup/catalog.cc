@@ -92,13 +92,22 @@ Result<ListedBackup> FindBackup(ObjectStore& store, const Selector& selector) {
                     (selector.source.empty() ? "" : " of the collection " + selector.source));
   }
   std::set<CollectionId> collections;
-  for (const ListedBackup& backup : backups) collections.insert(backup.collection);
+  std::set<std::uint64_t> deployments;
+  for (const ListedBackup& backup : backups) {
+    collections.insert(backup.collection);
+    if (backup.manifest.ok()) deployments.insert(backup.manifest->deployment);
+  }
   if (collections.size() > 1) {
     return InvalidArgument(store.Describe() + " has matching backups of " +
                            std::to_string(collections.size()) + " collections, such as " +
                            ToHex(collections.begin()->value()) + " and " +
                            ToHex(collections.rbegin()->value()) +
                            ". Name the backup, or the ID of its collection as the source");
+  }
+  if (deployments.size() > 1) {
+    return InvalidArgument(store.Describe() + " has backups of collection " +
+                           ToHex(collections.begin()->value()) +
+                           " and of a copy of it. Name the backup");
   }
   return std::move(backups.back());
 }

@@ -27,8 +27,9 @@ Result<std::vector<ListedBackup>> ListCollection(ObjectStore& store, CollectionI
 // The same for each collection that `source` allows, as in Selector.
 Result<std::vector<ListedBackup>> ListBackups(ObjectStore& store, const std::string& source = {});
 
-// NOT_FOUND if nothing matches. INVALID_ARGUMENT if there is no ID and several collections match.
-// The result's manifest may be a failure: an older backup is never chosen in its place.
+// NOT_FOUND if nothing matches. INVALID_ARGUMENT if there is no ID and several collections match,
+// or a collection and its copy. The result's manifest may be a failure: an older backup is never
+// chosen in its place.
 Result<ListedBackup> FindBackup(ObjectStore& store, const Selector& selector);
 
 // DATA_LOSS if the index is missing or damaged.

@@ -14,7 +14,9 @@ Result<Claims> ReadClaims(ObjectStore& store, const Layout& layout, std::int64_t
     const Result<std::string> text = store.Get(path, kMaxManifestBytes);
     if (text.status().code() == Code::kNotFound) continue;  // Its owner has just finished.
     const Result<Claim> claim = text.ok() ? DecodeClaim(*text) : text.status();
-    if (!claim.ok()) return claim.status().Annotate("cannot read " + path);
+    if (!claim.ok())
+      return claim.status().Annotate("cannot read the claim " + path +
+                                     " (remove it if it is damaged)");
     if (claim->deadline_millis < unix_millis - kClaimGrace.count()) {
       claims.expired.push_back(path);
       continue;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <chrono>
 #include <string>
 #include <utility>
 
@@ -9,6 +10,9 @@
 
 namespace etalon::backup {
 namespace {
+
+// A round in which a replica has failed ends after this long, so that the replica is tried again.
+constexpr Duration kRetryReplicasAfter = std::chrono::seconds(30);
 
 // Whether the replica works, and only this bucket cannot be read there now.
 bool ConcernsOnlyTheBucket(const Status& failure) {
@@ -56,7 +60,10 @@ Result<std::vector<BucketCopy>> Collector::Run() {
     });
     ETALON_RETURN_IF_ERROR(copier_.fatal());
     if (coverage_.complete()) break;
-    if (copies_.size() > before) retrier.Reset();
+    if (copies_.size() > before) {
+      retrier.Reset();
+      continue;
+    }
     if (failure_.ok()) {
       failure_ = Unavailable(Reason::kNoRouteToBucket,
                              "no shard serves it: it is moving, quarantined or lost");
@@ -73,6 +80,7 @@ Result<std::vector<BucketCopy>> Collector::Run() {
 
 void Collector::PlanRound() {
   failure_ = OkStatus();
+  round_end_ = Deadline::Never();
   shards_.clear();
   const ShardFinder::TopologyPtr topology = finder_.topology();
   std::atomic<int> next = 0;
@@ -116,6 +124,7 @@ Result<Collector::ShardWork> Collector::PlanShard(std::uint64_t uid) {
 std::optional<Collector::Task> Collector::NextTask() {
   if (!copier_.fatal().ok()) return std::nullopt;
   const std::scoped_lock lock(mutex_);
+  if (round_end_.Passed(runtime_.Now())) return std::nullopt;
   for (std::size_t tried = 0; tried < shards_.size(); ++tried) {
     next_shard_ = (next_shard_ + 1) % shards_.size();
     ShardWork& work = shards_[next_shard_];
@@ -141,9 +150,11 @@ void Collector::RunTask(const Task& task) {
       if (coverage_.Add(task.bucket)) copies_.push_back(*std::move(copy));
       return copier_.SetFraction(coverage_.fraction());
     }
-    NoteFailure(copy.status());
-    if (ConcernsOnlyTheBucket(copy.status())) return;
+    if (ConcernsOnlyTheBucket(copy.status())) return NoteFailure(copy.status());
     work.failed_sources = std::max(work.failed_sources, source + 1);
+    round_end_ = std::min(round_end_, Deadline::After(runtime_.Now(), kRetryReplicasAfter));
+    // The failure of one replica does not matter while another one may succeed.
+    if (source + 1 == work.sources.size()) NoteFailure(copy.status());
   }
 }
 

@@ -15,6 +15,7 @@
 #include "backup/shard_finder.h"
 #include "backup/storages.h"
 #include "common/status.h"
+#include "common/time.h"
 
 namespace etalon::backup {
 
@@ -59,6 +60,7 @@ class Collector {
   // These belong to the current round.
   std::vector<ShardWork> shards_;
   std::size_t next_shard_ = 0;
+  Deadline round_end_;
   Status failure_;
 };
 

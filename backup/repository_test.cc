@@ -45,6 +45,7 @@ struct Repository {
   Manifest Template() const {
     Manifest manifest{.label = label,
                       .collection = collection,
+                      .deployment = deployment,
                       .collection_name = name,
                       .started_millis = runtime.UnixMillis(),
                       .bucket_count = 2};
@@ -79,6 +80,7 @@ struct Repository {
   MemoryObjectStore store{objects};
   FakeRuntime runtime;
   CollectionId collection = kOrders;
+  std::uint64_t deployment = 1;
   std::string name = "orders";
   std::string label = "schedule";
 };
@@ -206,19 +208,23 @@ TEST(Repository, ABackupThatBeginsAndEndsAtAnyStepsOfADeletionIsNotHarmed) {
   }
 }
 
-TEST(Repository, ABackupThatHasLostItsClaimIsNotCommitted) {
-  Repository repo;
-  Manifest next = repo.Template();
-  next.id = NewBackupId(next.started_millis, 1);
-  BackupWriter writer(repo.store, repo.runtime, kOrders, next.id, next.started_millis + 1000);
-  ASSERT_TRUE(writer.Begin(/*reuse=*/true).ok());
-  const auto copies = AddBuckets(writer, RecordsWith("a"), TwoBuckets(), 2, 10).value();
-  FakeRuntime clock_ahead;
-  clock_ahead.Sleep(hours(2));
-  ASSERT_TRUE(DeleteBackups(repo.store, clock_ahead, kOrders, {}).ok());
-  EXPECT_THAT(writer.Commit(next, copies).status().message(), HasSubstr("clocks"));
-  writer.Abandon();
-  EXPECT_THAT(repo.objects, IsEmpty());
+TEST(Repository, ADeletionWithAFastClockAtAnyStepOfABackupLeavesItWholeOrUnlisted) {
+  int failures = 0;
+  for (int step = 0, count = 1; step < count; ++step) {
+    Repository repo;
+    FakeRuntime ahead;
+    ahead.Sleep(hours(3));
+    MemoryObjectStore client(repo.objects);
+    count = 0;
+    client.SetHook(Before(
+        &count, {{step, [&] { return DeleteBackups(repo.store, ahead, kOrders, {}).status(); }}}));
+    const Status written = repo.TryWrite(client, "a").status();
+    EXPECT_EQ(repo.ExpectListedBackupsAreWhole().size(), written.ok() ? 1U : 0U) << step;
+    if (written.ok()) continue;
+    EXPECT_THAT(written.message(), HasSubstr("clocks"));
+    ++failures;
+  }
+  EXPECT_GT(failures, 0);
 }
 
 TEST(Repository, AnUnreadableBackupKeepsAllDataUntilItIsDeleted) {
@@ -271,6 +277,10 @@ TEST(Repository, FindsTheNewestOnlyIfTheCollectionIsUnambiguous) {
   EXPECT_EQ(FindBackup(repo.store, {.backup = old.id}).value().collection, kOrders);
   EXPECT_EQ(FindBackup(repo.store, {.backup = restored.id, .source = "other"}).status().code(),
             Code::kNotFound);
+  repo.deployment = 2;
+  repo.Write("of a copy");
+  EXPECT_THAT(FindBackup(repo.store, {.source = ToHex(0xdef)}).status().message(),
+              HasSubstr("copy"));
   EXPECT_EQ(FindBackup(repo.store, {.backup = "../x"}).status().code(), Code::kInvalidArgument);
 }
 

@@ -82,8 +82,9 @@ void BackupRequests::ReadBucket(const v1::ReadBucketRequest& request,
   origin.set_epoch(state.FindMarks(bucket.number).own.value());
   origin.set_topology_version(state.topology().version());
   origin.set_format(StatedFormat(state.version()));
-  reads_.Start(request, shard_.store().NewSnapshot(),
-               store::BucketRange(bucket, state.bucket_count()), std::move(origin),
+  reads_.Start(request,
+               {shard_.store().NewSnapshot(), shard_.checkpoint_index(),
+                store::BucketRange(bucket, state.bucket_count()), std::move(origin)},
                std::move(done));
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "common/crc32c.h"
@@ -20,8 +21,9 @@ Status BucketReadEnded() {
 struct BucketReads::Read {
   // Each page has its own iterator, because an iterator keeps replaced table files on the disk.
   Result<v1::ReadBucketResponse> NextPage(std::uint32_t bytes) {
-    v1::ReadBucketResponse page = origin;
-    const auto it = snapshot->Iterate(left.begin, left.end, store::ReadMode::kBulk);
+    v1::ReadBucketResponse page = view.origin;
+    const auto it =
+        view.snapshot->Iterate(view.range.begin, view.range.end, store::ReadMode::kBulk);
     for (; it->Valid() && page.payload().size() < bytes; it->Next()) {
       // Old builds stored the results of request IDs among the records.
       if (bucket::ParseRequestKey(it->key())) continue;
@@ -29,17 +31,13 @@ struct BucketReads::Read {
       page.set_records(page.records() + 1);
     }
     ETALON_RETURN_IF_ERROR(it->status());
-    if (it->Valid()) left.begin = it->key();
+    if (it->Valid()) view.range.begin = it->key();
     page.set_last(!it->Valid());
     page.set_crc(Crc32c(page.payload()));
     return page;
   }
 
-  // While a page is being read, these three belong to the job in the pool.
-  std::unique_ptr<store::Snapshot> snapshot;
-  store::KeyRange left;
-  v1::ReadBucketResponse origin;
-
+  View view;  // While a page is being read, its range belongs to the job in the pool.
   std::uint64_t next_page = 0;
   std::optional<SteadyTime> idle_since;  // Not set while a page is being read.
   Executor::TimerId expiry = 0;
@@ -49,15 +47,11 @@ BucketReads::~BucketReads() {
   for (const auto& [id, read] : reads_) core_.Cancel(read->expiry);
 }
 
-void BucketReads::Start(const v1::ReadBucketRequest& request,
-                        std::unique_ptr<store::Snapshot> snapshot, store::KeyRange range,
-                        v1::ReadBucketResponse origin, Done done) {
+void BucketReads::Start(const v1::ReadBucketRequest& request, View view, Done done) {
   if (reads_.contains(request.read())) return done(BucketReadEnded());
-  if (Status room = MakeRoom(); !room.ok()) return done(std::move(room));
+  if (Status room = MakeRoom(view.checkpoint); !room.ok()) return done(std::move(room));
   const auto read = std::make_shared<Read>();
-  read->snapshot = std::move(snapshot);
-  read->left = std::move(range);
-  read->origin = std::move(origin);
+  read->view = std::move(view);
   read->idle_since = clock_.Now();
   reads_.emplace(request.read(), read);
   Continue(request, std::move(done));
@@ -96,15 +90,22 @@ void BucketReads::OnPage(std::uint64_t id, Result<v1::ReadBucketResponse> page, 
   done(std::move(page));
 }
 
-Status BucketReads::MakeRoom() {
-  if (reads_.size() < kMaxReads) return OkStatus();
-  const auto idle = std::ranges::find_if(reads_, [now = clock_.Now()](const auto& entry) {
-    return entry.second->idle_since && now - *entry.second->idle_since >= kReplaceAfter;
-  });
-  if (idle == reads_.end()) {
-    return ResourceExhausted("this replica is reading too many buckets for backups");
+bool BucketReads::HasRoom(LogIndex checkpoint) const {
+  std::set<LogIndex> checkpoints = {checkpoint};
+  for (const auto& [id, read] : reads_) checkpoints.insert(read->view.checkpoint);
+  return reads_.size() < kMaxReads && checkpoints.size() <= kMaxCheckpoints;
+}
+
+Status BucketReads::MakeRoom(LogIndex checkpoint) {
+  while (!HasRoom(checkpoint)) {
+    const auto idle = std::ranges::find_if(reads_, [now = clock_.Now()](const auto& entry) {
+      return entry.second->idle_since && now - *entry.second->idle_since >= kReplaceAfter;
+    });
+    if (idle == reads_.end()) {
+      return ResourceExhausted("this replica is reading too many buckets for backups");
+    }
+    End(idle->first);
   }
-  End(idle->first);
   return OkStatus();
 }
 

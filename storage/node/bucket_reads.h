@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 
+#include "common/ids.h"
 #include "common/status.h"
 #include "common/time.h"
 #include "common/unique_function.h"
@@ -27,12 +28,23 @@ class BucketReads {
 
   // Each read keeps a snapshot, which holds memory and disk space.
   static constexpr std::size_t kMaxReads = 8;
+  // A snapshot keeps the writes that were in memory when it was taken. Snapshots between the same
+  // two checkpoints share them, so reads may date from at most this many checkpoints.
+  static constexpr std::size_t kMaxCheckpoints = 2;
   // A read ends when no page has been requested for this long.
   static constexpr Duration kLease = std::chrono::minutes(2);
-  // At the limit, a new read replaces one that has been idle for this long. The reads of a killed
+  // At a limit, a new read replaces one that has been idle for this long. The reads of a killed
   // backup therefore delay the next one only briefly.
   static constexpr Duration kReplaceAfter = std::chrono::seconds(10);
   static constexpr std::uint32_t kMaxPageBytes = 1u << 20;
+
+  // What a read shows.
+  struct View {
+    std::unique_ptr<store::Snapshot> snapshot;
+    LogIndex checkpoint;  // The store's last one.
+    store::KeyRange range;
+    v1::ReadBucketResponse origin;  // Every page repeats these fields.
+  };
 
   // All three must outlive the instance.
   BucketReads(const Clock& clock, Executor& core, ReadPool& readers)
@@ -41,17 +53,16 @@ class BucketReads {
   BucketReads(const BucketReads&) = delete;
   BucketReads& operator=(const BucketReads&) = delete;
 
-  // Starts a read of `range` and returns its first page. Every page repeats the fields of `origin`.
-  // OVERLOADED at the limit.
-  void Start(const v1::ReadBucketRequest& request, std::unique_ptr<store::Snapshot> snapshot,
-             store::KeyRange range, v1::ReadBucketResponse origin, Done done);
+  // Starts a read and returns its first page. OVERLOADED at a limit.
+  void Start(const v1::ReadBucketRequest& request, View view, Done done);
   // Returns a later page. SCAN_RESTARTED if the read has ended, or if this is not its next page.
   void Continue(const v1::ReadBucketRequest& request, Done done);
 
  private:
   struct Read;
 
-  Status MakeRoom();
+  bool HasRoom(LogIndex checkpoint) const;
+  Status MakeRoom(LogIndex checkpoint);
   void OnPage(std::uint64_t id, Result<v1::ReadBucketResponse> page, Done done);
   void End(std::uint64_t id);
 
