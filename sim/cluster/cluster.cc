@@ -200,6 +200,7 @@ v1::AdminRequest Cluster::FormRequestOf(int shard) {
   form.set_collection(kCollection.value());
   form.set_shard(Uid(shard).value());
   form.set_format(options_.format);
+  form.set_restore(options_.restore);
   *form.mutable_topology() = topology_;
   *form.mutable_settings() = settings_;
   *form.mutable_ranges() = topology_.shards(shard).initial();
@@ -221,6 +222,10 @@ bool Cluster::FormShards(Duration limit) {
   return world_.RunUntil([&] { return EachStorage(formed); }, limit);
 }
 
+void Cluster::StartRouters() {
+  for (const NodeName& name : router_names_) StartRouter(name, AddNode(name));
+}
+
 bool Cluster::Complete(Duration limit) {
   topology_.set_version(2);
   topology_.set_complete(true);
@@ -229,7 +234,7 @@ bool Cluster::Complete(Duration limit) {
   for (int s : shards_) {
     if (!AdminUntilOk(s, apply, limit)) return false;
   }
-  for (const NodeName& name : router_names_) StartRouter(name, AddNode(name));
+  StartRouters();
   return world_.RunUntil(
       [&] {
         for (auto& [name, node] : routers_) {

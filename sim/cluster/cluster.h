@@ -29,6 +29,7 @@ struct ClusterOptions {
   bool fast_checkpoints = false;      // every few kilobytes of log, so that restarts replay little
   std::int64_t drift_ppm = 100;       // clocks run fast or slow by up to this
   std::uint32_t format = kMaxFormat;  // The data format that shards are bootstrapped in.
+  bool restore = false;               // Shards are bootstrapped for a restore.
   storage::NodeOptions node = SmallStorage();  // what all storages have in common
   // What a storage keeps its state in; by default SeededStores.
   std::function<std::unique_ptr<store::StoreFactory>(const NodeName&, Disk&)> stores = {};
@@ -48,6 +49,7 @@ class Cluster final : public Collection {
   bool Start(Duration limit);
   bool FormShards(Duration limit);
   bool Complete(Duration limit);
+  void StartRouters();  // Complete does this.
   // What makes that shard, the same for each of its replicas.
   v1::AdminRequest FormRequestOf(int shard);
 

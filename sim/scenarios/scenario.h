@@ -55,5 +55,7 @@ Outcome RunCopy(SimWorld& world);
 Outcome RunLeases(SimWorld& world);
 Outcome RunUpgrade(SimWorld& world);
 Outcome RunWhole(SimWorld& world);
+Outcome RunBackup(SimWorld& world);
+Outcome RunRestore(SimWorld& world);
 
 }  // namespace etalon::sim

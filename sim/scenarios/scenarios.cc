@@ -29,6 +29,10 @@ const std::vector<Scenario>& Scenarios() {
        nullptr, RunUpgrade},
       {"whole", "an operator on Kubernetes, and a user who changes his mind", 3, 0, nullptr,
        RunWhole},
+      {"backup", "backups during moves, splits and doublings, while everything fails", 5, 0,
+       nullptr, RunBackup},
+      {"restore", "a restore that is interrupted and repeated, while everything fails", 3, 0,
+       nullptr, RunRestore},
   };
   return kScenarios;
 }

@@ -1,0 +1,56 @@
+// The surroundings of a backup or a restore in a simulated collection. The real blocking code runs
+// on it: the world goes on whenever that code waits.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <utility>
+#include <vector>
+
+#include "backup/storages.h"
+#include "backup/testing/fake_runtime.h"
+#include "sim/cluster/cluster.h"
+
+namespace etalon::sim {
+
+class BackupProgram final : public backup::Storages, public backup::FakeRuntime {
+ public:
+  // Runs after each call. If it fails, the call does, as when its response is lost.
+  using Hook = std::function<Status(const NodeName& replica, const v1::AdminRequest& request)>;
+
+  explicit BackupProgram(Cluster& cluster) : cluster_(cluster) {}
+
+  void SetHook(Hook hook) { hook_ = std::move(hook); }
+  void SetInterrupted(bool interrupted) { interrupted_ = interrupted; }
+
+  // backup::Runtime
+  SteadyTime Now() const override { return cluster_.world().now(); }
+  void Sleep(Duration duration) override { cluster_.world().RunFor(duration); }
+  Status Interrupted() const override;
+
+  // backup::Storages
+  std::vector<v1::ReplicaInfo> Seeds() override;
+  Result<v1::InfoResponse> Info(const v1::ReplicaInfo& replica, const v1::InfoRequest& request,
+                                Duration timeout) override;
+  Result<v1::FunctionSet> Functions(const v1::ReplicaInfo& replica, Duration timeout) override;
+  Result<v1::ReadIndexResponse> ReadIndex(const v1::ReplicaInfo& replica,
+                                          const v1::ReadIndexRequest& request,
+                                          Duration timeout) override;
+  Result<v1::ReadBucketResponse> ReadBucket(const v1::ReplicaInfo& replica,
+                                            const v1::ReadBucketRequest& request,
+                                            Duration timeout) override;
+  Result<v1::RestoreState> Restore(const v1::ReplicaInfo& replica,
+                                   const v1::RestoreRequest& request, Duration timeout) override;
+
+ private:
+  template <class Request, class Response>
+  Result<Response> Call(const v1::ReplicaInfo& replica, Request* (v1::AdminRequest::*in)(),
+                        const Request& request, const Response& (v1::AdminResponse::*out)() const,
+                        Duration timeout);
+
+  Cluster& cluster_;
+  Hook hook_;
+  bool interrupted_ = false;
+};
+
+}  // namespace etalon::sim
