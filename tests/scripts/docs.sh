@@ -88,6 +88,8 @@ kill "$secured"
 grep -q '"security_loaded".*"users":"1"' secured.log || fail "the directory of docs/reference/security-directory.md: $(cat secured.log)"
 bash -e -c "$(block docs/reference/etalonctl.md binary)" | grep -q valueBase64 || fail "the example of docs/reference/etalonctl.md"
 bash -e -c "$(block docs/operate/import-export.md import)" >import.out && grep -q '^Exported ' import.out || fail "the examples of docs/operate/import-export.md"
+timeout 200 bash -e -c "$(block docs/operate/backup.md backup)" >backup.out && [ "$(tail -n 1 backup.out)" = '{"amount": 70}' ] ||
+  fail "the examples of docs/operate/backup.md: $(cat backup.out)"
 
 ctl() { "$bin/etalonctl" "$@"; }
 [ "$(ctl get orders alice order-1)" = '{"amount": 10}' ] || fail "etalonctl get"
