@@ -157,7 +157,8 @@ v1::Topology Planner::AdoptedTopology() {
     }
     v1::ShardInfo* info = topology.add_shards();
     *info = *shard.adopted;
-    info->clear_initial();
+    // An unfinished restore finds the shard of each bucket by these ranges.
+    if (!restore_.unfinished) info->clear_initial();
     DescribeReplicas(shard, info);
   }
   return topology;

@@ -204,6 +204,26 @@ TEST_F(RestorePlanning, ServesNothingUntilEveryLeaderIsDone) {
   EXPECT_THAT(Says(), StartsWith("True"));
 }
 
+TEST_F(RestorePlanning, AnAdoptedUnfinishedRestoreKeepsItsBucketRanges) {
+  Settle();
+  Load(0, 3);
+  const v1::Topology before = f_.Topology();
+  for (const v1::ShardInfo& shard : before.shards()) {
+    OnShard(ShardUid(shard.uid()), [&](v1::InfoResponse& info) {
+      *info.mutable_topology() = before;
+      info.mutable_buckets()->set_active(shard.initial(0).last() - shard.initial(0).first() + 1);
+    });
+  }
+  f_.seen.topologies.get()->clear();
+  f_.seen.forms.get()->clear();
+  f_.seen.recorded_restore = false;
+  RestartOperator();
+  Settle();
+  ASSERT_FALSE(f_.seen.topologies.value().empty());
+  EXPECT_FALSE(f_.Topology().complete());
+  for (const v1::ShardInfo& shard : f_.Topology().shards()) EXPECT_EQ(shard.initial_size(), 1);
+}
+
 TEST_F(RestorePlanning, RemovingTheFieldAfterAnyRoundNeverServesAnEmptyCollection) {
   const Fixture start = f_;
   for (int rounds = 1; rounds < 8; ++rounds) {
