@@ -22,8 +22,6 @@ namespace {
 using SteadyClock = std::chrono::steady_clock;
 using Histogram = std::map<double, std::uint64_t>;  // upper bound in seconds -> how many
 
-constexpr int kDefaultBasePort = 7600;
-
 // The function `increment` in bench/peers/vshard.lua does the same work.
 constexpr char kCounterModule[] = R"(local counter = {}
 
@@ -95,6 +93,8 @@ Result<std::unique_ptr<Collection>> Collection::Start(const std::string& bin_dir
   out->operator_ = std::make_unique<OperatorProcess>(
       programs, dir, spec.base_port != 0 ? spec.base_port : kDefaultBasePort);
   for (int i = 0; i < 600 && out->operator_->IsAlive(); ++i) {
+    if (spec.awaits_restore && ReadConditions(dir)["Restored"].reason == "WaitingForUser")
+      return out;
     if (IsReady(dir) && (!spec.secure || ReadConditions(dir)["Secure"].reason == "Secured")) {
       return out;
     }
@@ -246,6 +246,7 @@ Status Collection::WriteManifest() const {
       "  router: {{replicas: {}, configUpdate: Live}}\n",
       spec_.shards, spec_.buckets, spec_.replicas, spec_.routers);
   if (spec_.secure) text += kSecuritySpec;
+  if (spec_.awaits_restore) text += "  restoreFrom: {}\n";
   if (spec_.counters) text += "  functionsConfigMapRef: {name: modules}\n";
   if (spec_.transfer_bytes_per_second != 0) {
     text += fmt::format("  rebalancing: {{maxTransferBytesPerSecond: {}}}\n",

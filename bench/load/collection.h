@@ -15,7 +15,9 @@ namespace etalon::bench {
 
 class Collection final : public System {
  public:
-  // Waits until it is ready, a minute at most.
+  static constexpr int kDefaultBasePort = 7600;
+
+  // Waits until it is ready, or ready for its restore, a minute at most.
   static Result<std::unique_ptr<Collection>> Start(const std::string& bin_dir,
                                                    const SystemSpec& spec);
   // Of this operator directory. Calls are all that it is asked for. They use the Secret, if any.

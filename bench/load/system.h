@@ -21,9 +21,10 @@ struct SystemSpec {
   Duration disk_delay{};                        // Of each read and sync of a storage.
   // Confinement::launcher(), through which storages are started to apply the two limits above.
   std::string launcher;
-  bool secure = false;    // Etalon has spec.security, and the load logs in with a password.
-  bool counters = false;  // The system serves kIncrementFunction.
-  int base_port = 0;      // Etalon and VShard listen on ports from this one on. 0 means their own.
+  bool secure = false;          // Etalon has spec.security, and the load logs in with a password.
+  bool counters = false;        // The system serves kIncrementFunction.
+  bool awaits_restore = false;  // Etalon starts with an empty spec.restoreFrom.
+  int base_port = 0;  // Etalon and VShard listen on ports from this one on. 0 means their own.
 };
 
 struct Moves {

@@ -2,8 +2,10 @@
 
 #include <unistd.h>
 
+#include <chrono>
 #include <fstream>
 #include <sstream>
+#include <thread>
 
 #include "operator/platform/local/files.h"
 
@@ -49,6 +51,21 @@ std::map<std::string, Usage> ReadUsages(const std::map<std::string, int>& pids) 
   }
   if (const auto self = ReadUsage(getpid())) out["etalon-bench"] = *self;
   return out;
+}
+
+void AwaitIdleStorages(const std::map<std::string, int>& pids, Duration period) {
+  const auto cpu_seconds = [&pids] {
+    double sum = 0;
+    for (const auto& [name, usage] : ReadUsages(pids)) {
+      if (IsStorage(name)) sum += usage.cpu_seconds;
+    }
+    return sum;
+  };
+  for (int i = 0; i < 120; ++i) {
+    const double before = cpu_seconds();
+    std::this_thread::sleep_for(period);
+    if (cpu_seconds() - before < 0.1 * std::chrono::duration<double>(period).count()) return;
+  }
 }
 
 }  // namespace etalon::bench

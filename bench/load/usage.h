@@ -6,6 +6,8 @@
 #include <optional>
 #include <string>
 
+#include "common/time.h"
+
 namespace etalon::bench {
 
 struct Usage {
@@ -24,5 +26,9 @@ bool IsStorage(const std::string& process);
 
 // Of these process IDs, by name: those that run, and this process as "etalon-bench".
 std::map<std::string, Usage> ReadUsages(const std::map<std::string, int>& pids);
+
+// Returns once the storages have used under a tenth of a core for one `period`, or after 120 of
+// them.
+void AwaitIdleStorages(const std::map<std::string, int>& pids, Duration period);
 
 }  // namespace etalon::bench

@@ -133,6 +133,17 @@ class TargetRows {
             Field("mebibytesPerSecond"), kKeptWithSecurity);
   }
 
+  void Backup() {
+    const Number tar = Field("tarMebibytesPerSecond");
+    Compare("MiB/s, backup / tar and zstd", Field("backupMebibytesPerSecond"), tar,
+            {Bound::kAtLeast, 0.5});
+    Compare("MiB/s, restore / tar and zstd", Field("restoreMebibytesPerSecond"), tar,
+            {Bound::kAtLeast, 0.5});
+    Limit("write rate kept during a backup", Field("rateKeptPercent"), {Bound::kAtLeast, 80}, "%");
+    Limit("uploaded after 1% of the buckets changed", Field("incrementalPercent"),
+          {Bound::kAtMost, 5}, "%");
+  }
+
   // A median hides what went wrong in one round only, but the list of violations keeps it.
   void Violations(const std::string& system = kEtalon) {
     const auto run = scenario_.by_system.find(system);
@@ -191,6 +202,8 @@ std::vector<Target> EvaluateTargets(const Results& results) {
       rows.Memory();
     } else if (scenario.name == "cold-1kib") {
       rows.ColdKibibyte();
+    } else if (scenario.name == "backup") {
+      rows.Backup();
     } else if (scenario.name == "functions") {
       rows.Functions();
     } else if (scenario.name == "reshard-100b") {

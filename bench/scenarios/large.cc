@@ -141,19 +141,8 @@ class LargeRun {
 
   // Compactions left over from the previous step would slow the next one by chance.
   void AwaitIdle() const {
-    const auto cpu_seconds = [this] {
-      double sum = 0;
-      for (const auto& [name, usage] : ReadUsages(system_.Processes())) {
-        if (IsStorage(name)) sum += usage.cpu_seconds;
-      }
-      return sum;
-    };
-    const Duration period = std::min<Duration>(plan_.duration, std::chrono::seconds(1));
-    for (int i = 0; i < 120; ++i) {
-      const double before = cpu_seconds();
-      std::this_thread::sleep_for(period);
-      if (cpu_seconds() - before < 0.1 * std::chrono::duration<double>(period).count()) return;
-    }
+    AwaitIdleStorages(system_.Processes(),
+                      std::min<Duration>(plan_.duration, std::chrono::seconds(1)));
   }
 
   Status FillUpTo(const WorkloadOptions& data) {

@@ -36,13 +36,6 @@ std::uint64_t LinkFiles(const fs::path& from, const fs::path& to) {
   return bytes;
 }
 
-void EvictFiles(const fs::path& dir) {
-  for (const auto& file : fs::directory_iterator(dir)) {
-    const Fd fd(open(file.path().c_str(), O_RDONLY | O_CLOEXEC));
-    posix_fadvise(fd.get(), 0, 0, POSIX_FADV_DONTNEED);
-  }
-}
-
 // Both the consensus layer and the shard log this event, so snapshots are told apart by their
 // index.
 int CountSnapshots(const std::string& log_path) {
@@ -66,6 +59,15 @@ const v1::InfoResponse* PollLeader(View& view) {
 }
 
 }  // namespace
+
+void EvictFiles(const std::string& dir) {
+  std::error_code error;
+  for (fs::recursive_directory_iterator it(dir, error), end; !error && it != end;
+       it.increment(error)) {
+    const Fd fd(open(it->path().c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
+    posix_fadvise(fd.get(), 0, 0, POSIX_FADV_DONTNEED);
+  }
+}
 
 Result<double> MeasureCopyRate(const Collection& collection) {
   PeerProcesses scratch;

@@ -2,11 +2,16 @@
 // All functions take a collection of one shard that started with one replica.
 #pragma once
 
+#include <string>
+
 #include "bench/load/collection.h"
 #include "common/status.h"
 #include "common/time.h"
 
 namespace etalon::bench {
+
+// Drops the clean pages of all files below `dir` from the page cache.
+void EvictFiles(const std::string& dir);
 
 // Returns the bytes per second of `cp` and `sync` on the replica's files. They are evicted from the
 // page cache before and after, and the copy is deleted.

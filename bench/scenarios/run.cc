@@ -7,6 +7,7 @@
 #include "bench/load/fill.h"
 #include "bench/load/machine.h"
 #include "bench/peers/peers.h"
+#include "bench/scenarios/backup.h"
 #include "bench/scenarios/functions.h"
 #include "bench/scenarios/large.h"
 
@@ -65,6 +66,9 @@ Result<Json> Measure(const Scenario& s, const std::string& system, const std::st
     return NotFound("a peer is measured with calls, reshard, large and functions alone");
   if (const auto* discovery = std::get_if<DiscoveryPlan>(&s.plan)) {
     return MeasureDiscovery(*discovery, s.system, bin_dir);
+  }
+  if (const auto* backup = std::get_if<BackupPlan>(&s.plan)) {
+    return MeasureBackup(*backup, s.system, bin_dir);
   }
   ETALON_ASSIGN_OR_RETURN(const auto collection, Collection::Start(bin_dir, s.system));
   if (const auto* recovery = std::get_if<RecoveryPlan>(&s.plan)) {

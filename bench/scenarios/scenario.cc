@@ -147,6 +147,15 @@ LargePlan ReadLarge(YamlReader& reader, const SystemSpec& system) {
   return out;
 }
 
+BackupPlan ReadBackup(YamlReader& reader) {
+  reader.Require("dataBytes", "the size of all values");
+  return {.data_bytes = reader.Quantity("dataBytes", 0),
+          .record_bytes = reader.Number("recordBytes", 1024, 1, 16 << 10),
+          .to = static_cast<int>(reader.Number("to", 3, 1, 16)),
+          .writers = static_cast<int>(reader.Number("writers", 16, 1, 1000)),
+          .duration = Seconds(reader.Real("seconds", 10, 0.1, 86400))};
+}
+
 // `peers` is a list of systems, or a boolean for the usual ones of this kind of scenario.
 std::vector<std::string> ReadPeers(YamlReader& reader, bool is_list, const std::string& kind) {
   if (!is_list) {
@@ -193,11 +202,20 @@ WorkloadOptions LargePlan::Data() const {
   return out;
 }
 
+WorkloadOptions BackupPlan::Data() const {
+  WorkloadOptions out;
+  out.value_bytes = record_bytes;
+  out.records_per_key = 100;
+  out.keys = std::max<std::uint64_t>(1, data_bytes / record_bytes / out.records_per_key);
+  return out;
+}
+
 void Scenario::ScaleData(double factor) {
   const auto scale = [factor](std::uint64_t bytes) {
     return static_cast<std::uint64_t>(static_cast<double>(bytes) * factor);
   };
   if (auto* large = std::get_if<LargePlan>(&plan)) large->data_bytes = scale(large->data_bytes);
+  if (auto* backup = std::get_if<BackupPlan>(&plan)) backup->data_bytes = scale(backup->data_bytes);
   if (auto* reshard = std::get_if<ReshardOptions>(&plan))
     reshard->bucket_bytes = scale(reshard->bucket_bytes);
 }
@@ -213,8 +231,19 @@ Result<Scenario> ParseScenario(const std::string& name, const std::string& yaml)
   YamlReader reader(node, "", &errors);
   Scenario out;
   out.name = name;
-  enum Work { kNone, kCalls, kReshard, kDiscovery, kRecovery, kReplacement, kLarge, kFunctions };
-  reader.Require("kind", "calls, reshard, discovery, recovery, replacement, large or functions");
+  enum Work {
+    kNone,
+    kCalls,
+    kReshard,
+    kDiscovery,
+    kRecovery,
+    kReplacement,
+    kLarge,
+    kFunctions,
+    kBackup
+  };
+  reader.Require("kind",
+                 "calls, reshard, discovery, recovery, replacement, large, functions or backup");
   const Work kind = reader.Enum<Work>("kind", kNone,
                                       {{"calls", kCalls},
                                        {"reshard", kReshard},
@@ -222,13 +251,15 @@ Result<Scenario> ParseScenario(const std::string& name, const std::string& yaml)
                                        {"recovery", kRecovery},
                                        {"replacement", kReplacement},
                                        {"large", kLarge},
-                                       {"functions", kFunctions}});
+                                       {"functions", kFunctions},
+                                       {"backup", kBackup}});
   if (kind == kNone) return InvalidArgument(errors.front());
   out.kind = reader.String("kind");
   out.system = ReadSystem(reader.Map("system"));
   const YAML::Node peers = std::as_const(node)["peers"];
   out.peers = ReadPeers(reader, peers.IsDefined() && peers.IsSequence(), out.kind);
   if (kind == kLarge) out.plan = ReadLarge(reader, out.system);
+  if (kind == kBackup) out.plan = ReadBackup(reader);
   if (kind == kCalls) out.plan = ReadCalls(reader);
   if (kind == kFunctions) out.plan = ReadFunctions(reader);
   out.system.counters = kind == kFunctions;

@@ -46,6 +46,16 @@ struct LargePlan {
   WorkloadOptions Data() const;
 };
 
+struct BackupPlan {
+  std::uint64_t data_bytes = 0;  // Of the values.
+  std::size_t record_bytes = 0;
+  int to = 0;  // The number of shards to restore into.
+  int writers = 0;
+  Duration duration{};  // Of the writers alone.
+
+  WorkloadOptions Data() const;
+};
+
 inline constexpr char kOurSystem[] = "etalon";
 // Etalon from other programs, usually those of the last release.
 inline constexpr char kBaselineSystem[] = "etalon-baseline";
@@ -61,10 +71,10 @@ struct Scenario {
   std::vector<std::string> peers;  // the same work is given to them
   SystemSpec system;
   std::variant<CallsPlan, ReshardOptions, DiscoveryPlan, RecoveryPlan, ReplacementPlan, LargePlan,
-               FunctionsPlan>
+               FunctionsPlan, BackupPlan>
       plan;
 
-  // Multiplies the amount of data of a resharding or a large scenario.
+  // Multiplies the amount of data of a resharding, a large or a backup scenario.
   void ScaleData(double factor);
 };
 

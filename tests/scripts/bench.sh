@@ -39,6 +39,11 @@ bucketBytes: 10Ki'
 scenario replacement 'kind: replacement
 system: {replicas: 3, buckets: 30}
 bucketBytes: 10Ki'
+scenario backup 'kind: backup
+system: {buckets: 30}
+to: 2
+dataBytes: 3M
+seconds: 0.2'
 scenario large 'kind: large
 system: {buckets: 30, diskMillis: 2}
 dataBytes: 6M
@@ -50,7 +55,7 @@ points: [{outstanding: 8, updates: 1}]'
 for part in "put, 8 outstanding" "get:put:txn 1:0:1, 8 unary callers" "Latency by load" "Until balanced" \
   "<td>3k</td>" "until the storage serves" "Until the new disk is level" "update, 8 outstanding" "Records verified" \
   "<td>finishes</td><td>holds</td>" "put, 8 outstanding, Pipe" "increment, 64 outstanding, hot key" \
-  "increments lost or applied twice</td><td>0</td>"; do
+  "increments lost or applied twice</td><td>0</td>" "Uploaded by the next backup"; do
   grep -qF "$part" "$dir/out/report.html" || { echo "the page lacks: $part"; exit 1; }
 done
 compared=$(grep -o 'with security / without</td><td>[0-9]' "$dir/out/report.html" | wc -l)
