@@ -1,6 +1,7 @@
 #include "backup/catalog.h"
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <iterator>
 #include <set>
@@ -51,7 +52,10 @@ Result<std::vector<ListedBackup>> ListCollection(ObjectStore& store, CollectionI
   for (const std::string& id : ids) {
     const Result<std::string> text = downloads->Next();
     const Code code = text.status().code();
-    if (code == Code::kNotFound) continue;  // It has just been deleted.
+    if (code == Code::kNotFound) {
+      ETALON_RETURN_IF_ERROR(ConfirmDeleted(store, layout.ManifestOf(id)));
+      continue;
+    }
     if (!text.ok() && code != Code::kDataLoss) return text.status();
     backups.push_back({collection, id, ManifestAt(text, collection, id)});
   }
@@ -110,6 +114,16 @@ Result<ListedBackup> FindBackup(ObjectStore& store, const Selector& selector) {
                            " and of a copy of it. Name the backup");
   }
   return std::move(backups.back());
+}
+
+Status ConfirmDeleted(ObjectStore& store, const std::string& path) {
+  const std::size_t slash = path.rfind('/');
+  ETALON_ASSIGN_OR_RETURN(const auto objects, store.List(path.substr(0, slash)));
+  if (std::ranges::find(objects, path.substr(slash + 1), &ObjectInfo::name) == objects.end()) {
+    return OkStatus();
+  }
+  return Unavailable(Reason::kNone,
+                     store.Describe() + " lists " + path + " but does not return it");
 }
 
 Result<std::vector<BucketCopy>> ReadIndex(ObjectStore& store, const Manifest& manifest) {

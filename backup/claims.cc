@@ -1,5 +1,6 @@
 #include "backup/claims.h"
 
+#include "backup/catalog.h"
 #include "backup/manifest.h"
 
 namespace etalon::backup {
@@ -12,7 +13,10 @@ Result<Claims> ReadClaims(ObjectStore& store, const Layout& layout, std::int64_t
     if (id.empty() || object.is_directory) continue;
     const std::string path = layout.ClaimOf(id);
     const Result<std::string> text = store.Get(path, kMaxManifestBytes);
-    if (text.status().code() == Code::kNotFound) continue;  // Its owner has just finished.
+    if (text.status().code() == Code::kNotFound) {
+      ETALON_RETURN_IF_ERROR(ConfirmDeleted(store, path));
+      continue;  // Its owner has just finished.
+    }
     const Result<Claim> claim = text.ok() ? DecodeClaim(*text) : text.status();
     if (!claim.ok())
       return claim.status().Annotate("cannot read the claim " + path +

@@ -164,6 +164,26 @@ TEST(Repository, AFailureAtAnyStepOfADeletionLosesNoOtherBackup) {
   }
 }
 
+// A gateway that restarts can answer "not found" for objects that exist.
+TEST(Repository, ReadsThatWronglyFindNothingMakeNoDeletionLoseData) {
+  // The reads are of two claims, a manifest and its index.
+  for (int first = 0; first < 4; ++first) {
+    Repository repo;
+    repo.Write("a");
+    const std::int64_t now = repo.runtime.UnixMillis();
+    BackupWriter running(repo.store, repo.runtime, kOrders,
+                         NewBackupId(now, repo.runtime.RandomId()), now + 3'600'000);
+    ASSERT_TRUE(running.Begin(/*reuse=*/false).ok());
+    ASSERT_TRUE(AddBuckets(running, RecordsWith("b"), TwoBuckets(), 2, 10).ok());
+    const MemoryObjectStore::Objects before = repo.objects;
+    repo.store.SetHook([first, reads = 0](std::string_view operation, const std::string&) mutable {
+      return operation == "Get" && reads++ >= first ? NotFound("404") : OkStatus();
+    });
+    EXPECT_FALSE(repo.Delete({}).ok()) << first;
+    EXPECT_EQ(repo.objects, before) << first;
+  }
+}
+
 TEST(Repository, DeletingTheBaseAtAnyStepOfABackupDoesNotHarmIt) {
   for (int step = 0, count = 1; step < count; ++step) {
     Repository repo;

@@ -24,8 +24,7 @@ Status KeepFilesOf(ObjectStore& store, const ListedBackup& backup, SizesByPath* 
   ETALON_RETURN_IF_ERROR(backup.manifest.status());
   const auto buckets = ReadIndex(store, *backup.manifest);
   if (!buckets.ok()) {
-    const auto again = store.Get(layout.ManifestOf(backup.id), kMaxManifestBytes);
-    const bool just_deleted = again.status().code() == Code::kNotFound;
+    const bool just_deleted = ConfirmDeleted(store, layout.ManifestOf(backup.id)).ok();
     return just_deleted ? OkStatus() : buckets.status();
   }
   unused->erase(layout.PathOf(backup.manifest->index));

@@ -74,11 +74,11 @@ BackupStep PlanBackupDeletion(const BackupFacts& facts, std::chrono::seconds del
   if (!facts.status.contains("backupID")) return release("its ID is unknown");
   std::string why = facts.jobs_unknown.empty() ? facts.create_failure : facts.jobs_unknown;
   if (facts.deletion) {
-    if (facts.deletion->state == JobOutcome::kSucceeded ||
-        kube::TextAt(facts.deletion->result, {"code"}) == "NOT_FOUND") {
-      return release("");
-    }
+    if (facts.deletion->state == JobOutcome::kSucceeded) return release("");
     why = facts.deletion->message;
+    // The backup may be gone already, but its location may also be missing or wrong.
+    if (kube::TextAt(facts.deletion->result, {"code"}) == "NOT_FOUND")
+      return release(WithCause("it was not found", why));
   }
   if (facts.namespace_terminating) return release("no Job can run in a terminating namespace");
   if (facts.now >= limit) return release(WithCause("the deletion has timed out", why));

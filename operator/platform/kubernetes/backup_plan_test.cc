@@ -91,7 +91,7 @@ TEST_F(BackupPlanTest, ABackupThatCompletesDuringItsDeletionIsDeleted) {
   EXPECT_EQ(AfterWrites().kind, BackupStep::kStartDeletion);
   facts_.deletion = JobOutcome{.state = JobOutcome::kFailed, .result = {{"code", "NOT_FOUND"}}};
   EXPECT_EQ(AfterWrites().kind, BackupStep::kRemoveFinalizer);
-  EXPECT_EQ(AfterWrites().warning, "");
+  EXPECT_EQ(AfterWrites().warning, "it was not found");
 }
 
 TEST_F(BackupPlanTest, ADeletionThatCannotRunEndsWithAWarning) {
