@@ -1,7 +1,7 @@
 #include "backup/backup_writer.h"
 
+#include <algorithm>
 #include <chrono>
-#include <ranges>
 #include <utility>
 
 #include "backup/catalog.h"
@@ -47,8 +47,9 @@ Status BackupWriter::Begin(bool reuse) {
 }
 
 Result<std::vector<BucketCopy>> BackupWriter::ReadNewestBackup(std::string* id) {
-  ETALON_ASSIGN_OR_RETURN(const auto backups, ListCollection(store_, collection_));
-  for (const ListedBackup& backup : backups | std::views::reverse) {
+  ETALON_ASSIGN_OR_RETURN(auto backups, ListCollection(store_, collection_));
+  std::ranges::reverse(backups);
+  for (const ListedBackup& backup : backups) {
     if (!backup.manifest.ok()) continue;
     *id = backup.id;
     auto buckets = ReadIndex(store_, *backup.manifest);

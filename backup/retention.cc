@@ -4,7 +4,6 @@
 #include <chrono>
 #include <cstddef>
 #include <map>
-#include <ranges>
 #include <set>
 
 #include "backup/claims.h"
@@ -90,7 +89,8 @@ std::vector<std::string> ExpiredBackups(const std::vector<ListedBackup>& backups
   std::vector<std::string> expired;
   if (retention.keep_last == 0 && retention.keep_seconds == 0) return expired;
   std::uint64_t rank = 1;
-  for (const ListedBackup& backup : backups | std::views::reverse) {
+  for (std::size_t i = backups.size(); i > 0; --i) {
+    const ListedBackup& backup = backups[i - 1];
     if (!backup.manifest.ok() || backup.id == newest.id) continue;
     const Manifest& other = *backup.manifest;
     if (other.label != newest.label || other.deployment != newest.deployment) continue;
