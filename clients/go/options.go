@@ -1,7 +1,6 @@
 package etalon
 
 import (
-	"context"
 	"math"
 	"net"
 	"time"
@@ -19,7 +18,7 @@ type config struct {
 	maxInFlight int
 	secret      *string
 	dial        []grpc.DialOption
-	lookupHost  func(ctx context.Context, host string) ([]string, error)
+	lookupHost  lookupFunc
 }
 
 func defaultConfig() config {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -21,7 +22,6 @@ const (
 	// Names are resolved at the longer interval, and at the shorter one while streams end or fail.
 	minResolveInterval = 500 * time.Millisecond
 	maxResolveInterval = 10 * time.Second
-	resolveTimeout     = 10 * time.Second
 )
 
 func dialOptions() []grpc.DialOption {
@@ -45,12 +45,13 @@ func dialOptions() []grpc.DialOption {
 // A routerSet keeps one router for each IP address of the given names. gRPC's round_robin would
 // balance streams, not calls, and does not reveal how many streams it takes to reach every router.
 type routerSet struct {
-	config  config
-	secrets *secretWatcher // Nil without a Secret.
-	queue   *queue
-	ctx     context.Context
-	running sync.WaitGroup
-	resolve []chan struct{} // One for each name.
+	config   config
+	secrets  *secretWatcher // Nil without a Secret.
+	queue    *queue
+	ctx      context.Context
+	running  sync.WaitGroup
+	resolve  []chan struct{} // One for each name.
+	resolved atomic.Bool     // Whether any lookup has succeeded.
 
 	mu      sync.Mutex
 	serving []*router     // The routers with an open stream.
@@ -126,12 +127,11 @@ func (s *routerSet) watch(address string, resolve <-chan struct{}) {
 // refresh resolves a name once. If that fails, the known routers stay in use.
 func (s *routerSet) refresh(address string, routers map[string]*router) error {
 	host, port, _ := net.SplitHostPort(address) // Checked by startRouterSet.
-	ctx, cancel := context.WithTimeout(s.ctx, resolveTimeout)
-	defer cancel()
-	ips, err := s.config.lookupHost(ctx, host)
+	ips, err := lookUp(s.ctx, s.config.lookupHost, host)
 	if err != nil {
 		return err
 	}
+	s.resolved.Store(true)
 	for _, ip := range ips {
 		if routers[ip] != nil {
 			continue
@@ -201,6 +201,8 @@ func (s *routerSet) outage() string {
 	switch {
 	case len(s.serving) > 0:
 		return ""
+	case s.failure == nil && !s.resolved.Load():
+		return "no DNS lookup has finished"
 	case s.failure == nil:
 		return "no connection attempt has finished"
 	}
