@@ -5,12 +5,13 @@ etalon_library(
   NAME backup
   SOURCES catalog.cc claims.cc coverage.cc data_files.cc manifest.cc retention.cc space_map.cc verify.cc
           backup_writer.cc bucket_copier.cc collector.cc create.cc restore.cc retrier.cc shard_finder.cc shard_loader.cc
+          call_counter.cc duty_cycle.cc pacer.cc
   HEADERS catalog.h claims.h coverage.h data_files.h layout.h manifest.h object_store.h retention.h space_map.h verify.h
           backup_writer.h bucket_copier.h collector.h create.h restore.h retrier.h runtime.h shard_finder.h shard_loader.h
-          storages.h
+          storages.h call_counter.h duty_cycle.h pacer.h
   DEPS bucket common proto security store
   LIBS ${ETALON_ZSTD} absl::time nlohmann_json::nlohmann_json
-  TESTS format_test.cc repository_test.cc
+  TESTS format_test.cc pacer_test.cc repository_test.cc
   TEST_DEPS backup_testing)
 
 etalon_library(

@@ -114,6 +114,9 @@ Result<DataFile> BackupWriter::Add(std::string_view content, std::uint64_t recor
 Status BackupWriter::CheckClaim() {
   Status claim = store_.Get(layout_.ClaimOf(id_), kMaxManifestBytes).status();
   if (claim.code() != Code::kNotFound) return claim;
+  // A gateway that restarts can report an existing object as missing.
+  ETALON_ASSIGN_OR_RETURN(const bool listed, IsListed(store_, layout_.ClaimOf(id_)));
+  if (listed) return OkStatus();
   return Aborted(Reason::kNone, "another program removed " + layout_.ClaimOf(id_) +
                                     ", and may have deleted files of this backup. Check the clocks "
                                     "of the machines that use this location");

@@ -16,8 +16,6 @@ constexpr Duration kWaitWhileBehind = std::chrono::seconds(2);
 // A busy one is mostly busy with this backup's other reads, so moving on would only load the
 // leader.
 constexpr Duration kWaitWhileBusy = std::chrono::minutes(5);
-// Unused time of the rate limit can be made up for this long.
-constexpr Duration kRateBurst = std::chrono::milliseconds(100);
 
 }  // namespace
 
@@ -79,23 +77,15 @@ Result<v1::ReadBucketResponse> BucketCopier::ReadPage(const Source& source,
 }
 
 void BucketCopier::Account(const v1::ReadBucketResponse& page) {
-  Duration wait{};
-  {
-    const std::scoped_lock lock(mutex_);
-    totals_.records += page.records();
-    totals_.bytes += page.payload().size();
-    totals_.topology_version = std::max(totals_.topology_version, page.topology_version());
-    totals_.data_format = std::max(totals_.data_format, page.format());
-    runtime_.OnProgress({fraction_, totals_.records, totals_.bytes});
-    if (options_.bytes_per_second == 0) return;
-    const std::chrono::duration<double> cost(static_cast<double>(page.payload().size()) /
-                                             static_cast<double>(options_.bytes_per_second));
-    const SteadyTime now = runtime_.Now();
-    paid_until_ =
-        std::max(paid_until_, now - kRateBurst) + std::chrono::duration_cast<Duration>(cost);
-    wait = paid_until_ - now;
-  }
-  if (wait > Duration::zero()) runtime_.Sleep(wait);
+  std::unique_lock lock(mutex_);
+  totals_.records += page.records();
+  totals_.bytes += page.payload().size();
+  totals_.topology_version = std::max(totals_.topology_version, page.topology_version());
+  totals_.data_format = std::max(totals_.data_format, page.format());
+  const Progress progress{fraction_, totals_.records, totals_.bytes};
+  runtime_.OnProgress(progress);
+  lock.unlock();
+  pacer_.Wait(page.payload().size(), progress.fraction);
 }
 
 Status BucketCopier::fatal() const {

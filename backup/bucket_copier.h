@@ -7,6 +7,7 @@
 #include "backup/backup_writer.h"
 #include "backup/create.h"
 #include "backup/manifest.h"
+#include "backup/pacer.h"
 #include "backup/runtime.h"
 #include "backup/storages.h"
 #include "common/ids.h"
@@ -32,10 +33,11 @@ class BucketCopier {
   };
 
   // All references must outlive it.
-  BucketCopier(Storages& storages, BackupWriter& writer, Runtime& runtime,
+  BucketCopier(Storages& storages, BackupWriter& writer, Pacer& pacer, Runtime& runtime,
                const CreateOptions& options, Deadline deadline)
       : storages_(storages),
         writer_(writer),
+        pacer_(pacer),
         runtime_(runtime),
         options_(options),
         deadline_(deadline) {}
@@ -52,11 +54,12 @@ class BucketCopier {
  private:
   Result<v1::ReadBucketResponse> ReadPage(const Source& source,
                                           const v1::ReadBucketRequest& request);
-  // Counts the page, and waits as long as the rate limit requires.
+  // Counts the page, and waits as long as the pacer requires.
   void Account(const v1::ReadBucketResponse& page);
 
   Storages& storages_;
   BackupWriter& writer_;
+  Pacer& pacer_;
   Runtime& runtime_;
   const CreateOptions& options_;
   const Deadline deadline_;
@@ -65,7 +68,6 @@ class BucketCopier {
   Status store_failure_;
   Totals totals_;
   double fraction_ = 0;
-  SteadyTime paid_until_ = runtime_.Now();  // The rate limit allows the bytes so far at this time.
 };
 
 }  // namespace etalon::backup

@@ -116,12 +116,15 @@ Result<ListedBackup> FindBackup(ObjectStore& store, const Selector& selector) {
   return std::move(backups.back());
 }
 
-Status ConfirmDeleted(ObjectStore& store, const std::string& path) {
+Result<bool> IsListed(ObjectStore& store, const std::string& path) {
   const std::size_t slash = path.rfind('/');
   ETALON_ASSIGN_OR_RETURN(const auto objects, store.List(path.substr(0, slash)));
-  if (std::ranges::find(objects, path.substr(slash + 1), &ObjectInfo::name) == objects.end()) {
-    return OkStatus();
-  }
+  return std::ranges::find(objects, path.substr(slash + 1), &ObjectInfo::name) != objects.end();
+}
+
+Status ConfirmDeleted(ObjectStore& store, const std::string& path) {
+  ETALON_ASSIGN_OR_RETURN(const bool listed, IsListed(store, path));
+  if (!listed) return OkStatus();
   return Unavailable(Reason::kNone,
                      store.Describe() + " lists " + path + " but does not return it");
 }

@@ -32,6 +32,8 @@ Result<std::vector<ListedBackup>> ListBackups(ObjectStore& store, const std::str
 // chosen in its place.
 Result<ListedBackup> FindBackup(ObjectStore& store, const Selector& selector);
 
+// Whether a new listing of its directory has the object.
+Result<bool> IsListed(ObjectStore& store, const std::string& path);
 // For an object that was listed and then not found. Succeeds if a new listing confirms that it has
 // been deleted. Otherwise the store is UNAVAILABLE, and the object must not be taken for absent.
 Status ConfirmDeleted(ObjectStore& store, const std::string& path);

@@ -71,10 +71,7 @@ Result<std::vector<BucketCopy>> Collector::Run() {
     const std::string missing = std::to_string(coverage_.FirstMissing().value_or(0));
     ETALON_RETURN_IF_ERROR(retrier.Pause(failure_.Annotate("cannot read bucket " + missing)));
   }
-  const std::uint32_t bucket_count = finder_.topology()->bucket_count();
-  std::ranges::sort(copies_, {}, [bucket_count](const BucketCopy& copy) {
-    return FirstPlaceOf(copy.bucket, bucket_count);
-  });
+  SortInKeyOrder(finder_.topology()->bucket_count(), &copies_);
   return std::move(copies_);
 }
 

@@ -6,7 +6,9 @@
 
 #include "backup/backup_writer.h"
 #include "backup/bucket_copier.h"
+#include "backup/call_counter.h"
 #include "backup/collector.h"
+#include "backup/pacer.h"
 #include "backup/retrier.h"
 #include "backup/shard_finder.h"
 
@@ -47,7 +49,9 @@ Result<Manifest> FillBackup(Storages& storages, ShardFinder& finder, BackupWrite
                             Runtime& runtime, const CreateOptions& options, Deadline deadline,
                             Manifest manifest) {
   ETALON_RETURN_IF_ERROR(writer.Begin(/*reuse=*/!options.full));
-  BucketCopier copier(storages, writer, runtime, options, deadline);
+  CallCounter calls(finder, runtime);
+  Pacer pacer(runtime, options, [&calls] { return calls.Take(); });
+  BucketCopier copier(storages, writer, pacer, runtime, options, deadline);
   ETALON_ASSIGN_OR_RETURN(const std::vector<BucketCopy> buckets,
                           Collector(storages, finder, copier, runtime, options).Run());
   const BucketCopier::Totals totals = copier.totals();

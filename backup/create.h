@@ -21,8 +21,9 @@ struct CreateOptions {
   std::string label = "manual";  // Retention applies to the backups of one label.
   bool full = false;             // Reuses no file of the previous backup.
   bool from_leaders = false;     // Otherwise a leader is read only if none of its followers can be.
-  std::uint64_t bytes_per_second = 100u << 20;  // Of all reads together. 0 means no limit.
-  int workers = 4;                              // From 1 to kMaxWorkers.
+  // Of all reads together. 0 means no limit, and no pauses for clients either.
+  std::uint64_t bytes_per_second = 100u << 20;
+  int workers = 4;  // From 1 to kMaxWorkers.
   Duration deadline = std::chrono::hours(6);
   // The backup fails if it cannot read anything for this long.
   Duration patience = std::chrono::minutes(5);

@@ -269,11 +269,21 @@ Result<std::vector<BucketCopy>> DecodeIndex(std::string_view text, std::uint32_t
     }
     Require(coverage.complete(),
             "bucket " + std::to_string(coverage.FirstMissing().value_or(0)) + " is missing");
-    std::ranges::sort(buckets, {}, [bucket_count](const BucketCopy& copy) {
-      return FirstPlaceOf(copy.bucket, bucket_count);
-    });
+    SortInKeyOrder(bucket_count, &buckets);
     return buckets;
   });
+}
+
+void SortInKeyOrder(std::uint32_t bucket_count, std::vector<BucketCopy>* buckets) {
+  std::ranges::sort(*buckets, {}, [bucket_count](const BucketCopy& copy) {
+    return FirstPlaceOf(copy.bucket, bucket_count);
+  });
+}
+
+std::string SpecName(v1::KeyType type) { return type == v1::KEY_TYPE_INT64 ? "Int64" : "String"; }
+
+std::string SpecName(v1::HashFunction hash) {
+  return hash == v1::HASH_MURMUR3 ? "Murmur3" : hash == v1::HASH_CRC32 ? "Crc32" : "VshardCrc32c";
 }
 
 std::string EncodeClaim(const Claim& claim) {

@@ -87,6 +87,12 @@ Result<Manifest> DecodeManifest(std::string_view text);
 std::string EncodeIndex(const std::vector<BucketCopy>& buckets);
 // Also checks that the buckets cover every routing value exactly once. They are in key order.
 Result<std::vector<BucketCopy>> DecodeIndex(std::string_view text, std::uint32_t bucket_count);
+void SortInKeyOrder(std::uint32_t bucket_count, std::vector<BucketCopy>* buckets);
+
+// As written in spec.shardBy.
+std::string SpecName(v1::KeyType type);
+std::string SpecName(v1::HashFunction hash);
+
 std::string EncodeClaim(const Claim& claim);
 Result<Claim> DecodeClaim(std::string_view text);
 

@@ -184,6 +184,17 @@ TEST(Repository, ReadsThatWronglyFindNothingMakeNoDeletionLoseData) {
   }
 }
 
+TEST(Repository, ReadsThatWronglyFindNothingDoNotFailABackup) {
+  Repository repo;
+  repo.store.SetHook([](std::string_view operation, const std::string&) {
+    return operation == "Get" ? NotFound("404") : OkStatus();
+  });
+  const Result<Manifest> backup = repo.TryWrite(repo.store, "a");
+  ASSERT_TRUE(backup.ok()) << backup.status().ToString();
+  repo.store.SetHook(nullptr);
+  EXPECT_THAT(repo.ExpectListedBackupsAreWhole(), ElementsAre(backup->id));
+}
+
 TEST(Repository, DeletingTheBaseAtAnyStepOfABackupDoesNotHarmIt) {
   for (int step = 0, count = 1; step < count; ++step) {
     Repository repo;

@@ -18,14 +18,9 @@
 namespace etalon::backup {
 namespace {
 
-// In the words of a ShardedCollection.
 std::string DescribeShardBy(const v1::ShardBy& shard_by) {
-  const char* hash = shard_by.hash() == v1::HASH_MURMUR3 ? "Murmur3"
-                     : shard_by.hash() == v1::HASH_CRC32 ? "Crc32"
-                                                         : "VshardCrc32c";
-  return "{field: " + shard_by.field() +
-         ", type: " + (shard_by.type() == v1::KEY_TYPE_INT64 ? "Int64" : "String") +
-         ", hash: " + hash + "}";
+  return "{field: " + shard_by.field() + ", type: " + SpecName(shard_by.type()) +
+         ", hash: " + SpecName(shard_by.hash()) + "}";
 }
 
 Status CheckCompatible(const Manifest& backup, const v1::Topology& target) {

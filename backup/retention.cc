@@ -34,7 +34,7 @@ Status KeepFilesOf(ObjectStore& store, const ListedBackup& backup, SizesByPath* 
 }
 
 // The order matters. A backup writes its claim, its files and its manifest, and then removes the
-// claim. So whoever needs a listed file shows in the claims or, after those, in the manifests.
+// claim. So a backup that needs a listed file is in the claims or, after those, in the manifests.
 Result<SizesByPath> FindUnusedFiles(ObjectStore& store, const Runtime& runtime,
                                     CollectionId collection) {
   const Layout layout(collection);

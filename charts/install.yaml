@@ -700,7 +700,7 @@ spec:
                     x-kubernetes-int-or-string: true
                     default: 100Mi
                     maxLength: 32
-                    description: Limit on the rate at which a backup reads from all storages together. 0 means no limit.
+                    description: Limit on the rate at which a backup reads from all storages together. 0 means no limit and no pauses for clients.
                     x-kubernetes-validations:
                     - rule: >-
                         string(self) == '0' || string(self).matches('^([0-9]+|[0-9]+([.][0-9]+)?([kMGTPE]|[KMGTPE]i|[eE][0-9]{1,2}))$') &&
@@ -920,7 +920,7 @@ spec:
                 x-kubernetes-int-or-string: true
                 default: 100Mi
                 maxLength: 32
-                description: Limit on the rate at which a backup reads from all storages together. 0 means no limit.
+                description: Limit on the rate at which a backup reads from all storages together. 0 means no limit and no pauses for clients.
                 x-kubernetes-validations:
                 - rule: >-
                     string(self) == '0' || string(self).matches('^([0-9]+|[0-9]+([.][0-9]+)?([kMGTPE]|[KMGTPE]i|[eE][0-9]{1,2}))$') &&

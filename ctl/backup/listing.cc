@@ -16,12 +16,9 @@ Cell UntrustedCell(const std::string& text) {
   return {text::Printable(text, kMaxBytes), text};
 }
 
-// In the words of a ShardedCollection.
 Cell ShardByCell(const v1::ShardBy& shard_by) {
-  const char* type = shard_by.type() == v1::KEY_TYPE_INT64 ? "Int64" : "String";
-  const char* hash = shard_by.hash() == v1::HASH_MURMUR3 ? "Murmur3"
-                     : shard_by.hash() == v1::HASH_CRC32 ? "Crc32"
-                                                         : "VshardCrc32c";
+  const std::string type = backup::SpecName(shard_by.type());
+  const std::string hash = backup::SpecName(shard_by.hash());
   return {fmt::format("{},{},{}", UntrustedCell(shard_by.field()).text, type, hash),
           {{"field", shard_by.field()}, {"type", type}, {"hash", hash}}};
 }

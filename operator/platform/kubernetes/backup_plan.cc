@@ -10,7 +10,7 @@
 namespace etalon::controller {
 namespace {
 
-// The Job enforces the deadline. This covers a Job that nothing runs or that somebody suspended.
+// The Job enforces the deadline. This covers a Job that nothing runs or that is suspended.
 constexpr std::chrono::seconds kJobOvertime(120);
 
 bool DeletesBackup(const BackupFacts& facts) {
