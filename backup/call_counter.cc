@@ -6,8 +6,6 @@
 namespace etalon::backup {
 
 CallCounter::CallsByMember CallCounter::AskLeaders() {
-  // Asking a shard without a leader can take a timeout for each replica.
-  constexpr Duration kSkipAfterFailure = std::chrono::minutes(1);
   std::erase_if(skipped_until_,
                 [now = runtime_.Now()](const auto& skipped) { return skipped.second <= now; });
   CallsByMember calls;
@@ -15,10 +13,13 @@ CallCounter::CallsByMember CallCounter::AskLeaders() {
   for (const v1::ShardInfo& shard : topology->shards()) {
     if (calls.size() + skipped_until_.size() >= kMaxShards) break;
     if (skipped_until_.contains(shard.uid())) continue;
+    const SteadyTime begin = runtime_.Now();
     const Result<Leader> leader = finder_.FindLeader(shard.uid());
     if (!leader.ok()) {
-      skipped_until_[shard.uid()] = runtime_.Now() + kSkipAfterFailure;
-      continue;
+      // A failure can take a timeout for each replica. This limits that to 5 % of the time.
+      const SteadyTime now = runtime_.Now();
+      skipped_until_[shard.uid()] = now + std::chrono::seconds(5) + 20 * (now - begin);
+      return {};
     }
     std::uint64_t& sum = calls[leader->info.member()];
     for (const v1::CallCounter& counter : leader->info.calls()) sum += counter.count();

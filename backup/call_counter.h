@@ -15,7 +15,7 @@ namespace etalon::backup {
 // Threads: one at a time.
 class CallCounter {
  public:
-  // The backup waits while shards are asked, so only the first ones are.
+  // The backup waits while shards are queried, so only the first ones are.
   static constexpr std::size_t kMaxShards = 8;
 
   // Both must outlive it, and `finder` must have a topology.

@@ -38,8 +38,6 @@ void Pacer::YieldToClients() {
       cycle_.Observe({while_running.value_or(0), paused_at - running_since_},
                      {*while_paused, runtime_.Now() - paused_at});
     }
-    // Otherwise a short run would exceed the rate limit by the whole burst.
-    paid_until_ += runtime_.Now() - paused_at;
   }
   running_since_ = runtime_.Now();
 }

@@ -93,6 +93,13 @@ TEST_F(PacerTest, KeepsTheRateLimitWhenCallsAreUnknown) {
   EXPECT_NEAR(Read(1000, {.alone = 10'000, .beside_backup = 100}).seconds, 100, 0.01);
 }
 
+// Otherwise a storage could end a read between two of its pages.
+TEST_F(PacerTest, PausesDoNotAddToTheWaitsOfALowRateLimit) {
+  options_.bytes_per_second = kMinBytesPerSecond;
+  const Outcome outcome = Read(100, {.alone = 10'000, .beside_backup = 100});
+  EXPECT_LT(outcome.seconds, 100 * 1.2);
+}
+
 TEST_F(PacerTest, NeverWaitsWithoutARateLimit) {
   options_.bytes_per_second = 0;
   EXPECT_NEAR(Read(1000, {.alone = 10'000, .beside_backup = 100}).seconds, 10, 0.01);

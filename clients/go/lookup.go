@@ -14,7 +14,7 @@ const (
 type lookupFunc func(ctx context.Context, host string) ([]string, error)
 
 // lookUp returns the first result for host. While there is none, it starts another query at doubling
-// intervals. The earlier ones go on, so a slow DNS server still gets its full time.
+// intervals. The earlier ones continue, so a slow DNS server still gets its full time.
 func lookUp(ctx context.Context, query lookupFunc, host string) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()

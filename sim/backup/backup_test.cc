@@ -131,11 +131,12 @@ TEST(Backup, CountsTheCallsOfClientsAcrossFailures) {
   EXPECT_EQ(calls.Take(), std::nullopt);
   for (const NodeName& name : w.cluster.StoragesOf(1)) w.cluster.Crash(name);
   EXPECT_EQ(calls.Take(), std::nullopt);
-  w.Put(0, "k", "v");
   w.program.SetHook([&w](const NodeName& replica, const v1::AdminRequest&) {
     EXPECT_NE(w.cluster.ShardOf(replica), 1) << "a shard without a leader is asked again at once";
     return OkStatus();
   });
+  EXPECT_EQ(calls.Take(), std::nullopt);
+  w.Put(0, "k", "v");
   EXPECT_EQ(calls.Take(), 1U);
 }
 
