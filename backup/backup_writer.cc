@@ -3,11 +3,14 @@
 #include <algorithm>
 #include <chrono>
 #include <utility>
+#include <vector>
 
 #include "backup/catalog.h"
 #include "backup/claims.h"
 #include "backup/data_files.h"
 #include "backup/retrier.h"
+#include "backup/stored_files.h"
+#include "common/check.h"
 #include "security/crypto.h"
 
 namespace etalon::backup {
@@ -33,29 +36,27 @@ BackupWriter::BackupWriter(ObjectStore& store, Runtime& runtime, CollectionId co
       deadline_millis_(deadline_millis) {}
 
 Status BackupWriter::Begin(bool reuse) {
-  std::string base;
-  std::vector<BucketCopy> buckets;
-  if (reuse) {
-    ETALON_ASSIGN_OR_RETURN(buckets, ReadNewestBackup(&base));
-  }
-  Claim claim{.deadline_millis = deadline_millis_, .backups = DirectoriesOf(buckets)};
+  ETALON_ASSIGN_OR_RETURN(const std::optional<Base> base,
+                          reuse ? ReadNewestBackup() : std::optional<Base>());
+  Claim claim{.deadline_millis = deadline_millis_};
+  if (base) claim.backups = base->index.directories();
   claim.backups.insert(id_);
   ETALON_RETURN_IF_ERROR(store_.Put(layout_.ClaimOf(id_), EncodeClaim(claim)));
-  if (!buckets.empty()) ETALON_RETURN_IF_ERROR(ReuseFiles(base, buckets));
+  if (base) ETALON_RETURN_IF_ERROR(ReuseFiles(*base));
   uploads_ = store_.StartUploads();
   return OkStatus();
 }
 
-Result<std::vector<BucketCopy>> BackupWriter::ReadNewestBackup(std::string* id) {
+Result<std::optional<BackupWriter::Base>> BackupWriter::ReadNewestBackup() {
   ETALON_ASSIGN_OR_RETURN(auto backups, ListCollection(store_, collection_));
   std::ranges::reverse(backups);
   for (const ListedBackup& backup : backups) {
     if (!backup.manifest.ok()) continue;
-    *id = backup.id;
-    auto buckets = ReadIndex(store_, *backup.manifest);
-    if (!IsUnusable(buckets.status())) return buckets;
+    Result<Index> index = ReadIndex(store_, *backup.manifest);
+    if (index.ok()) return std::optional(Base{backup.id, *std::move(index)});
+    if (!IsUnusable(index.status())) return index.status();
   }
-  return std::vector<BucketCopy>();
+  return std::optional<Base>();
 }
 
 // A deletion that began before the claim was written does not know of it.
@@ -71,23 +72,21 @@ Result<bool> BackupWriter::WaitForDeletions() {
   }
 }
 
-Status BackupWriter::ReuseFiles(const std::string& base, const std::vector<BucketCopy>& buckets) {
+Status BackupWriter::ReuseFiles(const Base& base) {
   ETALON_ASSIGN_OR_RETURN(const bool safe, WaitForDeletions());
   if (!safe) return OkStatus();
   // From now on the claim protects whatever is there. The listing also keeps a missing or truncated
   // file from being passed on.
   ETALON_ASSIGN_OR_RETURN(const StoredFiles stored,
-                          StoredFiles::List(store_, layout_, DirectoriesOf(buckets)));
+                          StoredFiles::List(store_, layout_, base.index.directories()));
   // A request of a failed deletion may still arrive, but only for a backup without a manifest.
-  const Status exists = store_.Get(layout_.ManifestOf(base), kMaxManifestBytes).status();
+  const Status exists = store_.Get(layout_.ManifestOf(base.id), kMaxManifestBytes).status();
   if (!exists.ok()) return exists.code() == Code::kNotFound ? OkStatus() : exists;
-  const std::scoped_lock lock(mutex_);
-  for (const BucketCopy& copy : buckets) {
-    for (const DataFile& file : copy.files) {
-      if (stored.Check(layout_, file).ok()) files_.emplace(file.sha256, file);
-    }
-  }
-  return OkStatus();
+  return base.index.ForEachFile([&](const DataFile& file) {
+    const Status whole = stored.Check(file);
+    if (whole.ok()) return files_.Put(file.sha256, EncodeFile(file));
+    return IsUnusable(whole) ? OkStatus() : whole;
+  });
 }
 
 Result<DataFile> BackupWriter::Add(std::string_view content, std::uint64_t records) {
@@ -95,16 +94,16 @@ Result<DataFile> BackupWriter::Add(std::string_view content, std::uint64_t recor
                 .sha256 = security::Sha256Hex(content),
                 .bytes = content.size(),
                 .records = records};
-  {
-    const std::scoped_lock lock(mutex_);
-    if (const auto known = files_.find(file.sha256); known != files_.end()) return known->second;
-  }
+  ETALON_ASSIGN_OR_RETURN(std::optional<std::string> known, files_.Get(file.sha256));
+  if (known) return DecodeFile(*known);
   ETALON_ASSIGN_OR_RETURN(const std::string stored, Compress(content));
   file.stored_bytes = stored.size();
   {
+    // Another worker may have added the same content meanwhile.
     const std::scoped_lock lock(mutex_);
-    const auto [known, added] = files_.emplace(file.sha256, file);
-    if (!added) return known->second;
+    ETALON_ASSIGN_OR_RETURN(known, files_.Get(file.sha256));
+    if (known) return DecodeFile(*known);
+    ETALON_RETURN_IF_ERROR(files_.Put(file.sha256, EncodeFile(file)));
     uploaded_bytes_ += stored.size();
   }
   ETALON_RETURN_IF_ERROR(uploads_->Add(layout_.PathOf(file), stored));
@@ -140,23 +139,24 @@ Status BackupWriter::Publish(const Manifest& manifest) {
   return OkStatus();
 }
 
-Result<Manifest> BackupWriter::Commit(Manifest manifest, const std::vector<BucketCopy>& buckets) {
-  const std::string index = EncodeIndex(buckets);
-  if (index.size() > kMaxIndexBytes) {
+Result<Manifest> BackupWriter::Commit(Manifest manifest, const Index& index) {
+  if (index.encoded_bytes() > kMaxIndexBytes) {
     return ResourceExhausted("the index of this backup exceeds 1 GiB", Reason::kTooLarge);
   }
-  // This is the check that a restore makes, so nothing is committed that would fail it.
-  ETALON_RETURN_IF_ERROR(DecodeIndex(index, manifest.bucket_count).status());
-  for (const BucketCopy& copy : buckets) {
-    for (const DataFile& file : copy.files) {
-      manifest.records += file.records;
-      manifest.bytes += file.bytes;
-      manifest.stored_bytes += file.stored_bytes;
-    }
-  }
-  ETALON_ASSIGN_OR_RETURN(manifest.index, Add(index, buckets.size()));
+  ETALON_CHECK(index.bucket_count() == manifest.bucket_count, "the index is of another collection");
+  // A restore makes the same checks: the coverage is complete, and every line decodes.
+  ETALON_RETURN_IF_ERROR(index.CheckComplete());
+  ETALON_RETURN_IF_ERROR(index.ForEachFile([&manifest](const DataFile& file) {
+    manifest.records += file.records;
+    manifest.bytes += file.bytes;
+    manifest.stored_bytes += file.stored_bytes;
+    return OkStatus();
+  }));
   ETALON_RETURN_IF_ERROR(uploads_->Finish());
-  manifest.uploaded_bytes = uploaded_bytes_;
+  const auto text = [&index](const ByteSink& sink) { return index.Encode(sink); };
+  ETALON_ASSIGN_OR_RETURN(manifest.index,
+                          WriteLargeFile(store_, layout_, id_, text, index.buckets()));
+  manifest.uploaded_bytes = uploaded_bytes_ + manifest.index.stored_bytes;
   manifest.finished_millis = runtime_.UnixMillis();
   ETALON_RETURN_IF_ERROR(Publish(manifest));
   return manifest;
@@ -165,11 +165,13 @@ Result<Manifest> BackupWriter::Commit(Manifest manifest, const std::vector<Bucke
 void BackupWriter::Abandon() {
   uploads_.reset();
   if (may_be_committed_) return;
+  files_ = TempTable();  // The listing may need its disk space.
   const Result<StoredFiles> stored = StoredFiles::List(store_, layout_, {id_});
-  if (!stored.ok()) return;
-  std::vector<std::string> paths = {layout_.ClaimOf(id_)};
-  for (const auto& [path, size] : stored->sizes_by_path()) paths.push_back(path);
-  (void)store_.Delete(paths);
+  // Without the claim, any later deletion removes what is left here.
+  if (!store_.Delete({layout_.ClaimOf(id_)}).ok() || !stored.ok()) return;
+  (void)stored->ForEachBatch([this](const std::vector<std::string>& paths, std::uint64_t) {
+    return store_.Delete(paths);
+  });
 }
 
 }  // namespace etalon::backup

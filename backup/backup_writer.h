@@ -2,17 +2,18 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
+#include "backup/index.h"
 #include "backup/layout.h"
 #include "backup/manifest.h"
 #include "backup/object_store.h"
 #include "backup/runtime.h"
+#include "backup/temp_table.h"
 #include "common/ids.h"
 #include "common/status.h"
 
@@ -30,15 +31,20 @@ class BackupWriter {
   Result<DataFile> Add(std::string_view content, std::uint64_t records);
   // Writes the index, makes everything durable, and writes the manifest, whose sizes, index and end
   // time it sets. The buckets must cover every routing value exactly once.
-  Result<Manifest> Commit(Manifest manifest, const std::vector<BucketCopy>& buckets);
+  Result<Manifest> Commit(Manifest manifest, const Index& index);
   // Removes what was written, as far as the store allows, unless the manifest may exist.
   void Abandon();
 
  private:
-  // Returns no buckets if there is no usable backup. Sets `id` otherwise.
-  Result<std::vector<BucketCopy>> ReadNewestBackup(std::string* id);
+  struct Base {
+    std::string id;
+    Index index;
+  };
+
+  // Returns nothing if there is no usable backup.
+  Result<std::optional<Base>> ReadNewestBackup();
   Result<bool> WaitForDeletions();
-  Status ReuseFiles(const std::string& base, const std::vector<BucketCopy>& buckets);
+  Status ReuseFiles(const Base& base);
   // ABORTED if the claim is gone.
   Status CheckClaim();
   Status Publish(const Manifest& manifest);
@@ -53,7 +59,7 @@ class BackupWriter {
   bool may_be_committed_ = false;
 
   std::mutex mutex_;
-  std::map<std::string, DataFile> files_;  // Those that are stored or being uploaded, by checksum.
+  TempTable files_;  // Those that are stored or being uploaded, by checksum.
   std::uint64_t uploaded_bytes_ = 0;
 };
 

@@ -129,14 +129,11 @@ Status ConfirmDeleted(ObjectStore& store, const std::string& path) {
                      store.Describe() + " lists " + path + " but does not return it");
 }
 
-Result<std::vector<BucketCopy>> ReadIndex(ObjectStore& store, const Manifest& manifest) {
+Result<Index> ReadIndex(ObjectStore& store, const Manifest& manifest) {
   const Layout layout(manifest.collection);
-  const ObjectInfo object = ObjectOf(layout, manifest.index);
-  ETALON_ASSIGN_OR_RETURN(const std::string text,
-                          Unpack(layout, manifest.index, store.Get(object.name, object.size)));
-  auto buckets = DecodeIndex(text, manifest.bucket_count);
-  if (!buckets.ok()) return buckets.status().Annotate("the index " + object.name + " is invalid");
-  return buckets;
+  return Index::Decode(
+      [&](const ByteSink& sink) { return ReadLargeFile(store, layout, manifest.index, sink); },
+      manifest.bucket_count, layout.PathOf(manifest.index));
 }
 
 }  // namespace etalon::backup

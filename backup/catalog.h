@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "backup/index.h"
 #include "backup/manifest.h"
 #include "backup/object_store.h"
 #include "common/ids.h"
@@ -39,6 +40,6 @@ Result<bool> IsListed(ObjectStore& store, const std::string& path);
 Status ConfirmDeleted(ObjectStore& store, const std::string& path);
 
 // DATA_LOSS if the index is missing or damaged.
-Result<std::vector<BucketCopy>> ReadIndex(ObjectStore& store, const Manifest& manifest);
+Result<Index> ReadIndex(ObjectStore& store, const Manifest& manifest);
 
 }  // namespace etalon::backup

@@ -48,19 +48,20 @@ Collector::Collector(Storages& storages, ShardFinder& finder, BucketCopier& copi
       copier_(copier),
       runtime_(runtime),
       options_(options),
-      coverage_(finder.topology()->bucket_count()) {}
+      index_(finder.topology()->bucket_count()) {}
 
-Result<std::vector<BucketCopy>> Collector::Run() {
+Result<Index> Collector::Run() {
   Retrier retrier(runtime_, options_.patience);
   for (;;) {
-    const std::size_t before = copies_.size();
+    const std::uint64_t before = index_.buckets();
     PlanRound();
     runtime_.RunWorkers(options_.workers, [this] {
       while (const std::optional<Task> task = NextTask()) RunTask(*task);
     });
     ETALON_RETURN_IF_ERROR(copier_.fatal());
-    if (coverage_.complete()) break;
-    if (copies_.size() > before) {
+    ETALON_RETURN_IF_ERROR(index_failure_);
+    if (index_.coverage().complete()) return std::move(index_);
+    if (index_.buckets() > before) {
       retrier.Reset();
       continue;
     }
@@ -68,11 +69,9 @@ Result<std::vector<BucketCopy>> Collector::Run() {
       failure_ = Unavailable(Reason::kNoRouteToBucket,
                              "no shard serves it: it is moving, quarantined or lost");
     }
-    const std::string missing = std::to_string(coverage_.FirstMissing().value_or(0));
+    const std::string missing = std::to_string(index_.coverage().FirstMissing().value_or(0));
     ETALON_RETURN_IF_ERROR(retrier.Pause(failure_.Annotate("cannot read bucket " + missing)));
   }
-  SortInKeyOrder(finder_.topology()->bucket_count(), &copies_);
-  return std::move(copies_);
 }
 
 void Collector::PlanRound() {
@@ -121,14 +120,14 @@ Result<Collector::ShardWork> Collector::PlanShard(std::uint64_t uid) {
 std::optional<Collector::Task> Collector::NextTask() {
   if (!copier_.fatal().ok()) return std::nullopt;
   const std::scoped_lock lock(mutex_);
-  if (round_end_.Passed(runtime_.Now())) return std::nullopt;
+  if (!index_failure_.ok() || round_end_.Passed(runtime_.Now())) return std::nullopt;
   for (std::size_t tried = 0; tried < shards_.size(); ++tried) {
     next_shard_ = (next_shard_ + 1) % shards_.size();
     ShardWork& work = shards_[next_shard_];
     while (!work.buckets.empty() && work.failed_sources < work.sources.size()) {
       const BucketId bucket = work.buckets.back();
       work.buckets.pop_back();
-      if (coverage_.Accepts(bucket)) return Task{next_shard_, bucket};
+      if (index_.coverage().Accepts(bucket)) return Task{next_shard_, bucket};
     }
   }
   return std::nullopt;
@@ -140,12 +139,14 @@ void Collector::RunTask(const Task& task) {
   while (work.failed_sources < work.sources.size()) {
     const std::size_t source = work.failed_sources;
     lock.unlock();
-    Result<BucketCopy> copy = copier_.Copy(work.sources[source], task.bucket);
+    const Result<BucketCopy> copy = copier_.Copy(work.sources[source], task.bucket);
     lock.lock();
     if (copy.ok()) {
       // Another worker may have copied it meanwhile from its previous or next owner.
-      if (coverage_.Add(task.bucket)) copies_.push_back(*std::move(copy));
-      return copier_.SetFraction(coverage_.fraction());
+      if (index_failure_.ok() && index_.coverage().Accepts(task.bucket)) {
+        index_failure_ = index_.Add(*copy);
+      }
+      return copier_.SetFraction(index_.coverage().fraction());
     }
     if (ConcernsOnlyTheBucket(copy.status())) return NoteFailure(copy.status());
     work.failed_sources = std::max(work.failed_sources, source + 1);

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "backup/bucket_copier.h"
-#include "backup/coverage.h"
 #include "backup/create.h"
+#include "backup/index.h"
 #include "backup/manifest.h"
 #include "backup/runtime.h"
 #include "backup/shard_finder.h"
@@ -27,8 +27,8 @@ class Collector {
   Collector(Storages& storages, ShardFinder& finder, BucketCopier& copier, Runtime& runtime,
             const CreateOptions& options);
 
-  // Returns the buckets in key order. Call it once.
-  Result<std::vector<BucketCopy>> Run();
+  // Returns a complete index. Call it once.
+  Result<Index> Run();
 
  private:
   struct ShardWork {
@@ -55,8 +55,8 @@ class Collector {
   const CreateOptions& options_;
 
   std::mutex mutex_;
-  Coverage coverage_;
-  std::vector<BucketCopy> copies_;
+  Index index_;
+  Status index_failure_;
   // These belong to the current round.
   std::vector<ShardWork> shards_;
   std::size_t next_shard_ = 0;

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <utility>
-#include <vector>
 
 #include "backup/backup_writer.h"
 #include "backup/bucket_copier.h"
@@ -52,7 +51,7 @@ Result<Manifest> FillBackup(Storages& storages, ShardFinder& finder, BackupWrite
   CallCounter calls(finder, runtime);
   Pacer pacer(runtime, options, [&calls] { return calls.Take(); });
   BucketCopier copier(storages, writer, pacer, runtime, options, deadline);
-  ETALON_ASSIGN_OR_RETURN(const std::vector<BucketCopy> buckets,
+  ETALON_ASSIGN_OR_RETURN(const Index index,
                           Collector(storages, finder, copier, runtime, options).Run());
   const BucketCopier::Totals totals = copier.totals();
   ETALON_ASSIGN_OR_RETURN(manifest.functions, Retrier(runtime, options.patience).Run([&] {
@@ -66,7 +65,7 @@ Result<Manifest> FillBackup(Storages& storages, ShardFinder& finder, BackupWrite
   manifest.shard_by = topology->shard_by();
   manifest.spaces.assign(topology->spaces().begin(), topology->spaces().end());
   runtime.OnProgress({1, totals.records, totals.bytes});
-  return writer.Commit(std::move(manifest), buckets);
+  return writer.Commit(std::move(manifest), index);
 }
 
 }  // namespace

@@ -2,12 +2,11 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
-#include <set>
+#include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
+#include "backup/byte_stream.h"
 #include "backup/layout.h"
 #include "backup/manifest.h"
 #include "backup/object_store.h"
@@ -23,23 +22,20 @@ Result<std::string> Compress(std::string_view content);
 Result<std::string> Unpack(const Layout& layout, const DataFile& file,
                            const Result<std::string>& stored);
 
+// Stores a file of any size in the directory of `backup`, as ObjectStore::Write does. It reads
+// `content` twice, because the checksum names the file.
+Result<DataFile> WriteLargeFile(ObjectStore& store, const Layout& layout, const std::string& backup,
+                                const ByteSource& content, std::uint64_t records);
+
+// Reads a file of any size, with the errors of Unpack. What `sink` has received is verified only
+// on success. If the file is damaged, that error takes precedence over the sink's.
+Status ReadLargeFile(ObjectStore& store, const Layout& layout, const DataFile& file,
+                     const ByteSink& sink);
+
+// DATA_LOSS as in Unpack if `size` is wrong, or absent because the file is missing.
+Status CheckStoredSize(const Layout& layout, const DataFile& file,
+                       std::optional<std::uint64_t> size);
+
 ObjectInfo ObjectOf(const Layout& layout, const DataFile& file);
-
-// The backups in whose directories the buckets' files are.
-std::set<std::string> DirectoriesOf(const std::vector<BucketCopy>& buckets);
-
-// The sizes of the files in some data directories, from their listings.
-class StoredFiles {
- public:
-  static Result<StoredFiles> List(ObjectStore& store, const Layout& layout,
-                                  const std::set<std::string>& backups);
-
-  // DATA_LOSS as in Unpack, if the file is missing or has the wrong size.
-  Status Check(const Layout& layout, const DataFile& file) const;
-  const std::map<std::string, std::uint64_t>& sizes_by_path() const { return sizes_; }
-
- private:
-  std::map<std::string, std::uint64_t> sizes_;
-};
 
 }  // namespace etalon::backup

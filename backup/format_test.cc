@@ -50,23 +50,6 @@ TEST(Coverage, RejectsBucketsThatDoNotExist) {
   EXPECT_EQ(coverage.fraction(), 0);
 }
 
-TEST(Index, MustCoverEveryRoutingValueOnce) {
-  const auto decode = [](const std::vector<BucketId>& ids) {
-    std::vector<BucketCopy> copies;
-    copies.reserve(ids.size());
-    for (const BucketId id : ids) copies.push_back({.bucket = id});
-    return DecodeIndex(EncodeIndex(copies), 2);
-  };
-  const auto mixed = decode({{1, 3}, {0, 0}, {1, 1}});
-  ASSERT_TRUE(mixed.ok());
-  EXPECT_THAT(*mixed,
-              ::testing::ElementsAre(BucketCopy{.bucket = {0, 0}}, BucketCopy{.bucket = {1, 1}},
-                                     BucketCopy{.bucket = {1, 3}}));
-  EXPECT_THAT(decode({{0, 0}, {1, 1}}).status().message(), HasSubstr("bucket 1 is missing"));
-  EXPECT_THAT(decode({{0, 0}, {0, 1}, {1, 3}}).status().message(), HasSubstr("listed twice"));
-  EXPECT_THAT(decode({}).status().message(), HasSubstr("bucket 0 is missing"));
-}
-
 Manifest SampleManifest() {
   Manifest manifest{.id = NewBackupId(1'798'447'560'000, 0x1a2b3c4d),
                     .label = "manual",

@@ -2,14 +2,11 @@
 
 #include <absl/time/time.h>
 
-#include <algorithm>
-#include <cstddef>
 #include <limits>
 #include <nlohmann/json.hpp>
 #include <stdexcept>
 #include <utility>
 
-#include "backup/coverage.h"
 #include "security/crypto.h"
 
 namespace etalon::backup {
@@ -240,44 +237,26 @@ Result<Manifest> DecodeManifest(std::string_view text) {
   });
 }
 
-std::string EncodeIndex(const std::vector<BucketCopy>& buckets) {
-  std::string text;
-  for (const BucketCopy& copy : buckets) {
-    Json files = Json::array();
-    for (const DataFile& file : copy.files) files.push_back(FileToJson(file));
-    const Json line = {{"bucket", copy.bucket.number},
-                       {"level", copy.bucket.level},
-                       {"shard", ToHex(copy.shard.value())},
-                       {"epoch", copy.epoch.value()},
-                       {"appliedIndex", copy.applied_index.value()},
-                       {"files", std::move(files)}};
-    text.append(line.dump()).push_back('\n');
-  }
-  return text;
+std::string EncodeBucket(const BucketCopy& copy) {
+  Json files = Json::array();
+  for (const DataFile& file : copy.files) files.push_back(FileToJson(file));
+  const Json line = {{"bucket", copy.bucket.number},
+                     {"level", copy.bucket.level},
+                     {"shard", ToHex(copy.shard.value())},
+                     {"epoch", copy.epoch.value()},
+                     {"appliedIndex", copy.applied_index.value()},
+                     {"files", std::move(files)}};
+  return line.dump();
 }
 
-Result<std::vector<BucketCopy>> DecodeIndex(std::string_view text, std::uint32_t bucket_count) {
-  return Decode<std::vector<BucketCopy>>([rest = text, bucket_count] {
-    std::vector<BucketCopy> buckets;
-    Coverage coverage(bucket_count);
-    for (std::size_t begin = 0; begin < rest.size();) {
-      const std::size_t end = std::min(rest.find('\n', begin), rest.size());
-      const BucketId bucket =
-          buckets.emplace_back(BucketFromJson(ParseJson(rest.substr(begin, end - begin)))).bucket;
-      Require(coverage.Add(bucket), "bucket " + ToString(bucket) + " is invalid or listed twice");
-      begin = end + 1;
-    }
-    Require(coverage.complete(),
-            "bucket " + std::to_string(coverage.FirstMissing().value_or(0)) + " is missing");
-    SortInKeyOrder(bucket_count, &buckets);
-    return buckets;
-  });
+Result<BucketCopy> DecodeBucket(std::string_view text) {
+  return Decode<BucketCopy>([text] { return BucketFromJson(ParseJson(text)); });
 }
 
-void SortInKeyOrder(std::uint32_t bucket_count, std::vector<BucketCopy>* buckets) {
-  std::ranges::sort(*buckets, {}, [bucket_count](const BucketCopy& copy) {
-    return FirstPlaceOf(copy.bucket, bucket_count);
-  });
+std::string EncodeFile(const DataFile& file) { return FileToJson(file).dump(); }
+
+Result<DataFile> DecodeFile(std::string_view text) {
+  return Decode<DataFile>([text] { return FileFromJson(ParseJson(text), kMaxDataFileBytes); });
 }
 
 std::string SpecName(v1::KeyType type) { return type == v1::KEY_TYPE_INT64 ? "Int64" : "String"; }

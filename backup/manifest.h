@@ -84,10 +84,11 @@ bool IsLabel(std::string_view text);
 // The decoders fail with DATA_LOSS, or with FAILED_PRECONDITION/NEWER_FORMAT.
 std::string EncodeManifest(const Manifest& manifest);
 Result<Manifest> DecodeManifest(std::string_view text);
-std::string EncodeIndex(const std::vector<BucketCopy>& buckets);
-// Also checks that the buckets cover every routing value exactly once. They are in key order.
-Result<std::vector<BucketCopy>> DecodeIndex(std::string_view text, std::uint32_t bucket_count);
-void SortInKeyOrder(std::uint32_t bucket_count, std::vector<BucketCopy>* buckets);
+// One line of an index, without the newline.
+std::string EncodeBucket(const BucketCopy& copy);
+Result<BucketCopy> DecodeBucket(std::string_view text);
+std::string EncodeFile(const DataFile& file);
+Result<DataFile> DecodeFile(std::string_view text);
 
 // As written in spec.shardBy.
 std::string SpecName(v1::KeyType type);

@@ -2,11 +2,13 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "backup/byte_stream.h"
 #include "common/status.h"
 
 namespace etalon::backup {
@@ -16,6 +18,8 @@ struct ObjectInfo {
   std::uint64_t size = 0;
   bool is_directory = false;
 };
+
+using ObjectVisitor = std::function<Status(const ObjectInfo&)>;
 
 // Stores many objects with bounded memory and temporary space. An object may be absent or partial
 // until Finish has succeeded. Destroying an instance abandons the rest.
@@ -33,7 +37,7 @@ class Uploads {
 class Downloads {
  public:
   virtual ~Downloads() = default;
-  // Returns the next object, with the errors of ObjectStore::Get. Its expected size is the limit.
+  // Returns the next object, with the errors of ObjectStore::Read. Its expected size is the limit.
   // After NOT_FOUND or DATA_LOSS, the following objects can still be read.
   virtual Result<std::string> Next() = 0;
 };
@@ -50,16 +54,28 @@ class ObjectStore {
   // Returns the immediate children, sorted by name. "" is the root. A missing directory is empty,
   // but a missing root directory or S3 bucket is NOT_FOUND.
   virtual Result<std::vector<ObjectInfo>> List(const std::string& directory) = 0;
+  // As List for a directory of any size, but without its subdirectories and in any order. An object
+  // may be visited more than once, and on another thread. It fails if `visit` does.
+  virtual Status ForEachObject(const std::string& directory, const ObjectVisitor& visit) = 0;
   // NOT_FOUND if it is missing, and DATA_LOSS if it is larger than `max_bytes`.
-  virtual Result<std::string> Get(const std::string& path, std::uint64_t max_bytes) = 0;
-  // Is atomic, and durable on success. After a failure the object may exist, or appear later.
-  virtual Status Put(const std::string& path, std::string_view bytes) = 0;
+  virtual Status Read(const std::string& path, std::uint64_t max_bytes, const ByteSink& sink) = 0;
+  // Is atomic, and durable on success. After a failure the object may exist, or appear later. It
+  // reads `content` once.
+  virtual Status Write(const std::string& path, const ByteSource& content) = 0;
   // Is durable on success. Missing objects are no error, and emptied directories disappear.
   virtual Status Delete(const std::vector<std::string>& paths) = 0;
 
   // The results must not outlive the store. A path may be downloaded more than once.
   virtual std::unique_ptr<Uploads> StartUploads() = 0;
   virtual std::unique_ptr<Downloads> StartDownloads(std::vector<ObjectInfo> objects) = 0;
+
+  // Read and Write for small objects.
+  Result<std::string> Get(const std::string& path, std::uint64_t max_bytes) {
+    return ReadAll([&](const ByteSink& sink) { return Read(path, max_bytes, sink); });
+  }
+  Status Put(const std::string& path, std::string_view bytes) {
+    return Write(path, SourceOf(bytes));
+  }
 };
 
 }  // namespace etalon::backup

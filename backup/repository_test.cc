@@ -15,6 +15,7 @@
 
 #include "backup/catalog.h"
 #include "backup/claims.h"
+#include "backup/file_lists.h"
 #include "backup/layout.h"
 #include "backup/retention.h"
 #include "backup/testing/backups.h"
@@ -61,7 +62,8 @@ struct Repository {
     return DeleteBackups(store, runtime, collection, ids);
   }
   std::string PathOfBucket(const Manifest& manifest, std::size_t bucket) {
-    return Layout(collection).PathOf(ReadIndex(store, manifest).value()[bucket].files[0]);
+    return Layout(collection)
+        .PathOf(BucketsOf(ReadIndex(store, manifest).value())[bucket].files[0]);
   }
   // Returns their IDs.
   std::vector<std::string> ExpectListedBackupsAreWhole() {
@@ -102,6 +104,29 @@ TEST(Repository, ALaterBackupSharesUnchangedFilesAndOutlivesTheirBackup) {
   EXPECT_EQ(repo.Delete({first.id}).value().files, 2U);  // Its index, and its copy of bucket 1.
   EXPECT_EQ(ReadRecords(repo.store, second).value(), RecordsWith("b"));
   ASSERT_TRUE(repo.Delete({second.id}).ok());
+  EXPECT_THAT(repo.objects, IsEmpty());
+}
+
+TEST(Repository, HandlesMoreFilesThanOneBatchOfReadsOrDeletions) {
+  Repository repo;
+  Records records;
+  while (records.size() < 2 * FileReader::kBatchFiles + 1) {
+    records[store::DataKey(RoutingValue(1), 2, SpaceId(1), std::to_string(records.size()))] = "v";
+  }
+  const auto write = [&] {
+    repo.runtime.Sleep(std::chrono::minutes(1));
+    return WriteBackup(repo.store, repo.runtime, repo.Template(), records, TwoBuckets(), 1).value();
+  };
+  const Manifest first = write();
+  const Manifest second = write();
+  EXPECT_EQ(second.uploaded_bytes, second.index.stored_bytes);
+  EXPECT_EQ(repo.Delete({first.id}).value().files, 1U);
+  const std::vector<DataFile> files = BucketsOf(ReadIndex(repo.store, second).value())[1].files;
+  repo.objects.erase(Layout(kOrders).PathOf(files[FileReader::kBatchFiles - 1]));
+  const Verification verified = VerifyBackup(repo.store, repo.runtime, second).value();
+  EXPECT_EQ(verified.files, records.size());
+  EXPECT_EQ(verified.damaged_files, 1U);
+  EXPECT_EQ(repo.Delete({second.id}).value().files, records.size());
   EXPECT_THAT(repo.objects, IsEmpty());
 }
 
@@ -147,6 +172,21 @@ TEST(Repository, ACrashAtAnyStepOfABackupLeavesItWholeOrUnlisted) {
     EXPECT_THAT(repo.objects, IsEmpty()) << crash;
     if (count <= crash) break;
   }
+}
+
+TEST(Repository, AnAbandonedBackupReleasesItsClaimEvenIfItsFilesCannotBeListed) {
+  Repository repo;
+  const std::int64_t now = repo.runtime.UnixMillis();
+  BackupWriter writer(repo.store, repo.runtime, kOrders, NewBackupId(now, 1), now + 3'600'000);
+  ASSERT_TRUE(writer.Begin(/*reuse=*/false).ok());
+  ASSERT_TRUE(AddBuckets(writer, RecordsWith("a"), TwoBuckets(), 2, 10).ok());
+  repo.store.SetHook([](std::string_view operation, const std::string&) {
+    return operation == "List" ? ResourceExhausted("full") : OkStatus();
+  });
+  writer.Abandon();
+  repo.store.SetHook(nullptr);
+  EXPECT_EQ(repo.Delete({}).value().files, 2U);
+  EXPECT_THAT(repo.objects, IsEmpty());
 }
 
 TEST(Repository, AFailureAtAnyStepOfADeletionLosesNoOtherBackup) {
@@ -220,13 +260,13 @@ TEST(Repository, ABackupThatBeginsAndEndsAtAnyStepsOfADeletionIsNotHarmed) {
       next.id = NewBackupId(next.started_millis, repo.runtime.RandomId());
       BackupWriter writer(repo.store, repo.runtime, kOrders, next.id,
                           next.started_millis + 3'600'000);
-      std::optional<std::vector<BucketCopy>> copies;
+      std::optional<Index> index;
       const auto start = [&] {
         EXPECT_TRUE(writer.Begin(/*reuse=*/true).ok());
-        copies = AddBuckets(writer, RecordsWith("b"), TwoBuckets(), 2, 10).value();
+        index.emplace(AddBuckets(writer, RecordsWith("b"), TwoBuckets(), 2, 10).value());
         return repo.Delete({base.id}).status();
       };
-      const auto commit = [&] { return writer.Commit(next, copies.value()).status(); };
+      const auto commit = [&] { return writer.Commit(next, index.value()).status(); };
       MemoryObjectStore deleter(repo.objects);
       int count = 0;
       deleter.SetHook(Before(&count, {{begin, start}, {end, commit}}));

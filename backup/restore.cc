@@ -8,11 +8,12 @@
 #include <utility>
 #include <vector>
 
-#include "backup/data_files.h"
+#include "backup/file_lists.h"
 #include "backup/layout.h"
 #include "backup/retrier.h"
 #include "backup/shard_finder.h"
 #include "backup/shard_loader.h"
+#include "backup/stored_files.h"
 #include "proto/format.h"
 
 namespace etalon::backup {
@@ -61,20 +62,15 @@ Result<Selector> ResumedSelector(const Leader& first, const Selector& wanted) {
 }
 
 // Finds missing and truncated files before the collection is bound to the backup.
-Status CheckFilesExist(ObjectStore& store, const Manifest& manifest,
-                       const std::vector<BucketCopy>& buckets) {
-  const Layout layout(manifest.collection);
-  ETALON_ASSIGN_OR_RETURN(const StoredFiles stored,
-                          StoredFiles::List(store, layout, DirectoriesOf(buckets)));
-  for (const BucketCopy& copy : buckets) {
-    for (const DataFile& file : copy.files) ETALON_RETURN_IF_ERROR(stored.Check(layout, file));
-  }
-  return OkStatus();
+Status CheckFilesExist(ObjectStore& store, const Manifest& manifest, const Index& index) {
+  ETALON_ASSIGN_OR_RETURN(
+      const StoredFiles stored,
+      StoredFiles::List(store, Layout(manifest.collection), index.directories()));
+  return index.ForEachFile([&stored](const DataFile& file) { return stored.Check(file); });
 }
 
-// The result is parallel to the shards. No bucket moves before the collection is complete.
-Result<std::vector<std::vector<DataFile>>> FilesByShard(const v1::Topology& topology,
-                                                        const std::vector<BucketCopy>& buckets) {
+// The lists are parallel to the shards. No bucket moves before the collection is complete.
+Result<FileLists> FilesByShard(const v1::Topology& topology, const Index& index) {
   std::vector<int> owners(topology.bucket_count(), -1);
   for (int shard = 0; shard < topology.shards_size(); ++shard) {
     for (const v1::BucketRange& range : topology.shards(shard).initial()) {
@@ -83,16 +79,19 @@ Result<std::vector<std::vector<DataFile>>> FilesByShard(const v1::Topology& topo
       }
     }
   }
-  std::vector<std::vector<DataFile>> files(topology.shards().size());
-  for (const BucketCopy& copy : buckets) {
+  FileLists files(static_cast<std::size_t>(topology.shards_size()));
+  const auto append = [&](const BucketCopy& copy) {
     const int owner = owners[copy.bucket.number % owners.size()];
     if (owner < 0) {
       return FailedPrecondition(Reason::kUnknownBuckets,
                                 "no shard was created with bucket " + ToString(copy.bucket));
     }
-    std::vector<DataFile>& own = files[static_cast<std::size_t>(owner)];
-    own.insert(own.end(), copy.files.begin(), copy.files.end());
-  }
+    for (const DataFile& file : copy.files) {
+      ETALON_RETURN_IF_ERROR(files.Append(static_cast<std::size_t>(owner), file));
+    }
+    return OkStatus();
+  };
+  ETALON_RETURN_IF_ERROR(index.ForEachBucket(append));
   return files;
 }
 
@@ -147,14 +146,14 @@ Result<Manifest> RestoreBackup(Storages& storages, ObjectStore& store, Runtime& 
   if (topology->complete()) return manifest;
 
   ETALON_RETURN_IF_ERROR(CheckCompatible(manifest, *topology));
-  ETALON_ASSIGN_OR_RETURN(const std::vector<BucketCopy> buckets, ReadIndex(store, manifest));
-  ETALON_RETURN_IF_ERROR(CheckFilesExist(store, manifest, buckets));
-  ETALON_ASSIGN_OR_RETURN(auto files, FilesByShard(*topology, buckets));
-  const ShardLoader::Context context{storages, finder, store, runtime, manifest, options};
+  ETALON_ASSIGN_OR_RETURN(const Index index, ReadIndex(store, manifest));
+  ETALON_RETURN_IF_ERROR(CheckFilesExist(store, manifest, index));
+  ETALON_ASSIGN_OR_RETURN(const FileLists files, FilesByShard(*topology, index));
+  const ShardLoader::Context context{storages, finder, store, runtime, manifest, files, options};
   std::vector<ShardLoader> loaders;
-  loaders.reserve(files.size());
+  loaders.reserve(static_cast<std::size_t>(topology->shards_size()));
   for (const v1::ShardInfo& shard : topology->shards()) {
-    loaders.emplace_back(context, ShardUid(shard.uid()), std::move(files[loaders.size()]));
+    loaders.emplace_back(context, ShardUid(shard.uid()), loaders.size());
   }
   ETALON_RETURN_IF_ERROR(LoadShards(context, loaders));
   return manifest;

@@ -3,39 +3,32 @@
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
-#include <map>
 #include <set>
 
 #include "backup/claims.h"
-#include "backup/data_files.h"
 #include "backup/layout.h"
+#include "backup/stored_files.h"
 
 namespace etalon::backup {
 namespace {
 
 constexpr std::chrono::milliseconds kDeletionTime = std::chrono::hours(1);
-constexpr std::size_t kFilesPerDelete = 1000;
 
-using SizesByPath = std::map<std::string, std::uint64_t>;
-
-Status KeepFilesOf(ObjectStore& store, const ListedBackup& backup, SizesByPath* unused) {
+Status KeepFilesOf(ObjectStore& store, const ListedBackup& backup, StoredFiles* unused) {
   const Layout layout(backup.collection);
   ETALON_RETURN_IF_ERROR(backup.manifest.status());
-  const auto buckets = ReadIndex(store, *backup.manifest);
-  if (!buckets.ok()) {
+  const Result<Index> index = ReadIndex(store, *backup.manifest);
+  if (!index.ok()) {
     const bool just_deleted = ConfirmDeleted(store, layout.ManifestOf(backup.id)).ok();
-    return just_deleted ? OkStatus() : buckets.status();
+    return just_deleted ? OkStatus() : index.status();
   }
-  unused->erase(layout.PathOf(backup.manifest->index));
-  for (const BucketCopy& copy : *buckets) {
-    for (const DataFile& file : copy.files) unused->erase(layout.PathOf(file));
-  }
-  return OkStatus();
+  ETALON_RETURN_IF_ERROR(unused->Exclude(backup.manifest->index));
+  return index->ForEachFile([unused](const DataFile& file) { return unused->Exclude(file); });
 }
 
 // The order matters. A backup writes its claim, its files and its manifest, and then removes the
 // claim. So a backup that needs a listed file is in the claims or, after those, in the manifests.
-Result<SizesByPath> FindUnusedFiles(ObjectStore& store, const Runtime& runtime,
+Result<StoredFiles> FindUnusedFiles(ObjectStore& store, const Runtime& runtime,
                                     CollectionId collection) {
   const Layout layout(collection);
   ETALON_ASSIGN_OR_RETURN(const auto objects, store.List(layout.Data()));
@@ -43,20 +36,18 @@ Result<SizesByPath> FindUnusedFiles(ObjectStore& store, const Runtime& runtime,
   for (const ObjectInfo& object : objects) {
     if (object.is_directory && IsBackupId(object.name)) directories.insert(object.name);
   }
-  ETALON_ASSIGN_OR_RETURN(const StoredFiles files, StoredFiles::List(store, layout, directories));
-  SizesByPath unused = files.sizes_by_path();
+  ETALON_ASSIGN_OR_RETURN(StoredFiles unused, StoredFiles::List(store, layout, directories));
 
   ETALON_ASSIGN_OR_RETURN(const Claims claims, ReadClaims(store, layout, runtime.UnixMillis()));
   for (const std::string& claimed : claims.backups) {
-    // "0" is the character after "/".
-    unused.erase(unused.lower_bound(layout.DataOf(claimed) + "/"),
-                 unused.lower_bound(layout.DataOf(claimed) + "0"));
+    ETALON_RETURN_IF_ERROR(unused.ExcludeDirectory(claimed));
   }
   // A backup that is still alive then notices that it has lost its claim.
   if (!claims.expired.empty()) ETALON_RETURN_IF_ERROR(store.Delete(claims.expired));
 
   ETALON_ASSIGN_OR_RETURN(const auto backups, ListCollection(store, collection));
   for (const ListedBackup& backup : backups) {
+    ETALON_RETURN_IF_ERROR(runtime.Interrupted());
     ETALON_RETURN_IF_ERROR(KeepFilesOf(store, backup, &unused)
                                .Annotate("no data was deleted, because the files of backup " +
                                          backup.id + " are unknown"));
@@ -66,20 +57,16 @@ Result<SizesByPath> FindUnusedFiles(ObjectStore& store, const Runtime& runtime,
 
 Status DeleteUnusedFiles(ObjectStore& store, const Runtime& runtime, CollectionId collection,
                          std::int64_t deadline_millis, Deletion* deletion) {
-  ETALON_ASSIGN_OR_RETURN(const SizesByPath unused, FindUnusedFiles(store, runtime, collection));
-  std::vector<std::string> batch;
-  for (const auto& [path, size] : unused) {
-    batch.push_back(path);
-    deletion->bytes += size;
-    if (++deletion->files < unused.size() && batch.size() < kFilesPerDelete) continue;
+  ETALON_ASSIGN_OR_RETURN(const StoredFiles unused, FindUnusedFiles(store, runtime, collection));
+  return unused.ForEachBatch([&](const std::vector<std::string>& paths, std::uint64_t bytes) {
     ETALON_RETURN_IF_ERROR(runtime.Interrupted());
     if (runtime.UnixMillis() > deadline_millis) {
       return DeadlineExceeded("deleting files took over an hour; the next deletion continues");
     }
-    ETALON_RETURN_IF_ERROR(store.Delete(batch));
-    batch.clear();
-  }
-  return OkStatus();
+    deletion->files += paths.size();
+    deletion->bytes += bytes;
+    return store.Delete(paths);
+  });
 }
 
 }  // namespace

@@ -1,8 +1,7 @@
 #include "backup/shard_loader.h"
 
-#include <string>
+#include <utility>
 
-#include "backup/data_files.h"
 #include "backup/layout.h"
 #include "common/crc32c.h"
 
@@ -11,11 +10,10 @@ namespace etalon::backup {
 Result<v1::RestoreAmount> ShardLoader::Begin() {
   v1::RestoreStep step;
   v1::RestoreAmount& total = *step.mutable_begin()->mutable_total();
-  total.set_files(files_.size());
-  for (const DataFile& file : files_) {
-    total.set_records(total.records() + file.records);
-    total.set_bytes(total.bytes() + file.bytes);
-  }
+  const FileLists::Totals& totals = context_.files.totals(list_);
+  total.set_files(totals.files);
+  total.set_records(totals.records);
+  total.set_bytes(totals.bytes);
   v1::RestoreSchema& schema = *step.mutable_begin()->mutable_schema();
   for (const v1::Space& space : context_.manifest.spaces) schema.add_spaces(space.name());
   *schema.mutable_functions() = context_.manifest.functions;
@@ -25,7 +23,7 @@ Result<v1::RestoreAmount> ShardLoader::Begin() {
 
 Status ShardLoader::Load(const OnLoaded& on_loaded) {
   while (state_.phase() != v1::RestoreState::DONE) {
-    if (state_.total().files() != files_.size()) {
+    if (state_.total().files() != context_.files.totals(list_).files) {
       return FailedPrecondition(Reason::kNone,
                                 "the backup's index has changed since the restore began");
     }
@@ -54,34 +52,32 @@ Result<SpaceMap> ShardLoader::AwaitSpaces() {
 }
 
 Status ShardLoader::LoadFrom(std::size_t first, const SpaceMap& spaces, const OnLoaded& on_loaded) {
-  const Layout layout(context_.manifest.collection);
-  std::vector<ObjectInfo> objects;
-  for (std::size_t i = first; i < files_.size(); ++i) {
-    objects.push_back(ObjectOf(layout, files_[i]));
-  }
-  const auto downloads = context_.store.StartDownloads(std::move(objects));
-  for (std::size_t next = first; next < files_.size() && next == state_.loaded().files();) {
+  FileReader reader(context_.store, Layout(context_.manifest.collection), context_.files, list_,
+                    first);
+  while (reader.position() < context_.files.totals(list_).files &&
+         reader.position() == state_.loaded().files()) {
     v1::RestoreStep step;
     v1::RestoreLoad& load = *step.mutable_load();
-    load.set_first_file(next);
-    std::string payload;
-    do {
-      ETALON_ASSIGN_OR_RETURN(std::string content,
-                              Unpack(layout, files_[next++], downloads->Next()));
-      if (payload.empty()) {
-        payload = std::move(content);
-      } else {
-        payload += content;
-      }
-    } while (next < files_.size() &&
-             payload.size() + files_[next].bytes <= context_.options.step_bytes);
-    load.set_files(next - load.first_file());
+    load.set_first_file(reader.position());
+    ETALON_ASSIGN_OR_RETURN(std::string payload, ReadStep(reader));
+    load.set_files(reader.position() - load.first_file());
     ETALON_ASSIGN_OR_RETURN(*load.mutable_payload(), spaces.Translate(std::move(payload)));
     load.set_crc(Crc32c(load.payload()));
     ETALON_RETURN_IF_ERROR(Send(std::move(step)));
     ETALON_RETURN_IF_ERROR(on_loaded(state_.loaded()));
   }
   return OkStatus();
+}
+
+Result<std::string> ShardLoader::ReadStep(FileReader& reader) const {
+  ETALON_ASSIGN_OR_RETURN(std::string payload, reader.Next());
+  while (reader.position() < context_.files.totals(list_).files) {
+    ETALON_ASSIGN_OR_RETURN(const DataFile next, context_.files.At(list_, reader.position()));
+    if (payload.size() + next.bytes > context_.options.step_bytes) break;
+    ETALON_ASSIGN_OR_RETURN(const std::string content, reader.Next());
+    payload += content;
+  }
+  return payload;
 }
 
 Status ShardLoader::Send(v1::RestoreStep step) {

@@ -4,9 +4,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <utility>
-#include <vector>
+#include <string>
 
+#include "backup/file_lists.h"
 #include "backup/manifest.h"
 #include "backup/object_store.h"
 #include "backup/restore.h"
@@ -30,16 +30,17 @@ class ShardLoader {
     ObjectStore& store;
     Runtime& runtime;
     const Manifest& manifest;
+    const FileLists& files;
     const RestoreOptions& options;
   };
   // Receives the shard's progress after each step. A failure ends the load.
   using OnLoaded = std::function<Status(const v1::RestoreAmount&)>;
 
-  // `files` are those of the shard's buckets, in key order.
-  ShardLoader(const Context& context, ShardUid shard, std::vector<DataFile> files)
+  // The list `list` of `context.files` has the files of the shard's buckets, in key order.
+  ShardLoader(const Context& context, ShardUid shard, std::size_t list)
       : context_(context),
         shard_(shard),
-        files_(std::move(files)),
+        list_(list),
         retrier_(context.runtime, context.options.patience) {}
 
   // Binds the shard to this backup, unless it is bound already. Returns what it has loaded.
@@ -51,12 +52,14 @@ class ShardLoader {
   Result<SpaceMap> AwaitSpaces();
   // Returns when the shard is done, or is not where this call expects it to be.
   Status LoadFrom(std::size_t first, const SpaceMap& spaces, const OnLoaded& on_loaded);
+  // Returns the content of the next files, as many as fit into one step and at least one.
+  Result<std::string> ReadStep(FileReader& reader) const;
   // Sends the step to the leader until that decides. Sets `state_`.
   Status Send(v1::RestoreStep step);
 
   const Context& context_;
   const ShardUid shard_;
-  const std::vector<DataFile> files_;
+  const std::size_t list_;
   Retrier retrier_;
   Result<Leader> leader_ = Unavailable(Reason::kMissingMaster, "not looked up yet");
   v1::RestoreState state_;

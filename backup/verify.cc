@@ -3,10 +3,9 @@
 #include <algorithm>
 #include <set>
 #include <string_view>
-#include <utility>
 
 #include "backup/catalog.h"
-#include "backup/data_files.h"
+#include "backup/file_lists.h"
 #include "backup/layout.h"
 #include "engine/bucket/chunk_records.h"
 #include "engine/store/keys.h"
@@ -36,22 +35,21 @@ bool RecordsAreValid(std::string_view content, const DataFile& file, BucketId bu
 
 Result<Verification> VerifyBackup(ObjectStore& store, Runtime& runtime, const Manifest& manifest) {
   const Layout layout(manifest.collection);
-  ETALON_ASSIGN_OR_RETURN(const std::vector<BucketCopy> buckets, ReadIndex(store, manifest));
-  std::vector<ObjectInfo> objects;
-  for (const BucketCopy& copy : buckets) {
-    for (const DataFile& file : copy.files) objects.push_back(ObjectOf(layout, file));
-  }
+  ETALON_ASSIGN_OR_RETURN(const Index index, ReadIndex(store, manifest));
+  FileLists files(1);
+  ETALON_RETURN_IF_ERROR(
+      index.ForEachFile([&files](const DataFile& file) { return files.Append(0, file); }));
   std::set<std::uint32_t> spaces;
   for (const v1::Space& space : manifest.spaces) spaces.insert(space.number());
 
-  const auto downloads = store.StartDownloads(std::move(objects));
+  FileReader reader(store, layout, files, /*list=*/0, /*first=*/0);
   Verification result;
   Progress progress;
-  for (const BucketCopy& copy : buckets) {
+  const Status read = index.ForEachBucket([&](const BucketCopy& copy) {
     std::string last_key;
     for (const DataFile& file : copy.files) {
       ETALON_RETURN_IF_ERROR(runtime.Interrupted());
-      const Result<std::string> content = Unpack(layout, file, downloads->Next());
+      const Result<std::string> content = reader.Next();
       Status fault = content.status();
       if (!fault.ok() && fault.code() != Code::kDataLoss) return fault;
       if (fault.ok() &&
@@ -68,7 +66,9 @@ Result<Verification> VerifyBackup(ObjectStore& store, Runtime& runtime, const Ma
                           static_cast<double>(std::max(manifest.bytes, progress.bytes));
       runtime.OnProgress(progress);
     }
-  }
+    return OkStatus();
+  });
+  ETALON_RETURN_IF_ERROR(read);
   return result;
 }
 

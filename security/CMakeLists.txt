@@ -3,7 +3,9 @@ find_package(OpenSSL REQUIRED)
 etalon_library(
   NAME security
   SOURCES authority.cc caller.cc certificate.cc credentials.cc crypto.cc identity.cc openssl.cc policy.cc
-  HEADERS authority.h caller.h certificate.h credentials.h crypto.h identity.h openssl.h policy.h text_files.h
+          sha256_stream.cc
+  HEADERS authority.h caller.h certificate.h credentials.h crypto.h identity.h openssl.h policy.h sha256_stream.h
+          text_files.h
   DEPS common text
   LIBS OpenSSL::Crypto nlohmann_json::nlohmann_json
   TESTS caller_test.cc certificate_test.cc credentials_test.cc

@@ -4,6 +4,7 @@
 
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <thread>
 #include <vector>
@@ -75,6 +76,32 @@ TEST_P(StoreContract, PutsListsGetsAndDeletes) {
   EXPECT_THAT(Listed("a"), ElementsAre("empty=0"));
   EXPECT_EQ(store_->Delete({"a/empty"}).ToString(), "OK");
   EXPECT_THAT(Listed(""), IsEmpty());
+}
+
+TEST_P(StoreContract, VisitsOnlyTheObjectsOfOneDirectory) {
+  for (const char* path : {"a/ x;#*", "a/y", "a/nested/z", "ab/z"}) {
+    ASSERT_EQ(store_->Put(path, "12").ToString(), "OK");
+  }
+  std::set<std::string> visited;
+  const auto visit = [&visited](const ObjectInfo& object) {
+    visited.insert(object.name + "=" + std::to_string(object.size));
+    return OkStatus();
+  };
+  EXPECT_EQ(store_->ForEachObject("missing", visit).ToString(), "OK");
+  EXPECT_EQ(store_->ForEachObject("a", visit).ToString(), "OK");
+  EXPECT_THAT(visited, ElementsAre(" x;#*=2", "y=2"));
+  const auto fail = [](const ObjectInfo&) { return ResourceExhausted("full"); };
+  EXPECT_EQ(store_->ForEachObject("a", fail).code(), Code::kResourceExhausted);
+}
+
+TEST_P(StoreContract, AWriteWhoseSourceFailsKeepsThePreviousObject) {
+  ASSERT_EQ(store_->Put("a/x", "old").ToString(), "OK");
+  const Status written = store_->Write("a/x", [](const ByteSink& sink) {
+    ETALON_RETURN_IF_ERROR(sink("half"));
+    return ResourceExhausted("full");
+  });
+  EXPECT_EQ(written.code(), Code::kResourceExhausted);
+  EXPECT_EQ(Shown(store_->Get("a/x", 9)), "old");
 }
 
 TEST_P(StoreContract, RejectsPathsThatLeaveTheRoot) {

@@ -87,7 +87,7 @@ class DirectoryUploads final : public Uploads {
 
   Status Add(const std::string& path, std::string_view bytes) override {
     ETALON_RETURN_IF_ERROR(Remember(CheckObjectPath(path)));
-    Result<Fd> fd = WriteFileBelow(root_, path, bytes);
+    Result<Fd> fd = WriteFileBelow(root_, path, SourceOf(bytes));
     if (!fd.ok()) return Remember(fd.status());
     // This is only a hint; fsync reports the errors.
     ::sync_file_range(fd->get(), 0, 0, SYNC_FILE_RANGE_WRITE);
@@ -141,7 +141,9 @@ class DirectoryDownloads final : public Downloads {
   Result<std::string> Next() override {
     ETALON_CHECK(next_ < objects_.size(), "all objects have been read");
     const ObjectInfo& object = objects_[next_++];
-    return store_.Get(object.name, object.size);
+    return ReadAll(
+        [&](const ByteSink& sink) { return store_.Read(object.name, object.size, sink); },
+        object.size);
   }
 
  private:
@@ -157,42 +159,31 @@ class DirectoryStore final : public ObjectStore {
   std::string Describe() const override { return root_; }
 
   Result<std::vector<ObjectInfo>> List(const std::string& directory) override {
-    if (!directory.empty()) ETALON_RETURN_IF_ERROR(CheckObjectPath(directory));
-    const std::string whole = root_ + "/" + directory;
     std::vector<ObjectInfo> children;
-    std::error_code error;
-    for (fs::directory_iterator it(whole, error), end; !error && it != end; it.increment(error)) {
-      std::string name = it->path().filename();
-      if (name.starts_with(kPartialPrefix)) continue;
-      struct stat info {};
-      if (::stat(it->path().c_str(), &info) != 0) {
-        if (errno == ENOENT) continue;
-        return FileFailure(errno, "list", it->path());
-      }
-      const bool is_directory = S_ISDIR(info.st_mode);
-      children.push_back({std::move(name),
-                          is_directory ? 0 : static_cast<std::uint64_t>(info.st_size),
-                          is_directory});
-    }
-    if (error.value() == ENOENT || error.value() == ENOTDIR) {
-      ETALON_RETURN_IF_ERROR(CheckRoot(root_));
-    } else if (error) {
-      return FileFailure(error.value(), "list", whole);
-    }
+    ETALON_RETURN_IF_ERROR(ForEachChild(directory, [&children](const ObjectInfo& child) {
+      children.push_back(child);
+      return OkStatus();
+    }));
     std::ranges::sort(children, {}, &ObjectInfo::name);
     return children;
   }
 
-  Result<std::string> Get(const std::string& path, std::uint64_t max_bytes) override {
-    ETALON_RETURN_IF_ERROR(CheckObjectPath(path));
-    return ReadWholeFile(root_ + "/" + path, max_bytes);
+  Status ForEachObject(const std::string& directory, const ObjectVisitor& visit) override {
+    return ForEachChild(directory, [&visit](const ObjectInfo& child) {
+      return child.is_directory ? OkStatus() : visit(child);
+    });
   }
 
-  Status Put(const std::string& path, std::string_view bytes) override {
+  Status Read(const std::string& path, std::uint64_t max_bytes, const ByteSink& sink) override {
+    ETALON_RETURN_IF_ERROR(CheckObjectPath(path));
+    return ReadFileInPieces(root_ + "/" + path, max_bytes, sink);
+  }
+
+  Status Write(const std::string& path, const ByteSource& content) override {
     ETALON_RETURN_IF_ERROR(CheckObjectPath(path));
     const std::string partial =
         fs::path(path).replace_filename(kPartialPrefix + ToHex(OsSeed())).string();
-    ETALON_ASSIGN_OR_RETURN(const Fd fd, WriteFileBelow(root_, partial, bytes));
+    ETALON_ASSIGN_OR_RETURN(const Fd fd, WriteFileBelow(root_, partial, content));
     const std::string from = root_ + "/" + partial;
     const std::string to = root_ + "/" + path;
     if (::fsync(fd.get()) != 0 || std::rename(from.c_str(), to.c_str()) != 0) {
@@ -216,7 +207,7 @@ class DirectoryStore final : public ObjectStore {
     }
     for (const std::string& directory : parents) {
       const std::string whole = root_ + "/" + directory;
-      RemoveStalePartials(whole);
+      if (NeedsSweep(directory)) RemoveStalePartials(whole);
       if (!directory.empty() && ::rmdir(whole.c_str()) == 0) continue;
       // If the directory is gone, the sync of its parent makes that durable.
       Status synced = SyncDirectory(whole);
@@ -234,7 +225,35 @@ class DirectoryStore final : public ObjectStore {
   }
 
  private:
+  // A large directory is deleted in many batches, and must not be scanned for each of them.
+  bool NeedsSweep(const std::string& directory) {
+    const std::lock_guard lock(mutex_);
+    return swept_.insert(directory).second;
+  }
+
+  Status ForEachChild(const std::string& directory, const ObjectVisitor& visit) const {
+    if (!directory.empty()) ETALON_RETURN_IF_ERROR(CheckObjectPath(directory));
+    const std::string whole = root_ + "/" + directory;
+    std::error_code error;
+    for (fs::directory_iterator it(whole, error), end; !error && it != end; it.increment(error)) {
+      std::string name = it->path().filename();
+      if (name.starts_with(kPartialPrefix)) continue;
+      struct stat info {};
+      if (::stat(it->path().c_str(), &info) != 0) {
+        if (errno == ENOENT) continue;
+        return FileFailure(errno, "list", it->path());
+      }
+      const bool is_directory = S_ISDIR(info.st_mode);
+      const std::uint64_t size = is_directory ? 0 : static_cast<std::uint64_t>(info.st_size);
+      ETALON_RETURN_IF_ERROR(visit({std::move(name), size, is_directory}));
+    }
+    if (error.value() == ENOENT || error.value() == ENOTDIR) return CheckRoot(root_);
+    return error ? FileFailure(error.value(), "list", whole) : OkStatus();
+  }
+
   const std::string root_;
+  std::mutex mutex_;
+  std::set<std::string> swept_;
 };
 
 }  // namespace

@@ -59,7 +59,7 @@ TEST(DirectoryStore, HidesThePartialFileOfACrashAndDeletesItOnceItIsOld) {
   ASSERT_TRUE((*store)->Delete({"a/b"}).ok());
   ASSERT_TRUE(fs::exists(partial));
   fs::last_write_time(partial, fs::last_write_time(partial) - std::chrono::hours(2));
-  ASSERT_TRUE((*store)->Delete({"a/b"}).ok());
+  ASSERT_TRUE((*OpenDirectoryStore(dir.path(), false))->Delete({"a/b"}).ok());
   EXPECT_TRUE(fs::is_empty(dir.path()));
 }
 

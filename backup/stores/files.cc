@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 
 #include "env/posix/errno_status.h"
@@ -39,23 +40,24 @@ Status FileFailure(int error, std::string_view action, const std::string& path) 
 }
 
 Result<Fd> WriteFileBelow(const std::string& root, const std::string& path,
-                          std::string_view bytes) {
+                          const ByteSource& content) {
   const std::string whole = root + "/" + path;
   ETALON_ASSIGN_OR_RETURN(Fd fd, CreateFileBelow(root, path));
-  while (!bytes.empty()) {
-    const ssize_t written = ::write(fd.get(), bytes.data(), bytes.size());
-    if (written >= 0) {
-      bytes.remove_prefix(static_cast<std::size_t>(written));
-    } else if (errno != EINTR) {
-      Status failure = FileFailure(errno, "write", whole);
-      ::unlink(whole.c_str());
-      return failure;
+  Status status = content([&](std::string_view piece) {
+    while (!piece.empty()) {
+      const ssize_t written = ::write(fd.get(), piece.data(), piece.size());
+      if (written < 0 && errno != EINTR) return FileFailure(errno, "write", whole);
+      if (written > 0) piece.remove_prefix(static_cast<std::size_t>(written));
     }
-  }
-  return fd;
+    return OkStatus();
+  });
+  if (status.ok()) return fd;
+  ::unlink(whole.c_str());
+  return status;
 }
 
-Result<std::string> ReadWholeFile(const std::string& path, std::uint64_t max_bytes) {
+Status ReadFileInPieces(const std::string& path, std::uint64_t max_bytes, const ByteSink& sink) {
+  constexpr std::uint64_t kPieceBytes = 1u << 20;
   // Without O_NONBLOCK, a named pipe would block forever.
   const Fd fd(::open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
   struct stat info {};
@@ -64,15 +66,16 @@ Result<std::string> ReadWholeFile(const std::string& path, std::uint64_t max_byt
   if (!S_ISREG(info.st_mode)) return DataLoss(path + " is not a regular file");
   const auto size = static_cast<std::uint64_t>(info.st_size);
   if (size > max_bytes) return ObjectTooLarge(path, size, max_bytes);
-  std::string bytes(size, '\0');
-  std::size_t filled = 0;
-  while (filled < bytes.size()) {
-    const ssize_t count = ::read(fd.get(), bytes.data() + filled, bytes.size() - filled);
-    if (count > 0) filled += static_cast<std::size_t>(count);
-    if (count == 0) bytes.resize(filled);
-    if (count < 0 && errno != EINTR) return FileFailure(errno, "read", path);
+  std::string buffer(std::min(size, kPieceBytes), '\0');
+  for (std::uint64_t left = size; left > 0;) {
+    const ssize_t count = ::read(fd.get(), buffer.data(), std::min(left, kPieceBytes));
+    if (count == 0) break;
+    if (count < 0 && errno == EINTR) continue;
+    if (count < 0) return FileFailure(errno, "read", path);
+    left -= static_cast<std::uint64_t>(count);
+    ETALON_RETURN_IF_ERROR(sink({buffer.data(), static_cast<std::size_t>(count)}));
   }
-  return bytes;
+  return OkStatus();
 }
 
 Status ObjectTooLarge(const std::string& name, std::uint64_t size, std::uint64_t max_bytes) {

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "backup/byte_stream.h"
 #include "common/status.h"
 #include "env/posix/fd.h"
 
@@ -15,10 +16,11 @@ Status FileFailure(int error, std::string_view action, const std::string& path);
 
 // Creates or replaces the file `path` below `root`, and the directories between them. Only their
 // owner can access them. Nothing is synced, and after a failure the file is absent.
-Result<Fd> WriteFileBelow(const std::string& root, const std::string& path, std::string_view bytes);
+Result<Fd> WriteFileBelow(const std::string& root, const std::string& path,
+                          const ByteSource& content);
 
 // NOT_FOUND if it is missing, and DATA_LOSS if it is larger than `max_bytes` or no regular file.
-Result<std::string> ReadWholeFile(const std::string& path, std::uint64_t max_bytes);
+Status ReadFileInPieces(const std::string& path, std::uint64_t max_bytes, const ByteSink& sink);
 
 // The DATA_LOSS of an object that exceeds its limit.
 Status ObjectTooLarge(const std::string& name, std::uint64_t size, std::uint64_t max_bytes);

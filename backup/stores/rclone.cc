@@ -166,12 +166,18 @@ Result<std::string> Rclone::RunOnce(const Command& command, bool cleaning_up) {
   words.insert(words.end(), {"--config=/dev/null", "--log-format=", "--retries=1",
                              "--low-level-retries=2", "--contimeout=10s", "--timeout=30s"});
   if (!credentials.trust.empty()) {
-    ETALON_RETURN_IF_ERROR(WriteFileBelow(home->path(), "ca.crt", credentials.trust).status());
+    ETALON_RETURN_IF_ERROR(
+        WriteFileBelow(home->path(), "ca.crt", SourceOf(credentials.trust)).status());
     words.push_back("--ca-cert=" + home->path() + "/ca.crt");
   }
+  LineSplitter lines(command.on_line);
+  ChildProcess::OnOutput on_output;
+  // Finish reports the failure.
+  if (command.on_line) on_output = [&lines](std::string_view piece) { (void)lines.Add(piece); };
   ChildProcess child({.command = std::move(words),
                       .max_output = kMaxRcloneOutput,
-                      .environment = RcloneEnvironment(options_, credentials, home->path())});
+                      .environment = RcloneEnvironment(options_, credentials, home->path()),
+                      .on_output = std::move(on_output)});
   const PosixClock clock;
   const Deadline deadline = Deadline::After(clock.Now(), cleaning_up ? kShortLimit : kLongLimit);
   const Duration probe_interval = options_.patience / 4;
@@ -180,7 +186,10 @@ Result<std::string> Rclone::RunOnce(const Command& command, bool cleaning_up) {
     ChildProcess::Output output = child.Wait(kRclonePoll);
     if (output.out.size() >= kMaxRcloneOutput)
       return ResourceExhausted("there are too many objects");
-    if (output.exit_code == 0) return std::move(output.out);
+    if (output.exit_code == 0) {
+      ETALON_RETURN_IF_ERROR(lines.Finish());
+      return std::move(output.out);
+    }
     if (!cleaning_up) ETALON_RETURN_IF_ERROR(Stopped(command));
     if (output.exit_code || deadline.Passed(clock.Now())) return RcloneFailure(output, credentials);
     if (command.probe.empty() || cleaning_up || !next_probe.Passed(clock.Now())) continue;

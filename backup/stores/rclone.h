@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "backup/byte_stream.h"
 #include "backup/stores/s3_credentials.h"
 #include "backup/stores/s3_options.h"
 #include "common/status.h"
@@ -28,6 +29,8 @@ class Rclone {
     // During an outage, rclone takes minutes to fail on each object of a batch in turn. So a slow
     // command is ended as soon as a run with these arguments fails.
     std::vector<std::string> probe = {};
+    // If set, this receives the standard output of every attempt instead, on another thread.
+    LineSplitter::OnLine on_line = nullptr;
   };
 
   Rclone(S3Options options, S3Credentials credentials)

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <charconv>
 #include <filesystem>
-#include <sstream>
 #include <system_error>
 
 #include "backup/stores/files.h"
@@ -18,23 +17,32 @@ std::string BatchIn(const ScratchDirectory& scratch) {
   return scratch.path() + "/" + kBatchDirectory;
 }
 
-// Parses the lines "SIZE;NAME" of `rclone lsf --format=sp`.
+// Parses a line "SIZE;NAME" of `rclone lsf --format=sp`.
+Result<ObjectInfo> ParseListingLine(std::string_view line) {
+  std::int64_t size = 0;
+  const char* end = line.data() + line.size();
+  const auto [rest, error] = std::from_chars(line.data(), end, size);
+  if (error != std::errc() || rest == end || *rest != ';') {
+    return Internal("rclone printed an invalid listing");
+  }
+  ObjectInfo object{std::string(rest + 1, end), 0, line.ends_with('/')};
+  if (object.is_directory) {
+    object.name.pop_back();
+  } else {
+    object.size = static_cast<std::uint64_t>(std::max<std::int64_t>(size, 0));
+  }
+  return object;
+}
+
 Result<std::vector<ObjectInfo>> ParseListing(const std::string& text) {
   std::vector<ObjectInfo> objects;
-  std::istringstream lines(text);
-  for (std::string line; std::getline(lines, line);) {
-    std::int64_t size = 0;
-    const char* end = line.data() + line.size();
-    const auto [rest, error] = std::from_chars(line.data(), end, size);
-    if (error != std::errc() || *rest != ';') return Internal("rclone printed an invalid listing");
-    ObjectInfo object{std::string(rest + 1, end), 0, line.ends_with('/')};
-    if (object.is_directory) {
-      object.name.pop_back();
-    } else {
-      object.size = static_cast<std::uint64_t>(std::max<std::int64_t>(size, 0));
-    }
+  LineSplitter lines([&objects](std::string_view line) {
+    ETALON_ASSIGN_OR_RETURN(ObjectInfo object, ParseListingLine(line));
     if (!object.name.empty()) objects.push_back(std::move(object));
-  }
+    return OkStatus();
+  });
+  ETALON_RETURN_IF_ERROR(lines.Add(text));
+  ETALON_RETURN_IF_ERROR(lines.Finish());
   std::ranges::sort(objects, {}, &ObjectInfo::name);
   return objects;
 }
@@ -58,6 +66,21 @@ Result<std::vector<ObjectInfo>> S3Prefix::List(const std::string& directory) {
   return ParseListing(listing);
 }
 
+Status S3Prefix::ForEachObject(const std::string& directory, const ObjectVisitor& visit) {
+  if (!directory.empty()) ETALON_RETURN_IF_ERROR(CheckObjectPath(directory));
+  const auto on_line = [&visit](std::string_view line) {
+    ETALON_ASSIGN_OR_RETURN(const ObjectInfo object, ParseListingLine(line));
+    const bool child = !object.name.empty() && object.name.find('/') == std::string::npos;
+    return child ? visit(object) : OkStatus();
+  };
+  // Only a recursive listing is printed page by page. rclone holds any other one in memory.
+  return rclone_
+      .Run({.action = "list " + Url(directory),
+            .arguments = {"lsf", Remote(directory), "--format=sp", "-R", "--files-only"},
+            .on_line = on_line})
+      .status();
+}
+
 Status S3Prefix::Delete(const std::vector<std::string>& paths) {
   for (const std::string& path : paths) ETALON_RETURN_IF_ERROR(CheckObjectPath(path));
   std::vector<std::string> batch;
@@ -71,9 +94,9 @@ Status S3Prefix::Delete(const std::vector<std::string>& paths) {
 }
 
 Status S3Prefix::Spool(const ScratchDirectory& scratch, const std::string& path,
-                       std::string_view bytes) {
+                       const ByteSource& content) {
   ETALON_RETURN_IF_ERROR(CheckObjectPath(path));
-  return WriteFileBelow(scratch.path(), kBatchDirectory + ("/" + path), bytes).status();
+  return WriteFileBelow(scratch.path(), kBatchDirectory + ("/" + path), content).status();
 }
 
 Status S3Prefix::Upload(const ScratchDirectory& scratch, const std::atomic<bool>* abandoned) {
@@ -131,7 +154,8 @@ Result<FetchedObjects> S3Prefix::Fetch(const std::vector<ObjectInfo>& objects,
   return fetched;
 }
 
-Result<std::string> S3Prefix::Read(const FetchedObjects& fetched, const ObjectInfo& object) const {
+Status S3Prefix::Read(const FetchedObjects& fetched, const ObjectInfo& object,
+                      const ByteSink& sink) const {
   const std::string url = Url(object.name);
   if (const auto it = fetched.oversized.find(object.name); it != fetched.oversized.end())
     return ObjectTooLarge(url, it->second, object.size);
@@ -140,8 +164,8 @@ Result<std::string> S3Prefix::Read(const FetchedObjects& fetched, const ObjectIn
   if (const std::uint64_t size = std::filesystem::file_size(file, error);
       !error && size > object.size)
     return ObjectTooLarge(url, size, object.size);
-  Result<std::string> bytes = ReadWholeFile(file, object.size);
-  if (bytes.status().code() != Code::kNotFound) return bytes;
+  Status read = ReadFileInPieces(file, object.size, sink);
+  if (read.code() != Code::kNotFound) return read;
   if (!std::filesystem::exists(fetched.scratch->path(), error))
     return Unavailable(Reason::kNone, fetched.scratch->path() + " was removed while in use");
   return NotFound(url + " does not exist");
@@ -152,7 +176,7 @@ Result<std::string> S3Prefix::RunOn(const std::vector<std::string>& paths,
   std::string lines;
   for (const std::string& path : paths) lines += path + "\n";
   ETALON_ASSIGN_OR_RETURN(const auto scratch, ScratchDirectory::Create());
-  ETALON_RETURN_IF_ERROR(WriteFileBelow(scratch->path(), "paths", lines).status());
+  ETALON_RETURN_IF_ERROR(WriteFileBelow(scratch->path(), "paths", SourceOf(lines)).status());
   // If all lookups fail, rclone 1.60 hangs unless there is a checker for every second path.
   command.arguments.insert(command.arguments.end(),
                            {"--files-from-raw=" + scratch->path() + "/paths", "--no-traverse",

@@ -35,19 +35,20 @@ class S3Prefix {
   std::string Url(const std::string& path = {}) const;
 
   Result<std::vector<ObjectInfo>> List(const std::string& directory);
+  Status ForEachObject(const std::string& directory, const ObjectVisitor& visit);
   Status Delete(const std::vector<std::string>& paths);
 
   // Adds an object to the batch in `scratch`.
   static Status Spool(const ScratchDirectory& scratch, const std::string& path,
-                      std::string_view bytes);
+                      const ByteSource& content);
   // Uploads the batch, which must not be empty.
   Status Upload(const ScratchDirectory& scratch, const std::atomic<bool>* abandoned);
 
   // Takes little more temporary space than the sizes in `objects` allow.
   Result<FetchedObjects> Fetch(const std::vector<ObjectInfo>& objects,
                                const std::atomic<bool>* abandoned);
-  // Returns one object of a batch, with the errors of ObjectStore::Get.
-  Result<std::string> Read(const FetchedObjects& fetched, const ObjectInfo& object) const;
+  // Reads one object of a batch, with the errors of ObjectStore::Read.
+  Status Read(const FetchedObjects& fetched, const ObjectInfo& object, const ByteSink& sink) const;
 
  private:
   std::string Remote(const std::string& directory = {}) const;

@@ -41,7 +41,7 @@ class S3Uploads final : public Uploads {
     if (!batch_) {
       ETALON_ASSIGN_OR_RETURN(batch_, ScratchDirectory::Create());
     }
-    ETALON_RETURN_IF_ERROR(S3Prefix::Spool(*batch_, path, bytes));
+    ETALON_RETURN_IF_ERROR(S3Prefix::Spool(*batch_, path, SourceOf(bytes)));
     bytes_ += bytes.size();
     return ++objects_ < kBatchObjects && bytes_ < kBatchBytes ? OkStatus() : SendBatch();
   }
@@ -84,7 +84,9 @@ class S3Downloads final : public Downloads {
       current_end_ = fetching_end_;
       if (current_end_ < objects_.size()) FetchAhead();
     }
-    return prefix_.Read(current_, objects_[next_++]);
+    const ObjectInfo& object = objects_[next_++];
+    return ReadAll([&](const ByteSink& sink) { return prefix_.Read(current_, object, sink); },
+                   object.size);
   }
 
  private:
@@ -125,15 +127,19 @@ class S3Store final : public ObjectStore {
     return prefix_.List(directory);
   }
 
-  Result<std::string> Get(const std::string& path, std::uint64_t max_bytes) override {
-    const ObjectInfo object{path, max_bytes};
-    ETALON_ASSIGN_OR_RETURN(const FetchedObjects fetched, prefix_.Fetch({object}, nullptr));
-    return prefix_.Read(fetched, object);
+  Status ForEachObject(const std::string& directory, const ObjectVisitor& visit) override {
+    return prefix_.ForEachObject(directory, visit);
   }
 
-  Status Put(const std::string& path, std::string_view bytes) override {
+  Status Read(const std::string& path, std::uint64_t max_bytes, const ByteSink& sink) override {
+    const ObjectInfo object{path, max_bytes};
+    ETALON_ASSIGN_OR_RETURN(const FetchedObjects fetched, prefix_.Fetch({object}, nullptr));
+    return prefix_.Read(fetched, object, sink);
+  }
+
+  Status Write(const std::string& path, const ByteSource& content) override {
     ETALON_ASSIGN_OR_RETURN(const auto batch, ScratchDirectory::Create());
-    ETALON_RETURN_IF_ERROR(S3Prefix::Spool(*batch, path, bytes));
+    ETALON_RETURN_IF_ERROR(S3Prefix::Spool(*batch, path, content));
     return prefix_.Upload(*batch, nullptr);
   }
 

@@ -61,7 +61,7 @@ Result<std::unique_ptr<ScratchDirectory>> ScratchDirectory::Create() {
   }
   Fd lock = OpenScratch(path);
   // If this fails, the directory is merely not removed after a crash.
-  if (::flock(lock.get(), LOCK_EX) == 0) (void)WriteFileBelow(path, kLockedMarker, "");
+  if (::flock(lock.get(), LOCK_EX) == 0) (void)WriteFileBelow(path, kLockedMarker, SourceOf(""));
   return std::make_unique<ScratchDirectory>(std::move(path), std::move(lock));
 }
 

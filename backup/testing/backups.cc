@@ -5,17 +5,18 @@
 #include "backup/catalog.h"
 #include "backup/data_files.h"
 #include "backup/layout.h"
+#include "common/check.h"
 #include "engine/bucket/chunk_records.h"
 #include "engine/store/keys.h"
 
 namespace etalon::backup {
 
-Result<std::vector<BucketCopy>> AddBuckets(BackupWriter& writer, const Records& records,
-                                           const std::vector<BucketId>& buckets,
-                                           std::uint32_t bucket_count, std::uint64_t per_file) {
-  std::vector<BucketCopy> copies;
+Result<Index> AddBuckets(BackupWriter& writer, const Records& records,
+                         const std::vector<BucketId>& buckets, std::uint32_t bucket_count,
+                         std::uint64_t per_file) {
+  Index index(bucket_count);
   for (const BucketId id : buckets) {
-    BucketCopy& copy = copies.emplace_back(BucketCopy{.bucket = id});
+    BucketCopy copy{.bucket = id};
     const store::KeyRange range = store::BucketRange(id, bucket_count);
     const auto end = records.lower_bound(range.end);
     for (auto it = records.lower_bound(range.begin); it != end;) {
@@ -26,8 +27,9 @@ Result<std::vector<BucketCopy>> AddBuckets(BackupWriter& writer, const Records& 
       }
       ETALON_ASSIGN_OR_RETURN(copy.files.emplace_back(), writer.Add(content, count));
     }
+    ETALON_RETURN_IF_ERROR(index.Add(copy));
   }
-  return copies;
+  return index;
 }
 
 Result<Manifest> WriteBackup(ObjectStore& store, Runtime& runtime, Manifest manifest,
@@ -38,16 +40,26 @@ Result<Manifest> WriteBackup(ObjectStore& store, Runtime& runtime, Manifest mani
   BackupWriter writer(store, runtime, manifest.collection, manifest.id,
                       manifest.started_millis + 3'600'000);
   ETALON_RETURN_IF_ERROR(writer.Begin(/*reuse=*/true));
-  ETALON_ASSIGN_OR_RETURN(const std::vector<BucketCopy> copies,
+  ETALON_ASSIGN_OR_RETURN(const Index index,
                           AddBuckets(writer, records, buckets, manifest.bucket_count, per_file));
-  return writer.Commit(std::move(manifest), copies);
+  return writer.Commit(std::move(manifest), index);
+}
+
+std::vector<BucketCopy> BucketsOf(const Index& index) {
+  std::vector<BucketCopy> buckets;
+  const Status read = index.ForEachBucket([&buckets](const BucketCopy& copy) {
+    buckets.push_back(copy);
+    return OkStatus();
+  });
+  ETALON_CHECK(read.ok(), "the index cannot be read");
+  return buckets;
 }
 
 Result<Records> ReadRecords(ObjectStore& store, const Manifest& manifest) {
   const Layout layout(manifest.collection);
-  ETALON_ASSIGN_OR_RETURN(const std::vector<BucketCopy> buckets, ReadIndex(store, manifest));
+  ETALON_ASSIGN_OR_RETURN(const Index index, ReadIndex(store, manifest));
   Records records;
-  for (const BucketCopy& copy : buckets) {
+  for (const BucketCopy& copy : BucketsOf(index)) {
     for (const DataFile& file : copy.files) {
       ETALON_ASSIGN_OR_RETURN(
           const std::string content,

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "backup/backup_writer.h"
+#include "backup/index.h"
 #include "backup/manifest.h"
 #include "backup/object_store.h"
 #include "backup/runtime.h"
@@ -18,14 +19,16 @@ namespace etalon::backup {
 using Records = std::map<std::string, std::string>;  // Values by store key.
 
 // Adds those of `records` that are in `buckets` to a backup, in files of `per_file` records.
-Result<std::vector<BucketCopy>> AddBuckets(BackupWriter& writer, const Records& records,
-                                           const std::vector<BucketId>& buckets,
-                                           std::uint32_t bucket_count, std::uint64_t per_file);
+Result<Index> AddBuckets(BackupWriter& writer, const Records& records,
+                         const std::vector<BucketId>& buckets, std::uint32_t bucket_count,
+                         std::uint64_t per_file);
 
 // Writes a whole backup that is described by `manifest`, apart from its ID, times and sizes.
 Result<Manifest> WriteBackup(ObjectStore& store, Runtime& runtime, Manifest manifest,
                              const Records& records, const std::vector<BucketId>& buckets,
                              std::uint64_t per_file);
+
+std::vector<BucketCopy> BucketsOf(const Index& index);
 
 // DATA_LOSS if a file is damaged or a record occurs twice.
 Result<Records> ReadRecords(ObjectStore& store, const Manifest& manifest);

@@ -61,17 +61,28 @@ Result<std::vector<ObjectInfo>> MemoryObjectStore::List(const std::string& direc
   return children;
 }
 
-Result<std::string> MemoryObjectStore::Get(const std::string& path, std::uint64_t max_bytes) {
+Status MemoryObjectStore::ForEachObject(const std::string& directory, const ObjectVisitor& visit) {
+  ETALON_ASSIGN_OR_RETURN(const std::vector<ObjectInfo> children, List(directory));
+  for (const ObjectInfo& child : children) {
+    if (!child.is_directory) ETALON_RETURN_IF_ERROR(visit(child));
+  }
+  return OkStatus();
+}
+
+Status MemoryObjectStore::Read(const std::string& path, std::uint64_t max_bytes,
+                               const ByteSink& sink) {
   ETALON_RETURN_IF_ERROR(Before("Get", path));
   const auto found = objects_.find(path);
   if (found == objects_.end()) return NotFound(path + " does not exist");
   if (found->second.size() > max_bytes) return DataLoss(path + " is too large");
-  return found->second;
+  const std::string_view bytes = found->second;
+  ETALON_RETURN_IF_ERROR(sink(bytes.substr(0, bytes.size() / 2)));
+  return sink(bytes.substr(bytes.size() / 2));
 }
 
-Status MemoryObjectStore::Put(const std::string& path, std::string_view bytes) {
+Status MemoryObjectStore::Write(const std::string& path, const ByteSource& content) {
   ETALON_RETURN_IF_ERROR(Before("Put", path));
-  objects_[path] = bytes;
+  ETALON_ASSIGN_OR_RETURN(objects_[path], ReadAll(content));
   return OkStatus();
 }
 

@@ -30,8 +30,10 @@ class MemoryObjectStore final : public ObjectStore {
 
   std::string Describe() const override { return "memory"; }
   Result<std::vector<ObjectInfo>> List(const std::string& directory) override;
-  Result<std::string> Get(const std::string& path, std::uint64_t max_bytes) override;
-  Status Put(const std::string& path, std::string_view bytes) override;
+  // The hook sees these as "List", "Get" and "Put".
+  Status ForEachObject(const std::string& directory, const ObjectVisitor& visit) override;
+  Status Read(const std::string& path, std::uint64_t max_bytes, const ByteSink& sink) override;
+  Status Write(const std::string& path, const ByteSource& content) override;
   Status Delete(const std::vector<std::string>& paths) override;
   // An upload has half of its content until Finish.
   std::unique_ptr<Uploads> StartUploads() override;

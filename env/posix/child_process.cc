@@ -147,6 +147,10 @@ ssize_t ChildProcess::Append(int fd, std::string* text) {
   std::vector<char> buffer(16 * static_cast<std::size_t>(::getpagesize()));
   const ssize_t size = ::read(fd, buffer.data(), buffer.size());
   if (size <= 0) return size;
+  if (text == &output_.out && options_.on_output) {
+    options_.on_output({buffer.data(), static_cast<std::size_t>(size)});
+    return size;
+  }
   const std::lock_guard lock(mutex_);
   text->append(buffer.data(),
                std::min(static_cast<std::size_t>(size), options_.max_output - text->size()));

@@ -4,6 +4,7 @@
 
 #include <condition_variable>
 #include <cstddef>
+#include <functional>
 #include <mutex>
 #include <optional>
 #include <string>
@@ -22,6 +23,8 @@ class ChildProcess {
   // The exit code of a program that could not be started, as in a shell.
   static constexpr int kNotStarted = 127;
 
+  using OnOutput = std::function<void(std::string_view piece)>;
+
   struct Options {
     std::vector<std::string> command;  // the program, which is looked up in PATH, and its arguments
     // Whether it may prompt the user: it inherits standard error, and standard input if that is a
@@ -30,6 +33,9 @@ class ChildProcess {
     std::size_t max_output = 64 << 10;  // of each stream; the rest is discarded
     // Its whole environment, as "NAME=value". If absent, it inherits that of this process.
     std::optional<std::vector<std::string>> environment = {};
+    // If set, this receives the standard output instead of Output::out. It is called on another
+    // thread, and not after Wait has returned an exit code.
+    OnOutput on_output = nullptr;
   };
 
   struct Output {

@@ -69,7 +69,7 @@ Json EtalonctlTemplate(const JobContext& context, const std::string& component,
   }
   pod["restartPolicy"] = "Never";
   pod["containers"] = Json::array({EtalonctlContainer(context, owner, command)});
-  MountInJob({{"name", "etalon-tmp"}, {"emptyDir", {{"sizeLimit", "1Gi"}}}}, kTemporaryDirectory,
+  MountInJob({{"name", "etalon-tmp"}, {"emptyDir", {{"sizeLimit", "8Gi"}}}}, kTemporaryDirectory,
              false, &pod);
   if (context.secured) {
     MountInJob(SecretVolume(pod, "etalon-admin", UserSecretName(owner.name, kAdminUser)),

@@ -1,0 +1,59 @@
+#include "backup/index.h"
+
+namespace etalon::backup {
+
+Result<Index> Index::Decode(const ByteSource& text, std::uint32_t bucket_count,
+                            const std::string& name) {
+  const auto named = [&name](const Status& status) {
+    return status.code() == Code::kDataLoss ? status.Annotate("the index " + name + " is invalid")
+                                            : status;
+  };
+  Index index(bucket_count);
+  LineSplitter lines([&](std::string_view line) {
+    const Result<BucketCopy> copy = DecodeBucket(line);
+    return named(copy.ok() ? index.Insert(*copy, line) : copy.status());
+  });
+  ETALON_RETURN_IF_ERROR(text([&lines](std::string_view piece) { return lines.Add(piece); }));
+  ETALON_RETURN_IF_ERROR(lines.Finish());
+  ETALON_RETURN_IF_ERROR(named(index.CheckComplete()));
+  return index;
+}
+
+Status Index::Encode(const ByteSink& sink) const {
+  return lines_.ForEach(
+      [&sink](const std::string&, const std::string& line) { return sink(line + '\n'); });
+}
+
+Status Index::Insert(const BucketCopy& copy, std::string_view line) {
+  if (!coverage_.Accepts(copy.bucket)) {
+    return DataLoss("bucket " + ToString(copy.bucket) + " is invalid or listed twice");
+  }
+  ETALON_RETURN_IF_ERROR(
+      lines_.Put(TempTable::KeyOf(FirstPlaceOf(copy.bucket, bucket_count_)), line));
+  coverage_.Add(copy.bucket);
+  ++buckets_;
+  encoded_bytes_ += line.size() + 1;
+  for (const DataFile& file : copy.files) directories_.insert(file.backup);
+  return OkStatus();
+}
+
+Status Index::CheckComplete() const {
+  if (coverage_.complete()) return OkStatus();
+  return DataLoss("bucket " + std::to_string(coverage_.FirstMissing().value_or(0)) + " is missing");
+}
+
+Status Index::ForEachBucket(const std::function<Status(const BucketCopy&)>& visit) const {
+  return lines_.ForEach([&visit](const std::string&, const std::string& line) {
+    const Result<BucketCopy> copy = DecodeBucket(line);
+    return copy.ok() ? visit(*copy) : copy.status();
+  });
+}
+
+Status Index::ForEachFile(const std::function<Status(const DataFile&)>& visit) const {
+  return ForEachBucket([&visit](const BucketCopy& copy) {
+    for (const DataFile& file : copy.files) ETALON_RETURN_IF_ERROR(visit(file));
+    return OkStatus();
+  });
+}
+
+}  // namespace etalon::backup
