@@ -18,6 +18,7 @@ ip iproute2
 nsenter util-linux
 busybox busybox
 tcpdump tcpdump
+openssl openssl
 TEXT
   etalon_install "${packages[@]}" && etalon_go
 }

@@ -26,7 +26,7 @@ spec:
   - name: application
     image: etalon/application:test
     args: [-name=%[1]s, -marker=%[3]s, "%[4]s"]
-    resources: {requests: {cpu: 100m}}  # Without a request, a busy machine gives the pod almost no CPU time.
+    resources: {requests: {cpu: 50m}}  # Without a request, a busy machine gives the pod almost no CPU time.
     securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
     volumeMounts: [{name: user, mountPath: /secret, readOnly: true}]
 `

@@ -52,6 +52,7 @@ spec:
   - name: etalonctl
     image: etalon/etalonctl:0.2.0
     args: [backup, list, /backups/daily]
+    resources: {requests: {cpu: 50m}}
     securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
     volumeMounts: [{name: backups, mountPath: /backups}]
 `

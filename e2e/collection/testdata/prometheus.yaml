@@ -43,6 +43,7 @@ spec:
   - name: prometheus
     image: etalon/prometheus:test
     args: [--config.file=/etc/prometheus/prometheus.yml, --storage.tsdb.path=/data, --web.listen-address=0.0.0.0:9090]
+    resources: {requests: {cpu: 50m}}
     securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
     readinessProbe: {httpGet: {path: /-/ready, port: 9090}, periodSeconds: 1}
     volumeMounts: [{name: config, mountPath: /etc/prometheus}, {name: rules, mountPath: /etc/rules}, {name: data, mountPath: /data}]
