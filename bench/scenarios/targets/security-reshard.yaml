@@ -1,10 +1,10 @@
-# From 2 shards to 3 under 16 writers, in plaintext and with security: about 200 MiB move.
+# The load of reshard-1kib, in plaintext and with security: just over 1 GB moves.
 kind: reshard
 peers: [etalon-secure]
 system: {shards: 2}
 to: 3
-bucketBytes: 200Ki
+bucketBytes: 1000Ki
 recordBytes: 1024
-recordsPerKey: 10
+recordsPerKey: 100
 writers: 16
-secondsBefore: 2
+secondsBefore: 10
