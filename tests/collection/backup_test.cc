@@ -226,9 +226,9 @@ TEST_F(Backups, ReportWhyTheStoreCannotBeUsed) {
   expect_failure(1, "PERMISSION_DENIED", "check the S3 credentials");
 }
 
-// A full backup runs rclone to write its claim, upload, check the claim, write the manifest and
-// delete the claim.
-constexpr int kBackupSteps = 5;
+// A full backup runs rclone to write its claim, upload the data, write the index, check the claim,
+// write the manifest and check the claim again.
+constexpr int kBackupSteps = 6;
 
 TEST_F(Backups, AreCompleteOrUnlistedIfEtalonctlIsKilled) {
   ASSERT_NO_FATAL_FAILURE(StartCollection({.replicas = 1, .routers = 1}));
