@@ -177,7 +177,8 @@ TEST(Repository, ACrashAtAnyStepOfABackupLeavesItWholeOrUnlisted) {
 TEST(Repository, AnAbandonedBackupReleasesItsClaimEvenIfItsFilesCannotBeListed) {
   Repository repo;
   const std::int64_t now = repo.runtime.UnixMillis();
-  BackupWriter writer(repo.store, repo.runtime, kOrders, NewBackupId(now, 1), now + 3'600'000);
+  BackupWriter writer(repo.store, repo.runtime, kOrders, NewBackupId(now, repo.runtime.RandomId()),
+                      now + 3'600'000);
   ASSERT_TRUE(writer.Begin(/*reuse=*/false).ok());
   ASSERT_TRUE(AddBuckets(writer, RecordsWith("a"), TwoBuckets(), 2, 10).ok());
   repo.store.SetHook([](std::string_view operation, const std::string&) {
