@@ -11,7 +11,7 @@ etalon_library(
           node/replica_files.cc node/resharding.cc
           node/member_link.cc
           node/checksums.cc node/cold_reads.cc node/prefetcher.cc node/reads.cc
-          node/file_download.cc node/shard_snapshots.cc node/snapshot_exporter.cc node/snapshot_importer.cc
+          node/file_download.cc node/saved_export.cc node/shard_snapshots.cc node/snapshot_exporter.cc node/snapshot_importer.cc
           node/function_checks.cc node/function_code.cc node/function_job.cc node/function_refs.cc node/function_txn.cc
           node/functions.cc node/overlay.cc node/backup_requests.cc node/bucket_reads.cc
   HEADERS node/admin.h node/alerts.h node/calls.h node/feed_publisher.h node/freshness.h node/identity.h node/map_runs.h node/node.h
@@ -21,7 +21,7 @@ etalon_library(
           node/replica_files.h node/resharding.h
           node/member_link.h node/member_names.h
           node/call_host.h node/checksums.h node/cold_reads.h node/prefetcher.h node/reads.h node/write_pacer.h
-          node/file_download.h node/shard_snapshots.h node/snapshot_exporter.h
+          node/file_download.h node/saved_export.h node/shard_snapshots.h node/snapshot_exporter.h
           node/snapshot_host.h node/snapshot_importer.h
           node/function_checks.h node/function_code.h node/function_job.h node/function_refs.h node/function_txn.h
           node/functions.h node/overlay.h node/backup_requests.h node/bucket_reads.h

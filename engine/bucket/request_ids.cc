@@ -128,7 +128,10 @@ RequestIds::Group* RequestIds::FindGroup(std::uint64_t place) const {
 void RequestIds::ReadAhead(std::span<const RequestKey> keys) const {
   for (const RequestKey& key : keys) __builtin_prefetch(FindGroup(key.place));
   for (const RequestKey& key : keys) {
-    if (const Group* group = FindGroup(key.place)) group->ends.prefetch(key);
+    const Group* group = FindGroup(key.place);
+    if (group == nullptr) continue;
+    group->ends.prefetch(key);
+    if (!group->results.empty()) group->results.prefetch(key);
   }
 }
 
@@ -177,7 +180,7 @@ void RequestIds::Drop(Places places) {
        ++i) {
     if (!groups_[i]) continue;
     size_ -= absl::erase_if(groups_[i]->ends, goes);
-    std::erase_if(groups_[i]->results, [&](const auto& result) {
+    absl::erase_if(groups_[i]->results, [&](const auto& result) {
       if (goes(result)) result_bytes_ -= BytesOf(result.second);
       return goes(result);
     });
@@ -277,10 +280,17 @@ bool RequestIds::MoreExpiredThan(std::size_t count, LogTime now) const {
   return false;
 }
 
-Status RequestIds::Load(const store::Store& store) {
-  const auto snapshot = store.NewSnapshot();
-  ETALON_RETURN_IF_ERROR(LoadRecords(*snapshot));
-  ETALON_ASSIGN_OR_RETURN(StoredLists lists, ReadLists(*snapshot, kJournal));
+std::vector<RequestKey> RequestIds::GivenAfter(LogIndex index) const {
+  std::vector<RequestKey> keys;
+  for (const auto& [name, list] : lists_) {
+    if (name.second > index) keys.insert(keys.end(), list.keys.begin(), list.keys.end());
+  }
+  return keys;
+}
+
+Status RequestIds::Load(const store::Snapshot& snapshot) {
+  ETALON_RETURN_IF_ERROR(LoadRecords(snapshot));
+  ETALON_ASSIGN_OR_RETURN(StoredLists lists, ReadLists(snapshot, kJournal));
   while (!lists.empty()) {
     const auto first = lists.extract(lists.begin());
     ETALON_RETURN_IF_ERROR(Replay(first.key().second, first.key().first, first.mapped()));

@@ -85,13 +85,15 @@ class RequestIds {
     std::vector<RequestKey> left_;
   };
 
-  Status Load(const store::Store& store);
+  Status Load(const store::Snapshot& snapshot);
 
   // Has the memory read that these will be looked for in: for all at the same time, where each by
   // itself waits several times.
   void ReadAhead(std::span<const RequestKey> keys) const;
   // nullopt: there is none, or its life is over.
   std::optional<Kept> Find(const RequestKey& key, LogTime now) const;
+  // The IDs whose results the entries after `index` gave, in no order. Some may have expired.
+  std::vector<RequestKey> GivenAfter(LogIndex index) const;
   std::size_t size() const { return size_; }  // with some whose life is over
   // The memory that the IDs take, in units of one ID without a result.
   std::size_t weight() const { return size_ + result_bytes_ / kBytesOfId; }
@@ -114,7 +116,7 @@ class RequestIds {
   // has millions of them: hence a hash table.
   struct Group {
     absl::flat_hash_map<RequestKey, LogTime> ends;
-    std::map<RequestKey, std::string> results;  // but those of successes, which are empty
+    absl::flat_hash_map<RequestKey, std::string> results;  // Only those that are not empty.
   };
   struct List {
     std::vector<RequestKey> keys;

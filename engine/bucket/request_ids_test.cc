@@ -308,7 +308,7 @@ TEST(RequestIdsTest, TheJournalIsAsGoodAsMemory) {
     std::uint64_t now = 1;
     for (std::uint64_t entry = 1; entry < 100; ++entry) {
       replicas[1] = RequestIds();
-      ASSERT_TRUE(replicas[1].Load(stores[1]).ok());
+      ASSERT_TRUE(replicas[1].Load(*stores[1].NewSnapshot()).ok());
       now += random.Below(5);
       Changes changes[2];
       const std::size_t enough = random.Below(4);

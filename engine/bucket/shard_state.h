@@ -36,7 +36,7 @@ class ShardState {
   ShardState& operator=(const ShardState&) = delete;
 
   // Into an empty one. Errors as StateMachine::Load.
-  Status Load(const store::Store& store);
+  Status Load(const store::Snapshot& snapshot);
 
   // ---- what it is ----
   const v1::StateHeader& header() const { return header_; }

@@ -16,9 +16,9 @@ Status Damaged(std::string_view what) {
 
 // Whether a message was there.
 template <class Message>
-Result<bool> GetMessage(const store::Store& store, const std::string& key, std::string_view what,
-                        Message* message) {
-  ETALON_ASSIGN_OR_RETURN(const std::optional<std::string> bytes, store.Get(key));
+Result<bool> GetMessage(const store::Snapshot& snapshot, const std::string& key,
+                        std::string_view what, Message* message) {
+  ETALON_ASSIGN_OR_RETURN(const std::optional<std::string> bytes, snapshot.Get(key));
   if (!bytes) return false;
   if (!message->ParseFromString(*bytes)) return Damaged(what);
   return true;
@@ -40,8 +40,8 @@ Status ForEach(const store::Snapshot& snapshot, const store::KeyRange& range, st
 
 }  // namespace
 
-Status ShardState::Load(const store::Store& store) {
-  ETALON_ASSIGN_OR_RETURN(const bool formed, GetMessage(store, HeaderKey(), "header", &header_));
+Status ShardState::Load(const store::Snapshot& snapshot) {
+  ETALON_ASSIGN_OR_RETURN(const bool formed, GetMessage(snapshot, HeaderKey(), "header", &header_));
   if (!formed) {
     return FailedPrecondition(Reason::kUnformed, "this store is uninitialized");
   }
@@ -55,9 +55,9 @@ Status ShardState::Load(const store::Store& store) {
   members_.assign(header_.members().begin(), header_.members().end());
   header_.clear_members();
   ETALON_ASSIGN_OR_RETURN(const bool topology,
-                          GetMessage(store, TopologyKey(), "topology", &topology_));
+                          GetMessage(snapshot, TopologyKey(), "topology", &topology_));
   ETALON_ASSIGN_OR_RETURN(const bool settings,
-                          GetMessage(store, SettingsKey(), "settings", &settings_));
+                          GetMessage(snapshot, SettingsKey(), "settings", &settings_));
   if (!topology || !settings) return Damaged("no topology or no settings");
   if (topology_.bucket_count() == 0 || header_.level() > 20 || modulus() > kModulusCap) {
     return Damaged("the modulus");
@@ -65,32 +65,31 @@ Status ShardState::Load(const store::Store& store) {
   IndexTopology();
   IndexSettings();
   ETALON_ASSIGN_OR_RETURN(const bool restored,
-                          GetMessage(store, RestoreKey(), "restore", &restore_.emplace()));
+                          GetMessage(snapshot, RestoreKey(), "restore", &restore_.emplace()));
   if (!restored) restore_.reset();
   ETALON_RETURN_IF_ERROR(
-      GetMessage(store, RestoreSchemaKey(), "restore", &restore_schema_).status());
+      GetMessage(snapshot, RestoreSchemaKey(), "restore", &restore_schema_).status());
 
-  const auto snapshot = store.NewSnapshot();
-  ETALON_RETURN_IF_ERROR(kinds_.Load(*snapshot, bucket_count()));
+  ETALON_RETURN_IF_ERROR(kinds_.Load(snapshot, bucket_count()));
   ETALON_RETURN_IF_ERROR(
-      ForEach<v1::BucketPage>(*snapshot, BucketPageKeys(), "a page of buckets",
+      ForEach<v1::BucketPage>(snapshot, BucketPageKeys(), "a page of buckets",
                               [this](const v1::BucketPage& page) { return buckets_.Load(page); }));
   ETALON_RETURN_IF_ERROR(ForEach<v1::OutgoingTransfer>(
-      *snapshot, OutgoingKeys(), "a transfer", [this](const v1::OutgoingTransfer& proto) {
+      snapshot, OutgoingKeys(), "a transfer", [this](const v1::OutgoingTransfer& proto) {
         Outgoing transfer = FromProto(proto);
         outgoing_.emplace(transfer.id, std::move(transfer));
         return true;
       }));
   ETALON_RETURN_IF_ERROR(ForEach<v1::IncomingTransfer>(
-      *snapshot, IncomingKeys(), "a transfer", [&](const v1::IncomingTransfer& progress) {
+      snapshot, IncomingKeys(), "a transfer", [&](const v1::IncomingTransfer& progress) {
         const TransferId id = etalon::FromProto(progress.id());
         v1::IncomingTransfer set;
-        const auto found = GetMessage(store, IncomingSetKey(id), "a set", &set);
+        const auto found = GetMessage(snapshot, IncomingSetKey(id), "a set", &set);
         incoming_.emplace(id, FromProto(progress, set));
         return found.ok() && *found;
       }));
   ETALON_RETURN_IF_ERROR(
-      ForEach<v1::SplitTask>(*snapshot, SplitKeys(), "a split", [this](const v1::SplitTask& proto) {
+      ForEach<v1::SplitTask>(snapshot, SplitKeys(), "a split", [this](const v1::SplitTask& proto) {
         if (proto.state() < v1::SPLIT_PREPARING || proto.state() > v1::SPLIT_ABORTED) return false;
         splits_.emplace(proto.task(), FromProto(proto));
         return true;

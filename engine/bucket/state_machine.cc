@@ -52,9 +52,9 @@ class StateMachine::Impl {
  public:
   Impl(store::Store& store, Observer& observer) : store_(store), observer_(observer) {}
 
-  Status Load() {
-    ETALON_RETURN_IF_ERROR(state_.Load(store_));
-    ETALON_RETURN_IF_ERROR(requests_.Load(store_));
+  Status Load(const store::Snapshot& snapshot) {
+    ETALON_RETURN_IF_ERROR(state_.Load(snapshot));
+    ETALON_RETURN_IF_ERROR(requests_.Load(snapshot));
     written_ = LogIndex(state_.header().applied_index());
     written_term_ = Term(state_.header().applied_term());
     return OkStatus();
@@ -209,8 +209,14 @@ StateMachine::StateMachine(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) 
 StateMachine::~StateMachine() = default;
 
 Result<std::unique_ptr<StateMachine>> StateMachine::Load(store::Store& store, Observer& observer) {
+  return Load(store, *store.NewSnapshot(), observer);
+}
+
+Result<std::unique_ptr<StateMachine>> StateMachine::Load(store::Store& store,
+                                                         const store::Snapshot& snapshot,
+                                                         Observer& observer) {
   auto impl = std::make_unique<Impl>(store, observer);
-  ETALON_RETURN_IF_ERROR(impl->Load());
+  ETALON_RETURN_IF_ERROR(impl->Load(snapshot));
   return std::unique_ptr<StateMachine>(new StateMachine(std::move(impl)));
 }
 

@@ -87,6 +87,11 @@ class StateMachine {
   // Loads what the store holds. FAILED_PRECONDITION/UNFORMED for an empty store; NEWER_FORMAT;
   // DATA_LOSS.
   static Result<std::unique_ptr<StateMachine>> Load(store::Store& store, Observer& observer);
+  // The same from a snapshot of a store that is not being written. It uses only the snapshot, so
+  // it may run in the read pool.
+  static Result<std::unique_ptr<StateMachine>> Load(store::Store& store,
+                                                    const store::Snapshot& snapshot,
+                                                    Observer& observer);
   ~StateMachine();
   StateMachine(const StateMachine&) = delete;
   StateMachine& operator=(const StateMachine&) = delete;

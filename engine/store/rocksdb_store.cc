@@ -11,6 +11,7 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <utility>
 
 #include "engine/store/checkpoint_queue.h"
@@ -92,17 +93,15 @@ class RocksDbStore final : public Store {
         database_(std::move(database)),
         monitors_(std::move(monitors)),
         checkpoints_([this] { BeginCheckpoint(); }),
-        writer_(database_, *monitors_.background, *monitors_.frontiers, options_.min_bulk_bytes),
-        reclaimer_(*database_->db, *monitors_.catalog, options_.reclaim_bytes) {}
+        writer_(std::in_place, database_, *monitors_.background, *monitors_.frontiers,
+                options_.min_bulk_bytes),
+        reclaimer_(std::in_place, *database_->db, *monitors_.catalog, options_.reclaim_bytes) {}
 
-  ~RocksDbStore() override {
-    database_->abandoned = true;
-    monitors_.background->Stop();
-    monitors_.catalog->Close();
-    // Waits for RocksDB's own threads: no file is made any more, though snapshots may keep the
-    // database open.
-    rocksdb::CancelAllBackgroundWork(database_->db.get(), /*wait=*/true);
-    flusher_.Stop();
+  ~RocksDbStore() override { CloseDatabase(); }
+
+  UniqueFunction<void()> Close() override {
+    alive_.reset();
+    return [this] { CloseDatabase(); };
   }
 
   Status Write(Batch&& batch) override {
@@ -145,7 +144,7 @@ class RocksDbStore final : public Store {
                 done = std::move(done)](const Status& status) mutable {
       if (alive.expired()) return;  // An earlier callback of the same checkpoint ended the store.
       if (!status.ok()) return done(status);
-      OnFlusher([this, path] { return writer_.Export(path); },
+      OnFlusher([this, path] { return writer_->Export(path); },
                 [path, done = std::move(done)](const rocksdb::Status& exported) mutable {
                   done(ExportStatus(path, exported));
                 });
@@ -192,7 +191,7 @@ class RocksDbStore final : public Store {
         {"table_bytes", catalog.table_bytes()},
         {"level0_files", catalog.level0_files()},
         {"compaction_debt_bytes", catalog.debt_bytes()},
-        {"garbage_bytes", reclaimer_.garbage_bytes()},
+        {"garbage_bytes", reclaimer_->garbage_bytes()},
         {"cache_hits", monitors_.lookups->hits.load() + record_hits_},
         {"cache_misses", monitors_.lookups->misses.load()},
         {"cache_bytes", monitors_.cache->GetUsage() + records_.bytes()},
@@ -206,6 +205,20 @@ class RocksDbStore final : public Store {
   }
 
  private:
+  void CloseDatabase() {
+    if (!database_) return;
+    database_->abandoned = true;
+    monitors_.background->Stop();
+    monitors_.catalog->Close();
+    // Waits for RocksDB's own threads: no file is made any more, though snapshots may keep the
+    // database open.
+    rocksdb::CancelAllBackgroundWork(database_->db.get(), /*wait=*/true);
+    flusher_.Stop();
+    reclaimer_.reset();
+    writer_.reset();
+    database_.reset();
+  }
+
   // A failed export says nothing about the store's own files.
   static Status ExportStatus(const std::string& path, const rocksdb::Status& status) {
     if (status.ok()) return OkStatus();
@@ -243,7 +256,7 @@ class RocksDbStore final : public Store {
   void WriteFrozen(bool last) {
     OnFlusher(
         [this, older_snapshots = changes_.HasOlderViews()] {
-          rocksdb::Status status = writer_.Write(changes_.view().frozen, older_snapshots);
+          rocksdb::Status status = writer_->Write(changes_.view().frozen, older_snapshots);
           if (status.ok()) monitors_.catalog->Refresh(*database_->db);
           return status;
         },
@@ -266,7 +279,7 @@ class RocksDbStore final : public Store {
 
   Executor& core_;
   const RocksDbOptions options_;
-  const std::shared_ptr<Database> database_;
+  std::shared_ptr<Database> database_;
   const Monitors monitors_;
   CheckpointQueue checkpoints_;
   PendingChanges changes_;
@@ -275,9 +288,9 @@ class RocksDbStore final : public Store {
   bool writing_ = false;  // a checkpoint goes on
   bool marking_ = false;  // The flusher has yet to run MarkTombstones.
   std::shared_ptr<void> alive_ = std::make_shared<char>();
-  TableWriter writer_;  // Only the flusher uses it.
+  std::optional<TableWriter> writer_;  // Only the flusher uses it.
   Worker flusher_;
-  Reclaimer reclaimer_;
+  std::optional<Reclaimer> reclaimer_;
 };
 
 class RocksDbFactory final : public StoreFactory {

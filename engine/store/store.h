@@ -143,12 +143,17 @@ class Store {
 
   // Takes a checkpoint and then fills `dir`, which must not exist, with hard links or copies of its
   // files. StoreFactory::Open accepts a copy of that directory as kExisting. It holds a prefix of
-  // the Writes that includes all before this call. The files never change, and the caller removes
-  // them. UNIMPLEMENTED if this kind of store has no such files; only then is `done` called from
-  // within.
+  // the Writes that includes all before this call. The files are durable and never change, and the
+  // caller removes them. UNIMPLEMENTED if this kind of store has no such files; only then is `done`
+  // called from within.
   virtual void Export(std::string_view /*dir*/, Done done) {
     done(Status(Code::kUnimplemented, Reason::kNone, "this store cannot export its files"));
   }
+
+  // Ends the use of the store: no `done` is called any more, and only the destructor may follow.
+  // Returns the part of the destructor that waits for the disk, as a job for the ReadPool that the
+  // store must outlive. Null if the destructor never waits.
+  virtual UniqueFunction<void()> Close() { return nullptr; }
 };
 
 enum class OpenMode : unsigned char {

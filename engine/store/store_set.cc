@@ -90,6 +90,7 @@ Status StoreSet::Open(std::string_view wanted) {
     for (std::string entry : entries) {
       if (entry.back() != '/') continue;
       entry.pop_back();
+      if (entry.starts_with(kExportPrefix)) continue;
       // A generation may have been made under one of these names meanwhile.
       if (IsName(entry) && entry != name && entry != fresh_name_) Remove(entry);
     }
@@ -207,11 +208,21 @@ void StoreSet::Activate(std::string_view name, Done done) {
   });
 }
 
-void StoreSet::Swap(Done done) {
-  if (current_ != nullptr) {
-    current_.reset();
-    Remove(current_name_);
+// Its files are removed only once nothing writes to them.
+void StoreSet::Retire(std::shared_ptr<Store> store, const std::string& name) {
+  Task close = store->Close();
+  if (!close) {
+    store.reset();
+    return Remove(name);
   }
+  disk_.readers().Run(ReadPriority::kBackground, std::move(close),
+                      [this, alive = std::weak_ptr<void>(alive_), store = std::move(store), name] {
+                        if (!alive.expired()) Remove(name);
+                      });
+}
+
+void StoreSet::Swap(Done done) {
+  if (current_ != nullptr) Retire(std::move(current_), current_name_);
   current_ = std::move(fresh_);
   current_name_ = std::exchange(fresh_name_, {});
   done(OkStatus());

@@ -37,6 +37,9 @@ class StoreSet {
   using Done = UniqueFunction<void(Status)>;
   using FreshDone = UniqueFunction<void(Result<Store*>)>;
 
+  // Open leaves the directories that begin with this to the owner. Older programs remove them.
+  static constexpr std::string_view kExportPrefix = "g-export.";
+
   // `dir` is relative to the root of `disk`. Both must outlive the set.
   StoreSet(Disk& disk, StoreFactory& factory, std::string dir);
   StoreSet(const StoreSet&) = delete;
@@ -75,8 +78,7 @@ class StoreSet {
   // again.
   void Activate(std::string_view name, Done done);
 
-  // The directory of a generation. Open removes all but the current one, so the owner may keep
-  // temporary files under such a name.
+  // The directory of a generation or an export.
   std::string PathOf(std::string_view name) const;
   // Removes a directory that is neither the current nor the fresh generation, in the background.
   void Remove(std::string_view name) { remover_.Remove(PathOf(name)); }
@@ -85,6 +87,7 @@ class StoreSet {
   void BeginFresh(std::string name, std::string from, FreshDone done);
   void OpenFresh(Status prepared, OpenMode mode, FreshDone done);
   void OnFreshOpened(Result<std::unique_ptr<Store>> opened, FreshDone done);
+  void Retire(std::shared_ptr<Store> store, const std::string& name);
   void Swap(Done done);
   Result<std::string> ReadPointer(const std::vector<std::string>& entries, std::string_view wanted);
 

@@ -46,9 +46,22 @@ Copier::Copier(const bucket::StateMachine& state, const store::Store& store,
       watermark_(from.watermark),
       // Nothing lies below an empty watermark, so there is nothing to forward.
       forwarded_(from.watermark.empty() ? state.applied_index() : from.forwarded_index),
-      noted_after_(state.applied_index()) {}
+      noted_after_(state.applied_index()) {
+  if (transfer.sending_index && !watermark_.empty()) NoteLatestResults();
+}
 
 // ---- notes
+
+// A transfer freezes only after the target has acknowledged the whole walk. Repeating that walk
+// would hold the writers up for seconds.
+void Copier::NoteLatestResults() {
+  walk_.emplace(state_.requests(), std::span<const store::KeyRange>());
+  for (const bucket::RequestKey& request : state_.requests().GivenAfter(forwarded_)) {
+    const std::string key = bucket::StoreKey(request);
+    const auto range = std::ranges::upper_bound(*ranges_, key, {}, &store::KeyRange::end);
+    if (range != ranges_->end() && range->begin <= key) NoteKey(key);
+  }
+}
 
 void Copier::NoteKey(std::string_view store_key) {
   const bool result = bucket::ParseRequestKey(store_key).has_value();

@@ -106,6 +106,7 @@ class Copier {
   };
 
   bool records_copied() const { return watermark_ >= ranges_->back().end; }
+  void NoteLatestResults();
   std::uint64_t NoteLimit() const;
   void Overflow();
   void BeginRound();

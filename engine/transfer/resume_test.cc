@@ -253,6 +253,57 @@ TEST(Resuming, TheFreezeOfALargeTransferOutwaitsAnElectionAtTheTarget) {
   move.ExpectFinishesWithoutRestart();
 }
 
+// Runs until SENDING is applied, with writes in the last round. From then on, chunks are lost.
+void FreezeAndLoseChunks(LargeMove& move) {
+  move.Write(5, milliseconds(1));
+  move.cluster.tap = [&move](Shard&, Send& send) {
+    return !send.message.has_chunk() || move.source.applied_controls["SENDING"] == 0;
+  };
+  ASSERT_TRUE(move.cluster.RunUntil([&] { return move.source.applied_controls["SENDING"] > 0; }));
+}
+
+TEST(Resuming, ANewLeaderFinishesAFreezeWithOnlyTheLatestWritesAndResults) {
+  LargeMove move;
+  move.written_bytes = 10;
+  FreezeAndLoseChunks(move);
+  ASSERT_LT(move.target.state().live_request_ids(), move.source.state().live_request_ids());
+  move.source.ChangeLeader(move.source.unapplied());
+  std::uint64_t resent_bytes = 0;
+  bool held = true;
+  move.cluster.tap = [&](Shard&, Send& send) {
+    resent_bytes += send.message.chunk().chunk().payload().size();
+    if (send.message.has_chunk()) held = held && !move.source.held.empty();
+    return true;
+  };
+  move.ExpectFinishesWithoutRestart();
+  EXPECT_TRUE(held);
+  EXPECT_LT(resent_bytes, move.accepted_puts) << "a result takes more than 20 bytes";
+}
+
+TEST(Resuming, ANewLeaderCommitsAFreezeThatTheTargetHasPrepared) {
+  LargeMove move;
+  move.Write(1, milliseconds(10));
+  bool prepared = false;
+  move.cluster.tap = [&](Shard&, Send& send) {
+    prepared = prepared || send.message.progress().state() == v1::Progress::PREPARED;
+    return !prepared;
+  };
+  ASSERT_TRUE(move.cluster.RunUntil([&] { return prepared; }));
+  move.source.ChangeLeader(0);
+  move.cluster.tap = {};
+  move.ExpectFinishesWithoutRestart();
+}
+
+TEST(Resuming, ANewLeaderEndsAFreezeWhoseTargetStaysAway) {
+  LargeMove move;
+  FreezeAndLoseChunks(move);
+  move.target.silent = true;
+  move.source.ChangeLeader(move.source.unapplied());
+  move.cluster.RunFor(seconds(2));
+  EXPECT_TRUE(move.source.held.empty());
+  EXPECT_EQ(move.source.applied_controls["ABORT"], 1);
+}
+
 TEST(Resuming, ATargetThatStaysAwayIsGivenUp) {
   LargeMove move;
   move.cluster.RunFor(seconds(2));

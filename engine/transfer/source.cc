@@ -212,7 +212,7 @@ void Source::OnReceiving(const bucket::Outgoing& x, Transfer& t, const v1::Progr
   const v1::CopyPosition& position = progress.position();
   if ((progress.has_position() ? Term(position.source_term()) : x.id.term) != term_) return;
   if (!t.stream) {
-    if (t.row != bucket::RowStatus::kActive || !MayResume(x)) return;
+    if (!bucket::IsReadable(t.row) || !MayResume(x)) return;
     // Only a target that lost its disks can be behind what it once acknowledged.
     if (!position.watermark().empty() && LogIndex(position.forwarded_index()) < x.forwarded_index) {
       t.says = TargetSays::kRefused;

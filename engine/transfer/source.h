@@ -133,6 +133,9 @@ class Source {
   void DriveOpen(const bucket::Outgoing& x, Transfer& t);
   void DriveSending(const bucket::Outgoing& x, Transfer& t);
   void DriveSent(const bucket::Outgoing& x, Transfer& t);
+  void ResumeFreeze(const bucket::Outgoing& x, Transfer& t);
+  void RepeatStart(const bucket::Outgoing& x, Transfer& t);
+  void Hold(const bucket::Outgoing& x, Transfer& t);
   void ContinueCopy(const bucket::Outgoing& x, Transfer& t);
   void PumpStream(const bucket::Outgoing& x, Transfer& t, bool may_begin_round);
   SteadyTime WaitsForOthersUntil(const Transfer& t) const;

@@ -153,6 +153,10 @@ void Source::DriveOpen(const bucket::Outgoing& x, Transfer& t) {
   // Another OPEN of the same apply group is being answered: which reservation this one has is told
   // next, and a Start without it would be refused its own slot.
   if (t.reservation == 0 && !resumes) return;
+  RepeatStart(x, t);
+}
+
+void Source::RepeatStart(const bucket::Outgoing& x, Transfer& t) {
   if (now_ >= t.send_at) {
     SendStart(x, t);
     t.send_at = now_ + t.backoff.Next(random_);
@@ -219,11 +223,7 @@ void Source::ContinueCopy(const bucket::Outgoing& x, Transfer& t) {
   if (now_ - t.heard_at > options_.freeze_timeout / 2) {
     // A freeze that a silent target lets run out would stop writes for nothing, and end a split
     // task.
-    if (now_ >= t.send_at) {
-      SendStart(x, t);
-      t.send_at = now_ + t.backoff.Next(random_);
-    }
-    return WakeBy(t.send_at);
+    return RepeatStart(x, t);
   }
   t.progress_at = now_;  // from here on it is we who wait
   if (!t.draining) {
@@ -234,10 +234,14 @@ void Source::ContinueCopy(const bucket::Outgoing& x, Transfer& t) {
   }
   if (!refs_.Drained(t.level, t.buckets)) return WakeBy(t.drain_until);
   if (now_ < t.propose_at) return WakeBy(t.propose_at);
+  Hold(x, t);
+  ProposeStep(x.id, t, v1::TransferStep::SENDING);
+}
+
+void Source::Hold(const bucket::Outgoing& x, Transfer& t) {
   out_.actions.push_back(HoldWrites{x.id, t.level, t.buckets});
   t.holding = true;
   t.held_at = now_;
-  ProposeStep(x.id, t, v1::TransferStep::SENDING);
 }
 
 void Source::PumpStream(const bucket::Outgoing& x, Transfer& t, bool may_begin_round) {
@@ -282,22 +286,34 @@ void Source::StopDraining(Transfer& t) {
   refs_.OpenRw(t.level, t.buckets);
 }
 
+void Source::ResumeFreeze(const bucket::Outgoing& x, Transfer& t) {
+  if (!std::exchange(t.resumed_freeze, true)) Hold(x, t);
+  if (t.says != TargetSays::kNothing) return;
+  if (!t.stream) return RepeatStart(x, t);
+  // The journal may hold more than fits into a last round, which ignores the window.
+  PumpStream(x, t, true);
+  if (!t.stream->NearEnd(MaxFreeze())) return;
+  t.stream->Finish();
+  PumpStream(x, t, true);
+}
+
 void Source::DriveSending(const bucket::Outgoing& x, Transfer& t) {
-  if (t.stream && t.says != TargetSays::kRefused) {
+  if (t.resumed_freeze || (!t.stream && MayResume(x))) {
+    ResumeFreeze(x, t);
+  } else if (t.stream && t.says != TargetSays::kRefused) {
     t.stream->Finish();
     PumpStream(x, t, true);
   }
+  const bool mine = t.stream || t.resumed_freeze;
   const SteadyTime expires = t.since + FreezeTimeout(x);
-  const SourceVerdict verdict =
-      ResolveSource({SourceRow::kSending, t.stream != nullptr, t.says, now_ >= expires});
+  const SourceVerdict verdict = ResolveSource({SourceRow::kSending, mine, t.says, now_ >= expires});
   if (verdict == SourceVerdict::kCommit) return ProposeStep(x.id, t, v1::TransferStep::SENT);
   if (verdict == SourceVerdict::kWait) return WakeBy(expires);
   ETALON_CHECK(verdict == SourceVerdict::kAbort, "SENDING goes to SENT or back");
   if (t.refusal.ok()) {
-    t.refusal = t.stream
-                    ? Unavailable(Reason::kUnreachableReplicaset,
-                                  "the target did not confirm the last round in time")
-                    : Aborted(Reason::kNonMaster, "the leader changed after the transfer started");
+    t.refusal = mine ? Unavailable(Reason::kUnreachableReplicaset,
+                                   "the target did not confirm the last round in time")
+                     : Aborted(Reason::kNonMaster, "the leader changed after the transfer started");
   }
   ProposeStep(x.id, t, v1::TransferStep::ABORT, t.refusal.message());
 }

@@ -52,6 +52,7 @@ struct Source::Transfer {
   SteadyTime drain_until;
   SteadyTime drain_at;  // not before
   int drains = 0;
+  bool resumed_freeze = false;  // An earlier leader logged SENDING.
   bool holding = false;
   SteadyTime held_at;
   bool reported = false;  // OrderFinished

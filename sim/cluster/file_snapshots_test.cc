@@ -1,11 +1,14 @@
 // Snapshots that are copied as files: their interruptions, and when records are used instead.
 #include <gtest/gtest.h>
 
+#include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
 
+#include "engine/bucket/meta_codec.h"
 #include "engine/store/testing/wrapped_store.h"
 #include "sim/cluster/catch_up_fixture.h"
 
@@ -15,11 +18,48 @@ namespace {
 constexpr std::size_t kPaddingFiles = 20;
 constexpr std::size_t kPaddingFileBytes = 50'000;
 
+struct SlowWork {
+  int header_reads_on_loop = 0;
+  int header_reads_in_pool = 0;
+  int closes_in_pool = 0;
+};
+
+// Counts where one replica does the work that waits for the disk.
+struct Watch {
+  void OnRead(std::string_view key) const {
+    if (key != bucket::HeaderKey()) return;
+    ++(disk->in_read_job() ? work->header_reads_in_pool : work->header_reads_on_loop);
+  }
+  void OnClose() const { work->closes_in_pool += disk->in_read_job() ? 1 : 0; }
+
+  const SimDisk* disk;
+  SlowWork* work;
+};
+
+class WatchedSnapshot final : public store::Snapshot {
+ public:
+  WatchedSnapshot(std::unique_ptr<Snapshot> snapshot, Watch watch)
+      : snapshot_(std::move(snapshot)), watch_(watch) {}
+
+  Result<std::optional<std::string>> Get(std::string_view key) const override {
+    watch_.OnRead(key);
+    return snapshot_->Get(key);
+  }
+  std::unique_ptr<store::Iterator> NewIterator(std::string_view begin,
+                                               std::string_view end) const override {
+    return snapshot_->NewIterator(begin, end);
+  }
+
+ private:
+  const std::unique_ptr<Snapshot> snapshot_;
+  const Watch watch_;
+};
+
 // Exports many files, as RocksDB does. The first of the additional ones is empty.
 class PaddedStore final : public store::WrappedStore {
  public:
-  PaddedStore(std::unique_ptr<Store> store, Disk& disk)
-      : WrappedStore(std::move(store)), disk_(disk) {}
+  PaddedStore(std::unique_ptr<Store> store, Disk& disk, Watch watch)
+      : WrappedStore(std::move(store)), disk_(disk), watch_(watch) {}
 
   void Export(std::string_view dir, Done done) override {
     WrappedStore::Export(
@@ -27,35 +67,51 @@ class PaddedStore final : public store::WrappedStore {
           if (!status.ok()) return done(status);
           DiskJob job;
           for (std::size_t i = 0; i < kPaddingFiles; ++i) {
-            job.push_back(DiskOp::Write(dir + "/pad" + std::to_string(i), 0,
-                                        std::string(i == 0 ? 0 : kPaddingFileBytes, 'p')));
+            const std::string path = dir + "/pad" + std::to_string(i);
+            job.push_back(DiskOp::Write(path, 0, std::string(i == 0 ? 0 : kPaddingFileBytes, 'p')));
+            job.push_back(DiskOp::Sync(path));
           }
+          job.push_back(DiskOp::SyncDir(dir));
           disk_.Submit(std::move(job), std::move(done));
         });
   }
 
- private:
-  Disk& disk_;
-};
-
-class PaddedStoreFactory final : public store::StoreFactory {
- public:
-  explicit PaddedStoreFactory(Disk& disk) : disk_(disk), memory_(disk) {}
-  Result<std::unique_ptr<store::Store>> Open(std::string_view dir, store::OpenMode mode) override {
-    ETALON_ASSIGN_OR_RETURN(auto opened, memory_.Open(dir, mode));
-    return std::unique_ptr<store::Store>(std::make_unique<PaddedStore>(std::move(opened), disk_));
+  std::unique_ptr<store::Snapshot> NewSnapshot() const override {
+    return std::make_unique<WatchedSnapshot>(WrappedStore::NewSnapshot(), watch_);
+  }
+  Result<std::optional<std::string>> Get(std::string_view key) const override {
+    watch_.OnRead(key);
+    return WrappedStore::Get(key);
+  }
+  UniqueFunction<void()> Close() override {
+    return [this] { watch_.OnClose(); };
   }
 
  private:
   Disk& disk_;
+  const Watch watch_;
+};
+
+class PaddedStoreFactory final : public store::StoreFactory {
+ public:
+  PaddedStoreFactory(Disk& disk, Watch watch) : disk_(disk), watch_(watch), memory_(disk) {}
+  Result<std::unique_ptr<store::Store>> Open(std::string_view dir, store::OpenMode mode) override {
+    ETALON_ASSIGN_OR_RETURN(auto opened, memory_.Open(dir, mode));
+    return std::unique_ptr<store::Store>(
+        std::make_unique<PaddedStore>(std::move(opened), disk_, watch_));
+  }
+
+ private:
+  Disk& disk_;
+  const Watch watch_;
   store::MemoryStoreFactory memory_;
 };
 
 class FileSnapshotsTest : public CatchUpFixture {
  protected:
   FileSnapshotsTest() {
-    options_.stores = [](const NodeName&, Disk& disk) {
-      return std::make_unique<PaddedStoreFactory>(disk);
+    options_.stores = [this](const NodeName& name, Disk& disk) {
+      return std::make_unique<PaddedStoreFactory>(disk, Watch{&world_.disk(name), &work_[name]});
     };
     options_.node.log_segment_bytes = 16U << 10U;
     options_.node.checkpoint_bytes = 16U << 10U;
@@ -77,10 +133,10 @@ class FileSnapshotsTest : public CatchUpFixture {
     world_.RunFor(std::chrono::seconds(2));
     sender_ = Leader();
   }
-  void CopyHalf() {
+  void CopyHalf(Duration write_latency = std::chrono::milliseconds(10)) {
     FallBehind();
     world_.net().options().reorder = false;
-    world_.disk(behind_).SetLatency(std::chrono::milliseconds(10), std::chrono::milliseconds(20));
+    world_.disk(behind_).SetLatency(write_latency, 2 * write_latency);
     cluster_->Restart(behind_);
     ASSERT_TRUE(world_.RunUntil([&] { return checked_ > kPaddingFiles / 2; }, kPatience));
   }
@@ -104,6 +160,7 @@ class FileSnapshotsTest : public CatchUpFixture {
   std::size_t checked_ = 0;
   std::set<std::string> copies_;
   Status verdict_;
+  std::map<NodeName, SlowWork> work_;
 };
 
 TEST_F(FileSnapshotsTest, OneCopySufficesOnALossyNetwork) {
@@ -154,6 +211,53 @@ TEST_F(FileSnapshotsTest, ACopyStartsAgainWhenItsSenderIsGone) {
   cluster_->Crash(sender_);
   ASSERT_TRUE(world_.RunUntil([&] { return copies_.size() == 2; }, kPatience));
   cluster_->Restart(sender_);
+  world_.RunFor(std::chrono::seconds(61));  // The release of its export did not reach it.
+  ExpectRestored(true);
+}
+
+TEST_F(FileSnapshotsTest, ACopyResumesAfterItsSenderLosesPower) {
+  CopyHalf();
+  cluster_->Crash(sender_);
+  world_.RunFor(std::chrono::seconds(1));
+  cluster_->Restart(sender_);
+  ExpectRestored(true);
+  EXPECT_EQ(checked_, kPaddingFiles + 1);
+}
+
+TEST_F(FileSnapshotsTest, ALongCopyWaitsLongerForItsSender) {
+  CopyHalf(std::chrono::milliseconds(100));
+  cluster_->Crash(sender_);
+  world_.RunFor(std::chrono::seconds(15));
+  cluster_->Restart(sender_);
+  ExpectRestored(true);
+  EXPECT_EQ(checked_, kPaddingFiles + 1);
+}
+
+TEST_F(FileSnapshotsTest, AnExportThatLostAFileIsNotServedAgain) {
+  CopyHalf();
+  const auto files = world_.disk(sender_).Files();
+  const auto last =
+      std::ranges::find_if(files, [](const std::string& path) { return path.ends_with("/pad9"); });
+  ASSERT_NE(last, files.end());
+  bool removed = false;
+  world_.disk(sender_).Submit(
+      {DiskOp::Remove(*last), DiskOp::SyncDir(std::string(ParentOf(*last)))},
+      [&](const Status& status) { removed = status.ok(); });
+  ASSERT_TRUE(world_.RunUntil([&] { return removed; }, kPatience));
+  cluster_->Crash(sender_);
+  cluster_->Restart(sender_);
+  ExpectRestored(true);
+  EXPECT_EQ(copies_.size(), 2U);
+}
+
+TEST_F(FileSnapshotsTest, TheReceiverLoadsTheNewStateAndClosesTheOldOneInTheReadPool) {
+  CopyHalf();
+  work_[behind_] = {};
+  ASSERT_TRUE(CatchesUp(behind_));
+  world_.RunFor(std::chrono::seconds(5));
+  EXPECT_EQ(work_[behind_].header_reads_on_loop, 0);
+  EXPECT_GT(work_[behind_].header_reads_in_pool, 0);
+  EXPECT_EQ(work_[behind_].closes_in_pool, 1);
   ExpectRestored(true);
 }
 

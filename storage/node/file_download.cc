@@ -1,6 +1,7 @@
 #include "storage/node/file_download.h"
 
 #include <algorithm>
+#include <chrono>
 
 #include "common/crc32c.h"
 
@@ -11,6 +12,7 @@ namespace {
 constexpr std::size_t kFileChunksBuffered = 2 * kFileChunksInFlight;
 // A sync of the log waits behind a sync of at most this much.
 constexpr std::uint64_t kDownloadSyncBytes = 16U << 20U;
+constexpr Duration kLongestWaitForSource = std::chrono::minutes(10);
 
 }  // namespace
 
@@ -89,7 +91,7 @@ void FileDownload::Begin(const std::set<std::string>& present) {
 
 void FileDownload::RequestMore() {
   if (requested_.empty()) {
-    heard_at_ = context_.Now();
+    OnSourceResponsive();
     retry_at_ = heard_at_ + retry_after_;
   }
   while (requested_.size() < kFileChunksInFlight &&
@@ -123,7 +125,7 @@ void FileDownload::OnData(v1::FileData data) {
     return;
   }
   requested_.erase(request);
-  heard_at_ = context_.Now();
+  OnSourceResponsive();
   retry_after_ = context_.stream().pull_every;
   retry_at_ = heard_at_ + retry_after_;
 
@@ -180,8 +182,17 @@ void FileDownload::OnTick() {
   for (const auto& [chunk, size] : requested_) Request(chunk, size);
 }
 
+void FileDownload::OnSourceResponsive() {
+  const SteadyTime now = context_.Now();
+  const Duration gap = now - std::exchange(heard_at_, now);
+  // A longer gap was an outage, which a new copy would not repeat.
+  if (gap < context_.stream().give_up) invested_ += gap;
+}
+
 bool FileDownload::Stalled() const {
-  return !requested_.empty() && context_.Now() - heard_at_ >= context_.stream().give_up;
+  const Duration patience =
+      std::max(context_.stream().give_up, std::min(invested_, kLongestWaitForSource));
+  return !requested_.empty() && context_.Now() - heard_at_ >= patience;
 }
 
 }  // namespace etalon::storage

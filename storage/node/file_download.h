@@ -35,7 +35,8 @@ class FileDownload {
   void OnTick();
 
   std::string CompleteDir() const { return dir_ + "/complete"; }
-  // True if the source has not responded for SnapshotStreamOptions::give_up.
+  // True if the source has been silent for as long as it had been sending, but at least for
+  // SnapshotStreamOptions::give_up. By then, a copy from another source would have come as far.
   bool Stalled() const;
 
  private:
@@ -46,6 +47,7 @@ class FileDownload {
   template <typename Then>
   auto Step(Then then);
   void Begin(const std::set<std::string>& present);
+  void OnSourceResponsive();
   void RequestMore();
   void Request(ChunkId chunk, std::uint32_t size);
   void Verify(std::uint32_t file);
@@ -77,6 +79,7 @@ class FileDownload {
   std::uint64_t unsynced_bytes_ = 0;
 
   SteadyTime heard_at_;
+  Duration invested_{};  // The time that the source has spent sending.
   SteadyTime retry_at_;
   Duration retry_after_;
   std::shared_ptr<bool> running_ = std::make_shared<bool>(true);

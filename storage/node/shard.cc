@@ -51,7 +51,10 @@ Result<std::unique_ptr<Shard>> Shard::Open(Env& env, const NodeOptions& options,
                                                      .checkpoint_bytes = options.checkpoint_bytes});
   if (options.seed_topology.version() != 0)
     shard->peers_.SetTopology(options.seed_topology, &env.net);
-  if (stores.Current() != nullptr) ETALON_RETURN_IF_ERROR(shard->LoadEngine(*stores.Current()));
+  if (store::Store* store = stores.Current()) {
+    ETALON_ASSIGN_OR_RETURN(auto state, bucket::StateMachine::Load(*store, *shard));
+    ETALON_RETURN_IF_ERROR(shard->StartEngine(*store, std::move(state)));
+  }
   shard->CheckDisk();
   consensus::Replica::Options raft = RaftOptionsOf(options, identity.member);
   ETALON_ASSIGN_OR_RETURN(shard->replica_, consensus::Replica::Open(raft, env, log, *shard));
@@ -59,10 +62,10 @@ Result<std::unique_ptr<Shard>> Shard::Open(Env& env, const NodeOptions& options,
   return shard;
 }
 
-Status Shard::LoadEngine(store::Store& store) {
+Status Shard::StartEngine(store::Store& store, std::unique_ptr<bucket::StateMachine> loaded) {
   auto engine = std::make_unique<Engine>();
   engine->store = &store;
-  ETALON_ASSIGN_OR_RETURN(engine->state, bucket::StateMachine::Load(store, *this));
+  engine->state = std::move(loaded);
   if (engine->state->collection() != identity_.collection ||
       engine->state->shard() != identity_.shard) {
     return FailedPrecondition(Reason::kForeignDisk, "the data on this disk belongs to shard " +
@@ -377,6 +380,7 @@ void Shard::OnRaft(const NodeName& from, const v1::RaftMessage& message) {
   replica_->Step(sender, message.payload());
   const bool from_leader = sender == replica_->status().leader;
   if (from_leader) link_.OnLeaderContact();
+  snapshots_.OnMemberApplied(sender, LogIndex(message.applied_index()));
   snapshots_.OnPayload(sender, from_leader, message.payload());
 }
 
@@ -390,10 +394,10 @@ void Shard::OnRestored(const consensus::Snapshot& meta,
                        std::unique_ptr<consensus::SnapshotSink> sink) {
   store::Store* fresh = stores_.Fresh();
   ETALON_CHECK(fresh != nullptr, "a finished snapshot has its generation");
+  std::unique_ptr<bucket::StateMachine> loaded = snapshots_.OnRestored();
   sink.reset();
-  snapshots_.OnRestored();
   if (formed()) resharding().OnRole({false, raft_.term});
-  if (Status s = LoadEngine(*fresh); !s.ok())
+  if (Status s = StartEngine(*fresh, std::move(loaded)); !s.ok())
     return host_.Fatal(s.Annotate("loading a received snapshot"));
   ETALON_CHECK(state().applied_index() == meta.index,
                "a snapshot holds the state it was named for");

@@ -128,7 +128,7 @@ class Shard final : private consensus::Replica::Owner,
 
   Shard(Env& env, const NodeOptions& options, const Identity& identity, store::StoreSet& stores,
         log::SegmentedLog& log, Stats& stats, Host& host);
-  Status LoadEngine(store::Store& store);
+  Status StartEngine(store::Store& store, std::unique_ptr<bucket::StateMachine> loaded);
 
   // consensus::Replica::Owner
   Status Apply(std::span<const consensus::Entry> entries,
@@ -153,6 +153,7 @@ class Shard final : private consensus::Replica::Owner,
   store::Store* UsableStore() override {
     return formed() && !apply_failed_ ? engine_->store : nullptr;
   }
+  bucket::Observer& StateObserver() override { return *this; }
   void KeepLogFor(MemberId member, LogIndex index) override { replica_->KeepLogFor(member, index); }
   void Fatal(const Status& status) override { host_.Fatal(status); }
 

@@ -25,19 +25,51 @@ class CopiedSource final : public consensus::SnapshotSource {
 // The other end. If Raft gives up, the copy stays for the next offer.
 class CopiedSink final : public consensus::SnapshotSink {
  public:
-  CopiedSink(Executor& core, std::shared_ptr<bool> alive) : core_(core), alive_(std::move(alive)) {}
-
   Status Add(std::string_view /*chunk*/) override { return OkStatus(); }
+  // LoadingSink makes this asynchronous, as Raft expects.
+  void Finish(UniqueFunction<void(Status)> done) override { done(OkStatus()); }
+  void GiveUp() override {}
+};
+
+using State = std::unique_ptr<bucket::StateMachine>;
+
+// Finishes another sink, and then loads the fresh generation's state machine in the read pool.
+class LoadingSink final : public consensus::SnapshotSink {
+ public:
+  LoadingSink(const SnapshotContext& context, std::unique_ptr<SnapshotSink> sink,
+              std::shared_ptr<State> state)
+      : context_(context), sink_(std::move(sink)), state_(std::move(state)) {}
+
+  Status Add(std::string_view chunk) override { return sink_->Add(chunk); }
   void Finish(UniqueFunction<void(Status)> done) override {
-    core_.Post([alive = std::weak_ptr<bool>(alive_), done = std::move(done)]() mutable {
-      if (!alive.expired()) done(OkStatus());
+    sink_->Finish([this, done = std::move(done)](const Status& status) mutable {
+      if (!status.ok()) return done(status);
+      Load(std::move(done));
     });
   }
-  void GiveUp() override {}
+  void GiveUp() override { sink_->GiveUp(); }
 
  private:
-  Executor& core_;
-  const std::shared_ptr<bool> alive_;
+  void Load(UniqueFunction<void(Status)> done) {
+    store::Store& store = *context_.stores.Fresh();
+    auto loaded = std::make_shared<Result<State>>(State());
+    context_.env.disk.readers().Run(
+        ReadPriority::kBackground,
+        [&store, snapshot = store.NewSnapshot(), &observer = context_.host.StateObserver(),
+         loaded] { *loaded = bucket::StateMachine::Load(store, *snapshot, observer); },
+        [this, alive = std::weak_ptr(state_), loaded, done = std::move(done)]() mutable {
+          if (alive.expired()) return;
+          if (!loaded->ok()) {
+            return context_.host.Fatal(loaded->status().Annotate("loading a received snapshot"));
+          }
+          *state_ = std::move(*loaded).value();
+          done(OkStatus());
+        });
+  }
+
+  const SnapshotContext context_;
+  const std::unique_ptr<SnapshotSink> sink_;
+  const std::shared_ptr<State> state_;
 };
 
 }  // namespace
@@ -62,16 +94,24 @@ std::unique_ptr<consensus::SnapshotSource> ShardSnapshots::StartSnapshot(
 std::unique_ptr<consensus::SnapshotSink> ShardSnapshots::StartRestore(
     const consensus::Snapshot& meta) {
   if (meta.name == context_.stores.CurrentName()) return nullptr;
-  auto restoring = std::make_shared<bool>();
-  restoring_ = restoring;
+  std::unique_ptr<consensus::SnapshotSink> sink;
   if (importer_.IsReady(meta.name)) {
-    return std::make_unique<CopiedSink>(context_.env.core, std::move(restoring));
+    sink = std::make_unique<CopiedSink>();
+  } else {
+    if (meta.name.starts_with(kFileSnapshotPrefix)) return nullptr;
+    importer_.Discard();
+    sink = MakeSnapshotSink(context_.stores, meta.name, [this](const Status& status) {
+      context_.host.Fatal(status.Annotate("receiving a snapshot"));
+    });
   }
-  if (meta.name.starts_with(kFileSnapshotPrefix)) return nullptr;
-  importer_.Discard();
-  return MakeSnapshotSink(context_.stores, meta.name, [this, restoring](const Status& status) {
-    context_.host.Fatal(status.Annotate("receiving a snapshot"));
-  });
+  auto state = std::make_shared<State>();
+  restoring_ = state;
+  return std::make_unique<LoadingSink>(context_, std::move(sink), std::move(state));
+}
+
+State ShardSnapshots::OnRestored() {
+  importer_.OnInstalled();
+  return std::move(*restoring_.lock());
 }
 
 void ShardSnapshots::OnPayload(MemberId from, bool from_leader, std::string_view payload) {

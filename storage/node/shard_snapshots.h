@@ -23,10 +23,15 @@ class ShardSnapshots {
                                                            std::uint32_t peer_max_format,
                                                            consensus::Snapshot* meta);
   std::unique_ptr<consensus::SnapshotSink> StartRestore(const consensus::Snapshot& meta);
-  void OnRestored() { importer_.OnInstalled(); }
+  // Returns the state machine of the fresh generation, which was loaded while the sink finished.
+  // The sink must still exist.
+  std::unique_ptr<bucket::StateMachine> OnRestored();
 
   // Ignores the payloads that are not about file snapshots.
   void OnPayload(MemberId from, bool from_leader, std::string_view payload);
+  void OnMemberApplied(MemberId member, LogIndex index) {
+    exporter_.OnMemberApplied(member, index);
+  }
   void OnTick(bool caught_up, bool disk_full);
 
   // On the leader: why members cannot receive the snapshot that they need, or empty.
@@ -37,7 +42,7 @@ class ShardSnapshots {
   SnapshotExporter exporter_;
   SnapshotImporter importer_;
   // Held by the sink that Raft is using. The importer leaves the fresh generation alone meanwhile.
-  std::weak_ptr<bool> restoring_;
+  std::weak_ptr<std::unique_ptr<bucket::StateMachine>> restoring_;
 };
 
 }  // namespace etalon::storage

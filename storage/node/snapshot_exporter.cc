@@ -1,27 +1,18 @@
 #include "storage/node/snapshot_exporter.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
-#include <vector>
 
 #include "common/crc32c.h"
+#include "storage/node/replica_files.h"
 
 namespace etalon::storage {
 namespace {
 
 constexpr std::uint32_t kMaxFileChunkBytes = 1U << 20U;
-
-Status ListExportedFiles(Disk& disk, const std::string& dir, v1::FileManifest* manifest) {
-  ETALON_ASSIGN_OR_RETURN(const std::vector<std::string> names, disk.List(dir));
-  const std::string prefix = dir + '/';
-  for (const std::string& name : names) {
-    ETALON_ASSIGN_OR_RETURN(const std::uint64_t size, disk.Size(prefix + name));
-    v1::FileManifest::File& file = *manifest->add_files();
-    file.set_name(name);
-    file.set_size(size);
-  }
-  return OkStatus();
-}
+// The receiver may have released an export while its sender was down.
+constexpr Duration kKeepUnclaimed = std::chrono::minutes(1);
 
 Result<std::string> ReadFileChunk(Disk& disk, const std::string& path, const std::string& name,
                                   const v1::FileRange& range) {
@@ -37,6 +28,26 @@ Result<std::string> ReadFileChunk(Disk& disk, const std::string& path, const std
 }
 
 }  // namespace
+
+SnapshotExporter::SnapshotExporter(const SnapshotContext& context)
+    : context_(context), random_(context.env.random.Fork()), started_at_(context.Now()) {
+  for (SavedExport& saved : FindSavedExports(context_.env.disk, std::string(kStoreDir))) {
+    if (!saved.complete || members_.contains(saved.id.receiver)) {
+      context_.stores.Remove(saved.directory);
+      continue;
+    }
+    Export& files = AddExport(saved.id);
+    files.manifest = std::move(saved.manifest);
+    files.listed = true;
+  }
+}
+
+SnapshotExporter::Export& SnapshotExporter::AddExport(const ExportId& id) {
+  Export& files = *(members_[id.receiver].files = std::make_shared<Export>());
+  files.name = std::string(kFileSnapshotPrefix) + ToHex(id.number);
+  files.generation = id.Directory();
+  return files;
+}
 
 SnapshotExporter::Progress SnapshotExporter::Poll(MemberId to, consensus::Snapshot* meta) {
   Member& member = members_[to];
@@ -67,6 +78,13 @@ void SnapshotExporter::OnMessage(MemberId from, const v1::FileSnapshotMessage& m
   Member& member = it->second;
   if (message.has_report() && IsPolled(member)) OnReport(from, message.name(), message.report());
   if (message.has_release() && member.files && member.files->name == message.name()) Drop(member);
+}
+
+// A release is sent once and may be lost, while an export holds on to replaced tables.
+void SnapshotExporter::OnMemberApplied(MemberId member, LogIndex index) {
+  const auto it = members_.find(member);
+  if (it == members_.end() || !it->second.files) return;
+  if (index.value() >= it->second.files->manifest.min_index()) Drop(it->second);
 }
 
 void SnapshotExporter::OnReport(MemberId from, const std::string& name,
@@ -127,16 +145,11 @@ void SnapshotExporter::StartExport(MemberId to) {
   Member& member = members_.at(to);
   store::Store* store = context_.host.UsableStore();
   if (store == nullptr || context_.Now() < member.retry_at) return;
-  const std::string id = ToHex(random_.NextId());
-  // A directory that is named like a generation is removed at the next start, by any version.
-  const std::string generation = "g-export." + id;
   const LogIndex applied = context_.host.Applied().index;
-  member.files = std::make_shared<Export>();
-  Export* files = member.files.get();
-  files->name = std::string(kFileSnapshotPrefix) + id;
-  files->generation = generation;
-  files->manifest.set_min_index(applied.value());
-  files->used_at = context_.Now();
+  Export& files = AddExport({random_.NextId(), to});
+  const std::string generation = files.generation;
+  files.manifest.set_min_index(applied.value());
+  files.used_at = context_.Now();
   context_.host.KeepLogFor(to, applied);
   store->Export(context_.stores.PathOf(generation),
                 [this, alive = std::weak_ptr<bool>(alive_), current = std::weak_ptr(member.files),
@@ -164,6 +177,10 @@ void SnapshotExporter::ListExport(MemberId to) {
         Export& exported = *members_.at(to).files;
         exported.manifest = std::move(listed->second);
         exported.listed = true;
+        // If this fails, the export just does not outlive a restart.
+        context_.env.disk.Submit(
+            SaveManifest(context_.stores.PathOf(exported.generation), exported.manifest),
+            [](const Status&) {});
         context_.env.log.Info("snapshot_exported", {{"to", ToHex(to.value())},
                                                     {"name", exported.name},
                                                     {"index", exported.manifest.min_index()}});
@@ -226,8 +243,10 @@ void SnapshotExporter::OnTick(bool disk_full) {
   const Duration give_up = context_.stream().give_up;
   const Duration keep = disk_full ? give_up : std::max(give_up, context_.options.raft.keep_log_for);
   for (auto& [id, member] : members_) {
-    if (member.files && (context_.Now() - member.files->used_at >= keep ||
-                         !LogContinues(LogIndex(member.files->manifest.min_index())))) {
+    if (!member.files) continue;
+    const SteadyTime expires = member.files->used_at ? *member.files->used_at + keep
+                                                     : started_at_ + std::min(keep, kKeepUnclaimed);
+    if (context_.Now() >= expires || !LogContinues(LogIndex(member.files->manifest.min_index()))) {
       Drop(member);
     }
   }

@@ -1,6 +1,6 @@
 // The sending end of file snapshots. On the leader it asks a member that needs a snapshot how far
 // its copy has come, and exports the store's files if the member has no other source. It serves
-// those files even after it has lost leadership. Core executor only.
+// those files even after it has lost leadership or restarted. Core executor only.
 #pragma once
 
 #include <cstdint>
@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 
+#include "storage/node/saved_export.h"
 #include "storage/node/snapshot_host.h"
 
 namespace etalon::storage {
@@ -21,13 +22,15 @@ class SnapshotExporter {
     kNeedsRecords,  // Files cannot be used.
   };
 
-  explicit SnapshotExporter(const SnapshotContext& context)
-      : context_(context), random_(context.env.random.Fork()) {}
+  // Reads the disk synchronously to find what an earlier run has exported.
+  explicit SnapshotExporter(const SnapshotContext& context);
 
   // Called on the leader whenever Raft wants a snapshot for the member.
   Progress Poll(MemberId to, consensus::Snapshot* meta);
   // Handles reports, reads and releases.
   void OnMessage(MemberId from, const v1::FileSnapshotMessage& message);
+  // The member has applied the log up to `index`.
+  void OnMemberApplied(MemberId member, LogIndex index);
   // Removes the exports that are no longer useful. On a full disk, those include idle ones.
   void OnTick(bool disk_full);
 
@@ -41,7 +44,7 @@ class SnapshotExporter {
     v1::FileManifest manifest;
     bool listed = false;  // The manifest has its files.
     std::size_t reads = 0;
-    SteadyTime used_at;
+    std::optional<SteadyTime> used_at;  // Empty until an export of an earlier run is used.
   };
   struct Member {
     std::shared_ptr<Export> files;  // Completions hold it weakly.
@@ -52,6 +55,7 @@ class SnapshotExporter {
     SteadyTime retry_at = SteadyTime::min();
   };
 
+  Export& AddExport(const ExportId& id);
   void OnReport(MemberId from, const std::string& name, const v1::FileReport& report);
   void OnCopy(MemberId from, const std::string& name, const v1::FileReport& report);
   void OnWanted(MemberId from);
@@ -66,6 +70,7 @@ class SnapshotExporter {
 
   const SnapshotContext context_;
   Random random_;
+  const SteadyTime started_at_;
   std::map<MemberId, Member> members_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

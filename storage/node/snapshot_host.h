@@ -4,6 +4,7 @@
 #include <string>
 #include <string_view>
 
+#include "engine/bucket/state_machine.h"
 #include "engine/consensus/replica.h"
 #include "engine/log/log.h"
 #include "engine/store/store_set.h"
@@ -24,6 +25,8 @@ class SnapshotHost {
   // Null if the replica is uninitialized or cannot apply.
   virtual store::Store* UsableStore() = 0;
   virtual consensus::AppliedState Applied() = 0;
+  // Of the state machine that a snapshot brings.
+  virtual bucket::Observer& StateObserver() = 0;
   virtual void KeepLogFor(MemberId member, LogIndex index) = 0;
   virtual SendResult SendToMember(MemberId to, Lane lane, std::string payload) = 0;
   virtual void Fatal(const Status& status) = 0;

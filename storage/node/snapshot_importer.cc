@@ -29,10 +29,9 @@ std::vector<std::string> FileSnapshotsIn(Disk& disk, std::string_view dir) {
   return out;
 }
 
-Result<v1::StateHeader> ReadStateHeader(const Result<store::Store*>& store) {
-  ETALON_RETURN_IF_ERROR(store.status());
+Result<v1::StateHeader> ReadStateHeader(const store::Snapshot& snapshot) {
   ETALON_ASSIGN_OR_RETURN(const std::optional<std::string> bytes,
-                          (*store)->Get(bucket::HeaderKey()));
+                          snapshot.Get(bucket::HeaderKey()));
   v1::StateHeader header;
   if (!bytes || !header.ParseFromString(*bytes)) return DataLoss("the state header is corrupt");
   return header;
@@ -117,7 +116,17 @@ void SnapshotImporter::OnDownloaded() {
 }
 
 void SnapshotImporter::OnOpened(const Result<store::Store*>& fresh) {
-  const Result<v1::StateHeader> header = ReadStateHeader(fresh);
+  if (!fresh.ok()) return OnUnusable(fresh.status());
+  auto header = std::make_shared<Result<v1::StateHeader>>(v1::StateHeader());
+  context_.env.disk.readers().Run(
+      ReadPriority::kBackground,
+      [snapshot = (*fresh)->NewSnapshot(), header] { *header = ReadStateHeader(*snapshot); },
+      [this, copy = std::weak_ptr<bool>(copy_), header] {
+        if (!copy.expired()) OnHeader(*header);
+      });
+}
+
+void SnapshotImporter::OnHeader(const Result<v1::StateHeader>& header) {
   if (!header.ok()) return OnUnusable(header.status());
   RemoveDownloadsExcept("");
   report_.set_state(v1::FileReport::READY);

@@ -37,6 +37,7 @@ class SnapshotImporter {
   void OnManifest(MemberId from, const std::string& name, const v1::FileManifest& manifest);
   void OnDownloaded();
   void OnOpened(const Result<store::Store*>& fresh);
+  void OnHeader(const Result<v1::StateHeader>& header);
   void OnNoSpace(std::uint64_t bytes);
   void OnUnusable(const Status& status);
   void Reset();

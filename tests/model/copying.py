@@ -105,7 +105,7 @@ class Copying:
         yield from self._target_steps(world)
         if not world.frozen:
             yield from self._writes(world)
-            yield from self._failures(world)
+        yield from self._failures(world)
         if world.stream is None:
             yield from self._resume(world)
         elif not world.stream.position.last:

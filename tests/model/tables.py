@@ -33,9 +33,9 @@ EVIDENCE = {
     "": "",
 }
 STATE = {
-    "of an earlier term: SENDING, or ACTIVE (open) and not resumable": ("EARLIER_TERM",),
+    "ACTIVE (open) or SENDING, of an earlier term and not resumable": ("EARLIER_TERM",),
     "ACTIVE (open), mine or resumable": ("ACTIVE",),
-    "SENDING, my term": ("SENDING",),
+    "SENDING, mine or resumable": ("SENDING",),
     "SENT": ("SENT",),
     "GARBAGE": ("GARBAGE",),
     "any": (True, False),
