@@ -299,7 +299,7 @@ TEST(Resuming, ANewLeaderEndsAFreezeWhoseTargetStaysAway) {
   FreezeAndLoseChunks(move);
   move.target.silent = true;
   move.source.ChangeLeader(move.source.unapplied());
-  move.cluster.RunFor(seconds(2));
+  move.cluster.RunFor(SourceOptions().max_freeze_timeout + milliseconds(100));
   EXPECT_TRUE(move.source.held.empty());
   EXPECT_EQ(move.source.applied_controls["ABORT"], 1);
 }
