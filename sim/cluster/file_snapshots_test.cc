@@ -117,7 +117,7 @@ class FileSnapshotsTest : public CatchUpFixture {
     options_.node.checkpoint_bytes = 16U << 10U;
     options_.node.raft.log_bytes = 32U << 10U;  // And 16 times as much for an absent member.
     options_.node.raft.keep_log_for = std::chrono::minutes(15);
-    options_.node.raft.snapshot.chunk_bytes = 4000;
+    options_.node.raft.snapshot.chunk_bytes = 1000;
     options_.node.check_store_file = [this](const std::string& path) {
       ++checked_;
       copies_.insert(std::string(ParentOf(path)));

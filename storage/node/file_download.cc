@@ -8,8 +8,11 @@
 namespace etalon::storage {
 namespace {
 
+// Files are copied in few large chunks, each of which is this many chunks of a record stream.
+constexpr std::size_t kFileChunkFactor = 4;
+constexpr std::size_t kFileChunksRequested = kFileChunksInFlight / 2;
 // Chunks that are requested or wait for the disk.
-constexpr std::size_t kFileChunksBuffered = 2 * kFileChunksInFlight;
+constexpr std::size_t kFileChunksBuffered = 2 * kFileChunksRequested;
 // A sync of the log waits behind a sync of at most this much.
 constexpr std::uint64_t kDownloadSyncBytes = 16U << 20U;
 constexpr Duration kLongestWaitForSource = std::chrono::minutes(10);
@@ -94,14 +97,15 @@ void FileDownload::RequestMore() {
     OnSourceResponsive();
     retry_at_ = heard_at_ + retry_after_;
   }
-  while (requested_.size() < kFileChunksInFlight &&
+  const std::uint64_t chunk_bytes =
+      std::min<std::uint64_t>(kFileChunkFactor * context_.stream().chunk_bytes, kMaxFileChunkBytes);
+  while (requested_.size() < kFileChunksRequested &&
          requested_.size() + writing_ < kFileChunksBuffered) {
     const auto missing = missing_.lower_bound(next_.first);
     if (missing == missing_.end()) return;
     next_.first = missing->first;
     const std::uint64_t left = File(next_.first).size() - next_.second;
-    const auto size =
-        static_cast<std::uint32_t>(std::min<std::uint64_t>(left, context_.stream().chunk_bytes));
+    const auto size = static_cast<std::uint32_t>(std::min(left, chunk_bytes));
     requested_[next_] = size;
     Request(next_, size);
     next_ = size == left ? ChunkId(next_.first + 1, 0) : ChunkId(next_.first, next_.second + size);

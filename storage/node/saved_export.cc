@@ -18,7 +18,8 @@ std::optional<ExportId> ParseExportId(std::string_view directory) {
   directory.remove_prefix(kPrefix.size());
   const std::size_t dot = directory.find('.');
   if (dot == std::string_view::npos) return std::nullopt;
-  const ExportId id{FromHex(directory.substr(0, dot)), MemberId(FromHex(directory.substr(dot + 1)))};
+  const ExportId id{FromHex(directory.substr(0, dot)),
+                    MemberId(FromHex(directory.substr(dot + 1)))};
   return id.number != 0 && id.receiver ? std::optional(id) : std::nullopt;
 }
 

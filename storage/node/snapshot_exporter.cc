@@ -10,7 +10,6 @@
 namespace etalon::storage {
 namespace {
 
-constexpr std::uint32_t kMaxFileChunkBytes = 1U << 20U;
 // The receiver may have released an export while its sender was down.
 constexpr Duration kKeepUnclaimed = std::chrono::minutes(1);
 

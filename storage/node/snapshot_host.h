@@ -18,6 +18,8 @@ namespace etalon::storage {
 inline constexpr std::string_view kFileSnapshotPrefix = "g-files.";
 // The number of chunks that a receiver may have requested and not received.
 inline constexpr std::size_t kFileChunksInFlight = 16;
+// The size of the largest chunk that a sender serves.
+inline constexpr std::uint32_t kMaxFileChunkBytes = 1U << 20U;
 
 class SnapshotHost {
  public:
