@@ -32,16 +32,22 @@ func number(n int64) []byte                 { return strconv.AppendInt(nil, n, 1
 // savingsAfter is the balance of the savings account after this many transfers.
 func savingsAfter(transfers int64) int64 { return transfers * 7919 % bankMoney }
 
-func (o *orders) connectAsAdmin() *etalon.Client {
+// copySecret returns a directory with the files of a Secret.
+func (o *orders) copySecret(secret string) string {
 	o.t.Helper()
 	directory := o.t.TempDir()
-	for name, content := range o.secret("orders-user-admin") {
+	for name, content := range o.secret(secret) {
 		if err := os.WriteFile(filepath.Join(directory, name), content, 0o600); err != nil {
 			o.t.Fatal(err)
 		}
 	}
+	return directory
+}
+
+func (o *orders) connectAsAdmin() *etalon.Client {
+	o.t.Helper()
 	client, err := etalon.Connect([]string{o.field("service/orders", ".spec.clusterIP") + ":7100"},
-		etalon.WithSecret(directory), etalon.WithDefaultTimeout(time.Minute))
+		etalon.WithSecret(o.copySecret("orders-user-admin")), etalon.WithDefaultTimeout(time.Minute))
 	if err != nil {
 		o.t.Fatal(err)
 	}

@@ -13,23 +13,21 @@ import (
 	"etalon.dev/e2e/cluster"
 )
 
-var deployCommands = regexp.MustCompile("(?s)<!-- test: deploy-functions -->\n```sh\n(.*?)```")
-
-// deployFunctions runs the documented command, which stores the bank's modules in the ConfigMap orders-functions.
-func (o *orders) deployFunctions(root string) {
+// runBlock runs the marked shell block of a page in the test's namespace. Both paths are relative to root.
+func (o *orders) runBlock(root, page, mark, directory string) {
 	o.t.Helper()
-	page, err := os.ReadFile(filepath.Join(root, "docs/operate/functions.md"))
+	text, err := os.ReadFile(filepath.Join(root, page))
 	if err != nil {
 		o.t.Fatal(err)
 	}
-	commands := deployCommands.FindSubmatch(page)
+	commands := regexp.MustCompile("(?s)<!-- test: " + mark + " -->\n```sh\n(.*?)```").FindSubmatch(text)
 	if commands == nil {
-		o.t.Fatal("the page has no block marked deploy-functions")
+		o.t.Fatalf("%s has no block marked %s", page, mark)
 	}
 	shell := exec.CommandContext(o.ctx, "bash", "-e", "-o", "pipefail", "-c",
-		`kubectl() { build/e2e/bin/kubectl -n "$NAMESPACE" "$@"; }`+"\n"+string(commands[1]))
-	shell.Dir = root
-	shell.Env = append(os.Environ(), "KUBECONFIG="+kube.Kubeconfig(), "NAMESPACE="+o.ns)
+		`kubectl() { "$ROOT/build/e2e/bin/kubectl" -n "$NAMESPACE" "$@"; }`+"\n"+string(commands[1]))
+	shell.Dir = filepath.Join(root, directory)
+	shell.Env = append(os.Environ(), "KUBECONFIG="+kube.Kubeconfig(), "NAMESPACE="+o.ns, "ROOT="+root)
 	if out, err := shell.CombinedOutput(); err != nil {
 		o.t.Fatalf("%v\n%s", err, out)
 	}
@@ -59,7 +57,7 @@ func TestFunctions(t *testing.T) {
 	}
 	o := newNamespace(t)
 	begun := time.Now()
-	o.deployFunctions(root)
+	o.runBlock(root, "docs/operate/functions.md", "deploy-functions", ".")
 	o.create(`{"spec": {"replicasPerShard": 1, "functionsConfigMapRef": {"name": "orders-functions"},
 		"spaces": [{"name": "customers"}, {"name": "accounts"}, {"name": "transfers"}]}}`)
 	o.ready()

@@ -3,6 +3,8 @@
 // What must hold all the same: what was acknowledged is kept, nothing is applied twice, no bucket
 // has two owners. And everything else as soon as the clocks are right.
 
+#include <optional>
+
 #include "sim/checkers/ownership_watch.h"
 #include "sim/cluster/cluster.h"
 #include "sim/scenarios/chaos.h"
@@ -10,6 +12,7 @@
 #include "sim/scenarios/rare_paths.h"
 #include "sim/scenarios/run.h"
 #include "sim/scenarios/scenario.h"
+#include "sim/workloads/ledgers.h"
 #include "sim/workloads/steps.h"
 
 namespace etalon::sim {
@@ -34,6 +37,8 @@ Outcome RunClocks(SimWorld& world) {
   options.drift_ppm = RoughClocks(world);
   TakeRarePaths(world, &options.node);
   Cluster cluster(world, options);
+  const bool functions = world.seed() % 2 == 1;
+  if (functions) *cluster.settings().mutable_functions() = Ledgers::Functions(1);
   if (!cluster.Form(seconds(30))) return Failed("the collection does not form");
   RoughNetwork(world);
   Steps steps(cluster, {});
@@ -45,6 +50,11 @@ Outcome RunClocks(SimWorld& world) {
     if (failure.empty() && !steps.failures().empty()) failure = steps.failures().front();
   });
   steps.Start();
+  std::optional<Ledgers> ledgers;
+  if (functions) {
+    ledgers.emplace(cluster, Ledgers::Options{.pause = milliseconds(500), .stale_reads = true});
+    ledgers->Start();
+  }
   chaos.Start();
   const std::vector<NodeName> storages = cluster.storages();
   for (const SteadyTime end = world.now() + seconds(40); world.now() < end && failure.empty();) {
@@ -60,6 +70,7 @@ Outcome RunClocks(SimWorld& world) {
   world.RunFor(seconds(4));  // until the last clock goes on, and every lease of before has ended
   CheckedRun run(cluster);
   run.Add(steps);
+  if (ledgers) run.Add(*ledgers);
   if (!failure.empty()) run.Fail(failure);
   (void)run.Conclude();
   return run.Result(", " + std::to_string(chaos.kills()) + " kills");

@@ -10,6 +10,8 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "proto/wire.h"
 #include "sim/scenarios/chaos.h"
@@ -19,6 +21,7 @@
 #include "sim/scenarios/run.h"
 #include "sim/scenarios/scenario.h"
 #include "sim/workloads/chains.h"
+#include "sim/workloads/ledgers.h"
 
 namespace etalon::sim {
 
@@ -39,8 +42,8 @@ enum class Story {
 
 class Recovery {
  public:
-  Recovery(Cluster& cluster, CheckedRun& run, Chains& chains, Story story)
-      : cluster_(cluster), run_(run), chains_(chains), story_(story) {
+  Recovery(Cluster& cluster, CheckedRun& run, std::vector<Workload*> clients, Story story)
+      : cluster_(cluster), run_(run), clients_(std::move(clients)), story_(story) {
     Random& random = cluster_.world().random();
     shard_ = static_cast<int>(random.Below(3));
     const auto* state = cluster_.LeaderState(shard_);
@@ -51,14 +54,14 @@ class Recovery {
 
   bool Play() {
     // Nobody is promised anything by a majority that is lost later: no write is under way then.
-    chains_.Stop();
-    if (!run_.Until([&] { return chains_.idle(); }, seconds(30), "calls are never answered"))
+    StopClients();
+    if (!run_.Until([&] { return ClientsIdle(); }, seconds(30), "calls are never answered"))
       return false;
     if (!EndEarlierMoves()) return false;
     if (!MoveBehindItsBack()) return false;
     LoseTheOthers();
     if (!GoOnAlone() || !Decide()) return false;
-    chains_.Start();
+    StartClients();
     for (const NodeName& name : cluster_.StoragesOf(shard_)) {
       if (name != survivor_ && !Replace(name)) return false;
     }
@@ -75,6 +78,10 @@ class Recovery {
   }
 
  private:
+  void StartClients() { std::ranges::for_each(clients_, &Workload::Start); }
+  void StopClients() { std::ranges::for_each(clients_, &Workload::Stop); }
+  bool ClientsIdle() const { return std::ranges::all_of(clients_, &Workload::idle); }
+
   // One that the survivor does not hear of would lose its bucket, and no story is about that.
   bool EndEarlierMoves() {
     const auto quiet = [&] {
@@ -308,17 +315,17 @@ class Recovery {
     bool reached = false;
     if (!run_.Until(level, seconds(30), &reached)) return false;
     if (!reached) {
-      chains_.Stop();
-      const auto quiet_and_level = [&] { return chains_.idle() && level(); };
+      StopClients();
+      const auto quiet_and_level = [&] { return ClientsIdle() && level(); };
       if (!run_.Until(quiet_and_level, seconds(60), "a learner does not get level")) return false;
-      chains_.Start();
+      StartClients();
     }
     return Change(v1::ChangeMembersRequest::PROMOTE, member, name);
   }
 
   Cluster& cluster_;
   CheckedRun& run_;
-  Chains& chains_;
+  const std::vector<Workload*> clients_;
   const Story story_;
   int shard_ = 0;
   int other_ = 0;
@@ -337,17 +344,28 @@ Outcome RunRecover(SimWorld& world) {
   options.drift_ppm = RoughClocks(world);
   TakeRarePaths(world, &options.node);
   Cluster cluster(world, options);
+  const auto story = static_cast<Story>(world.seed() % 4);
+  // The other stories discard one copy of a bucket, which breaks what the ledgers expect.
+  const bool functions = story == Story::kComplete;
+  if (functions) *cluster.settings().mutable_functions() = Ledgers::Functions(1);
   if (!cluster.Form(seconds(30))) return Failed("the collection does not form");
   RoughNetwork(world);
   Chains chains(cluster, {.keys = 16, .pause = pace.pause, .value_bytes = 60});
+  std::vector<Workload*> clients = {&chains};
+  std::optional<Ledgers> ledgers;
+  if (functions) {
+    clients.push_back(&ledgers.emplace(cluster, Ledgers::Options{.pause = milliseconds(500)}));
+  }
   CheckedRun run(cluster, CheckedRun::Disks::kLossy);
-  run.Add(chains);
-  chains.Start();
+  for (Workload* workload : clients) {
+    run.Add(*workload);
+    workload->Start();
+  }
   for (int i = 0; i < 5; ++i) {
     if (const auto move = PickMove(cluster); move && world.Act("move")) Order(cluster, *move);
     if (!run.For(milliseconds(world.random().Below(500)))) return Failed(run.failure());
   }
-  Recovery recovery(cluster, run, chains, static_cast<Story>(world.seed() % 4));
+  Recovery recovery(cluster, run, clients, story);
   if (recovery.Play() && run.For(seconds(1)) && run.Conclude()) (void)recovery.CheckWitness();
   return run.Result("");
 }

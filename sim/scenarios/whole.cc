@@ -5,6 +5,8 @@
 //
 // In calm seeds only what serves nobody fails, and pods one at a time: then no call may.
 
+#include <optional>
+
 #include "proto/format.h"
 #include "sim/checkers/invariants.h"
 #include "sim/scenarios/chaos.h"
@@ -16,6 +18,7 @@
 #include "sim/scenarios/whole_user.h"
 #include "sim/workloads/accounts.h"
 #include "sim/workloads/chains.h"
+#include "sim/workloads/ledgers.h"
 #include "sim/workloads/maps.h"
 
 namespace etalon::sim {
@@ -28,6 +31,7 @@ using std::chrono::seconds;
 
 constexpr Duration kReadyWithin = minutes(15);
 constexpr Duration kRest = minutes(3);
+constexpr char kFunctionsMap[] = "ledger-functions";
 
 KubeWorldOptions OptionsOf(SimWorld& world, Weather weather) {
   KubeWorldOptions options;
@@ -41,7 +45,7 @@ KubeWorldOptions OptionsOf(SimWorld& world, Weather weather) {
 
 class Whole {
  public:
-  Whole(SimWorld& world, Weather weather, Json spec)
+  Whole(SimWorld& world, Weather weather, Json spec, bool functions)
       : world_(world),
         weather_(weather),
         kube_(world, OptionsOf(world, weather)),
@@ -54,6 +58,7 @@ class Whole {
     run_.Add(chains_);
     run_.Add(accounts_);
     run_.Add(maps_);
+    if (functions) AddFunctions();
     run_.Add([this] { return WhoLeads(); });
     run_.Add([this] { return neighbours_.violation(); });
   }
@@ -65,6 +70,17 @@ class Whole {
   }
 
  private:
+  void AddFunctions() {
+    const v1::FunctionModule module = Ledgers::Functions(1).modules(0);
+    const Json map = {{"apiVersion", "v1"},
+                      {"kind", "ConfigMap"},
+                      {"metadata", {{"name", kFunctionsMap}, {"namespace", KubeWorld::kNamespace}}},
+                      {"data", {{module.name() + ".lua", module.source()}}}};
+    (void)kube_.server.Create(kube::kConfigMaps, map);
+    run_.Add(ledgers_.emplace(collection_,
+                              Ledgers::Options{.customers = 3, .clients = 2, .pause = seconds(2)}));
+  }
+
   bool Begin() {
     kube_.StartOperator(0);
     if (world_.random().Chance(1, 2)) kube_.StartOperator(1);
@@ -76,6 +92,7 @@ class Whole {
     chains_.Start();
     accounts_.Start();
     maps_.Start();
+    if (ledgers_) ledgers_->Start();
     return true;
   }
 
@@ -115,6 +132,7 @@ class Whole {
     bool soon = false;
     if (!run_.Until([this] { return kube_.IsReady(User::kName); }, minutes(2), &soon)) return false;
     if (!soon) {
+      if (ledgers_) ledgers_->Stop();
       chains_.Stop();                    // what takes long costs little with few clients
       if (!TakePinsOff()) return false;  // those of a shard that had no pod the first time
     }
@@ -205,6 +223,7 @@ class Whole {
   Chains chains_{ChooseKeys(), ForChains()};
   Accounts accounts_{collection_, {.customers = 3, .clients = 1, .pause = seconds(1)}};
   Maps maps_{collection_, {.pause = seconds(2)}};
+  std::optional<Ledgers> ledgers_;
   CheckedRun run_;
   KubeFaults faults_;
   Neighbours neighbours_;
@@ -216,7 +235,12 @@ class Whole {
 Outcome RunWhole(SimWorld& world) {
   const Weather weather = world.random().Chance(1, 3) ? Weather::kCalm : Weather::kRough;
   Json spec = User::FirstSpec(world.random(), weather);
-  return Whole(world, weather, std::move(spec)).Play();
+  const bool functions = world.seed() % 4 == 1;
+  if (functions) {
+    spec.erase("maxFormat");
+    spec["functionsConfigMapRef"]["name"] = kFunctionsMap;
+  }
+  return Whole(world, weather, std::move(spec), functions).Play();
 }
 
 }  // namespace etalon::sim

@@ -109,7 +109,13 @@ Ledgers::Ledgers(Collection& collection, Options options)
 }
 
 void Ledgers::Start() {
+  const bool again = std::exchange(stopping_, false);
+  if (again) MapRound();
   for (std::size_t i = 0; i < customers_.size(); ++i) {
+    if (again) {
+      for (int c = 0; c < options_.clients; ++c) Act(i);
+      continue;
+    }
     Write(Request(i, "ledger.open", ""), [this, i](const Status& status, const std::string&) {
       if (!status.ok()) return Fail(customers_[i].label() + ": open: " + status.ToString());
       for (int c = 0; c < options_.clients; ++c) Act(i);
@@ -237,7 +243,7 @@ void Ledgers::Audit(std::size_t i) {
   v1::ClientRequest request = Request(i, "ledger.audit", "");
   const bool linearizable = collection_.world().random().Chance(1, 2);
   if (!linearizable) request.mutable_call()->set_mode(v1::MODE_BRO);
-  const std::uint64_t floor = linearizable ? customers_[i].highest() : 0;
+  const std::uint64_t floor = linearizable && !options_.stale_reads ? customers_[i].highest() : 0;
   Read(request, [this, i, floor](const Status& status, const std::string& count) {
     reads_ += status.ok() ? 1 : 0;
     if (status.ok() ? std::stoull(count) < floor : IsOutcomeOfCall(status)) {

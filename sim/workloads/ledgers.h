@@ -29,12 +29,14 @@ class Ledgers final : public Workload {
     int clients = 3;                                 // Of each customer.
     Duration pause = std::chrono::milliseconds(10);  // Between two bursts of calls.
     bool nothing_fails = false;  // Then only the function's own errors are allowed.
+    bool stale_reads = false;    // Leases are not to be trusted, so any read may be old.
   };
 
   // What the collection's settings must hold. Versions differ only in their text.
   static v1::FunctionSet Functions(std::uint64_t version);
 
   Ledgers(Collection& collection, Options options);
+  // After Stop, it goes on with the same accounts.
   void Start() override;
   void Stop() override { stopping_ = true; }
   bool idle() const override { return in_flight_ == 0; }
