@@ -280,10 +280,17 @@ bool RequestIds::MoreExpiredThan(std::size_t count, LogTime now) const {
   return false;
 }
 
-std::vector<RequestKey> RequestIds::GivenAfter(LogIndex index) const {
+std::vector<RequestKey> RequestIds::GivenAfter(LogIndex index,
+                                               std::span<const store::KeyRange> ranges) const {
+  std::vector<Places> places(ranges.size());
+  std::ranges::transform(ranges, places.begin(), PlacesOf);
   std::vector<RequestKey> keys;
   for (const auto& [name, list] : lists_) {
-    if (name.second > index) keys.insert(keys.end(), list.keys.begin(), list.keys.end());
+    if (name.second <= index) continue;
+    for (const RequestKey& key : list.keys) {
+      const auto range = std::ranges::lower_bound(places, key.place, {}, &Places::last);
+      if (range != places.end() && range->Contains(key)) keys.push_back(key);
+    }
   }
   return keys;
 }

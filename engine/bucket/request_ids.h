@@ -92,8 +92,9 @@ class RequestIds {
   void ReadAhead(std::span<const RequestKey> keys) const;
   // nullopt: there is none, or its life is over.
   std::optional<Kept> Find(const RequestKey& key, LogTime now) const;
-  // The IDs whose results the entries after `index` gave, in no order. Some may have expired.
-  std::vector<RequestKey> GivenAfter(LogIndex index) const;
+  // The IDs in these sorted ranges whose results the entries after `index` gave, in no order. Some
+  // may have expired.
+  std::vector<RequestKey> GivenAfter(LogIndex index, std::span<const store::KeyRange> ranges) const;
   std::size_t size() const { return size_; }  // with some whose life is over
   // The memory that the IDs take, in units of one ID without a result.
   std::size_t weight() const { return size_ + result_bytes_ / kBytesOfId; }

@@ -47,19 +47,20 @@ Copier::Copier(const bucket::StateMachine& state, const store::Store& store,
       // Nothing lies below an empty watermark, so there is nothing to forward.
       forwarded_(from.watermark.empty() ? state.applied_index() : from.forwarded_index),
       noted_after_(state.applied_index()) {
-  if (transfer.sending_index && !watermark_.empty()) NoteLatestResults();
+  if (transfer.sending_index && transfer.forwarded_index && records_copied()) {
+    NoteResultsAfter(transfer.forwarded_index);
+  }
 }
 
 // ---- notes
 
-// A transfer freezes only after the target has acknowledged the whole walk. Repeating that walk
-// would hold the writers up for seconds.
-void Copier::NoteLatestResults() {
+// A transfer freezes only after the target has acknowledged the whole walk, and repeating that walk
+// would hold the writers up for seconds. The index must be one that the source logged before the
+// freeze: the target's own may have passed results since, because the journal has none.
+void Copier::NoteResultsAfter(LogIndex index) {
   walk_.emplace(state_.requests(), std::span<const store::KeyRange>());
-  for (const bucket::RequestKey& request : state_.requests().GivenAfter(forwarded_)) {
-    const std::string key = bucket::StoreKey(request);
-    const auto range = std::ranges::upper_bound(*ranges_, key, {}, &store::KeyRange::end);
-    if (range != ranges_->end() && range->begin <= key) NoteKey(key);
+  for (const bucket::RequestKey& request : state_.requests().GivenAfter(index, *ranges_)) {
+    NoteKey(bucket::StoreKey(request));
   }
 }
 

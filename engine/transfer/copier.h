@@ -106,7 +106,7 @@ class Copier {
   };
 
   bool records_copied() const { return watermark_ >= ranges_->back().end; }
-  void NoteLatestResults();
+  void NoteResultsAfter(LogIndex index);
   std::uint64_t NoteLimit() const;
   void Overflow();
   void BeginRound();
