@@ -144,7 +144,7 @@ class FileSnapshotsTest : public CatchUpFixture {
   void ExpectRestored(bool from_files) {
     world_.disk(behind_).SetLatency(std::chrono::microseconds(20), std::chrono::microseconds(200));
     ASSERT_TRUE(CatchesUp(behind_));
-    world_.RunFor(std::chrono::seconds(1));
+    world_.RunFor(options_.node.raft.snapshot.give_up + std::chrono::seconds(1));
     EXPECT_EQ(CountFiles(behind_, "store/g-files.") != 0, from_files);
     EXPECT_EQ(CountFiles(behind_, "store/g-form/") + CountFiles(behind_, "incoming/"), 0U);
     for (const NodeName& name : cluster_->storages()) EXPECT_EQ(CountFiles(name, "g-export."), 0U);
@@ -231,6 +231,23 @@ TEST_F(FileSnapshotsTest, ALongCopyWaitsLongerForItsSender) {
   cluster_->Restart(sender_);
   ExpectRestored(true);
   EXPECT_EQ(checked_, kPaddingFiles + 1);
+}
+
+TEST_F(FileSnapshotsTest, AFollowerRejoinsAnIdleShardThoughItsAcknowledgementWasLost) {
+  CopyHalf();
+  const LogIndex last = ShardOf(sender_).state().applied_index();
+  ASSERT_TRUE(world_.RunUntil([&] { return ShardOf(behind_).log().First() > last; }, kPatience));
+  world_.net().CutOneWay(behind_, sender_);
+  ASSERT_TRUE(CatchesUp(behind_));
+  world_.RunFor(std::chrono::seconds(10));
+  cluster_->Crash(behind_);
+  world_.net().HealAll();
+  cluster_->Restart(behind_);
+  const MemberId member = cluster_->storage(behind_)->identity().member;
+  const auto rejoined = [&] {
+    return ShardOf(sender_).replica().GetProgress(member).value().matched >= last;
+  };
+  EXPECT_TRUE(world_.RunUntil(rejoined, kPatience));
 }
 
 TEST_F(FileSnapshotsTest, AnExportThatLostAFileIsNotServedAgain) {

@@ -17,6 +17,11 @@ constexpr std::size_t kFileChunksBuffered = 2 * kFileChunksRequested;
 constexpr std::uint64_t kDownloadSyncBytes = 16U << 20U;
 constexpr Duration kLongestWaitForSource = std::chrono::minutes(10);
 
+Duration FirstRetryDelay(const SnapshotContext& context) {
+  const consensus::SnapshotStreamOptions& stream = context.stream();
+  return std::min(stream.pull_every * static_cast<int>(kFileChunkFactor), stream.give_up / 2);
+}
+
 }  // namespace
 
 bool FileDownload::IsValid(const v1::FileManifest& manifest) {
@@ -52,7 +57,7 @@ FileDownload::FileDownload(const SnapshotContext& context, MemberId source, std:
       dir_(std::move(dir)),
       outcome_(std::move(outcome)),
       heard_at_(context.Now()),
-      retry_after_(context.stream().pull_every) {
+      retry_after_(FirstRetryDelay(context)) {
   for (const auto& file : manifest_.files()) total_bytes_ += file.size();
   Disk& disk = context_.env.disk;
   disk.Submit({DiskOp::RemoveTree(dir_ + "/partial"), DiskOp::MakeDir(dir_ + "/partial"),
@@ -130,7 +135,7 @@ void FileDownload::OnData(v1::FileData data) {
   }
   requested_.erase(request);
   OnSourceResponsive();
-  retry_after_ = context_.stream().pull_every;
+  retry_after_ = FirstRetryDelay(context_);
   retry_at_ = heard_at_ + retry_after_;
 
   const bool last = (missing_.at(file) -= size) == 0;

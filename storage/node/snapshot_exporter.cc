@@ -82,7 +82,8 @@ void SnapshotExporter::OnMessage(MemberId from, const v1::FileSnapshotMessage& m
 // A release is sent once and may be lost, while an export holds on to replaced tables.
 void SnapshotExporter::OnMemberApplied(MemberId member, LogIndex index) {
   const auto it = members_.find(member);
-  if (it == members_.end() || !it->second.files) return;
+  // While Raft wants a snapshot, it does not know that the member has one, and needs this export.
+  if (it == members_.end() || !it->second.files || IsPolled(it->second)) return;
   if (index.value() >= it->second.files->manifest.min_index()) Drop(it->second);
 }
 

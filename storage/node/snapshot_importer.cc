@@ -80,11 +80,12 @@ void SnapshotImporter::SendReport() {
 
 void SnapshotImporter::OnManifest(MemberId from, const std::string& name,
                                   const v1::FileManifest& manifest) {
+  // The leader has missed that this copy was installed, and would offer it for ever.
+  if (name == context_.stores.CurrentName()) return SendRelease(from, name);
   const bool wanted =
       report_.state() == v1::FileReport::WANTED || (download_ && download_->Stalled());
-  if (!wanted || name == name_ || name == context_.stores.CurrentName() ||
-      !name.starts_with(kFileSnapshotPrefix) || name.find('/') != std::string::npos ||
-      !FileDownload::IsValid(manifest)) {
+  if (!wanted || name == name_ || !name.starts_with(kFileSnapshotPrefix) ||
+      name.find('/') != std::string::npos || !FileDownload::IsValid(manifest)) {
     return;
   }
   Reset();
@@ -178,12 +179,14 @@ void SnapshotImporter::Discard() {
   RemoveDownloadsExcept("");
 }
 
+void SnapshotImporter::SendRelease(MemberId to, const std::string& name) {
+  v1::FileSnapshotMessage message;
+  message.set_release(true);
+  context_.Send(to, name, std::move(message));
+}
+
 void SnapshotImporter::Reset() {
-  if (!name_.empty()) {
-    v1::FileSnapshotMessage message;
-    message.set_release(true);
-    context_.Send(source_, name_, std::move(message));
-  }
+  if (!name_.empty()) SendRelease(source_, name_);
   name_.clear();
   download_.reset();
   copy_.reset();

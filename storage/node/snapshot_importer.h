@@ -34,6 +34,7 @@ class SnapshotImporter {
 
  private:
   void SendReport();
+  void SendRelease(MemberId to, const std::string& name);
   void OnManifest(MemberId from, const std::string& name, const v1::FileManifest& manifest);
   void OnDownloaded();
   void OnOpened(const Result<store::Store*>& fresh);
