@@ -173,7 +173,7 @@ class Copying:
         elif stream.notes or position.forwarded < len(world.journal):
             taken = stream._replace(notes=frozenset(), noted_after=len(world.journal))
             yield "a round starts", self._begin_round(world, taken, stream.notes), True
-        elif world.frozen:
+        elif world.frozen and position.watermark == self.bounds.keys:
             yield "the last chunk is cut", send(world, stream, (), position._replace(last=True)), True
         if position.watermark == self.bounds.keys and not world.frozen:
             yield "SENDING is applied", world._replace(frozen=True), True
