@@ -2,6 +2,7 @@
 // meant for one move meets the next ones of the same bucket. Now and then a source gives up what it
 // has begun.
 
+#include "proto/format.h"
 #include "sim/scenarios/chaos.h"
 #include "sim/scenarios/moves.h"
 #include "sim/scenarios/rare_paths.h"
@@ -26,7 +27,7 @@ void DoubleMessages(SimWorld& world) {
   net.late_max = seconds(2);
 }
 
-// Its leader hands over: the next one resumes the open transfers and aborts the frozen ones.
+// Its leader hands over: the next one resumes the transfers, or aborts them below format 3.
 void GiveUp(Cluster& cluster) {
   const auto leader = cluster.LeaderOf(static_cast<int>(cluster.world().random().Below(3)));
   if (!leader) return;
@@ -49,6 +50,7 @@ void Deafen(Cluster& cluster) {
 Outcome RunTraffic(SimWorld& world) {
   ClusterOptions options;
   options.bucket_count = 6;
+  if (world.seed() % 4 == 0) options.format = kShardingKeyFormat;
   options.drift_ppm = RoughClocks(world);
   TakeRarePaths(world, &options.node);
   Cluster cluster(world, options);
