@@ -34,13 +34,14 @@ constexpr int kBackupsInARun = 4;
 
 using NumbersByKey = std::map<std::string, std::uint64_t>;
 
-// Whatever any replica has applied is committed, so a backup that begins now must have it.
+// Whatever a leader has applied is acknowledged, so a backup that begins now must have it. Followers
+// can be ahead of a leader with a slow disk.
 NumbersByKey AppliedNumbers(Cluster& cluster) {
   NumbersByKey numbers;
   const store::KeyRange all = store::DataRange();
   for (const NodeName& name : cluster.storages()) {
     const storage::Node* node = cluster.storage(name);
-    if (node == nullptr || node->shard() == nullptr || !node->shard()->formed()) continue;
+    if (node == nullptr || node->shard() == nullptr || !node->shard()->is_leader()) continue;
     const auto it = node->shard()->store().NewSnapshot()->NewIterator(all.begin, all.end);
     for (; it->Valid(); it->Next()) {
       if (store::ParseDataKey(it->key(), cluster.bucket_count())->space != kRowsSpace) continue;
