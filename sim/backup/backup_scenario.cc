@@ -34,8 +34,8 @@ constexpr int kBackupsInARun = 4;
 
 using NumbersByKey = std::map<std::string, std::uint64_t>;
 
-// Whatever a leader has applied is acknowledged, so a backup that begins now must have it. Followers
-// can be ahead of a leader with a slow disk.
+// Whatever a leader has applied is acknowledged, so a backup that begins now must have it.
+// Followers can be ahead of a leader with a slow disk.
 NumbersByKey AppliedNumbers(Cluster& cluster) {
   NumbersByKey numbers;
   const store::KeyRange all = store::DataRange();
