@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "bench/load/fill.h"
+#include "bench/load/usage.h"
 
 namespace etalon::bench {
 
@@ -31,6 +32,9 @@ Result<ReshardReport> Reshard(System& system, const ReshardOptions& options) {
   driver.bypass_client = true;
   ETALON_RETURN_IF_ERROR(system.Aim(&driver));
   ETALON_RETURN_IF_ERROR(Fill(workload, driver).Annotate("the buckets cannot be filled"));
+  // The compactions that the fill leaves behind would otherwise count as the cost of the move.
+  AwaitIdleStorages(system.Processes(),
+                    std::min<Duration>(options.before, std::chrono::seconds(1)));
 
   driver.outstanding = options.writers;
   driver.warm_up = std::chrono::seconds(1);
