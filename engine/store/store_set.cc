@@ -107,7 +107,6 @@ void StoreSet::AdoptFresh(std::string name, std::string from, FreshDone done) {
 }
 
 void StoreSet::BeginFresh(std::string name, std::string from, FreshDone done) {
-  const OpenMode mode = from.empty() ? OpenMode::kFresh : OpenMode::kExisting;
   Status refusal;
   if (!IsName(name)) {
     refusal =
@@ -116,23 +115,35 @@ void StoreSet::BeginFresh(std::string name, std::string from, FreshDone done) {
     refusal = FailedPrecondition(Reason::kNone, busy_ ? "another generation change is in progress"
                                                       : name + " is the current generation");
   }
-  DiskJob job;
-  if (refusal.ok()) {
-    busy_ = true;
-    fresh_.reset();
-    if (!fresh_name_.empty() && fresh_name_ != name) Remove(fresh_name_);
-    fresh_name_ = name;
-    remover_.Cancel(PathOf(name));
-    job.push_back(DiskOp::RemoveTree(PathOf(name)));
-    job.push_back(DiskOp::MakeDir(from.empty() ? PathOf(name) : dir_));
-    if (!from.empty()) job.push_back(DiskOp::Rename(std::move(from), PathOf(name)));
-    SyncParents(PathOf(name), &job);
+  if (!refusal.ok()) {
+    return disk_.Submit({}, [alive = std::weak_ptr<void>(alive_), refusal,
+                             done = std::move(done)](const Status&) mutable {
+      if (!alive.expired()) done(refusal);
+    });
   }
-  disk_.Submit(std::move(job), [this, alive = std::weak_ptr<void>(alive_), refusal, mode,
+  busy_ = true;
+  if (!fresh_name_.empty()) Retire(std::move(fresh_), fresh_name_);
+  fresh_name_ = std::move(name);
+  Task prepare = [this, from = std::move(from), done = std::move(done)]() mutable {
+    PrepareFresh(std::move(from), std::move(done));
+  };
+  const auto closing = closing_.find(fresh_name_);
+  if (closing == closing_.end()) return prepare();
+  closing->second = std::move(prepare);
+}
+
+void StoreSet::PrepareFresh(std::string from, FreshDone done) {
+  const OpenMode mode = from.empty() ? OpenMode::kFresh : OpenMode::kExisting;
+  const std::string path = PathOf(fresh_name_);
+  remover_.Cancel(path);
+  DiskJob job;
+  job.push_back(DiskOp::RemoveTree(path));
+  job.push_back(DiskOp::MakeDir(from.empty() ? path : dir_));
+  if (!from.empty()) job.push_back(DiskOp::Rename(std::move(from), path));
+  SyncParents(path, &job);
+  disk_.Submit(std::move(job), [this, alive = std::weak_ptr<void>(alive_), mode,
                                 done = std::move(done)](Status status) mutable {
-    if (alive.expired()) return;
-    if (!refusal.ok()) return done(refusal);
-    OpenFresh(std::move(status), mode, std::move(done));
+    if (!alive.expired()) OpenFresh(std::move(status), mode, std::move(done));
   });
 }
 
@@ -162,8 +173,8 @@ void StoreSet::OpenFresh(Status prepared, OpenMode mode, FreshDone done) {
 void StoreSet::OnFreshOpened(Result<std::unique_ptr<Store>> opened, FreshDone done) {
   busy_ = false;
   if (std::exchange(fresh_dropped_, false)) {
-    opened = Aborted(Reason::kNone, "the generation was discarded");
-    Remove(std::exchange(fresh_name_, {}));
+    Retire(opened.ok() ? std::move(opened).value() : nullptr, std::exchange(fresh_name_, {}));
+    return done(Aborted(Reason::kNone, "the generation was discarded"));
   }
   if (!opened.ok()) return done(opened.status());
   fresh_ = std::move(opened).value();
@@ -176,8 +187,7 @@ void StoreSet::DropFresh(std::string_view name) {
   // Its files are removed only once nothing writes to them.
   fresh_dropped_ = busy_;
   if (busy_) return;
-  fresh_.reset();
-  Remove(std::exchange(fresh_name_, {}));
+  Retire(std::move(fresh_), std::exchange(fresh_name_, {}));
 }
 
 void StoreSet::Activate(std::string_view name, Done done) {
@@ -210,15 +220,18 @@ void StoreSet::Activate(std::string_view name, Done done) {
 
 // Its files are removed only once nothing writes to them.
 void StoreSet::Retire(std::shared_ptr<Store> store, const std::string& name) {
-  Task close = store->Close();
+  Task close = store ? store->Close() : nullptr;
   if (!close) {
     store.reset();
     return Remove(name);
   }
-  disk_.readers().Run(ReadPriority::kBackground, std::move(close),
-                      [this, alive = std::weak_ptr<void>(alive_), store = std::move(store), name] {
-                        if (!alive.expired()) Remove(name);
-                      });
+  closing_[name] = [this, name] { Remove(name); };
+  disk_.readers().Run(
+      ReadPriority::kBackground, std::move(close),
+      [this, alive = std::weak_ptr<void>(alive_), store = std::move(store), name]() mutable {
+        store.reset();
+        if (!alive.expired()) closing_.extract(name).mapped()();
+      });
 }
 
 void StoreSet::Swap(Done done) {

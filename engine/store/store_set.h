@@ -6,6 +6,7 @@
 //   "Generations") <dir>/<name>/      one generation
 #pragma once
 
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -85,8 +86,10 @@ class StoreSet {
 
  private:
   void BeginFresh(std::string name, std::string from, FreshDone done);
+  void PrepareFresh(std::string from, FreshDone done);
   void OpenFresh(Status prepared, OpenMode mode, FreshDone done);
   void OnFreshOpened(Result<std::unique_ptr<Store>> opened, FreshDone done);
+  // Closes `store`, which may be null, in the read pool, and then removes its directory.
   void Retire(std::shared_ptr<Store> store, const std::string& name);
   void Swap(Done done);
   Result<std::string> ReadPointer(const std::vector<std::string>& entries, std::string_view wanted);
@@ -99,6 +102,8 @@ class StoreSet {
   std::string fresh_name_;
   std::unique_ptr<Store> current_;
   std::unique_ptr<Store> fresh_;
+  // The generations that are being closed, and what happens to each directory afterwards.
+  std::map<std::string, Task> closing_;
   bool busy_ = false;            // a CreateFresh or Activate runs
   bool fresh_dropped_ = false;   // DropFresh came while the generation was being made.
   std::shared_ptr<void> alive_;  // completions hold it weakly

@@ -2,6 +2,7 @@
 #include "engine/store/store_set.h"
 
 #include <algorithm>
+#include <atomic>
 #include <cstdint>
 #include <string>
 
@@ -38,6 +39,39 @@ class StubbornFactory final : public StoreFactory {
   bool stubborn = false;
 
  private:
+  StoreFactory& factory_;
+};
+
+// Its stores need a job to close, and count how they end.
+class ClosingFactory final : public StoreFactory {
+ public:
+  explicit ClosingFactory(StoreFactory& factory) : factory_(factory) {}
+  Result<std::unique_ptr<Store>> Open(std::string_view dir, OpenMode mode) override {
+    if (opened != closed) ++opened_beside_another;
+    ETALON_ASSIGN_OR_RETURN(std::unique_ptr<Store> store, factory_.Open(dir, mode));
+    ++opened;
+    return std::unique_ptr<Store>(std::make_unique<Counted>(std::move(store), closed));
+  }
+  std::atomic<int> opened = 0;
+  std::atomic<int> closed = 0;
+  std::atomic<int> opened_beside_another = 0;
+
+ private:
+  class Counted final : public WrappedStore {
+   public:
+    Counted(std::unique_ptr<Store> store, std::atomic<int>& closed)
+        : WrappedStore(std::move(store)), closed_(closed) {}
+    UniqueFunction<void()> Close() override {
+      return [this, close = WrappedStore::Close()]() mutable {
+        if (close) close();
+        ++closed_;
+      };
+    }
+
+   private:
+    std::atomic<int>& closed_;
+  };
+
   StoreFactory& factory_;
 };
 
@@ -204,6 +238,37 @@ TEST_F(StoreSetTest, AnExportIsAdoptedAndActivated) {
   ASSERT_TRUE(Activate(*set, "g-2").ok());
   EXPECT_EQ(*set->Current()->Get("a"), "one");
   EXPECT_THAT(Entries(2), ElementsAre("CURRENT", "g-2/"));
+}
+
+TEST_F(StoreSetTest, AnUnusedGenerationIsClosedByAJobBeforeItsNameIsUsedAgain) {
+  ClosingFactory factory(harness_->factory());
+  StoreSet set(harness_->disk(), factory, kSetDir);
+  ASSERT_TRUE(set.Open().ok());
+  for (int i = 0; i < 8; ++i) {
+    const auto fresh = Create(set, "g-1");
+    ASSERT_TRUE(fresh.ok()) << fresh.status().ToString();
+    EXPECT_TRUE(Dump(**fresh).empty());
+    EXPECT_EQ(factory.closed, i);
+    Fill(**fresh, "unused");
+    if (i % 2 == 1) set.DropFresh("g-1");
+  }
+  EXPECT_THAT(Entries(0), ElementsAre());
+  EXPECT_EQ(factory.closed, 8);
+  EXPECT_EQ(factory.opened_beside_another, 0);
+}
+
+TEST_F(StoreSetTest, AGenerationIsDroppedWhileItsNameIsStillInUse) {
+  ClosingFactory factory(harness_->factory());
+  StoreSet set(harness_->disk(), factory, kSetDir);
+  ASSERT_TRUE(set.Open().ok());
+  ASSERT_TRUE(Create(set, "g-1").ok());
+  std::optional<Status> made;
+  set.CreateFresh("g-1", [&made](const Result<Store*>& fresh) { made = fresh.status(); });
+  set.DropFresh("g-1");
+  harness_->RunUntil([&made] { return made.has_value(); });
+  EXPECT_EQ(made->code(), Code::kAborted);
+  EXPECT_EQ(factory.closed, 1);
+  EXPECT_THAT(Entries(0), ElementsAre());
 }
 
 TEST_F(StoreSetTest, OpenRemovesLeftovers) {
