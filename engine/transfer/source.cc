@@ -48,7 +48,8 @@ void Source::StartStream(const bucket::Outgoing& x, Transfer& t, const v1::Progr
   Window& window =
       windows_
           .try_emplace({x.target, split}, split ? (most + 1) / 2 : most,
-                       options_.stream.window_bytes, split ? kSplitQueueing : kMoveQueueing)
+                       options_.stream.window_bytes, split ? kSplitQueueing : kMoveQueueing,
+                       split ? kSplitLeastShare : 1.0)
           .first->second;
   t.stream = std::make_unique<Stream>(state_, store_, x, from, options_.stream, window);
 }

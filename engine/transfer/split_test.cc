@@ -166,6 +166,37 @@ TEST(Split, ARemovedTargetAbortsIt) {
       cluster.RunUntil([&] { return StateOf(cluster, "t1") == bucket::SplitState::kAborted; }));
 }
 
+// The time that it takes to split off 20 MB, with or without a write every millisecond.
+Duration TimeToSplit(Duration latency_max, bool writes) {
+  ClusterOptions options = SplitOptions(2);
+  options.format = kResumableFormat;
+  Cluster cluster(options);
+  cluster.Fill(0, 1, 2000, 10'000);
+  cluster.latency_max = latency_max;
+  const SteadyTime began = cluster.now();
+  Split(cluster, "t1", 0, 1);
+  while (StateOf(cluster, "t1") != bucket::SplitState::kCommitted &&
+         cluster.now() < began + seconds(60)) {
+    if (writes) cluster.RandomWrite(6);
+    cluster.RunFor(milliseconds(1));
+  }
+  const Duration took = cluster.now() - began;
+  EXPECT_TRUE(cluster.RunUntilIdle());
+  EXPECT_EQ(cluster.CheckAtRest(), "");
+  return took;
+}
+
+TEST(Split, TheCopyMakesWayForWritersWhileChunksAreDelayed) {
+  const Duration alone = TimeToSplit(milliseconds(8), false);
+  const Duration beside_writers = TimeToSplit(milliseconds(8), true);
+  EXPECT_GT(beside_writers, alone * 5 / 4);
+  EXPECT_LT(beside_writers, alone * 4);
+}
+
+TEST(Split, WritersDoNotSlowTheCopyOnAQuickPath) {
+  EXPECT_LT(TimeToSplit(milliseconds(1), true), TimeToSplit(milliseconds(1), false) * 3 / 2);
+}
+
 // Random splits with doublings under lossy messages and leader changes.
 TEST(Split, Chaos) {
   int committed = 0;

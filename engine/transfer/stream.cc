@@ -101,23 +101,28 @@ Result<Stream::Work> Stream::Pump(SteadyTime now, ByteBudget& budget, bool may_b
   for (bool more = !finished_; more;) {
     budget.Spend(copier_.TakeCopiedBytes());
     if (!copier_.copying()) budget.Refund(std::exchange(prepaid_, 0));
-    const bool may_copy = finishing_ || budget.MaySend(now);
-    ETALON_ASSIGN_OR_RETURN(Copier::Step step,
-                            copier_.Advance({.limits = Limits(budget),
-                                             .copy = may_copy,
-                                             .round = finishing_ || may_begin_round,
-                                             .small_round = finishing_ || waits_for_source(),
-                                             .frozen = finishing_}));
+    const bool rests = !finishing_ && now < copy_at_;
+    const bool may_copy = finishing_ || (!rests && budget.MaySend(now));
+    ETALON_ASSIGN_OR_RETURN(
+        Copier::Step step,
+        copier_.Advance({.limits = Limits(budget),
+                         .copy = may_copy,
+                         .round = finishing_ || may_begin_round,
+                         .small_round = finishing_ || (!rests && waits_for_source()),
+                         .frozen = finishing_}));
     work.read = std::move(step.read);
     if (work.read && copier_.copying()) {
       // Otherwise every stream would start a read on the same allowance.
       prepaid_ = Limits(budget).total_bytes;
       budget.Spend(prepaid_);
+      if (std::exchange(written_, false)) copy_at_ = now + window_.CopyInterval(prepaid_);
     }
     const bool on_loop = step.progressed && !work.read;
     more = on_loop && finishing_;
     if (on_loop && !finishing_) {
       pump_at_ = now;
+    } else if (rests) {
+      pump_at_ = copy_at_;
     } else if (!may_copy && !copier_.copied()) {
       pump_at_ = budget.NextAt(now);
     }

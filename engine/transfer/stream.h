@@ -47,7 +47,10 @@ class Stream {
   ~Stream();
 
   // Inside each apply from then on, for keys of the set.
-  void NoteKey(std::string_view store_key) { copier_.NoteKey(store_key); }
+  void NoteKey(std::string_view store_key) {
+    written_ = true;
+    copier_.NoteKey(store_key);
+  }
 
   // Sends new chunks as far as the window allows, and all unacknowledged ones again when nothing
   // was acknowledged for long. The budget limits copying, not forwarding. Starts further rounds
@@ -116,6 +119,8 @@ class Stream {
   std::uint64_t bytes_at_start_ = 0;
 
   std::uint64_t prepaid_ = 0;  // What the budget was charged for the read in flight.
+  bool written_ = false;       // The set was written since the last read of the copy began.
+  SteadyTime copy_at_ = SteadyTime::min();  // Until then, the copy makes way for those writers.
   bool finishing_ = false;
   bool finished_ = false;  // the last chunk is cut
   SteadyTime pump_at_ = SteadyTime::max();
