@@ -134,6 +134,8 @@ void StoreSet::BeginFresh(std::string name, std::string from, FreshDone done) {
 
 void StoreSet::PrepareFresh(std::string from, FreshDone done) {
   const OpenMode mode = from.empty() ? OpenMode::kFresh : OpenMode::kExisting;
+  // The owner may be using `from` for another download by now.
+  if (fresh_dropped_) return OpenFresh(OkStatus(), mode, std::move(done));
   const std::string path = PathOf(fresh_name_);
   remover_.Cancel(path);
   DiskJob job;
@@ -142,12 +144,12 @@ void StoreSet::PrepareFresh(std::string from, FreshDone done) {
   if (!from.empty()) job.push_back(DiskOp::Rename(std::move(from), path));
   SyncParents(path, &job);
   disk_.Submit(std::move(job), [this, alive = std::weak_ptr<void>(alive_), mode,
-                                done = std::move(done)](Status status) mutable {
-    if (!alive.expired()) OpenFresh(std::move(status), mode, std::move(done));
+                                done = std::move(done)](const Status& status) mutable {
+    if (!alive.expired()) OpenFresh(status, mode, std::move(done));
   });
 }
 
-void StoreSet::OpenFresh(Status prepared, OpenMode mode, FreshDone done) {
+void StoreSet::OpenFresh(const Status& prepared, OpenMode mode, FreshDone done) {
   if (fresh_dropped_ || !prepared.ok()) {
     return OnFreshOpened(prepared.ok()
                              ? Aborted(Reason::kNone, "not opened")

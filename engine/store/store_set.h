@@ -27,8 +27,8 @@ namespace etalon::store {
 // Use on a blank disk: Open leaves Current() null; CreateFresh, write what the replica starts with,
 // Activate.
 //
-// Names are given by the owner: 1 to 64 of [A-Za-z0-9_.-], beginning with "g-"; a name is not used
-// twice.
+// Names are given by the owner: 1 to 64 of [A-Za-z0-9_.-], beginning with "g-". A name that is used
+// again waits until the generation that had it is closed.
 //
 // `done` is called later, on the core executor, never from within; it is dropped if the StoreSet
 // ends first. Errors are those of Store, and INVALID_ARGUMENT or FAILED_PRECONDITION where said.
@@ -87,7 +87,7 @@ class StoreSet {
  private:
   void BeginFresh(std::string name, std::string from, FreshDone done);
   void PrepareFresh(std::string from, FreshDone done);
-  void OpenFresh(Status prepared, OpenMode mode, FreshDone done);
+  void OpenFresh(const Status& prepared, OpenMode mode, FreshDone done);
   void OnFreshOpened(Result<std::unique_ptr<Store>> opened, FreshDone done);
   // Closes `store`, which may be null, in the read pool, and then removes its directory.
   void Retire(std::shared_ptr<Store> store, const std::string& name);

@@ -262,13 +262,15 @@ TEST_F(StoreSetTest, AGenerationIsDroppedWhileItsNameIsStillInUse) {
   StoreSet set(harness_->disk(), factory, kSetDir);
   ASSERT_TRUE(set.Open().ok());
   ASSERT_TRUE(Create(set, "g-1").ok());
+  harness_->disk().Submit({DiskOp::MakeDir(set.PathOf("download"))}, [](const Status&) {});
   std::optional<Status> made;
-  set.CreateFresh("g-1", [&made](const Result<Store*>& fresh) { made = fresh.status(); });
+  set.AdoptFresh("g-1", set.PathOf("download"),
+                 [&made](const Result<Store*>& fresh) { made = fresh.status(); });
   set.DropFresh("g-1");
   harness_->RunUntil([&made] { return made.has_value(); });
   EXPECT_EQ(made->code(), Code::kAborted);
   EXPECT_EQ(factory.closed, 1);
-  EXPECT_THAT(Entries(0), ElementsAre());
+  EXPECT_THAT(Entries(1), ElementsAre("download/"));
 }
 
 TEST_F(StoreSetTest, OpenRemovesLeftovers) {
