@@ -101,15 +101,16 @@ Result<Stream::Work> Stream::Pump(SteadyTime now, ByteBudget& budget, bool may_b
   for (bool more = !finished_; more;) {
     budget.Spend(copier_.TakeCopiedBytes());
     if (!copier_.copying()) budget.Refund(std::exchange(prepaid_, 0));
-    const bool rests = !finishing_ && now < copy_at_;
-    const bool may_copy = finishing_ || (!rests && budget.MaySend(now));
-    ETALON_ASSIGN_OR_RETURN(
-        Copier::Step step,
-        copier_.Advance({.limits = Limits(budget),
-                         .copy = may_copy,
-                         .round = finishing_ || may_begin_round,
-                         .small_round = finishing_ || (!rests && waits_for_source()),
-                         .frozen = finishing_}));
+    const bool paced = !finishing_ && now < copy_at_;
+    const bool may_copy = finishing_ || (!paced && budget.MaySend(now));
+    // Small rounds would use the time that pacing frees, but throttled writers wait for them.
+    const bool small_round = waits_for_source() && (!paced || throttle_.active());
+    ETALON_ASSIGN_OR_RETURN(Copier::Step step,
+                            copier_.Advance({.limits = Limits(budget),
+                                             .copy = may_copy,
+                                             .round = finishing_ || may_begin_round,
+                                             .small_round = finishing_ || small_round,
+                                             .frozen = finishing_}));
     work.read = std::move(step.read);
     if (work.read && copier_.copying()) {
       // Otherwise every stream would start a read on the same allowance.
@@ -121,7 +122,7 @@ Result<Stream::Work> Stream::Pump(SteadyTime now, ByteBudget& budget, bool may_b
     more = on_loop && finishing_;
     if (on_loop && !finishing_) {
       pump_at_ = now;
-    } else if (rests) {
+    } else if (paced) {
       pump_at_ = copy_at_;
     } else if (!may_copy && !copier_.copied()) {
       pump_at_ = budget.NextAt(now);

@@ -120,7 +120,7 @@ class Stream {
 
   std::uint64_t prepaid_ = 0;  // What the budget was charged for the read in flight.
   bool written_ = false;       // The set was written since the last read of the copy began.
-  SteadyTime copy_at_ = SteadyTime::min();  // Until then, the copy makes way for those writers.
+  SteadyTime copy_at_ = SteadyTime::min();  // The earliest start of the next such read.
   bool finishing_ = false;
   bool finished_ = false;  // the last chunk is cut
   SteadyTime pump_at_ = SteadyTime::max();

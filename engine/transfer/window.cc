@@ -8,9 +8,9 @@ namespace {
 constexpr Duration kMaxQueueing = std::chrono::milliseconds(25);
 constexpr Duration kPeriod = std::chrono::minutes(1);
 constexpr Duration kMaxCopyInterval = std::chrono::milliseconds(100);
-// The share follows the mean delay of many chunks, and one long stall counts little.
+// The share follows the mean delay of many chunks, and the bound limits the effect of an outlier.
 constexpr double kShareGain = 1.0 / 64;
-constexpr double kWorstOff = -4;
+constexpr double kMinOffTarget = -4;
 
 }  // namespace
 
@@ -30,7 +30,8 @@ std::uint64_t Window::chunk() const {
 Duration Window::CopyInterval(std::uint64_t bytes) const {
   if (share_ >= 1) return Duration::zero();
   const double round_trips = static_cast<double>(bytes) / (least_ * share_);
-  return std::min(std::chrono::duration_cast<Duration>(allowed_ * round_trips), kMaxCopyInterval);
+  return std::min(std::chrono::duration_cast<Duration>(target_rtt_ * round_trips),
+                  kMaxCopyInterval);
 }
 
 void Window::Acknowledge(std::uint64_t bytes, SteadyTime now) {
@@ -53,9 +54,9 @@ void Window::OnDelay(std::uint64_t bytes, Duration took, SteadyTime now) {
   const Duration target = std::clamp(base, queueing_, kMaxQueueing);
   const double off =
       1.0 - static_cast<double>(queueing.count()) / static_cast<double>(target.count());
-  allowed_ = base + target;
+  target_rtt_ = base + target;
   if (size_ <= least_ && (off < 0 || share_ < 1)) {
-    share_ = std::clamp(share_ + kShareGain * std::max(off, kWorstOff), least_share_, 1.0);
+    share_ = std::clamp(share_ + kShareGain * std::max(off, kMinOffTarget), least_share_, 1.0);
     return;
   }
   // Up by the smallest chunk in the time of a window at most, down by half of it.

@@ -35,7 +35,8 @@ class Window {
 
   // The time to leave between the start of a read that copies `bytes` and that of the next. It is
   // zero unless delays stay too long at the smallest window. The copy then slows down to
-  // `least_share` of that window's rate. A smaller window would hold up forwarded writes too.
+  // `least_share` of that window's rate, but waits at most 100 ms. A smaller window would hold up
+  // forwarded writes too.
   Duration CopyInterval(std::uint64_t bytes) const;
 
   // The last chunk may go beyond it, so that one of any size passes.
@@ -59,8 +60,8 @@ class Window {
   const Duration queueing_;
   const double least_share_;
   double size_;
-  double share_ = 1;    // Below 1 only while the window is at its smallest.
-  Duration allowed_{};  // The delay that it aims at.
+  double share_ = 1;       // Below 1 only while the window is at its smallest.
+  Duration target_rtt_{};  // The base delay plus the queueing target.
   std::uint64_t under_way_ = 0;
   SteadyTime acknowledged_at_ = SteadyTime::min();
   // The shortest delay of this period and of the one before it: the way may have become longer.
