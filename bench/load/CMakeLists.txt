@@ -6,4 +6,4 @@ etalon_library(
           samples.h system.h usage.h verify.h workload.h
   DEPS bench_limits launcher common env_posix operator_local placement proto rpc rpc_client security store wire
   LIBS etalon_client nlohmann_json::nlohmann_json fmt::fmt
-  TESTS load_test.cc records_test.cc)
+  TESTS driver_test.cc load_test.cc records_test.cc)

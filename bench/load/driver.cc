@@ -117,17 +117,37 @@ class Run {
   // A caller that was refused waits a little before it goes on: it would spin.
   void Next(std::size_t number, bool at_once) {
     const TimePoint now = SteadyClock::now();
-    if (o_.rate == 0 && at_once && !Stopping(now)) return Issue(number, now);
+    if (o_.rate > 0) return NextPaced(number, at_once, now);
+    if (at_once && !Stopping(now)) return Issue(number, now);
     std::lock_guard lock(mutex_);
-    if (o_.rate > 0) {
-      free_.push_back(number);
-      --running_;
-    } else if (Stopping(now)) {
+    if (Stopping(now)) {
       --running_;
     } else {
       resting_.push_back(number);
     }
     changed_.notify_all();
+  }
+
+  // A caller takes an overdue call itself. Waking the pacer for each reply would take the cores
+  // from the system under test just when it is behind.
+  void NextPaced(std::size_t number, bool at_once, TimePoint now) {
+    std::unique_lock lock(mutex_);
+    if (const TimePoint due = NextDue(); at_once && due <= now && !Stopping(due)) {
+      ++issued_;
+      lock.unlock();
+      return Issue(number, due);
+    }
+    free_.push_back(number);
+    --running_;
+    if (free_.size() == 1 || (paced_ && running_ == 0)) changed_.notify_all();
+  }
+
+  // When the next call of an open loop is due. Requires `mutex_`.
+  TimePoint NextDue() const {
+    auto offset = std::chrono::duration_cast<Duration>(
+        std::chrono::duration<double>(static_cast<double>(issued_) / o_.rate));
+    if (o_.burst != Duration::zero()) offset -= offset % o_.burst;
+    return begin_ + offset;
   }
 
   void ResumeAll() {
@@ -143,25 +163,23 @@ class Run {
   }
 
   void PaceAll() {
-    const std::chrono::duration<double> gap(1 / o_.rate);
     std::unique_lock lock(mutex_);
     for (std::size_t i = 0; i < callers_.size(); ++i) free_.push_back(i);
-    for (std::uint64_t n = 0;; ++n) {
-      auto offset = std::chrono::duration_cast<Duration>(gap * static_cast<double>(n));
-      if (o_.burst != Duration::zero()) offset -= offset % o_.burst;
-      const TimePoint due = begin_ + offset;
-      if (Stopping(due)) break;
+    for (TimePoint due = NextDue(); !Stopping(due); due = NextDue()) {
       if (due > SteadyClock::now()) {
         lock.unlock();
         std::this_thread::sleep_until(due);
-        lock.lock();
+      } else if (free_.empty()) {
+        changed_.wait(lock);
+        continue;
+      } else {
+        const std::size_t number = free_.back();
+        free_.pop_back();
+        ++running_;
+        ++issued_;
+        lock.unlock();
+        Issue(number, due);
       }
-      changed_.wait(lock, [&] { return !free_.empty(); });
-      const std::size_t number = free_.back();
-      free_.pop_back();
-      ++running_;
-      lock.unlock();
-      Issue(number, due);
       lock.lock();
     }
     paced_ = true;
@@ -205,6 +223,7 @@ class Run {
   int running_ = 0;                   // closed loop: callers; open loop: calls in flight
   std::vector<std::size_t> resting_;  // callers that were refused
   std::vector<std::size_t> free_;     // open loop
+  std::uint64_t issued_ = 0;          // open loop
   bool paced_ = false;
 };
 

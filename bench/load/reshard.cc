@@ -33,8 +33,7 @@ Result<ReshardReport> Reshard(System& system, const ReshardOptions& options) {
   ETALON_RETURN_IF_ERROR(system.Aim(&driver));
   ETALON_RETURN_IF_ERROR(Fill(workload, driver).Annotate("the buckets cannot be filled"));
   // The compactions that the fill leaves behind would otherwise count as the cost of the move.
-  AwaitIdleStorages(system.Processes(),
-                    std::min<Duration>(options.before, std::chrono::seconds(1)));
+  AwaitIdleStorages(system.Processes(), options.before);
 
   driver.outstanding = options.writers;
   driver.warm_up = std::chrono::seconds(1);

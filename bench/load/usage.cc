@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <chrono>
 #include <fstream>
 #include <sstream>
@@ -53,7 +54,8 @@ std::map<std::string, Usage> ReadUsages(const std::map<std::string, int>& pids) 
   return out;
 }
 
-void AwaitIdleStorages(const std::map<std::string, int>& pids, Duration period) {
+void AwaitIdleStorages(const std::map<std::string, int>& pids, Duration max_period) {
+  const Duration period = std::min<Duration>(max_period, std::chrono::seconds(1));
   const auto cpu_seconds = [&pids] {
     double sum = 0;
     for (const auto& [name, usage] : ReadUsages(pids)) {

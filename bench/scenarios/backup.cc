@@ -32,7 +32,7 @@ class BackupRun {
     ETALON_RETURN_IF_ERROR(Fill(Workload(data_), driver_));
     for (const auto step : {&BackupRun::Tar, &BackupRun::FullBackup, &BackupRun::Restore,
                             &BackupRun::IncrementalBackup, &BackupRun::BackupUnderWriters}) {
-      AwaitIdleStorages(source_.Processes(), std::min<Duration>(plan_.duration, kIdlePeriod));
+      AwaitIdleStorages(source_.Processes(), plan_.duration);
       // Every step starts with its input on the disk, as when the data exceeds the memory.
       EvictFiles(source_.dir());
       EvictFiles(scratch_.dir());
@@ -42,8 +42,6 @@ class BackupRun {
   }
 
  private:
-  static constexpr Duration kIdlePeriod = std::chrono::seconds(1);
-
   double RateSince(std::chrono::steady_clock::time_point begin) const {
     const std::chrono::duration<double> took = std::chrono::steady_clock::now() - begin;
     return static_cast<double>(plan_.data_bytes) / (1 << 20) / took.count();

@@ -140,10 +140,7 @@ class LargeRun {
   }
 
   // Compactions left over from the previous step would slow the next one by chance.
-  void AwaitIdle() const {
-    AwaitIdleStorages(system_.Processes(),
-                      std::min<Duration>(plan_.duration, std::chrono::seconds(1)));
-  }
+  void AwaitIdle() const { AwaitIdleStorages(system_.Processes(), plan_.duration); }
 
   Status FillUpTo(const WorkloadOptions& data) {
     const auto begin = std::chrono::steady_clock::now();
