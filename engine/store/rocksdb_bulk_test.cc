@@ -96,12 +96,12 @@ TEST_F(BulkTest, OlderSnapshotsDoNotSeeARun) {
 TEST_F(BulkTest, ACompactionOpensTheGapInATableThatSpansIt) {
   Write(One("z", "the key of another bucket"));
   ASSERT_TRUE(Checkpoint().ok());
-  // Each of these puts two tables into level 0, where the eighth one starts a compaction.
-  for (int i = 0; i < 4; ++i) {
+  // Each of these puts two tables into level 0, where the twelfth one starts a compaction.
+  for (int i = 0; i < 6; ++i) {
     WriteRun();
     ASSERT_TRUE(Checkpoint().ok());
   }
-  ASSERT_TRUE(BecomesTrue([this] { return Gauge("level0_files") < 8; }));
+  ASSERT_TRUE(BecomesTrue([this] { return Gauge("level0_files") < 12; }));
   WriteRun();
   ASSERT_TRUE(Checkpoint().ok());
   EXPECT_TRUE(Dump(*store_) == model_);
