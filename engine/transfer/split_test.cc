@@ -181,6 +181,7 @@ Duration TimeToSplit(Duration latency_max, bool writes) {
     cluster.RunFor(milliseconds(1));
   }
   const Duration took = cluster.now() - began;
+  EXPECT_EQ(StateOf(cluster, "t1"), bucket::SplitState::kCommitted);
   EXPECT_TRUE(cluster.RunUntilIdle());
   EXPECT_EQ(cluster.CheckAtRest(), "");
   return took;
