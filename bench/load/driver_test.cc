@@ -90,9 +90,10 @@ Measured DriveOpenLoop(CallCounts* counts, Duration delay, int refuse_every) {
   return Drive(Workload(WorkloadOptions()), options, [] {});
 }
 
-TEST(OpenLoop, SendsEachScheduledCallOnce) {
+TEST(OpenLoop, SendsEachScheduledCallOnceAndNotEarly) {
   CallCounts counts;
   const Measured measured = DriveOpenLoop(&counts, Duration::zero(), 0);
+  EXPECT_GE(measured.seconds, 0.99 * std::chrono::duration<double>(kLength).count());
   EXPECT_EQ(measured.calls(), kScheduledCalls);
   EXPECT_EQ(measured.failures(), 0);
   EXPECT_LE(counts.most_in_flight, 4);

@@ -77,8 +77,8 @@ void SetCompactionOptions(const RocksDbOptions& options, rocksdb::Options& out) 
   // Keys are hashed, so each compaction of these files writes all of the next level again.
   out.level0_file_num_compaction_trigger = 12;
   out.max_bytes_for_level_base = 8 * options.write_buffer_bytes;
-  // Compactions take most of a large shard's CPU time. Below RocksDB's ratio of 10 they rewrite
-  // less, and the upper levels hold more outdated records: a fifth of the data instead of a ninth.
+  // Compactions limit the sustained writes of a large shard. Below RocksDB's ratio of 10 they
+  // rewrite less, but the upper levels hold more outdated records: a fifth instead of a ninth.
   out.max_bytes_for_level_multiplier = 6;
   out.level0_slowdown_writes_trigger = kMaxLevel0Files;
   out.level0_stop_writes_trigger = kMaxLevel0Files;

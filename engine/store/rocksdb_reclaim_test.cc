@@ -136,7 +136,7 @@ TEST_F(ReclaimTest, ThousandsOfRangesThatAreDeletedDuringACompaction) {
 // RocksDB compacts such tables by itself only after a further write.
 TEST_F(ReclaimTest, RecordsThatACompactionKeptForASnapshot) {
   RocksDbOptions options = harness_.SmallOptions();
-  options.write_buffer_bytes /= 2;  // The sizes of the levels follow it.
+  options.write_buffer_bytes /= 2;  // This shrinks the level that the puts below must overfill.
   ASSERT_TRUE(ReopenWith(options).ok());
   const auto tables = FilesWith(".sst");
   auto snapshot = store_->NewSnapshot();
