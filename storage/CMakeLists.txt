@@ -20,7 +20,7 @@ etalon_library(
           node/bootstrap.h node/checkpointer.h node/disk_policy.h node/forced_recovery.h node/peer_liveness.h
           node/replica_files.h node/resharding.h
           node/member_link.h node/member_names.h
-          node/call_host.h node/checksums.h node/cold_reads.h node/prefetcher.h node/reads.h node/write_pacer.h
+          node/call_host.h node/checksums.h node/cold_reads.h node/miss_predictor.h node/prefetcher.h node/reads.h node/write_pacer.h
           node/file_download.h node/saved_export.h node/shard_snapshots.h node/snapshot_exporter.h
           node/snapshot_host.h node/snapshot_importer.h
           node/function_checks.h node/function_code.h node/function_job.h node/function_refs.h node/function_txn.h

@@ -135,8 +135,9 @@ inline constexpr auto kFamilies = [] {
             "changes that snapshots hold)"),
       Gauge(kStorage, "etalon_store_memory_limit_bytes", {"part"},
             "Limit from the memory budget (part: cache, changes)"),
-      Counter(kStorage, "etalon_cold_reads_total", {},
-              "Gets and scan pages that missed the cache and ran in the read pool"),
+      Counter(
+          kStorage, "etalon_cold_reads_total", {},
+          "Gets and scan pages that ran in the read pool after an actual or predicted cache miss"),
       Counter(kStorage, "etalon_apply_prefetches_total", {},
               "Times that applying the log waited for the read pool"),
       Counter(kStorage, "etalon_write_pauses_total", {}, "Times that backpressure delayed writes"),

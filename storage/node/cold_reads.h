@@ -1,4 +1,5 @@
-// The reads of calls that missed the cache. They run in the read pool, a bounded number at a time.
+// The reads of calls that missed the cache or are expected to. They run in the read pool, a bounded
+// number at a time.
 //
 // A call that finds no free slot waits without a snapshot, and starts over when its turn comes.
 // So only the running reads pin memory. Each ticket is given back to the owner exactly once.

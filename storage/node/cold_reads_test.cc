@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "storage/node/miss_predictor.h"
 #include "storage/node/testing/call_world.h"
 
 namespace etalon::storage {
@@ -28,6 +29,21 @@ class ColdReadsTest : public ::testing::Test {
   void FillSlots() {
     for (std::size_t i = 0; i < ColdReads::kMaxRunning; ++i) Get("filler" + std::to_string(i));
   }
+  // Reads keys that were never read before, one at a time.
+  void Miss(int times) {
+    for (int i = 0; i < times; ++i) {
+      Get("missing" + std::to_string(++misses_));
+      world_.Settle();
+    }
+  }
+  // Returns whether a get of the key "a" was answered on the loop.
+  bool GetOnLoop() {
+    const std::uint64_t id = Get("a");
+    const bool on_loop = world_.Answered(id);
+    world_.Settle();
+    EXPECT_EQ(ValueOf(id), "old");
+    return on_loop;
+  }
   void TearDown() override {
     world_.Settle();
     EXPECT_TRUE(world_.calls.idle());
@@ -35,6 +51,7 @@ class ColdReadsTest : public ::testing::Test {
   }
 
   testing::CallWorld world_;
+  int misses_ = 0;
 };
 
 TEST_F(ColdReadsTest, AMissGoesToThePoolAndAHitIsAnsweredAtOnce) {
@@ -44,6 +61,30 @@ TEST_F(ColdReadsTest, AMissGoesToThePoolAndAHitIsAnsweredAtOnce) {
   EXPECT_EQ(ValueOf(miss), "old");
   EXPECT_EQ(ValueOf(Get("a")), "old");
   EXPECT_EQ(world_.stats.counters["cold_reads"], 1U);
+}
+
+TEST_F(ColdReadsTest, AfterManyMissesGetsSkipTheCacheUntilItIsWarmAgain) {
+  ASSERT_FALSE(GetOnLoop());
+  Miss(100 * MissPredictor::kThreshold);
+  int skipped = 0;
+  for (int i = 0; i < 3 * MissPredictor::kProbeInterval; ++i) skipped += GetOnLoop() ? 0 : 1;
+  EXPECT_GE(skipped, 2 * (MissPredictor::kProbeInterval - 1));
+  for (int i = 0; i < MissPredictor::kProbeInterval; ++i) EXPECT_TRUE(GetOnLoop());
+}
+
+TEST_F(ColdReadsTest, AModestHitRateKeepsHitsOnTheLoop) {
+  ASSERT_FALSE(GetOnLoop());
+  for (int i = 0; i < MissPredictor::kThreshold; ++i) {
+    Miss(MissPredictor::kMissesPerHit);
+    ASSERT_TRUE(GetOnLoop()) << i;
+  }
+}
+
+TEST_F(ColdReadsTest, AHitNeverWaitsForASlot) {
+  ASSERT_FALSE(GetOnLoop());
+  Miss(2 * MissPredictor::kThreshold);
+  FillSlots();
+  for (int i = 0; i < MissPredictor::kProbeInterval; ++i) EXPECT_TRUE(world_.Answered(Get("a")));
 }
 
 TEST_F(ColdReadsTest, ARunningReadSeesTheMomentOfItsChecks) {

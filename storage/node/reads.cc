@@ -59,9 +59,16 @@ void Reads::Get(CallTicket ticket, const v1::Call& call) {
   const bucket::StateMachine& state = host_.State();
   Result<bucket::GetRead> read = state.PlanGet(ticket.value, args, state.ShardingKeyOf(call));
   if (!read.ok()) return owner_.Finish(ticket, read.status(), {});
-  const Result<v1::GetResult> result = read->Run({host_.Store(), store::ReadMode::kCached});
-  if (result.ok()) return owner_.Finish(ticket, OkStatus(), result->SerializeAsString());
-  if (!store::IsWouldBlock(result.status())) return owner_.Finish(ticket, result.status(), {});
+  // A get that the cache can answer must never wait for a slot.
+  if (!cold_.HasSlot() || !misses_.NextSkips()) {
+    const Result<v1::GetResult> result = read->Run({host_.Store(), store::ReadMode::kCached});
+    if (result.ok()) {
+      misses_.RecordHit();
+      return owner_.Finish(ticket, OkStatus(), result->SerializeAsString());
+    }
+    if (!store::IsWouldBlock(result.status())) return owner_.Finish(ticket, result.status(), {});
+    misses_.RecordMiss();
+  }
   if (!cold_.HasSlot()) return cold_.Wait(std::move(ticket));
   stats_.Count("cold_reads");
   cold_.Start(std::move(ticket),

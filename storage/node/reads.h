@@ -1,5 +1,5 @@
 // Executes get and scan. A read runs on the event loop if the cache holds all that it needs, and
-// otherwise in the read pool.
+// otherwise in the read pool. While nearly all gets miss the cache, most go straight to the pool.
 //
 // A read in the pool uses a snapshot of the moment at which the owner checked the call. Its result
 // is therefore the one that it would have had on the loop, even if the bucket has moved since.
@@ -12,6 +12,7 @@
 #include "etalon/v1/call.pb.h"
 #include "storage/node/call_host.h"
 #include "storage/node/cold_reads.h"
+#include "storage/node/miss_predictor.h"
 #include "storage/node/proposals.h"
 #include "storage/node/scans.h"
 #include "storage/node/stats.h"
@@ -44,6 +45,7 @@ class Reads {
   Stats& stats_;
   Scans scans_;
   ColdReads cold_;
+  MissPredictor misses_;
 };
 
 }  // namespace etalon::storage
