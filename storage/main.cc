@@ -80,6 +80,8 @@ Status ApplyBudget(Flags* flags) {
   flags->rocksdb = {.root = flags->data,
                     .write_buffer_bytes = budget.write_buffer_bytes,
                     .block_cache_bytes = budget.block_cache_bytes,
+                    // Deletions reach the tables with checkpoints, so this exceeds their interval.
+                    .reclaim_delay = node.checkpoint_every * 3 / 2,
                     .max_open_tables = budget.max_open_tables,
                     .compaction_threads = budget.compaction_threads,
                     .nice_compactions = true};

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "engine/store/data_bytes.h"
 #include "engine/store/keys.h"
 #include "proto/wire.h"
 
@@ -304,9 +305,8 @@ std::map<ShardUid, OrderTaker::Route>::iterator OrderTaker::NextRoute() {
 }
 
 std::uint64_t OrderTaker::SetSize(std::uint64_t slots) const {
-  const store::KeyRange all = store::DataRange();
   const std::uint64_t rows = std::max<std::uint64_t>(1, state_.rows().size());
-  const std::uint64_t bytes = store_.ApproximateBytes(all.begin, all.end) / rows;  // of a bucket
+  const std::uint64_t bytes = store::LiveDataBytes(store_) / rows;  // of a bucket
   const std::uint64_t fit = std::clamp<std::uint64_t>(kSetBytes / (bytes + 1), 1, kSetBuckets);
   return std::min(fit, (Left() + slots - 1) / slots);  // all slots have something to do
 }
@@ -378,8 +378,7 @@ v1::BalanceReport OrderTaker::Report(std::uint64_t number) const {
   report.set_sending(static_cast<std::uint32_t>(state_.outgoing().size()));
   report.set_receiving(static_cast<std::uint32_t>(state_.incoming().size()));
   report.set_settings_version(state_.settings().version());
-  const store::KeyRange all = store::DataRange();
-  report.set_store_bytes(store_.ApproximateBytes(all.begin, all.end));
+  report.set_store_bytes(store::LiveDataBytes(store_));
   report.set_unsettled(!state_.outgoing().empty() || !state_.incoming().empty());
   for (const auto& [id, x] : state_.outgoing()) {
     const std::optional<bucket::Row> row = state_.FindRow(x.set.front().bucket);

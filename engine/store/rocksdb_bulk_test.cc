@@ -1,5 +1,7 @@
 // Sorted runs go straight into the deepest level.
 #include <rocksdb/db.h>
+#include <rocksdb/sst_file_reader.h>
+#include <rocksdb/table_properties.h>
 
 #include <cstdint>
 #include <memory>
@@ -47,6 +49,29 @@ class BulkTest : public RocksDbStoreTest {
     return {};
   }
 
+  // Writes a bulk table of 1,000 values. Those in [from, to) are compressible, the others random.
+  rocksdb::TableProperties BulkTableWithTextIn(int from, int to) {
+    harness_.fs().SetStuck(FaultyFs::Stuck::kCompactions);
+    SortedRun run;
+    for (int i = 0; i < 1000; ++i) {
+      run.Add(KeyAt(i), from <= i && i < to ? std::string(1000, 't') : Noise(1000));
+    }
+    Batch batch;
+    batch.PutRun(std::move(run));
+    Write(std::move(batch));
+    EXPECT_TRUE(Checkpoint().ok());
+    EXPECT_TRUE(Dump(*store_) == model_);
+    rocksdb::TableProperties largest;
+    for (const auto& path : FilesWith(".sst")) {
+      rocksdb::SstFileReader reader({});
+      if (!reader.Open(path).ok()) continue;  // The output of the stuck compaction is empty.
+      const auto table = reader.GetTableProperties();
+      if (table->num_entries > largest.num_entries) largest = *table;
+    }
+    harness_.fs().SetStuck(FaultyFs::Stuck::kNobody);
+    return largest;
+  }
+
   Model model_;
   int next_ = 0;
 };
@@ -67,6 +92,16 @@ TEST_F(BulkTest, ARunIntoADeletedRangeNeedsNoCompaction) {
   harness_.fs().SetStuck(FaultyFs::Stuck::kNobody);
   ASSERT_TRUE(Reopen().ok());
   EXPECT_TRUE(Dump(*store_) == model_);
+}
+
+TEST_F(BulkTest, RandomValuesAreNotCompressed) {
+  EXPECT_EQ(BulkTableWithTextIn(0, 0).compression_name, "NoCompression");
+}
+
+TEST_F(BulkTest, ACompressibleTenthAnywhereInTheTableIsCompressed) {
+  const rocksdb::TableProperties table = BulkTableWithTextIn(800, 900);
+  EXPECT_EQ(table.compression_name, "LZ4");
+  EXPECT_LT(table.data_size, table.raw_value_size / 100 * 95);
 }
 
 TEST_F(BulkTest, RangeDeletionsAlwaysGetASequenceNumber) {

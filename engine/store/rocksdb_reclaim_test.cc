@@ -1,9 +1,11 @@
 // The disk space of deleted ranges comes back, and nothing else is lost.
+#include <chrono>
 #include <cstdint>
 #include <filesystem>
 #include <string>
 #include <utility>
 
+#include "engine/store/data_bytes.h"
 #include "engine/store/testing/rocksdb_fixture.h"
 #include "engine/store/testing/tables.h"
 #include "env/posix/becomes_true.h"
@@ -28,7 +30,7 @@ class ReclaimTest : public RocksDbStoreTest {
 
   // Evenly spread, like the keys of buckets.
   static std::string KeyAt(int number) {
-    std::string key = "k";
+    std::string key = DataRange().begin;
     PutBe32(&key, static_cast<std::uint32_t>(number));
     return key;
   }
@@ -41,6 +43,17 @@ class ReclaimTest : public RocksDbStoreTest {
     Batch batch;
     batch.DeleteRange(KeyAt(from), KeyAt(to));
     Commit(std::move(batch));
+  }
+  // Deletes 16 % of the records. No range covers a whole table, and level 0 does not fill up.
+  void DropInStepsDuringTheDelay() {
+    RocksDbOptions options = harness_.SmallOptions();
+    options.reclaim_delay = std::chrono::hours(1);
+    ASSERT_TRUE(ReopenWith(options).ok());
+    for (int step = 1; step <= 8; ++step) {
+      Drop(step * 1000, step * 1000 + 200);
+      ASSERT_TRUE(
+          BecomesTrue([&] { return Gauge("garbage_bytes") > (step - 0.5) * 0.02 * kBytes; }));
+    }
   }
   void ExpectShrinksTo(double share) {
     EXPECT_TRUE(BecomesTrue([&] { return static_cast<double>(TableBytes()) < share * kBytes; }))
@@ -64,6 +77,34 @@ TEST_F(ReclaimTest, WholeTablesGoWithoutACompactionAndNewerRecordsStay) {
   harness_.Crash();
   ASSERT_TRUE(Reopen().ok());
   EXPECT_TRUE(Dump(*store_) == model_);
+}
+
+TEST_F(ReclaimTest, CompactionsWaitForFurtherDeletionsUntilTheDiskIsShortOfSpace) {
+  ASSERT_NO_FATAL_FAILURE(DropInStepsDuringTheDelay());
+  EXPECT_GT(TableBytes(), kBytes);
+  harness_.fs().SetRoom(static_cast<std::int64_t>(kBytes));
+  ExpectShrinksTo(0.95);
+}
+
+TEST_F(ReclaimTest, ARequestForSpaceEndsTheDelay) {
+  ASSERT_NO_FATAL_FAILURE(DropInStepsDuringTheDelay());
+  store_->CompactDeletions();
+  ExpectShrinksTo(0.95);
+}
+
+TEST_F(ReclaimTest, WaitingGarbageIsNoLiveData) {
+  ASSERT_NO_FATAL_FAILURE(DropInStepsDuringTheDelay());
+  EXPECT_NEAR(static_cast<double>(LiveDataBytes(*store_)) / static_cast<double>(TableBytes()), 0.84,
+              0.03);
+}
+
+TEST_F(ReclaimTest, CompactionsStartAfterTheDelayWithoutFurtherWrites) {
+  RocksDbOptions options = harness_.SmallOptions();
+  options.reclaim_delay = std::chrono::milliseconds(200);
+  ASSERT_TRUE(ReopenWith(options).ok());
+  const auto before = static_cast<double>(TableBytes());
+  Drop(100, 500);
+  ExpectShrinksTo(before / kBytes - 0.03);
 }
 
 TEST_F(ReclaimTest, ASnapshotKeepsItsRecordsUntilItEnds) {

@@ -23,8 +23,11 @@ constexpr std::uint64_t kTablesPerCompaction = 12;
 
 }  // namespace
 
-Reclaimer::Reclaimer(rocksdb::DB& db, TableCatalog& catalog, std::uint64_t min_bytes)
-    : db_(db), catalog_(catalog), min_bytes_(min_bytes), thread_([this] { Run(); }) {}
+Reclaimer::Reclaimer(rocksdb::DB& db, TableCatalog& catalog, std::uint64_t min_bytes,
+                     Duration delay)
+    : db_(db), catalog_(catalog), min_bytes_(min_bytes), delay_(delay), thread_([this] {
+        Run();
+      }) {}
 
 Reclaimer::~Reclaimer() {
   catalog_.Close();
@@ -49,7 +52,14 @@ bool Reclaimer::Step(const TableList& tables) {
   garbage_bytes_ = plan.garbage_bytes + plan.held_bytes;
   // A compaction would read these tables, so it waits until they are gone.
   if (!plan.dead.empty()) return !RemoveDeadTables(plan);
-  if (plan.garbage_bytes == 0 || plan.garbage_bytes < min_bytes_) return plan.held_bytes > 0;
+  const auto worthwhile = [this](const ReclaimPlan::Source& s) { return IsWorthCompacting(s); };
+  if (plan.garbage_bytes == 0 || plan.garbage_bytes < min_bytes_ ||
+      std::none_of(plan.sources.begin(), plan.sources.end(), worthwhile)) {
+    delay_.Reset();
+    skips_delay_ = false;
+    return plan.held_bytes > 0;
+  }
+  if (!skips_delay_ && AwaitsMoreGarbage(plan)) return true;
   // RocksDB marks no table of the last level that is in use.
   for (const ReclaimPlan::Source& source : plan.sources) {
     if (source.table->level == tables.back().level && IsWorthCompacting(source)) {
@@ -89,6 +99,14 @@ bool Reclaimer::RemoveDeadTables(const ReclaimPlan& plan) {
   });
   if (removed) catalog_.Refresh(db_);
   return removed;
+}
+
+bool Reclaimer::AwaitsMoreGarbage(const ReclaimPlan& plan) {
+  ReclaimDelay::Usage usage{.garbage_bytes = plan.garbage_bytes,
+                            .table_bytes = catalog_.table_bytes()};
+  rocksdb::Env& env = *db_.GetEnv();
+  if (!env.GetFreeSpace(db_.GetName(), &usage.free_bytes).ok()) usage.free_bytes = 0;
+  return delay_.ShouldWait(SteadyTime(Duration(env.NowNanos())), usage);
 }
 
 bool Reclaimer::IsWorthCompacting(const ReclaimPlan::Source& source) const {

@@ -15,6 +15,8 @@
 #include <thread>
 #include <utility>
 
+#include "common/time.h"
+#include "engine/store/reclaim_delay.h"
 #include "engine/store/rocksdb_catalog.h"
 #include "engine/store/table_list.h"
 
@@ -22,9 +24,9 @@ namespace etalon::store {
 
 class Reclaimer {
  public:
-  // Starts a thread. Less garbage than `min_bytes` is not worth a compaction. `db` and `catalog`
-  // outlive the reclaimer.
-  Reclaimer(rocksdb::DB& db, TableCatalog& catalog, std::uint64_t min_bytes);
+  // Starts a thread. Less garbage than `min_bytes` is not worth a compaction. For `delay`, see
+  // ReclaimDelay. `db` and `catalog` outlive the reclaimer.
+  Reclaimer(rocksdb::DB& db, TableCatalog& catalog, std::uint64_t min_bytes, Duration delay);
   // Closes the catalog and waits for the thread.
   ~Reclaimer();
   Reclaimer(const Reclaimer&) = delete;
@@ -34,6 +36,8 @@ class Reclaimer {
 
   // The estimated bytes of deleted ranges that are still on the disk.
   std::uint64_t garbage_bytes() const { return garbage_bytes_; }
+  // Compacts the present garbage without waiting for more. Thread-safe.
+  void SkipDelay() { skips_delay_ = true; }
 
  private:
   void Run();
@@ -42,6 +46,7 @@ class Reclaimer {
   std::uint64_t OldestSnapshot() const;
   // Returns whether any table was removed.
   bool RemoveDeadTables(const ReclaimPlan& plan);
+  bool AwaitsMoreGarbage(const ReclaimPlan& plan);
   bool IsWorthCompacting(const ReclaimPlan::Source& source) const;
   // Waits for the compaction, and returns whether it succeeded.
   bool Rewrite(const TableInfo& table);
@@ -50,6 +55,8 @@ class Reclaimer {
   rocksdb::DB& db_;
   TableCatalog& catalog_;
   const std::uint64_t min_bytes_;
+  ReclaimDelay delay_;
+  std::atomic<bool> skips_delay_ = false;
   std::atomic<std::uint64_t> garbage_bytes_ = 0;
   std::set<std::pair<std::string, int>> marked_;  // Names and levels of the latest round.
   std::thread thread_;                            // Last, because it uses the other members.

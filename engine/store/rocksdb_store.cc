@@ -95,7 +95,8 @@ class RocksDbStore final : public Store {
         checkpoints_([this] { BeginCheckpoint(); }),
         writer_(std::in_place, database_, *monitors_.background, *monitors_.frontiers,
                 options_.min_bulk_bytes),
-        reclaimer_(std::in_place, *database_->db, *monitors_.catalog, options_.reclaim_bytes) {}
+        reclaimer_(std::in_place, *database_->db, *monitors_.catalog, options_.reclaim_bytes,
+                   options_.reclaim_delay) {}
 
   ~RocksDbStore() override { CloseDatabase(); }
 
@@ -177,6 +178,7 @@ class RocksDbStore final : public Store {
   }
 
   void CompactDeletions() override {
+    reclaimer_->SkipDelay();
     if (std::exchange(marking_, true)) return;
     OnFlusher([this] { return MarkTombstones(*database_->db); },
               [this](const rocksdb::Status&) { marking_ = false; });

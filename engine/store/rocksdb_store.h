@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 
+#include "common/time.h"
 #include "engine/store/store.h"
 #include "env/executor.h"
 
@@ -24,6 +25,8 @@ struct RocksDbOptions {
   std::size_t block_cache_bytes = 64u << 20;
   // Deleted ranges are compacted away once they take about this much of the disk.
   std::uint64_t reclaim_bytes = 64u << 20;
+  // Those compactions wait this long for further deletions. See reclaim_delay.h.
+  Duration reclaim_delay = Duration::zero();
   // The size of the tables that compactions write.
   std::uint64_t table_bytes = 64u << 20;
   // Sorted runs of at least this size get a table of their own. See checkpoint_plan.h.

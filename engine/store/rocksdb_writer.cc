@@ -12,6 +12,8 @@
 #include <string_view>
 #include <utility>
 
+#include "engine/store/rocksdb_compression.h"
+
 namespace etalon::store {
 namespace {
 
@@ -139,7 +141,11 @@ rocksdb::Status TableWriter::WriteAndIngest(const Delta& delta, bool older_snaps
 rocksdb::Status TableWriter::WriteFile(const Delta& delta, const TablePlan& plan,
                                        const std::string& path) const {
   const rocksdb::EnvOptions files(db_.GetDBOptions());
-  rocksdb::SstFileWriter table(files, db_.GetOptions(), db_.DefaultColumnFamily(),
+  rocksdb::Options options = db_.GetOptions();
+  if (plan.bulk && !IsCompressible(delta, plan, options.compression)) {
+    options.compression = options.bottommost_compression = rocksdb::kNoCompression;
+  }
+  rocksdb::SstFileWriter table(files, options, db_.DefaultColumnFamily(),
                                /*invalidate_page_cache=*/false);
   rocksdb::Status status = table.Open(path);
   Delta::Cursor record(delta);

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "engine/store/data_bytes.h"
 #include "engine/transfer/source_state.h"
 #include "proto/wire.h"
 
@@ -421,8 +422,7 @@ std::uint64_t Source::EstimateBytes(std::uint8_t level,
                                     const std::vector<std::uint32_t>& buckets) const {
   constexpr std::size_t kAskEach = 64;
   if (buckets.size() > kAskEach) {  // their share of everything
-    const store::KeyRange all = store::DataRange();
-    return store_.ApproximateBytes(all.begin, all.end) / state_.rows().size() * buckets.size();
+    return store::LiveDataBytes(store_) / state_.rows().size() * buckets.size();
   }
   std::uint64_t bytes = 0;
   for (const store::KeyRange& range : RangesOf(level, buckets, state_.bucket_count())) {

@@ -7,6 +7,7 @@
 #include "engine/bucket/meta_codec.h"
 #include "engine/bucket/request_ids.h"
 #include "engine/bucket/topology_rules.h"
+#include "engine/store/data_bytes.h"
 #include "engine/store/keys.h"
 #include "proto/wire.h"
 #include "storage/node/alerts.h"
@@ -439,8 +440,7 @@ v1::InfoResponse Admin::Info() const {
   }
   for (auto& transfer : shard_.resharding().Transfers()) *out.add_transfers() = std::move(transfer);
   for (const auto& [name, task] : state.splits()) *out.add_splits() = bucket::ToProto(task);
-  const auto data = store::DataRange();
-  out.set_store_bytes(shard_.store().ApproximateBytes(data.begin, data.end));
+  out.set_store_bytes(store::LiveDataBytes(shard_.store()));
   out.set_functions_version(state.settings().functions().version());
   out.set_refs_ro(shard_.calls().scans().refs() +
                   shard_.calls().functions().refs().Count(/*read_only=*/true));
