@@ -1,4 +1,4 @@
-// The size of a store's records, for decisions that must not count the buckets that have left.
+// The size of a store's records, excluding deleted ranges.
 #pragma once
 
 #include <algorithm>
@@ -10,6 +10,8 @@
 namespace etalon::store {
 
 // Estimates the bytes of all records, without the deleted ranges that are still on the disk.
+// A deletion counts from the next checkpoint on. A range that was deleted twice can lower the
+// estimate twice, until it is compacted.
 inline std::uint64_t LiveDataBytes(const Store& store) {
   const KeyRange all = DataRange();
   const std::uint64_t bytes = store.ApproximateBytes(all.begin, all.end);

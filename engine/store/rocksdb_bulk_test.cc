@@ -3,6 +3,7 @@
 #include <rocksdb/sst_file_reader.h>
 #include <rocksdb/table_properties.h>
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -49,12 +50,15 @@ class BulkTest : public RocksDbStoreTest {
     return {};
   }
 
-  // Writes a bulk table of 1,000 values. Those in [from, to) are compressible, the others random.
-  rocksdb::TableProperties BulkTableWithTextIn(int from, int to) {
+  // Writes a bulk table of 1,000 values. Those in [from, to) end in `text_bytes` of text.
+  rocksdb::TableProperties BulkTableWithTextIn(int from, int to, std::size_t text_bytes = 1000,
+                                               std::size_t bytes = 1000) {
     harness_.fs().SetStuck(FaultyFs::Stuck::kCompactions);
     SortedRun run;
     for (int i = 0; i < 1000; ++i) {
-      run.Add(KeyAt(i), from <= i && i < to ? std::string(1000, 't') : Noise(1000));
+      run.Add(KeyAt(i), from <= i && i < to
+                            ? Noise(bytes - text_bytes) + std::string(text_bytes, 't')
+                            : Noise(bytes));
     }
     Batch batch;
     batch.PutRun(std::move(run));
@@ -98,10 +102,14 @@ TEST_F(BulkTest, RandomValuesAreNotCompressed) {
   EXPECT_EQ(BulkTableWithTextIn(0, 0).compression_name, "NoCompression");
 }
 
-TEST_F(BulkTest, ACompressibleTenthAnywhereInTheTableIsCompressed) {
+TEST_F(BulkTest, ACompressibleTenthNearTheEndIsCompressed) {
   const rocksdb::TableProperties table = BulkTableWithTextIn(800, 900);
   EXPECT_EQ(table.compression_name, "LZ4");
   EXPECT_LT(table.data_size, table.raw_value_size / 100 * 95);
+}
+
+TEST_F(BulkTest, LargeValuesWithARandomStartAreCompressed) {
+  EXPECT_EQ(BulkTableWithTextIn(0, 1000, 8000, 20'000).compression_name, "LZ4");
 }
 
 TEST_F(BulkTest, RangeDeletionsAlwaysGetASequenceNumber) {

@@ -21,6 +21,7 @@ constexpr std::uint64_t kGroupBytes = std::uint64_t{8} << 10;
 
 using Sample = std::vector<std::pair<std::string, std::string>>;
 
+// Returns an empty sample if it would contain a record that is larger than a group.
 Sample TakeSample(const Delta& delta, const TablePlan& plan) {
   const std::uint64_t stride = delta.Bytes(plan.begin, plan.end) / kGroups + 1;
   Sample sample;
@@ -38,7 +39,8 @@ Sample TakeSample(const Delta& delta, const TablePlan& plan) {
       wanted = kGroupBytes;
     }
     if (wanted == 0) continue;
-    sample.emplace_back(record.key(), record.value().substr(0, kGroupBytes));
+    if (bytes > kGroupBytes) return {};
+    sample.emplace_back(record.key(), record.value());
     wanted -= std::min(wanted, bytes);
   }
   return sample;

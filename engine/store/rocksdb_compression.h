@@ -11,8 +11,8 @@
 
 namespace etalon::store {
 
-// False if `compression` saves less than 2 % on samples from all parts of the table. It uses no
-// disk, and the sample has a bounded size.
+// False if `compression` saves less than 2 % on samples from all parts of the table. True if a
+// sampled record exceeds 8 KiB, because a part of it says little about the rest. It uses no disk.
 bool IsCompressible(const Delta& delta, const TablePlan& plan,
                     rocksdb::CompressionType compression);
 

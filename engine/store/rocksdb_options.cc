@@ -19,7 +19,8 @@ namespace {
 
 // The table format, for checkpoints and compactions alike. RocksDB's defaults change between its
 // releases, and an older release takes a newer table for a damaged one, so a rollback would discard
-// healthy disks. Changing any of these needs a new data format.
+// healthy disks. Changing any of these needs a new data format. Every release can also read
+// tables without compression.
 constexpr std::uint32_t kTableFormatVersion = 5;
 constexpr rocksdb::ChecksumType kTableChecksum = rocksdb::kXXH3;
 constexpr rocksdb::CompressionType kTableCompression = rocksdb::kLZ4Compression;

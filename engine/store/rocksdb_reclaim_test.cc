@@ -92,7 +92,7 @@ TEST_F(ReclaimTest, ARequestForSpaceEndsTheDelay) {
   ExpectShrinksTo(0.95);
 }
 
-TEST_F(ReclaimTest, WaitingGarbageIsNoLiveData) {
+TEST_F(ReclaimTest, LiveDataBytesExcludesGarbage) {
   ASSERT_NO_FATAL_FAILURE(DropInStepsDuringTheDelay());
   EXPECT_NEAR(static_cast<double>(LiveDataBytes(*store_)) / static_cast<double>(TableBytes()), 0.84,
               0.03);

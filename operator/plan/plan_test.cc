@@ -282,6 +282,9 @@ TEST(Plan, ConditionsExplain) {
   for (std::uint32_t i = 0; i < 3; ++i) f.Info(i).set_free_bytes(70 << 20);
   EXPECT_THAT(f.Plan().report.Find("ScaleDownBlocked")->message,
               HasSubstr("180 MiB each, and the smallest volume has 170 MiB"));
+  for (std::uint32_t i = 0; i < 3; ++i) (*f.Info(i).mutable_gauges())["garbage_bytes"] = 5 << 20;
+  EXPECT_THAT(f.Plan().report.Find("ScaleDownBlocked")->message,
+              HasSubstr("the smallest volume has 175 MiB"));
 }
 
 TEST(Plan, CountsOfShardsAtDifferentLevelsCompare) {

@@ -102,8 +102,12 @@ std::string Planner::WhyNoRoom(const std::vector<ShardView*>& victims) {
                     [&](const ShardView* v) { return v->uid == shard.uid; }))
       continue;
     ++remaining;
-    smallest = std::min(smallest, shard.leader->free_bytes() + shard.leader->store_bytes() +
-                                      shard.leader->log_bytes());
+    // The space of buckets that have left is neither free nor part of the store's size yet.
+    const auto& gauges = shard.leader->gauges();
+    const double garbage = gauges.contains("garbage_bytes") ? gauges.at("garbage_bytes") : 0;
+    smallest =
+        std::min(smallest, shard.leader->free_bytes() + shard.leader->store_bytes() +
+                               shard.leader->log_bytes() + static_cast<std::uint64_t>(garbage));
   }
   const double needed =
       static_cast<double>(bytes) / static_cast<double>(remaining) * kCapacityFactor;
