@@ -1,0 +1,93 @@
+#!/usr/bin/env bash
+# Sourced by tests from the top of the source tree. Runs a local collection with the programs of the last release (`old`) or of
+# build/dev (`new`). When the test exits, it stops the collection and the process in `load`, and keeps `work` only after a failure.
+# shellcheck source=tests/long/released.sh
+. tests/long/released.sh
+# shellcheck disable=SC2034  # The tests use it.
+old=$released_bin
+new=$(realpath -e build/dev/bin)
+work=$(mktemp -d)
+data=$work/data
+base_port=$((12000 + RANDOM % 7000))
+operator=
+load=
+
+# json FILE EXPRESSION prints a Python expression over `j`, the content of a file in the data directory.
+json() {
+  python3 -c 'import json, sys; j = json.load(open(sys.argv[1])); print(eval(sys.argv[2]))' "$data/$1" "$2"
+}
+pids() { json endpoints.json '" ".join(str(p["pid"]) for p in j["storages"] + j["routers"])'; }
+condition() { json status.json "[c['status'] + ' ' + c['reason'] for c in j['conditions'] if c['type'] == '$1'][0]"; }
+ctl() { "$new/etalonctl" --data "$data" "$@"; }
+
+clean_up() {
+  local status=$? pid
+  set +e
+  [ -z "$load" ] || kill "$load"
+  [ -z "$operator" ] || stop_operator
+  for pid in $(pids); do
+    if grep -qsF "$data" "/proc/$pid/cmdline"; then kill -9 "$pid"; fi
+  done
+  if [ "$status" -eq 0 ]; then
+    rm -rf "$work"
+  else
+    tail -n 20 "$work"/*.log >&2
+    echo "FAILED; logs and data are in $work" >&2
+  fi
+}
+trap clean_up EXIT
+
+# is EXPECTED COMMAND... succeeds if the command prints exactly that.
+is() {
+  local found
+  found=$("${@:2}") || return
+  [ "$found" = "$1" ] || { echo "'${*:2}' printed '$found' instead of '$1'" >&2; return 1; }
+}
+await() {
+  local deadline=$((SECONDS + 300))
+  until "$@" >"$work/await.log" 2>&1; do
+    [ "$SECONDS" -lt "$deadline" ] || { cat "$work/await.log" "$data/status.json" >&2; return 1; }
+    sleep 0.5
+  done
+}
+
+# write_manifest SHARDS [LINE]. It always says 0.1.0, as released manifests do.
+write_manifest() {
+  cat >"$work/manifest.new" <<TEXT
+apiVersion: sharding.etalon.dev/v1alpha1
+kind: ShardedCollection
+metadata: {name: orders}
+spec:
+  version: 0.1.0
+  shardNum: $1
+  bucketCount: 60
+  replicasPerShard: 3
+  shardBy: {field: customer_id, type: String, hash: Crc32}
+  spaces: [{name: orders}, {name: accounts}]
+  ${2:-}
+TEXT
+  mv "$work/manifest.new" "$work/manifest.yaml"
+}
+stop_operator() {
+  kill "$operator"
+  wait "$operator"
+  operator=
+}
+# run_operator OPERATOR_DIR PROGRAMS_DIR replaces the running operator. Storages and routers keep running.
+run_operator() {
+  [ -z "$operator" ] || stop_operator
+  rm -f "$data/status.json"
+  "$1/etalon-operator" --manifest "$work/manifest.yaml" --data "$data" --bin-dir "$2" --base-port "$base_port" \
+    >>"$work/operator.log" 2>&1 3>&- &
+  operator=$!
+}
+# settled PROGRAMS_DIR SHARDS: the collection is ready, and every process runs a program from that directory.
+settled() {
+  local pid
+  is "$2" json status.json 'len(j["shards"])' || return
+  for pid in $(pids); do
+    is "$1" dirname "$(readlink "/proc/$pid/exe")" || return
+  done
+  is "True AsSpecified" condition Ready
+}
+say() { echo "[$SECONDS s] $*"; }
