@@ -10,12 +10,11 @@
 namespace etalon::store {
 
 // Estimates the bytes of all records, without the deleted ranges that are still on the disk.
-// A deletion counts from the next checkpoint on. A range that was deleted twice can lower the
-// estimate twice, until it is compacted.
+// A deletion counts from the next checkpoint on.
 inline std::uint64_t LiveDataBytes(const Store& store) {
   const KeyRange all = DataRange();
   const std::uint64_t bytes = store.ApproximateBytes(all.begin, all.end);
-  return bytes - std::min(bytes, static_cast<std::uint64_t>(store.Gauges()["garbage_bytes"]));
+  return bytes - std::min(bytes, store.GarbageBytes());
 }
 
 }  // namespace etalon::store

@@ -53,7 +53,7 @@ bool Reclaimer::Step(const TableList& tables) {
   // A compaction would read these tables, so it waits until they are gone.
   if (!plan.dead.empty()) return !RemoveDeadTables(plan);
   const auto worthwhile = [this](const ReclaimPlan::Source& s) { return IsWorthCompacting(s); };
-  if (plan.garbage_bytes == 0 || plan.garbage_bytes < min_bytes_ ||
+  if (plan.garbage_bytes < min_bytes_ ||
       std::none_of(plan.sources.begin(), plan.sources.end(), worthwhile)) {
     delay_.Reset();
     skips_delay_ = false;

@@ -161,6 +161,8 @@ class RocksDbStore final : public Store {
     return bytes;
   }
 
+  std::uint64_t GarbageBytes() const override { return reclaimer_->garbage_bytes(); }
+
   Status Health() const override {
     if (Status damage = database_->Damage(); !damage.ok()) return damage;
     if (Status failed = BackgroundError(); !failed.ok()) return failed;
@@ -193,7 +195,7 @@ class RocksDbStore final : public Store {
         {"table_bytes", catalog.table_bytes()},
         {"level0_files", catalog.level0_files()},
         {"compaction_debt_bytes", catalog.debt_bytes()},
-        {"garbage_bytes", reclaimer_->garbage_bytes()},
+        {"garbage_bytes", GarbageBytes()},
         {"cache_hits", monitors_.lookups->hits.load() + record_hits_},
         {"cache_misses", monitors_.lookups->misses.load()},
         {"cache_bytes", monitors_.cache->GetUsage() + records_.bytes()},

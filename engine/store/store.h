@@ -119,6 +119,9 @@ class Store {
   // counted or not. An empty `end` means no end.
   virtual std::uint64_t ApproximateBytes(std::string_view begin, std::string_view end) const = 0;
 
+  // Estimates how much of ApproximateBytes belongs to deleted ranges. It reads no file.
+  virtual std::uint64_t GarbageBytes() const { return 0; }
+
   // What the next Write or Checkpoint would meet, without doing it: ok, or the last failure that is
   // not healed yet. DATA_LOSS for good once any read, of a snapshot or iterator too, met damage.
   // RESOURCE_EXHAUSTED/OVERLOADED comes early: there is room left for writes that can no longer be
@@ -131,7 +134,8 @@ class Store {
 
   // Asks for the space of individually deleted records, which otherwise returns only with later
   // writes. It may rewrite the whole store in the background, so it is for a full disk. Each call
-  // starts one step, and does nothing if few deletions are left.
+  // starts one step, and does nothing if few deletions are left. It also ends the delay before
+  // deleted ranges are compacted.
   virtual void CompactDeletions() {}
 
   // Memory that snapshots cost because each has its own version of the index of recent writes. It

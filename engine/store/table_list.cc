@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <iterator>
+#include <map>
 #include <span>
+#include <utility>
 
 namespace etalon::store {
 namespace {
@@ -21,6 +23,26 @@ bool HidesWholeTable(const DeletedRange& range, const TableBounds& bounds) {
          bounds.sequence < range.sequence;
 }
 
+// The deletions that hide records of one table.
+struct Deletions {
+  std::vector<const DeletedRange*> all;
+  std::vector<const DeletedRange*> seen_by_all_snapshots;
+};
+
+// Ranges overlap if a bucket left, came back and left again before a compaction.
+std::uint64_t BytesInUnion(const TableInfo& table, std::vector<const DeletedRange*> ranges) {
+  std::sort(ranges.begin(), ranges.end(),
+            [](const auto* a, const auto* b) { return a->begin < b->begin; });
+  std::uint64_t bytes = 0;
+  std::string_view counted_until;
+  for (const DeletedRange* range : ranges) {
+    if (range->end <= counted_until) continue;
+    bytes += table.BytesIn(std::max<std::string_view>(range->begin, counted_until), range->end);
+    counted_until = range->end;
+  }
+  return bytes;
+}
+
 }  // namespace
 
 std::uint64_t TableInfo::BytesIn(std::string_view begin, std::string_view end) const {
@@ -30,6 +52,7 @@ std::uint64_t TableInfo::BytesIn(std::string_view begin, std::string_view end) c
 
 ReclaimPlan PlanReclaim(const TableList& tables, std::uint64_t oldest_snapshot) {
   ReclaimPlan plan;
+  std::map<const TableInfo*, Deletions> hidden;
   for (auto upper = tables.begin(); upper != tables.end(); ++upper) {
     if (upper->summary->deleted().empty()) continue;
     std::uint64_t garbage = 0;
@@ -38,17 +61,22 @@ ReclaimPlan PlanReclaim(const TableList& tables, std::uint64_t oldest_snapshot) 
       if (lower != upper && lower->level == upper->level && lower->level > 0) continue;
       const bool last_level = lower->level > 0 && lower->level == tables.back().level;
       for (const DeletedRange& range : RangesOver(upper->summary->deleted(), lower->bounds)) {
-        const std::uint64_t bytes = lower->BytesIn(range.begin, range.end);
-        if (range.sequence > oldest_snapshot) {
-          plan.held_bytes += bytes;
-          continue;
-        }
-        garbage += bytes;
+        Deletions& deletions = hidden[&*lower];
+        deletions.all.push_back(&range);
+        if (range.sequence > oldest_snapshot) continue;
+        deletions.seen_by_all_snapshots.push_back(&range);
+        garbage += lower->BytesIn(range.begin, range.end);
         if (last_level && HidesWholeTable(range, lower->bounds)) plan.dead.push_back(&*lower);
       }
     }
     if (garbage > 0) plan.sources.push_back({&*upper, garbage});
+  }
+  for (auto& [table, deletions] : hidden) {
+    const bool held = deletions.all.size() > deletions.seen_by_all_snapshots.size();
+    const std::uint64_t garbage = BytesInUnion(*table, std::move(deletions.seen_by_all_snapshots));
     plan.garbage_bytes += garbage;
+    if (!held) continue;
+    plan.held_bytes += std::max(BytesInUnion(*table, std::move(deletions.all)), garbage) - garbage;
   }
   // Several deletions may hide the same table.
   std::sort(plan.dead.begin(), plan.dead.end());

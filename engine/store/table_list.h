@@ -36,8 +36,9 @@ struct ReclaimPlan {
   std::vector<Source> sources;
   // Tables of the last level in which every record is deleted. They can simply be removed.
   std::vector<const TableInfo*> dead;
-  std::uint64_t garbage_bytes = 0;  // The sum over `sources`.
-  std::uint64_t held_bytes = 0;     // Deleted, but still visible to a snapshot.
+  // Counts each record once, even if several `sources` hide it.
+  std::uint64_t garbage_bytes = 0;
+  std::uint64_t held_bytes = 0;  // Deleted, but still visible to a snapshot.
 };
 
 // Finds the records that range deletions hide from every snapshot. Records that were written to a

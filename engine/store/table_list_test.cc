@@ -65,5 +65,27 @@ TEST(ReclaimPlanTest, OnlyOlderTablesAreGarbageAndOnlyTheLastLevelIsRemoved) {
   EXPECT_EQ(held.held_bytes, plan.garbage_bytes);
 }
 
+TEST(ReclaimPlanTest, ARecordThatIsDeletedTwiceCountsOnce) {
+  const TableList twice = {TableOf(4, {"b", "p", 9}, {{"b", "p", 9}}),
+                           TableOf(5, {"a", "z", 7}, {{"a", "z", 7}}),
+                           TableOf(6, {"d", "k", 0}, {})};
+  const std::uint64_t between = twice[1].BytesIn("b", "p");
+
+  const ReclaimPlan plan = PlanReclaim(twice, 9);
+  EXPECT_EQ(plan.sources.size(), 2U);
+  EXPECT_EQ(plan.garbage_bytes, between + 1000);
+
+  const ReclaimPlan held = PlanReclaim(twice, 7);
+  EXPECT_EQ(held.garbage_bytes, 1000U);
+  EXPECT_EQ(held.held_bytes, between);
+}
+
+TEST(ReclaimPlanTest, TheOverlapOfTwoDeletionsCountsOnce) {
+  const TableList tables = {TableOf(4, {"e", "z", 9}, {{"e", "z", 9}}),
+                            TableOf(5, {"a", "l", 7}, {{"a", "l", 7}}),
+                            TableOf(6, {"d", "p", 0}, {})};
+  EXPECT_NEAR(PlanReclaim(tables, 9).garbage_bytes, tables[1].BytesIn("e", "z") + 1000, 1);
+}
+
 }  // namespace
 }  // namespace etalon::store

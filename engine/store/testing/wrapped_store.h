@@ -32,6 +32,7 @@ class WrappedStore : public Store {
   std::uint64_t ApproximateBytes(std::string_view begin, std::string_view end) const override {
     return store_->ApproximateBytes(begin, end);
   }
+  std::uint64_t GarbageBytes() const override { return store_->GarbageBytes(); }
   Status Health() const override { return store_->Health(); }
 
  private:
