@@ -115,7 +115,7 @@ KeyRead ReadResults(const bucket::RequestIds& requests, std::span<const std::str
 
 std::vector<std::string> ResultWalk::Next(LogTime now) {
   std::vector<std::string> keys;
-  while (keys.size() < kChunkRecords && !done()) {
+  while (keys.size() < kBatchKeys && !done()) {
     if (!walk_) {
       walk_.emplace(requests_, ranges_.front());
       ranges_ = ranges_.subspan(1);

@@ -20,7 +20,9 @@ namespace etalon::transfer {
 // applied.
 inline constexpr std::size_t kChunkBytes = 512 << 10;
 // At most. Small ones take their time by their number, not by their bytes.
-inline constexpr int kChunkRecords = 1024;
+inline constexpr int kChunkRecords = 4096;
+// The most keys of forwarded writes or of results that one step takes. The event loop handles each.
+inline constexpr int kBatchKeys = 1024;
 
 struct Piece {
   std::string payload;  // serialized v1::ChunkPayload
@@ -72,7 +74,7 @@ class ResultWalk {
   ResultWalk(const bucket::RequestIds& requests, std::span<const store::KeyRange> ranges)
       : requests_(requests), ranges_(ranges) {}
 
-  // The store keys of up to kChunkRecords more results. Fewer only at the end.
+  // The store keys of up to kBatchKeys more results. Fewer only at the end.
   std::vector<std::string> Next(LogTime now);
   bool done() const { return !walk_ && ranges_.empty(); }
 

@@ -84,6 +84,11 @@ TEST_F(Chunks, OfSmallRecordsAreBoundedByTheirNumber) {
   EXPECT_EQ(chunks[1].records_size(), 1);
 }
 
+TEST_F(Chunks, RecordsOf100BytesFillMostOfAChunk) {
+  for (int i = 0; i < 5000; ++i) Put(1, std::to_string(i), std::string(100, 'v'));
+  EXPECT_GT(Read({1}).front().ByteSizeLong(), kChunkBytes * 3 / 4);
+}
+
 TEST_F(Chunks, EachPieceEndsWhereTheNextBegins) {
   std::vector<std::string> keys;
   for (const std::uint64_t bucket : {1u, 3u}) {
@@ -147,12 +152,12 @@ TEST_F(Chunks, ResultsOfRequestIdsCarryWhatIsLeftOfTheirLife) {
 }
 
 TEST_F(Chunks, NoResultIsLostBetweenTwo) {
-  for (int i = 0; i <= kChunkRecords; ++i) requests_.Put(Request(1, i), LogTime(1), "");
+  for (int i = 0; i <= kBatchKeys; ++i) requests_.Put(Request(1, i), LogTime(1), "");
   const auto ranges = RangesOf(0, {1}, kBuckets);
   ResultWalk walk(requests_, ranges);
-  EXPECT_EQ(walk.Next({}).size(), std::size_t{kChunkRecords});
+  EXPECT_EQ(walk.Next({}).size(), std::size_t{kBatchKeys});
   EXPECT_FALSE(walk.done());
-  EXPECT_EQ(walk.Next({}), std::vector{bucket::StoreKey(Request(1, kChunkRecords))});
+  EXPECT_EQ(walk.Next({}), std::vector{bucket::StoreKey(Request(1, kBatchKeys))});
   EXPECT_TRUE(walk.done());
 }
 

@@ -16,7 +16,7 @@ constexpr std::uint64_t kResultBytes = 40;
 // Moves keys from the front of `from` until `to` holds a chunk's worth.
 template <class Set>
 void MoveKeys(Set* from, std::vector<std::string>* to) {
-  while (!from->empty() && to->size() < kChunkRecords) {
+  while (!from->empty() && to->size() < kBatchKeys) {
     to->push_back(std::move(from->extract(from->begin()).value()));
   }
 }
@@ -129,7 +129,7 @@ Result<Copier::Step> Copier::Advance(const Allowance& allowance) {
         return slice.ok() ? Read(*std::move(slice)) : Read(slice.status());
       });
     }
-    const bool many = noted_records_.size() + noted_results_.size() >= kChunkRecords;
+    const bool many = noted_records_.size() + noted_results_.size() >= kBatchKeys;
     began = allowance.round && (can_copy || many || (allowance.small_round && has_notes()));
     if (began) BeginRound();
   }
