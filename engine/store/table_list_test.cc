@@ -84,7 +84,8 @@ TEST(ReclaimPlanTest, TheOverlapOfTwoDeletionsCountsOnce) {
   const TableList tables = {TableOf(4, {"e", "z", 9}, {{"e", "z", 9}}),
                             TableOf(5, {"a", "l", 7}, {{"a", "l", 7}}),
                             TableOf(6, {"d", "p", 0}, {})};
-  EXPECT_NEAR(PlanReclaim(tables, 9).garbage_bytes, tables[1].BytesIn("e", "z") + 1000, 1);
+  const std::uint64_t last = PlanReclaim(tables, 9).garbage_bytes - tables[1].BytesIn("e", "z");
+  EXPECT_THAT(last, ::testing::AnyOf(999U, 1000U));  // Each part is rounded down.
 }
 
 }  // namespace
