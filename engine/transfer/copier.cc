@@ -13,7 +13,7 @@ namespace {
 constexpr std::uint64_t kNoteOverhead = 96;
 constexpr std::uint64_t kResultBytes = 40;
 
-// Moves keys from the front of `from` until `to` holds a chunk's worth.
+// Moves keys from the front of `from` until `to` holds a full batch.
 template <class Set>
 void MoveKeys(Set* from, std::vector<std::string>* to) {
   while (!from->empty() && to->size() < kBatchKeys) {
