@@ -116,6 +116,10 @@ std::string_view ReasonName(Reason reason) {
       return "FUNCTION_FAILED";
     case Reason::kFunctionLimit:
       return "FUNCTION_LIMIT";
+    case Reason::kRequestExpired:
+      return "REQUEST_EXPIRED";
+    case Reason::kClockSkew:
+      return "CLOCK_SKEW";
   }
   return "UNKNOWN";
 }

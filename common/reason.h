@@ -71,6 +71,10 @@ enum class Reason : std::uint16_t {
   kFunctionFailed = 134,
   // A stored function exceeded its limit of steps, time, memory or result size.
   kFunctionLimit = 135,
+  // The request ID's expiry has passed. The hint's number is the collection time in milliseconds.
+  kRequestExpired = 136,
+  // The request ID's expiry is too far ahead. The hint is the same.
+  kClockSkew = 137,
 };
 
 // "WRONG_BUCKET"; "UNKNOWN" for a number that this program does not know.

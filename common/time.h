@@ -2,7 +2,9 @@
 // (env/clock.h).
 #pragma once
 
+#include <algorithm>
 #include <chrono>
+#include <cstdint>
 
 namespace etalon {
 
@@ -17,6 +19,29 @@ struct SteadyTimeline {
   static constexpr bool is_steady = true;
 };
 using SteadyTime = SteadyTimeline::time_point;
+
+// Time since 1970, UTC. Its zero stands for an unknown time.
+struct UnixTimeline {
+  using duration = std::chrono::microseconds;
+  using rep = duration::rep;
+  using period = duration::period;
+  using time_point = std::chrono::time_point<UnixTimeline>;
+  static constexpr bool is_steady = false;
+};
+using UnixTime = UnixTimeline::time_point;
+
+// Conversions for message fields. Absurd values are clamped, so that arithmetic cannot overflow.
+inline constexpr std::uint64_t kMaxUnixMicros = std::uint64_t{1} << 61;
+constexpr UnixTime FromUnixMicros(std::uint64_t micros) {
+  return UnixTime(std::chrono::microseconds(std::min(micros, kMaxUnixMicros)));
+}
+constexpr UnixTime FromUnixMillis(std::uint64_t millis) {
+  return FromUnixMicros(std::min(millis, kMaxUnixMicros / 1000) * 1000);
+}
+constexpr std::uint64_t UnixMicros(UnixTime time) {
+  return static_cast<std::uint64_t>(std::max(time, UnixTime()).time_since_epoch().count());
+}
+constexpr std::uint64_t UnixMillis(UnixTime time) { return UnixMicros(time) / 1000; }
 
 // A moment by which something must be done; passed down instead of a time-out.
 class Deadline {

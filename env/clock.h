@@ -9,6 +9,8 @@ class Clock {
  public:
   virtual ~Clock() = default;
   virtual SteadyTime Now() const = 0;
+  // The node's wall clock, which may be wrong and may jump. Zero if it has none.
+  virtual UnixTime WallNow() const { return {}; }
 };
 
 }  // namespace etalon

@@ -73,6 +73,9 @@ Status WriteHeader(std::string_view function, const Request& request, pbf_writer
       out.add_fixed64(v1::RequestId::kClientFieldNumber, id.client());
       out.add_uint64(v1::RequestId::kSequenceFieldNumber, id.sequence());
       out.add_uint32(v1::RequestId::kTtlMillisFieldNumber, id.ttl_millis());
+      if (id.expires_at_millis() != 0) {
+        out.add_uint64(v1::RequestId::kExpiresAtMillisFieldNumber, id.expires_at_millis());
+      }
     }
   }
   pbf_writer target(call, v1::ClientCall::kTargetFieldNumber);
@@ -343,6 +346,10 @@ api::v1::Error ToApiError(const Status& failure) {
   error.set_message(ShortErrorText(valid.message()));
   if (failure.reason() == Reason::kConditionFailed && failure.hint().number) {
     (*error.mutable_metadata())["condition"] = std::to_string(*failure.hint().number);
+  }
+  if ((failure.reason() == Reason::kRequestExpired || failure.reason() == Reason::kClockSkew) &&
+      failure.hint().number) {
+    (*error.mutable_metadata())["time_millis"] = std::to_string(*failure.hint().number);
   }
   if (failure.reason() == Reason::kFunctionFailed && !valid.hint().text().empty()) {
     (*error.mutable_metadata())["code"] = ShortErrorText(valid.hint().text());

@@ -8,6 +8,7 @@ namespace etalon {
 class PosixClock final : public Clock {
  public:
   SteadyTime Now() const override;
+  UnixTime WallNow() const override;
 };
 
 }  // namespace etalon

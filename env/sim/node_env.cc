@@ -23,6 +23,12 @@ SimClock::SimClock(const Events& events, Duration skew, std::int64_t drift_ppm)
                "a clock that drifts by more than a tenth");
 }
 
+UnixTime SimClock::WallNow() const {
+  constexpr UnixTime kStartOfWorld = FromUnixMillis(1'800'000'000'000);
+  return kStartOfWorld +
+         std::chrono::floor<UnixTime::duration>(events_.now().time_since_epoch() + wall_error_);
+}
+
 SteadyTime SimClock::ToLocal(SteadyTime world) const {
   if (world <= runs_from_) return local_;
   const std::int64_t ran = (world - runs_from_).count();

@@ -18,6 +18,9 @@ class SimClock final : public Clock {
   // drift_ppm: microseconds gained (or lost) per second; within +-100000.
   SimClock(const Events& events, Duration skew, std::int64_t drift_ppm);
   SteadyTime Now() const override { return ToLocal(events_.now()); }
+  // Follows the world's time exactly, apart from the error that is set.
+  UnixTime WallNow() const override;
+  void SetWallError(Duration ahead) { wall_error_ = ahead; }
 
   // Not for the time before the last Jump or Stop.
   SteadyTime ToLocal(SteadyTime world) const;
@@ -33,6 +36,7 @@ class SimClock final : public Clock {
   const std::int64_t drift_ppm_;
   SteadyTime runs_from_{};  // of the world; until then it shows local_
   SteadyTime local_;
+  Duration wall_error_{};
 };
 
 class SimExecutor final : public Executor {

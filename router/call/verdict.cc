@@ -62,6 +62,8 @@ Verdict Judge(const Status& status) {
     case Reason::kDeadlinePassed:
     case Reason::kQuarantined:
     case Reason::kBucketIsCorrupted:
+    case Reason::kRequestExpired:
+    case Reason::kClockSkew:
       return Verdict::kRefused;
     case Reason::kMoveToSelf:
     case Reason::kNoRouteToBucket:

@@ -199,12 +199,15 @@ func (*ShardingKey_RoutingValue) isShardingKey_Value() {}
 
 // Makes a write safe to retry: until the ID expires, a retry returns the first result.
 type RequestId struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Client        uint64                 `protobuf:"fixed64,1,opt,name=client,proto3" json:"client,omitempty"`                       // A random number chosen once per client. 0 means no request ID.
-	Sequence      uint64                 `protobuf:"varint,2,opt,name=sequence,proto3" json:"sequence,omitempty"`                    // Unique for each request of the client.
-	TtlMillis     uint32                 `protobuf:"varint,3,opt,name=ttl_millis,json=ttlMillis,proto3" json:"ttl_millis,omitempty"` // How long the result is kept. 0 means 60 s; the maximum is 600 s.
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Client    uint64                 `protobuf:"fixed64,1,opt,name=client,proto3" json:"client,omitempty"`                       // A random number that no other process uses. 0 means no request ID.
+	Sequence  uint64                 `protobuf:"varint,2,opt,name=sequence,proto3" json:"sequence,omitempty"`                    // Unique for each request of the client.
+	TtlMillis uint32                 `protobuf:"varint,3,opt,name=ttl_millis,json=ttlMillis,proto3" json:"ttl_millis,omitempty"` // How long the result is kept. 0 means 60 s; the maximum is 600 s.
+	// When the ID expires, in milliseconds since 1970: the time of its first use plus the TTL, the same in every attempt.
+	// From data format 6 on, a later attempt is never applied: it fails with REQUEST_EXPIRED. 0 means no such check.
+	ExpiresAtMillis uint64 `protobuf:"varint,4,opt,name=expires_at_millis,json=expiresAtMillis,proto3" json:"expires_at_millis,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *RequestId) Reset() {
@@ -254,6 +257,13 @@ func (x *RequestId) GetSequence() uint64 {
 func (x *RequestId) GetTtlMillis() uint32 {
 	if x != nil {
 		return x.TtlMillis
+	}
+	return 0
+}
+
+func (x *RequestId) GetExpiresAtMillis() uint64 {
+	if x != nil {
+		return x.ExpiresAtMillis
 	}
 	return 0
 }
@@ -1350,13 +1360,16 @@ func (x *CallResponse) GetResultJson() string {
 
 // The request of MapCall.
 type MapCallRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Function      string                 `protobuf:"bytes,1,opt,name=function,proto3" json:"function,omitempty"`                          // "module.function".
-	ArgsJson      string                 `protobuf:"bytes,2,opt,name=args_json,json=argsJson,proto3" json:"args_json,omitempty"`          // The function's argument as JSON. Empty means none.
-	Buckets       []uint32               `protobuf:"varint,3,rep,packed,name=buckets,proto3" json:"buckets,omitempty"`                    // Numbers below bucketCount. Empty means all.
-	Write         bool                   `protobuf:"varint,4,opt,name=write,proto3" json:"write,omitempty"`                               // Must be set for a read-write function.
-	RequestId     *RequestId             `protobuf:"bytes,5,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`       // Applies to each bucket separately. Recommended with write.
-	ResumeToken   []byte                 `protobuf:"bytes,6,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"` // Continues after the response with this token. Repeat the other fields.
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Function    string                 `protobuf:"bytes,1,opt,name=function,proto3" json:"function,omitempty"`                          // "module.function".
+	ArgsJson    string                 `protobuf:"bytes,2,opt,name=args_json,json=argsJson,proto3" json:"args_json,omitempty"`          // The function's argument as JSON. Empty means none.
+	Buckets     []uint32               `protobuf:"varint,3,rep,packed,name=buckets,proto3" json:"buckets,omitempty"`                    // Numbers below bucketCount. Empty means all.
+	Write       bool                   `protobuf:"varint,4,opt,name=write,proto3" json:"write,omitempty"`                               // Must be set for a read-write function.
+	RequestId   *RequestId             `protobuf:"bytes,5,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`       // Applies to each bucket separately. Recommended with write.
+	ResumeToken []byte                 `protobuf:"bytes,6,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"` // Continues after the response with this token. Repeat the other fields.
+	// Lets the router end the stream with `renew` before the request ID expires. Set it only if no other stream can have
+	// run the remaining buckets.
+	Renewable     bool `protobuf:"varint,7,opt,name=renewable,proto3" json:"renewable,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1431,6 +1444,13 @@ func (x *MapCallRequest) GetResumeToken() []byte {
 		return x.ResumeToken
 	}
 	return nil
+}
+
+func (x *MapCallRequest) GetRenewable() bool {
+	if x != nil {
+		return x.Renewable
+	}
+	return false
 }
 
 // The outcome of a map call on one bucket. A bucket that resharding has divided has one result for each part.
@@ -1534,9 +1554,11 @@ func (*MapResult_Error) isMapResult_Outcome() {}
 
 // Some results of a map call.
 type MapCallResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Results       []*MapResult           `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"`                            // In the order of the bucket numbers modulo bucketCount.
-	ResumeToken   []byte                 `protobuf:"bytes,2,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"` // Continues after these results on any router. Empty in the last response.
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Results     []*MapResult           `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"`                            // In the order of the bucket numbers modulo bucketCount.
+	ResumeToken []byte                 `protobuf:"bytes,2,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"` // Continues after these results on any router. Empty in the last response.
+	// The stream ends here and has started no bucket after the token. Resume with the same request ID and a new expiry.
+	Renew         bool `protobuf:"varint,3,opt,name=renew,proto3" json:"renew,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1585,6 +1607,13 @@ func (x *MapCallResponse) GetResumeToken() []byte {
 	return nil
 }
 
+func (x *MapCallResponse) GetRenew() bool {
+	if x != nil {
+		return x.Renew
+	}
+	return false
+}
+
 // A failure inside a stream, with the same content as a gRPC status and its ErrorInfo.
 type Error struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
@@ -1592,6 +1621,7 @@ type Error struct {
 	Reason  string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`   // The specific cause, such as "KEY_EXISTS". May be empty.
 	Message string                 `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"` // An explanation for people. The text may change between versions.
 	// "condition": the index of the condition that failed. "code": the error code that a stored function gave.
+	// "time_millis": the collection time of the shard that reports REQUEST_EXPIRED or CLOCK_SKEW.
 	Metadata      map[string]string `protobuf:"bytes,4,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2067,12 +2097,13 @@ const file_etalon_api_v1_store_proto_rawDesc = "" +
 	"\x04text\x18\x02 \x01(\tH\x00R\x04text\x12\x12\n" +
 	"\x03raw\x18\x03 \x01(\fH\x00R\x03raw\x12%\n" +
 	"\rrouting_value\x18\x04 \x01(\x04H\x00R\froutingValueB\a\n" +
-	"\x05value\"^\n" +
+	"\x05value\"\x8a\x01\n" +
 	"\tRequestId\x12\x16\n" +
 	"\x06client\x18\x01 \x01(\x06R\x06client\x12\x1a\n" +
 	"\bsequence\x18\x02 \x01(\x04R\bsequence\x12\x1d\n" +
 	"\n" +
-	"ttl_millis\x18\x03 \x01(\rR\tttlMillis\"l\n" +
+	"ttl_millis\x18\x03 \x01(\rR\tttlMillis\x12*\n" +
+	"\x11expires_at_millis\x18\x04 \x01(\x04R\x0fexpiresAtMillis\"l\n" +
 	"\vReadOptions\x12+\n" +
 	"\x04mode\x18\x01 \x01(\x0e2\x17.etalon.api.v1.ReadModeR\x04mode\x120\n" +
 	"\x14max_staleness_millis\x18\x02 \x01(\rR\x12maxStalenessMillis\"\xa3\x01\n" +
@@ -2151,7 +2182,7 @@ const file_etalon_api_v1_store_proto_rawDesc = "" +
 	"request_id\x18\x05 \x01(\v2\x18.etalon.api.v1.RequestIdR\trequestId\"/\n" +
 	"\fCallResponse\x12\x1f\n" +
 	"\vresult_json\x18\x01 \x01(\tR\n" +
-	"resultJson\"\xd5\x01\n" +
+	"resultJson\"\xf3\x01\n" +
 	"\x0eMapCallRequest\x12\x1a\n" +
 	"\bfunction\x18\x01 \x01(\tR\bfunction\x12\x1b\n" +
 	"\targs_json\x18\x02 \x01(\tR\bargsJson\x12\x18\n" +
@@ -2159,17 +2190,19 @@ const file_etalon_api_v1_store_proto_rawDesc = "" +
 	"\x05write\x18\x04 \x01(\bR\x05write\x127\n" +
 	"\n" +
 	"request_id\x18\x05 \x01(\v2\x18.etalon.api.v1.RequestIdR\trequestId\x12!\n" +
-	"\fresume_token\x18\x06 \x01(\fR\vresumeToken\"\x95\x01\n" +
+	"\fresume_token\x18\x06 \x01(\fR\vresumeToken\x12\x1c\n" +
+	"\trenewable\x18\a \x01(\bR\trenewable\"\x95\x01\n" +
 	"\tMapResult\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\rR\x06bucket\x12\x14\n" +
 	"\x05level\x18\x02 \x01(\rR\x05level\x12!\n" +
 	"\vresult_json\x18\x03 \x01(\tH\x00R\n" +
 	"resultJson\x12,\n" +
 	"\x05error\x18\x04 \x01(\v2\x14.etalon.api.v1.ErrorH\x00R\x05errorB\t\n" +
-	"\aoutcome\"h\n" +
+	"\aoutcome\"~\n" +
 	"\x0fMapCallResponse\x122\n" +
 	"\aresults\x18\x01 \x03(\v2\x18.etalon.api.v1.MapResultR\aresults\x12!\n" +
-	"\fresume_token\x18\x02 \x01(\fR\vresumeToken\"\xca\x01\n" +
+	"\fresume_token\x18\x02 \x01(\fR\vresumeToken\x12\x14\n" +
+	"\x05renew\x18\x03 \x01(\bR\x05renew\"\xca\x01\n" +
 	"\x05Error\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\rR\x04code\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x18\n" +

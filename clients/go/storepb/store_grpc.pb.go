@@ -45,6 +45,7 @@ const (
 //
 //	INVALID_ARGUMENT     MALFORMED, such as a sharding key of the wrong type; TOO_LARGE
 //	NOT_FOUND            UNKNOWN_SPACE
+//	FAILED_PRECONDITION  REQUEST_EXPIRED, CLOCK_SKEW: the request ID's expiry has passed, or is too far ahead
 //	UNAVAILABLE          retry; with OUTCOME_UNKNOWN a write may have been applied, so retry it with its request ID
 //	RESOURCE_EXHAUSTED   OVERLOADED: back off; DISK_FULL
 //	DEADLINE_EXCEEDED    the reason of the last failed attempt; with OUTCOME_UNKNOWN a write may have been applied
@@ -235,6 +236,7 @@ type Store_BatchClient = grpc.BidiStreamingClient[BatchRequest, BatchResponse]
 //
 //	INVALID_ARGUMENT     MALFORMED, such as a sharding key of the wrong type; TOO_LARGE
 //	NOT_FOUND            UNKNOWN_SPACE
+//	FAILED_PRECONDITION  REQUEST_EXPIRED, CLOCK_SKEW: the request ID's expiry has passed, or is too far ahead
 //	UNAVAILABLE          retry; with OUTCOME_UNKNOWN a write may have been applied, so retry it with its request ID
 //	RESOURCE_EXHAUSTED   OVERLOADED: back off; DISK_FULL
 //	DEADLINE_EXCEEDED    the reason of the last failed attempt; with OUTCOME_UNKNOWN a write may have been applied

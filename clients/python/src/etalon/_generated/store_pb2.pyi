@@ -124,28 +124,32 @@ class GetResponse(_message.Message):
     def __init__(self, found: bool = ..., value: _Optional[bytes] = ...) -> None: ...
 
 class MapCallRequest(_message.Message):
-    __slots__ = ["args_json", "buckets", "function", "request_id", "resume_token", "write"]
+    __slots__ = ["args_json", "buckets", "function", "renewable", "request_id", "resume_token", "write"]
     ARGS_JSON_FIELD_NUMBER: _ClassVar[int]
     BUCKETS_FIELD_NUMBER: _ClassVar[int]
     FUNCTION_FIELD_NUMBER: _ClassVar[int]
+    RENEWABLE_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     RESUME_TOKEN_FIELD_NUMBER: _ClassVar[int]
     WRITE_FIELD_NUMBER: _ClassVar[int]
     args_json: str
     buckets: _containers.RepeatedScalarFieldContainer[int]
     function: str
+    renewable: bool
     request_id: RequestId
     resume_token: bytes
     write: bool
-    def __init__(self, function: _Optional[str] = ..., args_json: _Optional[str] = ..., buckets: _Optional[_Iterable[int]] = ..., write: bool = ..., request_id: _Optional[_Union[RequestId, _Mapping]] = ..., resume_token: _Optional[bytes] = ...) -> None: ...
+    def __init__(self, function: _Optional[str] = ..., args_json: _Optional[str] = ..., buckets: _Optional[_Iterable[int]] = ..., write: bool = ..., request_id: _Optional[_Union[RequestId, _Mapping]] = ..., resume_token: _Optional[bytes] = ..., renewable: bool = ...) -> None: ...
 
 class MapCallResponse(_message.Message):
-    __slots__ = ["results", "resume_token"]
+    __slots__ = ["renew", "results", "resume_token"]
+    RENEW_FIELD_NUMBER: _ClassVar[int]
     RESULTS_FIELD_NUMBER: _ClassVar[int]
     RESUME_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    renew: bool
     results: _containers.RepeatedCompositeFieldContainer[MapResult]
     resume_token: bytes
-    def __init__(self, results: _Optional[_Iterable[_Union[MapResult, _Mapping]]] = ..., resume_token: _Optional[bytes] = ...) -> None: ...
+    def __init__(self, results: _Optional[_Iterable[_Union[MapResult, _Mapping]]] = ..., resume_token: _Optional[bytes] = ..., renew: bool = ...) -> None: ...
 
 class MapResult(_message.Message):
     __slots__ = ["bucket", "error", "level", "result_json"]
@@ -214,14 +218,16 @@ class Request(_message.Message):
     def __init__(self, id: _Optional[int] = ..., timeout_millis: _Optional[int] = ..., get: _Optional[_Union[GetRequest, _Mapping]] = ..., put: _Optional[_Union[WriteRequest, _Mapping]] = ..., insert: _Optional[_Union[WriteRequest, _Mapping]] = ..., update: _Optional[_Union[WriteRequest, _Mapping]] = ..., delete: _Optional[_Union[DeleteRequest, _Mapping]] = ..., txn: _Optional[_Union[TxnRequest, _Mapping]] = ..., function: _Optional[_Union[CallRequest, _Mapping]] = ...) -> None: ...
 
 class RequestId(_message.Message):
-    __slots__ = ["client", "sequence", "ttl_millis"]
+    __slots__ = ["client", "expires_at_millis", "sequence", "ttl_millis"]
     CLIENT_FIELD_NUMBER: _ClassVar[int]
+    EXPIRES_AT_MILLIS_FIELD_NUMBER: _ClassVar[int]
     SEQUENCE_FIELD_NUMBER: _ClassVar[int]
     TTL_MILLIS_FIELD_NUMBER: _ClassVar[int]
     client: int
+    expires_at_millis: int
     sequence: int
     ttl_millis: int
-    def __init__(self, client: _Optional[int] = ..., sequence: _Optional[int] = ..., ttl_millis: _Optional[int] = ...) -> None: ...
+    def __init__(self, client: _Optional[int] = ..., sequence: _Optional[int] = ..., ttl_millis: _Optional[int] = ..., expires_at_millis: _Optional[int] = ...) -> None: ...
 
 class Response(_message.Message):
     __slots__ = ["error", "function", "get", "id", "write"]
