@@ -17,7 +17,7 @@ metadata:
     app.kubernetes.io/name: etalon
     app.kubernetes.io/instance: etalon
     app.kubernetes.io/component: operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
 automountServiceAccountToken: false
 ---
 # ShardedCollection. Needs Kubernetes 1.30 or newer (rules that tell a creation from a change).
@@ -111,11 +111,11 @@ spec:
                 type: string
                 maxLength: 63
                 description: >-
-                  Etalon version to run, such as 0.2.0. It is used as the image tag. Upgrading only the operator restarts no
+                  Etalon version to run, such as 0.3.0. It is used as the image tag. Upgrading only the operator restarts no
                   pods.
                 x-kubernetes-validations:
                 - rule: self.matches('^[a-zA-Z0-9]([a-zA-Z0-9._-]*[a-zA-Z0-9])?$')
-                  message: 'must be a version of Etalon, such as 0.2.0: it is the tag of the images'
+                  message: 'must be a version of Etalon, such as 0.3.0: it is the tag of the images'
               maxFormat:
                 type: integer
                 format: int32
@@ -959,7 +959,7 @@ metadata:
     app.kubernetes.io/name: etalon
     app.kubernetes.io/instance: etalon
     app.kubernetes.io/component: operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
 - apiGroups: [sharding.etalon.dev]
@@ -974,7 +974,7 @@ metadata:
     app.kubernetes.io/name: etalon
     app.kubernetes.io/instance: etalon
     app.kubernetes.io/component: operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
 rules:
 - apiGroups: [sharding.etalon.dev]
@@ -990,7 +990,7 @@ metadata:
     app.kubernetes.io/name: etalon
     app.kubernetes.io/instance: etalon
     app.kubernetes.io/component: operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
 rules:
 - apiGroups: [sharding.etalon.dev]
   resources: [shardedcollections, collectionbackups]
@@ -1053,7 +1053,7 @@ metadata:
     app.kubernetes.io/name: etalon
     app.kubernetes.io/instance: etalon
     app.kubernetes.io/component: operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: "etalon-operator"}
 subjects: [{kind: ServiceAccount, name: etalon-operator, namespace: etalon-system}]
 ---
@@ -1067,7 +1067,7 @@ metadata:
     app.kubernetes.io/name: etalon
     app.kubernetes.io/instance: etalon
     app.kubernetes.io/component: operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
 rules:
 - apiGroups: [coordination.k8s.io]
   resources: [leases]
@@ -1086,7 +1086,7 @@ metadata:
     app.kubernetes.io/name: etalon
     app.kubernetes.io/instance: etalon
     app.kubernetes.io/component: operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: etalon-operator-lease}
 subjects: [{kind: ServiceAccount, name: etalon-operator, namespace: etalon-system}]
 ---
@@ -1099,7 +1099,7 @@ metadata:
     app.kubernetes.io/name: etalon
     app.kubernetes.io/instance: etalon
     app.kubernetes.io/component: operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
 spec:
   clusterIP: None  # only the leader knows the collections: who asks by name has to find each operator
   publishNotReadyAddresses: true  # an operator that is not ready must still be scraped
@@ -1119,7 +1119,7 @@ metadata:
     app.kubernetes.io/name: etalon
     app.kubernetes.io/instance: etalon
     app.kubernetes.io/component: operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
 spec:
   replicas: 2
   revisionHistoryLimit: 2
@@ -1146,7 +1146,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
       - name: operator
-        image: etalon/etalon-operator:0.2.0
+        image: etalon/etalon-operator:0.3.0
         imagePullPolicy: IfNotPresent
         args:
         - --platform=kubernetes

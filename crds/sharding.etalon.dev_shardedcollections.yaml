@@ -89,11 +89,11 @@ spec:
                 type: string
                 maxLength: 63
                 description: >-
-                  Etalon version to run, such as 0.2.0. It is used as the image tag. Upgrading only the operator restarts no
+                  Etalon version to run, such as 0.3.0. It is used as the image tag. Upgrading only the operator restarts no
                   pods.
                 x-kubernetes-validations:
                 - rule: self.matches('^[a-zA-Z0-9]([a-zA-Z0-9._-]*[a-zA-Z0-9])?$')
-                  message: 'must be a version of Etalon, such as 0.2.0: it is the tag of the images'
+                  message: 'must be a version of Etalon, such as 0.3.0: it is the tag of the images'
               maxFormat:
                 type: integer
                 format: int32

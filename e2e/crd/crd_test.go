@@ -77,7 +77,7 @@ func collection(t *testing.T, changes ...any) object {
 		"kind":       "ShardedCollection",
 		"metadata":   object{"name": "orders"},
 		"spec": object{
-			"version":  "0.2.0",
+			"version":  "0.3.0",
 			"shardNum": 3,
 			"shardBy":  object{"field": "customer_id", "type": "Int64", "hash": "Murmur3"},
 		},
@@ -145,7 +145,7 @@ func TestRefusedWhenMade(t *testing.T) {
 		{"name with a digit first", list{"metadata.name", "1a"}, "begin with a letter"},
 		{"no spec", list{"spec", nil}, "spec: Required value"},
 		{"no version", list{"spec.version", nil}, "spec.version: Required value"},
-		{"no version to speak of", list{"spec.version", "new one"}, "must be a version of Etalon, such as 0.2.0"},
+		{"no version to speak of", list{"spec.version", "new one"}, "must be a version of Etalon, such as 0.3.0"},
 		{"format 0", list{"spec.maxFormat", 0}, "spec.maxFormat in body should be greater than or equal to 1"},
 		{"no number of shards", list{"spec.shardNum", nil}, "spec.shardNum: Required value"},
 		{"no shards", list{"spec.shardNum", 0}, "spec.shardNum: Invalid value: \"integer\": must be 1 to 1024: to suspend reconciliation set spec.paused"},
@@ -239,7 +239,7 @@ func TestVolumeSizeTakenBack(t *testing.T) {
 func TestDefaults(t *testing.T) {
 	stored := create(t, "spec.shards", list{object{"name": "shard-0"}})
 	const want = `{
-		"version": "0.2.0", "shardNum": 3, "bucketCount": 3000, "replicasPerShard": 3, "paused": false,
+		"version": "0.3.0", "shardNum": 3, "bucketCount": 3000, "replicasPerShard": 3, "paused": false,
 		"shardBy": {"field": "customer_id", "type": "Int64", "hash": "Murmur3"},
 		"shards": [{"name": "shard-0", "weight": 100, "policy": "Balanced"}],
 		"rebalancing": {"mode": "Automatic", "maxFreezeMilliseconds": 5, "disbalanceThresholdPercent": 1,

@@ -217,7 +217,7 @@ void ReadFunctionsRef(YamlReader reader, CollectionSpec* spec) {
 }
 
 void ReadSpec(YamlReader reader, CollectionSpec* spec) {
-  reader.Require("version", "set it to the Etalon version to run, such as 0.2.0");
+  reader.Require("version", "set it to the Etalon version to run, such as 0.3.0");
   reader.Require("shardNum", "choose how many shards the collection has");
   reader.Require("shardBy", "it defines how keys are hashed and cannot be changed later");
   spec->version = reader.String("version");

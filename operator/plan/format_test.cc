@@ -15,7 +15,7 @@ using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::Not;
 
-constexpr char kRecordNewest[] = "record data format 5";
+constexpr char kRecordNewest[] = "record data format 6";
 
 void SupportNewest(Fixture* f) {
   for (auto& [name, storage] : *f->seen.storages.get())
@@ -134,7 +134,7 @@ TEST(Format, ACollectionThatIsHeldBackIsReady) {
   EXPECT_THAT(ConditionText(f, "Ready"), HasSubstr("True"));
   EXPECT_EQ(f.Plan().report.format, 1u);
   EXPECT_EQ(f.Plan().report.supported_format, kMaxFormat);
-  f.spec.max_format = 7;
+  f.spec.max_format = kMaxFormat + 1;
   EXPECT_THAT(f.Keys(), ElementsAre(kRecordNewest));
 }
 
@@ -176,7 +176,7 @@ TEST(Format, AVersionBelowItChangesNothingEvenIfNoStorageResponds) {
       {"spec.router.image r:0.1.0", [](Fixture& f) { f.spec.router_image = "r:0.1.0"; }},
       {"etalon-router 0.1.0",
        [](Fixture& f) {
-         f.seen.programs = ProgramVersions{"0.2.0", "0.1.0"};
+         f.seen.programs = ProgramVersions{"0.3.0", "0.1.0"};
        }},
       {"this operator", [](Fixture& f) { f.seen.recorded_format = 1000; }},
   };
@@ -194,7 +194,7 @@ TEST(Format, AVersionBelowItChangesNothingEvenIfNoStorageResponds) {
 TEST(Format, LocalProgramsCountInsteadOfTheVersionField) {
   Fixture f = Upgraded();
   f.spec.version = "0.1.0";
-  f.seen.programs = ProgramVersions{"0.2.0", "0.2.0"};
+  f.seen.programs = ProgramVersions{"0.3.0", "0.3.0"};
   EXPECT_THAT(f.Keys(), ElementsAre(kRecordNewest));
 }
 

@@ -8,8 +8,10 @@ namespace {
 TEST(Versions, EachReleaseHasAFormat) {
   for (const char* version : {"0.0.1", "0.1", "0.1.0", "v0.1.99", "0.1.0-debug", "0.1.0_2"})
     EXPECT_EQ(FormatOfVersion(version), 1u) << version;
-  for (const char* version : {"0.2.0", "v0.2", "0.2.0-rc.1", "0.10.0", "1.0.0", "1.1.0+build"})
+  for (const char* version : {"0.2.0", "v0.2", "0.2.0-rc.1"})
     EXPECT_EQ(FormatOfVersion(version), 5u) << version;
+  for (const char* version : {"0.3.0", "0.10.0", "1.0.0", "1.1.0+build"})
+    EXPECT_EQ(FormatOfVersion(version), 6u) << version;
 }
 
 TEST(Versions, OtherTagsAreNotVersions) {
