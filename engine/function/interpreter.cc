@@ -11,10 +11,13 @@
 #include "common/text/utf8.h"
 #include "engine/function/budget.h"
 #include "engine/function/failure.h"
+#include "engine/function/hazards.h"
 #include "engine/function/json.h"
+#include "engine/function/long_number.h"
 #include "engine/function/lua_api.h"
 #include "engine/function/modules.h"
 #include "engine/function/sandbox.h"
+#include "engine/function/spellings.h"
 #include "engine/function/transaction_binding.h"
 
 namespace etalon::function {
@@ -37,6 +40,7 @@ class Interpreter::Impl {
 
   Status Compile(const std::vector<Module>& modules) {
     return Protect([&] {
+      hazards_.Attach(lua_);
       PushTransactionObject(lua_, transaction_);
       transaction_object_ = luaL_ref(lua_, LUA_REGISTRYINDEX);
       PushGlobals(lua_, random_);
@@ -60,6 +64,7 @@ class Interpreter::Impl {
 
   Result<std::string> Run(const Invocation& invocation, Transaction& transaction) {
     steps_used_ = 0;
+    hazards_.Reset();
     const std::size_t dot = invocation.function.find('.');
     const std::optional<std::size_t> module = modules_.Find(invocation.function.substr(0, dot));
     if (!module || dot == std::string_view::npos) return UnknownFunction(invocation.function);
@@ -71,11 +76,13 @@ class Interpreter::Impl {
     Status status = Execute(*module, invocation.seed, invocation.limits,
                             [&] { return Call(name, invocation, result); });
     transaction_ = nullptr;
-    if (!status.ok()) return status;
-    return result;
+    if (status.ok()) return result;
+    hazards_.Reset();
+    return status;
   }
 
   std::uint64_t steps_used() const { return steps_used_; }
+  const std::vector<std::string_view>& warnings() const { return hazards_.warnings(); }
 
  private:
   using Body = absl::FunctionRef<Status()>;
@@ -119,6 +126,8 @@ class Interpreter::Impl {
       return body();
     });
     modules_.Reset(lua_);
+    ResetLongNumbers(lua_);
+    ResetSpellings(lua_);
     Status failure = budget_.Finish();
     steps_used_ = budget_.steps();
     return failure.ok() ? std::move(status) : std::move(failure);
@@ -131,8 +140,8 @@ class Interpreter::Impl {
 
   Status ListExports(std::size_t module, std::vector<Declaration>& declarations) {
     for (lua_pushnil(lua_); lua_next(lua_, -2) != 0; lua_pop(lua_, 1)) {
-      const std::optional<Access> access = UnwrapDeclared(lua_);
-      if (!access) continue;
+      const std::optional<Declared> declared = UnwrapDeclared(lua_);
+      if (!declared) continue;
       if (lua_type(lua_, -2) != LUA_TSTRING) {
         return InvalidArgument("an exported function needs a name: its key must be a string");
       }
@@ -142,8 +151,8 @@ class Interpreter::Impl {
         return InvalidArgument(
             fmt::format("the modules export more than {} functions", kMaxFunctions));
       }
-      declarations.push_back(
-          {fmt::format("{}.{}", modules_.name(module), name), *access == Access::kReadOnly});
+      declarations.push_back({fmt::format("{}.{}", modules_.name(module), name),
+                              declared->access == Access::kReadOnly});
     }
     return OkStatus();
   }
@@ -151,15 +160,15 @@ class Interpreter::Impl {
   Status Call(std::string_view name, const Invocation& invocation, std::string& result) {
     PushView(lua_, name);
     lua_rawget(lua_, -2);
-    if (!UnwrapDeclared(lua_)) return UnknownFunction(invocation.function);
+    const std::optional<Declared> declared = UnwrapDeclared(lua_);
+    if (!declared) return UnknownFunction(invocation.function);
+    const int first_result = lua_gettop(lua_);
     lua_rawgeti(lua_, LUA_REGISTRYINDEX, transaction_object_);
-    ETALON_RETURN_IF_ERROR(PushArguments(invocation.args_json));
-    lua_call(lua_, 2, 2);
-    if (lua_isnil(lua_, -2) && lua_toboolean(lua_, -1) != 0) {
-      return DescribeError(lua_, -1, budget_.last_return());
-    }
+    ETALON_RETURN_IF_ERROR(PushArguments(invocation.args_json, declared->strict));
+    lua_call(lua_, 2, LUA_MULTRET);
+    ETALON_RETURN_IF_ERROR(CheckResults(first_result, declared->strict));
 
-    Result<std::string> json = EncodeJson(lua_, -2, invocation.limits.result_bytes);
+    Result<std::string> json = EncodeJson(lua_, first_result, invocation.limits.result_bytes);
     if (json.ok()) {
       result = *std::move(json);
       return OkStatus();
@@ -170,12 +179,32 @@ class Interpreter::Impl {
         budget_.last_return().Prefix("cannot encode the result: " + json.status().message()));
   }
 
-  Status PushArguments(std::string_view json) {
+  // Returns the failure that the results stand for, if any. Leaves exactly two on the stack.
+  Status CheckResults(int first, bool strict) {
+    int last = lua_gettop(lua_);
+    while (last > first && lua_isnil(lua_, last)) --last;
+    const int error = first + 1;
+    lua_settop(lua_, error);
+    if (lua_toboolean(lua_, first) == 0 && lua_toboolean(lua_, error) != 0) {
+      if (strict || lua_isnil(lua_, first))
+        return DescribeError(lua_, error, budget_.last_return());
+      hazards_.OnFalseAndError();
+    }
+    if (!strict || last <= first) return OkStatus();
+    return FailedPrecondition(
+        Reason::kFunctionFailed,
+        budget_.last_return().Prefix(
+            "the function returned more than one result; return one value, or nil and an error"));
+  }
+
+  Status PushArguments(std::string_view json, bool exact) {
     if (json.empty()) {
       lua_pushnil(lua_);
       return OkStatus();
     }
-    ETALON_RETURN_IF_ERROR(DecodeJson(lua_, json).Annotate("the arguments are not valid JSON"));
+    const Status status =
+        exact ? DecodeExactJson(lua_, json) : DecodeJson(lua_, json, kArgumentNumberWarning);
+    ETALON_RETURN_IF_ERROR(status.Annotate("the arguments are not valid JSON"));
     // Many clients send null for "no arguments".
     if (IsJsonNull(lua_, -1)) {
       lua_pop(lua_, 1);
@@ -187,6 +216,7 @@ class Interpreter::Impl {
   Budget budget_;
   lua_State* const lua_;
   Modules modules_;
+  Hazards hazards_;
   Random random_{0};
   Transaction* transaction_ = nullptr;
   int transaction_object_ = LUA_NOREF;
@@ -214,5 +244,7 @@ Result<std::string> Interpreter::Run(const Invocation& invocation, Transaction& 
 }
 
 std::uint64_t Interpreter::steps_used() const { return impl_->steps_used(); }
+
+const std::vector<std::string_view>& Interpreter::warnings() const { return impl_->warnings(); }
 
 }  // namespace etalon::function

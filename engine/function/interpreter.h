@@ -73,6 +73,8 @@ class Interpreter {
   Result<std::string> Run(const Invocation& invocation, Transaction& transaction);
   // The steps of the last run, roughly.
   std::uint64_t steps_used() const;
+  // Likely mistakes of the last run, if it succeeded. The texts are static and name the remedy.
+  const std::vector<std::string_view>& warnings() const;
 
  private:
   class Impl;

@@ -9,13 +9,19 @@
 #include <cmath>
 #include <cstdint>
 #include <iterator>
+#include <limits>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <utility>
 #include <vector>
 
 #include "common/text/utf8.h"
 #include "engine/function/budget.h"
 #include "engine/function/failure.h"
+#include "engine/function/hazards.h"
+#include "engine/function/long_number.h"
+#include "engine/function/number_text.h"
+#include "engine/function/spellings.h"
 
 namespace etalon::function {
 namespace {
@@ -26,15 +32,47 @@ constexpr char kNullMetatable[] = "json.null";
 constexpr char kNullValue[] = "json.null value";
 
 constexpr std::uint64_t kStepsPerJsonValue = 5;
+constexpr std::uint64_t kStepsPerKeptText = 20;
 constexpr std::size_t kParsedBytesPerStep = 2;
+
+// nlohmann's parser rejects numbers beyond the range of a float. If `json` may have any, this
+// returns a copy with zeros in their place, padded so that errors keep their positions.
+std::optional<std::string> MaskHugeNumbers(std::string_view json) {
+  std::optional<std::string> masked;
+  for (std::string_view rest = json; !rest.empty();) {
+    const std::string_view token = TakeNumberToken(rest);
+    const std::optional<Decimal> number = Decimal::Parse(token);
+    if (!number || number->magnitude() <= std::numeric_limits<double>::max_exponent10) continue;
+    if (!masked) masked.emplace(json);
+    char* const first = masked->data() + (token.data() - json.data());
+    std::fill_n(first, token.size(), ' ');
+    *first = '0';
+  }
+  return masked;
+}
 
 // Builds Lua values from the events of nlohmann's parser. Open containers, and the pending key of
 // each open object, are on the Lua stack.
 class JsonDecoder {
  public:
-  explicit JsonDecoder(lua_State* lua) : lua_(lua) {}
+  // With a `warning` it works as DecodeJson, and without one as DecodeExactJson.
+  JsonDecoder(lua_State* lua, std::optional<std::string_view> warning)
+      : lua_(lua), hazards_(Hazards::Of(lua)), warning_(warning) {}
 
-  const std::string& error() const { return error_; }
+  Status Decode(std::string_view text) {
+    Budget::Of(lua_).Charge(kStepsPerJsonValue + text.size() / kParsedBytesPerStep);
+    // The parser would take a zero byte for the end of the text.
+    if (const std::size_t zero = text.find('\0'); zero != std::string_view::npos) {
+      return InvalidArgument(fmt::format("zero byte at offset {}", zero));
+    }
+    unread_ = text;
+    const std::optional<std::string> masked = exact() ? MaskHugeNumbers(text) : std::nullopt;
+    if (masked) text = *masked;
+    const int top = lua_gettop(lua_);
+    if (nlohmann::json::sax_parse(text.begin(), text.end(), this)) return OkStatus();
+    lua_settop(lua_, top);
+    return InvalidArgument(error_);
+  }
 
   bool null() {
     lua_getfield(lua_, LUA_REGISTRYINDEX, kNullValue);
@@ -45,15 +83,19 @@ class JsonDecoder {
     return Store();
   }
   bool number_integer(std::int64_t value) {
+    if (exact()) return StoreExactNumber();
     lua_pushinteger(lua_, value);
     return Store();
   }
   bool number_unsigned(std::uint64_t value) {
+    if (exact()) return StoreExactNumber();
     if (!std::in_range<std::int64_t>(value)) return RejectInteger(std::to_string(value));
     return number_integer(static_cast<std::int64_t>(value));
   }
   bool number_float(double value, const std::string& token) {
-    if (token.find_first_of(".eE") == std::string::npos) return RejectInteger(token);
+    if (exact()) return StoreExactNumber();
+    if (IsIntegerToken(token)) return RejectInteger(token);
+    hazards_.OnDecoded(value, token, *warning_);
     lua_pushnumber(lua_, value);
     return Store();
   }
@@ -76,6 +118,8 @@ class JsonDecoder {
 
  private:
   static constexpr lua_Integer kObject = -1;
+
+  bool exact() const { return !warning_; }
 
   bool Open(lua_Integer length) {
     if (depth_ == kMaxJsonDepth) {
@@ -102,6 +146,38 @@ class JsonDecoder {
     }
     return true;
   }
+  // The parser reports the text of neither integers nor masked numbers, so this finds it again.
+  bool StoreExactNumber() {
+    const std::string token(TakeNumberToken(unread_));
+    if (lua_stringtonumber(lua_, token.c_str()) == 0) {
+      return Reject(fmt::format("{} is not a number", text::Printable(token)));
+    }
+    const bool integer = lua_isinteger(lua_, -1) != 0;
+    const double nearest = lua_tonumber(lua_, -1);
+    if (integer ? token != "-0" : std::isfinite(nearest) && token == FloatText(nearest)) {
+      // An earlier member with the same key may have left a spelling.
+      return StoreSpelled("");
+    }
+    Budget::Of(lua_).Charge(kStepsPerKeptText);
+    if (integer || (!IsIntegerToken(token) && FloatHolds(nearest, token))) {
+      return StoreSpelled(token);
+    }
+    lua_pop(lua_, 1);
+    PushLongNumber(lua_, token, nearest);
+    return Store();
+  }
+  bool StoreSpelled(std::string_view token) {
+    if (depth_ == 0) return Store();
+    const int value = lua_gettop(lua_);
+    if (const lua_Integer length = lengths_[depth_ - 1]; length == kObject) {
+      lua_pushvalue(lua_, value - 1);
+      SetSpelling(lua_, value - 2, token);
+    } else {
+      lua_pushinteger(lua_, length + 1);
+      SetSpelling(lua_, value - 1, token);
+    }
+    return Store();
+  }
   bool RejectInteger(std::string_view token) {
     return Reject(fmt::format("{} does not fit a signed 64-bit integer", text::Printable(token)));
   }
@@ -111,6 +187,9 @@ class JsonDecoder {
   }
 
   lua_State* lua_;
+  Hazards& hazards_;
+  std::optional<std::string_view> warning_;
+  std::string_view unread_;                         // The text after the last exact number.
   std::array<lua_Integer, kMaxJsonDepth> lengths_;  // Of the open containers.
   std::size_t depth_ = 0;
   std::string error_;
@@ -119,7 +198,7 @@ class JsonDecoder {
 class JsonEncoder {
  public:
   JsonEncoder(lua_State* lua, std::size_t max_bytes)
-      : lua_(lua), budget_(Budget::Of(lua)), max_bytes_(max_bytes) {}
+      : lua_(lua), budget_(Budget::Of(lua)), hazards_(Hazards::Of(lua)), max_bytes_(max_bytes) {}
 
   // `index` is absolute. A failure leaves values on the stack.
   Status Add(int index) {
@@ -135,6 +214,8 @@ class JsonEncoder {
       out_ += lua_toboolean(lua_, index) != 0 ? "true" : "false";
     } else if (type == LUA_TNIL || IsJsonNull(lua_, index)) {
       out_ += "null";
+    } else if (const std::optional<std::string_view> token = LongNumberText(lua_, index)) {
+      ETALON_RETURN_IF_ERROR(AddToken(*token));
     } else {
       return InvalidArgument(fmt::format("JSON has no {} values", lua_typename(lua_, type)));
     }
@@ -150,20 +231,36 @@ class JsonEncoder {
   }
 
   Status AddNumber(int index) {
-    std::array<char, 32> digits;
-    char* const first = digits.data();
     if (lua_isinteger(lua_, index) != 0) {
+      std::array<char, 32> digits;
+      char* const first = digits.data();
       out_.append(first, std::to_chars(first, digits.end(), lua_tointeger(lua_, index)).ptr);
       return OkStatus();
     }
     const double value = lua_tonumber(lua_, index);
     if (!std::isfinite(value)) return InvalidArgument("JSON has no NaN or infinity");
-    const std::string_view number(first, std::to_chars(first, digits.end(), value).ptr);
-    out_ += number;
-    // A float must decode as a float again.
-    if (number.find_first_of(".e") == std::string_view::npos) out_ += ".0";
+    hazards_.OnEncoded(value);
+    out_ += FloatText(value);
     return OkStatus();
   }
+
+  Status AddToken(std::string_view token) {
+    ETALON_RETURN_IF_ERROR(CheckSize(token.size()));
+    budget_.Charge(token.size() / kScannedBytesPerStep);
+    out_ += token;
+    return OkStatus();
+  }
+
+  // `spellings` is the result of PushSpellings for the table that has `value` under `key`.
+  template <typename Key>
+  Status AddMember(int spellings, Key key, int value) {
+    if (spellings == 0 || lua_type(lua_, value) != LUA_TNUMBER) return Add(value);
+    PushKey(key);
+    const std::optional<std::string_view> token = FindSpelling(lua_, spellings, value);
+    return token ? AddToken(*token) : Add(value);
+  }
+  void PushKey(lua_Integer key) { lua_pushinteger(lua_, key); }
+  void PushKey(std::string_view key) { PushView(lua_, key); }
 
   Status AddString(std::string_view bytes) {
     ETALON_RETURN_IF_ERROR(CheckSize(bytes.size()));
@@ -207,9 +304,11 @@ class JsonEncoder {
     if (depth_ == kMaxJsonDepth) {
       return InvalidArgument(fmt::format("tables are nested deeper than {} levels", kMaxJsonDepth));
     }
+    const int spellings = PushSpellings(lua_, table);
     luaL_checkstack(lua_, 4, nullptr);
     open_[depth_++] = identity;
-    Status status = IsArray(table) ? AddArray(table) : AddObject(table);
+    Status status = IsArray(table) ? AddArray(table, spellings) : AddObject(table, spellings);
+    if (spellings != 0) lua_remove(lua_, spellings);
     --depth_;
     return status;
   }
@@ -227,7 +326,7 @@ class JsonEncoder {
     return InvalidArgument("the keys of a table must be all strings, or 1 to n without gaps");
   }
 
-  Status AddArray(int table) {
+  Status AddArray(int table, int spellings) {
     const auto length = static_cast<lua_Integer>(lua_rawlen(lua_, table));
     lua_Integer keys = 0;
     for (lua_pushnil(lua_); lua_next(lua_, table) != 0; lua_pop(lua_, 1)) {
@@ -239,14 +338,14 @@ class JsonEncoder {
     for (lua_Integer i = 1; i <= length; ++i) {
       if (i > 1) out_ += ',';
       if (lua_rawgeti(lua_, table, i) == LUA_TNIL) return MixedKeys();
-      ETALON_RETURN_IF_ERROR(Add(lua_gettop(lua_)));
+      ETALON_RETURN_IF_ERROR(AddMember(spellings, i, lua_gettop(lua_)));
       lua_pop(lua_, 1);
     }
     out_ += ']';
     return OkStatus();
   }
 
-  Status AddObject(int table) {
+  Status AddObject(int table, int spellings) {
     // The values wait on the stack while their keys are sorted.
     const int top = lua_gettop(lua_);
     std::vector<std::pair<std::string_view, int>> members;
@@ -263,7 +362,7 @@ class JsonEncoder {
       if (value != members.front().second) out_ += ',';
       ETALON_RETURN_IF_ERROR(AddString(name));
       out_ += ':';
-      ETALON_RETURN_IF_ERROR(Add(value));
+      ETALON_RETURN_IF_ERROR(AddMember(spellings, name, value));
     }
     out_ += '}';
     lua_settop(lua_, top);
@@ -272,6 +371,7 @@ class JsonEncoder {
 
   lua_State* lua_;
   Budget& budget_;
+  Hazards& hazards_;
   std::size_t max_bytes_;
   std::array<const void*, kMaxJsonDepth> open_;  // The tables that are being encoded.
   std::size_t depth_ = 0;
@@ -289,8 +389,14 @@ int JsonEncode(lua_State* lua) {
 }
 
 int JsonDecode(lua_State* lua) {
-  const Status status = DecodeJson(lua, CheckView(lua, 1));
+  const Status status = DecodeJson(lua, CheckView(lua, 1), kDecodedNumberWarning);
   if (!status.ok()) Raise(lua, "json.decode: " + status.message());
+  return 1;
+}
+
+int JsonDecodeExact(lua_State* lua) {
+  const Status status = DecodeExactJson(lua, CheckView(lua, 1));
+  if (!status.ok()) Raise(lua, "json.decode_exact: " + status.message());
   return 1;
 }
 
@@ -317,11 +423,15 @@ int NullToString(lua_State* lua) {
 }  // namespace
 
 void PushJsonLibrary(lua_State* lua) {
+  RegisterLongNumbers(lua);
   PushSealedMetatable(lua, kArrayMetatable);
   lua_pop(lua, 1);
 
-  constexpr luaL_Reg kFunctions[] = {
-      {"array", JsonArray}, {"decode", JsonDecode}, {"encode", JsonEncode}, {nullptr, nullptr}};
+  constexpr luaL_Reg kFunctions[] = {{"array", JsonArray},
+                                     {"decode", JsonDecode},
+                                     {"decode_exact", JsonDecodeExact},
+                                     {"encode", JsonEncode},
+                                     {nullptr, nullptr}};
   lua_newtable(lua);
   luaL_setfuncs(lua, kFunctions, 0);
 
@@ -335,17 +445,12 @@ void PushJsonLibrary(lua_State* lua) {
   lua_setfield(lua, -2, "null");
 }
 
-Status DecodeJson(lua_State* lua, std::string_view text) {
-  Budget::Of(lua).Charge(kStepsPerJsonValue + text.size() / kParsedBytesPerStep);
-  // The parser would take a zero byte for the end of the text.
-  if (const std::size_t zero = text.find('\0'); zero != std::string_view::npos) {
-    return InvalidArgument(fmt::format("zero byte at offset {}", zero));
-  }
-  const int top = lua_gettop(lua);
-  JsonDecoder decoder(lua);
-  if (nlohmann::json::sax_parse(text.begin(), text.end(), &decoder)) return OkStatus();
-  lua_settop(lua, top);
-  return InvalidArgument(decoder.error());
+Status DecodeJson(lua_State* lua, std::string_view text, std::string_view warning) {
+  return JsonDecoder(lua, warning).Decode(text);
+}
+
+Status DecodeExactJson(lua_State* lua, std::string_view text) {
+  return JsonDecoder(lua, std::nullopt).Decode(text);
 }
 
 Result<std::string> EncodeJson(lua_State* lua, int index, std::size_t max_bytes) {

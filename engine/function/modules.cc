@@ -42,7 +42,8 @@ Result<std::string_view> SourceText(const Module& module) {
   return source;
 }
 
-// The upvalues are the function and whether it is read-only. Modules can call it like the function.
+// The upvalues are the function, whether it is read-only and whether it is strict. Modules can call
+// it like the function.
 int CallDeclared(lua_State* lua) {
   lua_pushvalue(lua, lua_upvalueindex(1));
   lua_insert(lua, 1);
@@ -50,13 +51,23 @@ int CallDeclared(lua_State* lua) {
   return lua_gettop(lua);
 }
 
-template <Access kAccess>
+template <Access kAccess, bool kStrict>
 int Declare(lua_State* lua) {
   luaL_checktype(lua, 1, LUA_TFUNCTION);
   lua_settop(lua, 1);
   lua_pushboolean(lua, kAccess == Access::kReadOnly ? 1 : 0);
-  lua_pushcclosure(lua, CallDeclared, 2);
+  lua_pushboolean(lua, kStrict ? 1 : 0);
+  lua_pushcclosure(lua, CallDeclared, 3);
   return 1;
+}
+
+template <bool kStrict>
+void PushDeclarations(lua_State* lua) {
+  constexpr luaL_Reg kFunctions[] = {{"read_only", Declare<Access::kReadOnly, kStrict>},
+                                     {"read_write", Declare<Access::kReadWrite, kStrict>},
+                                     {nullptr, nullptr}};
+  lua_newtable(lua);
+  luaL_setfuncs(lua, kFunctions, 0);
 }
 
 int Require(lua_State* lua) {
@@ -80,23 +91,24 @@ Status ValidateName(std::string_view what, std::string_view name) {
                                    what, text::Printable(name), kMaxNameBytes));
 }
 
-std::optional<Access> UnwrapDeclared(lua_State* lua) {
+std::optional<Declared> UnwrapDeclared(lua_State* lua) {
   if (lua_tocfunction(lua, -1) != CallDeclared) return std::nullopt;
   lua_getupvalue(lua, -1, 2);
   const Access access = lua_toboolean(lua, -1) != 0 ? Access::kReadOnly : Access::kReadWrite;
-  lua_getupvalue(lua, -2, 1);
-  lua_replace(lua, -3);
-  lua_pop(lua, 1);
-  return access;
+  lua_getupvalue(lua, -2, 3);
+  const bool strict = lua_toboolean(lua, -1) != 0;
+  lua_pop(lua, 2);
+  lua_getupvalue(lua, -1, 1);
+  lua_replace(lua, -2);
+  return Declared{access, strict};
 }
 
 Status Modules::Compile(lua_State* lua, const std::vector<Module>& modules) {
   SetBoundFunction(lua, "require", Require, this);
-  constexpr luaL_Reg kDeclarations[] = {{"read_only", Declare<Access::kReadOnly>},
-                                        {"read_write", Declare<Access::kReadWrite>},
-                                        {nullptr, nullptr}};
-  lua_newtable(lua);
-  luaL_setfuncs(lua, kDeclarations, 0);
+  PushDeclarations</*kStrict=*/false>(lua);
+  PushDeclarations</*kStrict=*/true>(lua);
+  FreezeLibrary(lua, "etalon.strict");
+  lua_setfield(lua, -2, "strict");
   FreezeLibrary(lua, "etalon");
   lua_setfield(lua, -2, "etalon");
   PushSealedMetatable(lua, kEnvironmentMetatable);

@@ -22,9 +22,14 @@ Status ValidateName(std::string_view what, std::string_view name);
 
 enum class Access : std::uint8_t { kReadOnly, kReadWrite };
 
-// If the value at the top was made by etalon.read_only or etalon.read_write, replaces it with the
-// function that it wraps.
-std::optional<Access> UnwrapDeclared(lua_State* lua);
+struct Declared {
+  Access access = Access::kReadOnly;
+  bool strict = false;  // Its argument is decoded exactly, and none of its results is dropped.
+};
+
+// If the value at the top was made by read_only or read_write of `etalon` or `etalon.strict`,
+// replaces it with the function that it wraps.
+std::optional<Declared> UnwrapDeclared(lua_State* lua);
 
 class Modules {
  public:

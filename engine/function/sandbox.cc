@@ -13,6 +13,7 @@
 
 #include "engine/function/budget.h"
 #include "engine/function/json.h"
+#include "engine/function/long_number.h"
 #include "engine/function/string_library.h"
 #include "engine/function/table_library.h"
 
@@ -51,13 +52,30 @@ std::uint64_t SkipsCharacters(lua_State* lua) {
 }
 
 // Calls the C function in the first upvalue within this frame, so its error messages are unchanged.
+int CallWrapped(lua_State* lua) { return lua_tocfunction(lua, lua_upvalueindex(1))(lua); }
+
 template <Cost kCost>
 int Metered(lua_State* lua) {
   Budget& budget = Budget::Of(lua);
   budget.Charge(kCost(lua));
-  const int results = lua_tocfunction(lua, lua_upvalueindex(1))(lua);
+  const int results = CallWrapped(lua);
   budget.Charge(results);
   return results;
+}
+
+template <lua_CFunction kCall>
+int AcceptingLongNumbers(lua_State* lua) {
+  for (int i = lua_gettop(lua); i > 0; --i) LongNumberToText(lua, i);
+  return kCall(lua);
+}
+
+// Makes `type` and `math.type` take a long number for a float, as arithmetic does.
+int TypeOfLongNumber(lua_State* lua) {
+  if (LongNumberText(lua, 1)) {
+    lua_pushnumber(lua, 0);
+    lua_replace(lua, 1);
+  }
+  return CallWrapped(lua);
 }
 
 // Pushes a standard library, and above it an empty table for the part that modules get.
@@ -67,12 +85,12 @@ void OpenLibrary(lua_State* lua, lua_CFunction open) {
   lua_newtable(lua);
 }
 
-// Copies members between the tables of OpenLibrary, optionally wrapped in a Metered function.
+// Copies members between the tables of OpenLibrary, optionally wrapped in a caller of CallWrapped.
 void Allow(lua_State* lua, std::initializer_list<const char*> names,
-           lua_CFunction meter = nullptr) {
+           lua_CFunction wrapper = nullptr) {
   for (const char* name : names) {
     lua_getfield(lua, -2, name);
-    if (meter != nullptr) lua_pushcclosure(lua, meter, 1);
+    if (wrapper != nullptr) lua_pushcclosure(lua, wrapper, 1);
     lua_setfield(lua, -2, name);
   }
 }
@@ -146,7 +164,7 @@ int SetMetatable(lua_State* lua) {
       lua_pop(lua, 1);
     }
   }
-  return lua_tocfunction(lua, lua_upvalueindex(1))(lua);
+  return CallWrapped(lua);
 }
 
 int MathRandom(lua_State* lua) {
@@ -196,7 +214,7 @@ void AddStringLibrary(lua_State* lua) {
   Allow(lua, {"byte", "char"}, Metered<PerArgument>);
   Allow(lua, {"lower", "reverse", "upper"}, Metered<ScansFirstArgument>);
   Allow(lua, {"packsize", "unpack"}, Metered<InterpretsFormat>);
-  Allow(lua, {"format", "pack"}, Metered<FormatsArguments>);
+  Allow(lua, {"format", "pack"}, AcceptingLongNumbers<Metered<FormatsArguments>>);
   AddStringFunctions(lua);
 
   // Methods of strings must lead to the same functions, and their metatable must be out of reach.
@@ -215,9 +233,10 @@ void AddStringLibrary(lua_State* lua) {
 void PushGlobals(lua_State* lua, Random& random) {
   OpenLibrary(lua, luaopen_base);
   Allow(lua, {"_VERSION", "assert", "error", "getmetatable", "ipairs", "next", "pairs", "rawequal",
-              "rawget", "rawlen", "rawset", "type"});
+              "rawget", "rawlen", "rawset"});
+  Allow(lua, {"type"}, TypeOfLongNumber);
   Allow(lua, {"select"}, Metered<PerArgument>);
-  Allow(lua, {"tonumber"}, Metered<ScansFirstArgument>);
+  Allow(lua, {"tonumber"}, AcceptingLongNumbers<Metered<ScansFirstArgument>>);
   Allow(lua, {"tostring"}, Metered<FormatsArguments>);
   Allow(lua, {"setmetatable"}, SetMetatable);
   constexpr luaL_Reg kCalls[] = {
@@ -236,9 +255,12 @@ void PushGlobals(lua_State* lua, Random& random) {
   CloseLibrary(lua, "table");
 
   OpenLibrary(lua, luaopen_math);
-  Allow(lua, {"abs",   "acos", "asin", "atan", "ceil",       "cos",        "deg",  "exp",
-              "floor", "fmod", "huge", "log",  "maxinteger", "mininteger", "modf", "pi",
-              "rad",   "sin",  "sqrt", "tan",  "tointeger",  "type",       "ult"});
+  Allow(lua, {"huge", "maxinteger", "mininteger", "pi", "tointeger", "ult"});
+  Allow(lua,
+        {"abs", "acos", "asin", "atan", "ceil", "cos", "deg", "exp", "floor", "fmod", "log", "modf",
+         "rad", "sin", "sqrt", "tan"},
+        AcceptingLongNumbers<CallWrapped>);
+  Allow(lua, {"type"}, TypeOfLongNumber);
   Allow(lua, {"max", "min"}, Metered<PerArgument>);
   SetBoundFunction(lua, "random", MathRandom, &random);
   SetBoundFunction(lua, "randomseed", MathRandomSeed, &random);

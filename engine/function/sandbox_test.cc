@@ -24,8 +24,9 @@ TEST_F(SandboxTest, LacksWhatReachesOutside) {
 }
 
 TEST_F(SandboxTest, SharedObjectsCannotBeChanged) {
-  for (const std::string object : {"string", "table", "math", "utf8", "json", "base64", "etalon",
-                                   "json.null", "tx", "tx.space", "tx.space.s", "''"}) {
+  for (const std::string object :
+       {"string", "table", "math", "utf8", "json", "base64", "etalon", "etalon.strict",
+        "json.decode_exact('1e400')", "json.null", "tx", "tx.space", "tx.space.s", "''"}) {
     for (const char* change : {"o.x = 1", "rawset(o, 'x', 1)", "setmetatable(o, {})",
                                "table.insert(o, 1)", "json.array(o)", "getmetatable(o).x = 1"}) {
       EXPECT_THAT(Eval("local o = " + object + " " + change), Fails("")) << object << change;

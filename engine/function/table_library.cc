@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "engine/function/budget.h"
+#include "engine/function/long_number.h"
 
 namespace etalon::function {
 namespace {
@@ -95,6 +96,7 @@ int TableConcat(lua_State* lua) {
   for (lua_Integer i = first; i <= last; ++i) {
     // Formatting a number takes much longer than copying a string.
     Budget::Of(lua).Charge(lua_geti(lua, 1, i) == LUA_TNUMBER ? 10 : 1);
+    LongNumberToText(lua, -1);
     if (lua_isstring(lua, -1) == 0) {
       Raise(lua, fmt::format("table.concat: element {} is a {} value", i, luaL_typename(lua, -1)));
     }

@@ -124,10 +124,11 @@ class FunctionTest : public testing::Test {
   // Runs `body` as the function m.f(tx, args). It starts in line 1 of m.lua.
   std::string Eval(const std::string& body, std::string_view args = "") {
     const std::string error =
-        Load({{"m", "return {f = etalon.read_write(function(tx, args) " + body + "\nend)}"}});
+        Load({{"m", "return {f = " + declaration_ + "(function(tx, args) " + body + "\nend)}"}});
     return error.empty() ? Call("m.f", args) : error;
   }
 
+  std::string declaration_ = "etalon.read_write";  // Of the function that Eval runs.
   FakeClock clock_;
   FakeTransaction tx_;
   // The limits of a call's first attempt.

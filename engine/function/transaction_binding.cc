@@ -13,6 +13,7 @@
 #include "common/text/utf8.h"
 #include "engine/function/budget.h"
 #include "engine/function/failure.h"
+#include "engine/function/hazards.h"
 
 namespace etalon::function {
 namespace {
@@ -136,6 +137,7 @@ int SpaceWrite(lua_State* lua) {
   }
   Budget::Of(lua).Charge(kStepsPerOperation + (key.size() + value.size()) / kCopiedBytesPerStep);
   CheckOutcome(lua, CurrentTransaction(lua).Put(table, key, value));
+  Hazards::Of(lua).OnWrite();
   return 0;
 }
 
@@ -144,6 +146,7 @@ int SpaceDelete(lua_State* lua) {
   const std::string_view key = CheckString(lua, 2, "the key");
   Budget::Of(lua).Charge(kStepsPerOperation + key.size() / kCopiedBytesPerStep);
   CheckOutcome(lua, CurrentTransaction(lua).Delete(table, key));
+  Hazards::Of(lua).OnWrite();
   return 0;
 }
 
