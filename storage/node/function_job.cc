@@ -78,6 +78,7 @@ void RunCall(FunctionJob& job, FunctionCall& run, Overlay& overlay, const Clock&
   } else if (run.scope.read_only || !IsOutcomeOfFunction(status)) {
     run.outcome = std::move(result);
   } else {
+    run.result_bytes = result.ok() ? result->size() : ToProto(status).ByteSizeLong();
     run.outcome = EffectsCall(run, job.shard_level, txn, std::move(result));
     if (status.ok() && run.outcome->ok()) overlay.Commit();
   }
@@ -94,6 +95,7 @@ void RunBatch(FunctionJob& job, FunctionBatch& batch, const Clock& clock) {
     if (run.tier > job.tier) return;
     RunCall(job, run, overlay, clock);
     if (!run.outcome) return;
+    run.warnings = job.interpreter->warnings();
     steps += job.interpreter->steps_used();
     bytes += run.outcome->ok() ? (*run.outcome)->size() : 0;
     if (steps > kBatchSteps || bytes > kBatchBytes || clock.Now() > end) return;

@@ -10,6 +10,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "common/ids.h"
@@ -46,6 +47,9 @@ struct FunctionCall {
   // Absent if the call has to run again. For a read-write function, a value is the serialized
   // v1::Call to log, which holds the function's result or error.
   std::optional<Result<std::string>> outcome = {};
+  std::size_t result_bytes = 0;  // Of that result or error.
+  // Likely mistakes of the run that gave the outcome. The texts are static and hold no user data.
+  std::vector<std::string_view> warnings = {};
 };
 
 // Calls that run in order, each on top of the writes of those before it. The effects of those with
