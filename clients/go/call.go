@@ -28,6 +28,8 @@ type call struct {
 
 	// The attempt in progress.
 	id       uint64
+	lane     lane
+	moves    int               // How many frozen routers the call has left.
 	stream   *stream           // Nil until the call is sent.
 	response *storepb.Response // Nil if the attempt ended without one.
 	failure  *Error            // Why there is no response.
@@ -52,7 +54,7 @@ func (c *call) release() {
 }
 
 // encode appends a request to buffer. It rejects what would break a stream that other calls share.
-func encode(buffer []byte, request proto.Message) ([]byte, error) {
+func encode(buffer []byte, request proto.Message) ([]byte, *Error) {
 	if size := proto.Size(request); size > maxMessageBytes-callOverhead {
 		message := fmt.Sprintf("the request has %d bytes, and a message is limited to 64 MiB", size)
 		return nil, newError(codes.InvalidArgument, "TOO_LARGE", message, nil)
@@ -66,61 +68,82 @@ func encode(buffer []byte, request proto.Message) ([]byte, error) {
 
 // do sends a request on a Batch stream and retries it until it has a result.
 func (c *Client) do(retry *retry, request *storepb.Request) (*storepb.Response, error) {
-	if retry.ctx.Err() != nil {
+	defer retry.finish()
+	timeout := retry.deadline.Sub(retry.start)
+	if retry.ctx.Err() != nil || timeout <= 0 {
 		return nil, retry.interrupted()
 	}
 	call := callPool.Get().(*call)
 	defer call.release()
-	call.deadline = retry.deadline
-	call.timer.Reset(retry.deadline.Sub(retry.start))
+	call.body, call.deadline = call.body[:0], retry.deadline
+	call.timer.Reset(timeout)
 
-	if !c.acquireSlot(retry, call) {
-		return nil, retry.interrupted()
-	}
-	defer func() { <-c.slots }()
-
-	var err error
-	if call.body, err = encode(call.body[:0], request); err != nil {
-		return nil, err
-	}
-	for {
-		if !c.attempt(retry, call) {
-			retry.uncertain = retry.uncertain || call.stream != nil
-			return nil, retry.interrupted()
+	for call.lane = firstAttempts; ; call.lane = retries {
+		if err := c.attempt(retry, call, request); err != nil {
+			return nil, err
 		}
-		failure := call.failure
+		failure, inDoubt := call.failure, false
 		if call.response == nil {
-			retry.uncertain = retry.uncertain || (call.stream != nil && !failure.unexecuted)
+			inDoubt = call.stream != nil && !failure.unexecuted
 		} else if reported := call.response.GetError(); reported != nil {
 			failure = fromProto(reported)
-			retry.uncertain = retry.uncertain || failure.inconclusive()
+			inDoubt = failure.inconclusive()
 		} else {
+			retry.answered = true
 			return call.response, nil
 		}
-		if err := retry.after(failure); err != nil {
+		if inDoubt {
+			retry.doubt = maybeApplied
+		}
+		if !retry.over() && retry.correctClock(failure) {
+			call.body = call.body[:0]
+		} else if err := retry.after(failure); err != nil {
 			return nil, err
 		}
 	}
 }
 
+// attempt sends the call once, and encodes it first if it has no body. An error ends the call. The slot
+// is held only here, so calls that back off from one shard do not delay those for others.
+func (c *Client) attempt(retry *retry, call *call, request *storepb.Request) error {
+	if !c.acquireSlot(retry, call) {
+		return retry.interrupted()
+	}
+	defer c.window.leave()
+	if len(call.body) == 0 {
+		var invalid *Error
+		if call.body, invalid = encode(call.body, request); invalid != nil {
+			return retry.fail(invalid)
+		}
+	}
+	call.moves = retry.moves
+	if c.exchange(retry, call) {
+		return nil
+	}
+	if call.stream != nil {
+		retry.doubt = maybeApplied
+	}
+	return retry.interrupted()
+}
+
 func (c *Client) acquireSlot(retry *retry, call *call) bool {
-	select {
-	case c.slots <- struct{}{}: // This is much cheaper than the select below.
+	ticket := c.window.enter(call.lane)
+	if ticket == nil {
 		return true
-	default:
 	}
 	// Close needs no case, because it ends the calls that hold the slots.
 	select {
-	case c.slots <- struct{}{}:
+	case <-ticket.granted:
 		return true
 	case <-retry.ctx.Done():
 	case <-call.timer.C:
 	}
+	c.window.cancel(ticket)
 	return false
 }
 
-// attempt queues the call and reports whether it finished before its deadline or cancellation.
-func (c *Client) attempt(retry *retry, call *call) bool {
+// exchange queues the call and reports whether it finished before its deadline or cancellation.
+func (c *Client) exchange(retry *retry, call *call) bool {
 	c.queue.add(call)
 	select {
 	case <-call.done:

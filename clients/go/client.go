@@ -11,25 +11,22 @@ package etalon
 import (
 	"context"
 	"encoding/json"
-	"fmt"
-	"math/rand/v2"
 	"sync/atomic"
 	"time"
 
 	"etalon.dev/clients/go/storepb"
-	"google.golang.org/grpc/codes"
 )
 
 // A Client is a connection to the routers of one collection. It is safe for concurrent use.
 type Client struct {
-	timeout  time.Duration
-	id       uint64
-	sequence atomic.Uint64
-	slots    chan struct{} // Holds one element per call in flight.
-	queue    *queue
-	routers  *routerSet
-	ctx      context.Context // Ends on Close.
-	cancel   context.CancelFunc
+	timeout   time.Duration
+	sequence  atomic.Uint64
+	unstarted atomic.Int64 // Writing map calls whose iterators have not run.
+	window    *window
+	queue     *queue
+	routers   *routerSet
+	ctx       context.Context // Ends on Close.
+	cancel    context.CancelFunc
 }
 
 // Connect returns a client for the routers at the given "host:port" addresses. A host name stands
@@ -47,25 +44,27 @@ func Connect(addresses []string, options ...Option) (*Client, error) {
 	}
 	c := &Client{
 		timeout: config.timeout,
-		id:      rand.Uint64N(1<<64-1) + 1,
-		slots:   make(chan struct{}, config.maxInFlight),
+		window:  &window{limit: config.maxInFlight},
 		queue:   newQueue(),
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	var err error
-	if c.routers, err = startRouterSet(c.ctx, addresses, config, c.queue); err != nil {
+	if c.routers, err = startRouterSet(c.ctx, addresses, config, c.queue, c.window); err != nil {
 		c.cancel()
 		return nil, err
 	}
 	return c, nil
 }
 
-// Close ends all calls and closes the connections. A write that was already sent fails with
-// [ErrOutcomeUnknown], and any other call with [ErrClosed]. Close may be called more than once.
+// Close ends all calls and closes the connections. A write that was already sent or may be a repeat
+// fails with [ErrOutcomeUnknown], and any other call with [ErrClosed]. Close may be called again.
 func (c *Client) Close() error {
 	c.queue.close()
 	c.cancel()
 	c.routers.wait()
+	if c.unstarted.Load() > 0 {
+		unstartedMap.log()
+	}
 	return nil
 }
 
@@ -93,7 +92,7 @@ func (c *Client) BatchGet(ctx context.Context, refs []Ref, options ...CallOption
 	defer cancel()
 	defer context.AfterFunc(c.ctx, cancel)()
 	for {
-		response, failure := c.attemptBatchGet(ctx, request)
+		response, failure := c.attemptBatchGet(ctx, request, retry.moves)
 		if failure == nil {
 			lookups := make([]Lookup, len(response.Responses))
 			for i, get := range response.Responses {
@@ -107,15 +106,17 @@ func (c *Client) BatchGet(ctx context.Context, refs []Ref, options ...CallOption
 	}
 }
 
-func (c *Client) attemptBatchGet(ctx context.Context, request *storepb.BatchGetRequest) (*storepb.BatchGetResponse, *Error) {
-	conn, failure := c.routers.pick(ctx)
+func (c *Client) attemptBatchGet(ctx context.Context, request *storepb.BatchGetRequest, moves int) (*storepb.BatchGetResponse, *Error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	lease, failure := c.routers.pick(ctx, cancel, moves)
 	if failure != nil {
 		return nil, failure
 	}
-	defer conn.release()
-	response, err := conn.BatchGet(ctx, request)
+	defer lease.release()
+	response, err := lease.conn.BatchGet(ctx, request)
 	if err != nil {
-		return nil, conn.failure(err)
+		return nil, lease.failure(err)
 	}
 	return response, nil
 }
@@ -123,7 +124,7 @@ func (c *Client) attemptBatchGet(ctx context.Context, request *storepb.BatchGetR
 // Put creates or replaces a record.
 func (c *Client) Put(ctx context.Context, shardingKey ShardingKey, space, key string, value []byte, options ...CallOption) error {
 	retry := c.newRetry(ctx)
-	write := writeRequest(shardingKey, space, key, value, retry.identify(options))
+	write := writeRequest(shardingKey, space, key, value, retry.write(shardingKey, options))
 	_, err := c.do(&retry, &storepb.Request{Call: &storepb.Request_Put{Put: write}})
 	return err
 }
@@ -131,7 +132,7 @@ func (c *Client) Put(ctx context.Context, shardingKey ShardingKey, space, key st
 // Insert creates a record. It fails with [ErrKeyExists] if there is one.
 func (c *Client) Insert(ctx context.Context, shardingKey ShardingKey, space, key string, value []byte, options ...CallOption) error {
 	retry := c.newRetry(ctx)
-	write := writeRequest(shardingKey, space, key, value, retry.identify(options))
+	write := writeRequest(shardingKey, space, key, value, retry.write(shardingKey, options))
 	_, err := c.do(&retry, &storepb.Request{Call: &storepb.Request_Insert{Insert: write}})
 	return err
 }
@@ -139,7 +140,7 @@ func (c *Client) Insert(ctx context.Context, shardingKey ShardingKey, space, key
 // Update replaces a record. It fails with [ErrKeyNotFound] if there is none.
 func (c *Client) Update(ctx context.Context, shardingKey ShardingKey, space, key string, value []byte, options ...CallOption) error {
 	retry := c.newRetry(ctx)
-	write := writeRequest(shardingKey, space, key, value, retry.identify(options))
+	write := writeRequest(shardingKey, space, key, value, retry.write(shardingKey, options))
 	_, err := c.do(&retry, &storepb.Request{Call: &storepb.Request_Update{Update: write}})
 	return err
 }
@@ -147,7 +148,7 @@ func (c *Client) Update(ctx context.Context, shardingKey ShardingKey, space, key
 // Delete deletes a record. A missing record is not an error.
 func (c *Client) Delete(ctx context.Context, shardingKey ShardingKey, space, key string, options ...CallOption) error {
 	retry := c.newRetry(ctx)
-	request := &storepb.DeleteRequest{ShardingKey: shardingKey.proto(), Space: space, Key: []byte(key), RequestId: retry.identify(options)}
+	request := &storepb.DeleteRequest{ShardingKey: shardingKey.proto(), Space: space, Key: []byte(key), RequestId: retry.write(shardingKey, options)}
 	_, err := c.do(&retry, &storepb.Request{Call: &storepb.Request_Delete{Delete: request}})
 	return err
 }
@@ -156,7 +157,7 @@ func (c *Client) Delete(ctx context.Context, shardingKey ShardingKey, space, key
 // Otherwise it fails with [ErrConditionFailed], and [Error.Condition] is the index of the condition.
 func (c *Client) Txn(ctx context.Context, shardingKey ShardingKey, conditions []Condition, mutations []Mutation, options ...CallOption) error {
 	retry := c.newRetry(ctx)
-	txn := &storepb.TxnRequest{ShardingKey: shardingKey.proto(), RequestId: retry.identify(options)}
+	txn := &storepb.TxnRequest{ShardingKey: shardingKey.proto(), RequestId: retry.write(shardingKey, options)}
 	for _, condition := range conditions {
 		txn.Conditions = append(txn.Conditions, condition.proto)
 	}
@@ -168,20 +169,22 @@ func (c *Client) Txn(ctx context.Context, shardingKey ShardingKey, conditions []
 }
 
 // Call runs the stored function "module.function" on the records of one sharding key. It encodes args
-// and decodes the function's result into result with encoding/json. Either may be nil.
+// and decodes the function's result into result with encoding/json. Either may be nil. Pass the result
+// through [Exact], so that no number is rounded.
 //
 // If the function returns an error, Call fails with [ErrFunctionFailed] and [Error.FunctionCode] is
 // its code. The client cannot tell whether a function writes, so it treats every call on the leader
 // as a write.
 func (c *Client) Call(ctx context.Context, shardingKey ShardingKey, function string, args, result any, options ...CallOption) error {
-	argsJSON, err := encodeArgs(args)
-	if err != nil {
-		return err
-	}
+	argsJSON, invalid := encodeArgs(args)
 	request := &storepb.CallRequest{ShardingKey: shardingKey.proto(), Function: function, ArgsJson: argsJSON, Read: collect(options).read}
 	retry := c.newRetry(ctx)
 	if request.Read.GetMode() == storepb.ReadMode_READ_MODE_LEADER {
-		request.RequestId = retry.identify(options)
+		request.RequestId = retry.write(shardingKey, options)
+	}
+	if invalid != nil {
+		defer retry.finish()
+		return retry.fail(invalid)
 	}
 	response, err := c.do(&retry, &storepb.Request{Call: &storepb.Request_Function{Function: request}})
 	if err != nil || result == nil {
@@ -194,7 +197,7 @@ func writeRequest(shardingKey ShardingKey, space, key string, value []byte, id *
 	return &storepb.WriteRequest{ShardingKey: shardingKey.proto(), Space: space, Key: []byte(key), Value: value, RequestId: id}
 }
 
-func encodeArgs(args any) (string, error) {
+func encodeArgs(args any) (string, *Error) {
 	if args == nil {
 		return "", nil
 	}
@@ -203,12 +206,4 @@ func encodeArgs(args any) (string, error) {
 		return "", invalidArgument("cannot encode the function's argument: %v", err)
 	}
 	return string(text), nil
-}
-
-func decodeResult(text []byte, result any) error {
-	if err := json.Unmarshal(text, result); err != nil {
-		message := fmt.Sprintf("the function succeeded, but its result cannot be decoded: %v", err)
-		return &Error{Code: codes.Unknown, Message: message, cause: err}
-	}
-	return nil
 }

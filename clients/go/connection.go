@@ -19,9 +19,9 @@ type connection struct {
 }
 
 // dial returns a connection with one user. The secret, if any, overrides the options.
-func dial(target string, options []grpc.DialOption, secret *secret) (*connection, error) {
+func dial(target string, options []grpc.DialOption, secret *secret, traffic *traffic) (*connection, error) {
 	if secret != nil {
-		options = slices.Concat(options, secret.dialOptions())
+		options = slices.Concat(options, secret.dialOptions(traffic))
 	}
 	channel, err := grpc.NewClient(target, options...)
 	if err != nil {

@@ -32,7 +32,7 @@ var (
 	// ErrDeadlineExceeded means that the deadline passed and the call changed nothing.
 	ErrDeadlineExceeded = errors.New("etalon: deadline exceeded")
 	// ErrOutcomeUnknown means that a write may or may not have been applied. To find out, repeat it
-	// with [Error.RequestID] before the ID expires, or read the record.
+	// with [Error.RequestID]. Once that ID has expired, a repeat fails in the same way: read the record.
 	ErrOutcomeUnknown = errors.New("etalon: the outcome is unknown")
 )
 
@@ -40,6 +40,7 @@ const (
 	errorDomain          = "etalon.dev"
 	reasonOutcomeUnknown = "OUTCOME_UNKNOWN"
 	reasonOverloaded     = "OVERLOADED"
+	reasonRequestExpired = "REQUEST_EXPIRED"
 )
 
 var kindOfReason = map[string]error{
@@ -63,11 +64,13 @@ type Error struct {
 	Message      string     // An explanation for people. The text may change between versions.
 	Condition    int        // With ErrConditionFailed: the index of the condition.
 	FunctionCode string     // With ErrFunctionFailed: the code that the function gave, if any.
-	RequestID    RequestID  // With ErrOutcomeUnknown: the ID of the write.
+	RequestID    RequestID  // With ErrOutcomeUnknown: the ID of the write, with its expiry.
 
 	kind, cause    error
 	unexecuted     bool   // The router rejected the stream before it read any call.
 	rejectedSecret uint64 // The version of the Secret that the router rejected, or 0.
+	abandoned      bool   // The client cancelled the attempt, because its router was frozen.
+	timeMillis     int64  // With REQUEST_EXPIRED: the collection time.
 }
 
 func (e *Error) Error() string { return "etalon: " + e.describe() }
@@ -103,6 +106,9 @@ func (e *Error) describe() string {
 func newError(code codes.Code, reason, message string, metadata map[string]string) *Error {
 	e := &Error{Code: code, Reason: reason, Message: message, FunctionCode: metadata["code"], kind: kindOfReason[reason]}
 	e.Condition, _ = strconv.Atoi(metadata["condition"]) // Other errors have no index.
+	if reason == reasonRequestExpired {
+		e.timeMillis, _ = strconv.ParseInt(metadata["time_millis"], 10, 64) // Without it, the error is final.
+	}
 	switch {
 	case e.kind != nil:
 	case code == codes.InvalidArgument || code == codes.OutOfRange:
@@ -172,6 +178,15 @@ func (e *Error) definitive() bool {
 		return true
 	}
 	return false
+}
+
+// rejectsRequest reports whether e blames the request itself, and not the moment at which it was sent.
+func (e *Error) rejectsRequest() bool {
+	switch e.Code {
+	case codes.InvalidArgument, codes.OutOfRange, codes.NotFound, codes.FailedPrecondition:
+		return true
+	}
+	return e.rejectsClient()
 }
 
 // rejectsClient reports whether the server will not serve this client at all.

@@ -16,13 +16,14 @@ type Option func(*config)
 type config struct {
 	timeout     time.Duration
 	maxInFlight int
+	fixedWindow bool // Whether the application has set maxInFlight.
 	secret      *string
-	dial        []grpc.DialOption
+	dial        []func(*traffic) grpc.DialOption
 	lookupHost  lookupFunc
 }
 
 func defaultConfig() config {
-	return config{timeout: 30 * time.Second, maxInFlight: 4096, lookupHost: net.DefaultResolver.LookupHost}
+	return config{timeout: 30 * time.Second, maxInFlight: defaultWindow, lookupHost: net.DefaultResolver.LookupHost}
 }
 
 // WithDefaultTimeout sets the timeout of calls whose context has no deadline. For scans and map calls
@@ -32,9 +33,10 @@ func WithDefaultTimeout(timeout time.Duration) Option {
 }
 
 // WithMaxInFlight limits the single-record calls, transactions and function calls in flight. Further
-// calls wait. The default is 4,096.
+// calls wait. The default is 4,096, or 1,024 per router if that is more. The calls for an unresponsive
+// shard can fill a limit of up to 512 per router.
 func WithMaxInFlight(calls int) Option {
-	return func(c *config) { c.maxInFlight = calls }
+	return func(c *config) { c.maxInFlight, c.fixedWindow = calls, true }
 }
 
 // WithSecret connects with TLS as the user whose Secret is in the directory, and overrides
@@ -46,22 +48,29 @@ func WithSecret(directory string) Option {
 
 // WithCredentials sets the transport credentials. The default is plaintext.
 func WithCredentials(credentials credentials.TransportCredentials) Option {
-	return WithDialOptions(grpc.WithTransportCredentials(credentials))
+	return func(c *config) {
+		c.dial = append(c.dial, func(t *traffic) grpc.DialOption { return t.metering(credentials) })
+	}
 }
 
 // WithDialOptions adds gRPC options to each connection. They override the client's own.
 func WithDialOptions(options ...grpc.DialOption) Option {
-	return func(c *config) { c.dial = append(c.dial, options...) }
+	return func(c *config) {
+		for _, option := range options {
+			c.dial = append(c.dial, func(*traffic) grpc.DialOption { return option })
+		}
+	}
 }
 
 // A CallOption configures one call. Methods ignore the options that do not apply to them.
 type CallOption func(*callOptions)
 
 type callOptions struct {
-	read    *storepb.ReadOptions
-	id      RequestID
-	buckets []uint32
-	write   bool
+	read      *storepb.ReadOptions
+	id        RequestID
+	buckets   []uint32
+	noBuckets bool
+	write     bool
 }
 
 func collect(options []CallOption) callOptions {
@@ -101,24 +110,30 @@ func ReadFrom(mode ReadMode, maxStaleness time.Duration) CallOption {
 	return func(o *callOptions) { o.read = read }
 }
 
-// A RequestID identifies a write. Until it expires, a repeated write returns the first result.
-type RequestID struct {
-	Client   uint64        // A random number. If it is 0, the client generates the ID.
-	Sequence uint64        // Unique for each write with this Client.
-	TTL      time.Duration // The result is kept this long or until 10 s after the deadline, and at most 600 s.
-}
-
-// WithRequestID sets the request ID of a write, for example to repeat it from another process.
+// WithRequestID sets the request ID of a write, for example to repeat it from another process. A repeat
+// ends with the first result or with [ErrOutcomeUnknown].
 func WithRequestID(id RequestID) CallOption {
 	return func(o *callOptions) { o.id = id }
 }
 
+// OnlyBuckets restricts a map call to these bucket numbers. Without numbers it runs on no bucket.
+func OnlyBuckets(buckets ...uint32) CallOption {
+	return func(o *callOptions) { o.buckets, o.noBuckets = buckets, len(buckets) == 0 }
+}
+
 // OnBuckets restricts a map call to these bucket numbers. Without numbers it runs on all buckets.
+//
+// Deprecated: Use [OnlyBuckets], for which an empty list does not select the whole collection.
 func OnBuckets(buckets ...uint32) CallOption {
-	return func(o *callOptions) { o.buckets = buckets }
+	if len(buckets) == 0 {
+		emptyBuckets.log()
+	}
+	return func(o *callOptions) { o.buckets, o.noBuckets = buckets, false }
 }
 
 // Writing allows a map call to run a read-write function.
+//
+// Deprecated: Use [Client.MapWrite], which runs even if its results are not read.
 func Writing() CallOption {
 	return func(o *callOptions) { o.write = true }
 }

@@ -29,7 +29,8 @@ type queue struct {
 	waking atomic.Int32  // Calls that have a response and whose goroutines have not run yet.
 
 	mu      sync.Mutex // Also guards the pending calls of each stream.
-	waiting []*call
+	waiting [2][]*call // By lane.
+	turn    lane       // The lane that starts the next batch.
 	lastID  uint64
 	closed  bool
 }
@@ -43,6 +44,8 @@ func (q *queue) signal() {
 	}
 }
 
+func (q *queue) length() int { return len(q.waiting[firstAttempts]) + len(q.waiting[retries]) }
+
 func (q *queue) add(c *call) {
 	c.stream = nil
 	q.mu.Lock()
@@ -51,11 +54,11 @@ func (q *queue) add(c *call) {
 		c.finish(nil, closedError())
 		return
 	}
-	q.waiting = append(q.waiting, c)
+	q.waiting[c.lane] = append(q.waiting[c.lane], c)
 	// A batch costs the servers as much as dozens of calls, and gRPC's Send returns too early for calls
 	// to pile up behind it. Goroutines that just got responses are runnable and will probably call
 	// again, so the last of them starts the batch.
-	if q.waking.Load() == 0 || len(q.waiting) >= enoughCalls {
+	if q.waking.Load() == 0 || q.length() >= enoughCalls {
 		q.signal()
 	}
 }
@@ -67,9 +70,9 @@ func (q *queue) withdraw(c *call) bool {
 	if c.stream != nil {
 		_, found = c.stream.pending[c.id]
 		delete(c.stream.pending, c.id)
-	} else if i := slices.Index(q.waiting, c); i >= 0 {
+	} else if i := slices.Index(q.waiting[c.lane], c); i >= 0 {
 		found = true
-		q.waiting = slices.Delete(q.waiting, i, i+1)
+		q.waiting[c.lane] = slices.Delete(q.waiting[c.lane], i, i+1)
 	}
 	q.mu.Unlock()
 	if !found {
@@ -83,7 +86,7 @@ func (q *queue) resumed() {
 	if q.waking.Add(-1) == 0 {
 		q.mu.Lock()
 		defer q.mu.Unlock()
-		if len(q.waiting) > 0 {
+		if q.length() > 0 {
 			q.signal()
 		}
 	}
@@ -97,28 +100,36 @@ func (q *queue) take(s *stream) *storepb.BatchRequest {
 	case <-q.ready: // This token is for calls that are taken now.
 	default:
 	}
-	count, size := 0, 0
-	for ; count < len(q.waiting) && !s.ended; count++ {
-		next := len(q.waiting[count].body) + callOverhead
-		if count > 0 && size+next > maxBatchBytes {
-			break
+	var counts [2]int
+	size := 0
+	for _, l := range [...]lane{q.turn, q.turn.other()} {
+		for _, c := range q.waiting[l] {
+			next := len(c.body) + callOverhead
+			if s.ended || (size > 0 && size+next > maxBatchBytes) {
+				break
+			}
+			size += next
+			counts[l]++
 		}
-		size += next
 	}
+	q.turn = q.turn.other()
 	encoded := make([]byte, 0, size)
 	now := time.Now()
-	for _, c := range q.waiting[:count] {
-		left := c.deadline.Sub(now)
-		if left <= 0 {
-			c.finish(nil, newError(codes.DeadlineExceeded, "", "the call was not sent in time", nil))
-			continue
+	for l, count := range counts {
+		for _, c := range q.waiting[l][:count] {
+			left := c.deadline.Sub(now)
+			if left <= 0 {
+				c.finish(nil, newError(codes.DeadlineExceeded, "", "the call was not sent in time", nil))
+				continue
+			}
+			q.lastID++
+			c.id, c.stream = q.lastID, s
+			s.pending[c.id] = c
+			encoded = appendRequest(encoded, c, millis(left))
 		}
-		q.lastID++
-		c.id, c.stream = q.lastID, s
-		s.pending[c.id] = c
-		encoded = appendRequest(encoded, c, millis(left))
+		q.waiting[l] = slices.Delete(q.waiting[l], 0, count)
 	}
-	if q.waiting = slices.Delete(q.waiting, 0, count); len(q.waiting) > 0 {
+	if q.length() > 0 {
 		q.signal()
 	}
 	if len(encoded) == 0 {
@@ -159,6 +170,22 @@ func (q *queue) answer(s *stream, responses []*storepb.Response) {
 	}
 }
 
+func (q *queue) hasPending(s *stream) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return len(s.pending) > 0
+}
+
+// mostMoves returns the highest number of frozen routers that a pending call has left.
+func (q *queue) mostMoves(s *stream) (moves int) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, c := range s.pending {
+		moves = max(moves, c.moves)
+	}
+	return moves
+}
+
 // end fails the pending calls of a stream that has ended.
 func (q *queue) end(s *stream, failure *Error) {
 	q.mu.Lock()
@@ -174,10 +201,10 @@ func (q *queue) end(s *stream, failure *Error) {
 func (q *queue) reject(failure *Error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	for _, c := range q.waiting {
+	for _, c := range slices.Concat(q.waiting[:]...) {
 		c.finish(nil, failure)
 	}
-	q.waiting = nil
+	clear(q.waiting[:])
 }
 
 // close fails the waiting calls and all later ones.

@@ -14,11 +14,8 @@ const (
 	minBackoff = 10 * time.Millisecond
 	maxBackoff = 500 * time.Millisecond
 
-	maxTTL = 600 * time.Second
-	// A request ID outlives the deadline by ttlSlack. No attempt is sent in its last ttlMargin,
-	// because the shard could have forgotten the first result when the attempt arrives.
-	ttlSlack  = 10 * time.Second
-	ttlMargin = 5 * time.Second
+	// How often one call may correct its expiry for a clock that is behind.
+	maxCorrections = 3
 )
 
 // backoff produces jittered, exponentially growing delays. The zero value starts at minBackoff.
@@ -31,14 +28,19 @@ func (b *backoff) next() time.Duration {
 
 // retry holds the state of one call across its attempts and decides how the call ends.
 type retry struct {
-	client    *Client
-	ctx       context.Context
-	start     time.Time
-	deadline  time.Time
-	backoff   backoff
-	id        RequestID // Zero for a read.
-	uncertain bool      // Whether an attempt may have been applied.
-	last      *Error    // Why the last attempt failed.
+	client   *Client
+	ctx      context.Context
+	start    time.Time
+	deadline time.Time
+	backoff  backoff
+	last     *Error // Why the last attempt failed.
+	moves    int    // How many frozen routers the call has left.
+
+	// These are zero for a read.
+	claim
+	scope       ShardingKey
+	wireID      *storepb.RequestId // Part of the request.
+	corrections int
 }
 
 func (c *Client) newRetry(ctx context.Context) retry {
@@ -50,23 +52,59 @@ func (c *Client) newRetry(ctx context.Context) retry {
 	return retry{client: c, ctx: ctx, start: now, deadline: deadline}
 }
 
-// identify makes the call a write and returns the request ID for all its attempts. It never shortens
-// a TTL that is already set.
-func (r *retry) identify(options []CallOption) *storepb.RequestId {
-	given := collect(options).id
-	r.id.Client, r.id.Sequence = given.Client, given.Sequence
-	if r.id.Client == 0 {
-		r.id.Client, r.id.Sequence = r.client.id, r.client.sequence.Add(1)
+// identify makes the call a write and returns the request ID for all its attempts. The scope is zero for
+// a map call. The caller must call finish.
+func (r *retry) identify(scope ShardingKey, given RequestID, minTTL time.Duration) *storepb.RequestId {
+	r.scope = scope
+	timeout := r.deadline.Sub(r.start)
+	minTTL = max(minTTL, min(max(timeout, 0), maxTTL)+ttlSlack)
+	var left time.Duration
+	if given.Client == 0 {
+		r.id, r.choseExpiry = r.client.randomID(max(given.TTL, minTTL)).startingAt(r.start), true
+		left = r.id.TTL
+	} else {
+		r.claim = processIDs.acquire(given, scope, minTTL, r.start)
+		left = r.id.end.Sub(r.start)
 	}
-	r.id.TTL = min(max(r.id.TTL, given.TTL, min(r.deadline.Sub(r.start), maxTTL)+ttlSlack), maxTTL)
-	if r.deadline.After(r.lastAttempt()) {
-		r.deadline = r.lastAttempt()
+	if timeout > left-ttlMargin {
+		r.deadline = r.id.lastAttempt()
 	}
-	return &storepb.RequestId{Client: r.id.Client, Sequence: r.id.Sequence, TtlMillis: millis(r.id.TTL)}
+	// Shards before data format 6 ignore the expiry, so the TTL must reach it.
+	ttl := min(max(r.id.TTL, left), maxTTL)
+	r.wireID = &storepb.RequestId{Client: r.id.Client, Sequence: r.id.Sequence, TtlMillis: millis(ttl), ExpiresAtMillis: r.id.expiryMillis()}
+	return r.wireID
 }
 
-// lastAttempt returns the time after which a write must not be sent.
-func (r *retry) lastAttempt() time.Time { return r.start.Add(r.id.TTL - ttlMargin) }
+// write is identify for the calls on a Batch stream.
+func (r *retry) write(scope ShardingKey, options []CallOption) *storepb.RequestId {
+	return r.identify(scope, collect(options).id, 0)
+}
+
+func (r *retry) writes() bool { return r.id.Client != 0 }
+
+// finish records the outcome for later calls with the same request ID.
+func (r *retry) finish() { processIDs.release(&r.claim) }
+
+// extend moves the request to a later expiry, and reports whether that was safe.
+func (r *retry) extend(id timedID, renewal bool) bool {
+	if !processIDs.extend(&r.claim, id, renewal) {
+		return false
+	}
+	r.wireID.ExpiresAtMillis = id.expiryMillis()
+	return true
+}
+
+// correctClock raises the expiry if failure shows that the wall clock is behind and no attempt can have
+// been applied. It reports whether it has changed the request.
+func (r *retry) correctClock(failure *Error) bool {
+	if failure.Reason != reasonRequestExpired || r.doubt == maybeApplied || r.corrections == maxCorrections {
+		return false
+	}
+	r.corrections++
+	id := r.id
+	id.ExpiresAt = time.UnixMilli(failure.timeMillis + time.Until(id.end).Milliseconds())
+	return id.ExpiresAt.After(r.id.ExpiresAt) && r.extend(id, false)
+}
 
 // over reports whether the call was cancelled, the client closed or the deadline reached.
 func (r *retry) over() bool {
@@ -82,6 +120,9 @@ func (r *retry) after(failure *Error) error {
 		}
 	} else if failure.kind == ErrClosed || !failure.retryable() {
 		return r.fail(failure)
+	}
+	if failure.abandoned {
+		r.moves++
 	}
 	// An attempt that the end of the call cut short says less than the one before it.
 	if failure.Reason != "" || !r.over() {
@@ -113,6 +154,9 @@ func (r *retry) interrupted() error {
 	}
 	e := newError(codes.DeadlineExceeded, "DEADLINE_PASSED", "the deadline passed", nil)
 	e.cause = context.DeadlineExceeded
+	if r.writes() && !r.deadline.Before(r.id.lastAttempt()) {
+		e.Message = "the request ID has expired, or expires within 5 s"
+	}
 	if r.last != nil {
 		e.Message += "; last attempt: " + r.last.describe()
 		if r.last.Reason != "" && r.last.kind != ErrOutcomeUnknown {
@@ -134,11 +178,18 @@ func (r *retry) failLogin(rejection *Error) error {
 
 // fail returns e, or ErrOutcomeUnknown if e would hide that a write may have been applied.
 func (r *retry) fail(e *Error) error {
-	if r.id.Client == 0 || !r.uncertain || e.definitive() {
+	r.answered = e.definitive()
+	if processIDs.contested(&r.claim) || (r.doubt == maybeRepeat && !e.rejectsRequest()) {
+		r.doubt = maybeApplied
+	}
+	if !r.writes() || r.answered || r.doubt != maybeApplied {
 		copied := *e // The calls of a failed stream share e.
 		return &copied
 	}
 	unknown := newError(e.Code, reasonOutcomeUnknown, "the write may have been applied: "+e.describe(), nil)
-	unknown.RequestID, unknown.cause = r.id, e.cause
+	unknown.RequestID, unknown.cause = r.repeatable().RequestID, e.cause
+	if r.entry == nil {
+		processIDs.adopt(r.repeatable(), r.scope)
+	}
 	return unknown
 }

@@ -119,7 +119,7 @@ func TestDeadline(t *testing.T) {
 		err = client.Put(t.Context(), alice, "s", "k", nil)
 		return !errors.Is(err, ErrDeadlineExceeded)
 	})
-	if e := wantError(t, err, ErrOutcomeUnknown, context.DeadlineExceeded); e.RequestID.Client != client.id {
+	if e := wantError(t, err, ErrOutcomeUnknown, context.DeadlineExceeded); e.RequestID.Client == 0 || e.RequestID.Sequence != client.sequence.Load() {
 		t.Errorf("the error has the request ID %v", e.RequestID)
 	}
 }
@@ -169,7 +169,8 @@ func TestRequestIDs(t *testing.T) {
 	start := time.Now()
 	identify := func(timeout time.Duration, options ...CallOption) (*storepb.RequestId, time.Duration) {
 		r := retry{client: client, start: start, deadline: start.Add(timeout)}
-		id := r.identify(options)
+		id := r.write(alice, options)
+		defer r.finish()
 		return id, r.deadline.Sub(start)
 	}
 	short, timeout := identify(time.Second)
@@ -180,8 +181,9 @@ func TestRequestIDs(t *testing.T) {
 	if long.TtlMillis != 600_000 || timeout != 595*time.Second || long.Sequence == short.Sequence {
 		t.Errorf("no end: got %v and %v", long, timeout)
 	}
-	own, _ := identify(time.Second, WithRequestID(RequestID{Client: 7, Sequence: 8, TTL: time.Minute}))
-	if !proto.Equal(own, &storepb.RequestId{Client: 7, Sequence: 8, TtlMillis: 60_000}) {
+	number := bareID().Client
+	own, _ := identify(time.Second, WithRequestID(RequestID{Client: number, Sequence: 8, TTL: time.Minute}))
+	if !proto.Equal(own, &storepb.RequestId{Client: number, Sequence: 8, TtlMillis: 60_000, ExpiresAtMillis: uint64(start.UnixMilli()) + 60_000}) {
 		t.Errorf("own ID: got %v", own)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"etalon.dev/clients/go/storepb"
@@ -22,6 +23,15 @@ type router struct {
 	conn      *connection   // Replaced only while the router is not serving.
 	retired   chan struct{} // Closed when the address is no longer listed.
 	receivers sync.WaitGroup
+
+	traffic     traffic
+	suspended   atomic.Bool // Whether the router seems frozen and gets no new calls.
+	probeWanted atomic.Bool
+	wake        chan struct{} // Holds a token when one of the two flags has changed.
+
+	// Guarded by the mutex of the set.
+	health health
+	leases map[*lease]struct{}
 }
 
 // A stream is one Batch RPC.
@@ -37,13 +47,18 @@ type stream struct {
 	ended   bool
 }
 
+// probe sends an empty request, which a router rejects at once and without a shard.
+func (s *stream) probe() error {
+	return s.rpc.Send(&storepb.BatchRequest{Requests: []*storepb.Request{{}}})
+}
+
 // dial replaces the connection with one that uses the current version of the Secret.
 func (r *router) dial() error {
 	var current *secret
 	if r.set.secrets != nil {
 		current = r.set.secrets.current()
 	}
-	conn, err := dial(r.target, r.options, current)
+	conn, err := dial(r.target, r.options, current, &r.traffic)
 	if err != nil {
 		return err
 	}
@@ -103,11 +118,11 @@ func (r *router) serve(ctx context.Context) {
 	if s.conn.secret == nil {
 		r.set.setServing(r, true)
 	}
-	s.conn.acquire()
+	lease := r.set.leaseStream(r, s, cancel)
 	r.receivers.Add(1)
 	go func() {
 		defer r.receivers.Done()
-		defer s.conn.release()
+		defer lease.release()
 		defer cancel()
 		r.receive(s)
 	}()
@@ -124,7 +139,7 @@ func (r *router) serve(ctx context.Context) {
 // logIn waits until the router has accepted the credentials, which its response to an empty request
 // proves. Otherwise a rejected stream would look like one that ended after it had executed calls.
 func (r *router) logIn(s *stream) bool {
-	_ = s.rpc.Send(&storepb.BatchRequest{Requests: []*storepb.Request{{}}}) // Recv reports all errors.
+	_ = s.probe() // Recv reports all errors.
 	select {
 	case <-s.accepted:
 		r.set.secrets.accepted(s.conn.secret.version)
@@ -137,19 +152,42 @@ func (r *router) logIn(s *stream) bool {
 	return false
 }
 
+func (r *router) requestProbe() {
+	r.probeWanted.Store(true)
+	r.wakeSender()
+}
+
+func (r *router) wakeSender() {
+	select {
+	case r.wake <- struct{}{}:
+	default:
+	}
+}
+
 func (r *router) send(s *stream) {
 	queue := r.set.queue
+	if r.suspended.Load() {
+		r.requestProbe() // The previous probe has ended with its stream.
+	}
 	for {
+		ready := queue.ready
+		if r.suspended.Load() {
+			ready = nil
+		}
 		select {
-		case <-queue.ready:
+		case <-ready:
+			if batch := queue.take(s); batch != nil && s.rpc.Send(batch) != nil {
+				return
+			}
+		case <-r.wake:
+			if r.probeWanted.Swap(false) && s.probe() != nil {
+				return
+			}
 		case <-s.closing:
 			return
 		case <-s.conn.outdated():
 			return
 		case <-r.retired:
-			return
-		}
-		if batch := queue.take(s); batch != nil && s.rpc.Send(batch) != nil {
 			return
 		}
 	}
@@ -164,6 +202,7 @@ func (r *router) receive(s *stream) {
 			r.set.queue.end(s, r.callFailure(s, err, accepted))
 			return
 		}
+		r.traffic.heard.Store(true)
 		if !accepted {
 			close(s.accepted)
 		}

@@ -24,13 +24,13 @@ const (
 	maxResolveInterval = 10 * time.Second
 )
 
-func dialOptions() []grpc.DialOption {
+func dialOptions(traffic *traffic) []grpc.DialOption {
 	return []grpc.DialOption{
-		grpc.WithTransportCredentials(insecure.NewCredentials()),
+		traffic.metering(insecure.NewCredentials()),
 		grpc.WithNoProxy(),
 		grpc.WithUserAgent("etalon-go"),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessageBytes), grpc.MaxCallSendMsgSize(maxMessageBytes)),
-		// gRPC for Go pings at most every 10 s.
+		// gRPC for Go pings at most every 10 s. Any frame counts as a response, so a slow download survives.
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 3 * time.Second}),
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           grpcbackoff.Config{BaseDelay: minBackoff, Multiplier: 2, Jitter: 0.2, MaxDelay: maxBackoff},
@@ -48,20 +48,22 @@ type routerSet struct {
 	config   config
 	secrets  *secretWatcher // Nil without a Secret.
 	queue    *queue
+	window   *window
 	ctx      context.Context
 	running  sync.WaitGroup
 	resolve  []chan struct{} // One for each name.
 	resolved atomic.Bool     // Whether any lookup has succeeded.
 
 	mu      sync.Mutex
+	all     []*router
 	serving []*router     // The routers with an open stream.
 	changed chan struct{} // Closed and replaced when the other fields change.
 	next    int
 	failure *Error // Why the last lookup, connection or stream failed.
 }
 
-func startRouterSet(ctx context.Context, addresses []string, config config, queue *queue) (*routerSet, error) {
-	s := &routerSet{config: config, queue: queue, ctx: ctx, changed: make(chan struct{})}
+func startRouterSet(ctx context.Context, addresses []string, config config, queue *queue, window *window) (*routerSet, error) {
+	s := &routerSet{config: config, queue: queue, window: window, ctx: ctx, changed: make(chan struct{})}
 	if config.secret != nil {
 		var err error
 		if s.secrets, err = newSecretWatcher(*config.secret); err == nil && len(addresses) == 0 {
@@ -87,6 +89,7 @@ func startRouterSet(ctx context.Context, addresses []string, config config, queu
 	if s.secrets != nil {
 		s.spawn(func() { s.secrets.run(ctx) })
 	}
+	s.spawn(s.monitor)
 	return s, nil
 }
 
@@ -136,15 +139,18 @@ func (s *routerSet) refresh(address string, routers map[string]*router) error {
 		if routers[ip] != nil {
 			continue
 		}
-		// The authority is the name, so that a certificate for the name matches.
-		options := slices.Concat(dialOptions(), []grpc.DialOption{grpc.WithAuthority(address)}, s.config.dial)
 		target := url.URL{Scheme: "passthrough", Path: "/" + net.JoinHostPort(ip, port)}
-		r := &router{set: s, target: target.String(), options: options, retired: make(chan struct{})}
+		r := &router{set: s, target: target.String(), retired: make(chan struct{}), wake: make(chan struct{}, 1), leases: map[*lease]struct{}{}}
+		// The authority is the name, so that a certificate for the name matches.
+		r.options = append(dialOptions(&r.traffic), grpc.WithAuthority(address))
+		for _, option := range s.config.dial {
+			r.options = append(r.options, option(&r.traffic))
+		}
 		if err := r.dial(); err != nil {
 			return err
 		}
 		routers[ip] = r
-		s.spawn(func() { r.run(s.ctx) })
+		s.spawn(func() { s.run(r) })
 	}
 	for ip, r := range routers {
 		if !slices.Contains(ips, ip) {
@@ -153,6 +159,17 @@ func (s *routerSet) refresh(address string, routers map[string]*router) error {
 		}
 	}
 	return nil
+}
+
+// run has the monitor watch a router for as long as it runs.
+func (s *routerSet) run(r *router) {
+	s.mu.Lock()
+	s.all = append(s.all, r)
+	s.mu.Unlock()
+	r.run(s.ctx)
+	s.mu.Lock()
+	s.all = slices.DeleteFunc(s.all, func(other *router) bool { return other == r })
+	s.mu.Unlock()
 }
 
 func (s *routerSet) resolveSoon() {
@@ -171,6 +188,10 @@ func (s *routerSet) setServing(r *router, serving bool) {
 		s.serving, s.failure = append(s.serving, r), nil
 	} else {
 		s.serving = slices.DeleteFunc(s.serving, func(other *router) bool { return other == r })
+	}
+	r.health.serving = serving
+	if !s.config.fixedWindow {
+		s.window.resize(max(defaultWindow, windowPerRouter*len(s.serving)))
 	}
 	s.notify()
 }
@@ -219,17 +240,27 @@ func (s *routerSet) rejects() bool {
 	return len(s.serving) == 0 && s.failure != nil && s.failure.rejectsClient()
 }
 
-// pick waits for a serving router, for an RPC of its own. The routers take turns. The caller
-// must release the connection.
-func (s *routerSet) pick(ctx context.Context) (*connection, *Error) {
+func (s *routerSet) leaseStream(r *router, stream *stream, cancel context.CancelFunc) *lease {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	l := &lease{cancel: cancel, stream: stream}
+	l.start(r)
+	return l
+}
+
+// pick waits for a serving router that is not suspended, for an RPC of its own that cancel ends. The
+// routers take turns. The caller must release the lease.
+func (s *routerSet) pick(ctx context.Context, cancel context.CancelFunc, moves int) (*lease, *Error) {
 	for {
 		s.mu.Lock()
-		if len(s.serving) > 0 {
+		for range s.serving {
 			s.next = (s.next + 1) % len(s.serving)
-			conn := s.serving[s.next].conn
-			conn.acquire()
-			s.mu.Unlock()
-			return conn, nil
+			if r := s.serving[s.next]; !r.health.suspended {
+				l := &lease{cancel: cancel, moves: moves}
+				l.start(r)
+				s.mu.Unlock()
+				return l, nil
+			}
 		}
 		changed, failure := s.changed, s.failure
 		s.mu.Unlock()

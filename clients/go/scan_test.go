@@ -198,8 +198,8 @@ func TestAReopenedWritingMapCallEndsBeforeItsIDExpires(t *testing.T) {
 
 func TestAMapCallDoesNotResumeWhenItsIDExpires(t *testing.T) {
 	pages := pager[storepb.MapCallResponse]{retry: connect(t, &fakeRouter{}).newRetry(t.Context())}
-	pages.retry.identify(nil)
-	pages.retry.uncertain = true
-	pages.retry.start = time.Now().Add(-pages.retry.id.TTL + ttlMargin - time.Second)
+	pages.retry.write(ShardingKey{}, nil)
+	pages.retry.doubt = maybeApplied
+	pages.retry.id.end = time.Now().Add(ttlMargin - time.Second)
 	wantError(t, pages.run(), ErrOutcomeUnknown) // An attempt would call open, which is nil.
 }

@@ -189,14 +189,14 @@ func (s *secret) parseKeyPair(files secretFiles) error {
 	return nil
 }
 
-func (s *secret) dialOptions() []grpc.DialOption {
+func (s *secret) dialOptions(traffic *traffic) []grpc.DialOption {
 	config := &tls.Config{
 		RootCAs:    s.trust,
 		MinVersion: tls.VersionTLS12,
 		// By default, Go withholds a certificate whose CA the server has not listed, which hides the cause.
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &s.keyPair, nil },
 	}
-	options := []grpc.DialOption{grpc.WithTransportCredentials(credentials.NewTLS(config)), grpc.WithAuthority(s.serverName)}
+	options := []grpc.DialOption{traffic.metering(credentials.NewTLS(config)), grpc.WithAuthority(s.serverName)}
 	if s.login != nil {
 		options = append(options, grpc.WithPerRPCCredentials(s.login))
 	}

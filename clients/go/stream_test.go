@@ -51,7 +51,9 @@ func TestWaitingCallsFormBatchesOfLimitedSize(t *testing.T) {
 	q := newQueue()
 	for _, size := range []int{0, 100, 600 << 10, 600 << 10, 2 << 20, 1} {
 		body, err := encode(nil, &storepb.Request{Call: &storepb.Request_Put{Put: &storepb.WriteRequest{Value: make([]byte, size)}}})
-		must(t, err)
+		if err != nil {
+			t.Fatal(err)
+		}
 		q.add(&call{body: body, deadline: time.Now().Add(time.Hour)})
 	}
 	expired := &call{deadline: time.Now(), done: make(chan struct{}, 1)}

@@ -28,6 +28,8 @@ type input struct {
 	Op            string          `json:"op"`
 	Request       json.RawMessage `json:"request"`
 	TimeoutMillis *int64          `json:"timeout_ms"`
+	RequestIDText *string         `json:"request_id_text"`
+	NoBuckets     bool            `json:"no_buckets"`
 }
 
 type output struct {
@@ -37,11 +39,12 @@ type output struct {
 }
 
 type failure struct {
-	Type     string            `json:"type"`
-	Code     uint32            `json:"code"`
-	Reason   string            `json:"reason"`
-	Message  string            `json:"message"`
-	Metadata map[string]string `json:"metadata"`
+	Type      string            `json:"type"`
+	Code      uint32            `json:"code"`
+	Reason    string            `json:"reason"`
+	Message   string            `json:"message"`
+	Metadata  map[string]string `json:"metadata"`
+	RequestID string            `json:"request_id,omitempty"`
 }
 
 var typeNames = map[error]string{
@@ -74,6 +77,9 @@ func failureOf(err error) *failure {
 	if errors.Is(err, etalon.ErrConditionFailed) {
 		f.Metadata["condition"] = strconv.Itoa(e.Condition)
 	}
+	if errors.Is(err, etalon.ErrOutcomeUnknown) {
+		f.RequestID = e.RequestID.String()
+	}
 	if e.FunctionCode != "" {
 		f.Metadata["code"] = e.FunctionCode
 	}
@@ -91,7 +97,14 @@ func answer(client *etalon.Client, in input) output {
 	if !ok {
 		return output{ID: in.ID, Error: failureOf(errors.New("unknown op " + in.Op))}
 	}
-	response, err := run(ctx, client, in.Request)
+	caller := caller{Client: client, noBuckets: in.NoBuckets}
+	if in.RequestIDText != nil {
+		var err error
+		if caller.id, err = etalon.ParseRequestID(*in.RequestIDText); err != nil {
+			return output{ID: in.ID, Error: failureOf(err)}
+		}
+	}
+	response, err := run(ctx, caller, in.Request)
 	var text []byte
 	if err == nil {
 		text, err = protojson.Marshal(response)

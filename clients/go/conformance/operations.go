@@ -10,26 +10,35 @@ import (
 	"etalon.dev/clients/go/storepb"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/structpb"
 )
 
-// An operation translates a request message into a call of the public API, and its result back.
-type operation func(ctx context.Context, client *etalon.Client, request []byte) (proto.Message, error)
-
-var operations = map[string]operation{
-	"get":       parsed(get),
-	"batch_get": parsed(batchGet),
-	"put":       write((*etalon.Client).Put),
-	"insert":    write((*etalon.Client).Insert),
-	"update":    write((*etalon.Client).Update),
-	"delete":    parsed(remove),
-	"txn":       parsed(txn),
-	"scan":      parsed(scan),
-	"call":      parsed(call),
-	"map_call":  parsed(mapCall),
+// A caller is the client with the settings of one input line.
+type caller struct {
+	*etalon.Client
+	id        etalon.RequestID // Overrides that of the request, unless it is zero.
+	noBuckets bool
 }
 
-func parsed[R any](run func(context.Context, *etalon.Client, *R) (proto.Message, error)) operation {
-	return func(ctx context.Context, client *etalon.Client, text []byte) (proto.Message, error) {
+// An operation translates a request message into a call of the public API, and its result back.
+type operation func(ctx context.Context, client caller, request []byte) (proto.Message, error)
+
+var operations = map[string]operation{
+	"get":            parsed(get),
+	"batch_get":      parsed(batchGet),
+	"put":            write((*etalon.Client).Put),
+	"insert":         write((*etalon.Client).Insert),
+	"update":         write((*etalon.Client).Update),
+	"delete":         parsed(remove),
+	"txn":            parsed(txn),
+	"scan":           parsed(scan),
+	"call":           parsed(call),
+	"map_call":       parsed(mapCall),
+	"new_request_id": parsed(newRequestID),
+}
+
+func parsed[R any](run func(context.Context, caller, *R) (proto.Message, error)) operation {
+	return func(ctx context.Context, client caller, text []byte) (proto.Message, error) {
 		request := new(R)
 		if err := protojson.Unmarshal(text, any(request).(proto.Message)); err != nil {
 			return nil, err
@@ -38,12 +47,12 @@ func parsed[R any](run func(context.Context, *etalon.Client, *R) (proto.Message,
 	}
 }
 
-func get(ctx context.Context, client *etalon.Client, r *storepb.GetRequest) (proto.Message, error) {
+func get(ctx context.Context, client caller, r *storepb.GetRequest) (proto.Message, error) {
 	value, found, err := client.Get(ctx, keyOf(r.ShardingKey), r.Space, string(r.Key), readFrom(r.Read))
 	return &storepb.GetResponse{Found: found, Value: value}, err
 }
 
-func batchGet(ctx context.Context, client *etalon.Client, r *storepb.BatchGetRequest) (proto.Message, error) {
+func batchGet(ctx context.Context, client caller, r *storepb.BatchGetRequest) (proto.Message, error) {
 	var refs []etalon.Ref
 	var read *storepb.ReadOptions // The client has one read mode for the whole batch.
 	for _, one := range r.Requests {
@@ -58,16 +67,16 @@ func batchGet(ctx context.Context, client *etalon.Client, r *storepb.BatchGetReq
 }
 
 func write(method func(*etalon.Client, context.Context, etalon.ShardingKey, string, string, []byte, ...etalon.CallOption) error) operation {
-	return parsed(func(ctx context.Context, client *etalon.Client, r *storepb.WriteRequest) (proto.Message, error) {
-		return &storepb.WriteResponse{}, method(client, ctx, keyOf(r.ShardingKey), r.Space, string(r.Key), r.Value, withID(r.RequestId))
+	return parsed(func(ctx context.Context, client caller, r *storepb.WriteRequest) (proto.Message, error) {
+		return &storepb.WriteResponse{}, method(client.Client, ctx, keyOf(r.ShardingKey), r.Space, string(r.Key), r.Value, client.withID(r.RequestId))
 	})
 }
 
-func remove(ctx context.Context, client *etalon.Client, r *storepb.DeleteRequest) (proto.Message, error) {
-	return &storepb.WriteResponse{}, client.Delete(ctx, keyOf(r.ShardingKey), r.Space, string(r.Key), withID(r.RequestId))
+func remove(ctx context.Context, client caller, r *storepb.DeleteRequest) (proto.Message, error) {
+	return &storepb.WriteResponse{}, client.Delete(ctx, keyOf(r.ShardingKey), r.Space, string(r.Key), client.withID(r.RequestId))
 }
 
-func txn(ctx context.Context, client *etalon.Client, r *storepb.TxnRequest) (proto.Message, error) {
+func txn(ctx context.Context, client caller, r *storepb.TxnRequest) (proto.Message, error) {
 	conditions := make([]etalon.Condition, len(r.Conditions))
 	for i, c := range r.Conditions {
 		switch check := c.Check.(type) {
@@ -88,16 +97,20 @@ func txn(ctx context.Context, client *etalon.Client, r *storepb.TxnRequest) (pro
 			mutations[i] = etalon.Delete(m.Space, string(m.Key))
 		}
 	}
-	return &storepb.WriteResponse{}, client.Txn(ctx, keyOf(r.ShardingKey), conditions, mutations, withID(r.RequestId))
+	return &storepb.WriteResponse{}, client.Txn(ctx, keyOf(r.ShardingKey), conditions, mutations, client.withID(r.RequestId))
 }
 
-func scan(ctx context.Context, client *etalon.Client, r *storepb.ScanRequest) (proto.Message, error) {
+func scan(ctx context.Context, client caller, r *storepb.ScanRequest) (proto.Message, error) {
 	scope := etalon.Range{ShardingKey: keyOf(r.GetShardingKey()), Space: r.Space, Start: string(r.Start), End: string(r.End), Limit: r.Limit}
 	if bucket, ok := r.Scope.(*storepb.ScanRequest_Bucket); ok {
 		scope.Bucket = &bucket.Bucket
 	}
 	response := &storepb.ScanResponse{}
-	for record, err := range client.Scan(ctx, scope, readFrom(r.Read)) {
+	method := client.Scan
+	if r.Scope == nil {
+		method = client.ScanAll
+	}
+	for record, err := range method(ctx, scope, readFrom(r.Read)) {
 		if err != nil {
 			return nil, err
 		}
@@ -107,22 +120,38 @@ func scan(ctx context.Context, client *etalon.Client, r *storepb.ScanRequest) (p
 	return response, nil
 }
 
-func call(ctx context.Context, client *etalon.Client, r *storepb.CallRequest) (proto.Message, error) {
+func call(ctx context.Context, client caller, r *storepb.CallRequest) (proto.Message, error) {
 	var result json.RawMessage
-	err := client.Call(ctx, keyOf(r.ShardingKey), r.Function, argsOf(r.ArgsJson), &result, readFrom(r.Read), withID(r.RequestId))
+	err := client.Call(ctx, keyOf(r.ShardingKey), r.Function, argsOf(r.ArgsJson), &result, readFrom(r.Read), client.withID(r.RequestId))
 	return &storepb.CallResponse{ResultJson: string(result)}, err
 }
 
-func mapCall(ctx context.Context, client *etalon.Client, r *storepb.MapCallRequest) (proto.Message, error) {
-	options := []etalon.CallOption{etalon.OnBuckets(r.Buckets...), withID(r.RequestId)}
-	if r.Write {
-		options = append(options, etalon.Writing())
+func mapResults(ctx context.Context, client caller, r *storepb.MapCallRequest) (results []etalon.MapResult, _ error) {
+	options := []etalon.CallOption{client.withID(r.RequestId)}
+	if client.noBuckets {
+		options = append(options, etalon.OnlyBuckets())
+	} else if len(r.Buckets) > 0 {
+		options = append(options, etalon.OnlyBuckets(r.Buckets...))
 	}
-	response := &storepb.MapCallResponse{}
+	if r.Write {
+		return client.MapWrite(ctx, r.Function, argsOf(r.ArgsJson), options...)
+	}
 	for result, err := range client.MapCall(ctx, r.Function, argsOf(r.ArgsJson), options...) {
 		if err != nil {
 			return nil, err
 		}
+		results = append(results, result)
+	}
+	return results, nil
+}
+
+func mapCall(ctx context.Context, client caller, r *storepb.MapCallRequest) (proto.Message, error) {
+	results, err := mapResults(ctx, client, r)
+	if err != nil {
+		return nil, err
+	}
+	response := &storepb.MapCallResponse{}
+	for _, result := range results {
 		one := &storepb.MapResult{Bucket: result.Bucket, Level: result.Level, Outcome: &storepb.MapResult_ResultJson{ResultJson: string(result.JSON)}}
 		if result.Err != nil {
 			f := failureOf(result.Err)
@@ -131,6 +160,11 @@ func mapCall(ctx context.Context, client *etalon.Client, r *storepb.MapCallReque
 		response.Results = append(response.Results, one)
 	}
 	return response, nil
+}
+
+func newRequestID(_ context.Context, client caller, r *storepb.RequestId) (proto.Message, error) {
+	id := client.NewRequestID(time.Duration(r.TtlMillis) * time.Millisecond)
+	return structpb.NewStruct(map[string]any{"text": id.String()})
 }
 
 func argsOf(text string) any {
@@ -144,9 +178,15 @@ func readFrom(read *storepb.ReadOptions) etalon.CallOption {
 	return etalon.ReadFrom(etalon.ReadMode(read.GetMode()), time.Duration(read.GetMaxStalenessMillis())*time.Millisecond)
 }
 
-func withID(id *storepb.RequestId) etalon.CallOption {
-	ttl := time.Duration(id.GetTtlMillis()) * time.Millisecond
-	return etalon.WithRequestID(etalon.RequestID{Client: id.GetClient(), Sequence: id.GetSequence(), TTL: ttl})
+func (c caller) withID(fields *storepb.RequestId) etalon.CallOption {
+	if c.id.Client != 0 || fields == nil {
+		return etalon.WithRequestID(c.id)
+	}
+	id := etalon.RequestID{Client: fields.Client, Sequence: fields.Sequence, TTL: time.Duration(fields.TtlMillis) * time.Millisecond}
+	if fields.ExpiresAtMillis != 0 {
+		id.ExpiresAt = time.UnixMilli(int64(fields.ExpiresAtMillis))
+	}
+	return etalon.WithRequestID(id)
 }
 
 func keyOf(key *storepb.ShardingKey) etalon.ShardingKey {
