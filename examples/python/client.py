@@ -3,7 +3,6 @@
 # mypy: disable-error-code="import-not-found"
 
 import base64
-import itertools
 import random
 import secrets
 import time
@@ -15,8 +14,8 @@ import grpc
 from etalon.v1 import call_pb2, common_pb2, router_pb2, services_pb2_grpc
 from google.protobuf.message import Message
 
-# Retries must end before the request ID expires, which is after 60 s by default.
-RETRY_SECONDS = 30
+TTL_SECONDS = 60
+RETRY_SECONDS = 30  # Retries must end before the request ID expires.
 ATTEMPT_SECONDS = 10
 RETRYABLE = (grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.DEADLINE_EXCEEDED, grpc.StatusCode.CANCELLED)
 
@@ -50,8 +49,6 @@ class Client:
     def __init__(self, address: str, secret: str | None = None) -> None:
         channel = secure_channel(address, Path(secret)) if secret else grpc.insecure_channel(address)
         self.router = services_pb2_grpc.RouterStub(channel)
-        self._client_id = secrets.randbits(64) or 1  # 0 means "no request ID"
-        self._sequence = itertools.count(1)
 
     def read(self, sharding_key: bytes, function: str, args: Message, mode: int = call_pb2.MODE_RW,
              max_staleness_millis: int = 0) -> bytes:
@@ -62,9 +59,12 @@ class Client:
 
     def write(self, sharding_key: bytes, function: str, args: Message) -> None:
         """Applies a write at most once: every attempt carries the same request ID."""
+        # Each ID is random, because forked processes would share a counter. The client 0 means "no request ID".
+        request_id = call_pb2.RequestId(client=secrets.randbits(64) or 1, sequence=secrets.randbits(64), ttl_millis=TTL_SECONDS * 1000,
+                                        expires_at_millis=int((time.time() + TTL_SECONDS) * 1000))
         self._retry(router_pb2.ClientCall(
             target=router_pb2.Target(string_key=sharding_key), function=function, args=args.SerializeToString(),
-            request=call_pb2.RequestId(client=self._client_id, sequence=next(self._sequence))))
+            request=request_id))
 
     def _retry(self, call: router_pb2.ClientCall) -> bytes:
         call.timeout_millis = ATTEMPT_SECONDS * 1000

@@ -4,6 +4,7 @@ With ETALON_SECRET_DIR it connects with that Secret, and the addresses may be em
 """
 
 import asyncio
+import inspect
 import json
 import os
 import sys
@@ -14,8 +15,10 @@ import protocol
 
 async def serve(client: etalon.AsyncClient, line: protocol.Json) -> None:
     try:
-        call = getattr(client, line["op"])(**protocol.arguments(line))
-        answer = protocol.response(line, [item async for item in call] if line["op"] in ("scan", "map_call") else await call)
+        result = protocol.invoke(client, line)
+        if inspect.isasyncgen(result):
+            result = [item async for item in result]
+        answer = protocol.response(line, await result if inspect.isawaitable(result) else result)
     except Exception as error:  # noqa: BLE001 (The suite must see every failure.)
         answer = protocol.failure(line, error)
     print(answer, flush=True)

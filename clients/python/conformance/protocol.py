@@ -51,7 +51,7 @@ def _read_options(request: Json) -> Json:
             "max_staleness": read.get("maxStalenessMillis", 0) / 1000 or None}
 
 
-def arguments(line: Json) -> Json:
+def _arguments(line: Json) -> Json:
     """Returns the keyword arguments of the client's method that has the name of the operation."""
     request = line["request"]
     found: Json = {"timeout": line["timeout_ms"] / 1000 if line.get("timeout_ms") else None}
@@ -59,7 +59,10 @@ def arguments(line: Json) -> Json:
         found["sharding_key"] = _sharding_key(request["shardingKey"])
     if "requestId" in request:
         given = request["requestId"]
-        found["request_id"] = etalon.RequestId(int(given["client"]), int(given.get("sequence", 0)), given.get("ttlMillis", 0) / 1000 or None)
+        found["request_id"] = etalon.RequestId(int(given["client"]), int(given.get("sequence", 0)), given.get("ttlMillis", 0) / 1000 or None,
+                                               int(given.get("expiresAtMillis", 0)) or None)
+    if "request_id_text" in line:
+        found["request_id"] = etalon.RequestId.parse(line["request_id_text"])
     record = {"space": request.get("space", ""), "key": _bytes(request, "key")}
     function = {"function": request.get("function", ""), "args": json.loads(request.get("argsJson") or "null")}
     match line["op"]:
@@ -83,8 +86,21 @@ def arguments(line: Json) -> Json:
         case "call":
             return found | function | _read_options(request)
         case "map_call":
-            return found | function | {"buckets": request.get("buckets") or None, "write": request.get("write", False)}
+            return found | function | {"only_buckets": [] if line.get("no_buckets") else request.get("buckets") or None}
+        case "new_request_id":
+            return {"ttl": request["ttlMillis"] / 1000} if request.get("ttlMillis") else {}
     raise ValueError(f"unknown operation {line['op']!r}")
+
+
+def invoke(client: etalon.Client | etalon.AsyncClient, line: Json) -> Any:
+    """Calls the safe form of the operation. The result may have to be awaited or iterated."""
+    method, arguments = line["op"], _arguments(line)
+    # Only `scan` takes a range, which the router must reject without a sharding key.
+    if method == "scan" and not line["request"].keys() & {"shardingKey", "bucket", "start", "end"}:
+        return client.scan_all(**{name: value for name, value in arguments.items() if name not in ("bucket", "start", "end")})
+    if method == "map_call" and line["request"].get("write"):
+        method = "map_write"
+    return getattr(client, method)(**arguments)
 
 
 def _get_json(value: bytes | None) -> Json:
@@ -120,10 +136,15 @@ def response(line: Json, result: Any) -> str:
             message = {"resultJson": json.dumps(result)}
         case "map_call":
             message = {"results": [_map_result_json(one) for one in result]}
+        case "new_request_id":
+            message = {"text": str(result)}
     return json.dumps({"id": line["id"], "response": message})
 
 
 def failure(line: Json, error: Exception) -> str:
     if isinstance(error, etalon.Error):
-        return json.dumps({"id": line["id"], "error": {"type": type(error).__name__} | _error_json(error)})
+        request_id = {"request_id": str(error.request_id)} if isinstance(error, etalon.OutcomeUnknown) else {}
+        return json.dumps({"id": line["id"], "error": {"type": type(error).__name__} | _error_json(error) | request_id})
+    if isinstance(error, ValueError):
+        return json.dumps({"id": line["id"], "error": {"type": "InvalidArgument", "code": 3, "reason": "MALFORMED", "message": str(error)}})
     return json.dumps({"id": line["id"], "error": {"type": "Error", "code": 2, "message": repr(error)}})

@@ -12,12 +12,13 @@ from concurrent.futures import ThreadPoolExecutor
 import etalon
 import protocol
 
+MAX_CALLS = 16_384  # A call must never wait for a thread behind calls that wait for a stopped shard.
 output_lock = threading.Lock()
 
 
 def serve(client: etalon.Client, line: protocol.Json) -> None:
     try:
-        result = getattr(client, line["op"])(**protocol.arguments(line))
+        result = protocol.invoke(client, line)
         answer = protocol.response(line, list(result) if line["op"] in ("scan", "map_call") else result)
     except Exception as error:  # noqa: BLE001 (The suite must see every failure.)
         answer = protocol.failure(line, error)
@@ -27,7 +28,7 @@ def serve(client: etalon.Client, line: protocol.Json) -> None:
 
 def main() -> None:
     secret = os.environ.get("ETALON_SECRET_DIR") or None
-    with etalon.Client(sys.argv[1], secret_directory=secret) as client, ThreadPoolExecutor(max_workers=64) as threads:
+    with etalon.Client(sys.argv[1], secret_directory=secret) as client, ThreadPoolExecutor(max_workers=MAX_CALLS) as threads:
         for text in sys.stdin.buffer:
             threads.submit(serve, client, json.loads(text))
 

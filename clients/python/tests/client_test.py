@@ -23,20 +23,9 @@ import grpc
 from etalon import _batch, _routers
 from etalon._generated import store_pb2 as pb
 from etalon._retry import Backoff
-from fake_router import FakeRouter, error, wait_until
+from fake_router import WithRouter, error, wait_until
 
 Code = grpc.StatusCode
-
-
-class WithRouter(unittest.TestCase):
-    def setUp(self) -> None:
-        self.router = self.new_router()
-        self.client = self.enterContext(etalon.Client(self.router.address))
-
-    def new_router(self, **options: Any) -> FakeRouter:
-        router = FakeRouter(**options)
-        self.addCleanup(router.stop)
-        return router
 
 
 class Retries(WithRouter):
@@ -86,7 +75,7 @@ class Retries(WithRouter):
             self.client.close()
             self.assertIsInstance(write.exception(), etalon.OutcomeUnknown)
             self.assertEqual(str(read.exception()), "CANCELLED: the client is closed")
-        for call in (lambda: self.client.put("a", "s", "k", "v"), lambda: list(self.client.scan()), lambda: self.client.batch_get([])):
+        for call in (lambda: self.client.put("a", "s", "k", "v"), lambda: list(self.client.scan_all()), lambda: self.client.batch_get([])):
             self.assertRaisesRegex(etalon.Error, "^CANCELLED: the client is closed$", call)
 
     def test_backoff_stays_within_its_bounds(self) -> None:
@@ -137,12 +126,12 @@ class Streams(WithRouter):
             context.abort(Code.UNAVAILABLE, "scripted")
 
         self.router.scan = scan
-        self.assertEqual([record.key for record in self.client.scan(limit=3)], [b"1", b"2", b"3"])
+        self.assertEqual([record.key for record in self.client.scan_all(limit=3)], [b"1", b"2", b"3"])
         self.assertEqual(seen, [(b"", 3), (b"after 1", 2), (b"after 2", 1)])
 
     def test_the_default_timeout_of_a_scan_is_for_each_page(self) -> None:
         self.router.scan = lambda *_: iter([pb.ScanResponse(records=[pb.Record()], resume_token=token) for token in (b"more", b"")])
-        by_default, limited = self.client.scan(), self.client.scan(timeout=30)
+        by_default, limited = self.client.scan_all(), self.client.scan_all(timeout=30)
         next(by_default)
         next(limited)
         with mock.patch("etalon._retry.time") as retry_clock, mock.patch("etalon._operations.time") as clock:
@@ -159,7 +148,7 @@ class Streams(WithRouter):
             ended.wait(60)
 
         self.router.scan = scan
-        next(self.client.scan())
+        next(self.client.scan_all())
         self.assertTrue(ended.wait(30))
 
     def test_a_writing_map_call_that_stops_halfway_has_an_unknown_outcome(self) -> None:
@@ -201,7 +190,7 @@ class Streams(WithRouter):
 class Connections(WithRouter):
     def test_a_router_without_the_api(self) -> None:
         with etalon.Client(self.new_router(serves_store=False).address) as client:
-            for call in (lambda: client.put("a", "s", "k", "v"), lambda: client.batch_get([]), lambda: list(client.scan())):
+            for call in (lambda: client.put("a", "s", "k", "v"), lambda: client.batch_get([]), lambda: list(client.scan_all())):
                 self.assertRaisesRegex(etalon.Error, "^UNIMPLEMENTED: .* does not serve etalon.api.v1.Store", call)
 
     def test_a_name_is_followed_to_all_its_routers(self) -> None:
@@ -269,7 +258,7 @@ class Interface(unittest.TestCase):
         for kind, call in ((TypeError, lambda: client.get(True, "s", "k")), (TypeError, lambda: client.put("a", "s", "k", 5)),
                            (TypeError, lambda: client.txn("a", conditions=[etalon.Put("s", "k", "v")])),
                            (ValueError, lambda: client.get(2**63, "s", "k")), (ValueError, lambda: client.call("a", "m.f", float("nan"))),
-                           (ValueError, lambda: next(client.scan("a", bucket=0))), (ValueError, lambda: next(client.scan(limit=0))),
+                           (ValueError, lambda: next(client.scan("a", bucket=0))), (ValueError, lambda: next(client.scan_all(limit=0))),
                            (ValueError, lambda: next(client.map_call("m.f", buckets=[]))), (ValueError, lambda: etalon.RequestId(0, 1)),
                            (etalon.TooLarge, lambda: client.put("a", "s", "k", bytes(64 << 20)))):
             self.assertRaises(kind, call)

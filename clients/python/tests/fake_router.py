@@ -1,9 +1,12 @@
 """A scripted Store service on a real gRPC server."""
 
 import time
+import unittest
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from typing import Any
 
+import etalon
 import grpc
 from etalon._generated import store_pb2 as pb
 
@@ -14,8 +17,8 @@ def ok(request: pb.Request) -> pb.Response:
     return pb.Response(write=pb.WriteResponse())
 
 
-def error(code: grpc.StatusCode, reason: str) -> pb.Response:
-    return pb.Response(error=pb.Error(code=code.value[0], reason=reason, message="scripted"))
+def error(code: grpc.StatusCode, reason: str, **metadata: str) -> pb.Response:
+    return pb.Response(error=pb.Error(code=code.value[0], reason=reason, message="scripted", metadata=metadata))
 
 
 def wait_until(condition: Callable[[], object]) -> None:
@@ -69,7 +72,7 @@ class FakeRouter:
             self.frames.append(frame)
             responses = []
             for request in frame.requests:
-                if not request.id:  # A login.
+                if not request.id:  # A login or a probe.
                     responses.append(error(grpc.StatusCode.INVALID_ARGUMENT, ""))
                 elif (response := self.script.pop(0) if self.script else ok(request)) is not None:
                     response.id = request.id
@@ -83,3 +86,14 @@ class FakeRouter:
                 yield pb.BatchResponse(responses=responses)
         self.half_closed += 1
         yield pb.BatchResponse(responses=draining)
+
+
+class WithRouter(unittest.TestCase):
+    def setUp(self) -> None:
+        self.router = self.new_router()
+        self.client = self.enterContext(etalon.Client(self.router.address))
+
+    def new_router(self, **options: Any) -> FakeRouter:
+        router = FakeRouter(**options)
+        self.addCleanup(router.stop)
+        return router

@@ -289,7 +289,7 @@ class Rotations(WithSecret):
         router.scan, router.executed = scan, lambda context: login_of(context) == "app:second" or proceed.wait(60)
         self.valid.add("app:second")
         client = self.connect()
-        records = client.scan()
+        records = client.scan_all()
         self.assertEqual(next(records).key, b"1")
         with ThreadPoolExecutor() as threads:
             write = threads.submit(client.put, "a", "s", "k", "v")
@@ -313,7 +313,7 @@ class Rotations(WithSecret):
                 context.abort(Code.UNAUTHENTICATED, "withdrawn")
 
         self.start_router().scan = scan
-        self.assertEqual([record.key for record in self.connect().scan()], [b"", b"more"])
+        self.assertEqual([record.key for record in self.connect().scan_all()], [b"", b"more"])
 
     def test_a_mismatched_key_never_replaces_a_good_one(self) -> None:
         self.grace(0.05)

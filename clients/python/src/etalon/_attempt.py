@@ -27,6 +27,7 @@ class Failure:
     error: Error
     retryable: bool
     lost: bool  # The attempt may have taken effect nevertheless.
+    stalled: bool = False  # The client ended the attempt because its router was unresponsive.
 
 
 # Receives the outcome of an attempt, at most once and on any thread. It must not block.

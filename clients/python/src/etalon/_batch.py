@@ -1,6 +1,5 @@
 """Sends single calls on Batch streams. All streams of a client take their calls from one queue."""
 
-import math
 import threading
 import time
 from collections import OrderedDict
@@ -19,18 +18,20 @@ MAX_ATTEMPT_SECONDS = 10.0
 class BatchCall:
     """One attempt. Whoever removes it from the queue or from its stream may report its outcome."""
 
-    def __init__(self, queue: "CallQueue", request: pb.Request, size: int, deadline: float, done: Done[pb.Response]) -> None:
+    def __init__(self, queue: "CallQueue", request: pb.Request, size: int, deadline: float, done: Done[pb.Response], tolerance: float) -> None:
         self.request = request
         self.size = size + CALL_OVERHEAD_BYTES
         self.deadline = deadline
         self.done = done
+        self.tolerance = tolerance  # The seconds that it stays with an unresponsive router.
         self.stream: BatchStream | None = None
         self.id = 0
         self._queue = queue
 
     def withdraw(self) -> bool:
         with self._queue.lock:
-            self._queue.waiting.pop(self, None)
+            self._queue.fresh.pop(self, None)
+            self._queue.retries.pop(self, None)
             if self.stream is None:
                 return False
             self.stream.take_back(self.id)
@@ -42,15 +43,18 @@ class CallQueue:
 
     def __init__(self) -> None:
         self.lock = threading.Lock()  # Also guards the streams.
-        self.waiting: OrderedDict[BatchCall, None] = OrderedDict()
+        self.fresh: OrderedDict[BatchCall, None] = OrderedDict()
+        self.retries: OrderedDict[BatchCall, None] = OrderedDict()
+        self.retry_is_next = False  # The two take turns, so neither starves the other.
         self.idle: OrderedDict[BatchStream, None] = OrderedDict()
         self._closed: Failure | None = None
 
-    def submit(self, request: pb.Request, size: int, deadline: float, done: Done[pb.Response]) -> BatchCall:
-        call = BatchCall(self, request, size, deadline, done)
+    def submit(self, request: pb.Request, size: int, deadline: float, done: Done[pb.Response], retry: bool = False,
+               tolerance: float = 0) -> BatchCall:
+        call = BatchCall(self, request, size, deadline, done, tolerance)
         with self.lock:
             if self._closed is None:
-                self.waiting[call] = None
+                (self.retries if retry else self.fresh)[call] = None
                 self.wake_one()
                 return call
         done(self._closed)
@@ -58,12 +62,14 @@ class CallQueue:
 
     def wake_one(self) -> None:
         """Wakes the stream that has been idle longest, so routers take turns. The caller holds the lock."""
-        if self.waiting and self.idle:
+        if self.idle and (self.fresh or self.retries):
             self.idle.popitem(last=False)[0].wakeup.notify()
 
     def fail_waiting(self, failure: Failure) -> None:
         with self.lock:
-            calls, self.waiting = self.waiting, OrderedDict()
+            calls = [*self.fresh, *self.retries]
+            self.fresh.clear()
+            self.retries.clear()
         for call in calls:
             call.done(failure)
 
@@ -88,6 +94,10 @@ class BatchStream:
         self._connected = False
         self._logging_in = log_in
         self._sending = True
+        self._probe_due = False
+        self._probing = False  # Until the response to the probe.
+        self.avoided = False
+        self.unanswered = False  # Nothing has arrived since calls were sent, even if they have timed out by now.
 
     @property
     def ready(self) -> bool:
@@ -105,20 +115,50 @@ class BatchStream:
         self._connected = True
         with self._queue.lock:
             self.wakeup.wait_for(lambda: not (self._logging_in and self._sending))
-        while calls := self._take():
-            frame, now = pb.BatchRequest(), time.monotonic()
+        while (calls := self._take()) is not None:
+            frame = pb.BatchRequest()
+            if not calls:
+                frame.requests.add()  # The probe.
+            now = time.monotonic()
             for call in calls:
-                request = frame.requests.add()
-                request.CopyFrom(call.request)
-                request.id = call.id
-                request.timeout_millis = max(math.ceil(min(call.deadline - now, MAX_ATTEMPT_SECONDS) * 1000), 1)
+                if call.deadline > now:  # The process may have been paused since `_take`.
+                    request = frame.requests.add()
+                    request.CopyFrom(call.request)
+                    request.id = call.id
+                    request.timeout_millis = int(min(call.deadline - now, MAX_ATTEMPT_SECONDS) * 1000) or 1
             yield frame
+
+    def probe(self) -> None:
+        """Sends an empty request, which a router rejects at once, unless one is in flight."""
+        with self._queue.lock:
+            if not self._probing:
+                self._probing = self._probe_due = True
+                self.wakeup.notify()
+
+    def avoid(self, avoided: bool) -> None:
+        """Sets whether the stream leaves all calls to others."""
+        if avoided != self.avoided:
+            with self._queue.lock:
+                self.avoided = avoided
+                self._leave_idle()
+
+    def move_calls(self, stalled: float, failure: Failure) -> None:
+        """Fails the calls in flight that tolerate no stall of this many seconds."""
+        with self._queue.lock:
+            calls = [call for call in self._in_flight.values() if call.tolerance <= stalled]
+            for call in calls:
+                self.take_back(call.id)
+        for call in calls:
+            call.done(failure)
 
     def receive(self, frame: pb.BatchResponse) -> None:
         with self._queue.lock:
             if self._logging_in:
                 self._logging_in = False
                 self.wakeup.notify()
+            self.unanswered = False
+            if self._probing and not all(response.id for response in frame.responses):
+                self._probing = False
             answered = [(self.take_back(response.id), response) for response in frame.responses]
         for call, response in answered:
             if call is not None:
@@ -128,9 +168,7 @@ class BatchStream:
         """Ends `frames`. The calls in flight still get their responses."""
         with self._queue.lock:
             self._sending = False
-            self._queue.idle.pop(self, None)
-            self.wakeup.notify()
-            self._queue.wake_one()  # This stream may have been woken for a call that it will now not take.
+            self._leave_idle()
 
     def end(self, failure: Failure) -> None:
         """Fails the calls in flight."""
@@ -146,25 +184,46 @@ class BatchStream:
             self.wakeup.notify()
         return self._in_flight.pop(call_id, None)
 
-    def _take(self) -> list[BatchCall]:
-        """Waits for the calls of the next frame. Returns none once the stream is half-closed."""
+    def _leave_idle(self) -> None:
+        self._queue.idle.pop(self, None)
+        self.wakeup.notify()
+        self._queue.wake_one()  # This stream may have been woken for a call that it will now not take.
+
+    def _take(self) -> list[BatchCall] | None:
+        """Waits for the calls of the next frame. Returns an empty list for a probe, and None once the stream is half-closed."""
         queue = self._queue
         with queue.lock:
-            while self._sending and not (queue.waiting and len(self._in_flight) < MAX_IN_FLIGHT):
-                if len(self._in_flight) < MAX_IN_FLIGHT:
+            while self._sending:
+                if self._probe_due:
+                    self._probe_due = False
+                    self._leave_idle()
+                    return []
+                if not self.avoided and len(self._in_flight) < MAX_IN_FLIGHT:
+                    if (queue.fresh or queue.retries) and (calls := self._fill_frame()):
+                        self.unanswered = True
+                        queue.wake_one()
+                        return calls
                     queue.idle[self] = None
                 self.wakeup.wait()
-            calls: list[BatchCall] = []
-            size = 0
-            while self._sending and queue.waiting and len(self._in_flight) < MAX_IN_FLIGHT:
-                call = next(iter(queue.waiting))
-                size += call.size
-                if calls and size > MAX_FRAME_BYTES:
-                    break
-                del queue.waiting[call]
-                self._last_id += 1
-                call.stream, call.id = self, self._last_id
-                self._in_flight[call.id] = call
-                calls.append(call)
-            queue.wake_one()
-            return calls
+                queue.idle.pop(self, None)
+            return None
+
+    def _fill_frame(self) -> list[BatchCall]:
+        queue, now = self._queue, time.monotonic()
+        calls: list[BatchCall] = []
+        size = 0
+        while (queue.fresh or queue.retries) and len(self._in_flight) < MAX_IN_FLIGHT:
+            source = (queue.retries or queue.fresh) if queue.retry_is_next else (queue.fresh or queue.retries)
+            call = next(iter(source))
+            if calls and size + call.size > MAX_FRAME_BYTES:
+                break
+            del source[call]
+            queue.retry_is_next = source is queue.fresh
+            if call.deadline <= now:
+                continue  # Its request ID may have expired, and its caller is about to time out.
+            size += call.size
+            self._last_id += 1
+            call.stream, call.id = self, self._last_id
+            self._in_flight[call.id] = call
+            calls.append(call)
+        return calls

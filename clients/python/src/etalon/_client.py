@@ -3,16 +3,18 @@
 import os
 import queue
 import time
-from collections.abc import Generator, Iterable, Sequence
+from collections.abc import Callable, Generator, Iterable, Sequence
 from typing import Any, Self, TypeVar
 
 import grpc
 
 from . import _messages
 from ._attempt import Failure
-from ._core import DEFAULT_TIMEOUT, Core
+from ._core import DEFAULT_TIMEOUT, DEFAULT_TTL, Core
+from ._errors import OutcomeUnknown
 from ._generated import store_pb2 as pb
-from ._operations import Operation
+from ._misuse import StartGuard, warn_of_unscoped_scan
+from ._operations import Operation, Single
 from ._types import (
     Condition,
     Data,
@@ -45,6 +47,15 @@ def _run(operation: Operation[T]) -> T:
     raise operation.expired()
 
 
+def _write(operation: Single) -> pb.Response:
+    try:
+        response = _run(operation)
+        operation.retry.succeeded()
+        return response
+    finally:
+        operation.retry.end()
+
+
 class Client:
     """A client of one collection. Share it between threads: their calls then travel in batches.
 
@@ -57,6 +68,8 @@ class Client:
 
     Times are in seconds. Each call is retried until its `timeout`, which defaults to the client's, and a write is applied at
     most once. A failed call raises `etalon.Error`. Keys and values may be `str`, which is encoded as UTF-8.
+
+    A client may be created before a fork. Where gRPC cannot work, such as under eventlet, calls raise `RuntimeError` with the remedy.
     """
 
     def __init__(self, addresses: str | Sequence[str] = (), *, timeout: float = DEFAULT_TIMEOUT,
@@ -74,6 +87,10 @@ class Client:
     def __exit__(self, *exception: object) -> None:
         self.close()
 
+    def new_request_id(self, ttl: float = DEFAULT_TTL) -> RequestId:
+        """Returns a unique ID that expires `ttl` seconds from now. Store it before a write to repeat that from any process."""
+        return self._core.new_request_id(ttl)
+
     def get(self, sharding_key: ShardingKey, space: str, key: Data, *, mode: ReadMode = ReadMode.LEADER,
             max_staleness: float | None = None, timeout: float | None = None) -> bytes | None:
         """Returns a record's value, or None if it does not exist."""
@@ -89,57 +106,91 @@ class Client:
     def put(self, sharding_key: ShardingKey, space: str, key: Data, value: Data, *, request_id: RequestId | None = None,
             timeout: float | None = None) -> None:
         """Creates or replaces a record."""
-        _run(self._core.write(pb.Request(put=_messages.write(sharding_key, space, key, value)), request_id, timeout))
+        _write(self._core.write(pb.Request(put=_messages.write(sharding_key, space, key, value)), request_id, timeout))
 
     def insert(self, sharding_key: ShardingKey, space: str, key: Data, value: Data, *, request_id: RequestId | None = None,
                timeout: float | None = None) -> None:
         """Creates a record, or raises `KeyExists`."""
-        _run(self._core.write(pb.Request(insert=_messages.write(sharding_key, space, key, value)), request_id, timeout))
+        _write(self._core.write(pb.Request(insert=_messages.write(sharding_key, space, key, value)), request_id, timeout))
 
     def update(self, sharding_key: ShardingKey, space: str, key: Data, value: Data, *, request_id: RequestId | None = None,
                timeout: float | None = None) -> None:
         """Replaces a record, or raises `KeyNotFound`."""
-        _run(self._core.write(pb.Request(update=_messages.write(sharding_key, space, key, value)), request_id, timeout))
+        _write(self._core.write(pb.Request(update=_messages.write(sharding_key, space, key, value)), request_id, timeout))
 
     def delete(self, sharding_key: ShardingKey, space: str, key: Data, *, request_id: RequestId | None = None,
                timeout: float | None = None) -> None:
         """Deletes a record. A missing record is not an error."""
-        _run(self._core.write(pb.Request(delete=_messages.delete(sharding_key, space, key)), request_id, timeout))
+        _write(self._core.write(pb.Request(delete=_messages.delete(sharding_key, space, key)), request_id, timeout))
 
     def txn(self, sharding_key: ShardingKey, *, conditions: Iterable[Condition] = (), mutations: Iterable[Mutation] = (),
             request_id: RequestId | None = None, timeout: float | None = None) -> None:
         """Applies the mutations atomically if all conditions hold, or raises `ConditionFailed`."""
-        _run(self._core.write(pb.Request(txn=_messages.txn(sharding_key, conditions, mutations)), request_id, timeout))
+        _write(self._core.write(pb.Request(txn=_messages.txn(sharding_key, conditions, mutations)), request_id, timeout))
 
     def call(self, sharding_key: ShardingKey, function: str, args: object = None, *, mode: ReadMode = ReadMode.LEADER,
              max_staleness: float | None = None, request_id: RequestId | None = None, timeout: float | None = None) -> Any:
         """Runs the stored function "module.function" and returns its result. `args` and the result travel as JSON."""
         request = _messages.call(sharding_key, function, args, mode, max_staleness)
-        return _messages.result_of(_run(self._core.call(request, request_id, timeout)).function.result_json)
+        return _messages.result_of(_write(self._core.call(request, request_id, timeout)).function.result_json)
 
     def scan(self, sharding_key: ShardingKey | None = None, space: str = "", *, bucket: int | None = None, start: Data = b"",
              end: Data = b"", limit: int | None = None, mode: ReadMode = ReadMode.LEADER, max_staleness: float | None = None,
              timeout: float | None = None) -> Generator[Record, None, None]:
-        """Yields the records of a sharding key, a bucket or the collection, in one space or in all.
+        """Yields the records of a sharding key or a bucket, in one space or in all.
 
         `start` is inclusive and `end` exclusive; both need a space and a sharding key. `timeout` limits the whole scan.
-        Without it, the client's timeout limits the wait for each page.
+        Without it, the client's timeout limits the wait for each page. Passing neither a sharding key nor a bucket is
+        deprecated: it reads the whole collection, as `scan_all` does.
         """
-        scan = self._core.scan(_messages.scan(sharding_key, space, bucket, start, end, limit, mode, max_staleness), timeout)
+        if sharding_key is None and bucket is None:
+            warn_of_unscoped_scan()
+        return self._scan(lambda: _messages.scan(sharding_key, space, bucket, start, end, limit, mode, max_staleness), timeout)
+
+    def scan_all(self, space: str = "", *, limit: int | None = None, mode: ReadMode = ReadMode.LEADER,
+                 max_staleness: float | None = None, timeout: float | None = None) -> Generator[Record, None, None]:
+        """Yields the records of the whole collection, in one space or in all. `timeout` works as in `scan`."""
+        return self._scan(lambda: _messages.scan(None, space, None, b"", b"", limit, mode, max_staleness), timeout)
+
+    def map_call(self, function: str, args: object = None, *, buckets: Iterable[int] | None = None,
+                 only_buckets: Iterable[int] | None = None, write: bool = False, request_id: RequestId | None = None,
+                 timeout: float | None = None) -> Generator[MapResult, None, None]:
+        """Runs a stored function once on each of the buckets, by default all, and yields the results.
+
+        An empty `only_buckets` selects no bucket, while an empty `buckets` is an error. `timeout` works as in `scan`.
+        The call starts with the iteration, and only iterating to the end reaches every bucket, so prefer `map_write` to `write`.
+        """
+        return self._map(lambda: _messages.map_call(function, args, buckets, only_buckets, write), request_id, timeout, StartGuard(function, write))
+
+    def map_write(self, function: str, args: object = None, *, only_buckets: Iterable[int] | None = None,
+                  request_id: RequestId | None = None, timeout: float | None = None) -> list[MapResult]:
+        """Runs a read-write function once on each of the buckets, by default all, and returns when all have run.
+
+        Check each result's `error`. If the call fails halfway, `OutcomeUnknown` has the results so far.
+        """
+        results = []
+        try:
+            for result in self.map_call(function, args, only_buckets=only_buckets, write=True, request_id=request_id, timeout=timeout):
+                results.append(result)
+        except OutcomeUnknown as error:
+            error.results = results
+            raise
+        return results
+
+    def _scan(self, build: Callable[[], pb.ScanRequest], timeout: float | None) -> Generator[Record, None, None]:
+        scan = self._core.scan(build(), timeout)
         try:
             while not scan.finished:
                 yield from map(_messages.record_of, scan.accept(_run(scan.next_page())))
         finally:
             scan.close()
 
-    def map_call(self, function: str, args: object = None, *, buckets: Iterable[int] | None = None, write: bool = False,
-                 request_id: RequestId | None = None, timeout: float | None = None) -> Generator[MapResult, None, None]:
-        """Runs a stored function once on each of the buckets, by default all, and yields the results.
-
-        Set `write` for a read-write function. The call starts with the iteration, and only iterating to the end reaches
-        every bucket. `timeout` works as in `scan`.
-        """
-        call = self._core.map_call(_messages.map_call(function, args, buckets, write), request_id, timeout)
+    def _map(self, build: Callable[[], pb.MapCallRequest | None], request_id: RequestId | None, timeout: float | None,
+             guard: StartGuard) -> Generator[MapResult, None, None]:
+        guard.started()
+        if (request := build()) is None:
+            return
+        call = self._core.map_call(request, request_id, timeout)
         try:
             while not call.finished:
                 yield from map(_messages.map_result_of, call.accept(_run(call.next_page())))

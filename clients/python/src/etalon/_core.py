@@ -1,20 +1,20 @@
 """What `Client` and `AsyncClient` share: it gives each request its deadline and request ID."""
 
 import atexit
-import itertools
 import math
 import os
-import secrets
 import threading
 import time
 import weakref
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 
 import grpc
 
+from . import _messages, _process
 from ._generated import store_pb2 as pb
-from ._operations import BatchGet, MapCall, Scan, Single
+from ._operations import BatchGet, MapCall, Scan, Single, checked_size
+from ._request_ids import MAX_TTL, Claim
 from ._retry import Retry
 from ._routers import Address, Routers, parse_addresses
 from ._secret import read_addresses, read_secret
@@ -22,10 +22,9 @@ from ._secret_watcher import SecretWatcher
 from ._types import RequestId
 
 DEFAULT_TIMEOUT = 30.0
+DEFAULT_TTL = 300.0
 _MAX_TIMEOUT = 1e8  # Three years. Locks and gRPC overflow on much longer waits.
-_MAX_TTL = 600.0
 _TTL_BEYOND_DEADLINE = 10.0
-_TTL_MARGIN = 5.0  # An attempt that is sent later could arrive after its ID has expired.
 
 
 def _checked_timeout(timeout: float) -> float:
@@ -45,6 +44,15 @@ def _open_secret(directory: str, addresses: str | Sequence[str]) -> tuple[Secret
         raise ValueError(f"cannot use the Secret in {directory}: {error}") from None
 
 
+def _claim(process: _process.Process, given: RequestId | None, scope: Callable[[], int], seconds: float) -> Claim:
+    ttl = min(seconds + _TTL_BEYOND_DEADLINE, MAX_TTL)
+    if given is None:
+        return process.request_ids.generate(scope, ttl)
+    if not isinstance(given, RequestId):
+        raise TypeError(f"request_id must be a RequestId, not {type(given).__name__}; RequestId.parse reads the text form")
+    return process.request_ids.claim(given, scope, ttl)
+
+
 class Core:
     def __init__(self, addresses: str | Sequence[str], timeout: float, credentials: grpc.ChannelCredentials | None,
                  secret_directory: str | os.PathLike[str] | None) -> None:
@@ -58,34 +66,36 @@ class Core:
         self._timeout = _checked_timeout(timeout)
         self._credentials = credentials
         self._closed = False
-        self._begin()
+        self._by_process: dict[_process.Process, Routers] = {}
         _cores.add(self)
 
     def close(self) -> None:
-        self._closed = True
-        self._routers.close()
+        process = _process.current()
+        with process.lock:
+            self._closed = True
+            routers = self._by_process.get(process)
+        if routers is not None:
+            routers.close()
+            _open.discard(routers)
 
     def close_with(self, owner: object) -> None:
         """Closes the connections when `owner` is collected."""
         weakref.finalize(owner, self._close_on_thread).atexit = False
 
-    def after_fork(self) -> None:
-        """The child must share neither request IDs nor connections with its parent."""
-        _inherited.append(self._routers)
-        if self._watcher:  # A thread of the parent may have held its lock.
-            self._watcher = SecretWatcher(self._watcher.directory, self._watcher.current)
-        self._begin()
-        if self._closed:
-            self._routers.close()
+    def new_request_id(self, ttl: float) -> RequestId:
+        return _process.current().request_ids.mint(ttl)
 
     def read(self, request: pb.Request, timeout: float | None) -> Single:
-        return Single(self._routers, Retry(time.monotonic() + self._seconds(timeout), writes=False), request)
+        return Single(self._routers(_process.current()), Retry(time.monotonic() + self._seconds(timeout)), request, checked_size(request))
 
     def write(self, request: pb.Request, request_id: RequestId | None, timeout: float | None) -> Single:
+        """The caller must end the operation's `retry`."""
         body = getattr(request, str(request.WhichOneof("call")))
-        seconds = self._seconds(timeout)
-        last_send = self._identify(body.request_id, request_id, seconds)
-        return Single(self._routers, Retry(min(time.monotonic() + seconds, last_send), writes=True), request)
+        process = _process.current()
+        routers, seconds, size = self._routers(process), self._seconds(timeout), checked_size(request)
+        claim = _claim(process, request_id, lambda: _messages.scope_of(body.sharding_key), seconds)
+        claim.fill(body.request_id)
+        return Single(routers, Retry(min(time.monotonic() + seconds, claim.last_send), claim), request, size)
 
     def call(self, request: pb.CallRequest, request_id: RequestId | None, timeout: float | None) -> Single:
         """Only the router knows whether a function writes, and only the leader runs one that does."""
@@ -94,26 +104,41 @@ class Core:
         return self.read(pb.Request(function=request), timeout)
 
     def batch_get(self, request: pb.BatchGetRequest, timeout: float | None) -> BatchGet:
-        return BatchGet(self._routers, Retry(time.monotonic() + self._seconds(timeout), writes=False), request)
+        return BatchGet(self._routers(_process.current()), Retry(time.monotonic() + self._seconds(timeout)), request)
 
     def scan(self, request: pb.ScanRequest, timeout: float | None) -> Scan:
         seconds, patience = self._stream_limits(timeout)
-        return Scan(self._routers, Retry(time.monotonic() + seconds, writes=False), patience, request)
+        return Scan(self._routers(_process.current()), Retry(time.monotonic() + seconds), patience, request)
 
     def map_call(self, request: pb.MapCallRequest, request_id: RequestId | None, timeout: float | None) -> MapCall:
         seconds, patience = self._stream_limits(timeout)
-        last_send = self._identify(request.request_id, request_id, seconds) if request.write else math.inf
-        return MapCall(self._routers, Retry(time.monotonic() + seconds, writes=request.write), patience, request, last_send)
+        checked_size(request)
+        process = _process.current()
+        routers = self._routers(process)
+        claim = _claim(process, request_id, lambda: 0, seconds) if request.write else None
+        return MapCall(routers, Retry(time.monotonic() + seconds, claim), patience, request)
 
     def _close_on_thread(self) -> None:
         """The collector may run on a thread that holds one of the locks that closing needs."""
-        if not self._closed:
+        if not self._closed and self._by_process:
             threading.Thread(target=self.close, daemon=True).start()
 
-    def _begin(self) -> None:
-        self._routers = Routers(self._addresses, self._credentials, self._watcher)
-        self._client_id = secrets.randbits(64) or 1
-        self._sequence = itertools.count(1)
+    def _routers(self, process: _process.Process) -> Routers:
+        """Each process has its own connections and locks. They are made at its first call, when gevent has patched `threading`."""
+        if routers := self._by_process.get(process):
+            return routers
+        if not self._closed:
+            process.prepare_grpc()
+        if self._watcher:
+            self._watcher = SecretWatcher(self._watcher.directory, self._watcher.current)
+        routers = Routers(self._addresses, self._credentials, self._watcher)
+        with process.lock:
+            routers = self._by_process.setdefault(process, routers)
+            if not self._closed:
+                _open.add(routers)
+                return routers
+        routers.close()
+        return routers
 
     def _seconds(self, timeout: float | None) -> float:
         return self._timeout if timeout is None else _checked_timeout(timeout)
@@ -122,21 +147,9 @@ class Core:
         """Returns the seconds for the whole stream, and those for each page."""
         return (math.inf, self._timeout) if timeout is None else (_checked_timeout(timeout), None)
 
-    def _identify(self, field: pb.RequestId, given: RequestId | None, seconds: float) -> float:
-        """Fills in the request ID. Returns the time at which attempts must end for the shard to still know it."""
-        ttl = (given and given.ttl) or min(seconds + _TTL_BEYOND_DEADLINE, _MAX_TTL)
-        field.client, field.sequence = (given.client, given.sequence) if given else (self._client_id, next(self._sequence))
-        field.ttl_millis = math.ceil(ttl * 1000)
-        return time.monotonic() + ttl - _TTL_MARGIN
-
 
 _cores: "weakref.WeakSet[Core]" = weakref.WeakSet()
-_inherited: list[Routers] = []  # Never released: their destructors would act on the parent's connections.
-
-
-def _after_fork() -> None:
-    for core in _cores:
-        core.after_fork()
+_open: set[Routers] = set()  # A child never releases those it inherits: their destructors would act on the parent's connections.
 
 
 @atexit.register
@@ -144,7 +157,3 @@ def _close_all() -> None:
     """Threads that are still inside gRPC can hang or crash an interpreter that shuts down."""
     for core in list(_cores):
         core.close()
-
-
-if hasattr(os, "register_at_fork"):
-    os.register_at_fork(after_in_child=_after_fork)

@@ -1,8 +1,12 @@
 """The exceptions of failed calls."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING
 
 import grpc
+
+if TYPE_CHECKING:
+    from ._types import MapResult, RequestId
 
 
 class Error(Exception):
@@ -78,7 +82,10 @@ class DeadlineExceeded(Error):
 
 
 class OutcomeUnknown(Error):
-    """A write may or may not have been applied."""
+    """A write may or may not have been applied. Repeating the call with `request_id` never applies it twice."""
+
+    request_id: "RequestId | None" = None  # With its expiry. Every error that a call raises has one.
+    results: "Sequence[MapResult]" = ()  # What `map_write` had received when it failed.
 
 
 _BY_REASON: dict[str, type[Error]] = {

@@ -1,5 +1,6 @@
 """The connection to one router."""
 
+import math
 import threading
 import time
 from collections.abc import Callable
@@ -8,14 +9,16 @@ from typing import TypeAlias, TypeVar, cast
 
 import grpc
 
-from ._attempt import Code, Failure, failure_of, is_rejection, unavailable
+from ._attempt import Code, Done, Failure, failure_of, is_rejection, unavailable
 from ._batch import BatchStream, CallQueue
 from ._generated import store_pb2 as pb
+from ._liveness import Liveness
 from ._pages import ServerStream
 from ._retry import Backoff
 from ._secret import Secret
 
 Rpc = TypeVar("Rpc")
+T = TypeVar("T")
 Security: TypeAlias = Secret | grpc.ChannelCredentials | None
 
 MAX_MESSAGE_BYTES = 64 << 20
@@ -30,8 +33,9 @@ _OPTIONS = (
     ("grpc.enable_retries", 0),
     ("grpc.use_local_subchannel_pool", 1),
     ("grpc.keepalive_time_ms", 10_000),
-    ("grpc.keepalive_timeout_ms", 5_000),
-    ("grpc.http2.ping_timeout_ms", 5_000),
+    # The response to a ping waits behind all data on a slow link. Probes find a dead router sooner: see _liveness.py.
+    ("grpc.keepalive_timeout_ms", 60_000),
+    ("grpc.http2.ping_timeout_ms", 60_000),
     ("grpc.http2.max_pings_without_data", 0),
     ("grpc.initial_reconnect_backoff_ms", 100),
     ("grpc.max_reconnect_backoff_ms", 500),
@@ -62,6 +66,10 @@ class Link:
         self.rejection: Failure | None = None  # Set by the owner while calls should fail. Each new stream clears it.
         self._login_failure: Failure | None = None
         self._rejected_at = 0.0
+        self.liveness = Liveness()
+        self._heard = False
+        self._unanswered = False  # As in BatchStream, for the other RPCs.
+        self._awaited: dict[Callable[[Failure], None], float] = {}  # With their tolerances. Only atomic operations use it.
         channel = _open_channel(address, authority, security)
         self._batch_get = channel.unary_unary(_SERVICE + "BatchGet", pb.BatchGetRequest.SerializeToString, pb.BatchGetResponse.FromString)
         self._scan = channel.unary_stream(_SERVICE + "Scan", pb.ScanRequest.SerializeToString, pb.ScanResponse.FromString)
@@ -85,6 +93,16 @@ class Link:
         return self._stream.ready
 
     @property
+    def avoided(self) -> bool:
+        return self._stream.avoided
+
+    @property
+    def waiting(self) -> bool:
+        if self._awaited or (self.ready and (self._unanswered or self._stream.unanswered)):
+            return True
+        return any(stream.busy for stream in self._streams.copy())
+
+    @property
     def login_failure(self) -> Failure | None:
         """Why the router rejects the Secret. A router repeats that for each stream, so an old rejection means that it is gone."""
         return self._login_failure if time.monotonic() - self._rejected_at < REJECTION_LIFETIME_SECONDS else None
@@ -102,6 +120,43 @@ class Link:
         """Classifies the status of one of those RPCs. Whether a rejected Secret is final shows on the next Batch stream."""
         failure = failure_of(error, self.address)
         return replace(failure, retryable=True) if self.secret and failure.error.code == Code.UNAUTHENTICATED else failure
+
+    def watch(self, done: Done[T], tolerance: float) -> Done[T]:
+        """Wraps the callback for one response of those RPCs, so that `move_calls` can end the wait."""
+        def finish(outcome: T | Failure) -> None:
+            if not isinstance(outcome, Failure):
+                self._heard, self._unanswered = True, False
+            if self._awaited.pop(finish, None) is not None:
+                done(outcome)
+
+        self._awaited[finish], self._unanswered = tolerance, True
+        return finish
+
+    def take_heard(self) -> bool:
+        if not self._heard:
+            return False
+        self._heard = False
+        return True
+
+    def probe(self) -> None:
+        self._stream.probe()
+
+    def avoid(self, avoided: bool) -> None:
+        self._stream.avoid(avoided)
+
+    def move_calls(self, stalled: float) -> None:
+        failure = replace(unavailable(f"{self.address} is unresponsive", lost=True), stalled=True)
+        for stream in self._streams.copy():
+            stream.move_calls(stalled, failure)
+        for finish, tolerance in self._awaited.copy().items():
+            if tolerance <= stalled:
+                finish(failure)
+
+    def abort(self) -> None:
+        """Closes the link without waiting for gRPC, which may be in the middle of a write to a dead router."""
+        self._stop()
+        self.move_calls(math.inf)
+        threading.Thread(target=self.close, name=f"etalon close {self.address}", daemon=True).start()
 
     def retire(self) -> None:
         """Takes no more calls, and closes once those in flight have ended."""
@@ -173,10 +228,11 @@ class Link:
         failure = unavailable(f"{self.address} ended the stream without a response", lost=True)
         try:
             for frame in self._batch(stream.frames(), wait_for_ready=True, metadata=self._metadata):
+                self._heard, self._unanswered = True, False
                 if not accepted:
                     accepted, self._login_failure = True, None
                     self._on_accepted(self)
-                answered = answered or any(response.id for response in frame.responses)  # The login has the ID 0.
+                answered = answered or any(response.id for response in frame.responses)  # Logins and probes have the ID 0.
                 if frame.closing and not renewed:
                     stream.half_close()
                     self._renew(opened, answered)

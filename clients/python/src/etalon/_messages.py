@@ -106,12 +106,21 @@ def call(sharding_key: ShardingKey, function: str, args: object, mode: ReadMode,
                           read=_read(mode, max_staleness))
 
 
-def map_call(function: str, args: object, buckets: Iterable[int] | None, write: bool) -> pb.MapCallRequest:
-    request = pb.MapCallRequest(function=function, args_json=_json(args), buckets=buckets, write=write)
+def map_call(function: str, args: object, buckets: Iterable[int] | None, only_buckets: Iterable[int] | None,
+             write: bool) -> pb.MapCallRequest | None:
+    """Returns None if no bucket is selected."""
+    if buckets is not None and only_buckets is not None:
+        raise ValueError("a map call takes buckets or only_buckets, not both")
+    request = pb.MapCallRequest(function=function, args_json=_json(args), buckets=only_buckets if buckets is None else buckets, write=write)
     if buckets is not None and not request.buckets:
         # On the wire an empty list means every bucket, which is the opposite of what the caller said.
-        raise ValueError("buckets must not be empty; pass None for all buckets")
-    return request
+        raise ValueError("buckets must not be empty; pass None for all buckets, or use only_buckets for a list that may be empty")
+    return request if only_buckets is None or request.buckets else None
+
+
+def scope_of(key: pb.ShardingKey) -> int:
+    """Returns a number that is the same for equal sharding keys, whether they are given as text or as bytes."""
+    return hash((key.int, key.routing_value, key.raw or key.text.encode()))
 
 
 def value_of(response: pb.GetResponse) -> bytes | None:

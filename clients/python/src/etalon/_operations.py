@@ -6,6 +6,7 @@ import time
 from typing import Generic, TypeVar
 
 import grpc
+from google.protobuf.message import Message
 
 from ._attempt import Attempt, Code, Done, Failure, NotSent, unavailable
 from ._batch import CALL_OVERHEAD_BYTES, MAX_ATTEMPT_SECONDS
@@ -20,10 +21,18 @@ T = TypeVar("T")
 Page = TypeVar("Page", pb.ScanResponse, pb.MapCallResponse)
 
 _LINK_CLOSED = "the connection was closed"
+_ID_EXPIRED = "the request ID has expired or is about to, so no further attempt is safe; read the data to find the outcome"
+_REQUEST_ID_BYTES = 48
+# A response can look like a stall on a slow link. A call that has been moved once therefore tolerates more.
+_SLOW_SECONDS = 2.0
+_TOLERANCE_GROWTH = 10
+_STREAM_LIMIT_GROWTH = 4
+_FULL_PAGE_RECORDS = 1000
 
 
-def _checked_size(size: int) -> int:
-    """A message above gRPC's limit would end the stream for all its calls."""
+def checked_size(request: Message) -> int:
+    """Returns the size with a request ID. A message above gRPC's limit would end the stream for all its calls."""
+    size: int = request.ByteSize() + _REQUEST_ID_BYTES
     if size + CALL_OVERHEAD_BYTES > MAX_MESSAGE_BYTES:
         raise TooLarge(Code.INVALID_ARGUMENT, "TOO_LARGE", f"the request has {size} bytes; a message is limited to 64 MiB")
     return size
@@ -33,6 +42,8 @@ class Operation(abc.ABC, Generic[T]):
     def __init__(self, routers: Routers, retry: Retry) -> None:
         self.retry = retry
         self._routers = routers
+        self._retried = False
+        self._tolerance = 0.0  # The seconds that an attempt stays with an unresponsive router.
 
     @abc.abstractmethod
     def start(self, done: Done[T]) -> Attempt:
@@ -40,7 +51,13 @@ class Operation(abc.ABC, Generic[T]):
 
     def failed(self, failure: Failure) -> float:
         """Returns the time until the next attempt, or raises the call's error."""
-        return self.retry.delay_after(failure)
+        delay = self.retry.delay_after(failure)
+        self._retried = True
+        if failure.stalled:
+            self._tolerance = max(self._tolerance * _TOLERANCE_GROWTH, _SLOW_SECONDS)
+        if failure.error.reason == "OVERLOADED":
+            return min(max(delay, self._routers.pacer.delay(time.monotonic())), self.retry.time_left())
+        return delay
 
     def abandon(self, attempt: Attempt) -> None:
         """Gives up an attempt whose outcome has not arrived."""
@@ -54,15 +71,28 @@ class Operation(abc.ABC, Generic[T]):
 
 
 class Single(Operation[pb.Response]):
-    """A call that travels on a Batch stream."""
+    """A call that travels on a Batch stream. `size` comes from `checked_size`."""
 
-    def __init__(self, routers: Routers, retry: Retry, request: pb.Request) -> None:
+    def __init__(self, routers: Routers, retry: Retry, request: pb.Request, size: int) -> None:
         super().__init__(routers, retry)
         self._request = request
-        self._size = _checked_size(request.ByteSize())
+        self._size = size
+        self._started = False
 
     def start(self, done: Done[pb.Response]) -> Attempt:
-        return self._routers.submit(self._request, self._size, self.retry.deadline, done)
+        self._started = True
+        return self._routers.submit(self._request, self._size, self.retry.deadline, done, self._retried, self._tolerance)
+
+    def failed(self, failure: Failure) -> float:
+        if self.retry.claim and self.retry.correct_clock(failure.error):
+            self.retry.claim.fill(getattr(self._request, str(self._request.WhichOneof("call"))).request_id)
+            return 0
+        return super().failed(failure)
+
+    def expired(self) -> Error:
+        if not self._started and self.retry.claim and self.retry.claim.last_send <= time.monotonic():
+            return self.retry.expired(_ID_EXPIRED)
+        return super().expired()
 
 
 class _Unary:
@@ -77,14 +107,23 @@ class _Unary:
 class BatchGet(Operation[pb.BatchGetResponse]):
     def __init__(self, routers: Routers, retry: Retry, request: pb.BatchGetRequest) -> None:
         super().__init__(routers, retry)
-        _checked_size(request.ByteSize())
+        checked_size(request)
         self._request = request
+        self._attempt: Attempt = NotSent()
+        self._attempt_seconds = MAX_ATTEMPT_SECONDS
+
+    def failed(self, failure: Failure) -> float:
+        self._attempt.withdraw()
+        if failure.error.code == Code.DEADLINE_EXCEEDED:
+            self._attempt_seconds *= 2  # The response may need longer on a slow link.
+        return super().failed(failure)
 
     def start(self, done: Done[pb.BatchGetResponse]) -> Attempt:
         link = self._routers.pick()
         if isinstance(link, Failure):
             done(link)
             return NotSent()
+        done = link.watch(done, self._tolerance)
 
         def finish(future: "grpc.Future[pb.BatchGetResponse]") -> None:
             try:
@@ -95,27 +134,28 @@ class BatchGet(Operation[pb.BatchGetResponse]):
                 done(unavailable(_LINK_CLOSED, lost=True))
 
         try:
-            future = link.batch_get(self._request, timeout=min(self.retry.time_left(), MAX_ATTEMPT_SECONDS))
+            future = link.batch_get(self._request, timeout=min(self.retry.time_left(), self._attempt_seconds))
         except ValueError:  # Another thread has just closed the channel.
             done(unavailable(_LINK_CLOSED, lost=False))
             return NotSent()
         future.add_done_callback(finish)
-        return _Unary(future)
+        self._attempt = _Unary(future)
+        return self._attempt
 
 
 class Paged(Operation[Page]):
     """A server stream. Each successful attempt yields one page; after a failure the stream resumes from the last token.
 
     With `patience`, that many seconds are allowed for each page, and `retry.deadline` is only when attempts must stop.
-    A stream that is opened after a write may have been applied ends at `last_send`, before the request ID expires.
     """
 
-    def __init__(self, routers: Routers, retry: Retry, patience: float | None, last_send: float = math.inf) -> None:
+    def __init__(self, routers: Routers, retry: Retry, patience: float | None) -> None:
         super().__init__(routers, retry)
         self.finished = False
         self._patience = patience
         self._last_attempt = retry.deadline
-        self._last_send = last_send
+        self._tolerance = min(_SLOW_SECONDS, (patience or retry.time_left()) / 4)
+        self._link: Link | None = None  # Of the reader.
         self._reader: PageReader[Page] | None = None
 
     def next_page(self) -> "Paged[Page]":
@@ -129,29 +169,37 @@ class Paged(Operation[Page]):
             self._reader = self._open_reader(done)
             if self._reader is None:
                 return NotSent()
-        self._reader.read(done)
+        assert self._link
+        self._reader.read(self._link.watch(done, self._tolerance))
         return self._reader
 
     def failed(self, failure: Failure) -> float:
-        # A map call that fails on one bucket may have run on others, unless the request itself was invalid.
-        if self._reader is not None and not isinstance(failure.error, InvalidArgument) and failure.error.code != Code.UNIMPLEMENTED:
-            self.retry.may_have_applied()
-        self.close()
+        self._close_stream()
         return super().failed(failure)
 
     def close(self) -> None:
+        """Ends the call."""
+        self.retry.end()
+        self._close_stream()
+
+    def _close_stream(self) -> None:
         if self._reader is not None:
             self._reader.withdraw()
             self._reader = None
 
+    def _prepare_stream(self) -> float:
+        """Returns the time at which the next stream must end, or raises the call's error."""
+        return self._last_attempt
+
     def _open_reader(self, done: Done[Page]) -> PageReader[Page] | None:
         link = self._routers.pick()
-        time_left = min(self._last_attempt, self._last_send if self.retry.in_doubt() else math.inf) - time.monotonic()
+        time_left = self._prepare_stream() - time.monotonic()
         if time_left <= 0:
             raise self.retry.expired("the stream broke and it is too late to resume it")
         if isinstance(link, Failure):
             done(link)
             return None
+        self._link = link
         try:
             return PageReader(self._open(link, None if math.isinf(time_left) else time_left), link.address, link.failure_of)
         except ValueError:  # Another thread has just closed the channel.
@@ -160,7 +208,6 @@ class Paged(Operation[Page]):
 
     def _advance(self, token: bytes) -> None:
         self.finished = not token
-        self.retry.may_have_applied()
         self.retry.progressed()
 
     @abc.abstractmethod
@@ -169,33 +216,103 @@ class Paged(Operation[Page]):
 
 
 class Scan(Paged[pb.ScanResponse]):
+    """If a stream fails after a long wait, its pages may be too large for the link. The next streams then ask for few records."""
+
     def __init__(self, routers: Routers, retry: Retry, patience: float | None, request: pb.ScanRequest) -> None:
         super().__init__(routers, retry, patience)
-        _checked_size(request.ByteSize())
+        checked_size(request)
         self._request = request
+        self._left: float = request.limit or math.inf
+        self._stream_limit = math.inf
+        self._left_in_stream = math.inf
+        self._asked_at = 0.0
+
+    def start(self, done: Done[pb.ScanResponse]) -> Attempt:
+        self._asked_at = time.monotonic()
+        return super().start(done)
+
+    def failed(self, failure: Failure) -> float:
+        if failure.lost and self._was_slow():
+            self._stream_limit = 1
+        return super().failed(failure)
 
     def accept(self, page: pb.ScanResponse) -> list[pb.Record]:
         self._advance(page.resume_token)
         self._request.resume_token = page.resume_token
-        if self._request.limit:
-            self._request.limit = max(self._request.limit - len(page.records), 0)
-            self.finished = self.finished or not self._request.limit
+        self._left -= len(page.records)
+        self._left_in_stream -= len(page.records)
+        self.finished = self.finished or self._left <= 0
+        if self._left_in_stream <= 0:
+            self._close_stream()
+            if not self._was_slow():
+                grown = self._stream_limit * _STREAM_LIMIT_GROWTH
+                self._stream_limit = grown if grown < _FULL_PAGE_RECORDS else math.inf
         return list(page.records)
 
+    def _was_slow(self) -> bool:
+        return time.monotonic() - self._asked_at >= _SLOW_SECONDS
+
     def _open(self, link: Link, timeout: float | None) -> ServerStream[pb.ScanResponse]:
+        self._left_in_stream = min(self._left, self._stream_limit)
+        self._request.limit = 0 if math.isinf(self._left_in_stream) else int(self._left_in_stream)
         return link.scan(self._request, timeout=timeout)
 
 
 class MapCall(Paged[pb.MapCallResponse]):
-    def __init__(self, routers: Routers, retry: Retry, patience: float | None, request: pb.MapCallRequest, last_send: float) -> None:
-        super().__init__(routers, retry, patience, last_send)
-        _checked_size(request.ByteSize())
+    """A writing stream may outlast its request ID only if no other stream can have run its buckets."""
+
+    def __init__(self, routers: Routers, retry: Retry, patience: float | None, request: pb.MapCallRequest) -> None:
+        super().__init__(routers, retry, patience)
         self._request = request
+        self._broken = False  # A stream has failed after it may have been sent.
+        self._renew = False
+        self._stagnant = False  # The last stream was renewed without progress, so the next one backs off within the same deadline.
+
+    def next_page(self) -> Paged[pb.MapCallResponse]:
+        return self if self._stagnant else super().next_page()
+
+    def start(self, done: Done[pb.MapCallResponse]) -> Attempt:
+        if not self._stagnant:
+            return super().start(done)
+        self._stagnant = False
+        done(unavailable("the router had no time for a bucket before the request ID expired; check its TTL and the clocks", lost=False))
+        return NotSent()
+
+    def failed(self, failure: Failure) -> float:
+        if self._reader is not None:
+            self._broken = True
+            # A map call that fails on one bucket may have run on others, unless the request itself was invalid.
+            if not isinstance(failure.error, InvalidArgument) and failure.error.code != Code.UNIMPLEMENTED:
+                self.retry.may_have_applied()
+        if not failure.retryable and self.retry.in_doubt():
+            raise self.retry.final(failure.error)  # No result of one shard settles the whole call.
+        return super().failed(failure)
 
     def accept(self, page: pb.MapCallResponse) -> list[pb.MapResult]:
-        self._advance(page.resume_token)
+        self._stagnant = page.renew and not page.results and page.resume_token == self._request.resume_token
+        if not self._stagnant:
+            self._advance(page.resume_token)
         self._request.resume_token = page.resume_token
+        self.retry.may_have_applied()
+        if page.renew:
+            self.finished, self._renew = False, True
+            self._close_stream()
+        elif self.finished:
+            self.retry.succeeded()
         return list(page.results)
+
+    def _prepare_stream(self) -> float:
+        claim = self.retry.claim
+        if claim is None:
+            return self._last_attempt
+        too_late = claim.last_send <= time.monotonic()
+        if not self._broken and (self._renew or too_late):
+            claim.restart_ttl(partly_applied=self._renew)
+        self._request.renewable = claim.owns_expiry and not self._broken
+        if too_late and not self._request.renewable:
+            raise self.retry.expired(_ID_EXPIRED)
+        claim.fill(self._request.request_id)
+        return min(self._last_attempt, claim.last_send) if self._broken or claim.repeat else self._last_attempt
 
     def _open(self, link: Link, timeout: float | None) -> ServerStream[pb.MapCallResponse]:
         return link.map_call(self._request, timeout=timeout)

@@ -16,18 +16,22 @@ from typing import NamedTuple
 
 import grpc
 
+from . import _liveness
 from ._attempt import Attempt, Done, Failure, NotSent, closed, unavailable
 from ._batch import CallQueue
 from ._errors import Unauthenticated
 from ._generated import store_pb2 as pb
 from ._handshake import diagnose
 from ._link import Link
+from ._retry import Pacer
 from ._secret_watcher import SecretWatcher
 
 RESOLVE_SECONDS = 5.0
 URGENT_RESOLVE_SECONDS = 0.5  # While no router is connected.
 SECRET_POLL_SECONDS = 0.5
 DIAGNOSE_SECONDS = 2.0
+LIVENESS_SECONDS = 0.05
+LONE_LIVENESS_SECONDS = 0.25  # With one router, calls have nowhere else to go.
 
 
 class Address(NamedTuple):
@@ -63,9 +67,10 @@ def _is_ip(host: str) -> bool:
 
 
 class Routers:
-    """Thread-safe. It starts no thread and no connection before the first call, so a process can fork until then."""
+    """Thread-safe. It starts no thread and no connection before the first call."""
 
     def __init__(self, names: Sequence[Address], credentials: grpc.ChannelCredentials | None, watcher: SecretWatcher | None) -> None:
+        self.pacer = Pacer()
         self._names = names
         self._credentials = credentials
         self._watcher = watcher
@@ -79,13 +84,13 @@ class Routers:
         self._started = False
         self._closed = threading.Event()
 
-    def submit(self, request: pb.Request, size: int, deadline: float, done: Done[pb.Response]) -> Attempt:
+    def submit(self, request: pb.Request, size: int, deadline: float, done: Done[pb.Response], retry: bool, tolerance: float) -> Attempt:
         """Queues a call for the next Batch stream that can take it."""
         self._start()
         if rejection := self._rejection():
             done(rejection)
             return NotSent()
-        return self._queue.submit(request, size, deadline, done)
+        return self._queue.submit(request, size, deadline, done, retry, tolerance)
 
     def pick(self) -> Link | Failure:
         """Returns the connected routers in turn, or why there is none."""
@@ -93,6 +98,7 @@ class Routers:
         if self._closed.is_set():
             return closed(lost=False)
         if ready := self._ready():
+            ready = [link for link in ready if not link.avoided] or ready
             return ready[next(self._turn) % len(ready)]
         return self._rejection() or unavailable(self.situation(), lost=False)
 
@@ -121,8 +127,10 @@ class Routers:
 
     def _rejection(self) -> Failure | None:
         """Returns a server's refusal of this client, unless another router is connected."""
-        rejection = next(filter(None, (link.rejection for link in self._links.values())), None)
-        return None if rejection is None or self._ready() else rejection
+        for link in self._links.values():
+            if rejection := link.rejection:
+                return None if self._ready() else rejection
+        return None
 
     def _explained(self, failure: Failure) -> Failure:
         assert self._watcher
@@ -159,6 +167,29 @@ class Routers:
                 self._update(name, {name})
             else:
                 threading.Thread(target=self._follow, args=(name,), name=f"etalon {name}", daemon=True).start()
+        threading.Thread(target=self._follow_liveness, name="etalon liveness", daemon=True).start()
+
+    def _follow_liveness(self) -> None:
+        now = 0.0
+        while True:
+            period, before = LONE_LIVENESS_SECONDS if len(self._links) == 1 else LIVENESS_SECONDS, time.monotonic()
+            if self._closed.wait(period):
+                return
+            now += min(time.monotonic() - before, 2 * period)  # A pause of this process does not count against the routers.
+            with self._lock:
+                links = [*self._links.values(), *self._retired]
+            dead = _liveness.check(links, now)
+            for link in links:
+                if link in dead:
+                    self._reconnect(link)
+
+    def _reconnect(self, dead: Link) -> None:
+        with self._lock:
+            successors = {key: self._connect(*key) for key, link in self._links.items() if link is dead}
+            for successor in successors.values():
+                successor.liveness = dead.liveness
+            self._links = self._links | successors
+        dead.abort()
 
     def _follow(self, name: Address) -> None:
         """Keeps the links of a name current. They stay as they are while it does not resolve."""

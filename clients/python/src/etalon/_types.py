@@ -1,6 +1,8 @@
 """The arguments and results of calls."""
 
 import enum
+import math
+import re
 import secrets
 from dataclasses import dataclass
 from typing import Any, TypeAlias
@@ -29,26 +31,50 @@ class ReadMode(enum.Enum):
     BALANCED_FOLLOWER = 4
 
 
+def millis(seconds: float) -> int:
+    """Rounds up, but not for the error of a float that stands for whole milliseconds."""
+    return math.ceil(seconds * 1000 - 1e-9)
+
+
 @dataclass(frozen=True)
 class RequestId:
     """Identifies a write across calls, so that repeating it returns the first result.
 
     The result is kept for `ttl` seconds, at most 600. The default is the call's timeout plus 10 seconds.
+
+    `expires_at_millis`, in milliseconds since 1970, is when the ID can no longer repeat its write. The IDs of `new_request_id` and
+    `OutcomeUnknown` have it. Any other gets an expiry at its first use, which only that process knows.
+
+    `str` gives a text form that `parse` and the clients in other languages read.
     """
 
     client: int
     sequence: int
     ttl: float | None = None
+    expires_at_millis: int | None = None
 
     def __post_init__(self) -> None:
         if not (0 < self.client < 2**64 and 0 <= self.sequence < 2**64):
             raise ValueError("a request ID needs a non-zero client and a sequence, both unsigned 64-bit numbers")
         if self.ttl is not None and not 5 < self.ttl <= 600:
             raise ValueError(f"the TTL of a request ID must be above 5 and at most 600 seconds, not {self.ttl}")
+        if self.expires_at_millis is not None and not (isinstance(self.expires_at_millis, int) and 0 < self.expires_at_millis < 2**64):
+            raise ValueError(f"the expiry of a request ID must be a positive 64-bit integer, not {self.expires_at_millis}")
+
+    def __str__(self) -> str:
+        return f"{self.client:016x}-{self.sequence}-{millis(self.ttl or 0)}-{self.expires_at_millis or 0}"
+
+    @classmethod
+    def parse(cls, text: str) -> "RequestId":
+        """Reads the text form, ignoring white space around it. Raises `ValueError` for anything else."""
+        match = re.fullmatch(r"([0-9a-f]{16})-([0-9]{1,20})-([0-9]{1,20})-([0-9]{1,20})", text.strip())
+        if not match:
+            raise ValueError(f"a request ID must be CLIENT-SEQUENCE-TTL-EXPIRY, as 16 lowercase hex digits and three numbers, not {text[:100]!r}")
+        return cls(int(match[1], 16), int(match[2]), int(match[3]) / 1000 or None, int(match[4]) or None)
 
     @classmethod
     def random(cls, ttl: float | None = None) -> "RequestId":
-        """Returns a new, unique ID."""
+        """Returns a new, unique ID without an expiry. Prefer the client's `new_request_id`."""
         return cls(secrets.randbits(64) or 1, secrets.randbits(63), ttl)
 
 

@@ -1,0 +1,36 @@
+"""The state that belongs to one process. Servers such as uWSGI fork without running Python's fork hooks."""
+
+import os
+import threading
+
+from . import _hosts
+from ._request_ids import RequestIds
+
+
+class Process:
+    def __init__(self, parent: "Process | None") -> None:
+        self.lock = threading.RLock()  # Guards the creation and closing of each client's connections.
+        self.request_ids: RequestIds = parent.request_ids.forked() if parent else RequestIds()
+        self._inherited: _hosts.Threads | None = (parent._threads or parent._inherited) if parent else None
+        self._threads: _hosts.Threads | None = None
+
+    def prepare_grpc(self) -> None:
+        """Precedes a client's first connection. Raises `RuntimeError` with the remedy if gRPC would hang in this process."""
+        self._threads = _hosts.prepare(self._inherited)
+
+
+_latest = Process(None)
+_by_pid = {os.getpid(): _latest}  # This process and its ancestors.
+
+
+def current() -> Process:
+    global _latest
+    pid = os.getpid()
+    if pid not in _by_pid:
+        # No inherited lock is safe to take, so threads that arrive together agree through `setdefault`.
+        _latest = _by_pid.setdefault(pid, Process(_latest))
+    return _by_pid[pid]
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_by_pid.clear)  # A child can have the ID of an ancestor.
