@@ -1,16 +1,17 @@
 """The safe forms of calls, the warnings of the others, and the processes in which gRPC cannot work."""
 
 import asyncio
+import functools
 import os
 import subprocess
 import sys
+import threading
 import warnings
 from types import SimpleNamespace
 from unittest import mock
 
 import etalon
-import grpc
-from etalon import _hosts
+from etalon import _process
 from etalon._generated import store_pb2 as pb
 from fake_router import WithRouter
 
@@ -58,19 +59,17 @@ class Hosts(WithRouter):
         self.client.get("a", "s", "k")
         routers, = self.client._core._by_process.values()
         self.addCleanup(routers.close)
-        with mock.patch.object(os, "getpid", return_value=-1), mock.patch.object(grpc, "__version__", "1.51.1"):
+        with mock.patch.object(os, "getpid", return_value=-1), mock.patch.object(_process, "_latest", _process._latest):
             self.assertRaisesRegex(RuntimeError, "make no call before the fork", self.client.get, "a", "s", "k")
             self.client.close()
         self.assertTrue(routers.pick().ready)
 
-    def test_a_fork_under_gevent_is_rejected_with_any_grpc(self) -> None:
-        with mock.patch.object(grpc, "__version__", "9.0.0"):
-            self.assertRaisesRegex(RuntimeError, "make no call before the fork", _hosts.prepare, _hosts.Threads.GEVENT)
-
     def test_unsupported_hosts_name_the_remedy(self) -> None:
-        for name, module, remedy in (("eventlet.patcher", SimpleNamespace(is_monkey_patched=lambda _: True), "use gevent"),
+        self.client.get("a", "s", "k")
+        for name, module, remedy in (("gevent.monkey", SimpleNamespace(is_module_patched=lambda _: True), "patch_all"),
+                                     ("eventlet.patcher", SimpleNamespace(is_monkey_patched=lambda _: True), "use gevent"),
                                      ("uwsgi", SimpleNamespace(worker_id=lambda: 0, masterpid=os.getpid), "--lazy-apps"),
                                      ("mod_wsgi", SimpleNamespace(application_group="host|"), "WSGIApplicationGroup")):
-            with mock.patch.dict(sys.modules, {name: module}):
+            with mock.patch.dict(sys.modules, {name: module}), mock.patch.object(threading, "Lock", functools.partial(threading.Lock)):
                 self.assertRaisesRegex(RuntimeError, remedy, self.client.get, "a", "s", "k")
         self.assertEqual(self.client.get("a", "s", "k"), b"k")

@@ -191,6 +191,11 @@ class Renewal(WithRouter):
                          [(b"", True, 600_000), (b"1", True, 700_000), (b"1", False, 700_000)])
         self.assertEqual(len({(one.request_id.client, one.request_id.sequence) for one in seen}), 1)
 
+    def test_the_last_response_is_never_renewed(self) -> None:
+        seen = self.serve(pb.MapCallResponse(renew=True), pb.MapCallResponse())
+        self.client.map_write("m.f")
+        self.assertEqual(len(seen), 1)
+
     def test_a_fixed_expiry_is_not_renewable(self) -> None:
         seen, bare = self.serve(pb.MapCallResponse()), RequestId.random()
         for given in (self.client.new_request_id(), bare, bare):

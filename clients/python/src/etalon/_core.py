@@ -125,10 +125,10 @@ class Core:
 
     def _routers(self, process: _process.Process) -> Routers:
         """Each process has its own connections and locks. They are made at its first call, when gevent has patched `threading`."""
-        if routers := self._by_process.get(process):
-            return routers
         if not self._closed:
             process.prepare_grpc()
+        if routers := self._by_process.get(process):
+            return routers
         if self._watcher:
             self._watcher = SecretWatcher(self._watcher.directory, self._watcher.current)
         routers = Routers(self._addresses, self._credentials, self._watcher)

@@ -4,11 +4,16 @@ import enum
 import importlib
 import os
 import sys
+from collections.abc import Callable
 
 import grpc
 
-FORKABLE_GRPC = (1, 86)  # With 1.51 to 1.80, a child of a connected process hangs, times out or aborts.
 _GEVENT_POOL_THREADS = 256  # They start on demand.
+# Depending on the version of gRPC, such a child times out, hangs, or works most of the time and sometimes aborts.
+_FORKED = ("because this process was forked after its parent had made a call, which gRPC does not survive: make no call before the fork "
+           "(gunicorn: omit --preload; Celery and RQ: call only in tasks; multiprocessing: use the spawn method)")
+_PATCHED_LATE = ("because gevent has patched this process after its first call: call gevent.monkey.patch_all() first "
+                 "(uWSGI: use --gevent-early-monkey-patch)")
 
 
 class Threads(enum.Enum):
@@ -18,19 +23,44 @@ class Threads(enum.Enum):
     GEVENT = enum.auto()
 
 
-def prepare(inherited: Threads | None) -> Threads:
-    """Makes gRPC usable or raises `RuntimeError`. `inherited` is the result in an ancestor that connected before it forked."""
-    if problem := _eventlet_problem() or _uwsgi_problem() or _mod_wsgi_problem() or _fork_problem(inherited):
-        raise RuntimeError(f"the Etalon client cannot connect {problem}")
+def prepare(earlier: Threads | None, inherits_grpc: bool) -> Threads:
+    """Makes gRPC usable or raises `RuntimeError`. `earlier` is the previous result in this process."""
     monkey = sys.modules.get("gevent.monkey")
-    if monkey is None or not monkey.is_module_patched("threading"):
-        return Threads.NATIVE
+    threads = Threads.GEVENT if monkey and monkey.is_module_patched("threading") else Threads.NATIVE
+    problems = (_eventlet_problem(), _uwsgi_problem(), _mod_wsgi_problem(), inherits_grpc and _FORKED,
+                earlier not in (None, threads) and _PATCHED_LATE)
+    if problem := next(filter(None, problems), None):
+        raise RuntimeError(f"the Etalon client cannot connect {problem}")
+    if threads is Threads.GEVENT:
+        _adapt_to_gevent()
+    return threads
+
+
+def unblock_exit(channel: grpc.Channel) -> Callable[[], None]:
+    """Lets the process exit while a new channel without credential plugins is open. Returns the function that closes the channel.
+
+    Under gevent, gRPC keeps a thread for such plugins while it counts an open channel, and that thread blocks C's `exit`.
+    uWSGI's gevent loop calls it without running any Python hook, so each reload would wait until the workers are killed.
+    """
+    core = sys.modules.get("grpc._cython.cygrpc")
+    count, uncount = (getattr(core, f"gevent_{change}_channel_count", None) for change in ("increment", "decrement"))
+    if "uwsgi" not in sys.modules or not (getattr(core, "g_gevent_activated", False) and count and uncount):
+        return channel.close
+    uncount()
+
+    def close() -> None:
+        count()
+        channel.close()
+
+    return close
+
+
+def _adapt_to_gevent() -> None:
     # Otherwise gRPC waits for the network on a greenlet, which stops all others.
     importlib.import_module("grpc.experimental.gevent").init_gevent()
     # Each connection now occupies a thread of this pool, which has ten and also resolves names.
     pool = sys.modules["gevent"].get_hub().threadpool
     pool.maxsize = max(pool.maxsize, _GEVENT_POOL_THREADS)
-    return Threads.GEVENT
 
 
 def _eventlet_problem() -> str:
@@ -53,18 +83,3 @@ def _mod_wsgi_problem() -> str:
     if not getattr(sys.modules.get("mod_wsgi"), "application_group", ""):
         return ""
     return "in a subinterpreter, which gRPC does not support: set WSGIApplicationGroup %{GLOBAL}"
-
-
-def _fork_problem(inherited: Threads | None) -> str:
-    if inherited is None:
-        return ""
-    if inherited is Threads.GEVENT:
-        alternative = "start the process without a fork"
-    elif tuple(int(part) for part in grpc.__version__.split(".")[:2]) < FORKABLE_GRPC:
-        alternative = f"upgrade grpcio from {grpc.__version__} to {'.'.join(map(str, FORKABLE_GRPC))} or newer"
-    elif os.environ.get("GRPC_ENABLE_FORK_SUPPORT", "").lower() in ("0", "f", "false", "n", "no"):
-        alternative = "unset GRPC_ENABLE_FORK_SUPPORT"
-    else:
-        return ""
-    return ("because this process was forked after its parent had made a call, which gRPC does not survive: make no call before the fork "
-            f"(gunicorn: omit --preload; Celery and RQ: call only in tasks; multiprocessing: use the spawn method), or {alternative}")

@@ -12,6 +12,7 @@ import grpc
 from ._attempt import Code, Done, Failure, failure_of, is_rejection, unavailable
 from ._batch import BatchStream, CallQueue
 from ._generated import store_pb2 as pb
+from ._hosts import unblock_exit
 from ._liveness import Liveness
 from ._pages import ServerStream
 from ._retry import Backoff
@@ -75,7 +76,7 @@ class Link:
         self._scan = channel.unary_stream(_SERVICE + "Scan", pb.ScanRequest.SerializeToString, pb.ScanResponse.FromString)
         self._map_call = channel.unary_stream(_SERVICE + "MapCall", pb.MapCallRequest.SerializeToString, pb.MapCallResponse.FromString)
         self._batch = channel.stream_stream(_SERVICE + "Batch", pb.BatchRequest.SerializeToString, pb.BatchResponse.FromString)
-        self._channel = channel
+        self._close_channel = channel.close if isinstance(security, grpc.ChannelCredentials) else unblock_exit(channel)
         self._metadata = self.secret.metadata if self.secret else ()
         self._queue = queue
         self._on_accepted = on_accepted
@@ -169,7 +170,7 @@ class Link:
         with self._changed:
             self.closed = True
             self._changed.notify_all()
-        self._channel.close()
+        self._close_channel()
 
     def _stop(self) -> None:
         with self._changed:
@@ -183,7 +184,7 @@ class Link:
             while not self.closed and (self._rpcs or (time.monotonic() < deadline and any(one.busy for one in self._streams))):
                 self._changed.wait(1)
             self.closed = True
-        self._channel.close()
+        self._close_channel()
 
     def _track(self, start: Callable[[], Rpc]) -> Rpc:
         with self._changed:

@@ -289,13 +289,14 @@ class MapCall(Paged[pb.MapCallResponse]):
         return super().failed(failure)
 
     def accept(self, page: pb.MapCallResponse) -> list[pb.MapResult]:
-        self._stagnant = page.renew and not page.results and page.resume_token == self._request.resume_token
+        renew = page.renew and bool(page.resume_token)  # Without a token, no bucket is left.
+        self._stagnant = renew and not page.results and page.resume_token == self._request.resume_token
         if not self._stagnant:
             self._advance(page.resume_token)
         self._request.resume_token = page.resume_token
         self.retry.may_have_applied()
-        if page.renew:
-            self.finished, self._renew = False, True
+        if renew:
+            self._renew = True
             self._close_stream()
         elif self.finished:
             self.retry.succeeded()

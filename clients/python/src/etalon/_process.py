@@ -11,12 +11,15 @@ class Process:
     def __init__(self, parent: "Process | None") -> None:
         self.lock = threading.RLock()  # Guards the creation and closing of each client's connections.
         self.request_ids: RequestIds = parent.request_ids.forked() if parent else RequestIds()
-        self._inherited: _hosts.Threads | None = (parent._threads or parent._inherited) if parent else None
+        self._inherits_grpc: bool = parent is not None and (parent._inherits_grpc or parent._threads is not None)
         self._threads: _hosts.Threads | None = None
+        self._prepared_for: object = None
 
     def prepare_grpc(self) -> None:
-        """Precedes a client's first connection. Raises `RuntimeError` with the remedy if gRPC would hang in this process."""
-        self._threads = _hosts.prepare(self._inherited)
+        """Precedes each call. Raises `RuntimeError` with the remedy if gRPC would hang in this process."""
+        if self._prepared_for is not threading.Lock:  # Monkey patching replaces it.
+            self._threads = _hosts.prepare(self._threads, self._inherits_grpc)
+            self._prepared_for = threading.Lock
 
 
 _latest = Process(None)

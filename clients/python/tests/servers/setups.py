@@ -2,8 +2,6 @@
 
 from dataclasses import dataclass
 
-import grpc
-
 HTTP, STDIN = "http", "stdin"
 
 
@@ -18,8 +16,7 @@ class Setup:
     remedy_if_used: str = ""  # The same, if the application makes a call at import.
 
 
-_NO_CALL = "make no call before the fork"
-_FORK = _NO_CALL if tuple(map(int, grpc.__version__.split(".")[:2])) < (1, 86) else ""
+_FORK = "make no call before the fork"
 _LAZY = "--lazy-apps"
 _NO_EVENTLET = "use gevent or threads"
 _UWSGI = "uwsgi-core --plugin python3 --http-socket 127.0.0.1:{port} --module app --need-app --die-on-term --master --processes 4"
@@ -39,7 +36,7 @@ SETUPS = (
     Setup("uwsgi-gevent", f"{_UWSGI_GEVENT} --gevent-monkey-patch", remedy_if_used=_LAZY),
     Setup("uwsgi-gevent-unpatched", _UWSGI_GEVENT, remedy_if_used=_LAZY),
     Setup("uwsgi-gevent-lazy-apps", f"{_UWSGI_GEVENT} --gevent-early-monkey-patch --lazy-apps"),
-    Setup("uwsgi-gevent-lazy-apps-late-patch", f"{_UWSGI_GEVENT} --gevent-monkey-patch --lazy-apps"),
+    Setup("uwsgi-gevent-lazy-apps-late-patch", f"{_UWSGI_GEVENT} --gevent-monkey-patch --lazy-apps", remedy_if_used="--gevent-early-monkey-patch"),
     *(Setup(f"gunicorn-{name}", f"{_GUNICORN} {options}") for name, options in _GUNICORN_WORKERS.items()),
     *(Setup(f"gunicorn-{name}-preload", f"{_GUNICORN} --preload {options}", remedy_if_used=_FORK) for name, options in _GUNICORN_WORKERS.items()),
     Setup("gunicorn-eventlet", f"{_GUNICORN} -k eventlet app", remedy=_NO_EVENTLET),
@@ -50,7 +47,7 @@ SETUPS = (
     Setup("celery-prefork", f"{_CELERY} prefork", "celery_app.py", remedy_if_used=_FORK),
     Setup("celery-threads", f"{_CELERY} threads", "celery_app.py", processes=1),
     Setup("celery-gevent", f"{_CELERY} gevent", "celery_app.py", processes=1),
-    Setup("celery-eventlet", f"{_CELERY} eventlet", "celery_app.py", remedy=_NO_EVENTLET),
+    Setup("celery-eventlet", f"{_CELERY} eventlet", "celery_app.py", processes=1, remedy=_NO_EVENTLET),
     Setup("rq", "{python} -m rq.cli worker --url {redis}", "rq_app.py", jobs=4),
     Setup("rq-preload", "{python} rq_app.py", "rq_app.py", jobs=10, remedy_if_used=_FORK),
     Setup("dramatiq", "{python} -m dramatiq dramatiq_app --processes 2 --threads 4", "dramatiq_app.py"),

@@ -73,6 +73,9 @@ class Trial:
     @contextlib.contextmanager
     def _running(self, command: list[str]) -> Iterator[subprocess.Popen[bytes]]:
         environment = self._environment | {"APP_USE_AT_IMPORT": "1" if self._used else ""}
+        if self._used and (self._setup.remedy or self._setup.remedy_if_used):
+            # The fork handlers of gRPC sometimes abort a child before it has run the client, which no test can then observe.
+            environment["GRPC_ENABLE_FORK_SUPPORT"] = "0"
         with (self.directory / "log").open("ab") as log, subprocess.Popen(
                 command, cwd=self._code, env=environment, stdin=subprocess.PIPE, stdout=log, stderr=log, bufsize=0, start_new_session=True) as process:
             try:
@@ -87,6 +90,9 @@ class Trial:
         if self._setup.feed != STDIN:
             server.terminate()
         server.wait(WAIT_SECONDS)
+        log = (self.directory / "log").read_text(errors="replace")
+        assert "NO MERCY" not in log, "uWSGI had to kill a worker"
+        assert "Segmentation Fault" not in log, "a worker of uWSGI has crashed"
 
     def _run_jobs(self, server: subprocess.Popen[bytes]) -> bool:
         """Returns whether enough have run. One fast process may have taken them all."""
@@ -101,7 +107,7 @@ class Trial:
             subprocess.run([sys.executable, self._setup.feed, *keys], cwd=self._code, env=self._environment, check=True, timeout=WAIT_SECONDS)
         wait_until("all jobs have ended", lambda: server.poll() is not None or len(self._outcomes("pid")) >= self._sent)
         assert server.returncode is None, f"the server has exited with {server.returncode}"
-        return bool(self._outcomes("error")) or len(set(self._outcomes("pid"))) >= self._setup.processes
+        return len(set(self._outcomes("pid"))) >= self._setup.processes
 
     def _request(self, key: str) -> None:
         with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self._port, timeout=WAIT_SECONDS)) as connection:
