@@ -17,6 +17,7 @@ from checks import WAIT_SECONDS, Mismatch, brief, expect
 Json = dict[str, Any]
 ShardingKey = int | str | bytes
 MAX_LINE_BYTES = 256 << 20
+LINE_FIELDS = ("timeout_ms", "request_id_text", "no_buckets")
 # Stands for a value above the 64 MiB limit of a message. Encoding a real one for each client would take seconds.
 HUGE = "<more than 64 MiB>"
 
@@ -89,7 +90,7 @@ async def fails(call: Awaitable[object], kind: str, code: int | None = None, rea
 
 
 class Adapter:
-    """One running adapter. `options` are further fields of the request message, or timeout_ms."""
+    """One running adapter. `options` are further fields of the request message, or LINE_FIELDS."""
 
     def __init__(self, program: "Program", process: asyncio.subprocess.Process) -> None:
         assert process.stdin and process.stdout
@@ -106,8 +107,7 @@ class Adapter:
         if self._broken:
             raise self._broken
         line = {"id": (number := next(self._ids)), "op": op}
-        if "timeout_ms" in options:
-            line["timeout_ms"] = options.pop("timeout_ms")
+        line |= {name: value for name in LINE_FIELDS if (value := options.pop(name, None)) is not None}
         line["request"] = request | options
         future = self._pending[number] = asyncio.get_running_loop().create_future()
         for index, part in enumerate(json.dumps(line).encode().split(HUGE.encode())):
@@ -157,6 +157,9 @@ class Adapter:
         return [{"bucket": one.get("bucket", 0)} | ({"error": one["error"]} if "error" in one else {"value": json.loads(one["resultJson"])})
                 for one in response.get("results", [])]
 
+    async def new_request_id(self, ttl_ms: int) -> str:
+        return str((await self.send("new_request_id", {"ttlMillis": ttl_ms}))["text"])
+
     async def finish(self) -> None:
         self._stdin.close()
         try:
@@ -202,3 +205,9 @@ class Program:
             if process.returncode is None:
                 process.kill()
                 await process.wait()
+
+
+@contextlib.asynccontextmanager
+async def connect_all(programs: Sequence[Program], *addresses: str) -> AsyncIterator[list[Adapter]]:
+    async with contextlib.AsyncExitStack() as stack:
+        yield [await stack.enter_async_context(program.connect(*addresses)) for program in programs]

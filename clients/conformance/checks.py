@@ -1,9 +1,10 @@
 """Assertions and waits."""
 
 import asyncio
+import contextlib
 import time
-from collections.abc import Awaitable, Callable, Iterable
-from typing import TypeVar
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
+from typing import Protocol, TypeVar
 
 T = TypeVar("T")
 WAIT_SECONDS = 120
@@ -11,6 +12,18 @@ WAIT_SECONDS = 120
 
 class Mismatch(Exception):
     """A client, or the collection, did not do what the case expects."""
+
+
+class TooSlow(Mismatch):
+    """A call timed out before the case had set up its fault."""
+
+
+class Named(Protocol):
+    @property
+    def name(self) -> str: ...
+
+
+Client = TypeVar("Client", bound=Named)
 
 
 def brief(value: object) -> str:
@@ -28,12 +41,33 @@ def expect(what: str, actual: object, expected: object) -> None:
     raise Mismatch(f"{what}: got {brief(actual)}, expected {brief(expected)}")
 
 
-async def until(what: str, condition: Callable[[], object]) -> None:
+async def polling(what: str, interval: float = 0.02) -> AsyncIterator[None]:
+    """Yields until the caller leaves its loop, and fails if that takes too long."""
     deadline = time.monotonic() + WAIT_SECONDS
-    while not condition():
+    while True:
+        yield
         if time.monotonic() > deadline:
             raise Mismatch(f"timed out after {WAIT_SECONDS} s waiting until {what}")
-        await asyncio.sleep(0.02)
+        await asyncio.sleep(interval)
+
+
+async def until(what: str, condition: Callable[[], object]) -> None:
+    async for _ in polling(what):
+        if condition():
+            return
+
+
+async def sleep_until(moment: float) -> None:
+    """Lets a TTL or an outage pass. `moment` is a time of `time.monotonic`."""
+    await asyncio.sleep(moment - time.monotonic())
+
+
+async def with_short_timeout(attempt: Callable[[int], Awaitable[T]]) -> T:
+    """Gives `attempt` a timeout in milliseconds, and a longer one after TooSlow. A short timeout makes for a short TTL."""
+    for timeout_ms in (4_000, 16_000):
+        with contextlib.suppress(TooSlow):
+            return await attempt(timeout_ms)
+    return await attempt(64_000)
 
 
 async def together(calls: Iterable[Awaitable[T]]) -> list[T]:
@@ -44,3 +78,21 @@ async def together(calls: Iterable[Awaitable[T]]) -> list[T]:
             raise outcome
         results.append(outcome)
     return results
+
+
+async def for_each(clients: Iterable[Client], step: Callable[[Client], Awaitable[T]]) -> list[T]:
+    """Runs `step` for all clients at once. A failure names each client that failed, and is TooSlow only if all failures are."""
+    problems: dict[str, Mismatch] = {}
+
+    async def run(client: Client) -> list[T]:
+        try:
+            return [await step(client)]
+        except Mismatch as mismatch:
+            problems[client.name] = mismatch
+            return []
+
+    results = await together(run(client) for client in clients)
+    if problems:
+        kind = TooSlow if all(isinstance(problem, TooSlow) for problem in problems.values()) else Mismatch
+        raise kind("".join(f"\n  [{name}] {problems[name]}" for name in sorted(problems)))
+    return [result for (result,) in results]

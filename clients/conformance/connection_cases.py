@@ -3,13 +3,12 @@
 import asyncio
 import contextlib
 import socket
-import time
 from collections.abc import Iterator
 
 from adapter import Adapter, fails
-from checks import WAIT_SECONDS, Mismatch, expect, together
+from checks import Mismatch, expect, polling, together
 from collection import BUCKETS, Collection
-from fixtures import LARGE, Marks
+from fixtures import LARGE, Marks, open_streams
 from relay import Relay
 
 DEADLINE_EXCEEDED = 4
@@ -24,23 +23,16 @@ def dead_address() -> Iterator[str]:
 
 
 async def _until_stored(direct: Adapter, space: str, key: bytes) -> None:
-    deadline = time.monotonic() + WAIT_SECONDS
-    while await direct.get(space, direct.name, key) is None:
-        if time.monotonic() > deadline:
-            raise Mismatch(f"the write of {key!r} did not reach the router")
-        await asyncio.sleep(0.02)
-
-
-async def _open_streams(client: Adapter) -> None:
-    for _ in range(16):
-        await client.get("records", client.name, b"warm-up")
+    async for _ in polling(f"the write of {key!r} is stored"):
+        if await direct.get(space, direct.name, key) is not None:
+            return
 
 
 async def lost_responses(direct: Adapter, collection: Collection) -> None:
     async with Relay(collection.addresses()[0]).listening() as relay, direct.program.connect(relay.address) as client:
         for space, call in (("records", lambda: client.write("insert", "records", client.name, b"lost", b"")),
                             ("counters", lambda: client.call("suite.increment", client.name, {"key": "lost"}))):
-            await _open_streams(client)
+            await open_streams(client)
             relay.drop_responses = True
             pending = asyncio.create_task(call())
             await _until_stored(direct, space, b"lost")
@@ -52,7 +44,7 @@ async def lost_responses(direct: Adapter, collection: Collection) -> None:
 
 async def no_response_until_the_deadline(direct: Adapter, collection: Collection) -> None:
     async with Relay(collection.addresses()[0]).listening() as relay, direct.program.connect(relay.address) as client:
-        await _open_streams(client)
+        await open_streams(client)
         relay.drop_responses = True
         await together([fails(client.put("records", client.name, b"unknown", b"", timeout_ms=1500), "OutcomeUnknown"),
                         fails(client.get("records", client.name, b"unknown", timeout_ms=1500), "DeadlineExceeded", DEADLINE_EXCEEDED)])

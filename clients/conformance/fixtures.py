@@ -1,5 +1,6 @@
 """Records that several cases use."""
 
+import secrets
 from collections.abc import Iterable
 from typing import Any
 
@@ -24,6 +25,35 @@ def put_json(space: str, key: bytes, value: bytes) -> Json:
 
 async def store(client: Adapter, records: Iterable[Record]) -> None:
     await together(client.put(record.space, record.sharding_key, record.key, record.value) for record in records)
+
+
+async def open_streams(client: Adapter) -> None:
+    for _ in range(16):
+        await client.get("records", client.name, b"warm-up")
+
+
+def bare_id(ttl_ms: int = 0) -> Json:
+    """Returns a new request ID without an expiry."""
+    return {"client": str(secrets.randbits(64) | 1), "sequence": "1", "ttlMillis": ttl_ms}
+
+
+def default_ttl(timeout_ms: int) -> float:
+    """Returns the TTL, in seconds, that a client chooses for a call with this timeout."""
+    return timeout_ms / 1000 + 10
+
+
+class Counter:
+    """A new counter, which shows how often an increment was applied."""
+
+    def __init__(self, owner: str = "counter") -> None:
+        self.owner = owner
+        self.key = secrets.token_hex(8)
+
+    async def increment(self, client: Adapter, **options: Any) -> int:
+        return int(await client.call("suite.increment", self.owner, {"key": self.key}, **options))
+
+    async def read(self, client: Adapter) -> int:
+        return int(await client.get("counters", self.owner, self.key.encode()) or 0)
 
 
 class Marks:

@@ -171,6 +171,14 @@ async def map_calls(client: Adapter) -> None:
     await fails(client.map_call("suite.count", {}, buckets=[BUCKETS]), "InvalidArgument", OUT_OF_RANGE, "BUCKET_OUT_OF_RANGE")
 
 
+async def empty_bucket_selection(client: Adapter) -> None:
+    marks = await Marks(client, "no buckets").create()
+    results = await client.map_call("suite.mark", {"key": marks.key}, write=True, no_buckets=True)
+    await marks.verify()
+    expect("the results of a writing map call", results, [])
+    expect("the results of a reading map call", await client.map_call("suite.count", {"key": marks.key}, no_buckets=True), [])
+
+
 async def own_request_ids(client: Adapter) -> None:
     first, second, third = ({"client": str(secrets.randbits(64) | 1 << 63), "sequence": str(number)} for number in range(1, 4))
     marks = await Marks(client, "own ID").create()
@@ -194,5 +202,5 @@ async def integer_sharding_keys(client: Adapter) -> None:
 
 
 CASES = (single_records, batch_get, transactions, awkward_data, colliding_hashes, invalid_calls, oversized_calls_fail_alone,
-         many_calls_at_once, scans, read_modes, functions, map_calls, own_request_ids)
+         many_calls_at_once, scans, read_modes, functions, map_calls, empty_bucket_selection, own_request_ids)
 SLOW_CASES = (oversized_message_fails_alone, more_responses_than_a_router_buffers)

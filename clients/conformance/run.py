@@ -16,15 +16,21 @@ from collections.abc import Awaitable, Callable, Sequence
 from pathlib import Path
 
 import connection_cases
+import isolation_cases
+import late_cases
 import operation_cases
+import repeat_cases
 import security_cases
 from adapter import Adapter, Program
-from checks import Mismatch, together
-from collection import Collection
+from checks import Mismatch, Named, for_each, together
+from collection import WITH_FUNCTIONS, Collection
 from fixtures import LARGE, PAGES, store
 from load import under_load
+from scenario import Scenario, Stage
 
 PORTS_PER_COLLECTION = 30
+PORTS_PER_SCENARIO = 10
+SCENARIOS = (*late_cases.SCENARIOS, *repeat_cases.SCENARIOS, *isolation_cases.SCENARIOS)
 
 
 class Report:
@@ -48,18 +54,9 @@ class Report:
             self.passed += 1
             print(f"ok     {name} ({time.monotonic() - started:.1f} s{'; ' + summary if summary else ''})", flush=True)
 
-    async def each(self, clients: Sequence[Adapter | Program], case: Callable[..., Awaitable[None]], *arguments: object) -> None:
+    async def each(self, clients: Sequence[Named], case: Callable[..., Awaitable[None]], *arguments: object) -> None:
         async def run_all() -> None:
-            problems = [problem for problem in await together(run_one(client) for client in clients) if problem]
-            if problems:
-                raise Mismatch("".join(problems))
-
-        async def run_one(client: Adapter | Program) -> str:
-            try:
-                await case(client, *arguments)
-            except Mismatch as mismatch:
-                return f"\n  [{client.name}] {mismatch}"
-            return ""
+            await for_each(clients, lambda client: case(client, *arguments))
 
         await self.once(case.__name__, run_all)
 
@@ -70,9 +67,7 @@ async def connect(stack: contextlib.AsyncExitStack, options: argparse.Namespace,
     return [await stack.enter_async_context(program.connect(*collection.addresses())) for program in options.adapter]
 
 
-async def run(options: argparse.Namespace, work: Path, report: Report) -> None:
-    if task := asyncio.current_task():
-        asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, task.cancel)  # So that the collections are stopped.
+async def run_on_shared_collections(options: argparse.Namespace, work: Path, report: Report) -> None:
     async with contextlib.AsyncExitStack() as stack:
         integers = Collection(work / "integers", {"shardNum": 1, "replicasPerShard": 1, "router": {"replicas": 2},
                                                   "shardBy": {"field": "owner", "type": "Int64", "hash": "Murmur3"}})
@@ -81,15 +76,14 @@ async def run(options: argparse.Namespace, work: Path, report: Report) -> None:
         await report.each(clients, connection_cases.load_reaches_two_routers, integers)
 
     async with contextlib.AsyncExitStack() as stack:
-        strings = Collection(work / "strings", {"shardNum": 2, "replicasPerShard": 3, "router": {"replicas": 1},
-                                                "shardBy": {"field": "owner", "type": "String", "hash": "Crc32"},
-                                                "functionsConfigMapRef": {"name": "functions"}})
-        shutil.copytree(Path(__file__).parent / "functions", strings.directory / "functions")
+        strings = Collection(work / "strings", {"shardNum": 2, "replicasPerShard": 3, "router": {"replicas": 1}} | WITH_FUNCTIONS)
         clients = await connect(stack, options, strings, options.base_port)
         # All clients read what each of them wrote.
         await together(store(client, (PAGES + LARGE)[index::len(clients)]) for index, client in enumerate(clients))
         for operation_case in (*operation_cases.CASES, *(operation_cases.SLOW_CASES if options.slow else ())):
             await report.each(clients, operation_case)
+        for repeat_case in repeat_cases.CASES:
+            await report.each(clients, repeat_case)
         for connection_case in connection_cases.CASES:
             await report.each(clients, connection_case, strings)
         faults: dict[str, Callable[[], Awaitable[None]]] = {
@@ -102,10 +96,7 @@ async def run(options: argparse.Namespace, work: Path, report: Report) -> None:
             await report.once(name, functools.partial(under_load, clients, name, fault))
 
     secured = Collection(work / "secured", {"shardNum": 2, "replicasPerShard": 1, "router": {"replicas": 2},
-                                            "shardBy": {"field": "owner", "type": "String", "hash": "Crc32"},
-                                            "functionsConfigMapRef": {"name": "functions"},
-                                            "security": security_cases.SECURITY, "users": security_cases.USERS})
-    shutil.copytree(Path(__file__).parent / "functions", secured.directory / "functions")
+                                            "security": security_cases.SECURITY, "users": security_cases.USERS} | WITH_FUNCTIONS)
     async with secured.running(options.bin.resolve(), options.base_port + 2 * PORTS_PER_COLLECTION):
         await secured.ready()
         await secured.secured()
@@ -113,6 +104,28 @@ async def run(options: argparse.Namespace, work: Path, report: Report) -> None:
             await report.each(options.adapter, security_case, secured)
         for shared_case in security_cases.SHARED_CASES:
             await report.once(shared_case.__name__, functools.partial(shared_case, options.adapter, secured))
+
+
+async def run_scenarios(options: argparse.Namespace, work: Path, report: Report) -> None:
+    async def run_one(scenario: Scenario, position: int) -> None:
+        port = options.base_port + position * PORTS_PER_SCENARIO
+        await report.once(scenario.name, lambda: scenario.run(options.adapter, options.bin.resolve(), work, port))
+
+    for stage in Stage if options.slow else (Stage.QUICK,):
+        scenarios = [one for one in SCENARIOS if one.stage is stage and (one.old_servers or not options.old_servers)]
+        if stage is Stage.HEAVY:
+            for scenario in scenarios:
+                await run_one(scenario, 0)
+        else:
+            await together(run_one(scenario, position) for position, scenario in enumerate(scenarios))
+
+
+async def run(options: argparse.Namespace, work: Path, report: Report) -> None:
+    if task := asyncio.current_task():
+        asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, task.cancel)  # So that the collections are stopped.
+    if not options.scenarios:
+        await run_on_shared_collections(options, work, report)
+    await run_scenarios(options, work, report)
 
 
 def program(text: str) -> Program:
@@ -127,7 +140,9 @@ def main() -> int:
     parser.add_argument("--bin", type=Path, required=True, metavar="BIN_DIR", help="the directory of etalon-operator")
     parser.add_argument("--adapter", type=program, action="append", required=True, metavar="NAME=COMMAND", help="may be repeated")
     parser.add_argument("--only", default="", metavar="REGEX", help="run only the cases whose name matches")
-    parser.add_argument("--slow", action="store_true", help="add the cases that move more than 64 MiB through each adapter")
+    parser.add_argument("--slow", action="store_true", help="add the cases that move much data or wait for default timeouts")
+    parser.add_argument("--scenarios", action="store_true", help="run only the cases that have a collection of their own")
+    parser.add_argument("--old-servers", action="store_true", help="leave out the cases that need servers newer than 0.2.0")
     # Below the range from which the kernel takes the ports of outgoing connections.
     parser.add_argument("--base-port", type=int, default=random.randrange(10000, 30000), help="default: a random one")
     options = parser.parse_args()
@@ -140,7 +155,7 @@ def main() -> int:
         report.failed += 1
         print(f"FAILED: {error}")
     finally:
-        for data in work.glob("*/storage"):
+        for data in [*work.glob("*/storage"), *work.glob("*/*/storage")]:
             shutil.rmtree(data)
     print(f"conformance of {', '.join(one.name for one in options.adapter)}: {report.passed} cases passed, {report.failed} failed")
     if report.failed:

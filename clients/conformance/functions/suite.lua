@@ -12,6 +12,12 @@ suite.increment = etalon.read_write(function(tx, args)
   return count
 end)
 
+-- The shard has to remember a result of args.bytes.
+suite.pad = etalon.read_write(function(tx, args)
+  tx.space.other:put("pad", "")
+  return string.rep("x", args.bytes)
+end)
+
 suite.write_then_fail = etalon.read_write(function(tx, args)
   tx.space.counters:put(args.key, "1")
   return nil, { code = "ON_PURPOSE", message = "failed on purpose" }
