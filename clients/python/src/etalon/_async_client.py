@@ -1,7 +1,7 @@
 """The asyncio client."""
 
 import asyncio
-import contextlib
+import functools
 import os
 from collections.abc import AsyncGenerator, Callable, Iterable, Sequence
 from typing import Any, Self, TypeVar
@@ -13,6 +13,7 @@ from ._attempt import Failure
 from ._core import DEFAULT_TIMEOUT, DEFAULT_TTL, Core
 from ._errors import OutcomeUnknown
 from ._generated import store_pb2 as pb
+from ._inbox import inbox_of, settle
 from ._misuse import StartGuard, warn_of_unscoped_scan
 from ._operations import Operation, Single
 from ._types import (
@@ -33,17 +34,8 @@ async def _attempt(operation: Operation[T], time_left: float) -> T | Failure | N
     """Returns the outcome of one attempt, or None if the time ran out."""
     loop = asyncio.get_running_loop()
     future: asyncio.Future[T | Failure | None] = loop.create_future()
-
-    def settle(outcome: T | Failure | None) -> None:
-        if not future.done():
-            future.set_result(outcome)
-
-    def done(outcome: T | Failure) -> None:
-        with contextlib.suppress(RuntimeError):  # The loop has been closed, so nothing waits for the outcome.
-            loop.call_soon_threadsafe(settle, outcome)
-
-    attempt = operation.start(done)
-    timer = loop.call_later(time_left, settle, None)
+    attempt = operation.start(functools.partial(inbox_of(loop).deliver, future))
+    timer = loop.call_later(time_left, settle, future, None)
     outcome = None
     try:
         outcome = await future
@@ -115,17 +107,17 @@ class AsyncClient:
     async def put(self, sharding_key: ShardingKey, space: str, key: Data, value: Data, *, request_id: RequestId | None = None,
                   timeout: float | None = None) -> None:
         """Creates or replaces a record."""
-        await _write(self._core.write(pb.Request(put=_messages.write(sharding_key, space, key, value)), request_id, timeout))
+        await _write(self._core.write(_messages.write("put", sharding_key, space, key, value), request_id, timeout))
 
     async def insert(self, sharding_key: ShardingKey, space: str, key: Data, value: Data, *, request_id: RequestId | None = None,
                      timeout: float | None = None) -> None:
         """Creates a record, or raises `KeyExists`."""
-        await _write(self._core.write(pb.Request(insert=_messages.write(sharding_key, space, key, value)), request_id, timeout))
+        await _write(self._core.write(_messages.write("insert", sharding_key, space, key, value), request_id, timeout))
 
     async def update(self, sharding_key: ShardingKey, space: str, key: Data, value: Data, *, request_id: RequestId | None = None,
                      timeout: float | None = None) -> None:
         """Replaces a record, or raises `KeyNotFound`."""
-        await _write(self._core.write(pb.Request(update=_messages.write(sharding_key, space, key, value)), request_id, timeout))
+        await _write(self._core.write(_messages.write("update", sharding_key, space, key, value), request_id, timeout))
 
     async def delete(self, sharding_key: ShardingKey, space: str, key: Data, *, request_id: RequestId | None = None,
                      timeout: float | None = None) -> None:

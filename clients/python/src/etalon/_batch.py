@@ -117,12 +117,13 @@ class BatchStream:
             self.wakeup.wait_for(lambda: not (self._logging_in and self._sending))
         while (calls := self._take()) is not None:
             frame = pb.BatchRequest()
+            add = frame.requests.add
             if not calls:
-                frame.requests.add()  # The probe.
+                add()  # The probe.
             now = time.monotonic()
             for call in calls:
                 if call.deadline > now:  # The process may have been paused since `_take`.
-                    request = frame.requests.add()
+                    request = add()
                     request.CopyFrom(call.request)
                     request.id = call.id
                     request.timeout_millis = int(min(call.deadline - now, MAX_ATTEMPT_SECONDS) * 1000) or 1

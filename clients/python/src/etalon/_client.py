@@ -106,17 +106,17 @@ class Client:
     def put(self, sharding_key: ShardingKey, space: str, key: Data, value: Data, *, request_id: RequestId | None = None,
             timeout: float | None = None) -> None:
         """Creates or replaces a record."""
-        _write(self._core.write(pb.Request(put=_messages.write(sharding_key, space, key, value)), request_id, timeout))
+        _write(self._core.write(_messages.write("put", sharding_key, space, key, value), request_id, timeout))
 
     def insert(self, sharding_key: ShardingKey, space: str, key: Data, value: Data, *, request_id: RequestId | None = None,
                timeout: float | None = None) -> None:
         """Creates a record, or raises `KeyExists`."""
-        _write(self._core.write(pb.Request(insert=_messages.write(sharding_key, space, key, value)), request_id, timeout))
+        _write(self._core.write(_messages.write("insert", sharding_key, space, key, value), request_id, timeout))
 
     def update(self, sharding_key: ShardingKey, space: str, key: Data, value: Data, *, request_id: RequestId | None = None,
                timeout: float | None = None) -> None:
         """Replaces a record, or raises `KeyNotFound`."""
-        _write(self._core.write(pb.Request(update=_messages.write(sharding_key, space, key, value)), request_id, timeout))
+        _write(self._core.write(_messages.write("update", sharding_key, space, key, value), request_id, timeout))
 
     def delete(self, sharding_key: ShardingKey, space: str, key: Data, *, request_id: RequestId | None = None,
                timeout: float | None = None) -> None:
@@ -171,7 +171,7 @@ class Client:
         results = []
         try:
             for result in self.map_call(function, args, only_buckets=only_buckets, write=True, request_id=request_id, timeout=timeout):
-                results.append(result)
+                results.append(result)  # noqa: PERF402 (A failure must keep the results so far.)
         except OutcomeUnknown as error:
             error.results = results
             raise

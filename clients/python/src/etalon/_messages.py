@@ -3,7 +3,7 @@
 import json
 import math
 from collections.abc import Iterable
-from typing import Any
+from typing import Any, Literal
 
 from ._attempt import error_of
 from ._generated import store_pb2 as pb
@@ -32,16 +32,22 @@ def _bytes(data: Data) -> bytes:
     raise TypeError(f"a key or value must be bytes or str, not {type(data).__name__}")
 
 
-def _sharding_key(key: ShardingKey) -> pb.ShardingKey:
+def _set_sharding_key(field: pb.ShardingKey, key: ShardingKey) -> pb.ShardingKey:
     if isinstance(key, str):
-        return pb.ShardingKey(text=key)
-    if isinstance(key, bytes):
-        return pb.ShardingKey(raw=key)
-    if isinstance(key, RoutingValue):
-        return pb.ShardingKey(routing_value=key.value)
-    if isinstance(key, int) and not isinstance(key, bool):
-        return pb.ShardingKey(int=key)
-    raise TypeError(f"a sharding key must be int, str, bytes or RoutingValue, not {type(key).__name__}")
+        field.text = key
+    elif isinstance(key, bytes):
+        field.raw = key
+    elif isinstance(key, RoutingValue):
+        field.routing_value = key.value
+    elif isinstance(key, int) and not isinstance(key, bool):
+        field.int = key
+    else:
+        raise TypeError(f"a sharding key must be int, str, bytes or RoutingValue, not {type(key).__name__}")
+    return field
+
+
+def _sharding_key(key: ShardingKey) -> pb.ShardingKey:
+    return _set_sharding_key(pb.ShardingKey(), key)
 
 
 def _read(mode: ReadMode, max_staleness: float | None) -> pb.ReadOptions:
@@ -78,8 +84,13 @@ def batch_get(keys: Iterable[tuple[ShardingKey, str, Data]], mode: ReadMode, max
     return pb.BatchGetRequest(requests=[get(sharding_key, space, key, mode, max_staleness) for sharding_key, space, key in keys])
 
 
-def write(sharding_key: ShardingKey, space: str, key: Data, value: Data) -> pb.WriteRequest:
-    return pb.WriteRequest(sharding_key=_sharding_key(sharding_key), space=space, key=_bytes(key), value=_bytes(value))
+def write(kind: Literal["put", "insert", "update"], sharding_key: ShardingKey, space: str, key: Data, value: Data) -> pb.Request:
+    """Fills the request in place, because each nested constructor would copy its part."""
+    request = pb.Request()
+    body: pb.WriteRequest = getattr(request, kind)
+    _set_sharding_key(body.sharding_key, sharding_key)
+    body.space, body.key, body.value = space, _bytes(key), _bytes(value)
+    return request
 
 
 def delete(sharding_key: ShardingKey, space: str, key: Data) -> pb.DeleteRequest:

@@ -3,7 +3,6 @@
 import enum
 import itertools
 import math
-import os
 import threading
 import time
 from collections import OrderedDict
@@ -11,6 +10,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from typing import TypeAlias
 
+from ._entropy import random_uint64
 from ._generated import store_pb2 as pb
 from ._types import RequestId, millis
 
@@ -46,7 +46,7 @@ class _Entry:
 class RequestIds:
     """The IDs of all clients of one process. Thread-safe."""
 
-    def __init__(self, monotonic: Callable[[], float] = time.monotonic, wall: Callable[[], float] = lambda: time.time()) -> None:
+    def __init__(self, monotonic: Callable[[], float] = time.monotonic, wall: Callable[[], float] = time.time) -> None:
         self.monotonic = monotonic
         self.wall = wall
         self.lock = threading.RLock()  # The collector may end an abandoned map call on a thread that holds it.
@@ -71,7 +71,7 @@ class RequestIds:
 
     def generate(self, scope: Callable[[], int], ttl: float) -> "Claim":
         """Starts a call with a new ID. Each comes from the kernel, because a copy of this process would share any other state."""
-        return Claim(self, int.from_bytes(os.urandom(8)) or 1, next(self._sequence), scope, self._starting_now(ttl))
+        return Claim(self, random_uint64() or 1, next(self._sequence), scope, self._starting_now(ttl))
 
     def claim(self, given: RequestId, scope: Callable[[], int], default_ttl: float) -> "Claim":
         """Starts a call with the application's ID."""

@@ -20,7 +20,7 @@ from trial import Trial
 
 HERE = Path(__file__).resolve().parent
 sys.path.append(str(HERE.parents[2] / "conformance"))
-from collection import WITH_FUNCTIONS, Collection  # noqa: E402
+from collection import WITH_FUNCTIONS, Collection
 
 COLLECTION_PORTS = 100
 

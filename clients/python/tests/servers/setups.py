@@ -10,7 +10,7 @@ class Setup:
     name: str
     command: str
     feed: str = HTTP  # How jobs arrive: HTTP, STDIN or a program that enqueues them.
-    processes: int = 2  # At least this many must run jobs.
+    processes: int = 2  # At least this many must run jobs. A worker that is still loading would miss the signal to stop.
     jobs: int = 40
     remedy: str = ""  # Calls must fail with an error that has this text.
     remedy_if_used: str = ""  # The same, if the application makes a call at import.
@@ -31,12 +31,12 @@ SETUPS = (
     Setup("uwsgi-enable-threads", f"{_UWSGI} --enable-threads", remedy_if_used=_LAZY),
     Setup("uwsgi-threads", f"{_UWSGI} --threads 4", remedy_if_used=_LAZY),
     Setup("uwsgi-no-master", _UWSGI.replace(" --master", ""), remedy_if_used=_LAZY),
-    Setup("uwsgi-lazy-apps", f"{_UWSGI} --lazy-apps"),
-    Setup("uwsgi-lazy-apps-threads", f"{_UWSGI} --lazy-apps --threads 4"),
+    Setup("uwsgi-lazy-apps", f"{_UWSGI} --lazy-apps", processes=4),
+    Setup("uwsgi-lazy-apps-threads", f"{_UWSGI} --lazy-apps --threads 4", processes=4),
     Setup("uwsgi-gevent", f"{_UWSGI_GEVENT} --gevent-monkey-patch", remedy_if_used=_LAZY),
     Setup("uwsgi-gevent-unpatched", _UWSGI_GEVENT, remedy_if_used=_LAZY),
-    Setup("uwsgi-gevent-lazy-apps", f"{_UWSGI_GEVENT} --gevent-early-monkey-patch --lazy-apps"),
-    Setup("uwsgi-gevent-lazy-apps-late-patch", f"{_UWSGI_GEVENT} --gevent-monkey-patch --lazy-apps", remedy_if_used="--gevent-early-monkey-patch"),
+    Setup("uwsgi-gevent-lazy-apps", f"{_UWSGI_GEVENT} --gevent-early-monkey-patch --lazy-apps", processes=4),
+    Setup("uwsgi-gevent-lazy-apps-late-patch", f"{_UWSGI_GEVENT} --gevent-monkey-patch --lazy-apps", processes=4, remedy_if_used="--gevent-early-monkey-patch"),
     *(Setup(f"gunicorn-{name}", f"{_GUNICORN} {options}") for name, options in _GUNICORN_WORKERS.items()),
     *(Setup(f"gunicorn-{name}-preload", f"{_GUNICORN} --preload {options}", remedy_if_used=_FORK) for name, options in _GUNICORN_WORKERS.items()),
     Setup("gunicorn-eventlet", f"{_GUNICORN} -k eventlet app", remedy=_NO_EVENTLET),
