@@ -19,23 +19,23 @@ constexpr std::uint64_t kOpeningBalance = 1000;
 constexpr char kAccountsModule[] = R"(local accounts = {}
 
 -- Moves args.amount from the account args.from to args.to, or as much as args.from holds.
-accounts.transfer = etalon.read_write(function(tx, args)
+accounts.transfer = etalon.strict.read_write(function(tx, args)
   local space = tx.space.accounts
-  local from = json.decode(space:get(args.from))
+  local from = json.decode_exact(space:get(args.from))
   local amount = math.min(args.amount, from.balance)
   from.balance, from.transfers = from.balance - amount, from.transfers + 1
   space:put(args.from, json.encode(from))
-  local to = json.decode(space:get(args.to))
+  local to = json.decode_exact(space:get(args.to))
   to.balance = to.balance + amount
   space:put(args.to, json.encode(to))
   return amount
 end)
 
 -- Adds up the accounts of one sharding key or, in a map call, of one bucket.
-accounts.total = etalon.read_only(function(tx)
+accounts.total = etalon.strict.read_only(function(tx)
   local total = { balance = 0, transfers = 0 }
   for _, value in tx.space.accounts:scan() do
-    local account = json.decode(value)
+    local account = json.decode_exact(value)
     total.balance = total.balance + account.balance
     total.transfers = total.transfers + account.transfers
   end

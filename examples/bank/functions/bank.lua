@@ -7,7 +7,7 @@ local function balance_of(tx, account)
   if not value then
     error({ code = "NO_SUCH_ACCOUNT", message = "there is no account " .. account })
   end
-  return json.decode(value).balance
+  return json.decode_exact(value).balance
 end
 
 local function set_balance(tx, account, balance)
@@ -15,7 +15,7 @@ local function set_balance(tx, account, balance)
 end
 
 -- Moves args.amount from the account args.from to the account args.to, and records the transfer.
-bank.transfer = etalon.read_write(function(tx, args)
+bank.transfer = etalon.strict.read_write(function(tx, args)
   if math.type(args.amount) ~= "integer" or args.amount <= 0 or args.from == args.to then
     return nil, { code = "BAD_TRANSFER", message = "name two accounts and a positive whole amount" }
   end
@@ -26,7 +26,7 @@ bank.transfer = etalon.read_write(function(tx, args)
   set_balance(tx, args.from, from - args.amount)
   set_balance(tx, args.to, to + args.amount)
 
-  local customer = json.decode(tx.space.customers:get("profile") or "{}")
+  local customer = json.decode_exact(tx.space.customers:get("profile") or "{}")
   customer.transfers = (customer.transfers or 0) + 1
   tx.space.customers:put("profile", json.encode(customer))
   tx.space.transfers:insert(string.format("%010d", customer.transfers), json.encode(args))
@@ -34,10 +34,10 @@ bank.transfer = etalon.read_write(function(tx, args)
 end)
 
 -- Returns the money of one customer or, in a map call, of all customers in a bucket.
-bank.total = etalon.read_only(function(tx)
+bank.total = etalon.strict.read_only(function(tx)
   local total = 0
   for _, value in tx.space.accounts:scan() do
-    total = total + json.decode(value).balance
+    total = total + json.decode_exact(value).balance
   end
   return total
 end)
