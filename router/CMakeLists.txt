@@ -1,16 +1,17 @@
 # The router without gRPC; service/ adapts it.
 etalon_library(
   NAME router
-  SOURCES call/call.cc call/choose.cc call/map_call.cc call/outbox.cc call/target.cc call/verdict.cc
+  SOURCES call/call.cc call/choose.cc call/map_call.cc call/outbox.cc call/read_pacer.cc call/target.cc call/verdict.cc
           feed/feed.cc
           node/alerts.cc node/calls.cc node/counters.cc node/health.cc node/maps.cc node/node.cc
-          node/requests.cc node/syncs.cc node/topology.cc
+          node/requests.cc node/syncs.cc node/topology.cc node/waiting_calls.cc node/windows.cc
           table/bucket_table.cc table/claims.cc table/describe.cc table/directory.cc
           table/ownership.cc table/unclaimed.cc
   HEADERS call/call.h call/choose.h call/map_call.h call/outbox.h call/target.h call/verdict.h
+          call/flow.h call/id_lifetime.h call/read_pacer.h
           feed/feed.h
           node/alarms.h node/alerts.h node/calls.h node/counters.h node/health.h node/host.h
-          node/maps.h node/node.h node/syncs.h node/troubles.h
+          node/maps.h node/node.h node/syncs.h node/troubles.h node/backlogs.h node/clients.h node/outages.h node/windows.h
           table/bucket_table.h table/claims.h table/describe.h table/directory.h table/ownership.h
           table/unclaimed.h
   DEPS common env placement proto wire
@@ -19,7 +20,7 @@ etalon_library(
         node/alarms_test.cc node/alerts_test.cc node/calls_bulk_test.cc node/calls_test.cc node/feeds_test.cc
         node/health_test.cc node/map_failures_test.cc node/maps_test.cc node/node_test.cc node/reads_test.cc
         table/bucket_table_test.cc table/describe_test.cc table/directory_test.cc
-        table/ownership_test.cc
+        table/ownership_test.cc node/late_writes_test.cc node/waiting_calls_test.cc
         testing/cluster.cc testing/cluster.h testing/fake_storage.cc testing/fake_storage.h testing/maps.h
   TEST_DEPS sim_world)
 

@@ -1,6 +1,7 @@
 // etalon-router: a stateless proxy in front of the shards.
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <cstdio>
 #include <ctime>
 #include <functional>
@@ -8,6 +9,7 @@
 #include "common/metrics/http_endpoint.h"
 #include "env/posix/clock.h"
 #include "env/posix/deployment.h"
+#include "env/posix/limits.h"
 #include "env/posix/logger.h"
 #include "env/posix/loop_executor.h"
 #include "env/posix/no_disk.h"
@@ -15,6 +17,7 @@
 #include "proto/version.h"
 #include "router/metrics/router_families.h"
 #include "router/node/node.h"
+#include "router/service/endpoint_clients.h"
 #include "router/service/router_service.h"
 #include "router/service/store_service.h"
 #include "rpc/program.h"
@@ -42,6 +45,14 @@ struct Flags {
 int Refuse(const Status& status, int code) {
   std::fprintf(stderr, "etalon-router: %s\n", status.message().c_str());
   return code;
+}
+
+// 384 MiB, or proportionally less under a memory limit below the default of 1 GiB.
+std::shared_ptr<router::ReplyReserve> MakeReplyReserve() {
+  constexpr std::uint64_t kDefaultLimit = std::uint64_t{1} << 30;
+  const std::uint64_t limit = ReadCgroupLimits().memory_bytes.value_or(kDefaultLimit);
+  return std::make_shared<router::ReplyReserve>(
+      router::ReplyReserve{std::min(limit, kDefaultLimit) / 8 * 3});
 }
 
 // Asks the node on its loop, which nobody runs before there is a node.
@@ -90,6 +101,7 @@ int Serve(Flags flags, LogLevel level, rpc::Signals* signals) {
     if (!http.ok()) return Refuse(http.status(), rpc::kExitUsage);
     flags.node.metrics_address = (*http)->address();
   }
+  flags.node.clients = std::make_shared<router::EndpointClients>(endpoint);
   node = std::make_unique<router::Node>(Env{clock, loop, transport, disk, Random(OsSeed()), log},
                                         flags.node);
   endpoint->SetReceiver([&node](const NodeName& from, Lane lane, std::string_view message) {
@@ -98,10 +110,13 @@ int Serve(Flags flags, LogLevel level, rpc::Signals* signals) {
   endpoint->SetEndWatcher([&node](const NodeName& peer, Lane lane) {
     if (lane == Lane::kControl) node->OnDisconnect(peer);
   });
+  endpoint->SetRejectionWatcher([&node](std::string_view limit) { node->NoteRejection(limit); });
 
-  router::RouterService service(endpoint, flags.node.collection);
-  router::StoreService store(endpoint, Random(OsSeed()),
-                             {.max_stream_age = flags.server.max_connection_age});
+  const auto reserve = MakeReplyReserve();
+  router::RouterService service(endpoint, flags.node.collection, reserve);
+  router::StoreService store(
+      endpoint, Random(OsSeed()),
+      {.max_stream_age = flags.server.max_connection_age, .reply_reserve = reserve});
   rpc::SecurityService security_service(describe_security);
   server =
       rpc::Server::Start(flags.server, {loop, completions}, {&service, &store, &security_service});
@@ -109,7 +124,13 @@ int Serve(Flags flags, LogLevel level, rpc::Signals* signals) {
   log.Info("started", {{"router", flags.node.name}, {"port", (*server)->port()}});
 
   bool stopping = false;
+  std::uint64_t connections_over_limit = 0;
   std::function<void()> show_health = [&] {
+    if (const std::uint64_t count = (*server)->ConnectionsOverLimit();
+        count > connections_over_limit) {
+      connections_over_limit = count;
+      node->NoteRejection("connections");
+    }
     (*server)->SetServing(node->ready() && !stopping);
     loop.PostAt(clock.Now() + std::chrono::milliseconds(100), [&] { show_health(); });
   };
@@ -133,6 +154,11 @@ int Serve(Flags flags, LogLevel level, rpc::Signals* signals) {
         loop, [&](UniqueFunction<void()> done) { node->Stop(kCutStreams, std::move(done)); },
         2 * kCutStreams);
     loop.Stop();
+  });
+  endpoint->WatchForStalls(clock, [&] {
+    (*server)->MarkConnectionsStale();
+    transport.DropQueued();
+    node->OnStall();
   });
   loop.Run();
   rpc::EndProcess(0);
@@ -187,6 +213,7 @@ int main(int argc, char** argv) {
   flags.node.deployment = DeploymentOfProcess(flags.node.name);
   flags.server.self = {flags.node.collection, flags.node.deployment, flags.node.name};
   flags.server.max_connection_age = std::chrono::seconds(flags.max_connection_age_seconds);
+  flags.server.slow_readers = true;
   rpc::Signals signals;
   return Serve(std::move(flags), *level, &signals);
 }

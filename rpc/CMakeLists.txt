@@ -14,7 +14,7 @@ etalon_library(
           outgoing_stream.h program.h server.h server_call.h server_stream.h standard_services.h status_mapping.h
           stream_pool.h transport.h unary.h
           access_control.h connection_table.h listener.h log_throttle.h secured_port.h security_flags.h security_service.h
-          security_state.h server_credentials.h
+          security_state.h server_credentials.h stall_detector.h
   DEPS common env env_posix text wire services standard_messages security security_rules security_messages
        tcp_listener
   LIBS absl::strings absl::synchronization

@@ -14,8 +14,8 @@
 namespace etalon::rpc {
 namespace {
 
-constexpr int kKeepaliveMillis = 5000;
-constexpr int kKeepaliveTimeoutMillis = 3000;
+constexpr int kKeepaliveMillis = kKeepaliveInterval.count();
+constexpr int kKeepaliveTimeoutMillis = kKeepaliveTimeout.count();
 // What a call to a process that is away takes longer. A way that needs more is gone in several.
 constexpr std::chrono::milliseconds kReconnectWait{10};
 
@@ -96,13 +96,15 @@ void Reconnect(grpc::Channel& channel) {
   channel.WaitForConnected(std::chrono::system_clock::now() + kReconnectWait);
 }
 
-void ConfigureServer(grpc::ServerBuilder& builder, const Limits& limits) {
+void ConfigureServer(grpc::ServerBuilder& builder, const Limits& limits,
+                     std::chrono::milliseconds keepalive_timeout) {
   PrepareLocks();
   builder.SetMaxReceiveMessageSize(static_cast<int>(limits.message));
   builder.SetMaxSendMessageSize(static_cast<int>(limits.message));
   builder.AddChannelArgument(GRPC_ARG_ALLOW_REUSEPORT, 0);
   builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_TIME_MS, kKeepaliveMillis);
-  builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kKeepaliveTimeoutMillis);
+  builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_TIMEOUT_MS,
+                             static_cast<int>(keepalive_timeout.count()));
   builder.AddChannelArgument(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
   builder.AddChannelArgument(GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS, 1000);
   builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1);

@@ -4,6 +4,7 @@
 #include <grpcpp/channel.h>
 #include <grpcpp/server_builder.h>
 
+#include <chrono>
 #include <memory>
 #include <string>
 
@@ -12,6 +13,10 @@
 #include "security/identity.h"
 
 namespace etalon::rpc {
+
+// A connection is pinged after this long without input, and closed if the answer times out.
+inline constexpr std::chrono::milliseconds kKeepaliveInterval{5000};
+inline constexpr std::chrono::milliseconds kKeepaliveTimeout{3000};
 
 // How a channel is secured. The server must have a certificate of the same collection for `server`.
 struct Tls {
@@ -37,6 +42,7 @@ void Reconnect(grpc::Channel& channel);
 
 // The server's side of the same: message sizes, permitted keep-alive, and no sharing of the port
 // with another process.
-void ConfigureServer(grpc::ServerBuilder& builder, const Limits& limits = {});
+void ConfigureServer(grpc::ServerBuilder& builder, const Limits& limits = {},
+                     std::chrono::milliseconds keepalive_timeout = kKeepaliveTimeout);
 
 }  // namespace etalon::rpc

@@ -3,6 +3,15 @@
 #include <algorithm>
 
 namespace etalon::rpc {
+namespace {
+
+constexpr Duration kSlowLinkTimePerByte = std::chrono::microseconds(10);  // 0.8 Mbit/s
+// This covers the 12 MB that the socket buffers of both ends can hold.
+constexpr Duration kMaxTimeToRead = std::chrono::minutes(2);
+// A longer gap between two checks is this process's fault and not the peer's.
+constexpr Duration kMaxSilencePerCheck = std::chrono::seconds(1);
+
+}  // namespace
 
 ConnectionTable::Admission ConnectionTable::Admit(const std::string& host) const {
   const auto peer = by_peer_.find(host);
@@ -31,16 +40,56 @@ void ConnectionTable::Remove(int fd) {
   connections_.erase(found);
 }
 
-void ConnectionTable::MarkAuthenticated(const HostPort& peer) {
-  const auto ports = by_peer_.find(peer.host);
-  if (ports == by_peer_.end()) return;
-  // A closed connection with the same port stays in the table until the next sweep.
-  const auto [first, last] = ports->second.equal_range(peer.port);
-  for (auto entry = first; entry != last; ++entry) {
-    Connection& connection = connections_.at(entry->second);
-    connection.authenticated = true;
-    unauthenticated_.erase({connection.opened, entry->second});
+std::vector<int> ConnectionTable::DescriptorsOf(const HostPort& peer) const {
+  std::vector<int> descriptors;
+  if (const auto ports = by_peer_.find(peer.host); ports != by_peer_.end()) {
+    const auto [first, last] = ports->second.equal_range(peer.port);
+    for (auto entry = first; entry != last; ++entry) descriptors.push_back(entry->second);
   }
+  return descriptors;
+}
+
+void ConnectionTable::MarkAuthenticated(const HostPort& peer) {
+  for (const int fd : DescriptorsOf(peer)) {
+    Connection& connection = connections_.at(fd);
+    connection.authenticated = true;
+    unauthenticated_.erase({connection.opened, fd});
+  }
+}
+
+bool ConnectionTable::IsSilent(int fd, std::uint64_t bytes_received, SteadyTime now) {
+  // Some sandboxes always report zero bytes.
+  if (limits_.silence == Duration::zero() || bytes_received == 0) return false;
+  Connection& connection = connections_.at(fd);
+  const Duration elapsed = now - std::exchange(connection.checked, now);
+  if (std::exchange(connection.bytes_received, bytes_received) != bytes_received ||
+      now < connection.reading_until) {
+    connection.silent_for = Duration::zero();
+  } else {
+    connection.silent_for += std::min(elapsed, kMaxSilencePerCheck);
+  }
+  return connection.silent_for >= limits_.silence;
+}
+
+void ConnectionTable::AllowTimeToRead(const HostPort& peer, std::size_t bytes, SteadyTime now) {
+  const Duration time = kSlowLinkTimePerByte * static_cast<std::int64_t>(bytes);
+  for (const int fd : DescriptorsOf(peer)) {
+    SteadyTime& until = connections_.at(fd).reading_until;
+    until = std::min(std::max(until, now) + time, now + kMaxTimeToRead);
+  }
+}
+
+void ConnectionTable::MarkStale(int fd, SteadyTime now) {
+  Connection& connection = connections_.at(fd);
+  connection.stale_until = std::max(now, connection.reading_until) + 2 * limits_.silence;
+  connection.silent_for = Duration::zero();
+}
+
+bool ConnectionTable::IsStale(const HostPort& peer, SteadyTime now) const {
+  const std::vector<int> descriptors = DescriptorsOf(peer);
+  return descriptors.empty() || std::ranges::any_of(descriptors, [&](int fd) {
+           return now < connections_.at(fd).stale_until;
+         });
 }
 
 std::string_view ConnectionTable::Check(int fd, std::uint64_t bytes_received, SteadyTime now) {

@@ -10,13 +10,14 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "common/address.h"
 #include "common/time.h"
 
 namespace etalon::rpc {
 
-// The limits of a port while security is on.
+// The limits of a port. The defaults are those of a secured one.
 struct ConnectionLimits {
   std::size_t total = 8192;
   std::size_t per_peer = 512;  // From one IP address.
@@ -28,6 +29,9 @@ struct ConnectionLimits {
   // period, which a busy event loop needs to reach the call that the bytes belong to.
   std::uint64_t unauthenticated_bytes = 1u << 20;
   std::chrono::milliseconds byte_grace{500};
+  // A connection that delivers nothing for this long has not answered a keep-alive ping. Zero
+  // leaves the check to gRPC.
+  std::chrono::milliseconds silence{0};
 };
 
 inline constexpr char kTotalLimit[] = "total_limit";
@@ -45,6 +49,11 @@ class ConnectionTable {
     bool handed_over = false;  // gRPC owns the descriptor, and may have closed it.
     bool authenticated = false;
     std::optional<SteadyTime> over_bytes_since = std::nullopt;
+    std::uint64_t bytes_received = 0;  // At the last call of IsSilent.
+    SteadyTime checked = {};           // The time of that call.
+    Duration silent_for = {};
+    SteadyTime reading_until = {};  // A slow peer may need until then to read what was sent.
+    SteadyTime stale_until = {};
   };
 
   struct Admission {
@@ -64,8 +73,26 @@ class ConnectionTable {
   // Does nothing if `peer` is unknown.
   void MarkAuthenticated(const HostPort& peer);
 
+  bool LimitsBytesOf(const Connection& connection) const {
+    return !connection.authenticated && limits_.unauthenticated_bytes != UINT64_MAX;
+  }
   // The limit that an unauthenticated connection has exceeded, or empty.
   std::string_view Check(int fd, std::uint64_t bytes_received, SteadyTime now);
+
+  // Whether the connection has exceeded ConnectionLimits::silence. Call it about twice a second.
+  bool IsSilent(int fd, std::uint64_t bytes_received, SteadyTime now);
+  // A ping waits behind the responses before it, so the time that a slow link needs for `bytes`
+  // does not count as silence.
+  void AllowTimeToRead(const HostPort& peer, std::size_t bytes, SteadyTime now);
+
+  // The connection may hold calls from before or during a stall. It stays stale until it must
+  // have either delivered them or been closed as silent.
+  void MarkStale(int fd, SteadyTime now);
+  // An unknown connection is stale too: it has closed, and its age is unknown.
+  bool IsStale(const HostPort& peer, SteadyTime now) const;
+
+  // A closed connection with the same port stays in the table until the next sweep.
+  std::vector<int> DescriptorsOf(const HostPort& peer) const;
 
   const std::map<int, Connection>& connections() const { return connections_; }
 

@@ -2,6 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include <chrono>
+#include <cstdint>
+
 namespace etalon::rpc {
 namespace {
 
@@ -44,6 +47,38 @@ TEST(ConnectionTable, LimitsTimeAndBytesOnlyUntilAuthentication) {
   EXPECT_EQ(table.Check(5, 101, AtMillis(30'500)), kByteLimit);
   table.MarkAuthenticated({"a", 1});
   EXPECT_EQ(table.Check(5, 1u << 30, AtMillis(40'000)), "");
+}
+
+// The first second after `from` at which connection 5 counts as silent.
+int SecondOfSilence(ConnectionTable& table, int from, std::uint64_t bytes_received) {
+  int second = from;
+  while (!table.IsSilent(5, bytes_received, AtMillis(1000 * second))) ++second;
+  return second - from;
+}
+
+TEST(ConnectionTable, GivesASlowReaderTimeToAnswerAPing) {
+  ConnectionTable table({.silence = std::chrono::seconds(8)});
+  table.Add(5, {{"a", 1}});
+  EXPECT_EQ(SecondOfSilence(table, 0, 1), 8);
+  for (int page = 0; page < 4; ++page)
+    table.AllowTimeToRead({"a", 1}, 1'000'000, AtMillis(100'000));
+  EXPECT_EQ(SecondOfSilence(table, 100, 2), 47);
+  table.AllowTimeToRead({"a", 1}, 1'000'000'000, AtMillis(200'000));
+  EXPECT_EQ(SecondOfSilence(table, 200, 3), 127);
+}
+
+TEST(ConnectionTable, AStallMakesAConnectionStaleForAWhileButNotSilent) {
+  ConnectionTable table({.silence = std::chrono::seconds(8)});
+  table.Add(5, {{"a", 1}});
+  EXPECT_FALSE(table.IsSilent(5, 1, AtMillis(0)));
+  EXPECT_FALSE(table.IsSilent(5, 1, AtMillis(60'000)));
+  table.MarkStale(5, AtMillis(60'000));
+  table.Add(6, {{"a", 2}});
+  EXPECT_TRUE(table.IsStale({"a", 1}, AtMillis(75'000)));
+  EXPECT_FALSE(table.IsStale({"a", 2}, AtMillis(75'000)));
+  EXPECT_FALSE(table.IsStale({"a", 1}, AtMillis(76'000)));
+  table.Remove(5);
+  EXPECT_TRUE(table.IsStale({"a", 1}, AtMillis(76'000)));
 }
 
 }  // namespace

@@ -19,18 +19,59 @@ void Endpoint::SetReceiver(Receiver receiver) {
 }
 
 void Endpoint::Deliver(NodeName from, Lane lane, Frame frame, UniqueFunction<void()> handled) {
+  Post(std::move(from), lane, std::move(frame), std::nullopt, std::move(handled));
+}
+
+void Endpoint::DeliverWrites(NodeName from, Lane lane, Frame frame,
+                             UniqueFunction<void()> handled) {
+  Post(std::move(from), lane, std::move(frame),
+       stall_detector_ ? std::optional(stalls_) : std::nullopt, std::move(handled));
+}
+
+void Endpoint::Post(NodeName from, Lane lane, Frame frame, std::optional<std::uint64_t> stalls,
+                    UniqueFunction<void()> handled) {
   std::lock_guard lock(inbox_->mutex);
   if (!inbox_->open) return;
-  loop_.executor.Post([inbox = inbox_, from = std::move(from), lane, frame = std::move(frame),
-                       handled = std::move(handled)]() mutable {
+  loop_.executor.Post([this, stalls, inbox = inbox_, from = std::move(from), lane,
+                       frame = std::move(frame), handled = std::move(handled)]() mutable {
     // Close runs on this executor, or when it stands still: `open` cannot change below.
     {
       std::lock_guard inner(inbox->mutex);
       if (!inbox->open) return;
     }
-    frame.ForEach([&](std::string_view message) { inbox->receiver(from, lane, message); });
+    frame.ForEach([&](std::string_view message) {
+      if (!stalls || PollStalls() == *stalls) inbox->receiver(from, lane, message);
+    });
     handled();
   });
+}
+
+void Endpoint::WatchForStalls(const Clock& clock, std::function<void()> on_stall) {
+  stall_detector_.emplace(clock);
+  on_stall_ = std::move(on_stall);
+  PollRegularly(clock);
+}
+
+void Endpoint::PollRegularly(const Clock& clock) {
+  loop_.executor.PostAt(clock.Now() + StallDetector::kPollInterval, [this, &clock] {
+    PollStalls();
+    PollRegularly(clock);
+  });
+}
+
+std::uint64_t Endpoint::PollStalls() {
+  if (const auto stall = stall_detector_ ? stall_detector_->Poll() : std::nullopt) {
+    ++stalls_;
+    on_stall_();
+    for (const auto& [name, sink] : Sinks()) sink->OnStall();
+    Log(LogLevel::kWarning, "process_stalled", {{"millis", stall->count()}});
+  }
+  return stalls_;
+}
+
+std::map<NodeName, std::shared_ptr<Sink>> Endpoint::Sinks() const {
+  std::lock_guard lock(mutex_);
+  return sinks_;
 }
 
 void Endpoint::Later(UniqueFunction<void()> task) {
@@ -80,9 +121,10 @@ std::shared_ptr<Sink> Endpoint::Find(const NodeName& name) const {
   return it == sinks_.end() ? nullptr : it->second;
 }
 
-bool Endpoint::AdmitUnary() {
+bool Endpoint::AdmitUnary(bool status_request) {
+  constexpr std::size_t kStatusRequests = 16;
   std::lock_guard lock(mutex_);
-  if (unary_calls_ >= limits_.unary_calls) return false;
+  if (unary_calls_ >= limits_.unary_calls + (status_request ? kStatusRequests : 0)) return false;
   ++unary_calls_;
   return true;
 }

@@ -2,12 +2,16 @@
 // addresses lead.
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "common/logger.h"
 #include "common/status.h"
@@ -16,6 +20,7 @@
 #include "rpc/completions.h"
 #include "rpc/frames.h"
 #include "rpc/limits.h"
+#include "rpc/stall_detector.h"
 
 namespace etalon::rpc {
 
@@ -27,6 +32,13 @@ class Sink {
   virtual SendResult Push(std::string_view message) = 0;
   // The server stops: end as soon as nothing that was received waits for an answer.
   virtual void BeginClose() = 0;
+  // The process stood still. A sink that uses Endpoint::DeliverWrites must end, because some of its
+  // messages may be dropped.
+  virtual void OnStall() {}
+  // The node has parked this many of the sink's calls, the latest for `shard`. It bounds them
+  // itself, so they do not count against the sink's limits.
+  virtual void SetParked(std::size_t /*calls*/, std::size_t /*bytes*/, std::string_view /*shard*/) {
+  }
 };
 
 // Threads: any. Held by shared_ptr by all streams and calls, so it outlives the node; after Close
@@ -51,6 +63,28 @@ class Endpoint {
   // `handled`.
   void Deliver(NodeName from, Lane lane, Frame frame, UniqueFunction<void()> handled);
 
+  // Like Deliver, but drops the messages that have not reached the receiver when a stall is
+  // noticed. On the loop.
+  void DeliverWrites(NodeName from, Lane lane, Frame frame, UniqueFunction<void()> handled);
+
+  // Starts to detect stalls of the loop. After each one, `on_stall` runs, and then Sink::OnStall.
+  // Call it on the loop or just before that runs. The endpoint must outlive the loop's run.
+  void WatchForStalls(const Clock& clock, std::function<void()> on_stall);
+  // Handles a stall, if there was one, and returns the number of stalls so far. On the loop, but
+  // neither from the node nor under the mutex of a stream.
+  std::uint64_t PollStalls();
+  // Whether there was a stall that is not handled yet. Anywhere on the loop.
+  bool StallPending() const { return stall_detector_ && stall_detector_->Pending(); }
+
+  // The watcher gets the name of each limit that rejects a call. Set it before the loop runs.
+  void SetRejectionWatcher(std::function<void(std::string_view limit)> watcher) {
+    rejection_watcher_ = std::move(watcher);
+  }
+  // On the loop.
+  void NoteRejection(std::string_view limit) const {
+    if (rejection_watcher_) rejection_watcher_(limit);
+  }
+
   // Posts `task`; not after Close.
   void Later(UniqueFunction<void()> task);
 
@@ -62,8 +96,9 @@ class Endpoint {
   void Unregister(const NodeName& name);
   std::shared_ptr<Sink> Find(const NodeName& name) const;
 
-  // One more unary call in progress; false when there are too many.
-  bool AdmitUnary();
+  // One more unary call in progress; false when there are too many. Status requests have a few
+  // extra places, so that they can report this limit.
+  bool AdmitUnary(bool status_request = false);
   void ReleaseUnary();
 
   // Asks every sink to end, and lets no new one in.
@@ -88,12 +123,24 @@ class Endpoint {
     EndWatcher end_watcher;
   };
 
+  // With `stalls`, only messages that follow no further stall are delivered.
+  void Post(NodeName from, Lane lane, Frame frame, std::optional<std::uint64_t> stalls,
+            UniqueFunction<void()> handled);
+  void PollRegularly(const Clock& clock);
+  std::map<NodeName, std::shared_ptr<Sink>> Sinks() const;
+
   const Loop loop_;
   Logger& log_;
   const Limits limits_;
   const Reason stopping_;
   Counters counters_;
   const std::shared_ptr<Inbox> inbox_;
+
+  // These are used only on the loop.
+  std::optional<StallDetector> stall_detector_;
+  std::function<void()> on_stall_;
+  std::uint64_t stalls_ = 0;
+  std::function<void(std::string_view limit)> rejection_watcher_;
 
   mutable std::mutex mutex_;
   std::map<NodeName, std::shared_ptr<Sink>> sinks_;

@@ -73,7 +73,7 @@ class FrameStream : public Base {
   }
 
   void WriteNowLocked() {
-    if (!HasToWriteLocked()) return;
+    if (!HasToWriteLocked() || !MayWriteLocked()) return;
     // Of calls, whichever end this is: each message of one side is answered by one of the other. Of
     // what is no call it says little, but frames are bounded in bytes, too.
     const std::uint64_t unanswered = sent_ > received_ ? sent_ - received_ : received_ - sent_;
@@ -114,7 +114,9 @@ class FrameStream : public Base {
   virtual void ReadsEndedLocked() = 0;  // the peer half-closed, or the stream broke
   virtual void FullLocked() {}
   virtual bool BusyLocked() const { return false; }
-  virtual void IdleLocked() = 0;  // something ended: perhaps all did
+  virtual bool MayWriteLocked() const { return true; }
+  virtual void WrittenLocked() {}  // The queue has become shorter.
+  virtual void IdleLocked() = 0;   // something ended: perhaps all did
 
   void OnReadDone(bool ok) final {
     const std::size_t bytes = ok ? incoming_.Length() : 0;
@@ -151,6 +153,7 @@ class FrameStream : public Base {
     outgoing_.Clear();
     if (!ok) StopWritingLocked();
     WriteNowLocked();
+    WrittenLocked();
     IdleLocked();
   }
 

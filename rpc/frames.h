@@ -75,13 +75,14 @@ class Outbox {
   // nothing waits.
   Frame Take(std::size_t messages = 0);
   void Clear();
+  void set_bound(std::size_t bound) { bound_ = bound; }
 
   bool empty() const { return frames_.empty(); }
   std::size_t bytes() const { return bytes_; }  // of the frames, so empty messages cannot pile up
   std::size_t messages() const { return messages_; }
 
  private:
-  const std::size_t bound_;
+  std::size_t bound_;
   const std::size_t frame_bytes_;
   const std::size_t frame_messages_;
   std::size_t bytes_ = 0;

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <linux/tcp.h>
 #include <netinet/in.h>
+#include <poll.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -22,7 +23,7 @@ namespace etalon::rpc {
 namespace {
 
 constexpr std::chrono::milliseconds kSweepInterval{100};
-// Authenticated connections are checked less often, and only to learn that they have closed.
+// Connections without a byte limit are checked less often.
 constexpr int kSweepsPerFullSweep = 5;
 // A TLS connection starts with a handshake record, and an HTTP/2 connection with "PRI".
 constexpr unsigned char kTlsHandshakeRecord = 0x16;
@@ -67,6 +68,21 @@ bool WatchReadable(int epoll, int fd) {
   return ::epoll_ctl(epoll, EPOLL_CTL_ADD, fd, &event) == 0;
 }
 
+bool HasBacklog(int listening_fd) {
+  pollfd port{.fd = listening_fd, .events = POLLIN, .revents = 0};
+  return ::poll(&port, 1, 0) != 0;
+}
+
+// gRPC can close the descriptor at any moment, and the number can then name something else. A
+// duplicate stays the same between the check and the shutdown. Returns false if it was closed.
+bool ShutDownSocket(int fd, std::uint64_t inode) {
+  if (SocketInode(fd) != inode) return false;
+  const Fd duplicate(::fcntl(fd, F_DUPFD_CLOEXEC, 0));
+  if (SocketInode(duplicate.get()) != inode) return false;
+  ::shutdown(duplicate.get(), SHUT_RDWR);
+  return true;
+}
+
 }  // namespace
 
 Listener::Listener(Fd socket, int port, const ConnectionLimits& limits, Logger& log)
@@ -99,9 +115,9 @@ void Listener::Stop() {
   // This also wakes the thread.
   ::shutdown(socket_.get(), SHUT_RDWR);
   if (thread_.joinable()) thread_.join();
-  socket_ = Fd();
   hand_over_ = nullptr;
   const std::scoped_lock lock(mutex_);
+  socket_ = Fd();
   for (const auto& [fd, connection] : table_.connections()) {
     if (!connection.handed_over) ::close(fd);
   }
@@ -112,6 +128,31 @@ void Listener::MarkAuthenticated(std::string_view grpc_peer) {
   if (!peer.ok()) return;
   const std::scoped_lock lock(mutex_);
   table_.MarkAuthenticated(*peer);
+}
+
+void Listener::AllowTimeToRead(std::string_view grpc_peer, std::size_t bytes) {
+  const Result<HostPort> peer = ParseGrpcPeer(grpc_peer);
+  if (!peer.ok()) return;
+  const std::scoped_lock lock(mutex_);
+  table_.AllowTimeToRead(*peer, bytes, clock_.Now());
+}
+
+void Listener::MarkAllStale() {
+  const std::scoped_lock lock(mutex_);
+  const SteadyTime now = clock_.Now();
+  for (const auto& [fd, connection] : table_.connections()) table_.MarkStale(fd, now);
+  backlog_stale_ = HasBacklog(socket_.get());
+}
+
+bool Listener::CloseIfStale(std::string_view grpc_peer) {
+  const Result<HostPort> peer = ParseGrpcPeer(grpc_peer);
+  if (!peer.ok()) return true;
+  const std::scoped_lock lock(mutex_);
+  if (!table_.IsStale(*peer, clock_.Now())) return false;
+  for (const int fd : table_.DescriptorsOf(*peer)) {
+    ShutDownSocket(fd, table_.connections().at(fd).inode);
+  }
+  return true;
 }
 
 std::map<std::string, std::uint64_t> Listener::Rejected() const {
@@ -141,15 +182,20 @@ void Listener::Run() {
 void Listener::AcceptOne() {
   sockaddr_in6 address{};
   socklen_t size = sizeof address;
+  // MarkAllStale must find each connection either in the backlog or in the table.
+  std::unique_lock lock(mutex_);
   Fd fd(::accept4(socket_.get(), reinterpret_cast<sockaddr*>(&address), &size,
                   SOCK_NONBLOCK | SOCK_CLOEXEC));
   if (!fd) {
     // The port stays readable while descriptors are exhausted.
-    if (errno == EMFILE || errno == ENFILE) std::this_thread::sleep_for(kSweepInterval);
+    const bool exhausted = errno == EMFILE || errno == ENFILE;
+    lock.unlock();
+    if (exhausted) std::this_thread::sleep_for(kSweepInterval);
     return;
   }
   HostPort peer = PeerOf(address);
-  const std::scoped_lock lock(mutex_);
+  const bool stale = backlog_stale_;
+  if (stale) backlog_stale_ = HasBacklog(socket_.get());
   table_.Remove(fd.get());  // gRPC has closed the socket that had this number.
   const ConnectionTable::Admission admission = table_.Admit(peer.host);
   if (!admission.rejected.empty()) return CountLocked(peer.host, admission.rejected);
@@ -158,7 +204,9 @@ void Listener::AcceptOne() {
   ::setsockopt(fd.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
   if (!WatchReadable(epoll_.get(), fd.get())) return;
   const std::uint64_t inode = SocketInode(fd.get());
-  table_.Add(fd.Release(), {std::move(peer), inode, clock_.Now()});
+  const int accepted = fd.Release();
+  table_.Add(accepted, {std::move(peer), inode, clock_.Now()});
+  if (stale) table_.MarkStale(accepted, clock_.Now());
 }
 
 void Listener::Classify(int fd) {
@@ -184,7 +232,7 @@ void Listener::Sweep(bool all) {
   {
     const std::scoped_lock lock(mutex_);
     for (const auto& [fd, connection] : table_.connections()) {
-      if (all || !connection.authenticated) sockets.emplace_back(fd, connection.inode);
+      if (all || table_.LimitsBytesOf(connection)) sockets.emplace_back(fd, connection.inode);
     }
   }
   for (const auto& [fd, inode] : sockets) {
@@ -196,6 +244,8 @@ void Listener::Sweep(bool all) {
     } else if (const std::string_view limit = table_.Check(fd, bytes, clock_.Now());
                !limit.empty()) {
       CloseLocked(fd, limit);
+    } else if (table_.IsSilent(fd, bytes, clock_.Now())) {
+      ShutDownSocket(fd, inode);
     }
   }
 }
@@ -208,13 +258,7 @@ void Listener::CloseLocked(int fd, std::string_view limit) {
     ::close(fd);
     return CountLocked(connection.peer.host, limit);
   }
-  // gRPC can close the descriptor at any moment, and the number can then name something else. A
-  // duplicate stays the same between the check and the shutdown.
-  if (SocketInode(fd) != connection.inode) return;
-  const Fd duplicate(::fcntl(fd, F_DUPFD_CLOEXEC, 0));
-  if (SocketInode(duplicate.get()) != connection.inode) return;
-  ::shutdown(duplicate.get(), SHUT_RDWR);
-  CountLocked(connection.peer.host, limit);
+  if (ShutDownSocket(fd, connection.inode)) CountLocked(connection.peer.host, limit);
 }
 
 void Listener::CountLocked(const std::string& host, std::string_view limit) {

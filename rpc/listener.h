@@ -1,9 +1,10 @@
-// Accepts the TCP connections of a secured port. A port of gRPC's own has one kind of credentials
-// and no limit on connections; this one takes both TLS and plaintext, and enforces limits before a
-// client has authenticated.
+// Accepts the TCP connections of a port. A port of gRPC's own has one kind of credentials, and
+// neither limits nor exposes its connections. This one takes both TLS and plaintext, enforces
+// limits before a client has authenticated, and knows which connections are older than a stall.
 #pragma once
 
 #include <atomic>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -42,6 +43,12 @@ class Listener {
 
   // `grpc_peer` is what ServerContext::peer returns.
   void MarkAuthenticated(std::string_view grpc_peer);
+  // See ConnectionTable.
+  void AllowTimeToRead(std::string_view grpc_peer, std::size_t bytes);
+  // Marks all connections as stale, including those in the listen backlog.
+  void MarkAllStale();
+  // Closes the peer's connection if it is stale, and returns whether it is.
+  bool CloseIfStale(std::string_view grpc_peer);
 
   // How many connections were closed at each limit.
   std::map<std::string, std::uint64_t> Rejected() const;
@@ -66,6 +73,7 @@ class Listener {
 
   mutable std::mutex mutex_;
   ConnectionTable table_;
+  bool backlog_stale_ = false;  // The listen backlog has not been empty since MarkAllStale.
   std::map<std::string, std::uint64_t> rejected_;
   LogThrottle throttle_;
   std::thread thread_;

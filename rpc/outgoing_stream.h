@@ -3,6 +3,7 @@
 #include <grpcpp/channel.h>
 #include <grpcpp/client_context.h>
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -32,6 +33,9 @@ class OutgoingStream final : public FrameStream<ClientCall>,
     UniqueFunction<void(Frame frame, UniqueFunction<void()> handled)> on_frame;
     // Last of all, on the loop.
     UniqueFunction<void(const std::shared_ptr<OutgoingStream>& stream, const Status& why)> on_end;
+    // If set, it is asked before each frame, on the loop. After false, the owner cancels the
+    // stream.
+    std::function<bool()> may_write = nullptr;
   };
 
   // Any thread, as everything that is public here.
@@ -55,6 +59,7 @@ class OutgoingStream final : public FrameStream<ClientCall>,
   void MalformedLocked() override;
   void ReadsEndedLocked() override;
   void IdleLocked() override;
+  bool MayWriteLocked() const override { return !options_.may_write || options_.may_write(); }
   void Later(UniqueFunction<void()> task) override;
   void OnAccepted(bool ok) override;
   void OnDone(const grpc::Status& status) override;

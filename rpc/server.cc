@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <climits>
 #include <utility>
 
 #include "common/address.h"
@@ -24,6 +25,33 @@
 
 namespace etalon::rpc {
 namespace {
+
+// With slow readers, the listener decides when a peer is dead. gRPC's check only backs it up.
+constexpr std::chrono::minutes kSlowReaderKeepaliveTimeout{3};
+
+Status CannotListen(const std::string& address) {
+  ETALON_RETURN_IF_ERROR(SplitHostPort(address).status());
+  return Unavailable(Reason::kNone,
+                     "cannot listen on " + address +
+                         ": the port is in use or the host is not local; choose another address");
+}
+
+ConnectionLimits LimitsOfMainPort(const Server::Options& options) {
+  ConnectionLimits limits = options.connections;
+  if (options.security) {
+    // The store and the outgoing connections need descriptors too.
+    limits.total = std::min<std::size_t>(limits.total, RaiseDescriptorLimit() / 4);
+  } else {
+    // These are the limits of a port of gRPC's own.
+    limits = {.total = SIZE_MAX,
+              .per_peer = SIZE_MAX,
+              .streams = INT_MAX,
+              .handshake = std::chrono::minutes(2),
+              .unauthenticated_bytes = UINT64_MAX};
+  }
+  limits.silence = kKeepaliveInterval + kKeepaliveTimeout;
+  return limits;
+}
 
 // A call of a method that nobody has.
 class UnknownCall final : public ServerCall {
@@ -60,6 +88,11 @@ class Acceptor {
 
   grpc::AsyncGenericService& service() { return service_; }
 
+  void SetListener(std::shared_ptr<Listener> listener, bool slow_readers) {
+    listener_ = std::move(listener);
+    slow_readers_ = slow_readers;
+  }
+
   void Begin(std::shared_ptr<grpc::Server> server) {
     server_ = std::move(server);
     ++queue_.users;
@@ -69,6 +102,8 @@ class Acceptor {
  private:
   void Accept() {
     next_ = std::make_unique<ServerCall::Incoming>(queue_, server_);
+    next_->listener = listener_;
+    next_->slow_reader = slow_readers_;
     service_.RequestCall(&next_->context, &next_->stream, queue_.queue.get(), queue_.queue.get(),
                          arrived_.tag());
   }
@@ -101,6 +136,8 @@ class Acceptor {
   const Addressee self_;
   ServerQueue& queue_;
   const std::shared_ptr<AccessControl> access_;  // Null admits every call.
+  std::shared_ptr<Listener> listener_;
+  bool slow_readers_ = false;
   std::shared_ptr<grpc::Server> server_;
   grpc::AsyncGenericService service_;
   std::unique_ptr<ServerCall::Incoming> next_;
@@ -117,24 +154,21 @@ Result<std::shared_ptr<grpc::Server>> Listen(const std::string& address,
   gpr_set_log_function([](gpr_log_func_args*) {});  // our sentence says it, in one line
   std::shared_ptr<grpc::Server> server = queue.builder.BuildAndStart();
   gpr_set_log_function(nullptr);
-  if (!server || *port == 0) {
-    ETALON_RETURN_IF_ERROR(SplitHostPort(address).status());
-    return Unavailable(Reason::kNone,
-                       "cannot listen on " + address +
-                           ": the port is in use or the host is not local; choose another address");
-  }
+  if (!server || *port == 0) return CannotListen(address);
   acceptor.release()->Begin(server);
   return server;
 }
 
 // Serves the connections of `listener`. Without `access`, it serves everyone, in plaintext.
-Result<std::shared_ptr<grpc::Server>> ListenSecured(Listener& listener,
+Result<std::shared_ptr<grpc::Server>> ServeListener(const std::shared_ptr<Listener>& listener,
                                                     const Server::Options& options,
                                                     ServerQueue& queue,
                                                     std::shared_ptr<Methods> methods,
                                                     const std::shared_ptr<AccessControl>& access) {
   auto acceptor = std::make_unique<Acceptor>(std::move(methods), options.self, queue, access);
-  ConfigureServer(queue.builder, options.limits);
+  acceptor->SetListener(listener, options.slow_readers);
+  ConfigureServer(queue.builder, options.limits,
+                  options.slow_readers ? kSlowReaderKeepaliveTimeout : kKeepaliveTimeout);
   Listener::HandOver hand_over =
       AcceptFromListener(queue.builder, options.connections,
                          access ? ReloadingServerCredentials(options.security) : nullptr);
@@ -142,7 +176,7 @@ Result<std::shared_ptr<grpc::Server>> ListenSecured(Listener& listener,
   std::shared_ptr<grpc::Server> server = queue.builder.BuildAndStart();
   if (!server) return Internal("gRPC cannot start a server with this certificate");
   acceptor.release()->Begin(server);
-  listener.Start(std::move(hand_over));
+  listener->Start(std::move(hand_over));
   return server;
 }
 
@@ -188,15 +222,16 @@ Status Server::StartHealthPort(Options options) {
   options.connections = {
       .total = 128, .per_peer = 128, .streams = 8, .unauthenticated_bytes = 64u << 10};
   options.limits.message = 4u << 10;
+  options.slow_readers = false;
   ETALON_ASSIGN_OR_RETURN(health_listener_, Listener::Open(options.health_listen,
                                                            options.connections, security_->log()));
   health_port_ = health_listener_->port();
-  ETALON_ASSIGN_OR_RETURN(health_server_, ListenSecured(*health_listener_, options, queue,
-                                                        std::move(methods), nullptr));
+  ETALON_ASSIGN_OR_RETURN(
+      health_server_, ServeListener(health_listener_, options, queue, std::move(methods), nullptr));
   return OkStatus();
 }
 
-Status Server::StartMainPort(const Options& options, const std::vector<Service*>& services) {
+Status Server::StartMainPort(Options options, const std::vector<Service*>& services) {
   auto methods = std::make_shared<Methods>();
   for (Service* service : services) service->AddTo(methods.get());
   AddHealth(methods.get(), serving_);
@@ -207,22 +242,28 @@ Status Server::StartMainPort(const Options& options, const std::vector<Service*>
     const auto age = std::chrono::ceil<std::chrono::milliseconds>(options.max_connection_age);
     queue.builder.AddChannelArgument(GRPC_ARG_MAX_CONNECTION_AGE_MS, static_cast<int>(age.count()));
   }
-  if (!security_) {
-    ETALON_ASSIGN_OR_RETURN(server_,
-                            Listen(options.listen, options, queue, std::move(methods), &port_));
-    return OkStatus();
-  }
-  // The store and the outgoing connections need descriptors too.
-  ConnectionLimits limits = options.connections;
-  limits.total = std::min<std::size_t>(limits.total, RaiseDescriptorLimit() / 4);
-  ETALON_ASSIGN_OR_RETURN(listener_, Listener::Open(options.listen, limits, security_->log()));
+  options.connections = LimitsOfMainPort(options);
+  static NullLogger no_log;
+  auto listener =
+      Listener::Open(options.listen, options.connections, security_ ? security_->log() : no_log);
+  if (!listener.ok()) return security_ ? listener.status() : CannotListen(options.listen);
+  listener_ = *std::move(listener);
   port_ = listener_->port();
-  access_control_ = std::make_shared<AccessControl>(security_, listener_);
-  loop_.executor.Post(
-      [access = access_control_, &loop = loop_.executor] { access->WatchOn(loop); });
+  if (security_) {
+    access_control_ = std::make_shared<AccessControl>(security_, listener_);
+    loop_.executor.Post(
+        [access = access_control_, &loop = loop_.executor] { access->WatchOn(loop); });
+  }
   ETALON_ASSIGN_OR_RETURN(
-      server_, ListenSecured(*listener_, options, queue, std::move(methods), access_control_));
+      server_, ServeListener(listener_, options, queue, std::move(methods), access_control_));
   return OkStatus();
+}
+
+void Server::MarkConnectionsStale() { listener_->MarkAllStale(); }
+
+std::uint64_t Server::ConnectionsOverLimit() const {
+  const auto rejected = listener_->Rejected();
+  return rejected.at(kTotalLimit) + rejected.at(kPeerLimit);
 }
 
 void Server::Stop(Duration limit) {

@@ -3,6 +3,7 @@
 #include <grpcpp/server.h>
 
 #include <atomic>
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <utility>
@@ -38,6 +39,8 @@ class Server {
     // authenticated and authorized; and both ports limit their connections.
     std::shared_ptr<SecurityState> security = nullptr;
     ConnectionLimits connections = {};
+    // Gives the clients of the main port time to read large responses over a slow link.
+    bool slow_readers = false;
   };
 
   // UNAVAILABLE when an address cannot be had (in use, or not of this machine). The services must
@@ -54,6 +57,11 @@ class Server {
 
   void SetServing(bool serving) { *serving_ = serving; }
 
+  // After a stall: a write on a connection that exists now closes it, instead of being executed.
+  void MarkConnectionsStale();
+  // How many connections the main port has closed because there were too many.
+  std::uint64_t ConnectionsOverLimit() const;
+
   // No new connections; waits for the calls and streams in progress, and cuts them when `limit` has
   // passed. Streams end by themselves only if their endpoint was told to (Endpoint::BeginClose).
   // Must be called before the destructor, while the loop runs, from another thread.
@@ -64,12 +72,12 @@ class Server {
       : loop_(loop), security_(std::move(security)) {}
 
   Status StartHealthPort(Options options);
-  Status StartMainPort(const Options& options, const std::vector<Service*>& services);
+  Status StartMainPort(Options options, const std::vector<Service*>& services);
 
   const Loop loop_;
   const std::shared_ptr<SecurityState> security_;
-  std::shared_ptr<Listener> listener_;  // Null without security, like the next two.
-  std::shared_ptr<Listener> health_listener_;
+  std::shared_ptr<Listener> listener_;
+  std::shared_ptr<Listener> health_listener_;  // Null without security, like the next one.
   std::shared_ptr<AccessControl> access_control_;
   const std::shared_ptr<std::atomic<bool>> serving_ = std::make_shared<std::atomic<bool>>(false);
   std::shared_ptr<grpc::Server> server_;

@@ -2,7 +2,22 @@
 
 #include <utility>
 
+#include "rpc/endpoint.h"
+#include "rpc/listener.h"
+
 namespace etalon::rpc {
+namespace {
+
+// A smaller message delays a ping by at most a second, even at 1 Mbit/s.
+constexpr std::size_t kLargeMessageBytes = std::size_t{128} << 10;
+
+}  // namespace
+
+Status DroppedAfterStall() {
+  return Unavailable(
+      Reason::kOutcomeUnknown,
+      "the server was paused and has dropped its buffered writes: retry with the same request ID");
+}
 
 std::string MetadataOf(const grpc::ServerContextBase& context, const char* name) {
   const auto found = context.client_metadata().find(name);
@@ -14,6 +29,15 @@ std::string MetadataOf(const grpc::ServerContextBase& context, const char* name)
 ServerCall::ServerCall(std::unique_ptr<Incoming> incoming) : incoming_(std::move(incoming)) {
   incoming_->owner_ = this;
   ++incoming_->queue.users;
+}
+
+bool ServerCall::CloseConnectionIfStale(Endpoint& endpoint) {
+  return endpoint.PollStalls() != 0 && incoming_->listener &&
+         incoming_->listener->CloseIfStale(context().peer());
+}
+
+void ServerCall::AllowTimeToRead(std::size_t bytes) {
+  if (incoming_->slow_reader) incoming_->listener->AllowTimeToRead(context().peer(), bytes);
 }
 
 void ServerCall::StartSendInitialMetadata() {
@@ -31,6 +55,7 @@ void ServerCall::StartReadLast(grpc::ByteBuffer* into) {
 }
 
 void ServerCall::StartWrite(const grpc::ByteBuffer* message) {
+  if (message->Length() >= kLargeMessageBytes) AllowTimeToRead(message->Length());
   Hold();
   incoming_->stream.Write(*message, written_.tag());
 }
@@ -40,6 +65,7 @@ void ServerCall::Finish(const grpc::Status& status) {
 }
 
 void ServerCall::Finish(const grpc::ByteBuffer& response) {
+  if (response.Length() >= kLargeMessageBytes) AllowTimeToRead(response.Length());
   incoming_->stream.WriteAndFinish(response, grpc::WriteOptions(), grpc::Status::OK, ended_.tag());
 }
 

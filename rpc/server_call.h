@@ -7,16 +7,24 @@
 #include <grpcpp/support/status.h>
 
 #include <atomic>
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <string>
 #include <utility>
 
+#include "common/status.h"
 #include "common/unique_function.h"
 #include "rpc/completions.h"
 #include "security/caller.h"
 
 namespace etalon::rpc {
+
+class Endpoint;
+class Listener;
+
+// Ends a call whose writes were dropped after a stall. Some may have been executed before it.
+Status DroppedAfterStall();
 
 // What the caller said of itself; empty: nothing.
 std::string MetadataOf(const grpc::ServerContextBase& context, const char* name);
@@ -45,6 +53,8 @@ class ServerCall {
     UniqueFunction<void()> on_destroyed;  // May be empty.
     // Set if a secured server has accepted this call without TLS.
     std::shared_ptr<std::atomic<std::uint64_t>> plaintext_calls;
+    std::shared_ptr<Listener> listener;  // Null on a port of gRPC's own.
+    bool slow_reader = false;            // See Server::Options::slow_readers.
 
    private:
     friend class ServerCall;
@@ -65,6 +75,13 @@ class ServerCall {
     if (incoming_->plaintext_calls) *incoming_->plaintext_calls += calls;
   }
   grpc::ServerCompletionQueue* queue() { return incoming_->queue.queue.get(); }
+
+  // Returns true if the connection is older than a recent stall, so that a write from it may be
+  // too late. The connection is then closed, because the client's retry needs a new one. Call it
+  // where Endpoint::PollStalls is allowed.
+  bool CloseConnectionIfStale(Endpoint& endpoint);
+  // Keeps the connection open while a slow link delivers `bytes`. Writing a large message does so.
+  void AllowTimeToRead(std::size_t bytes);
 
   // One of each at a time; the buffers stay until it is done.
   void StartSendInitialMetadata();

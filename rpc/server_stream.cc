@@ -27,6 +27,20 @@ void ServerStream::Begin() {
   ReadLocked();
 }
 
+void ServerStream::BeginForWrites() {
+  carries_writes_ = true;
+  if (CloseConnectionIfStale(*endpoint_)) return Refuse(DroppedAfterStall());
+  Begin();
+}
+
+void ServerStream::OnStall() {
+  if (!carries_writes_) return;
+  CloseConnectionIfStale(*endpoint_);
+  std::lock_guard lock(mutex_);
+  abandoned_ = true;  // A read may have completed already.
+  EndLocked(DroppedAfterStall());
+}
+
 void ServerStream::Refuse(const Status& why) {
   self_ = shared_from_this();
   std::lock_guard lock(mutex_);
@@ -62,8 +76,9 @@ void ServerStream::BeginClose() {
 
 void ServerStream::Received(Frame frame, std::size_t bytes) {
   CountIfPlaintext(frame.messages());
-  endpoint_->Deliver(from_, lane_, ForNode(std::move(frame)),
-                     [self = shared_from_this(), bytes] { self->Handled(bytes); });
+  const auto deliver = carries_writes_ ? &Endpoint::DeliverWrites : &Endpoint::Deliver;
+  ((*endpoint_).*deliver)(from_, lane_, ForNode(std::move(frame)),
+                          [self = shared_from_this(), bytes] { self->Handled(bytes); });
 }
 
 void ServerStream::MalformedLocked() {

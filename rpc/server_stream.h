@@ -29,11 +29,14 @@ class ServerStream : public FrameStream<ServerCall>,
                Lane lane, Duration patience = Duration::zero());
 
   void Begin();
+  // Like Begin, for a stream that carries the writes of clients. It ends at a stall.
+  void BeginForWrites();
   // Instead of Begin.
   void Refuse(const Status& why);
 
   SendResult Push(std::string_view message) override;
   void BeginClose() override;
+  void OnStall() override;
 
  protected:
   // Without the mutex: what came, as the NodeMessages that the node gets.
@@ -68,6 +71,7 @@ class ServerStream : public FrameStream<ServerCall>,
   std::shared_ptr<ServerStream> self_;  // until OnDone
   std::optional<Status> end_;           // due when the write in flight is over
   bool finished_ = false;
+  bool carries_writes_ = false;
 };
 
 }  // namespace etalon::rpc

@@ -19,14 +19,21 @@ std::shared_ptr<OutgoingStream> StreamPool::Open(OutgoingStream::Options options
   return stream;
 }
 
-bool StreamPool::Stop(Duration limit) {
+void StreamPool::CancelAll() {
   std::set<std::shared_ptr<OutgoingStream>> streams;
   {
     std::lock_guard lock(mutex_);
-    stopped_ = true;
     streams = streams_;
   }
   for (const auto& stream : streams) stream->Cancel();
+}
+
+bool StreamPool::Stop(Duration limit) {
+  {
+    std::lock_guard lock(mutex_);
+    stopped_ = true;
+  }
+  CancelAll();
   std::unique_lock lock(mutex_);
   return changed_.wait_for(lock, limit, [this] { return streams_.empty(); });
 }

@@ -18,6 +18,8 @@ class StreamPool : public std::enable_shared_from_this<StreamPool> {
  public:
   // Null once stopped.
   std::shared_ptr<OutgoingStream> Open(OutgoingStream::Options options);
+  // Cancels the streams that are open now.
+  void CancelAll();
   // Cancels all streams and waits until the last on_end has run; false when `limit` passed first.
   bool Stop(Duration limit);
 

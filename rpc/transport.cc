@@ -162,6 +162,9 @@ std::shared_ptr<OutgoingStream> GrpcTransport::Open(const NodeName& to, Lane lan
             }
             endpoint->DeliverEnd(to, lane, [last] { last->end_told = true; });
           },
+      .may_write = [endpoint = endpoint_,
+                    of_router = options_.method ==
+                                kStoragePipe] { return !of_router || !endpoint->StallPending(); },
   });
 }
 

@@ -60,6 +60,10 @@ class GrpcTransport final : public Transport {
   // The streams that are still open with credentials that have been replaced.
   std::size_t StaleStreams();
 
+  // Ends all outgoing streams, and so drops what is queued on them. A router calls it after a
+  // stall. Until then, its streams write nothing.
+  void DropQueued() { pool_->CancelAll(); }
+
   // Cancels all outgoing streams and waits for their end; false when `limit` passed first. Later
   // Sends say kUnknown.
   bool Stop(Duration limit) { return pool_->Stop(limit); }

@@ -65,8 +65,14 @@ void UnaryCall::Post(const v1::NodeMessage& message, std::chrono::milliseconds t
     Answer(DeadlineExceeded("the deadline had passed when the call arrived"));
     return;
   }
-  admitted_ = endpoint_->AdmitUnary();
+  const bool writes = question_.kind == QuestionKind::kWrite;
+  if (writes && CloseConnectionIfStale(*endpoint_)) {
+    Answer(DroppedAfterStall());
+    return;
+  }
+  admitted_ = endpoint_->AdmitUnary(question_.kind == QuestionKind::kStatus);
   if (!admitted_) {
+    endpoint_->NoteRejection("unary calls in flight");
     Answer(ResourceExhausted("too many calls are in progress: try again later"));
     return;
   }
@@ -77,12 +83,25 @@ void UnaryCall::Post(const v1::NodeMessage& message, std::chrono::milliseconds t
   }
   Hold();
   alarm_.Set(queue(), std::chrono::system_clock::now() + timeout, expired_.tag());
-  endpoint_->Deliver(address_, Lane::kControl, Frame(message.SerializeAsString()), [] {});
+  const auto deliver = writes ? &Endpoint::DeliverWrites : &Endpoint::Deliver;
+  ((*endpoint_).*deliver)(address_, Lane::kControl, Frame(message.SerializeAsString()), [] {});
+}
+
+void UnaryCall::OnStall() {
+  if (question_.kind == QuestionKind::kWrite) Answer(DroppedAfterStall());
+}
+
+void UnaryCall::SetParked(std::size_t calls, std::size_t, std::string_view) {
+  if (calls != 0 && !answered_ && std::exchange(admitted_, false)) endpoint_->ReleaseUnary();
 }
 
 void UnaryCall::Expired(bool in_time) {
-  if (in_time)
-    Answer(DeadlineExceeded("timed out waiting for a response: the call may still take effect"));
+  if (in_time) {
+    const bool writes = question_.kind == QuestionKind::kWrite;
+    Answer(Status(Code::kDeadlineExceeded,
+                  writes ? Reason::kOutcomeUnknown : Reason::kDeadlinePassed,
+                  "timed out waiting for a response: the call may still take effect"));
+  }
   Release();
 }
 

@@ -3,6 +3,8 @@
 #include <grpcpp/alarm.h>
 
 #include <chrono>
+#include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -25,6 +27,12 @@ inline constexpr std::chrono::milliseconds kDefaultCallTimeout{10000};
 std::chrono::milliseconds TimeLeft(const grpc::ServerContextBase& context,
                                    std::uint32_t named_millis = 0);
 
+enum class QuestionKind : std::uint8_t {
+  kOther,
+  kWrite,   // It may write records, so it is dropped after a stall.
+  kStatus,  // See Endpoint::AdmitUnary.
+};
+
 // What a unary call asks the node, and how the node's reply becomes the response. Not OK: what the
 // call finishes with (a method whose response has a status of its own puts failures there).
 template <class Response>
@@ -32,6 +40,7 @@ struct Question {
   v1::NodeMessage message;
   std::chrono::milliseconds timeout{0};
   UniqueFunction<Status(Result<v1::NodeMessage> reply, Response* response)> fill;  // once
+  QuestionKind kind = QuestionKind::kOther;
 };
 
 // A unary call on its way through the node: posted as one NodeMessage from a reply address of its
@@ -56,6 +65,8 @@ class UnaryCall final : public ServerCall,
 
   SendResult Push(std::string_view message) override;
   void BeginClose() override {}  // it is answered soon anyway
+  void OnStall() override;
+  void SetParked(std::size_t calls, std::size_t bytes, std::string_view shard) override;
 
  private:
   void OnReadDone(bool ok) override;
@@ -110,7 +121,8 @@ void AddUnary(Methods* methods, const std::string& method, std::shared_ptr<Endpo
                                    const Status status = fill(std::move(reply), &response);
                                    response.SerializeToString(out);
                                    return status;
-                                 }};
+                                 },
+                                 question->kind};
   };
   methods->Add(method, [endpoint, raw, encode](std::unique_ptr<ServerCall::Incoming> call) {
     UnaryCall::Start(endpoint, std::move(call), raw, encode);

@@ -190,6 +190,7 @@ int Serve(Flags flags, LogLevel level, rpc::Signals* signals) {
     (*server)->Stop(kCutStreams);
     loop.Stop();
   });
+  endpoint->WatchForStalls(clock, [&server] { (*server)->MarkConnectionsStale(); });
   loop.Run();
   rpc::EndProcess(code);
 }

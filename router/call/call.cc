@@ -48,9 +48,43 @@ CallMachine::Output CallMachine::SendTo(SteadyTime now, const NodeName& to, cons
     bound *= 1u << std::min(silent_, kMaxDoublings);
     // Half of a short time is kept for another replica.
     if (Follower() && !traits_.stored) bound = std::min(bound, (traits_.deadline - now) / 2);
-    until_ = std::min(traits_.deadline, now + bound);
+    until_ = EndOfTry(now + bound);
   }
   return {Send{to, owner, until_}, Ask::kNothing, {}};
+}
+
+// A try that no other can follow is awaited until the deadline.
+SteadyTime CallMachine::EndOfTry(SteadyTime wanted) const {
+  return wanted < traits_.id.last_retry_in_doubt ? std::min(wanted, traits_.deadline)
+                                                 : traits_.deadline;
+}
+
+SteadyTime CallMachine::Extend(SteadyTime now) {
+  return until_ = EndOfTry(now + options_->leader_try);
+}
+
+SteadyTime CallMachine::StartBy(SteadyTime now) const {
+  // A read that is given up goes elsewhere; a write goes on until it is known what became of it.
+  if (traits_.read) return until_;
+  // A very short TTL must not make the first try fail.
+  return std::min(traits_.deadline,
+                  tries_ == 1 ? std::max(last_send(), now + IdLifetime::kMargin) : last_send());
+}
+
+void CallMachine::OnHeldBack() {
+  out_ = false;
+  --tries_;
+  if (Follower()) tried_.pop_back();
+}
+
+CallMachine::Output CallMachine::IdExpired() const {
+  const std::string text = fmt::format("the TTL of the request ID allows no further attempt{}{}{}",
+                                       unsure_ ? ", and the write may have been applied" : "",
+                                       last_.ok() ? "" : "; last error: ", last_.message());
+  const Reason reason = last_.ok() ? Reason::kDeadlinePassed : last_.reason();
+  return {Finish{Status(Code::kDeadlineExceeded, unsure_ ? Reason::kOutcomeUnknown : reason, text)},
+          Ask::kNothing,
+          {}};
 }
 
 CallMachine::Output CallMachine::Pause(SteadyTime now, WaitFor what, Random& random, Ask ask,
@@ -62,7 +96,7 @@ CallMachine::Output CallMachine::Pause(SteadyTime now, WaitFor what, Random& ran
 }
 
 CallMachine::Output CallMachine::Expired() {
-  const bool unsure = unsure_ || (out_ && !traits_.read);
+  const bool unsure = in_doubt();
   const std::string tries = fmt::format("deadline exceeded after {} attempts", tries_);
   if (unsure && !traits_.safe) {
     return {Finish{Unavailable(Reason::kOutcomeUnknown,
@@ -89,6 +123,7 @@ CallMachine::Output CallMachine::Expired() {
 CallMachine::Output CallMachine::Route(SteadyTime now, Routing& routing, Random& random) {
   out_ = false;
   if (now >= traits_.deadline) return Expired();
+  if (now >= last_send()) return IdExpired();
   const auto owner = routing.Find(traits_.value);
   if (!owner) {
     if (last_.ok()) {

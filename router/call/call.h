@@ -17,6 +17,7 @@
 #include "common/time.h"
 #include "env/transport.h"
 #include "etalon/v1/call.pb.h"
+#include "router/call/id_lifetime.h"
 #include "router/table/bucket_table.h"
 
 namespace etalon::router {
@@ -69,6 +70,7 @@ class CallMachine {
     // Calls of one turn go to one replica as long as the same replicas are fit.
     std::optional<std::uint64_t> turn = std::nullopt;
     SteadyTime deadline;
+    IdLifetime id = {};
   };
 
   enum class WaitFor : std::uint8_t {
@@ -113,6 +115,10 @@ class CallMachine {
   SteadyTime OnDeposed(SteadyTime now);
   // The try never left, for this reason.
   Output OnNotSent(SteadyTime now, const Status& why, Routing& routing, Random& random);
+  // The owner has not performed the last Send. OnNews or OnWake continues the call.
+  void OnHeldBack();
+  // The try that is out gets more time. Returns its new end.
+  SteadyTime Extend(SteadyTime now);
   // What is waited for has come, or may have.
   Output OnNews(SteadyTime now, Routing& routing, Random& random);
   // The time of the last Send or Wait has come.
@@ -125,6 +131,10 @@ class CallMachine {
   unsigned tries() const { return tries_; }
   // The try that is out does not wait for silence only.
   bool deposed() const { return deposed_; }
+  // The call is a write that may have been applied.
+  bool in_doubt() const { return unsure_ || (out_ && !traits_.read); }
+  // The storage must not start the try that is out after this time.
+  SteadyTime StartBy(SteadyTime now) const;
 
  private:
   Output Route(SteadyTime now, Routing& routing, Random& random);
@@ -132,6 +142,9 @@ class CallMachine {
   Output Pause(SteadyTime now, WaitFor what, Random& random, Ask ask, ShardUid shard);
   Output OtherReplica(SteadyTime now, WaitFor otherwise, Routing& routing, Random& random, Ask ask);
   Output Expired();
+  Output IdExpired() const;
+  SteadyTime EndOfTry(SteadyTime wanted) const;
+  SteadyTime last_send() const { return unsure_ ? traits_.id.last_retry_in_doubt : traits_.id.end; }
   bool Follower() const { return traits_.mode != v1::MODE_RW; }
 
   Traits traits_;

@@ -61,6 +61,16 @@ std::set<std::uint64_t> Outbox::TakeBack(const NodeName& peer) {
   return ids;
 }
 
+void Outbox::Withdraw(const std::set<std::uint64_t>& ids) {
+  for (auto& [name, peer] : peers_) {
+    queued_ -=
+        std::erase_if(peer.queued, [&ids](const Call& call) { return ids.contains(call.id); });
+  }
+  std::erase_if(peers_, [](const auto& peer) {
+    return peer.second.bytes == 0 && peer.second.queued.empty();
+  });
+}
+
 bool Outbox::Leaves(SteadyTime now, const Peer& peer) const {
   if (peer.queued.empty()) return false;
   const std::size_t unanswered = peer.calls[0] + peer.calls[1];

@@ -65,6 +65,8 @@ class Outbox {
   // Takes back what is queued for this peer: the IDs of calls that did not leave and will not.
   // Their bytes are still to be released.
   std::set<std::uint64_t> TakeBack(const NodeName& peer);
+  // Removes those of these calls that have not left. Their bytes have been released.
+  void Withdraw(const std::set<std::uint64_t>& ids);
 
   // Bytes of all peers that are not answered yet.
   std::uint64_t bytes() const { return total_; }

@@ -4,6 +4,14 @@ namespace etalon::router {
 
 namespace {
 
+// The shard returns these only after it has looked up the request ID.
+bool IsRemembered(const Status& status) {
+  const Reason reason = status.reason();
+  return status.ok() || reason == Reason::kKeyExists || reason == Reason::kKeyNotFound ||
+         reason == Reason::kConditionFailed || reason == Reason::kAmbiguousKey ||
+         reason == Reason::kFunctionFailed || reason == Reason::kFunctionLimit;
+}
+
 // A reason that this program does not know: the code decides.
 Verdict JudgeCode(Code code) {
   switch (code) {
@@ -107,7 +115,7 @@ Verdict Judge(const Status& status) {
 }
 
 Status AfterLostTry(const Status& answer) {
-  if (Judge(answer) != Verdict::kRefused) return answer;
+  if (IsRemembered(answer) || answer.reason() == Reason::kOutcomeUnknown) return answer;
   return Unavailable(
       Reason::kOutcomeUnknown,
       answer.message() +

@@ -9,7 +9,7 @@ namespace etalon::router {
 
 enum class Verdict : std::uint8_t {
   kFinal,      // the client's answer, success or not
-  kRefused,    // the same, but it says nothing of tries before this one: see AfterLostTry
+  kRefused,    // the same, caused by the shard's state and not by the call
   kReroute,    // the bucket is elsewhere, or at another epoch
   kMoving,     // the bucket is here or will be, but moves: wait for news of it
   kNotLeader,  // the shard is right, the replica is not
@@ -24,8 +24,8 @@ inline bool IsAnswer(Verdict verdict) {
   return verdict == Verdict::kFinal || verdict == Verdict::kRefused;
 }
 
-// The client's answer to a write of which an earlier try may have been applied. What the state
-// machine decides holds for that one too, since it knows the request ID; a full disk is met before.
+// The client's answer to a write of which an earlier try may have been applied. Only a result that
+// the shard remembers for the request ID holds for that try too. Any other becomes OUTCOME_UNKNOWN.
 Status AfterLostTry(const Status& answer);
 
 }  // namespace etalon::router

@@ -89,6 +89,10 @@ std::vector<RouterAlert> RouterAlerts(const RouterFacts& facts, const AlertBound
                    "bucket " + text + " is not accepting writes: its transfer is stuck",
                    Severity::kOrange});
   }
+  for (const std::string& limit : facts.rejecting) {
+    out.push_back({"WRITES_REJECTED", "the router is rejecting calls at its limit on " + limit,
+                   Severity::kOrange});
+  }
   if (!facts.invalid_config.empty()) {
     out.push_back({"INVALID_CFG", facts.invalid_config, Severity::kRed});
   }
@@ -112,10 +116,12 @@ Severity StatusOf(const std::vector<RouterAlert>& alerts) {
 
 const std::vector<std::string>& RouterAlertCodes() {
   static const std::vector<std::string> kCodes = {
-      "DOUBLED_BUCKETS",    "FEED_INTERRUPTED",    "HIGH_REPLICATION_LAG",  "INVALID_CFG",
-      "LOST_BUCKETS",       "MISSING_MASTER",      "NO_TOPOLOGY",           "QUARANTINED_BUCKETS",
-      "STALE_TOPOLOGY",     "STUCK_TRANSFER",      "SUBOPTIMAL_REPLICA",    "UNKNOWN_BUCKETS",
-      "UNREACHABLE_MASTER", "UNREACHABLE_REPLICA", "UNREACHABLE_REPLICASET"};
+      "DOUBLED_BUCKETS",    "FEED_INTERRUPTED",    "HIGH_REPLICATION_LAG",
+      "INVALID_CFG",        "LOST_BUCKETS",        "MISSING_MASTER",
+      "NO_TOPOLOGY",        "QUARANTINED_BUCKETS", "STALE_TOPOLOGY",
+      "STUCK_TRANSFER",     "SUBOPTIMAL_REPLICA",  "UNKNOWN_BUCKETS",
+      "UNREACHABLE_MASTER", "UNREACHABLE_REPLICA", "UNREACHABLE_REPLICASET",
+      "WRITES_REJECTED"};
   return kCodes;
 }
 

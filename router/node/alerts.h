@@ -39,6 +39,7 @@ struct RouterFacts {
   std::vector<std::string> doubled;      // "bucket: shard and shard"
   std::vector<std::string> quarantined;  // buckets
   std::vector<std::string> stuck;        // buckets that have been moving for too long
+  std::vector<std::string> rejecting;    // limits that have rejected calls lately
   std::string invalid_config;        // not empty: a shard or the operator contradicts the topology
   std::uint64_t newer_topology = 0;  // version that a storage has and this router could not get
   std::uint64_t topology_version = 0;
@@ -47,6 +48,7 @@ struct RouterFacts {
 struct AlertBounds {
   Duration feed = std::chrono::seconds(5);
   Duration lost = std::chrono::seconds(10);
+  Duration rejected = std::chrono::seconds(30);
 };
 
 // Sorted by code, then text.

@@ -42,6 +42,10 @@ std::vector<Row> Rows() {
          f.loaded = false;
          f.shards.clear();
        }},
+      {"limit_reached",
+       {"WRITES_REJECTED"},
+       Severity::kOrange,
+       [](F& f) { f.rejecting = {"connections"}; }},
       {"no_leader",
        {"MISSING_MASTER"},
        Severity::kOrange,

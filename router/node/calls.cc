@@ -30,8 +30,11 @@ Outbox::Kind KindOf(const CallMachine& call) {
   return call.traits().read ? Outbox::Kind::kRead : Outbox::Kind::kWrite;
 }
 
-// What the call counts against the bounds of its client and of all.
-std::uint64_t CostOf(const Caller& caller) { return caller.bytes + kOverhead; }
+Flow::Kind FlowKindOf(const CallMachine::Traits& traits) {
+  if (traits.stored) return Flow::Kind::kFunction;
+  if (!traits.read) return Flow::Kind::kWrite;
+  return traits.mode == v1::MODE_RW ? Flow::Kind::kLeaderRead : Flow::Kind::kReplicaRead;
+}
 
 std::string FieldsOfAllTries(const v1::ClientCall& client, RoutingValue value) {
   std::string bytes;
@@ -87,11 +90,10 @@ void Calls::Admit(SteadyTime now, Caller caller, const v1::ClientCall& call, Rou
       !large.ok() && IsWrite(function)) {
     return Refuse(caller, call, large);
   }
-  const std::uint64_t cost = CostOf(caller);
-  const auto known = client_bytes_.find(caller.client);
-  const std::uint64_t mine = known == client_bytes_.end() ? 0 : known->second;
-  if ((mine != 0 && mine + cost > options_.client_bytes) ||
-      (bytes_ != 0 && bytes_ + cost > options_.total_bytes)) {
+  const auto [client, exceeded] = windows_.Add(caller.client, caller.bytes);
+  if (!exceeded.empty()) {
+    windows_.Remove(client, caller.bytes);
+    host_.NoteRejection(exceeded);
     return Refuse(caller, call,
                   ResourceExhausted("too many request bytes are in flight: back off"));
   }
@@ -106,20 +108,30 @@ void Calls::Admit(SteadyTime now, Caller caller, const v1::ClientCall& call, Rou
   traits.deadline =
       now + (call.timeout_millis() == 0 ? options_.default_timeout
                                         : std::chrono::milliseconds(call.timeout_millis()));
+  if (!traits.read && call.request().client() != 0) {
+    traits.id = IdLifetime::From(now, call.request().ttl_millis());
+  }
   // Random, so that what storages still answer to an earlier life of this router does not match.
   if (last_ == 0) last_ = host_.random().NextId() >> 16;
   const auto it = calls_.try_emplace(calls_.end(), ++last_, traits, options_.call);
   Pending& pending = it->second;
   auto output = pending.machine.Start(now, host_, host_.random());
+  // Parked calls can fill the space of a storage beyond any window. New calls then wait for it.
   if (const auto* send = std::get_if<CallMachine::Send>(&output.action);
-      send != nullptr && !outbox_.HasRoom(send->to, cost)) {
+      send != nullptr && !windows_.AnyParked() &&
+      !outbox_.HasRoom(send->to, caller.bytes + kOverhead)) {
+    windows_.Remove(client, caller.bytes);
+    host_.NoteRejection("bytes in flight to " + send->to);
     const Status full =
         ResourceExhausted(send->to + " has too many request bytes in flight: back off");
     calls_.erase(it);
     return Refuse(caller, call, full);
   }
-  client_bytes_[caller.client] += cost;
-  bytes_ += cost;
+  sweep_at_ = std::min(sweep_at_, now + kSweepInterval);
+  pending.client = client;
+  pending.flow.kind = FlowKindOf(traits);
+  // Only a storage knows whether a stored function reads.
+  pending.paced = !caller.request && pending.flow.kind != Flow::Kind::kWrite;
   pending.caller = std::move(caller);
   pending.function = function;
   pending.fields = FieldsOfAllTries(call, value);
@@ -128,30 +140,38 @@ void Calls::Admit(SteadyTime now, Caller caller, const v1::ClientCall& call, Rou
   Perform(now, it->first, std::move(output));
 }
 
+void Calls::Ask(const CallMachine::Output& output) {
+  switch (output.ask) {
+    case CallMachine::Ask::kNothing:
+      return;
+    case CallMachine::Ask::kOwners:
+      return host_.AskOwners(output.shard);
+    case CallMachine::Ask::kReplicas:
+      return host_.AskReplicas(output.shard);
+    case CallMachine::Ask::kTopology:
+      return host_.AskTopology();
+  }
+}
+
 void Calls::Perform(SteadyTime now, Number number, CallMachine::Output output) {
   Pending& pending = calls_.at(number);
+  pending.lacks_space = false;
   for (;;) {
-    switch (output.ask) {
-      case CallMachine::Ask::kNothing:
-        break;
-      case CallMachine::Ask::kOwners:
-        host_.AskOwners(output.shard);
-        break;
-      case CallMachine::Ask::kReplicas:
-        host_.AskReplicas(output.shard);
-        break;
-      case CallMachine::Ask::kTopology:
-        host_.AskTopology();
-        break;
-    }
-    if (const auto* finish = std::get_if<CallMachine::Finish>(&output.action)) {
+    Ask(output);
+    if (auto* finish = std::get_if<CallMachine::Finish>(&output.action)) {
+      if (finish->status.code() == Code::kDeadlineExceeded && pending.flow.shard) {
+        finish->status = finish->status.Annotate("shard " + host_.ShardName(pending.flow.shard));
+      }
       return Finish(now, number, finish->status, {});
     }
     if (const auto* wait = std::get_if<CallMachine::Wait>(&output.action)) {
-      return Wait(number, pending, *wait);
+      return Wait(now, number, pending, *wait);
     }
     const auto& send = std::get<CallMachine::Send>(output.action);
-    if (Send(now, number, pending, send)) return;
+    pending.flow.shard = send.owner.shard;
+    if (!MaySend(now, number, pending) || Send(now, number, pending, send)) return;
+    if (pending.paced) pending.client->second.pacer.EndAttempt(pending.flow);
+    pending.lacks_space = true;
     output = pending.machine.OnNotSent(
         now, ResourceExhausted(send.to + " has too many request bytes in flight"), host_,
         host_.random());
@@ -160,9 +180,7 @@ void Calls::Perform(SteadyTime now, Number number, CallMachine::Output output) {
 
 bool Calls::Send(SteadyTime now, Number number, Pending& pending, const CallMachine::Send& send) {
   pending.wire_id = (number << kTryBits) | (pending.machine.tries() & ((1u << kTryBits) - 1));
-  // A read that is given up goes elsewhere; a write goes on until it is known what became of it.
-  const SteadyTime until =
-      pending.machine.traits().read ? send.until : pending.machine.traits().deadline;
+  const SteadyTime until = pending.machine.StartBy(now);
   std::string bytes;
   bytes.reserve(kOverhead + pending.fields.size());
   protozero::pbf_writer call(bytes);
@@ -172,15 +190,19 @@ bool Calls::Send(SteadyTime now, Number number, Pending& pending, const CallMach
   bytes += pending.fields;  // serialized messages in a row are one
   if (!outbox_.HasRoom(send.to, bytes.size())) return false;
   pending.queued_bytes = bytes.size();
+  pending.sent = now;
+  pending.extended = false;
   outbox_.Queue(now, send.to, KindOf(pending.machine), pending.wire_id, std::move(bytes));
   host_.ScheduleFlush();
   alarms_.Set(number, send.until);
   return true;
 }
 
-void Calls::Wait(Number number, Pending& pending, const CallMachine::Wait& wait) {
-  pending.waits = wait.what;
-  pending.waits_shard = wait.shard;
+void Calls::Wait(SteadyTime now, Number number, Pending& pending, const CallMachine::Wait& wait) {
+  pending.flow.shard = wait.shard;
+  if (!pending.lacks_space && outages_.HasOutage(now, pending.flow) && !KeepBlocked(now, pending)) {
+    return ReturnEarly(now, number, pending);
+  }
   switch (wait.what) {
     case CallMachine::WaitFor::kBackoff:
       break;
@@ -199,8 +221,11 @@ void Calls::Wait(Number number, Pending& pending, const CallMachine::Wait& wait)
 }
 
 void Calls::StopWaiting(Number number, Pending& pending) {
+  if (std::exchange(pending.held, false)) {
+    return pending.client->second.pacer.Remove(pending.flow, number);
+  }
   by_bucket_.erase({pending.base_bucket, number});
-  by_shard_.erase({pending.waits_shard, number});
+  by_shard_.erase({pending.flow.shard, number});
   by_topology_.erase(number);
 }
 
@@ -208,7 +233,9 @@ void Calls::EndTry(Pending& pending) {
   if (pending.queued_bytes == 0) return;
   outbox_.Release(pending.machine.peer(), KindOf(pending.machine), pending.queued_bytes);
   pending.queued_bytes = 0;
-  if (!outbox_.empty()) host_.ScheduleFlush();  // others waited for the answer
+  ReadPacer& pacer = pending.client->second.pacer;
+  if (pending.paced) pacer.EndAttempt(pending.flow);
+  if (!outbox_.empty() || pacer.held() != 0) host_.ScheduleFlush();  // others waited for the answer
 }
 
 void Calls::Finish(SteadyTime now, Number number, const Status& status, std::string result) {
@@ -217,12 +244,9 @@ void Calls::Finish(SteadyTime now, Number number, const Status& status, std::str
   alarms_.Clear(number);
   counters_.Finished(pending.machine.traits().mode, pending.function, status.code(),
                      now - pending.started);
+  if (pending.parked) windows_.Unpark(pending.client, pending.caller.bytes);
+  windows_.Remove(pending.client, pending.caller.bytes);
   host_.Answer(pending.caller, status, std::move(result));
-  const std::uint64_t cost = CostOf(pending.caller);
-  bytes_ -= cost;
-  const auto client = client_bytes_.find(pending.caller.client);
-  client->second -= cost;
-  if (client->second == 0) client_bytes_.erase(client);
   calls_.erase(it);
 }
 
@@ -247,14 +271,23 @@ void Calls::OnReply(SteadyTime now, const NodeName& from, v1::CallReply* reply) 
   }
   EndTry(pending);
   const Status status = FromProto(reply->status());
+  backlogs_.OnReply(now, from, pending.sent);
+  if (pending.extended && pending.machine.traits().read &&
+      status.reason() == Reason::kDeadlinePassed) {
+    // Only the try has expired, in the storage's queue. The call still has time.
+    counters_.Retried(status.reason());
+    return Perform(now, number, pending.machine.OnLost(now, Loss::kSilent, host_, host_.random()));
+  }
   const Verdict verdict = Judge(status);
   if (verdict != Verdict::kFinal && verdict != Verdict::kRefused) {
     counters_.Retried(status.reason());
   }
   host_.TakeHints(pending.machine, status);
-  if (verdict == Verdict::kFinal) {
-    return Finish(now, number, status, std::move(*reply->mutable_result()));
+  if (IsAnswer(verdict)) {
+    outages_.OnResult(now, pending.flow, pending.blocked_since.has_value());
+    if (pending.paced) pending.client->second.pacer.OnResult(pending.flow, reply->result().size());
   }
+  if (status.ok()) return Finish(now, number, status, std::move(*reply->mutable_result()));
   Perform(now, number, pending.machine.OnReply(now, status, host_, host_.random()));
 }
 
@@ -319,25 +352,49 @@ void Calls::OnPeerLost(SteadyTime now, const NodeName& peer, Loss why) {
   }
 }
 
-void Calls::OnWake(SteadyTime now) {
-  for (Number number : alarms_.TakeDue(now)) {
-    Pending& pending = calls_.at(number);
-    if (pending.queued_bytes != 0) {
-      if (now < pending.machine.traits().deadline) {
-        counters_.Retried(Reason::kUnreachableReplicaset);
-        // One that does not lead any more may owe no answer.
-        if (!pending.machine.deposed()) host_.NoteSilence(pending.machine.peer());
-      }
-      EndTry(pending);
-    } else {
-      StopWaiting(number, pending);
-    }
-    Perform(now, number, pending.machine.OnWake(now, host_, host_.random()));
+void Calls::Interrupt(Number number, Pending& pending) {
+  if (pending.queued_bytes == 0) return StopWaiting(number, pending);
+  if (!outbox_.empty()) withdrawn_.insert(pending.wire_id);
+  EndTry(pending);
+}
+
+void Calls::DropWrites(SteadyTime now, const Status& why) {
+  for (auto it = calls_.begin(); it != calls_.end();) {
+    auto& [number, pending] = *it++;
+    if (pending.machine.traits().read) continue;
+    Interrupt(number, pending);
+    Finish(now, number, why, {});
   }
+}
+
+void Calls::OnWake(SteadyTime now) {
+  for (Number number : alarms_.TakeDue(now)) OnAlarm(now, number);
+  if (now >= sweep_at_) Sweep(now);
+  if (now >= release_at_) ReleaseHeld(now);
+}
+
+void Calls::OnAlarm(SteadyTime now, Number number) {
+  Pending& pending = calls_.at(number);
+  CallMachine& machine = pending.machine;
+  if (pending.queued_bytes != 0 && now < machine.traits().deadline) {
+    if (!machine.deposed() && backlogs_.IsDraining(now, machine.peer(), pending.sent)) {
+      pending.extended = true;
+      return alarms_.Set(number, machine.Extend(now));
+    }
+    counters_.Retried(Reason::kUnreachableReplicaset);
+    // One that does not lead any more may owe no answer.
+    if (!machine.deposed()) host_.NoteSilence(machine.peer());
+  }
+  Interrupt(number, pending);
+  Perform(now, number, machine.OnWake(now, host_, host_.random()));
 }
 
 void Calls::Flush(SteadyTime now, std::uint64_t topology_version,
                   const std::function<SendResult(const NodeName&, std::string)>& send) {
+  // After a pause, a try can be over before it has left.
+  if (now >= alarms_.next()) OnWake(now);
+  ReleaseHeld(now);
+  if (!withdrawn_.empty()) outbox_.Withdraw(std::exchange(withdrawn_, {}));
   for (const Outbox::NotSent& failed : outbox_.Flush(now, topology_version, send)) {
     if (failed.why == SendResult::kUnknown) host_.NoteUnreachable(failed.peer);
     const Status why = failed.why == SendResult::kUnknown

@@ -1,6 +1,7 @@
 #include "router/node/health.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace etalon::router {
 
@@ -78,7 +79,8 @@ Health::Output Health::OnWake(SteadyTime now, Random& random) {
   if (now < wake_) return out;
   for (auto& [name, state] : replicas_) {
     if (now < state.next_ping) continue;
-    if (state.answered < state.awaited) Miss(name, state, 1, out);
+    const bool delivered = std::exchange(state.delivered, false);
+    if (state.answered < state.awaited && !delivered) Miss(name, state, 1, out);
     Ping(now, name, state, random, out);
   }
   Reschedule();
@@ -116,6 +118,13 @@ Health::Output Health::OnPong(SteadyTime, const NodeName& from, const v1::Pong& 
     Learn(shard->uid, "", Term(pong.term()), out);
   }
   return out;
+}
+
+void Health::OnReplies(const NodeName& from) {
+  if (const auto it = replicas_.find(from); it != replicas_.end()) {
+    it->second.delivered = true;
+    it->second.misses = 0;
+  }
 }
 
 void Health::Learn(ShardUid shard, const NodeName& leader, Term term, Output& out) {

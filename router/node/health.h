@@ -34,6 +34,7 @@ struct ReplicaState {
   bool lagging = false;
   bool leads = false;  // with a lease, by its last word
   unsigned misses = 0;
+  bool delivered = false;      // replies to calls, since the last regular ping
   std::uint64_t sent = 0;      // ID of the last ping
   std::uint64_t awaited = 0;   // ID of the last regular one: unanswered until the next it is a miss
   std::uint64_t answered = 0;  // ID of the last ping that was answered
@@ -64,6 +65,8 @@ class Health {
   Output SetDirectory(SteadyTime now, std::shared_ptr<const Directory> directory, Random& random);
   Output OnWake(SteadyTime now, Random& random);
   Output OnPong(SteadyTime now, const NodeName& from, const v1::Pong& pong);
+  // It has answered calls. Its pongs may be queued behind more replies, so they are not missed.
+  void OnReplies(const NodeName& from);
   // The transport knows no way to it.
   Output OnUnreachable(SteadyTime now, const NodeName& replica);
   // A call to it was not answered in time.

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "common/random.h"
 #include "common/status.h"
@@ -42,6 +43,8 @@ class Host : public Routing {
   virtual void AskTopology() = 0;
   virtual void NoteSilence(const NodeName& replica) = 0;      // a try of a call ran out
   virtual void NoteUnreachable(const NodeName& replica) = 0;  // the transport knows no way to it
+  virtual void NoteRejection(std::string_view limit) = 0;     // the limit has rejected a call
+  virtual std::string ShardName(ShardUid shard) const = 0;
   virtual void ScheduleFlush() = 0;
   virtual SendResult SendMapRun(const NodeName& replica, const v1::MapRun& run) = 0;
   virtual Random& random() = 0;

@@ -36,6 +36,8 @@ class Maps {
   void OnPeerLost(SteadyTime now, const NodeName& peer, Loss why, std::uint8_t table_level);
   void OnLeader(SteadyTime now, ShardUid shard, const NodeName& leader);
   void OnWake(SteadyTime now, std::uint8_t table_level);
+  // Ends every call that writes with `why`.
+  void DropWrites(SteadyTime now, const Status& why);
   SteadyTime wake() const { return alarms_.next(); }
   std::size_t size() const { return maps_.size(); }
   std::uint64_t bytes() const { return bytes_; }
@@ -48,15 +50,25 @@ class Maps {
     SteadyTime deadline;
     std::uint64_t bytes;  // counted for it
     MapMachine machine;
+    bool writes = false;
+    IdLifetime id = {};
+    bool in_doubt = false;  // A run may have been executed without its results arriving.
+    std::map<ShardUid, SteadyTime> waiting_since = {};  // For the next result of each shard.
   };
   struct Out {
     Number number;
     std::uint64_t ticket;
     NodeName to;
+    ShardUid shard;
+    SteadyTime until;
   };
 
   bool TakeHints(const Out& out, const v1::MapRunReply& reply);
   void Perform(SteadyTime now, Number number, MapMachine::Output output, std::uint8_t level);
+  void Finish(Number number, v1::MapCallResponse result);
+  void Abort(SteadyTime now, Number number, const Status& why);
+  // If most calls wait for shards that have served none for seconds, ends the newest of them.
+  bool EvictBlocked(SteadyTime now);
 
   const MapsOptions options_;
   Host& host_;

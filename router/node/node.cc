@@ -33,7 +33,7 @@ Node::Node(Env env, Options options)
     : env_(env),
       options_(std::move(options)),
       health_(options_.health),
-      calls_(options_.calls, *this, counters_),
+      calls_(options_.calls, *this, *options_.clients, counters_),
       maps_(options_.maps, *this),
       self_(std::make_shared<Node*>(this)) {
   housekeeping_ = now() + kHousekeeping;
@@ -87,6 +87,25 @@ void Node::OnDisconnect(const NodeName& peer) {
   Settle();
 }
 
+void Node::OnStall() {
+  const Status why = Unavailable(
+      Reason::kOutcomeUnknown,
+      "the router was paused and has dropped its writes in flight: retry with the same request ID");
+  calls_.DropWrites(now(), why);
+  maps_.DropWrites(now(), why);
+  Settle();
+}
+
+void Node::NoteRejection(std::string_view limit) {
+  rejecting_until_[std::string(limit)] = now() + options_.alerts.rejected;
+}
+
+std::string Node::ShardName(ShardUid shard) const {
+  if (!shard) return "(unknown)";
+  const Shard* known = directory_->Find(shard);
+  return known == nullptr ? ToHex(shard.value()) : known->name;
+}
+
 void Node::LosePeer(const NodeName& peer, Loss why) {
   calls_.OnPeerLost(now(), peer, why);
   maps_.OnPeerLost(now(), peer, why, ownership_->table().level());
@@ -102,12 +121,14 @@ void Node::Dispatch(const NodeName& from, v1::NodeMessage message) {
   if (!directory_) return;
   switch (message.body_case()) {
     case v1::NodeMessage::kReplyFrame:
+      health_.OnReplies(from);
       return calls_.OnReplies(now(), from, message.reply_frame());
     case v1::NodeMessage::kFeed:
       return OnFeed(from, std::move(*message.mutable_feed()));
     case v1::NodeMessage::kPong:
       return OnPong(from, message.pong());
     case v1::NodeMessage::kMapRunReply:
+      health_.OnReplies(from);
       return maps_.OnReply(now(), from, message.map_run_reply(), ownership_->table().level());
     case v1::NodeMessage::kTopology:
       // Asked for by this node; what it cannot use raises an alert there.
@@ -215,6 +236,7 @@ void Node::OnTimer() {
 
 void Node::Housekeep() {
   housekeeping_ = now() + kHousekeeping;
+  std::erase_if(rejecting_until_, [this](const auto& limit) { return now() >= limit.second; });
   if (!ownership_) return;
   for (ShardUid shard : ownership_->TakeQuestions(now())) {
     if (const auto it = feeds_.find(shard); it != feeds_.end()) {
@@ -302,6 +324,7 @@ void Node::TakeHealth(Health::Output output) {
     for (const auto& [replica, ping] : pings) {
       v1::NodeMessage message;
       *message.mutable_ping() = ping;
+      message.mutable_ping()->set_wall_time_millis(UnixMillis(env_.clock.WallNow()));
       if (Send(replica, std::move(message)) != SendResult::kUnknown) continue;
       for (NodeName& name : health_.OnUnreachable(now(), replica).down) {
         output.down.push_back(std::move(name));
@@ -347,8 +370,7 @@ void Node::OnFeed(const NodeName& from, v1::FeedMessage message) {
     invalid_feeds_.erase(shard);
     return;
   }
-  const Shard* known = directory_->Find(shard);
-  invalid_feeds_[shard] = "shard " + (known == nullptr ? ToHex(shard.value()) : known->name) +
+  invalid_feeds_[shard] = "shard " + ShardName(shard) +
                           " reported buckets that are invalid for this collection: " + s.message();
   TakeFeed(shard, feed, feed.OnUnusable(now(), env_.random));
 }

@@ -46,6 +46,7 @@ struct Options {
   std::string version;                   // of the program, for Info
   DeploymentId deployment;               // for Info
   std::string metrics_address;           // for Info
+  std::shared_ptr<Clients> clients = std::make_shared<Clients>();
   FeedOptions feed;
   HealthOptions health;
   CallsOptions calls;
@@ -68,6 +69,11 @@ class Node final : private Host {
   // The connection over which this node speaks to `peer` has ended, and everything that came over
   // it was given to OnMessage: what it has not answered it will not.
   void OnDisconnect(const NodeName& peer);
+  // The process stood still, so the clients may have retried their writes elsewhere long ago. Ends
+  // all writes with OUTCOME_UNKNOWN.
+  void OnStall();
+  // Raises WRITES_REJECTED for a limit. It may be called while the node sends a message.
+  void NoteRejection(std::string_view limit) override;
 
   // Refuses new calls with ROUTER_IS_DISABLED; `done` runs once those under way have finished, at
   // the latest after `grace`. Once only.
@@ -99,6 +105,7 @@ class Node final : private Host {
   void AskTopology() override;
   void NoteSilence(const NodeName& replica) override;
   void NoteUnreachable(const NodeName& replica) override;
+  std::string ShardName(ShardUid shard) const override;
   void ScheduleFlush() override;
   SendResult SendMapRun(const NodeName& replica, const v1::MapRun& run) override;
   Random& random() override { return env_.random; }
@@ -159,6 +166,7 @@ class Node final : private Host {
   Maps maps_;
   Syncs syncs_;
   Troubles troubles_;
+  std::map<std::string, SteadyTime> rejecting_until_;  // by the name of the limit
   std::uint64_t turn_ = 0;                         // of balanced reads that have none of their own
   std::map<NodeName, v1::ClientReplies> replies_;  // of this turn, to calls that came in frames
 

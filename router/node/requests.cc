@@ -141,6 +141,7 @@ void Node::OnRequest(const NodeName& client, v1::ClientRequest request) {
       for (const auto& [uid, shard] : directory_->shards()) AskReplicas(uid);
       return;
     }
+    NoteRejection("waiting Sync calls");
   } else {
     status = Serve(request, &response);
   }
@@ -306,6 +307,9 @@ void Node::FillShards(google::protobuf::RepeatedPtrField<v1::ShardRoute>* out) c
 RouterFacts Node::Facts() const {
   RouterFacts facts;
   facts.invalid_config = invalid_topology_;
+  for (const auto& [limit, until] : rejecting_until_) {
+    if (now() < until) facts.rejecting.push_back(limit);
+  }
   if (!directory_) return facts;
   facts.loaded = true;
   const SteadyTime time = now();
@@ -322,12 +326,8 @@ RouterFacts Node::Facts() const {
   for (const auto& [bucket, shard] : ownership_->claims().Doubled(time)) {
     if (facts.doubled.size() == kListedBuckets) break;
     const auto owner = ownership_->table().At(bucket);
-    const auto name = [this](ShardUid uid) {
-      const Shard* known = directory_->Find(uid);
-      return known == nullptr ? ToHex(uid.value()) : known->name;
-    };
     facts.doubled.push_back(ToString(BucketId{ownership_->table().level(), bucket}) + ": " +
-                            name(shard) + (owner ? " and " + name(owner->shard) : ""));
+                            ShardName(shard) + (owner ? " and " + ShardName(owner->shard) : ""));
   }
   facts.quarantined = troubles_.List(Reason::kQuarantined, Duration::zero(), time);
   facts.stuck = troubles_.List(Reason::kTransferIsInProgress, options_.stuck_after, time);

@@ -1,10 +1,16 @@
 find_package(gRPC CONFIG REQUIRED)
 
 etalon_library(
+  NAME call_stream
+  SOURCES call_stream.cc
+  HEADERS call_stream.h endpoint_clients.h
+  DEPS common env rpc)
+
+etalon_library(
   NAME router_service
   SOURCES client_stream.cc router_service.cc
   HEADERS client_stream.h router_service.h
-  DEPS common env wire services rpc security_access
+  DEPS call_stream common env wire services rpc security_access
   TESTS router_service_test.cc
   TEST_DEPS rpc_client rpc_testing)
 
@@ -20,6 +26,6 @@ etalon_library(
   NAME store_service
   SOURCES api_status.cc batch_stream.cc paged_call.cc store_service.cc
   HEADERS api_status.h batch_stream.h paged_call.h store_service.h
-  DEPS api_mapping common env router_pagers rpc security_access wire
+  DEPS api_mapping call_stream common env router_pagers rpc security_access wire
   TESTS store_service_test.cc
   TEST_DEPS api_services rpc_testing)

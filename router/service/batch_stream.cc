@@ -39,25 +39,27 @@ std::uint64_t IdOfMalformed(std::string_view request) {
 }  // namespace
 
 void BatchStream::Start(std::shared_ptr<rpc::Endpoint> endpoint, std::unique_ptr<Incoming> call,
-                        Duration max_age) {
-  const auto stream = std::make_shared<BatchStream>(std::move(endpoint), std::move(call));
+                        std::shared_ptr<ReplyReserve> reserve, Duration max_age) {
+  const auto stream =
+      std::make_shared<BatchStream>(std::move(endpoint), std::move(call), std::move(reserve));
   if (max_age > Duration::zero()) {
     stream->Hold();
     stream->age_alarm_.Set(stream->queue(), std::chrono::system_clock::now() + max_age,
                            stream->aged_.tag());
   }
-  stream->Begin();
+  stream->BeginForWrites();
 }
 
-BatchStream::BatchStream(std::shared_ptr<rpc::Endpoint> endpoint, std::unique_ptr<Incoming> call)
-    : ServerStream(std::move(endpoint), std::move(call), NodeName(), Lane::kControl) {}
+BatchStream::BatchStream(std::shared_ptr<rpc::Endpoint> endpoint, std::unique_ptr<Incoming> call,
+                         std::shared_ptr<ReplyReserve> reserve)
+    : CallStream(std::move(endpoint), std::move(call), std::move(reserve)) {}
 
 void BatchStream::OnMaxAge(bool reached) {
   if (reached) BeginClose();
   Release();
 }
 
-grpc::Status BatchStream::FinishingLocked(const Status& why) {
+grpc::Status BatchStream::FinalStatusLocked(const Status& why) {
   age_alarm_.Cancel();
   return ToApiStatus(why, context());
 }
@@ -112,6 +114,7 @@ Status BatchStream::AdmitLocked(api::v1::Request* request, std::optional<std::ui
     slots_[free_slots_.back()] = slot;
     free_slots_.pop_back();
   }
+  ++unanswered_;
   unanswered_bytes_ += scratch_.size();
   calls->Add(scratch_);
   return OkStatus();
@@ -157,10 +160,11 @@ void BatchStream::OnReplyLocked(std::string_view reply) {
   }
   const Slot slot = slots_.at(index);
   free_slots_.push_back(index);
-  // Small requests can have large results. Dropping some of them keeps the queue within its bound,
-  // where an overflow would end the stream for all calls.
-  if (result.size() > kSmallResultBytes && !outbox_.empty() &&
-      outbox_.bytes() + result.size() > limits_.reply_queue / 4 * 3) {
+  --unanswered_;
+  // The node paces reads, so this is the last resort. An overflow would end the stream for all
+  // calls.
+  if (result.size() > kSmallResultBytes && !MakeSpaceLocked(result.size())) {
+    NoteUnreadLimit();
     const std::string why = "the result was dropped because too many responses are unread";
     status = slot.may_write
                  ? Unavailable(Reason::kOutcomeUnknown, why + ": retry with the same request ID")
@@ -171,16 +175,7 @@ void BatchStream::OnReplyLocked(std::string_view reply) {
 
 void BatchStream::RespondLocked(const Slot& slot, const Status& status, std::string_view result) {
   EncodeApiResponse(slot.id, slot.kind, status, result, &scratch_);
-  if (EnqueueLocked(scratch_) == SendResult::kFull && !closed_) {
-    // The client must not wait for a response that is lost.
-    ++counters_.streams_cut;
-    EndLocked(ResourceExhausted("the stream has too many unread responses: send less at once"));
-  }
-}
-
-bool BatchStream::BusyLocked() const {
-  return unanswered() >= limits_.client_calls || unanswered_bytes_ >= limits_.client_bytes ||
-         outbox_.bytes() >= limits_.reply_queue / 2;
+  RespondOrEndLocked(scratch_);
 }
 
 }  // namespace etalon::router

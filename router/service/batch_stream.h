@@ -14,20 +14,21 @@
 
 #include "common/time.h"
 #include "etalon/api/v1/store.pb.h"
-#include "rpc/server_stream.h"
+#include "router/service/call_stream.h"
 
 namespace etalon::router {
 
-// An invalid or denied request fails alone. The flow control is that of ClientStream: the stream is
-// not read while too many calls or bytes are unanswered, or while the client does not read the
-// responses.
-class BatchStream final : public rpc::ServerStream {
+// An invalid or denied request fails alone.
+class BatchStream final : public CallStream {
  public:
   // At `max_age`, unless it is zero, the client is asked to replace the stream.
   static void Start(std::shared_ptr<rpc::Endpoint> endpoint, std::unique_ptr<Incoming> call,
-                    Duration max_age);
+                    std::shared_ptr<ReplyReserve> reserve, Duration max_age);
   // For Start.
-  BatchStream(std::shared_ptr<rpc::Endpoint> endpoint, std::unique_ptr<Incoming> call);
+  BatchStream(std::shared_ptr<rpc::Endpoint> endpoint, std::unique_ptr<Incoming> call,
+              std::shared_ptr<ReplyReserve> reserve);
+
+  bool Retries() const override { return true; }
 
  private:
   // A call in flight. The node knows it by its index, because a client's IDs may repeat.
@@ -39,9 +40,7 @@ class BatchStream final : public rpc::ServerStream {
 
   rpc::Frame ForNode(rpc::Frame requests) override;
   SendResult AnswerLocked(std::string_view message) override;
-  bool BusyLocked() const override;
-  bool QuietLocked() const override { return unanswered() == 0 && ServerStream::QuietLocked(); }
-  grpc::Status FinishingLocked(const Status& why) override;
+  grpc::Status FinalStatusLocked(const Status& why) override;
 
   // Gives `request` a slot and adds it to `calls`. `millis_left` is that of the stream.
   Status AdmitLocked(api::v1::Request* request, std::optional<std::uint32_t> millis_left,
@@ -49,11 +48,9 @@ class BatchStream final : public rpc::ServerStream {
   void OnReplyLocked(std::string_view reply);
   void RespondLocked(const Slot& slot, const Status& status, std::string_view result);
   void OnMaxAge(bool reached);
-  std::size_t unanswered() const { return slots_.size() - free_slots_.size(); }
 
   std::vector<Slot> slots_;
   std::vector<std::size_t> free_slots_;
-  std::size_t unanswered_bytes_ = 0;
   std::string scratch_;  // One serialized call or response.
   grpc::Alarm age_alarm_;
   rpc::Tag<BatchStream, &BatchStream::OnMaxAge> aged_{this};

@@ -1,5 +1,6 @@
 #include "router/service/client_stream.h"
 
+#include <mutex>
 #include <string>
 #include <utility>
 
@@ -8,6 +9,7 @@
 #include "proto/elements.h"
 #include "proto/replies.h"
 #include "proto/wire.h"
+#include "rpc/status_mapping.h"
 #include "security/access.h"
 
 namespace etalon::router {
@@ -25,8 +27,8 @@ std::string TooLarge(std::string_view bytes) {
 }  // namespace
 
 ClientStream::ClientStream(std::shared_ptr<rpc::Endpoint> endpoint, std::unique_ptr<Incoming> call,
-                           CollectionId collection)
-    : ServerStream(std::move(endpoint), std::move(call), NodeName(), Lane::kControl),
+                           CollectionId collection, std::shared_ptr<ReplyReserve> reserve)
+    : CallStream(std::move(endpoint), std::move(call), std::move(reserve)),
       collection_(collection) {}
 
 rpc::Frame ClientStream::ForNode(rpc::Frame calls) {
@@ -57,12 +59,8 @@ rpc::Frame ClientStream::AuthorizeLocked(const rpc::Frame& calls) {
       EndLocked(decision.status());
     } else if (decision->status.ok()) {
       allowed.Add(decision->replacement.empty() ? call : decision->replacement);
-    } else if (EnqueueLocked(EncodeReply(decision->id, decision->status, {})) ==
-                   SendResult::kFull &&
-               !closed_) {
-      // The client must not wait for a reply that is lost.
-      ++counters_.streams_cut;
-      EndLocked(ResourceExhausted("the stream has too many unread replies: send less at once"));
+    } else {
+      RespondOrEndLocked(EncodeReply(decision->id, decision->status, {}));
     }
   });
   if (closed_) return {};
@@ -83,19 +81,25 @@ SendResult ClientStream::AnswerLocked(std::string_view bytes) {
     return SendResult::kQueued;
   }
   unanswered_bytes_ -= replies.call_bytes();
-  SendResult result = SendResult::kQueued;
   ForEachElement(replies.frame(), v1::ClientReplyFrame::kRepliesFieldNumber,
                  [&](std::string_view reply) {
                    --unanswered_;
-                   const bool fits = reply.size() + rpc::kFrameOverhead <= limits_.message;
-                   result = fits ? EnqueueLocked(reply) : EnqueueLocked(TooLarge(reply));
+                   if (reply.size() + rpc::kFrameOverhead > limits_.message) {
+                     return RespondOrEndLocked(TooLarge(reply));
+                   }
+                   MakeSpaceLocked(reply.size());
+                   RespondOrEndLocked(reply);
                  });
-  return result;
+  return closed_ ? SendResult::kUnknown : SendResult::kQueued;
 }
 
-bool ClientStream::BusyLocked() const {
-  return unanswered_ >= limits_.client_calls || unanswered_bytes_ >= limits_.client_bytes ||
-         outbox_.bytes() >= limits_.reply_queue / 2;
+void ClientStream::OnReadsHeld(std::size_t expected_bytes) {
+  std::lock_guard lock(mutex_);
+  if (IsStuckLocked() && outbox_.bytes() + expected_bytes > limits_.reply_queue) EndUnreadLocked();
+}
+
+grpc::Status ClientStream::FinalStatusLocked(const Status& why) {
+  return rpc::ToGrpc(why, context());
 }
 
 }  // namespace etalon::router

@@ -23,6 +23,10 @@ constexpr std::chrono::milliseconds kPagedCallTick{500};
 constexpr Duration kStallWhileStopping = std::chrono::seconds(1);
 // The node finishes a request even if its call is cancelled, so a long deadline is not passed on.
 constexpr std::uint32_t kMaxPageMillis = 60'000;
+// Longer than an election.
+constexpr Duration kParkedWithMemory = std::chrono::seconds(5);
+
+constexpr char kPagedMemoryLimit[] = "the memory of scans, map calls and batch reads";
 
 SteadyTime SteadyNow() { return SteadyTime(std::chrono::steady_clock::now().time_since_epoch()); }
 
@@ -53,6 +57,7 @@ void PagedCall::OnReadDone(bool ok) {
 
 Status PagedCall::Admit() {
   if (method_->calls >= method_->max_calls) {
+    endpoint_->NoteRejection("concurrent calls of " + context().method());
     return ResourceExhausted("too many calls of this method are in progress: back off");
   }
   request_bytes_ = buffer_.Length();
@@ -76,6 +81,7 @@ Status PagedCall::CheckGrowth() {
   CountBytes();
   const PagedMemory& memory = *method_->memory;
   if (counted_bytes_ <= before || memory.bytes <= memory.max_bytes) return OkStatus();
+  endpoint_->NoteRejection(kPagedMemoryLimit);
   return ResourceExhausted("scans, map calls and batch reads hold too much memory: back off");
 }
 
@@ -102,6 +108,10 @@ void PagedCall::SendRequests() {
   std::vector<v1::ClientRequest> requests = pager_->TakeRequests(SteadyNow());
   if (requests.empty()) return;
   if (timeout == 0) return End(DeadlineExceeded("the deadline passed before the call finished"));
+  if (!writes_ && requests.front().map_call().write()) {
+    if (CloseConnectionIfStale(*endpoint_)) return End(rpc::DroppedAfterStall());
+    writes_ = true;
+  }
   rpc::Frame frame;
   v1::NodeMessage message;
   for (v1::ClientRequest& request : requests) {
@@ -121,7 +131,37 @@ void PagedCall::SendRequests() {
     message.set_client_request(request.SerializeAsString());
     frame.Add(message.SerializeAsString());
   }
+  if (writes_) return endpoint_->DeliverWrites(address_, Lane::kControl, std::move(frame), [] {});
   endpoint_->Deliver(address_, Lane::kControl, std::move(frame), [] {});
+}
+
+void PagedCall::OnStall() {
+  if (writes_) End(rpc::DroppedAfterStall());
+}
+
+void PagedCall::SetParked(std::size_t calls, std::size_t, std::string_view shard) {
+  if (end_ || parked_since_.has_value() == (calls != 0)) return;
+  if (calls == 0) {
+    parked_since_.reset();
+    ++method_->calls;
+  } else {
+    parked_since_ = SteadyNow();
+    parked_for_ = shard;
+    --method_->calls;
+  }
+}
+
+void PagedCall::YieldMemoryIfParked(SteadyTime now) {
+  const PagedMemory& memory = *method_->memory;
+  if (!parked_since_ || now - *parked_since_ < kParkedWithMemory ||
+      memory.bytes <= memory.max_bytes / 2) {
+    return;
+  }
+  endpoint_->NoteRejection(kPagedMemoryLimit);
+  pager_->Abort(ResourceExhausted("calls that wait for shard " + parked_for_ +
+                                  " hold too much memory: back off"));
+  CountBytes();
+  Pump();
 }
 
 std::uint32_t PagedCall::TimeoutMillis() {
@@ -172,6 +212,8 @@ void PagedCall::BeginClose() {
 }
 
 void PagedCall::OnWriteDone(bool ok) {
+  // The message has only reached the socket, where many small ones can add up.
+  if (ok) AllowTimeToRead(buffer_.Length());
   writing_since_.reset();
   buffer_.Clear();
   CountBytes();
@@ -196,6 +238,7 @@ void PagedCall::OnTick(bool fired) {
                     : Unavailable(Reason::kNone, "the responses were not read: resume the call"));
     } else {
       ArmTick();
+      YieldMemoryIfParked(now);
     }
   }
   Release();
@@ -209,7 +252,7 @@ void PagedCall::End(const Status& why) {
   pager_.reset();
   CountBytes();
   alarm_.Cancel();
-  if (!address_.empty()) --method_->calls;
+  if (!address_.empty() && !parked_since_) --method_->calls;
   if (!writing_since_) return Finish(ToApiStatus(why, context()));
   // A status in the ordinary way would wait behind the message. OnWriteDone finishes the call.
   grpc_call_cancel_with_status(context().c_call(), static_cast<grpc_status_code>(why.code()),

@@ -10,6 +10,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "common/time.h"
@@ -34,7 +35,7 @@ struct PagedMethod {
   std::size_t max_calls = 0;  // Further calls fail with OVERLOADED.
   // A call ends with UNAVAILABLE when its client does not take a message for this long.
   Duration max_stall = Duration::zero();
-  std::size_t calls = 0;  // In progress.
+  std::size_t calls = 0;  // In progress and not parked.
   std::shared_ptr<PagedMemory> memory;
 };
 
@@ -50,6 +51,8 @@ class PagedCall final : public rpc::ServerCall,
 
   SendResult Push(std::string_view message) override;
   void BeginClose() override;
+  void OnStall() override;
+  void SetParked(std::size_t calls, std::size_t bytes, std::string_view shard) override;
 
  private:
   void OnReadDone(bool ok) override;
@@ -70,6 +73,8 @@ class PagedCall final : public rpc::ServerCall,
   void OnResponse(v1::ClientResponse response);
   // For the next request to the node. Zero when the call's deadline has passed.
   std::uint32_t TimeoutMillis();
+  // Keeps calls that wait for an unresponsive shard to half of PagedMemory.
+  void YieldMemoryIfParked(SteadyTime now);
   void ArmTick();
   void OnTick(bool fired);
   // Ends the call without waiting for the client to take the message being written.
@@ -86,6 +91,9 @@ class PagedCall final : public rpc::ServerCall,
   std::size_t counted_bytes_ = 0;  // This call's share of PagedMemory.
   std::optional<SteadyTime> writing_since_;
   std::optional<Status> end_;
+  std::optional<SteadyTime> parked_since_;
+  std::string parked_for_;  // The name of a shard.
+  bool writes_ = false;     // A request that writes has gone to the node.
   bool pump_due_ = false;
   bool stopping_ = false;
   grpc::Alarm alarm_;

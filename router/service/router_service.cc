@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "proto/functions.h"
 #include "proto/wire.h"
 #include "router/service/client_stream.h"
 #include "rpc/unary.h"
@@ -31,6 +32,14 @@ milliseconds LimitOf(const grpc::ServerContextBase& context, v1::ClientRequest* 
   if (request->has_map_call()) return Limit(context, request->mutable_map_call());
   if (request->has_sync()) return Limit(context, request->mutable_sync());
   return rpc::TimeLeft(context);
+}
+
+rpc::QuestionKind KindOfRequest(const v1::ClientRequest& request) {
+  if (request.has_info()) return rpc::QuestionKind::kStatus;
+  const v1::ClientCall& call = request.call();
+  const bool may_write = request.has_call() ? call.mode() == v1::MODE_RW && !IsRead(call.function())
+                                            : request.map_call().write();
+  return may_write ? rpc::QuestionKind::kWrite : rpc::QuestionKind::kOther;
 }
 
 // What the RPC itself ends with: a failure goes into the response where that has a place for it.
@@ -80,7 +89,8 @@ void RouterService::Add(rpc::Methods* methods, const char* name,
             std::move(message), timeout,
             [read](const Result<v1::NodeMessage>& reply, Response* response) {
               return StatusOfRpc(read(reply, response), response);
-            }};
+            },
+            KindOfRequest(call)};
       });
 }
 
@@ -89,7 +99,8 @@ void RouterService::AddTo(rpc::Methods* methods) {
   using Answer = v1::ClientResponse;
   methods->Add(std::string(kService) + "Pipe",
                [this](std::unique_ptr<rpc::ServerCall::Incoming> call) {
-                 std::make_shared<ClientStream>(endpoint_, std::move(call), collection_)->Begin();
+                 std::make_shared<ClientStream>(endpoint_, std::move(call), collection_, reserve_)
+                     ->BeginForWrites();
                });
   Add(methods, "Call", &Ask::mutable_call, Answer::kCall, &Answer::mutable_call);
   Add(methods, "MapCall", &Ask::mutable_map_call, Answer::kMapCall, &Answer::mutable_map_call);

@@ -10,6 +10,8 @@
 
 namespace etalon::router {
 
+struct ReplyReserve;
+
 // Every unary method of Router is a client_request to the node and its client_reply back; Pipe
 // carries many calls at once (client_stream.h). A caller's deadline shortens the time-out that the
 // request names; at the deadline (10 s without one) the caller is answered whatever the node does.
@@ -17,8 +19,9 @@ namespace etalon::router {
 // grants that it needs fails with a gRPC status.
 class RouterService final : public rpc::Service {
  public:
-  RouterService(std::shared_ptr<rpc::Endpoint> endpoint, CollectionId collection)
-      : endpoint_(std::move(endpoint)), collection_(collection) {}
+  RouterService(std::shared_ptr<rpc::Endpoint> endpoint, CollectionId collection,
+                std::shared_ptr<ReplyReserve> reserve = nullptr)
+      : endpoint_(std::move(endpoint)), collection_(collection), reserve_(std::move(reserve)) {}
   void AddTo(rpc::Methods* methods) override;
 
  private:
@@ -30,6 +33,7 @@ class RouterService final : public rpc::Service {
 
   const std::shared_ptr<rpc::Endpoint> endpoint_;
   const CollectionId collection_;
+  const std::shared_ptr<ReplyReserve> reserve_;
 };
 
 }  // namespace etalon::router

@@ -56,7 +56,8 @@ Result<rpc::Question<Response>> AskNode(const grpc::ServerContextBase& context,
       std::move(message), std::chrono::milliseconds(millis) + kBackstop,
       [may_write = MayWrite(request)](const Result<v1::NodeMessage>& reply, Response* response) {
         return ReadNodeReply(reply, may_write, response);
-      }};
+      },
+      MayWrite(request) ? rpc::QuestionKind::kWrite : rpc::QuestionKind::kOther};
 }
 
 // Adds a unary method that equals one call of a Batch stream, the one in `field`.
@@ -120,7 +121,8 @@ void StoreService::AddTo(rpc::Methods* methods) {
   methods->Add(StoreMethod("Batch"), [this](std::unique_ptr<rpc::ServerCall::Incoming> call) {
     // The jitter keeps streams that began together from being replaced together.
     const Duration age = options_.max_stream_age;
-    BatchStream::Start(endpoint_, std::move(call), random_.Between(age - age / 10, age + age / 10));
+    BatchStream::Start(endpoint_, std::move(call), options_.reply_reserve,
+                       random_.Between(age - age / 10, age + age / 10));
   });
 }
 

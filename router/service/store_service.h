@@ -12,6 +12,8 @@
 
 namespace etalon::router {
 
+struct ReplyReserve;
+
 struct StoreServiceOptions {
   // A Batch stream gets `closing` within 10 % of this age. Zero means never.
   Duration max_stream_age = Duration::zero();
@@ -21,6 +23,7 @@ struct StoreServiceOptions {
   Duration max_stall = std::chrono::minutes(5);
   // What all such calls may hold together.
   std::size_t max_paged_bytes = std::size_t{256} << 20;
+  std::shared_ptr<ReplyReserve> reply_reserve = nullptr;
 };
 
 class StoreService final : public rpc::Service {

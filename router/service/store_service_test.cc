@@ -15,8 +15,10 @@
 #include "etalon/v1/peer.pb.h"
 #include "proto/elements.h"
 #include "proto/wire.h"
+#include "router/service/call_stream.h"
 #include "rpc/channel.h"
 #include "rpc/server.h"
+#include "rpc/testing/pipe_service.h"
 #include "rpc/testing/process.h"
 
 namespace etalon::router {
@@ -32,6 +34,17 @@ using ::testing::HasSubstr;
 
 constexpr std::size_t kLargeResult = std::size_t{1} << 20;
 
+// Only its wall time moves, as when a machine is suspended. Its timers never fire, so a stall is
+// noticed by the reader or not at all.
+struct SuspendedClock : Clock {
+  SteadyTime Now() const override { return start; }
+  UnixTime WallNow() const override { return wall; }
+  void Suspend() { wall += std::chrono::minutes(1); }
+
+  SteadyTime start = PosixClock().Now() + std::chrono::hours(1);
+  UnixTime wall;
+};
+
 // Serves Store with a node that decides by the sharding key:
 //   "hold"   answers after Release
 //   "fail"   FUNCTION_FAILED with a very long message and code
@@ -40,7 +53,9 @@ constexpr std::size_t kLargeResult = std::size_t{1} << 20;
 class StoreServiceTest : public ::testing::Test {
  protected:
   void Start(const StoreServiceOptions& options = {}, const rpc::Limits& limits = {}) {
-    process_ = std::make_unique<Process>("router-0", "", limits);
+    process_ = std::make_unique<Process>("router-0", rpc::GrpcTransport::kStoragePipe, limits);
+    process_->endpoint()->SetRejectionWatcher(
+        [this](auto limit) { rejections_.emplace_back(limit); });
     process_->on_message = [this](const Process::Message& message) { OnMessage(message); };
     service_ = std::make_unique<StoreService>(process_->endpoint(), Random(1), options);
     auto server =
@@ -128,6 +143,26 @@ class StoreServiceTest : public ::testing::Test {
     return stream->Finish();
   }
 
+  void WatchForStalls() {
+    process_->OnCore([this] {
+      process_->endpoint()->WatchForStalls(clock_, [this] {
+        server_->MarkConnectionsStale();
+        process_->net().DropQueued();
+      });
+    });
+  }
+  // Tells the sender of the latest held call that so many of its calls are parked.
+  void Park(std::size_t count) {
+    process_->OnCore(
+        [&] { process_->endpoint()->Find(held_.back().first)->SetParked(count, 0, "s0"); });
+  }
+  std::vector<std::string> rejections() {
+    std::vector<std::string> copy;
+    process_->OnCore([&] { copy = rejections_; });
+    return copy;
+  }
+
+  SuspendedClock clock_;  // Used on the loop.
   std::unique_ptr<Process> process_;
   std::unique_ptr<rpc::Server> server_;
   std::string address_;
@@ -201,6 +236,7 @@ class StoreServiceTest : public ::testing::Test {
   }
 
   std::unique_ptr<StoreService> service_;
+  std::vector<std::string> rejections_;                 // Used on the loop.
   std::vector<v1::ClientCall> calls_;                   // Used on the loop.
   std::vector<std::pair<NodeName, std::string>> held_;  // Used on the loop.
 };
@@ -328,6 +364,93 @@ TEST_F(StoreServiceTest, ABatchStreamIsNotReadWhileTooManyCallsAreUnanswered) {
     EXPECT_EQ(calls().size(), expected + puts);
     Release();
   }
+}
+
+TEST_F(StoreServiceTest, UnexpectedlyLargeResultsBorrowFromTheReserve) {
+  const auto reserve = std::make_shared<ReplyReserve>(ReplyReserve{8 * kLargeResult});
+  Start({.reply_reserve = reserve}, {.reply_queue = 4 * kLargeResult});
+  BatchRequest batch;
+  for (std::uint64_t id = 0; id < 11; ++id) AddGet(&batch, id, "large");
+  const auto responses = RunBatch(batch.SerializeAsString());
+  ASSERT_EQ(responses.size(), 11u);
+  for (const auto& [id, response] : responses) EXPECT_EQ(response.has_error(), id == 10) << id;
+  EXPECT_THAT(rejections(), ::testing::ElementsAre(HasSubstr("unread responses")));
+  process_->OnCore([&] { EXPECT_EQ(reserve->free_bytes, 8 * kLargeResult); });
+}
+
+TEST_F(StoreServiceTest, ParkedCallsFreeTheirPlaces) {
+  Start({.max_paged_calls = 1}, {.client_calls = 1, .unary_calls = 1});
+  auto unary = std::async(std::launch::async, [&] { return Put("hold"); });
+  ASSERT_TRUE(Eventually([&] { return calls().size() == 1; }));
+  EXPECT_FALSE(Put("a").ok());
+  Park(1);
+  EXPECT_TRUE(Put("a").ok());
+
+  const auto scan = OpenScan("hold");
+  ASSERT_TRUE(Eventually([&] { return calls().size() == 3; }));
+  Park(1);
+  EXPECT_TRUE(OpenScan("a")->Finish().ok());
+  Park(0);
+  EXPECT_FALSE(OpenScan("a")->Finish().ok());
+  EXPECT_THAT(rejections(), ::testing::ElementsAre(HasSubstr("unary"), HasSubstr("Scan")));
+
+  RawClient stream(address_, "/etalon.api.v1.Store/Batch");
+  BatchRequest batch;
+  AddGet(&batch, 1, "hold");
+  for (std::size_t sent = 1; sent <= 3; ++sent) {
+    ASSERT_TRUE(stream.Write(batch.SerializeAsString()));
+    ASSERT_TRUE(Eventually([&] { return calls().size() == 4 + sent; }));
+    Park(sent);
+  }
+  Release();
+  EXPECT_TRUE(unary.get().ok());
+}
+
+TEST_F(StoreServiceTest, AfterAStallAnOldConnectionServesReadsButNoWrites) {
+  Start();
+  WatchForStalls();
+  for (const bool map : {false, true}) {
+    ASSERT_TRUE(Eventually([&] { return Put("a").ok(); }));
+    process_->OnCore([this] { clock_.Suspend(); });
+    EXPECT_TRUE(BatchGet({"a"}).ok());
+    EXPECT_EQ((map ? WriteMap(7) : Put("late")).error_code(), grpc::StatusCode::UNAVAILABLE);
+  }
+  for (const v1::ClientCall& call : calls()) EXPECT_NE(call.target().string_key(), "late");
+}
+
+TEST_F(StoreServiceTest, AFrameThatWasReadBeforeAStallIsNoticedIsDropped) {
+  Start();
+  WatchForStalls();
+  RawClient stream(address_, "/etalon.api.v1.Store/Batch");
+  ASSERT_TRUE(stream.AwaitAccepted());
+  process_->OnCore([this] { clock_.Suspend(); });
+  BatchRequest batch;
+  *batch.add_requests()->mutable_put() = For<api::v1::WriteRequest>("late");
+  stream.Write(batch.SerializeAsString());
+  EXPECT_EQ(stream.Finish().error_code(), grpc::StatusCode::UNAVAILABLE);
+  EXPECT_TRUE(calls().empty());
+}
+
+TEST_F(StoreServiceTest, AStallDropsTheFramesThatAreQueuedForAStorage) {
+  Start();
+  WatchForStalls();
+  Process storage("storage");
+  rpc::testing::PipeService pipe(storage.endpoint());
+  auto server = rpc::Server::Start({.listen = "127.0.0.1:0", .health_listen = "", .limits = {}},
+                                   storage.endpoint()->loop(), {&pipe});
+  ASSERT_TRUE(server.ok());
+  process_->SetAddress("storage", rpc::testing::Local((*server)->port()));
+  process_->Send("storage", Lane::kControl, "before");
+  storage.Wait(1);
+  process_->OnCore([this] {
+    process_->net().Send("storage", Lane::kControl, "late");
+    clock_.Suspend();
+  });
+  process_->OnCore([this] { EXPECT_EQ(process_->endpoint()->PollStalls(), 1u); });
+  EXPECT_TRUE(Eventually(
+      [&] { return process_->Send("storage", Lane::kControl, "after") == SendResult::kQueued; }));
+  EXPECT_EQ(storage.Wait(2).back().bytes, "after");
+  (*server)->Stop(Duration::zero());
 }
 
 TEST_F(StoreServiceTest, AnOldBatchStreamIsAskedToCloseAndDrains) {

@@ -87,6 +87,11 @@ void FakeReplica::Release() {
   for (auto& [to, message] : std::exchange(held_, {})) Send(to, std::move(message));
 }
 
+void FakeReplica::ReleaseOne() {
+  Send(held_.at(0).first, held_.at(0).second);
+  held_.erase(held_.begin());
+}
+
 void FakeReplica::Beat() {
   if (leads() && !mute) {
     v1::FeedMessage beat;

@@ -91,6 +91,7 @@ class FakeReplica {
   std::optional<v1::Topology> topology;
 
   void Release();                          // sends the replies that were held
+  void ReleaseOne();                       // sends their first frame
   void SendFeed(v1::FeedMessage message);  // to the subscribers, in the chain
   // As it is; for messages out of the chain.
   void SendRaw(v1::FeedMessage message);

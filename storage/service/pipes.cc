@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "proto/functions.h"
 #include "proto/wire.h"
 #include "rpc/server_stream.h"
 #include "security/access.h"
@@ -112,7 +113,7 @@ void StorageService::Pipe(std::unique_ptr<rpc::ServerCall::Incoming> call) const
   if (!lane)
     return stream->Refuse(InvalidArgument("the metadata etalon-lane must be control or bulk"));
   endpoint_->Log(LogLevel::kInfo, "router_connected", {{"router", router}, {"peer", peer}});
-  stream->Begin();
+  stream->BeginForWrites();
 }
 
 rpc::Question<v1::CallReply> StorageService::Call(const grpc::ServerContextBase& context,
@@ -125,12 +126,14 @@ rpc::Question<v1::CallReply> StorageService::Call(const grpc::ServerContextBase&
   v1::NodeMessage message;
   message.set_collection(collection_.value());
   message.set_call_frame(frame.SerializeAsString());
-  return {std::move(message), timeout, [id](Result<v1::NodeMessage> answer, v1::CallReply* reply) {
+  return {std::move(message), timeout,
+          [id](Result<v1::NodeMessage> answer, v1::CallReply* reply) {
             const Status status = ReadReply(answer, reply);
             reply->set_id(id);
             if (!status.ok()) *reply->mutable_status() = ToProto(status);
             return OkStatus();
-          }};
+          },
+          IsRead(call.function()) ? rpc::QuestionKind::kOther : rpc::QuestionKind::kWrite};
 }
 
 }  // namespace etalon::storage
