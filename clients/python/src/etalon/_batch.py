@@ -15,6 +15,26 @@ CALL_OVERHEAD_BYTES = 32  # At least what the id, the timeout and the framing ad
 MAX_ATTEMPT_SECONDS = 10.0
 
 
+class _Wakeup:
+    """A condition variable for one waiter, which costs less per frame than `threading.Condition`. Its callers hold `lock`."""
+
+    def __init__(self, lock: threading.Lock) -> None:
+        self._lock = lock
+        self._signal = threading.Lock()  # Unlocked while a notification is pending.
+
+    def notify(self) -> None:
+        if self._signal.locked():
+            self._signal.release()
+
+    def wait(self) -> None:
+        """May return without a notification."""
+        self._lock.release()
+        try:
+            self._signal.acquire()
+        finally:
+            self._lock.acquire()
+
+
 class BatchCall:
     """One attempt. Whoever removes it from the queue or from its stream may report its outcome."""
 
@@ -87,7 +107,7 @@ class BatchStream:
     """
 
     def __init__(self, queue: CallQueue, log_in: bool = False) -> None:
-        self.wakeup = threading.Condition(queue.lock)
+        self.wakeup = _Wakeup(queue.lock)
         self._queue = queue
         self._in_flight: dict[int, BatchCall] = {}
         self._last_id = 0
@@ -114,7 +134,8 @@ class BatchStream:
         yield pb.BatchRequest(requests=[pb.Request()] if self._logging_in else [])
         self._connected = True
         with self._queue.lock:
-            self.wakeup.wait_for(lambda: not (self._logging_in and self._sending))
+            while self._logging_in and self._sending:
+                self.wakeup.wait()
         while (calls := self._take()) is not None:
             frame = pb.BatchRequest()
             add = frame.requests.add
