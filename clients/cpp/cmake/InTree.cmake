@@ -5,7 +5,7 @@ find_package(OpenSSL REQUIRED)
 
 # All sources include gRPC's headers, so one translation unit is much cheaper than two.
 if(ETALON_BATCH GREATER 1)
-  set(ETALON_BATCH 16)
+  set(ETALON_BATCH 32)
 endif()
 
 etalon_library(
@@ -13,7 +13,8 @@ etalon_library(
   SOURCES ${client_sources}
   DEPS api_messages
   LIBS gRPC::grpc++ absl::base absl::synchronization OpenSSL::SSL
-  TESTS test/calls_test.cc test/cursors_test.cc test/fake_router.cc test/secret_test.cc
+  TESTS test/calls_test.cc test/cursors_test.cc test/fake_router.cc test/retry_test.cc test/router_health_test.cc
+        test/secret_test.cc
   TEST_DEPS api_services)
 # The linter reads copies of the sources, so it finds their neighbours only on the include path.
 target_include_directories(etalon_client PUBLIC include PRIVATE src)

@@ -34,7 +34,8 @@ if(NOT PROJECT_IS_TOP_LEVEL)
 endif()
 
 set(config_dir ${CMAKE_INSTALL_LIBDIR}/cmake/EtalonClient)
-write_basic_package_version_file(EtalonClientConfigVersion.cmake COMPATIBILITY SameMinorVersion)
+# A project that asks for an earlier version still compiles with this one.
+write_basic_package_version_file(EtalonClientConfigVersion.cmake COMPATIBILITY SameMajorVersion)
 install(TARGETS etalon_client EXPORT EtalonClientTargets)
 install(EXPORT EtalonClientTargets NAMESPACE etalon:: DESTINATION ${config_dir})
 install(FILES cmake/EtalonClientConfig.cmake ${PROJECT_BINARY_DIR}/EtalonClientConfigVersion.cmake

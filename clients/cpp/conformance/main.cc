@@ -25,6 +25,7 @@
 namespace {
 
 namespace api = etalon::api::v1;
+using etalon::client::Buckets;
 using etalon::client::CallOptions;
 using etalon::client::Client;
 using etalon::client::Error;
@@ -57,11 +58,12 @@ void Reply(const json& id, const google::protobuf::Message& response) {
 }
 
 void Reply(const json& id, const Error& error) {
-  const json object = {{"type", ErrorTypeName(error.type)},
-                       {"code", error.code},
-                       {"reason", error.reason},
-                       {"message", error.message},
-                       {"metadata", error.metadata}};
+  json object = {{"type", ErrorTypeName(error.type)},
+                 {"code", error.code},
+                 {"reason", error.reason},
+                 {"message", error.message},
+                 {"metadata", error.metadata}};
+  if (error.request_id) object["request_id"] = etalon::client::FormatRequestId(*error.request_id);
   Print(id, "error", object.dump(-1, ' ', false, json::error_handler_t::replace));
 }
 
@@ -103,20 +105,41 @@ void Scan(Client& client, const json& id, const json& input, const CallOptions& 
   api::ScanRequest request;
   if (const auto error = Parse(input, &request)) return Reply(id, *error);
   api::ScanResponse response;
-  auto records = client.Scan(request, options);
+  const bool all = request.scope_case() == api::ScanRequest::SCOPE_NOT_SET;
+  auto records = all ? client.ScanAll(request, options) : client.Scan(request, options);
   for (api::Record& record : records) *response.add_records() = std::move(record);
   if (records.error()) return Reply(id, *records.error());
   Reply(id, response);
 }
 
-void MapCall(Client& client, const json& id, const json& input, const CallOptions& options) {
+void MapCall(Client& client, const json& id, const json& input, CallOptions options,
+             bool no_buckets) {
   api::MapCallRequest request;
   if (const auto error = Parse(input, &request)) return Reply(id, *error);
+  if (request.has_request_id()) options.request_id = request.request_id();
+  const auto& numbers = request.buckets();
+  Buckets buckets =
+      numbers.empty() ? Buckets::All() : Buckets::Only({numbers.begin(), numbers.end()});
+  if (no_buckets) buckets = Buckets::Only({});
   api::MapCallResponse response;
-  auto results = client.MapCall(request, options);
-  for (api::MapResult& result : results) *response.add_results() = std::move(result);
-  if (results.error()) return Reply(id, *results.error());
+  if (request.write()) {
+    auto written = client.MapWrite(buckets, request.function(), request.args_json(), options);
+    if (written.error) return Reply(id, *written.error);
+    for (api::MapResult& result : written.results) *response.add_results() = std::move(result);
+  } else {
+    auto results = client.MapRead(buckets, request.function(), request.args_json(), options);
+    for (api::MapResult& result : results) *response.add_results() = std::move(result);
+    if (results.error()) return Reply(id, *results.error());
+  }
   Reply(id, response);
+}
+
+void NewRequestId(Client& client, const json& id, const json& input) {
+  api::RequestId wanted;
+  if (const auto error = Parse(input, &wanted)) return Reply(id, *error);
+  const std::chrono::milliseconds ttl(wanted.ttl_millis());
+  const api::RequestId made = ttl.count() == 0 ? client.NewRequestId() : client.NewRequestId(ttl);
+  Print(id, "response", json{{"text", etalon::client::FormatRequestId(made)}}.dump());
 }
 
 // Starts one request. The future is ready once its line has been written.
@@ -127,11 +150,20 @@ std::future<void> Start(Client& client, json line) {
   CallOptions options;
   if (const json timeout = line.value("timeout_ms", json()); timeout.is_number())
     options.timeout = std::chrono::milliseconds(timeout.get<std::int64_t>());
+  if (const json text = line.value("request_id_text", json()); text.is_string()) {
+    const auto parsed = etalon::client::ParseRequestId(text.get<std::string>());
+    if (!parsed.ok())
+      return std::async(std::launch::async, [id, parsed] { Reply(id, parsed.error()); });
+    options.request_id = *parsed;
+  }
 
-  const auto blocking = op == "batch_get"  ? BatchGet
-                        : op == "scan"     ? Scan
-                        : op == "map_call" ? MapCall
-                                           : nullptr;
+  if (op == "new_request_id")
+    return std::async(std::launch::async, NewRequestId, std::ref(client), id, input);
+  if (op == "map_call") {
+    return std::async(std::launch::async, MapCall, std::ref(client), id, input, options,
+                      line.value("no_buckets", false));
+  }
+  const auto blocking = op == "batch_get" ? BatchGet : op == "scan" ? Scan : nullptr;
   if (blocking != nullptr)
     return std::async(std::launch::async, blocking, std::ref(client), id, input, options);
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "errors.h"
+#include "requests.h"
 
 namespace etalon::client::internal {
 namespace {
@@ -17,13 +18,16 @@ constexpr std::chrono::milliseconds kResponseGrace{50};
 // client, the router and the storages busy at the same time.
 constexpr std::size_t kBatchesInFlight = 4;
 constexpr std::size_t kSmallestBatchLimit = 32;
+constexpr std::size_t kRetriesPerBatch = 256;
 
 }  // namespace
 
-Balancer::Balancer(Session* session, grpc::CompletionQueue* queue, Completion completion)
+Balancer::Balancer(Session* session, grpc::CompletionQueue* queue, Completion completion,
+                   BackoffListener on_backoff)
     : session_(session),
       queue_(queue),
       completion_(std::move(completion)),
+      on_backoff_(std::move(on_backoff)),
       turn_(session->NextTurn()) {}
 
 void Balancer::Add(CallPtr call) {
@@ -48,22 +52,22 @@ void Balancer::UpdateRouters() {
 TimePoint Balancer::Advance() {
   const TimePoint now = Clock::now();
   while (!delayed_.empty() && delayed_.begin()->first <= now)
-    queued_.push_back(std::move(delayed_.extract(delayed_.begin()).mapped()));
+    retries_.push_back(std::move(delayed_.extract(delayed_.begin()).mapped()));
+  if (links_.size() > 1) CheckHealth(now);
   if (now >= next_sweep_) {
     ExpireCalls(now);
+    if (links_.size() > 1) LeaveFrozenRouters(now);
     next_sweep_ = now + kSweepInterval;
   }
   TimePoint next = TimePoint::max();
-  if (!queued_.empty()) {
+  if (!queued_.empty() || !retries_.empty()) {
     FollowSecret();
     next = OpenStreams(now);
-    SendQueued(now);
+    SendQueued();
     FailQueuedIfHopeless();
   }
   if (!delayed_.empty()) next = std::min(next, delayed_.begin()->first);
-  const bool sweep = calls_ > 0 || std::any_of(streams_.begin(), streams_.end(),
-                                               [](const auto& s) { return s->draining(); });
-  return sweep ? std::min(next, next_sweep_) : next;
+  return NeedsSweep() ? std::min(next, next_sweep_) : next;
 }
 
 void Balancer::Close() {
@@ -76,12 +80,14 @@ void Balancer::Close() {
     }
   }
   for (auto& [time, call] : std::exchange(delayed_, {})) Fail(std::move(call), ClosedError());
-  for (CallPtr& call : std::exchange(queued_, {})) Fail(std::move(call), ClosedError());
+  FailQueued(ClosedError());
 }
 
 void Balancer::OnResponse(CallPtr call, api::v1::Response& response) {
-  if (response.outcome_case() == call->expected)
+  if (response.outcome_case() == call->expected) {
+    call->retry.Succeed();
     return Complete(std::move(call), std::move(response));
+  }
   if (!response.has_error()) {
     call->retry.MarkLost();
     return Fail(std::move(call),
@@ -89,6 +95,8 @@ void Balancer::OnResponse(CallPtr call, api::v1::Response& response) {
   }
   const Error error = FromMessage(response.error());
   if (IsRetryable(error)) return RetryLater(std::move(call), error);
+  if (call->retry.CorrectExpiry(error, Clock::now()))
+    return RetryWithNewExpiry(std::move(call), error);
   if (error.code == grpc::INTERNAL || error.code == grpc::UNKNOWN) call->retry.MarkLost();
   Fail(std::move(call), error);
 }
@@ -123,6 +131,7 @@ Balancer::Link* Balancer::Detach(const BatchStream& stream) {
                                  [&](const Link& each) { return each.stream == &stream; });
   if (link == links_.end()) return nullptr;
   link->stream = nullptr;
+  stream.health().OnDisconnect();
   link->router->Discard(stream.channel());
   if (stream.responded()) {
     link->backoff.Reset();
@@ -151,24 +160,88 @@ TimePoint Balancer::OpenStreams(TimePoint now) {
       next = std::min(next, link.reopen);
     } else {
       BatchStream::Observer* observer = this;
-      streams_.push_back(std::make_unique<BatchStream>(session_, link.router.get(), link.secret,
-                                                       queue_, observer));
+      streams_.push_back(
+          std::make_unique<BatchStream>(session_, link.router, link.secret, queue_, observer));
       link.stream = streams_.back().get();
     }
   }
   return next;
 }
 
-void Balancer::SendQueued(TimePoint now) {
-  const std::size_t max_calls = std::max(kSmallestBatchLimit, calls_ / kBatchesInFlight);
-  for (std::size_t tried = 0; tried < links_.size(); ++tried) {
-    while (!queued_.empty() && queued_.front()->retry.send_limit() <= now) {
-      Expire(std::move(queued_.front()));
-      queued_.pop_front();
+void Balancer::CheckHealth(TimePoint now) {
+  for (const auto& stream : streams_) {
+    if (stream->has_calls()) stream->health().Expect(now);
+  }
+  TimePoint latest = TimePoint::min();
+  for (const Link& link : links_) {
+    if (!link.failure || (link.stream != nullptr && link.stream->accepted()))
+      latest = std::max(latest, link.router->health().last_response());
+  }
+  bool probing = false;
+  bool compare = false;  // Only a response of another router shows that the fault is not here.
+  for (const Link& link : links_) {
+    RouterHealth& health = link.router->health();
+    if (link.router->waiting_streams() > 0) health.Expect(now);
+    health.Advance(latest, now);
+    if (const std::optional<TimePoint>& probed = health.probed()) {
+      probing = true;
+      if (latest <= *probed && now - *probed >= kSweepInterval) compare = true;
     }
-    if (queued_.empty()) return;
+  }
+  if (!probing) return;
+  FollowSecret();
+  OpenStreams(now);
+  for (const Link& link : links_) {
+    if (compare) link.router->health().Probe(now);
+    if (link.stream != nullptr && link.router->health().probed()) link.stream->Probe();
+  }
+}
+
+void Balancer::LeaveFrozenRouters(TimePoint now) {
+  for (const auto& stream : streams_) {
+    if (stream->health().state() != RouterHealth::State::kFrozen) continue;
+    for (CallPtr& call : stream->TakeMovableCalls(now))
+      RetryLater(std::move(call), FrozenRouterError());
+  }
+}
+
+bool Balancer::NeedsSweep() const {
+  return calls_ > 0 ||
+         std::any_of(streams_.begin(), streams_.end(),
+                     [](const auto& stream) { return stream->draining(); }) ||
+         std::any_of(links_.begin(), links_.end(),
+                     [](const Link& link) { return link.router->waiting_streams() > 0; });
+}
+
+void Balancer::SendQueued() {
+  const std::size_t max_calls = std::max(kSmallestBatchLimit, calls_ / kBatchesInFlight);
+  for (std::size_t tried = 0; tried < links_.size() && !(queued_.empty() && retries_.empty());) {
+    const bool retry = queued_.empty() || (retries_next_ && !retries_.empty());
+    std::deque<CallPtr>& queue = retry ? retries_ : queued_;
+    const TimePoint now = ExpireFront(&queue);
+    if (queue.empty()) continue;
+    ++tried;
     BatchStream* stream = links_[turn_++ % links_.size()].stream;
-    if (stream != nullptr && stream->writable()) stream->Send(&queued_, max_calls, now);
+    if (stream == nullptr || !stream->writable()) continue;
+    if (links_.size() > 1 && stream->health().state() != RouterHealth::State::kResponsive) continue;
+    stream->Send(&queue, retry ? kRetriesPerBatch : max_calls, now);
+    retries_next_ = !retry;
+  }
+}
+
+TimePoint Balancer::ExpireFront(std::deque<CallPtr>* queue) {
+  while (true) {
+    // A callback or a Secret's source may have taken any time since the clock was last read.
+    const TimePoint now = Clock::now();
+    if (queue->empty() || queue->front()->retry.send_limit() > now) return now;
+    Expire(std::move(queue->front()));
+    queue->pop_front();
+  }
+}
+
+void Balancer::FailQueued(const Error& error) {
+  for (std::deque<CallPtr>* queue : {&retries_, &queued_}) {
+    for (CallPtr& call : std::exchange(*queue, {})) Fail(std::move(call), error);
   }
 }
 
@@ -183,14 +256,16 @@ void Balancer::FailQueuedIfHopeless() {
   if (rejected && session_->secrets()->OnRejected(rejected)) return;
   if (!links_.empty() && links_.front().secret != session_->CurrentSecret()) return;
   if (cause == nullptr || (session_->options().wait_for_router && !IsRejection(*cause))) return;
-  for (CallPtr& call : std::exchange(queued_, {})) Fail(std::move(call), *cause);
+  FailQueued(*cause);
 }
 
 void Balancer::ExpireCalls(TimePoint now) {
-  for (CallPtr& call : queued_) {
-    if (call->retry.send_limit() <= now) Expire(std::move(call));
+  for (std::deque<CallPtr>* queue : {&retries_, &queued_}) {
+    for (CallPtr& call : *queue) {
+      if (call->retry.send_limit() <= now) Expire(std::move(call));
+    }
+    std::erase(*queue, nullptr);
   }
-  std::erase(queued_, nullptr);
   for (const auto& stream : streams_) {
     for (CallPtr& call : stream->TakeCalls(now - kResponseGrace)) {
       call->retry.MarkLost();
@@ -201,9 +276,19 @@ void Balancer::ExpireCalls(TimePoint now) {
   }
 }
 
+void Balancer::RetryWithNewExpiry(CallPtr call, const Error& error) {
+  api::v1::Request request;
+  if (!request.ParseFromString(call->body)) return Fail(std::move(call), error);
+  call->retry.id()->CopyTo(WriteFieldsOf(&request).id);
+  request.SerializeToString(&call->body);
+  session_->CountRetry(error);
+  queued_.push_back(std::move(call));
+}
+
 void Balancer::RetryLater(CallPtr call, const Error& error) {
   const TimePoint time = call->retry.Schedule(error, /*sent=*/true, Clock::now());
   if (time < call->retry.send_limit()) session_->CountRetry(error);
+  on_backoff_(*call);
   delayed_.emplace(time, std::move(call));
 }
 

@@ -38,11 +38,12 @@ void AppendRequest(std::uint64_t id, std::chrono::milliseconds timeout, const st
 
 }  // namespace
 
-BatchStream::BatchStream(Session* session, Router* router, SharedSecret secret,
+BatchStream::BatchStream(Session* session, std::shared_ptr<Router> router, SharedSecret secret,
                          grpc::CompletionQueue* queue, Observer* observer)
     : session_(session),
+      router_(std::move(router)),
       secret_(std::move(secret)),
-      channel_(router->Channel(secret_)),
+      channel_(router_->Channel(secret_)),
       observer_(observer) {
   session->AddMetadata(secret_, &context_);
   stream_ = grpc::GenericStub(channel_).PrepareCall(&context_, "/etalon.api.v1.Store/Batch", queue);
@@ -62,6 +63,16 @@ void BatchStream::Send(std::deque<CallPtr>* queue, std::size_t max_calls, TimePo
     calls_.emplace(last_id_, std::move(queue->front()));
     queue->pop_front();
   }
+  Write(batch);
+}
+
+void BatchStream::Probe() {
+  if (writable() && !std::exchange(probed_, true)) WriteEmptyRequest();
+}
+
+void BatchStream::WriteEmptyRequest() {
+  std::string batch;
+  AppendRequest(0, {}, {}, &batch);
   Write(batch);
 }
 
@@ -101,15 +112,22 @@ std::vector<CallPtr> BatchStream::TakeCalls(TimePoint time) {
   return taken;
 }
 
+std::vector<CallPtr> BatchStream::TakeMovableCalls(TimePoint now) {
+  std::vector<CallPtr> taken;
+  // In any order: the calls are concurrent.
+  for (auto& [id, call] : calls_) {
+    if (call->retry.MayRetry(now) && !std::exchange(call->moved, true))
+      taken.push_back(std::move(call));
+  }
+  std::erase_if(calls_, [](const auto& entry) { return entry.second == nullptr; });
+  return taken;
+}
+
 void BatchStream::OnStarted(bool ok) {
   if (!ok) return Finish();
   connected_ = true;
   stream_->Read(&incoming_, &read_event_);
-  if (secret_) {
-    std::string login;
-    AppendRequest(0, {}, {}, &login);
-    Write(login);
-  }
+  if (secret_) WriteEmptyRequest();
   HalfCloseIfDue();
 }
 
@@ -131,7 +149,8 @@ void BatchStream::OnRead(bool ok) {
   }
   stream_->Read(&incoming_, &read_event_);
   if (batch.responses_size() > 0) {
-    if (ready()) responded_ = true;
+    health().OnResponse(Clock::now());
+    probed_ = false;
     if (!ready()) session_->secrets()->OnAccepted(secret_);
     accepted_ = true;
   }
@@ -140,7 +159,8 @@ void BatchStream::OnRead(bool ok) {
     observer_->OnClosing(*this);
   }
   for (api::v1::Response& response : *batch.mutable_responses()) {
-    // The call is absent if its deadline has passed.
+    if (response.id() != 0) responded_ = true;
+    // The call is absent if it has moved or its deadline has passed.
     if (auto node = calls_.extract(response.id()))
       observer_->OnResponse(std::move(node.mapped()), response);
   }

@@ -9,6 +9,7 @@
 #include <memory>
 #include <string>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "etalon/client.h"
@@ -19,10 +20,16 @@ namespace etalon::client::internal {
 
 // A single call, from Submit until its callback.
 struct PendingCall {
+  PendingCall(api::v1::Response::OutcomeCase outcome, TimePoint deadline, Client::Callback callback)
+      : expected(outcome), retry(deadline), done(std::move(callback)) {}
+
   std::string body;  // The serialized Request, without the id and timeout of an attempt.
   api::v1::Response::OutcomeCase expected;
   Retry retry;
   Client::Callback done;
+  std::size_t bytes = 0;   // What it counts for in the dispatcher's bounds.
+  bool set_aside = false;  // It has backed off, and no longer counts as in flight.
+  bool moved = false;      // It has left a router that seemed frozen.
 };
 using CallPtr = std::unique_ptr<PendingCall>;
 
@@ -48,10 +55,12 @@ class BatchStream {
 
   // With a `secret`, the stream takes calls only after the router has responded to an empty
   // request. Otherwise a rejected stream would look like one that ended after it executed calls.
-  BatchStream(Session* session, Router* router, SharedSecret secret, grpc::CompletionQueue* queue,
-              Observer* observer);
+  BatchStream(Session* session, std::shared_ptr<Router> router, SharedSecret secret,
+              grpc::CompletionQueue* queue, Observer* observer);
 
   const std::shared_ptr<grpc::Channel>& channel() const { return channel_; }
+  RouterHealth& health() const { return router_->health(); }
+  bool has_calls() const { return !calls_.empty(); }
   bool connected() const { return connected_; }
   bool accepted() const { return accepted_; }
   bool ready() const { return secret_ ? accepted_ : connected_; }
@@ -62,6 +71,9 @@ class BatchStream {
   // Sends one BatchRequest with up to `max_calls` calls from the front of `queue`. It stops before
   // a call that may not be sent any more, which the first one must not be. Requires writable().
   void Send(std::deque<CallPtr>* queue, std::size_t max_calls, TimePoint now);
+  // Sends an empty request, to which a router responds at once. It does nothing if the stream is
+  // not writable or has received nothing since its last probe.
+  void Probe();
   // Half-closes the stream. Calls that were sent still get responses.
   void Drain();
   void Cancel();
@@ -70,8 +82,12 @@ class BatchStream {
 
   // Removes the calls without a response whose deadline is not after `time`.
   std::vector<CallPtr> TakeCalls(TimePoint time = TimePoint::max());
+  // Removes the calls that may be retried on another router. Each call moves only once, so that one
+  // with a large value cannot alternate between slow links.
+  std::vector<CallPtr> TakeMovableCalls(TimePoint now);
 
  private:
+  void WriteEmptyRequest();
   void Write(const std::string& batch);
   void OnStarted(bool ok);
   void OnWritten(bool ok);
@@ -82,6 +98,7 @@ class BatchStream {
   void EndIfDone();
 
   Session* const session_;
+  const std::shared_ptr<Router> router_;
   const SharedSecret secret_;
   const std::shared_ptr<grpc::Channel> channel_;
   Observer* const observer_;
@@ -101,6 +118,7 @@ class BatchStream {
   bool connected_ = false;
   bool accepted_ = false;   // The router has responded to any request.
   bool responded_ = false;  // The router has responded to a call.
+  bool probed_ = false;
   bool writing_ = false;
   bool half_closed_ = false;
   bool broken_ = false;

@@ -6,6 +6,7 @@
 
 #include "dispatcher.h"
 #include "errors.h"
+#include "process.h"
 #include "requests.h"
 #include "streaming_call.h"
 
@@ -118,9 +119,18 @@ struct Pager {
         invalid(internal::CheckRequest(request)),
         call(&dispatcher->session(), method, options, /*whole=*/options.timeout.has_value()) {}
 
+  ~Pager() {
+    if (!fetched && call.is_unstarted_write()) {
+      dispatcher->session().Warn(
+          "a writing MapCall did nothing because its results were never read; use MapWrite");
+    }
+  }
+
   Result<std::vector<Item>> Fetch() {
+    fetched = true;
     if (invalid) return *invalid;
-    if (auto error = dispatcher->CheckMayBlock()) return *std::move(error);
+    if (auto error = dispatcher->session().CheckProcess()) return *std::move(error);
+    if (auto error = dispatcher->CheckMayBlock()) return call.Abort(*std::move(error));
     std::vector<Item> items;
     while (items.empty() && !last) {
       Response page;
@@ -130,6 +140,9 @@ struct Pager {
       request.set_resume_token(page.resume_token());
       items = TakeItems(&page, &request, &last);
       if (last) call.Finish();
+      if constexpr (std::same_as<Response, api::v1::MapCallResponse>) {
+        if (!last && page.renew()) call.Renew();
+      }
     }
     return items;
   }
@@ -138,8 +151,51 @@ struct Pager {
   Request request;
   const std::optional<Error> invalid;
   internal::StreamingCall call;
+  bool fetched = false;
   bool last = false;
 };
+
+template <class Request, class Response, class Item>
+Cursor<Item> CursorOf(std::unique_ptr<Pager<Request, Response, Item>> owned) {
+  // The child of a fork must neither cancel its parent's stream nor wait for its parent's threads.
+  const std::shared_ptr<Pager<Request, Response, Item>> pager(owned.release(), [](auto* unused) {
+    if (!unused->dispatcher->session().CheckProcess()) delete unused;
+  });
+  return Cursor<Item>([pager] { return pager->Fetch(); });
+}
+
+Cursor<api::v1::Record> OpenScan(const std::shared_ptr<Dispatcher>& dispatcher,
+                                 api::v1::ScanRequest request, const CallOptions& options) {
+  if (options.read && !request.has_read()) *request.mutable_read() = *options.read;
+  return CursorOf(
+      std::make_unique<Pager<api::v1::ScanRequest, api::v1::ScanResponse, api::v1::Record>>(
+          dispatcher, "Scan", std::move(request), options));
+}
+
+Cursor<api::v1::MapResult> OpenMapCall(const std::shared_ptr<Dispatcher>& dispatcher,
+                                       api::v1::MapCallRequest request,
+                                       const CallOptions& options) {
+  if (request.write() && request.request_id().client() == 0 && options.request_id)
+    *request.mutable_request_id() = *options.request_id;
+  auto pager = std::make_unique<
+      Pager<api::v1::MapCallRequest, api::v1::MapCallResponse, api::v1::MapResult>>(
+      dispatcher, "MapCall", std::move(request), options);
+  if (pager->request.write()) pager->call.MarkWrite(&pager->request);
+  return CursorOf(std::move(pager));
+}
+
+Cursor<api::v1::MapResult> OpenMapCall(const std::shared_ptr<Dispatcher>& dispatcher,
+                                       const Buckets& buckets, std::string function,
+                                       std::string args_json, bool write,
+                                       const CallOptions& options) {
+  if (!buckets.all() && buckets.numbers().empty()) return Cursor<api::v1::MapResult>(nullptr);
+  api::v1::MapCallRequest request;
+  request.set_function(std::move(function));
+  request.set_args_json(std::move(args_json));
+  request.mutable_buckets()->Add(buckets.numbers().begin(), buckets.numbers().end());
+  request.set_write(write);
+  return OpenMapCall(dispatcher, std::move(request), options);
+}
 
 }  // namespace
 
@@ -196,6 +252,7 @@ Result<std::unique_ptr<Client>> Client::Connect(const std::vector<std::string>& 
     if (!one.ok()) return one.error();
     parsed.push_back(*std::move(one));
   }
+  if (!internal::ClaimGrpc()) return internal::ForkedError();
   return std::unique_ptr<Client>(new Client(std::make_shared<Dispatcher>(
       std::move(parsed), std::move(options), internal::SystemLookup, std::move(secrets))));
 }
@@ -286,11 +343,24 @@ Result<std::string> Client::Call(const ShardingKey& sharding_key, std::string fu
 }
 
 Cursor<api::v1::Record> Client::Scan(api::v1::ScanRequest request, const CallOptions& options) {
-  if (options.read && !request.has_read()) *request.mutable_read() = *options.read;
-  auto pager =
-      std::make_shared<Pager<api::v1::ScanRequest, api::v1::ScanResponse, api::v1::Record>>(
-          dispatcher_, "Scan", std::move(request), options);
-  return Cursor<api::v1::Record>([pager] { return pager->Fetch(); });
+  if (request.scope_case() == api::v1::ScanRequest::SCOPE_NOT_SET) {
+    dispatcher_->session().Warn(
+        "Scan without a sharding key or a bucket reads the whole collection; use ScanAll for that");
+  }
+  return OpenScan(dispatcher_, std::move(request), options);
+}
+
+Cursor<api::v1::Record> Client::ScanAll(api::v1::ScanRequest request, const CallOptions& options) {
+  if (request.scope_case() == api::v1::ScanRequest::SCOPE_NOT_SET)
+    return OpenScan(dispatcher_, std::move(request), options);
+  return Cursor<api::v1::Record>(
+      [] { return InvalidOption("ScanAll takes no sharding key or bucket; use Scan"); });
+}
+
+Cursor<api::v1::Record> Client::ScanAll(std::string space, const CallOptions& options) {
+  api::v1::ScanRequest request;
+  request.set_space(std::move(space));
+  return ScanAll(std::move(request), options);
 }
 
 Cursor<api::v1::Record> Client::Scan(const ShardingKey& sharding_key, std::string space,
@@ -301,13 +371,48 @@ Cursor<api::v1::Record> Client::Scan(const ShardingKey& sharding_key, std::strin
   return Scan(std::move(request), options);
 }
 
+Cursor<api::v1::MapResult> Client::MapRead(const Buckets& buckets, std::string function,
+                                           std::string args_json, const CallOptions& options) {
+  return OpenMapCall(dispatcher_, buckets, std::move(function), std::move(args_json),
+                     /*write=*/false, options);
+}
+
+MapWriteResult Client::MapWrite(const Buckets& buckets, std::string function, std::string args_json,
+                                const CallOptions& options) {
+  MapWriteResult all;
+  const Status status =
+      MapWrite(buckets, std::move(function), std::move(args_json), options,
+               [&](api::v1::MapResult& result) { all.results.push_back(std::move(result)); });
+  if (!status.ok()) all.error = status.error();
+  return all;
+}
+
+Status Client::MapWrite(const Buckets& buckets, std::string function, std::string args_json,
+                        const CallOptions& options,
+                        const std::function<void(api::v1::MapResult&)>& on_result) {
+  auto results = OpenMapCall(dispatcher_, buckets, std::move(function), std::move(args_json),
+                             /*write=*/true, options);
+  for (api::v1::MapResult& result : results) {
+    if (on_result) on_result(result);
+  }
+  if (const std::optional<Error>& error = results.error()) return *error;
+  return std::monostate();
+}
+
 Cursor<api::v1::MapResult> Client::MapCall(api::v1::MapCallRequest request,
                                            const CallOptions& options) {
-  auto pager = std::make_shared<
-      Pager<api::v1::MapCallRequest, api::v1::MapCallResponse, api::v1::MapResult>>(
-      dispatcher_, "MapCall", std::move(request), options);
-  if (pager->request.write()) pager->call.MarkWrite(options, pager->request.mutable_request_id());
-  return Cursor<api::v1::MapResult>([pager] { return pager->Fetch(); });
+  if (request.buckets().empty()) {
+    dispatcher_->session().Warn(
+        "MapCall without buckets runs on all buckets; use MapRead or MapWrite with Buckets::All()");
+  }
+  return OpenMapCall(dispatcher_, std::move(request), options);
+}
+
+api::v1::RequestId Client::NewRequestId(std::chrono::milliseconds ttl) {
+  // In the child of a fork, a thread of the parent may have held the table's mutex.
+  const bool forked = dispatcher_->session().CheckProcess().has_value();
+  return internal::MintRequestId(ttl, internal::Instant::Now(),
+                                 forked ? nullptr : &internal::IdTable::OfProcess());
 }
 
 void Client::Submit(api::v1::Request request, const CallOptions& options, Callback done) {

@@ -10,24 +10,16 @@
 namespace etalon::client::internal {
 namespace {
 
+// Beyond these bounds a call that backs off keeps its place, so that Submit blocks in the end.
+constexpr std::size_t kMaxCallsSetAside = 65'536;
+constexpr std::size_t kMaxBytesSetAside = std::size_t{256} << 20;
+
 // The dispatcher that owns the calling thread, if any.
 thread_local const Dispatcher* current_dispatcher = nullptr;
 
 template <class Request>
 void ApplyReadOptions(const CallOptions& options, Request* request) {
   if (options.read && !request->has_read()) *request->mutable_read() = *options.read;
-}
-
-// Null for a call that cannot write.
-api::v1::RequestId* RequestIdOf(api::v1::Request* request) {
-  if (request->has_put()) return request->mutable_put()->mutable_request_id();
-  if (request->has_insert()) return request->mutable_insert()->mutable_request_id();
-  if (request->has_update()) return request->mutable_update()->mutable_request_id();
-  if (request->has_delete_()) return request->mutable_delete_()->mutable_request_id();
-  if (request->has_txn()) return request->mutable_txn()->mutable_request_id();
-  if (request->has_function() && request->function().read().mode() == api::v1::READ_MODE_LEADER)
-    return request->mutable_function()->mutable_request_id();
-  return nullptr;
 }
 
 api::v1::Response::OutcomeCase ExpectedOutcome(const api::v1::Request& request) {
@@ -37,14 +29,26 @@ api::v1::Response::OutcomeCase ExpectedOutcome(const api::v1::Request& request) 
 
 }  // namespace
 
+void Dispatcher::Load::Add(const PendingCall& call) {
+  ++calls;
+  bytes += call.bytes;
+}
+
+void Dispatcher::Load::Remove(const PendingCall& call) {
+  --calls;
+  bytes -= call.bytes;
+}
+
 Dispatcher::Dispatcher(std::vector<HostPort> addresses, Options options, Lookup lookup,
                        std::shared_ptr<SecretWatcher> secrets)
     : session_(std::move(addresses), std::move(options), std::move(lookup), std::move(secrets),
                [this] { OnRoutersChange(); }),
-      balancer_(&session_, &queue_,
-                [this](CallPtr call, Result<api::v1::Response> result) {
-                  Complete(std::move(call), std::move(result));
-                }),
+      balancer_(
+          &session_, &queue_,
+          [this](CallPtr call, Result<api::v1::Response> result) {
+            Complete(std::move(call), std::move(result));
+          },
+          [this](PendingCall& call) { SetAside(call); }),
       thread_([this] { Run(); }) {}
 
 std::optional<Error> Dispatcher::CheckMayBlock() const {
@@ -57,27 +61,28 @@ void Dispatcher::Submit(api::v1::Request request, const CallOptions& options,
                         Client::Callback done) {
   if (auto error = session_.CheckProcess()) return done(*std::move(error));
   if (auto error = CheckRequest(request)) return done(*std::move(error));
-  const TimePoint now = Clock::now();
-  auto call = std::make_unique<PendingCall>(PendingCall{
-      {}, ExpectedOutcome(request), Retry(session_.Deadline(options, now)), std::move(done)});
+  const Instant now = Instant::Now();
+  auto call = std::make_unique<PendingCall>(
+      ExpectedOutcome(request), session_.Deadline(options, now.steady), std::move(done));
   if (request.has_get()) ApplyReadOptions(options, request.mutable_get());
   if (request.has_function()) ApplyReadOptions(options, request.mutable_function());
-  if (api::v1::RequestId* id = RequestIdOf(&request)) {
-    session_.AssignRequestId(options, id);
-    call->retry.MarkWrite(id, now);
+  if (const WriteFields write = WriteFieldsOf(&request); write.id != nullptr) {
+    if (write.id->client() == 0 && options.request_id) *write.id = *options.request_id;
+    call->retry.MarkWrite(write.id, *write.sharding_key, now);
   }
   request.clear_id();
   request.clear_timeout_millis();
   request.SerializeToString(&call->body);
-  if (auto error = Admit(call)) call->done(*std::move(error));
+  call->bytes = call->body.size();
+  if (auto error = Admit(call)) call->done(call->retry.Final(*std::move(error)));
 }
 
 std::optional<Error> Dispatcher::Admit(CallPtr& call) {
   const Options& options = session_.options();
-  const std::size_t bytes = call->body.size();
   const auto fits = [&](std::size_t factor) {
-    return calls_ == 0 || (calls_ / factor < options.max_calls_in_flight &&
-                           (bytes_ + bytes) / factor <= options.max_bytes_in_flight);
+    return in_flight_.calls == 0 ||
+           (in_flight_.calls / factor < options.max_calls_in_flight &&
+            (in_flight_.bytes + call->bytes) / factor <= options.max_bytes_in_flight);
   };
   std::unique_lock lock(mutex_);
   if (current_dispatcher == this) {
@@ -90,18 +95,29 @@ std::optional<Error> Dispatcher::Admit(CallPtr& call) {
                      "the deadline has passed while too many calls were in flight");
   }
   if (closed_) return ClosedError();
-  ++calls_;
-  bytes_ += bytes;
+  in_flight_.Add(*call);
   inbox_.push_back(std::move(call));
   Wake();
   return std::nullopt;
 }
 
+void Dispatcher::SetAside(PendingCall& call) {
+  if (call.set_aside) return;
+  {
+    const std::lock_guard lock(mutex_);
+    if (set_aside_.calls >= kMaxCallsSetAside || set_aside_.bytes + call.bytes > kMaxBytesSetAside)
+      return;
+    in_flight_.Remove(call);
+    set_aside_.Add(call);
+  }
+  call.set_aside = true;
+  released_.notify_all();
+}
+
 void Dispatcher::Complete(CallPtr call, Result<api::v1::Response> result) {
   {
     const std::lock_guard lock(mutex_);
-    --calls_;
-    bytes_ -= call->body.size();
+    (call->set_aside ? set_aside_ : in_flight_).Remove(*call);
   }
   released_.notify_all();
   call->done(std::move(result));

@@ -32,8 +32,18 @@ class Dispatcher {
   void Close();
 
  private:
+  struct Load {
+    void Add(const PendingCall& call);
+    void Remove(const PendingCall& call);
+
+    std::size_t calls = 0;
+    std::size_t bytes = 0;
+  };
+
   // Moves `call` to the inbox, or returns why not.
   std::optional<Error> Admit(CallPtr& call);
+  // Frees the place of a call that backs off, so that a failed shard cannot fill the bounds.
+  void SetAside(PendingCall& call);
   void Complete(CallPtr call, Result<api::v1::Response> result);
   void OnRoutersChange();
   // Requires the mutex.
@@ -48,8 +58,8 @@ class Dispatcher {
   std::mutex mutex_;
   std::condition_variable released_;
   std::vector<CallPtr> inbox_;
-  std::size_t calls_ = 0;
-  std::size_t bytes_ = 0;
+  Load in_flight_;
+  Load set_aside_;
   bool alarm_set_ = false;
   bool waiting_ = false;  // The thread has nothing to do until an event wakes it.
   bool routers_changed_ = false;

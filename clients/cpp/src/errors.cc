@@ -138,6 +138,16 @@ Error FromGrpc(const grpc::Status& status) {
 
 Error ClosedError() { return MakeError(grpc::CANCELLED, "", "the client is closed"); }
 
+Error ForkedError() {
+  return MakeError(grpc::FAILED_PRECONDITION, "",
+                   "the parent process has created a client, and gRPC does not survive fork(); "
+                   "connect only after fork(), not before, or call exec() in the child");
+}
+
+Error FrozenRouterError() {
+  return MakeError(grpc::UNAVAILABLE, "", "the router does not respond");
+}
+
 std::string CauseOf(const Error& error) {
   const auto code = static_cast<std::size_t>(error.code);
   std::string cause(code < kCodeNames.size() ? kCodeNames[code] : "UNKNOWN");

@@ -17,6 +17,8 @@ Error FromMessage(const api::v1::Error& message);
 Error FromGrpc(const grpc::Status& status);
 
 Error ClosedError();
+Error ForkedError();
+Error FrozenRouterError();
 // "UNAVAILABLE/NON_MASTER", or the code alone.
 std::string CauseOf(const Error& error);
 

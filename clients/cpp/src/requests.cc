@@ -102,4 +102,18 @@ std::optional<Error> CheckRequest(const api::v1::MapCallRequest& request) {
   return Verdict(request, BadFunctionField(request));
 }
 
+WriteFields WriteFieldsOf(api::v1::Request* request) {
+  const auto of = [](auto* write) {
+    return WriteFields{write->mutable_request_id(), &write->sharding_key()};
+  };
+  if (request->has_put()) return of(request->mutable_put());
+  if (request->has_insert()) return of(request->mutable_insert());
+  if (request->has_update()) return of(request->mutable_update());
+  if (request->has_delete_()) return of(request->mutable_delete_());
+  if (request->has_txn()) return of(request->mutable_txn());
+  if (request->has_function() && request->function().read().mode() == api::v1::READ_MODE_LEADER)
+    return of(request->mutable_function());
+  return {};
+}
+
 }  // namespace etalon::client::internal

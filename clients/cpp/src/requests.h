@@ -17,4 +17,11 @@ std::optional<Error> CheckRequest(const api::v1::BatchGetRequest& request);
 std::optional<Error> CheckRequest(const api::v1::ScanRequest& request);
 std::optional<Error> CheckRequest(const api::v1::MapCallRequest& request);
 
+// The parts of a request that identify a write. Both are null for a call that cannot write.
+struct WriteFields {
+  api::v1::RequestId* id = nullptr;
+  const api::v1::ShardingKey* sharding_key = nullptr;
+};
+WriteFields WriteFieldsOf(api::v1::Request* request);
+
 }  // namespace etalon::client::internal

@@ -1,6 +1,7 @@
 #include "retry.h"
 
 #include <algorithm>
+#include <charconv>
 #include <cstdint>
 #include <random>
 #include <utility>
@@ -10,8 +11,6 @@
 namespace etalon::client::internal {
 namespace {
 
-constexpr std::chrono::seconds kTtlSlack{10};
-constexpr std::chrono::seconds kMaxTtl{600};
 // An attempt sent later might arrive after its request ID has expired, and be applied again.
 constexpr std::chrono::seconds kTtlMargin{5};
 
@@ -21,6 +20,11 @@ bool IsDefinitive(ErrorType type) {
   return type == ErrorType::kKeyExists || type == ErrorType::kKeyNotFound ||
          type == ErrorType::kConditionFailed || type == ErrorType::kFunctionFailed ||
          type == ErrorType::kFunctionLimit;
+}
+
+// Whether the same request may have succeeded at another time.
+bool IsTransient(const Error& error) {
+  return IsRetryable(error) || error.code == grpc::RESOURCE_EXHAUSTED;
 }
 
 }  // namespace
@@ -51,17 +55,41 @@ bool IsRetryable(const Error& error) {
          error.reason == "OVERLOADED";
 }
 
-void Retry::MarkWrite(api::v1::RequestId* id, TimePoint now) {
-  write_ = true;
-  if (id->ttl_millis() == 0) {
-    const auto left = std::clamp<Clock::duration>(deadline_ - now, {}, kMaxTtl - kTtlSlack);
-    id->set_ttl_millis(static_cast<std::uint32_t>(
-        std::chrono::ceil<std::chrono::milliseconds>(left + kTtlSlack).count()));
-  }
-  id_expiry_ =
-      now + std::min<Clock::duration>(std::chrono::milliseconds(id->ttl_millis()), kMaxTtl);
+void Retry::MarkWrite(api::v1::RequestId* id, const api::v1::ShardingKey& sharding_key, Instant now,
+                      IdTable* table) {
+  id_.emplace(table, *id, sharding_key, deadline_, now).CopyTo(id);
+  LimitFirstAttempt(now.steady);
+}
+
+bool Retry::CorrectExpiry(const Error& error, TimePoint now) {
+  const auto found = error.metadata.find("time_millis");
+  if (!id_ || error.reason != "REQUEST_EXPIRED" || found == error.metadata.end()) return false;
+  const std::string& text = found->second;
+  std::uint64_t time_millis = 0;
+  std::from_chars(text.data(), text.data() + text.size(), time_millis);
+  return time_millis != 0 && id_->Raise(time_millis, now);
+}
+
+bool Retry::Renew(Instant now) {
+  if (!id_ || !id_->Renew(now)) return false;
+  LimitFirstAttempt(now.steady);
+  return true;
+}
+
+TimePoint Retry::LastRetry() const { return id_ ? id_->expiry() - kTtlMargin : TimePoint::max(); }
+
+void Retry::LimitFirstAttempt(TimePoint now) {
+  last_send_ = LastRetry();
   // Even a TTL within the margin allows a first attempt.
-  last_send_ = id_expiry_ - now > kTtlMargin ? id_expiry_ - kTtlMargin : id_expiry_;
+  if (id_ && id_->chose_expiry() && last_send_ <= now) last_send_ = id_->expiry();
+}
+
+TimePoint Retry::stream_limit() const {
+  return id_ && id_->doubt() == Doubt::kInDoubt ? last_send_ : TimePoint::max();
+}
+
+void Retry::MarkLost() {
+  if (id_) id_->MarkLost();
 }
 
 void Retry::Restart(TimePoint deadline) {
@@ -78,7 +106,7 @@ std::chrono::milliseconds Retry::AttemptTimeout(TimePoint now) const {
 TimePoint Retry::Schedule(const Error& error, bool sent, TimePoint now) {
   if (sent && error.reason != "OVERLOADED") MarkLost();
   Note(error);
-  last_send_ = id_expiry_ - kTtlMargin;
+  last_send_ = LastRetry();
   return std::min(now + backoff_.Next(), send_limit());
 }
 
@@ -87,15 +115,31 @@ void Retry::Note(const Error& error) {
   last_error_ = error.ToString();
 }
 
-Error Retry::Final(Error error) const {
-  if (!write_ || !lost_ || IsDefinitive(error.type)) return error;
-  return MakeError(error.code, "OUTCOME_UNKNOWN",
-                   "the write may or may not have been applied: " + error.message);
+void Retry::Succeed() {
+  if (id_) id_->End(Outcome::kResult);
 }
 
-Error Retry::Expired() const {
-  std::string message =
-      Clock::now() < deadline_ ? "the request ID is about to expire" : "the deadline has passed";
+Error Retry::Final(Error error) {
+  if (!id_) return error;
+  if (IsDefinitive(error.type)) {
+    id_->End(Outcome::kResult);
+    return error;
+  }
+  const Doubt doubt = error.type == ErrorType::kOutcomeUnknown ? Doubt::kInDoubt : id_->doubt();
+  if (doubt == Doubt::kNone || (doubt == Doubt::kElsewhere && !IsTransient(error))) {
+    id_->End(Outcome::kNotApplied);
+    return error;
+  }
+  Error unknown = MakeError(error.code, "OUTCOME_UNKNOWN",
+                            "the write may or may not have been applied: " + error.message);
+  unknown.request_id = id_->ForRepeat();
+  id_->End(Outcome::kUnknown);
+  return unknown;
+}
+
+Error Retry::Expired() {
+  std::string message = Clock::now() < deadline_ ? "the request ID has expired or is about to"
+                                                 : "the deadline has passed";
   if (!last_error_.empty()) message += "; the last error was " + last_error_;
   const bool keep_reason = !last_reason_.empty() && last_reason_ != "OUTCOME_UNKNOWN";
   return Final(MakeError(grpc::DEADLINE_EXCEEDED, keep_reason ? last_reason_ : "DEADLINE_PASSED",

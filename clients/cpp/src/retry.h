@@ -3,15 +3,15 @@
 
 #include <algorithm>
 #include <chrono>
+#include <optional>
 #include <string>
 
+#include "clock.h"
 #include "etalon/api/v1/store.pb.h"
 #include "etalon/result.h"
+#include "write_id.h"
 
 namespace etalon::client::internal {
-
-using Clock = std::chrono::steady_clock;
-using TimePoint = Clock::time_point;
 
 // The same instant on the clock that gRPC's deadlines use.
 std::chrono::system_clock::time_point ToSystemTime(TimePoint time);
@@ -40,8 +40,15 @@ class Retry {
  public:
   explicit Retry(TimePoint deadline) : deadline_(deadline) {}
 
-  // Marks the call as a write, and gives `id` a TTL that outlasts the deadline unless it has one.
-  void MarkWrite(api::v1::RequestId* id, TimePoint now);
+  // Marks the call as a write, and completes `id`. See WriteId for the arguments.
+  void MarkWrite(api::v1::RequestId* id, const api::v1::ShardingKey& sharding_key, Instant now,
+                 IdTable* table = &IdTable::OfProcess());
+  // Null unless the call is a write.
+  const WriteId* id() const { return id_ ? &*id_ : nullptr; }
+  // Returns true if `error` shows that the wall clock is behind, and the ID has a later expiry now.
+  bool CorrectExpiry(const Error& error, TimePoint now);
+  // As WriteId::Renew.
+  bool Renew(Instant now);
   // A scan or map call has made progress, so its time limit starts again.
   void Restart(TimePoint deadline);
 
@@ -50,29 +57,35 @@ class Retry {
   TimePoint send_limit() const { return std::min(deadline_, last_send_); }
   // When a stream that is opened now must end. A map call that may have run on some buckets would
   // run there again if it reached them after its request ID has expired.
-  TimePoint stream_limit() const { return write_ && lost_ ? last_send_ : TimePoint::max(); }
+  TimePoint stream_limit() const;
+  // From this time on the request ID allows no retry.
+  TimePoint LastRetry() const;
+  // Whether there is time for another attempt.
+  bool MayRetry(TimePoint now) const { return now < std::min(deadline_, LastRetry()); }
   // How long a router may work on an attempt that is sent at `now`.
   std::chrono::milliseconds AttemptTimeout(TimePoint now) const;
 
   // An attempt may have been executed, and its result is lost.
-  void MarkLost() { lost_ = true; }
+  void MarkLost();
   // Records the retryable failure of an attempt, and returns the time of the next one.
   TimePoint Schedule(const Error& error, bool sent, TimePoint now);
   // Records why the call is waiting, for the error that Expired returns.
   void Note(const Error& error);
 
+  // Each of these three ends the call.
+  void Succeed();
   // The error for the caller: `error`, or kOutcomeUnknown if it leaves a write in doubt.
-  Error Final(Error error) const;
+  Error Final(Error error);
   // The error for the caller once the time is up.
-  Error Expired() const;
+  Error Expired();
 
  private:
+  void LimitFirstAttempt(TimePoint now);
+
   TimePoint deadline_;
-  TimePoint id_expiry_ = TimePoint::max();
+  std::optional<WriteId> id_;
   TimePoint last_send_ = TimePoint::max();
   Backoff backoff_;
-  bool write_ = false;
-  bool lost_ = false;
   std::string last_reason_;
   std::string last_error_;
 };

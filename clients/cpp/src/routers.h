@@ -3,6 +3,7 @@
 
 #include <grpcpp/channel.h>
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -12,6 +13,7 @@
 
 #include "etalon/client.h"
 #include "resolver.h"
+#include "router_health.h"
 #include "secret_watcher.h"
 
 namespace etalon::client::internal {
@@ -31,12 +33,18 @@ class Router {
   // avoids gRPC's own reconnection backoff, and lets a load balancer choose another router.
   void Discard(const std::shared_ptr<grpc::Channel>& channel);
 
+  RouterHealth& health() { return health_; }
+  // The number of scans, map calls and batch reads whose response is overdue.
+  std::atomic<int>& waiting_streams() { return waiting_streams_; }
+
  private:
   const Resolution::Entry address_;
   const std::shared_ptr<grpc::ChannelCredentials> credentials_;
   std::mutex mutex_;
   std::shared_ptr<grpc::Channel> channel_;
   SharedSecret secret_;  // Of `channel_`.
+  RouterHealth health_;
+  std::atomic<int> waiting_streams_ = 0;
 };
 
 // Thread-safe.

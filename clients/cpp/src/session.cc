@@ -1,32 +1,21 @@
 #include "session.h"
 
-#include <pthread.h>
-
 #include <algorithm>
 #include <chrono>
+#include <cstdio>
 #include <limits>
 #include <random>
 #include <utility>
 
 #include "errors.h"
+#include "process.h"
 
 namespace etalon::client::internal {
 namespace {
 
 // Request.timeout_millis has 32 bits. This is 49 days.
 constexpr std::chrono::milliseconds kMaxTimeout{std::numeric_limits<std::uint32_t>::max()};
-
-std::uint64_t RandomClientId() {
-  std::random_device device;
-  return std::uniform_int_distribution<std::uint64_t>(1)(device);
-}
-
-// Differs between a process and its children, and is cheaper than getpid.
-std::uint64_t ForkCount() {
-  static std::atomic<std::uint64_t> count = 0;
-  [[maybe_unused]] static const int kRegistered = pthread_atfork(nullptr, nullptr, [] { ++count; });
-  return count;
-}
+constexpr std::chrono::minutes kWarningInterval{1};
 
 }  // namespace
 
@@ -34,21 +23,13 @@ Session::Session(std::vector<HostPort> addresses, Options options, Lookup lookup
                  std::shared_ptr<SecretWatcher> secrets, std::function<void()> on_routers_change)
     : options_(std::move(options)),
       secrets_(std::move(secrets)),
-      client_id_(RandomClientId()),
-      forks_(ForkCount()),
-      turn_(client_id_),
-      routers_(std::move(addresses), options_.credentials, std::move(lookup),
-               std::move(on_routers_change)) {}
+      on_routers_change_(std::move(on_routers_change)),
+      generation_(ProcessGeneration()),
+      turn_(std::random_device()()),
+      routers_(std::move(addresses), options_.credentials, std::move(lookup), on_routers_change_) {}
 
 TimePoint Session::Deadline(const CallOptions& call, TimePoint now) const {
   return now + std::clamp(call.timeout.value_or(options_.timeout), {}, kMaxTimeout);
-}
-
-void Session::AssignRequestId(const CallOptions& call, api::v1::RequestId* id) {
-  if (id->client() == 0 && call.request_id) *id = *call.request_id;
-  if (id->client() != 0) return;
-  id->set_client(client_id_);
-  id->set_sequence(++sequence_);
 }
 
 void Session::AddMetadata(const SharedSecret& secret, grpc::ClientContext* context) const {
@@ -63,14 +44,25 @@ void Session::CountRetry(const Error& cause) {
 }
 
 std::map<std::string, std::uint64_t> Session::retries() const {
+  if (CheckProcess()) return {};  // A thread of the parent may have held the mutex.
   const std::lock_guard lock(mutex_);
   return retries_;
 }
 
+void Session::Warn(const std::string& message) {
+  if (CheckProcess()) return;
+  {
+    const std::lock_guard lock(mutex_);
+    TimePoint& next = next_warnings_[message];
+    if (Clock::now() < next) return;
+    next = Clock::now() + kWarningInterval;
+  }
+  std::fprintf(stderr, "etalon: warning: %s\n", message.c_str());
+}
+
 std::optional<Error> Session::CheckProcess() const {
-  if (ForkCount() == forks_) return std::nullopt;
-  return MakeError(grpc::FAILED_PRECONDITION, "",
-                   "the client belongs to the parent process; connect after fork(), not before");
+  if (ProcessGeneration() == generation_) return std::nullopt;
+  return ForkedError();
 }
 
 bool Session::Register(grpc::ClientContext* context) {

@@ -37,14 +37,18 @@ class Session {
   // Increases with each call, to choose routers in turn.
   std::size_t NextTurn() { return turn_++; }
 
+  // Makes the client's thread check the routers' health.
+  void RequestHealthCheck() const { on_routers_change_(); }
+
   TimePoint Deadline(const CallOptions& call, TimePoint now) const;
-  // Unless `id` names a client, sets it to the ID in `call` or to a new one.
-  void AssignRequestId(const CallOptions& call, api::v1::RequestId* id);
   // `secret` is the one that the call's channel was made with, so a password travels only over TLS.
   void AddMetadata(const SharedSecret& secret, grpc::ClientContext* context) const;
 
   void CountRetry(const Error& cause);
   std::map<std::string, std::uint64_t> retries() const;
+
+  // Writes `message` to standard error, unless that was done in the last minute.
+  void Warn(const std::string& message);
 
   // An error in the child of a fork, which has neither the client's threads nor its connections.
   std::optional<Error> CheckProcess() const;
@@ -60,9 +64,8 @@ class Session {
  private:
   const Options options_;
   const std::shared_ptr<SecretWatcher> secrets_;
-  const std::uint64_t client_id_;
-  const std::uint64_t forks_;
-  std::atomic<std::uint64_t> sequence_ = 0;
+  const std::function<void()> on_routers_change_;
+  const std::uint64_t generation_;
   std::atomic<std::size_t> turn_;
 
   mutable std::mutex mutex_;
@@ -70,6 +73,7 @@ class Session {
   bool closed_ = false;
   std::set<grpc::ClientContext*> contexts_;
   std::map<std::string, std::uint64_t> retries_;
+  std::map<std::string, TimePoint> next_warnings_;
 
   Routers routers_;
 };

@@ -14,6 +14,7 @@ namespace {
 
 constexpr std::chrono::milliseconds kFinishWait{100};
 constexpr std::chrono::milliseconds kFirstLookupPoll{1};
+constexpr std::chrono::milliseconds kHealthPoll{50};
 
 // A map call that fails in any other way may have run on some of its buckets.
 bool IsInvalidRequest(const Error& error) {
@@ -26,11 +27,13 @@ bool IsInvalidRequest(const Error& error) {
 // One gRPC call. Every wait cancels it at the given deadline.
 class StreamingCall::Attempt {
  public:
-  Attempt(Session* session, std::shared_ptr<Router> router)
+  // Before `move_limit`, a wait also cancels the call if the router is frozen.
+  Attempt(Session* session, std::shared_ptr<Router> router, TimePoint move_limit)
       : session_(session),
         router_(std::move(router)),
         secret_(session->CurrentSecret()),
-        channel_(router_->Channel(secret_)) {}
+        channel_(router_->Channel(secret_)),
+        move_limit_(move_limit) {}
 
   ~Attempt() {
     if (stream_ && !status_) {
@@ -44,9 +47,9 @@ class StreamingCall::Attempt {
     while (queue_.Next(&tag, &ok)) continue;
   }
 
-  // `call_deadline` is the deadline that the router sees.
+  // `call_deadline` is the deadline that the router sees. Nothing is sent after `send_limit`.
   void Start(const std::string& method, const std::string& request, TimePoint call_deadline,
-             TimePoint deadline) {
+             TimePoint send_limit) {
     if (!session_->Register(&context_)) {
       status_ = grpc::Status::CANCELLED;
       return;
@@ -55,12 +58,14 @@ class StreamingCall::Attempt {
     context_.set_deadline(ToSystemTime(call_deadline));
     stream_ = grpc::GenericStub(channel_).PrepareCall(&context_, method, &queue_);
     stream_->StartCall(this);
-    connected_ = Wait(deadline);
-    if (!connected_) return Finish(deadline);
+    const bool started = Wait(send_limit);
+    if (Clock::now() >= send_limit) Cancel(&timed_out_);
+    connected_ = started && !timed_out_ && !left_;
+    if (!connected_) return Finish(send_limit);
     const grpc::Slice slice(request);
     stream_->WriteLast(grpc::ByteBuffer(&slice, 1), {}, this);
     // If the write fails, so does the first read.
-    Wait(deadline);
+    Wait(send_limit);
   }
 
   // Returns false once the call has ended.
@@ -79,6 +84,7 @@ class StreamingCall::Attempt {
       Finish(deadline);
     }
     if (status_->ok()) return false;
+    if (left_) return FrozenRouterError();
     Error error = FromGrpc(*status_);
     if (!secret_ || (connected_ && error.code != grpc::UNAUTHENTICATED)) return error;
     return session_->secrets()->Explain(std::move(error), router_->ip(), *secret_);
@@ -92,6 +98,7 @@ class StreamingCall::Attempt {
 
   bool connected() const { return connected_; }
   bool timed_out() const { return timed_out_; }
+  bool left() const { return left_; }
   // Whether `error` rejects a Secret that has changed since, or may be about to.
   bool MayLogInLater(const Error& error) {
     return secret_ && error.code == grpc::UNAUTHENTICATED &&
@@ -100,27 +107,56 @@ class StreamingCall::Attempt {
   void DiscardChannel() { router_->Discard(channel_); }
 
  private:
-  bool Wait(TimePoint deadline) {
+  // Returns whether the pending operation has succeeded, or nullopt if it is pending at `time`.
+  std::optional<bool> Poll(TimePoint time) {
     void* tag = nullptr;
     bool ok = false;
-    if (queue_.AsyncNext(&tag, &ok, ToSystemTime(deadline)) == grpc::CompletionQueue::TIMEOUT) {
-      timed_out_ = true;
-      context_.TryCancel();
-      queue_.Next(&tag, &ok);
-    }
+    if (queue_.AsyncNext(&tag, &ok, ToSystemTime(time)) == grpc::CompletionQueue::TIMEOUT)
+      return std::nullopt;
     return ok;
+  }
+
+  // As Poll, but it has the router probed meanwhile, and returns early if that is frozen.
+  std::optional<bool> PollWhileResponsive(TimePoint deadline) {
+    const TimePoint start = Clock::now();
+    std::optional<bool> ok = Poll(std::min(deadline, start + kHealthPoll));
+    if (ok) return ok;
+    if (router_->waiting_streams()++ == 0) session_->RequestHealthCheck();
+    for (TimePoint now = Clock::now(); !ok && now < deadline; now = Clock::now()) {
+      if (router_->health().state() == RouterHealth::State::kFrozen &&
+          now - start >= RouterHealth::kProbeAfter + RouterHealth::kFirstPatience) {
+        break;
+      }
+      ok = Poll(std::min(deadline, now + kHealthPoll));
+    }
+    --router_->waiting_streams();
+    return ok;
+  }
+
+  bool Wait(TimePoint deadline) {
+    const bool movable = Clock::now() < move_limit_;
+    if (const auto ok = movable ? PollWhileResponsive(deadline) : Poll(deadline)) return *ok;
+    Cancel(movable && Clock::now() < deadline ? &left_ : &timed_out_);
+    return Poll(TimePoint::max()).value_or(false);
+  }
+
+  void Cancel(bool* cause) {
+    *cause = true;
+    context_.TryCancel();
   }
 
   Session* const session_;
   const std::shared_ptr<Router> router_;
   const SharedSecret secret_;
   const std::shared_ptr<grpc::Channel> channel_;
+  const TimePoint move_limit_;
   grpc::CompletionQueue queue_;
   grpc::ClientContext context_;
   std::unique_ptr<grpc::GenericClientAsyncReaderWriter> stream_;
   std::optional<grpc::Status> status_;
   bool connected_ = false;
   bool timed_out_ = false;
+  bool left_ = false;
 };
 
 StreamingCall::StreamingCall(Session* session, const std::string& method,
@@ -133,13 +169,19 @@ StreamingCall::StreamingCall(Session* session, const std::string& method,
 
 StreamingCall::~StreamingCall() = default;
 
-void StreamingCall::MarkWrite(const CallOptions& options, api::v1::RequestId* id) {
-  session_->AssignRequestId(options, id);
-  retry_.MarkWrite(id, Clock::now());
+void StreamingCall::PrepareWrite() {
+  if (is_unstarted_write()) {
+    retry_.MarkWrite(write_->mutable_request_id(), {}, Instant::Now());
+    write_->set_renewable(retry_.id()->chose_expiry());
+  } else if (std::exchange(renew_, false)) {
+    write_->set_renewable(write_->renewable() && retry_.Renew(Instant::Now()));
+    retry_.id()->CopyTo(write_->mutable_request_id());
+  }
 }
 
 Result<bool> StreamingCall::Read(const google::protobuf::MessageLite& request,
                                  google::protobuf::MessageLite* response) {
+  if (write_ != nullptr) PrepareWrite();
   retry_.Restart(whole_ ? retry_.deadline() : session_->Deadline({}, Clock::now()));
   while (true) {
     std::optional<Error> error;
@@ -163,8 +205,31 @@ Result<bool> StreamingCall::Read(const google::protobuf::MessageLite& request,
 }
 
 void StreamingCall::Finish() {
+  EndAttempt();
+  retry_.Succeed();
+}
+
+void StreamingCall::Renew() {
+  EndAttempt();
+  renew_ = true;
+}
+
+void StreamingCall::EndAttempt() {
   if (attempt_) attempt_->Finish(Clock::now() + kFinishWait);
   attempt_.reset();
+}
+
+const std::shared_ptr<Router>& StreamingCall::NextRouter(
+    const std::vector<std::shared_ptr<Router>>& routers) {
+  // After a router has refused the call, even a suspect one is worth an attempt.
+  for (std::size_t skipped = 0; unusable_ == 0 && skipped + 1 < routers.size(); ++skipped) {
+    if (routers[turn_ % routers.size()]->health().state() == RouterHealth::State::kResponsive)
+      break;
+    // Without single calls, nothing else would reconnect to the router.
+    session_->RequestHealthCheck();
+    ++turn_;
+  }
+  return routers[turn_++ % routers.size()];
 }
 
 std::optional<Error> StreamingCall::Start(const google::protobuf::MessageLite& request) {
@@ -176,10 +241,12 @@ std::optional<Error> StreamingCall::Start(const google::protobuf::MessageLite& r
     if (session_->SleepUntil(Clock::now() + kFirstLookupPoll)) return std::nullopt;
     return ClosedError();
   }
-  attempt_ = std::make_unique<Attempt>(session_, list.routers[turn_++ % routers_]);
-  attempt_->Start(method_, request.SerializeAsString(),
-                  std::min(whole_ ? retry_.deadline() : TimePoint::max(), retry_.stream_limit()),
-                  retry_.deadline());
+  TimePoint limit = whole_ ? retry_.deadline() : TimePoint::max();
+  if (write_ != nullptr && !write_->renewable()) limit = std::min(limit, retry_.stream_limit());
+  attempt_ =
+      std::make_unique<Attempt>(session_, NextRouter(list.routers),
+                                routers_ > 1 && !moved_ ? retry_.LastRetry() : TimePoint::min());
+  attempt_->Start(method_, request.SerializeAsString(), limit, retry_.send_limit());
   return std::nullopt;
 }
 
@@ -191,6 +258,10 @@ std::optional<Error> StreamingCall::Recover(const Error& error) {
   const bool broken =
       error.reason.empty() && (error.code == grpc::INTERNAL || error.code == grpc::UNKNOWN);
   if (attempt && attempt->connected() && !IsInvalidRequest(error)) retry_.MarkLost();
+  if (attempt && attempt->connected()) {
+    if (write_ != nullptr) write_->set_renewable(false);
+    if (attempt->left()) moved_ = true;
+  }
   if (session_->closed()) return retry_.Final(ClosedError());
   if (attempt && attempt->timed_out()) {
     if (sent) retry_.MarkLost();

@@ -5,6 +5,8 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "etalon/client.h"
 #include "retry.h"
@@ -21,18 +23,28 @@ class StreamingCall {
   // Cancels the call.
   ~StreamingCall();
 
-  // Marks the call as a write and completes its request ID.
-  void MarkWrite(const CallOptions& options, api::v1::RequestId* id);
+  // Marks the call as a write. From the first Read on, the call maintains the request ID and
+  // `renewable` of `request`, which outlives it.
+  void MarkWrite(api::v1::MapCallRequest* request) { write_ = request; }
+  bool is_unstarted_write() const { return write_ != nullptr && retry_.id() == nullptr; }
   // Reads the next response, or returns false after the last one. Each new attempt sends `request`,
   // so the caller keeps it pointing behind the responses that it has read.
   Result<bool> Read(const google::protobuf::MessageLite& request,
                     google::protobuf::MessageLite* response);
   // Lets the router end the call, once the caller knows that no response follows.
   void Finish();
+  // The router has ended the stream with `renew`. The next Read opens another.
+  void Renew();
+  // Ends the call for a reason of the caller's, and returns the error to report.
+  Error Abort(Error error) { return retry_.Final(std::move(error)); }
 
  private:
   class Attempt;
 
+  // Sets the request ID's expiry just before a stream needs it, however slow the consumer is.
+  void PrepareWrite();
+  void EndAttempt();
+  const std::shared_ptr<Router>& NextRouter(const std::vector<std::shared_ptr<Router>>& routers);
   // Starts an attempt on the next router, or returns why there is none.
   std::optional<Error> Start(const google::protobuf::MessageLite& request);
   // Ends the attempt, if any, and waits until the next is due. Returns an error if there is none.
@@ -42,6 +54,11 @@ class StreamingCall {
   const std::string method_;
   const bool whole_;
   Retry retry_;
+  api::v1::MapCallRequest* write_ = nullptr;
+  bool renew_ = false;
+  // The call has left a router that seemed frozen. On a slow link every router seems so, as the
+  // response to a probe queues behind a page. From then on, keep-alive detects a dead router.
+  bool moved_ = false;
   std::unique_ptr<Attempt> attempt_;
   std::size_t turn_;
   std::size_t routers_ = 0;

@@ -1,21 +1,27 @@
 // Single calls: retries, batching, draining, bounds and closing.
 #include <gmock/gmock.h>
+#include <grpc/grpc.h>
 #include <grpcpp/security/credentials.h>
 #include <gtest/gtest.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <atomic>
 #include <chrono>
+#include <csignal>
+#include <cstdint>
 #include <future>
 #include <memory>
 #include <set>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
 #include "dispatcher.h"
 #include "fake_router.h"
+#include "process.h"
 
 namespace etalon::client::testing {
 namespace {
@@ -131,9 +137,7 @@ TEST_F(Calls, ARefusalAfterALostAttemptLeavesTheOutcomeUnknown) {
 TEST_F(Calls, NoRetryIsSentNearTheEndOfTheRequestId) {
   router_.respond = Script({Failure(grpc::UNAVAILABLE, "NON_MASTER")});
   router_.Start();
-  api::RequestId id;
-  id.set_client(1);
-  id.set_ttl_millis(5000);
+  const api::RequestId id = BareId(5000);
   EXPECT_EQ(client_->Put("a", "s", "k", "v", {.request_id = id}).error().type,
             ErrorType::kOutcomeUnknown);
   EXPECT_EQ(router_.requests().size(), 1u);
@@ -141,9 +145,7 @@ TEST_F(Calls, NoRetryIsSentNearTheEndOfTheRequestId) {
 
 TEST_F(Calls, TheRouterStopsRetryingBeforeTheRequestIdExpires) {
   router_.Start();
-  api::RequestId id;
-  id.set_client(1);
-  id.set_ttl_millis(25'000);
+  const api::RequestId id = BareId(25'000);
   EXPECT_TRUE(client_->Put("a", "s", "k", "v", {.request_id = id}).ok());
   EXPECT_LE(router_.requests().at(0).timeout_millis(), 20'000u);
 }
@@ -345,9 +347,125 @@ TEST_F(Calls, FailInTheChildOfAFork) {
     client_.reset();
     _exit(refused ? 0 : 1);
   }
-  int status = -1;
-  ASSERT_EQ(waitpid(child, &status, 0), child);
-  EXPECT_EQ(status, 0);
+  EXPECT_EQ(ExitStatusOf(child), 0);
+}
+
+TEST_F(Calls, AForkWithoutHandlersIsDetectedAndDrawsOtherIds) {
+  // No other thread may hold a lock that the child needs, so it does not even allocate memory.
+  const std::uint64_t generation = internal::ProcessGeneration();
+  const std::uint64_t number = internal::UniqueClientNumber(1);
+  const auto child = static_cast<pid_t>(syscall(SYS_clone, SIGCHLD, 0, 0, 0, 0));
+  if (child == 0) {
+    const bool detected = internal::ProcessGeneration() != generation && !internal::ClaimGrpc();
+    syscall(SYS_exit_group, detected && internal::UniqueClientNumber(1) != number ? 0 : 1);
+  }
+  EXPECT_EQ(ExitStatusOf(child), 0);
+  // A process that is restored from a snapshot sees only that the time has changed.
+  EXPECT_NE(internal::UniqueClientNumber(2), number);
+}
+
+TEST_F(Calls, OutcomeUnknownCarriesTheIdThatWasSentAndAnotherClientRepeatsIt) {
+  router_.respond = Script({Failure(grpc::INTERNAL, "")});
+  router_.Start();
+  const api::RequestId id = client_->Put("a", "s", "k", "v").error().request_id.value();
+  EXPECT_NE(id.expires_at_millis(), 0u);
+  api::RequestId bare;
+  bare.set_client(id.client());
+  bare.set_sequence(id.sequence());
+  EXPECT_TRUE(MustConnect({router_.address()})->Put("a", "s", "k", "v", {.request_id = bare}).ok());
+  for (const api::Request& request : router_.requests())
+    EXPECT_EQ(FormatRequestId(request.put().request_id()), FormatRequestId(id));
+  client_->Close();
+  EXPECT_EQ(client_->Put("a", "s", "k", "v", {.request_id = id}).error().type,
+            ErrorType::kOutcomeUnknown);
+  EXPECT_EQ(client_->Put("a", "s", "k", "v", {.request_id = client_->NewRequestId()}).error().type,
+            ErrorType::kOther);
+}
+
+TEST_F(Calls, AWriteThatWaitedInTheQueueUntilTheMarginIsNotSent) {
+  router_.Start();
+  std::promise<Future> write;
+  client_->Submit(GetOf("k"), {}, [&](const Result<api::Response>&) {
+    write.set_value(StartCall(*client_, PutOf("v"), {.request_id = BareId(5010)}));
+    std::this_thread::sleep_for(milliseconds(10));  // This pauses the client's thread.
+  });
+  EXPECT_EQ(write.get_future().get().get().error().type, ErrorType::kOutcomeUnknown);
+  EXPECT_EQ(router_.requests().size(), 1u);
+}
+
+TEST_F(Calls, AWriteSucceedsAlthoughTheWallClockIsBehind) {
+  const std::uint64_t time = internal::Instant::Now().wall_millis + 3'600'000;
+  router_.respond = [time](const api::Request& request) {
+    if (request.put().request_id().expires_at_millis() > time) return Success(request);
+    api::Response expired = Failure(grpc::FAILED_PRECONDITION, "REQUEST_EXPIRED");
+    (*expired.mutable_error()->mutable_metadata())["time_millis"] = std::to_string(time);
+    return expired;
+  };
+  router_.Start();
+  for (int i = 0; i < 2; ++i) EXPECT_TRUE(client_->Put("a", "s", "k", "v").ok());
+  const auto requests = router_.requests();
+  ASSERT_EQ(requests.size(), 4u);
+  EXPECT_EQ(requests[1].put().request_id().client(), requests[0].put().request_id().client());
+  EXPECT_EQ(requests[1].put().value(), "v");
+}
+
+TEST_F(Calls, CallsThatBackOffLeaveTheWindowToOthers) {
+  router_.respond = [](const api::Request& request) {
+    return request.has_put() ? Failure(grpc::RESOURCE_EXHAUSTED, "OVERLOADED") : Success(request);
+  };
+  router_.Start();
+  client_ =
+      MustConnect({router_.address()}, {.max_calls_in_flight = 4, .max_bytes_in_flight = 2000});
+  std::vector<Future> puts(20);
+  for (Future& put : puts) put = StartCall(*client_, PutOf(std::string(900, 'v')));
+  EXPECT_TRUE(client_->Get("a", "s", "k").ok());
+  client_->Close();
+  for (Future& put : puts) EXPECT_EQ(put.get().error().code, grpc::CANCELLED);
+}
+
+TEST_F(Calls, AFrozenRouterLosesItsCallsAndGetsNoneUntilItResponds) {
+  std::promise<void> thaw;
+  router_.respond = [thawed = thaw.get_future().share()](const api::Request& request) {
+    thawed.wait();
+    return Success(request);
+  };
+  router_.Start();
+  FakeRouter healthy;
+  client_ = MustConnect({router_.address(), healthy.address()});
+  Future write = StartCall(*client_, PutOf("v"));
+  router_.AwaitRequests(1);
+  healthy.Start();
+  EXPECT_TRUE(write.get().ok());
+  for (int i = 0; i < 10; ++i) EXPECT_TRUE(client_->Get("a", "s", "meanwhile").ok());
+  EXPECT_EQ(client_->retries(), 1u);
+  thaw.set_value();
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(60);
+  while (!router_.requests().back().has_get()) {
+    ASSERT_LT(std::chrono::steady_clock::now(), deadline);
+    ASSERT_TRUE(client_->Get("a", "s", "later").ok());
+  }
+  for (const api::Request& request : router_.requests())
+    EXPECT_NE(request.get().key(), "meanwhile");
+}
+
+// Exits with 0 if a child that is forked after gRPC has stopped can make a call.
+void UseAClientAndThenFork() {
+  const auto put = [] {
+    alarm(60);
+    FakeRouter router;
+    router.Start();
+    return MustConnect({router.address()})->Put("a", "s", "k", "v").ok();
+  };
+  if (!put()) _exit(1);
+  while (grpc_is_initialized() != 0) std::this_thread::sleep_for(milliseconds(1));
+  const pid_t child = fork();
+  _exit((child == 0 ? put() : ExitStatusOf(child) == 0) ? 0 : 2);
+}
+
+TEST(Connect, WorksInAChildOnceTheParentHasStoppedUsingGrpc) {
+  // This style starts a new process, in which no other test keeps gRPC running.
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  EXPECT_EXIT(UseAClientAndThenFork(), ::testing::ExitedWithCode(0), "");
 }
 
 TEST(Connect, RejectsMalformedAddressesAndOptions) {

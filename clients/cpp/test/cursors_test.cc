@@ -1,12 +1,14 @@
 // Scans, map calls and batch reads: resuming, errors and closing.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <unistd.h>
 
 #include <chrono>
 #include <future>
 #include <memory>
 #include <optional>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "fake_router.h"
@@ -207,9 +209,7 @@ TEST_F(Cursors, AReopenedWritingMapCallEndsBeforeItsRequestIdExpires) {
   router_.Start();
   api::MapCallRequest request;
   request.set_write(true);
-  api::RequestId id;
-  id.set_client(1);
-  id.set_ttl_millis(60'000);
+  const api::RequestId id = BareId(60'000);
   auto results = client_->MapCall(request, {.request_id = id});
   EXPECT_EQ(results.Next(), nullptr);
   EXPECT_FALSE(results.error());
@@ -217,6 +217,104 @@ TEST_F(Cursors, AReopenedWritingMapCallEndsBeforeItsRequestIdExpires) {
   ASSERT_EQ(time_left.size(), 2u);
   EXPECT_TRUE(time_left[0] > std::chrono::seconds(60));
   EXPECT_TRUE(time_left[1] < std::chrono::seconds(56));  // gRPC rounds a timeout up.
+}
+
+TEST_F(Cursors, AMapWriteRenewsItsIdUntilAStreamFailsAndThenCannotBeRepeated) {
+  std::vector<api::MapCallRequest> seen;
+  router_.on_map_call = [&](const api::MapCallRequest& request, auto* writer) {
+    seen.push_back(request);
+    if (seen.size() == 3) return grpc::Status(grpc::UNAVAILABLE, "stopping");
+    if (seen.size() > 3) return WithErrorInfo(grpc::FAILED_PRECONDITION, "REQUEST_EXPIRED");
+    EXPECT_GT(router_.map_call_deadline, std::chrono::system_clock::now() + std::chrono::hours(1));
+    api::MapCallResponse page;
+    if (seen.size() == 1) page.add_results();
+    page.set_resume_token(std::to_string(seen.size()));
+    page.set_renew(true);
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));  // The next expiry differs.
+    writer->Write(page);
+    return grpc::Status::OK;
+  };
+  router_.Start();
+  const api::RequestId id = BareId();
+  const MapWriteResult written = client_->MapWrite(Buckets::All(), "m.f", "", {.request_id = id});
+  EXPECT_EQ(written.results.size(), 1u);
+  for (const api::RequestId& again : {id, written.error.value().request_id.value()}) {
+    EXPECT_EQ(
+        client_->MapWrite(Buckets::All(), "m.f", "", {.request_id = again}).error.value().type,
+        ErrorType::kOutcomeUnknown);
+  }
+  router_.Stop();
+  ASSERT_EQ(seen.size(), 4u);
+  for (std::size_t i = 0; i < seen.size(); ++i) {
+    EXPECT_EQ(seen[i].renewable(), i < 3);
+    EXPECT_EQ(seen[i].request_id().sequence(), id.sequence());
+  }
+  EXPECT_GT(seen[1].request_id().expires_at_millis(), seen[0].request_id().expires_at_millis());
+  EXPECT_EQ(seen[3].request_id().expires_at_millis(), seen[2].request_id().expires_at_millis());
+  EXPECT_EQ(seen[3].resume_token(), "2");
+}
+
+TEST_F(Cursors, SafeFormsSelectOnlyWhatTheyNameAndOldFormsWarnOnce) {
+  router_.on_map_call = [](const api::MapCallRequest& request, auto* writer) {
+    api::MapCallResponse page;
+    page.add_results()->set_bucket(request.buckets_size());
+    writer->Write(page);
+    return grpc::Status::OK;
+  };
+  router_.Start();
+  ::testing::internal::CaptureStderr();
+  const MapWriteResult none = client_->MapWrite(Buckets::Only({}), "m.f");
+  EXPECT_TRUE(none.results.empty() && !none.error);
+  EXPECT_EQ(client_->MapRead(Buckets::Only({}), "m.f").Next(), nullptr);
+  EXPECT_EQ(client_->MapWrite(Buckets::Only({4, 7}), "m.f").results.at(0).bucket(), 2u);
+  EXPECT_NE(client_->MapRead(Buckets::All(), "m.f").Next(), nullptr);
+  client_->ScanAll("s");
+  EXPECT_THAT(::testing::internal::GetCapturedStderr(),
+              ::testing::Not(::testing::HasSubstr("etalon: warning")));
+
+  const auto use_old_forms = [&] {
+    ::testing::internal::CaptureStderr();
+    api::MapCallRequest request;
+    request.set_write(true);
+    client_->MapCall(request);
+    client_->Scan({});
+    return ::testing::internal::GetCapturedStderr();
+  };
+  EXPECT_THAT(use_old_forms(), ::testing::ContainsRegex("all buckets.*never read.*ScanAll"));
+  EXPECT_EQ(use_old_forms(), "");
+}
+
+TEST_F(Cursors, AScanLeavesAFrozenRouter) {
+  StallScans();
+  router_.respond = [](const api::Request&) { return std::nullopt; };
+  router_.Start();
+  FakeRouter healthy;
+  healthy.on_scan = [](const api::ScanRequest& request, auto* writer) {
+    writer->Write(Page({"after " + request.resume_token()}, ""));
+    return grpc::Status::OK;
+  };
+  client_ = MustConnect({router_.address(), healthy.address()});
+  auto scan = client_->ScanAll("s");
+  ASSERT_NE(scan.Next(), nullptr);
+  healthy.Start();
+  EXPECT_THAT(KeysOf(scan), ElementsAre("after more"));
+  for (int turn = 0; turn < 2; ++turn) {
+    auto next = client_->ScanAll("s");
+    EXPECT_THAT(KeysOf(next), ElementsAre("after "));
+  }
+}
+
+TEST_F(Cursors, InTheChildOfAForkCursorsAndConnectFailWithTheRemedy) {
+  auto scan = client_->Scan("alice", "s");
+  const pid_t child = fork();
+  if (child == 0) {
+    alarm(60);
+    const auto again = Client::Connect({router_.address()});
+    const bool failed = scan.Next() == nullptr && !again.ok() &&
+                        again.error().message.find("after fork()") != std::string::npos;
+    _exit(failed ? 0 : 1);
+  }
+  EXPECT_EQ(ExitStatusOf(child), 0);
 }
 
 TEST_F(Cursors, BatchGetRetriesAndTellsMissingFromEmpty) {

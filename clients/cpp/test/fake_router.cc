@@ -4,6 +4,7 @@
 #include <grpcpp/server_builder.h>
 #include <gtest/gtest.h>
 #include <sys/socket.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <chrono>
@@ -30,6 +31,21 @@ api::Response Failure(grpc::StatusCode code, const std::string& reason) {
   response.mutable_error()->set_reason(reason);
   response.mutable_error()->set_message("scripted");
   return response;
+}
+
+api::RequestId BareId(std::uint32_t ttl_millis) {
+  static std::uint64_t sequence = 0;
+  api::RequestId id;
+  id.set_client(1);
+  id.set_sequence(++sequence);
+  id.set_ttl_millis(ttl_millis);
+  return id;
+}
+
+int ExitStatusOf(pid_t child) {
+  int status = -1;
+  EXPECT_EQ(waitpid(child, &status, 0), child);
+  return status;
 }
 
 std::unique_ptr<Client> MustConnect(const std::vector<std::string>& addresses, Options options) {

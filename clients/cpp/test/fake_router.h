@@ -2,9 +2,11 @@
 #pragma once
 
 #include <grpcpp/server.h>
+#include <sys/types.h>
 
 #include <chrono>
 #include <condition_variable>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -21,6 +23,11 @@ namespace api = ::etalon::api::v1;
 
 api::Response Success(const api::Request& request);
 api::Response Failure(grpc::StatusCode code, const std::string& reason);
+
+// An ID without an expiry that this process has not used.
+api::RequestId BareId(std::uint32_t ttl_millis = 0);
+// Waits for a child process.
+int ExitStatusOf(pid_t child);
 
 std::unique_ptr<Client> MustConnect(const std::vector<std::string>& addresses,
                                     Options options = {});

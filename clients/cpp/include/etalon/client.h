@@ -49,6 +49,7 @@ struct Options {
   // Sent with every gRPC call. Keys are lower case.
   std::map<std::string, std::string> metadata = {};
   // Bounds on the single calls in flight. Further calls wait, until their deadline at most.
+  // Up to 65,536 calls or 256 MiB that are being retried do not count.
   std::size_t max_calls_in_flight = 4096;
   std::size_t max_bytes_in_flight = std::size_t{64} << 20;
   // If false, calls fail with UNAVAILABLE as soon as every router has refused a connection. This
@@ -68,9 +69,16 @@ struct CallOptions {
   // The consistency of a read, unless the request message sets it. The default is linearizable.
   std::optional<api::v1::ReadOptions> read = std::nullopt;
   // Replaces the generated request ID, unless the request message has one. Use it to repeat a write
-  // safely from another process or after ErrorType::kOutcomeUnknown.
+  // safely from another process or after ErrorType::kOutcomeUnknown. A repeat ends with the first
+  // result or with kOutcomeUnknown. Take the ID from Client::NewRequestId or Error::request_id: one
+  // without an expiry gets it at its first use, and only this process remembers it.
   std::optional<api::v1::RequestId> request_id = std::nullopt;
 };
+
+// The text form of a request ID, for storing it or passing it to a client in any language.
+std::string FormatRequestId(const api::v1::RequestId& id);
+// Ignores surrounding white space. Fails with kInvalidArgument for anything but the text form.
+Result<api::v1::RequestId> ParseRequestId(std::string_view text);
 
 // An integer for a collection that is sharded by Int64, or any bytes for one sharded by String.
 class ShardingKey {
@@ -165,11 +173,33 @@ class Cursor {
   std::optional<Error> error_;
 };
 
+// The buckets on which a map call runs.
+class Buckets {
+ public:
+  static Buckets All() { return {true, {}}; }
+  // An empty list selects no bucket.
+  static Buckets Only(std::vector<std::uint32_t> numbers) { return {false, std::move(numbers)}; }
+
+  bool all() const { return all_; }
+  const std::vector<std::uint32_t>& numbers() const { return numbers_; }
+
+ private:
+  Buckets(bool all, std::vector<std::uint32_t> numbers) : all_(all), numbers_(std::move(numbers)) {}
+
+  bool all_;
+  std::vector<std::uint32_t> numbers_;
+};
+
+struct [[nodiscard]] MapWriteResult {
+  std::vector<api::v1::MapResult> results = {};  // After an error, those that arrived before it.
+  std::optional<Error> error = std::nullopt;     // Why the call ended early, if it did.
+};
+
 // The error of a map call on one bucket, for a result whose has_error() is true.
 Error ErrorOf(const api::v1::MapResult& result);
 
 // Thread-safe. Share one client among all threads, so that their calls are batched. A client does
-// not survive fork(): in the child its calls fail.
+// not survive fork(): in the child its calls fail at once, and so does Connect.
 class Client {
  public:
   // Receives the outcome of a single call. A Response never holds the `error` case.
@@ -211,14 +241,35 @@ class Client {
   Result<std::string> Call(const ShardingKey& sharding_key, std::string function,
                            std::string args_json = {}, const CallOptions& options = {});
 
-  // Iterates over the records of a sharding key, a bucket or the collection.
+  // Iterates over the records of a sharding key or a bucket. A request with neither reads the
+  // whole collection and logs a warning.
   Cursor<api::v1::Record> Scan(api::v1::ScanRequest request, const CallOptions& options = {});
   // Iterates over the records of one sharding key in one space, sorted by key.
   Cursor<api::v1::Record> Scan(const ShardingKey& sharding_key, std::string space,
                                const CallOptions& options = {});
-  // Runs a stored function on each bucket. A function's error is part of its bucket's result.
+  // Iterates over the records of the whole collection. The request must have no scope.
+  Cursor<api::v1::Record> ScanAll(api::v1::ScanRequest request, const CallOptions& options = {});
+  Cursor<api::v1::Record> ScanAll(std::string space, const CallOptions& options = {});
+
+  // Runs a read-only stored function on each bucket, as the results are consumed. A function's
+  // error is part of its bucket's result.
+  Cursor<api::v1::MapResult> MapRead(const Buckets& buckets, std::string function,
+                                     std::string args_json = {}, const CallOptions& options = {});
+  // Runs a read-write stored function on each bucket, and returns when it has run on all.
+  MapWriteResult MapWrite(const Buckets& buckets, std::string function, std::string args_json = {},
+                          const CallOptions& options = {});
+  // The same, but it passes each result to `on_result` on the calling thread instead of keeping it.
+  Status MapWrite(const Buckets& buckets, std::string function, std::string args_json,
+                  const CallOptions& options,
+                  const std::function<void(api::v1::MapResult&)>& on_result);
+  // Prefer MapRead and MapWrite. Here an empty list of buckets selects all, and a write runs only
+  // if its results are read. Both cases log a warning.
   Cursor<api::v1::MapResult> MapCall(api::v1::MapCallRequest request,
                                      const CallOptions& options = {});
+
+  // Returns a random ID that expires `ttl` from now, or 600 s at most. Store it before the first
+  // call, so that any process can repeat the write. Nothing is sent in the last 5 s of the TTL.
+  api::v1::RequestId NewRequestId(std::chrono::milliseconds ttl = std::chrono::seconds(300));
 
   // Starts any single call. The client sets the request's `id` and `timeout_millis`. Submit blocks
   // only while the bounds on calls in flight are reached.

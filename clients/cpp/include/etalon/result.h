@@ -8,6 +8,8 @@
 #include <utility>
 #include <variant>
 
+#include "etalon/api/v1/store.pb.h"
+
 namespace etalon::client {
 
 enum class ErrorType {
@@ -36,6 +38,8 @@ struct Error {
   std::string reason;   // Such as "KEY_EXISTS". May be empty.
   std::string message;  // For people. The text may change between versions.
   std::map<std::string, std::string> metadata;
+  // With kOutcomeUnknown: the write's ID and its expiry, for CallOptions::request_id of a repeat.
+  std::optional<api::v1::RequestId> request_id = std::nullopt;
 
   // The index of the condition that failed.
   std::optional<int> condition() const;
