@@ -1,14 +1,15 @@
 #!/usr/bin/env bash
-# Sourced by tests from the top of the source tree. Runs a local collection with the programs of the last release (`old`) or of
+# Sourced by tests from the top of the source tree. Runs a local collection with the programs of a release (`old`) or of
 # build/dev (`new`). When the test exits, it stops the collection and the process in `load`, and keeps `work` only after a failure.
+# ETALON_BIN replaces build/dev/bin, and ETALON_BASE_PORT selects the ports.
 # shellcheck source=tests/long/released.sh
 . tests/long/released.sh
 # shellcheck disable=SC2034  # The tests use it.
 old=$released_bin
-new=$(realpath -e build/dev/bin)
+new=$(realpath -e "${ETALON_BIN:-build/dev/bin}")
 work=$(mktemp -d)
 data=$work/data
-base_port=$((12000 + RANDOM % 7000))
+base_port=${ETALON_BASE_PORT:-$((12000 + RANDOM % 7000))}
 operator=
 load=
 
@@ -51,14 +52,14 @@ await() {
   done
 }
 
-# write_manifest SHARDS [LINE]. It always says 0.1.0, as released manifests do.
+# write_manifest SHARDS [LINE]. It always names the released version.
 write_manifest() {
   cat >"$work/manifest.new" <<TEXT
 apiVersion: sharding.etalon.dev/v1alpha1
 kind: ShardedCollection
 metadata: {name: orders}
 spec:
-  version: 0.1.0
+  version: $released_version
   shardNum: $1
   bucketCount: 60
   replicasPerShard: 3
