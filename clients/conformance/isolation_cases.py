@@ -15,17 +15,18 @@ from relay import Relay
 from scenario import TWO_ROUTERS, Scenario, Stage, behind_relays
 
 MIB = 1 << 20
+MIN_READS = 8
 PATIENT_MS = (WAIT_SECONDS - 5) * 1000
 Backlog = Callable[[Adapter, str], list[Awaitable[object]]]
 
 
-async def _reads_succeed(client: Adapter, control: Adapter, owner: str, timeout_ms: int, count: int) -> None:
-    """Expects `count` sequential reads to succeed.
+async def _reads_succeed(client: Adapter, control: Adapter, owner: str, timeout_ms: int, seconds: int) -> None:
+    """Expects sequential reads to succeed: at least MIN_READS, and for at least `seconds`.
 
     The fault does not affect `control`. If its reads are slow too, the machine is to blame for a timeout, and the count restarts.
     """
-    successes = 0
-    async for _ in polling(f"{count} reads in a row succeed", 0.1):
+    successes, end = 0, time.monotonic() + seconds
+    async for _ in polling(f"{MIN_READS} reads in a row succeed", 0.1):
         read = asyncio.create_task(client.get("records", owner, b"probe", timeout_ms=timeout_ms))
         slowest = 0.0
         while not read.done():
@@ -40,7 +41,7 @@ async def _reads_succeed(client: Adapter, control: Adapter, owner: str, timeout_
                 raise Mismatch(f"after {successes} reads, and while those of another client took at most {slowest:.2f} s: {failed}") from None
             successes = 0
         else:
-            if (successes := successes + 1) == count:
+            if (successes := successes + 1) >= MIN_READS and time.monotonic() > end:
                 return
 
 
@@ -54,7 +55,7 @@ def _many_gets(client: Adapter, owner: str) -> list[Awaitable[object]]:
 
 async def stopped_shard(programs: Sequence[Program], collection: Collection, *, backlog: Backlog, timeout_ms: int) -> None:
     async def use_healthy_shard(client: Adapter) -> None:
-        await _reads_succeed(client, control, healthy, timeout_ms, 20)
+        await _reads_succeed(client, control, healthy, timeout_ms, seconds=3)
         expect("an increment on the healthy shard", await Counter(healthy).increment(client), 1)
 
     stopped, healthy = await collection.owner_on("shard-0"), await collection.owner_on("shard-1")
@@ -78,9 +79,9 @@ async def _until_router_gets_calls(client: Adapter, relay: Relay) -> None:
             return
 
 
-async def frozen_router(programs: Sequence[Program], collection: Collection, *, timeout_ms: int, reads: int) -> None:
+async def frozen_router(programs: Sequence[Program], collection: Collection, *, timeout_ms: int) -> None:
     async def use_healthy_router(client: Adapter) -> None:
-        await _reads_succeed(client, control, "a", timeout_ms, reads)
+        await _reads_succeed(client, control, "a", timeout_ms, seconds=8)
         counter = Counter()
         for count in range(1, 5):
             expect("an increment", await counter.increment(client), count)
@@ -143,9 +144,9 @@ async def large_reads(programs: Sequence[Program], collection: Collection) -> No
     await for_each(programs, run)
 
 
-async def slow_scan(programs: Sequence[Program], collection: Collection, *, value_bytes: int) -> None:
-    """Scans 4 MB at 1 Mbit/s with default settings."""
-    records = [Record("a", "large", b"%04d" % number, secrets.token_bytes(value_bytes)) for number in range(round(4e6 / value_bytes))]
+async def slow_scan(programs: Sequence[Program], collection: Collection, *, count: int, value_bytes: int) -> None:
+    """Scans at 1 Mbit/s with default settings."""
+    records = [Record("a", "large", b"%04d" % number, secrets.token_bytes(value_bytes)) for number in range(count)]
 
     async def scan(client: Adapter) -> None:
         relays[client].response_bytes_per_second = 125_000
@@ -172,17 +173,18 @@ async def map_call_outlasts_its_ttl(programs: Sequence[Program], collection: Col
 _TWO_SHARDS = {"shardNum": 2}
 _MANY_BUCKETS = {"bucketCount": 3000}
 SCENARIOS = (
-    Scenario("stopped_shard_with_puts", functools.partial(stopped_shard, backlog=_large_puts, timeout_ms=7_000), spec=_TWO_SHARDS),
-    Scenario("stopped_shard_with_gets", functools.partial(stopped_shard, backlog=_many_gets, timeout_ms=7_000), spec=_TWO_SHARDS),
+    Scenario("stopped_shard_with_puts", functools.partial(stopped_shard, backlog=_large_puts, timeout_ms=7_000), Stage.BUSY, _TWO_SHARDS),
+    Scenario("stopped_shard_with_gets", functools.partial(stopped_shard, backlog=_many_gets, timeout_ms=7_000), Stage.BUSY, _TWO_SHARDS),
     Scenario("stopped_shard_with_puts_in_2_s", functools.partial(stopped_shard, backlog=_large_puts, timeout_ms=2_000), Stage.HEAVY, _TWO_SHARDS),
     Scenario("stopped_shard_with_gets_in_2_s", functools.partial(stopped_shard, backlog=_many_gets, timeout_ms=2_000), Stage.HEAVY, _TWO_SHARDS),
-    Scenario("frozen_router", functools.partial(frozen_router, timeout_ms=4_000, reads=20), spec=TWO_ROUTERS, old_servers=True),
-    Scenario("frozen_router_in_1_s", functools.partial(frozen_router, timeout_ms=1_000, reads=80), Stage.HEAVY, TWO_ROUTERS, old_servers=True),
+    Scenario("frozen_router", functools.partial(frozen_router, timeout_ms=4_000), spec=TWO_ROUTERS, old_servers=True),
+    Scenario("frozen_router_in_1_s", functools.partial(frozen_router, timeout_ms=1_000), Stage.HEAVY, TWO_ROUTERS, old_servers=True),
     Scenario("large_map_results", large_map_results, environment={"ETALON_MAX_REQUEST_IDS": "12000"}),
     Scenario("large_map_results_in_256_mib", functools.partial(large_map_results, defaults=True), Stage.HEAVY, _MANY_BUCKETS,
              {"ETALON_MEMORY_BYTES": str(256 * MIB)}),
     Scenario("large_reads", large_reads, Stage.HEAVY),
-    Scenario("slow_scan", functools.partial(slow_scan, value_bytes=40_000)),
-    Scenario("slow_scan_of_large_values", functools.partial(slow_scan, value_bytes=MIB), Stage.SLOW),
+    Scenario("slow_scan", functools.partial(slow_scan, count=50, value_bytes=40_000)),
+    Scenario("slow_scan_of_4_mb", functools.partial(slow_scan, count=100, value_bytes=40_000), Stage.SLOW),
+    Scenario("slow_scan_of_large_values", functools.partial(slow_scan, count=4, value_bytes=MIB), Stage.SLOW),
     Scenario("map_call_outlasts_its_ttl", map_call_outlasts_its_ttl, Stage.SLOW, _MANY_BUCKETS, old_servers=True),
 )

@@ -86,7 +86,7 @@ class Relay:
 
     async def _copy_responses(self, router: asyncio.StreamReader, client: asyncio.StreamWriter) -> None:
         with contextlib.suppress(OSError), contextlib.closing(client):
-            while (data := await router.read(1 << 13 if self.response_bytes_per_second else 1 << 16)) and not client.is_closing():
+            while (data := await router.read(1 << 14 if self.response_bytes_per_second else 1 << 16)) and not client.is_closing():
                 if self.drop_responses:
                     continue
                 if self.cut_after_bytes is not None:
@@ -98,5 +98,5 @@ class Relay:
                 await client.drain()
                 if self.response_bytes_per_second:
                     # The link makes up for a late wake-up, so that a busy machine does not lower its rate.
-                    self._link_free_at = max(self._link_free_at, time.monotonic() - 0.5) + len(data) / self.response_bytes_per_second
+                    self._link_free_at = max(self._link_free_at, time.monotonic() - 2) + len(data) / self.response_bytes_per_second
                     await sleep_until(self._link_free_at)

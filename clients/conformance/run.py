@@ -111,9 +111,9 @@ async def run_scenarios(options: argparse.Namespace, work: Path, report: Report)
         port = options.base_port + position * PORTS_PER_SCENARIO
         await report.once(scenario.name, lambda: scenario.run(options.adapter, options.bin.resolve(), work, port))
 
-    for stage in Stage if options.slow else (Stage.QUICK,):
+    for stage in Stage if options.slow else (Stage.QUICK, Stage.BUSY):
         scenarios = [one for one in SCENARIOS if one.stage is stage and (one.old_servers or not options.old_servers)]
-        if stage is Stage.HEAVY:
+        if stage in (Stage.BUSY, Stage.HEAVY):
             for scenario in scenarios:
                 await run_one(scenario, 0)
         else:

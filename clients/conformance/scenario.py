@@ -16,9 +16,10 @@ TWO_ROUTERS = {"router": {"replicas": 2}}
 
 
 class Stage(enum.Enum):
-    QUICK = enum.auto()  # These run at the same time.
-    SLOW = enum.auto()  # So do these, with --slow.
-    HEAVY = enum.auto()  # These run one after the other, with --slow.
+    QUICK = enum.auto()  # These mostly wait, and run at the same time.
+    BUSY = enum.auto()  # These would starve the relays of other scenarios, and run one after the other.
+    SLOW = enum.auto()  # Like QUICK, with --slow.
+    HEAVY = enum.auto()  # Like BUSY, with --slow.
 
 
 @dataclass(frozen=True)
