@@ -96,12 +96,8 @@ void UnaryCall::SetParked(std::size_t calls, std::size_t, std::string_view) {
 }
 
 void UnaryCall::Expired(bool in_time) {
-  if (in_time) {
-    const bool writes = question_.kind == QuestionKind::kWrite;
-    Answer(Status(Code::kDeadlineExceeded,
-                  writes ? Reason::kOutcomeUnknown : Reason::kDeadlinePassed,
-                  "timed out waiting for a response: the call may still take effect"));
-  }
+  if (in_time)
+    Answer(DeadlineExceeded("timed out waiting for a response: the call may still take effect"));
   Release();
 }
 
