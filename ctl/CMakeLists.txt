@@ -3,10 +3,10 @@ etalon_library(
   SOURCES bucket.cc change.cc connections.cc data.cc export.cc functions.cc import.cc store_client.cc
           kubernetes_platform.cc live_output.cc local_platform.cc manifest_edit.cc observe.cc ordered_writer.cc
           output.cc plan.cc progress_bar.cc release.cc report.cc resharding.cc schema.cc target.cc verify.cc watch.cc
-          login.cc open_target.cc secret_files.cc
+          login.cc open_target.cc secret_files.cc untyped_write.cc
   HEADERS bucket.h commands.h connections.h live_output.h manifest_edit.h ordered_writer.h output.h platform.h
           processes.h progress_bar.h resharding.h schema.h store_client.h target.h verify.h
-          login.h open_target.h secret_files.h
+          login.h open_target.h secret_files.h untyped_write.h
   DEPS api_mapping client common ctl_files ctl_kubernetes env_posix operator_manifest operator_plan placement proto rpc
        rpc_client security text wire
   LIBS nlohmann_json::nlohmann_json fmt::fmt

@@ -11,6 +11,7 @@
 #include "ctl/commands.h"
 #include "ctl/files/input_file.h"
 #include "ctl/store_client.h"
+#include "ctl/untyped_write.h"
 #include "env/posix/os.h"
 #include "proto/functions.h"
 
@@ -25,15 +26,13 @@ v1::ClientCall MakeCall(const v1::Target& key, v1::Mode mode, const std::string&
   call.set_mode(mode);
   call.set_function(function);
   call.set_args(std::move(args));
-  if (function != "get" && function != "scan") {
-    call.mutable_request()->set_client(Random(OsSeed()).NextId());
-    call.mutable_request()->set_sequence(1);
-  }
   return call;
 }
 
-Result<std::string> Run(Target& target, const v1::ClientCall& call) {
-  return target.router().Call(call, CallTimeout(target));
+Result<std::string> Run(Target& target, v1::ClientCall call) {
+  if (call.function() != "get" && call.function() != "scan")
+    *call.mutable_request() = ExpiringRequestId(Random(OsSeed()).NextId(), 1, CallTimeout(target));
+  return CallRouter(target, call);
 }
 
 Result<api::v1::Response> RunTyped(Target& target, const api::v1::Request& request) {

@@ -36,9 +36,7 @@ Result<std::uint64_t> WriteRecords(Target& target, const std::string& space, Out
   ETALON_ASSIGN_OR_RETURN(const Schema schema, FetchSchema(target));
   if (!space.empty()) ETALON_RETURN_IF_ERROR(CheckSpace(schema.spaces, space));
   ETALON_ASSIGN_OR_RETURN(const auto store, StoreClient::Open(target, StoreClient::Use::kBulk));
-  api::v1::ScanRequest request;
-  request.set_space(space);
-  auto scan = store->client().Scan(std::move(request));
+  auto scan = store->client().ScanAll(space);
   ProgressBar bar;
   std::uint64_t records = 0;
   for (api::v1::Record& message : scan) {

@@ -3,10 +3,12 @@
 
 #include <cstdio>
 #include <filesystem>
+#include <functional>
 #include <map>
 #include <optional>
 #include <system_error>
 #include <utility>
+#include <variant>
 
 #include "common/text/byte_reader.h"
 #include "common/text/utf8.h"
@@ -120,6 +122,17 @@ Table DeclarationTable(const v1::FunctionSet& functions) {
   return table;
 }
 
+client::Status RunMapCall(client::Client& store, const MapCallOptions& options,
+                          const std::function<void(const api::v1::MapResult&)>& on_result) {
+  const auto buckets =
+      options.buckets.empty() ? client::Buckets::All() : client::Buckets::Only(options.buckets);
+  if (options.write) return store.MapWrite(buckets, options.function, options.args, {}, on_result);
+  auto results = store.MapRead(buckets, options.function, options.args);
+  for (const api::v1::MapResult& result : results) on_result(result);
+  if (const auto& error = results.error()) return *error;
+  return std::monostate();
+}
+
 }  // namespace
 
 Status CallStored(Target& target, const v1::Target& key, const std::string& function,
@@ -142,24 +155,19 @@ Status MapCall(Target& target, Format format, const MapCallOptions& options) {
   ETALON_RETURN_IF_ERROR(target.Connect());
   ETALON_ASSIGN_OR_RETURN(const auto store,
                           StoreClient::Open(target, StoreClient::Use::kInteractive));
-  api::v1::MapCallRequest request;
-  request.set_function(options.function);
-  request.set_args_json(options.args);
-  request.set_write(options.write);
-  request.mutable_buckets()->Add(options.buckets.begin(), options.buckets.end());
-
   std::uint64_t count = 0;
   std::uint64_t failed = 0;
   Status first_failure;
-  auto results = store->client().MapCall(std::move(request));
-  for (const api::v1::MapResult& result : results) {
-    PrintMapResult(format, result, count++ == 0);
-    if (result.has_error() && failed++ == 0)
-      first_failure = ToStatus(client::ErrorOf(result)).Annotate("bucket " + MapBucketName(result));
-  }
+  const client::Status ended =
+      RunMapCall(store->client(), options, [&](const api::v1::MapResult& result) {
+        PrintMapResult(format, result, count++ == 0);
+        if (result.has_error() && failed++ == 0)
+          first_failure =
+              ToStatus(client::ErrorOf(result)).Annotate("bucket " + MapBucketName(result));
+      });
   if (format == Format::kJson && count > 0) std::printf("\n]\n");
   std::fflush(stdout);
-  if (results.error()) return PrintableStatus(ToStatus(*results.error()));
+  if (!ended.ok()) return PrintableStatus(ToStatus(ended.error()));
   if (failed == 0) return OkStatus();
   return PrintableStatus(first_failure.Annotate(
       fmt::format("the function failed on {} of {}", failed, Count(count, "bucket"))));

@@ -8,6 +8,7 @@
 #include "common/random.h"
 #include "ctl/schema.h"
 #include "ctl/secret_files.h"
+#include "ctl/untyped_write.h"
 #include "env/posix/os.h"
 #include "proto/api_mapping.h"
 #include "rpc/addressee.h"
@@ -19,16 +20,6 @@ namespace {
 bool LacksTypedApi(const client::Error& error) {
   return error.code == static_cast<int>(Code::kUnimplemented) &&
          (error.reason.empty() || error.type == client::ErrorType::kOutcomeUnknown);
-}
-
-Result<v1::ClientCall> UntypedCall(const api::v1::Request& request,
-                                   const client::CallOptions& options) {
-  ETALON_ASSIGN_OR_RETURN(v1::ClientCall call, ToClientCall(request));
-  if (MayWrite(request)) {
-    call.mutable_request()->set_client(options.request_id->client());
-    call.mutable_request()->set_sequence(options.request_id->sequence());
-  }
-  return call;
 }
 
 // `login` outlives the result. A client cannot change to plaintext, so it keeps the last
@@ -86,6 +77,14 @@ Duration CallTimeout(const Target& target) {
   return std::max<Duration>(target.timeout(), std::chrono::seconds(10));
 }
 
+Result<std::string> CallRouter(Target& target, const v1::ClientCall& call, bool repeat) {
+  const auto send = [&](const v1::ClientCall& attempt, Duration timeout) {
+    return target.router().Call(attempt, timeout);
+  };
+  if (call.request().client() == 0) return send(call, CallTimeout(target));
+  return RunUntypedWrite(call, CallTimeout(target), repeat, send);
+}
+
 Result<std::unique_ptr<StoreClient>> StoreClient::Open(Target& target, Use use) {
   const Duration timeout = use == Use::kBulk ? Duration(kBulkDeadline) : CallTimeout(target);
   client::Options options;
@@ -107,55 +106,70 @@ StoreClient::StoreClient(Target& target, Duration timeout, std::unique_ptr<clien
 
 StoreClient::~StoreClient() = default;
 
-client::CallOptions StoreClient::NewCall() {
-  api::v1::RequestId id;
-  id.set_client(client_id_);
-  id.set_sequence(++sequence_);
-  return {.request_id = std::move(id)};
+Result<v1::ClientCall> StoreClient::UntypedCall(const api::v1::Request& request,
+                                                const std::optional<api::v1::RequestId>& sent) {
+  ETALON_ASSIGN_OR_RETURN(v1::ClientCall call, ToClientCall(request));
+  const std::uint64_t sequence = ++sequence_;
+  if (sent) {
+    v1::RequestId& id = *call.mutable_request();
+    id.set_client(sent->client());
+    id.set_sequence(sent->sequence());
+    id.set_ttl_millis(sent->ttl_millis());
+    id.set_expires_at_millis(sent->expires_at_millis());
+  } else if (MayWrite(request)) {
+    *call.mutable_request() = ExpiringRequestId(client_id_, sequence, timeout_);
+  }
+  return call;
 }
 
 Result<api::v1::Response> StoreClient::Execute(const api::v1::Request& request) {
-  const client::CallOptions options = NewCall();
-  auto typed = client_->Execute(request, options);
+  auto typed = client_->Execute(request);
   if (typed.ok()) return *std::move(typed);
   if (!LacksTypedApi(typed.error())) return ToStatus(typed.error());
 
-  ETALON_ASSIGN_OR_RETURN(v1::ClientCall call, UntypedCall(request, options));
+  const std::optional<api::v1::RequestId>& sent = typed.error().request_id;
+  ETALON_ASSIGN_OR_RETURN(v1::ClientCall call, UntypedCall(request, sent));
   // Version 0.1.0 knows a routing value only as a bucket number.
   if (call.target().has_routing_value())
     call.mutable_target()->set_bucket(call.target().routing_value());
   v1::ClientReply reply;
-  ETALON_ASSIGN_OR_RETURN(*reply.mutable_result(), target_.router().Call(call, timeout_));
+  ETALON_ASSIGN_OR_RETURN(*reply.mutable_result(), CallRouter(target_, call, sent.has_value()));
   api::v1::Response response = ToApiResponse(request.call_case(), reply);
   if (response.has_error()) return Internal(response.error().message());
   return response;
 }
 
 void StoreClient::Submit(api::v1::Request request, std::function<void(const Status&)> done) {
-  const client::CallOptions options = NewCall();
-  if (untyped_) return SubmitUntyped(request, options, std::move(done));
+  if (untyped_) return SubmitUntyped(request, std::nullopt, std::move(done));
   api::v1::Request copy = request;
-  client_->Submit(std::move(copy), options,
-                  [this, request = std::move(request), options,
+  client_->Submit(std::move(copy), {},
+                  [this, request = std::move(request),
                    done = std::move(done)](const client::Result<api::v1::Response>& result) {
                     if (result.ok()) return done(OkStatus());
                     if (!LacksTypedApi(result.error())) return done(ToStatus(result.error()));
                     untyped_ = true;
-                    SubmitUntyped(request, options, done);
+                    SubmitUntyped(request, result.error().request_id, done);
                   });
 }
 
-void StoreClient::SubmitUntyped(const api::v1::Request& request, const client::CallOptions& options,
+void StoreClient::SubmitUntyped(const api::v1::Request& request,
+                                const std::optional<api::v1::RequestId>& sent,
                                 std::function<void(const Status&)> done) {
-  Result<v1::ClientCall> call = UntypedCall(request, options);
+  Result<v1::ClientCall> call = UntypedCall(request, sent);
   if (!call.ok()) return done(call.status());
+  // The pool retries every call for the whole timeout.
+  if (sent && TimeToSend(call->request()) < timeout_)
+    return done(WriteOutcome(DeadlineExceeded("the request ID expires too soon"), /*repeat=*/true));
   std::call_once(pool_created_, [this] {
     pool_ = std::make_unique<rpc::RouterPool>(target_.router_addresses(), OsSeed(), timeout_,
                                               target_.addressee(), target_.router_credentials());
   });
   // Write would replace the request ID.
   pool_->Read(*std::move(call),
-              [done = std::move(done)](const Status& status, const std::string&) { done(status); });
+              [done = std::move(done), write = MayWrite(request), repeat = sent.has_value()](
+                  const Status& status, const std::string&) {
+                done(write ? WriteOutcome(status, repeat) : status);
+              });
 }
 
 }  // namespace etalon::ctl

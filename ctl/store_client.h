@@ -7,6 +7,8 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
+#include <string>
 
 #include "common/status.h"
 #include "ctl/target.h"
@@ -25,6 +27,9 @@ api::v1::ReadMode ToReadMode(v1::Mode mode);
 
 // The time limit of one call on records. It outlasts an election, whatever --timeout says.
 Duration CallTimeout(const Target& target);
+
+// One call of the Router service. With a request ID, it is sent by RunUntypedWrite.
+Result<std::string> CallRouter(Target& target, const v1::ClientCall& call, bool repeat = false);
 
 class StoreClient {
  public:
@@ -48,9 +53,11 @@ class StoreClient {
  private:
   StoreClient(Target& target, Duration timeout, std::unique_ptr<client::Client> client);
 
-  // Both services get the same request ID, so the fallback cannot apply a write twice.
-  client::CallOptions NewCall();
-  void SubmitUntyped(const api::v1::Request& request, const client::CallOptions& options,
+  // The call for the Router service. If the typed API has left a write in doubt, `sent` is its
+  // request ID, which the call keeps so that the fallback cannot apply the write twice.
+  Result<v1::ClientCall> UntypedCall(const api::v1::Request& request,
+                                     const std::optional<api::v1::RequestId>& sent);
+  void SubmitUntyped(const api::v1::Request& request, const std::optional<api::v1::RequestId>& sent,
                      std::function<void(const Status&)> done);
 
   Target& target_;

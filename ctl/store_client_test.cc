@@ -10,6 +10,7 @@
 #include <mutex>
 #include <string>
 
+#include "ctl/untyped_write.h"
 #include "etalon/v1/services.grpc.pb.h"
 
 namespace etalon::ctl {
@@ -101,12 +102,34 @@ TEST(StoreClient, FallsBackToTheRouterServiceAndDoesNotWaitForARouterThatIsDown)
     EXPECT_EQ(done->get_future().get().reason(), Reason::kKeyExists);
     EXPECT_EQ(router.last().target().string_key(), "\xff");
     EXPECT_EQ(router.last().request().sequence(), sequence);
+    EXPECT_NE(router.last().request().expires_at_millis(), 0u);
   }
 
   server->Shutdown(std::chrono::system_clock::now());
   const Status down = open()->Execute(insert).status();
   EXPECT_EQ(down.code(), Code::kUnavailable);
   EXPECT_EQ(down.reason(), Reason::kUnreachableReplicaset);
+}
+
+TEST(UntypedWrite, EndsBeforeItsIdAndRaisesTheExpiryUnlessItIsARepeat) {
+  const Duration timeout = std::chrono::hours(1);
+  v1::ClientCall call;
+  *call.mutable_request() = ExpiringRequestId(1, 1, timeout);
+  const std::uint64_t shard_time = call.request().expires_at_millis() + 1;
+  int attempts = 0;
+  const auto send = [&](const v1::ClientCall& attempt, Duration left) -> Result<std::string> {
+    ++attempts;
+    EXPECT_LE(left, std::chrono::seconds(595));
+    if (attempt.request().expires_at_millis() > shard_time) return std::string();
+    Hint hint;
+    hint.number = shard_time;
+    return Status(Code::kFailedPrecondition, Reason::kRequestExpired, "expired", hint);
+  };
+  EXPECT_TRUE(RunUntypedWrite(call, timeout, /*repeat=*/false, send).ok());
+  EXPECT_EQ(RunUntypedWrite(call, timeout, true, send).status().reason(), Reason::kOutcomeUnknown);
+  call.mutable_request()->set_expires_at_millis(1);
+  EXPECT_EQ(RunUntypedWrite(call, timeout, true, send).status().reason(), Reason::kOutcomeUnknown);
+  EXPECT_EQ(attempts, 3);
 }
 
 }  // namespace
