@@ -12,9 +12,6 @@
 namespace etalon::bench {
 namespace {
 
-// The TTL that the router assumes if a request ID has none. The client would choose a shorter one.
-constexpr std::uint32_t kDefaultTtlMillis = 60'000;
-
 Status FromClientError(const client::Error& error) {
   Reason reason = Reason::kNone;
   for (int number = 1; number <= std::numeric_limits<std::uint8_t>::max(); ++number) {
@@ -27,11 +24,7 @@ Status FromClientError(const client::Error& error) {
 template <class Write>
 void AddressWrite(const v1::ClientCall& call, Write* write) {
   write->mutable_sharding_key()->set_raw(call.target().string_key());
-  api::v1::RequestId& id = *write->mutable_request_id();
-  id.set_client(call.request().client());
-  id.set_sequence(call.request().sequence());
-  const std::uint32_t ttl = call.request().ttl_millis();
-  id.set_ttl_millis(ttl != 0 ? ttl : kDefaultTtlMillis);
+  write->mutable_request_id()->set_ttl_millis(call.request().ttl_millis());
 }
 
 Result<api::v1::Request> ToTypedRequest(const v1::ClientCall& call) {
@@ -116,9 +109,7 @@ Result<std::uint64_t> SumOfValues(const std::vector<std::string>& routers,
                                   const std::string& space) {
   const auto client = client::Client::Connect(routers);
   if (!client.ok()) return FromClientError(client.error());
-  api::v1::ScanRequest request;
-  request.set_space(space);
-  auto records = (*client)->Scan(request);
+  auto records = (*client)->ScanAll(space);
   std::uint64_t sum = 0;
   for (const api::v1::Record& record : records) {
     const std::string& text = record.value();

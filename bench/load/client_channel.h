@@ -12,8 +12,8 @@
 
 namespace etalon::bench {
 
-// One client of one router. It takes the calls of a Workload except scans, keeps their request IDs
-// and TTLs, and retries until the deadline. Results are discarded.
+// One client of one router. It takes the calls of a Workload except scans, gives them generated
+// request IDs with their own TTLs, and retries until the deadline. Results are discarded.
 std::unique_ptr<Channel> ConnectClient(const std::string& address,
                                        const std::optional<std::string>& secret_directory);
 

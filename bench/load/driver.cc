@@ -9,6 +9,7 @@
 #include <thread>
 
 #include "bench/load/client_channel.h"
+#include "env/posix/os.h"
 
 namespace etalon::bench {
 namespace {
@@ -21,6 +22,15 @@ using std::chrono::milliseconds;
 std::string NameOf(const Status& failure) {
   const std::string text = failure.ToString();
   return text.substr(0, text.find(": "));
+}
+
+// A TTL of 0 becomes the servers' default on every transport. The client would choose a shorter
+// one.
+void SetExpiry(std::uint32_t ttl_millis, v1::RequestId* id) {
+  constexpr std::uint32_t kDefaultTtlMillis = 60'000;
+  id->set_ttl_millis(ttl_millis != 0 ? ttl_millis : kDefaultTtlMillis);
+  id->set_expires_at_millis(std::chrono::system_clock::now().time_since_epoch() / milliseconds(1) +
+                            id->ttl_millis());
 }
 
 // One call at a time.
@@ -41,7 +51,7 @@ class Run {
   Run(const Workload& workload, const DriverOptions& options) : workload_(workload), o_(options) {
     Random random(options.seed);
     // Calls may be those of an earlier run, but not their IDs: they would get its results.
-    Random ids(static_cast<std::uint64_t>(SteadyClock::now().time_since_epoch().count()));
+    Random ids(OsSeed());
     for (int i = 0; i < o_.outstanding; ++i) {
       const std::uint64_t id = o_.request_ids ? ids.NextId() : 0;
       callers_.push_back(std::make_unique<Caller>(random.Fork(), id));
@@ -99,7 +109,7 @@ class Run {
     std::uint64_t record = 0;
     v1::ClientCall call =
         workload_.Next(caller.random, caller.client, ++caller.sequence, &kind, &record);
-    if (call.has_request()) call.mutable_request()->set_ttl_millis(o_.request_ttl_millis);
+    if (call.has_request()) SetExpiry(o_.request_ttl_millis, call.mutable_request());
     Channel& channel = *channels_[number % channels_.size()];
     const Status sent =
         channel.Call(std::move(call), o_.deadline,
