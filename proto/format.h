@@ -18,9 +18,11 @@ inline constexpr std::uint32_t kResumableFormat = 3;
 inline constexpr std::uint32_t kFunctionsFormat = 4;
 // A new shard can be loaded from a backup.
 inline constexpr std::uint32_t kRestoreFormat = 5;
+// A shard has a collection time, and rejects a write whose request ID has expired by it.
+inline constexpr std::uint32_t kCollectionTimeFormat = 6;
 
 // The highest format that this program supports.
-inline constexpr std::uint32_t kMaxFormat = kRestoreFormat;
+inline constexpr std::uint32_t kMaxFormat = kCollectionTimeFormat;
 
 // The format that a message field states. Programs of the first format leave these fields unset.
 constexpr std::uint32_t StatedFormat(std::uint32_t field) { return std::max(field, kFirstFormat); }

@@ -77,8 +77,8 @@ void AddTransferProgress(const v1::InfoResponse& info, metrics::Samples* out) {
   out->Add("etalon_transfer_remaining_seconds", static_cast<double>(millis) / 1000);
 }
 
-// The memory store and older storages report no gauges.
-void AddStoreGauges(const v1::InfoResponse& info, metrics::Samples* out) {
+// The memory store, followers and older storages lack some of these.
+void AddGauges(const v1::InfoResponse& info, metrics::Samples* out) {
   const auto add = [&](metrics::FamilyName family, metrics::Samples::Values labels,
                        const char* gauge) {
     const auto found = info.gauges().find(gauge);
@@ -97,6 +97,9 @@ void AddStoreGauges(const v1::InfoResponse& info, metrics::Samples* out) {
   add("etalon_store_memory_bytes", {"pinned"}, "pinned_change_bytes");
   add("etalon_store_memory_limit_bytes", {"cache"}, "cache_limit_bytes");
   add("etalon_store_memory_limit_bytes", {"changes"}, "change_limit_bytes");
+  add("etalon_request_result_bytes", {}, "request_result_bytes");
+  add("etalon_request_result_limit_bytes", {}, "request_result_limit_bytes");
+  add("etalon_clock_offset_seconds", {}, "clock_offset_seconds");
 }
 
 void AddCalls(const v1::InfoResponse& info, metrics::Samples* out) {
@@ -110,6 +113,7 @@ void AddCalls(const v1::InfoResponse& info, metrics::Samples* out) {
   out->Add("etalon_request_ids", info.request_ids());
   out->Add("etalon_request_ids_limit", info.max_request_ids());
   out->Add("etalon_request_ids_rejected_total", CounterOf(info, "request_ids_rejected"));
+  out->Add("etalon_request_ids_expired_total", CounterOf(info, "request_ids_expired"));
   out->Add("etalon_cold_reads_total", CounterOf(info, "cold_reads"));
   out->Add("etalon_apply_prefetches_total", CounterOf(info, "apply_prefetches"));
   out->Add("etalon_write_pauses_total", CounterOf(info, "write_pauses"));
@@ -136,7 +140,7 @@ metrics::Families StorageFamilies(const v1::InfoResponse* info, const Identity& 
     AddBuckets(*info, &out);
     AddTransfers(*info, &out);
     AddTransferProgress(*info, &out);
-    AddStoreGauges(*info, &out);
+    AddGauges(*info, &out);
     AddCalls(*info, &out);
   }
   return out.Take();

@@ -99,6 +99,7 @@ TEST(StorageFamilies, EverythingThatALeaderTells) {
   counters["write_pauses"] = 53;
   counters["function_reruns"] = 54;
   info.set_functions_version(55);
+  counters["request_ids_expired"] = 56;
   for (const int n : {1, 2, 3}) {
     v1::TransferInfo& transfer = *info.add_transfers();
     transfer.set_outgoing(n < 3);
@@ -110,7 +111,8 @@ TEST(StorageFamilies, EverythingThatALeaderTells) {
   for (const char* gauge :
        {"tables", "table_bytes", "level0_files", "compaction_debt_bytes", "garbage_bytes",
         "pressure", "cache_hits", "cache_misses", "cache_bytes", "change_bytes",
-        "pinned_change_bytes", "cache_limit_bytes", "change_limit_bytes", "unknown"}) {
+        "pinned_change_bytes", "cache_limit_bytes", "change_limit_bytes", "request_result_bytes",
+        "request_result_limit_bytes", "clock_offset_seconds", "unknown"}) {
     (*info.mutable_gauges())[gauge] = ++next;
   }
   counters["stranger_messages"] = 28;
@@ -137,6 +139,10 @@ etalon_data_format{} 2
 etalon_request_ids{} 41
 etalon_request_ids_limit{} 42
 etalon_request_ids_rejected_total{} 0
+etalon_request_result_bytes{} 74
+etalon_request_result_limit_bytes{} 75
+etalon_request_ids_expired_total{} 56
+etalon_clock_offset_seconds{} 76
 etalon_term{} 7
 etalon_log_last_index{} 103
 etalon_log_commit_index{} 102

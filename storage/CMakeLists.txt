@@ -9,7 +9,7 @@ etalon_library(
           node/node.cc node/peers.cc node/replies.cc node/scan_pages.cc node/scans.cc node/shard.cc node/snapshot_io.cc
           node/bootstrap.cc node/checkpointer.cc node/disk_policy.cc node/forced_recovery.cc node/peer_liveness.cc
           node/replica_files.cc node/resharding.cc
-          node/member_link.cc
+          node/member_link.cc node/request_budget.cc node/shard_clock.cc
           node/checksums.cc node/cold_reads.cc node/prefetcher.cc node/reads.cc
           node/file_download.cc node/saved_export.cc node/shard_snapshots.cc node/snapshot_exporter.cc node/snapshot_importer.cc
           node/function_checks.cc node/function_code.cc node/function_job.cc node/function_refs.cc node/function_txn.cc
@@ -19,7 +19,7 @@ etalon_library(
           node/stats.h
           node/bootstrap.h node/checkpointer.h node/disk_policy.h node/forced_recovery.h node/peer_liveness.h
           node/replica_files.h node/resharding.h
-          node/member_link.h node/member_names.h
+          node/member_link.h node/member_names.h node/recent_texts.h node/request_budget.h node/shard_clock.h
           node/call_host.h node/checksums.h node/cold_reads.h node/miss_predictor.h node/prefetcher.h node/reads.h node/write_pacer.h
           node/file_download.h node/saved_export.h node/shard_snapshots.h node/snapshot_exporter.h
           node/snapshot_host.h node/snapshot_importer.h
@@ -32,7 +32,7 @@ etalon_library(
         node/bootstrap_test.cc node/checkpointer_test.cc node/disk_policy_test.cc node/forced_recovery_test.cc
         node/peer_liveness_test.cc node/resharding_test.cc node/testing/files_world.h node/testing/log_events.h
         node/checksums_test.cc node/cold_reads_test.cc node/prefetcher_test.cc node/write_pacer_test.cc
-        node/function_txn_test.cc node/functions_test.cc node/overlay_test.cc
+        node/function_txn_test.cc node/functions_test.cc node/overlay_test.cc node/shard_clock_test.cc
         ${rocksdb_tests}
   TEST_DEPS sim_world ${rocksdb_test_deps})
 target_compile_definitions(etalon_storage_node PRIVATE ETALON_VERSION="${PROJECT_VERSION}")

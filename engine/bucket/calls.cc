@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/bucket/collection_time.h"
 #include "engine/bucket/sharding_keys.h"
 #include "etalon/v1/log.pb.h"
 #include "proto/functions.h"
@@ -347,8 +348,9 @@ void Calls::TellKey(std::uint32_t bucket, const std::string& key) {
   changes_.Tell({.kind = Event::Kind::kDataKey, .bucket = bucket, .text = key});
 }
 
-Result<std::vector<CallOutcome>> Calls::Apply(
-    const google::protobuf::RepeatedPtrField<std::string>& calls) {
+Result<std::vector<CallOutcome>> Calls::Apply(const v1::LogEntry& entry) {
+  const auto& calls = entry.calls();
+  rejected_effects_.clear();
   const auto count = static_cast<std::size_t>(calls.size());
   if (calls_.size() < count) calls_.resize(count);
   std::vector<bool> good(count);
@@ -368,7 +370,8 @@ Result<std::vector<CallOutcome>> Calls::Apply(
   outcomes.reserve(count);
   for (std::size_t i = 0; i < count; ++i) {
     if (good[i]) {
-      ETALON_ASSIGN_OR_RETURN(CallOutcome done, Apply(calls_[i]));
+      ETALON_ASSIGN_OR_RETURN(CallOutcome done,
+                              Apply(calls_[i], entry.collection_time_micros() != 0));
       outcomes.push_back(std::move(done));
     } else {
       outcomes.push_back({InvalidArgument("a call in the log cannot be parsed"), {}});
@@ -379,7 +382,20 @@ Result<std::vector<CallOutcome>> Calls::Apply(
   return outcomes;
 }
 
-Result<CallOutcome> Calls::Apply(const v1::Call& call) {
+Status Calls::CheckInTime(const v1::Call& call, bool stamped) {
+  if (!state_.has_collection_time()) return OkStatus();
+  Status status = CheckExpiry(call.request(), state_.collection_time(), stamped);
+  if (call.function() != kEffectsFunction) return status;
+  const std::uint32_t base_bucket = state_.BaseBucketAt(RoutingValue(call.routing_value()));
+  if (!status.ok()) {
+    rejected_effects_.insert(base_bucket);
+  } else if (rejected_effects_.contains(base_bucket)) {
+    status = Aborted(Reason::kNone, "the function ran on top of a call that was rejected");
+  }
+  return status;
+}
+
+Result<CallOutcome> Calls::Apply(const v1::Call& call, bool stamped) {
   const RoutingValue value(call.routing_value());
   if (Status refused = state_.CheckLevel(call); !refused.ok()) {
     return CallOutcome{std::move(refused), {}};
@@ -390,6 +406,7 @@ Result<CallOutcome> Calls::Apply(const v1::Call& call) {
   ETALON_ASSIGN_OR_RETURN(std::optional<CallOutcome> first,
                           FirstOutcome(call, state_.bucket_count(), requests_, state_.log_time()));
   if (first) return *std::move(first);
+  if (Status late = CheckInTime(call, stamped); !late.ok()) return CallOutcome{std::move(late), {}};
 
   Txn& txn = txn_;
   if (Status bad = Compile(call, state_, &txn); !bad.ok()) {
@@ -415,8 +432,9 @@ Result<CallOutcome> Calls::Apply(const v1::Call& call) {
   }
   if (const std::optional<RequestKey> request = KeyOfRequest(call, state_.bucket_count())) {
     const std::string result = KeptOf(outcome, txn);
-    const std::uint64_t asked = call.request().ttl_millis();
-    const std::uint64_t life = asked == 0 ? kDefaultLifeMillis : std::min(asked, kMaxLifeMillis);
+    const std::uint64_t life = state_.has_collection_time()
+                                   ? RetentionMillis(call.request(), state_.collection_time())
+                                   : TtlMillis(call.request());
     requests_.Put(*request, EndOfLife(state_.log_time(), life), result);
     if (captured) TellKey(bucket, StoreKey(*request));
   }

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -79,11 +80,13 @@ class Calls {
 
   // Applies the serialized calls of one entry, in order. A status means that the store could not be
   // read, or NEWER_FORMAT: this replica must stop.
-  Result<std::vector<CallOutcome>> Apply(
-      const google::protobuf::RepeatedPtrField<std::string>& calls);
+  Result<std::vector<CallOutcome>> Apply(const v1::LogEntry& entry);
 
  private:
-  Result<CallOutcome> Apply(const v1::Call& call);
+  // `stamped`: the call's entry has a collection time.
+  Result<CallOutcome> Apply(const v1::Call& call, bool stamped);
+  // Rejects a late attempt, and the effects of functions that may have read its writes.
+  Status CheckInTime(const v1::Call& call, bool stamped);
   // The number of the first condition that does not hold. If all hold, the mutations are resolved
   // to the records that they mean.
   Result<std::optional<std::size_t>> Evaluate(RoutingValue routing_value, Txn* txn);
@@ -97,6 +100,7 @@ class Calls {
   Changes& changes_;
   RequestIds& requests_;
   ForwardJournal journal_;
+  std::set<std::uint32_t> rejected_effects_;  // The base buckets that have some in this entry.
   std::vector<v1::Call> calls_;  // of the entry under way; reused: they keep their memory
   Txn txn_;                      // the same, of the call under way
 };

@@ -145,8 +145,13 @@ std::optional<RequestIds::Kept> RequestIds::Find(const RequestKey& key, LogTime 
   return Kept{end->second, result->second};
 }
 
+void RequestIds::Uncount(std::string_view result) {
+  result_bytes_ -= BytesOf(result);
+  large_result_bytes_ -= LargeBytesOf(result);
+}
+
 void RequestIds::EraseResult(Group* group, const RequestKey& key) {
-  if (const auto result = group->results.extract(key)) result_bytes_ -= BytesOf(result.mapped());
+  if (const auto result = group->results.extract(key)) Uncount(result.mapped());
 }
 
 LogTime RequestIds::Remember(const RequestKey& key, LogTime end, std::string_view result) {
@@ -159,6 +164,7 @@ LogTime RequestIds::Remember(const RequestKey& key, LogTime end, std::string_vie
   if (!result.empty()) {
     group->results.emplace(key, result);
     result_bytes_ += BytesOf(result);
+    large_result_bytes_ += LargeBytesOf(result);
   }
   return is_new ? LogTime() : std::exchange(known->second, end);
 }
@@ -181,7 +187,7 @@ void RequestIds::Drop(Places places) {
     if (!groups_[i]) continue;
     size_ -= absl::erase_if(groups_[i]->ends, goes);
     absl::erase_if(groups_[i]->results, [&](const auto& result) {
-      if (goes(result)) result_bytes_ -= BytesOf(result.second);
+      if (goes(result)) Uncount(result.second);
       return goes(result);
     });
     if (groups_[i]->ends.empty()) groups_[i].reset();

@@ -65,6 +65,10 @@ LogTime EndOfLife(LogTime now, std::uint64_t life_millis);
 
 class RequestIds {
  public:
+  static constexpr std::size_t kBytesOfId = 80;
+  // A function's result above this size is large.
+  static constexpr std::size_t kSmallResultBytes = 256;
+
   struct Kept {
     LogTime end;
     std::string_view result;  // a serialized v1::RequestResult; good until the next change
@@ -98,6 +102,8 @@ class RequestIds {
   std::size_t size() const { return size_; }  // with some whose life is over
   // The memory that the IDs take, in units of one ID without a result.
   std::size_t weight() const { return size_ + result_bytes_ / kBytesOfId; }
+  // The part of that memory which large results take, in bytes.
+  std::size_t large_result_bytes() const { return large_result_bytes_; }
   // Whether more than `count` results have expired and wait for Expire. Takes time in proportion
   // to `count`.
   bool MoreExpiredThan(std::size_t count, LogTime now) const;
@@ -128,10 +134,13 @@ class RequestIds {
     std::string bytes;
   };
 
-  static constexpr std::size_t kBytesOfId = 80;
-
   // The memory of one entry of Group::results.
   static std::size_t BytesOf(std::string_view result) { return kBytesOfId + result.size(); }
+  static std::size_t LargeBytesOf(std::string_view result) {
+    constexpr std::size_t kFraming = 8;  // At least what v1::RequestResult adds.
+    return result.size() > kSmallResultBytes + kFraming ? BytesOf(result) : 0;
+  }
+  void Uncount(std::string_view result);
   void EraseResult(Group* group, const RequestKey& key);
   static std::size_t GroupOf(std::uint64_t place) { return place >> 32; }
   Group* FindGroup(std::uint64_t place) const;  // null: it would be empty
@@ -145,6 +154,7 @@ class RequestIds {
   std::vector<std::unique_ptr<Group>> groups_;
   std::size_t size_ = 0;
   std::size_t result_bytes_ = 0;
+  std::size_t large_result_bytes_ = 0;
   std::map<LogTime, Fresh> fresh_;                      // of the entry under way, by end of life
   std::map<std::pair<LogTime, LogIndex>, List> lists_;  // of all others
   std::map<RequestKey, LogTime> listed_later_;  // in `fresh_`, under another end than their own

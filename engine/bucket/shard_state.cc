@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "common/check.h"
+#include "engine/bucket/collection_time.h"
 #include "engine/bucket/forward_journal.h"
 #include "engine/bucket/meta_codec.h"
 #include "engine/bucket/restore.h"
@@ -146,7 +147,14 @@ void ShardState::SetApplied(LogIndex index, Term term) {
 }
 
 void ShardState::AdvanceTime(LogTime now) {
+  RaiseCollectionTime(CollectionTimeAt(collection_time(), log_time(), now));
   if (now > log_time()) header_.set_log_time_millis(now.value());
+}
+
+void ShardState::RaiseCollectionTime(UnixTime time) {
+  if (has_collection_time() && time > collection_time()) {
+    header_.set_collection_time_micros(UnixMicros(time));
+  }
 }
 
 void ShardState::SetMembers(std::vector<v1::MemberInfo> members) { members_ = std::move(members); }

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "common/status.h"
+#include "common/time.h"
 #include "engine/bucket/bucket_table.h"
 #include "engine/bucket/changes.h"
 #include "engine/bucket/record_kinds.h"
@@ -43,6 +44,8 @@ class ShardState {
   const std::vector<v1::MemberInfo>& members() const { return members_; }
   ShardUid shard() const { return ShardUid(header_.shard()); }
   LogTime log_time() const { return LogTime(header_.log_time_millis()); }
+  bool has_collection_time() const { return header_.version() >= kCollectionTimeFormat; }
+  UnixTime collection_time() const { return FromUnixMicros(header_.collection_time_micros()); }
   std::uint8_t level() const { return static_cast<std::uint8_t>(header_.level()); }
   bool retired() const { return header_.retired(); }
   const v1::Topology& topology() const { return topology_; }
@@ -98,6 +101,8 @@ class ShardState {
   // ---- changes ----
   void SetApplied(LogIndex index, Term term);
   void AdvanceTime(LogTime now);  // never back
+  // Does nothing if the collection time is later already, or the format in force has none.
+  void RaiseCollectionTime(UnixTime time);
   void SetMembers(std::vector<v1::MemberInfo> members);
   // `format` is above the one in force.
   void RaiseFormat(std::uint32_t format);

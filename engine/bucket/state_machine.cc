@@ -19,7 +19,11 @@ namespace {
 
 // Results of request IDs that one entry may remove: more than it can add, so that they come to an
 // end.
-std::size_t ExpiriesOf(int calls) { return 64 + 2 * static_cast<std::size_t>(calls); }
+std::size_t ExpiriesOf(const v1::LogEntry& entry, const ShardState& state) {
+  // A leader proposes an empty entry when expired results keep it from admitting writes.
+  if (entry.calls().empty() && !entry.has_control() && state.has_collection_time()) return 8192;
+  return 64 + 2 * static_cast<std::size_t>(entry.calls_size());
+}
 
 bool HasUnknownFields(const google::protobuf::Message& message) {
   return !message.GetReflection()->GetUnknownFields(message).empty();
@@ -131,8 +135,9 @@ Result<bool> StateMachine::Impl::ApplyOne(const consensus::Entry& entry,
     state_.SetMembers(members_after(entry));
   } else {
     state_.AdvanceTime(LogTime(entry_.log_time_millis()));
-    requests_.Expire(state_.log_time(), ExpiriesOf(entry_.calls_size()), changes_);
-    ETALON_ASSIGN_OR_RETURN(outcome.calls, calls_.Apply(entry_.calls()));
+    state_.RaiseCollectionTime(FromUnixMicros(entry_.collection_time_micros()));
+    requests_.Expire(state_.log_time(), ExpiriesOf(entry_, state_), changes_);
+    ETALON_ASSIGN_OR_RETURN(outcome.calls, calls_.Apply(entry_));
     if (entry_.has_control()) {
       outcome.control = commands_.Apply(entry_.control(), {entry.index, entry.term});
       ends_write = true;
@@ -229,6 +234,7 @@ LogIndex StateMachine::applied_index() const { return impl_->written(); }
 Term StateMachine::applied_term() const { return impl_->written_term(); }
 std::uint64_t StateMachine::written_bytes() const { return impl_->written_bytes(); }
 LogTime StateMachine::log_time() const { return impl_->state().log_time(); }
+UnixTime StateMachine::collection_time() const { return impl_->state().collection_time(); }
 std::uint32_t StateMachine::version() const { return impl_->state().header().version(); }
 CollectionId StateMachine::collection() const {
   return CollectionId(impl_->state().header().collection());

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "common/status.h"
+#include "common/time.h"
 #include "engine/bucket/bucket_table.h"
 #include "engine/bucket/call_reads.h"
 #include "engine/bucket/checksum.h"
@@ -115,6 +116,7 @@ class StateMachine {
   Term applied_term() const;
   std::uint64_t written_bytes() const;  // To the store, since Load. Not replicated.
   LogTime log_time() const;
+  UnixTime collection_time() const;  // Zero before format 6.
   std::uint32_t version() const;
   CollectionId collection() const;
   ShardUid shard() const;

@@ -139,6 +139,11 @@ void AddSet(const std::vector<std::pair<std::uint32_t, std::uint64_t>>& set, Set
   }
 }
 
+inline v1::Call Expiring(v1::Call call, std::uint64_t sequence, std::uint64_t expires_at_millis) {
+  call.mutable_request()->set_expires_at_millis(expires_at_millis);
+  return WithId(std::move(call), 7, sequence, /*ttl=*/1000);
+}
+
 inline v1::Control OpenCommand(ShardUid target, std::uint32_t level,
                                std::vector<std::pair<std::uint32_t, std::uint64_t>> set,
                                std::string split_task = "") {
@@ -302,6 +307,7 @@ inline void ExpectMirrored(const StateMachine& memory, store::Store& store) {
   EXPECT_EQ(memory.applied_index(), disk.applied_index());
   EXPECT_EQ(memory.applied_term(), disk.applied_term());
   EXPECT_EQ(memory.log_time(), disk.log_time());
+  EXPECT_EQ(memory.collection_time(), disk.collection_time());
   EXPECT_EQ(memory.version(), disk.version());
   EXPECT_EQ(memory.level(), disk.level());
   EXPECT_EQ(memory.retired(), disk.retired());
@@ -363,6 +369,7 @@ class Shard {
     v1::LogEntry entry;
     entry.set_version(kStateVersion);
     entry.set_log_time_millis(now);
+    entry.set_collection_time_micros(wall_millis * 1000);
     return entry;
   }
   v1::LogEntry Entry(const v1::Control& control) const {
@@ -431,6 +438,7 @@ class Shard {
   std::unique_ptr<StateMachine> sm;
   Term term{1};
   std::uint64_t now = 1000;
+  std::uint64_t wall_millis = 0;  // What entries are stamped with.
 };
 
 }  // namespace etalon::bucket::testing

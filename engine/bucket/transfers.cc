@@ -314,6 +314,8 @@ Status Commands::Take(const v1::Chunk& command) {
     }
     next.prepared = true;
   }
+  // The IDs that the source has forgotten must count as expired here too.
+  state_.RaiseCollectionTime(FromUnixMicros(command.collection_time_micros()));
   PutRecords(*records, it->second.position.watermark);
   state_.UpdateIncoming(next);
   return OkStatus();

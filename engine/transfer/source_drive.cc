@@ -258,6 +258,7 @@ void Source::PumpStream(const bucket::Outgoing& x, Transfer& t, bool may_begin_r
   for (v1::Chunk& chunk : work->chunks) {
     // Writes wait for the last one.
     const Lane lane = chunk.last() ? Lane::kControl : Lane::kBulk;
+    chunk.set_collection_time_micros(UnixMicros(state_.collection_time()));
     v1::TransferMessage message;
     *message.mutable_chunk()->mutable_chunk() = std::move(chunk);
     Emit(x.target, std::move(message), lane);

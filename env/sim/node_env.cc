@@ -24,8 +24,7 @@ SimClock::SimClock(const Events& events, Duration skew, std::int64_t drift_ppm)
 }
 
 UnixTime SimClock::WallNow() const {
-  constexpr UnixTime kStartOfWorld = FromUnixMillis(1'800'000'000'000);
-  return kStartOfWorld +
+  return kWallStart +
          std::chrono::floor<UnixTime::duration>(events_.now().time_since_epoch() + wall_error_);
 }
 

@@ -15,6 +15,8 @@ namespace etalon::sim {
 // goes back, but it may jump ahead, or stand still for a while.
 class SimClock final : public Clock {
  public:
+  static constexpr UnixTime kWallStart = FromUnixMillis(1'800'000'000'000);  // Of every world.
+
   // drift_ppm: microseconds gained (or lost) per second; within +-100000.
   SimClock(const Events& events, Duration skew, std::int64_t drift_ppm);
   SteadyTime Now() const override { return ToLocal(events_.now()); }

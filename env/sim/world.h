@@ -51,6 +51,8 @@ class SimWorld {
   // Its clock jumps ahead, or stands still for that long while everything else goes on.
   void JumpClock(const NodeName& name, Duration ahead);
   void StopClock(const NodeName& name, Duration duration);
+  // From now on its wall clock is ahead by this much, or behind.
+  void SetWallError(const NodeName& name, Duration ahead) { At(name).clock->SetWallError(ahead); }
 
   SimDisk& disk(const NodeName& name) { return *At(name).disk; }
   Network& net() { return net_; }

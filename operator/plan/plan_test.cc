@@ -488,6 +488,16 @@ TEST(Plan, WakesForARestart) {
   EXPECT_EQ(plan.report.Find("Available")->status, ConditionStatus::kFalse);
 }
 
+TEST(Plan, AvailableNamesALimitThatRejectsWrites) {
+  Fixture f = Fixture::AtRest(2);
+  v1::Alert& alert = *f.Info(1).add_alerts();
+  alert.set_code("WRITES_REJECTED");
+  alert.set_text("too many IDs");
+  const Report report = f.Plan().report;
+  EXPECT_EQ(report.Find("Available")->status, ConditionStatus::kTrue);
+  EXPECT_THAT(report.Find("Available")->message, HasSubstr("rejecting some writes: too many IDs"));
+}
+
 TEST(Plan, AShardWithoutRoomIsNotAvailable) {
   Fixture f = Fixture::AtRest(2);
   f.Info(1).add_alerts()->set_code("DISK_FULL");

@@ -261,6 +261,7 @@ Condition Planner::Available() const {
     return Make("Available", false, "Incomplete", "the restore is not finished; see Restored");
   if (!complete())
     return Make("Available", false, "Incomplete", "not all shards are bootstrapped yet");
+  std::string message = "every shard has a leader that accepts writes";
   for (const ShardView& shard : view_.shards()) {
     // A new shard that nobody ever saw led holds nothing yet.
     const bool empty = shard.creating() && !seen_.led.contains(shard.uid);
@@ -269,6 +270,11 @@ Condition Planner::Available() const {
       continue;
     if (shard.leader != nullptr) {
       const auto& alerts = shard.leader->alerts();
+      for (const v1::Alert& alert : alerts) {
+        if (alert.code() != "WRITES_REJECTED") continue;
+        message = fmt::format("every shard has a leader, but {} is rejecting some writes: {}",
+                              shard.name, alert.text());
+      }
       const auto full = std::find_if(alerts.begin(), alerts.end(),
                                      [](const v1::Alert& a) { return a.code() == "DISK_FULL"; });
       if (full == alerts.end()) continue;
@@ -283,7 +289,7 @@ Condition Planner::Available() const {
     return Make("Available", false, "NoQuorum",
                 sentence + ", and too few of its replicas are running");
   }
-  return Make("Available", true, "EveryShardLed", "every shard has a leader that accepts writes");
+  return Make("Available", true, "EveryShardLed", std::move(message));
 }
 
 Condition Planner::Resharding() const {

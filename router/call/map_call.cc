@@ -121,6 +121,7 @@ void MapMachine::Pump(SteadyTime now, Routing& routing, Output& out) {
     run.message.set_client(request_.request().client());
     run.message.set_sequence(request_.request().sequence());
     run.message.set_ttl_millis(request_.request().ttl_millis());
+    run.message.set_expires_at_millis(request_.request().expires_at_millis());
     if (request_.has_allowed_spaces()) {
       *run.message.mutable_allowed_spaces() = request_.allowed_spaces();
     }

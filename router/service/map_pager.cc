@@ -22,12 +22,15 @@ bool IsFunctionOutcome(const v1::Status& status) {
          status.reason() == v1::REASON_FUNCTION_LIMIT;
 }
 
+std::chrono::milliseconds EffectiveTtl(std::uint32_t ttl_millis) {
+  return std::chrono::milliseconds(ttl_millis == 0 ? 60'000 : std::min(ttl_millis, 600'000U));
+}
+
 // The node retries a window until its timeout. A retry that reaches a shard after the request ID
 // has expired would run the function again.
 std::uint32_t MaxWritingWindowMillis(std::uint32_t ttl_millis) {
-  constexpr std::int64_t kDefaultTtlMillis = 60'000;
   constexpr std::int64_t kMarginMillis = 5'000;
-  const std::int64_t ttl = ttl_millis == 0 ? kDefaultTtlMillis : ttl_millis;
+  const std::int64_t ttl = EffectiveTtl(ttl_millis).count();
   return static_cast<std::uint32_t>(std::max(ttl - kMarginMillis, (ttl + 1) / 2));
 }
 
@@ -53,6 +56,8 @@ Result<std::unique_ptr<Pager>> MapPager::Create(const api::v1::MapCallRequest& r
     call.mutable_request()->set_client(request.request_id().client());
     call.mutable_request()->set_sequence(request.request_id().sequence());
     call.mutable_request()->set_ttl_millis(request.request_id().ttl_millis());
+    call.mutable_request()->set_expires_at_millis(request.request_id().expires_at_millis());
+    pager->renewable_ = request.renewable() && request.write();
     if (call.write()) call.set_timeout_millis(MaxWritingWindowMillis(call.request().ttl_millis()));
   }
   std::vector<std::uint32_t>& buckets = pager->buckets_;
@@ -139,8 +144,14 @@ Status MapPager::Begin(const v1::ClientResponse& response) {
 
 std::vector<v1::ClientRequest> MapPager::TakeRequests(SteadyTime now) {
   if (end() || running_ != 0 || !results_.empty()) return {};
-  if (last_request_ == 0) return {BucketCountRequest(++last_request_)};
+  if (last_request_ == 0) {
+    if (renewable_) renew_at_ = now + EffectiveTtl(call_.request().ttl_millis()) / 2;
+    return {BucketCountRequest(++last_request_)};
+  }
   if (bucket_count_ == 0) return {};
+  // After a message, the driver is certain to ask for another one.
+  if (std::exchange(message_taken_, false) && now >= renew_at_) renew_ = true;
+  if (renew_) return {};
 
   v1::ClientRequest request;
   request.set_id(++last_request_);
@@ -228,7 +239,8 @@ Status MapPager::Failure(const Status& why, const v1::MapCallResponse& window) c
 }
 
 std::optional<std::string> MapPager::TakeMessage() {
-  if (end() || results_.empty()) return std::nullopt;
+  if (end() || (results_.empty() && !renew_)) return std::nullopt;
+  message_taken_ = true;
   api::v1::MapCallResponse message;
   for (std::size_t bytes = 0; !results_.empty(); results_.pop_front()) {
     bytes += results_.front().ByteSizeLong() + kElementOverhead;
@@ -236,7 +248,8 @@ std::optional<std::string> MapPager::TakeMessage() {
     *message.add_results() = std::move(results_.front());
   }
   message.set_resume_token(Token());
-  if (message.resume_token().empty()) End(OkStatus());
+  message.set_renew(renew_);
+  if (message.resume_token().empty() || renew_) End(OkStatus());
   if (stop_ && results_.empty()) End(*stop_);
   return message.SerializeAsString();
 }

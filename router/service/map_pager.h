@@ -75,6 +75,12 @@ class MapPager final : public Pager {
   std::size_t running_ = 0;  // The number of buckets or parts in flight.
   SteadyTime started_;
   std::optional<Status> stop_;
+
+  // A renewable call ends instead of starting a window in the second half of its TTL.
+  bool renewable_ = false;
+  SteadyTime renew_at_ = SteadyTime::max();
+  bool renew_ = false;
+  bool message_taken_ = false;  // Since the last window started.
 };
 
 }  // namespace etalon::router

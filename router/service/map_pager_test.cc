@@ -76,6 +76,28 @@ class MapPagerTest : public ::testing::Test {
   std::map<std::uint32_t, int> runs_;
 };
 
+TEST_F(MapPagerTest, ARenewableCallEndsBeforeItsIdExpires) {
+  request_.set_write(true);
+  request_.mutable_request_id()->set_client(7);
+  request_.mutable_request_id()->set_ttl_millis(6000);
+  EXPECT_EQ(BucketsOf(Map(std::chrono::seconds(1))).size(), bucket_count_);
+  runs_.clear();
+  request_.set_renewable(true);
+  std::size_t results = 0;
+  int streams = 0;
+  for (bool renew = true; renew; ++streams) {
+    const MapRun run = Map(std::chrono::seconds(1));
+    ASSERT_TRUE(run.status.ok());
+    results += BucketsOf(run).size();
+    ASSERT_EQ(runs_.size(), results) << "no bucket after the token has started";
+    renew = run.messages.back().renew();
+    request_.set_resume_token(run.messages.back().resume_token());
+  }
+  EXPECT_GT(streams, 1);
+  EXPECT_EQ(results, bucket_count_);
+  EXPECT_THAT(runs_, Each(Pair(::testing::_, 1)));
+}
+
 TEST_F(MapPagerTest, RunsEachBucketOnceInGrowingWindows) {
   const MapRun run = Map();
   ASSERT_TRUE(run.status.ok()) << run.status.ToString();

@@ -36,12 +36,13 @@ PagerRun<Message> RunPager(Result<std::unique_ptr<Pager>> created, const NodeMod
   if (!created.ok()) return run;
   Pager& pager = **created;
   for (SteadyTime now;;) {
+    const std::size_t messages = run.messages.size();
     while (const std::optional<std::string> bytes = pager.TakeMessage()) {
       EXPECT_TRUE(run.messages.emplace_back().ParseFromString(*bytes));
       run.largest_message = std::max(run.largest_message, bytes->size());
     }
     const std::vector<v1::ClientRequest> requests = pager.TakeRequests(now);
-    if (requests.empty()) break;
+    if (requests.empty() && run.messages.size() == messages) break;
     run.most_in_flight = std::max(run.most_in_flight, requests.size());
     now += round_time;
     for (auto request = requests.rbegin(); request != requests.rend(); ++request) {

@@ -458,7 +458,15 @@ v1::InfoResponse Admin::Info() const {
   *out.mutable_call_seconds() = stats_.call_seconds.ToProto();
   *out.mutable_fsync_seconds() = stats_.fsync_seconds.ToProto();
   *out.mutable_freeze_seconds() = stats_.freeze_seconds.ToProto();
-  for (const auto& [name, value] : shard_.store().Gauges()) (*out.mutable_gauges())[name] = value;
+  auto& gauges = *out.mutable_gauges();
+  for (const auto& [name, value] : shard_.store().Gauges()) gauges[name] = value;
+  gauges["request_result_bytes"] = static_cast<double>(state.requests().large_result_bytes());
+  gauges["request_result_limit_bytes"] =
+      static_cast<double>(shard_.calls().budget().ResultLimitBytes());
+  if (const std::optional<UnixTime> time = shard_.NextCollectionTime()) {
+    gauges["clock_offset_seconds"] =
+        std::chrono::duration<double>(env_.clock.WallNow() - *time).count();
+  }
   for (const auto& [name, count] : stats_.counters) (*out.mutable_counters())[name] = count;
   return out;
 }

@@ -123,6 +123,10 @@ std::vector<StorageAlert> StorageAlerts(const AlertFacts& f) {
                    "the disk is overloaded: writes are rejected until it catches up",
                    Severity::kOrange});
   }
+  if (!f.write_limits.empty()) {
+    out.push_back({"WRITES_REJECTED", Join(f.write_limits), Severity::kOrange});
+  }
+  if (!f.clock_skew.empty()) out.push_back({"CLOCK_SKEW", f.clock_skew, Severity::kYellow});
   if (f.all_weights_zero) {
     out.push_back({"ALL_WEIGHTS_ZERO", "no shard can hold buckets. Give one a positive weight",
                    Severity::kOrange});
@@ -153,6 +157,7 @@ Severity StatusOf(const std::vector<StorageAlert>& alerts) {
 const std::vector<std::string>& StorageAlertCodes() {
   static const std::vector<std::string> kCodes = {"ALL_SHARDS_LOCKED",
                                                   "ALL_WEIGHTS_ZERO",
+                                                  "CLOCK_SKEW",
                                                   "COLLECTION_INCOMPLETE",
                                                   "DISK_FULL",
                                                   "DOUBLED_BUCKETS",
@@ -172,7 +177,8 @@ const std::vector<std::string>& StorageAlertCodes() {
                                                   "UNFORMED",
                                                   "UNREACHABLE_MASTER",
                                                   "UNREACHABLE_REPLICA",
-                                                  "UNREACHABLE_REPLICASET"};
+                                                  "UNREACHABLE_REPLICASET",
+                                                  "WRITES_REJECTED"};
   return kCodes;
 }
 

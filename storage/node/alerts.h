@@ -45,6 +45,10 @@ struct AlertFacts {
   std::string store_failure;       // not empty: the store or the log refuses work
   bool store_behind = false;       // the disk does not keep up with the store
   std::string snapshot_blocked;    // Not empty: why a member cannot receive its snapshot.
+
+  std::vector<std::string> write_limits;  // The errors of the limits that are rejecting writes.
+  std::string clock_skew;                 // Not empty: which wall clocks are wrong.
+
   // On the shard that runs the rebalancer.
   bool all_weights_zero = false;
   bool all_locked = false;

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "common/logger.h"
 #include "common/status.h"
 #include "common/time.h"
 #include "common/unique_function.h"
@@ -22,6 +23,7 @@ class CallHost {
   virtual SteadyTime Now() const = 0;
   // The clock of Now, for jobs of the pool. It outlives them.
   virtual const Clock& TimeSource() const = 0;
+  virtual Logger& Log() = 0;
   // On a leader, the log time that an entry proposed now would get.
   virtual LogTime NextLogTime() const = 0;
   virtual const bucket::StateMachine& State() const = 0;

@@ -56,10 +56,10 @@ Calls::Calls(CallHost& host, Stats& stats, Random random, std::uint64_t max_requ
              CallLimits limits)
     : host_(host),
       stats_(stats),
-      max_request_ids_(max_request_ids),
+      budget_(host, stats, max_request_ids),
       max_queued_bytes_(limits.queued_bytes),
       reads_(host, *this, stats, random, limits.checkpoint_bytes),
-      functions_(host, *this, stats, random.Fork()),
+      functions_(host, *this, budget_, stats, random.Fork()),
       prefetcher_(host, stats) {}
 
 void Calls::Handle(const NodeName& from, std::string bytes, TopologyVersion topology,
@@ -109,8 +109,9 @@ void Calls::Admit(CallTicket ticket, std::string bytes, v1::Call* parsed) {
   const std::uint64_t size = bytes.size();
   // An idle replica admits a call of any size, whatever the limit is.
   if (queued_bytes_ != 0 && queued_bytes_ + size > max_queued_bytes_) {
-    host_.Reply(ticket, ResourceExhausted("too many calls are queued on this storage: back off"),
-                {});
+    const Status full = ResourceExhausted("too many calls are queued on this storage: back off");
+    if (!IsRead(ticket.function)) NoteRejectedWrite(full);
+    host_.Reply(ticket, full, {});
     return;
   }
   queued_bytes_ += size;
@@ -196,7 +197,7 @@ bool Calls::MayWrite(CallTicket& ticket, const v1::Call& call) {
            fail(ResourceExhausted("this bucket is written faster than it can be copied to its new "
                                   "shard. Back off and retry"));
   }
-  if (Status s = CheckRequestId(call); !s.ok()) return fail(s);
+  if (Status s = budget_.CheckId(call, open_writes_ - 1); !s.ok()) return fail(s);
   return true;
 }
 
@@ -254,6 +255,7 @@ void Calls::Settle(CallTicket* ticket) {
   effects_bytes_ -= ticket->effects.size();
   ticket->effects = {};
   ticket->joined = false;
+  budget_.Release(std::exchange(ticket->reserved_bytes, 0));
 }
 
 Status Calls::CheckAllowed(const CallTicket& ticket) const {
@@ -270,30 +272,6 @@ Status Calls::CheckLevel(const v1::Call& call) const {
     ETALON_RETURN_IF_ERROR(placement::CheckLevel(state.bucket_count(), level));
   }
   return state.CheckLevel(call);
-}
-
-// Results expire only when an entry is applied. So at the bound a write is still admitted if an
-// expired result can make room for it; otherwise nothing would ever expire.
-Status Calls::CheckRequestId(const v1::Call& call) {
-  const bucket::StateMachine& state = host_.State();
-  const bucket::RequestIds& ids = state.requests();
-  const std::uint64_t others = open_writes_ - 1;
-  if (ids.weight() + others < max_request_ids_) return OkStatus();
-  const auto id = bucket::KeyOfRequest(call, state.bucket_count());
-  const LogTime now = host_.NextLogTime();
-  if (!id || ids.Find(*id, now)) return OkStatus();
-  if (ids.MoreExpiredThan(others, now)) {
-    // The result of a function may be far larger than the one that it replaces.
-    const bool may_grow = FunctionNamed(call.function()) == Function::kStored;
-    if (!may_grow || ids.weight() < max_request_ids_ + max_request_ids_ / 16) return OkStatus();
-    // An empty entry removes expired results without adding one.
-    std::vector<CallTicket> none;
-    (void)host_.ProposeCalls(none);
-  }
-  stats_.Count("request_ids_rejected");
-  return ResourceExhausted("this shard holds the maximum of " + std::to_string(max_request_ids_) +
-                           " request IDs. Back off, shorten ttl_millis, or raise "
-                           "--max-request-ids");
 }
 
 // A write of a bucket that is about to be given up waits: it is decided within milliseconds.
@@ -491,6 +469,7 @@ void Calls::OnTick() {
   const SteadyTime now = host_.Now();
   reads_.Expire(now);
   prefetcher_.Expire(now);
+  budget_.OnTick();
   const auto passed = [now](const CallTicket& t) { return t.deadline.Passed(now); };
   const auto expire = [&](std::deque<CallTicket>& tickets, Status (*why)()) {
     for (const CallTicket& ticket : tickets) {
@@ -526,9 +505,17 @@ void Calls::OnTick() {
 void Calls::Finish(const CallTicket& ticket, const Status& status, std::string result) {
   queued_bytes_ -= ticket.bytes.size();
   stats_.call_seconds.Add(host_.Now() - ticket.arrived);
-  if (IsWrite(ticket.function)) --open_writes_;
+  if (IsWrite(ticket.function)) {
+    --open_writes_;
+    if (!status.ok()) NoteRejectedWrite(status);
+  }
   ++stats_.calls[{ticket.function, status.code()}];
   host_.Reply(ticket, WithTopology(ticket, status), std::move(result));
+}
+
+void Calls::NoteRejectedWrite(const Status& why) {
+  if (why.reason() == Reason::kOverloaded) rejections_.Add(why.message(), host_.Now());
+  if (why.reason() == Reason::kRequestExpired) stats_.Count("request_ids_expired");
 }
 
 // Routers learn of a space before storages do, and replicas of different shards at different times:

@@ -28,6 +28,8 @@
 #include "storage/node/prefetcher.h"
 #include "storage/node/proposals.h"
 #include "storage/node/reads.h"
+#include "storage/node/recent_texts.h"
+#include "storage/node/request_budget.h"
 #include "storage/node/stats.h"
 #include "storage/node/write_pacer.h"
 
@@ -50,6 +52,7 @@ class Calls : private ColdReads::Owner, private Functions::Owner {
   static constexpr std::size_t kMaxEntryCalls = 64;
   static constexpr Duration kDefaultTimeout = std::chrono::seconds(10);
   static constexpr Duration kMaxTimeout = std::chrono::minutes(10);
+  static constexpr Duration kRejectionAlertFor = std::chrono::seconds(30);
 
   Calls(CallHost& host, Stats& stats, Random random, std::uint64_t max_request_ids,
         CallLimits limits = {});
@@ -98,6 +101,9 @@ class Calls : private ColdReads::Owner, private Functions::Owner {
   std::uint64_t open_writes() const { return open_writes_; }
   const Scans& scans() const { return reads_.scans(); }
   Functions& functions() { return functions_; }
+  const RequestBudget& budget() const { return budget_; }
+  // The error messages of the limits that have rejected a write within kRejectionAlertFor.
+  std::vector<std::string> RejectingLimits() const { return rejections_.All(host_.Now()); }
 
  private:
   void Admit(CallTicket ticket, std::string bytes, v1::Call* parsed);
@@ -115,7 +121,7 @@ class Calls : private ColdReads::Owner, private Functions::Owner {
   Status CheckLevel(const v1::Call& call) const;
   Status CheckFunctionWrite(const v1::Call& call) const;
   Status CheckAllowed(const CallTicket& ticket) const;
-  Status CheckRequestId(const v1::Call& call);
+  void NoteRejectedWrite(const Status& why);
   Status WithTopology(const CallTicket& ticket, const Status& status) const;
   bool Hold(CallTicket& ticket);
   bool PutOff(CallTicket& ticket);
@@ -126,7 +132,8 @@ class Calls : private ColdReads::Owner, private Functions::Owner {
 
   CallHost& host_;
   Stats& stats_;
-  const std::uint64_t max_request_ids_;
+  RequestBudget budget_;
+  RecentTexts rejections_{kRejectionAlertFor, /*capacity=*/16};
   const std::uint64_t max_queued_bytes_;
   Reads reads_;
   Functions functions_;

@@ -230,6 +230,7 @@ void Functions::Start(FunctionTier tier, std::vector<FunctionBatch> batches) {
         --TierOf(job->tier).used;
         cache_.Return(*job->code, std::move(job->interpreter));
         for (FunctionBatch& batch : job->batches) {
+          for (const FunctionCall& call : batch) LogWarnings(call);
           if (batch.front().scope.read_only) {
             OnRead(std::move(batch.front()));
           } else {
@@ -254,6 +255,7 @@ void Functions::OnWrites(FunctionBatch batch, bool same_term) {
   const std::uint32_t id = LaneOf(batch.front().ticket.value);
   FunctionBatch again;
   bool joined = false;
+  if (same_term) ReserveResults(batch);
   for (FunctionCall& call : batch) {
     if (same_term && call.outcome && call.outcome->ok()) {
       call.ticket.effects = std::move(**call.outcome);
@@ -276,6 +278,30 @@ void Functions::OnWrites(FunctionBatch batch, bool same_term) {
   lane.functions.insert(lane.functions.begin(), std::make_move_iterator(again.begin()),
                         std::make_move_iterator(again.end()));
   BeginCycle(id);
+}
+
+void Functions::ReserveResults(FunctionBatch& batch) {
+  bool rejected = false;
+  for (FunctionCall& call : batch) {
+    if (rejected) call.outcome.reset();  // It may have read what the rejected call wrote.
+    if (!call.outcome || !call.outcome->ok()) continue;
+    const Result<std::uint64_t> reserved = budget_.ReserveResult(call.call, call.result_bytes);
+    rejected = !reserved.ok();
+    if (rejected) {
+      call.outcome = reserved.status();
+    } else {
+      call.ticket.reserved_bytes = *reserved;
+    }
+  }
+}
+
+void Functions::LogWarnings(const FunctionCall& call) {
+  for (const std::string_view warning : call.warnings) {
+    const std::string key = call.call.function() + " " + std::string(warning);
+    if (warned_.Contains(key, host_.Now()) || !warned_.Add(key, host_.Now())) continue;
+    host_.Log().Warning("function_warning",
+                        {{"function", call.call.function()}, {"warning", std::string(warning)}});
+  }
 }
 
 void Functions::ReleaseWriteRef(RoutingValue value) {

@@ -30,6 +30,8 @@
 #include "storage/node/function_job.h"
 #include "storage/node/function_refs.h"
 #include "storage/node/proposals.h"
+#include "storage/node/recent_texts.h"
+#include "storage/node/request_budget.h"
 #include "storage/node/stats.h"
 
 namespace etalon::storage {
@@ -54,8 +56,8 @@ class Functions final : public transfer::RefCounter {
   static constexpr std::size_t kJobCalls = 32;
 
   // The references must outlive the instance.
-  Functions(CallHost& host, Owner& owner, Stats& stats, Random random)
-      : host_(host), owner_(owner), stats_(stats), random_(random) {}
+  Functions(CallHost& host, Owner& owner, RequestBudget& budget, Stats& stats, Random random)
+      : host_(host), owner_(owner), budget_(budget), stats_(stats), random_(random) {}
 
   // kStoredRead or kStoredWrite. UNIMPLEMENTED/UNKNOWN_FUNCTION, or FORMAT_TOO_OLD.
   Result<Function> Classify(std::string_view name);
@@ -120,14 +122,19 @@ class Functions final : public transfer::RefCounter {
   void Start(FunctionTier tier, std::vector<FunctionBatch> batches);
   void OnRead(FunctionCall call);
   void OnWrites(FunctionBatch batch, bool same_term);
+  // Fails the first call whose result does not fit, and discards the runs after it.
+  void ReserveResults(FunctionBatch& batch);
+  void LogWarnings(const FunctionCall& call);
   void ReleaseWriteRef(RoutingValue value);
 
   CallHost& host_;
   Owner& owner_;
+  RequestBudget& budget_;
   Stats& stats_;
   Random random_;
   FunctionCache cache_;
   FunctionRefs refs_;
+  RecentTexts warned_{std::chrono::minutes(1), /*capacity=*/64};
   std::vector<std::uint32_t> in_flight_;  // The enqueued writes of each base bucket.
   std::map<std::uint32_t, Lane> lanes_;
   std::array<Tier, 3> tiers_;

@@ -294,14 +294,75 @@ TEST(FunctionsFormat, NeedsFormatFour) {
   EXPECT_EQ(w.Ask(Stored("add")), "1");
 }
 
-TEST(FunctionsMemory, KeptResultsCountAgainstTheLimitOfRequestIds) {
-  FunctionWorld w(buckets::KeyedForm(), /*max_request_ids=*/100);
-  EXPECT_EQ(w.Ask(buckets::WithId(Stored("big", "10000"), 7, 1, 1000)).size(), 10'002U);
+TEST_F(FunctionsTest, AFunctionThatSawAnExpiredCallRunsAgain) {
+  w_.shard.wall_millis = 1'000'000;
+  const std::uint64_t before = w_.Send(Stored("add"));
+  const std::uint64_t late = w_.Send(buckets::Expiring(Stored("add"), 1, 1'000'000));
+  EXPECT_EQ(w_.Ask(Stored("add")), "2");
+  EXPECT_EQ(w_.OutcomeOf(before), "1");
+  EXPECT_EQ(w_.OutcomeOf(late), "REQUEST_EXPIRED");
+  EXPECT_EQ(w_.stats.counters["request_ids_expired"], 1U);
+}
+
+TEST_F(FunctionsTest, AWarningIsLoggedOnceAMinute) {
+  w_.Deploy(R"(return {f = etalon.read_write(function(tx)
+    tx.space.orders:put("k", "v")
+    return false, "no"
+  end)})");
+  for (int minute = 0; minute < 2; ++minute) {
+    for (int call = 0; call < 3; ++call, w_.now += std::chrono::seconds(20)) {
+      EXPECT_EQ(w_.Ask(Stored("f")), "false");
+    }
+    EXPECT_EQ(w_.log.Take(), LogEvents::Names{"function_warning"});
+  }
+}
+
+TEST(FunctionsMemory, SmallResultsCountAgainstTheLimitOfRequestIds) {
+  FunctionWorld w(buckets::KeyedForm(), /*max_request_ids=*/4);
+  EXPECT_EQ(w.Ask(buckets::WithId(Stored("big", "254"), 7, 1, 1000)).size(), 256U);
+  EXPECT_EQ(w.shard.sm->requests().large_result_bytes(), 0U);
   EXPECT_EQ(w.Ask(buckets::WithId(Stored("add"), 7, 2)), "OVERLOADED");
   w.shard.now += 2000;
   EXPECT_EQ(w.Ask(buckets::WithId(Stored("add"), 7, 2)), "OVERLOADED") << "until they are removed";
   EXPECT_EQ(w.Ask(buckets::WithId(Stored("add"), 7, 2)), "1");
   EXPECT_LT(w.shard.sm->requests().weight(), 5U);
+}
+
+TEST(FunctionsMemory, LargeResultsBlockOnlyTheirOwnKind) {
+  FunctionWorld w(buckets::KeyedForm(), /*max_request_ids=*/1000);  // 80,000 bytes.
+  std::uint64_t sequence = 0;
+  const auto admitted = [&](const v1::Call& call) {
+    w.answers.clear();
+    for (int i = 0; i < 10; ++i) w.Send(buckets::WithId(call, 7, ++sequence, 1000));
+    w.RunAll();
+    return std::count_if(w.answers.begin(), w.answers.end(),
+                         [](const auto& answer) { return answer.second.status.ok(); });
+  };
+  v1::Call map = Stored("big", "9000");
+  map.clear_sharding_key();
+  map.set_level(0);
+  EXPECT_EQ(admitted(map), 4);
+  EXPECT_EQ(admitted(Stored("big", "9000")), 2);
+  EXPECT_EQ(admitted(Stored("add")), 10);
+  EXPECT_EQ(admitted(buckets::PutCall(1, "k", "v")), 10);
+  EXPECT_THAT(w.calls.RejectingLimits(), ::testing::ElementsAre(HasSubstr("read-write functions"),
+                                                                HasSubstr("writing map calls")));
+
+  w.shard.now += 1000;
+  EXPECT_EQ(w.Ask(buckets::WithId(map, 8, 1)), "OVERLOADED") << "until they are removed";
+  EXPECT_EQ(w.shard.sm->requests().large_result_bytes(), 0U);
+  EXPECT_EQ(admitted(map), 4);
+  w.now += Calls::kRejectionAlertFor;
+  EXPECT_THAT(w.calls.RejectingLimits(), ::testing::IsEmpty());
+}
+
+TEST(FunctionsMemory, TheWritesOfARejectedResultAreNotSeen) {
+  FunctionWorld w(buckets::KeyedForm(), /*max_request_ids=*/100);
+  EXPECT_EQ(w.Ask(buckets::WithId(Stored("big", "10000"), 7, 1)).size(), 10'002U);
+  const std::string edits = R"({"n": "50", "pad": ")" + std::string(300, 'x') + R"("})";
+  const std::uint64_t rejected = w.Send(buckets::WithId(Stored("edit", edits), 7, 2));
+  EXPECT_EQ(w.Ask(buckets::WithId(Stored("add"), 7, 3)), "1");
+  EXPECT_EQ(w.OutcomeOf(rejected), "OVERLOADED");
 }
 
 }  // namespace

@@ -57,6 +57,7 @@ class Run : public std::enable_shared_from_this<Run> {
       call_.mutable_request()->set_client(request.client());
       call_.mutable_request()->set_sequence(request.sequence());
       call_.mutable_request()->set_ttl_millis(request.ttl_millis());
+      call_.mutable_request()->set_expires_at_millis(request.expires_at_millis());
     }
   }
 

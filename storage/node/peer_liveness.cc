@@ -15,7 +15,8 @@ void PeerLiveness::OnMessage(const v1::RaftMessage& message, SteadyTime now) {
       message.takes_no_writes(),
       message.disk_full(),
       StatedFormat(message.max_format()),
-      std::chrono::milliseconds(message.election_timeout_millis())};
+      std::chrono::milliseconds(message.election_timeout_millis()),
+      FromUnixMillis(message.wall_time_millis())};
 }
 
 const PeerLiveness::Report* PeerLiveness::Find(MemberId member) const {

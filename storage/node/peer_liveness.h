@@ -32,6 +32,7 @@ class PeerLiveness {
     bool disk_full = false;        // The cause of `takes_no_writes` is a lack of free space.
     std::uint32_t max_format = 0;  // The newest data format that its program supports.
     Duration election_timeout{};   // Zero for version 0.1.0.
+    UnixTime wall{};               // Its wall clock. Zero before version 0.3.0.
   };
 
   void OnMessage(const v1::RaftMessage& message, SteadyTime now);

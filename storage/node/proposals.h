@@ -33,6 +33,7 @@ struct CallTicket {
   // Of a stored function that has run: the serialized v1::Call that is logged in place of `bytes`.
   std::string effects;
   bool joined = false;  // The effects must be in the same entry as the write before them.
+  std::uint64_t reserved_bytes = 0;  // For the result in the effects. See RequestBudget.
 
   const std::string& logged() const { return effects.empty() ? bytes : effects; }
 };

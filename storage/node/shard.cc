@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/check.h"
+#include "engine/bucket/collection_time.h"
 #include "engine/store/keys.h"
 #include "proto/elements.h"
 #include "proto/replies.h"
@@ -34,6 +35,7 @@ Shard::Shard(Env& env, const NodeOptions& options, const Identity& identity,
       random_(env.random.Fork()),
       recovered_commit_(log.hard_state().commit),
       link_(env, options_, identity_, peers_),
+      clock_(env.clock, link_.liveness(), identity.member),
       disk_(options_, link_.liveness(), env.log),
       checkpointer_(env.clock, env.log, {options.checkpoint_bytes, options.checkpoint_every},
                     [&host](const Status& status) { host.Fatal(status); }),
@@ -185,15 +187,19 @@ void Shard::ReadBarrier(Deadline deadline, UniqueFunction<void(Status)> done) {
 
 // ---- proposing ----------------------------------------------------------------------------------
 
-LogTime Shard::NextLogTime() const {
-  const auto elapsed = std::chrono::duration_cast<std::chrono::milliseconds>(Now() - log_time_at_);
-  return LogTime(log_time_base_.value() + static_cast<std::uint64_t>(elapsed.count()));
+std::optional<UnixTime> Shard::NextCollectionTime() const {
+  if (!is_leader() || state().version() < kCollectionTimeFormat) return std::nullopt;
+  const UnixTime agreed = clock_.AgreedTime(state().members());
+  if (agreed == UnixTime()) return std::nullopt;
+  return std::max(agreed, bucket::CollectionTimeAt(state().collection_time(), state().log_time(),
+                                                   NextLogTime()));
 }
 
 Result<consensus::Proposed> Shard::ProposeEntry(v1::LogEntry entry,
                                                 std::span<const CallTicket> calls) {
   entry.set_version(state().version());
   entry.set_log_time_millis(NextLogTime().value());
+  entry.set_collection_time_micros(UnixMicros(NextCollectionTime().value_or(UnixTime())));
   std::size_t size = entry.ByteSizeLong();
   for (const CallTicket& call : calls) size += kElementOverhead + call.logged().size();
   std::string bytes;
@@ -343,9 +349,8 @@ void Shard::OnRole(const consensus::RaftStatus& status) {
       SendFeed(out.to, std::move(out.message));
   }
   if (new_reign && formed()) {
-    log_time_base_ = state().log_time();
-    log_time_at_ = Now();
-    link_.liveness().OnBecameLeader(log_time_at_);
+    clock_.OnBecameLeader(state().log_time());
+    link_.liveness().OnBecameLeader(Now());
   }
   if ((new_reign || lost) && formed()) resharding().OnRole({leads, status.term});
 }
@@ -555,6 +560,10 @@ AlertFacts Shard::Facts() const {
   f.quarantined = state().counts().quarantined();
   resharding().AddAlerts(&f);
   f.disk_full = disk_.AlertText();
+  f.write_limits = calls_->RejectingLimits();
+  if (const std::optional<UnixTime> time = NextCollectionTime()) {
+    f.clock_skew = clock_.DescribeSkew(state().members(), *time);
+  }
   f.snapshot_blocked = snapshots_.Blocked();
   for (const Status& s : {log_.Health(), engine_->store->Health()}) {
     if (s.reason() == Reason::kOverloaded) {

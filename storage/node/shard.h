@@ -28,6 +28,7 @@
 #include "storage/node/peers.h"
 #include "storage/node/proposals.h"
 #include "storage/node/resharding.h"
+#include "storage/node/shard_clock.h"
 #include "storage/node/shard_snapshots.h"
 #include "storage/node/stats.h"
 
@@ -72,6 +73,10 @@ class Shard final : private consensus::Replica::Owner,
   log::SegmentedLog& log() const { return log_; }
   const NodeOptions& options() const { return options_; }
   Calls& calls() { return *calls_; }
+  ShardClock& clock() { return clock_; }
+  // The collection time that an entry proposed now would set. Only a leader that knows enough wall
+  // clocks has one, from format 6 on.
+  std::optional<UnixTime> NextCollectionTime() const;
   Peers& peers() { return peers_; }
   const PeerLiveness& liveness() const { return link_.liveness(); }
   bool is_leader() const;        // leads and has applied an entry of its term
@@ -168,7 +173,8 @@ class Shard final : private consensus::Replica::Owner,
   // CallHost
   SteadyTime Now() const override { return env_.clock.Now(); }
   const Clock& TimeSource() const override { return env_.clock; }
-  LogTime NextLogTime() const override;
+  Logger& Log() override { return env_.log; }
+  LogTime NextLogTime() const override { return clock_.NextLogTime(); }
   const bucket::StateMachine& State() const override { return *engine_->state; }
   const store::Store& Store() const override { return *engine_->store; }
   ReadPool& Readers() override { return env_.disk.readers(); }
@@ -231,14 +237,11 @@ class Shard final : private consensus::Replica::Owner,
   bool handing_over_ = false;
   bool apply_failed_ = false;
 
-  // A leader's log time: counted from what was applied when it began to lead.
-  LogTime log_time_base_;
-  SteadyTime log_time_at_;
-
   TopologyVersion topology_conflict_;  // 0: none was seen
   SettingsVersion settings_conflict_;
 
   MemberLink link_;
+  ShardClock clock_;
   DiskPolicy disk_;
   Checkpointer checkpointer_;
   ShardSnapshots snapshots_;

@@ -33,6 +33,7 @@ struct Stats {
       {"unexpected_messages", 0},
       {"stranger_messages", 0},
       {"request_ids_rejected", 0},
+      {"request_ids_expired", 0},
       {"reads_during_replay", 0},
       {"cold_reads", 0},
       {"apply_prefetches", 0},

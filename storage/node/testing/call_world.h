@@ -15,6 +15,7 @@
 #include "engine/bucket/testing.h"
 #include "engine/store/testing/cold_store.h"
 #include "storage/node/calls.h"
+#include "storage/node/testing/log_events.h"
 
 namespace etalon::storage::testing {
 
@@ -143,6 +144,7 @@ class CallWorld : public CallHost, public ReadPool, public Clock {
   SteadyTime Now() const override { return now; }
   const Clock& TimeSource() const override { return *this; }
   void OnRefsReleased() override { ++refs_released; }
+  Logger& Log() override { return log; }
   LogTime NextLogTime() const override { return LogTime(shard.now); }
   const bucket::StateMachine& State() const override { return *shard.sm; }
   const store::Store& Store() const override { return view; }
@@ -202,6 +204,7 @@ class CallWorld : public CallHost, public ReadPool, public Clock {
   std::map<std::uint64_t, Answer> answers;
   std::multimap<SteadyTime, UniqueFunction<void()>> timers;
   Stats stats;
+  LogEvents log;
   Calls calls;
 
  private:

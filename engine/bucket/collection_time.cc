@@ -1,0 +1,65 @@
+#include "engine/bucket/collection_time.h"
+
+#include <algorithm>
+#include <string>
+
+#include "engine/bucket/request_ids.h"
+
+namespace etalon::bucket {
+namespace {
+
+// This is below real time even on a monotonic clock that runs 5 % fast, so a collection time that
+// is ahead returns to the wall clocks. It is part of the data format.
+constexpr std::uint64_t kMicrosPerLogMilli = 940;
+// The journal has one list for each entry and retention, so retentions are rounded up to this.
+constexpr std::uint64_t kRetentionStepMillis = 256;
+
+std::string SecondsText(UnixTime::duration duration) {
+  return std::to_string(std::chrono::ceil<std::chrono::seconds>(duration).count()) + " s";
+}
+
+}  // namespace
+
+UnixTime CollectionTimeAt(UnixTime time, LogTime from, LogTime to) {
+  if (to <= from) return time;
+  const std::uint64_t millis = std::min(to.value() - from.value(), kMaxUnixMicros / 1000);
+  return FromUnixMicros(UnixMicros(time) + millis * kMicrosPerLogMilli);
+}
+
+Status CheckExpiry(const v1::RequestId& id, UnixTime now, bool current) {
+  if (id.client() == 0 || id.expires_at_millis() == 0) return OkStatus();
+  const UnixTime expiry = FromUnixMillis(id.expires_at_millis());
+  if (expiry <= now) {
+    return FailedPrecondition(Reason::kRequestExpired,
+                              "the request ID expired " + SecondsText(now - expiry) +
+                                  " ago by the shard's time, so this attempt was not applied. If "
+                                  "the ID is new, check the clocks of the client and the storages",
+                              {.number = UnixMillis(now)});
+  }
+  if (expiry - now <= kMaxExpiryAhead) return OkStatus();
+  if (!current) {
+    return Unavailable(Reason::kNone,
+                       "the leader is waiting for the wall clocks of its followers and a router");
+  }
+  return FailedPrecondition(Reason::kClockSkew,
+                            "the request ID expires in " + SecondsText(expiry - now) +
+                                " by the shard's time, and the limit is " +
+                                SecondsText(kMaxExpiryAhead) +
+                                ". Check the clocks of the client, the routers and the storages",
+                            {.number = UnixMillis(now)});
+}
+
+std::uint64_t TtlMillis(const v1::RequestId& id) {
+  if (id.ttl_millis() == 0) return kDefaultLifeMillis;
+  return std::min<std::uint64_t>(id.ttl_millis(), kMaxLifeMillis);
+}
+
+std::uint64_t RetentionMillis(const v1::RequestId& id, UnixTime now) {
+  const UnixTime expiry = FromUnixMillis(id.expires_at_millis());
+  if (expiry <= now) return TtlMillis(id);
+  const std::uint64_t micros = UnixMicros(expiry) - UnixMicros(now);
+  const std::uint64_t steps = micros / (kMicrosPerLogMilli * kRetentionStepMillis) + 1;
+  return std::max(TtlMillis(id), steps * kRetentionStepMillis);
+}
+
+}  // namespace etalon::bucket

@@ -1,0 +1,35 @@
+// The rules that tie request IDs to collection time (docs/internals/time.md).
+//
+// A shard forgets an ID by its log time, and rejects a late attempt by its collection time. The
+// collection time advances by a fixed amount with each millisecond of log time, and otherwise only
+// jumps ahead. So a shard can compute how long to keep an ID until it is certain to have expired.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+
+#include "common/ids.h"
+#include "common/status.h"
+#include "common/time.h"
+#include "etalon/v1/call.pb.h"
+
+namespace etalon::bucket {
+
+// How far ahead an expiry may be: the longest TTL, and as much again for wrong clocks.
+inline constexpr std::chrono::minutes kMaxExpiryAhead{20};
+
+// The lowest collection time at log time `to`, if it was `time` at log time `from`.
+UnixTime CollectionTimeAt(UnixTime time, LogTime from, LogTime to);
+
+// Whether a write whose ID is unknown may be applied at collection time `now`. Fails with
+// REQUEST_EXPIRED or CLOCK_SKEW. Unless `now` is `current`, that is, was just compared with wall
+// clocks, an expiry that is too far ahead is UNAVAILABLE instead.
+Status CheckExpiry(const v1::RequestId& id, UnixTime now, bool current);
+
+// The ID's TTL, within its limits.
+std::uint64_t TtlMillis(const v1::RequestId& id);
+
+// The log time after which both the TTL and the expiry of the ID have passed.
+std::uint64_t RetentionMillis(const v1::RequestId& id, UnixTime now);
+
+}  // namespace etalon::bucket
