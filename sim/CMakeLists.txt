@@ -7,11 +7,11 @@ etalon_library(
   SOURCES checkers/copy_watch.cc checkers/invariants.cc checkers/log_reader.cc checkers/log_watch.cc
           checkers/ownership_watch.cc checkers/register_history.cc client_node.cc collection.cc
           scenarios/run.cc stores.cc workloads/accounts.cc workloads/chains.cc workloads/keys.cc workloads/ledgers.cc workloads/maps.cc
-          workloads/registers.cc workloads/steps.cc workloads/table.cc
+          retry_rules.cc workloads/payments.cc workloads/registers.cc workloads/steps.cc workloads/table.cc
   HEADERS checkers/copy_watch.h checkers/invariants.h checkers/log_reader.h checkers/log_watch.h
           checkers/ownership_watch.h checkers/register_history.h client_node.h collection.h
           scenarios/run.h scenarios/scenario.h stores.h workloads/accounts.h workloads/answers.h workloads/chains.h
-          workloads/keys.h workloads/ledgers.h workloads/maps.h
+          workloads/keys.h workloads/ledgers.h workloads/maps.h retry_rules.h workloads/payments.h
           workloads/questions.h workloads/registers.h workloads/steps.h workloads/table.h workloads/workload.h
   DEPS sim_world storage_node store wire placement)
 
@@ -22,7 +22,7 @@ etalon_library(
   SOURCES cluster/cluster.cc cluster/requests.cc scenarios/chaos.cc scenarios/clocks.cc scenarios/leases.cc
           scenarios/maps.cc scenarios/money.cc scenarios/moves.cc scenarios/property.cc scenarios/rare_paths.cc
           scenarios/rebalance.cc scenarios/recover.cc scenarios/repairs.cc scenarios/retire.cc scenarios/scenarios.cc scenarios/split.cc scenarios/traffic.cc scenarios/transfer.cc
-          scenarios/functions.cc scenarios/splitting.cc
+          scenarios/expiry.cc scenarios/functions.cc scenarios/splitting.cc
           scenarios/copy.cc scenarios/upgrade.cc scenarios/whole.cc scenarios/whole_faults.cc scenarios/whole_neighbours.cc scenarios/whole_user.cc
           backup/backup_scenario.cc backup/program.cc backup/restore_scenario.cc
   HEADERS cluster/cluster.h scenarios/chaos.h scenarios/moves.h scenarios/pace.h scenarios/rare_paths.h scenarios/repairs.h

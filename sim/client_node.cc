@@ -9,7 +9,6 @@ namespace etalon::sim {
 
 namespace {
 
-constexpr char kNode[] = "client";
 // After its deadline a call is answered by the router, if that still lives.
 constexpr Duration kPatience = std::chrono::seconds(1);
 constexpr Duration kDefaultTimeout = std::chrono::seconds(10);
@@ -25,6 +24,7 @@ Duration TimeoutOf(const v1::ClientRequest& request) {
 }  // namespace
 
 ClientNode::ClientNode(SimWorld& world) : world_(world), env_(world.AddNode(kNode)) {
+  rules_.SetExpiries(world.seed() % 4 != 0);
   world_.net().SetReliable(kNode);
   world_.SetReceiver(kNode, [this](const NodeName&, Lane, const std::string& bytes) {
     v1::NodeMessage message;
@@ -62,9 +62,19 @@ void ClientNode::Receive(const v1::NodeMessage& message) {
   }
 }
 
-void ClientNode::OnResponse(const v1::ClientResponse& response) {
+void ClientNode::OnResponse(v1::ClientResponse response) {
   if (world_.random().Chance(1, kBreaks)) return Break(response.id());
-  if (auto node = clients_.extract(response.id())) node.mapped().done(response);
+  auto node = clients_.extract(response.id());
+  if (!node) return;
+  if (const auto& request_id = node.mapped().request_id)
+    rules_.AfterAttempt(*request_id, &response);
+  node.mapped().done(response);
+}
+
+void ClientNode::HoldUpWrites(std::uint64_t one_in, Duration longest) {
+  rules_.SetExpiries(true);
+  hold_one_in_ = one_in;
+  longest_hold_ = longest;
 }
 
 void ClientNode::Send(const NodeName& to, v1::NodeMessage message) {
@@ -85,7 +95,12 @@ void ClientNode::Admin(const NodeName& to, const v1::AdminRequest& request,
 void ClientNode::Client(const NodeName& router, v1::ClientRequest request,
                         Collection::ClientDone done) {
   const std::uint64_t id = next_id_++;
-  clients_[id] = {router, std::move(done)};
+  const std::optional<RetryRules::Key> request_id = RetryRules::KeyOf(request);
+  clients_[id] = {router, std::move(done), request_id};
+  if (request_id && !rules_.BeforeAttempt(&request, TimeoutOf(request))) {
+    env_.core.PostAt(env_.clock.Now() + kPatience, [this, id] { Break(id); });
+    return;
+  }
   request.set_id(id);
   env_.core.PostAt(env_.clock.Now() + TimeoutOf(request) + kPatience, [this, id] { Break(id); });
   if (world_.random().Chance(1, kBreaks)) return env_.core.Post([this, id] { Break(id); });
@@ -97,6 +112,15 @@ void ClientNode::Client(const NodeName& router, v1::ClientRequest request,
     frame.SerializeToString(message.mutable_client_calls());
   } else {
     request.SerializeToString(message.mutable_client_request());
+  }
+  if (request_id && hold_one_in_ != 0 && world_.random().Chance(1, hold_one_in_)) {
+    held_.emplace(world_.now() + world_.random().Between(Duration::zero(), longest_hold_),
+                  std::move(message));
+    return env_.core.Post([this, id] { Break(id); });
+  }
+  // Late attempts travel with a new call, so that they can share its batch and its log entry.
+  while (!held_.empty() && held_.begin()->first <= world_.now()) {
+    Send(router, std::move(held_.extract(held_.begin()).mapped()));
   }
   Send(router, std::move(message));
 }

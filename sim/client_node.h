@@ -7,15 +7,19 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 
 #include "env/env.h"
 #include "etalon/v1/peer.pb.h"
 #include "sim/collection.h"
+#include "sim/retry_rules.h"
 
 namespace etalon::sim {
 
 class ClientNode {
  public:
+  static constexpr char kNode[] = "client";
+
   using CallDone = std::function<void(const v1::CallReply&)>;
 
   explicit ClientNode(SimWorld& world);
@@ -25,6 +29,10 @@ class ClientNode {
 
   // Of which collection those are that are asked from now on.
   void SetCollection(CollectionId collection) { collection_ = collection; }
+
+  // From now on all IDs have an expiry, and a proxy holds up one write in `one_in` for up to
+  // `longest`, after it has broken the client's stream. 0 holds up no more.
+  void HoldUpWrites(std::uint64_t one_in, Duration longest);
 
   // See Collection.
   void Admin(const NodeName& to, const v1::AdminRequest& request, Collection::AdminDone done);
@@ -36,10 +44,11 @@ class ClientNode {
   struct Open {
     NodeName router;
     Collection::ClientDone done;
+    std::optional<RetryRules::Key> request_id;
   };
 
   void Receive(const v1::NodeMessage& message);
-  void OnResponse(const v1::ClientResponse& response);
+  void OnResponse(v1::ClientResponse response);
   void Send(const NodeName& to, v1::NodeMessage message);
   void Break(std::uint64_t id);
   void OnEnd(const NodeName& peer);
@@ -47,6 +56,10 @@ class ClientNode {
   SimWorld& world_;
   Env env_;
   CollectionId collection_;
+  RetryRules rules_{env_.clock};
+  std::uint64_t hold_one_in_ = 0;
+  Duration longest_hold_{};
+  std::multimap<SteadyTime, v1::NodeMessage> held_;  // By the end of the delay.
   std::uint64_t next_id_ = 1;
   std::map<std::uint64_t, Collection::AdminDone> admin_;
   std::map<std::uint64_t, Open> clients_;

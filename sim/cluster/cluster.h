@@ -92,6 +92,7 @@ class Cluster final : public Collection {
   void DeleteShard(int shard);
 
   // ---- requests from the node "client" (requests.cc) ----
+  ClientNode& client() { return client_; }
   // Asks the leader of the shard again and again until it answers OK.
   bool AdminUntilOk(int shard, const v1::AdminRequest& request, Duration limit,
                     v1::AdminResponse* response = nullptr);

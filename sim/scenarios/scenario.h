@@ -50,6 +50,7 @@ Outcome RunProperty(SimWorld& world);
 Outcome RunMaps(SimWorld& world);
 Outcome RunFunctions(SimWorld& world);
 Outcome RunClocks(SimWorld& world);
+Outcome RunExpiry(SimWorld& world);
 Outcome RunTraffic(SimWorld& world);
 Outcome RunCopy(SimWorld& world);
 Outcome RunLeases(SimWorld& world);

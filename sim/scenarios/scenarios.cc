@@ -20,6 +20,8 @@ const std::vector<Scenario>& Scenarios() {
       {"functions", "stored functions during moves, splits and rollouts, while everything fails",
        10, 0, nullptr, RunFunctions},
       {"clocks", "clocks that are wrong by more than leases allow for", 5, 0, nullptr, RunClocks},
+      {"expiry", "pauses and delays outlast the TTL of request IDs; wall clocks are wrong", 10, 0,
+       nullptr, RunExpiry},
       {"traffic", "buckets change places all the time; messages come late and twice", 10, 0,
        nullptr, RunTraffic},
       {"copy", "slow copies under writes; leaders of both sides are replaced", 5, 0, nullptr,

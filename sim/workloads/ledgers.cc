@@ -164,8 +164,7 @@ void Ledgers::Read(const v1::ClientRequest& request, const Done& done) {
 }
 
 void Ledgers::Write(v1::ClientRequest request, const Done& done) {
-  v1::RequestId& id = request.has_call() ? *request.mutable_call()->mutable_request()
-                                         : *request.mutable_map_call()->mutable_request();
+  v1::RequestId& id = RequestIdOf(request);
   id.set_client(kLedgersClient);
   id.set_sequence(++sequence_);
   id.set_ttl_millis(kLedgersTtlMillis);

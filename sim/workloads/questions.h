@@ -22,4 +22,10 @@ inline v1::ClientRequest CallOf(const std::string& shard_key, const std::string&
   return request;
 }
 
+// The ID of a call or a map call.
+inline v1::RequestId& RequestIdOf(v1::ClientRequest& request) {
+  return request.has_call() ? *request.mutable_call()->mutable_request()
+                            : *request.mutable_map_call()->mutable_request();
+}
+
 }  // namespace etalon::sim
