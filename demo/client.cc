@@ -62,9 +62,7 @@ void Client::Call(const std::string& source, const std::string& function, std::s
 }
 
 client::Cursor<api::v1::MapResult> Client::MapCall(const std::string& function) {
-  api::v1::MapCallRequest request;
-  request.set_function(function);
-  return client_->MapCall(std::move(request));
+  return client_->MapRead(client::Buckets::All(), function);
 }
 
 std::string Client::Resent() const {

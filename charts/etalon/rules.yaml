@@ -36,6 +36,24 @@ groups:
       summary: 'The disk of {{ $labels.replica }} cannot keep up with the write rate'
       description: New writes are rejected until it catches up. Reduce the write rate, use faster volumes or add shards.
       runbook_url: docs/runbooks/EtalonStoreOverloaded.md
+  - alert: EtalonWritesRejected
+    expr: |
+      max by (namespace, collection, shard) (etalon_alert{code="WRITES_REJECTED"}) == 1
+      or max by (namespace, collection, router) (etalon_router_alert{code="WRITES_REJECTED"}) == 1
+    for: 2m
+    labels: {severity: warning}
+    annotations:
+      summary: 'A storage or router of {{ $labels.collection }} is rejecting writes at a limit'
+      description: Clients back off and may time out. The output of etalonctl status names the limit.
+      runbook_url: docs/runbooks/EtalonWritesRejected.md
+  - alert: EtalonClockSkew
+    expr: max by (namespace, collection, shard) (etalon_alert{code="CLOCK_SKEW"}) == 1
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: 'The wall clocks around {{ $labels.shard }} of {{ $labels.collection }} disagree'
+      description: Writes may fail with REQUEST_EXPIRED or CLOCK_SKEW. Check the time synchronization of the nodes.
+      runbook_url: docs/runbooks/EtalonClockSkew.md
   - alert: EtalonStorageDown
     expr: etalon_up == 0
     for: 5m

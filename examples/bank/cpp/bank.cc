@@ -64,10 +64,8 @@ bool Transfer(Client& client, std::mt19937& random) {
 
 // Adds up the money in all buckets.
 std::int64_t Total(Client& client) {
-  etalon::api::v1::MapCallRequest request;
-  request.set_function("bank.total");
   std::int64_t sum = 0;
-  auto results = client.MapCall(request);
+  auto results = client.MapRead(etalon::client::Buckets::All(), "bank.total");
   for (const etalon::api::v1::MapResult& result : results) {
     if (result.has_error()) Fail(etalon::client::ErrorOf(result));
     sum += std::stoll(result.result_json());

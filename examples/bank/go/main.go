@@ -58,7 +58,7 @@ func total(ctx context.Context, client *etalon.Client) int64 {
 	for result, err := range client.MapCall(ctx, "bank.total", nil) {
 		check(err)
 		var money int64
-		check(result.Decode(&money))
+		check(result.Decode(etalon.Exact(&money)))
 		sum += money
 	}
 	return sum
