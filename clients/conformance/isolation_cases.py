@@ -144,12 +144,12 @@ async def large_reads(programs: Sequence[Program], collection: Collection) -> No
     await for_each(programs, run)
 
 
-async def slow_scan(programs: Sequence[Program], collection: Collection, *, count: int, value_bytes: int) -> None:
-    """Scans at 1 Mbit/s with default settings."""
+async def slow_scan(programs: Sequence[Program], collection: Collection, *, count: int, value_bytes: int, kbit_per_second: int = 1000) -> None:
+    """Scans over a slow link with default settings."""
     records = [Record("a", "large", b"%04d" % number, secrets.token_bytes(value_bytes)) for number in range(count)]
 
     async def scan(client: Adapter) -> None:
-        relays[client].response_bytes_per_second = 125_000
+        relays[client].response_bytes_per_second = kbit_per_second * 125
         expect("the records", await client.scan("large", "a"), records)
 
     async with behind_relays(programs, *collection.addresses()) as relays:
@@ -173,8 +173,8 @@ async def map_call_outlasts_its_ttl(programs: Sequence[Program], collection: Col
 _TWO_SHARDS = {"shardNum": 2}
 _MANY_BUCKETS = {"bucketCount": 3000}
 SCENARIOS = (
-    Scenario("stopped_shard_with_puts", functools.partial(stopped_shard, backlog=_large_puts, timeout_ms=7_000), Stage.BUSY, _TWO_SHARDS),
-    Scenario("stopped_shard_with_gets", functools.partial(stopped_shard, backlog=_many_gets, timeout_ms=7_000), Stage.BUSY, _TWO_SHARDS),
+    Scenario("stopped_shard_with_puts", functools.partial(stopped_shard, backlog=_large_puts, timeout_ms=4_000), Stage.BUSY, _TWO_SHARDS),
+    Scenario("stopped_shard_with_gets", functools.partial(stopped_shard, backlog=_many_gets, timeout_ms=4_000), Stage.BUSY, _TWO_SHARDS),
     Scenario("stopped_shard_with_puts_in_2_s", functools.partial(stopped_shard, backlog=_large_puts, timeout_ms=2_000), Stage.HEAVY, _TWO_SHARDS),
     Scenario("stopped_shard_with_gets_in_2_s", functools.partial(stopped_shard, backlog=_many_gets, timeout_ms=2_000), Stage.HEAVY, _TWO_SHARDS),
     Scenario("frozen_router", functools.partial(frozen_router, timeout_ms=4_000), spec=TWO_ROUTERS, old_servers=True),
@@ -183,7 +183,8 @@ SCENARIOS = (
     Scenario("large_map_results_in_256_mib", functools.partial(large_map_results, defaults=True), Stage.HEAVY, _MANY_BUCKETS,
              {"ETALON_MEMORY_BYTES": str(256 * MIB)}),
     Scenario("large_reads", large_reads, Stage.HEAVY),
-    Scenario("slow_scan", functools.partial(slow_scan, count=50, value_bytes=40_000)),
+    # One page takes 18 s, which is longer than a keep-alive interval and a short ping timeout together.
+    Scenario("slow_scan", functools.partial(slow_scan, count=25, value_bytes=40_000, kbit_per_second=440)),
     Scenario("slow_scan_of_4_mb", functools.partial(slow_scan, count=100, value_bytes=40_000), Stage.SLOW),
     Scenario("slow_scan_of_large_values", functools.partial(slow_scan, count=4, value_bytes=MIB), Stage.SLOW),
     Scenario("map_call_outlasts_its_ttl", map_call_outlasts_its_ttl, Stage.SLOW, _MANY_BUCKETS, old_servers=True),

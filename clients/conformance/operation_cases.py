@@ -204,3 +204,5 @@ async def integer_sharding_keys(client: Adapter) -> None:
 CASES = (single_records, batch_get, transactions, awkward_data, colliding_hashes, invalid_calls, oversized_calls_fail_alone,
          many_calls_at_once, scans, read_modes, functions, map_calls, empty_bucket_selection, own_request_ids)
 SLOW_CASES = (oversized_message_fails_alone, more_responses_than_a_router_buffers)
+# A router of version 0.2.0 can stop reading a stream for good once 16 MiB of its responses were unread.
+NEED_NEW_SERVERS = (more_responses_than_a_router_buffers,)

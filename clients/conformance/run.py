@@ -81,7 +81,8 @@ async def run_on_shared_collections(options: argparse.Namespace, work: Path, rep
         # All clients read what each of them wrote.
         await together(store(client, (PAGES + LARGE)[index::len(clients)]) for index, client in enumerate(clients))
         for operation_case in (*operation_cases.CASES, *(operation_cases.SLOW_CASES if options.slow else ())):
-            await report.each(clients, operation_case)
+            if not (options.old_servers and operation_case in operation_cases.NEED_NEW_SERVERS):
+                await report.each(clients, operation_case)
         for repeat_case in repeat_cases.CASES:
             await report.each(clients, repeat_case)
         for connection_case in connection_cases.CASES:
