@@ -409,10 +409,7 @@ Cursor<api::v1::MapResult> Client::MapCall(api::v1::MapCallRequest request,
 }
 
 api::v1::RequestId Client::NewRequestId(std::chrono::milliseconds ttl) {
-  // In the child of a fork, a thread of the parent may have held the table's mutex.
-  const bool forked = dispatcher_->session().CheckProcess().has_value();
-  return internal::MintRequestId(ttl, internal::Instant::Now(),
-                                 forked ? nullptr : &internal::IdTable::OfProcess());
+  return internal::MintRequestId(ttl, internal::Instant::Now());
 }
 
 void Client::Submit(api::v1::Request request, const CallOptions& options, Callback done) {

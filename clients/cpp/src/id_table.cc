@@ -1,16 +1,11 @@
 #include "id_table.h"
 
-#include <utility>
-
 #include "process.h"
 
 namespace etalon::client::internal {
 namespace {
 
 constexpr std::size_t kIdsOfEachKind = 65'536;
-
-// An ID gets its scope at its first use.
-IdKey WithoutScope(const IdKey& key) { return {key.client, key.sequence, 0}; }
 
 }  // namespace
 
@@ -25,20 +20,22 @@ IdTable& IdTable::OfProcess() {
   return *kTable;
 }
 
-void IdTable::AddUnsent(const IdKey& key, const IdTerms& terms) {
-  Add(WithoutScope(key), terms, Doubt::kNone);
-}
-
 void IdTable::AddUnknown(const IdKey& key, const IdTerms& terms) {
-  Add(key, terms, Doubt::kInDoubt);
+  const std::lock_guard lock(mutex_);
+  const auto [it, added] = entries_.try_emplace(key, Entry{.terms = terms,
+                                                           .doubt = Doubt::kInDoubt,
+                                                           .local = true,
+                                                           .applied_here = true,
+                                                           .generation = ProcessGeneration(),
+                                                           .kind = kOpenWithExpiry});
+  if (added) Park(key, &it->second);
 }
 
 IdTable::Use IdTable::Begin(const IdKey& key, const IdTerms& proposed, bool has_expiry,
                             TimePoint now) {
   const std::lock_guard lock(mutex_);
   Entry* entry = Take(key);
-  if (entry == nullptr ||
-      (!has_expiry && entry->calls == 0 && entry->kind == kSettled && now >= entry->terms.expiry)) {
+  if (entry == nullptr || (!has_expiry && IsReusable(*entry, now))) {
     const Doubt doubt = has_expiry ? Doubt::kInDoubt : Doubt::kElsewhere;
     entries_[key] = {.terms = proposed,
                      .doubt = doubt,
@@ -51,7 +48,7 @@ IdTable::Use IdTable::Begin(const IdKey& key, const IdTerms& proposed, bool has_
   const bool foreign =
       has_expiry && (!entry->local || proposed.expires_at_millis != entry->terms.expires_at_millis);
   // After a fork, the parent or another child may have sent the ID.
-  if (++entry->calls > 1 || foreign || entry->generation != ProcessGeneration())
+  if (++entry->calls > 1 || has_expiry || entry->generation != ProcessGeneration())
     entry->doubt = Doubt::kInDoubt;
   if (!has_expiry) entry->bare = true;
   IdTerms terms = foreign ? proposed : entry->terms;
@@ -76,31 +73,22 @@ void IdTable::End(const IdKey& key, Outcome outcome) {
   const std::lock_guard lock(mutex_);
   Entry& entry = entries_.at(key);
   if (outcome != Outcome::kNotApplied) entry.doubt = Doubt::kInDoubt;
+  if (outcome == Outcome::kResult || outcome == Outcome::kUnknown) entry.applied_here = true;
   if (--entry.calls > 0) return;
   entry.kind = kSettled;
-  if (outcome != Outcome::kResult && entry.doubt == Doubt::kInDoubt)
+  if (outcome != Outcome::kResult && entry.applied_here)
     entry.kind = entry.bare ? kUnknownBare : kOpenWithExpiry;
   Park(key, &entry);
 }
 
-void IdTable::Add(const IdKey& key, const IdTerms& terms, Doubt doubt) {
-  const std::lock_guard lock(mutex_);
-  const auto [it, added] = entries_.try_emplace(key, Entry{.terms = terms,
-                                                           .doubt = doubt,
-                                                           .local = true,
-                                                           .generation = ProcessGeneration(),
-                                                           .kind = kOpenWithExpiry});
-  if (added) Park(key, &it->second);
+bool IdTable::IsReusable(const Entry& entry, TimePoint now) {
+  if (entry.calls > 0 || entry.kind != kSettled) return false;
+  return now >= (entry.applied_here ? entry.terms.expiry : entry.terms.expiry - kTtlMargin);
 }
 
 IdTable::Entry* IdTable::Take(const IdKey& key) {
-  auto it = entries_.find(key);
-  if (it == entries_.end()) {
-    auto unsent = entries_.extract(WithoutScope(key));
-    if (!unsent) return nullptr;
-    unsent.key() = key;
-    it = entries_.insert(std::move(unsent)).position;
-  }
+  const auto it = entries_.find(key);
+  if (it == entries_.end()) return nullptr;
   Entry& entry = it->second;
   if (entry.calls == 0) idle_[entry.kind].erase(entry.position);
   return &entry;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <array>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <list>
@@ -13,6 +14,9 @@
 
 namespace etalon::client::internal {
 
+// An attempt sent later might arrive after its request ID has expired, and be applied again.
+inline constexpr std::chrono::seconds kTtlMargin{5};
+
 // Whether an attempt with a request ID may have been applied.
 enum class Doubt {
   kNone,
@@ -21,13 +25,17 @@ enum class Doubt {
 };
 
 // How a call has ended.
-enum class Outcome { kNotApplied, kResult, kUnknown };
+enum class Outcome {
+  kNotApplied,
+  kResult,
+  kUnknown,
+  kUnknownElsewhere,  // This call has applied nothing, but another one may have.
+};
 
 struct IdKey {
   std::uint64_t client = 0;
   std::uint64_t sequence = 0;
   // A hash of the sharding key, because a shard takes the same ID on another key for another write.
-  // It is not 0 in a call.
   std::uint64_t scope = 0;
 
   bool operator==(const IdKey&) const = default;
@@ -57,8 +65,6 @@ class IdTable {
   // The table that all clients share.
   static IdTable& OfProcess();
 
-  // Records a new ID that has not been sent. The key's scope is ignored.
-  void AddUnsent(const IdKey& key, const IdTerms& terms);
   // Records a generated ID whose outcome is unknown.
   void AddUnknown(const IdKey& key, const IdTerms& terms);
 
@@ -78,8 +84,9 @@ class IdTable {
   struct Entry {
     IdTerms terms = {};
     Doubt doubt = Doubt::kNone;
-    bool local = false;  // This process has chosen the expiry.
-    bool bare = false;   // The application holds the ID without its expiry.
+    bool local = false;         // This process has chosen the expiry.
+    bool bare = false;          // The application holds the ID without its expiry.
+    bool applied_here = false;  // An attempt of this process may have been applied.
     std::uint64_t generation = 0;
     std::size_t calls = 0;
     // The entry's place in `idle_` while it has no calls.
@@ -90,7 +97,8 @@ class IdTable {
     std::size_t operator()(const IdKey& key) const;
   };
 
-  void Add(const IdKey& key, const IdTerms& terms, Doubt doubt);
+  // Whether the ID gets a new expiry if it comes without one.
+  static bool IsReusable(const Entry& entry, TimePoint now);
   // Returns the entry, which is no longer idle, or null. This and Park require the mutex.
   Entry* Take(const IdKey& key);
   void Park(const IdKey& key, Entry* entry);

@@ -11,9 +11,6 @@
 namespace etalon::client::internal {
 namespace {
 
-// An attempt sent later might arrive after its request ID has expired, and be applied again.
-constexpr std::chrono::seconds kTtlMargin{5};
-
 // A storage looks up the request ID before it produces these errors, so they also are the result of
 // any earlier attempt.
 bool IsDefinitive(ErrorType type) {
@@ -125,7 +122,8 @@ Error Retry::Final(Error error) {
     id_->End(Outcome::kResult);
     return error;
   }
-  const Doubt doubt = error.type == ErrorType::kOutcomeUnknown ? Doubt::kInDoubt : id_->doubt();
+  if (error.type == ErrorType::kOutcomeUnknown) id_->MarkLost();
+  const Doubt doubt = id_->doubt();
   if (doubt == Doubt::kNone || (doubt == Doubt::kElsewhere && !IsTransient(error))) {
     id_->End(Outcome::kNotApplied);
     return error;
@@ -133,7 +131,7 @@ Error Retry::Final(Error error) {
   Error unknown = MakeError(error.code, "OUTCOME_UNKNOWN",
                             "the write may or may not have been applied: " + error.message);
   unknown.request_id = id_->ForRepeat();
-  id_->End(Outcome::kUnknown);
+  id_->End(id_->lost() ? Outcome::kUnknown : Outcome::kUnknownElsewhere);
   return unknown;
 }
 

@@ -172,7 +172,9 @@ StreamingCall::~StreamingCall() = default;
 void StreamingCall::PrepareWrite() {
   if (is_unstarted_write()) {
     retry_.MarkWrite(write_->mutable_request_id(), {}, Instant::Now());
-    write_->set_renewable(retry_.id()->chose_expiry());
+    // A renewal makes the call unrepeatable, so only a call that may need one allows it.
+    const bool may_outlast_id = !whole_ || retry_.deadline() > retry_.LastRetry();
+    write_->set_renewable(retry_.id()->chose_expiry() && may_outlast_id);
   } else if (std::exchange(renew_, false)) {
     write_->set_renewable(write_->renewable() && retry_.Renew(Instant::Now()));
     retry_.id()->CopyTo(write_->mutable_request_id());

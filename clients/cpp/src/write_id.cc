@@ -15,9 +15,9 @@ constexpr std::chrono::milliseconds kMaxTtl{600'000};
 constexpr int kMaxRaises = 3;
 
 std::uint64_t ScopeOf(const api::v1::ShardingKey& key) {
-  if (key.has_int_()) return static_cast<std::uint64_t>(key.int_()) << 1 | 1;
-  if (key.has_routing_value()) return ~key.routing_value() << 1 | 1;
-  return std::hash<std::string>()(key.has_text() ? key.text() : key.raw()) | 1;
+  if (key.has_int_()) return static_cast<std::uint64_t>(key.int_());
+  if (key.has_routing_value()) return ~key.routing_value();
+  return std::hash<std::string>()(key.has_text() ? key.text() : key.raw());
 }
 
 IdKey GenerateKey(std::uint64_t scope, Instant now) {
@@ -54,10 +54,9 @@ void FillId(const IdKey& key, const IdTerms& terms, api::v1::RequestId* id) {
 
 }  // namespace
 
-api::v1::RequestId MintRequestId(std::chrono::milliseconds ttl, Instant now, IdTable* table) {
+api::v1::RequestId MintRequestId(std::chrono::milliseconds ttl, Instant now) {
   const IdKey key = GenerateKey(0, now);
   const IdTerms terms = TermsStarting(now, std::clamp(ttl, std::chrono::milliseconds(1), kMaxTtl));
-  if (table != nullptr) table->AddUnsent(key, terms);
   api::v1::RequestId id;
   FillId(key, terms, &id);
   return id;

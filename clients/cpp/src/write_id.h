@@ -10,8 +10,8 @@
 
 namespace etalon::client::internal {
 
-// A new ID whose expiry is fixed now. `table` may be null.
-api::v1::RequestId MintRequestId(std::chrono::milliseconds ttl, Instant now, IdTable* table);
+// A new ID whose expiry is fixed now.
+api::v1::RequestId MintRequestId(std::chrono::milliseconds ttl, Instant now);
 
 class WriteId {
  public:
@@ -33,7 +33,12 @@ class WriteId {
   bool chose_expiry() const { return chose_expiry_; }
   // Includes what concurrent calls with the same ID may have done.
   Doubt doubt() const;
-  void MarkLost() { doubt_ = Doubt::kInDoubt; }
+  void MarkLost() {
+    doubt_ = Doubt::kInDoubt;
+    lost_ = true;
+  }
+  // Whether an attempt of this call may have been applied.
+  bool lost() const { return lost_; }
 
   // A shard whose time is `time_millis` has found the ID expired. Raises the expiry and returns
   // true if that is safe, which means that only this process's wall clock is behind.
@@ -52,6 +57,7 @@ class WriteId {
   Doubt doubt_ = Doubt::kNone;
   int raises_ = 0;
   bool chose_expiry_ = true;
+  bool lost_ = false;
   bool renewed_ = false;
   bool in_table_ = false;  // A generated ID enters the table only if the application receives it.
 };

@@ -379,7 +379,8 @@ TEST_F(Calls, OutcomeUnknownCarriesTheIdThatWasSentAndAnotherClientRepeatsIt) {
   EXPECT_EQ(client_->Put("a", "s", "k", "v", {.request_id = id}).error().type,
             ErrorType::kOutcomeUnknown);
   EXPECT_EQ(client_->Put("a", "s", "k", "v", {.request_id = client_->NewRequestId()}).error().type,
-            ErrorType::kOther);
+            ErrorType::kOutcomeUnknown);
+  EXPECT_EQ(client_->Put("a", "s", "k", "v").error().type, ErrorType::kOther);
 }
 
 TEST_F(Calls, AWriteThatWaitedInTheQueueUntilTheMarginIsNotSent) {

@@ -254,6 +254,23 @@ TEST_F(Cursors, AMapWriteRenewsItsIdUntilAStreamFailsAndThenCannotBeRepeated) {
   EXPECT_EQ(seen[3].resume_token(), "2");
 }
 
+TEST_F(Cursors, OnlyAMapWriteThatMayOutlastItsIdIsRenewable) {
+  std::vector<bool> renewable;
+  router_.on_map_call = [&](const api::MapCallRequest& request, auto* writer) {
+    renewable.push_back(request.renewable());
+    writer->Write(api::MapCallResponse());
+    return grpc::Status::OK;
+  };
+  router_.Start();
+  for (const int timeout : {200, 700}) {
+    const CallOptions options{.timeout = std::chrono::seconds(timeout),
+                              .request_id = BareId(300'000)};
+    EXPECT_FALSE(client_->MapWrite(Buckets::All(), "m.f", "", options).error);
+  }
+  router_.Stop();
+  EXPECT_THAT(renewable, ElementsAre(false, true));
+}
+
 TEST_F(Cursors, SafeFormsSelectOnlyWhatTheyNameAndOldFormsWarnOnce) {
   router_.on_map_call = [](const api::MapCallRequest& request, auto* writer) {
     api::MapCallResponse page;

@@ -89,12 +89,28 @@ TEST_F(Repeats, AnUnknownIdWithoutExpiryMayBeOne) {
   EXPECT_FALSE(IsUnknown(BareId(), MakeError(grpc::FAILED_PRECONDITION, "CLOCK_SKEW", "")));
 }
 
-TEST_F(Repeats, AMintedIdIsInDoubtOnlyOnceItMayHaveBeenApplied) {
-  const api::RequestId id = internal::MintRequestId(seconds(300), now_, &table_);
+TEST_F(Repeats, EveryIdWithAnExpiryStartsInDoubt) {
+  const api::RequestId id = internal::MintRequestId(seconds(300), now_);
   EXPECT_EQ(id.expires_at_millis(), 1'300'000u);
-  EXPECT_FALSE(IsUnknown(id, full_));
-  Begin(id)->Succeed();
-  EXPECT_TRUE(IsUnknown(id, full_));
+  EXPECT_TRUE(IsUnknown(id, denied_));
+  EXPECT_FALSE(IsUnknown(BareId(), denied_));
+  EXPECT_TRUE(IsUnknown(api::RequestId(sent_), denied_));
+}
+
+TEST_F(Repeats, OnlyABareIdThatWasNeverAppliedHereGetsANewExpiry) {
+  const api::RequestId unsent = BareId();
+  const api::RequestId lost = BareId();
+  const api::RequestId applied = BareId();
+  EXPECT_EQ(Begin(unsent)->Expired().type, ErrorType::kOutcomeUnknown);
+  Lose(lost);
+  Begin(applied)->Succeed();
+  Pass(seconds(30));
+  EXPECT_EQ(Begin(unsent)->Expired().request_id.value().expires_at_millis(), 1'040'000u);
+  Pass(seconds(6));
+  EXPECT_EQ(SecondsToSend(unsent), 30);
+  for (const api::RequestId& id : {lost, applied}) Begin(id)->Expired();
+  Pass(seconds(14));
+  for (const api::RequestId& id : {lost, applied}) EXPECT_LT(SecondsToSend(id), 0);
 }
 
 TEST_F(Repeats, ConcurrentCallsPutEachOtherInDoubt) {
@@ -157,7 +173,7 @@ TEST(RequestIdText, HasExactlyOneForm) {
   for (const char* rest : {"-0-0-0", "-18446744073709551615-4294967295-18446744073709551615"})
     EXPECT_EQ(FormatRequestId(*ParseRequestId(" " + client + rest + "\r\n")), client + rest);
   for (const char* rest : {"", "-1-2", "-1-2-", "-1-2-3-4", "-+1-2-3", "-1--2-3", "-1- 2-3",
-                           "-1-2-3x", "-1-4294967296-3", "-18446744073709551616-2-3"}) {
+                           "-1-2-3x", "-01-2-3", "-1-4294967296-3", "-18446744073709551616-2-3"}) {
     EXPECT_FALSE(ParseRequestId(client + rest).ok()) << rest;
   }
   for (const char* text : {"", " ", "ab-1-2-3", "00000000000000AB-1-2-3", "0000000000000000-1-2-3"})
