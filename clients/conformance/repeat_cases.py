@@ -111,8 +111,8 @@ async def repeat_reaches_no_router(direct: Adapter) -> None:
             increment = functools.partial(counter.increment, client, timeout_ms=300)
             await fails(increment(requestId=request_id), "OutcomeUnknown")
             await fails(increment(request_id_text=await direct.new_request_id(LONG_TTL_MS)), "OutcomeUnknown")
-            # Only the process that created an ID knows that it was never sent.
-            await fails(increment(request_id_text=await client.new_request_id(LONG_TTL_MS)), "DeadlineExceeded")
+            # Even the process that created an ID cannot know whether another one has used it.
+            await fails(increment(request_id_text=await client.new_request_id(LONG_TTL_MS)), "OutcomeUnknown")
 
 
 async def repeat_in_time(programs: Sequence[Program], collection: Collection) -> None:

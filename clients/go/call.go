@@ -93,7 +93,7 @@ func (c *Client) do(retry *retry, request *storepb.Request) (*storepb.Response, 
 			return call.response, nil
 		}
 		if inDoubt {
-			retry.doubt = maybeApplied
+			retry.markLost()
 		}
 		if !retry.over() && retry.correctClock(failure) {
 			call.body = call.body[:0]
@@ -121,7 +121,7 @@ func (c *Client) attempt(retry *retry, call *call, request *storepb.Request) err
 		return nil
 	}
 	if call.stream != nil {
-		retry.doubt = maybeApplied
+		retry.markLost()
 	}
 	return retry.interrupted()
 }

@@ -25,16 +25,17 @@ type idTable struct {
 
 type idKey struct {
 	client, sequence uint64
-	scope            uint64 // A hash of the sharding key, or 0 for the entry of NewRequestID.
+	scope            uint64 // A hash of the sharding key.
 }
 
 type idEntry struct {
-	key      idKey
-	id       timedID
-	calls    int
-	doubt    doubt // With which another call starts.
-	answered bool  // Whether any call has returned the write's result.
-	renewed  bool  // Whether a map call has moved on to a later expiry.
+	key         idKey
+	id          timedID
+	calls       int
+	doubt       doubt // With which another call starts.
+	appliedHere bool  // Whether an attempt of this process may have been applied.
+	answered    bool  // Whether the last call has returned the write's result.
+	renewed     bool  // Whether a map call has moved on to a later expiry.
 
 	list    *list.List // Nil while a call uses the entry.
 	element *list.Element
@@ -54,10 +55,14 @@ type claim struct {
 	id          timedID
 	doubt       doubt
 	choseExpiry bool
+	lost        bool     // Whether an attempt of this call may have been applied.
 	answered    bool     // Whether the call has the write's result.
 	renewed     bool     // Whether the expiry covers only the rest of a map call.
 	entry       *idEntry // Nil if the table does not track this use.
 }
+
+// markLost records that an attempt may have been applied.
+func (c *claim) markLost() { c.doubt, c.lost = maybeApplied, true }
 
 // repeatable returns the ID with which the application may repeat the call.
 func (c *claim) repeatable() timedID {
@@ -72,25 +77,17 @@ func newIDTable(limit int) *idTable {
 }
 
 func (t *idTable) keyOf(id RequestID, scope ShardingKey) idKey {
-	return idKey{id.Client, id.Sequence, maphash.Comparable(t.seed, scope) | 1}
-}
-
-// mint records an ID that has an expiry and was never sent.
-func (t *idTable) mint(id timedID) {
-	t.insert(&idEntry{key: idKey{client: id.Client, sequence: id.Sequence}, id: id}, &t.settled)
+	return idKey{id.Client, id.Sequence, maphash.Comparable(t.seed, scope)}
 }
 
 // adopt records a generated ID that an ErrOutcomeUnknown passes to the application.
 func (t *idTable) adopt(id timedID, scope ShardingKey) {
-	t.insert(&idEntry{key: t.keyOf(id.RequestID, scope), id: id, doubt: maybeApplied}, &t.generated)
-}
-
-func (t *idTable) insert(e *idEntry, into *list.List) {
+	e := &idEntry{key: t.keyOf(id.RequestID, scope), id: id, doubt: maybeApplied, appliedHere: true}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.entries[e.key] == nil {
 		t.entries[e.key] = e
-		t.park(e, into)
+		t.park(e, &t.generated)
 	}
 }
 
@@ -108,10 +105,6 @@ func (t *idTable) acquire(given RequestID, scope ShardingKey, minTTL time.Durati
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	e := t.entries[key]
-	if e != nil && explicit && given.expiryMillis() != e.id.expiryMillis() {
-		e.doubt = maybeApplied
-		return claim{id: given.byWallClock(now), doubt: maybeApplied}
-	}
 	if e != nil && e.list != nil {
 		e.list.Remove(e.element)
 		e.list, e.element = nil, nil
@@ -120,32 +113,23 @@ func (t *idTable) acquire(given RequestID, scope ShardingKey, minTTL time.Durati
 	if e == nil || (!explicit && e.reusable(now)) {
 		e = &idEntry{key: key}
 		t.entries[key] = e
-		if minted := t.minted(given, now); minted != nil {
-			e.id, e.doubt = minted.id, minted.doubt
-			minted.doubt = maybeApplied // It must not vouch for the ID again if e is evicted.
-		} else if explicit {
-			e.id, e.doubt = given.byWallClock(now), maybeApplied
+		if explicit {
+			e.id = given.byWallClock(now)
 		} else {
 			given.TTL = max(given.TTL, minTTL)
 			e.id, e.doubt, chose = given.startingAt(now), maybeRepeat, true
 		}
 	}
-	if e.calls++; e.calls > 1 && !e.renewed {
-		e.doubt = maybeApplied // Either call may apply the write without the other's knowledge.
+	if e.calls++; explicit || (e.calls > 1 && !e.renewed) {
+		e.doubt = maybeApplied // Another process or call may apply the write without this one's knowledge.
+	}
+	if explicit && given.expiryMillis() != e.id.expiryMillis() {
+		return claim{id: given.byWallClock(now), doubt: maybeApplied, entry: e}
 	}
 	if e.renewed {
 		return claim{id: e.id.expired(), doubt: maybeApplied, entry: e}
 	}
 	return claim{id: e.id, doubt: e.doubt, choseExpiry: chose, entry: e}
-}
-
-// minted returns the entry of NewRequestID that determines the expiry of the ID, or nil.
-func (t *idTable) minted(id RequestID, now time.Time) *idEntry {
-	e := t.entries[idKey{client: id.Client, sequence: id.Sequence}]
-	if e != nil && (id.expiryMillis() == e.id.expiryMillis() || (id.ExpiresAt.IsZero() && now.Before(e.id.lastAttempt()))) {
-		return e
-	}
-	return nil
 }
 
 // reusable reports whether the ID now stands for a new write if it comes without an expiry.
@@ -156,7 +140,7 @@ func (e *idEntry) reusable(now time.Time) bool {
 	case e.answered:
 		return !now.Before(e.id.end)
 	}
-	return e.doubt != maybeApplied && !now.Before(e.id.lastAttempt())
+	return !e.appliedHere && !now.Before(e.id.lastAttempt())
 }
 
 // contested reports whether another call may have applied the write.
@@ -197,12 +181,13 @@ func (t *idTable) release(c *claim) {
 	if !e.renewed || c.renewed { // A repeat after a renewal was not sent, and must not prevent the next one.
 		e.doubt = max(e.doubt, c.doubt)
 	}
-	if c.answered {
-		e.doubt, e.answered = maybeApplied, true
+	if c.answered || c.lost {
+		e.doubt, e.appliedHere = maybeApplied, true
 	}
+	e.answered = c.answered
 	switch e.calls--; {
 	case e.calls > 0:
-	case e.doubt == maybeApplied && !e.answered:
+	case e.appliedHere && !e.answered:
 		t.park(e, &t.unknown)
 	default:
 		t.park(e, &t.settled)

@@ -9,7 +9,8 @@ import (
 func (t *idTable) use(id RequestID, scope ShardingKey, now time.Time, answered bool) claim {
 	start := t.acquire(id, scope, time.Minute, now)
 	end := start
-	end.doubt, end.answered = maybeApplied, answered
+	end.markLost()
+	end.answered = answered
 	t.release(&end)
 	return start
 }
@@ -39,6 +40,19 @@ func TestOnlyASettledIDWithoutExpiryBecomesANewWrite(t *testing.T) {
 	}
 }
 
+func TestAnUnsentRepeatKeepsAnAppliedIDFromBecomingANewWrite(t *testing.T) {
+	for _, answered := range []bool{true, false} {
+		table, id, now := newIDTable(4), bareID(), time.Now()
+		first := table.use(id, alice, now, answered)
+		for _, after := range []time.Duration{56 * time.Second, 70 * time.Second} {
+			repeat := table.acquire(id, alice, time.Minute, now.Add(after))
+			if table.release(&repeat); repeat.id != first.id {
+				t.Errorf("got %+v after %v", repeat, after)
+			}
+		}
+	}
+}
+
 func TestConcurrentCallsShareTheExpiryAndTheDoubt(t *testing.T) {
 	table, id, now := newIDTable(4), bareID(), time.Now()
 	first := table.acquire(id, alice, time.Minute, now)
@@ -56,7 +70,6 @@ func TestTheTableIsBoundedAndKeepsUnknownOutcomes(t *testing.T) {
 	first := table.use(id, alice, now, false)
 	for range 100 {
 		table.use(bareID(), alice, now, true)
-		table.mint(bareID().startingAt(now))
 		table.adopt(bareID().startingAt(now), alice)
 	}
 	if again := table.use(id, alice, now.Add(time.Hour), false); again.id != first.id {

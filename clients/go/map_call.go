@@ -93,12 +93,14 @@ func (c *Client) runMap(ctx context.Context, function string, args any, options 
 	pages := pager[storepb.MapCallResponse]{retry: c.newRetry(ctx)}
 	if options.write {
 		var minTTL time.Duration
-		if _, bounded := ctx.Deadline(); !bounded {
+		deadline, bounded := ctx.Deadline()
+		if !bounded {
 			minTTL = maxTTL // The call continues for as long as it makes progress.
 		}
 		request.RequestId = pages.retry.identify(ShardingKey{}, options.id, minTTL)
 		defer pages.retry.finish()
 		pages.overlaps = pages.retry.doubt == maybeApplied
+		pages.mayOutlastID = !bounded || deadline.After(pages.retry.id.lastAttempt())
 	}
 	if invalid == nil {
 		_, invalid = encode(nil, request)
@@ -116,7 +118,7 @@ func (c *Client) runMap(ctx context.Context, function string, args any, options 
 				return nil, stop
 			}
 		}
-		if page.Renew {
+		if page.Renew && len(page.ResumeToken) > 0 { // Without a token, no bucket is left.
 			return page.ResumeToken, renew
 		}
 		return page.ResumeToken, readOn

@@ -1,6 +1,7 @@
 package etalon
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -63,6 +64,27 @@ func TestAnExpiryThatTheApplicationKnowsIsNotRenewable(t *testing.T) {
 	_, err := client.MapWrite(t.Context(), "m.f", nil, WithRequestID(client.NewRequestID(0)))
 	if must(t, err); await(t, requests).Renewable {
 		t.Error("the call was renewable")
+	}
+}
+
+func TestOnlyACallThatMayOutlastItsIDIsRenewable(t *testing.T) {
+	client, requests := mapping(t, nil)
+	for timeout, want := range map[time.Duration]bool{200 * time.Second: false, 700 * time.Second: true} {
+		ctx, cancel := context.WithTimeout(t.Context(), timeout)
+		_, err := client.MapWrite(ctx, "m.f", nil, WithRequestID(client.randomID(300*time.Second)))
+		cancel()
+		if must(t, err); await(t, requests).Renewable != want {
+			t.Errorf("with a timeout of %v, renewable is not %v", timeout, want)
+		}
+	}
+}
+
+func TestTheLastResponseIsNeverRenewed(t *testing.T) {
+	client := connect(t, &fakeRouter{mapCall: func(_ *storepb.MapCallRequest, stream storepb.Store_MapCallServer) error {
+		return stream.Send(&storepb.MapCallResponse{Results: []*storepb.MapResult{{}}, Renew: true})
+	}})
+	if results, err := client.MapWrite(t.Context(), "m.f", nil); len(results) != 1 || err != nil {
+		t.Errorf("got %d results, %v", len(results), err)
 	}
 }
 

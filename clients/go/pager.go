@@ -22,6 +22,8 @@ type pager[Page any] struct {
 	token []byte
 	// Whether another stream of a writing map call may have run buckets after the token.
 	overlaps bool
+	// Whether a writing map call may outlast its first expiry. A needless renewal would make it unrepeatable.
+	mayOutlastID bool
 }
 
 // A step says what follows a page.
@@ -49,7 +51,7 @@ func (p *pager[Page]) run() error {
 }
 
 // renewable reports whether the buckets after the token may run with a later expiry.
-func (p *pager[Page]) renewable() bool { return p.retry.choseExpiry && !p.overlaps }
+func (p *pager[Page]) renewable() bool { return p.retry.choseExpiry && p.mayOutlastID && !p.overlaps }
 
 // attempt reads one stream. The step is valid if there is no failure.
 func (p *pager[Page]) attempt() (step, *Error) {
@@ -107,11 +109,11 @@ func (p *pager[Page]) read(stream grpc.ServerStreamingClient[Page], lease *lease
 			switch failure.Code {
 			case codes.InvalidArgument, codes.OutOfRange, codes.Unimplemented:
 			default:
-				retry.doubt = maybeApplied
+				retry.markLost()
 			}
 			return stop, failure
 		}
-		retry.doubt = maybeApplied // A map call runs on further buckets while this page is consumed.
+		retry.markLost() // A map call runs on further buckets while this page is consumed.
 
 		stalled.Stop() // The time that the application takes does not count.
 		token, next := p.consume(page)

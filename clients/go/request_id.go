@@ -40,9 +40,7 @@ func (c *Client) NewRequestID(ttl time.Duration) RequestID {
 	if ttl == 0 {
 		ttl = defaultTTL
 	}
-	id := c.randomID(ttl).startingAt(time.Now())
-	processIDs.mint(id)
-	return id.RequestID
+	return c.randomID(ttl).startingAt(time.Now()).RequestID
 }
 
 // randomID asks the kernel for every ID, because a checkpoint or a VM snapshot copies any state that
@@ -59,25 +57,25 @@ func (id RequestID) String() string {
 	return fmt.Sprintf("%016x-%d-%d-%d", id.Client, id.Sequence, ttl, id.expiryMillis())
 }
 
-var requestIDForm = regexp.MustCompile(`^([0-9a-f]{16})-([0-9]+)-([0-9]+)-([0-9]+)$`)
+var requestIDForm = regexp.MustCompile(`^([0-9a-f]{16})-(0|[1-9][0-9]*)-(0|[1-9][0-9]*)-(0|[1-9][0-9]*)$`)
 
 // ParseRequestID reads the result of [RequestID.String] and ignores white space around it. It fails
 // with [ErrInvalidArgument] for any other text, and for the client 0, which identifies no write.
 func ParseRequestID(text string) (RequestID, error) {
-	fields := requestIDForm.FindStringSubmatch(strings.TrimSpace(text))
+	fields := requestIDForm.FindStringSubmatch(strings.Trim(text, " \t\n\v\f\r"))
 	if fields == nil {
 		return RequestID{}, invalidArgument("the request ID %.100q is not of the form <16 hex digits>-<sequence>-<TTL>-<expiry>", text)
 	}
 	client, _ := strconv.ParseUint(fields[1], 16, 64) // All 16 digits fit.
 	sequence, sequenceErr := strconv.ParseUint(fields[2], 10, 64)
 	ttl, ttlErr := strconv.ParseUint(fields[3], 10, 32)
-	expiry, expiryErr := strconv.ParseInt(fields[4], 10, 64)
+	expiry, expiryErr := strconv.ParseUint(fields[4], 10, 64)
 	if client == 0 || sequenceErr != nil || ttlErr != nil || expiryErr != nil {
 		return RequestID{}, invalidArgument("the request ID %.100q has a number that is out of range", text)
 	}
 	id := RequestID{Client: client, Sequence: sequence, TTL: time.Duration(ttl) * time.Millisecond}
 	if expiry != 0 {
-		id.ExpiresAt = time.UnixMilli(expiry)
+		id.ExpiresAt = time.Unix(int64(expiry/1000), int64(expiry%1000)*int64(time.Millisecond))
 	}
 	return id, nil
 }
@@ -87,7 +85,15 @@ func (id RequestID) expiryMillis() uint64 {
 	if id.ExpiresAt.IsZero() {
 		return 0
 	}
-	return uint64(max(id.ExpiresAt.UnixMilli(), 1))
+	// UnixMilli covers only half of the range of the text form.
+	seconds, rest := id.ExpiresAt.Unix(), uint64(id.ExpiresAt.Nanosecond())/uint64(time.Millisecond)
+	switch {
+	case seconds < 0:
+		return 1
+	case uint64(seconds) > (math.MaxUint64-rest)/1000:
+		return math.MaxUint64
+	}
+	return max(uint64(seconds)*1000+rest, 1)
 }
 
 // A timedID is a request ID whose expiry is fixed.

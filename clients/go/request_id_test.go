@@ -79,8 +79,14 @@ func TestTextForm(t *testing.T) {
 		}
 	}
 	const client = "00000000000000ab"
+	for _, text := range []string{client + "-0-1-1", client + "-1-4294967295-18446744073709551615"} {
+		if got, err := ParseRequestID(text); got.String() != text || err != nil {
+			t.Errorf("%s: got %v, %v", text, got, err)
+		}
+	}
 	for _, text := range []string{
 		"", "ab-1-2-3", "00000000000000AB-1-2-3", "0000000000000000-1-2-3", client + "-1-2", client + "-1-2-3-4", client + "-+1-2-3",
+		client + "-01-2-3", client + "-1-2-3\u00a0",
 		client + "-1- 2-3", client + "-18446744073709551616-2-3", client + "-1-4294967296-3", client + "-1-2-18446744073709551616",
 	} {
 		_, err := ParseRequestID(text)
@@ -117,7 +123,7 @@ func TestNothingIsSentCloseToTheExpiry(t *testing.T) {
 			}
 		}
 	}
-	wantError(t, putWith(t.Context(), client, client.NewRequestID(ttlMargin)), ErrDeadlineExceeded)
+	wantError(t, putWith(t.Context(), client, client.NewRequestID(ttlMargin)), ErrOutcomeUnknown)
 	if len(attempts) != 0 {
 		t.Errorf("%v was sent", <-attempts)
 	}
@@ -132,11 +138,11 @@ func TestARepeatNeverSaysNotApplied(t *testing.T) {
 		transient, rejected bool // Whether these failures leave the outcome unknown.
 	}{
 		"generated": {func() RequestID { return RequestID{} }, false, false},
-		"minted":    {func() RequestID { return healthy.NewRequestID(0) }, false, false},
+		"minted":    {func() RequestID { return healthy.NewRequestID(0) }, true, true},
 		"bare":      {bareID, true, false},
 		"foreign":   {func() RequestID { return foreignID(time.Minute) }, true, true},
 		"applied": {func() RequestID {
-			id := healthy.NewRequestID(0)
+			id := bareID()
 			must(t, putWith(t.Context(), healthy, id))
 			return id
 		}, true, true},
@@ -155,6 +161,21 @@ func TestARepeatNeverSaysNotApplied(t *testing.T) {
 		check(cancelled, c.transient)
 		client.Close()
 		check(t.Context(), c.transient)
+	}
+}
+
+func TestABareIDThatWasNeverSentGetsANewExpiry(t *testing.T) {
+	client, _ := scripted(t)
+	id, start := bareID(), time.Now()
+	expiryAfter := func(passed time.Duration) time.Time {
+		call := retry{client: client, ctx: t.Context(), start: start.Add(passed), deadline: start.Add(passed + 30*time.Second)}
+		call.identify(alice, id, 0)
+		defer call.finish()
+		return wantError(t, call.interrupted(), ErrOutcomeUnknown).RequestID.ExpiresAt
+	}
+	first, kept, fresh := expiryAfter(0), expiryAfter(30*time.Second), expiryAfter(36*time.Second)
+	if !kept.Equal(first) || fresh.Sub(first) != 36*time.Second {
+		t.Errorf("got %v, %v and %v", first, kept, fresh)
 	}
 }
 
@@ -183,7 +204,7 @@ func TestWhenAnExpiryIsFinal(t *testing.T) {
 	}{
 		"in doubt":    {RequestID{}, []*storepb.Response{lostAttempt, in(1)}, "OUTCOME_UNKNOWN"},
 		"foreign":     {foreignID(time.Minute), []*storepb.Response{in(1)}, "OUTCOME_UNKNOWN"},
-		"minted":      {new(Client).NewRequestID(0), []*storepb.Response{in(1)}, "REQUEST_EXPIRED"},
+		"minted":      {new(Client).NewRequestID(0), []*storepb.Response{in(1)}, "OUTCOME_UNKNOWN"},
 		"lower":       {RequestID{}, []*storepb.Response{in(-1)}, "REQUEST_EXPIRED"},
 		"fourth time": {RequestID{}, []*storepb.Response{in(1), in(2), in(3), in(4)}, "REQUEST_EXPIRED"},
 	} {

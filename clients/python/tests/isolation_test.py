@@ -79,6 +79,14 @@ class Decisions(unittest.TestCase):
             simulate(110, dead)
             self.assertEqual((dead.moves, dead.reconnects), ([], times))
 
+    def test_a_retired_link_keeps_its_calls(self) -> None:
+        for seconds_in_use in (0, 1):
+            retired = SimulatedLink(math.inf)
+            simulate(seconds_in_use, retired)
+            retired.ready = False
+            simulate(100, retired, SimulatedLink(0))
+            self.assertEqual((retired.moves, retired.reconnects), ([], []))
+
     def test_retries_and_new_calls_take_turns(self) -> None:
         queue = _batch.CallQueue()
         frames = _batch.BatchStream(queue).frames()

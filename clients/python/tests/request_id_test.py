@@ -33,12 +33,13 @@ def expired(now: int = AHEAD) -> pb.Response:
 class Text(unittest.TestCase):
     def test_round_trip(self) -> None:
         self.assertEqual(RequestId.parse(" 00000000000000ff-7-0-0\n"), RequestId(255, 7))
-        for ttl in range(5001, 600_001, 97):
+        for ttl in (*range(1, 600_001, 97), *range(2**32 - 1, 0, -999_983)):
             text = f"ffffffffffffffff-{2**64 - 1}-{ttl}-{2**64 - 1}"
             self.assertEqual(str(RequestId.parse(text)), text)
 
     def test_the_parser_is_strict(self) -> None:
-        tails = ("1-0", "1-0-0-0", "+1-0-0", "1_0-0-0", "\u0661-0-0", "1- 0-0", f"{2**64}-0-0", "1-600001-0", "1-5000-0", f"1-0-{2**64}")
+        tails = ("1-0", "1-0-0-0", "+1-0-0", "1_0-0-0", "\u0661-0-0", "1- 0-0", f"{2**64}-0-0", f"1-{2**32}-0", "01-0-0", "1-0-0\u00a0",
+                 f"1-0-{2**64}")
         for text in ("", "ff-1-0-0", "00000000000000FF-1-0-0", "0000000000000000-1-0-0", *(f"00000000000000ff-{tail}" for tail in tails)):
             self.assertRaisesRegex(ValueError, "request ID", RequestId.parse, text)
 
@@ -81,10 +82,20 @@ class Table(unittest.TestCase):
                 self.claim(sequence).end(Outcome.SETTLED if sequence else Outcome.UNKNOWN)
             self.assertEqual([self.claim(sequence).repeat for sequence in (0, 1, 19)], [True, False, True])
 
-    def test_a_child_doubts_the_ids_that_its_parent_has_minted(self) -> None:
-        minted = self.ids.mint(300)
-        self.assertTrue(self.ids.forked().claim(minted, lambda: 0, 40).repeat)
-        self.assertFalse(self.claim(minted).repeat)
+    def test_a_child_doubts_the_ids_of_its_parent(self) -> None:
+        self.claim().end(Outcome.NOT_APPLIED)
+        self.assertTrue(self.ids.forked().claim(RequestId(1, 1), lambda: 0, 40).repeat)
+        self.assertFalse(self.claim().repeat)
+
+    def test_every_id_with_an_expiry_starts_in_doubt(self) -> None:
+        rejected = self.claim()
+        rejected.end(Outcome.NOT_APPLIED)
+        self.assertTrue(self.claim(self.ids.mint(300)).repeat and self.claim(rejected.request_id()).repeat)
+
+    def test_a_parsed_id_with_any_ttl_can_be_used(self) -> None:
+        for tail, last_send, ttl in (("1-5000-0", 35, 40), ("2-700000-0", 595, 600), (f"3-700000-{AHEAD}", 595, 700), (f"4-1000-{AHEAD}", -4, 1)):
+            claim = self.claim(RequestId.parse(f"00000000000000ff-{tail}"))
+            self.assertEqual((claim.last_send, claim.request_id().ttl), (last_send, ttl))
 
     def test_attempts_end_within_the_ttl_even_if_the_expiry_is_later(self) -> None:
         self.assertEqual(self.claim(RequestId(1, 1, 60, AHEAD)).last_send, 55)
@@ -123,13 +134,25 @@ class Repeats(WithRouter):
         used = RequestId.random()
         self.put(request_id=used)
         unknown = "OUTCOME_UNKNOWN"
-        for new_id, reasons in ((self.client.new_request_id, ["DEADLINE_PASSED", "DISK_FULL", "UNKNOWN_SPACE", "KEY_EXISTS"]),
+        for new_id, reasons in ((lambda: None, ["DEADLINE_PASSED", "DISK_FULL", "UNKNOWN_SPACE", "KEY_EXISTS"]),
                                 (RequestId.random, [unknown, unknown, "UNKNOWN_SPACE", "KEY_EXISTS"]),
-                                (lambda: RequestIds().mint(300), [unknown, unknown, unknown, "KEY_EXISTS"]),
+                                (self.client.new_request_id, [unknown, unknown, unknown, "KEY_EXISTS"]),
                                 (lambda: used, [unknown, unknown, unknown, "KEY_EXISTS"])):
             responses = (full(), error(Code.NOT_FOUND, "UNKNOWN_SPACE"), error(Code.ALREADY_EXISTS, "KEY_EXISTS"))
             errors = [self.put(request_id=new_id(), timeout=0), *(self.put(one, request_id=new_id()) for one in responses)]
             self.assertEqual([one.reason for one in errors], reasons)
+
+    def test_only_a_bare_id_that_was_never_applied_here_gets_a_new_expiry(self) -> None:
+        unsent, rejected, in_doubt, applied = given = [RequestId.random(300) for _ in range(4)]
+        self.put(request_id=unsent, timeout=0)
+        self.put(full(), request_id=rejected)
+        self.put(lost(), full(), request_id=in_doubt)
+        self.put(request_id=applied)
+        ids, start = _process.current().request_ids, time.monotonic()
+        first = [self.put(request_id=one, timeout=0).request_id for one in given]
+        for passed in (296, 310):
+            with mock.patch.object(ids, "monotonic", return_value=start + passed), mock.patch.object(ids, "wall", return_value=AHEAD / 1000):
+                self.assertEqual([self.put(request_id=one, timeout=0).request_id in first for one in given], [False, False, True, True])
 
     def test_a_repeat_near_the_expiry_is_not_sent(self) -> None:
         given = RequestId(1, 1, 60, int(time.time() * 1000) + 4000)
@@ -145,9 +168,9 @@ class Repeats(WithRouter):
                 task.cancel()
                 await asyncio.wait([task])
 
-        given, self.router.script = self.client.new_request_id(), [None]
+        given, self.router.script = RequestId.random(), [None]
         asyncio.run(cancel())
-        self.assertIsInstance(self.put(full(), request_id=given), etalon.OutcomeUnknown)
+        self.assertIsInstance(self.put(error(Code.NOT_FOUND, "UNKNOWN_SPACE"), request_id=given), etalon.OutcomeUnknown)
 
     def test_a_call_that_has_expired_in_the_queue_is_not_sent(self) -> None:
         queue = _batch.CallQueue()
@@ -167,7 +190,7 @@ class Repeats(WithRouter):
     def test_other_expiries_are_final(self) -> None:
         errors = [self.put(*(expired() for _ in range(4))), self.put(expired(), request_id=self.client.new_request_id()),
                   self.put(lost(), expired()), self.put(error(Code.FAILED_PRECONDITION, "CLOCK_SKEW"))]
-        self.assertEqual([one.reason for one in errors], ["REQUEST_EXPIRED", "REQUEST_EXPIRED", "OUTCOME_UNKNOWN", "CLOCK_SKEW"])
+        self.assertEqual([one.reason for one in errors], ["REQUEST_EXPIRED", "OUTCOME_UNKNOWN", "OUTCOME_UNKNOWN", "CLOCK_SKEW"])
 
 
 class Renewal(WithRouter):
@@ -201,6 +224,12 @@ class Renewal(WithRouter):
         for given in (self.client.new_request_id(), bare, bare):
             self.client.map_write("m.f", request_id=given)
         self.assertEqual([one.renewable for one in seen], [False, True, False])
+
+    def test_only_a_call_that_may_outlast_its_id_is_renewable(self) -> None:
+        seen = self.serve(pb.MapCallResponse())
+        for timeout in (200, 700):
+            self.client.map_write("m.f", request_id=RequestId.random(300), timeout=timeout)
+        self.assertEqual([one.renewable for one in seen], [False, True])
 
     def test_a_renewed_id_cannot_repeat_the_call(self) -> None:
         seen = self.serve(pb.MapCallResponse(results=[pb.MapResult(bucket=3)], resume_token=b"1", renew=True), Code.RESOURCE_EXHAUSTED)

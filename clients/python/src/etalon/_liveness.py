@@ -89,7 +89,7 @@ def check(links: Sequence[Watched], now: float) -> list[Watched]:
         if now - state.avoided_at >= state.move_after.seconds(now):
             state.moved = True
             link.move_calls(now - state.avoided_at)
-    dead = [link for link in links if now - link.liveness.probed_at >= link.liveness.reconnect_after.seconds(now)]
+    dead = [link for link in ready if now - link.liveness.probed_at >= link.liveness.reconnect_after.seconds(now)]
     for link in dead:
         link.liveness.reconnect_after.grow(now)
         link.liveness.reset(now)
@@ -103,9 +103,9 @@ def _observe(link: Watched, now: float) -> None:
             state.move_after.grow(now)
         state.heard_at = now
         state.reset(now)
-    elif not (waiting or link.ready):
+    elif not link.ready:  # It cannot be probed, so its silence proves nothing. Only the keep-alive ends it.
         state.reset(now)
     state.silent_since = min(state.silent_since, now)
     state.waiting_since = min(state.waiting_since, now) if waiting else math.inf
-    if now - state.waiting_since >= PROBE_SECONDS or (link.ready and now - state.silent_since >= IDLE_PROBE_SECONDS):
+    if now - state.waiting_since >= PROBE_SECONDS or now - state.silent_since >= IDLE_PROBE_SECONDS:
         state.probed_at = min(state.probed_at, now)

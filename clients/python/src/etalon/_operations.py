@@ -63,6 +63,7 @@ class Operation(abc.ABC, Generic[T]):
         """Gives up an attempt whose outcome has not arrived."""
         if attempt.withdraw():
             self.retry.may_have_applied()
+        self.retry.attempting = False
 
     def expired(self) -> Error:
         if rejection := self._routers.login_failure():
@@ -80,7 +81,7 @@ class Single(Operation[pb.Response]):
         self._started = False
 
     def start(self, done: Done[pb.Response]) -> Attempt:
-        self._started = True
+        self._started = self.retry.attempting = True
         return self._routers.submit(self._request, self._size, self.retry.deadline, done, self._retried, self._tolerance)
 
     def failed(self, failure: Failure) -> float:
@@ -265,6 +266,7 @@ class MapCall(Paged[pb.MapCallResponse]):
         super().__init__(routers, retry, patience)
         self._request = request
         self._broken = False  # A stream has failed after it may have been sent.
+        self._may_outlast_id = retry.claim is not None and retry.deadline > retry.claim.last_send
         self._renew = False
         self._stagnant = False  # The last stream was renewed without progress, so the next one backs off within the same deadline.
 
@@ -306,14 +308,15 @@ class MapCall(Paged[pb.MapCallResponse]):
         claim = self.retry.claim
         if claim is None:
             return self._last_attempt
-        too_late = claim.last_send <= time.monotonic()
-        if not self._broken and (self._renew or too_late):
+        # A renewal makes the call unrepeatable, so only a call that may need one allows it.
+        if self._may_outlast_id and not self._broken and (self._renew or claim.last_send <= time.monotonic()):
             claim.restart_ttl(partly_applied=self._renew)
-        self._request.renewable = claim.owns_expiry and not self._broken
-        if too_late and not self._request.renewable:
+        self._request.renewable = self._may_outlast_id and claim.owns_expiry and not self._broken
+        if claim.last_send <= time.monotonic() and not self._request.renewable:
             raise self.retry.expired(_ID_EXPIRED)
         claim.fill(self._request.request_id)
         return min(self._last_attempt, claim.last_send) if self._broken or claim.repeat else self._last_attempt
 
     def _open(self, link: Link, timeout: float | None) -> ServerStream[pb.MapCallResponse]:
+        self.retry.attempting = True
         return link.map_call(self._request, timeout=timeout)

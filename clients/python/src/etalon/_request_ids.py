@@ -12,21 +12,22 @@ from typing import TypeAlias
 
 from ._entropy import random_uint64
 from ._generated import store_pb2 as pb
-from ._types import RequestId, millis
+from ._types import RequestId, millis, request_id_of
 
 MAX_TTL = 600.0
 MAX_ENTRIES = 1 << 15  # Of IDs with an unknown outcome, and as many others.
 TTL_MARGIN = 5.0  # An attempt that is sent later could arrive after its ID has expired.
 _LONG_AGO_MILLIS = 1
 
-# Client, sequence and scope. A shard keeps an ID for each sharding key, which the scope stands for. It is None until the first use.
-Key: TypeAlias = tuple[int, int, int | None]
+# Client, sequence and scope. A shard keeps an ID for each sharding key, which the scope stands for.
+Key: TypeAlias = tuple[int, int, int]
 
 
 class Outcome(enum.Enum):
     """What a call has found out about its write."""
 
     UNKNOWN = enum.auto()
+    UNKNOWN_ELSEWHERE = enum.auto()  # This call has applied nothing, but another one may have.
     SETTLED = enum.auto()  # The shard has returned the result that it remembers.
     NOT_APPLIED = enum.auto()
 
@@ -38,9 +39,14 @@ class _Entry:
     expiry: float  # By the monotonic clock.
     foreign: bool = False  # Another process may have used the ID, with another expiry.
     maybe_applied: bool = False
-    unknown: bool = False  # The last call has left its caller with a reason to repeat it.
+    applied_here: bool = False  # An attempt of this process may have been applied.
+    unknown: bool = False  # In addition, the last call has left its caller with a reason to repeat it.
     renewed: bool = False  # A map call has outlasted the first expiry, so some buckets have forgotten the ID.
     calls: int = 0  # In progress.
+
+    def reusable(self, now: float) -> bool:
+        """Whether the ID gets a new expiry if it comes without one."""
+        return not (self.unknown or self.calls) and now >= self.expiry - (0 if self.applied_here else TTL_MARGIN)
 
 
 class RequestIds:
@@ -59,14 +65,13 @@ class RequestIds:
         child = RequestIds(self.monotonic, self.wall)
         for source, target in ((self._unsettled, child._unsettled), (self._others, child._others)):
             for key, entry in list(source.items()):
-                target[key] = replace(entry, maybe_applied=True, unknown=entry.unknown or entry.calls > 0, calls=0)
+                running = entry.calls > 0
+                target[key] = replace(entry, maybe_applied=True, applied_here=entry.applied_here or running, unknown=entry.unknown or running, calls=0)
         return child
 
     def mint(self, ttl: float) -> RequestId:
         """Returns a new ID whose TTL starts now."""
         minted, entry = RequestId.random(ttl), self._starting_now(ttl)
-        with self.lock:
-            self.store((minted.client, minted.sequence, None), entry)
         return RequestId(minted.client, minted.sequence, entry.ttl_millis / 1000, entry.expires_at_millis)
 
     def generate(self, scope: Callable[[], int], ttl: float) -> "Claim":
@@ -77,15 +82,19 @@ class RequestIds:
         """Starts a call with the application's ID."""
         key = (given.client, given.sequence, scope())
         with self.lock:
-            entry = self._unsettled.get(key) or self._others.get(key) or self._others.pop((given.client, given.sequence, None), None)
+            entry = self._unsettled.get(key) or self._others.get(key)
             chosen = False
             if given.expires_at_millis is not None:
                 if entry is None or entry.expires_at_millis != given.expires_at_millis:
-                    if entry is not None:
-                        entry.maybe_applied = True
-                    entry = self._from_elsewhere(given.expires_at_millis, given.ttl, default_ttl)
-            elif entry is None or not (entry.unknown or entry.calls or self.monotonic() < entry.expiry):
-                entry = self._starting_now(given.ttl or default_ttl)
+                    replaced, entry = entry, self._from_elsewhere(given.expires_at_millis, given.ttl, default_ttl)
+                    if replaced is not None:
+                        # Either entry may be stored last, without knowing what the calls of the other have sent.
+                        entry.applied_here = replaced.applied_here or replaced.calls > 0
+                        replaced.maybe_applied = replaced.applied_here = True
+                entry.maybe_applied = True  # Any process may have used the ID.
+            elif entry is None or entry.reusable(self.monotonic()):
+                # A parsed ID can have any TTL.
+                entry = self._starting_now(min(given.ttl, MAX_TTL) if given.ttl and given.ttl > TTL_MARGIN else default_ttl)
                 chosen = entry.foreign = True
             entry.maybe_applied |= entry.calls > 0
             entry.calls += 1
@@ -109,7 +118,7 @@ class RequestIds:
         # Shards before data format 6 know only the TTL, so attempts must end within that too.
         now, left = self.monotonic(), expires_at_millis / 1000 - self.wall()
         ttl = ttl or min(max(default_ttl, left), MAX_TTL)
-        return _Entry(millis(ttl), expires_at_millis, now + min(left, ttl), maybe_applied=True)
+        return _Entry(millis(ttl), expires_at_millis, now + min(left, ttl, MAX_TTL))
 
 
 class Claim:
@@ -156,7 +165,7 @@ class Claim:
     def request_id(self) -> RequestId:
         """Returns the ID with which the application can repeat the call."""
         entry = self._entry
-        return RequestId(self._client, self._sequence, entry.ttl_millis / 1000, _LONG_AGO_MILLIS if entry.renewed else entry.expires_at_millis)
+        return request_id_of(self._client, self._sequence, entry.ttl_millis, _LONG_AGO_MILLIS if entry.renewed else entry.expires_at_millis)
 
     def correct_clock(self, collection_millis: int) -> bool:
         """Counts the rest of the TTL from a shard's time. Returns false unless the call owns the expiry."""
@@ -183,6 +192,8 @@ class Claim:
             if self._supplied:
                 entry.calls -= 1
             if outcome is not Outcome.NOT_APPLIED:
-                entry.maybe_applied, entry.unknown = True, outcome is Outcome.UNKNOWN
+                entry.maybe_applied = True
+                entry.applied_here |= outcome is not Outcome.UNKNOWN_ELSEWHERE
+                entry.unknown = entry.applied_here and outcome is not Outcome.SETTLED
             # A generated ID comes back with its expiry, so it is safe to forget.
             self._ids.store((self._client, self._sequence, self._scope()), entry, self._supplied and (entry.unknown or entry.calls > 0))

@@ -49,6 +49,7 @@ class Retry:
     def __init__(self, deadline: float, claim: Claim | None = None) -> None:
         self.deadline = deadline
         self.claim = claim
+        self.attempting = False  # An attempt has started, and nothing says yet whether it may have been applied.
         self._maybe_applied = False
         self._outcome = Outcome.UNKNOWN  # It stays so if the call is cancelled or interrupted.
         self._corrections = 0
@@ -70,6 +71,8 @@ class Retry:
     def end(self) -> None:
         """Records the outcome for later calls with the same request ID. Every write ends with this, once."""
         if self.claim is not None:
+            if self._outcome is Outcome.UNKNOWN and not (self._maybe_applied or self.attempting):
+                self._outcome = Outcome.UNKNOWN_ELSEWHERE
             self.claim.end(self._outcome)
 
     def correct_clock(self, error: Error) -> bool:
@@ -89,6 +92,7 @@ class Retry:
         """Returns the time until the next attempt, or raises the call's error."""
         if failure.lost:
             self.may_have_applied()
+        self.attempting = False
         if not failure.retryable:
             if failure.error.reason not in _DEFINITIVE:
                 raise self.final(failure.error)

@@ -4,6 +4,7 @@ import enum
 import math
 import re
 import secrets
+import string
 from dataclasses import dataclass
 from typing import Any, TypeAlias
 
@@ -33,7 +34,7 @@ class ReadMode(enum.Enum):
 
 def millis(seconds: float) -> int:
     """Rounds up, but not for the error of a float that stands for whole milliseconds."""
-    return math.ceil(seconds * 1000 - 1e-9)
+    return math.ceil(seconds * 1000 - 1e-5)
 
 
 @dataclass(frozen=True)
@@ -67,15 +68,24 @@ class RequestId:
     @classmethod
     def parse(cls, text: str) -> "RequestId":
         """Reads the text form, ignoring white space around it. Raises `ValueError` for anything else."""
-        match = re.fullmatch(r"([0-9a-f]{16})-([0-9]{1,20})-([0-9]{1,20})-([0-9]{1,20})", text.strip())
+        match = re.fullmatch("([0-9a-f]{16})" + 3 * "-(0|[1-9][0-9]{0,19})", text.strip(string.whitespace))
         if not match:
             raise ValueError(f"a request ID must be CLIENT-SEQUENCE-TTL-EXPIRY, as 16 lowercase hex digits and three numbers, not {text[:100]!r}")
-        return cls(int(match[1], 16), int(match[2]), int(match[3]) / 1000 or None, int(match[4]) or None)
+        return request_id_of(int(match[1], 16), int(match[2]), int(match[3]), int(match[4]))
 
     @classmethod
     def random(cls, ttl: float | None = None) -> "RequestId":
         """Returns a new, unique ID without an expiry. Prefer the client's `new_request_id`."""
         return cls(secrets.randbits(64) or 1, secrets.randbits(63), ttl)
+
+
+def request_id_of(client: int, sequence: int, ttl_millis: int, expires_at_millis: int) -> RequestId:
+    """Converts the protocol's fields. Unlike the constructor, it takes any TTL that a client in another language can format."""
+    if ttl_millis >= 2**32:
+        raise ValueError(f"the TTL of a request ID must be an unsigned 32-bit number of milliseconds, not {ttl_millis}")
+    request_id = RequestId(client, sequence, None, expires_at_millis or None)
+    object.__setattr__(request_id, "ttl", ttl_millis / 1000 or None)
+    return request_id
 
 
 @dataclass(frozen=True)
