@@ -4,14 +4,14 @@ etalon_library(
   SOURCES call/call.cc call/choose.cc call/map_call.cc call/outbox.cc call/read_pacer.cc call/target.cc call/verdict.cc
           feed/feed.cc
           node/alerts.cc node/calls.cc node/counters.cc node/health.cc node/maps.cc node/node.cc
-          node/requests.cc node/syncs.cc node/topology.cc node/waiting_calls.cc node/windows.cc
+          node/requests.cc node/syncs.cc node/topology.cc node/blocked_calls.cc node/windows.cc
           table/bucket_table.cc table/claims.cc table/describe.cc table/directory.cc
           table/ownership.cc table/unclaimed.cc
   HEADERS call/call.h call/choose.h call/map_call.h call/outbox.h call/target.h call/verdict.h
           call/flow.h call/id_lifetime.h call/read_pacer.h
           feed/feed.h
           node/alarms.h node/alerts.h node/calls.h node/counters.h node/health.h node/host.h
-          node/maps.h node/node.h node/syncs.h node/troubles.h node/backlogs.h node/clients.h node/outages.h node/windows.h
+          node/maps.h node/node.h node/syncs.h node/troubles.h node/backlogs.h node/blocked_calls.h node/clients.h node/outages.h node/windows.h
           table/bucket_table.h table/claims.h table/describe.h table/directory.h table/ownership.h
           table/unclaimed.h
   DEPS common env placement proto wire

@@ -57,9 +57,14 @@ void ReadPacer::Remove(const Flow& flow, std::uint64_t call) {
   held_ -= windows_.at(flow).held.erase(call);
 }
 
-void ReadPacer::ForgetIdle() {
+void ReadPacer::Age() {
   std::erase_if(windows_, [](const auto& entry) { return !entry.second.used; });
-  for (auto& [flow, window] : windows_) window.used = window.in_flight != 0 || !window.held.empty();
+  for (auto& [flow, window] : windows_) {
+    window.used = window.in_flight != 0 || !window.held.empty();
+    if (flow.kind == Flow::Kind::kFunction && !window.held.empty()) {
+      window.size = std::min(2 * window.size, kMaxReadWindow);
+    }
+  }
 }
 
 std::size_t ReadPacer::HeldBytes() const {

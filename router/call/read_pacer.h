@@ -34,8 +34,9 @@ class ReadPacer {
   std::optional<std::uint64_t> NextReady() const;
   void Remove(const Flow& flow, std::uint64_t call);
 
-  // Forgets the flows that were idle since the previous call, so that they start small again.
-  void ForgetIdle();
+  // Call it regularly. It forgets the flows that were idle since the previous call, so that they
+  // start small again. It widens the windows of functions, so that slow ones hold up no others.
+  void Age();
 
   bool empty() const { return windows_.empty(); }
   std::size_t held() const { return held_; }

@@ -16,6 +16,9 @@ namespace etalon::router {
 
 namespace {
 
+// How often held reads check whether their client has taken its responses.
+constexpr Duration kHeldReadsPoll = std::chrono::milliseconds(5);
+
 // A wire ID is the call's number and the number of the try: an answer to an earlier try of the same
 // call is not taken for one to the present.
 constexpr unsigned kTryBits = 8;
@@ -244,7 +247,7 @@ void Calls::Finish(SteadyTime now, Number number, const Status& status, std::str
   alarms_.Clear(number);
   counters_.Finished(pending.machine.traits().mode, pending.function, status.code(),
                      now - pending.started);
-  if (pending.parked) windows_.Unpark(pending.client, pending.caller.bytes);
+  if (pending.blocked.parked) windows_.Unpark(pending.client, pending.caller.bytes);
   windows_.Remove(pending.client, pending.caller.bytes);
   host_.Answer(pending.caller, status, std::move(result));
   calls_.erase(it);
@@ -284,7 +287,7 @@ void Calls::OnReply(SteadyTime now, const NodeName& from, v1::CallReply* reply) 
   }
   host_.TakeHints(pending.machine, status);
   if (IsAnswer(verdict)) {
-    outages_.OnResult(now, pending.flow, pending.blocked_since.has_value());
+    outages_.OnResult(now, pending.flow, pending.blocked.since.has_value());
     if (pending.paced) pending.client->second.pacer.OnResult(pending.flow, reply->result().size());
   }
   if (status.ok()) return Finish(now, number, status, std::move(*reply->mutable_result()));
@@ -411,6 +414,88 @@ void Calls::Flush(SteadyTime now, std::uint64_t topology_version,
       Perform(now, number, it->second.machine.OnNotSent(now, why, host_, host_.random()));
     }
   }
+}
+
+bool Calls::MaySend(SteadyTime now, Number number, Pending& pending) {
+  if (outages_.IsSilent(now, pending.flow) && !KeepBlocked(now, pending)) {
+    pending.machine.OnHeldBack();
+    ReturnEarly(now, number, pending);
+    return false;
+  }
+  if (!pending.paced || pending.client->second.pacer.BeginAttempt(pending.flow, number))
+    return true;
+  pending.machine.OnHeldBack();
+  pending.held = true;
+  alarms_.Set(number, pending.machine.traits().deadline);
+  holding_.insert(pending.caller.client);
+  if (release_at_ == SteadyTime::max()) release_at_ = now + kHeldReadsPoll;
+  return false;
+}
+
+void Calls::ReleaseHeld(SteadyTime now) {
+  for (auto name = holding_.begin(); name != holding_.end();) {
+    const auto client = windows_.accounts().find(*name);
+    if (client == windows_.accounts().end() || client->second.pacer.held() == 0) {
+      name = holding_.erase(name);
+      continue;
+    }
+    while (const std::optional<Number> number = client->second.pacer.NextReady()) {
+      Pending& pending = calls_.at(*number);
+      StopWaiting(*number, pending);
+      Perform(now, *number, pending.machine.OnNews(now, host_, host_.random()));
+    }
+    ++name;
+  }
+  release_at_ = holding_.empty() ? SteadyTime::max() : now + kHeldReadsPoll;
+}
+
+void Calls::Sweep(SteadyTime now) {
+  std::vector<Number> blocked;
+  for (const auto& [number, pending] : calls_) {
+    if (now - pending.started < Outages::kBlockedAfter) break;
+    if (IsBlocked(now, pending)) blocked.push_back(number);
+  }
+  // The newest calls are returned first, because a slow shard is working on the oldest.
+  std::reverse(blocked.begin(), blocked.end());
+  for (const Number number : blocked) {
+    Pending& pending = calls_.at(number);
+    if (KeepBlocked(now, pending)) continue;
+    Interrupt(number, pending);
+    ReturnEarly(now, number, pending);
+  }
+  windows_.Sweep();
+  outages_.Forget(now);
+  backlogs_.Forget(now);
+  sweep_at_ = windows_.accounts().empty() ? SteadyTime::max() : now + kSweepInterval;
+}
+
+bool Calls::IsBlocked(SteadyTime now, const Pending& pending) {
+  if (pending.queued_bytes != 0) {
+    outages_.OnUnanswered(now, pending.flow, pending.sent);
+  } else if (!pending.held && !pending.lacks_space) {
+    return true;
+  }
+  // A queue in front of a shard that is answering is ordinary backpressure.
+  return outages_.IsSilent(now, pending.flow);
+}
+
+bool Calls::KeepBlocked(SteadyTime now, Pending& pending) {
+  const std::string shard = pending.blocked.parked ? "" : host_.ShardName(pending.flow.shard);
+  return blocked_.Keep(
+      now,
+      {pending.client, pending.flow, shard, pending.caller.bytes, pending.machine.traits().safe},
+      &pending.blocked);
+}
+
+void Calls::ReturnEarly(SteadyTime now, Number number, Pending& pending) {
+  const std::string calls = "calls that wait for shard " + host_.ShardName(pending.flow.shard);
+  host_.NoteRejection(calls);
+  const std::string why = "there are too many " + calls;
+  Finish(now, number,
+         pending.machine.in_doubt()
+             ? Unavailable(Reason::kOutcomeUnknown, why + "; the write may have been applied")
+             : ResourceExhausted(why + ": back off"),
+         {});
 }
 
 }  // namespace etalon::router

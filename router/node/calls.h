@@ -16,6 +16,7 @@
 #include "router/call/outbox.h"
 #include "router/node/alarms.h"
 #include "router/node/backlogs.h"
+#include "router/node/blocked_calls.h"
 #include "router/node/counters.h"
 #include "router/node/host.h"
 #include "router/node/outages.h"
@@ -37,10 +38,10 @@ class Calls {
   Calls(CallsOptions options, Host& host, Clients& clients, Counters& counters)
       : options_(options),
         host_(host),
-        clients_(clients),
         counters_(counters),
         outbox_(options.outbox),
-        windows_(options.client_bytes, options.total_bytes, options.parking, clients) {}
+        windows_(options.client_bytes, options.total_bytes, options.parking, clients),
+        blocked_(outages_, windows_, clients) {}
 
   // Takes a call or refuses it at once: RESOURCE_EXHAUSTED / OVERLOADED before anything is queued,
   // INVALID_ARGUMENT for a write in a mode for reads.
@@ -89,12 +90,11 @@ class Calls {
     Windows::Client client;
     Flow flow;        // Of the current try or wait.
     SteadyTime sent;  // When the last try was queued.
-    std::optional<SteadyTime> blocked_since;
+    BlockedCalls::State blocked;
     bool paced = false;        // Its tries pass the client's ReadPacer.
     bool held = false;         // It waits in that pacer.
     bool extended = false;     // The last try has outlasted the timeout that the storage was given.
     bool lacks_space = false;  // It waits because its storage has too many bytes in flight.
-    bool parked = false;
   };
 
   void OnReply(SteadyTime now, const NodeName& from, v1::CallReply* reply);
@@ -111,7 +111,6 @@ class Calls {
   // Ends the try or the wait of a call. A try that has not left will not.
   void Interrupt(Number number, Pending& pending);
 
-  // These are in waiting_calls.cc.
   // False if the call was held back or returned instead.
   bool MaySend(SteadyTime now, Number number, Pending& pending);
   // Sends the held reads that their pacers have space for.
@@ -119,18 +118,17 @@ class Calls {
   // Finds the calls that are blocked: see Outages.
   void Sweep(SteadyTime now);
   bool IsBlocked(SteadyTime now, const Pending& pending);
-  // Parks a blocked call if possible. False if it may not go on waiting.
   bool KeepBlocked(SteadyTime now, Pending& pending);
   void ReturnEarly(SteadyTime now, Number number, Pending& pending);
 
   const CallsOptions options_;
   Host& host_;
-  Clients& clients_;
   Counters& counters_;
   Outbox outbox_;
   std::set<std::uint64_t> withdrawn_;  // Wire IDs that the next Flush removes from the outbox.
   Windows windows_;
   Outages outages_;
+  BlockedCalls blocked_;
   Backlogs backlogs_;
   std::set<NodeName> holding_;  // The clients that may have held reads.
   SteadyTime sweep_at_ = SteadyTime::max();

@@ -100,6 +100,23 @@ TEST_F(WaitingCallsTest, AReturnedWriteThatWasSentHasAnUnknownOutcome) {
   EXPECT_EQ(RunFor(milliseconds(50)), (Outcomes{{v1::REASON_OVERLOADED, 5}}));
 }
 
+TEST_F(WaitingCallsTest, TheCallsInFlightAreReturnedLast) {
+  stream_->retries = true;
+  Start();
+  c_->leader(0).mute_calls = true;
+  Send(10, "put", 0, /*with_id=*/true);
+  Send(600, "get", 0);
+  EXPECT_EQ(RunFor(seconds(2)), (Outcomes{{v1::REASON_OVERLOADED, 98}}));
+}
+
+TEST_F(WaitingCallsTest, SlowFunctionsHoldUpNoOthers) {
+  Start();
+  c_->leader(0).hold_replies = true;
+  Send(40, "m.f", 0);
+  RunFor(milliseconds(300));
+  EXPECT_EQ(c_->CallsSeen(), 40U);
+}
+
 TEST_F(WaitingCallsTest, AnOverloadedShardKeepsOnlyAShare) {
   stream_->retries = true;
   Start();

@@ -86,7 +86,7 @@ bool Windows::IsOverShare(Client client) const {
 
 void Windows::Sweep() {
   for (auto& [name, account] : accounts_) {
-    account.pacer.ForgetIdle();
+    account.pacer.Age();
     if (account.pacer.held() != 0) clients_.OnReadsHeld(name, account.pacer.HeldBytes());
   }
   std::erase_if(accounts_, [](const auto& entry) { return IsIdleAccount(entry.second); });

@@ -192,6 +192,7 @@ Status MapPager::Accept(SteadyTime now, v1::MapCallResponse window) {
   const Status status = FromProto(window.status());
   if (status.reason() == Reason::kTooLarge && running_ > 1 && IsRepeatable(call_)) {
     window_ = running_ / 2;
+    renew_at_ = SteadyTime::max();  // Buckets after the token have now run under this expiry.
     return stop_.value_or(OkStatus());
   }
   if (!status.ok()) return Failure(status, window);

@@ -96,6 +96,11 @@ TEST_F(MapPagerTest, ARenewableCallEndsBeforeItsIdExpires) {
   EXPECT_GT(streams, 1);
   EXPECT_EQ(results, bucket_count_);
   EXPECT_THAT(runs_, Each(Pair(::testing::_, 1)));
+
+  request_.clear_resume_token();
+  largest_window_ = 2;
+  EXPECT_EQ(BucketsOf(Map(std::chrono::seconds(1))).size(), bucket_count_)
+      << "a window whose results were dropped rules out a renewal";
 }
 
 TEST_F(MapPagerTest, RunsEachBucketOnceInGrowingWindows) {
