@@ -36,11 +36,12 @@ Status CheckExpiry(const v1::RequestId& id, UnixTime now, bool current) {
                                   "the ID is new, check the clocks of the client and the storages",
                               {.number = UnixMillis(now)});
   }
-  if (expiry - now <= kMaxExpiryAhead) return OkStatus();
   if (!current) {
     return Unavailable(Reason::kNone,
-                       "the leader is waiting for the wall clocks of its followers and a router");
+                       "the leader is waiting for the wall clocks of its followers and of a router "
+                       "of version 0.3.0 or later");
   }
+  if (expiry - now <= kMaxExpiryAhead) return OkStatus();
   return FailedPrecondition(Reason::kClockSkew,
                             "the request ID expires in " + SecondsText(expiry - now) +
                                 " by the shard's time, and the limit is " +

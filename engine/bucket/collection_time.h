@@ -23,7 +23,7 @@ UnixTime CollectionTimeAt(UnixTime time, LogTime from, LogTime to);
 
 // Whether a write whose ID is unknown may be applied at collection time `now`. Fails with
 // REQUEST_EXPIRED or CLOCK_SKEW. Unless `now` is `current`, that is, was just compared with wall
-// clocks, an expiry that is too far ahead is UNAVAILABLE instead.
+// clocks, any expiry after it is UNAVAILABLE.
 Status CheckExpiry(const v1::RequestId& id, UnixTime now, bool current);
 
 // The ID's TTL, within its limits.

@@ -83,12 +83,14 @@ TEST_F(CollectionTimeTest, AForgottenIdHasExpiredAtTheTargetOfAMove) {
   EXPECT_EQ(b.Do(call).status.reason(), Reason::kRequestExpired);
 }
 
-TEST_F(CollectionTimeTest, AnExpiryFarAheadIsAnErrorOnlyIfTheTimeIsCurrent) {
+TEST_F(CollectionTimeTest, AnExpiryMustBeNearATimeThatIsCurrent) {
   EXPECT_EQ(a_.Do(Insert(kStart + 1'200'001)).status.reason(), Reason::kClockSkew);
   EXPECT_EQ(a_.Do(Insert(std::numeric_limits<std::uint64_t>::max())).status.reason(),
             Reason::kClockSkew);
   a_.wall_millis = 0;
   EXPECT_EQ(a_.Do(Insert(kStart + kDay)).status.code(), Code::kUnavailable);
+  EXPECT_EQ(a_.Do(Insert(kStart + 1)).status.code(), Code::kUnavailable);
+  a_.wall_millis = kStart;
   EXPECT_TRUE(a_.Do(Insert(kStart + 1'200'000)).status.ok());
 }
 

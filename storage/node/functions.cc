@@ -283,12 +283,14 @@ void Functions::OnWrites(FunctionBatch batch, bool same_term) {
 void Functions::ReserveResults(FunctionBatch& batch) {
   bool rejected = false;
   for (FunctionCall& call : batch) {
-    if (rejected) call.outcome.reset();  // It may have read what the rejected call wrote.
     if (!call.outcome || !call.outcome->ok()) continue;
     const Result<std::uint64_t> reserved = budget_.ReserveResult(call.call, call.result_bytes);
-    rejected = !reserved.ok();
-    if (rejected) {
+    if (!reserved.ok()) {
+      rejected = true;
       call.outcome = reserved.status();
+    } else if (rejected) {
+      budget_.Release(*reserved);
+      call.outcome.reset();  // It may have read what a rejected call wrote, so it runs again.
     } else {
       call.ticket.reserved_bytes = *reserved;
     }
