@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -48,6 +49,7 @@ class WaitingCallsTest : public ::testing::Test {
   void Send(int count, const std::string& function, std::uint64_t bucket, bool with_id = false) {
     v1::ClientCall call = c_->Make(function, bucket, v1::MODE_RW, 30'000);
     if (with_id) call.mutable_request()->set_client(7);
+    call.set_id(++frames_);
     v1::ClientFrame frame;
     for (int i = 0; i < count; ++i) frame.add_calls(call.SerializeAsString());
     c_->SendFrame(frame);
@@ -63,6 +65,7 @@ class WaitingCallsTest : public ::testing::Test {
       EXPECT_TRUE(frame.ParseFromString(replies.frame()));
       for (const std::string& bytes : frame.replies()) {
         EXPECT_TRUE(reply.ParseFromString(bytes));
+        answered_frames_.insert(reply.id());
         ++outcomes[reply.status().reason()];
         const std::string& error = reply.status().message();
         EXPECT_TRUE(error.empty() || error.find("shard s0") != std::string::npos) << error;
@@ -72,6 +75,8 @@ class WaitingCallsTest : public ::testing::Test {
   }
 
   const std::shared_ptr<FakeStream> stream_ = std::make_shared<FakeStream>();
+  std::uint64_t frames_ = 0;
+  std::set<std::uint64_t> answered_frames_;
   testing::ClusterOptions options_;
   std::unique_ptr<testing::Cluster> c_;
 };
@@ -100,13 +105,15 @@ TEST_F(WaitingCallsTest, AReturnedWriteThatWasSentHasAnUnknownOutcome) {
   EXPECT_EQ(RunFor(milliseconds(50)), (Outcomes{{v1::REASON_OVERLOADED, 5}}));
 }
 
-TEST_F(WaitingCallsTest, TheCallsInFlightAreReturnedLast) {
+TEST_F(WaitingCallsTest, TheFunctionsThatRunAreReturnedLast) {
   stream_->retries = true;
   Start();
   c_->leader(0).mute_calls = true;
-  Send(10, "put", 0, /*with_id=*/true);
-  Send(600, "get", 0);
-  EXPECT_EQ(RunFor(seconds(2)), (Outcomes{{v1::REASON_OVERLOADED, 98}}));
+  Send(10, "m.f", 0, /*with_id=*/true);
+  RunFor(milliseconds(20));
+  Send(600, "m.f", 0, /*with_id=*/true);
+  EXPECT_EQ(RunFor(seconds(2)), (Outcomes{{v1::REASON_OUTCOME_UNKNOWN, 98}}));
+  EXPECT_EQ(answered_frames_, std::set<std::uint64_t>{2});
 }
 
 TEST_F(WaitingCallsTest, SlowFunctionsHoldUpNoOthers) {

@@ -514,7 +514,10 @@ void Calls::Finish(const CallTicket& ticket, const Status& status, std::string r
 }
 
 void Calls::NoteRejectedWrite(const Status& why) {
-  if (why.reason() == Reason::kOverloaded) rejections_.Add(why.message(), host_.Now());
+  // An overloaded store has an alert of its own.
+  if (why.reason() == Reason::kOverloaded && why.message() != host_.Store().Health().message()) {
+    rejections_.Add(why.message(), host_.Now());
+  }
   if (why.reason() == Reason::kRequestExpired) stats_.Count("request_ids_expired");
 }
 
