@@ -47,9 +47,9 @@ class Report:
         started = time.monotonic()
         try:
             summary = await case()
-        except Mismatch as mismatch:
+        except (Mismatch, OSError) as error:
             self.failed += 1
-            print(f"FAILED {name}: {mismatch}", flush=True)
+            print(f"FAILED {name}: {error}", flush=True)
         else:
             self.passed += 1
             print(f"ok     {name} ({time.monotonic() - started:.1f} s{'; ' + summary if summary else ''})", flush=True)

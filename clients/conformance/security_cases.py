@@ -82,7 +82,8 @@ async def no_secret(program: Program, collection: Collection) -> None:
 
 async def wrong_password(program: Program, collection: Collection, wrong: str = "not the pässword") -> None:
     with tempfile.TemporaryDirectory() as directory:
-        secret = shutil.copytree(collection.secret("password"), Path(directory, "secret"))
+        # The operator may be deleting an old revision of the Secret, so only the links to the current one are followed.
+        secret = shutil.copytree(collection.secret("password"), Path(directory, "secret"), ignore=shutil.ignore_patterns("..*"))
         (secret / "password").write_text(wrong, encoding="utf-8")
         async with _log_in(program, secret) as client:
             expect("the errors that quote the password", [error for error in await _is_rejected(client) if wrong in error["message"]], [])
@@ -113,9 +114,15 @@ async def rotation_under_load(programs: Sequence[Program], collection: Collectio
     files = [password, collection.secret("certificate") / "tls.key", password.with_name("ca.crt"), collection.router_secret() / "ca.crt"]
     old = {file: file.read_text() for file in files}
 
+    def is_rotated() -> bool:
+        # A link can dangle for a moment while the operator replaces its revision.
+        with contextlib.suppress(FileNotFoundError):
+            return all(old[file] not in file.read_text() for file in files)
+        return False
+
     async def rotate() -> None:
         collection.change(security=SECURITY | {"caRotation": 1}, users=[READER, *_users("", rotation=1)])
-        await until("the old password, key and CA have left the Secrets", lambda: all(old[file] not in file.read_text() for file in files))
+        await until("the old password, key and CA have left the Secrets", is_rotated)
         await wrong_password(programs[0], collection, old[password])
 
     async with _log_in_all(programs, collection, "") as clients:
