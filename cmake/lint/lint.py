@@ -75,6 +75,10 @@ OWN = ("common/", "env/", "placement/", "proto/", "engine/", "storage/", "router
 GRPC_OK = ("rpc/", "storage/service/", "storage/main.cc", "router/service/", "router/main.cc", "ctl/", "bench/",
            "demo/", "launcher/", "clients/cpp/src/", "clients/cpp/test/",
            "operator/admin/", "operator/main.cc", "sidecar/", "tests/access/", "tests/collection/")
+ROCKSDB_OK = ("engine/store/", "bench/")
+CPPREST_OK = ("kube/http/",)
+SIMULATOR_OK = ("sim/", "fuzz/", "tests/")
+SIMULATED_ENV = "env/sim/"
 UNORDERED = r"(?:unordered|flat_hash|node_hash)_(?:map|set)<[^;{}]*>\s+(\w+)\s*[;={]"
 ANY_ORDER = "// In any order: "  # and why, in the line above a walk whose order cannot show
 # Compiled as one with others, or after a precompiled header, a source finds names whose header it forgot.
@@ -169,18 +173,18 @@ def check(path, text, headers=""):
         if system:
             if name.startswith(("grpc", "grpcpp")) and not path.startswith(GRPC_OK):
                 problems.append((line, "gRPC belongs to rpc/, services and programs"))
-            if name.startswith("rocksdb/") and not path.startswith("engine/store/") and not path.startswith("bench/"):
+            if name.startswith("rocksdb/") and not path.startswith(ROCKSDB_OK):
                 problems.append((line, "RocksDB belongs to engine/store/"))
-            if name.startswith("cpprest/") and not path.startswith("kube/http/"):
+            if name.startswith("cpprest/") and not path.startswith(CPPREST_OK):
                 problems.append((line, "cpprestsdk belongs to kube/http/"))
             continue
         if name.endswith(".grpc.pb.h") and not path.startswith(GRPC_OK):
             problems.append((line, "generated services belong to rpc/, services and programs"))
-        if name.startswith("sim/") and not path.startswith(("sim/", "fuzz/", "tests/")):
+        if name.startswith("sim/") and not path.startswith(SIMULATOR_OK):
             problems.append((line, "sim/ depends on this code, so not even its tests may include sim/"))
         if not name.startswith(OWN) or is_test(path):
             continue
-        if name.startswith("env/sim/") and not path.startswith(("env/sim/", "sim/", "fuzz/", "tests/")):
+        if name.startswith(SIMULATED_ENV) and not path.startswith((SIMULATED_ENV, *SIMULATOR_OK)):
             problems.append((line, "env/sim/ is for tests only"))
         home = max((d for d in ARROWS if path.startswith(d + "/")), key=len, default=None)
         if home and not name.startswith(home + "/"):
@@ -188,6 +192,13 @@ def check(path, text, headers=""):
             if not allowed:
                 problems.append((line, f"{home}/ may not include {name}"))
     return problems
+
+
+def unmatched_paths(paths: list[str]) -> list[str]:
+    """The paths in the rules that match none of `paths`. After a move, such a rule would silently stop applying."""
+    arrows = {name if name.endswith(".h") else name + "/" for home, names in ARROWS.items() for name in (home, *names)}
+    named = {*DETERMINISTIC, *EXCEPT, *OWN, *GRPC_OK, *ROCKSDB_OK, *CPPREST_OK, *SIMULATOR_OK, SIMULATED_ENV, *arrows}
+    return sorted(name for name in named if not any(path.startswith(name) for path in paths))
 
 
 def self_test():
@@ -223,6 +234,8 @@ def self_test():
     for walk in ("for (int x : seen_) {}\n", "auto it = seen_.begin();\n", "auto first = *all->seen_.cbegin();\n"):
         if not check("router/node/t.cc", walk, declared):
             missed.append("router/node/t.cc: " + walk.strip())
+    if {"env/", "rpc/"} & set(unmatched_paths(["env/a.h", "moved/rpc/a.h"])) != {"rpc/"}:
+        missed.append("a rule whose path matches no file")
     good = {"ctl/v.cc": '#include "env/disk.h"\nstd::string s;\n',
             "engine/bucket/a.cc": '// steady_clock is not used\nauto s = "std::thread";\n#include "engine/store/store.h"\n',
             "env/posix/b.cc": "#include <thread>\nstd::thread t;\n", "engine/bucket/c_test.cc": '#include "env/sim/world.h"\n',
@@ -244,6 +257,9 @@ def main():
     listed = subprocess.run(["git", "-C", str(ROOT), "ls-files", "*.h", "*.cc", "*.proto"], capture_output=True,
                             text=True, check=True)
     count = 0
+    for name in unmatched_paths(listed.stdout.split()):
+        print(f"cmake/lint/lint.py: a rule names {name}, which matches no file")
+        count += 1
     for path in listed.stdout.split():
         if not (ROOT / path).exists():
             continue

@@ -34,6 +34,9 @@ def edits():
 
 
 def files():
+    for name, edit in edits():
+        if not (ROOT / edit["file"]).is_file():
+            sys.exit(f"sim/mutants/mutants.toml: {name} changes {edit['file']}, which does not exist")
     return sorted({edit["file"] for _, edit in edits()})
 
 
