@@ -5,10 +5,10 @@
 # CMake's own UNITY_BUILD writes absolute paths, by which ccache would find nothing that another clone has compiled.
 set(ETALON_BATCH 8 CACHE STRING "How many source files are compiled as one; 1 suits who changes one of them again and again")
 
-# Those with deliberate faults are linked in place of a library's own, one by one: see sim/mutants.
+# Those with deliberate faults are linked in place of a library's own, one by one: see tests/sim/mutants.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
-set(ETALON_MUTANTS ${PROJECT_SOURCE_DIR}/sim/mutants/mutants.py)
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/sim/mutants/mutants.toml)
+set(ETALON_MUTANTS ${PROJECT_SOURCE_DIR}/tests/sim/mutants/mutants.py)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/sim/mutants/mutants.toml)
 execute_process(COMMAND ${Python3_EXECUTABLE} ${ETALON_MUTANTS} files
                 OUTPUT_VARIABLE ETALON_MUTATED COMMAND_ERROR_IS_FATAL ANY)
 

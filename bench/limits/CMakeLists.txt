@@ -1,6 +1,6 @@
 # etalon-bench finds the shim in its own directory.
 add_library(etalon_slow_disk MODULE slow_disk.cc)
-target_include_directories(etalon_slow_disk PRIVATE ${PROJECT_SOURCE_DIR})
+target_include_directories(etalon_slow_disk PRIVATE ${ETALON_INCLUDE_ROOTS})
 target_compile_options(etalon_slow_disk PRIVATE ${ETALON_WARNINGS})
 target_link_libraries(etalon_slow_disk PRIVATE ${CMAKE_DL_LIBS})
 set_target_properties(etalon_slow_disk PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)

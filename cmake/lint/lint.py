@@ -8,8 +8,10 @@ import subprocess
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-INCLUDE_PATH = (ROOT, *(ROOT / "clients/cpp" / part for part in ("include", "src", "test")))
+INCLUDE_PATH = (ROOT / "src", ROOT, ROOT / "tests", *(ROOT / "clients/cpp" / part for part in ("include", "src", "test")))
 
+# The rules name a file as an #include does: see include_name.
+#
 # Decision code: told the time, given its randomness, run by its owner's executor.
 DETERMINISTIC = ("common/", "env/", "placement/", "engine/", "storage/node/", "router/table/", "router/feed/",
                  "router/call/", "router/node/", "operator/node/", "operator/plan/", "operator/manifest/",
@@ -26,6 +28,7 @@ FORBIDDEN = {
     "files behind the Disk seam": r"\b(ifstream|ofstream|fstream|fopen)\b|#include <(?:fcntl|unistd)\.h>",
 }
 
+NODE_BASE = ["common", "env", "placement", "proto", "engine", "storage/node/base"]
 # Who may include whom: directory -> what it may include besides itself.
 ARROWS = {
     "common": [],
@@ -42,6 +45,12 @@ ARROWS = {
     "engine/balance": ["common", "env", "placement", "proto", "engine/store", "engine/bucket", "engine/transfer"],
     "storage": ["common", "env", "engine", "proto", "rpc", "security"],
     "storage/node": ["common", "env", "placement", "proto", "engine"],
+    "storage/node/base": NODE_BASE,
+    "storage/node/membership": NODE_BASE,
+    "storage/node/reads": NODE_BASE,
+    "storage/node/functions": NODE_BASE,
+    "storage/node/snapshots": [*NODE_BASE, "storage/node/membership"],
+    "storage/node/calls": [*NODE_BASE, "storage/node/reads", "storage/node/functions"],
     "router": ["common", "env", "placement", "proto", "rpc", "security"],
     "router/table": ["common", "env", "placement", "proto", "router"],
     "router/feed": ["common", "env", "placement", "proto", "router"],
@@ -102,6 +111,11 @@ WALKS = (r"for \([^;()]*:\s*\*?(?:\w+(?:\.|->))*(\w+)\)", r"\b(\w+)(?:\.|->)c?be
 MAX_LINES = 620  # about 600
 
 
+def include_name(path: str) -> str:
+    """The name of a file of the repository in an #include."""
+    return re.sub(r"^src/|^tests/(?=sim/|fuzz/)", "", path)
+
+
 def is_test(path):
     return path.endswith("_test.cc") or "/testing/" in path or path.endswith("testing.h") or "_sim." in path
 
@@ -116,7 +130,8 @@ def code_of(text):
 def headers_of(path, text):
     """The headers that the file includes from its own directory: what it walks may be declared there."""
     home = path.rpartition("/")[0] + "/"
-    named = [ROOT / name for name in re.findall(r'^#include "([^"]+)"', text, re.M) if name.startswith(home)]
+    named = [base / name for name in re.findall(r'^#include "([^"]+)"', text, re.M) if name.startswith(home)
+             for base in INCLUDE_PATH]
     return "".join(header.read_text() for header in named if header.exists())
 
 
@@ -226,6 +241,8 @@ def self_test():
         "ctl/v.cc": "#include <string>\nstd::vector<int> v;\n",
         "clients/cpp/src/w.cc": '#include "common/status.h"\n',
         "clients/cpp/include/etalon/x.h": "#include <grpcpp/channel.h>\n",
+        "storage/node/reads/y.cc": '#include "storage/node/calls/calls.h"\n',
+        "storage/node/calls/z.cc": '#include "storage/node/shard.h"\n',
         "ctl/r.cc": '#include "operator/node/node.h"\n',
         "proto/s.proto": "service S {\n  // Said.\n  rpc A(B) returns (C);\n  rpc D(B) returns (C);\n}\n",
     }
@@ -257,14 +274,14 @@ def main():
     listed = subprocess.run(["git", "-C", str(ROOT), "ls-files", "*.h", "*.cc", "*.proto"], capture_output=True,
                             text=True, check=True)
     count = 0
-    for name in unmatched_paths(listed.stdout.split()):
+    for name in unmatched_paths([include_name(path) for path in listed.stdout.split()]):
         print(f"cmake/lint/lint.py: a rule names {name}, which matches no file")
         count += 1
     for path in listed.stdout.split():
         if not (ROOT / path).exists():
             continue
         text = (ROOT / path).read_text()
-        for line, what in check(path, text, headers_of(path, text)):
+        for line, what in check(include_name(path), text, headers_of(include_name(path), text)):
             print(f"{path}:{line}: {what}")
             count += 1
     print(f"{count} problems")

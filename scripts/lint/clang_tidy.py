@@ -1,6 +1,6 @@
 """Runs clang-tidy on single sources and headers of a build that compiles its sources in batches.
 
-Most of clang-tidy's time goes into library headers. The sources of each top-level directory are therefore concatenated and
+Most of clang-tidy's time goes into library headers. The sources of each component are therefore concatenated and
 checked as one unit. Including them, as the build does, would disable the checks that apply only to the main file. A clean
 result is cached under a hash of its inputs.
 """
@@ -34,11 +34,18 @@ def parser_flags(command: str) -> tuple[str, ...]:
     return tuple(flags)
 
 
+def component_of(path: Path) -> str:
+    """The top-level directory of a file, or the one below it for the libraries, the simulator and the fuzz targets."""
+    nested = any(path.is_relative_to(parent) for parent in ("src", "tests/sim", "tests/fuzz"))
+    return path.parts[1 if nested else 0]
+
+
 class Build:
     """Maps the files of the source tree to their flags in a configured build directory."""
 
     def __init__(self, root: Path, directory: Path) -> None:
         self._root = root
+        self._include_roots = (root / "src", root, root / "tests")
         self._generated = directory / "generated"
         self._flags: dict[Path, tuple[str, ...]] = {}
         for entry in json.loads((directory / "compile_commands.json").read_text()):
@@ -50,7 +57,7 @@ class Build:
 
     def flags_for(self, paths: Iterable[Path]) -> list[str]:
         """The union of the files' flags. One that this build does not compile, such as a fuzz target, adds none."""
-        flags = ["-std=c++20", f"-I{self._root}", f"-isystem{self._generated}"]
+        flags = ["-std=c++20", *(f"-I{path}" for path in self._include_roots), f"-isystem{self._generated}"]
         for path in paths:
             flags += self._flags.get(path) or self._flags.get(path.with_suffix(".cc"), ())
         return list(dict.fromkeys(flags))
@@ -69,8 +76,8 @@ class Build:
     def _includes(self, path: Path) -> list[Path]:
         names = INCLUDE.findall(path.read_text())
         # The C++ client also builds outside this tree, so it has an include path of its own.
-        bases = (self._root, self._generated, *(self._root / "clients/cpp" / part for part in ("include", "src", "test")))
-        return [base / name for name in names for base in bases if (base / name).is_file()]
+        bases = (*self._include_roots, self._generated, *(self._root / "clients/cpp" / part for part in ("include", "src", "test")))
+        return [(base / name).resolve() for name in names for base in bases if (base / name).is_file()]
 
 
 class ClangTidy:
@@ -94,7 +101,7 @@ class ClangTidy:
         sources = sorted(path for path in self._paths if path.suffix != ".h")
         units: dict[str, list[Path]] = {}
         for path in sources + sorted(self._paths - self._build.with_includes(sources)):
-            units.setdefault(path.relative_to(self._root).parts[0], []).append(path)
+            units.setdefault(component_of(path.relative_to(self._root)), []).append(path)
         return list(units.values())
 
     def _check_unit(self, unit: list[Path]) -> str:

@@ -5,7 +5,7 @@ endif()
 
 # Loaded into the replicas.
 add_library(powercut_preload MODULE preload.cc)
-target_include_directories(powercut_preload PRIVATE ${PROJECT_SOURCE_DIR})
+target_include_directories(powercut_preload PRIVATE ${ETALON_INCLUDE_ROOTS})
 target_compile_options(powercut_preload PRIVATE ${ETALON_WARNINGS})
 
 add_executable(powercut_replica replica_main.cc)

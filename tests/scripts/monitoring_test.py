@@ -31,7 +31,7 @@ OF_SCRAPE = {"namespace", "pod", "job", "le"}
 
 def catalogue():
     """Labels of each series, by its name."""
-    text = (ROOT / "common/metrics/catalogue.h").read_text()
+    text = (ROOT / "src/common/metrics/catalogue.h").read_text()
     out = {}
     for kind, subject, name, rest in re.findall(r'\b(Gauge|Counter|Histogram)\(\s*(k\w+), "(\w+)",\s*(\{[^}]*\})?', text):
         labels = SUBJECTS[subject] | set(re.findall(r'"(\w+)"', rest)) | OF_SCRAPE
@@ -73,7 +73,7 @@ class Names(unittest.TestCase):
         for text in queries() + list(rules().values()):
             for name, labels in re.findall(r"\b((?:etalon|process)_\w+)\b(?!\.md)(?:\{([^}]*)\})?", text):
                 with self.subTest(query=text, name=name):
-                    self.assertIn(name, known, "nobody exports it: see common/metrics/catalogue.h")
+                    self.assertIn(name, known, "nobody exports it: see src/common/metrics/catalogue.h")
                     self.assertLessEqual(set(re.findall(r"(\w+)\s*[=!]~?", labels)), known[name])
 
     def test_queries_are_promql(self):

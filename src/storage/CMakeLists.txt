@@ -1,0 +1,63 @@
+if(ETALON_ROCKSDB)
+  set(rocksdb_tests node/snapshots/damaged_table_test.cc)
+  set(rocksdb_test_deps store_rocksdb_testing)
+endif()
+
+etalon_library(
+  NAME storage_node
+  SOURCES node/admin.cc node/alerts.cc node/backup_requests.cc node/checkpointer.cc node/disk_policy.cc node/feed_publisher.cc
+          node/node.cc node/resharding.cc node/shard.cc node/shard_clock.cc
+          node/base/replica_files.cc node/base/request_budget.cc
+          node/membership/bootstrap.cc node/membership/forced_recovery.cc node/membership/identity.cc
+          node/membership/member_link.cc node/membership/peer_liveness.cc node/membership/peers.cc
+          node/reads/bucket_reads.cc node/reads/checksums.cc node/reads/cold_reads.cc node/reads/prefetcher.cc
+          node/reads/reads.cc node/reads/scan_pages.cc node/reads/scans.cc
+          node/functions/function_checks.cc node/functions/function_code.cc node/functions/function_job.cc
+          node/functions/function_refs.cc node/functions/function_txn.cc node/functions/functions.cc node/functions/overlay.cc
+          node/calls/calls.cc node/calls/map_runs.cc node/calls/replies.cc
+          node/snapshots/file_download.cc node/snapshots/saved_export.cc node/snapshots/shard_snapshots.cc
+          node/snapshots/snapshot_exporter.cc node/snapshots/snapshot_importer.cc node/snapshots/snapshot_io.cc
+  HEADERS node/admin.h node/alerts.h node/backup_requests.h node/checkpointer.h node/disk_policy.h node/feed_publisher.h
+          node/node.h node/resharding.h node/shard.h node/shard_clock.h
+          node/base/call_host.h node/base/options.h node/base/proposals.h node/base/recent_texts.h node/base/replica_files.h
+          node/base/request_budget.h node/base/stats.h
+          node/membership/bootstrap.h node/membership/forced_recovery.h node/membership/freshness.h node/membership/identity.h
+          node/membership/member_link.h node/membership/member_names.h node/membership/peer_liveness.h node/membership/peers.h
+          node/reads/bucket_reads.h node/reads/checksums.h node/reads/cold_reads.h node/reads/miss_predictor.h
+          node/reads/prefetcher.h node/reads/reads.h node/reads/scan_pages.h node/reads/scans.h
+          node/functions/function_checks.h node/functions/function_code.h node/functions/function_job.h
+          node/functions/function_refs.h node/functions/function_txn.h node/functions/functions.h node/functions/overlay.h
+          node/calls/calls.h node/calls/map_runs.h node/calls/replies.h node/calls/write_pacer.h
+          node/snapshots/file_download.h node/snapshots/saved_export.h node/snapshots/shard_snapshots.h
+          node/snapshots/snapshot_exporter.h node/snapshots/snapshot_host.h node/snapshots/snapshot_importer.h
+          node/snapshots/snapshot_io.h
+  DEPS common env wire placement log consensus replica store bucket transfer balance function text
+  TESTS node/alerts_test.cc node/checkpointer_test.cc node/disk_policy_test.cc node/feed_publisher_test.cc
+        node/resharding_test.cc node/shard_clock_test.cc
+        node/membership/bootstrap_test.cc node/membership/forced_recovery_test.cc node/membership/freshness_test.cc
+        node/membership/identity_test.cc node/membership/peer_liveness_test.cc node/membership/peers_test.cc
+        node/reads/checksums_test.cc node/reads/cold_reads_test.cc node/reads/prefetcher_test.cc node/reads/scan_pages_test.cc
+        node/reads/scans_test.cc
+        node/functions/function_txn_test.cc node/functions/functions_test.cc node/functions/overlay_test.cc
+        node/calls/calls_test.cc node/calls/map_runs_test.cc node/calls/replies_test.cc node/calls/request_bound_test.cc
+        node/calls/write_pacer_test.cc
+        node/snapshots/snapshot_io_test.cc
+        ${rocksdb_tests}
+  TEST_DEPS sim_world ${rocksdb_test_deps})
+target_compile_definitions(etalon_storage_node PRIVATE ETALON_VERSION="${PROJECT_VERSION}")
+
+etalon_library(
+  NAME storage_budget
+  SOURCES budget.cc
+  HEADERS budget.h
+  DEPS common
+  TESTS budget_test.cc)
+
+if(ETALON_GRPC)
+  set(ETALON_WITH_GRPC ON)
+  add_subdirectory(service)
+  etalon_program(
+    NAME etalon-storage
+    SOURCES main.cc
+    DEPS env_posix rpc storage_budget storage_node storage_service store store_rocksdb)
+endif()

@@ -1,0 +1,27 @@
+#include "storage/node/base/replica_files.h"
+
+namespace etalon::storage {
+
+Status ReplicaFiles::Open() {
+  ETALON_RETURN_IF_ERROR(ReopenLog());
+  const auto& base = log_->recovered().snapshot;
+  stores_ = std::make_unique<store::StoreSet>(env_.disk, factory_, kStoreDir);
+  // A received snapshot is complete before the log names it, but the pointer to the current
+  // generation may be older. Bootstrap writes the log first, so its generation may be incomplete.
+  const bool received = base && base->name != kFormGeneration;
+  return stores_->Open(received ? base->name : "");
+}
+
+Status ReplicaFiles::ReopenLog() {
+  log_.reset();
+  log::SegmentedLog::Options options;
+  options.dir = kLogDir;
+  options.segment_bytes = options_.log_segment_bytes;
+  options.cache_bytes = options_.log_cache_bytes;
+  ETALON_ASSIGN_OR_RETURN(log_, log::SegmentedLog::Open(env_.disk, env_.core, env_.clock,
+                                                        env_.random.Fork(), env_.log, options));
+  log_->SetSyncObserver([this](Duration took) { stats_.fsync_seconds.Add(took); });
+  return OkStatus();
+}
+
+}  // namespace etalon::storage

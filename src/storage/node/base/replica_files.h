@@ -1,0 +1,56 @@
+// The log and the store generations in one replica's data directory.
+#pragma once
+
+#include <memory>
+
+#include "common/status.h"
+#include "engine/log/log.h"
+#include "engine/store/store_set.h"
+#include "env/env.h"
+#include "storage/node/base/options.h"
+#include "storage/node/base/stats.h"
+
+namespace etalon::storage {
+
+inline constexpr char kLogDir[] = "log";
+inline constexpr char kStoreDir[] = "store";
+// The request that bootstrapped this replica, and the store generation that was made from it.
+inline constexpr char kFormFile[] = "FORM";
+inline constexpr char kFormGeneration[] = "g-form";
+
+class ReplicaFiles {
+ public:
+  // The owner of the Shard that runs on these files. Bootstrap and ForcedRecovery stop the shard
+  // while they rewrite the files.
+  class User {
+   public:
+    virtual ~User() = default;
+    virtual void StopShard() = 0;
+    // Reopens the files and starts a shard on them.
+    virtual Status StartShard() = 0;
+    // The replica cannot continue, and the process must exit.
+    virtual void Fatal(const Status& status) = 0;
+  };
+
+  // All arguments must outlive the instance.
+  ReplicaFiles(Env& env, const NodeOptions& options, store::StoreFactory& factory, Stats& stats)
+      : env_(env), options_(options), factory_(factory), stats_(stats) {}
+
+  // Both read the disk synchronously, and invalidate references to what they reopen.
+  Status Open();
+  Status ReopenLog();
+
+  // Only after a successful Open.
+  log::SegmentedLog& log() const { return *log_; }
+  store::StoreSet& stores() const { return *stores_; }
+
+ private:
+  Env& env_;
+  const NodeOptions& options_;
+  store::StoreFactory& factory_;
+  Stats& stats_;
+  std::unique_ptr<store::StoreSet> stores_;
+  std::unique_ptr<log::SegmentedLog> log_;
+};
+
+}  // namespace etalon::storage

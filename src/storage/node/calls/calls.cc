@@ -1,0 +1,537 @@
+#include "storage/node/calls/calls.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "common/check.h"
+#include "engine/bucket/calls.h"
+#include "engine/bucket/request_ids.h"
+#include "engine/bucket/sharding_keys.h"
+#include "placement/modulus.h"
+#include "proto/functions.h"
+
+namespace etalon::storage {
+
+namespace {
+
+constexpr std::size_t kMaxFunctionArgsBytes = std::size_t{1} << 20;
+
+Status HeldTooLong() {
+  return Status(Code::kDeadlineExceeded, Reason::kTransferIsInProgress,
+                "the deadline passed while the bucket was being transferred to another shard");
+}
+
+Status WriteTooLate() {
+  return DeadlineExceeded("the deadline passed before the write was proposed");
+}
+
+Status StillReplaying() {
+  return Unavailable(Reason::kNone, "this replica is still replaying its log");
+}
+
+// Whether the effects of a function were rejected because its bucket changed while it ran.
+bool MustRunAgain(const Status& status) {
+  return status.code() == Code::kAborted || status.reason() == Reason::kTransferIsInProgress;
+}
+
+bool IsTxnOfDeletes(const CallTicket& ticket) {
+  v1::Call call;
+  v1::TxnArgs args;
+  return ticket.function == Function::kTxn && call.ParseFromString(ticket.bytes) &&
+         args.ParseFromString(call.args()) && !args.mutations().empty() &&
+         std::all_of(args.mutations().begin(), args.mutations().end(),
+                     [](const v1::Mutation& mutation) { return mutation.delete_(); });
+}
+
+}  // namespace
+
+Status UnknownFunction(std::string_view function) {
+  return Status(Code::kUnimplemented, Reason::kUnknownFunction,
+                "there is no function '" + std::string(function.substr(0, 64)) +
+                    "': use get, put, insert, update, delete, scan, txn or module.function");
+}
+
+Calls::Calls(CallHost& host, Stats& stats, Random random, std::uint64_t max_request_ids,
+             CallLimits limits)
+    : host_(host),
+      stats_(stats),
+      budget_(host, stats, max_request_ids),
+      max_queued_bytes_(limits.queued_bytes),
+      reads_(host, *this, stats, random, limits.checkpoint_bytes),
+      functions_(host, *this, budget_, stats, random.Fork()),
+      prefetcher_(host, stats) {}
+
+void Calls::Handle(const NodeName& from, std::string bytes, TopologyVersion topology,
+                   CallTicket::Sink sink) {
+  CallTicket ticket;
+  ticket.from = from;
+  ticket.topology = topology;
+  ticket.arrived = host_.Now();
+  if (sink) ticket.sink = std::make_shared<CallTicket::Sink>(std::move(sink));
+  v1::Call call;
+  Admit(std::move(ticket), std::move(bytes), &call);
+}
+
+void Calls::Handle(const NodeName& from, v1::CallFrame frame) {
+  CallTicket ticket;
+  ticket.from = from;
+  ticket.topology = TopologyVersion(frame.topology_version());
+  ticket.arrived = host_.Now();
+  v1::Call call;  // one for all, which keeps its memory
+  for (std::string& bytes : *frame.mutable_calls()) Admit(ticket, std::move(bytes), &call);
+}
+
+Duration Calls::TimeoutOf(std::uint32_t millis) {
+  if (millis == 0) return kDefaultTimeout;
+  return std::min<Duration>(std::chrono::milliseconds(millis), kMaxTimeout);
+}
+
+void Calls::Later(UniqueFunction<void()> task) {
+  ++later_;
+  host_.Later([this, task = std::move(task)]() mutable {
+    --later_;
+    task();
+  });
+}
+
+void Calls::Admit(CallTicket ticket, std::string bytes, v1::Call* parsed) {
+  if (!parsed->ParseFromString(bytes)) {
+    // Without an ID there is nobody to answer on a stream; a sink is answered all the same.
+    host_.Reply(ticket, InvalidArgument("the call cannot be parsed"), {});
+    return;
+  }
+  const v1::Call& call = *parsed;
+  ticket.id = call.id();
+  ticket.function = FunctionNamed(call.function());
+  ticket.value = RoutingValue(call.routing_value());
+  ticket.deadline = Deadline::After(ticket.arrived, TimeoutOf(call.timeout_millis()));
+  const std::uint64_t size = bytes.size();
+  // An idle replica admits a call of any size, whatever the limit is.
+  if (queued_bytes_ != 0 && queued_bytes_ + size > max_queued_bytes_) {
+    const Status full = ResourceExhausted("too many calls are queued on this storage: back off");
+    if (!IsRead(ticket.function)) NoteRejectedWrite(full);
+    host_.Reply(ticket, full, {});
+    return;
+  }
+  queued_bytes_ += size;
+  ticket.bytes = std::move(bytes);
+  if (IsRead(ticket.function)) {
+    HandleRead(std::move(ticket), call);
+  } else if (IsWrite(ticket.function)) {
+    ++open_writes_;
+    HandleWrite(std::move(ticket), call);
+  } else if (ticket.function == Function::kStored) {
+    HandleStored(std::move(ticket), call);
+  } else {
+    Finish(ticket, UnknownFunction(call.function()));
+  }
+}
+
+void Calls::HandleStored(CallTicket ticket, const v1::Call& call) {
+  ticket.function = Function::kOther;
+  const Result<Function> declared = functions_.Classify(call.function());
+  if (!declared.ok()) {
+    // The function of the first attempt may have been removed since.
+    if (!IsFirstAttempt(ticket, call)) return;
+    // A replica that is behind may lack the function.
+    if (call.mode() == v1::MODE_RW && !host_.IsLeader()) return Finish(ticket, host_.NotLeader());
+    if (call.mode() != v1::MODE_RW && host_.Replaying()) return Finish(ticket, StillReplaying());
+    return Finish(ticket, declared.status());
+  }
+  if (call.args().size() > kMaxFunctionArgsBytes) {
+    return Finish(ticket, InvalidArgument("the arguments of a stored function exceed " +
+                                              std::to_string(kMaxFunctionArgsBytes) + " bytes",
+                                          Reason::kTooLarge));
+  }
+  ticket.function = *declared;
+  if (IsRead(*declared)) return HandleRead(std::move(ticket), call);
+  ++open_writes_;
+  HandleWrite(std::move(ticket), call);
+}
+
+bool Calls::IsFirstAttempt(const CallTicket& ticket, const v1::Call& call) {
+  if (!host_.IsLeader()) return true;
+  const bucket::StateMachine& state = host_.State();
+  auto first =
+      bucket::FirstOutcome(call, state.bucket_count(), state.requests(), host_.NextLogTime());
+  if (!first.ok()) {
+    Finish(ticket, first.status());
+  } else if (std::optional<bucket::CallOutcome>& outcome = *first; outcome) {
+    Finish(ticket, outcome->status, std::move(outcome->result));
+  } else {
+    return true;
+  }
+  return false;
+}
+
+void Calls::HandleWrite(CallTicket ticket, const v1::Call& call) {
+  if (!MayWrite(ticket, call)) return;
+  if (ticket.function == Function::kStoredWrite) return functions_.Call(std::move(ticket), call);
+  functions_.Write(std::move(ticket));
+}
+
+bool Calls::MayWrite(CallTicket& ticket, const v1::Call& call) {
+  const auto fail = [&](const Status& status) {
+    Finish(ticket, status);
+    return false;
+  };
+  if (call.mode() != v1::MODE_RW) {
+    return fail(
+        InvalidArgument("'" + call.function() + "' is a write function: call it with mode rw"));
+  }
+  if (!host_.IsLeader()) return fail(host_.NotLeader());
+  if (ticket.function == Function::kStoredWrite) {
+    if (!IsFirstAttempt(ticket, call)) return false;
+    if (Status s = CheckFunctionWrite(call); !s.ok()) return fail(s);
+  } else {
+    if (Status s = CheckLevel(call); !s.ok()) return fail(s);
+    if (Status s = host_.State().CheckArguments(call); !s.ok()) return fail(s);
+  }
+  if (Status s = CheckAllowed(ticket); !s.ok()) return fail(s);
+  if (Status s = host_.State().CheckWrite(ticket.value, Epoch(call.epoch())); !s.ok()) {
+    return !Hold(ticket) && fail(s);
+  }
+  if (!held_.empty() && held_.contains(host_.State().BucketAt(ticket.value))) {
+    return !Hold(ticket) &&
+           fail(ResourceExhausted("this bucket is written faster than it can be copied to its new "
+                                  "shard. Back off and retry"));
+  }
+  if (Status s = budget_.CheckId(call, open_writes_ - 1); !s.ok()) return fail(s);
+  return true;
+}
+
+bool Calls::MayRun(CallTicket& ticket, const v1::Call& call) {
+  Status status;
+  if (IsRead(ticket.function)) {
+    if (PutOff(ticket)) return false;
+    status = CheckLevel(call);
+    if (status.ok()) status = host_.State().CheckRead(ticket.value, Epoch(call.epoch()));
+  } else if (effects_bytes_ > max_queued_bytes_) {
+    status = ResourceExhausted("too many writes of stored functions are queued. Back off");
+  } else {
+    return MayWrite(ticket, call);
+  }
+  if (!status.ok()) Finish(ticket, status);
+  return status.ok();
+}
+
+// BUCKET_OUT_OF_RANGE tells a map call that the function has not run on the bucket as a whole and
+// never will (see RunsAtNamedLevel). Only the owner knows that, so ownership is checked first.
+Status Calls::CheckFunctionWrite(const v1::Call& call) const {
+  if (call.read_only()) {
+    return InvalidArgument(call.function() + " modifies records: set `write` in the request");
+  }
+  const bucket::StateMachine& state = host_.State();
+  const RoutingValue value(call.routing_value());
+  ETALON_RETURN_IF_ERROR(state.CheckRead(value, Epoch(call.epoch())));
+  if (call.has_sharding_key()) {
+    ETALON_RETURN_IF_ERROR(CheckShardingKeySize(call.sharding_key().size()));
+    ETALON_ASSIGN_OR_RETURN(
+        const RoutingValue hash,
+        bucket::HashShardingKey(state.topology().shard_by(), call.sharding_key()));
+    if (hash != value) {
+      return InvalidArgument("the routing value of the call is not the hash of its sharding key");
+    }
+  }
+  const auto id = bucket::KeyOfRequest(call, state.bucket_count());
+  if (call.has_level() && id && state.requests().Find(*id, host_.NextLogTime())) {
+    return Aborted(Reason::kBucketOutOfRange, "this request has run on a part of the bucket");
+  }
+  return CheckLevel(call);
+}
+
+void Calls::Enqueue(CallTicket ticket) {
+  effects_bytes_ += ticket.effects.size();
+  writes_.push_back(std::move(ticket));
+  if (!flush_scheduled_) {
+    flush_scheduled_ = true;
+    host_.Later([this] { Flush(/*paused=*/false); });
+  }
+}
+
+void Calls::Settle(CallTicket* ticket) {
+  functions_.Settle(*ticket);
+  effects_bytes_ -= ticket->effects.size();
+  ticket->effects = {};
+  ticket->joined = false;
+  budget_.Release(std::exchange(ticket->reserved_bytes, 0));
+}
+
+Status Calls::CheckAllowed(const CallTicket& ticket) const {
+  Status status = host_.WritesAllowed();
+  if (status.reason() != Reason::kDiskFull) return status;
+  const bool frees_space = ticket.function == Function::kDelete || IsTxnOfDeletes(ticket);
+  return frees_space ? host_.DeletesAllowed() : status;
+}
+
+Status Calls::CheckLevel(const v1::Call& call) const {
+  const bucket::StateMachine& state = host_.State();
+  if (call.has_level()) {
+    const auto level = static_cast<std::uint8_t>(std::min<std::uint32_t>(call.level(), 255));
+    ETALON_RETURN_IF_ERROR(placement::CheckLevel(state.bucket_count(), level));
+  }
+  return state.CheckLevel(call);
+}
+
+// A write of a bucket that is about to be given up waits: it is decided within milliseconds.
+bool Calls::Hold(CallTicket& ticket) {
+  auto it = held_.find(host_.State().BucketAt(ticket.value));
+  // The other half of the queue stays free for the calls of other buckets.
+  const std::uint64_t most = std::min(kMaxHeldBytes, max_queued_bytes_ / 2);
+  if (it == held_.end() || (held_bytes_ > 0 && held_bytes_ + ticket.bytes.size() > most)) {
+    return false;
+  }
+  held_bytes_ += ticket.bytes.size();
+  it->second.push_back(std::move(ticket));
+  return true;
+}
+
+void Calls::Flush(bool paused) {
+  flush_scheduled_ = false;
+  while (!writes_.empty()) {
+    const SteadyTime now = host_.Now();
+    if (now < pacer_.next()) {
+      flush_scheduled_ = true;
+      stats_.Count("write_pauses");
+      return host_.LaterAt(pacer_.next(), [this] { Flush(/*paused=*/true); });
+    }
+    std::vector<CallTicket> batch;
+    batch.reserve(std::min(writes_.size(), kMaxEntryCalls));
+    std::uint64_t bytes = 0;
+    while (!writes_.empty()) {
+      CallTicket& next = writes_.front();
+      Status status = paused ? CheckAllowed(next) : OkStatus();
+      if (next.deadline.Passed(now)) status = WriteTooLate();
+      // Later functions may have read what these effects write, so they cannot be left out.
+      if (!status.ok() && next.effects.empty()) {
+        OnLost(std::move(next), status);
+        writes_.pop_front();
+        continue;
+      }
+      const bool full = batch.size() >= kMaxEntryCalls ||
+                        (!batch.empty() && bytes + next.logged().size() > kMaxEntryBytes);
+      if (full && !next.joined) break;
+      bytes += next.logged().size();
+      batch.push_back(std::move(next));
+      writes_.pop_front();
+    }
+    if (batch.empty()) return;
+    pacer_.OnProposed(bytes, host_.WritePressure(), now);
+    if (Status s = host_.ProposeCalls(batch); !s.ok()) {
+      for (CallTicket& ticket : batch) OnLost(std::move(ticket), s);
+    }
+  }
+}
+
+// The results of reads may be large, and whoever asks for many of them has to take them first.
+bool Calls::PutOff(CallTicket& ticket) {
+  if (ticket.sink || host_.MayReply(ticket.from)) return false;
+  put_off_[ticket.from].push_back(std::move(ticket));
+  return true;
+}
+
+void Calls::Resume(const NodeName& peer) {
+  auto it = put_off_.find(peer);
+  if (it == put_off_.end()) return;
+  // Those that are put off again come behind the others.
+  std::deque<CallTicket> tickets = std::move(it->second);
+  put_off_.erase(it);
+  while (!tickets.empty() && host_.MayReply(peer)) {
+    CallTicket ticket = std::move(tickets.front());
+    tickets.pop_front();
+    Retry(std::move(ticket));
+  }
+  if (tickets.empty()) return;
+  auto& again = put_off_[peer];
+  for (CallTicket& ticket : again) tickets.push_back(std::move(ticket));
+  again = std::move(tickets);
+}
+
+void Calls::Retry(CallTicket ticket) {
+  if (ticket.deadline.Passed(host_.Now())) return Finish(ticket, ReadTooLate());
+  v1::Call call;
+  ETALON_CHECK(call.ParseFromString(ticket.bytes), "the call was parsed when it arrived");
+  HandleRead(std::move(ticket), call);
+}
+
+void Calls::Forget(const NodeName& peer) {
+  const auto it = put_off_.find(peer);
+  if (it == put_off_.end()) return;
+  const std::deque<CallTicket> tickets = std::move(it->second);
+  put_off_.erase(it);
+  for (const CallTicket& ticket : tickets)
+    Finish(ticket, Status(Code::kCancelled, Reason::kNone, "the caller has disconnected"));
+}
+
+void Calls::HandleRead(CallTicket ticket, const v1::Call& call) {
+  if (PutOff(ticket)) return;
+  if (call.mode() == v1::MODE_RW) {
+    if (!host_.IsLeader()) return Finish(ticket, host_.NotLeader());
+    if (host_.HasLease()) return Read(std::move(ticket), call);
+    const Deadline deadline = ticket.deadline;
+    host_.ReadBarrier(deadline, [this, ticket = std::move(ticket), call](Status status) mutable {
+      if (!status.ok()) return Finish(ticket, status);
+      Read(std::move(ticket), call);
+    });
+    return;
+  }
+  // The last checkpoint can be far older than what this replica served before its restart.
+  if (host_.Replaying()) {
+    stats_.Count("reads_during_replay");
+    return Finish(ticket, StillReplaying());
+  }
+  if (call.max_staleness_millis() != 0 &&
+      host_.Staleness() > Duration(std::chrono::milliseconds(call.max_staleness_millis()))) {
+    return Finish(ticket,
+                  Unavailable(Reason::kNone,
+                              "this replica is further behind its leader than the call allows"));
+  }
+  Read(std::move(ticket), call);
+}
+
+void Calls::Read(CallTicket ticket, const v1::Call& call) {
+  if (PutOff(ticket)) return;
+  const SteadyTime now = host_.Now();
+  if (ticket.deadline.Passed(now)) return Finish(ticket, ReadTooLate());
+  if (ticket.function == Function::kStoredRead) return functions_.Call(std::move(ticket), call);
+  const bool next_page = ticket.function == Function::kScan;
+  v1::ScanArgs scan;
+  if (next_page && !scan.ParseFromString(call.args())) {
+    return Finish(ticket, InvalidArgument("the arguments of 'scan' cannot be parsed"));
+  }
+  if (Status s = CheckLevel(call); !s.ok()) return Finish(ticket, s);
+  if (Status s = host_.State().CheckRead(ticket.value, Epoch(call.epoch())); !s.ok()) {
+    if (next_page && Scans::NeedsSnapshot(scan)) {
+      s = Status(Code::kAborted, Reason::kScanRestarted, "the bucket moved. Restart its scan",
+                 s.hint());
+    }
+    return Finish(ticket, s);
+  }
+  next_page ? reads_.Scan(std::move(ticket), call, scan) : reads_.Get(std::move(ticket), call);
+}
+
+void Calls::OnOutcome(CallTicket ticket, bucket::CallOutcome outcome) {
+  Settle(&ticket);
+  if (ticket.function == Function::kStoredWrite && MustRunAgain(outcome.status)) {
+    v1::Call call;
+    ETALON_CHECK(call.ParseFromString(ticket.bytes), "the call was parsed when it arrived");
+    return HandleWrite(std::move(ticket), call);
+  }
+  // Ordered after the SENDING of its bucket: refused on every replica alike, so it can wait and be
+  // proposed again.
+  if (outcome.status.reason() == Reason::kTransferIsInProgress && host_.IsLeader() && Hold(ticket))
+    return;
+  Finish(ticket, outcome.status, std::move(outcome.result));
+}
+
+void Calls::OnLost(CallTicket ticket, const Status& status) {
+  Settle(&ticket);
+  Finish(ticket, status);
+}
+
+void Calls::OnRow(std::uint32_t bucket, const std::optional<bucket::Row>& row) {
+  if (!row || !bucket::IsReadable(row->status)) reads_.scans().OnBucketGone(bucket);
+}
+
+void Calls::OnRebase() { reads_.scans().OnRebase(); }
+
+void Calls::EndHold(std::uint32_t bucket) {
+  auto it = held_.find(bucket);
+  if (it == held_.end()) return;
+  auto tickets = std::move(it->second);
+  held_.erase(it);
+  for (CallTicket& ticket : tickets) {
+    held_bytes_ -= ticket.bytes.size();
+    v1::Call call;
+    if (!call.ParseFromString(ticket.bytes)) continue;  // it was parsed when it came
+    call.set_epoch(0);  // what the caller knew may be older than the move that was given up
+    if (ticket.deadline.Passed(host_.Now())) {
+      Finish(ticket, HeldTooLong());
+    } else {
+      HandleWrite(std::move(ticket), call);
+    }
+  }
+}
+
+void Calls::OnLeadershipLost() {
+  functions_.OnLeadershipLost();
+  std::deque<CallTicket> out = std::exchange(writes_, {});
+  for (CallTicket& ticket : out) Settle(&ticket);
+  for (auto& [bucket, tickets] : std::exchange(held_, {})) {
+    for (auto& ticket : tickets) out.push_back(std::move(ticket));
+  }
+  held_bytes_ = 0;
+  for (const auto& ticket : out) Finish(ticket, host_.NotLeader());
+}
+
+void Calls::OnTick() {
+  const SteadyTime now = host_.Now();
+  reads_.Expire(now);
+  prefetcher_.Expire(now);
+  budget_.OnTick();
+  const auto passed = [now](const CallTicket& t) { return t.deadline.Passed(now); };
+  const auto expire = [&](std::deque<CallTicket>& tickets, Status (*why)()) {
+    for (const CallTicket& ticket : tickets) {
+      if (passed(ticket)) Finish(ticket, why());
+    }
+    std::erase_if(tickets, passed);
+  };
+  functions_.Expire(now);
+  for (CallTicket& ticket : std::exchange(writes_, {})) {
+    if (passed(ticket) && ticket.effects.empty()) {
+      OnLost(std::move(ticket), WriteTooLate());
+    } else {
+      writes_.push_back(std::move(ticket));
+    }
+  }
+  for (auto& [peer, tickets] : put_off_) expire(tickets, ReadTooLate);
+  std::erase_if(put_off_, [](const auto& waiting) { return waiting.second.empty(); });
+  for (auto it = held_.begin(); it != held_.end();) {
+    auto& tickets = it->second;
+    for (auto t = tickets.begin(); t != tickets.end();) {
+      if (!t->deadline.Passed(now)) {
+        ++t;
+        continue;
+      }
+      held_bytes_ -= t->bytes.size();
+      Finish(*t, HeldTooLong());
+      t = tickets.erase(t);
+    }
+    ++it;
+  }
+}
+
+void Calls::Finish(const CallTicket& ticket, const Status& status, std::string result) {
+  queued_bytes_ -= ticket.bytes.size();
+  stats_.call_seconds.Add(host_.Now() - ticket.arrived);
+  if (IsWrite(ticket.function)) {
+    --open_writes_;
+    if (!status.ok()) NoteRejectedWrite(status);
+  }
+  ++stats_.calls[{ticket.function, status.code()}];
+  host_.Reply(ticket, WithTopology(ticket, status), std::move(result));
+}
+
+void Calls::NoteRejectedWrite(const Status& why) {
+  // An overloaded store has an alert of its own.
+  if (why.reason() == Reason::kOverloaded && why.message() != host_.Store().Health().message()) {
+    rejections_.Add(why.message(), host_.Now());
+  }
+  if (why.reason() == Reason::kRequestExpired) stats_.Count("request_ids_expired");
+}
+
+// Routers learn of a space before storages do, and replicas of different shards at different times:
+// to whoever knows more it is no unknown one.
+Status Calls::WithTopology(const CallTicket& ticket, const Status& status) const {
+  if (status.reason() != Reason::kUnknownSpace) return status;
+  const std::uint64_t here = host_.State().topology().version();
+  if (ticket.topology.value() <= here) return status;
+  return Unavailable(Reason::kStaleTopology,
+                     status.message() + " in topology " + std::to_string(here) +
+                         " on this replica, but the caller has topology " +
+                         std::to_string(ticket.topology.value()) + ". Retry the call",
+                     {.number = here});
+}
+
+}  // namespace etalon::storage

@@ -1,0 +1,64 @@
+// The messages between a replica and the other members of its shard. It wraps each payload with a
+// report about this replica, and derives from the reports that it receives which members are alive
+// and how stale this replica is. Core executor only.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "env/env.h"
+#include "etalon/v1/peer.pb.h"
+#include "storage/node/base/options.h"
+#include "storage/node/membership/freshness.h"
+#include "storage/node/membership/identity.h"
+#include "storage/node/membership/peer_liveness.h"
+#include "storage/node/membership/peers.h"
+
+namespace etalon::storage {
+
+class MemberLink {
+ public:
+  // The state of this replica.
+  struct Local {
+    LogIndex applied;
+    Status disk;                     // Why it would reject writes as the leader.
+    std::optional<LogIndex> commit;  // Only on a leader that holds its lease.
+  };
+
+  // All arguments must outlive the instance.
+  MemberLink(Env& env, const NodeOptions& options, const Identity& identity, Peers& peers);
+
+  SendResult Send(MemberId to, Lane lane, std::string payload, const Local& local);
+  // `applied` is nullopt on an uninitialized replica.
+  void OnMessage(const NodeName& from, const v1::RaftMessage& message,
+                 std::optional<LogIndex> applied);
+  void OnApplied(LogIndex applied) { freshness_.Applied(applied); }
+  // The leader has sent a message, or has changed.
+  void OnLeaderContact() { heard_leader_ = env_.clock.Now(); }
+
+  PeerLiveness& liveness() { return liveness_; }
+  const PeerLiveness& liveness() const { return liveness_; }
+  Duration SinceLeader() const { return env_.clock.Now() - heard_leader_; }
+  // The time since this replica last had all that was committed, or Duration::max() if unknown.
+  Duration Staleness() const;
+  // The same, but at most the time since the start.
+  Duration Lag() const;
+  // The number of entries after `applied` that the leader has reported as committed.
+  std::uint64_t LagEntries(LogIndex applied) const;
+  // Ok if every member has recently reported that it supports this data format.
+  Status CheckSupport(const std::vector<v1::MemberInfo>& members, std::uint32_t format) const;
+
+ private:
+  Env& env_;
+  const NodeOptions& options_;
+  const Identity& identity_;
+  Peers& peers_;
+  const SteadyTime started_;
+  SteadyTime heard_leader_;
+  PeerLiveness liveness_;
+  Freshness freshness_;
+};
+
+}  // namespace etalon::storage

@@ -1,0 +1,98 @@
+#include "storage/node/reads/reads.h"
+
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "engine/bucket/call_reads.h"
+
+namespace etalon::storage {
+namespace {
+
+class ColdGet final : public ColdReads::Job {
+ public:
+  ColdGet(bucket::GetRead read, std::unique_ptr<store::Snapshot> snapshot)
+      : read_(std::move(read)), snapshot_(std::move(snapshot)) {}
+
+  void Run() override { result_ = read_.Run({*snapshot_, store::ReadMode::kBlocking}); }
+  Result<std::string> TakeResult() override {
+    ETALON_RETURN_IF_ERROR(result_.status());
+    return result_->SerializeAsString();
+  }
+
+ private:
+  const bucket::GetRead read_;
+  const std::unique_ptr<store::Snapshot> snapshot_;
+  Result<v1::GetResult> result_{v1::GetResult()};
+};
+
+class ColdScan final : public ColdReads::Job {
+ public:
+  // Only TakeResult uses `scans` and `host`.
+  ColdScan(Scans::Read read, Scans& scans, const CallHost& host)
+      : read_(std::move(read)), scans_(scans), host_(host) {}
+
+  void Run() override { page_ = read_.Run(store::ReadMode::kBlocking); }
+  Result<std::string> TakeResult() override {
+    if (read_.id != 0 && IsStoreReplaced(page_.status())) {
+      return Aborted(Reason::kScanRestarted, "the replica's store was replaced. Restart the scan");
+    }
+    ETALON_RETURN_IF_ERROR(page_.status());
+    return scans_.Complete(read_, *std::move(page_), host_.State(), host_.Now())
+        .SerializeAsString();
+  }
+
+ private:
+  const Scans::Read read_;
+  Scans& scans_;
+  const CallHost& host_;
+  Result<ScanPageReader::Page> page_{ScanPageReader::Page()};
+};
+
+}  // namespace
+
+void Reads::Get(CallTicket ticket, const v1::Call& call) {
+  v1::GetArgs args;
+  if (!args.ParseFromString(call.args())) {
+    return owner_.Finish(ticket, InvalidArgument("the arguments of 'get' cannot be parsed"), {});
+  }
+  const bucket::StateMachine& state = host_.State();
+  Result<bucket::GetRead> read = state.PlanGet(ticket.value, args, state.ShardingKeyOf(call));
+  if (!read.ok()) return owner_.Finish(ticket, read.status(), {});
+  // A get that the cache can answer must never wait for a slot.
+  if (!cold_.HasSlot() || !misses_.NextSkips()) {
+    const Result<v1::GetResult> result = read->Run({host_.Store(), store::ReadMode::kCached});
+    if (result.ok()) {
+      misses_.RecordHit();
+      return owner_.Finish(ticket, OkStatus(), result->SerializeAsString());
+    }
+    if (!store::IsWouldBlock(result.status())) return owner_.Finish(ticket, result.status(), {});
+    misses_.RecordMiss();
+  }
+  if (!cold_.HasSlot()) return cold_.Wait(std::move(ticket));
+  stats_.Count("cold_reads");
+  cold_.Start(std::move(ticket),
+              std::make_unique<ColdGet>(*std::move(read), host_.Store().NewSnapshot()));
+}
+
+void Reads::Scan(CallTicket ticket, const v1::Call& call, const v1::ScanArgs& args) {
+  const bucket::StateMachine& state = host_.State();
+  Result<Scans::Read> read = scans_.Plan(call, args, state, host_.Store());
+  if (!read.ok()) return owner_.Finish(ticket, read.status(), {});
+  Result<ScanPageReader::Page> page = read->Run(store::ReadMode::kCached);
+  if (page.ok()) {
+    const v1::ScanResult result = scans_.Complete(*read, *std::move(page), state, host_.Now());
+    return owner_.Finish(ticket, OkStatus(), result.SerializeAsString());
+  }
+  if (!store::IsWouldBlock(page.status())) return owner_.Finish(ticket, page.status(), {});
+  if (!cold_.HasSlot()) return cold_.Wait(std::move(ticket));
+  stats_.Count("cold_reads");
+  cold_.Start(std::move(ticket), std::make_unique<ColdScan>(*std::move(read), scans_, host_));
+}
+
+void Reads::Expire(SteadyTime now) {
+  scans_.Expire(now);
+  cold_.Expire(now);
+}
+
+}  // namespace etalon::storage

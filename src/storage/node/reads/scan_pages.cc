@@ -1,0 +1,205 @@
+#include "storage/node/reads/scan_pages.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "common/bytes.h"
+#include "engine/bucket/sharding_keys.h"
+
+namespace etalon::storage {
+
+ScanSchema::ScanSchema(const v1::Topology& topology)
+    : version(topology.version()),
+      bucket_count(topology.bucket_count()),
+      shard_by(topology.shard_by()) {
+  for (const v1::Space& space : topology.spaces()) {
+    space_names[SpaceId(static_cast<std::uint16_t>(space.number()))] = space.name();
+  }
+}
+
+bool ScanPageReader::Add(const store::DataKeyParts& parts, std::string_view value, Page* page,
+                         std::uint64_t* bytes) const {
+  const std::uint64_t size =
+      parts.prefix.size() + sizeof(std::uint16_t) + parts.key.size() + value.size();
+  const auto count = static_cast<std::uint32_t>(page->result.records_size());
+  if (count > 0 && (count >= limit_ || *bytes + size > kScanPageBytes)) return false;
+  *bytes += size;
+  v1::Record* record = page->result.add_records();
+  if (const auto name = schema_.space_names.find(parts.space); name != schema_.space_names.end()) {
+    record->set_space(name->second);
+  }
+  record->set_key(std::string(parts.key));
+  record->set_value(std::string(value));
+  record->set_routing_value(parts.value.value());
+  if (parts.sharding_key) {
+    bucket::SetShardingKey(schema_.shard_by, *parts.sharding_key, record);
+  }
+  return true;
+}
+
+Result<ScanPageReader::Page> ScanPageReader::ReadRange(std::string_view from, std::string_view end,
+                                                       SpaceId space) const {
+  Page page;
+  std::uint64_t bytes = 0;
+  std::uint32_t skips = 0;
+  RoutingValue previous;
+  const auto it = view_.NewIterator(from, end);
+  while (it->Valid()) {
+    ETALON_ASSIGN_OR_RETURN(const store::DataKeyParts parts,
+                            store::ParseDataKey(it->key(), schema_.bucket_count));
+    const bool skipped = parts.space == store::kRequestSpace || (space && parts.space != space);
+    if (!skipped && !Add(parts, it->value(), &page, &bytes)) {
+      page.next = std::string(it->key());
+      return page;
+    }
+    // The client sees the position and may have no grant on a skipped record. So the position never
+    // holds its key, and holds its sharding key only if one routing value has very many of them.
+    if (skipped && ++skips > kMaxScanSkips && parts.value != previous) {
+      page.next = store::RecordPrefix(parts.value, schema_.bucket_count, std::nullopt);
+      return page;
+    }
+    if (skipped && skips > 2 * kMaxScanSkips) {
+      page.next = store::RecordKey(std::string(parts.prefix), parts.space, "");
+      return page;
+    }
+    previous = parts.value;
+    if (!skipped) {
+      it->Next();
+    } else if (parts.space < space) {
+      it->Seek(store::RecordKey(std::string(parts.prefix), space, ""));
+    } else {
+      it->Seek(store::DataPrefixEnd(parts.prefix));
+    }
+  }
+  ETALON_RETURN_IF_ERROR(it->status());
+  return page;
+}
+
+// `from` and Page::next are be32(size of a prefix), that prefix, and the suffix of the first
+// record. The prefix is empty unless the previous page has records with the same suffix.
+Result<ScanPageReader::Page> ScanPageReader::ReadMerged(const std::vector<std::string>& prefixes,
+                                                        const store::KeyRange& suffixes,
+                                                        std::string_view from) const {
+  std::string_view first;
+  if (from.empty()) {
+    from = suffixes.begin;
+  } else if (!GetSized(&from, &first) || !suffixes.Contains(from)) {
+    return InvalidArgument("the cursor was not returned by this scan");
+  }
+  std::vector<std::unique_ptr<store::Iterator>> runs;
+  runs.reserve(prefixes.size());
+  for (const std::string& prefix : prefixes) {
+    std::string begin = prefix + std::string(from);
+    // The previous page has the record with this suffix from each earlier prefix.
+    if (prefix < first) begin.push_back('\0');
+    runs.push_back(view_.NewIterator(begin, prefix + suffixes.end));
+  }
+  const auto suffix = [&](std::size_t i) { return runs[i]->key().substr(prefixes[i].size()); };
+  Page page;
+  std::uint64_t bytes = 0;
+  std::string last;  // The suffix of the last record in the page.
+  for (;;) {
+    std::optional<std::size_t> least;
+    for (std::size_t i = 0; i < runs.size(); ++i) {
+      if (!runs[i]->Valid()) {
+        ETALON_RETURN_IF_ERROR(runs[i]->status());
+      } else if (!least || suffix(i) < suffix(*least)) {
+        least = i;
+      }
+    }
+    if (!least) return page;
+    store::Iterator& run = *runs[*least];
+    ETALON_ASSIGN_OR_RETURN(const store::DataKeyParts parts,
+                            store::ParseDataKey(run.key(), schema_.bucket_count));
+    if (!Add(parts, run.value(), &page, &bytes)) {
+      const std::string_view tied = suffix(*least) == last ? prefixes[*least] : std::string_view();
+      PutSized(&page.next, tied);
+      page.next.append(suffix(*least));
+      return page;
+    }
+    if (runs.size() > 1) last = suffix(*least);
+    run.Next();
+  }
+}
+
+// A write turns a keyless record into a keyed one, which sorts before it. Pages are read at
+// different times, so in store order such a record could move behind the position and be missed.
+Result<ScanPageReader::Page> ScanPageReader::ReadWithinValue(RoutingValue value,
+                                                             std::string_view from,
+                                                             SpaceId space) const {
+  const store::KeyRange keyed = store::KeyedRange(value, schema_.bucket_count);
+  const std::string end =
+      store::DataPrefixEnd(store::RecordPrefix(value, schema_.bucket_count, std::nullopt));
+  if (!keyed.Contains(from)) {
+    ETALON_ASSIGN_OR_RETURN(Page keyless, ReadRange(from, end, space));
+    if (keyless.next.empty()) keyless.next = keyed.begin;
+    if (keyless.result.records_size() > 0 || keyless.next != keyed.begin) return keyless;
+    from = keyed.begin;
+  }
+  ETALON_ASSIGN_OR_RETURN(Page page, ReadRange(from, keyed.end, space));
+  if (page.next.empty()) page.next = end;
+  return page;
+}
+
+// A position is a store key. It is the bare prefix of a routing value, unless the records of that
+// value need several pages.
+Result<ScanPageReader::Page> ScanPageReader::ReadByValue(std::string_view from,
+                                                         std::string_view end,
+                                                         SpaceId space) const {
+  const std::uint32_t count = schema_.bucket_count;
+  const Result<RoutingValue> start = store::RoutingValueOf(from, count);
+  if (!start.ok()) return InvalidArgument("the cursor or position was not returned by a scan");
+  Page page;
+  if (from == store::RecordPrefix(*start, count, std::nullopt)) {
+    ETALON_ASSIGN_OR_RETURN(page, ReadRange(from, end, space));
+    if (page.next.empty()) return page;
+    // The page ends with the last routing value that it holds completely.
+    ETALON_ASSIGN_OR_RETURN(const RoutingValue cut, store::RoutingValueOf(page.next, count));
+    auto& records = *page.result.mutable_records();
+    while (!records.empty() && records.rbegin()->routing_value() == cut.value()) {
+      records.RemoveLast();
+    }
+    page.next = store::RecordPrefix(cut, count, std::nullopt);
+    if (records.empty()) {
+      ETALON_ASSIGN_OR_RETURN(page, ReadWithinValue(cut, store::KeyedRange(cut, count).end, space));
+    }
+  } else {
+    ETALON_ASSIGN_OR_RETURN(page, ReadWithinValue(*start, from, space));
+  }
+  if (page.next >= end) page.next.clear();
+  return page;
+}
+
+Result<v1::ScanResult> ScanPageReader::ReadResumable(BucketId bucket, std::string_view position,
+                                                     SpaceId space) const {
+  const std::uint32_t count = schema_.bucket_count;
+  const store::KeyRange base = store::BucketRange({0, bucket.number % count}, count);
+  const store::KeyRange range = store::BucketRange(bucket, count);
+  if (position.empty()) position = base.begin;
+  if (!range.Contains(position)) {
+    return InvalidArgument(
+        "the position does not belong to this routing value. Pass both from ScanResult.next, or "
+        "start with an empty position and a routing value below bucketCount");
+  }
+  ETALON_ASSIGN_OR_RETURN(Page page, ReadByValue(position, range.end, space));
+  if (page.next.empty()) page.next = range.end;
+
+  // An import cannot create a keyless record once its routing value has too many sharding keys.
+  auto& found = *page.result.mutable_records();
+  std::stable_partition(found.pointer_begin(), found.pointer_end(), [](const v1::Record* record) {
+    return record->sharding_key_case() == v1::Record::SHARDING_KEY_NOT_SET;
+  });
+
+  v1::ScanPosition& next = *page.result.mutable_next();
+  if (page.next == base.end) {
+    next.set_done(true);
+  } else {
+    ETALON_ASSIGN_OR_RETURN(const RoutingValue at, store::RoutingValueOf(page.next, count));
+    next.set_routing_value(at.value());
+    next.set_position(std::move(page.next));
+  }
+  return std::move(page.result);
+}
+
+}  // namespace etalon::storage

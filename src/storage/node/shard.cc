@@ -1,0 +1,586 @@
+#include "storage/node/shard.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/check.h"
+#include "engine/bucket/collection_time.h"
+#include "engine/store/keys.h"
+#include "proto/elements.h"
+#include "proto/replies.h"
+#include "proto/wire.h"
+#include "storage/node/membership/member_names.h"
+
+namespace etalon::storage {
+
+namespace {
+
+Status OutcomeUnknown() {
+  return Unavailable(
+      Reason::kOutcomeUnknown,
+      "leadership was lost before the outcome was known: the write may or may not be applied");
+}
+
+}  // namespace
+
+Shard::Shard(Env& env, const NodeOptions& options, const Identity& identity,
+             store::StoreSet& stores, log::SegmentedLog& log, Stats& stats, Host& host)
+    : env_(env),
+      options_(options),
+      identity_(identity),
+      stores_(stores),
+      log_(log),
+      stats_(stats),
+      host_(host),
+      random_(env.random.Fork()),
+      recovered_commit_(log.hard_state().commit),
+      link_(env, options_, identity_, peers_),
+      clock_(env.clock, link_.liveness(), identity.member),
+      disk_(options_, link_.liveness(), env.log),
+      checkpointer_(env.clock, env.log, {options.checkpoint_bytes, options.checkpoint_every},
+                    [&host](const Status& status) { host.Fatal(status); }),
+      snapshots_({env, options_, stores, log, *this}) {}
+
+Shard::~Shard() { env_.core.Cancel(tick_); }
+
+Result<std::unique_ptr<Shard>> Shard::Open(Env& env, const NodeOptions& options,
+                                           const Identity& identity, store::StoreSet& stores,
+                                           log::SegmentedLog& log, Stats& stats, Host& host) {
+  std::unique_ptr<Shard> shard(new Shard(env, options, identity, stores, log, stats, host));
+  shard->calls_ = std::make_unique<Calls>(static_cast<CallHost&>(*shard), stats,
+                                          shard->random_.Fork(), options.max_request_ids,
+                                          CallLimits{.queued_bytes = options.max_queued_bytes,
+                                                     .checkpoint_bytes = options.checkpoint_bytes});
+  if (options.seed_topology.version() != 0)
+    shard->peers_.SetTopology(options.seed_topology, &env.net);
+  if (store::Store* store = stores.Current()) {
+    ETALON_ASSIGN_OR_RETURN(auto state, bucket::StateMachine::Load(*store, *shard));
+    ETALON_RETURN_IF_ERROR(shard->StartEngine(*store, std::move(state)));
+  }
+  shard->CheckDisk();
+  consensus::Replica::Options raft = RaftOptionsOf(options, identity.member);
+  ETALON_ASSIGN_OR_RETURN(shard->replica_, consensus::Replica::Open(raft, env, log, *shard));
+  shard->Tick();
+  return shard;
+}
+
+Status Shard::StartEngine(store::Store& store, std::unique_ptr<bucket::StateMachine> loaded) {
+  auto engine = std::make_unique<Engine>();
+  engine->store = &store;
+  engine->state = std::move(loaded);
+  if (engine->state->collection() != identity_.collection ||
+      engine->state->shard() != identity_.shard) {
+    return FailedPrecondition(Reason::kForeignDisk, "the data on this disk belongs to shard " +
+                                                        ToHex(engine->state->shard().value()) +
+                                                        " of collection " +
+                                                        ToHex(engine->state->collection().value()) +
+                                                        ". Nothing was modified");
+  }
+  engine->resharding = std::make_unique<Resharding>(
+      transfer::Driver::Context{env_.clock, env_.core, *engine->state, store, env_.disk.readers()},
+      static_cast<Resharding::Replica&>(*this), calls_->functions(), peers_, stats_, env_.log,
+      random_, options_.transfers);
+  engine_ = std::move(engine);
+  checkpointer_.SetStore(store, state().applied_index());
+  peers_.SetMembers(state().members());
+  if (state().topology().version() != 0) peers_.SetTopology(state().topology(), &env_.net);
+  return OkStatus();
+}
+
+void Shard::Post(UniqueFunction<void()> task) {
+  env_.core.Post([alive = std::weak_ptr<bool>(alive_), task = std::move(task)]() mutable {
+    if (!alive.expired()) task();
+  });
+}
+
+bool Shard::is_leader() const {
+  return formed() && !apply_failed_ && raft_.role == consensus::Role::kLeader &&
+         state().applied_term() == raft_.term;
+}
+
+NodeName Shard::leader_name() const { return peers_.NameOf(raft_.leader).value_or(""); }
+
+Duration Shard::since_leader() const {
+  return raft_.role == consensus::Role::kLeader ? Duration::zero() : link_.SinceLeader();
+}
+Duration Shard::lag() const {
+  return raft_.role == consensus::Role::kLeader ? Duration::zero() : link_.Lag();
+}
+std::uint64_t Shard::lag_entries() const { return link_.LagEntries(state().applied_index()); }
+Duration Shard::Staleness() const {
+  return is_leader() && replica_->HasLease() ? Duration::zero() : link_.Staleness();
+}
+
+Status Shard::NotLeader() const {
+  Hint hint;
+  hint.term = raft_.term;
+  if (!handing_over_ && raft_.role != consensus::Role::kLeader) hint.leader = leader_name();
+  return Unavailable(Reason::kNonMaster,
+                     hint.leader.empty()
+                         ? "this replica is not the leader, and no leader is known"
+                         : "this replica is not the leader; the leader is " + hint.leader,
+                     std::move(hint));
+}
+
+Status Shard::MajorityIsLost() const {
+  if (raft_.leader) {
+    const NodeName leader = leader_name();
+    return FailedPrecondition(Reason::kNone, "this shard has a leader (" +
+                                                 (leader.empty() ? "name unknown" : leader) +
+                                                 "): there is nothing to recover");
+  }
+  return liveness().CheckMajorityLost(state().members(), identity_.member, Now());
+}
+
+Status Shard::CheckMembersSupport(std::uint32_t format) const {
+  return link_.CheckSupport(state().members(), format);
+}
+
+bool Shard::IsMember(MemberId member) const {
+  const auto& members = state().members();
+  return std::any_of(members.begin(), members.end(),
+                     [&](const v1::MemberInfo& m) { return m.member() == member.value(); });
+}
+
+// Consensus knows members by their disks; people and routers by their names.
+void Shard::WithLeader(Status* status) const {
+  if (status->reason() == Reason::kNonMaster) *status = NotLeader();
+}
+
+Status Shard::AdmitsWrites() const {
+  if (handing_over_) return NotLeader();
+  if (state().retired()) return FailedPrecondition(Reason::kShardRetired, "this shard is retired");
+  return OkStatus();
+}
+
+Status Shard::WritesAllowed() const {
+  ETALON_RETURN_IF_ERROR(AdmitsWrites());
+  ETALON_RETURN_IF_ERROR(DiskTakesWrites());
+  return disk_.CheckMajority();
+}
+
+Status Shard::DeletesAllowed() const {
+  ETALON_RETURN_IF_ERROR(AdmitsWrites());
+  ETALON_RETURN_IF_ERROR(disk_.CheckDeletes());
+  return engine_->store->Health();
+}
+
+double Shard::WritePressure() const {
+  return std::max(engine_->store->Pressure(), replica_->log_pressure());
+}
+
+Status Shard::DiskTakesWrites() const {
+  ETALON_RETURN_IF_ERROR(disk_.CheckLocal());
+  ETALON_RETURN_IF_ERROR(log_.Health());
+  return engine_->store->Health();
+}
+
+void Shard::ReadBarrier(Deadline deadline, UniqueFunction<void(Status)> done) {
+  if (apply_failed_)
+    return done(Unavailable(Reason::kStorageIsDisabled,
+                            "the store of this replica is rejecting operations"));
+  replica_->ReadBarrier(deadline, [this, done = std::move(done)](Status status) mutable {
+    WithLeader(&status);
+    done(std::move(status));
+  });
+}
+
+// ---- proposing ----------------------------------------------------------------------------------
+
+std::optional<UnixTime> Shard::NextCollectionTime() const {
+  if (!is_leader() || state().version() < kCollectionTimeFormat) return std::nullopt;
+  const UnixTime agreed = clock_.AgreedTime(state().members());
+  if (agreed == UnixTime()) return std::nullopt;
+  return std::max(agreed, bucket::CollectionTimeAt(state().collection_time(), state().log_time(),
+                                                   NextLogTime()));
+}
+
+Result<consensus::Proposed> Shard::ProposeEntry(v1::LogEntry entry,
+                                                std::span<const CallTicket> calls) {
+  entry.set_version(state().version());
+  entry.set_log_time_millis(NextLogTime().value());
+  entry.set_collection_time_micros(UnixMicros(NextCollectionTime().value_or(UnixTime())));
+  std::size_t size = entry.ByteSizeLong();
+  for (const CallTicket& call : calls) size += kElementOverhead + call.logged().size();
+  std::string bytes;
+  bytes.reserve(size);
+  entry.AppendToString(&bytes);
+  for (const CallTicket& call : calls)
+    AddElement(&bytes, v1::LogEntry::kCallsFieldNumber, call.logged());
+  auto proposed = replica_->Propose(bytes);
+  if (proposed.ok()) return proposed;
+  Status status = proposed.status();
+  WithLeader(&status);
+  return status;
+}
+
+Status Shard::ProposeCalls(std::vector<CallTicket>& tickets) {
+  ETALON_ASSIGN_OR_RETURN(const consensus::Proposed proposed, ProposeEntry({}, tickets));
+  proposals_.Add(proposed.index, {proposed.term, std::move(tickets), nullptr});
+  return OkStatus();
+}
+
+void Shard::ProposeControl(v1::Control control, ControlDone done) {
+  if (!is_leader()) return done(NotLeader());
+  v1::LogEntry entry;
+  *entry.mutable_control() = std::move(control);
+  auto proposed = ProposeEntry(std::move(entry));
+  if (!proposed.ok()) return done(proposed.status());
+  proposals_.Add(proposed->index, {proposed->term, {}, std::move(done)});
+}
+
+Result<Resharding::Position> Shard::Append(v1::Control control, ControlDone done) {
+  v1::LogEntry entry;
+  *entry.mutable_control() = std::move(control);
+  ETALON_ASSIGN_OR_RETURN(const consensus::Proposed proposed, ProposeEntry(std::move(entry)));
+  proposals_.Add(proposed.index, {proposed.term, {}, std::move(done)});
+  return Resharding::Position{proposed.index, proposed.term};
+}
+
+void Shard::ChangeMembers(MemberChange change, MemberId member, const std::string& name,
+                          ControlDone done) {
+  auto proposed = change == MemberChange::kAddLearner ? replica_->AddLearner(member, name)
+                  : change == MemberChange::kPromote  ? replica_->AddVoter(member, name)
+                                                      : replica_->Remove(member, name);
+  if (!proposed.ok()) {
+    Status status = proposed.status();
+    WithLeader(&status);
+    // What is so already is what was asked for.
+    if (status.code() == Code::kAlreadyExists) status = OkStatus();
+    if (status.code() == Code::kNotFound && change == MemberChange::kRemove) status = OkStatus();
+    return done(std::move(status));
+  }
+  proposals_.Add(proposed->index, {proposed->term, {}, std::move(done)});
+}
+
+void Shard::HandOver(std::optional<MemberId> to, Deadline deadline, ControlDone done) {
+  if (handing_over_)
+    return done(Unavailable(Reason::kNone, "another leadership transfer is in progress"));
+  if (to && !disk_.MayLead(*to)) {
+    return done(FailedPrecondition(
+        Reason::kDiskFull, "replica " + peers_.NameOf(*to).value_or(ToHex(to->value())) +
+                               " cannot accept writes because its disk is full or overloaded. Free "
+                               "space on it, or transfer leadership to another replica"));
+  }
+  if (!to) to = replica_->BestSuccessor([this](MemberId m) { return disk_.MayLead(m); });
+  if (!to) to = replica_->BestSuccessor();  // reads go on with any of them
+  if (!to) {
+    return done(FailedPrecondition(Reason::kNoQuorum,
+                                   "there is no other voter that could lead this shard now"));
+  }
+  handing_over_ = true;
+  replica_->TransferLeadership(*to, deadline,
+                               [this, done = std::move(done)](Status status) mutable {
+                                 handing_over_ = false;
+                                 WithLeader(&status);
+                                 done(std::move(status));
+                               });
+}
+
+// ---- consensus::Replica::Owner ------------------------------------------------------------------
+
+Status Shard::Apply(std::span<const consensus::Entry> entries,
+                    const consensus::MembersChange* change) {
+  ETALON_CHECK(formed(), "entries for a replica without state: its log must begin with a snapshot");
+  auto outcomes = engine_->state->Apply(
+      entries, [&](const consensus::Entry&) { return NamedMembers(*change, state().members()); });
+  if (!outcomes.ok()) {
+    const Status& why = outcomes.status();
+    if (why.code() == Code::kResourceExhausted) {
+      if (!std::exchange(apply_failed_, true))
+        env_.log.Error("apply_waits", {{"why", why.ToString()}});
+      CheckDisk();
+      return why;
+    }
+    host_.Fatal(why.Annotate("applying the log"));
+    return why;
+  }
+  apply_failed_ = false;
+  for (const consensus::Entry& entry : entries) checkpointer_.OnApplied(entry.data.size());
+  if (change != nullptr) peers_.SetMembers(state().members());
+  for (bucket::EntryOutcome& outcome : *outcomes) Complete(std::move(outcome));
+  link_.OnApplied(state().applied_index());
+  if (raft_.role == consensus::Role::kLeader) resharding().OnApplied();
+  FlushFeed();
+  checkpointer_.BeginIfDue(state().applied_index());
+  return OkStatus();
+}
+
+void Shard::Complete(bucket::EntryOutcome outcome) {
+  auto pending = proposals_.Take(outcome.index);
+  if (!pending) return;
+  if (pending->term != outcome.term) return Lose(std::move(*pending), NotLeader());
+  for (std::size_t i = 0; i < pending->calls.size(); ++i) {
+    calls_->OnOutcome(std::move(pending->calls[i]), std::move(outcome.calls[i]));
+  }
+  if (pending->control) pending->control(outcome.control.value_or(OkStatus()));
+}
+
+void Shard::Lose(Proposals::Pending pending, const Status& status) {
+  for (CallTicket& ticket : pending.calls) calls_->OnLost(std::move(ticket), status);
+  if (pending.control) pending.control(status);
+}
+
+consensus::AppliedState Shard::Applied() {
+  if (!formed()) return {};
+  return {state().applied_index(), state().applied_term(), MembersOf(state().members())};
+}
+
+bool Shard::ReadyToApply(std::span<const consensus::Entry> entries, UniqueFunction<void()> resume) {
+  return calls_->ReadyToApply(entries, std::move(resume));
+}
+
+void Shard::OnRole(const consensus::RaftStatus& status) {
+  const bool led = raft_.role == consensus::Role::kLeader;
+  const bool leads = status.role == consensus::Role::kLeader;
+  const bool new_reign = leads && (!led || status.term != raft_.term);
+  const bool lost = led && (!leads || status.term != raft_.term);
+  if (status.leader != raft_.leader || status.term != raft_.term) {
+    link_.OnLeaderContact();
+    env_.log.Info("role", {{"leads", leads ? 1 : 0},
+                           {"term", status.term.value()},
+                           {"leader", ToHex(status.leader.value())}});
+  }
+  raft_ = status;
+  if (lost) {
+    calls_->OnLeadershipLost();
+    for (auto& [index, pending] : proposals_.TakeAll()) Lose(std::move(pending), OutcomeUnknown());
+    for (auto& out : feed_.Close(NotLeader(), identity_.shard))
+      SendFeed(out.to, std::move(out.message));
+  }
+  if (new_reign && formed()) {
+    clock_.OnBecameLeader(state().log_time());
+    link_.liveness().OnBecameLeader(Now());
+  }
+  if ((new_reign || lost) && formed()) resharding().OnRole({leads, status.term});
+}
+
+void Shard::Send(const NodeName& to, Lane lane, v1::NodeMessage message) {
+  host_.Send(to, lane, std::move(message));
+}
+
+SendResult Shard::SendToMember(MemberId to, Lane lane, std::string bytes) {
+  MemberLink::Local local;
+  if (formed()) {
+    local.applied = state().applied_index();
+    local.disk = DiskTakesWrites();
+  }
+  if (is_leader() && replica_->HasLease()) local.commit = replica_->status().commit;
+  return link_.Send(to, lane, std::move(bytes), local);
+}
+
+void Shard::OnRaft(const NodeName& from, const v1::RaftMessage& message) {
+  if (message.to() != identity_.member.value()) return;
+  const MemberId sender(message.from());
+  if (peers_.IsImpostor(from, sender)) return stats_.Count("stranger_messages");
+  // A leader knows all members. One that was removed, or given up by Recover, must not make it
+  // follow, nor learn its term, with which it would win over this leader everywhere.
+  if (raft_.role == consensus::Role::kLeader && formed() && !IsMember(sender)) {
+    return stats_.Count("stranger_messages");
+  }
+  link_.OnMessage(from, message, formed() ? std::optional(state().applied_index()) : std::nullopt);
+  replica_->NoteApplied(sender, message.has_applied_index()
+                                    ? std::optional(LogIndex(message.applied_index()))
+                                    : std::nullopt);
+  replica_->Step(sender, message.payload());
+  const bool from_leader = sender == replica_->status().leader;
+  if (from_leader) link_.OnLeaderContact();
+  snapshots_.OnMemberApplied(sender, LogIndex(message.applied_index()));
+  snapshots_.OnPayload(sender, from_leader, message.payload());
+}
+
+std::unique_ptr<consensus::SnapshotSource> Shard::StartSnapshot(MemberId to,
+                                                                consensus::Snapshot* meta) {
+  const PeerLiveness::Report* report = liveness().Find(to);
+  return snapshots_.StartSnapshot(to, report == nullptr ? kFirstFormat : report->max_format, meta);
+}
+
+void Shard::OnRestored(const consensus::Snapshot& meta,
+                       std::unique_ptr<consensus::SnapshotSink> sink) {
+  store::Store* fresh = stores_.Fresh();
+  ETALON_CHECK(fresh != nullptr, "a finished snapshot has its generation");
+  std::unique_ptr<bucket::StateMachine> loaded = snapshots_.OnRestored();
+  sink.reset();
+  if (formed()) resharding().OnRole({false, raft_.term});
+  if (Status s = StartEngine(*fresh, std::move(loaded)); !s.ok())
+    return host_.Fatal(s.Annotate("loading a received snapshot"));
+  ETALON_CHECK(state().applied_index() == meta.index,
+               "a snapshot holds the state it was named for");
+  stores_.Activate(meta.name, [this, alive = std::weak_ptr<bool>(alive_)](Status status) {
+    if (!alive.expired() && !status.ok())
+      host_.Fatal(status.Annotate("activating a received snapshot"));
+  });
+}
+
+// ---- bucket::Observer ---------------------------------------------------------------------------
+
+void Shard::OnRow(std::uint32_t bucket, const std::optional<bucket::Row>& row) {
+  feed_.OnRow(bucket);
+  calls_->OnRow(bucket, row);
+}
+void Shard::OnRebase(std::uint8_t) {
+  feed_.OnRebase();
+  calls_->OnRebase();
+}
+void Shard::OnOpened(const bucket::Outgoing& transfer) {
+  if (raft_.role == consensus::Role::kLeader) resharding().OnOpened(transfer);
+}
+void Shard::OnDataKey(std::uint32_t bucket, std::string_view store_key) {
+  if (raft_.role == consensus::Role::kLeader) resharding().OnDataKey(bucket, store_key);
+}
+void Shard::OnTopology() { peers_.SetTopology(state().topology(), &env_.net); }
+
+// ---- calls, feed, ticks -------------------------------------------------------------------------
+
+void Shard::Reply(const CallTicket& ticket, const Status& outcome, std::string result) {
+  // What this disk has lost others have: it is no answer. The process is about to end.
+  const Status status =
+      outcome.code() == Code::kDataLoss
+          ? Unavailable(Reason::kStorageIsDisabled,
+                        "replica " + identity_.replica + " can no longer read its disk")
+          : outcome;
+  if (ticket.sink) {
+    if (auto& sink = *ticket.sink) std::exchange(sink, nullptr)(status, std::move(result));
+    return;
+  }
+  host_.SendReply(ticket.from, EncodeReply(ticket.id, status, result));
+}
+
+void Shard::OnSubscribe(const NodeName& from, const v1::FeedSubscribe& request) {
+  if (request.cancel()) return feed_.Unsubscribe(from);
+  const auto refuse = [this, from, request](const Status& why) {
+    v1::FeedMessage refusal;
+    refusal.set_subscription(request.subscription());
+    refusal.set_shard(identity_.shard.value());
+    *refusal.mutable_status() = ToProto(why);
+    SendFeed(from, std::move(refusal));
+  };
+  if (!is_leader()) return refuse(NotLeader());
+  ReadBarrier(Deadline::After(Now(), std::chrono::seconds(1)),
+              [this, from, request, refuse](Status status) {
+                if (status.ok() && !is_leader()) status = NotLeader();
+                if (!status.ok()) return refuse(status);
+                FlushFeed();  // older subscribers first: the new one's list already has what they
+                              // are about to be told
+                const auto view = FeedPublisher::ViewOf(state(), raft_.term);
+                SendFeed(from, feed_.Subscribe(from, request, view, Now()));
+              });
+}
+
+void Shard::SendFeed(const NodeName& to, v1::FeedMessage feed) {
+  v1::NodeMessage message;
+  message.set_collection(identity_.collection.value());
+  *message.mutable_feed() = std::move(feed);
+  if (env_.net.Send(to, Lane::kControl, message.SerializeAsString()) != SendResult::kQueued)
+    feed_.Dropped(to);
+}
+
+void Shard::FlushFeed() {
+  if (!is_leader() || !replica_->HasLease()) return;
+  for (auto& out : feed_.Flush(FeedPublisher::ViewOf(state(), raft_.term), Now()))
+    SendFeed(out.to, std::move(out.message));
+}
+
+void Shard::Tick() {
+  tick_ = env_.core.PostAt(Now() + options_.tick, [this] { Tick(); });
+  if (disk_.MeasurementDue(Now())) CheckDisk();
+  snapshots_.OnTick(Staleness() < PeerLiveness::kAliveFor, !disk_.CheckLocal().ok());
+  if (!formed()) return;
+  if (Status health = engine_->store->Health(); health.code() == Code::kDataLoss)
+    return host_.Fatal(health);
+  calls_->OnTick();
+  FlushFeed();
+  ObserveMembers();
+  ApplyDiskPolicy();
+  checkpointer_.BeginIfDue(state().applied_index());
+}
+
+void Shard::ObserveMembers() {
+  if (!is_leader()) return;
+  for (const auto& [member, report] : liveness().reports()) {
+    const auto progress = replica_->GetProgress(member);
+    if (!progress) continue;
+    const LogIndex applied = replica_->AppliedBy(member).value_or(progress->matched);
+    link_.liveness().OnProgress(member, applied, replica_->status().commit);
+  }
+}
+
+void Shard::CheckDisk() {
+  const auto all = store::DataRange();
+  const std::uint64_t store_bytes = formed() ? store().ApproximateBytes(all.begin, all.end) : 0;
+  disk_.OnMeasured(env_.disk.FreeBytes(), Now(), {log_.SizeBytes(), store_bytes});
+  checkpointer_.SetAppliedBytesLimit(disk_.CheckpointBytes());
+  if (formed() && !disk_.CheckLocal().ok()) engine_->store->CompactDeletions();
+}
+
+// A leader whose disk is full transfers leadership to a replica that can take writes.
+void Shard::ApplyDiskPolicy() {
+  if (!is_leader()) return disk_.ResetMajority();
+  const Status local = DiskTakesWrites();
+  const bool full = local.reason() == Reason::kDiskFull;
+  disk_.UpdateMajority(replica_->members().voters, identity_.member, full, Now());
+  if (!full || handing_over_ || !disk_.MayStepDown(Now())) return;
+  const auto to = replica_->BestSuccessor([this](MemberId m) { return disk_.MayLead(m); });
+  if (!to) return;
+  disk_.OnStepDownStarted(Now());
+  env_.log.Warning("leader_gives_way", {{"to", peers_.NameOf(*to).value_or(ToHex(to->value()))},
+                                        {"why", local.message()}});
+  HandOver(*to, Deadline::After(Now(), std::chrono::seconds(1)), [this](const Status& status) {
+    if (!status.ok()) disk_.OnStepDownFailed(Now());
+  });
+}
+
+void Shard::Checkpoint(ControlDone done) {
+  if (!formed())
+    return done(FailedPrecondition(Reason::kUnformed, "there is nothing to checkpoint"));
+  checkpointer_.Begin(state().applied_index(), std::move(done));
+}
+
+// ---- observation --------------------------------------------------------------------------------
+
+bool Shard::Quiet() const { return calls_->idle() && proposals_.size() == 0 && !handing_over_; }
+
+AlertFacts Shard::Facts() const {
+  AlertFacts f;
+  f.formed = formed();
+  if (!f.formed) return f;
+  f.leader = raft_.role == consensus::Role::kLeader;
+  f.leader_known = static_cast<bool>(raft_.leader);
+  f.since_leader = since_leader();
+  f.lag = lag();
+  if (f.leader) {
+    for (const auto& member : state().members()) {
+      if (member.member() == identity_.member.value()) continue;
+      f.others.push_back(
+          {member.name(), member.learner(), liveness().IsAlive(MemberId(member.member()), Now())});
+    }
+  }
+  f.sending = !state().outgoing().empty();
+  f.receiving = !state().incoming().empty();
+  f.quarantined = state().counts().quarantined();
+  resharding().AddAlerts(&f);
+  f.disk_full = disk_.AlertText();
+  f.write_limits = calls_->RejectingLimits();
+  if (const std::optional<UnixTime> time = NextCollectionTime()) {
+    f.clock_skew = clock_.DescribeSkew(state().members(), *time);
+  }
+  f.snapshot_blocked = snapshots_.Blocked();
+  for (const Status& s : {log_.Health(), engine_->store->Health()}) {
+    if (s.reason() == Reason::kOverloaded) {
+      f.store_behind = true;
+      continue;
+    }
+    if (s.ok() || s.message() == f.store_failure) continue;
+    f.store_failure += (f.store_failure.empty() ? "" : "; ") + s.message();
+  }
+  if (topology_conflict_ && topology_conflict_.value() >= state().topology().version())
+    f.config_conflict = "two topologies of version " + std::to_string(topology_conflict_.value()) +
+                        " were received. Check whether a second operator is running";
+  if (settings_conflict_ && settings_conflict_.value() >= state().settings().version())
+    f.config_conflict = "two settings of version " + std::to_string(settings_conflict_.value()) +
+                        " were received. Check whether a second operator is running";
+  f.collection_incomplete = !state().topology().complete();
+  return f;
+}
+
+}  // namespace etalon::storage

@@ -1,0 +1,253 @@
+// One replica of one shard: the state machine under consensus, the machines that move buckets,
+// calls, feed and scans, wired together. Resharding, DiskPolicy, Checkpointer and MemberLink make
+// the decisions in their areas; this class gives them events and acts on their answers.
+//
+// A replica on a blank disk that is to join has no state machine until its first snapshot has
+// arrived: formed() is false until then, and it serves nothing.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "engine/bucket/state_machine.h"
+#include "engine/consensus/replica.h"
+#include "engine/log/log.h"
+#include "engine/store/store_set.h"
+#include "env/env.h"
+#include "etalon/v1/peer.pb.h"
+#include "storage/node/alerts.h"
+#include "storage/node/base/options.h"
+#include "storage/node/base/proposals.h"
+#include "storage/node/base/stats.h"
+#include "storage/node/calls/calls.h"
+#include "storage/node/checkpointer.h"
+#include "storage/node/disk_policy.h"
+#include "storage/node/feed_publisher.h"
+#include "storage/node/membership/identity.h"
+#include "storage/node/membership/member_link.h"
+#include "storage/node/membership/peers.h"
+#include "storage/node/resharding.h"
+#include "storage/node/shard_clock.h"
+#include "storage/node/snapshots/shard_snapshots.h"
+
+namespace etalon::storage {
+
+class Shard final : private consensus::Replica::Owner,
+                    private bucket::Observer,
+                    private CallHost,
+                    private SnapshotHost,
+                    private Resharding::Replica {
+ public:
+  // What the node does for its shard.
+  class Host {
+   public:
+    virtual ~Host() = default;
+    virtual void Send(const NodeName& to, Lane lane, v1::NodeMessage message) = 0;
+    // Queues an answer to a call; answers of one turn to one peer leave in one frame.
+    virtual void SendReply(const NodeName& to, std::string reply) = 0;  // a serialized CallReply
+    virtual bool MayReply(const NodeName& to) const = 0;                // as in CallHost
+    // This replica cannot go on: the process must end.
+    virtual void Fatal(const Status& status) = 0;
+    // As in bucket::Observer.
+    virtual void OnChecksumMarker(std::uint64_t /*id*/) {}
+  };
+
+  // `stores` has its current generation open, if it has one, and `log` is as recovered; they must
+  // fit to each other.
+  static Result<std::unique_ptr<Shard>> Open(Env& env, const NodeOptions& options,
+                                             const Identity& identity, store::StoreSet& stores,
+                                             log::SegmentedLog& log, Stats& stats, Host& host);
+  ~Shard() override;
+
+  bool formed() const { return engine_ != nullptr; }
+  // Only while formed().
+  const bucket::StateMachine& state() const { return *engine_->state; }
+  const store::Store& store() const { return *engine_->store; }
+  Resharding& resharding() { return *engine_->resharding; }
+  const Resharding& resharding() const { return *engine_->resharding; }
+  consensus::Replica& replica() { return *replica_; }
+  const consensus::Replica& replica() const { return *replica_; }
+  // For tests that look at what is proposed.
+  log::SegmentedLog& log() const { return log_; }
+  const NodeOptions& options() const { return options_; }
+  Calls& calls() { return *calls_; }
+  ShardClock& clock() { return clock_; }
+  // The collection time that an entry proposed now would set. Only a leader that knows enough wall
+  // clocks has one, from format 6 on.
+  std::optional<UnixTime> NextCollectionTime() const;
+  Peers& peers() { return peers_; }
+  const PeerLiveness& liveness() const { return link_.liveness(); }
+  bool is_leader() const;        // leads and has applied an entry of its term
+  NodeName leader_name() const;  // empty: unknown
+  LogIndex checkpoint_index() const { return checkpointer_.index(); }
+  Duration lag() const;                 // followers: since level with the leader
+  std::uint64_t lag_entries() const;    // committed, as far as was heard, and not applied
+  Duration since_leader() const;        // followers: since they heard from it
+  Duration Staleness() const override;  // how old its state may be; max: unknown
+  Status NotLeader() const override;    // NON_MASTER with what is known of the leader
+  Status WritesAllowed() const override;
+  double WritePressure() const override;
+  // False while a failed store write leaves the state ahead of the store.
+  bool store_is_current() const { return !apply_failed_; }
+
+  // ---- messages ----
+  void OnRaft(const NodeName& from, const v1::RaftMessage& message);
+  void OnSubscribe(const NodeName& from, const v1::FeedSubscribe& request);
+
+  // Ok: no majority of the voters was heard of for a while, and none leads. Only then may a replica
+  // go on alone.
+  Status MajorityIsLost() const;
+
+  // On a leader: ok if every member has recently reported that it supports this data format.
+  Status CheckMembersSupport(std::uint32_t format) const;
+
+  // ---- changes; each `done` is called once ----
+  // OUTCOME_UNKNOWN when leadership is lost meanwhile. All commands are idempotent.
+  void ProposeControl(v1::Control control, ControlDone done);
+  enum class MemberChange { kAddLearner, kPromote, kRemove };
+  void ChangeMembers(MemberChange change, MemberId member, const std::string& name,
+                     ControlDone done);
+  // Stops admitting writes, hands leadership to `to` (or to the best voter), admits again.
+  void HandOver(std::optional<MemberId> to, Deadline deadline, ControlDone done);
+  void Checkpoint(ControlDone done);
+  bool HasLease() const override { return replica_->HasLease(); }
+  void ReadBarrier(Deadline deadline, UniqueFunction<void(Status)> done) override;
+
+  // Another content of this version was seen: an alert until a newer one is applied.
+  void NoteConflict(TopologyVersion version) { topology_conflict_ = version; }
+  void NoteConflict(SettingsVersion version) { settings_conflict_ = version; }
+
+  // ---- observation ----
+  AlertFacts Facts() const;
+  bool Quiet() const;  // nothing admitted is unanswered
+
+ private:
+  // Everything that belongs to one state machine; a snapshot from another replica brings a new one.
+  struct Engine {
+    store::Store* store = nullptr;
+    std::unique_ptr<bucket::StateMachine> state;
+    std::unique_ptr<Resharding> resharding;
+  };
+
+  Shard(Env& env, const NodeOptions& options, const Identity& identity, store::StoreSet& stores,
+        log::SegmentedLog& log, Stats& stats, Host& host);
+  Status StartEngine(store::Store& store, std::unique_ptr<bucket::StateMachine> loaded);
+
+  // consensus::Replica::Owner
+  Status Apply(std::span<const consensus::Entry> entries,
+               const consensus::MembersChange* change) override;
+  bool ReadyToApply(std::span<const consensus::Entry> entries,
+                    UniqueFunction<void()> resume) override;
+  consensus::AppliedState Applied() override;
+  LogIndex CheckpointIndex() override { return checkpointer_.index(); }
+  consensus::LogBudget BudgetForLog() override { return disk_.LogBudget(); }
+  void OnRole(const consensus::RaftStatus& status) override;
+  SendResult SendToMember(MemberId to, Lane lane, std::string bytes) override;
+  std::unique_ptr<consensus::SnapshotSource> StartSnapshot(MemberId to,
+                                                           consensus::Snapshot* meta) override;
+  std::unique_ptr<consensus::SnapshotSink> StartRestore(const consensus::Snapshot& meta) override {
+    return snapshots_.StartRestore(meta);
+  }
+  void OnRestored(const consensus::Snapshot& meta,
+                  std::unique_ptr<consensus::SnapshotSink> sink) override;
+  void OnLogFailed(const Status& status) override { host_.Fatal(status); }
+
+  // SnapshotHost, besides the methods that it shares with consensus::Replica::Owner
+  store::Store* UsableStore() override {
+    return formed() && !apply_failed_ ? engine_->store : nullptr;
+  }
+  bucket::Observer& StateObserver() override { return *this; }
+  void KeepLogFor(MemberId member, LogIndex index) override { replica_->KeepLogFor(member, index); }
+  void Fatal(const Status& status) override { host_.Fatal(status); }
+
+  // bucket::Observer
+  void OnRow(std::uint32_t bucket, const std::optional<bucket::Row>& row) override;
+  void OnRebase(std::uint8_t level) override;
+  void OnOpened(const bucket::Outgoing& transfer) override;
+  void OnDataKey(std::uint32_t bucket, std::string_view store_key) override;
+  void OnTopology() override;
+  void OnChecksumMarker(std::uint64_t id) override { host_.OnChecksumMarker(id); }
+
+  // CallHost
+  SteadyTime Now() const override { return env_.clock.Now(); }
+  const Clock& TimeSource() const override { return env_.clock; }
+  Logger& Log() override { return env_.log; }
+  LogTime NextLogTime() const override { return clock_.NextLogTime(); }
+  const bucket::StateMachine& State() const override { return *engine_->state; }
+  const store::Store& Store() const override { return *engine_->store; }
+  ReadPool& Readers() override { return env_.disk.readers(); }
+  bool IsLeader() const override { return is_leader(); }
+  bool Replaying() const override { return state().applied_index() < recovered_commit_; }
+  Status DeletesAllowed() const override;
+  Status ProposeCalls(std::vector<CallTicket>& tickets) override;
+  void Reply(const CallTicket& ticket, const Status& status, std::string result) override;
+  bool MayReply(const NodeName& to) const override { return host_.MayReply(to); }
+  void OnRefsReleased() override {
+    Post([this] { resharding().OnRefsReleased(); });
+  }
+  void Later(UniqueFunction<void()> task) override { Post(std::move(task)); }
+  void LaterAt(SteadyTime when, UniqueFunction<void()> task) override {
+    env_.core.PostAt(when, [alive = std::weak_ptr<bool>(alive_), task = std::move(task)]() mutable {
+      if (!alive.expired()) task();
+    });
+  }
+
+  // Resharding::Replica, besides the methods that it shares with CallHost
+  std::uint64_t SpareBytes() const override { return disk_.SpareBytes(); }
+  Result<Resharding::Position> Append(v1::Control control, ControlDone done) override;
+  void Send(const NodeName& to, Lane lane, v1::NodeMessage message) override;
+  void StartHold(std::uint32_t bucket) override { calls_->StartHold(bucket); }
+  void EndHold(std::uint32_t bucket) override { calls_->EndHold(bucket); }
+
+  void Post(UniqueFunction<void()> task);
+  void Tick();
+  void FlushFeed();
+  void SendFeed(const NodeName& to, v1::FeedMessage feed);
+  void ObserveMembers();
+  void CheckDisk();
+  Status AdmitsWrites() const;
+  Status DiskTakesWrites() const;
+  void ApplyDiskPolicy();
+  Result<consensus::Proposed> ProposeEntry(v1::LogEntry entry,
+                                           std::span<const CallTicket> calls = {});
+  void Complete(bucket::EntryOutcome outcome);
+  void Lose(Proposals::Pending pending, const Status& status);
+  void WithLeader(Status* status) const;
+  bool IsMember(MemberId member) const;
+
+  Env& env_;
+  const NodeOptions options_;
+  const Identity identity_;
+  store::StoreSet& stores_;
+  log::SegmentedLog& log_;
+  Stats& stats_;
+  Host& host_;
+  Random random_;
+  const LogIndex recovered_commit_;
+
+  std::unique_ptr<Engine> engine_;
+  std::unique_ptr<consensus::Replica> replica_;
+  std::unique_ptr<Calls> calls_;
+  FeedPublisher feed_;
+  Peers peers_;
+  Proposals proposals_;
+  consensus::RaftStatus raft_;
+  bool handing_over_ = false;
+  bool apply_failed_ = false;
+
+  TopologyVersion topology_conflict_;  // 0: none was seen
+  SettingsVersion settings_conflict_;
+
+  MemberLink link_;
+  ShardClock clock_;
+  DiskPolicy disk_;
+  Checkpointer checkpointer_;
+  ShardSnapshots snapshots_;
+
+  Executor::TimerId tick_ = 0;
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  // tasks hold it weakly
+};
+
+}  // namespace etalon::storage

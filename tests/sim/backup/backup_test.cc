@@ -1,0 +1,228 @@
+// Backups and restores against real storage nodes, one situation at a time.
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "backup/call_counter.h"
+#include "backup/create.h"
+#include "backup/restore.h"
+#include "backup/testing/backups.h"
+#include "backup/testing/memory_object_store.h"
+#include "sim/backup/program.h"
+#include "storage/node/reads/bucket_reads.h"
+
+namespace etalon::sim {
+namespace {
+
+using std::chrono::seconds;
+using storage::BucketReads;
+using ::testing::HasSubstr;
+
+struct BackupWorld {
+  explicit BackupWorld(const ClusterOptions& options = {}) : cluster(world, options) {
+    EXPECT_TRUE(cluster.Start(seconds(30)) && cluster.FormShards(seconds(30)));
+    EXPECT_TRUE(options.restore || cluster.Complete(seconds(30)));
+  }
+
+  void Put(std::uint32_t bucket, const std::string& key, const std::string& value) {
+    v1::PutArgs put;
+    put.set_space("rows");
+    put.set_key(key);
+    put.set_value(value);
+    v1::ClientRequest request;
+    request.mutable_call()->mutable_target()->set_bucket(bucket);
+    request.mutable_call()->set_function("put");
+    request.mutable_call()->set_args(put.SerializeAsString());
+    const auto response = cluster.AskRouter(cluster.AnyRouter(), request, seconds(5));
+    ASSERT_TRUE(response && response->call().status().code() == 0);
+  }
+  Result<backup::Manifest> Create(const backup::CreateOptions& options = {}) {
+    return backup::CreateBackup(program, store, program, options);
+  }
+  // Reads one record of bucket 0 from its leader.
+  Result<v1::ReadBucketResponse> ReadPage(std::uint64_t read, std::uint64_t page,
+                                          std::uint32_t level = 0) {
+    v1::ReplicaInfo leader;
+    leader.set_address(cluster.LeaderOf(0).value());
+    v1::ReadBucketRequest request;
+    request.set_shard(Cluster::Uid(0).value());
+    request.mutable_bucket()->set_level(level);
+    request.set_read(read);
+    request.set_page(page);
+    request.set_page_bytes(1);
+    return program.ReadBucket(leader, request, seconds(1));
+  }
+
+  SimWorld world{29};
+  Cluster cluster;
+  BackupProgram program{cluster};
+  backup::MemoryObjectStore::Objects objects;
+  backup::MemoryObjectStore store{objects};
+};
+
+TEST(Backup, ReadsFromFollowersAndFallsBackToTheLeader) {
+  BackupWorld w;
+  w.world.RunFor(seconds(1));
+  std::set<NodeName> read;
+  bool followers_fail = false;
+  const auto leads = [&w](const NodeName& name) {
+    return w.cluster.LeaderOf(w.cluster.ShardOf(name)) == name;
+  };
+  w.program.SetHook([&](const NodeName& replica, const v1::AdminRequest& request) {
+    if (!request.has_read_bucket()) return OkStatus();
+    if (followers_fail && !leads(replica)) return DataLoss("a corrupt disk");
+    read.insert(replica);
+    return OkStatus();
+  });
+  for (const bool fail : {false, true}) {
+    followers_fail = fail;
+    read.clear();
+    ASSERT_TRUE(w.Create().ok());
+    EXPECT_EQ(read.size(), 3U);
+    for (const NodeName& name : read) EXPECT_EQ(leads(name), fail) << name;
+  }
+}
+
+TEST(Backup, ReturnsToAFollowerThatFailedAndDoesNotBlameIt) {
+  BackupWorld w;
+  w.world.RunFor(seconds(1));
+  const SteadyTime recovery = w.world.now() + seconds(20);
+  NodeName last;
+  w.program.SetHook([&](const NodeName& replica, const v1::AdminRequest& request) {
+    if (!request.has_read_bucket() || w.cluster.ShardOf(replica) != 0) return OkStatus();
+    last = replica;
+    if (w.cluster.LeaderOf(0) == replica) w.world.RunFor(seconds(20));
+    const bool fails = w.cluster.LeaderOf(0) != replica && w.world.now() < recovery;
+    return fails ? Status(Code::kUnimplemented, Reason::kNone, "an old version") : OkStatus();
+  });
+  ASSERT_TRUE(w.Create().ok());
+  EXPECT_NE(w.cluster.LeaderOf(0), last);
+}
+
+TEST(Backup, KeepsItsRateLimitAndItsDeadline) {
+  BackupWorld w;
+  for (std::uint32_t bucket = 0; bucket < 12; ++bucket)
+    w.Put(bucket, "k", std::string(1 << 18, 'v'));
+  const Status late = w.Create({.bytes_per_second = 1 << 20, .deadline = seconds(1)}).status();
+  EXPECT_THAT(late.message(), HasSubstr("deadline"));
+  EXPECT_THAT(w.objects, ::testing::IsEmpty());
+  const backup::Manifest manifest = w.Create({.bytes_per_second = 1 << 20}).value();
+  EXPECT_NEAR(static_cast<double>(manifest.finished_millis - manifest.started_millis), 3000, 300);
+}
+
+TEST(Backup, CountsTheCallsOfClientsAcrossFailures) {
+  BackupWorld w;
+  backup::ShardFinder finder(w.program);
+  ASSERT_TRUE(finder.AskSeeds().ok());
+  backup::CallCounter calls(finder, w.program);
+  EXPECT_EQ(calls.Take(), std::nullopt);
+  for (const std::uint32_t bucket : {0U, 4U, 8U}) w.Put(bucket, "k", "v");
+  EXPECT_EQ(calls.Take(), 3U);
+  EXPECT_EQ(calls.Take(), 0U);
+
+  w.cluster.Crash(w.cluster.LeaderOf(0).value());
+  w.world.RunFor(seconds(10));
+  EXPECT_EQ(calls.Take(), std::nullopt);
+  for (const NodeName& name : w.cluster.StoragesOf(1)) w.cluster.Crash(name);
+  EXPECT_EQ(calls.Take(), std::nullopt);
+  w.program.SetHook([&w](const NodeName& replica, const v1::AdminRequest&) {
+    EXPECT_NE(w.cluster.ShardOf(replica), 1) << "a shard without a leader is asked again at once";
+    return OkStatus();
+  });
+  EXPECT_EQ(calls.Take(), std::nullopt);
+  w.Put(0, "k", "v");
+  EXPECT_EQ(calls.Take(), 1U);
+}
+
+TEST(Backup, FailsAndNamesTheShardThatStaysDown) {
+  BackupWorld w;
+  w.Put(0, "k", "v");
+  for (const NodeName& name : w.cluster.StoragesOf(1)) w.cluster.Crash(name);
+  const Status status = w.Create({.patience = seconds(20)}).status();
+  EXPECT_EQ(status.code(), Code::kUnavailable);
+  EXPECT_THAT(status.message(), HasSubstr("bucket 4: shard-1 has no leader"));
+  EXPECT_THAT(w.objects, ::testing::IsEmpty());
+}
+
+TEST(Backup, WorksInTheFirstDataFormat) {
+  BackupWorld w({.format = kFirstFormat});
+  w.Put(3, "", "");
+  const backup::Manifest manifest = w.Create().value();
+  EXPECT_EQ(manifest.data_format, kFirstFormat);
+  EXPECT_EQ(backup::ReadRecords(w.store, manifest).value().size(), 1U);
+}
+
+TEST(BucketRead, ShowsOneSnapshotOfAWholeBucket) {
+  BackupWorld w;
+  w.Put(0, "a", "old");
+  w.Put(0, "b", "old");
+  EXPECT_EQ(w.ReadPage(1, 0, /*level=*/1).status().reason(), Reason::kBucketOutOfRange);
+  EXPECT_FALSE(w.ReadPage(1, 0).value().last());
+  w.Put(0, "b", "new");
+  EXPECT_EQ(w.ReadPage(1, 2).status().reason(), Reason::kScanRestarted);
+  const v1::ReadBucketResponse page = w.ReadPage(1, 1).value();
+  EXPECT_TRUE(page.last());
+  EXPECT_THAT(page.payload(), ::testing::EndsWith("old"));
+}
+
+TEST(BucketRead, AbandonedOnesAreBoundedAndGiveWay) {
+  BackupWorld w;
+  w.Put(0, "a", "v");
+  w.Put(0, "b", "v");
+  for (std::uint64_t id = 1; id <= BucketReads::kMaxReads; ++id)
+    ASSERT_TRUE(w.ReadPage(id, 0).ok());
+  EXPECT_EQ(w.ReadPage(99, 0).status().reason(), Reason::kOverloaded);
+  w.world.RunFor(BucketReads::kReplaceAfter + seconds(1));
+  EXPECT_TRUE(w.ReadPage(99, 0).ok());
+  EXPECT_EQ(w.ReadPage(1, 1).status().reason(), Reason::kScanRestarted);
+  EXPECT_TRUE(w.ReadPage(2, 1).ok());
+  w.world.RunFor(BucketReads::kLease);
+  EXPECT_EQ(w.ReadPage(3, 1).status().reason(), Reason::kScanRestarted);
+}
+
+TEST(BucketRead, OpenOnesDateFromAtMostTwoCheckpoints) {
+  BackupWorld w;
+  v1::AdminRequest checkpoint;
+  checkpoint.mutable_checkpoint();
+  w.Put(0, "a", "v");
+  for (std::uint64_t id = 1; id <= 3; ++id) {
+    w.Put(0, "b", std::to_string(id));
+    ASSERT_TRUE(w.cluster.AdminUntilOk(0, checkpoint, seconds(5)));
+    EXPECT_EQ(w.ReadPage(id, 0).status().reason(), id < 3 ? Reason::kNone : Reason::kOverloaded);
+  }
+  EXPECT_TRUE(w.ReadPage(1, 1).value().last());
+  EXPECT_TRUE(w.ReadPage(3, 0).ok());
+}
+
+TEST(RestoreBackup, ContinuesWithItsBackupAndNeverTouchesAnotherCollection) {
+  BackupWorld source;
+  source.Put(0, "k", "first");
+  const std::string first = source.Create().value().id;
+  const auto restore = [&source](BackupWorld& into, const std::string& id = "") {
+    return backup::RestoreBackup(into.program, source.store, into.program, {.selector = {id}});
+  };
+  EXPECT_THAT(restore(source).status().message(), HasSubstr("spec.restoreFrom"));
+
+  BackupWorld target({.restore = true});
+  EXPECT_THAT(target.Create({.patience = seconds(5)}).status().message(), HasSubstr("restored"));
+  target.program.SetHook([&target](const NodeName&, const v1::AdminRequest& request) {
+    target.program.SetInterrupted(request.has_restore());
+    return OkStatus();
+  });
+  EXPECT_EQ(restore(target).status().code(), Code::kCancelled);
+  target.program.SetHook(nullptr);
+  target.program.SetInterrupted(false);
+  source.Put(0, "k", "second");
+  const std::string second = source.Create().value().id;
+  EXPECT_THAT(restore(target, second).status().message(), HasSubstr(first));
+  EXPECT_EQ(restore(target).value().id, first);
+}
+
+}  // namespace
+}  // namespace etalon::sim

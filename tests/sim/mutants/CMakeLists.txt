@@ -1,0 +1,30 @@
+# The simulator with deliberate faults in the product, to prove that it sees them: docs/internals/mutations.md.
+#
+# Each source that has faults is compiled once more, from a copy that holds both variants. The copies come before the
+# libraries, so that the linker finds every symbol of these sources and leaves the members of the libraries out.
+set(table ${CMAKE_CURRENT_SOURCE_DIR}/mutants.toml)
+
+set(copies ${CMAKE_CURRENT_BINARY_DIR}/names.cc)
+add_custom_command(OUTPUT ${copies} COMMAND Python3::Interpreter ${ETALON_MUTANTS} names ${copies} DEPENDS ${ETALON_MUTANTS} ${table})
+foreach(file ${ETALON_MUTATED})
+  set(copy ${CMAKE_CURRENT_BINARY_DIR}/${file})
+  get_filename_component(folder ${copy} DIRECTORY)
+  file(MAKE_DIRECTORY ${folder})
+  add_custom_command(OUTPUT ${copy} COMMAND Python3::Interpreter ${ETALON_MUTANTS} copy ${file} ${copy}
+                     DEPENDS ${ETALON_MUTANTS} ${table} ${PROJECT_SOURCE_DIR}/${file})
+  list(APPEND copies ${copy})
+endforeach()
+
+add_library(sim_mutants OBJECT ${copies})
+target_link_libraries(sim_mutants PRIVATE etalon_sim_cluster)
+etalon_precompile(sim_mutants etalon_sim_cluster)
+set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/src/storage/node/admin.cc PROPERTIES
+                            COMPILE_DEFINITIONS ETALON_VERSION="${PROJECT_VERSION}")
+
+etalon_program(NAME etalon-sim-mutants SOURCES main.cc DEPS sim_cluster)
+target_link_libraries(etalon-sim-mutants PRIVATE sim_mutants)
+
+add_test(NAME sim.mutants COMMAND ${Python3_EXECUTABLE} ${ETALON_MUTANTS} run $<TARGET_FILE:etalon-sim-mutants>)
+set_tests_properties(sim.mutants PROPERTIES LABELS sim TIMEOUT 900 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
+add_test(NAME docs.mutations COMMAND ${Python3_EXECUTABLE} ${ETALON_MUTANTS} doc --check)
+set_tests_properties(docs.mutations PROPERTIES LABELS docs ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)

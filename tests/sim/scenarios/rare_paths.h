@@ -1,0 +1,12 @@
+// Options that force what seldom happens. Each point is chosen in some seeds, and is an act of the
+// world: it can be left out.
+#pragma once
+
+#include "env/sim/world.h"
+#include "storage/node/base/options.h"
+
+namespace etalon::sim {
+
+void TakeRarePaths(SimWorld& world, storage::NodeOptions* options);
+
+}  // namespace etalon::sim
