@@ -5,6 +5,8 @@
 
 #if defined(__x86_64__)
 #include <nmmintrin.h>
+#elif defined(__AARCH64EL__) && defined(__linux__)
+#include <sys/auxv.h>
 #endif
 
 namespace etalon {
@@ -41,6 +43,21 @@ __attribute__((target("sse4.2"))) std::uint32_t ExtendSse(std::uint32_t crc,
   for (char c : data) crc = _mm_crc32_u8(crc, static_cast<unsigned char>(c));
   return crc;
 }
+#elif defined(__AARCH64EL__) && defined(__linux__)
+// The instructions are optional in ARMv8.0. This uses assembly because clang 14 declares their
+// intrinsics only if the whole file is compiled for a processor that has them.
+std::uint32_t ExtendArm64(std::uint32_t crc, std::string_view data) {
+  while (data.size() >= 8) {
+    std::uint64_t word;
+    std::memcpy(&word, data.data(), 8);
+    asm volatile(".arch_extension crc\ncrc32cx %w0, %w0, %x1" : "+r"(crc) : "r"(word));
+    data.remove_prefix(8);
+  }
+  for (char c : data) {
+    asm volatile(".arch_extension crc\ncrc32cb %w0, %w0, %w1" : "+r"(crc) : "r"(c));
+  }
+  return crc;
+}
 #endif
 
 }  // namespace
@@ -50,6 +67,9 @@ std::uint32_t Crc32cExtend(std::uint32_t crc, std::string_view data) {
 #if defined(__x86_64__)
   static const bool kHasSse = __builtin_cpu_supports("sse4.2");
   crc = kHasSse ? ExtendSse(crc, data) : ExtendPortable(crc, data);
+#elif defined(__AARCH64EL__) && defined(__linux__)
+  static const bool kHasCrc = (getauxval(AT_HWCAP) & HWCAP_CRC32) != 0;
+  crc = kHasCrc ? ExtendArm64(crc, data) : ExtendPortable(crc, data);
 #else
   crc = ExtendPortable(crc, data);
 #endif

@@ -2,7 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include <cstdint>
 #include <string>
+#include <string_view>
 
 namespace etalon {
 namespace {
@@ -19,6 +21,20 @@ TEST(Crc32c, ExtendsAtEveryCut) {
   const std::string text = "The quick brown fox jumps over the lazy dog";
   for (std::size_t cut = 0; cut <= text.size(); ++cut) {
     EXPECT_EQ(Crc32cExtend(Crc32c(text.substr(0, cut)), text.substr(cut)), Crc32c(text));
+  }
+}
+
+TEST(Crc32c, MatchesTheDefinitionAtEveryAlignmentAndLength) {
+  std::string bytes;
+  for (int i = 0; i < 300; ++i) bytes.push_back(static_cast<char>(i * 167));
+  for (std::size_t start = 0; start < 8; ++start) {
+    std::uint32_t crc = 0xFFFFFFFFu;
+    for (std::size_t last = start; last < bytes.size(); ++last) {
+      crc ^= static_cast<unsigned char>(bytes[last]);
+      for (int bit = 0; bit < 8; ++bit) crc = (crc >> 1) ^ ((crc & 1) * 0x82F63B78u);
+      ASSERT_EQ(Crc32c(std::string_view(bytes).substr(start, last - start + 1)), ~crc)
+          << "bytes " << start << " to " << last;
+    }
   }
 }
 
