@@ -11,12 +11,10 @@ COPY scripts/deps.sh scripts/
 RUN . scripts/deps.sh && etalon_install_all && etalon_install "${etalon_s3_packages[@]}" && rm -rf /var/lib/apt/lists
 COPY . .
 RUN cmake --preset release && ninja -C build/release programs
-RUN for program in etalon-{operator,storage,router,sidecar} etalonctl; do \
-      files=(); \
-      [ "$program" != etalonctl ] || files=(/usr/bin/rclone:/bin/rclone /etc/ssl/certs/ca-certificates.crt:/etc/ssl/certs/ca-certificates.crt); \
-      images/make_image.py --strip -t "$program:docker" -o image.tar "build/release/bin/$program" "${files[@]}"; \
+RUN images/build build/release/bin build/images; \
+    for program in etalon-{operator,storage,router,sidecar} etalonctl; do \
       mkdir -p "/roots/$program"; \
-      tar -xOf image.tar --wildcards '*/layer.tar' | tar -xp -C "/roots/$program"; \
+      tar -xOf "build/images/$program.tar" --wildcards '*/layer.tar' | tar -xp -C "/roots/$program"; \
     done
 
 FROM scratch AS nonroot

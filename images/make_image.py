@@ -8,6 +8,7 @@ and writes an archive for `ctr -n k8s.io images import storage.tar`, `docker loa
 
 * No shell, no package manager, nothing else. The process is user 65532, which owns nothing.
 * The root may be mounted read-only: a program that writes needs a volume at the place that it writes to (also at /tmp).
+* Scanners find the distribution in /etc/os-release, and the packages, loaded or linked, in /var/lib/dpkg/status.d.
 * The same files give the same archive, bit by bit, whenever it is made.
 
 Further files are FILE:PATH, links TARGET:PATH. --files prints what is inside, with sizes, which is all that an image has.
@@ -21,11 +22,15 @@ import io
 import json
 import os
 import re
+import shutil
 import subprocess
+import sys
 import tarfile
 import tempfile
 import tomllib
 import urllib.parse
+
+import package_metadata
 
 USER = 65532
 FIXED = {
@@ -107,19 +112,25 @@ def archive(name, config, data):
     return out.getvalue()
 
 
-def packages(paths):
+def packages(paths, strict=True):
     """Debian package of each file -> (version, its files). A library may be registered below /usr, or not, or as a link's target."""
+    if not paths or not (strict or shutil.which("dpkg-query")):
+        return {}
     names = {path: [spelling for name in (path, os.path.realpath(path)) for spelling in (name, "/usr" + name, name.removeprefix("/usr"))]
              for path in paths}
-    found = subprocess.run(["dpkg-query", "--search", *sum(names.values(), [])], capture_output=True, text=True, check=False)
+    found = subprocess.run(["dpkg-query", "--search", *set().union(*names.values())], capture_output=True, text=True, check=False)
     # Only lines of the form "PACKAGE[, PACKAGE...]: PATH" name owners; the others describe diversions.
     owners = {path: owner for owner, path in re.findall(r"^([^\s,]+)(?:, \S+)*: (/.*)$", found.stdout, re.MULTILINE)}
     out = {}
     for path, spellings in names.items():
         owner = next((owners[name] for name in spellings if name in owners), None)
+        if owner is None and not strict:
+            continue
         if owner is None:
             raise SystemExit(f"{path} is of no Debian package: nobody can tell its version")
         out.setdefault(owner, []).append(path)
+    if not out:
+        return {}
     shown = subprocess.run(["dpkg-query", "--show", "--showformat=${binary:Package} ${Version}\n", *out],
                            capture_output=True, text=True, check=True).stdout
     versions = dict(line.split() for line in shown.splitlines())  # in an order of their own
@@ -139,21 +150,41 @@ def archives(path):
     return linked
 
 
-def sbom(tag, program, own, loaded, linked, locks, architecture):
-    """CycloneDX 1.5. own: path in the image -> bytes of what came from no package; linked: archives in the program."""
-    def component(name, version, kind, suffix="", **more):
-        url = f"pkg:{kind}/{name}@{urllib.parse.quote(version)}{suffix}"
-        return {"type": "library", "name": name, "version": version, "purl": url, **more}
+def contained_packages(source: str, program: str, loaded: set[str], architecture: str,
+                       strict: bool) -> dict[package_metadata.Package, set[str]]:
+    """Maps each package to the files of the image that hold its code. Only with `strict` is code of unknown origin an error."""
+    try:
+        linked = archives(source) if strict or os.path.exists(source + ".archives") else []
+    except (SystemExit, OSError) as error:
+        if strict:
+            raise
+        print(f"warning: the image does not list statically linked packages: {error}", file=sys.stderr)
+        linked = []
+    owned = packages([*sorted(loaded), *linked], strict)
+    return {package: {program if path in linked else path for path in owned[package.name][1]}
+            for package in package_metadata.describe(owned, architecture)}
+
+
+def lock_file(path: str) -> str:
+    """Also accepts the path that the storage's Cargo.lock had up to version 0.2.0."""
+    released = "engine/consensus/raft_glue/Cargo.lock"
+    moved = path.replace(released, "src/" + released)
+    return moved if os.path.exists(moved) and not os.path.exists(path) else path
+
+
+def sbom(tag, program, own, contained, locks):
+    """CycloneDX 1.5. own: path in the image -> bytes of what came from no package; contained: see contained_packages."""
+    def component(name, version, kind):
+        url = f"pkg:{kind}/{name}@{urllib.parse.quote(version)}"
+        return {"type": "library", "name": name, "version": version, "purl": url}
 
     name, _, version = tag.rpartition(":")
     parts = [{"type": "application" if "/" + path == program else "file", "name": "/" + path,
               "hashes": [{"alg": "SHA-256", "content": hashlib.sha256(data).hexdigest()}]} for path, data in sorted(own.items())]
-    for package, (number, paths) in sorted(packages([*loaded, *linked]).items() if loaded or linked else []):
-        places = sorted({program if path in linked else path for path in paths})
-        parts.append(component(package, number, "deb/debian", f"?arch={architecture}",
-                               evidence={"occurrences": [{"location": path} for path in places]}))
+    parts.append(package_metadata.system_component())
+    parts += [package_metadata.package_component(package, places) for package, places in contained.items()]
     for lock in locks:
-        with open(lock, "rb") as file:
+        with open(lock_file(lock), "rb") as file:
             crates = tomllib.load(file)["package"]
         parts += [component(crate["name"], crate["version"], "cargo") for crate in crates if "source" in crate]
     return json.dumps({"bomFormat": "CycloneDX", "specVersion": "1.5", "version": 1,
@@ -206,13 +237,16 @@ def main():
             "Labels": dict(label.split("=", 1) for label in args.label),
         },
     }
+    own = {path: part for path, (part, _) in files.items() if "/" + path not in loaded}
+    contained = contained_packages(args.program, program, loaded, config["architecture"], strict=bool(args.sbom))
+    for path, part in package_metadata.image_files(contained).items():
+        files.setdefault(path, (part, 0o644))
     data = archive(args.tag, config, layer(files, links))
     with open(args.output, "wb") as out:
         out.write(data)
     if args.sbom:
-        own = {path: part for path, (part, _) in files.items() if "/" + path not in loaded}
         with open(args.sbom, "w", encoding="utf-8") as out:
-            out.write(sbom(args.tag, program, own, sorted(loaded), archives(args.program), args.crates, config["architecture"]))
+            out.write(sbom(args.tag, program, own, contained, args.crates))
     if args.files:
         for path, (part, _) in sorted(files.items()):
             print(f"{len(part):>10}  /{path}")

@@ -1,0 +1,80 @@
+"""Describes this system and its Debian packages in the forms that vulnerability scanners read.
+
+Advisories are kept per release of a distribution and per source package, so a scanner needs both beside a package's name.
+"""
+
+import dataclasses
+import platform
+import subprocess
+import urllib.parse
+from collections.abc import Collection, Iterable
+from pathlib import Path
+
+# Syft and Grype read the first. Trivy recognizes Debian by the second and Ubuntu by the third.
+RELEASE_FILES = ("etc/os-release", "etc/debian_version", "etc/lsb-release")
+
+
+@dataclasses.dataclass(frozen=True)
+class Package:
+    name: str
+    version: str
+    architecture: str
+    source: str
+    source_version: str
+    maintainer: str
+
+
+def describe(names: Collection[str], architecture: str) -> list[Package]:
+    """Returns the installed packages of these names for one architecture, sorted by name."""
+    if not names:
+        return []
+    fields = "${Package}\t${Version}\t${Architecture}\t${source:Package}\t${source:Version}\t${Maintainer}\n"
+    shown = subprocess.run(["dpkg-query", "--show", f"--showformat={fields}", *names], capture_output=True, text=True, check=True)
+    packages = (Package(*line.split("\t")) for line in sorted(shown.stdout.splitlines()))
+    return [package for package in packages if package.architecture in (architecture, "all")]
+
+
+def image_files(packages: Iterable[Package]) -> dict[str, bytes]:
+    """Returns the content, by path, of the files that identify these packages in an image without dpkg."""
+    files = {path: Path("/", path).read_bytes() for path in RELEASE_FILES if Path("/", path).exists()}
+    for package in packages:
+        files[f"var/lib/dpkg/status.d/{package.name}"] = (
+            f"Package: {package.name}\n"
+            "Status: install ok installed\n"
+            f"Maintainer: {package.maintainer}\n"
+            f"Architecture: {package.architecture}\n"
+            f"Source: {package.source} ({package.source_version})\n"
+            f"Version: {package.version}\n"
+        ).encode()
+    return files
+
+
+def _distribution() -> tuple[str, str]:
+    release = platform.freedesktop_os_release()
+    # Debian testing and unstable have no version.
+    return release["ID"], release.get("VERSION_ID", "unstable")
+
+
+def system_component() -> dict[str, object]:
+    """Returns the CycloneDX component of the operating system."""
+    name, version = _distribution()
+    return {"bom-ref": f"os:{name}@{version}", "type": "operating-system", "name": name, "version": version}
+
+
+def package_component(package: Package, locations: Iterable[str]) -> dict[str, object]:
+    """Returns the CycloneDX component of a package whose code is in these files of the image."""
+    vendor, release = _distribution()
+    # Grype takes the source package from the qualifier `upstream`, and Trivy takes it from the properties.
+    qualifiers = urllib.parse.urlencode(
+        {"arch": package.architecture, "distro": f"{vendor}-{release}", "upstream": f"{package.source}@{package.source_version}"})
+    url = f"pkg:deb/{vendor}/{package.name}@{urllib.parse.quote(package.version)}?{qualifiers}"
+    return {
+        "bom-ref": url,
+        "type": "library",
+        "name": package.name,
+        "version": package.version,
+        "purl": url,
+        "properties": [{"name": "aquasecurity:trivy:SrcName", "value": package.source},
+                       {"name": "aquasecurity:trivy:SrcVersion", "value": package.source_version}],
+        "evidence": {"occurrences": [{"location": path} for path in sorted(locations)]},
+    }
