@@ -21,7 +21,7 @@ set_tests_properties(docs.model PROPERTIES LABELS docs TIMEOUT 300 ENVIRONMENT P
 add_test(NAME docs.reference COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/scripts/reference.py --check)
 add_test(NAME docs.protos COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/protos_test.py)
 add_test(NAME docs.links COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/links_test.py)
-set_tests_properties(docs.reference docs.protos docs.links PROPERTIES LABELS docs ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
+set_tests_properties(docs.reference docs.protos docs.links PROPERTIES LABELS "docs;quick" ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 
 # Needs promtool, as the program tests do.
 add_test(NAME programs.monitoring COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/scripts/monitoring_test.py)
@@ -29,3 +29,6 @@ set_tests_properties(programs.monitoring PROPERTIES LABELS program TIMEOUT 300 E
 
 add_test(NAME images.packages COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/make_image_test.py)
 set_tests_properties(images.packages PROPERTIES LABELS unit TIMEOUT 60 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
+
+add_test(NAME scripts.deps COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/deps_test.py)
+set_tests_properties(scripts.deps PROPERTIES LABELS unit TIMEOUT 300 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)

@@ -22,9 +22,10 @@ endfunction()
 if(DEFINED ENV{CARGO} AND NOT ETALON_CARGO)
   set(ETALON_CARGO $ENV{CARGO} CACHE FILEPATH "cargo, at least ${ETALON_CARGO_OLDEST}")
 endif()
-find_program(ETALON_CARGO cargo HINTS ENV PATH PATHS $ENV{HOME}/.cargo/bin /usr/bin VALIDATOR etalon_cargo_fits
-             DOC "cargo, at least ${ETALON_CARGO_OLDEST}")
-set(how "On Debian 12: apt install cargo-web rustc-web. On Debian 13: apt install cargo rustc. Elsewhere: https://rustup.rs. Or name one by -DETALON_CARGO=...")
+find_program(ETALON_CARGO NAMES cargo cargo-${ETALON_CARGO_OLDEST} HINTS ENV PATH PATHS $ENV{HOME}/.cargo/bin /usr/bin
+             VALIDATOR etalon_cargo_fits DOC "cargo, at least ${ETALON_CARGO_OLDEST}")
+set(how "On Debian 12: apt install cargo-web rustc-web. On Debian 13: apt install cargo rustc. \
+On Ubuntu 24.04: apt install cargo-${ETALON_CARGO_OLDEST} rustc-${ETALON_CARGO_OLDEST}. Elsewhere: https://rustup.rs. Or name one by -DETALON_CARGO=...")
 if(NOT ETALON_CARGO)
   message(FATAL_ERROR "No cargo of version ${ETALON_CARGO_OLDEST} or newer was found. ${how}")
 endif()
@@ -36,7 +37,14 @@ endif()
 set(ETALON_CARGO_TARGET ${PROJECT_SOURCE_DIR}/build/cargo-glue CACHE PATH "CARGO_TARGET_DIR of raft_glue")
 set(glue ${CMAKE_CURRENT_SOURCE_DIR}/raft_glue)
 set(glue_library ${ETALON_CARGO_TARGET}/release/libraft_glue.a)
-set(cargo ${CMAKE_COMMAND} -E env CARGO_TARGET_DIR=${ETALON_CARGO_TARGET} ${ETALON_CARGO})
+set(cargo_environment CARGO_TARGET_DIR=${ETALON_CARGO_TARGET})
+# Ubuntu's versioned cargo would run the default rustc. The build must also work in a shell that has not set RUSTC.
+if(DEFINED ENV{RUSTC})
+  list(APPEND cargo_environment RUSTC=$ENV{RUSTC})
+elseif(ETALON_CARGO MATCHES "^(.*)cargo(-[0-9.]+)$")
+  list(APPEND cargo_environment RUSTC=${CMAKE_MATCH_1}rustc${CMAKE_MATCH_2})
+endif()
+set(cargo ${CMAKE_COMMAND} -E env ${cargo_environment} ${ETALON_CARGO})
 
 # Cargo leaves an unchanged library untouched; the touch tells ninja that it is up to date.
 add_custom_command(
