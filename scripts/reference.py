@@ -144,8 +144,16 @@ def undescribed(schema: dict[str, Any], path: str = "") -> Iterator[str]:
         yield from undescribed(field, here + ".")
 
 
-def crd_page(definition: pathlib.Path, head: str) -> str:
-    version = crd_version(definition)
+def link_shared_location(backup: dict[str, Any], collection: dict[str, Any]) -> dict[str, Any]:
+    """Replaces the fields and rules of a CollectionBackup's location with a link, if the collection's are the same."""
+    own, other = (version["schema"]["openAPIV3Schema"]["properties"]["spec"]["properties"] for version in (backup, collection))
+    description = own["location"]["description"]
+    if own["location"] == other["restoreFrom"]["properties"]["location"] | {"description": description}:
+        own["location"] = {"description": description + " Same fields and rules as [`restoreFrom.location`](collection.md#spec)."}
+    return backup
+
+
+def crd_page(version: dict[str, Any], head: str) -> str:
     schema = version["schema"]["openAPIV3Schema"]
     spec, status = schema["properties"]["spec"], schema["properties"]["status"]
     return "\n".join([
@@ -277,11 +285,13 @@ def main():
         return 1
     history |= protos.history_of(types)
     api, router, admin = public_types(types)
+    collection = crd_version(DEFINITION)
+    backup = link_shared_location(crd_version(BACKUP_DEFINITION), collection)
     stale = 0
     for path, text in {
         HISTORY: HISTORY_HEAD + "".join(f"{name} {member} {was}\n" for (name, member), was in sorted(history.items())),
-        ROOT / "docs/reference/collection.md": crd_page(DEFINITION, COLLECTION_HEAD),
-        ROOT / "docs/reference/collection-backup.md": crd_page(BACKUP_DEFINITION, BACKUP_HEAD),
+        ROOT / "docs/reference/collection.md": crd_page(collection, COLLECTION_HEAD),
+        ROOT / "docs/reference/collection-backup.md": crd_page(backup, BACKUP_HEAD),
         ROOT / "docs/reference/api.md": grpc_page(API_HEAD, types, [STORE], dict.fromkeys(api, "")),
         ROOT / "docs/reference/router-api.md": grpc_page(ROUTER_API_HEAD, types, ["Router"], dict.fromkeys(router, "")),
         ROOT / "docs/reference/admin-api.md": grpc_page(ADMIN_API_HEAD, types, ADMIN_SERVICES,

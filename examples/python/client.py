@@ -1,4 +1,4 @@
-"""A small Etalon client with request IDs and retries. docs/develop/router-service.md shows how to generate the stubs."""
+"""A small Etalon client with request IDs and retries. docs/reference/router-service.md shows how to generate the stubs."""
 # The stubs are generated at run time.
 # mypy: disable-error-code="import-not-found"
 

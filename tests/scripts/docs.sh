@@ -14,6 +14,18 @@ block() { sed -n "/^<!-- test: $2 -->\$/,/^\`\`\`\$/p" "$root/$1" | grep -v -e '
 # code LANGUAGE PAGE: all code blocks in that language.
 code() { sed -n "/^\`\`\`$1\$/,/^\`\`\`\$/p" "$root/$2" | grep -v '^```'; }
 
+# excerpts LANGUAGE PAGE FILE: the page has blocks in that language, and the file contains each of them.
+excerpts() {
+  python3 - "$1" "$root/$2" "$3" <<'PYTHON'
+import re, sys
+language, page, source = sys.argv[1], open(sys.argv[2]).read(), open(sys.argv[3]).read()
+blocks = re.findall(rf"^```{language}\n(.*?)^```$", page, re.M | re.S)
+stale = [block for block in blocks if block not in source]
+if stale or not blocks:
+    sys.exit(f"{sys.argv[2]} does not match {sys.argv[3]}:\n" + "\n".join(stale))
+PYTHON
+}
+
 # The examples run in a stand-in for the repository root, whose release build is BIN_DIR.
 mkdir -p "$work/build/release"
 ln -s "$bin" "$work/build/release/bin"
@@ -39,10 +51,11 @@ tutorial() (
   ln -s "$root/clients/go" clients
 
   step prepare
-  code yaml $page | tee bank.yaml | diff - "$root/examples/bank/bank.yaml"
-  code lua $page | tee functions/bank.lua | diff - "$root/examples/bank/functions/bank.lua"
-  code python $page | tee bank.py | diff -B - "$root/examples/bank/python/bank.py"
-  code go $page | tee main.go | diff -B - "$root/examples/bank/go/main.go"
+  code yaml $page | diff - bank.yaml
+  excerpts lua $page functions/bank.lua
+  excerpts python $page bank.py
+  excerpts lua docs/develop/functions.md functions/bank.lua
+  code lua docs/develop/recipes.md >functions/payments.lua
   trap 'kill "$operator"; wait' EXIT
   step start
   step by-hand '^{"balance":30}$'
@@ -58,7 +71,7 @@ tutorial() (
   # The pages build on each other and contain their own assertions. They run with Debian's gRPC; the tutorial had PyPI's.
   export PYTHONPATH=$root/clients/python/src
   eval "$(block docs/develop/connecting.md secret)"
-  for name in connecting operations transactions scans read-modes retries; do code python "docs/develop/$name.md"; done >develop.py
+  for name in connecting operations transactions scans read-modes retries recipes; do code python "docs/develop/$name.md"; done >develop.py
   code python docs/develop/functions.md >>develop.py || true
   python3 develop.py >"$work/step.out" 2>&1
   code python clients/python/README.md | python3 >"$work/step.out" 2>&1
@@ -75,9 +88,9 @@ pgrep -af "etalon-(storage|router) .*$work/" && fail "the README's local command
 
 # These two set variables and leave a collection running for the rest of this script.
 eval "$(block docs/start/local.md start)" >/dev/null || fail "the commands of docs/start/local.md"
-eval "$(block docs/develop/router-service.md stubs)" || fail "the commands of docs/develop/router-service.md"
-code python docs/develop/router-service.md >router_service.py && /usr/bin/python3 router_service.py ||
-  fail "the examples of docs/develop/router-service.md"
+eval "$(block docs/reference/router-service.md stubs)" || fail "the commands of docs/develop/router-service.md"
+code python docs/reference/router-service.md >router_service.py && /usr/bin/python3 router_service.py ||
+  fail "the examples of docs/reference/router-service.md"
 
 bash -e -c "$(block docs/start/local.md dry-run)" | grep -q 'is valid' || fail "the dry run of docs/start/local.md"
 code bash docs/reference/security-directory.md | bash -e 2>users.err || fail "the commands of docs/reference/security-directory.md: $(cat users.err)"

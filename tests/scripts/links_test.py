@@ -51,6 +51,11 @@ class Links(unittest.TestCase):
         linked = {target for page in tracked("*.md") for _, target, _ in links(page) if target != page}
         self.assertEqual([page for page in tracked("docs/*.md") if page not in linked], [])
 
+    def test_index_lists_every_page(self):
+        indexes = [ROOT / "docs/README.md", ROOT / "docs/runbooks/README.md"]
+        listed = {target for index in indexes for _, target, _ in links(index)}
+        self.assertEqual([page for page in tracked("docs/*/*.md") if page not in listed], [])
+
     def test_pages_cited_in_code_exist(self):
         cited = {(source, page) for source in tracked("*.h", "*.cc", "*.proto", "*.go", "*.sh", "*.yaml", "*CMakeLists.txt")
                  for page in re.findall(r"(?<![\w/])docs/[\w/-]+\.md", source.read_text(encoding="utf-8"))}

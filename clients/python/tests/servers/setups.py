@@ -1,4 +1,4 @@
-"""The servers and task queues, and what the client must do in each. docs/develop/connecting.md has the same table."""
+"""The servers and task queues, and what the client must do in each. docs/develop/connecting.md summarizes this."""
 
 from dataclasses import dataclass
 
