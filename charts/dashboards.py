@@ -7,6 +7,10 @@ OF = 'namespace="$namespace", collection="$collection"'
 # Every replica tells what its shard has; the leader's word counts.
 LEADS = "and on (namespace, collection, replica) etalon_leader == 1"
 RATE = "[$__rate_interval]"
+# A count of collections is known to be 0 only while an active operator is scraped.
+OR_NONE = "or 0 * max(etalon_operator_leader == 1)"
+# The "colors" of a stat panel apply from a value upwards. A count is not green, because it may be lower than it should be.
+RED_IF_ZERO = {"colors": {0: "red", 1: "blue"}}
 
 
 def quantiles(histogram, labels=OF, by=""):
@@ -23,12 +27,15 @@ COLLECTION = [
      {"texts": {0: ("No", "red"), 1: ("Yes", "green")}}),
     (4, "stat", "Worst status", "none", [(f"max(etalon_status{{{OF}}} or etalon_router_status{{{OF}}})", "")],
      {"texts": {0: ("Green", "green"), 1: ("Yellow", "yellow"), 2: ("Orange", "orange"), 3: ("Red", "red")}}),
-    (4, "stat", "Shards with a leader", "none", [(f"count(count by (shard) (etalon_leader{{{OF}}} == 1))", "")], {}),
+    (4, "stat", "Shards with a leader", "none", [(f"count(count by (shard) (etalon_leader{{{OF}}} == 1)) or vector(0)", "")],
+     RED_IF_ZERO),
     (4, "stat", "Owned and expected buckets", "none",
-     [(f'sum(etalon_buckets{{{OF}, status=~"active|pinned|sending"}} {LEADS})', "owned"),
-      (f"max(etalon_collection_buckets_expected{{{OF}}})", "expected")], {}),
-    (4, "stat", "Largest disbalance", "percentunit", [(f"max(etalon_disbalance_ratio{{{OF}}} {LEADS})", "")], {}),
-    (4, "stat", "Remaining transfers", "none", [(f"max(etalon_reshard_remaining_buckets{{{OF}}})", "")], {}),
+     [(f'sum(etalon_buckets{{{OF}, status=~"active|pinned|sending"}} {LEADS}) or vector(0)', "owned"),
+      (f"max(etalon_collection_buckets_expected{{{OF}}})", "expected")], RED_IF_ZERO),
+    (4, "stat", "Largest disbalance", "percentunit", [(f"max(etalon_disbalance_ratio{{{OF}}} {LEADS})", "")],
+     {"colors": {0: "green", 0.05: "yellow"}}),
+    (4, "stat", "Remaining transfers", "none", [(f"max(etalon_reshard_remaining_buckets{{{OF}}})", "")],
+     {"colors": {0: "green", 1: "blue"}}),
     (12, "stacked", "Buckets by shard", "none",
      [(f'sum by (shard) (etalon_buckets{{{OF}, status=~"active|pinned|sending"}} {LEADS})', "{{shard}}")], {}),
     (12, "lines", "Non-active buckets by shard and status", "none",
@@ -95,9 +102,11 @@ IN = 'namespace="$namespace"'
 OPERATOR = [
     (8, "stat", "Active operators", "none", [(f"sum(etalon_operator_leader{{{IN}}}) or vector(0)", "")],
      {"texts": {0: ("None", "red"), 1: ("One", "green")}}),
-    (8, "stat", "Collections", "none", [('count(etalon_collection_condition{type="Ready"})', "")], {}),
+    (8, "stat", "Collections", "none", [(f'count(etalon_collection_condition{{type="Ready"}}) {OR_NONE}', "")],
+     {"colors": {0: "blue"}}),
     (8, "stat", "Collections that are not ready", "none",
-     [('count(etalon_collection_condition{type="Ready", status!="True"}) or vector(0)', "")], {}),
+     [(f'count(etalon_collection_condition{{type="Ready", status!="True"}}) {OR_NONE}', "")],
+     {"colors": {0: "green", 1: "orange"}}),
     (12, "states", "Collections that are not ready", "none",
      [('max by (namespace, collection) (etalon_collection_condition{type="Ready", status!="True"})',
        "{{namespace}}/{{collection}}")], {"texts": {1: ("not ready", "orange")}}),
@@ -129,6 +138,20 @@ HEIGHT = {"stat": 4}
 SOURCE = {"type": "prometheus", "uid": "${datasource}"}
 
 
+def as_stat(plain: dict, more: dict) -> dict:
+    """Makes a panel show the present. By default Grafana shows the last value in the time range, in red from 80 upwards."""
+    colors = more.get("colors") or {value: color for value, (_, color) in more["texts"].items()}
+    steps = [{"value": value, "color": color} for value, color in colors.items()]
+    # A missing value gets the color of the base step, which no real value reaches.
+    defaults = plain["fieldConfig"]["defaults"] | {
+        "noValue": "Unknown",
+        "color": {"mode": "thresholds"},
+        "thresholds": {"mode": "absolute", "steps": [{"value": None, "color": "orange"}, *steps]},
+    }
+    return plain | {"fieldConfig": plain["fieldConfig"] | {"defaults": defaults},
+                    "targets": [target | {"instant": True, "range": False} for target in plain["targets"]]}
+
+
 def panel(number, at, row):
     width, kind, title, unit, queries, more = row
     defaults = {"unit": unit}
@@ -139,7 +162,7 @@ def panel(number, at, row):
         defaults["custom"] = {"stacking": {"mode": "normal"}, "fillOpacity": 40}
     if unit not in ("none", "percentunit"):
         defaults["min"] = 0
-    return {
+    plain = {
         "id": number,
         "type": KINDS[kind],
         "title": title,
@@ -149,6 +172,7 @@ def panel(number, at, row):
         "targets": [{"refId": chr(ord("A") + i), "datasource": SOURCE, "expr": query, "legendFormat": legend or "__auto"}
                     for i, (query, legend) in enumerate(queries)],
     }
+    return as_stat(plain, more) if kind == "stat" else plain
 
 
 def choice(name, query):

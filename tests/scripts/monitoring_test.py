@@ -204,6 +204,98 @@ class Alerts(unittest.TestCase):
         self.assertEqual("", promtool({"stories": {"rule_files": [str(RULES)], "tests": stories}}, "test", "rules", "stories"))
 
 
+def stat_panels() -> dict[str, dict]:
+    """The stat panels of the shipped files, by title."""
+    return {panel["title"]: panel for path in (ROOT / "charts/etalon/dashboards").glob("*.json")
+            for panel in json.loads(path.read_text())["panels"] if panel["type"] == "stat"}
+
+
+def stat_color(panel: dict, value: float | None) -> str:
+    """The color that the panel's thresholds, or else Grafana's default ones, give to a value or to no data."""
+    default = {"steps": [{"value": None, "color": "green"}, {"value": 80, "color": "red"}]}
+    steps = panel["fieldConfig"]["defaults"].get("thresholds", default)["steps"]
+    return [step["color"] for step in steps if step["value"] is None or (value is not None and value >= step["value"])][-1]
+
+
+def healthy_gauges() -> dict[str, float]:
+    series: dict[str, float] = {
+        f'etalon_operator_leader{{{IN}, pod="a"}}': 1, f'etalon_operator_leader{{{IN}, pod="b"}}': 0,
+        f'etalon_collection_condition{{{OF}, type="Ready", status="True"}}': 1,
+        f"etalon_collection_buckets_expected{{{OF}}}": 3000, f"etalon_reshard_remaining_buckets{{{OF}}}": 0,
+        f'etalon_router_status{{{OF}, router="orders-router-a"}}': 0}
+    for shard in "01":
+        for replica in "012":
+            labels = f'{OF}, shard="shard-{shard}", replica="orders-shard-{shard}-{replica}"'
+            series |= {f"etalon_up{{{labels}}}": 1, f"etalon_leader{{{labels}}}": int(replica == "0"),
+                       f"etalon_status{{{labels}}}": 0, f"etalon_disbalance_ratio{{{labels}}}": 0,
+                       f'etalon_buckets{{{labels}, status="active"}}': 1500}
+    return series
+
+
+class StatPanels(unittest.TestCase):
+    # The value and the color of each query of a panel.
+    UNKNOWN = (None, "orange")
+    HEALTHY = {"Ready": [(1, "green")], "Worst status": [(0, "green")], "Shards with a leader": [(2, "blue")],
+               "Owned and expected buckets": [(3000, "blue"), (3000, "blue")], "Largest disbalance": [(0, "green")],
+               "Remaining transfers": [(0, "green")], "Active operators": [(1, "green")], "Collections": [(1, "blue")],
+               "Collections that are not ready": [(0, "green")]}
+    LEADERLESS = HEALTHY | {"Ready": [(0, "red")], "Worst status": [(3, "red")], "Shards with a leader": [(0, "red")],
+                            "Owned and expected buckets": [(0, "red"), (3000, "blue")], "Largest disbalance": [UNKNOWN],
+                            "Collections that are not ready": [(1, "orange")]}
+    NOTHING_SCRAPED = dict.fromkeys(HEALTHY, [UNKNOWN]) | {
+        "Ready": [(0, "red")], "Shards with a leader": [(0, "red")], "Owned and expected buckets": [(0, "red"), UNKNOWN],
+        "Active operators": [(0, "red")]}
+    NOT_READY = {f'etalon_collection_condition{{{OF}, type="Ready", status="False"}}': "_x10 1x10"}
+
+    def expect(self, shown: dict, changes: dict[str, str], added: dict[str, str] | None = None) -> None:
+        """Checks all panels in minute 20. From minute 10 on, series that match a pattern in `changes` have its samples."""
+        series = dict(added or {})
+        for name, value in healthy_gauges().items():
+            later = next((samples for pattern, samples in changes.items() if re.match(pattern, name)), f"{value}x10")
+            series[name] = f"{value}x9 {later}"
+        checks = []
+        self.assertEqual(set(shown), set(stat_panels()))
+        for title, panel in stat_panels().items():
+            for target, (value, color) in zip(panel["targets"], shown[title], strict=True):
+                query = target["expr"].replace("$namespace", "shop").replace("$collection", "orders")
+                if not target.get("instant"):  # Grafana reduces a range to its last value.
+                    query = f"last_over_time(({query})[1h:1m])"
+                checks.append({"expr": query, "eval_time": "20m",
+                               "exp_samples": [] if value is None else [{"labels": "{}", "value": value}]})
+                with self.subTest(panel=title, value=value):
+                    self.assertEqual(color, stat_color(panel, value))
+        test = {"interval": "1m", "promql_expr_test": checks,
+                "input_series": [{"series": name, "values": values} for name, values in series.items()]}
+        self.assertEqual("", promtool({"panels": {"tests": [test]}}, "test", "rules", "panels"))
+
+    def test_none_relies_on_defaults(self) -> None:
+        for title, panel in stat_panels().items():
+            with self.subTest(panel=title):
+                self.assertLessEqual({"thresholds", "noValue"}, set(panel["fieldConfig"]["defaults"]))
+                self.assertEqual({(True, False)}, {(target.get("instant"), target.get("range")) for target in panel["targets"]})
+
+    def test_healthy(self) -> None:
+        self.expect(self.HEALTHY, {})
+
+    def test_all_leaders_lost(self) -> None:
+        self.expect(self.LEADERLESS, {"etalon_leader": "0x10", "etalon_(router_)?status": "3x10",
+                                      "etalon_collection_condition": "stale"}, self.NOT_READY)
+
+    def test_only_the_sidecars_of_the_storages_respond(self) -> None:
+        self.expect(self.LEADERLESS, {"etalon_up": "0x10", ".*replica=": "stale", "etalon_router_status": "3x10",
+                                      "etalon_collection_condition": "stale"}, self.NOT_READY)
+
+    def test_all_targets_down(self) -> None:
+        self.expect(self.NOTHING_SCRAPED, {".": "stale"})
+
+    def test_all_targets_gone_without_staleness_markers(self) -> None:
+        self.expect(self.NOTHING_SCRAPED, {".": "_"})
+
+    def test_last_collection_deleted(self) -> None:
+        self.expect(self.NOTHING_SCRAPED | {"Active operators": [(1, "green")], "Collections": [(0, "blue")],
+                                            "Collections that are not ready": [(0, "green")]}, {".*collection=": "stale"})
+
+
 @unittest.skipUnless("ETALON_PROMETHEUS" in os.environ, "no living collection")
 class Live(unittest.TestCase):
     def get(self, what):
@@ -226,6 +318,9 @@ class Live(unittest.TestCase):
             # What is compared with something may be empty. Retries, backups and restores appear once there was one.
             if re.search(r'\) [=<>]+ \d|status!="True"|retries|etalon_backup_|etalon_restore_', query):
                 continue
+            # A fallback would hide a query that matches nothing. Only Ready may need it here, for a moment.
+            if 'status="True"' not in query:
+                query = query.removesuffix("or vector(0)").removesuffix(dashboards.OR_NONE)
             with self.subTest(query=query):
                 self.assertTrue(self.ask(query))
 
