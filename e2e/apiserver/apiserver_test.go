@@ -35,7 +35,7 @@ func startAPIServer(ctx context.Context, t *testing.T) (string, cluster.Cluster)
 }
 
 func TestClient(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), cluster.StartTimeout()+5*time.Minute)
 	defer cancel()
 	root, kube := startAPIServer(ctx, t)
 

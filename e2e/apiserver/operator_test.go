@@ -74,7 +74,7 @@ func (o operator) responds(page string) int {
 
 // TestTwoOperators starts one operator for each of two namespaces, with their Leases in the same one, before the CRD exists.
 func TestTwoOperators(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), cluster.StartTimeout()+8*time.Minute)
 	defer cancel()
 	root, kube := startAPIServer(ctx, t)
 	kubectl := func(args ...string) string {

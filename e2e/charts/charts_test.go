@@ -28,7 +28,7 @@ var (
 func TestMain(m *testing.M) { os.Exit(run(m)) }
 
 func run(m *testing.M) int {
-	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), cluster.StartTimeout()+3*time.Minute)
 	defer cancel()
 	err := start(ctx)
 	if kube != nil {

@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"time"
 )
 
 // Options say what a cluster has.
@@ -40,6 +41,14 @@ type Cluster interface {
 	AuditLog(ctx context.Context) ([]byte, error)
 	// Close ends the cluster and removes all that it made, volumes included.
 	Close() error
+}
+
+// StartTimeout is the time to allow for Start, in addition to a test's own work.
+func StartTimeout() time.Duration {
+	if os.Getenv("ETALON_E2E_PROVIDER") == "kind" {
+		return 20 * time.Minute // It may download its node image, and it copies each archive to each node.
+	}
+	return 5 * time.Minute
 }
 
 // Start brings up a cluster. When it fails, nothing is left of it.
@@ -71,7 +80,8 @@ func administer(ctx context.Context, c Cluster, program, input string, args []st
 		return "", err
 	}
 	command := exec.CommandContext(ctx, path, args...)
-	command.Env = append(os.Environ(), "KUBECONFIG="+c.Kubeconfig())
+	// Garbage collection would take a third of the CPU time of these short-lived processes.
+	command.Env = append(os.Environ(), "KUBECONFIG="+c.Kubeconfig(), "GOGC=off", "GOMEMLIMIT=256MiB")
 	command.Stdin = strings.NewReader(input)
 	var said bytes.Buffer
 	command.Stderr = &said

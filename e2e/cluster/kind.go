@@ -25,12 +25,9 @@ const (
 	manifests = "/etc/kubernetes/manifests"
 )
 
-// The control plane takes no pods. It notices a lost node after two missed heartbeats, well within the deadlines of the tests.
-const kindConfig = `kind: Cluster
-apiVersion: kind.x-k8s.io/v1alpha4
-nodes:
-- role: control-plane
-  extraMounts:
+// kindControlPlane is what the tests add to the control plane of examples/kind.yaml. It keeps an audit log, and notices a lost
+// node after two missed heartbeats, well within the deadlines of the tests.
+const kindControlPlane = `  extraMounts:
   - {hostPath: %s, containerPath: /etc/kubernetes/audit.yaml, readOnly: true}
   kubeadmConfigPatches:
   - |
@@ -47,6 +44,25 @@ nodes:
       - {name: audit-policy, hostPath: /etc/kubernetes/audit.yaml, mountPath: /etc/kubernetes/audit.yaml, readOnly: true, pathType: File}
       - {name: audit-log, hostPath: /var/log/kubernetes, mountPath: /var/log/kubernetes, pathType: DirectoryOrCreate}
 `
+
+// kindConfig returns examples/kind.yaml with its first `workers` workers, and with kindControlPlane.
+func kindConfig(workers int, auditPolicy string) (string, error) {
+	root, err := Root()
+	if err != nil {
+		return "", err
+	}
+	example, err := os.ReadFile(filepath.Join(root, "examples/kind.yaml"))
+	if err != nil {
+		return "", err
+	}
+	const worker = "- role: worker\n"
+	parts := strings.Split(string(example), worker)
+	if len(parts) <= workers || !strings.HasSuffix(parts[0], "\n- role: control-plane\n") {
+		return "", fmt.Errorf("examples/kind.yaml must list a plain control plane and then at least %d workers", workers)
+	}
+	parts[0] += fmt.Sprintf(kindControlPlane, auditPolicy)
+	return strings.Join(parts[:1+workers], worker), nil
+}
 
 func startKind(ctx context.Context, options Options) (_ Cluster, err error) {
 	dir, err := os.MkdirTemp("", "etalon-e2e-")
@@ -70,9 +86,9 @@ func startKind(ctx context.Context, options Options) (_ Cluster, err error) {
 	if err := os.WriteFile(policyPath, policy, 0o644); err != nil {
 		return nil, err
 	}
-	config := fmt.Sprintf(kindConfig, policyPath)
-	for i := range options.Nodes {
-		config += fmt.Sprintf("- role: worker\n  labels: {topology.kubernetes.io/zone: zone-%d}\n", i+1)
+	config, err := kindConfig(options.Nodes, policyPath)
+	if err != nil {
+		return nil, err
 	}
 	yaml := filepath.Join(dir, "kubeconfig.yaml")
 	if err := do(ctx, config, "kind", "create", "cluster", "--name", kindName, "--config", "-", "--kubeconfig", yaml, "--wait", "5m"); err != nil {
@@ -94,6 +110,10 @@ func startKind(ctx context.Context, options Options) (_ Cluster, err error) {
 		if _, err := Kubectl(ctx, k, "", "taint", "nodes", "--all", "--overwrite", "node-role.kubernetes.io/control-plane:NoSchedule"); err != nil {
 			return nil, err
 		}
+	}
+	// As on the bare nodes, claims may request more, although no volume grows.
+	if _, err := Kubectl(ctx, k, "", "patch", "storageclass", "standard", "-p", `{"allowVolumeExpansion": true}`); err != nil {
+		return nil, err
 	}
 	if err := k.route(ctx); err != nil {
 		return nil, err

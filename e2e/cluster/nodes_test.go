@@ -22,7 +22,7 @@ func TestNodes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), StartTimeout()+5*time.Minute)
 	defer cancel()
 	begun := time.Now()
 	c, err := Start(ctx, Options{Nodes: 3, Images: []string{toolbox}})
