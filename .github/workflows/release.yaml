@@ -1,0 +1,58 @@
+# Builds the files of a release. A version tag also pushes the images and charts and drafts a release; a manual run does not.
+name: release
+on:
+  workflow_dispatch:
+  push: {tags: ['v*']}
+permissions: {contents: read}
+jobs:
+  portable:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    steps:
+    - uses: actions/checkout@v4
+    - if: github.ref_type == 'tag'
+      run: scripts/release version "$GITHUB_REF_NAME"
+    - run: scripts/release portable build/dist
+    - uses: actions/upload-artifact@v4
+      with: {name: portable, path: build/dist, if-no-files-found: error}
+  native:
+    needs: portable
+    strategy:
+      matrix:
+        include:
+        - {architecture: amd64, runner: ubuntu-24.04}
+        - {architecture: arm64, runner: ubuntu-24.04-arm}
+    runs-on: ${{ matrix.runner }}
+    container: {image: 'debian:12', options: --init}
+    timeout-minutes: 120
+    steps:
+    - uses: actions/checkout@v4
+    # The images take their libraries from this container.
+    - run: apt-get update -q && DEBIAN_FRONTEND=noninteractive apt-get upgrade -y -q
+    # The demo verifies the programs that are released.
+    - run: ./run --once
+    - run: scripts/release native build/dist
+    - uses: actions/upload-artifact@v4
+      with: {name: '${{ matrix.architecture }}', path: build/dist, if-no-files-found: error}
+  publish:
+    if: github.event_name == 'push'
+    needs: native
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    permissions: {contents: write, packages: write}
+    steps:
+    - uses: actions/checkout@v4
+    - uses: actions/download-artifact@v4
+      with: {path: build/dist, merge-multiple: true}
+    - run: scripts/release checksums build/dist
+    - run: |
+        GOBIN=$RUNNER_TEMP/bin go install github.com/google/go-containerregistry/cmd/crane@v0.20.7
+        echo "$RUNNER_TEMP/bin" >>"$GITHUB_PATH"
+    - env: {GH_TOKEN: '${{ github.token }}'}
+      run: |
+        crane auth login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
+        helm registry login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
+        prefix=ghcr.io/${GITHUB_REPOSITORY,,}
+        scripts/release push build/dist "$prefix"
+        gh release create "$GITHUB_REF_NAME" build/dist/* --draft --verify-tag --title "Etalon $(scripts/release version)" \
+          --notes "Read CHANGELOG.md before upgrading. Install the operator's chart with \`--set imagePrefix=$prefix/\`."
