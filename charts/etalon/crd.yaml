@@ -129,8 +129,7 @@ spec:
                 type: object
                 required: [field, type, hash]
                 description: >-
-                  How routers hash a sharding key to find its bucket. The field name is informational: the caller of a
-                  router passes the key. Fixed at creation.
+                  How routers hash a sharding key to find its bucket. The caller passes the key. Fixed at creation.
                 x-kubernetes-validations:
                 - rule: self == oldSelf
                   message: 'is fixed at creation because it determines the bucket of every record: set it back, or create another collection and copy the records'
@@ -141,7 +140,7 @@ spec:
                   field:
                     type: string
                     maxLength: 255
-                    description: Name of the sharding key. Informational only.
+                    description: Name of the sharding key. etalonctl import reads the key from this field of each document.
                     x-kubernetes-validations:
                     - rule: self.matches('^[^()\\s]+$')
                       message: 'must name one field, without parentheses or spaces: pass a composite key as one string'
