@@ -88,7 +88,7 @@ pgrep -af "etalon-(storage|router) .*$work/" && fail "the README's local command
 
 # These two set variables and leave a collection running for the rest of this script.
 eval "$(block docs/start/local.md start)" >/dev/null || fail "the commands of docs/start/local.md"
-eval "$(block docs/reference/router-service.md stubs)" || fail "the commands of docs/develop/router-service.md"
+eval "$(block docs/reference/router-service.md stubs)" || fail "the commands of docs/reference/router-service.md"
 code python docs/reference/router-service.md >router_service.py && /usr/bin/python3 router_service.py ||
   fail "the examples of docs/reference/router-service.md"
 
