@@ -59,7 +59,7 @@ spec:
 
 // TestBackup restores a backup that was taken during a resharding, after its namespace is gone. Meanwhile a schedule backs up to a claim.
 func TestBackup(t *testing.T) {
-	inTurn(t)
+	reshardingTests.join(t)
 	begun := time.Now()
 	o := newOrders(t, backedUpCollection)
 	o.submit(backupClaim)

@@ -66,7 +66,7 @@ func TestAPIServerAway(t *testing.T) {
 }
 
 func TestAdoption(t *testing.T) {
-	inTurn(t)
+	smallTests.join(t)
 	o := newOrders(t, oneReplica)
 	l := o.startLoad()
 	s, _ := o.status()

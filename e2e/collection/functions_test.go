@@ -50,7 +50,7 @@ func (o *orders) sortedFields(kind, selector, path string) []string {
 
 // TestFunctions deploys stored functions, breaks and updates them, and reshards while they move money.
 func TestFunctions(t *testing.T) {
-	t.Parallel()
+	applicationTests.join(t)
 	root, err := cluster.Root()
 	if err != nil {
 		t.Fatal(err)

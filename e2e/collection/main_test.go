@@ -14,7 +14,10 @@ import (
 )
 
 // One cluster with the operator for all tests; each has a namespace of its own.
-var kube cluster.Cluster
+var (
+	kube    cluster.Cluster
+	kubeAPI *cluster.API
+)
 
 // What the cluster starts with. The upgrade test replaces both.
 var (
@@ -41,7 +44,10 @@ func TestMain(m *testing.M) {
 }
 
 func run(m *testing.M) (code int, err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
+	if err := liftParallelLimit(); err != nil {
+		return 1, err
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), cluster.StartTimeout()+5*time.Minute)
 	defer cancel()
 	root, err := cluster.Root()
 	if err != nil {
@@ -71,6 +77,9 @@ func run(m *testing.M) (code int, err error) {
 			err = closed
 		}
 	}()
+	if kubeAPI, err = cluster.Dial(kube); err != nil {
+		return 1, err
+	}
 	if err = installOperator(ctx, filepath.Join(root, installFile)); err != nil {
 		return 1, err
 	}

@@ -10,7 +10,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -66,15 +65,6 @@ func newOrders(t *testing.T, changes string) *orders {
 	return o
 }
 
-var turn sync.Mutex
-
-// inTurn lets a test run beside TestRest, which mostly waits, and beside no other.
-func inTurn(t *testing.T) {
-	t.Parallel()
-	turn.Lock()
-	t.Cleanup(turn.Unlock)
-}
-
 func newNamespace(t *testing.T) *orders {
 	t.Helper()
 	return newNamespaceNamed(t, strings.ToLower(t.Name()))
@@ -83,6 +73,7 @@ func newNamespace(t *testing.T) *orders {
 func newNamespaceNamed(t *testing.T, name string) *orders {
 	t.Helper()
 	o := &orders{t: &test{T: t}, ctx: t.Context(), ns: name}
+	o.kubectl("delete", "namespace", o.ns, "--ignore-not-found", "--timeout=3m") // With -count, it may still be terminating.
 	o.kubectl("create", "namespace", o.ns)
 	o.kubectl("label", "namespace", o.ns, "pod-security.kubernetes.io/enforce=restricted")
 	t.Cleanup(func() {
@@ -157,6 +148,12 @@ func (o *orders) status() (s status, generation int64) {
 	var object struct {
 		Metadata struct{ Generation int64 }
 		Status   status
+	}
+	// Most waits poll this, and starting kubectl for each poll would take a third of a core. kubectl only follows up on a
+	// failure, because it knows which ones to retry.
+	path := "/apis/sharding.etalon.dev/v1alpha1/namespaces/" + o.ns + "/shardedcollections/orders"
+	if kubeAPI.Do(o.ctx, "GET", path, nil, &object) == nil {
+		return object.Status, object.Metadata.Generation
 	}
 	if err := json.Unmarshal([]byte(o.kubectl("get", "shcol", "orders", "-o", "json")), &object); err != nil {
 		o.t.Fatal(err)

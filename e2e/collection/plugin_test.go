@@ -125,7 +125,7 @@ func (r *pluginRun) feed() func() int {
 }
 
 func TestPlugin(t *testing.T) {
-	inTurn(t)
+	reshardingTests.join(t)
 	begun := time.Now()
 	o := newOrders(t, `{"spec": {"shardNum": 1, "replicasPerShard": 1, "router": {"replicas": 1},
 		"resharding": {"strategy": "Weights"}, "rebalancing": {"maxTransferBytesPerSecond": "64Ki"}}}`)

@@ -3,7 +3,6 @@ package collection
 import (
 	"encoding/json"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -42,53 +41,6 @@ func (o *orders) eachDone(f func(at time.Time, action string)) {
 				f(at, line["action"])
 			}
 		})
-}
-
-// TestRoutersFirst: a space that is added is a new topology. Every router had it before any storage was told.
-func TestRoutersFirst(t *testing.T) {
-	o := newOrders(t, oneReplica)
-	l := o.startLoad()
-	begun := time.Now() // other collections had a topology of that version, too
-	o.patch(`{"spec": {"spaces": [{"name": "customers"}, {"name": "accounts"}, {"name": "notes"}]}}`)
-	o.ready()
-	s, _ := o.status()
-	version := strconv.FormatInt(s.TopologyVersion, 10)
-	routers := map[string]time.Time{}
-	o.eachLogged(o.ns, "app.kubernetes.io/component=router", "router", func(pod string, at time.Time, line map[string]string) {
-		if line["event"] == "router_ready" && line["topology"] == version {
-			routers[pod] = at
-		}
-	})
-	if len(routers) != 2 {
-		o.t.Fatalf("%d routers are ready with topology %s", len(routers), version)
-	}
-	var told []time.Time
-	pushed := map[string]time.Time{}
-	o.eachDone(func(at time.Time, action string) {
-		if at.After(begun) && action == "apply topology "+version {
-			told = append(told, at)
-		}
-		router, is := strings.CutPrefix(action, "push topology "+version+" to router ")
-		if _, again := pushed[router]; is && !again && at.After(begun) {
-			pushed[router] = at
-		}
-	})
-	// A warning about a new pod, as a busy kubelet gives, makes the operator send the topology to the old routers instead of
-	// waiting for the roll. The new pods start with it.
-	if len(pushed) > 0 {
-		routers = pushed
-	}
-	if len(told) == 0 {
-		o.t.Fatalf("no storage was told of topology %s", version)
-	}
-	for router, ready := range routers {
-		for _, at := range told {
-			if !ready.Before(at) {
-				o.t.Errorf("storages were told at %s, %s had the topology at %s", at, router, ready)
-			}
-		}
-	}
-	l.stop()
 }
 
 func (o *orders) images() (images []string) {

@@ -15,7 +15,7 @@ const oneReplica = `{"spec": {"replicasPerShard": 1}}`
 
 // TestChart installs a collection as Helm's users do; the chart's own test writes and reads through a router.
 func TestChart(t *testing.T) {
-	inTurn(t)
+	waitingTests.join(t)
 	o := newNamespace(t)
 	root, err := cluster.Root()
 	if err != nil {
@@ -43,7 +43,7 @@ func TestChart(t *testing.T) {
 }
 
 func TestScale(t *testing.T) {
-	inTurn(t)
+	reshardingTests.join(t)
 	o := newOrders(t, `{}`)
 	l := o.startLoad()
 	for _, n := range []int{3, 2} {
@@ -68,7 +68,7 @@ func TestScale(t *testing.T) {
 }
 
 func TestChangedMind(t *testing.T) {
-	inTurn(t)
+	reshardingTests.join(t)
 	o := newOrders(t, `{"spec": {"replicasPerShard": 1, "shardNum": 3}}`)
 	l := o.startLoad()
 	o.patch(shards(5))
@@ -118,7 +118,7 @@ func TestOperatorKilled(t *testing.T) {
 
 // TestRest: whatever happens to other collections, the operator writes nothing about one that is as it should be.
 func TestRest(t *testing.T) {
-	t.Parallel()
+	waitingTests.join(t)
 	o := newOrders(t, oneReplica)
 	time.Sleep(10 * time.Second) // the last words of its start
 	begun := time.Now()
@@ -150,6 +150,7 @@ func TestRest(t *testing.T) {
 	}
 
 	// Nobody makes these volumes larger, but what is asked for can be seen.
+	o.reportLargeVolumes()
 	sets := o.kubectl("get", "statefulsets", "-o", "jsonpath={.items[*].metadata.uid}")
 	o.patch(`{"spec": {"storage": {"dataVolumeClaim": {"resources": {"requests": {"storage": "20Gi"}}}}}}`)
 	o.eventually("claims and StatefulSets are of 20 GiB", func() bool {

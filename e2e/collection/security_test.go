@@ -120,7 +120,7 @@ func (o *orders) expectRead(files map[string][]byte, space, text string) {
 
 // TestSecurity turns security on, rotates everything and reshards, while applications write.
 func TestSecurity(t *testing.T) {
-	t.Parallel()
+	applicationTests.join(t)
 	begun := time.Now()
 	o := newOrders(t, `{"spec": {"shardNum": 1}}`)
 	o.secure("Plaintext")

@@ -30,6 +30,15 @@ func (o *orders) deleteCollection() {
 	})
 }
 
+// reportLargeVolumes makes the bound claims report 100Gi, as they do on the bare nodes. On kind they report just their first
+// request, so a larger one would keep the collection from being ready.
+func (o *orders) reportLargeVolumes() {
+	o.t.Helper()
+	for _, claim := range strings.Fields(o.kubectl("get", "pvc", "-o", "name")) {
+		o.kubectl("patch", claim, "--subresource=status", "--type=merge", "-p", `{"status": {"capacity": {"storage": "100Gi"}}}`)
+	}
+}
+
 // expectNoWrites fails if the operator has sent a write for one of the objects, such as "services/orders".
 func (o *orders) expectNoWrites(since time.Time, objects ...string) {
 	o.t.Helper()
@@ -43,7 +52,7 @@ func (o *orders) expectNoWrites(since time.Time, objects ...string) {
 
 // TestOwnership: neither an application's objects nor a predecessor's volumes are touched.
 func TestOwnership(t *testing.T) {
-	t.Parallel()
+	smallTests.join(t)
 	o := newNamespace(t)
 	begun := time.Now()
 	o.kubectl("create", "service", "clusterip", "orders", "--tcp=80:8080")
@@ -57,6 +66,7 @@ func TestOwnership(t *testing.T) {
 
 	o.create(oneStorage)
 	o.ready()
+	o.reportLargeVolumes()
 	s, _ := o.status()
 	o.deleteCollection()
 	const claim = "persistentvolumeclaims/data-orders-shard-0-0"
@@ -86,7 +96,7 @@ func TestOwnership(t *testing.T) {
 
 // TestRepair edits and deletes each kind of object. The simulator does so with every single one.
 func TestRepair(t *testing.T) {
-	inTurn(t)
+	smallTests.join(t)
 	o := newOrders(t, oneStorage)
 	before, _ := o.status()
 	pod := o.field("pod/orders-shard-0-0", ".metadata.uid")
@@ -139,12 +149,12 @@ func TestRepair(t *testing.T) {
 
 // TestRestrictedNamespace runs three replicas on one node, under a quota, with IDs of the user's choice.
 func TestRestrictedNamespace(t *testing.T) {
-	t.Parallel()
+	smallTests.join(t)
 	o := newNamespace(t)
 	const limits = "requests.cpu=1,requests.memory=2Gi,limits.cpu=16,limits.memory=16Gi,pods="
 	o.kubectl("create", "quota", "team", "--hard="+limits+"0")
 	o.eventually("the quota is in force", func() bool { return o.field("quota/team", ".status.used") != "" })
-	node := o.kubectl("get", "nodes", "-o", "jsonpath={.items[0].metadata.name}")
+	node := o.kubectl("get", "nodes", "-l", "!node-role.kubernetes.io/control-plane", "-o", "jsonpath={.items[0].metadata.name}")
 	o.create(`{"spec": {"shardNum": 1, "router": {"replicas": 1, "pod": {"securityContext": {}}},
 		"storage": {"antiAffinity": "Preferred", "pod": {"nodeSelector": {"kubernetes.io/hostname": "` + node + `"},
 			"securityContext": {"runAsUser": 1000680000, "fsGroup": 1000680000},
@@ -161,7 +171,7 @@ func TestRestrictedNamespace(t *testing.T) {
 // TestEvictions evicts storages as fast as their budget allows. The DNS server caches this namespace's names for 30 s, so a
 // new pod is up long before its leader can reach it.
 func TestEvictions(t *testing.T) {
-	t.Parallel()
+	waitingTests.join(t)
 	o := newOrders(t, `{"spec": {"shardNum": 1}}`)
 	api, err := cluster.Dial(kube)
 	if err != nil {

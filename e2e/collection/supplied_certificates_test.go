@@ -35,7 +35,7 @@ func (o *orders) supply(dir, role string) {
 
 // TestSuppliedCertificates runs a collection on Secrets of the shape that cert-manager writes. One of them comes late.
 func TestSuppliedCertificates(t *testing.T) {
-	inTurn(t)
+	smallTests.join(t)
 	o, dir := newNamespace(t), t.TempDir()
 	o.newCertificate(dir, "ca")
 	o.supply(dir, "storage")
