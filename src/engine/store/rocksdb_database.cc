@@ -21,6 +21,14 @@ rocksdb::ReadOptions ToReadOptions(const rocksdb::Snapshot* snapshot, ReadMode m
   return options;
 }
 
+// RocksDB 10 does not open without writing its options file, and keeps only the text of the cause.
+bool LacksSpaceForOptions(const rocksdb::Status& status) {
+  if (!status.IsIOError()) return false;
+  const std::string text = status.ToString();
+  return text.find("Unable to persist options") != std::string::npos &&
+         text.find("No space left on device") != std::string::npos;
+}
+
 // The first failed read ends the iterator permanently; a Seek does not clear it.
 class RocksIterator final : public Iterator {
  public:
@@ -91,7 +99,7 @@ Status Database::Behind(const std::string& what) const {
 
 Status Database::Translate(const rocksdb::Status& status) const {
   if (status.ok()) return OkStatus();
-  if (status.IsNoSpace()) {
+  if (status.IsNoSpace() || LacksSpaceForOptions(status)) {
     return ResourceExhausted("the disk of the store in " + dir + " is full: free space on it",
                              Reason::kDiskFull);
   }

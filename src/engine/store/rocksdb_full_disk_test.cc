@@ -13,6 +13,7 @@
 #include "engine/store/rocksdb_options.h"
 #include "engine/store/rocksdb_writer.h"
 #include "engine/store/testing/rocksdb_fixture.h"
+#include "env/posix/becomes_true.h"
 #include "gtest/gtest.h"
 
 namespace etalon::store {
@@ -55,12 +56,21 @@ class RocksDbFullDiskTest : public RocksDbStoreTest {
 TEST_F(RocksDbFullDiskTest, TheCurrentManifestOutlivesOneThatWasNotInstalled) {
   std::unique_ptr<rocksdb::DB> db = OpenDatabase();
   ASSERT_NE(db, nullptr);
+  // A background thread deletes the manifest of the previous run.
+  ASSERT_TRUE(BecomesTrue([this] { return FilesWith("MANIFEST").size() == 1; }));
   // Each change of options updates the manifest. The second starts a new one.
   harness_.fs().SetFull(true);
   for (int i = 0; i < 2; ++i) {
+#if ROCKSDB_MAJOR >= 10  // Here options no longer do that, but a new column family does.
+    rocksdb::ColumnFamilyHandle* family = nullptr;
+    ASSERT_FALSE(db->CreateColumnFamily({}, "unused", &family).ok());
+#else
     db->SetOptions({{"disable_auto_compactions", "true"}}).PermitUncheckedError();
+#endif
   }
+#if ROCKSDB_MAJOR < 8  // Later releases may delete the new manifest at once.
   ASSERT_EQ(FilesWith("MANIFEST").size(), 2U);
+#endif
   // An export, even a failed one, ends by deleting every file that RocksDB considers obsolete.
   rocksdb::Checkpoint* created = nullptr;
   ASSERT_TRUE(rocksdb::Checkpoint::Create(db.get(), &created).ok());
@@ -80,7 +90,18 @@ TEST_F(RocksDbFullDiskTest, ACheckpointWhoseManifestIsNotSyncedLeavesNoTrace) {
   ExpectAfterRestart({{"a", "1"}});
 }
 
+TEST_F(RocksDbFullDiskTest, AnOptionsFileThatDoesNotFitIsNoDiskFailure) {
+  harness_.fs().FailSyncs("OPTIONS", /*skip=*/0);
+  const Status reopened = Reopen();
+  const bool needs_the_file = ROCKSDB_MAJOR >= 10 && reopened.reason() == Reason::kDiskFull;
+  EXPECT_TRUE(reopened.ok() || needs_the_file) << reopened.ToString();
+  ExpectAfterRestart({{"a", "1"}});
+}
+
 TEST_F(RocksDbFullDiskTest, ACompactionThatDropsEverythingFailsWithoutEndingTheProcess) {
+  RocksDbOptions options = harness_.SmallOptions();
+  options.auto_compactions = false;  // Newer releases of RocksDB would compact the range at once.
+  ASSERT_TRUE(ReopenWith(options).ok());
   Batch batch;
   batch.DeleteRange("a", "b");
   ASSERT_TRUE(store_->Write(std::move(batch)).ok());

@@ -67,6 +67,7 @@ rocksdb::BlockBasedTableOptions TableOptions(std::shared_ptr<rocksdb::Cache> cac
 
 void SetCompactionOptions(const RocksDbOptions& options, rocksdb::Options& out) {
   if (options.nice_compactions) out.listeners.push_back(std::make_shared<NiceCompactions>());
+  out.disable_auto_compactions = !options.auto_compactions;
   out.max_background_flushes = 1;
   out.max_background_compactions = options.compaction_threads;
   // Only one compaction at a time can take files out of level 0, so it is divided.
@@ -86,6 +87,13 @@ void SetCompactionOptions(const RocksDbOptions& options, rocksdb::Options& out) 
   out.soft_pending_compaction_bytes_limit = 0;
   out.hard_pending_compaction_bytes_limit = 0;
   out.level_compaction_dynamic_level_bytes = true;
+}
+
+// Nothing reads the options file. Later releases of RocksDB 10 lack this setting.
+void TolerateOptionsFileErrors([[maybe_unused]] auto& out) {
+  if constexpr (requires { out.fail_if_options_file_error; }) {
+    out.fail_if_options_file_error = false;
+  }
 }
 
 }  // namespace
@@ -117,8 +125,8 @@ rocksdb::Options ToRocksOptions(const RocksDbOptions& options,
   out.avoid_flush_during_shutdown = true;
   out.avoid_unnecessary_blocking_io = true;
   out.max_bgerror_resume_count = 0;
-  out.max_open_files = -1;                 // See rocksdb_files.h.
-  out.fail_if_options_file_error = false;  // Nothing reads that file.
+  out.max_open_files = -1;  // See rocksdb_files.h.
+  TolerateOptionsFileErrors(out);
   out.max_manifest_file_size = std::uint64_t{32} << 20;
   // A file that is synced at its end alone has tens of megabytes to write then, and the replica's
   // log, for which calls wait, stands behind them.

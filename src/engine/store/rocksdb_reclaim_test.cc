@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "engine/store/data_bytes.h"
+#include "engine/store/rocksdb_reclaimer.h"
 #include "engine/store/testing/rocksdb_fixture.h"
 #include "engine/store/testing/tables.h"
 #include "env/posix/becomes_true.h"
@@ -50,7 +51,12 @@ class ReclaimTest : public RocksDbStoreTest {
     options.reclaim_delay = std::chrono::hours(1);
     ASSERT_TRUE(ReopenWith(options).ok());
     for (int step = 1; step <= 8; ++step) {
-      Drop(step * 1000, step * 1000 + 200);
+      // Newer releases of RocksDB compact a table at once if it holds nothing but one range.
+      Batch batch;
+      for (int from : {step * 1000, step * 1000 + 101}) {
+        batch.DeleteRange(KeyAt(from), KeyAt(from + 100));
+      }
+      Commit(std::move(batch));
       ASSERT_TRUE(
           BecomesTrue([&] { return Gauge("garbage_bytes") > (step - 0.5) * 0.02 * kBytes; }));
     }
@@ -70,7 +76,7 @@ TEST_F(ReclaimTest, WholeTablesGoWithoutACompactionAndNewerRecordsStay) {
   batch.DeleteRange(KeyAt(100), KeyAt(kRecords - 100));
   batch.Put(KeyAt(kRecords / 2), "newer");
   Commit(std::move(batch));
-  ExpectShrinksTo(0.2);
+  if (Reclaimer::kRemovesTables) ExpectShrinksTo(0.2);
   harness_.fs().SetStuck(FaultyFs::Stuck::kNobody);
   ExpectShrinksTo(0.04);
   store_.reset();

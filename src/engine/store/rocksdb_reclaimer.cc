@@ -21,6 +21,16 @@ constexpr std::size_t kTablesPerRemoval = 32;
 constexpr std::uint64_t kMinGarbageDivisor = 16;
 constexpr std::uint64_t kTablesPerCompaction = 12;
 
+rocksdb::Status RemoveTable([[maybe_unused]] rocksdb::DB& db, const std::string& name) {
+#if ROCKSDB_MAJOR >= 10
+  return rocksdb::Status::NotSupported("removing a table", name);
+#elif ROCKSDB_MAJOR == 9 && ROCKSDB_MINOR >= 11
+  return db.DEPRECATED_DeleteFile(name);
+#else
+  return db.DeleteFile(name);
+#endif
+}
+
 }  // namespace
 
 Reclaimer::Reclaimer(rocksdb::DB& db, TableCatalog& catalog, std::uint64_t min_bytes,
@@ -51,7 +61,7 @@ bool Reclaimer::Step(const TableList& tables) {
   const ReclaimPlan plan = PlanReclaim(tables, OldestSnapshot());
   garbage_bytes_ = plan.garbage_bytes + plan.held_bytes;
   // A compaction would read these tables, so it waits until they are gone.
-  if (!plan.dead.empty()) return !RemoveDeadTables(plan);
+  if (kRemovesTables && !plan.dead.empty()) return !RemoveDeadTables(plan);
   const auto worthwhile = [this](const ReclaimPlan::Source& s) { return IsWorthCompacting(s); };
   if (plan.garbage_bytes < min_bytes_ ||
       std::none_of(plan.sources.begin(), plan.sources.end(), worthwhile)) {
@@ -85,7 +95,7 @@ bool Reclaimer::RemoveDeadTables(const ReclaimPlan& plan) {
   const auto dead = std::span(plan.dead).first(std::min(plan.dead.size(), kTablesPerRemoval));
   rocksdb::Status status = db_.SetOptions({{"disable_auto_compactions", "true"}});
   for (const TableInfo* table : dead) {
-    if (status.ok()) status = db_.DeleteFile(table->name);
+    if (status.ok()) status = RemoveTable(db_, table->name);
   }
   // The option takes effect even if it cannot be saved.
   db_.SetOptions({{"disable_auto_compactions", "false"}}).PermitUncheckedError();

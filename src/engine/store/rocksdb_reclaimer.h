@@ -7,6 +7,7 @@
 #pragma once
 
 #include <rocksdb/db.h>
+#include <rocksdb/version.h>
 
 #include <atomic>
 #include <cstdint>
@@ -24,6 +25,9 @@ namespace etalon::store {
 
 class Reclaimer {
  public:
+  // RocksDB 10 has no call that removes a single table, so compactions free covered tables too.
+  static constexpr bool kRemovesTables = ROCKSDB_MAJOR < 10;
+
   // Starts a thread. Less garbage than `min_bytes` is not worth a compaction. For `delay`, see
   // ReclaimDelay. `db` and `catalog` outlive the reclaimer.
   Reclaimer(rocksdb::DB& db, TableCatalog& catalog, std::uint64_t min_bytes, Duration delay);

@@ -36,6 +36,8 @@ struct RocksDbOptions {
   int compaction_threads = 2;
   // Lowers the CPU priority of RocksDB's compaction threads, which the whole process shares.
   bool nice_compactions = false;
+  // Tests turn this off to keep the tables that they have prepared.
+  bool auto_compactions = true;
   // Null: the default one of RocksDB. Tests put a failing one here.
   rocksdb::Env* env = nullptr;
 };
