@@ -19,7 +19,7 @@ etalon_library(
           node/snapshots/snapshot_exporter.cc node/snapshots/snapshot_importer.cc node/snapshots/snapshot_io.cc
   HEADERS node/admin.h node/alerts.h node/backup_requests.h node/checkpointer.h node/disk_policy.h node/feed_publisher.h
           node/node.h node/resharding.h node/shard.h node/shard_clock.h
-          node/base/call_host.h node/base/options.h node/base/proposals.h node/base/recent_texts.h node/base/replica_files.h
+          node/base/call_host.h node/base/options.h node/base/proposals.h node/base/replica_files.h
           node/base/request_budget.h node/base/stats.h
           node/membership/bootstrap.h node/membership/forced_recovery.h node/membership/freshness.h node/membership/identity.h
           node/membership/member_link.h node/membership/member_names.h node/membership/peer_liveness.h node/membership/peers.h

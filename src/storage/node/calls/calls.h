@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "common/random.h"
+#include "common/recent_texts.h"
 #include "common/status.h"
 #include "common/time.h"
 #include "common/unique_function.h"
@@ -25,7 +26,6 @@
 #include "etalon/v1/call.pb.h"
 #include "storage/node/base/call_host.h"
 #include "storage/node/base/proposals.h"
-#include "storage/node/base/recent_texts.h"
 #include "storage/node/base/request_budget.h"
 #include "storage/node/base/stats.h"
 #include "storage/node/calls/write_pacer.h"

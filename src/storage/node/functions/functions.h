@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "common/random.h"
+#include "common/recent_texts.h"
 #include "common/status.h"
 #include "common/time.h"
 #include "engine/transfer/source.h"
@@ -27,7 +28,6 @@
 #include "proto/functions.h"
 #include "storage/node/base/call_host.h"
 #include "storage/node/base/proposals.h"
-#include "storage/node/base/recent_texts.h"
 #include "storage/node/base/request_budget.h"
 #include "storage/node/base/stats.h"
 #include "storage/node/functions/function_code.h"
@@ -122,7 +122,7 @@ class Functions final : public transfer::RefCounter {
   void Start(FunctionTier tier, std::vector<FunctionBatch> batches);
   void OnRead(FunctionCall call);
   void OnWrites(FunctionBatch batch, bool same_term);
-  // Fails the first call whose result does not fit, and discards the runs after it.
+  // Fails each call whose result does not fit. The others that follow such a call run again.
   void ReserveResults(FunctionBatch& batch);
   void LogWarnings(const FunctionCall& call);
   void ReleaseWriteRef(RoutingValue value);

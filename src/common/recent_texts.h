@@ -8,7 +8,7 @@
 
 #include "common/time.h"
 
-namespace etalon::storage {
+namespace etalon {
 
 class RecentTexts {
  public:
@@ -44,4 +44,4 @@ class RecentTexts {
   std::map<std::string, SteadyTime> until_;
 };
 
-}  // namespace etalon::storage
+}  // namespace etalon
