@@ -3,15 +3,20 @@ etalon_library(
   NAME router
   SOURCES call/call.cc call/choose.cc call/map_call.cc call/outbox.cc call/read_pacer.cc call/target.cc call/verdict.cc
           feed/feed.cc
-          node/alerts.cc node/calls.cc node/counters.cc node/health.cc node/maps.cc node/node.cc
-          node/requests.cc node/syncs.cc node/topology.cc node/blocked_calls.cc node/windows.cc
+          node/alerts.cc node/blocked_calls.cc node/bucket_tracker.cc node/call_host.cc node/calls.cc node/counters.cc
+          node/discovery.cc node/feeds.cc node/health.cc node/map_plan.cc node/maps.cc node/node.cc node/prober.cc
+          node/reporter.cc node/requests.cc node/responder.cc node/routes.cc node/scheduler.cc node/syncs.cc
+          node/topology.cc node/topology_fetcher.cc node/windows.cc
           table/bucket_table.cc table/claims.cc table/describe.cc table/directory.cc
           table/ownership.cc table/unclaimed.cc
   HEADERS call/call.h call/choose.h call/map_call.h call/outbox.h call/target.h call/verdict.h
           call/flow.h call/id_lifetime.h call/read_pacer.h
           feed/feed.h
-          node/alarms.h node/alerts.h node/calls.h node/counters.h node/health.h node/host.h
-          node/maps.h node/node.h node/syncs.h node/troubles.h node/backlogs.h node/blocked_calls.h node/clients.h node/outages.h node/windows.h
+          node/alarms.h node/alerts.h node/backlogs.h node/blocked_calls.h node/bucket_tracker.h node/call_host.h
+          node/calls.h node/clients.h node/counters.h node/discovery.h node/feeds.h node/health.h node/host.h
+          node/map_plan.h node/maps.h node/news.h node/node.h node/options.h node/outages.h node/prober.h
+          node/reporter.h node/requests.h node/responder.h node/routes.h node/scheduler.h node/sender.h node/syncs.h
+          node/topology.h node/topology_fetcher.h node/troubles.h node/windows.h
           table/bucket_table.h table/claims.h table/describe.h table/directory.h table/ownership.h
           table/unclaimed.h
   DEPS common env placement proto wire

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
-#include "engine/bucket/collection_time.h"
+#include "proto/request_ttl.h"
 #include "sim/workloads/answers.h"
 
 namespace etalon::sim {
@@ -19,7 +19,7 @@ bool RetryRules::BeforeAttempt(v1::ClientRequest* request, Duration timeout) {
   constexpr Duration kMargin = std::chrono::seconds(5);
   const auto prepare = [&](auto* call) {
     v1::RequestId& sent = *call->mutable_request();
-    const std::chrono::milliseconds ttl(bucket::TtlMillis(sent));
+    const std::chrono::milliseconds ttl(TtlMillis(sent));
     const Id first_use{clock_.Now() + ttl, expiries_ ? clock_.WallNow() + ttl : UnixTime()};
     Id& id = ids_.try_emplace({sent.client(), sent.sequence()}, first_use).first->second;
     ++id.in_doubt;

@@ -7,6 +7,7 @@
 #include "engine/bucket/sharding_keys.h"
 #include "etalon/v1/log.pb.h"
 #include "proto/functions.h"
+#include "proto/request_ttl.h"
 #include "proto/wire.h"
 
 namespace etalon::bucket {

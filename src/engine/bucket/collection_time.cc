@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <string>
 
-#include "engine/bucket/request_ids.h"
+#include "proto/request_ttl.h"
 
 namespace etalon::bucket {
 namespace {
@@ -48,11 +48,6 @@ Status CheckExpiry(const v1::RequestId& id, UnixTime now, bool current) {
                                 SecondsText(kMaxExpiryAhead) +
                                 ". Check the clocks of the client, the routers and the storages",
                             {.number = UnixMillis(now)});
-}
-
-std::uint64_t TtlMillis(const v1::RequestId& id) {
-  if (id.ttl_millis() == 0) return kDefaultLifeMillis;
-  return std::min<std::uint64_t>(id.ttl_millis(), kMaxLifeMillis);
 }
 
 std::uint64_t RetentionMillis(const v1::RequestId& id, UnixTime now) {

@@ -26,9 +26,6 @@ UnixTime CollectionTimeAt(UnixTime time, LogTime from, LogTime to);
 // clocks, any expiry after it is UNAVAILABLE.
 Status CheckExpiry(const v1::RequestId& id, UnixTime now, bool current);
 
-// The ID's TTL, within its limits.
-std::uint64_t TtlMillis(const v1::RequestId& id);
-
 // The log time after which both the TTL and the expiry of the ID have passed.
 std::uint64_t RetentionMillis(const v1::RequestId& id, UnixTime now);
 

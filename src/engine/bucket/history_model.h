@@ -12,6 +12,7 @@
 
 #include "engine/bucket/request_ids.h"
 #include "etalon/v1/call.pb.h"
+#include "proto/request_ttl.h"
 
 namespace etalon::bucket::testing {
 

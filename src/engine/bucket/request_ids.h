@@ -28,9 +28,6 @@
 
 namespace etalon::bucket {
 
-inline constexpr std::uint64_t kDefaultLifeMillis = 60'000;
-inline constexpr std::uint64_t kMaxLifeMillis = 600'000;
-
 // Ordered as the store keys are.
 struct RequestKey {
   std::uint64_t place = 0;  // the routing value as it stands in a data key

@@ -3,6 +3,7 @@
 #include "common/bytes.h"
 #include "common/random.h"
 #include "engine/bucket/testing.h"
+#include "proto/request_ttl.h"
 
 namespace etalon::bucket::testing {
 namespace {

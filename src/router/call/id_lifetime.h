@@ -3,9 +3,9 @@
 
 #include <algorithm>
 #include <chrono>
-#include <cstdint>
 
 #include "common/time.h"
+#include "proto/request_ttl.h"
 
 namespace etalon::router {
 
@@ -15,9 +15,8 @@ struct IdLifetime {
   // The time that an attempt may need to reach its shard.
   static constexpr Duration kMargin = std::chrono::seconds(5);
 
-  static IdLifetime From(SteadyTime arrival, std::uint32_t ttl_millis) {
-    const Duration ttl =
-        std::chrono::milliseconds(ttl_millis == 0 ? 60'000 : std::min(ttl_millis, 600'000U));
+  static IdLifetime From(SteadyTime arrival, const v1::RequestId& id) {
+    const Duration ttl = std::chrono::milliseconds(TtlMillis(id));
     return {arrival + ttl - std::min(kMargin, ttl / 2), arrival + ttl};
   }
 

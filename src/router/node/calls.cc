@@ -112,7 +112,7 @@ void Calls::Admit(SteadyTime now, Caller caller, const v1::ClientCall& call, Rou
       now + (call.timeout_millis() == 0 ? options_.default_timeout
                                         : std::chrono::milliseconds(call.timeout_millis()));
   if (!traits.read && call.request().client() != 0) {
-    traits.id = IdLifetime::From(now, call.request().ttl_millis());
+    traits.id = IdLifetime::From(now, call.request());
   }
   // Random, so that what storages still answer to an earlier life of this router does not match.
   if (last_ == 0) last_ = host_.random().NextId() >> 16;
@@ -241,7 +241,7 @@ void Calls::EndTry(Pending& pending) {
   if (!outbox_.empty() || pacer.held() != 0) host_.ScheduleFlush();  // others waited for the answer
 }
 
-void Calls::Finish(SteadyTime now, Number number, const Status& status, std::string result) {
+void Calls::Finish(SteadyTime now, Number number, const Status& status, std::string&& result) {
   const auto it = calls_.find(number);
   Pending& pending = it->second;
   alarms_.Clear(number);

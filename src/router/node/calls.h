@@ -102,7 +102,7 @@ class Calls {
   void Ask(const CallMachine::Output& output);
   bool Send(SteadyTime now, Number number, Pending& pending, const CallMachine::Send& send);
   void Wait(SteadyTime now, Number number, Pending& pending, const CallMachine::Wait& wait);
-  void Finish(SteadyTime now, Number number, const Status& status, std::string result);
+  void Finish(SteadyTime now, Number number, const Status& status, std::string&& result);
   void StopWaiting(Number number, Pending& pending);
   void EndTry(Pending& pending);
   void Wake(SteadyTime now, const std::vector<Number>& numbers);

@@ -26,7 +26,8 @@ struct Caller {
 
 class Host : public Routing {
  public:
-  virtual void Answer(const Caller& caller, const Status& status, std::string result) = 0;
+  // A result that is copied into a frame keeps its buffer, so the next reply needs no allocation.
+  virtual void Answer(const Caller& caller, const Status& status, std::string&& result) = 0;
   virtual void Reply(const NodeName& client, const v1::ClientResponse& response) = 0;
   // Takes what an answer says about owners and leaders: a destination with its epoch, a leader with
   // its term, a topology version; an answer that contradicts the table; buckets in trouble.

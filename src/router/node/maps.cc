@@ -58,9 +58,8 @@ Status Maps::Admit(SteadyTime now, const NodeName& client, std::uint64_t request
   if (last_run_ == 0) last_run_ = host_.random().NextId() >> 1;
   const Number number = ++last_;
   const bool writes = call.write();
-  const IdLifetime id = writes && call.request().client() != 0
-                            ? IdLifetime::From(now, call.request().ttl_millis())
-                            : IdLifetime();
+  const IdLifetime id =
+      writes && call.request().client() != 0 ? IdLifetime::From(now, call.request()) : IdLifetime();
   auto& running = maps_[number];
   running = std::make_unique<Running>(Running{
       client, request, deadline, bytes,

@@ -1,15 +1,11 @@
-// How a node takes a topology.
+#include "router/node/topology.h"
+
 #include <fmt/format.h>
-
-#include <set>
-#include <utility>
-
-#include "router/node/node.h"
 
 namespace etalon::router {
 
-Status Node::CheckTopology(const v1::Topology& topology) const {
-  const CollectionId mine = directory_ ? directory_->collection() : options_.collection;
+Status LoadedTopology::CheckTopology(const v1::Topology& topology) const {
+  const CollectionId mine = collection();
   if (mine && CollectionId(topology.collection()) != mine) {
     return InvalidArgument(
         fmt::format("topology {} belongs to collection {}, but this router serves {}",
@@ -42,61 +38,28 @@ Status Node::CheckTopology(const v1::Topology& topology) const {
   return OkStatus();
 }
 
-Status Node::ApplyTopology(const v1::Topology& topology) {
+Result<bool> LoadedTopology::Load(const v1::Topology& topology) {
   ETALON_RETURN_IF_ERROR(CheckTopology(topology));
-  if (directory_ && topology.version() == directory_->version().value()) return OkStatus();
+  if (directory_ && topology.version() == directory_->version().value()) return false;
   ETALON_ASSIGN_OR_RETURN(directory_, Directory::Make(topology, zone_));
   invalid_topology_.clear();
-  if (!ownership_) {
-    ownership_.emplace(directory_->bucket_count(), options_.doubled_after);
-    ready_by_ = now() + options_.ready_bound;
-  }
-  for (const auto& [uid, shard] : directory_->shards()) {
-    for (const Replica& replica : shard.replicas) {
-      env_.net.SetAddress(replica.name, replica.address);
-    }
-  }
-  TakeHealth(health_.SetDirectory(now(), directory_, env_.random));
-  UpdateFeeds();
-  for (std::uint64_t removed : topology.removed_shards()) {
-    ownership_->ForgetShard(ShardUid(removed));
-  }
-  topology_news_ = true;
-  env_.log.Info("router_topology_loaded", {{"version", topology.version()}});
-  return OkStatus();
+  return true;
 }
 
-void Node::PlaceIn(const std::string& zone) {
-  if (!options_.zone.empty() || zone.empty() || zone == zone_) return;
+bool LoadedTopology::PlaceIn(const std::string& zone) {
+  if (zone_is_fixed_ || zone.empty() || zone == zone_) return false;
   zone_ = zone;
-  if (!directory_) return;
+  if (!directory_) return false;
   auto seen = Directory::Make(directory_->topology(), zone_);
-  if (!seen.ok()) return;  // it was made of the same topology before
+  if (!seen.ok()) return false;  // it was made of the same topology before
   directory_ = *std::move(seen);
-  TakeHealth(health_.SetDirectory(now(), directory_, env_.random));
+  return true;
 }
 
-void Node::UpdateFeeds() {
-  for (auto it = feeds_.begin(); it != feeds_.end();) {
-    if (directory_->Find(it->first) != nullptr) {
-      ++it;
-      continue;
-    }
-    TakeFeed(it->first, it->second, it->second.Stop());
-    feed_alarms_.Clear(it->first);
-    invalid_feeds_.erase(it->first);
-    it = feeds_.erase(it);
-  }
-  for (const auto& [uid, shard] : directory_->shards()) {
-    std::vector<NodeName> names;
-    for (const Replica& replica : shard.replicas) names.push_back(replica.name);
-    if (const auto it = feeds_.find(uid); it != feeds_.end()) {
-      TakeFeed(uid, it->second, it->second.SetReplicas(now(), std::move(names), env_.random));
-      continue;
-    }
-    Feed& feed = feeds_.try_emplace(uid, uid, std::move(names), options_.feed).first->second;
-    TakeFeed(uid, feed, feed.Start(now(), env_.random));
-  }
+std::string LoadedTopology::ShardName(ShardUid shard) const {
+  if (!shard) return "(unknown)";
+  const Shard* known = directory_->Find(shard);
+  return known == nullptr ? ToHex(shard.value()) : known->name;
 }
 
 }  // namespace etalon::router

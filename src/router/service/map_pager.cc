@@ -8,6 +8,7 @@
 #include "proto/api_mapping.h"
 #include "proto/elements.h"
 #include "proto/functions.h"
+#include "proto/request_ttl.h"
 #include "proto/wire.h"
 
 namespace etalon::router {
@@ -22,15 +23,11 @@ bool IsFunctionOutcome(const v1::Status& status) {
          status.reason() == v1::REASON_FUNCTION_LIMIT;
 }
 
-std::chrono::milliseconds EffectiveTtl(std::uint32_t ttl_millis) {
-  return std::chrono::milliseconds(ttl_millis == 0 ? 60'000 : std::min(ttl_millis, 600'000U));
-}
-
 // The node retries a window until its timeout. A retry that reaches a shard after the request ID
 // has expired would run the function again.
-std::uint32_t MaxWritingWindowMillis(std::uint32_t ttl_millis) {
+std::uint32_t MaxWritingWindowMillis(const v1::RequestId& id) {
   constexpr std::int64_t kMarginMillis = 5'000;
-  const std::int64_t ttl = EffectiveTtl(ttl_millis).count();
+  const auto ttl = static_cast<std::int64_t>(TtlMillis(id));
   return static_cast<std::uint32_t>(std::max(ttl - kMarginMillis, (ttl + 1) / 2));
 }
 
@@ -58,7 +55,7 @@ Result<std::unique_ptr<Pager>> MapPager::Create(const api::v1::MapCallRequest& r
     call.mutable_request()->set_ttl_millis(request.request_id().ttl_millis());
     call.mutable_request()->set_expires_at_millis(request.request_id().expires_at_millis());
     pager->renewable_ = request.renewable() && request.write();
-    if (call.write()) call.set_timeout_millis(MaxWritingWindowMillis(call.request().ttl_millis()));
+    if (call.write()) call.set_timeout_millis(MaxWritingWindowMillis(call.request()));
   }
   std::vector<std::uint32_t>& buckets = pager->buckets_;
   buckets.assign(request.buckets().begin(), request.buckets().end());
@@ -145,7 +142,7 @@ Status MapPager::Begin(const v1::ClientResponse& response) {
 std::vector<v1::ClientRequest> MapPager::TakeRequests(SteadyTime now) {
   if (end() || running_ != 0 || !results_.empty()) return {};
   if (last_request_ == 0) {
-    if (renewable_) renew_at_ = now + EffectiveTtl(call_.request().ttl_millis()) / 2;
+    if (renewable_) renew_at_ = now + std::chrono::milliseconds(TtlMillis(call_.request())) / 2;
     return {BucketCountRequest(++last_request_)};
   }
   if (bucket_count_ == 0) return {};
