@@ -10,6 +10,8 @@ constexpr Duration kSlowLinkTimePerByte = std::chrono::microseconds(10);  // 0.8
 constexpr Duration kMaxTimeToRead = std::chrono::minutes(2);
 // A longer gap between two checks is this process's fault and not the peer's.
 constexpr Duration kMaxSilencePerCheck = std::chrono::seconds(1);
+// The event loop gets this long to reject the queued calls of a closed Unix connection.
+constexpr Duration kUnixDrainTime = std::chrono::seconds(2);
 
 }  // namespace
 
@@ -38,6 +40,14 @@ void ConnectionTable::Remove(int fd) {
   ports.erase(std::find_if(first, last, [fd](const auto& entry) { return entry.second == fd; }));
   if (ports.empty()) by_peer_.erase(connection.peer.host);
   connections_.erase(found);
+}
+
+void ConnectionTable::RemoveClosed(int fd, SteadyTime now) {
+  const auto found = connections_.find(fd);
+  if (found != connections_.end() && now < found->second.stale_until) {
+    draining_until_ = now + kUnixDrainTime;
+  }
+  Remove(fd);
 }
 
 std::vector<int> ConnectionTable::DescriptorsOf(const HostPort& peer) const {
@@ -85,7 +95,14 @@ void ConnectionTable::MarkStale(int fd, SteadyTime now) {
   connection.silent_for = Duration::zero();
 }
 
+void ConnectionTable::MarkAllStale(SteadyTime now) {
+  for (const auto& [fd, connection] : connections_) MarkStale(fd, now);
+  // A connection that was removed before this call may have left calls too.
+  draining_until_ = now + kUnixDrainTime;
+}
+
 bool ConnectionTable::IsStale(const HostPort& peer, SteadyTime now) const {
+  if (peer.host == kUnixPeer && now < draining_until_) return true;
   const std::vector<int> descriptors = DescriptorsOf(peer);
   return descriptors.empty() || std::ranges::any_of(descriptors, [&](int fd) {
            return now < connections_.at(fd).stale_until;

@@ -39,6 +39,10 @@ inline constexpr char kPeerLimit[] = "peer_limit";
 inline constexpr char kHandshakeTimeout[] = "handshake_timeout";
 inline constexpr char kByteLimit[] = "byte_limit";
 
+// The host of every client of a Unix socket. They have no addresses, so gRPC cannot tell which of
+// their connections a call came from.
+inline constexpr char kUnixPeer[] = "unix";
+
 // Not thread-safe.
 class ConnectionTable {
  public:
@@ -68,6 +72,8 @@ class ConnectionTable {
   Admission Admit(const std::string& host) const;
   void Add(int fd, Connection connection);
   void Remove(int fd);  // Does nothing if `fd` is unknown.
+  // The same for a connection that gRPC has closed, and whose calls may still be queued.
+  void RemoveClosed(int fd, SteadyTime now);
 
   void MarkHandedOver(int fd) { connections_.at(fd).handed_over = true; }
   // Does nothing if `peer` is unknown.
@@ -88,7 +94,9 @@ class ConnectionTable {
   // The connection may hold calls from before or during a stall. It stays stale until it must
   // have either delivered them or been closed as silent.
   void MarkStale(int fd, SteadyTime now);
-  // An unknown connection is stale too: it has closed, and its age is unknown.
+  void MarkAllStale(SteadyTime now);
+  // An unknown connection is stale too: it has closed, and its age is unknown. kUnixPeer is stale
+  // while any of its connections is, and until the calls of the closed ones have drained.
   bool IsStale(const HostPort& peer, SteadyTime now) const;
 
   // A closed connection with the same port stays in the table until the next sweep.
@@ -101,6 +109,7 @@ class ConnectionTable {
   std::map<int, Connection> connections_;
   std::map<std::string, std::multimap<std::uint16_t, int>> by_peer_;  // Host, port, descriptor.
   std::set<std::pair<SteadyTime, int>> unauthenticated_;
+  SteadyTime draining_until_ = {};
 };
 
 }  // namespace etalon::rpc

@@ -81,5 +81,26 @@ TEST(ConnectionTable, AStallMakesAConnectionStaleForAWhileButNotSilent) {
   EXPECT_TRUE(table.IsStale({"a", 1}, AtMillis(76'000)));
 }
 
+TEST(ConnectionTable, UnixClientsAreStaleUntilTheCallsOfOldConnectionsHaveDrained) {
+  const HostPort peer{kUnixPeer, 0};
+  ConnectionTable table({.silence = std::chrono::seconds(8)});
+  table.Add(5, {peer});
+  table.MarkAllStale(AtMillis(0));
+  table.Add(6, {peer});
+  table.Add(7, {peer});
+  EXPECT_TRUE(table.IsStale(peer, AtMillis(5000)));
+  table.RemoveClosed(5, AtMillis(5000));
+  table.RemoveClosed(6, AtMillis(6000));
+  EXPECT_TRUE(table.IsStale(peer, AtMillis(6999)));
+  EXPECT_FALSE(table.IsStale(peer, AtMillis(7000)));
+
+  // The listener's thread can remove a connection before the event loop notices the stall.
+  table.RemoveClosed(7, AtMillis(60'000));
+  table.MarkAllStale(AtMillis(60'000));
+  table.Add(8, {peer});
+  EXPECT_TRUE(table.IsStale(peer, AtMillis(61'999)));
+  EXPECT_FALSE(table.IsStale(peer, AtMillis(62'000)));
+}
+
 }  // namespace
 }  // namespace etalon::rpc

@@ -10,6 +10,7 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <chrono>
@@ -17,7 +18,6 @@
 #include <vector>
 
 #include "common/address.h"
-#include "common/metrics/listener.h"
 
 namespace etalon::rpc {
 namespace {
@@ -30,6 +30,7 @@ constexpr unsigned char kTlsHandshakeRecord = 0x16;
 
 // An IPv4 client of a dual-stack socket is named by its IPv4 address, as gRPC names it.
 HostPort PeerOf(const sockaddr_in6& address) {
+  if (address.sin6_family == AF_UNIX) return {kUnixPeer, 0};
   std::array<char, INET6_ADDRSTRLEN> text{};
   if (address.sin6_family == AF_INET) {
     const auto* v4 = reinterpret_cast<const sockaddr_in*>(&address);
@@ -44,6 +45,7 @@ HostPort PeerOf(const sockaddr_in6& address) {
 
 // From "ipv4:10.0.0.1:4000" or "ipv6:%5Bfe80::1%252%5D:4000". The zone of an address is dropped.
 Result<HostPort> ParseGrpcPeer(std::string_view peer) {
+  if (peer.starts_with("unix")) return HostPort{kUnixPeer, 0};
   const std::string address(peer.substr(peer.find(':') + 1));
   ETALON_ASSIGN_OR_RETURN(
       HostPort parsed, SplitHostPort(absl::StrReplaceAll(address, {{"%5B", "["}, {"%5D", "]"}})));
@@ -85,22 +87,21 @@ bool ShutDownSocket(int fd, std::uint64_t inode) {
 
 }  // namespace
 
-Listener::Listener(Fd socket, int port, const ConnectionLimits& limits, Logger& log)
-    : socket_(std::move(socket)),
+Listener::Listener(std::unique_ptr<ListenSockets> sockets, const ConnectionLimits& limits,
+                   Logger& log)
+    : sockets_(std::move(sockets)),
       epoll_(::epoll_create1(EPOLL_CLOEXEC)),
-      port_(port),
       log_(log),
       table_(limits),
       rejected_{{kTotalLimit, 0}, {kPeerLimit, 0}, {kHandshakeTimeout, 0}, {kByteLimit, 0}} {}
 
-Result<std::shared_ptr<Listener>> Listener::Open(const std::string& address,
+Result<std::shared_ptr<Listener>> Listener::Open(std::unique_ptr<ListenSockets> sockets,
                                                  const ConnectionLimits& limits, Logger& log) {
-  ETALON_ASSIGN_OR_RETURN(const HostPort parsed, SplitHostPort(address));
-  const Result<metrics::Listener> bound = metrics::OpenListener(parsed);
-  if (!bound.ok()) return bound.status().Annotate("cannot listen on " + address);
-  std::shared_ptr<Listener> listener(new Listener(Fd(bound->fd), bound->port, limits, log));
-  if (!WatchReadable(listener->epoll_.get(), listener->socket_.get())) {
-    return Unavailable(Reason::kNone, "cannot listen on " + address + ": epoll is unavailable");
+  std::shared_ptr<Listener> listener(new Listener(std::move(sockets), limits, log));
+  for (const Fd& socket : listener->sockets_->descriptors()) {
+    if (!WatchReadable(listener->epoll_.get(), socket.get())) {
+      return Unavailable(Reason::kNone, "cannot accept connections: epoll is unavailable");
+    }
   }
   return listener;
 }
@@ -113,11 +114,11 @@ void Listener::Start(HandOver hand_over) {
 void Listener::Stop() {
   if (stopping_.exchange(true)) return;
   // This also wakes the thread.
-  ::shutdown(socket_.get(), SHUT_RDWR);
+  for (const Fd& socket : sockets_->descriptors()) ::shutdown(socket.get(), SHUT_RDWR);
   if (thread_.joinable()) thread_.join();
   hand_over_ = nullptr;
   const std::scoped_lock lock(mutex_);
-  socket_ = Fd();
+  sockets_->Close();
   for (const auto& [fd, connection] : table_.connections()) {
     if (!connection.handed_over) ::close(fd);
   }
@@ -139,18 +140,22 @@ void Listener::AllowTimeToRead(std::string_view grpc_peer, std::size_t bytes) {
 
 void Listener::MarkAllStale() {
   const std::scoped_lock lock(mutex_);
-  const SteadyTime now = clock_.Now();
-  for (const auto& [fd, connection] : table_.connections()) table_.MarkStale(fd, now);
-  backlog_stale_ = HasBacklog(socket_.get());
+  table_.MarkAllStale(clock_.Now());
+  stale_backlogs_.clear();
+  for (const Fd& socket : sockets_->descriptors()) {
+    if (HasBacklog(socket.get())) stale_backlogs_.insert(socket.get());
+  }
 }
 
 bool Listener::CloseIfStale(std::string_view grpc_peer) {
   const Result<HostPort> peer = ParseGrpcPeer(grpc_peer);
   if (!peer.ok()) return true;
   const std::scoped_lock lock(mutex_);
-  if (!table_.IsStale(*peer, clock_.Now())) return false;
+  const SteadyTime now = clock_.Now();
+  if (!table_.IsStale(*peer, now)) return false;
   for (const int fd : table_.DescriptorsOf(*peer)) {
-    ShutDownSocket(fd, table_.connections().at(fd).inode);
+    const ConnectionTable::Connection& connection = table_.connections().at(fd);
+    if (now < connection.stale_until) ShutDownSocket(fd, connection.inode);
   }
   return true;
 }
@@ -166,10 +171,11 @@ void Listener::Run() {
     // Events are taken one at a time, because handling one can close the socket of another.
     epoll_event event{};
     if (::epoll_wait(epoll_.get(), &event, 1, static_cast<int>(kSweepInterval.count())) == 1) {
-      if (event.data.fd == socket_.get()) {
-        AcceptOne();
+      const int fd = event.data.fd;
+      if (std::ranges::count(sockets_->descriptors(), fd, &Fd::get) != 0) {
+        AcceptOne(fd);
       } else {
-        Classify(event.data.fd);
+        Classify(fd);
       }
     }
     if (clock_.Now() < next_sweep) continue;
@@ -179,12 +185,12 @@ void Listener::Run() {
   }
 }
 
-void Listener::AcceptOne() {
+void Listener::AcceptOne(int listening_fd) {
   sockaddr_in6 address{};
   socklen_t size = sizeof address;
   // MarkAllStale must find each connection either in the backlog or in the table.
   std::unique_lock lock(mutex_);
-  Fd fd(::accept4(socket_.get(), reinterpret_cast<sockaddr*>(&address), &size,
+  Fd fd(::accept4(listening_fd, reinterpret_cast<sockaddr*>(&address), &size,
                   SOCK_NONBLOCK | SOCK_CLOEXEC));
   if (!fd) {
     // The port stays readable while descriptors are exhausted.
@@ -194,9 +200,9 @@ void Listener::AcceptOne() {
     return;
   }
   HostPort peer = PeerOf(address);
-  const bool stale = backlog_stale_;
-  if (stale) backlog_stale_ = HasBacklog(socket_.get());
-  table_.Remove(fd.get());  // gRPC has closed the socket that had this number.
+  const bool stale = stale_backlogs_.contains(listening_fd);
+  if (stale && !HasBacklog(listening_fd)) stale_backlogs_.erase(listening_fd);
+  table_.RemoveClosed(fd.get(), clock_.Now());  // gRPC has closed the socket that had this number.
   const ConnectionTable::Admission admission = table_.Admit(peer.host);
   if (!admission.rejected.empty()) return CountLocked(peer.host, admission.rejected);
   if (admission.evicted) CloseLocked(*admission.evicted, kTotalLimit);
@@ -240,7 +246,7 @@ void Listener::Sweep(bool all) {
     const bool open = SocketInode(fd) == inode;
     const std::scoped_lock lock(mutex_);
     if (!open) {
-      table_.Remove(fd);
+      table_.RemoveClosed(fd, clock_.Now());
     } else if (const std::string_view limit = table_.Check(fd, bytes, clock_.Now());
                !limit.empty()) {
       CloseLocked(fd, limit);
@@ -264,7 +270,7 @@ void Listener::CloseLocked(int fd, std::string_view limit) {
 void Listener::CountLocked(const std::string& host, std::string_view limit) {
   ++rejected_[std::string(limit)];
   if (throttle_.Allow(clock_.Now())) {
-    log_.Warning("connection_rejected", {{"peer", host}, {"port", port_}, {"reason", limit}});
+    log_.Warning("connection_rejected", {{"peer", host}, {"port", port()}, {"reason", limit}});
   }
 }
 

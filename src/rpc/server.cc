@@ -16,6 +16,8 @@
 #include "rpc/access_control.h"
 #include "rpc/addressee.h"
 #include "rpc/channel.h"
+#include "rpc/listen_address.h"
+#include "rpc/listen_sockets.h"
 #include "rpc/listener.h"
 #include "rpc/program.h"
 #include "rpc/secured_port.h"
@@ -34,6 +36,27 @@ Status CannotListen(const std::string& address) {
   return Unavailable(Reason::kNone,
                      "cannot listen on " + address +
                          ": the port is in use or the host is not local; choose another address");
+}
+
+// A secured port limits its clients by their IP addresses, so it takes only "host:port".
+Result<std::shared_ptr<Listener>> OpenSecuredPort(const std::string& address,
+                                                  const Server::Options& options) {
+  ETALON_ASSIGN_OR_RETURN(const HostPort parsed, SplitHostPort(address));
+  auto sockets = ListenSockets::BindHosts({parsed.host}, parsed.port);
+  if (!sockets.ok()) return sockets.status().Annotate("cannot listen on " + address);
+  return Listener::Open(*std::move(sockets), options.connections, options.security->log());
+}
+
+Result<std::shared_ptr<Listener>> OpenPlaintextPort(const Server::Options& options) {
+  const Result<ListenAddress> parsed = ParseListenAddress(options.listen);
+  if (!parsed.ok()) return CannotListen(options.listen);
+  auto sockets = ListenSockets::Bind(*parsed);
+  if (!sockets.ok()) {
+    if (parsed->kind == ListenAddress::Kind::kTcp) return CannotListen(options.listen);
+    return sockets.status().Annotate("cannot listen on " + options.listen);
+  }
+  static NullLogger no_log;
+  return Listener::Open(*std::move(sockets), options.connections, no_log);
 }
 
 ConnectionLimits LimitsOfMainPort(const Server::Options& options) {
@@ -223,8 +246,7 @@ Status Server::StartHealthPort(Options options) {
       .total = 128, .per_peer = 128, .streams = 8, .unauthenticated_bytes = 64u << 10};
   options.limits.message = 4u << 10;
   options.slow_readers = false;
-  ETALON_ASSIGN_OR_RETURN(health_listener_, Listener::Open(options.health_listen,
-                                                           options.connections, security_->log()));
+  ETALON_ASSIGN_OR_RETURN(health_listener_, OpenSecuredPort(options.health_listen, options));
   health_port_ = health_listener_->port();
   ETALON_ASSIGN_OR_RETURN(
       health_server_, ServeListener(health_listener_, options, queue, std::move(methods), nullptr));
@@ -243,11 +265,8 @@ Status Server::StartMainPort(Options options, const std::vector<Service*>& servi
     queue.builder.AddChannelArgument(GRPC_ARG_MAX_CONNECTION_AGE_MS, static_cast<int>(age.count()));
   }
   options.connections = LimitsOfMainPort(options);
-  static NullLogger no_log;
-  auto listener =
-      Listener::Open(options.listen, options.connections, security_ ? security_->log() : no_log);
-  if (!listener.ok()) return security_ ? listener.status() : CannotListen(options.listen);
-  listener_ = *std::move(listener);
+  ETALON_ASSIGN_OR_RETURN(
+      listener_, security_ ? OpenSecuredPort(options.listen, options) : OpenPlaintextPort(options));
   port_ = listener_->port();
   if (security_) {
     access_control_ = std::make_shared<AccessControl>(security_, listener_);

@@ -28,7 +28,7 @@ class Listener;
 class Server {
  public:
   struct Options {
-    std::string listen;         // "host:port"; port 0: any
+    std::string listen;         // "host:port"; port 0: any. In plaintext, any ListenAddress.
     std::string health_listen;  // the same; empty: none
     Limits limits;
     Addressee self = {};  // calls that name another addressee are rejected
