@@ -73,6 +73,12 @@ TEST(Policy, IsStrictByDefaultAndIgnoresUnknownKeys) {
   EXPECT_EQ(ParsePolicy(R"({"later": 1})").value(), (Policy{false, false, true, {}}));
 }
 
+TEST(Policy, SurvivesDeepNesting) {
+  const std::string deep = std::string(200'000, '[') + std::string(200'000, ']');
+  EXPECT_TRUE(ParsePolicy(R"({"users": {"app": {"later": )" + deep + "}}}").ok());
+  EXPECT_EQ(ParsePolicy(R"({"users": )" + deep + "}").status().code(), Code::kInvalidArgument);
+}
+
 TEST(ClientCredentials, ComeFromEitherKindOfSecret) {
   const TestRealm realm;
   Files files = {{"ca.crt", realm.authority().certificate},

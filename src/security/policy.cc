@@ -30,7 +30,12 @@ Result<Policy> ParsePolicy(std::string_view json) {
     policy.accept_plaintext = root.value("acceptPlaintext", false);
     policy.accept_plaintext_clients = root.value("acceptPlaintextClients", false);
     policy.dial_tls = root.value("dialTls", true);
-    for (const auto& [name, user] : root.value("users", nlohmann::json::object_t())) {
+    if (!root.contains("users")) return policy;
+    if (!root.at("users").is_object()) {
+      return InvalidArgument("a value has the wrong type: users must be an object");
+    }
+    // A copy would be recursive, and overflow the stack if a value is nested deeply.
+    for (const auto& [name, user] : root.at("users").get_ref<const nlohmann::json::object_t&>()) {
       policy.users[name] = {
           .grants = {user.value("admin", false), user.value("read", Spaces()),
                      user.value("write", Spaces()), user.value("function", Spaces())},
