@@ -1,10 +1,12 @@
 etalon_library(
   NAME operator_plan
-  SOURCES actions.cc addresses.cc conditions.cc declarations.cc forecast.cc format.cc members.cc names.cc plan.cc
-          problems.cc processes.cc report.cc rolls.cc scale.cc
-          shards.cc splits.cc versions.cc view.cc function_source.cc functions.cc restore.cc
-  HEADERS actions.h conditions.h forecast.h format.h members.h names.h observed.h plan.h planner.h problems.h scale.h versions.h
-          view.h function_source.h functions.h restore.h security_status.h
+  SOURCES actions.cc addresses.cc conditions.cc facts.cc forecast.cc format.cc forms.cc function_source.cc functions.cc
+          leaders.cc members.cc membership.cc names.cc plan.cc preconditions.cc problems.cc processes.cc removal.cc
+          report.cc restore.cc rolls.cc routers.cc scale.cc settings.cc splits.cc steps.cc topology.cc versions.cc
+          view.cc
+  HEADERS actions.h addresses.h conditions.h facts.h forecast.h format.h forms.h function_source.h functions.h leaders.h
+          members.h membership.h names.h observed.h plan.h preconditions.h problems.h processes.h removal.h report.h
+          restore.h rolls.h routers.h scale.h security_status.h settings.h splits.h steps.h topology.h versions.h view.h
   DEPS common proto wire placement operator_manifest
   LIBS fmt::fmt
   TESTS forecast_test.cc format_test.cc names_test.cc plan_cluster_test.cc plan_processes_test.cc plan_shards_test.cc plan_test.cc

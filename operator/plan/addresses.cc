@@ -1,12 +1,9 @@
-// Addresses of replicas. A topology reaches a shard through its log, which needs a leader, and an
-// election needs the addresses of the peers. So new addresses are also sent to each replica.
-#include <algorithm>
+#include "operator/plan/addresses.h"
+
+#include <cstdint>
 #include <map>
 #include <string>
 #include <utility>
-#include <variant>
-
-#include "operator/plan/planner.h"
 
 namespace etalon::controller {
 namespace {
@@ -58,53 +55,35 @@ bool NeedsAddresses(const View& view, const StoragesByName& storages, const Shar
 
 }  // namespace
 
-std::uint64_t Planner::NextTopologyVersion() const {
-  // A replica would ignore the addresses of a version that it has received already.
-  std::uint64_t highest = view_.highest_topology();
-  for (const ShardView& shard : view_.shards()) {
-    for (const ReplicaView& replica : shard.replicas) {
-      if (replica.info != nullptr) highest = std::max(highest, replica.info->addresses_version());
-    }
-  }
-  return highest + 1;
-}
-
-void Planner::SpreadAddresses() {
-  const v1::Topology* newest = view_.topology() != nullptr ? view_.topology() : view_.adopted();
-  if (newest == nullptr) return;
-  const StoragesByName& storages = seen_.storages.value();
+AddressPlan SpreadAddresses(const Observed& seen, const View& view, bool recording) {
+  const v1::Topology* newest = view.topology() != nullptr ? view.topology() : view.adopted();
+  if (newest == nullptr) return {};
+  const StoragesByName& storages = seen.storages.value();
   const bool stale = HasStaleAddress(*newest, storages);
-  const bool recording = std::any_of(actions_.begin(), actions_.end(), [](const Action& action) {
-    return std::holds_alternative<CreateTopology>(action);
-  });
   if (stale && recording) {
     // Processes start in the next round, with the new topology. In a copy of a collection the old
     // addresses lead to the original, and an original of version 0.1.0 would not reject the calls.
-    std::erase_if(actions_, [](const Action& action) {
-      return std::holds_alternative<StartStorage>(action) ||
-             std::holds_alternative<StartRouter>(action);
-    });
-    return;
+    return {.holds_starts = true};
   }
   // After an adoption or a restore the next topology waits for the leaders. Until then the
   // addresses go out under a version of their own, which is never recorded.
-  const std::uint64_t version = stale ? view_.highest_topology() + 1 : newest->version();
+  const std::uint64_t version = stale ? view.highest_topology() + 1 : newest->version();
   ApplyAddresses apply;
   std::map<std::uint64_t, bool> stale_versions;
-  for (const ShardView& shard : view_.shards()) {
+  for (const ShardView& shard : view.shards()) {
     for (const ReplicaView& replica : shard.replicas) {
       if (replica.info != nullptr && replica.info->addresses_version() < version &&
-          NeedsAddresses(view_, storages, shard, *replica.info, &stale_versions)) {
+          NeedsAddresses(view, storages, shard, *replica.info, &stale_versions)) {
         apply.replicas.push_back(replica.name);
       }
     }
   }
-  if (apply.replicas.empty()) return;
+  if (apply.replicas.empty()) return {};
   apply.topology = *newest;
   apply.topology.set_version(version);
-  apply.topology.set_deployment(seen_.deployment.value());
-  if (stale && !SetCurrentAddresses(storages, &apply.topology)) return;
-  Do(std::move(apply));
+  apply.topology.set_deployment(seen.deployment.value());
+  if (stale && !SetCurrentAddresses(storages, &apply.topology)) return {};
+  return {.action = std::move(apply)};
 }
 
 }  // namespace etalon::controller

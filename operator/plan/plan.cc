@@ -1,153 +1,134 @@
+// Inside of Plan(): one pass over the observations, step by step. The order of the steps is the
+// order of the actions; no step depends on an action of another having been carried out, only on
+// what was observed.
 #include "operator/plan/plan.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <optional>
 #include <utility>
+#include <variant>
+#include <vector>
 
-#include "operator/plan/planner.h"
+#include "operator/plan/addresses.h"
+#include "operator/plan/format.h"
+#include "operator/plan/forms.h"
+#include "operator/plan/functions.h"
+#include "operator/plan/leaders.h"
+#include "operator/plan/membership.h"
+#include "operator/plan/preconditions.h"
 #include "operator/plan/problems.h"
+#include "operator/plan/processes.h"
+#include "operator/plan/removal.h"
+#include "operator/plan/report.h"
+#include "operator/plan/restore.h"
+#include "operator/plan/rolls.h"
+#include "operator/plan/routers.h"
+#include "operator/plan/scale.h"
+#include "operator/plan/settings.h"
+#include "operator/plan/splits.h"
+#include "operator/plan/steps.h"
+#include "operator/plan/topology.h"
+#include "operator/plan/view.h"
 
 namespace etalon::controller {
+namespace {
+
+bool CreatesTopology(const Steps& steps) {
+  return std::any_of(steps.actions.begin(), steps.actions.end(), [](const Action& action) {
+    return std::holds_alternative<CreateTopology>(action);
+  });
+}
+
+bool StartsProcess(const Action& action) {
+  return std::holds_alternative<StartStorage>(action) ||
+         std::holds_alternative<StartRouter>(action);
+}
+
+// Returns `steps`, followed by the result of every part that changes the collection. A rule that
+// concerns the actions of several parts belongs here.
+Steps PlanChanges(const CollectionSpec& spec, const Observed& seen, const View& view,
+                  const FormatPlan& format, const RestorePlan& restore,
+                  const FunctionsPlan& functions, SteadyTime now, Steps steps) {
+  const Splits splits = SurveySplits(spec, view);
+  steps.Append(StartStorages(spec, seen, view, now));
+  steps.Append(StopStrays(view));
+  steps.Append(PlanTopology(spec, seen, view, restore, functions));
+  steps.Append(PlanSettings(spec, seen, view, functions, splits, now));
+  steps.Append(PlanRouters(spec, seen, view, now));
+  steps.Append(PlanForms(seen, view, format, restore));
+
+  AddressPlan addresses = SpreadAddresses(seen, view, CreatesTopology(steps));
+  if (addresses.holds_starts) std::erase_if(steps.actions, StartsProcess);
+  if (addresses.action) steps.Do(std::move(*addresses.action));
+
+  steps.Append(SpreadTopology(view));
+  steps.Append(SpreadSettings(view));
+  steps.Append(PlanDeclarations(seen));
+  steps.Append(PlanMembers(spec, view));
+  steps.Append(PlanSplits(spec, view, splits));
+  steps.Append(RetireVictims(spec, view, splits));
+  steps.Append(DeleteRemoved(seen, view));
+  steps.Append(RollStorages(seen, view));
+  steps.Append(PlanLeaderZones(spec, view, steps.actions));
+
+  if (functions.action) steps.Do(*functions.action);
+  if (functions.wait) steps.WaitFor(*functions.wait);
+  for (const Action& action : restore.actions) steps.Do(action);
+  if (restore.wait) steps.WaitFor(*restore.wait);
+  steps.WakeAt(restore.wake_at);
+  if (seen.security != nullptr && seen.security->users_pending) {
+    steps.WaitFor("user secrets", "waiting for the users' Secrets to be up to date", "",
+                  "see the Secure condition");
+  }
+  return steps;
+}
+
+std::optional<ReplicasByShard> ReplicasToSecure(const CollectionSpec& spec, const Observed& seen,
+                                                const View& view) {
+  if (seen.security == nullptr || !(spec.security || seen.security->mounted)) return std::nullopt;
+  ReplicasByShard replicas;
+  for (const ShardView& shard : view.shards()) {
+    for (const ReplicaView& replica : shard.replicas) replicas[shard.name].insert(replica.name);
+  }
+  return replicas;
+}
+
+}  // namespace
 
 PlanOutput Plan(const CollectionSpec& spec, const Observed& observed, SteadyTime now) {
-  return Planner(spec, observed, now).Run();
-}
+  View view(spec, observed);
+  const FormatPlan format = PlanFormat(spec, observed, view);
+  const RestorePlan restore = PlanRestore(spec, observed, view, format, now);
+  const FunctionsPlan functions = PlanFunctions(spec, observed, view, format, restore);
+  auto [refused, steps] = CheckPreconditions(spec, observed, view, format);
 
-Planner::Planner(const CollectionSpec& spec, const Observed& observed, SteadyTime now)
-    : spec_(spec),
-      seen_(observed),
-      now_(now),
-      view_(spec, observed),
-      format_(PlanFormat(spec, observed, view_)),
-      restore_(PlanRestore(spec, observed, view_, format_, now)),
-      functions_(PlanFunctions(spec, observed, view_, format_, restore_)) {}
-
-PlanOutput Planner::Run() {
-  const auto need = [this](bool known, const std::string& why, std::string_view what) {
-    if (!known)
-      refused_.push_back(fmt::format(
-          "{} cannot be read ({}); changes are suspended until it is readable", what, why));
-  };
-  need(seen_.topologies.known(), seen_.topologies.why(), "the list of topologies");
-  need(seen_.settings.known(), seen_.settings.why(), "the list of settings");
-  need(seen_.forms.known(), seen_.forms.why(), "the record of shard bootstraps");
-  need(seen_.doomed.known(), seen_.doomed.why(), "the record of deletions");
-  need(seen_.storages.known(), seen_.storages.why(), "the list of storages");
-  need(seen_.routers.known(), seen_.routers.why(), "the list of routers");
-  if (!seen_.collection) refused_.push_back("the collection's ID is not known yet");
-  const SecurityStatus* security = seen_.security.get();
-  if (security != nullptr && !security->blocker.empty()) refused_.push_back(security->blocker);
-  const v1::Topology* topology = view_.topology() != nullptr ? view_.topology() : view_.adopted();
-  if (topology != nullptr && refused_.empty()) {
-    if (topology->bucket_count() != spec_.bucket_count ||
-        topology->shard_by().field() != spec_.shard_by_field ||
-        topology->shard_by().type() != spec_.key_type ||
-        topology->shard_by().hash() != spec_.hash || topology->collection_name() != spec_.name) {
-      refused_.push_back(fmt::format(
-          "name, bucketCount and shardBy are fixed at creation, and the manifest differs from the "
-          "existing collection ({}, {} buckets, {} {} by {}): {}",
-          topology->collection_name(), topology->bucket_count(),
-          v1::KeyType_Name(topology->shard_by().type()), topology->shard_by().field(),
-          v1::HashFunction_Name(topology->shard_by().hash()),
-          view_.topology() != nullptr ? "revert the change"
-                                      : "recreate the ShardedCollection with these values"));
-    }
-  }
-  if (refused_.empty()) {
-    if (!spec_.paused) actions_ = format_.actions;
-    if (!format_.rejection.empty()) refused_.push_back(format_.rejection);
-    if (format_.wait) waits_.push_back(*format_.wait);
-  }
-  if (view_.topology() == nullptr && refused_.empty()) {
-    if (spec_.adopt && spec_.adopt != seen_.collection) {
-      if (!spec_.paused) Do(Adopt{spec_.adopt});
-      refused_.push_back(fmt::format("collection {} is being adopted", ToHex(spec_.adopt.value())));
-    } else if (!view_.foreign().empty()) {
-      for (const std::string& sentence : view_.foreign()) refused_.push_back(sentence);
-      refused_.push_back(
-          "volumes of another collection are never modified; to adopt them, set the annotation "
-          "etalon.dev/adopt: <collection ID>");
-    }
-  }
-  if (view_.unrecorded() != nullptr && refused_.empty()) {
-    // It may name shards of which nothing else is on record.
-    if (!spec_.paused) Do(CreateTopology{*view_.unrecorded()});
-    refused_.push_back(
-        fmt::format("the operator's records are older than the collection, possibly restored from "
-                    "a backup; recovering topology {} first",
-                    view_.unrecorded()->version()));
-  }
-  for (const std::string& sentence : view_.foreign()) {
-    WaitFor("foreign " + sentence, sentence, "",
-            "restore the correct volume; this one will not be modified");
-  }
-  if (refused_.empty()) {
-    ChooseVictims();
-    SurveySplits();
-    if (!spec_.paused) {
-      StartStorages();
-      StopStrays();
-      PlanTopology();
-      PlanSettings();
-      PlanRouters();
-      PlanForms();
-      SpreadAddresses();
-      SpreadTopology();
-      SpreadSettings();
-      PlanDeclarations();
-      PlanMembers();
-      PlanSplits();
-      RetireVictims();
-      DeleteRemoved();
-      RollStorages();
-      PlanLeaderZones();
-      if (functions_.action) Do(*functions_.action);
-      if (functions_.wait) waits_.push_back(*functions_.wait);
-      actions_.insert(actions_.end(), restore_.actions.begin(), restore_.actions.end());
-      if (restore_.wait) waits_.push_back(*restore_.wait);
-      wake_at_ = std::min(wake_at_, restore_.wake_at);
-      if (security != nullptr && security->users_pending) {
-        WaitFor("user secrets", "waiting for the users' Secrets to be up to date", "",
-                "see the Secure condition");
-      }
-    }
-  }
-  problems_ = FindProblems(spec_, seen_, view_);
-  if (restore_.problem) problems_.push_back(*restore_.problem);
-  // Nothing else tells the operator when a pending problem has lasted too long, or has ended.
-  if (std::any_of(problems_.begin(), problems_.end(),
-                  [](const Problem& p) { return p.severity == Problem::kPending; })) {
-    wake_at_ = std::min(wake_at_, now_ + std::chrono::seconds(1));
-  }
   PlanOutput out;
-  if (refused_.empty() && security != nullptr && (spec_.security || security->mounted)) {
-    ReplicasByShard& replicas = out.replicas.emplace();
-    for (const ShardView& shard : view_.shards()) {
-      for (const ReplicaView& replica : shard.replicas) replicas[shard.name].insert(replica.name);
-    }
+  ScaleDownPlan scale_down;
+  if (refused.empty()) {
+    scale_down = ChooseVictims(spec, view);
+    // This is the only change to the view. The parts above still saw the victims as Role::kKeep.
+    for (const std::size_t victim : scale_down.victims) view.shards()[victim].role = Role::kVictim;
+    if (!spec.paused)
+      steps = PlanChanges(spec, observed, view, format, restore, functions, now, std::move(steps));
+    out.replicas = ReplicasToSecure(spec, observed, view);
   }
-  MakeReport();
-  out.actions = std::move(actions_);
-  out.wake_at = wake_at_;
-  out.report = std::move(report_);
+
+  std::vector<Problem> problems = FindProblems(spec, observed, view);
+  if (restore.problem) problems.push_back(*restore.problem);
+  // Nothing else tells the operator when a pending problem has lasted too long, or has ended.
+  if (std::any_of(problems.begin(), problems.end(),
+                  [](const Problem& p) { return p.severity == Problem::kPending; })) {
+    steps.WakeAt(now + std::chrono::seconds(1));
+  }
+  const Decisions decided{
+      format, restore, functions, refused, scale_down.down_blocked, problems, steps,
+  };
+  out.report = MakeReport(spec, observed, view, decided, now);
+  out.actions = std::move(steps.actions);
+  out.wake_at = steps.wake_at;
   return out;
-}
-
-void Planner::WaitFor(std::string key, std::string what, std::string left, std::string next) {
-  if (!wait_keys_.insert(key).second) return;
-  waits_.push_back({std::move(key), std::move(what), std::move(left), std::move(next), now_});
-}
-
-std::uint32_t Planner::WantedRouters() const {
-  const bool scaled_by_others =
-      spec_.routers_autoscaled && seen_.fleet && seen_.fleet->version != 0;
-  return scaled_by_others ? seen_.fleet->replicas : spec_.routers;
-}
-
-bool Planner::Rebalances() const {
-  return spec_.rebalancing.mode != RebalancingMode::kDisabled && view_.settings() != nullptr &&
-         view_.settings()->rebalancer() != 0;
 }
 
 }  // namespace etalon::controller

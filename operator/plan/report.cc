@@ -1,12 +1,16 @@
-// What is told: conditions, waits, and a line for each shard.
+#include "operator/plan/report.h"
+
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cmath>
+#include <cstddef>
+#include <cstdint>
 #include <cstring>
+#include <string>
+#include <utility>
+#include <vector>
 
-#include "operator/plan/names.h"
-#include "operator/plan/planner.h"
+#include "operator/plan/facts.h"
 #include "operator/plan/problems.h"
 #include "operator/plan/scale.h"
 
@@ -53,98 +57,29 @@ std::string DescribeMoves(const v1::RebalancerStateResponse& state) {
 bool Stalls(const Problem& problem) { return problem.severity != Problem::kPending; }
 bool Degrades(const Problem& problem) { return problem.severity != Problem::kNoEffect; }
 
-}  // namespace
-
-void Planner::MakeReport() {
-  Report& report = report_;
-  report.topology_version = view_.topology_version();
-  report.settings_version = view_.settings_version();
-  report.modulus = view_.topology() == nullptr
-                       ? 0
-                       : std::uint64_t{view_.topology()->bucket_count()} << view_.level();
-  if (seen_.storages.known()) {
-    for (const auto& [name, storage] : seen_.storages.value()) {
-      if (storage.info.known()) KeepOldest(storage.info.value().version(), &report.version);
+void ReportProcesses(const Observed& seen, Report* report) {
+  if (seen.storages.known()) {
+    for (const auto& [name, storage] : seen.storages.value()) {
+      if (storage.info.known()) KeepOldest(storage.info.value().version(), &report->version);
     }
   }
-  if (seen_.routers.known()) {
-    for (const auto& [name, router] : seen_.routers.value()) {
+  if (seen.routers.known()) {
+    for (const auto& [name, router] : seen.routers.value()) {
       const v1::RouterInfoResponse* info = router.info.get();
       if (info == nullptr) continue;
-      KeepOldest(info->version(), &report.version);
+      KeepOldest(info->version(), &report->version);
       if (!info->ready()) continue;
-      const bool first = report.ready_routers++ == 0;
-      report.routers_topology = first ? info->topology_version()
-                                      : std::min(report.routers_topology, info->topology_version());
+      const bool first = report->ready_routers++ == 0;
+      report->routers_topology = first
+                                     ? info->topology_version()
+                                     : std::min(report->routers_topology, info->topology_version());
     }
   }
-  if (report.version.empty()) report.version = seen_.last.version;
-  report.wanted_routers = WantedRouters();
-  report.format = format_.in_force;
-  report.supported_format = format_.supported;
-  report.functions_version = functions_.in_force;
-  report.restore = restore_.report;
-  ReportShards(&report);
-  if (const auto* state = seen_.rebalancer.get(); state != nullptr && state->runs_here()) {
-    MovesReport& moves = report.moves.emplace();
-    moves.planned = state->planned();
-    moves.moved = state->moved();
-    for (const auto& [reason, count] : state->failed()) moves.failed += count;
-    moves.remaining = state->remaining();
-    moves.bytes = state->bytes();
-  }
-  std::sort(waits_.begin(), waits_.end(),
-            [](const Wait& a, const Wait& b) { return a.key < b.key; });
-  report.waits = waits_;
-
-  auto& out = report.conditions;
-  out.push_back(Available());
-  out.push_back(Balanced());
-  out.push_back(FewBuckets());
-  out.push_back(format_.condition);
-  if (functions_.condition) out.push_back(*functions_.condition);
-  out.push_back(Make(
-      "Paused", spec_.paused, spec_.paused ? "Paused" : "Running",
-      spec_.paused ? "spec.paused is true: the operator reports status but makes no changes" : ""));
-  out.push_back(Ready());
-  const bool reconciling = !actions_.empty() || !waits_.empty();
-  out.push_back(Make("Reconciling", reconciling, reconciling ? "Working" : "AtRest",
-                     !waits_.empty()     ? First(waits_)
-                     : !actions_.empty() ? Key(actions_.front())
-                                         : ""));
-  out.push_back(Resharding());
-  if (restore_.condition) out.push_back(*restore_.condition);
-  out.push_back(Make("ScaleDownBlocked", !down_blocked_.empty(),
-                     down_blocked_.empty() ? "NotBlocked" : "Blocked", down_blocked_));
-  if (seen_.security != nullptr) {
-    out.push_back(seen_.security->condition);
-    report.expiry = seen_.security->expiry;
-  }
-  out.push_back(Stalled());
-  std::size_t behind = 0;
-  for (const ShardView& shard : view_.shards()) {
-    if (shard.declared == nullptr) continue;
-    behind += shard.leader == nullptr ||
-              shard.leader->topology_version() < view_.topology_version() ||
-              shard.leader->settings_version() < view_.settings_version();
-  }
-  std::string who;
-  const bool routers = view_.RoutersKnow(view_.topology_version(), &who);
-  const bool converged = routers && behind == 0 && view_.topology() != nullptr;
-  out.push_back(
-      Make("TopologyConverged", converged, converged ? "Converged" : "Spreading",
-           converged  ? fmt::format("topology {} and settings {} are applied everywhere",
-                                    view_.topology_version(), view_.settings_version())
-           : !routers ? "waiting for " + who
-                      : fmt::format("{} shards do not have topology {} and settings {} yet", behind,
-                                    view_.topology_version(), view_.settings_version())));
-  std::sort(out.begin(), out.end(),
-            [](const Condition& a, const Condition& b) { return a.type < b.type; });
-  KeepSince(seen_.last, now_, &report);
+  if (report->version.empty()) report->version = seen.last.version;
 }
 
-void Planner::ReportShards(Report* report) const {
-  for (const ShardView& shard : view_.shards()) {
+void ReportShards(const CollectionSpec& spec, const View& view, Report* report) {
+  for (const ShardView& shard : view.shards()) {
     ShardReport out;
     out.name = shard.name;
     out.uid = shard.uid;
@@ -153,7 +88,7 @@ void Planner::ReportShards(Report* report) const {
         out.state = "Creating";
         break;
       case Role::kKeep: {
-        const ShardPolicy policy = spec_.Override(shard.name).policy;
+        const ShardPolicy policy = spec.Override(shard.name).policy;
         out.state = shard.creating()                   ? "Creating"
                     : policy == ShardPolicy::kLocked   ? "Locked"
                     : policy == ShardPolicy::kDraining ? "Draining"
@@ -180,8 +115,8 @@ void Planner::ReportShards(Report* report) const {
     if (shard.leader != nullptr) {
       out.leader = shard.leader->replica();
       out.term = shard.leader->term();
-      out.buckets = view_.AtHighestLevel(*shard.leader, OwnedBy(*shard.leader));
-      const auto parts = static_cast<double>(view_.AtHighestLevel(*shard.leader, 1));
+      out.buckets = view.AtHighestLevel(*shard.leader, OwnedBy(*shard.leader));
+      const auto parts = static_cast<double>(view.AtHighestLevel(*shard.leader, 1));
       if (shard.leader->has_etalon()) out.etalon = shard.leader->etalon() * parts;
       if (shard.leader->has_disbalance()) out.disbalance_percent = shard.leader->disbalance() * 100;
       out.bytes = shard.leader->store_bytes();
@@ -193,62 +128,69 @@ void Planner::ReportShards(Report* report) const {
   }
 }
 
-Condition Planner::Ready() const {
-  if (!refused_.empty()) return Make("Ready", false, "Refused", refused_.front());
-  if (format_.stalled)
-    return Make("Ready", false, format_.condition.reason, format_.condition.message);
-  if (spec_.paused) return Make("Ready", false, "Paused", "spec.paused is true");
-  if (!down_blocked_.empty()) return Make("Ready", false, "ScaleDownBlocked", down_blocked_);
-  if (const auto first = std::find_if(problems_.begin(), problems_.end(), Degrades);
-      first != problems_.end()) {
+Condition Ready(const CollectionSpec& spec, const Observed& seen, const Decisions& decided,
+                const Report& report) {
+  if (!decided.refused.empty()) return Make("Ready", false, "Refused", decided.refused.front());
+  if (decided.format.stalled)
+    return Make("Ready", false, decided.format.condition.reason, decided.format.condition.message);
+  if (spec.paused) return Make("Ready", false, "Paused", "spec.paused is true");
+  if (!decided.down_blocked.empty())
+    return Make("Ready", false, "ScaleDownBlocked", decided.down_blocked);
+  if (const auto first = std::find_if(decided.problems.begin(), decided.problems.end(), Degrades);
+      first != decided.problems.end()) {
     return Make("Ready", false, Stalls(*first) ? first->reason : "Waiting",
-                Summary(problems_, Degrades) + (waits_.empty() ? "" : "; " + First(waits_)));
+                Summary(decided.problems, Degrades) +
+                    (report.waits.empty() ? "" : "; " + First(report.waits)));
   }
-  if (!waits_.empty()) return Make("Ready", false, "Waiting", First(waits_));
-  if (!actions_.empty()) return Make("Ready", false, "Working", Key(actions_.front()));
-  for (const ShardReport& shard : report_.shards) {
+  if (!report.waits.empty()) return Make("Ready", false, "Waiting", First(report.waits));
+  if (!decided.steps.actions.empty())
+    return Make("Ready", false, "Working", Key(decided.steps.actions.front()));
+  for (const ShardReport& shard : report.shards) {
     if (shard.ready_replicas < shard.replicas) {
       return Make("Ready", false, "ReplicasMissing",
                   fmt::format("{} of {} replicas of {} are ready", shard.ready_replicas,
                               shard.replicas, shard.name));
     }
   }
-  if (report_.ready_routers < WantedRouters()) {
-    return Make("Ready", false, "RoutersMissing",
-                fmt::format("{} of {} routers are ready", report_.ready_routers, WantedRouters()));
+  if (report.ready_routers < WantedRouters(spec, seen)) {
+    return Make(
+        "Ready", false, "RoutersMissing",
+        fmt::format("{} of {} routers are ready", report.ready_routers, WantedRouters(spec, seen)));
   }
-  if (const auto* state = seen_.rebalancer.get(); state != nullptr && state->remaining() > 0) {
+  if (const auto* state = seen.rebalancer.get(); state != nullptr && state->remaining() > 0) {
     return Make("Ready", false, "BucketsMove",
                 fmt::format("{} buckets remain to be moved", state->remaining()));
   }
   return Make(
       "Ready", true, "AsSpecified",
-      fmt::format("{} shards and {} routers are ready{}", report_.shards.size(), WantedRouters(),
-                  functions_.blocked ? "; stored functions are not: see FunctionsReady" : ""));
+      fmt::format(
+          "{} shards and {} routers are ready{}", report.shards.size(), WantedRouters(spec, seen),
+          decided.functions.blocked ? "; stored functions are not: see FunctionsReady" : ""));
 }
 
 // Every cause is named, so that a lasting one does not hide the next. The first gives the reason.
-Condition Planner::Stalled() const {
+Condition Stalled(const Observed& seen, const Decisions& decided) {
   std::string reason;
   std::string message;
   const auto add = [&](const std::string& its_reason, const std::string& text) {
     if (reason.empty()) reason = its_reason;
     message += (message.empty() ? "" : "; ") + text;
   };
-  for (const std::string& sentence : refused_) add("Refused", sentence);
-  if (refused_.empty() && format_.stalled) add(format_.condition.reason, format_.condition.message);
+  for (const std::string& sentence : decided.refused) add("Refused", sentence);
+  if (decided.refused.empty() && decided.format.stalled)
+    add(decided.format.condition.reason, decided.format.condition.message);
   std::vector<Problem> problems;
-  for (const auto& [key, failure] : seen_.failures) {
+  for (const auto& [key, failure] : seen.failures) {
     if (failure.conflict || failure.times < kStalledAfter) continue;
     problems.push_back(
         {Problem::kStalled, "Failing",
          fmt::format("{} failed {} times: {}", key, failure.times, failure.sentence)});
   }
   // Conflicts come first, since they make other actions fail.
-  const auto rest = std::find_if(problems_.begin(), problems_.end(),
+  const auto rest = std::find_if(decided.problems.begin(), decided.problems.end(),
                                  [](const Problem& p) { return p.reason != "Conflict"; });
-  problems.insert(problems.begin(), problems_.begin(), rest);
-  problems.insert(problems.end(), rest, problems_.end());
+  problems.insert(problems.begin(), decided.problems.begin(), rest);
+  problems.insert(problems.end(), rest, decided.problems.end());
   if (const auto first = std::find_if(problems.begin(), problems.end(), Stalls);
       first != problems.end()) {
     add(first->reason, Summary(problems, Stalls));
@@ -256,15 +198,15 @@ Condition Planner::Stalled() const {
   return Make("Stalled", !reason.empty(), reason.empty() ? "Progressing" : reason, message);
 }
 
-Condition Planner::Available() const {
-  if (restore_.unfinished)
+Condition Available(const Observed& seen, const View& view, const RestorePlan& restore) {
+  if (restore.unfinished)
     return Make("Available", false, "Incomplete", "the restore is not finished; see Restored");
-  if (!complete())
+  if (!complete(view))
     return Make("Available", false, "Incomplete", "not all shards are bootstrapped yet");
   std::string message = "every shard has a leader that accepts writes";
-  for (const ShardView& shard : view_.shards()) {
+  for (const ShardView& shard : view.shards()) {
     // A new shard that nobody ever saw led holds nothing yet.
-    const bool empty = shard.creating() && !seen_.led.contains(shard.uid);
+    const bool empty = shard.creating() && !seen.led.contains(shard.uid);
     if (shard.declared == nullptr || (shard.leader == nullptr && empty) ||
         shard.role == Role::kRetired)
       continue;
@@ -292,26 +234,35 @@ Condition Planner::Available() const {
   return Make("Available", true, "EveryShardLed", std::move(message));
 }
 
-Condition Planner::Resharding() const {
-  const v1::RebalancerStateResponse* state = seen_.rebalancer.get();
-  bool births = resharding_;
-  for (const ShardView& shard : view_.shards()) {
-    births = births || (complete() && (shard.role == Role::kNew ||
-                                       (shard.role == Role::kKeep && shard.creating())));
+Condition Reconciling(const Decisions& decided, const Report& report) {
+  const bool reconciling = !decided.steps.actions.empty() || !report.waits.empty();
+  return Make("Reconciling", reconciling, reconciling ? "Working" : "AtRest",
+              !report.waits.empty()            ? First(report.waits)
+              : !decided.steps.actions.empty() ? Key(decided.steps.actions.front())
+                                               : "");
+}
+
+Condition Resharding(const Observed& seen, const View& view, const Decisions& decided,
+                     const Report& report) {
+  const v1::RebalancerStateResponse* state = seen.rebalancer.get();
+  bool births = decided.steps.resharding;
+  for (const ShardView& shard : view.shards()) {
+    births = births || (complete(view) && (shard.role == Role::kNew ||
+                                           (shard.role == Role::kKeep && shard.creating())));
   }
   const bool moves = state != nullptr && state->remaining() > 0;
   if (!births && !moves) return Make("Resharding", false, "AtRest", "");
   std::string message = moves ? DescribeMoves(*state) : "shards are being added or removed";
-  if (!waits_.empty()) message += "; " + First(waits_);
+  if (!report.waits.empty()) message += "; " + First(report.waits);
   return Make("Resharding", true, births ? "ShardsChange" : "BucketsMove", message);
 }
 
-Condition Planner::Balanced() const {
+Condition Balanced(const CollectionSpec& spec, const Observed& seen, const View& view) {
   bool weight = false;
   bool unlocked = false;
-  for (const ShardView& shard : view_.shards()) {
+  for (const ShardView& shard : view.shards()) {
     if (shard.role != Role::kKeep && shard.role != Role::kNew) continue;
-    const ShardOverride wish = spec_.Override(shard.name);
+    const ShardOverride wish = spec.Override(shard.name);
     weight = weight || (wish.weight > 0 && wish.policy != ShardPolicy::kDraining);
     unlocked = unlocked || wish.policy != ShardPolicy::kLocked;
   }
@@ -323,33 +274,107 @@ Condition Planner::Balanced() const {
         "Balanced", false, "AllWeightsZero",
         "every weight is 0, so no shard can receive buckets; give one shard a weight above 0");
   }
-  if (spec_.rebalancing.mode == RebalancingMode::kDisabled) {
+  if (spec.rebalancing.mode == RebalancingMode::kDisabled) {
     return Unknown("Balanced", "Disabled",
                    "rebalancing.mode is Disabled, so balance is not checked");
   }
-  if (view_.settings() == nullptr || view_.settings()->rebalancer() == 0) {
+  if (view.settings() == nullptr || view.settings()->rebalancer() == 0) {
     return Unknown(
         "Balanced", "NoRebalancer",
-        spec_.rebalancing.mode == RebalancingMode::kManual
+        spec.rebalancing.mode == RebalancingMode::kManual
             ? fmt::format("rebalancing.shard is {}, which is not a shard of this collection",
-                          spec_.rebalancing.shard)
+                          spec.rebalancing.shard)
             : "no unlocked shard has a quorum that could run the rebalancer");
   }
-  const v1::RebalancerStateResponse* state = seen_.rebalancer.get();
+  const v1::RebalancerStateResponse* state = seen.rebalancer.get();
   if (state == nullptr || !state->runs_here())
     return Unknown("Balanced", "NoAnswer", "the rebalancer is not responding");
   return Make("Balanced", state->state() == "BALANCED",
               state->state() == "BALANCED" ? "Balanced" : "Moving", state->explanation());
 }
 
-Condition Planner::FewBuckets() const {
-  const std::uint64_t modulus = std::max<std::uint64_t>(report_.modulus, spec_.bucket_count);
-  const bool few = HasFewBuckets(spec_, modulus);
+Condition FewBuckets(const CollectionSpec& spec, const Report& report) {
+  const std::uint64_t modulus = std::max<std::uint64_t>(report.modulus, spec.bucket_count);
+  const bool few = HasFewBuckets(spec, modulus);
   return Make("FewBuckets", few, few ? "CoarseSpread" : "Enough",
               few ? fmt::format("{} buckets over {} shards is fewer than {} per shard, so the load "
                                 "cannot be spread evenly",
-                                modulus, spec_.shard_num, kFewBuckets)
+                                modulus, spec.shard_num, kFewBuckets)
                   : "");
+}
+
+Condition TopologyConverged(const View& view) {
+  std::size_t behind = 0;
+  for (const ShardView& shard : view.shards()) {
+    if (shard.declared == nullptr) continue;
+    behind += shard.leader == nullptr ||
+              shard.leader->topology_version() < view.topology_version() ||
+              shard.leader->settings_version() < view.settings_version();
+  }
+  std::string who;
+  const bool routers = view.RoutersKnow(view.topology_version(), &who);
+  const bool converged = routers && behind == 0 && view.topology() != nullptr;
+  return Make("TopologyConverged", converged, converged ? "Converged" : "Spreading",
+              converged  ? fmt::format("topology {} and settings {} are applied everywhere",
+                                       view.topology_version(), view.settings_version())
+              : !routers ? "waiting for " + who
+                         : fmt::format("{} shards do not have topology {} and settings {} yet",
+                                       behind, view.topology_version(), view.settings_version()));
+}
+
+}  // namespace
+
+Report MakeReport(const CollectionSpec& spec, const Observed& seen, const View& view,
+                  const Decisions& decided, SteadyTime now) {
+  Report report;
+  report.topology_version = view.topology_version();
+  report.settings_version = view.settings_version();
+  report.modulus = view.topology() == nullptr
+                       ? 0
+                       : std::uint64_t{view.topology()->bucket_count()} << view.level();
+  ReportProcesses(seen, &report);
+  report.wanted_routers = WantedRouters(spec, seen);
+  report.format = decided.format.in_force;
+  report.supported_format = decided.format.supported;
+  report.functions_version = decided.functions.in_force;
+  report.restore = decided.restore.report;
+  ReportShards(spec, view, &report);
+  if (const auto* state = seen.rebalancer.get(); state != nullptr && state->runs_here()) {
+    MovesReport& moves = report.moves.emplace();
+    moves.planned = state->planned();
+    moves.moved = state->moved();
+    for (const auto& [reason, count] : state->failed()) moves.failed += count;
+    moves.remaining = state->remaining();
+    moves.bytes = state->bytes();
+  }
+  for (const auto& [key, wait] : decided.steps.waits) report.waits.push_back(wait);
+
+  auto& out = report.conditions;
+  out.push_back(Available(seen, view, decided.restore));
+  out.push_back(Balanced(spec, seen, view));
+  out.push_back(FewBuckets(spec, report));
+  out.push_back(decided.format.condition);
+  if (decided.functions.condition) out.push_back(*decided.functions.condition);
+  out.push_back(Make(
+      "Paused", spec.paused, spec.paused ? "Paused" : "Running",
+      spec.paused ? "spec.paused is true: the operator reports status but makes no changes" : ""));
+  out.push_back(Ready(spec, seen, decided, report));
+  out.push_back(Reconciling(decided, report));
+  out.push_back(Resharding(seen, view, decided, report));
+  if (decided.restore.condition) out.push_back(*decided.restore.condition);
+  out.push_back(Make("ScaleDownBlocked", !decided.down_blocked.empty(),
+                     decided.down_blocked.empty() ? "NotBlocked" : "Blocked",
+                     decided.down_blocked));
+  if (seen.security != nullptr) {
+    out.push_back(seen.security->condition);
+    report.expiry = seen.security->expiry;
+  }
+  out.push_back(Stalled(seen, decided));
+  out.push_back(TopologyConverged(view));
+  std::sort(out.begin(), out.end(),
+            [](const Condition& a, const Condition& b) { return a.type < b.type; });
+  KeepSince(seen.last, now, &report);
+  return report;
 }
 
 }  // namespace etalon::controller

@@ -1,25 +1,19 @@
-// Storages that run with another image or other resources than they should are restarted one at a
-// time in the whole collection: followers first, each caught up before the next; then the leader
-// hands over and goes last. The first that does not come back well stops the roll.
+#include "operator/plan/rolls.h"
+
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstddef>
+#include <string>
 
+#include "operator/plan/leaders.h"
 #include "operator/plan/members.h"
-#include "operator/plan/planner.h"
 
 namespace etalon::controller {
 namespace {
 
 bool IsOutdated(const ReplicaView& replica) {
   return replica.seen != nullptr && replica.seen->process.outdated;
-}
-
-// Storages do not hand over to one whose disk takes no writes.
-bool TakesWrites(const v1::InfoResponse& replica) {
-  return std::none_of(replica.alerts().begin(), replica.alerts().end(), [](const v1::Alert& a) {
-    return a.code() == "DISK_FULL" || a.code() == "STORE_FAILURE";
-  });
 }
 
 // Why another restart has to wait for this shard; empty: it is whole.
@@ -40,12 +34,10 @@ std::string WhyNotWhole(const ShardView& shard) {
   return "";
 }
 
-}  // namespace
-
 // One that is broken anyway is the first to go, if the others do without it: it may be the old
 // version that breaks it. That may have kept its shard from ever being declared.
-bool Planner::RestartBroken() {
-  for (const ShardView& shard : view_.shards()) {
+bool RestartBroken(const View& view, Steps* steps) {
+  for (const ShardView& shard : view.shards()) {
     for (const ReplicaView& replica : shard.replicas) {
       // One that passes the platform's probe is not broken; only the operator cannot reach it.
       if (!IsOutdated(replica) || replica.info != nullptr || replica.seen->process.ready) continue;
@@ -58,74 +50,74 @@ bool Planner::RestartBroken() {
         spare = member == members.end() || QuorumStays(*shard.leader, member->member());
       }
       if (!alone && !spare) continue;
-      Do(RestartStorage{replica.name});
+      steps->Do(RestartStorage{replica.name});
       return true;
     }
   }
   return false;
 }
 
-const v1::MemberInfo* Planner::Successor(
-    const v1::InfoResponse& leader, const std::function<bool(const v1::MemberInfo&)>& may) const {
-  const ShardView* shard = view_.Find(ShardUid(leader.shard()));
-  const auto fits = [&](const v1::MemberInfo& m) {
-    const ReplicaView* replica = shard == nullptr ? nullptr : shard->Find(m.name());
-    return may(m) &&
-           (replica == nullptr || replica->info == nullptr || TakesWrites(*replica->info));
-  };
-  const v1::MemberInfo* reached = BestSuccessor(leader, [&](const v1::MemberInfo& m) {
-    return fits(m) && view_.RouterWithout(m.name()).empty();
-  });
-  return reached != nullptr ? reached : BestSuccessor(leader, fits);
-}
+}  // namespace
 
-void Planner::RollStorages() {
-  if (RestartBroken()) return;
+Steps RollStorages(const Observed& seen, const View& view) {
+  Steps steps;
+  if (RestartBroken(view, &steps)) return steps;
   std::size_t outdated = 0;
-  for (const ShardView& shard : view_.shards()) {
+  for (const ShardView& shard : view.shards()) {
     if (shard.declared == nullptr) continue;
     for (const ReplicaView& replica : shard.replicas) {
       if (replica.seen == nullptr || !replica.seen->process.perhaps_outdated) continue;
-      return WaitFor(
+      steps.WaitFor(
           "templates",
           fmt::format("waiting for Kubernetes to report whether {} is up to date", replica.name),
           "", "if not, the rolling update will restart it");
+      return steps;
     }
     outdated += static_cast<std::size_t>(
         std::count_if(shard.replicas.begin(), shard.replicas.end(), IsOutdated));
   }
-  if (outdated == 0) return;
+  if (outdated == 0) return steps;
   const std::string left = fmt::format("{} storages", outdated);
-  for (const auto& [name, router] : seen_.routers.value()) {
-    if (seen_.security == nullptr || router.process.state != ProcessState::kUp ||
-        router.process.secured == seen_.security->mounted)
+  for (const auto& [name, router] : seen.routers.value()) {
+    if (seen.security == nullptr || router.process.state != ProcessState::kUp ||
+        router.process.secured == seen.security->mounted)
       continue;
-    return WaitFor("outdated storages", fmt::format("waiting for router {} to be replaced", name),
-                   left, "when security is turned on or off, routers restart before storages");
+    steps.WaitFor("outdated storages", fmt::format("waiting for router {} to be replaced", name),
+                  left, "when security is turned on or off, routers restart before storages");
+    return steps;
   }
-  for (const ShardView& shard : view_.shards()) {
+  for (const ShardView& shard : view.shards()) {
     if (shard.declared == nullptr || shard.blank) continue;
     if (const std::string why = WhyNotWhole(shard); !why.empty()) {
-      return WaitFor(
+      steps.WaitFor(
           "outdated storages", "the rolling update is paused: " + why, left,
           "storages restart one at a time; if the new version is at fault, revert the change");
+      return steps;
     }
   }
-  for (const ShardView& shard : view_.shards()) {
+  for (const ShardView& shard : view.shards()) {
     if (shard.declared == nullptr || shard.leader == nullptr) continue;
     const ReplicaView* leader = nullptr;
     for (const ReplicaView& replica : shard.replicas) {
       if (!IsOutdated(replica)) continue;
-      if (replica.name != shard.leader->replica()) return Do(RestartStorage{replica.name});
+      if (replica.name != shard.leader->replica()) {
+        steps.Do(RestartStorage{replica.name});
+        return steps;
+      }
       leader = &replica;
     }
     if (leader == nullptr) continue;
     const v1::MemberInfo* next =
-        Successor(*shard.leader, [](const v1::MemberInfo&) { return true; });
-    if (next != nullptr) return Do(TransferLeader{shard.uid, next->name()});
+        Successor(view, *shard.leader, [](const v1::MemberInfo&) { return true; });
+    if (next != nullptr) {
+      steps.Do(TransferLeader{shard.uid, next->name()});
+      return steps;
+    }
     // The only replica, or the only one that takes writes; then it hands over when it stops.
-    return Do(RestartStorage{leader->name});
+    steps.Do(RestartStorage{leader->name});
+    return steps;
   }
+  return steps;
 }
 
 }  // namespace etalon::controller

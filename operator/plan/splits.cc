@@ -1,11 +1,16 @@
-// New shards that are born of one source each. A split is closed, and its target given its weight,
-// when no other split is still on its way: until then the rebalancer counts sources and targets as
-// locked, so nothing is moved twice.
+#include "operator/plan/splits.h"
+
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
 
-#include "operator/plan/planner.h"
+#include "operator/plan/facts.h"
 #include "operator/plan/scale.h"
 
 namespace etalon::controller {
@@ -48,148 +53,152 @@ bool HasWhatMayGo(const ShardView& shard) {
   return shard.leader != nullptr && OwnedBy(*shard.leader) > shard.leader->buckets().pinned();
 }
 
-}  // namespace
-
-bool Planner::KnowsTarget(const ShardView& source, ShardUid target) const {
-  return source.leader != nullptr && view_.Declares(source.leader->topology_version(), target);
-}
-
-void Planner::SurveySplits() {
-  std::set<std::string> committed;
-  for (const ShardView& shard : view_.shards()) {
-    if (shard.declared == nullptr || shard.leader == nullptr) continue;
-    for (const v1::SplitTask& task : shard.leader->splits()) {
-      const ShardUid target(task.target());
-      splits_.tried.insert(target);
-      if (task.state() == v1::SPLIT_COMMITTED || task.state() == v1::SPLIT_DONE)
-        splits_.committed.insert(target);
-      if (!IsOpen(task)) continue;
-      splits_.open.insert(shard.uid);
-      splits_.open.insert(target);
-      if (task.state() == v1::SPLIT_COMMITTED) {
-        committed.insert(task.task());
-      } else {
-        splits_.under_way = true;
-      }
-    }
-  }
-  splits_.by_split = BySplit();
-  if (splits_.by_split) {  // what can begin now belongs to the same wave
-    bool target = false;
-    bool source = false;
-    for (const ShardView& shard : view_.shards()) {
-      if (shard.declared == nullptr || shard.role != Role::kKeep || !MayTakeBuckets(shard))
-        continue;
-      if (splits_.open.contains(shard.uid)) continue;
-      if (shard.creating() && shard.weight() == 0) {
-        target = target || !splits_.committed.contains(shard.uid);
-      } else {
-        source = source || HasWhatMayGo(shard);
-      }
-    }
-    splits_.under_way = splits_.under_way || (target && source);
-  }
-  if (!splits_.under_way) splits_.to_close = std::move(committed);
-}
-
-bool Planner::BySplit() const {
+bool BySplit(const CollectionSpec& spec, const View& view, const Splits& splits) {
   Births births;
-  births.modulus = std::uint64_t{spec_.bucket_count} << view_.level();
+  births.modulus = std::uint64_t{spec.bucket_count} << view.level();
   bool tried = false;
-  for (const ShardView& shard : view_.shards()) {
-    if (shard.declared == nullptr || shard.role != Role::kKeep || !MayTakeBuckets(shard)) continue;
+  for (const ShardView& shard : view.shards()) {
+    if (shard.declared == nullptr || shard.role != Role::kKeep || !MayTakeBuckets(spec, shard))
+      continue;
     if (shard.creating() && shard.weight() == 0) {
       ++births.unborn;
-      tried = tried || splits_.tried.contains(shard.uid);
+      tried = tried || splits.tried.contains(shard.uid);
     } else {
       ++births.sources;
       if (shard.leader != nullptr) births.most = std::max(births.most, OwnedBy(*shard.leader));
     }
   }
   // What was begun like that ends like that.
-  return (tried && spec_.strategy == ReshardingStrategy::kAutomatic) || BornBySplit(spec_, births);
+  return (tried && spec.strategy == ReshardingStrategy::kAutomatic) || BornBySplit(spec, births);
 }
 
-void Planner::PlanSplits() {
-  if (!complete()) return;
+}  // namespace
+
+Splits SurveySplits(const CollectionSpec& spec, const View& view) {
+  Splits splits;
+  std::set<std::string> committed;
+  for (const ShardView& shard : view.shards()) {
+    if (shard.declared == nullptr || shard.leader == nullptr) continue;
+    for (const v1::SplitTask& task : shard.leader->splits()) {
+      const ShardUid target(task.target());
+      splits.tried.insert(target);
+      if (task.state() == v1::SPLIT_COMMITTED || task.state() == v1::SPLIT_DONE)
+        splits.committed.insert(target);
+      if (!IsOpen(task)) continue;
+      splits.open.insert(shard.uid);
+      splits.open.insert(target);
+      if (task.state() == v1::SPLIT_COMMITTED) {
+        committed.insert(task.task());
+      } else {
+        splits.under_way = true;
+      }
+    }
+  }
+  splits.by_split = BySplit(spec, view, splits);
+  if (splits.by_split) {  // what can begin now belongs to the same wave
+    bool target = false;
+    bool source = false;
+    for (const ShardView& shard : view.shards()) {
+      if (shard.declared == nullptr || shard.role != Role::kKeep || !MayTakeBuckets(spec, shard))
+        continue;
+      if (splits.open.contains(shard.uid)) continue;
+      if (shard.creating() && shard.weight() == 0) {
+        target = target || !splits.committed.contains(shard.uid);
+      } else {
+        source = source || HasWhatMayGo(shard);
+      }
+    }
+    splits.under_way = splits.under_way || (target && source);
+  }
+  if (!splits.under_way) splits.to_close = std::move(committed);
+  return splits;
+}
+
+Steps PlanSplits(const CollectionSpec& spec, const View& view, const Splits& splits) {
+  Steps steps;
+  if (!complete(view)) return steps;
   // Splits that nobody wants any more. A committed one stays: its target is drained like any other
   // shard.
-  for (const ShardView& shard : view_.shards()) {
+  for (const ShardView& shard : view.shards()) {
     if (shard.leader == nullptr || shard.declared == nullptr) continue;
     for (const v1::SplitTask& task : shard.leader->splits()) {
       if (!IsOpen(task) || task.state() == v1::SPLIT_COMMITTED) continue;
-      const ShardView* target = view_.Find(ShardUid(task.target()));
-      resharding_ = true;
+      const ShardView* target = view.Find(ShardUid(task.target()));
+      steps.resharding = true;
       if (shard.role == Role::kVictim || target == nullptr || target->role != Role::kKeep) {
-        Do(AbortSplit{shard.uid, task.task(), "the number of shards was changed"});
-      } else if (target->creating() && target->weight() == 0 && !splits_.by_split) {
-        Do(AbortSplit{shard.uid, task.task(), "the resharding strategy was changed"});
+        steps.Do(AbortSplit{shard.uid, task.task(), "the number of shards was changed"});
+      } else if (target->creating() && target->weight() == 0 && !splits.by_split) {
+        steps.Do(AbortSplit{shard.uid, task.task(), "the resharding strategy was changed"});
       } else {
-        WaitFor("split " + task.task(),
-                fmt::format("waiting for {} to transfer half of its buckets to {}", shard.name,
-                            target->name),
-                SplitRemaining(*shard.leader, task),
-                "next: close the split and set the new shard's weight");
+        steps.WaitFor("split " + task.task(),
+                      fmt::format("waiting for {} to transfer half of its buckets to {}",
+                                  shard.name, target->name),
+                      SplitRemaining(*shard.leader, task),
+                      "next: close the split and set the new shard's weight");
       }
     }
   }
   // The names of new pods may take a while to be known everywhere. Where its callers cannot follow,
   // no bucket goes.
-  for (const ShardView& shard : view_.shards()) {
+  for (const ShardView& shard : view.shards()) {
     if (shard.role != Role::kKeep || !shard.creating() || shard.weight() > 0) continue;
     if (shard.leader == nullptr) continue;
     const std::string& leader = shard.leader->replica();
-    const std::string router = view_.RouterWithout(leader);
+    const std::string router = view.RouterWithout(leader);
     if (router.empty()) continue;
-    WaitFor("reach " + shard.name, fmt::format("waiting for router {} to reach {}", router, leader),
-            "", "next: move buckets to the new shard");
+    steps.WaitFor("reach " + shard.name,
+                  fmt::format("waiting for router {} to reach {}", router, leader), "",
+                  "next: move buckets to the new shard");
   }
-  if (!splits_.by_split) return;
+  if (!splits.by_split) return steps;
   std::vector<const ShardView*> targets;
   std::vector<const ShardView*> sources;
-  for (const ShardView& shard : view_.shards()) {
-    if (shard.declared == nullptr || shard.role != Role::kKeep || !MayTakeBuckets(shard)) continue;
-    if (splits_.open.contains(shard.uid)) continue;
+  for (const ShardView& shard : view.shards()) {
+    if (shard.declared == nullptr || shard.role != Role::kKeep || !MayTakeBuckets(spec, shard))
+      continue;
+    if (splits.open.contains(shard.uid)) continue;
     if (shard.creating() && shard.weight() == 0) {
-      if (!splits_.committed.contains(shard.uid)) targets.push_back(&shard);
+      if (!splits.committed.contains(shard.uid)) targets.push_back(&shard);
     } else if (!shard.creating() || shard.weight() > 0) {
       sources.push_back(&shard);
     }
   }
-  if (targets.empty()) return;
-  resharding_ = true;
+  if (targets.empty()) return steps;
+  steps.resharding = true;
   for (const ShardView* shard : targets) {
     if (shard->leader == nullptr)
-      return;  // waited for elsewhere; all at once, so that the pairs stay the same
+      return steps;  // waited for elsewhere; all at once, so that the pairs stay the same
   }
   for (const ShardView* shard : sources) {
-    if (shard->leader == nullptr) return;
+    if (shard->leader == nullptr) return steps;
   }
-  std::stable_sort(sources.begin(), sources.end(), [this](const ShardView* a, const ShardView* b) {
-    return view_.AtHighestLevel(*a->leader, OwnedBy(*a->leader)) >
-           view_.AtHighestLevel(*b->leader, OwnedBy(*b->leader));
+  std::stable_sort(sources.begin(), sources.end(), [&](const ShardView* a, const ShardView* b) {
+    return view.AtHighestLevel(*a->leader, OwnedBy(*a->leader)) >
+           view.AtHighestLevel(*b->leader, OwnedBy(*b->leader));
   });
   std::erase_if(sources, [](const ShardView* shard) { return !HasWhatMayGo(*shard); });
   if (sources.empty()) {
-    return WaitFor("split source", "waiting for a shard that can be split",
-                   fmt::format("{} new shards", targets.size()),
-                   "next: move half of it to a new shard; unpin buckets if all are pinned");
+    steps.WaitFor("split source", "waiting for a shard that can be split",
+                  fmt::format("{} new shards", targets.size()),
+                  "next: move half of it to a new shard; unpin buckets if all are pinned");
+    return steps;
   }
   for (std::size_t i = 0; i < std::min(sources.size(), targets.size()); ++i) {
     const ShardView& source = *sources[i];
     const ShardView& target = *targets[i];
-    if (!view_.RouterWithout(target.leader->replica()).empty()) continue;  // waited for above
-    const std::uint64_t version = view_.topology_version();
+    if (!view.RouterWithout(target.leader->replica()).empty()) continue;  // waited for above
+    const std::uint64_t version = view.topology_version();
     if (source.leader->topology_version() != version ||
         target.leader->topology_version() != version) {
-      WaitFor("split " + target.name,
-              fmt::format("waiting for {} and {} to apply topology {}", source.name, target.name,
-                          version),
-              "", "next: start the split");
+      steps.WaitFor("split " + target.name,
+                    fmt::format("waiting for {} and {} to apply topology {}", source.name,
+                                target.name, version),
+                    "", "next: start the split");
       continue;
     }
-    Do(Split{source.uid, target.uid, NextTask(source, target)});
+    steps.Do(Split{source.uid, target.uid, NextTask(source, target)});
   }
+  return steps;
 }
 
 }  // namespace etalon::controller

@@ -1,0 +1,25 @@
+// Derived facts that several parts of the planner need.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "operator/manifest/collection_spec.h"
+#include "operator/plan/observed.h"
+#include "operator/plan/view.h"
+
+namespace etalon::controller {
+
+// Whether the newest stored topology says that the first bootstrap has finished.
+bool complete(const View& view);
+
+// Whether the spec allows the shard to receive buckets.
+bool MayTakeBuckets(const CollectionSpec& spec, const ShardView& shard);
+
+// The count in the spec, or the autoscaler's once the routers exist.
+std::uint32_t WantedRouters(const CollectionSpec& spec, const Observed& seen);
+
+// Not empty: so many voters' disks are gone that the rest is no majority, whoever still comes back.
+std::string WhyNoMajority(const ShardView& shard);
+
+}  // namespace etalon::controller

@@ -1,0 +1,63 @@
+#include "operator/plan/leaders.h"
+
+#include <algorithm>
+#include <functional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "operator/plan/members.h"
+
+namespace etalon::controller {
+namespace {
+
+// Storages do not hand over to one whose disk takes no writes.
+bool TakesWrites(const v1::InfoResponse& replica) {
+  return std::none_of(replica.alerts().begin(), replica.alerts().end(), [](const v1::Alert& a) {
+    return a.code() == "DISK_FULL" || a.code() == "STORE_FAILURE";
+  });
+}
+
+}  // namespace
+
+const v1::MemberInfo* Successor(const View& view, const v1::InfoResponse& leader,
+                                const std::function<bool(const v1::MemberInfo&)>& may) {
+  const ShardView* shard = view.Find(ShardUid(leader.shard()));
+  const auto fits = [&](const v1::MemberInfo& m) {
+    const ReplicaView* replica = shard == nullptr ? nullptr : shard->Find(m.name());
+    return may(m) &&
+           (replica == nullptr || replica->info == nullptr || TakesWrites(*replica->info));
+  };
+  const v1::MemberInfo* reached = BestSuccessor(leader, [&](const v1::MemberInfo& m) {
+    return fits(m) && view.RouterWithout(m.name()).empty();
+  });
+  return reached != nullptr ? reached : BestSuccessor(leader, fits);
+}
+
+Steps PlanLeaderZones(const CollectionSpec& spec, const View& view,
+                      const std::vector<Action>& actions) {
+  Steps steps;
+  // An object that cannot be written does not concern the leaders.
+  const auto busy = [](const Action& action) { return !std::holds_alternative<Declare>(action); };
+  if (spec.leader_zone.empty() || std::any_of(actions.begin(), actions.end(), busy)) return steps;
+  for (const ShardView& shard : view.shards()) {
+    if (shard.role != Role::kKeep || shard.leader == nullptr || shard.declared == nullptr) continue;
+    const auto zone = [&](const std::string& name) {
+      for (const v1::ReplicaInfo& r : shard.declared->replicas()) {
+        if (r.name() == name) return r.zone();
+      }
+      return std::string();
+    };
+    if (zone(shard.leader->replica()) == spec.leader_zone) continue;
+    const v1::MemberInfo* there = Successor(view, *shard.leader, [&](const v1::MemberInfo& m) {
+      return zone(m.name()) == spec.leader_zone;
+    });
+    if (there != nullptr) {
+      steps.Do(TransferLeader{shard.uid, there->name()});  // one at a time
+      return steps;
+    }
+  }
+  return steps;
+}
+
+}  // namespace etalon::controller

@@ -1,0 +1,166 @@
+#include "operator/plan/membership.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "operator/plan/facts.h"
+#include "operator/plan/leaders.h"
+#include "operator/plan/members.h"
+#include "operator/plan/names.h"
+
+namespace etalon::controller {
+namespace {
+
+// At most one change at a time. True when there is one to wait for.
+bool PlanMember(const CollectionSpec& spec, const View& view, const ShardView& shard,
+                Steps* steps) {
+  const v1::InfoResponse& leader = *shard.leader;
+  const auto wanted = [&](const std::string& name) {
+    return ReplicaOrdinal(spec.name, shard.name, name).value_or(~0u) < spec.replicas_per_shard;
+  };
+  const auto change = [&](v1::ChangeMembersRequest::Kind kind, std::uint64_t member,
+                          const std::string& name) {
+    steps->Do(ChangeMember{shard.uid, kind, MemberId(member), name});
+    return true;
+  };
+  // A disk that is gone: its replica answers with another one, or says that it is lost.
+  for (const v1::MemberInfo& member : leader.members()) {
+    const ReplicaView* replica = shard.Find(member.name());
+    const bool other_disk = replica != nullptr && replica->info != nullptr &&
+                            replica->info->member() != member.member();
+    const bool lost =
+        replica != nullptr && replica->seen != nullptr && replica->seen->process.disk_lost;
+    if (!other_disk && !lost) continue;
+    if (QuorumSurvives(leader, member.member()))
+      return change(v1::ChangeMembersRequest::REMOVE, member.member(), member.name());
+    steps->WaitFor(
+        "lost disk of " + member.name(),
+        fmt::format(
+            "the volume of {} is lost, and too few other voters of {} are responding to replace it",
+            member.name(), shard.name),
+        "", "start the other replicas, or see `etalonctl recover`");
+    return true;
+  }
+  for (const v1::MemberInfo& member : leader.members()) {
+    if (!member.learner()) continue;
+    if (!wanted(member.name()))
+      return change(v1::ChangeMembersRequest::REMOVE, member.member(), member.name());
+    const v1::MemberProgress* progress = FindProgress(leader, member.member());
+    if (CaughtUp(leader, member)) {
+      return change(v1::ChangeMembersRequest::PROMOTE, member.member(), member.name());
+    }
+    steps->WaitFor("learner " + member.name(),
+                   fmt::format("waiting for {} to catch up with its leader", member.name()),
+                   fmt::format("{} log entries",
+                               leader.last_index() -
+                                   std::min(leader.last_index(),
+                                            progress == nullptr ? 0 : progress->match_index())),
+                   "next: promote it to voter");
+    return true;
+  }
+  // Disks that are to join. Their leader must know where they are.
+  const v1::Topology* applied = view.TopologyAt(leader.topology_version());
+  for (const ReplicaView& replica : shard.replicas) {
+    if (!wanted(replica.name) || replica.info == nullptr) continue;
+    if (FindMember(leader, MemberId(replica.info->member())) != nullptr) continue;
+    bool known = false;
+    if (applied != nullptr) {
+      for (const v1::ShardInfo& info : applied->shards()) {
+        if (ShardUid(info.uid()) != shard.uid) continue;
+        known = std::any_of(
+            info.replicas().begin(), info.replicas().end(), [&](const v1::ReplicaInfo& r) {
+              return r.name() == replica.name && r.address() == replica.seen->process.address;
+            });
+      }
+    }
+    if (known)
+      return change(v1::ChangeMembersRequest::ADD_LEARNER, replica.info->member(), replica.name);
+    steps->WaitFor("learner " + replica.name,
+                   fmt::format("waiting for the leader of {} to apply a topology that includes {}",
+                               shard.name, replica.name),
+                   "", "next: add it as a learner");
+  }
+  // Voters that are too many. Those that stay must all be there first.
+  std::vector<const v1::MemberInfo*> staying;
+  std::vector<const v1::MemberInfo*> leaving;
+  for (const v1::MemberInfo& member : leader.members())
+    (wanted(member.name()) ? staying : leaving).push_back(&member);
+  if (leaving.empty()) return false;
+  if (staying.size() < spec.replicas_per_shard)
+    return false;  // waited for above, or their processes are
+  const v1::MemberInfo* out = leaving.back();
+  if (!QuorumSurvives(leader, out->member())) {
+    steps->WaitFor("member " + out->name(),
+                   fmt::format("waiting for more voters of {} to respond before removing {}",
+                               shard.name, out->name()),
+                   "", "next: remove it from the shard");
+    return true;
+  }
+  if (out->member() == leader.member()) {
+    // The log's end is where the leader itself stands: the one nearest to it takes over.
+    const v1::MemberInfo* best =
+        Successor(view, leader, [&](const v1::MemberInfo& m) { return wanted(m.name()); });
+    if (best != nullptr) steps->Do(TransferLeader{shard.uid, best->name()});
+    return true;
+  }
+  return change(v1::ChangeMembersRequest::REMOVE, out->member(), out->name());
+}
+
+void PlanLostDisks(const ShardView& shard, Steps* steps) {
+  if (const std::string why = WhyNoMajority(shard); !why.empty())
+    return steps->WaitFor("majority of " + shard.name, why, "", "manual action is required");
+  for (const ReplicaView& replica : shard.replicas) {
+    if (replica.state() != ProcessState::kDown || !replica.seen->process.disk_lost) continue;
+    const bool named =
+        shard.leader != nullptr &&
+        std::any_of(shard.leader->members().begin(), shard.leader->members().end(),
+                    [&](const v1::MemberInfo& m) { return m.name() == replica.name; });
+    if (shard.leader != nullptr && !named) {
+      steps->Do(ReplaceDisk{
+          replica.name});  // its log names it no longer: a new disk may join under the name
+    } else if (shard.leader == nullptr) {
+      steps->WaitFor(
+          "lost disk of " + replica.name,
+          fmt::format("the volume of {} is lost ({}), and {} has no leader to replace it",
+                      replica.name, replica.seen->process.last_words, shard.name),
+          "", "start the other replicas, or see `etalonctl recover`");
+    }
+  }
+}
+
+void StopRemovedReplicas(const CollectionSpec& spec, const View& view, const ShardView& shard,
+                         Steps* steps) {
+  for (const ReplicaView& replica : shard.replicas) {
+    if (replica.state() == ProcessState::kAbsent || replica.state() == ProcessState::kUnknown)
+      continue;
+    if (ReplicaOrdinal(spec.name, shard.name, replica.name).value_or(~0u) < spec.replicas_per_shard)
+      continue;
+    const auto names = [&](const auto& list) {
+      return std::any_of(list.begin(), list.end(),
+                         [&](const auto& r) { return r.name() == replica.name; });
+    };
+    if (names(shard.leader->members()) || names(shard.declared->replicas())) continue;
+    std::string who;
+    if (view.RoutersKnow(view.topology_version(), &who)) steps->Do(StopStorage{replica.name, true});
+  }
+}
+
+}  // namespace
+
+Steps PlanMembers(const CollectionSpec& spec, const View& view) {
+  Steps steps;
+  for (const ShardView& shard : view.shards()) {
+    if (shard.declared == nullptr || shard.role == Role::kRetired) continue;
+    PlanLostDisks(shard, &steps);
+    if (shard.leader == nullptr) continue;
+    PlanMember(spec, view, shard, &steps);
+    StopRemovedReplicas(spec, view, shard, &steps);
+  }
+  return steps;
+}
+
+}  // namespace etalon::controller

@@ -1,0 +1,20 @@
+// Removes a shard in three stages: it retires once it is empty, PlanTopology drops it, and then its
+// processes are deleted.
+#pragma once
+
+#include "operator/manifest/collection_spec.h"
+#include "operator/plan/observed.h"
+#include "operator/plan/splits.h"
+#include "operator/plan/steps.h"
+#include "operator/plan/view.h"
+
+namespace etalon::controller {
+
+// Retires each victim that has no buckets, transfers or open split, and has applied weight 0.
+Steps RetireVictims(const CollectionSpec& spec, const View& view, const Splits& splits);
+
+// Deletes the shards that the topology lists as removed. A shard that may have held data needs
+// proof that it is retired and empty, from its leader or on record.
+Steps DeleteRemoved(const Observed& seen, const View& view);
+
+}  // namespace etalon::controller

@@ -1,0 +1,15 @@
+// Storages that run with another image or other resources than they should are restarted one at a
+// time in the whole collection: followers first, each caught up before the next; then the leader
+// hands over and goes last. The first that does not come back well stops the roll.
+#pragma once
+
+#include "operator/plan/observed.h"
+#include "operator/plan/steps.h"
+#include "operator/plan/view.h"
+
+namespace etalon::controller {
+
+// Plans at most one action: a restart, or the leadership transfer that precedes one.
+Steps RollStorages(const Observed& seen, const View& view);
+
+}  // namespace etalon::controller
