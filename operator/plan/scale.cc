@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "operator/plan/facts.h"
+#include "operator/plan/names.h"
 
 namespace etalon::controller {
 namespace {
