@@ -22,7 +22,7 @@ Status TooLarge(std::string_view what, std::size_t bytes, std::size_t limit) {
 }
 
 CallOutcome OutcomeOf(v1::RequestResult result) {
-  CallOutcome outcome{FromProto(result.failure()), {}};
+  CallOutcome outcome{etalon::FromProto(result.failure()), {}};
   const auto reason = static_cast<Reason>(result.reason());
   if (reason == Reason::kAmbiguousKey || reason == Reason::kTooLarge) {
     outcome.status =
@@ -428,7 +428,8 @@ Result<CallOutcome> Calls::Apply(const v1::Call& call, bool stamped) {
   } else {
     Mutate(value, captured, &txn.mutations);
     if (txn.effects) {
-      outcome = {FromProto(txn.effects->failure()), std::move(*txn.effects->mutable_result())};
+      outcome = {etalon::FromProto(txn.effects->failure()),
+                 std::move(*txn.effects->mutable_result())};
     }
   }
   if (const std::optional<RequestKey> request = KeyOfRequest(call, state_.bucket_count())) {
