@@ -185,7 +185,7 @@ void StoreSet::OnFreshOpened(Result<std::unique_ptr<Store>> opened, FreshDone do
 
 void StoreSet::DropFresh(std::string_view name) {
   if (fresh_name_.empty() || name != fresh_name_) return;
-  ETALON_CHECK(!busy_ || fresh_ == nullptr, "a generation is not dropped while it is activated");
+  ETALON_CHECK(!Activating(), "a generation is not dropped while it is activated");
   // Its files are removed only once nothing writes to them.
   fresh_dropped_ = busy_;
   if (busy_) return;

@@ -78,6 +78,7 @@ class StoreSet {
   // runs. After another failure the fresh generation is still there and Activate may be tried
   // again.
   void Activate(std::string_view name, Done done);
+  bool Activating() const { return busy_ && fresh_ != nullptr; }
 
   // The directory of a generation or an export.
   std::string PathOf(std::string_view name) const;

@@ -7,6 +7,7 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "engine/bucket/meta_codec.h"
 #include "engine/store/testing/wrapped_store.h"
@@ -22,6 +23,8 @@ struct SlowWork {
   int header_reads_on_loop = 0;
   int header_reads_in_pool = 0;
   int closes_in_pool = 0;
+  bool hold_checkpoints = false;
+  std::vector<Task> held_checkpoints;
 };
 
 // Counts where one replica does the work that waits for the disk.
@@ -74,6 +77,12 @@ class PaddedStore final : public store::WrappedStore {
           job.push_back(DiskOp::SyncDir(dir));
           disk_.Submit(std::move(job), std::move(done));
         });
+  }
+
+  void Checkpoint(Done done) override {
+    if (!watch_.work->hold_checkpoints) return WrappedStore::Checkpoint(std::move(done));
+    watch_.work->held_checkpoints.emplace_back(
+        [this, done = std::move(done)]() mutable { WrappedStore::Checkpoint(std::move(done)); });
   }
 
   std::unique_ptr<store::Snapshot> NewSnapshot() const override {
@@ -170,6 +179,23 @@ TEST_F(FileSnapshotsTest, OneCopySufficesOnALossyNetwork) {
   cluster_->Restart(behind_);
   ASSERT_TRUE(CatchesUp(behind_));
   world_.net().options().loss_permille = 0;
+  ExpectRestored(true);
+  EXPECT_EQ(checked_, kPaddingFiles + 1);
+}
+
+TEST_F(FileSnapshotsTest, ALateManifestDoesNotDisturbASlowActivation) {
+  FallBehind();
+  world_.net().options().duplicate_permille = 1000;
+  world_.net().options().late_permille = 1000;
+  cluster_->Restart(behind_);
+  ASSERT_TRUE(world_.RunUntil([&] { return checked_ > kPaddingFiles; }, kPatience));
+  work_[behind_].hold_checkpoints = true;
+  world_.net().options().duplicate_permille = 0;
+  world_.RunFor(world_.net().options().late_max + 2 * options_.node.raft.snapshot.give_up);
+
+  ASSERT_FALSE(work_[behind_].held_checkpoints.empty());
+  work_[behind_].hold_checkpoints = false;
+  for (Task& checkpoint : std::exchange(work_[behind_].held_checkpoints, {})) checkpoint();
   ExpectRestored(true);
   EXPECT_EQ(checked_, kPaddingFiles + 1);
 }

@@ -93,7 +93,7 @@ std::unique_ptr<consensus::SnapshotSource> ShardSnapshots::StartSnapshot(
 
 std::unique_ptr<consensus::SnapshotSink> ShardSnapshots::StartRestore(
     const consensus::Snapshot& meta) {
-  if (meta.name == context_.stores.CurrentName()) return nullptr;
+  if (meta.name == context_.stores.CurrentName() || context_.stores.Activating()) return nullptr;
   std::unique_ptr<consensus::SnapshotSink> sink;
   if (importer_.IsReady(meta.name)) {
     sink = std::make_unique<CopiedSink>();

@@ -84,8 +84,7 @@ void SnapshotImporter::OnManifest(MemberId from, const std::string& name,
   if (name == context_.stores.CurrentName()) return SendRelease(from, name);
   // An installed copy serves before it has become the current generation. A late manifest of it
   // would start the same copy again, and a discard would then remove the store in use.
-  const store::Store* fresh = context_.stores.Fresh();
-  if (fresh != nullptr && fresh == context_.host.UsableStore()) return;
+  if (context_.stores.Activating()) return;
   const bool wanted =
       report_.state() == v1::FileReport::WANTED || (download_ && download_->Stalled());
   if (!wanted || name == name_ || !name.starts_with(kFileSnapshotPrefix) ||
