@@ -518,7 +518,16 @@ void Calls::NoteRejectedWrite(const Status& why) {
   if (why.reason() == Reason::kOverloaded && why.message() != host_.Store().Health().message()) {
     rejections_.Add(why.message(), host_.Now());
   }
-  if (why.reason() == Reason::kRequestExpired) stats_.Count("request_ids_expired");
+  // If all servers have the same wrong time, only these rejections show it.
+  if (why.reason() == Reason::kClockSkew) {
+    rejections_.Add("request IDs expire too far ahead of the shard's time. Check the clocks",
+                    host_.Now());
+  }
+  if (why.reason() == Reason::kRequestExpired) {
+    stats_.Count("request_ids_expired");
+    rejections_.Add("request IDs arrive expired by the shard's time. Check the clocks",
+                    host_.Now());
+  }
 }
 
 // Routers learn of a space before storages do, and replicas of different shards at different times:

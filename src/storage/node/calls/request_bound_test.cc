@@ -57,5 +57,16 @@ TEST_F(RequestBoundTest, ExpiredIdsMakeRoomWithoutAnyOtherWrite) {
   }
 }
 
+TEST_F(RequestBoundTest, RejectedExpiriesRaiseAnAlertForEachDirection) {
+  std::size_t alerts = 0;
+  for (const Reason reason : {Reason::kRequestExpired, Reason::kClockSkew}) {
+    world_.Send(Write(++sequence_));
+    world_.EndTurn();
+    world_.calls.OnOutcome(std::move(world_.proposed.back().back()),
+                           {FailedPrecondition(reason, "by 3 hours"), {}});
+    EXPECT_EQ(world_.calls.RejectingLimits().size(), ++alerts);
+  }
+}
+
 }  // namespace
 }  // namespace etalon::storage
