@@ -31,6 +31,7 @@ endfunction()
 # SANITIZED is for libraries that work on raw bytes and files. Their tests have the label sanitized, and ./test runs them
 # in the asan build (target sanitized) and all others in the dev build (target unsanitized). Compiling every library with
 # sanitizers takes too long for CI. Directories that need gRPC, which asan does not, set ETALON_WITH_GRPC.
+# The tests of all other directories have the label quick, and the target quick builds them.
 #
 # Makes etalon_<name> (static), <name>_test (ctest label unit), a check that every header compiles alone, and a link
 # test: the library as a whole must link against nothing but what it declares, so a hidden dependency cannot appear.
@@ -103,6 +104,10 @@ function(etalon_library)
       add_test(NAME ${A_NAME}.slow COMMAND ${A_NAME}_test --gtest_brief=1 --gtest_filter=${slow})
       set_tests_properties(${A_NAME}.slow PROPERTIES LABELS unit TIMEOUT 900)
     endif()
+    if(NOT ETALON_WITH_GRPC)
+      set_property(TEST ${A_NAME} APPEND PROPERTY LABELS quick)
+      set_property(GLOBAL APPEND PROPERTY ETALON_QUICK ${A_NAME}_test)
+    endif()
     if(A_SANITIZED)
       set_property(TEST ${A_NAME} APPEND PROPERTY LABELS sanitized)
       set_property(GLOBAL APPEND PROPERTY ETALON_SANITIZED ${A_NAME}_test)
@@ -118,7 +123,8 @@ function(etalon_program)
   cmake_parse_arguments(A "" "NAME" "SOURCES;DEPS;LIBS" ${ARGN})
   set(deps ${A_DEPS})
   list(TRANSFORM deps PREPEND etalon_)
-  add_executable(${A_NAME} ${A_SOURCES})
+  etalon_batches(sources ${A_NAME} ${A_SOURCES})
+  add_executable(${A_NAME} ${sources})
   target_include_directories(${A_NAME} PRIVATE ${ETALON_INCLUDE_ROOTS})
   target_compile_options(${A_NAME} PRIVATE ${ETALON_WARNINGS})
   target_link_libraries(${A_NAME} PRIVATE ${deps} ${A_LIBS})

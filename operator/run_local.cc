@@ -21,7 +21,7 @@
 namespace etalon::controller {
 namespace {
 
-constexpr std::size_t kAdminThreads = 16;
+constexpr std::size_t kLocalAdminThreads = 16;
 constexpr Duration kLookAtManifest = std::chrono::milliseconds(50);    // one system call
 constexpr Duration kLookAtProcesses = std::chrono::milliseconds(200);  // a file for each
 // No API server has to be spared here, and a new shard takes half a dozen rounds.
@@ -57,7 +57,7 @@ int RunLocal(LocalFlags flags, LogLevel level, rpc::Signals* signals) {
   DirectorySecretStore secrets(records->SecretsPath());
   flags.platform.manifest = flags.manifest;
   LocalPlatform platform(flags.platform, *std::move(records), Random(OsSeed()), log);
-  std::optional<GrpcAdminPort> admin(std::in_place, loop, kAdminThreads);
+  std::optional<GrpcAdminPort> admin(std::in_place, loop, kLocalAdminThreads);
   ManifestFile manifest(flags.manifest, flags.platform.data_dir);
   const std::string scratch = flags.platform.data_dir + "/logs/version.tmp";
   ProgramProbe storage(flags.platform.bin_dir + "/etalon-storage", scratch);

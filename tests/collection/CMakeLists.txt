@@ -23,7 +23,7 @@ etalon_batches(sources collection_test
   network_test.cc operator_test.cc prometheus_test.cc recover_test.cc restore_test.cc retry_test.cc security_test.cc
   show_test.cc stall_test.cc windows_test.cc zones_test.cc)
 add_executable(collection_test ${sources})
-target_compile_options(collection_test PRIVATE ${ETALON_WARNINGS})
+target_compile_options(collection_test PRIVATE ${ETALON_WARNINGS} -Og)
 target_link_libraries(collection_test PRIVATE collection_testing etalon_api_services etalon_child_process etalon_metrics etalon_rpc_testing etalon_services
                                               etalon_show etalon_store_rocksdb_testing GTest::gtest_main GTest::gmock)
 target_compile_definitions(collection_test PRIVATE ETALON_FIXTURES="${PROJECT_SOURCE_DIR}/tests/fixtures"

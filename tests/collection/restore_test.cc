@@ -41,10 +41,10 @@ std::string Beside(const Collection& collection, const std::string& name) {
   return std::filesystem::path(collection.dir()).parent_path() / name;
 }
 
-v1::ClientCall BankCall(int customer, const std::string& function, const std::string& json) {
+v1::ClientCall BankCall(int customer, const std::string& function, const std::string& text) {
   v1::ClientCall call = GetCall(fmt::format("saver-{}", customer), "", "");
   call.set_function(function);
-  call.set_args(json);
+  call.set_args(text);
   return call;
 }
 

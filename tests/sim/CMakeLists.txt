@@ -38,7 +38,7 @@ etalon_library(
 
 add_subdirectory(runner)
 etalon_program(NAME etalon-sim SOURCES main.cc DEPS sim_cluster sim_runner)
-if(NOT ETALON_SANITIZE)
+if(ETALON_WITH_MUTANTS)
   add_subdirectory(mutants)
 endif()
 if(ETALON_SANITIZE)

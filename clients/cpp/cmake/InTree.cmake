@@ -3,11 +3,6 @@ find_package(gRPC CONFIG REQUIRED)
 find_package(absl REQUIRED)
 find_package(OpenSSL REQUIRED)
 
-# All sources include gRPC's headers, so one translation unit is much cheaper than two.
-if(ETALON_BATCH GREATER 1)
-  set(ETALON_BATCH 32)
-endif()
-
 etalon_library(
   NAME client
   SOURCES ${client_sources}

@@ -16,8 +16,8 @@ using std::chrono::seconds;
 using WaitFor = CallMachine::WaitFor;
 using Ask = CallMachine::Ask;
 
-constexpr ShardUid kA{0xa}, kB{0xb};
-const SteadyTime kStart{seconds(100)};
+constexpr ShardUid kShardA{0xa}, kShardB{0xb};
+const SteadyTime kCallStart{seconds(100)};
 
 class World final : public Routing {
  public:
@@ -36,10 +36,10 @@ class World final : public Routing {
     return std::nullopt;
   }
 
-  std::optional<Owner> owner = Owner{kA, Epoch(3)};
-  std::map<ShardUid, NodeName> leaders = {{kA, "a1"}, {kB, "b1"}};
-  std::map<ShardUid, std::vector<NodeName>> readers = {{kA, {"a2", "a3", "a1"}},
-                                                       {kB, {"b2", "b1"}}};
+  std::optional<Owner> owner = Owner{kShardA, Epoch(3)};
+  std::map<ShardUid, NodeName> leaders = {{kShardA, "a1"}, {kShardB, "b1"}};
+  std::map<ShardUid, std::vector<NodeName>> readers = {{kShardA, {"a2", "a3", "a1"}},
+                                                       {kShardB, {"b2", "b1"}}};
 };
 
 class CallTest : public ::testing::Test {
@@ -49,7 +49,7 @@ class CallTest : public ::testing::Test {
     traits.mode = mode;
     traits.read = read;
     traits.safe = safe;
-    traits.deadline = kStart + seconds(10);
+    traits.deadline = kCallStart + seconds(10);
     return {traits, options};
   }
   CallMachine Write() { return Make(v1::MODE_RW, false, false); }
@@ -86,24 +86,25 @@ Status NotLeader() { return Unavailable(Reason::kNonMaster, "not me"); }
 TEST_F(CallTest, AStoredFunctionIsNotRepeatedWhileItMayStillRun) {
   CallMachine::Traits traits = Read().traits();
   traits.stored = true;
-  traits.deadline = kStart + seconds(4);
-  EXPECT_EQ(Until(CallMachine(traits, options).Start(kStart, world, random)), kStart + seconds(3));
+  traits.deadline = kCallStart + seconds(4);
+  EXPECT_EQ(Until(CallMachine(traits, options).Start(kCallStart, world, random)),
+            kCallStart + seconds(3));
 }
 
 TEST_F(CallTest, GoesToTheLeaderWithTheEpochAndFinishesWithTheAnswer) {
   auto call = Write();
-  auto out = call.Start(kStart, world, random);
+  auto out = call.Start(kCallStart, world, random);
   ASSERT_EQ(Peer(out), "a1");
-  EXPECT_EQ(std::get<CallMachine::Send>(out.action).owner, (Owner{kA, Epoch(3)}));
-  EXPECT_EQ(Until(out), kStart + seconds(10)) << "a write that may not be repeated waits";
-  EXPECT_TRUE(Result(call.OnReply(kStart, OkStatus(), world, random)).ok());
+  EXPECT_EQ(std::get<CallMachine::Send>(out.action).owner, (Owner{kShardA, Epoch(3)}));
+  EXPECT_EQ(Until(out), kCallStart + seconds(10)) << "a write that may not be repeated waits";
+  EXPECT_TRUE(Result(call.OnReply(kCallStart, OkStatus(), world, random)).ok());
 }
 
 TEST_F(CallTest, AFinalRefusalIsTheAnswer) {
   auto call = Write();
-  (void)call.Start(kStart, world, random);
+  (void)call.Start(kCallStart, world, random);
   const Status s = Result(
-      call.OnReply(kStart, FailedPrecondition(Reason::kConditionFailed, "no"), world, random));
+      call.OnReply(kCallStart, FailedPrecondition(Reason::kConditionFailed, "no"), world, random));
   EXPECT_EQ(s.reason(), Reason::kConditionFailed);
 }
 
@@ -111,70 +112,70 @@ TEST_F(CallTest, AFinalRefusalIsTheAnswer) {
 TEST_F(CallTest, ARefusalAfterALostTryLeavesTheOutcomeUnknown) {
   const Status full = ResourceExhausted("the disk is full", Reason::kDiskFull);
   auto call = SafeWrite();
-  (void)call.Start(kStart, world, random);
-  EXPECT_EQ(Result(call.OnReply(kStart, full, world, random)).reason(), Reason::kDiskFull);
+  (void)call.Start(kCallStart, world, random);
+  EXPECT_EQ(Result(call.OnReply(kCallStart, full, world, random)).reason(), Reason::kDiskFull);
   call = SafeWrite();
-  (void)call.Start(kStart, world, random);
+  (void)call.Start(kCallStart, world, random);
   const Status lost = Unavailable(Reason::kOutcomeUnknown, "lost leadership");
-  auto out = call.OnReply(kStart, lost, world, random);
+  auto out = call.OnReply(kCallStart, lost, world, random);
   ASSERT_EQ(Peer(call.OnWake(Until(out), world, random)), "a1");
-  const Status unsure = Result(call.OnReply(kStart, full, world, random));
+  const Status unsure = Result(call.OnReply(kCallStart, full, world, random));
   EXPECT_EQ(unsure.reason(), Reason::kOutcomeUnknown);
   EXPECT_NE(unsure.message().find("the disk is full"), std::string::npos);
   // What was decided with the request ID in view holds for the lost try as well.
   call = SafeWrite();
-  (void)call.Start(kStart, world, random);
-  out = call.OnLost(kStart, Loss::kDown, world, random);
+  (void)call.Start(kCallStart, world, random);
+  out = call.OnLost(kCallStart, Loss::kDown, world, random);
   ASSERT_EQ(Peer(out), "a1");
   const Status no = FailedPrecondition(Reason::kConditionFailed, "no");
-  EXPECT_EQ(Result(call.OnReply(kStart, no, world, random)).reason(), Reason::kConditionFailed);
+  EXPECT_EQ(Result(call.OnReply(kCallStart, no, world, random)).reason(), Reason::kConditionFailed);
 }
 
 TEST_F(CallTest, AMovedBucketIsFollowedAtOnce) {
   auto call = Write();
-  (void)call.Start(kStart, world, random);
-  world.owner = Owner{kB, Epoch(4)};  // the owner of the machine took the hint
-  EXPECT_EQ(Peer(call.OnReply(kStart, Wrong(), world, random)), "b1");
+  (void)call.Start(kCallStart, world, random);
+  world.owner = Owner{kShardB, Epoch(4)};  // the owner of the machine took the hint
+  EXPECT_EQ(Peer(call.OnReply(kCallStart, Wrong(), world, random)), "b1");
 }
 
 TEST_F(CallTest, AHigherEpochOfTheSameShardIsFollowedAtOnce) {
   auto call = Write();
-  (void)call.Start(kStart, world, random);
-  world.owner = Owner{kA, Epoch(5)};
-  EXPECT_EQ(Peer(call.OnReply(kStart, Wrong(), world, random)), "a1");
+  (void)call.Start(kCallStart, world, random);
+  world.owner = Owner{kShardA, Epoch(5)};
+  EXPECT_EQ(Peer(call.OnReply(kCallStart, Wrong(), world, random)), "a1");
 }
 
 TEST_F(CallTest, WithoutADestinationOwnersAreAskedAndNewsAwaited) {
   auto call = Write();
-  (void)call.Start(kStart, world, random);
-  auto out = call.OnReply(kStart, Wrong(), world, random);
+  (void)call.Start(kCallStart, world, random);
+  auto out = call.OnReply(kCallStart, Wrong(), world, random);
   EXPECT_EQ(Waits(out), WaitFor::kOwner);
   EXPECT_EQ(out.ask, Ask::kOwners);
-  EXPECT_EQ(out.shard, kA);
-  world.owner = Owner{kB, Epoch(4)};
-  EXPECT_EQ(Peer(call.OnNews(kStart, world, random)), "b1");
+  EXPECT_EQ(out.shard, kShardA);
+  world.owner = Owner{kShardB, Epoch(4)};
+  EXPECT_EQ(Peer(call.OnNews(kCallStart, world, random)), "b1");
 }
 
 TEST_F(CallTest, TwoShardsThatNameEachOtherAreNotAskedInTurnsWithoutAnEnd) {
   auto call = Write();
-  auto out = call.Start(kStart, world, random);
+  auto out = call.Start(kCallStart, world, random);
   unsigned sends = 0;
   for (std::uint64_t epoch = 4; !Peer(out).empty(); ++epoch) {
     ASSERT_LT(++sends, 10u);
-    world.owner = Owner{epoch % 2 == 0 ? kB : kA, Epoch(epoch)};
-    out = call.OnReply(kStart, Wrong(), world, random);
+    world.owner = Owner{epoch % 2 == 0 ? kShardB : kShardA, Epoch(epoch)};
+    out = call.OnReply(kCallStart, Wrong(), world, random);
   }
   EXPECT_EQ(sends, 1 + options.max_hops);
   EXPECT_EQ(Waits(out), WaitFor::kOwner);
-  EXPECT_GT(Until(out), kStart);
+  EXPECT_GT(Until(out), kCallStart);
 }
 
 TEST_F(CallTest, AMovingBucketIsWaitedForWithGrowingPauses) {
   auto call = Write();
-  (void)call.Start(kStart, world, random);
-  SteadyTime now = kStart;
+  (void)call.Start(kCallStart, world, random);
+  SteadyTime now = kCallStart;
   unsigned tries = 1;
-  while (now < kStart + seconds(2)) {
+  while (now < kCallStart + seconds(2)) {
     auto out = call.OnReply(now, Moving(), world, random);
     ASSERT_EQ(Waits(out), WaitFor::kBucket);
     ASSERT_GE(Until(out) - now, milliseconds(50));
@@ -188,43 +189,43 @@ TEST_F(CallTest, AMovingBucketIsWaitedForWithGrowingPauses) {
 
 TEST_F(CallTest, ALeaderHintIsFollowedAndWithoutOneReplicasAreAsked) {
   auto call = Write();
-  (void)call.Start(kStart, world, random);
-  world.leaders[kA] = "a2";
-  EXPECT_EQ(Peer(call.OnReply(kStart, NotLeader(), world, random)), "a2");
-  world.leaders[kA] = "";
-  auto out = call.OnReply(kStart, NotLeader(), world, random);
+  (void)call.Start(kCallStart, world, random);
+  world.leaders[kShardA] = "a2";
+  EXPECT_EQ(Peer(call.OnReply(kCallStart, NotLeader(), world, random)), "a2");
+  world.leaders[kShardA] = "";
+  auto out = call.OnReply(kCallStart, NotLeader(), world, random);
   EXPECT_EQ(Waits(out), WaitFor::kReplica);
   EXPECT_EQ(out.ask, Ask::kReplicas);
-  EXPECT_EQ(out.shard, kA);
+  EXPECT_EQ(out.shard, kShardA);
 }
 
 TEST_F(CallTest, TheSameLeaderIsNotAskedAgainAtOnce) {
   auto call = Write();
-  (void)call.Start(kStart, world, random);
-  EXPECT_EQ(Waits(call.OnReply(kStart, NotLeader(), world, random)), WaitFor::kReplica);
+  (void)call.Start(kCallStart, world, random);
+  EXPECT_EQ(Waits(call.OnReply(kCallStart, NotLeader(), world, random)), WaitFor::kReplica);
 }
 
 TEST_F(CallTest, AnUnknownShardIsWaitedForUntilTheDeadline) {
   auto call = Write();
   world.owner = Owner{ShardUid(0xc), Epoch(9)};
-  auto out = call.Start(kStart, world, random);
+  auto out = call.Start(kCallStart, world, random);
   EXPECT_EQ(Waits(out), WaitFor::kTopology);
   EXPECT_EQ(out.ask, Ask::kTopology);
-  out = call.OnWake(kStart + seconds(3), world, random);
+  out = call.OnWake(kCallStart + seconds(3), world, random);
   EXPECT_EQ(Waits(out), WaitFor::kTopology);
-  const Status s = Result(call.OnWake(kStart + seconds(10), world, random));
+  const Status s = Result(call.OnWake(kCallStart + seconds(10), world, random));
   EXPECT_EQ(s.code(), Code::kDeadlineExceeded);
   EXPECT_EQ(s.reason(), Reason::kNoSuchReplicaset);
 }
 
 TEST_F(CallTest, TheDeadlineCarriesTheLastReasonAndItsHint) {
   auto call = Write();
-  (void)call.Start(kStart, world, random);
+  (void)call.Start(kCallStart, world, random);
   Hint hint;
   hint.number = 7;
-  (void)call.OnReply(kStart, Unavailable(Reason::kTransferIsInProgress, "moves", hint), world,
+  (void)call.OnReply(kCallStart, Unavailable(Reason::kTransferIsInProgress, "moves", hint), world,
                      random);
-  const Status s = Result(call.OnWake(kStart + seconds(10), world, random));
+  const Status s = Result(call.OnWake(kCallStart + seconds(10), world, random));
   EXPECT_EQ(s.code(), Code::kDeadlineExceeded);
   EXPECT_EQ(s.reason(), Reason::kTransferIsInProgress);
   EXPECT_EQ(s.hint().number, 7u);
@@ -234,19 +235,19 @@ TEST_F(CallTest, TheDeadlineCarriesTheLastReasonAndItsHint) {
 TEST_F(CallTest, NoWaitAndNoTryOutlivesTheDeadline) {
   for (bool safe : {false, true}) {
     auto call = safe ? SafeWrite() : Write();
-    auto out = call.Start(kStart, world, random);
-    EXPECT_LE(Until(out), kStart + seconds(10));
-    out = call.OnReply(kStart + milliseconds(9999), Moving(), world, random);
-    EXPECT_EQ(Until(out), kStart + seconds(10));
-    EXPECT_EQ(Result(call.OnReply(kStart + seconds(11), Moving(), world, random)).code(),
+    auto out = call.Start(kCallStart, world, random);
+    EXPECT_LE(Until(out), kCallStart + seconds(10));
+    out = call.OnReply(kCallStart + milliseconds(9999), Moving(), world, random);
+    EXPECT_EQ(Until(out), kCallStart + seconds(10));
+    EXPECT_EQ(Result(call.OnReply(kCallStart + seconds(11), Moving(), world, random)).code(),
               Code::kDeadlineExceeded);
   }
 }
 
 TEST_F(CallTest, ALostWriteWithoutRequestIdIsNotSentTwice) {
   auto call = Write();
-  (void)call.Start(kStart, world, random);
-  const Status s = Result(call.OnLost(kStart + seconds(1), Loss::kDown, world, random));
+  (void)call.Start(kCallStart, world, random);
+  const Status s = Result(call.OnLost(kCallStart + seconds(1), Loss::kDown, world, random));
   EXPECT_EQ(s.code(), Code::kUnavailable);
   EXPECT_EQ(s.reason(), Reason::kOutcomeUnknown);
 }
@@ -258,8 +259,8 @@ TEST_F(CallTest, WhyTheOutcomeIsUnknownIsSaid) {
            {Loss::kDeposed, "a1 lost leadership"},
            {Loss::kSilent, "a1 did not respond in time"}}) {
     auto call = Write();
-    (void)call.Start(kStart, world, random);
-    const Status s = Result(call.OnLost(kStart, why, world, random));
+    (void)call.Start(kCallStart, world, random);
+    const Status s = Result(call.OnLost(kCallStart, why, world, random));
     EXPECT_EQ(s.reason(), Reason::kOutcomeUnknown);
     EXPECT_NE(s.message().find(text), std::string::npos) << s.message();
     EXPECT_NE(s.message().find("no request ID"), std::string::npos) << s.message();
@@ -269,12 +270,12 @@ TEST_F(CallTest, WhyTheOutcomeIsUnknownIsSaid) {
 TEST_F(CallTest, ADeposedLeaderHasAMomentToAnswer) {
   for (bool safe : {false, true}) {
     auto call = safe ? SafeWrite() : Write();
-    (void)call.Start(kStart, world, random);
+    (void)call.Start(kCallStart, world, random);
     EXPECT_FALSE(call.deposed());
-    const SteadyTime until = call.OnDeposed(kStart + milliseconds(100));
-    EXPECT_EQ(until, kStart + milliseconds(100) + options.deposed_grace);
+    const SteadyTime until = call.OnDeposed(kCallStart + milliseconds(100));
+    EXPECT_EQ(until, kCallStart + milliseconds(100) + options.deposed_grace);
     EXPECT_TRUE(call.deposed());
-    world.leaders[kA] = "a2";
+    world.leaders[kShardA] = "a2";
     const auto out = call.OnWake(until, world, random);
     if (safe) {
       EXPECT_EQ(Peer(out), "a2");
@@ -284,21 +285,21 @@ TEST_F(CallTest, ADeposedLeaderHasAMomentToAnswer) {
     }
   }
   auto answered = Write();
-  (void)answered.Start(kStart, world, random);
-  (void)answered.OnDeposed(kStart);
-  EXPECT_TRUE(Result(answered.OnReply(kStart, OkStatus(), world, random)).ok());
+  (void)answered.Start(kCallStart, world, random);
+  (void)answered.OnDeposed(kCallStart);
+  EXPECT_TRUE(Result(answered.OnReply(kCallStart, OkStatus(), world, random)).ok());
 }
 
 TEST_F(CallTest, TheMomentOfADeposedLeaderDoesNotOutliveTheTry) {
   auto call = SafeWrite();
-  const auto out = call.Start(kStart, world, random);
+  const auto out = call.Start(kCallStart, world, random);
   EXPECT_EQ(call.OnDeposed(Until(out) - milliseconds(1)), Until(out));
 }
 
 TEST_F(CallTest, AWriteWithoutRequestIdThatIsOutAtTheDeadlineIsOfUnknownOutcome) {
   auto call = Write();
-  (void)call.Start(kStart, world, random);
-  const Status s = Result(call.OnWake(kStart + seconds(10), world, random));
+  (void)call.Start(kCallStart, world, random);
+  const Status s = Result(call.OnWake(kCallStart + seconds(10), world, random));
   EXPECT_EQ(s.code(), Code::kUnavailable);
   EXPECT_EQ(s.reason(), Reason::kOutcomeUnknown);
 }
@@ -306,51 +307,52 @@ TEST_F(CallTest, AWriteWithoutRequestIdThatIsOutAtTheDeadlineIsOfUnknownOutcome)
 TEST_F(CallTest, AStorageThatDoesNotKnowTheOutcomeIsBelieved) {
   const Status unknown = Unavailable(Reason::kOutcomeUnknown, "lost leadership");
   auto call = Write();
-  (void)call.Start(kStart, world, random);
-  EXPECT_EQ(Result(call.OnReply(kStart, unknown, world, random)).reason(), Reason::kOutcomeUnknown);
+  (void)call.Start(kCallStart, world, random);
+  EXPECT_EQ(Result(call.OnReply(kCallStart, unknown, world, random)).reason(),
+            Reason::kOutcomeUnknown);
   auto safe = SafeWrite();
-  (void)safe.Start(kStart, world, random);
-  EXPECT_EQ(Waits(safe.OnReply(kStart, unknown, world, random)), WaitFor::kBackoff);
+  (void)safe.Start(kCallStart, world, random);
+  EXPECT_EQ(Waits(safe.OnReply(kCallStart, unknown, world, random)), WaitFor::kBackoff);
 }
 
 TEST_F(CallTest, ALostWriteWithRequestIdIsSentAgain) {
   auto call = SafeWrite();
-  auto out = call.Start(kStart, world, random);
-  EXPECT_EQ(Until(out), kStart + options.leader_try);
-  world.leaders[kA] = "a2";
+  auto out = call.Start(kCallStart, world, random);
+  EXPECT_EQ(Until(out), kCallStart + options.leader_try);
+  world.leaders[kShardA] = "a2";
   out = call.OnWake(Until(out), world, random);
   EXPECT_EQ(Peer(out), "a2");
-  EXPECT_EQ(Until(out), kStart + 3 * options.leader_try) << "the second try has twice the time";
+  EXPECT_EQ(Until(out), kCallStart + 3 * options.leader_try) << "the second try has twice the time";
 }
 
 TEST_F(CallTest, AfterALostTryARefusalDoesNotMakeTheOutcomeKnown) {
   auto call = SafeWrite();
-  (void)call.Start(kStart, world, random);
-  (void)call.OnLost(kStart + seconds(1), Loss::kDown, world, random);
-  (void)call.OnReply(kStart + seconds(2), NotLeader(), world, random);
-  const Status s = Result(call.OnWake(kStart + seconds(10), world, random));
+  (void)call.Start(kCallStart, world, random);
+  (void)call.OnLost(kCallStart + seconds(1), Loss::kDown, world, random);
+  (void)call.OnReply(kCallStart + seconds(2), NotLeader(), world, random);
+  const Status s = Result(call.OnWake(kCallStart + seconds(10), world, random));
   EXPECT_EQ(s.code(), Code::kDeadlineExceeded);
   EXPECT_EQ(s.reason(), Reason::kOutcomeUnknown);
 }
 
 TEST_F(CallTest, AMuteReplicaIsLeftForTheNextOne) {
   auto call = Read();
-  auto out = call.Start(kStart, world, random);
+  auto out = call.Start(kCallStart, world, random);
   EXPECT_EQ(Peer(out), "a2");
-  EXPECT_EQ(Until(out), kStart + options.read_try);
+  EXPECT_EQ(Until(out), kCallStart + options.read_try);
   out = call.OnWake(Until(out), world, random);
   EXPECT_EQ(Peer(out), "a3");
-  EXPECT_LT(Until(out), kStart + seconds(1));
+  EXPECT_LT(Until(out), kCallStart + seconds(1));
 }
 
 TEST_F(CallTest, AShortDeadlineLeavesTimeForASecondReplica) {
   CallMachine::Traits traits;
   traits.mode = v1::MODE_RO;
   traits.read = traits.safe = true;
-  traits.deadline = kStart + milliseconds(200);
+  traits.deadline = kCallStart + milliseconds(200);
   CallMachine call(traits, options);
-  auto out = call.Start(kStart, world, random);
-  EXPECT_EQ(Until(out), kStart + milliseconds(100));
+  auto out = call.Start(kCallStart, world, random);
+  EXPECT_EQ(Until(out), kCallStart + milliseconds(100));
   EXPECT_EQ(Peer(call.OnWake(Until(out), world, random)), "a3");
 }
 
@@ -358,45 +360,45 @@ TEST_F(CallTest, AReadAsksEveryReplicaBeforeItWaits) {
   for (const Status& refusal : {Wrong(), Moving(), NotLeader(), ResourceExhausted("busy"),
                                 Unavailable(Reason::kStorageIsDisabled, "starting")}) {
     auto call = Read();
-    auto out = call.Start(kStart, world, random);
+    auto out = call.Start(kCallStart, world, random);
     std::string order;
     while (!Peer(out).empty()) {
       order += Peer(out) + " ";
-      out = call.OnReply(kStart, refusal, world, random);
+      out = call.OnReply(kCallStart, refusal, world, random);
     }
     EXPECT_EQ(order, "a2 a3 a1 ") << refusal.ToString();
-    EXPECT_GT(Until(out), kStart);
+    EXPECT_GT(Until(out), kCallStart);
     EXPECT_EQ(Peer(call.OnWake(Until(out), world, random)), "a2") << "a new round";
   }
 }
 
 TEST_F(CallTest, AnOverloadedLeaderIsLeftAloneForAWhile) {
   auto call = Write();
-  (void)call.Start(kStart, world, random);
-  auto out = call.OnReply(kStart, ResourceExhausted("busy"), world, random);
+  (void)call.Start(kCallStart, world, random);
+  auto out = call.OnReply(kCallStart, ResourceExhausted("busy"), world, random);
   EXPECT_EQ(Waits(out), WaitFor::kBackoff);
   EXPECT_EQ(Peer(call.OnWake(Until(out), world, random)), "a1");
 }
 
 TEST_F(CallTest, WhatWasNotSentIsTriedAgainWhateverItIs) {
   auto call = Write();
-  (void)call.Start(kStart, world, random);
-  auto out = call.OnNotSent(kStart, ResourceExhausted("full"), world, random);
+  (void)call.Start(kCallStart, world, random);
+  auto out = call.OnNotSent(kCallStart, ResourceExhausted("full"), world, random);
   EXPECT_EQ(Waits(out), WaitFor::kBackoff);
   EXPECT_EQ(Peer(call.OnWake(Until(out), world, random)), "a1");
-  const Status s = Result(call.OnReply(kStart + seconds(1), OkStatus(), world, random));
+  const Status s = Result(call.OnReply(kCallStart + seconds(1), OkStatus(), world, random));
   EXPECT_TRUE(s.ok());
 }
 
 TEST_F(CallTest, WaitsWhileNobodyIsKnown) {
   auto call = Read();
   world.owner.reset();
-  auto out = call.Start(kStart, world, random);
+  auto out = call.Start(kCallStart, world, random);
   EXPECT_EQ(Waits(out), WaitFor::kOwner);
   EXPECT_EQ(out.ask, Ask::kOwners);
-  world.owner = Owner{kA, Epoch(1)};
-  world.readers[kA].clear();
-  out = call.OnNews(kStart, world, random);
+  world.owner = Owner{kShardA, Epoch(1)};
+  world.readers[kShardA].clear();
+  out = call.OnNews(kCallStart, world, random);
   EXPECT_EQ(Waits(out), WaitFor::kReplica);
   EXPECT_EQ(out.ask, Ask::kReplicas);
 }

@@ -10,7 +10,7 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-constexpr ShardUid kA{10};
+constexpr ShardUid kPinged{10};
 
 std::shared_ptr<const Directory> MakeDirectory(std::uint64_t version,
                                                const std::vector<std::string>& names) {
@@ -20,7 +20,7 @@ std::shared_ptr<const Directory> MakeDirectory(std::uint64_t version,
   t.set_bucket_count(4);
   v1::ShardInfo& shard = *t.add_shards();
   shard.set_name("a");
-  shard.set_uid(kA.value());
+  shard.set_uid(kPinged.value());
   for (const std::string& name : names) shard.add_replicas()->set_name(name);
   return Directory::Make(t, "").value();
 }
@@ -76,7 +76,7 @@ TEST_F(HealthTest, EveryReplicaIsDialledAtOnce) {
   for (const char* name : {"r1", "r2", "r3"}) Answer(name);
   EXPECT_TRUE(health.AllDialled());
   EXPECT_EQ(FitnessOf("r2"), Fitness::kHealthy);
-  EXPECT_EQ(health.UsableLeader(kA), "r1");
+  EXPECT_EQ(health.UsableLeader(kPinged), "r1");
 }
 
 TEST_F(HealthTest, PingsKeepTheirPeriod) {
@@ -172,38 +172,38 @@ TEST_F(HealthTest, OneThatCannotServeIsNotUsed) {
 TEST_F(HealthTest, TheHigherTermNamesTheLeader) {
   for (const char* name : {"r1", "r2", "r3"}) Answer(name);
   Take(health.OnNotLeader(now, "r1", "r2", Term(4)));
-  EXPECT_EQ(health.LeaderOf(kA).name, "r1") << "older";
+  EXPECT_EQ(health.LeaderOf(kPinged).name, "r1") << "older";
   Take(health.OnNotLeader(now, "r1", "r2", Term(6)));
-  EXPECT_EQ(health.LeaderOf(kA).name, "r2");
+  EXPECT_EQ(health.LeaderOf(kPinged).name, "r2");
   Take(health.OnNotLeader(now, "r2", "stranger", Term(7)));
-  EXPECT_EQ(health.LeaderOf(kA).name, "r2") << "not of this shard";
+  EXPECT_EQ(health.LeaderOf(kPinged).name, "r2") << "not of this shard";
   Take(health.OnNotLeader(now, "r2", "", std::nullopt));
-  EXPECT_EQ(health.LeaderOf(kA).name, "") << "it should know";
+  EXPECT_EQ(health.LeaderOf(kPinged).name, "") << "it should know";
   Take(health.OnProof("r3", Term(8)));
-  EXPECT_EQ(health.LeaderOf(kA).name, "r3");
-  EXPECT_TRUE(health.Candidates(kA)[2].leader);
+  EXPECT_EQ(health.LeaderOf(kPinged).name, "r3");
+  EXPECT_TRUE(health.Candidates(kPinged)[2].leader);
 }
 
 TEST_F(HealthTest, ALeaderThatIsDownIsNotUsed) {
   for (const char* name : {"r1", "r2", "r3"}) Answer(name);
   Take(health.OnUnreachable(now, "r1"));
-  EXPECT_EQ(health.UsableLeader(kA), std::nullopt);
-  EXPECT_EQ(health.LeaderOf(kA).name, "r1") << "but known";
+  EXPECT_EQ(health.UsableLeader(kPinged), std::nullopt);
+  EXPECT_EQ(health.LeaderOf(kPinged).name, "r1") << "but known";
 }
 
 TEST_F(HealthTest, ALeaderThatStepsDownIsForgotten) {
   for (const char* name : {"r1", "r2", "r3"}) Answer(name);
   leader = "";
   Run(milliseconds(400), {"r1"});
-  EXPECT_EQ(health.LeaderOf(kA).name, "");
+  EXPECT_EQ(health.LeaderOf(kPinged).name, "");
 }
 
 TEST_F(HealthTest, SeekingIsBoundedAndNoMiss) {
   for (const char* name : {"r1", "r2", "r3"}) Answer(name);
-  auto out = health.Seek(now, kA);
+  auto out = health.Seek(now, kPinged);
   EXPECT_EQ(out.pings.size(), 3u);
-  EXPECT_TRUE(health.Seek(now, kA).pings.empty());
-  EXPECT_EQ(health.Seek(now + milliseconds(50), kA).pings.size(), 3u);
+  EXPECT_TRUE(health.Seek(now, kPinged).pings.empty());
+  EXPECT_EQ(health.Seek(now + milliseconds(50), kPinged).pings.size(), 3u);
   Run(milliseconds(320), {"r1", "r2", "r3"});
   EXPECT_EQ(health.State("r1").misses, 0u);
 }
@@ -215,8 +215,8 @@ TEST_F(HealthTest, ReplicasThatStayKeepTheirState) {
   EXPECT_EQ(pings.size(), 1u);
   EXPECT_TRUE(pings.contains("r4"));
   EXPECT_EQ(FitnessOf("r2"), Fitness::kHealthy);
-  EXPECT_EQ(health.LeaderOf(kA).name, "") << "the leader is gone";
-  EXPECT_EQ(health.LeaderOf(kA).term, Term(5)) << "its term is not";
+  EXPECT_EQ(health.LeaderOf(kPinged).name, "") << "the leader is gone";
+  EXPECT_EQ(health.LeaderOf(kPinged).term, Term(5)) << "its term is not";
   EXPECT_FALSE(health.Knows("r1"));
 }
 

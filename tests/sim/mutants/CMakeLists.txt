@@ -4,22 +4,32 @@
 # libraries, so that the linker finds every symbol of these sources and leaves the members of the libraries out.
 set(table ${CMAKE_CURRENT_SOURCE_DIR}/mutants.toml)
 
-set(copies ${CMAKE_CURRENT_BINARY_DIR}/names.cc)
-add_custom_command(OUTPUT ${copies} COMMAND Python3::Interpreter ${ETALON_MUTANTS} names ${copies} DEPENDS ${ETALON_MUTANTS} ${table})
+set(sources ${CMAKE_CURRENT_BINARY_DIR}/names.cc)
+add_custom_command(OUTPUT ${sources} COMMAND Python3::Interpreter ${ETALON_MUTANTS} names ${sources} DEPENDS ${ETALON_MUTANTS} ${table})
 foreach(file ${ETALON_MUTATED})
-  set(copy ${CMAKE_CURRENT_BINARY_DIR}/${file})
+  set(copy ${CMAKE_CURRENT_BINARY_DIR}/mutated/${file})
   get_filename_component(folder ${copy} DIRECTORY)
   file(MAKE_DIRECTORY ${folder})
   add_custom_command(OUTPUT ${copy} COMMAND Python3::Interpreter ${ETALON_MUTANTS} copy ${file} ${copy}
                      DEPENDS ${ETALON_MUTANTS} ${table} ${PROJECT_SOURCE_DIR}/${file})
-  list(APPEND copies ${copy})
+  set_source_files_properties(${copy} PROPERTIES HEADER_FILE_ONLY ON)
+  list(APPEND sources ${copy})
 endforeach()
 
-add_library(sim_mutants OBJECT ${copies})
+get_property(libraries GLOBAL PROPERTY ETALON_MUTATED_LIBRARIES)
+list(REMOVE_DUPLICATES libraries)
+foreach(library ${libraries})
+  get_property(files GLOBAL PROPERTY ETALON_MUTATED_IN_${library})
+  list(TRANSFORM files PREPEND mutated/)
+  etalon_write_batches(batches ${library} ${files})
+  list(APPEND sources ${batches})
+endforeach()
+
+add_library(sim_mutants OBJECT ${sources})
+target_include_directories(sim_mutants PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
+target_compile_definitions(sim_mutants PRIVATE ETALON_VERSION="${PROJECT_VERSION}")
 target_link_libraries(sim_mutants PRIVATE etalon_sim_cluster)
 etalon_precompile(sim_mutants etalon_sim_cluster)
-set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/src/storage/node/admin.cc PROPERTIES
-                            COMPILE_DEFINITIONS ETALON_VERSION="${PROJECT_VERSION}")
 
 etalon_program(NAME etalon-sim-mutants SOURCES main.cc DEPS sim_cluster)
 target_link_libraries(etalon-sim-mutants PRIVATE sim_mutants)

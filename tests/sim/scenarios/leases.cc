@@ -22,7 +22,7 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-constexpr int kRounds = 8;
+constexpr int kLeaseRounds = 8;
 
 class Contest {
  public:
@@ -30,7 +30,7 @@ class Contest {
       : cluster_(cluster), run_(run), chains_(chains) {}
 
   bool Play() {
-    for (int round = 0; round < kRounds; ++round) {
+    for (int round = 0; round < kLeaseRounds; ++round) {
       if (!FindLeader()) return false;
       constexpr bool (Contest::*kContests[])() = {&Contest::CutOff, &Contest::HandOver,
                                                   &Contest::ForgetPromise, &Contest::ForgetVote};
