@@ -60,6 +60,9 @@ set(ETALON_WARNINGS -Wall -Wextra -Wshadow -Wnon-virtual-dtor -Woverloaded-virtu
     -Wno-sign-conversion -Wimplicit-fallthrough)
 if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
   list(APPEND ETALON_WARNINGS -Wthread-safety)
+elseif(CMAKE_BUILD_TYPE STREQUAL Release)
+  # At -O3, GCC 12 reports these falsely inside std::string and fmt (GCC bug 105329 and its like).
+  list(APPEND ETALON_WARNINGS -Wno-array-bounds -Wno-restrict -Wno-stringop-overflow)
 endif()
 if(ETALON_WERROR)
   list(APPEND ETALON_WARNINGS -Werror)
