@@ -90,8 +90,10 @@ Status WriteRecordName(const Request& request, pbf_writer& args) {
   return CheckUtf8("space", request.space());
 }
 
+// Inlining the writer turns the encoding of each field's tag into a constant.
 template <class Args, class Request>
-Status WriteRecordCall(std::string_view function, const Request& request, pbf_writer& call) {
+[[gnu::flatten]] Status WriteRecordCall(std::string_view function, const Request& request,
+                                        pbf_writer& call) {
   ETALON_RETURN_IF_ERROR(WriteHeader(function, request, call));
   pbf_writer args(call, v1::ClientCall::kArgsFieldNumber);
   ETALON_RETURN_IF_ERROR(WriteRecordName<Args>(request, args));
