@@ -18,6 +18,7 @@ import (
 
 type settings struct {
 	root, bin, only, profile  string
+	json                      bool
 	duration                  time.Duration
 	rounds, callers, basePort int
 }
@@ -28,6 +29,7 @@ func parseFlags() settings {
 	flag.StringVar(&s.bin, "bin", "", "the directory of Etalon's programs (default: ROOT/build/release/bin)")
 	flag.StringVar(&s.only, "only", "", "run only this part: speed or ycsb")
 	flag.StringVar(&s.profile, "cpu-profile", "", "write a CPU profile of this program to a file")
+	flag.BoolVar(&s.json, "json", false, "print a line of JSON for each load and round instead of tables")
 	flag.IntVar(&s.rounds, "rounds", 3, "measurements of each load; the tables show medians")
 	flag.IntVar(&s.callers, "callers", 64, "goroutines, each with one call in flight")
 	flag.IntVar(&s.basePort, "base-port", 17600, "the first of 40 ports on 127.0.0.1")

@@ -3,9 +3,13 @@ package main
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"log"
+	"os"
+	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -22,8 +26,21 @@ type load struct {
 }
 
 type result struct {
-	rate     float64
-	p50, p99 time.Duration
+	rate        float64
+	p50, p99    time.Duration
+	idlePercent float64 // Of the whole machine, including the warm-up.
+}
+
+// idleTime returns how long the average core has been idle or waiting for the disk.
+func idleTime() (time.Duration, error) {
+	const tick = 10 * time.Millisecond
+	text, err := os.ReadFile("/proc/stat")
+	if err != nil {
+		return 0, err
+	}
+	var busy, idle, iowait int64
+	_, err = fmt.Sscanf(string(text), "cpu %d %d %d %d %d", &busy, &busy, &busy, &idle, &iowait)
+	return time.Duration(idle+iowait) * tick / time.Duration(runtime.NumCPU()), err
 }
 
 // inParallel runs work in several goroutines and returns the first error.
@@ -55,9 +72,13 @@ func (l *load) measure(ctx context.Context, s settings) (result, error) {
 	watchdog := time.AfterFunc(warmUp+s.duration+time.Minute, func() { cancel(errors.New("an operation took over a minute")) })
 	defer watchdog.Stop()
 
+	idleBefore, err := idleTime()
+	if err != nil {
+		return result{}, err
+	}
 	begin := time.Now().Add(warmUp)
 	samples := make([][]time.Duration, s.callers)
-	err := inParallel(ctx, s.callers, func(ctx context.Context, caller int) error {
+	err = inParallel(ctx, s.callers, func(ctx context.Context, caller int) error {
 		operation := l.newCaller(ctx)
 		for last := time.Since(begin); ctx.Err() == nil; {
 			if err := operation(); err != nil {
@@ -76,12 +97,17 @@ func (l *load) measure(ctx context.Context, s settings) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
+	idleAfter, err := idleTime()
+	if err != nil {
+		return result{}, err
+	}
+	idlePercent := 100 * (idleAfter - idleBefore).Seconds() / (warmUp + time.Since(begin)).Seconds()
 	all := slices.Concat(samples...)
 	if len(all) == 0 {
 		return result{}, errors.New("no operation finished")
 	}
 	slices.Sort(all)
-	return result{float64(len(all)) / s.duration.Seconds(), all[len(all)/2], all[len(all)*99/100]}, nil
+	return result{float64(len(all)) / s.duration.Seconds(), all[len(all)/2], all[len(all)*99/100], idlePercent}, nil
 }
 
 // interleave measures the loads in turn, so that a slow minute of the machine affects all of them.
@@ -94,6 +120,18 @@ func interleave(ctx context.Context, s settings, loads []*load) error {
 			}
 			l.rounds = append(l.rounds, r)
 			log.Printf("round %d of %d: %s: %s/s", round, s.rounds, l.name, grouped(r.rate))
+		}
+	}
+	return nil
+}
+
+func printJSON(out io.Writer, loads []*load) error {
+	for _, l := range loads {
+		for _, r := range l.rounds {
+			if err := json.NewEncoder(out).Encode(map[string]any{"name": l.name, "callsPerSecond": r.rate,
+				"p50Micros": r.p50.Microseconds(), "p99Micros": r.p99.Microseconds(), "idleCpuPercent": r.idlePercent}); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

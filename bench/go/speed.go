@@ -93,6 +93,9 @@ func compareSpeed(ctx context.Context, s settings, out io.Writer) error {
 		return err
 	}
 
+	if s.json {
+		return printJSON(out, loads)
+	}
 	fmt.Fprintf(out, "Puts of %d bytes from %d goroutines (median round of %d, %v each):\n\n", valueBytes, s.callers, s.rounds, s.duration)
 	fmt.Fprint(out, "| through | puts/s | range | p50 | p99 | Go client / this |\n|---|---|---|---|---|---|\n")
 	for _, l := range loads {

@@ -124,6 +124,9 @@ func compareYCSB(ctx context.Context, s settings, out io.Writer) error {
 	if err := interleave(ctx, s, loads); err != nil {
 		return err
 	}
+	if s.json {
+		return printJSON(out, loads)
+	}
 	printYCSB(out, s, table)
 	return nil
 }

@@ -9,6 +9,7 @@
 #include <thread>
 
 #include "bench/load/client_channel.h"
+#include "bench/load/usage.h"
 #include "env/posix/os.h"
 
 namespace etalon::bench {
@@ -71,11 +72,15 @@ class Run {
     }
     std::this_thread::sleep_until(measure_from_);
     on_measuring();
+    const IdleMeter idle;
     AwaitEnd();
+    const double idle_percent = idle.Percent();
     on_measuring();
     pace.join();
     for (auto& channel : channels_) (void)channel->Stop(std::chrono::seconds(5));
-    return Collect();
+    Measured measured = Collect();
+    measured.idle_percent = idle_percent;
+    return measured;
   }
 
  private:

@@ -68,6 +68,7 @@ struct Measured {
   // Calls that began in the warm-up. The figures above exclude them.
   std::uint64_t warm_up_calls = 0, warm_up_failures = 0;
   std::uint64_t retries = 0;  // By the client, including the warm-up.
+  double idle_percent = 0;    // Of the whole machine, after the warm-up.
 
   // The longest latency of the calls that ended, also with an error, in each slice of the measured
   // time.

@@ -161,6 +161,7 @@ Json ToJson(const Report& r) {
   }
   out["all"] = PercentilesJson(r.measured.All().Take(), seconds);
   out["errors"] = r.measured.errors;
+  out["idleCpuPercent"] = r.measured.idle_percent;
   out["retries"] = r.measured.retries;
   for (const auto& [name, cost] : Costs(r)) {
     out["processes"][name] = {{"cores", cost.cores},

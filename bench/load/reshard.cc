@@ -29,7 +29,7 @@ Result<ReshardReport> Reshard(System& system, const ReshardOptions& options) {
       options.record_bytes, options.writers);
   const Workload workload = Records(spec, options);
   DriverOptions driver;
-  driver.bypass_client = true;
+  driver.bypass_client = !spec.use_client;
   ETALON_RETURN_IF_ERROR(system.Aim(&driver));
   ETALON_RETURN_IF_ERROR(Fill(workload, driver).Annotate("the buckets cannot be filled"));
   // The compactions that the fill leaves behind would otherwise count as the cost of the move.
@@ -95,6 +95,8 @@ Json ToJson(const ReshardReport& r) {
               {"longestWriteMillisBefore", r.undisturbed.longest_millis()},
               {"longestWriteMillis", r.meanwhile.longest_millis()},
               {"p99WriteMillis", meanwhile.p99 / 1000},
+              {"idleCpuPercent", r.meanwhile.idle_percent},
+              {"retries", r.meanwhile.retries},
               {"errors", r.meanwhile.errors},
               {"timelineBefore", Timeline(r.undisturbed)},
               {"timeline", Timeline(r.meanwhile)}};

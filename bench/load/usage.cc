@@ -11,6 +11,20 @@
 #include "operator/platform/local/files.h"
 
 namespace etalon::bench {
+namespace {
+
+// The average over all cores, since the machine started.
+double IdleSecondsPerCore() {
+  std::ifstream stat("/proc/stat");
+  std::string skipped;
+  for (int i = 0; i < 4; ++i) stat >> skipped;  // proc(5): "cpu", user, nice and system
+  double idle = 0, iowait = 0;
+  stat >> idle >> iowait;
+  return (idle + iowait) /
+         static_cast<double>(sysconf(_SC_CLK_TCK) * sysconf(_SC_NPROCESSORS_ONLN));
+}
+
+}  // namespace
 
 std::optional<Usage> ReadUsage(int pid) {
   const std::string dir = "/proc/" + std::to_string(pid);
@@ -68,6 +82,15 @@ void AwaitIdleStorages(const std::map<std::string, int>& pids, Duration max_peri
     std::this_thread::sleep_for(period);
     if (cpu_seconds() - before < 0.1 * std::chrono::duration<double>(period).count()) return;
   }
+}
+
+IdleMeter::IdleMeter()
+    : begin_(std::chrono::steady_clock::now()), idle_seconds_before_(IdleSecondsPerCore()) {}
+
+double IdleMeter::Percent() const {
+  const double idle = IdleSecondsPerCore() - idle_seconds_before_;
+  const std::chrono::duration<double> elapsed = std::chrono::steady_clock::now() - begin_;
+  return std::clamp(100 * idle / elapsed.count(), 0.0, 100.0);
 }
 
 }  // namespace etalon::bench

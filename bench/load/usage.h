@@ -1,6 +1,7 @@
 // What processes cost, as /proc says.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -30,5 +31,18 @@ std::map<std::string, Usage> ReadUsages(const std::map<std::string, int>& pids);
 // Returns once the storages have used under a tenth of a core for one period, or after 120 of
 // them. A period lasts a second, or `max_period` if that is shorter.
 void AwaitIdleStorages(const std::map<std::string, int>& pids, Duration max_period);
+
+// Measures how much of the machine's CPU time goes unused, from its construction on.
+class IdleMeter {
+ public:
+  IdleMeter();
+
+  // Waiting for the disk counts as idle. Time that a hypervisor withholds does not.
+  double Percent() const;
+
+ private:
+  std::chrono::steady_clock::time_point begin_;
+  double idle_seconds_before_;
+};
 
 }  // namespace etalon::bench

@@ -28,7 +28,7 @@ class BackupRun {
 
   Result<Json> Go() {
     ETALON_RETURN_IF_ERROR(source_.Aim(&driver_));
-    driver_.bypass_client = true;
+    if (!source_.spec().use_client) driver_.bypass_client = true;
     ETALON_RETURN_IF_ERROR(Fill(Workload(data_), driver_));
     for (const auto step : {&BackupRun::Tar, &BackupRun::FullBackup, &BackupRun::Restore,
                             &BackupRun::IncrementalBackup, &BackupRun::BackupUnderWriters}) {
@@ -75,10 +75,12 @@ class BackupRun {
   }
 
   Status FullBackup() {
+    const IdleMeter idle;
     const auto begin = std::chrono::steady_clock::now();
     ETALON_ASSIGN_OR_RETURN(const Json result,
                             Etalonctl(source_, {"backup", "create", "--max-bytes-per-second=0"}));
     out_["backupMebibytesPerSecond"] = RateSince(begin);
+    out_["backupIdleCpuPercent"] = idle.Percent();
     out_["backupBytes"] = result.at("uploadedBytes");
     return OkStatus();
   }
@@ -89,11 +91,13 @@ class BackupRun {
     spec.awaits_restore = true;
     spec.base_port = (spec.base_port == 0 ? Collection::kDefaultBasePort : spec.base_port) + 50;
     ETALON_ASSIGN_OR_RETURN(const auto target, Collection::Start(bin_dir_, spec));
+    const IdleMeter idle;
     const auto begin = std::chrono::steady_clock::now();
     ETALON_RETURN_IF_ERROR(Etalonctl(*target, {"restore"}).status());
     ETALON_RETURN_IF_ERROR(AwaitPeer("the restored collection is ready", kLongestStep,
                                      [&target] { return IsReady(target->dir()); }));
     out_["restoreMebibytesPerSecond"] = RateSince(begin);
+    out_["restoreIdleCpuPercent"] = idle.Percent();
     DriverOptions reader = driver_;
     ETALON_RETURN_IF_ERROR(target->Aim(&reader));
     ETALON_ASSIGN_OR_RETURN(out_["verifiedRecords"], Verify(Workload(data_), reader));

@@ -95,7 +95,7 @@ class LargeRun {
   // Every load gets a seed of its own. Otherwise it would find the keys of the last one in cache.
   void Personalize(DriverOptions* driver) {
     driver->seed = ++loads_;
-    driver->bypass_client = true;
+    driver->bypass_client = !system_.spec().use_client;
     // A request ID need only outlive the retries of its call, which end at the deadline.
     driver->request_ttl_millis =
         static_cast<std::uint32_t>(driver->deadline / std::chrono::milliseconds(1));
@@ -189,6 +189,7 @@ class LargeRun {
     // Many gets come first, so that both rates are measured with filters and indexes in cache.
     ETALON_ASSIGN_OR_RETURN(const Measured many, Run(gets_, kManyGets));
     out_["coldGetsPerSecond"] = many.rate();
+    out_["coldIdleCpuPercent"] = many.idle_percent;
     ETALON_ASSIGN_OR_RETURN(const DriverOptions alone, Callers(1));
     std::uint64_t reads = 0;
     const Measured one = Drive(gets_, alone, [&] { reads = confinement_.slow_reads() - reads; });
@@ -243,6 +244,7 @@ class LargeRun {
     const Measured measured = writers.Stop();
     RequireNoFailure(measured);
     out_[name + "RateKeptPercent"] = 100 * measured.rate() / offered_rate_;
+    out_[name + "IdleCpuPercent"] = measured.idle_percent;
     out_[name + "FailedCalls"] = measured.failures();
     return status;
   }

@@ -40,7 +40,7 @@ Result<std::unique_ptr<Busy>> MakeBusy(const Collection& collection,
   ETALON_RETURN_IF_ERROR(collection.Aim(&out->driver));
   ETALON_RETURN_IF_ERROR(Fill(out->workload, out->driver).Annotate("the buckets cannot be filled"));
   out->driver.outstanding = options.writers;
-  out->driver.bypass_client = true;
+  if (!collection.spec().use_client) out->driver.bypass_client = true;
   out->writers = std::make_unique<BackgroundLoad>(out->workload, out->driver);
   return out;
 }
@@ -48,6 +48,8 @@ Result<std::unique_ptr<Busy>> MakeBusy(const Collection& collection,
 void AddWriters(const Measured& measured, Json* out) {
   (*out)["writesPerSecond"] = measured.rate();
   (*out)["longestWriteMillis"] = measured.longest_millis();
+  (*out)["idleCpuPercent"] = measured.idle_percent;
+  (*out)["retries"] = measured.retries;
   (*out)["errors"] = measured.errors;
   (*out)["timeline"] = Timeline(measured);
 }

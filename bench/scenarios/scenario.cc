@@ -29,6 +29,7 @@ SystemSpec ReadSystem(YamlReader reader) {
   out.transfer_bytes_per_second = reader.Quantity("maxTransferBytesPerSecond", 0);
   out.memory_bytes = reader.Quantity("memoryBytes", 0);
   out.disk_delay = Seconds(reader.Real("diskMillis", 0, 0, 1000) / 1000);
+  out.use_client = reader.Bool("useClient", false);
   reader.Finish();
   return out;
 }
@@ -50,6 +51,9 @@ CallsPoint ReadPoint(YamlReader reader, CallsPoint point) {
   workload.updates = static_cast<std::uint32_t>(reader.Number("updates", 0, 0, 1'000'000));
   workload.scans = static_cast<std::uint32_t>(reader.Number("scans", 0, 0, 1'000'000));
   if (reader.Has("seconds")) driver.duration = Seconds(reader.Real("seconds", 1, 0.1, 86400));
+  if (reader.Has("warmUpSeconds")) {
+    driver.warm_up = Seconds(reader.Real("warmUpSeconds", 1, 0, 3600));
+  }
   const std::uint32_t otherwise =
       workload.gets + workload.txns + workload.updates + workload.scans == 0 ? 1 : 0;
   workload.puts = static_cast<std::uint32_t>(reader.Number("puts", otherwise, 0, 1'000'000));
@@ -66,6 +70,8 @@ CallsPlan ReadCalls(YamlReader& reader) {
   CallsPoint common;
   common.driver.warm_up = Seconds(reader.Real("warmUpSeconds", 1, 0, 3600));
   common.driver.duration = Seconds(reader.Real("seconds", 3, 0.1, 86400));
+  common.driver.request_ttl_millis =
+      static_cast<std::uint32_t>(1000 * reader.Number("requestTtlSeconds", 60, 10, 600));
   common.workload.keys = reader.Number("keys", 100'000, 1, 1'000'000'000);
   common.workload.value_bytes = reader.Number("valueBytes", 100, 0, 1 << 20);
   common.workload.records_per_key = reader.Number("recordsPerKey", 1, 1, 1000);

@@ -30,6 +30,22 @@ points:
   EXPECT_EQ(points[2].workload.distribution, Distribution::kZipfian);
 }
 
+TEST(Scenario, OnePointCanOutlastTheRequestTtl) {
+  const auto scenario = ParseScenario(
+      "some", "{kind: calls, requestTtlSeconds: 40, points: [{warmUpSeconds: 45}, {gets: 1}]}");
+  ASSERT_TRUE(scenario.ok()) << scenario.status().ToString();
+  const auto& points = std::get<CallsPlan>(scenario->plan).points;
+  EXPECT_EQ(points[0].driver.request_ttl_millis, 40'000u);
+  EXPECT_EQ(points[0].driver.warm_up, milliseconds(45'000));
+  EXPECT_EQ(points[1].driver.warm_up, milliseconds(1000));
+}
+
+TEST(Scenario, WritersOfAMoveUseTheClientOnRequest) {
+  EXPECT_FALSE(ParseScenario("some", "kind: reshard")->system.use_client);
+  EXPECT_TRUE(
+      ParseScenario("some", "{kind: reshard, system: {useClient: true}}")->system.use_client);
+}
+
 TEST(Scenario, LargeDataScalesWithoutItsMemoryLimit) {
   auto scenario = ParseScenario("some", R"(
 kind: large

@@ -82,6 +82,8 @@ void BucketCopier::Account(const v1::ReadBucketResponse& page) {
   totals_.bytes += page.payload().size();
   totals_.topology_version = std::max(totals_.topology_version, page.topology_version());
   totals_.data_format = std::max(totals_.data_format, page.format());
+  totals_.latest_expiry_micros =
+      std::max(totals_.latest_expiry_micros, page.latest_expiry_micros());
   const Progress progress{fraction_, totals_.records, totals_.bytes};
   runtime_.OnProgress(progress);
   lock.unlock();

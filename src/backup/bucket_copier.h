@@ -28,8 +28,9 @@ class BucketCopier {
   struct Totals {
     std::uint64_t records = 0;  // These two include attempts that failed later.
     std::uint64_t bytes = 0;
-    std::uint64_t topology_version = 0;  // These two are the highest that any page had.
+    std::uint64_t topology_version = 0;  // These three are the highest that any page had.
     std::uint32_t data_format = 0;
+    std::uint64_t latest_expiry_micros = 0;
   };
 
   // All references must outlive it.

@@ -60,6 +60,7 @@ Result<Manifest> FillBackup(Storages& storages, ShardFinder& finder, BackupWrite
   manifest.functions.clear_version();
   const ShardFinder::TopologyPtr topology = finder.topology();
   manifest.data_format = totals.data_format;
+  manifest.latest_expiry_micros = totals.latest_expiry_micros;
   manifest.bucket_count = topology->bucket_count();
   manifest.shards = static_cast<std::uint32_t>(topology->shards_size());
   manifest.shard_by = topology->shard_by();

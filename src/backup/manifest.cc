@@ -144,6 +144,9 @@ Manifest ManifestFromJson(const Json& in) {
                     .stored_bytes = NumberAt<std::uint64_t>(in, "storedBytes"),
                     .uploaded_bytes = NumberAt<std::uint64_t>(in, "uploadedBytes"),
                     .index = FileFromJson(in.at("index"), kMaxIndexBytes)};
+  if (in.contains("latestExpiryMicros")) {
+    manifest.latest_expiry_micros = NumberAt<std::uint64_t>(in, "latestExpiryMicros");
+  }
   for (const Json& entry : in.at("spaces")) {
     v1::Space& space = manifest.spaces.emplace_back();
     space.set_name(TextAt(entry, "name"));
@@ -199,27 +202,30 @@ std::string EncodeManifest(const Manifest& manifest) {
   for (const v1::Space& space : manifest.spaces) {
     spaces.push_back({{"name", space.name()}, {"number", space.number()}});
   }
-  const Json backup = {{"id", manifest.id},
-                       {"label", manifest.label},
-                       {"collection", ToHex(manifest.collection.value())},
-                       {"deployment", ToHex(manifest.deployment)},
-                       {"collectionName", manifest.collection_name},
-                       {"startedMillis", manifest.started_millis},
-                       {"finishedMillis", manifest.finished_millis},
-                       {"dataFormat", manifest.data_format},
-                       {"bucketCount", manifest.bucket_count},
-                       {"shards", manifest.shards},
-                       {"shardBy",
-                        {{"field", manifest.shard_by.field()},
-                         {"type", v1::KeyType_Name(manifest.shard_by.type())},
-                         {"hash", v1::HashFunction_Name(manifest.shard_by.hash())}}},
-                       {"spaces", std::move(spaces)},
-                       {"functions", FunctionsToJson(manifest.functions)},
-                       {"records", manifest.records},
-                       {"bytes", manifest.bytes},
-                       {"storedBytes", manifest.stored_bytes},
-                       {"uploadedBytes", manifest.uploaded_bytes},
-                       {"index", FileToJson(manifest.index)}};
+  Json backup = {{"id", manifest.id},
+                 {"label", manifest.label},
+                 {"collection", ToHex(manifest.collection.value())},
+                 {"deployment", ToHex(manifest.deployment)},
+                 {"collectionName", manifest.collection_name},
+                 {"startedMillis", manifest.started_millis},
+                 {"finishedMillis", manifest.finished_millis},
+                 {"dataFormat", manifest.data_format},
+                 {"bucketCount", manifest.bucket_count},
+                 {"shards", manifest.shards},
+                 {"shardBy",
+                  {{"field", manifest.shard_by.field()},
+                   {"type", v1::KeyType_Name(manifest.shard_by.type())},
+                   {"hash", v1::HashFunction_Name(manifest.shard_by.hash())}}},
+                 {"spaces", std::move(spaces)},
+                 {"functions", FunctionsToJson(manifest.functions)},
+                 {"records", manifest.records},
+                 {"bytes", manifest.bytes},
+                 {"storedBytes", manifest.stored_bytes},
+                 {"uploadedBytes", manifest.uploaded_bytes},
+                 {"index", FileToJson(manifest.index)}};
+  if (manifest.latest_expiry_micros != 0) {
+    backup["latestExpiryMicros"] = manifest.latest_expiry_micros;
+  }
   const Json whole = {{"format", kBackupFormat},
                       {"backup", backup},
                       {"sha256", security::Sha256Hex(backup.dump())}};

@@ -52,6 +52,8 @@ struct Manifest {
   std::string collection_name = {};
   std::int64_t started_millis = 0;  // Unix time.
   std::int64_t finished_millis = 0;
+  // No write in the backup had a request ID with a later expiry. Zero before data format 6.
+  std::uint64_t latest_expiry_micros = 0;
 
   std::uint32_t data_format = 0;  // The highest of any shard.
   std::uint32_t bucket_count = 0;

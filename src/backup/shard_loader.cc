@@ -17,6 +17,7 @@ Result<v1::RestoreAmount> ShardLoader::Begin() {
   v1::RestoreSchema& schema = *step.mutable_begin()->mutable_schema();
   for (const v1::Space& space : context_.manifest.spaces) schema.add_spaces(space.name());
   *schema.mutable_functions() = context_.manifest.functions;
+  step.mutable_begin()->set_latest_expiry_micros(context_.manifest.latest_expiry_micros);
   ETALON_RETURN_IF_ERROR(Send(std::move(step)));
   return state_.loaded();
 }

@@ -171,6 +171,51 @@ TEST(Restore, ABackupTakenDuringTransfersAndReshardingFitsAnotherShape) {
   target.ExpectReplicasEqual();
 }
 
+TEST(Restore, AWriteInTheBackupIsNotAppliedAgainEvenAfterAMove) {
+  Collection source({.shards = 1, .replicas = 1, .routers = 1});
+  ASSERT_NO_FATAL_FAILURE(source.Start());
+  v1::ClientCall write = Txn().Put("accounts", "money", "old").On("saver");
+  const auto expiry = std::chrono::system_clock::now() + std::chrono::minutes(10);
+  write.mutable_request()->set_client(1);
+  write.mutable_request()->set_sequence(1);
+  write.mutable_request()->set_ttl_millis(600'000);
+  write.mutable_request()->set_expires_at_millis(expiry.time_since_epoch() /
+                                                 std::chrono::milliseconds(1));
+  ASSERT_TRUE(source.router().Call(write, kCallDeadline).ok());
+  const std::string location = Beside(source, "backups");
+  ASSERT_EQ(source.Ctl({"backup", "create", location}).code, 0);
+  source.StopOperator();
+
+  const auto with_weight = [&](int weight) {
+    return fmt::format(
+        "  restoreFrom: {{location: {{url: '{}'}}}}\n"
+        "  resharding: {{strategy: Weights}}\n"
+        "  shards: [{{name: shard-0, weight: {}}}]\n",
+        location, weight);
+  };
+  Collection target(
+      {.shards = 1, .replicas = 1, .routers = 1, .rebalance = true, .more = with_weight(1)});
+  ASSERT_NO_FATAL_FAILURE(target.Start());
+  // The client library corrects the expiry of a new ID.
+  ASSERT_EQ(target.Ctl({"put", "accounts", "saver", "money", "new"}).code, 0);
+  const auto expect_rejected = [&] {
+    EXPECT_EQ(target.router().Call(write, kCallDeadline).status().reason(),
+              Reason::kRequestExpired);
+    EXPECT_EQ(RestoredValue(target, GetCall("saver", "accounts", "money")), "new");
+  };
+  expect_rejected();
+
+  const std::uint32_t buckets = target.Info("t-shard-0-0").value().buckets().active();
+  target.Change([&](Settings* s) {
+    s->shards = 2;
+    s->more = with_weight(0);
+  });
+  ASSERT_TRUE(target.Await("the new shard has all buckets", [&] {
+    return target.Info("t-shard-1-0").value_or(v1::InfoResponse()).buckets().active() == buckets;
+  }));
+  expect_rejected();
+}
+
 TEST(Restore, StopsAtADamagedFileAndResumesThroughCrashes) {
   Collection collection({.shards = 2, .routers = 1, .buckets = 2, .children_end = false});
   const std::string location = UnpackBackups(collection);

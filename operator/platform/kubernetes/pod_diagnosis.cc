@@ -86,7 +86,7 @@ void PodDiagnosis::CheckMissing(const std::string& name, const kube::StatefulSet
   }
 }
 
-// The operator has no permission to change pods, so it only reports their labels.
+// The operator does not repair the labels of a pod, so it only reports them.
 std::string PodDiagnosis::WhyHidden(const std::string& name, const kube::StatefulSet& set) {
   const auto describe = [name, collection = set.meta.Label(kCollectionLabel)](const Json& pod) {
     for (const auto& [label, value] : {std::pair(kManagedBy, std::string(kOperatorName)),

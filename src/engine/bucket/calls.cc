@@ -385,7 +385,8 @@ Result<std::vector<CallOutcome>> Calls::Apply(const v1::LogEntry& entry) {
 
 Status Calls::CheckInTime(const v1::Call& call, bool stamped) {
   if (!state_.has_collection_time()) return OkStatus();
-  Status status = CheckExpiry(call.request(), state_.collection_time(), stamped);
+  Status status =
+      CheckExpiry(call.request(), state_.collection_time(), state_.expiry_floor(), stamped);
   if (call.function() != kEffectsFunction) return status;
   const std::uint32_t base_bucket = state_.BaseBucketAt(RoutingValue(call.routing_value()));
   if (!status.ok()) {

@@ -26,9 +26,16 @@ UnixTime CollectionTimeAt(UnixTime time, LogTime from, LogTime to) {
   return FromUnixMicros(UnixMicros(time) + millis * kMicrosPerLogMilli);
 }
 
-Status CheckExpiry(const v1::RequestId& id, UnixTime now, bool current) {
+Status CheckExpiry(const v1::RequestId& id, UnixTime now, UnixTime floor, bool current) {
   if (id.client() == 0 || id.expires_at_millis() == 0) return OkStatus();
   const UnixTime expiry = FromUnixMillis(id.expires_at_millis());
+  if (now < floor && expiry <= floor) {
+    return FailedPrecondition(Reason::kRequestExpired,
+                              "the backup that this collection was restored from may contain a "
+                              "write with this request ID, so this attempt was not applied. If the "
+                              "ID is new, use a longer TTL or try again later",
+                              {.number = UnixMillis(floor)});
+  }
   if (expiry <= now) {
     return FailedPrecondition(Reason::kRequestExpired,
                               "the request ID expired " + SecondsText(now - expiry) +
@@ -41,7 +48,7 @@ Status CheckExpiry(const v1::RequestId& id, UnixTime now, bool current) {
                        "the leader is waiting for the wall clocks of its followers and of a router "
                        "of version 0.3.0 or later");
   }
-  if (expiry - now <= kMaxExpiryAhead) return OkStatus();
+  if (expiry - std::max(now, floor) <= kMaxExpiryAhead) return OkStatus();
   return FailedPrecondition(Reason::kClockSkew,
                             "the request ID expires in " + SecondsText(expiry - now) +
                                 " by the shard's time, and the limit is " +

@@ -23,8 +23,9 @@ UnixTime CollectionTimeAt(UnixTime time, LogTime from, LogTime to);
 
 // Whether a write whose ID is unknown may be applied at collection time `now`. Fails with
 // REQUEST_EXPIRED or CLOCK_SKEW. Unless `now` is `current`, that is, was just compared with wall
-// clocks, any expiry after it is UNAVAILABLE.
-Status CheckExpiry(const v1::RequestId& id, UnixTime now, bool current);
+// clocks, any expiry after it is UNAVAILABLE. An expiry up to `floor` counts as passed, because a
+// restored backup may contain the write.
+Status CheckExpiry(const v1::RequestId& id, UnixTime now, UnixTime floor, bool current);
 
 // The log time after which both the TTL and the expiry of the ID have passed.
 std::uint64_t RetentionMillis(const v1::RequestId& id, UnixTime now);

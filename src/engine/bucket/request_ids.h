@@ -97,6 +97,8 @@ class RequestIds {
   // may have expired.
   std::vector<RequestKey> GivenAfter(LogIndex index, std::span<const store::KeyRange> ranges) const;
   std::size_t size() const { return size_; }  // with some whose life is over
+  // No ID of a finished entry lives beyond this time.
+  LogTime last_end() const { return lists_.empty() ? LogTime() : lists_.rbegin()->first.first; }
   // The memory that the IDs take, in units of one ID without a result.
   std::size_t weight() const { return size_ + result_bytes_ / kBytesOfId; }
   // The part of that memory which large results take, in bytes.

@@ -1,11 +1,12 @@
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <vector>
 
 #include "engine/bucket/chunk_records.h"
-#include "engine/bucket/testing.h"
+#include "engine/bucket/keyed_testing.h"
 
 namespace etalon::bucket::testing {
 namespace {
@@ -87,6 +88,38 @@ TEST(Restore, ALateStepNeverOverwritesANewWrite) {
   EXPECT_TRUE(shard.Do(LoadCommand(0, RestoredFile({0}))).ok());
   EXPECT_TRUE(shard.Do(LoadCommand(1, RestoredFile({0}))).ok());
   EXPECT_EQ(shard.Get(0, "k"), "new");
+}
+
+TEST(Restore, RejectsTheRequestIdsThatTheBackupMayContain) {
+  constexpr std::uint64_t kNow = 1'800'000'000'000;
+  constexpr std::uint64_t kLimit = 1'200'000;
+  // In the second case, the time of the backed-up collection was a day ahead.
+  for (const std::uint64_t latest : {kNow + 600'000, kNow + 86'400'000}) {
+    v1::FormRequest form = FormForRestore();
+    form.set_format(kCollectionTimeFormat);
+    Shard shard(form);
+    shard.wall_millis = kNow;
+    v1::Control begin = BeginCommand(0);
+    begin.mutable_restore()->mutable_begin()->set_latest_expiry_micros(latest * 1000);
+    ASSERT_TRUE(shard.Do(begin).ok());
+    shard.Restart();
+    EXPECT_EQ(UnixMillis(shard.sm->collection_time()), std::max(kNow, latest - kLimit));
+    EXPECT_EQ(UnixMillis(shard.sm->LatestExpiry()), latest);
+    for (const std::uint64_t expiry : {kNow, latest}) {
+      const Status status = shard.Do(Expiring(PutCall(0, "k", "v"), 1, expiry)).status;
+      EXPECT_EQ(status.reason(), Reason::kRequestExpired);
+      EXPECT_EQ(status.hint().number, latest);
+    }
+    EXPECT_TRUE(shard.Do(Expiring(PutCall(0, "k", "v"), 1, latest + 600'000)).status.ok());
+  }
+}
+
+TEST(Restore, Format5IgnoresTheLatestExpiryAsOlderProgramsDo) {
+  Shard shard(FormForRestore());
+  v1::Control begin = BeginCommand(0);
+  begin.mutable_restore()->mutable_begin()->set_latest_expiry_micros(1);
+  ASSERT_TRUE(shard.Do(begin).ok());
+  EXPECT_EQ(shard.sm->expiry_floor(), UnixTime());
 }
 
 TEST(Restore, RejectsInvalidRecordsWithoutAnyEffect) {

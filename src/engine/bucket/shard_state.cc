@@ -151,6 +151,13 @@ void ShardState::AdvanceTime(LogTime now) {
   if (now > log_time()) header_.set_log_time_millis(now.value());
 }
 
+void ShardState::RaiseExpiryFloor(UnixTime floor) {
+  if (!has_collection_time() || floor <= expiry_floor()) return;
+  header_.set_expiry_floor_micros(UnixMicros(floor));
+  // New IDs are kept until the time has passed the floor, so the distance must be bounded.
+  RaiseCollectionTime(floor - kMaxExpiryAhead);
+}
+
 void ShardState::RaiseCollectionTime(UnixTime time) {
   if (has_collection_time() && time > collection_time()) {
     header_.set_collection_time_micros(UnixMicros(time));

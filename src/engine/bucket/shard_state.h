@@ -46,6 +46,7 @@ class ShardState {
   LogTime log_time() const { return LogTime(header_.log_time_millis()); }
   bool has_collection_time() const { return header_.version() >= kCollectionTimeFormat; }
   UnixTime collection_time() const { return FromUnixMicros(header_.collection_time_micros()); }
+  UnixTime expiry_floor() const { return FromUnixMicros(header_.expiry_floor_micros()); }
   std::uint8_t level() const { return static_cast<std::uint8_t>(header_.level()); }
   bool retired() const { return header_.retired(); }
   const v1::Topology& topology() const { return topology_; }
@@ -103,6 +104,7 @@ class ShardState {
   void AdvanceTime(LogTime now);  // never back
   // Does nothing if the collection time is later already, or the format in force has none.
   void RaiseCollectionTime(UnixTime time);
+  void RaiseExpiryFloor(UnixTime floor);  // Likewise.
   void SetMembers(std::vector<v1::MemberInfo> members);
   // `format` is above the one in force.
   void RaiseFormat(std::uint32_t format);

@@ -7,6 +7,7 @@
 #include "common/check.h"
 #include "engine/bucket/calls.h"
 #include "engine/bucket/changes.h"
+#include "engine/bucket/collection_time.h"
 #include "engine/bucket/commands.h"
 #include "engine/bucket/meta_codec.h"
 #include "engine/bucket/records.h"
@@ -235,6 +236,12 @@ Term StateMachine::applied_term() const { return impl_->written_term(); }
 std::uint64_t StateMachine::written_bytes() const { return impl_->written_bytes(); }
 LogTime StateMachine::log_time() const { return impl_->state().log_time(); }
 UnixTime StateMachine::collection_time() const { return impl_->state().collection_time(); }
+UnixTime StateMachine::expiry_floor() const { return impl_->state().expiry_floor(); }
+UnixTime StateMachine::LatestExpiry() const {
+  if (!impl_->state().has_collection_time()) return {};
+  return std::max(expiry_floor(),
+                  CollectionTimeAt(collection_time(), log_time(), requests().last_end()));
+}
 std::uint32_t StateMachine::version() const { return impl_->state().header().version(); }
 CollectionId StateMachine::collection() const {
   return CollectionId(impl_->state().header().collection());

@@ -117,6 +117,9 @@ class StateMachine {
   std::uint64_t written_bytes() const;  // To the store, since Load. Not replicated.
   LogTime log_time() const;
   UnixTime collection_time() const;  // Zero before format 6.
+  UnixTime expiry_floor() const;     // Zero unless the collection was restored.
+  // No write in this shard's records had a request ID with a later expiry. Zero before format 6.
+  UnixTime LatestExpiry() const;
   std::uint32_t version() const;
   CollectionId collection() const;
   ShardUid shard() const;

@@ -316,6 +316,7 @@ Status Commands::Take(const v1::Chunk& command) {
   }
   // The IDs that the source has forgotten must count as expired here too.
   state_.RaiseCollectionTime(FromUnixMicros(command.collection_time_micros()));
+  state_.RaiseExpiryFloor(FromUnixMicros(command.expiry_floor_micros()));
   PutRecords(*records, it->second.position.watermark);
   state_.UpdateIncoming(next);
   return OkStatus();

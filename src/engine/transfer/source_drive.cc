@@ -259,6 +259,7 @@ void Source::PumpStream(const bucket::Outgoing& x, Transfer& t, bool may_begin_r
     // Writes wait for the last one.
     const Lane lane = chunk.last() ? Lane::kControl : Lane::kBulk;
     chunk.set_collection_time_micros(UnixMicros(state_.collection_time()));
+    chunk.set_expiry_floor_micros(UnixMicros(state_.expiry_floor()));
     v1::TransferMessage message;
     *message.mutable_chunk()->mutable_chunk() = std::move(chunk);
     Emit(x.target, std::move(message), lane);

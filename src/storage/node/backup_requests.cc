@@ -82,6 +82,7 @@ void BackupRequests::ReadBucket(const v1::ReadBucketRequest& request,
   origin.set_epoch(state.FindMarks(bucket.number).own.value());
   origin.set_topology_version(state.topology().version());
   origin.set_format(StatedFormat(state.version()));
+  origin.set_latest_expiry_micros(UnixMicros(state.LatestExpiry()));
   reads_.Start(request,
                {shard_.store().NewSnapshot(), shard_.checkpoint_index(),
                 store::BucketRange(bucket, state.bucket_count()), std::move(origin)},

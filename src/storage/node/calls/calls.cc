@@ -525,6 +525,8 @@ void Calls::NoteRejectedWrite(const Status& why) {
   }
   if (why.reason() == Reason::kRequestExpired) {
     stats_.Count("request_ids_expired");
+    // Just after a restore, these rejections say nothing about clocks.
+    if (host_.State().expiry_floor() > host_.State().collection_time()) return;
     rejections_.Add("request IDs arrive expired by the shard's time. Check the clocks",
                     host_.Now());
   }
