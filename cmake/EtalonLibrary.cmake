@@ -21,7 +21,7 @@ endfunction()
 
 # etalon_library(NAME name SOURCES a.cc ... HEADERS a.h ... DEPS other ... LIBS third::party ...
 #                TESTS a_test.cc ... TEST_DEPS other ... SLOW_TESTS pattern ... ALONE b.cc ...
-#                [SANITIZED])
+#                [SANITIZED] [THREADS])
 #
 # ALONE are those of SOURCES and TESTS with options of their own: nothing is compiled as one with them.
 #
@@ -30,13 +30,17 @@ endfunction()
 #
 # SANITIZED is for libraries that work on raw bytes and files. Their tests have the label sanitized, and ./test runs them
 # in the asan build (target sanitized) and all others in the dev build (target unsanitized). Compiling every library with
-# sanitizers takes too long for CI. Directories that need gRPC, which asan does not, set ETALON_WITH_GRPC.
+# sanitizers takes too long for CI.
+#
+# THREADS is for libraries whose tests run several threads. They have the label threads, and run under both sanitizers.
+#
+# Directories that need gRPC set ETALON_WITH_GRPC.
 # The tests of all other directories have the label quick, and the target quick builds them.
 #
 # Makes etalon_<name> (static), <name>_test (ctest label unit), a check that every header compiles alone, and a link
 # test: the library as a whole must link against nothing but what it declares, so a hidden dependency cannot appear.
 function(etalon_library)
-  cmake_parse_arguments(A "SANITIZED" "NAME" "SOURCES;ALONE;HEADERS;DEPS;LIBS;TESTS;TEST_DEPS;SLOW_TESTS" ${ARGN})
+  cmake_parse_arguments(A "SANITIZED;THREADS" "NAME" "SOURCES;ALONE;HEADERS;DEPS;LIBS;TESTS;TEST_DEPS;SLOW_TESTS" ${ARGN})
   set(target etalon_${A_NAME})
   set(deps ${A_DEPS})
   list(TRANSFORM deps PREPEND etalon_)
@@ -46,9 +50,6 @@ function(etalon_library)
   add_library(${target} STATIC ${sources} ${A_HEADERS})
   set_property(GLOBAL APPEND PROPERTY ETALON_LIBRARIES ${target})
   set_property(GLOBAL PROPERTY ETALON_DEPS_${A_NAME} ${A_DEPS})
-  if(ETALON_WITH_GRPC)
-    set_property(GLOBAL APPEND PROPERTY ETALON_GRPC_LIBRARIES ${target})
-  endif()
   target_include_directories(${target} PUBLIC ${ETALON_INCLUDE_ROOTS})
   target_compile_options(${target} PRIVATE ${ETALON_WARNINGS})
   target_link_libraries(${target} PUBLIC ${deps} ${A_LIBS} Threads::Threads)
@@ -107,6 +108,11 @@ function(etalon_library)
     if(NOT ETALON_WITH_GRPC)
       set_property(TEST ${A_NAME} APPEND PROPERTY LABELS quick)
       set_property(GLOBAL APPEND PROPERTY ETALON_QUICK ${A_NAME}_test)
+    endif()
+    if(A_THREADS)
+      set_property(TEST ${A_NAME} APPEND PROPERTY LABELS threads)
+      set_property(TEST ${A_NAME} PROPERTY ENVIRONMENT "TSAN_OPTIONS=suppressions=${PROJECT_SOURCE_DIR}/cmake/tsan.supp")
+      set_property(GLOBAL APPEND PROPERTY ETALON_THREADED ${A_NAME}_test)
     endif()
     if(A_SANITIZED)
       set_property(TEST ${A_NAME} APPEND PROPERTY LABELS sanitized)

@@ -4,7 +4,7 @@ find_package(absl REQUIRED)
 etalon_proto(NAME standard_messages FILES grpc/health/v1/health.proto grpc/reflection/v1alpha/reflection.proto)
 
 etalon_library(
-  NAME rpc
+  NAME rpc THREADS
   SOURCES addressee.cc channel.cc client_call.cc completions.cc endpoint.cc frames.cc methods.cc outgoing_stream.cc
           program.cc server.cc server_call.cc server_stream.cc standard_services.cc status_mapping.cc stream_pool.cc
           transport.cc unary.cc

@@ -32,15 +32,10 @@ etalon_fuzz(NAME entry DEPS bucket)
 etalon_fuzz(NAME manifest SANITIZED DEPS operator_manifest)
 etalon_fuzz(NAME message DEPS sim_cluster)
 etalon_fuzz(NAME object DEPS kube_api kube_objects)
+etalon_fuzz(NAME resume_token DEPS router_pagers)
 etalon_fuzz(NAME security DEPS security)
 etalon_fuzz(NAME table SANITIZED DEPS placement)
 etalon_fuzz(NAME watch DEPS kube_informer kube_testing sim_world)
-
-# The pagers do not use gRPC, but their directory is left out of a build without it.
-etalon_fuzz(NAME resume_token DEPS api_mapping common wire)
-foreach(source map_pager pager resume_token scan_pager)
-  target_sources(resume_token_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/src/router/service/${source}.cc)
-endforeach()
 
 get_property(targets GLOBAL PROPERTY ETALON_FUZZ_TARGETS)
 add_custom_target(fuzz_targets DEPENDS ${targets})

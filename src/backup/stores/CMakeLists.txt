@@ -1,6 +1,6 @@
 # The object stores that etalonctl uses.
 etalon_library(
-  NAME backup_stores
+  NAME backup_stores THREADS
   SOURCES directory_store.cc files.cc open_store.cc paths.cc rclone.cc s3_credentials.cc s3_prefix.cc s3_store.cc
           scratch.cc
   HEADERS directory_store.h files.h open_store.h paths.h rclone.h s3_credentials.h s3_options.h s3_prefix.h s3_store.h

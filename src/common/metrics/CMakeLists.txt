@@ -9,7 +9,7 @@ etalon_library(
   DEPS common)
 
 etalon_library(
-  NAME metrics
+  NAME metrics THREADS
   SOURCES http_endpoint.cc process.cc reference.cc samples.cc
   HEADERS catalogue.h http_endpoint.h process.h reference.h samples.h
   DEPS common tcp_listener
@@ -17,7 +17,6 @@ etalon_library(
   TESTS http_endpoint_test.cc reference_test.cc samples_test.cc
   ALONE reference_test.cc)
 target_link_libraries(metrics_test PRIVATE civetweb::civetweb)
-set_property(TEST metrics APPEND PROPERTY LABELS threads)
 set_source_files_properties(reference_test.cc PROPERTIES
   COMPILE_DEFINITIONS ETALON_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 

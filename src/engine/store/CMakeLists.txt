@@ -25,7 +25,7 @@ if(ETALON_ROCKSDB)
     DEPS store_rocksdb
     LIBS GTest::gtest)
   etalon_library(
-    NAME store_rocksdb
+    NAME store_rocksdb THREADS
     SANITIZED
     SOURCES record_cache.cc rocksdb_catalog.cc rocksdb_compression.cc rocksdb_database.cc rocksdb_files.cc rocksdb_frontiers.cc
             rocksdb_full_disk.cc rocksdb_options.cc rocksdb_read_guard.cc rocksdb_reclaimer.cc rocksdb_store.cc rocksdb_writer.cc
@@ -36,8 +36,6 @@ if(ETALON_ROCKSDB)
     TESTS record_cache_test.cc rocksdb_bulk_test.cc rocksdb_crash_test.cc rocksdb_damage_test.cc rocksdb_full_disk_test.cc
           rocksdb_read_mode_test.cc rocksdb_reclaim_test.cc rocksdb_store_test.cc ${store_contract_tests}
     TEST_DEPS store_rocksdb_testing)
-  set_property(TEST store_rocksdb APPEND PROPERTY LABELS threads)
   # Thousands of real syncs: seconds on a machine that is free, minutes on one that is not.
-  set_tests_properties(store_rocksdb PROPERTIES TIMEOUT 1200
-    ENVIRONMENT "TSAN_OPTIONS=suppressions=${PROJECT_SOURCE_DIR}/cmake/tsan.supp")
+  set_tests_properties(store_rocksdb PROPERTIES TIMEOUT 1200)
 endif()

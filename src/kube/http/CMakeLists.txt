@@ -3,7 +3,7 @@ find_package(OpenSSL REQUIRED)
 find_package(yaml-cpp REQUIRED)
 
 etalon_library(
-  NAME kube_http
+  NAME kube_http THREADS
   SOURCES credentials.cc inbox.cc kubeconfig.cc line_framer.cc rest_transport.cc tls.cc
   HEADERS credentials.h inbox.h kubeconfig.h line_framer.h openssl_ptr.h rest_transport.h tls.h transport.h
   DEPS common env env_posix
@@ -15,5 +15,4 @@ if(ETALON_SANITIZE)
   # Debian's library has type information of its own for the templates of its headers: all its streams look wrong.
   set_source_files_properties(rest_transport.cc PROPERTIES COMPILE_OPTIONS -fno-sanitize=vptr)
 endif()
-set_property(TEST kube_http APPEND PROPERTY LABELS threads)
 set_property(TEST kube_http PROPERTY ENVIRONMENT "TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/tsan.supp")

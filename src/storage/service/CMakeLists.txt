@@ -1,7 +1,7 @@
 find_package(gRPC CONFIG REQUIRED)
 
 etalon_library(
-  NAME storage_service
+  NAME storage_service THREADS
   SOURCES admin_service.cc pipes.cc
   HEADERS admin_service.h pipes.h
   DEPS common env wire services rpc security_access
