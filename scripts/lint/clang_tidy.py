@@ -1,6 +1,6 @@
 """Runs clang-tidy on single sources and headers of a build that compiles its sources in batches.
 
-Most of clang-tidy's time goes into library headers. The sources of each component are therefore concatenated and
+Most of clang-tidy's time goes into library headers. Sources that use the same libraries are therefore concatenated and
 checked as one unit. Including them, as the build does, would disable the checks that apply only to the main file. A clean
 result is cached under a hash of its inputs.
 """
@@ -18,6 +18,12 @@ from collections.abc import Iterable, Sequence
 from pathlib import Path
 
 PROGRAM = "clang-tidy-14"
+UNITS = (
+    ("src/common", "src/env", "src/placement", "src/engine", "src/storage", "src/backup"),
+    ("operator", "src/kube", "src/security", "tests/sim", "tests/fuzz"),
+    ("clients", "examples"),
+)
+ENTRY_POINT = re.compile(r"\bint (main|LLVMFuzzerTestOneInput)\(")
 INCLUDE = re.compile(r'^\s*#\s*include\s+"([^"]+)"', re.MULTILINE)
 COMPILE_ERROR = re.compile(r"^([^\s:]+):\d+:\d+: error: .*\[clang-diagnostic-error\]$", re.MULTILINE)
 
@@ -34,10 +40,9 @@ def parser_flags(command: str) -> tuple[str, ...]:
     return tuple(flags)
 
 
-def component_of(path: Path) -> str:
-    """The top-level directory of a file, or the one below it for the libraries, the simulator and the fuzz targets."""
-    nested = any(path.is_relative_to(parent) for parent in ("src", "tests/sim", "tests/fuzz"))
-    return path.parts[1 if nested else 0]
+def unit_of(path: Path) -> int:
+    """The index of the file's entry in UNITS, or -1 for the unit of all other files."""
+    return next((index for index, folders in enumerate(UNITS) if any(map(path.is_relative_to, folders))), -1)
 
 
 class Build:
@@ -99,9 +104,9 @@ class ClangTidy:
 
     def _units(self) -> list[list[Path]]:
         sources = sorted(path for path in self._paths if path.suffix != ".h")
-        units: dict[str, list[Path]] = {}
+        units: dict[int, list[Path]] = {}
         for path in sources + sorted(self._paths - self._build.with_includes(sources)):
-            units.setdefault(component_of(path.relative_to(self._root)), []).append(path)
+            units.setdefault(unit_of(path.relative_to(self._root)), []).append(path)
         return list(units.values())
 
     def _check_unit(self, unit: list[Path]) -> str:
@@ -154,5 +159,7 @@ def concatenate(unit: Sequence[Path]) -> tuple[str, list[int]]:
     first_lines = []
     for path in unit:
         first_lines.append(text.count("\n") + 1)
-        text += f'#include "{path}"\n' if path.suffix == ".h" else path.read_text() + "\n"
+        source = f'#include "{path}"' if path.suffix == ".h" else path.read_text()
+        # A unit may hold several programs.
+        text += ENTRY_POINT.sub(rf"int \1_{len(first_lines)}(", source) + "\n"
     return text, first_lines
