@@ -14,8 +14,11 @@ import subprocess
 import sys
 
 command = sys.argv[1:]
-code = subprocess.run(command, check=False).returncode
 output = command[command.index("-o") + 1] if "-o" in command else ""
+if output.endswith(".gch"):
+    # ccache's preprocessor run would read the old file in place of the headers, and miss their changes.
+    pathlib.Path(output).unlink(missing_ok=True)
+code = subprocess.run(command, check=False).returncode
 if code == 0 and output.endswith(".gch"):
     depfile = pathlib.Path(command[command.index("-MF") + 1]).read_text(encoding="utf-8")
     files = re.sub(r"\\\n", " ", depfile).split(":", 1)[1].split()
