@@ -34,6 +34,8 @@ type Cluster interface {
 	// CutOff lets no packet from or to the node pass until Reconnect. Its pods go on, alone.
 	CutOff(ctx context.Context, node string) error
 	Reconnect(ctx context.Context, node string) error
+	// Kill sends SIGKILL to the main process of a running container. It does not need the API server.
+	Kill(ctx context.Context, container Container) error
 	// StopAPIServer ends it without a word to anybody; the data stay.
 	StopAPIServer(ctx context.Context) error
 	StartAPIServer(ctx context.Context) error

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,8 +13,8 @@ import (
 	"time"
 )
 
-// kind runs each node as a container of Docker, by the tool of that name (sigs.k8s.io/kind). It is for machines with
-// Docker and was not run where this code was written: .github/workflows/kind.yaml is its only trial.
+// kind runs each node as a container of Docker or Podman, by the tool of that name (sigs.k8s.io/kind).
+// ETALON_E2E_KIND_IMAGE replaces its default node image.
 type kind struct {
 	dir    string
 	routes []string // that this machine has to it
@@ -24,6 +25,9 @@ const (
 	kindAudit = "/var/log/kubernetes/audit.log"
 	manifests = "/etc/kubernetes/manifests"
 )
+
+// engine returns the command of the container engine, selected by the same variable as in kind.
+func engine() string { return cmp.Or(os.Getenv("KIND_EXPERIMENTAL_PROVIDER"), "docker") }
 
 // kindControlPlane is what the tests add to the control plane of examples/kind.yaml. It keeps an audit log, and notices a lost
 // node after two missed heartbeats, well within the deadlines of the tests.
@@ -91,7 +95,8 @@ func startKind(ctx context.Context, options Options) (_ Cluster, err error) {
 		return nil, err
 	}
 	yaml := filepath.Join(dir, "kubeconfig.yaml")
-	if err := do(ctx, config, "kind", "create", "cluster", "--name", kindName, "--config", "-", "--kubeconfig", yaml, "--wait", "5m"); err != nil {
+	if err := do(ctx, config, "kind", "create", "cluster", "--name", kindName, "--config", "-", "--kubeconfig", yaml, "--wait", "5m",
+		"--image="+os.Getenv("ETALON_E2E_KIND_IMAGE")); err != nil {
 		return nil, err
 	}
 	kubectl, err := tool("kubectl")
@@ -156,6 +161,10 @@ func (k *kind) LoadImages(ctx context.Context, archives ...string) error {
 	return nil
 }
 
+func (k *kind) Kill(ctx context.Context, container Container) error {
+	return do(ctx, "", engine(), "exec", container.Node, "ctr", "-n", "k8s.io", "tasks", "kill", "--signal=SIGKILL", container.ID)
+}
+
 func (k *kind) CutOff(ctx context.Context, node string) error { return dropPackets(ctx, node, "-I") }
 
 func (k *kind) Reconnect(ctx context.Context, node string) error { return dropPackets(ctx, node, "-D") }
@@ -164,7 +173,7 @@ func (k *kind) Reconnect(ctx context.Context, node string) error { return dropPa
 // interface, and it might come back with another address and without its routes.
 func dropPackets(ctx context.Context, node, action string) error {
 	for _, rule := range [][2]string{{"PREROUTING", "-i"}, {"POSTROUTING", "-o"}} {
-		if err := do(ctx, "", "docker", "exec", node, "iptables", "-w", "-t", "mangle", action, rule[0], rule[1], "eth0", "-j", "DROP"); err != nil {
+		if err := do(ctx, "", engine(), "exec", node, "iptables", "-w", "-t", "mangle", action, rule[0], rule[1], "eth0", "-j", "DROP"); err != nil {
 			return err
 		}
 	}
@@ -174,7 +183,7 @@ func dropPackets(ctx context.Context, node, action string) error {
 // The kubelet runs what it finds in the directory of manifests, and ends what is gone from it.
 func (k *kind) moveAPIServer(ctx context.Context, from, to string) error {
 	const name = "/kube-apiserver.yaml"
-	return do(ctx, "", "docker", "exec", kindName+"-control-plane", "mv", from+name, to+name)
+	return do(ctx, "", engine(), "exec", kindName+"-control-plane", "mv", from+name, to+name)
 }
 
 func (k *kind) StopAPIServer(ctx context.Context) error {
@@ -207,7 +216,7 @@ func (k *kind) awaitAPI(ctx context.Context, ready bool) error {
 }
 
 func (k *kind) AuditLog(ctx context.Context) ([]byte, error) {
-	return exec.CommandContext(ctx, "docker", "exec", kindName+"-control-plane", "cat", kindAudit).Output()
+	return exec.CommandContext(ctx, engine(), "exec", kindName+"-control-plane", "cat", kindAudit).Output()
 }
 
 func (k *kind) remove() error {

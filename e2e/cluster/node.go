@@ -154,6 +154,15 @@ func (b *bare) LoadImages(ctx context.Context, archives ...string) error {
 	return errors.Join(failures...)
 }
 
+func (b *bare) Kill(ctx context.Context, container Container) error {
+	for _, n := range b.nodes {
+		if nodeName(n.number) == container.Node {
+			return do(ctx, "", "ctr", "-a", n.socket(), "-n", "k8s.io", "tasks", "kill", "--signal=SIGKILL", container.ID)
+		}
+	}
+	return fmt.Errorf("no node is named %q", container.Node)
+}
+
 const volumesPerNode = 48
 
 // makeVolumes makes the default StorageClass and its volumes, which are directories. A volume that was given back is not

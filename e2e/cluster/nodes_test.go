@@ -128,6 +128,25 @@ func TestNodes(t *testing.T) {
 		}
 	}
 
+	api, err := Dial(c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	containers, err := RunningContainers(ctx, api, "default", "statefulset.kubernetes.io/pod-name=web-0", "web")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := c.Kill(ctx, containers[0]); err != nil {
+		t.Fatal(err)
+	}
+	eventually("only the killed container restarts", func() error {
+		got := kubectl("get", "pods", "-l", "app=web", "-o", "jsonpath={.items[*].status.containerStatuses[0].restartCount}")
+		if got != "1 0 0" {
+			return fmt.Errorf("the restart counts are %s", got)
+		}
+		return nil
+	})
+
 	if err := c.StopAPIServer(ctx); err != nil {
 		t.Fatal(err)
 	}

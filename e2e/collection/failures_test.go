@@ -1,7 +1,6 @@
 package collection
 
 import (
-	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -12,6 +11,26 @@ import (
 func (o *orders) nodeOf(pod string) string {
 	o.t.Helper()
 	return o.kubectl("get", "pod", pod, "-o", "jsonpath={.spec.nodeName}")
+}
+
+// runningContainers waits until cluster.RunningContainers succeeds.
+func (o *orders) runningContainers(namespace, selector, name string) (containers []cluster.Container) {
+	o.t.Helper()
+	o.eventually("container "+name+" runs in the pods with "+selector, func() bool {
+		var err error
+		containers, err = cluster.RunningContainers(o.ctx, kubeAPI, namespace, selector, name)
+		return err == nil
+	})
+	return containers
+}
+
+func (o *orders) kill(containers []cluster.Container) {
+	o.t.Helper()
+	for _, container := range containers {
+		if err := kube.Kill(o.ctx, container); err != nil {
+			o.t.Error(err)
+		}
+	}
 }
 
 func TestDrainAndCutOff(t *testing.T) {
@@ -49,13 +68,11 @@ func TestDrainAndCutOff(t *testing.T) {
 func TestAPIServerAway(t *testing.T) {
 	o := newOrders(t, `{"spec": {"shardNum": 1}}`)
 	l := o.startLoad()
-	leader := o.leader(0)
+	leader := o.runningContainers(o.ns, "statefulset.kubernetes.io/pod-name="+o.leader(0), "storage")
 	if err := kube.StopAPIServer(o.ctx); err != nil {
 		o.t.Fatal(err)
 	}
-	if out, err := exec.Command("pkill", "-KILL", "-f", "--", "etalon-storage --name="+leader).CombinedOutput(); err != nil {
-		o.t.Errorf("%s cannot be killed: %v %s", leader, err, out)
-	}
+	o.kill(leader)
 	time.Sleep(time.Minute)
 	if err := kube.StartAPIServer(o.ctx); err != nil {
 		o.t.Fatal(err)

@@ -2,7 +2,6 @@ package collection
 
 import (
 	"fmt"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -102,9 +101,7 @@ func TestOperatorKilled(t *testing.T) {
 				return true
 			})
 			if i == 0 {
-				if out, err := exec.Command("pkill", "-KILL", "-f", "--", "etalon-operator --platform=kubernetes").CombinedOutput(); err != nil {
-					o.t.Errorf("operators cannot be killed: %v %s", err, out)
-				}
+				o.kill(o.runningContainers("etalon-system", "app.kubernetes.io/component=operator", "operator"))
 			}
 			if _, err := cluster.Kubectl(o.ctx, kube, "", "-n", "etalon-system", "delete", "pods", "-l",
 				"app.kubernetes.io/component=operator", "--force", "--grace-period=0"); err != nil {
