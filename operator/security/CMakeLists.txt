@@ -7,5 +7,5 @@ etalon_library(
   DEPS common env operator_node operator_plan proto security security_messages
   LIBS fmt::fmt nlohmann_json::nlohmann_json
   TESTS record_test.cc security_keeper_test.cc testing/fake_fleet.cc
-  TEST_DEPS sim_world)
+  TEST_DEPS security_testing sim_world)
 target_compile_definitions(operator_security_test PRIVATE ETALON_FIXTURES="${PROJECT_SOURCE_DIR}/tests/fixtures")

@@ -6,6 +6,7 @@
 
 #include "operator/security/testing/fake_fleet.h"
 #include "security/authority.h"
+#include "security/testing/test_realm.h"
 
 namespace etalon::controller {
 namespace {
@@ -221,6 +222,15 @@ TEST_F(SecurityKeeperTest, FollowsSuppliedCertificatesAndKeepsTheLastGoodOne) {
   Supply("r", security::Role::kStorage, first);
   fleet_.Await("InvalidSecret");
   EXPECT_THAT(fleet_.status().condition.message, HasSubstr("spec.security.secrets.router"));
+  EXPECT_EQ(fleet_.Files("orders-router-tls").at("tls.crt"), good);
+
+  Supply("r", security::Role::kRouter, first);
+  security::Files server_only = fleet_.Files("r");
+  server_only["tls.crt"] = security::WithUsages(server_only["tls.crt"], first, "serverAuth");
+  fleet_.store.Supply("r", server_only);
+  fleet_.Await("the missing usage", [&] {
+    return fleet_.status().condition.message.find("clientAuth") != std::string::npos;
+  });
   EXPECT_EQ(fleet_.Files("orders-router-tls").at("tls.crt"), good);
 
   // cert-manager replaces the CA and the leaves in one step.

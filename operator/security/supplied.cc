@@ -40,6 +40,9 @@ Result<SuppliedOffer> CheckOffer(const security::Identity& identity, const Store
   }
   const auto issuer = security::VerifyChain(loaded.certificate, loaded.trust, now);
   if (!issuer.ok()) return issuer.status().Annotate(security::kCertificateFile);
+  // Open connections would hide a missing usage until the next restart.
+  const Status usages = security::CheckUsages(loaded.certificate, loaded.trust, identity.role);
+  if (!usages.ok()) return usages.Annotate(security::kCertificateFile);
 
   SuppliedOffer offer{{{loaded.certificate, loaded.key}, {leaf.not_before, leaf.not_after}},
                       issuer->fingerprint,

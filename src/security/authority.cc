@@ -62,8 +62,6 @@ bool Sign(X509* x509, const Extensions& extensions, X509* issuer, EVP_PKEY* issu
          X509_sign(x509, issuer_key, EVP_sha256()) > 0;
 }
 
-bool Serves(Role role) { return role == Role::kStorage || role == Role::kRouter; }
-
 Result<std::string> AlternativeNames(const LeafRequest& request) {
   const Identity& identity = request.identity;
   const Result<Identity> parsed = ParseIdentity(UriOf(identity));

@@ -74,18 +74,8 @@ bool IsSupported(const EVP_PKEY* key) {
 
 void FreeStack(STACK_OF(X509) * stack) { sk_X509_free(stack); }
 
-}  // namespace
-
-Result<std::vector<Certificate>> ParseCertificates(std::string_view pem) {
-  ETALON_ASSIGN_OR_RETURN(const std::vector<X509Ptr> all, ReadX509s(pem));
-  std::vector<Certificate> certificates;
-  certificates.reserve(all.size());
-  for (const X509Ptr& x509 : all) certificates.push_back(Inspect(x509.get()));
-  return certificates;
-}
-
-Result<Certificate> VerifyChain(std::string_view chain_pem, std::string_view trust_pem,
-                                std::optional<std::int64_t> now) {
+Result<Certificate> VerifyForPurpose(std::string_view chain_pem, std::string_view trust_pem,
+                                     std::optional<std::int64_t> now, std::optional<int> purpose) {
   ETALON_ASSIGN_OR_RETURN(const std::vector<X509Ptr> chain, ReadX509s(chain_pem));
   ETALON_ASSIGN_OR_RETURN(const std::vector<X509Ptr> trusted, ReadX509s(trust_pem));
   const Owned<X509_STORE, X509_STORE_free> store(X509_STORE_new());
@@ -94,6 +84,7 @@ Result<Certificate> VerifyChain(std::string_view chain_pem, std::string_view tru
   for (const X509Ptr& link : chain) sk_X509_push(intermediates.get(), link.get());
   const Owned<X509_STORE_CTX, X509_STORE_CTX_free> context(X509_STORE_CTX_new());
   X509_STORE_CTX_init(context.get(), store.get(), chain.front().get(), intermediates.get());
+  if (purpose) X509_STORE_CTX_set_purpose(context.get(), *purpose);
   if (now) {
     X509_STORE_CTX_set_time(context.get(), 0, *now);
   } else {
@@ -108,6 +99,31 @@ Result<Certificate> VerifyChain(std::string_view chain_pem, std::string_view tru
   }
   STACK_OF(X509)* path = X509_STORE_CTX_get0_chain(context.get());
   return Inspect(sk_X509_value(path, sk_X509_num(path) - 1));
+}
+
+}  // namespace
+
+Result<std::vector<Certificate>> ParseCertificates(std::string_view pem) {
+  ETALON_ASSIGN_OR_RETURN(const std::vector<X509Ptr> all, ReadX509s(pem));
+  std::vector<Certificate> certificates;
+  certificates.reserve(all.size());
+  for (const X509Ptr& x509 : all) certificates.push_back(Inspect(x509.get()));
+  return certificates;
+}
+
+Result<Certificate> VerifyChain(std::string_view chain_pem, std::string_view trust_pem,
+                                std::optional<std::int64_t> now) {
+  return VerifyForPurpose(chain_pem, trust_pem, now, std::nullopt);
+}
+
+Status CheckUsages(std::string_view chain_pem, std::string_view trust_pem, Role role) {
+  const auto check = [&](int purpose, std::string_view usage) {
+    if (VerifyForPurpose(chain_pem, trust_pem, std::nullopt, purpose).ok()) return OkStatus();
+    return InvalidArgument(fmt::format(
+        "the key usages of the certificate or of one of its CAs do not allow {}", usage));
+  };
+  ETALON_RETURN_IF_ERROR(check(X509_PURPOSE_SSL_CLIENT, "clientAuth"));
+  return Serves(role) ? check(X509_PURPOSE_SSL_SERVER, "serverAuth") : OkStatus();
 }
 
 Status CheckKeyPair(std::string_view chain_pem, std::string_view key_pem) {

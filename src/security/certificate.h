@@ -32,6 +32,10 @@ Result<std::vector<Certificate>> ParseCertificates(std::string_view pem);
 Result<Certificate> VerifyChain(std::string_view chain_pem, std::string_view trust_pem,
                                 std::optional<std::int64_t> now);
 
+// Checks that every certificate up to the CA permits what `role` does: every role is a TLS client,
+// and storages and routers are also servers. Requires that VerifyChain succeeds.
+Status CheckUsages(std::string_view chain_pem, std::string_view trust_pem, Role role);
+
 // Checks that the unencrypted key belongs to the first certificate of `chain_pem` and that gRPC
 // supports it: ECDSA P-256, or RSA of at least 2048 bits.
 Status CheckKeyPair(std::string_view chain_pem, std::string_view key_pem);

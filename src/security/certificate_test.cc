@@ -91,6 +91,20 @@ TEST(VerifyChain, FindsTheIssuerInABundle) {
               HasSubstr("expired"));
 }
 
+TEST(CheckUsages, FollowsTheRoleAndIncludesTheCa) {
+  const TestRealm realm;
+  const KeyPair& ca = realm.authority();
+  const std::string both = realm.Leaf(Role::kRouter).certificate;
+  const std::string client = WithUsages(both, ca, "clientAuth");
+  EXPECT_TRUE(CheckUsages(both, ca.certificate, Role::kRouter).ok());
+  EXPECT_TRUE(CheckUsages(client, ca.certificate, Role::kOperator).ok());
+  EXPECT_THAT(CheckUsages(client, ca.certificate, Role::kRouter).message(),
+              HasSubstr("serverAuth"));
+  EXPECT_THAT(
+      CheckUsages(both, WithUsages(ca.certificate, ca, "serverAuth"), Role::kRouter).message(),
+      HasSubstr("clientAuth"));
+}
+
 TEST(VerifyChain, RejectsACertificateThatALeafHasSigned) {
   const TestRealm realm;
   const KeyPair user = realm.Leaf(Role::kUser, "mallory");

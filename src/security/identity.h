@@ -37,4 +37,7 @@ std::string ServerNameOf(std::string_view realm, Role role);
 // The realm in a router's server name. Any other text is INVALID_ARGUMENT.
 Result<std::string> RealmOfServerName(std::string_view server_name);
 
+// Whether processes of this role accept connections.
+inline bool Serves(Role role) { return role == Role::kStorage || role == Role::kRouter; }
+
 }  // namespace etalon::security

@@ -1,11 +1,15 @@
 #include "security/testing/test_realm.h"
 
+#include <openssl/x509v3.h>
+
 #include <cstdint>
 #include <ctime>
 #include <filesystem>
 #include <fstream>
 #include <memory>
 #include <utility>
+
+#include "security/openssl.h"
 
 namespace etalon::security {
 namespace {
@@ -53,6 +57,18 @@ SharedCredentials TestRealm::WithPassword(const std::string& user,
 }
 
 SharedCredentials TestRealm::Anonymous() const { return With({}); }
+
+std::string WithUsages(const std::string& certificate, const KeyPair& authority,
+                       const char* usages) {
+  const auto chain = ReadX509s(certificate);
+  X509* x509 = chain.value().front().get();
+  using Extension = Owned<X509_EXTENSION, X509_EXTENSION_free>;
+  const Extension removed(X509_delete_ext(x509, X509_get_ext_by_NID(x509, NID_ext_key_usage, -1)));
+  const Extension added(X509V3_EXT_conf_nid(nullptr, nullptr, NID_ext_key_usage, usages));
+  X509_add_ext(x509, added.get(), -1);
+  X509_sign(x509, ReadPrivateKey(authority.key).value().get(), EVP_sha256());
+  return PemOf(*x509);
+}
 
 void WriteFiles(const std::string& directory, const Files& files) {
   const std::filesystem::path path(directory);

@@ -35,6 +35,10 @@ class TestRealm {
   KeyPair authority_;
 };
 
+// Signs `certificate` again, with other extended key usages such as "serverAuth".
+std::string WithUsages(const std::string& certificate, const KeyPair& authority,
+                       const char* usages);
+
 // Creates `directory` if needed, and replaces each file atomically.
 void WriteFiles(const std::string& directory, const Files& files);
 
