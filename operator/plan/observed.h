@@ -160,6 +160,7 @@ struct Observed {
       doomed;  // shards whose deletion has begun: the proof that they retired is on record
   std::uint32_t recorded_format = 0;  // the highest of any RecordFormat; 0: none
   bool recorded_restore = false;      // RecordRestore was executed
+  bool recorded_adoption = false;     // `collection` is the ID of an earlier collection
   RestoreRun restore_run;
   std::optional<ProgramVersions> programs;  // nullopt: the spec selects images
   // Every process and every data directory that the platform knows, by process name. Unknown: it

@@ -20,6 +20,7 @@
 #include "operator/plan/preconditions.h"
 #include "operator/plan/problems.h"
 #include "operator/plan/processes.h"
+#include "operator/plan/quorum.h"
 #include "operator/plan/removal.h"
 #include "operator/plan/report.h"
 #include "operator/plan/restore.h"
@@ -82,7 +83,7 @@ Steps PlanChanges(const CollectionSpec& spec, const Observed& seen, const View& 
     steps.WaitFor("user secrets", "waiting for the users' Secrets to be up to date", "",
                   "see the Secure condition");
   }
-  return steps;
+  return KeepQuorums(spec, view, std::move(steps));
 }
 
 std::optional<ReplicasByShard> ReplicasToSecure(const CollectionSpec& spec, const Observed& seen,

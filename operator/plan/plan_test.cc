@@ -355,8 +355,7 @@ TEST(Plan, ForeignVolumesAreNamedWithTheWayOut) {
   f.Info(0).set_collection(99);
   const Report report = f.Plan().report;
   EXPECT_EQ(report.Find("Stalled")->status, ConditionStatus::kTrue);
-  EXPECT_THAT(report.Find("Stalled")->message, HasSubstr("etalon.dev/adopt: <collection ID>"));
-  EXPECT_THAT(report.Find("Stalled")->message, HasSubstr("0000000000000063"));
+  EXPECT_THAT(report.Find("Stalled")->message, HasSubstr("etalon.dev/adopt: 0000000000000063"));
 }
 
 // The records of a collection are gone, and its volumes are here. Storages know what it was.

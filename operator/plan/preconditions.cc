@@ -7,6 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include "operator/plan/adoption.h"
+
 namespace etalon::controller {
 namespace {
 
@@ -63,10 +65,7 @@ Preconditions CheckPreconditions(const CollectionSpec& spec, const Observed& see
       if (!spec.paused) steps.Do(Adopt{spec.adopt});
       refused.push_back(fmt::format("collection {} is being adopted", ToHex(spec.adopt.value())));
     } else if (!view.foreign().empty()) {
-      for (const std::string& sentence : view.foreign()) refused.push_back(sentence);
-      refused.push_back(
-          "volumes of another collection are never modified; to adopt them, set the annotation "
-          "etalon.dev/adopt: <collection ID>");
+      refused.push_back(DescribeForeignVolumes(seen, view));
     }
   }
   if (view.unrecorded() != nullptr && refused.empty()) {

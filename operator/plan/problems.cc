@@ -7,6 +7,8 @@
 #include <set>
 #include <utility>
 
+#include "operator/plan/adoption.h"
+
 namespace etalon::controller {
 namespace {
 
@@ -84,6 +86,7 @@ std::vector<Problem> FindProblems(const CollectionSpec& spec, const Observed& se
     problems.push_back(
         {Problem::kStalled, seen.security->condition.reason, seen.security->condition.message});
   }
+  if (auto missing = FindMissingVolumes(spec, seen, view)) problems.push_back(*std::move(missing));
   FindUnreachable(seen.storages, &problems);
   FindUnreachable(seen.routers, &problems);
   FindIneffectiveSettings(spec, view, &problems);

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "operator/manifest/manifest.h"
+#include "operator/plan/adoption.h"
 #include "operator/plan/facts.h"
 #include "operator/plan/names.h"
 #include "placement/etalon.h"
@@ -305,6 +306,7 @@ Steps PlanTopology(const CollectionSpec& spec, const Observed& seen, const View&
     }
     if (!ready || restore.holds_bootstrap || (adopted && !AdoptedIsWhole(spec, view, &steps)))
       return steps;
+    if (AwaitsAdoptedData(spec, seen, view)) return steps;
     if (!adopted && restore.unrecorded) {
       steps.Do(RecordRestore{});
       return steps;

@@ -10,6 +10,7 @@
 #include "common/termination.h"
 #include "operator/plan/names.h"
 #include "operator/plan/versions.h"
+#include "operator/platform/kubernetes/identity.h"
 #include "operator/platform/kubernetes/platform.h"
 #include "operator/platform/kubernetes/retention.h"
 #include "operator/security/secret_names.h"
@@ -85,6 +86,8 @@ Observed KubernetesPlatform::Observe(SteadyTime now) {
   if (!old_defaults_version_)
     old_defaults_version_ = OldDefaultsVersionIn(inventory_, WithSpec().spec);
   seen.collection = owner_.collection;
+  if (const kube::ConfigMap* identity = inventory_.Record(IdentityName(owner_.name)))
+    seen.recorded_adoption = !identity->meta.Annotation(kAdoptAnnotation).empty();
   seen.deployment = DeploymentNamed(owner_.ns);
   seen.compacts_forms = true;
   if (function_watch_ != nullptr) seen.function_source = function_watch_->Source();

@@ -99,6 +99,14 @@ Status MakeDirs(const std::string& path) {
                : OkStatus();
 }
 
+Status MakePrivateDir(const std::string& path) {
+  ETALON_RETURN_IF_ERROR(MakeDirs(path));
+  std::error_code error;
+  fs::permissions(path, fs::perms::owner_all, error);
+  if (!error || error == std::errc::operation_not_permitted) return OkStatus();
+  return Internal(fmt::format("{} cannot be made private: {}", path, error.message()));
+}
+
 Result<std::vector<std::string>> ListMiddles(const std::string& dir, const std::string& prefix,
                                              const std::string& suffix) {
   std::vector<std::string> out;

@@ -21,6 +21,9 @@ Status WritePrivateFile(const std::string& path, const std::string& bytes);
 // Makes the entry of `path` in its directory durable.
 Status SyncParent(const std::string& path);
 Status MakeDirs(const std::string& path);
+// As MakeDirs, and only the owner may enter it. An existing directory of another user is left as
+// is.
+Status MakePrivateDir(const std::string& path);
 // Names in it that begin with `prefix` and end with `suffix`, without both; sorted. An absent
 // directory has none.
 Result<std::vector<std::string>> ListMiddles(const std::string& dir, const std::string& prefix,

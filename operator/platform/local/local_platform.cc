@@ -95,6 +95,7 @@ Observed LocalPlatform::Observe(SteadyTime now) {
   Look(now);
   Observed seen;
   seen.collection = records_.collection();
+  seen.recorded_adoption = records_.adopted();
   seen.deployment = DeploymentNamed(deployment_name_);
   seen.topologies = records_.topologies();
   seen.settings = records_.settings();
@@ -382,7 +383,7 @@ Status LocalPlatform::Adopt(SteadyTime now, CollectionId collection) {
   if (!records_.topologies().empty()) {
     return FailedPrecondition(Reason::kNonEmpty, "cannot adopt: a collection already exists here");
   }
-  ETALON_RETURN_IF_ERROR(records_.SetCollection(collection));
+  ETALON_RETURN_IF_ERROR(records_.SetCollection(collection, /*adopted=*/true));
   // They run for another collection; with their disks they are started again for this one.
   const std::map<std::string, ProcessRecord> records = records_.processes();
   for (const auto& [name, record] : records)

@@ -349,6 +349,22 @@ TEST_F(LocalPlatformTest, RecordsAreMadeOnce) {
   EXPECT_EQ(platform_->Do(now_, controller::Adopt{CollectionId(5)}).reason(), Reason::kNonEmpty);
 }
 
+TEST_F(LocalPlatformTest, AnAdoptionIsRemembered) {
+  EXPECT_FALSE(Open().Observe(now_).recorded_adoption);
+  ASSERT_TRUE(platform_->Do(now_, controller::Adopt{CollectionId(5)}).ok());
+  EXPECT_TRUE(platform_->Observe(now_).recorded_adoption);
+  EXPECT_TRUE(Open().Observe(now_).recorded_adoption);
+}
+
+TEST_F(LocalPlatformTest, NewAndExistingDisksArePrivate) {
+  ASSERT_TRUE(MakeDirs(dir_.path() + "/data/storage").ok());
+  Open();
+  for (const char* name : {"/data/storage", "/data/retired"}) {
+    EXPECT_EQ(std::filesystem::status(dir_.path() + name).permissions(),
+              std::filesystem::perms::owner_all);
+  }
+}
+
 TEST_F(LocalPlatformTest, DamageIsToldNotRepaired) {
   Open();
   ASSERT_TRUE(ReplaceFile(dir_.path() + "/data/topology-1.json", "{ not").ok());

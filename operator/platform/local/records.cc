@@ -106,16 +106,18 @@ Result<Records> Records::Open(const std::string& dir, std::uint64_t seed) {
 }
 
 Status Records::Load(std::uint64_t seed) {
-  for (const char* sub : {"", "/processes", "/storage", "/retired", "/logs"})
-    ETALON_RETURN_IF_ERROR(MakeDirs(dir_ + sub));
+  for (const char* sub : {"", "/processes", "/logs"}) ETALON_RETURN_IF_ERROR(MakeDirs(dir_ + sub));
+  for (const char* sub : {"/storage", "/retired"})
+    ETALON_RETURN_IF_ERROR(MakePrivateDir(dir_ + sub));
   const std::string path = dir_ + "/collection.json";
   if (const auto there = ReadJson(path); there.ok()) {
     const auto id = there.value().find("collection");
     if (id != there.value().end() && id->is_string())
       collection_ = CollectionId(FromHex(id->get<std::string>()));
     if (!collection_) return DataLoss(path + " contains no collection ID");
+    adopted_ = there.value().contains("adopted");
   } else if (there.status().code() == Code::kNotFound) {
-    ETALON_RETURN_IF_ERROR(SetCollection(CollectionId(Random(seed).NextId())));
+    ETALON_RETURN_IF_ERROR(SetCollection(CollectionId(Random(seed).NextId()), /*adopted=*/false));
   } else {
     return there.status();
   }
@@ -154,10 +156,12 @@ std::string Records::TopologyPath(std::uint64_t version) const {
   return fmt::format("{}/topology-{}.json", dir_, version);
 }
 
-Status Records::SetCollection(CollectionId collection) {
-  ETALON_RETURN_IF_ERROR(ReplaceFile(
-      dir_ + "/collection.json", json{{"collection", ToHex(collection.value())}}.dump(2) + "\n"));
+Status Records::SetCollection(CollectionId collection, bool adopted) {
+  json record{{"collection", ToHex(collection.value())}};
+  if (adopted) record["adopted"] = true;
+  ETALON_RETURN_IF_ERROR(ReplaceFile(dir_ + "/collection.json", record.dump(2) + "\n"));
   collection_ = collection;
+  adopted_ = adopted;
   return OkStatus();
 }
 

@@ -1,6 +1,6 @@
 // What the local platform keeps under the data directory:
 //
-//   collection.json                   the collection's ID, made once
+//   collection.json                   the collection's ID, made once or adopted
 //   topology-<n>.json settings-<n>.json form-<uid>.json    made once each, never changed
 //   doomed-<uid>                      that shard was proven to be empty: its deletion has begun
 //   format-<n>                        the collection has data format n, or is being raised to it
@@ -55,6 +55,7 @@ class Records {
   static Result<Records> Open(const std::string& dir, std::uint64_t seed);
 
   CollectionId collection() const { return collection_; }
+  bool adopted() const { return adopted_; }
   const Topologies& topologies() const { return topologies_; }
   const SettingsByVersion& settings() const { return settings_; }
   const Forms& forms() const { return forms_; }
@@ -63,7 +64,7 @@ class Records {
   bool restored() const { return restored_; }
   const std::map<std::string, ProcessRecord>& processes() const { return processes_; }
 
-  Status SetCollection(CollectionId collection);
+  Status SetCollection(CollectionId collection, bool adopted);
   Status AddTopology(const v1::Topology& topology);
   Status AddSettings(const v1::Settings& settings);
   Status AddForm(const v1::FormRequest& form);
@@ -90,6 +91,7 @@ class Records {
 
   std::string dir_;
   CollectionId collection_;
+  bool adopted_ = false;
   Topologies topologies_;
   SettingsByVersion settings_;
   Forms forms_;

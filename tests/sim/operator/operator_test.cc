@@ -212,6 +212,7 @@ TEST_F(OperatorTest, OldVolumesAreRefusedAndThenAdopted) {
   world.RunFor(minutes(2));
   EXPECT_THAT(kube.Condition("orders", "Ready"),
               HasSubstr("belongs to another collection, shard or replica"));
+  EXPECT_THAT(kube.Condition("orders", "Ready"), HasSubstr("etalon.dev/adopt: " + id));
   kube.Change("orders", {{"metadata", {{"annotations", {{"etalon.dev/adopt", id}}}}}});
   // The second shard is found by what the first one knows, and drained like any that is too many.
   ASSERT_TRUE(kube.UntilReady("orders", minutes(20))) << kube.Condition("orders", "Ready");

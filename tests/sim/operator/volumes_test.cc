@@ -60,6 +60,27 @@ TEST_F(VolumesTest, ThoseOfAPredecessorAreNeitherEnlargedNorDeleted) {
   kube.ForgetEnds();
 }
 
+TEST_F(VolumesTest, AnAdoptionWithoutThemNeverStartsEmpty) {
+  ASSERT_TRUE(Start(WithField(Spec(1, 1), kWhenDeleted, "Delete")));
+  const std::string id = kube.Object("orders")["status"]["collectionID"];
+  ASSERT_NO_FATAL_FAILURE(DeleteCollection());
+  kube.Make("orders", Spec(1, 1));
+  // Without the annotation, the collection still has the old ID.
+  for (const Json& annotations : {Json{{"etalon.dev/adopt", id}}, Json()}) {
+    kube.Change("orders", {{"metadata", {{"annotations", annotations}}}});
+    world.RunFor(minutes(2));
+    EXPECT_TRUE(Says("Stalled", "no volume has data of the adopted collection " + id));
+    EXPECT_EQ(kube.Object("orders")["status"].value("topologyVersion", 0), 0);
+  }
+
+  ASSERT_NO_FATAL_FAILURE(DeleteCollection());
+  (void)kube.server.Delete(kube::kClaims, {"shop", kFirstClaim});
+  world.RunFor(seconds(20));
+  kube.Make("orders", Spec(1, 1));
+  ASSERT_TRUE(BecomesReady());
+  EXPECT_NE(kube.Object("orders")["status"]["collectionID"], id);
+}
+
 TEST_F(VolumesTest, RetainHoldsThoughNoOperatorSawItInTime) {
   ASSERT_TRUE(Start(WithField(Spec(2, 1), kWhenDeleted, "Delete")));
   Set("/shardNum", 1);

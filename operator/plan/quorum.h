@@ -1,0 +1,14 @@
+// The rule that no voluntary restart leaves a replicated shard without a quorum.
+#pragma once
+
+#include "operator/manifest/collection_spec.h"
+#include "operator/plan/steps.h"
+#include "operator/plan/view.h"
+
+namespace etalon::controller {
+
+// Replaces each restart of a working voter that its shard cannot spare by a wait with the reason.
+// A shard that has one member, as specified, is exempt. `steps` are those of all other parts.
+Steps KeepQuorums(const CollectionSpec& spec, const View& view, Steps steps);
+
+}  // namespace etalon::controller

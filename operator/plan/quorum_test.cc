@@ -1,0 +1,49 @@
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <variant>
+
+#include "operator/plan/testing/fixture.h"
+
+namespace etalon::controller::testing {
+namespace {
+
+// An update is due, and the replicas from `voters` on were lost and removed.
+Fixture UpdatingWithVoters(std::uint32_t voters, std::uint32_t replicas) {
+  Fixture f = Fixture::AtRest(1, replicas);
+  for (std::uint32_t i = 0; i < voters; ++i) f.Storage(0, i).process.outdated = true;
+  for (std::uint32_t i = voters; i < replicas; ++i) {
+    f.Info(0).mutable_members()->RemoveLast();
+    f.Kill(0, i);
+    f.Storage(0, i).process.restart_at = SteadyTime::max();
+  }
+  return f;
+}
+
+TEST(KeepQuorums, AnUpdateWaitsIfItWouldStopAReplicatedShard) {
+  for (const Fixture& f :
+       {UpdatingWithVoters(1, 3), UpdatingWithVoters(2, 3), UpdatingWithVoters(2, 5)}) {
+    EXPECT_THAT(f.Keys(), ::testing::IsEmpty());
+    EXPECT_THAT(f.Plan().report.Find("Ready")->message,
+                ::testing::HasSubstr("shard-0 would have no quorum"));
+  }
+}
+
+TEST(KeepQuorums, AnUpdateContinuesIfAQuorumRemainsOrTheShardIsNotReplicated) {
+  for (const Fixture& f :
+       {UpdatingWithVoters(1, 1), UpdatingWithVoters(3, 3), UpdatingWithVoters(3, 5)}) {
+    EXPECT_THAT(f.Keys(), ::testing::ElementsAre(::testing::StartsWith("restart storage")));
+  }
+}
+
+TEST(KeepQuorums, AnUpdateWaitsForTheRemovalOfReplicas) {
+  Fixture f = UpdatingWithVoters(3, 3);
+  f.spec.replicas_per_shard = 1;
+  const PlanOutput plan = f.Plan();
+  ASSERT_EQ(plan.actions.size(), 1U);
+  EXPECT_TRUE(std::holds_alternative<ChangeMember>(plan.actions.front()));
+}
+
+}  // namespace
+}  // namespace etalon::controller::testing
