@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <chrono>
 #include <cstddef>
 #include <mutex>
 #include <string>
@@ -95,6 +96,22 @@ Result<FileLists> FilesByShard(const v1::Topology& topology, const Index& index)
   return files;
 }
 
+// Shards below data format 6 keep no expiry floor, so the backup's request IDs must expire first.
+Status AwaitExpiry(const Manifest& backup, Runtime& runtime) {
+  // A later expiry comes from a wrong clock, and waiting for it could take years.
+  constexpr std::int64_t kLongestMillis = 1'200'000;
+  const std::int64_t now = runtime.UnixMillis();
+  const auto expiry = static_cast<std::int64_t>(backup.latest_expiry_micros / 1000);
+  const std::int64_t end = std::min(expiry, std::min(now, backup.finished_millis) + kLongestMillis);
+  if (end <= now) return OkStatus();
+  runtime.OnRetry(
+      Unavailable(Reason::kNone, "this collection is below data format 6, so the restore waits " +
+                                     std::to_string((end - now + 999) / 1000) +
+                                     " s until the request IDs of the backup have expired"));
+  runtime.Sleep(std::chrono::milliseconds(end - now));
+  return runtime.Interrupted();
+}
+
 Status LoadShards(const ShardLoader::Context& context, std::vector<ShardLoader>& loaders) {
   std::mutex mutex;
   Status failure;
@@ -149,6 +166,9 @@ Result<Manifest> RestoreBackup(Storages& storages, ObjectStore& store, Runtime& 
   ETALON_ASSIGN_OR_RETURN(const Index index, ReadIndex(store, manifest));
   ETALON_RETURN_IF_ERROR(CheckFilesExist(store, manifest, index));
   ETALON_ASSIGN_OR_RETURN(const FileLists files, FilesByShard(*topology, index));
+  if (first.info.state_version() < kCollectionTimeFormat) {
+    ETALON_RETURN_IF_ERROR(AwaitExpiry(manifest, runtime));
+  }
   const ShardLoader::Context context{storages, finder, store, runtime, manifest, files, options};
   std::vector<ShardLoader> loaders;
   loaders.reserve(static_cast<std::size_t>(topology->shards_size()));

@@ -199,13 +199,17 @@ TEST(Restore, AWriteInTheBackupIsNotAppliedAgainEvenAfterAMove) {
   // The client library corrects the expiry of a new ID.
   ASSERT_EQ(target.Ctl({"put", "accounts", "saver", "money", "new"}).code, 0);
   const auto expect_rejected = [&] {
-    EXPECT_EQ(target.router().Call(write, kCallDeadline).status().reason(),
-              Reason::kRequestExpired);
-    EXPECT_EQ(RestoredValue(target, GetCall("saver", "accounts", "money")), "new");
+    Status status;
+    target.Await("a response from the router, which restarts for a new shard", [&] {
+      status = target.router().Call(write, kCallDeadline).status();
+      return status.code() != Code::kUnavailable;
+    });
+    EXPECT_EQ(status.reason(), Reason::kRequestExpired) << status.ToString();
+    EXPECT_EQ(target.Ctl({"get", "accounts", "saver", "money", "--raw"}).text, "new");
   };
   expect_rejected();
 
-  const std::uint32_t buckets = target.Info("t-shard-0-0").value().buckets().active();
+  const std::uint64_t buckets = target.Info("t-shard-0-0").value().buckets().active();
   target.Change([&](Settings* s) {
     s->shards = 2;
     s->more = with_weight(0);
@@ -213,6 +217,7 @@ TEST(Restore, AWriteInTheBackupIsNotAppliedAgainEvenAfterAMove) {
   ASSERT_TRUE(target.Await("the new shard has all buckets", [&] {
     return target.Info("t-shard-1-0").value_or(v1::InfoResponse()).buckets().active() == buckets;
   }));
+  target.AwaitWhole();
   expect_rejected();
 }
 

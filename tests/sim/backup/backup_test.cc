@@ -30,7 +30,8 @@ struct BackupWorld {
     EXPECT_TRUE(options.restore || cluster.Complete(seconds(30)));
   }
 
-  void Put(std::uint32_t bucket, const std::string& key, const std::string& value) {
+  void Put(std::uint32_t bucket, const std::string& key, const std::string& value,
+           const v1::RequestId& id = {}) {
     v1::PutArgs put;
     put.set_space("rows");
     put.set_key(key);
@@ -39,6 +40,7 @@ struct BackupWorld {
     request.mutable_call()->mutable_target()->set_bucket(bucket);
     request.mutable_call()->set_function("put");
     request.mutable_call()->set_args(put.SerializeAsString());
+    if (id.client() != 0) *request.mutable_call()->mutable_request() = id;
     const auto response = cluster.AskRouter(cluster.AnyRouter(), request, seconds(5));
     ASSERT_TRUE(response && response->call().status().code() == 0);
   }
@@ -198,6 +200,24 @@ TEST(BucketRead, OpenOnesDateFromAtMostTwoCheckpoints) {
   }
   EXPECT_TRUE(w.ReadPage(1, 1).value().last());
   EXPECT_TRUE(w.ReadPage(3, 0).ok());
+}
+
+TEST(RestoreBackup, WaitsForItsRequestIdsOnlyIfTheShardsKeepNoExpiryFloor) {
+  BackupWorld source;
+  source.world.RunFor(seconds(5));
+  const std::int64_t expiry = source.program.UnixMillis() + 120'000;
+  v1::RequestId id;
+  id.set_client(1);
+  id.set_ttl_millis(120'000);  // The simulated client derives the expiry from this.
+  source.Put(0, "k", "v", id);
+  ASSERT_TRUE(source.Create().ok());
+  for (const std::uint32_t format : {kRestoreFormat, kCollectionTimeFormat}) {
+    ClusterOptions options{.restore = true};
+    options.format = format;
+    BackupWorld target(options);
+    ASSERT_TRUE(backup::RestoreBackup(target.program, source.store, target.program, {}).ok());
+    EXPECT_EQ(target.program.UnixMillis() >= expiry, format == kRestoreFormat);
+  }
 }
 
 TEST(RestoreBackup, ContinuesWithItsBackupAndNeverTouchesAnotherCollection) {

@@ -2,6 +2,7 @@
 // on it: the world goes on whenever that code waits.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <utility>
@@ -25,6 +26,10 @@ class BackupProgram final : public backup::Storages, public backup::FakeRuntime 
 
   // backup::Runtime
   SteadyTime Now() const override { return cluster_.world().now(); }
+  std::int64_t UnixMillis() const override {
+    return (SimClock::kWallStart + Now().time_since_epoch()).time_since_epoch() /
+           std::chrono::milliseconds(1);
+  }
   void Sleep(Duration duration) override { cluster_.world().RunFor(duration); }
   Status Interrupted() const override;
 
