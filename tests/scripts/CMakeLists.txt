@@ -23,6 +23,11 @@ add_test(NAME docs.protos COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DI
 add_test(NAME docs.links COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/links_test.py)
 set_tests_properties(docs.reference docs.protos docs.links PROPERTIES LABELS "docs;quick" ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 
+# The benchmark tables match the committed results.
+add_test(NAME docs.benchmarks COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/bench/manual/render.py --check)
+add_test(NAME docs.benchmark_tools COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/bench/manual/manual_test.py)
+set_tests_properties(docs.benchmarks docs.benchmark_tools PROPERTIES LABELS "docs;quick" ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
+
 # Needs promtool, as the program tests do.
 add_test(NAME programs.monitoring COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/scripts/monitoring_test.py)
 set_tests_properties(programs.monitoring PROPERTIES LABELS program TIMEOUT 300 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)

@@ -1,0 +1,8 @@
+# Backups of two shards, and a restore into three.
+kind: backup
+system: {shards: 2, useClient: true}
+to: 3
+dataBytes: 1G
+recordBytes: 1024
+writers: 16
+seconds: 4

@@ -1,0 +1,9 @@
+# Small records, where the cost per record dominates.
+kind: reshard
+peers: [valkey]
+system: {shards: 2, useClient: true}
+to: 3
+bucketBytes: 100Ki
+recordBytes: 100
+recordsPerKey: 100
+writers: 16

@@ -1,0 +1,9 @@
+# As reshard-3 without replicas, which the peers lack.
+kind: reshard
+peers: [etalon-secure, vshard-15, valkey]
+system: {shards: 2, useClient: true}
+to: 3
+bucketBytes: 200Ki
+recordBytes: 1024
+recordsPerKey: 10
+writers: 16
