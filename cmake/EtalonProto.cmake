@@ -19,6 +19,10 @@ function(etalon_proto)
   if(ETALON_SANITIZE)
     # As the library that it belongs to. With sanitizers it takes three times as long to compile.
     target_compile_options(etalon_${A_NAME} PRIVATE -fno-sanitize=all)
+    if(ETALON_SANITIZE STREQUAL thread)
+      # With this macro, a map field has another layout than in the system's library.
+      target_compile_options(etalon_${A_NAME} INTERFACE -U__SANITIZE_THREAD__)
+    endif()
     if(ETALON_FUZZ)
       target_compile_options(etalon_${A_NAME} PRIVATE -fno-sanitize-coverage=inline-8bit-counters,pc-table)
     endif()

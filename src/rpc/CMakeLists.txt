@@ -36,3 +36,7 @@ etalon_library(
   SOURCES testing/gate.cc testing/process.cc
   HEADERS testing/gate.h testing/pipe_service.h testing/process.h
   DEPS common env_posix services rpc)
+
+if(ETALON_SANITIZE STREQUAL thread)
+  target_sources(rpc_test PRIVATE testing/tsan_annotations.cc)
+endif()

@@ -4,7 +4,7 @@ find_package(absl REQUIRED)
 find_package(OpenSSL REQUIRED)
 
 etalon_library(
-  NAME client THREADS
+  NAME client
   SOURCES ${client_sources}
   DEPS api_messages
   LIBS gRPC::grpc++ absl::base absl::synchronization OpenSSL::SSL

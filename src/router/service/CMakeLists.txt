@@ -7,7 +7,7 @@ etalon_library(
   DEPS common env rpc)
 
 etalon_library(
-  NAME router_service THREADS
+  NAME router_service
   SOURCES client_stream.cc router_service.cc
   HEADERS client_stream.h router_service.h
   DEPS call_stream common env wire services rpc security_access
@@ -23,7 +23,7 @@ etalon_library(
   TESTS batch_get_pager_test.cc map_pager_test.cc pager_testing.h scan_pager_test.cc)
 
 etalon_library(
-  NAME store_service THREADS
+  NAME store_service
   SOURCES api_status.cc batch_stream.cc paged_call.cc store_service.cc
   HEADERS api_status.h batch_stream.h paged_call.h store_service.h
   DEPS api_mapping call_stream common env router_pagers rpc security_access wire

@@ -1,7 +1,7 @@
 find_package(gRPC CONFIG REQUIRED)
 
 etalon_library(
-  NAME storage_service THREADS
+  NAME storage_service
   SOURCES admin_service.cc pipes.cc
   HEADERS admin_service.h pipes.h
   DEPS common env wire services rpc security_access
