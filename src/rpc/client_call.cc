@@ -46,6 +46,8 @@ void ClientCall::WriteDone(bool ok) {
 
 void ClientCall::Release() {
   if (--open_ > 0) return;
+  // It lives in memory that the context frees, and a derived class destroys its context first.
+  call_.reset();
   ServerQueue& queue = *queue_;  // OnDone may be the end of this
   OnDone(status_);
   --queue.users;
