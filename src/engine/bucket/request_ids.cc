@@ -241,8 +241,7 @@ void RequestIds::Forget(const store::KeyRange& range) {
   const Places places = PlacesOf(range);
   Drop(places);
   // It must be there as long as any list that it takes something back from.
-  LogTime end;
-  if (!lists_.empty()) end = lists_.rbegin()->first.first;
+  LogTime end = last_end();
   if (!fresh_.empty()) end = std::max(end, fresh_.rbegin()->first);
   std::string& bytes = fresh_[end].bytes;
   bytes += kForgotten;
