@@ -39,4 +39,5 @@ etalon_library(
 
 if(ETALON_SANITIZE STREQUAL thread)
   target_sources(rpc_test PRIVATE testing/tsan_annotations.cc)
+  set_property(TEST rpc PROPERTY ENVIRONMENT "TSAN_OPTIONS=suppressions=${PROJECT_SOURCE_DIR}/src/rpc/tsan.supp")
 endif()

@@ -38,4 +38,5 @@ if(ETALON_ROCKSDB)
     TEST_DEPS store_rocksdb_testing)
   # Thousands of real syncs: seconds on a machine that is free, minutes on one that is not.
   set_tests_properties(store_rocksdb PROPERTIES TIMEOUT 1200)
+  set_property(TEST store_rocksdb PROPERTY ENVIRONMENT "TSAN_OPTIONS=suppressions=${PROJECT_SOURCE_DIR}/cmake/tsan.supp")
 endif()
