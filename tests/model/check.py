@@ -10,10 +10,12 @@ import sys
 import time
 
 from copying import CopyBounds, Copying, CopyRules
+from ingestion import Ingestion, IngestionBounds, IngestionRules
 from protocol import Protocol
 from rollback import Rollback, RollbackBounds, RollbackRules
 from rules import Rules
 from search import search
+from staging import Staging, StagingBounds, StagingRules
 from world import Bounds, describe
 
 # A set goes to the second shard, which gives its buckets to two others and is removed before the first one hears of it.
@@ -33,6 +35,9 @@ CLEAN = {
     "a copy with a new leader": CopyBounds(),
     "a shard that goes back in time": RollbackBounds(),
     "a copy with lost notes": CopyBounds(changes=0, overflows=1),
+    "a table file on three replicas": StagingBounds(),
+    "a table file on five replicas": StagingBounds(replicas=5),
+    "tables that are ingested in the background": IngestionBounds(),
 }
 
 LARGE = {
@@ -71,9 +76,17 @@ WITHOUT = {
     ("each_bucket",): SCATTERED,
     **{(rule,): CopyBounds(overflows=1) for rule in CopyRules._fields},
     **{(rule,): RollbackBounds() for rule in RollbackRules._fields},
+    **{(rule,): StagingBounds() for rule in StagingRules._fields},
+    **{(rule,): IngestionBounds(aborts=0) for rule in IngestionRules._fields},
 }
-ALL_RULES = Rules._fields + CopyRules._fields + RollbackRules._fields
-MODELS = {Bounds: (Protocol, Rules), CopyBounds: (Copying, CopyRules), RollbackBounds: (Rollback, RollbackRules)}
+MODELS = {
+    Bounds: (Protocol, Rules),
+    CopyBounds: (Copying, CopyRules),
+    RollbackBounds: (Rollback, RollbackRules),
+    StagingBounds: (Staging, StagingRules),
+    IngestionBounds: (Ingestion, IngestionRules),
+}
+ALL_RULES = [name for _, rules in MODELS.values() for name in rules._fields]
 
 
 def model(bounds, disabled=()):
