@@ -9,13 +9,19 @@ endif()
 
 get_property(control_plane GLOBAL PROPERTY ETALON_LIBRARIES)
 list(FILTER control_plane INCLUDE REGEX "^etalon_(operator|kube)_")
-list(APPEND control_plane etalon_ctl_kubernetes etalon_launcher etalon_repair etalon_show etalon_sidecar)
-# Servers dispatch methods by name, so only administrative calls use the generated stubs.
-list(APPEND control_plane etalon_security_messages etalon_security_services etalon_services etalon_standard_messages)
 # The programs' own sources parse the command line and connect the libraries.
-list(APPEND control_plane etalon-operator etalon-router etalon-show etalon-sidecar etalon-storage etalonctl)
-foreach(target ${control_plane})
+foreach(target ${control_plane} etalon_repair etalon_sidecar etalon-operator etalon-router etalon-storage)
   target_compile_options(${target} PRIVATE -O1)
+endforeach()
+# These mostly wait. Servers dispatch methods by name, so only administrative calls use the generated stubs.
+foreach(target etalon_ctl_kubernetes etalon_launcher etalon_operator_local etalon_operator_manifest etalon_operator_security
+        etalon_security_messages etalon_security_services etalon_services etalon_show etalon_standard_messages
+        etalon-show etalon-sidecar etalonctl)
+  target_compile_options(${target} PRIVATE -Og)
+endforeach()
+# These leave their inner loops to other libraries.
+foreach(target etalon_backup etalon_backup_stores etalon_balance etalon_ctl etalon_ctl_backup etalon_metrics etalon_security)
+  target_compile_options(${target} PRIVATE -O2)
 endforeach()
 
 # The linker keeps the first copy of an inline function, which must be a fully optimized one.

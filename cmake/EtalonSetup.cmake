@@ -12,11 +12,19 @@ if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE RelWithDebInfo CACHE STRING "" FORCE)
 endif()
 
+set(launcher ${CMAKE_COMMAND} -E env)
+# GCC itself is about 4 % faster with tcmalloc.
+find_library(ETALON_COMPILER_MALLOC libtcmalloc_minimal.so)
+if(ETALON_COMPILER_MALLOC AND CMAKE_CXX_COMPILER_ID STREQUAL GNU AND NOT CMAKE_CROSSCOMPILING)
+  list(APPEND launcher LD_PRELOAD=${ETALON_COMPILER_MALLOC})
+endif()
+# A release is usually built once, and filling the cache adds 5 %.
+string(COMPARE NOTEQUAL ${CMAKE_BUILD_TYPE} Release not_release)
+option(ETALON_USE_CCACHE "Compile through ccache if it is installed" ${not_release})
 find_program(ETALON_CCACHE ccache)
-if(ETALON_CCACHE)
+if(ETALON_CCACHE AND ETALON_USE_CCACHE)
   # Paths below the source tree are hashed relative to it, so that clones share their objects.
-  set(launcher ${CMAKE_COMMAND} -E env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1
-      CCACHE_SLOPPINESS=pch_defines,time_macros)
+  list(APPEND launcher CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_SLOPPINESS=pch_defines,time_macros)
   if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
     # A source is read once, not twice, when it is new. gcc's precompiled headers do not go with it.
     list(APPEND launcher CCACHE_DEPEND=1)
@@ -24,9 +32,9 @@ if(ETALON_CCACHE)
     list(APPEND launcher CCACHE_PCH_EXTSUM=1)  # see precompile.py
   endif()
   list(APPEND launcher ${ETALON_CCACHE})
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${launcher})
-  set(CMAKE_C_COMPILER_LAUNCHER ${launcher})
 endif()
+set(CMAKE_CXX_COMPILER_LAUNCHER ${launcher})
+set(CMAKE_C_COMPILER_LAUNCHER ${launcher})
 
 find_program(ETALON_LLD NAMES ld.lld ld.lld-14)
 if(ETALON_LLD)
@@ -36,8 +44,8 @@ endif()
 # Debug information costs most of the build's time and space; line tables are enough for a stack.
 set(level 1)
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND NOT ETALON_SANITIZE)
-  if(CMAKE_BUILD_TYPE STREQUAL RelWithDebInfo)
-    set(level 0)  # Nothing in the dev build prints line numbers, and a debugger still shows function names.
+  if(NOT CMAKE_BUILD_TYPE STREQUAL Debug)
+    set(level 0)  # Nothing in these builds prints line numbers, and debuggers and profilers still show function names.
   endif()
   # GCC first collects garbage at 1 GiB instead of 256 MiB, which fits the 2 GiB per job of scripts/jobs.sh.
   add_compile_options(--param=ggc-min-heapsize=524288)
