@@ -9,6 +9,9 @@
 namespace etalon::rpc {
 namespace {
 
+// Adding to a frame of this size copies it, which costs more than another frame does.
+constexpr std::size_t kLargeFrameBytes = 256U << 10U;
+
 // The bytes stay where they are; gRPC frees them.
 grpc::ByteBuffer Give(std::string bytes) {
   auto* owned = new std::string(std::move(bytes));
@@ -90,6 +93,7 @@ bool Outbox::Push(std::string_view message) {
   const std::size_t size = message.size() + kFrameOverhead;
   if (!frames_.empty() && bytes_ + size > bound_) return false;
   if (frames_.empty() || frames_.back().messages() >= frame_messages_ ||
+      frames_.back().bytes().size() >= kLargeFrameBytes ||
       frames_.back().bytes().size() + size > frame_bytes_) {
     frames_.emplace_back();
   }
@@ -106,6 +110,7 @@ Frame Outbox::Take(std::size_t messages) {
   Frame frame = std::move(frames_.front());
   frames_.pop_front();
   while (!frames_.empty() && frame.messages() + frames_.front().messages() <= messages &&
+         frame.bytes().size() < kLargeFrameBytes &&
          frame.bytes().size() + frames_.front().bytes().size() <= frame_bytes_) {
     frame.Append(frames_.front());
     frames_.pop_front();
