@@ -219,6 +219,18 @@ spec:
                     x-kubernetes-validations:
                     - rule: "type(self) == int ? self >= 0 : self.matches('^([0-9]+|[0-9]+([.][0-9]+)?([kMGTPE]|[KMGTPE]i|[eE][0-9]{1,2}))$')"
                       message: must be a number of bytes such as 200Mi; 0 is no limit
+                  pace:
+                    type: string
+                    enum: [Adaptive, Full]
+                    default: Adaptive
+                    description: 'Adaptive: moves yield to calls. Full: moves run at full speed. maxTransferBytesPerSecond limits both.'
+                  balanceBy:
+                    type: string
+                    enum: [Buckets, Bytes]
+                    default: Buckets
+                    description: >-
+                      What the rebalancer evens out: bucket counts or stored bytes. With Bytes, the disbalance threshold
+                      is at least 10 percent.
               resharding:
                 type: object
                 default: {}

@@ -22,6 +22,8 @@ inline constexpr std::uint32_t kRestoreFormat = 5;
 inline constexpr std::uint32_t kCollectionTimeFormat = 6;
 // A shard records what it takes to notice that its disks have gone back in time.
 inline constexpr std::uint32_t kRollbackFormat = 6;
+// The chunks of a transfer can name table files.
+inline constexpr std::uint32_t kTableChunkFormat = 6;
 
 // The highest format that this program supports.
 inline constexpr std::uint32_t kMaxFormat = kCollectionTimeFormat;

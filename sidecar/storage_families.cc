@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <limits>
 #include <set>
+#include <string>
 #include <string_view>
 
 namespace etalon::sidecar {
@@ -29,6 +31,19 @@ void AddReplication(const v1::InfoResponse& info, metrics::Samples* out) {
   out->Add("etalon_replication_lag_entries", info.lag_entries());
 }
 
+// The bucket is a value and not a label, so that the set of series never changes.
+void AddTopBuckets(const v1::TopBuckets& top, metrics::FamilyName amount,
+                   metrics::FamilyName number, metrics::Samples* out) {
+  constexpr int kRanks = 3;
+  constexpr double kNone = std::numeric_limits<double>::quiet_NaN();
+  for (int i = 0; i < kRanks; ++i) {
+    const std::string rank = std::to_string(i + 1);
+    const bool listed = i < top.buckets_size();
+    out->Add(amount, {rank}, listed ? top.buckets(i).amount() : 0);
+    out->Add(number, {rank}, listed ? top.buckets(i).bucket() : kNone);
+  }
+}
+
 void AddBuckets(const v1::InfoResponse& info, metrics::Samples* out) {
   const v1::BucketCounts& n = info.buckets();
   out->Add("etalon_buckets", {"active"}, n.active());
@@ -43,6 +58,14 @@ void AddBuckets(const v1::InfoResponse& info, metrics::Samples* out) {
   out->Add("etalon_modulus", info.modulus());
   out->Add("etalon_topology_version", info.topology_version());
   out->Add("etalon_data_format", info.state_version());
+  if (info.has_largest_buckets()) {
+    AddTopBuckets(info.largest_buckets(), "etalon_largest_bucket_bytes",
+                  "etalon_largest_bucket_number", out);
+  }
+  if (info.has_busiest_buckets()) {
+    AddTopBuckets(info.busiest_buckets(), "etalon_busiest_bucket_calls_per_second",
+                  "etalon_busiest_bucket_number", out);
+  }
 }
 
 std::uint64_t CounterOf(const v1::InfoResponse& info, const char* name) {
@@ -58,6 +81,8 @@ void AddTransfers(const v1::InfoResponse& info, metrics::Samples* out) {
   out->Add("etalon_transfers_total", {"in", "aborted"}, count("transfers_in_aborted"));
   out->Add("etalon_transfer_bytes_total", {"out"}, count("transfers_out_bytes"));
   out->Add("etalon_transfer_bytes_total", {"in"}, count("transfers_in_bytes"));
+  out->Add("etalon_transfer_tables_total", {"out"}, count("transfers_out_tables"));
+  out->Add("etalon_transfer_tables_total", {"in"}, count("transfers_in_tables"));
   out->Add("etalon_gc_bytes_total", count("gc_bytes"));
   out->AddHistogram("etalon_transfer_freeze_seconds", info.freeze_seconds());
 }
@@ -100,6 +125,7 @@ void AddGauges(const v1::InfoResponse& info, metrics::Samples* out) {
   add("etalon_request_result_bytes", {}, "request_result_bytes");
   add("etalon_request_result_limit_bytes", {}, "request_result_limit_bytes");
   add("etalon_clock_offset_seconds", {}, "clock_offset_seconds");
+  add("etalon_byte_disbalance_threshold_ratio", {}, "byte_threshold");
 }
 
 void AddCalls(const v1::InfoResponse& info, metrics::Samples* out) {

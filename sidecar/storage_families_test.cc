@@ -94,6 +94,13 @@ TEST(StorageFamilies, EverythingThatALeaderTells) {
   counters["transfers_in_aborted"] = 25;
   counters["transfers_in_bytes"] = 26;
   counters["gc_bytes"] = 27;
+  counters["transfers_out_tables"] = 31;
+  counters["transfers_in_tables"] = 32;
+  for (const int n : {4, 3, 2, 1}) {
+    v1::TopBucket& bucket = *info.mutable_largest_buckets()->add_buckets();
+    bucket.set_bucket(n);
+    bucket.set_amount(100 + n);
+  }
   counters["cold_reads"] = 51;
   counters["apply_prefetches"] = 52;
   counters["write_pauses"] = 53;
@@ -112,7 +119,7 @@ TEST(StorageFamilies, EverythingThatALeaderTells) {
        {"tables", "table_bytes", "level0_files", "compaction_debt_bytes", "garbage_bytes",
         "pressure", "cache_hits", "cache_misses", "cache_bytes", "change_bytes",
         "pinned_change_bytes", "cache_limit_bytes", "change_limit_bytes", "request_result_bytes",
-        "request_result_limit_bytes", "clock_offset_seconds", "unknown"}) {
+        "request_result_limit_bytes", "clock_offset_seconds", "byte_threshold", "unknown"}) {
     (*info.mutable_gauges())[gauge] = ++next;
   }
   counters["stranger_messages"] = 28;
@@ -133,6 +140,13 @@ etalon_buckets{status="garbage"} 6
 etalon_buckets{status="quarantined"} 7
 etalon_buckets_etalon{} 0
 etalon_disbalance_ratio{} +Inf
+etalon_byte_disbalance_threshold_ratio{} 77
+etalon_largest_bucket_bytes{rank="1"} 104
+etalon_largest_bucket_bytes{rank="2"} 103
+etalon_largest_bucket_bytes{rank="3"} 102
+etalon_largest_bucket_number{rank="1"} 4
+etalon_largest_bucket_number{rank="2"} 3
+etalon_largest_bucket_number{rank="3"} 2
 etalon_modulus{} 6000
 etalon_topology_version{} 4
 etalon_data_format{} 2
@@ -155,6 +169,8 @@ etalon_transfers_total{direction="in",result="done"} 24
 etalon_transfers_total{direction="in",result="aborted"} 25
 etalon_transfer_bytes_total{direction="out"} 23
 etalon_transfer_bytes_total{direction="in"} 26
+etalon_transfer_tables_total{direction="out"} 31
+etalon_transfer_tables_total{direction="in"} 32
 etalon_transfer_copied_bytes{} 30
 etalon_transfer_remaining_bytes{} 300
 etalon_transfer_remaining_seconds{} 1.5

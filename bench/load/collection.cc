@@ -248,9 +248,10 @@ Status Collection::WriteManifest() const {
   if (spec_.secure) text += kSecuritySpec;
   if (spec_.awaits_restore) text += "  restoreFrom: {}\n";
   if (spec_.counters) text += "  functionsConfigMapRef: {name: modules}\n";
+  if (spec_.transfer_bytes_per_second != 0 || !spec_.pace.empty()) text += "  rebalancing:\n";
+  if (!spec_.pace.empty()) text += fmt::format("    pace: {}\n", spec_.pace);
   if (spec_.transfer_bytes_per_second != 0) {
-    text += fmt::format("  rebalancing: {{maxTransferBytesPerSecond: {}}}\n",
-                        spec_.transfer_bytes_per_second);
+    text += fmt::format("    maxTransferBytesPerSecond: {}\n", spec_.transfer_bytes_per_second);
   }
   return controller::ReplaceFile(dir_ + "/collection.yaml", text);
 }

@@ -17,6 +17,7 @@ struct SystemSpec {
   int routers = 1;   // where there are any
   std::uint32_t buckets = 3000;
   std::uint64_t transfer_bytes_per_second = 0;  // of each shard of ours; 0: the default
+  std::string pace = {};                        // spec.rebalancing.pace. Empty omits the field.
   std::uint64_t memory_bytes = 0;               // The limit of each storage. 0 means none.
   Duration disk_delay{};                        // Of each read and sync of a storage.
   // Confinement::launcher(), through which storages are started to apply the two limits above.

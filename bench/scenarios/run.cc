@@ -94,6 +94,8 @@ Result<Json> RunScenario(const Scenario& scenario, const std::string& system,
                           Confinement::Create({memory, slow ? programs.slow_disk_library : ""}));
   Scenario confined = scenario;
   confined.system.secure = system == kSecureSystem;
+  // Version 0.2.0 has no such field, and moves at full speed.
+  if (system == kBaselineSystem) confined.system.pace.clear();
   if (memory != 0 || slow) confined.system.launcher = confinement->launcher();
   Json machine = DescribeMachine();
   ETALON_ASSIGN_OR_RETURN(Json result, Measure(confined, system, bin_dir, *confinement));

@@ -27,6 +27,7 @@ SystemSpec ReadSystem(YamlReader reader) {
   out.routers = static_cast<int>(reader.Number("routers", 1, 1, 64));
   out.buckets = static_cast<std::uint32_t>(reader.Number("buckets", 3000, 1, 1 << 20));
   out.transfer_bytes_per_second = reader.Quantity("maxTransferBytesPerSecond", 0);
+  out.pace = reader.Enum<std::string>("pace", "", {{"Adaptive", "Adaptive"}, {"Full", "Full"}});
   out.memory_bytes = reader.Quantity("memoryBytes", 0);
   out.disk_delay = Seconds(reader.Real("diskMillis", 0, 0, 1000) / 1000);
   out.use_client = reader.Bool("useClient", false);

@@ -133,12 +133,22 @@ groups:
       max by (namespace, collection) (etalon_disbalance_ratio < Inf) > 0.05
       and max by (namespace, collection) (etalon_disbalance_ratio < Inf)
         >= max by (namespace, collection) (etalon_disbalance_ratio offset 30m < Inf)
+      unless max by (namespace, collection) (etalon_disbalance_ratio < Inf)
+        <= max by (namespace, collection) (etalon_byte_disbalance_threshold_ratio)
     for: 15m
     labels: {severity: warning}
     annotations:
-      summary: 'A shard of {{ $labels.collection }} is still {{ $value | humanizePercentage }} off its target bucket count'
+      summary: 'A shard of {{ $labels.collection }} is still {{ $value | humanizePercentage }} off its share'
       description: The disbalance has not decreased in 30 minutes. Check the rebalancing settings, pinned buckets and locked shards.
       runbook_url: docs/runbooks/EtalonDisbalanceNotFalling.md
+  - alert: EtalonBucketTooLargeOrHot
+    expr: max by (namespace, collection, code) (etalon_alert{code=~"BUCKET_TOO_LARGE|BUCKET_TOO_HOT"}) == 1
+    for: 30m
+    labels: {severity: warning}
+    annotations:
+      summary: 'One bucket of {{ $labels.collection }} exceeds the share of a whole shard: {{ $labels.code }}'
+      description: A sharding key cannot be divided, so more shards will not help. Find the bucket with etalonctl top.
+      runbook_url: docs/runbooks/EtalonBucketTooLargeOrHot.md
   - alert: EtalonRebalancingImpossible
     expr: |
       max by (namespace, collection, code)

@@ -226,7 +226,8 @@ func TestDefaults(t *testing.T) {
 		"shardBy": {"field": "customer_id", "type": "Int64", "hash": "Murmur3"},
 		"shards": [{"name": "shard-0", "weight": 100, "policy": "Balanced"}],
 		"rebalancing": {"mode": "Automatic", "maxFreezeMilliseconds": 5, "disbalanceThresholdPercent": 1,
-			"maxSendingPerShard": 4, "maxReceivingPerShard": 16, "maxTransferBytesPerSecond": "200Mi"},
+			"maxSendingPerShard": 4, "maxReceivingPerShard": 16, "maxTransferBytesPerSecond": "200Mi",
+			"pace": "Adaptive", "balanceBy": "Buckets"},
 		"resharding": {"strategy": "Automatic"},
 		"scaleDown": {"policy": "Drain"},
 		"storage": {

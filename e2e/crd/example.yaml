@@ -22,6 +22,8 @@ spec:
     maxSendingPerShard: 4
     maxReceivingPerShard: 16
     maxTransferBytesPerSecond: 1.5Gi
+    pace: Full
+    balanceBy: Bytes
   resharding: {strategy: Weights}
   scaleDown: {policy: Forbid}
   paused: true

@@ -16,6 +16,8 @@ namespace etalon::controller {
 
 enum class ShardPolicy : std::uint8_t { kBalanced, kLocked, kDraining };
 enum class RebalancingMode : std::uint8_t { kAutomatic, kManual, kDisabled };
+enum class RebalancingPace : std::uint8_t { kAdaptive, kFull };
+enum class BalanceBy : std::uint8_t { kBuckets, kBytes };
 enum class ReshardingStrategy : std::uint8_t { kAutomatic, kSplit, kWeights };
 enum class ScaleDownPolicy : std::uint8_t { kDrain, kForbid };
 enum class ConfigUpdate : std::uint8_t { kRolling, kLive };
@@ -36,6 +38,8 @@ struct RebalancingSpec {
   std::uint32_t max_sending = 4;
   std::uint32_t max_receiving = 16;
   std::uint64_t max_transfer_bytes_per_second = 200u << 20;  // 0 = no limit
+  RebalancingPace pace = RebalancingPace::kAdaptive;
+  BalanceBy balance_by = BalanceBy::kBuckets;
 
   bool operator==(const RebalancingSpec&) const = default;
 };

@@ -159,6 +159,12 @@ void ReadRebalancing(YamlReader reader, CollectionSpec* spec) {
       static_cast<std::uint32_t>(reader.Number("maxReceivingPerShard", 16, 1, kMaxCount));
   out.max_transfer_bytes_per_second =
       reader.Quantity("maxTransferBytesPerSecond", out.max_transfer_bytes_per_second);
+  out.pace = reader.Enum<RebalancingPace>(
+      "pace", out.pace,
+      {{"Adaptive", RebalancingPace::kAdaptive}, {"Full", RebalancingPace::kFull}});
+  out.balance_by =
+      reader.Enum<BalanceBy>("balanceBy", out.balance_by,
+                             {{"Buckets", BalanceBy::kBuckets}, {"Bytes", BalanceBy::kBytes}});
   reader.Finish();
 }
 

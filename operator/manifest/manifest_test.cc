@@ -67,6 +67,8 @@ spec:
     maxSendingPerShard: 3
     maxReceivingPerShard: 9
     maxTransferBytesPerSecond: 1Gi
+    pace: Full
+    balanceBy: Bytes
   resharding: {strategy: Split}
   scaleDown: {policy: Forbid}
   paused: true
@@ -110,6 +112,8 @@ TEST(Manifest, EveryField) {
   EXPECT_EQ(spec.rebalancing.max_sending, 3u);
   EXPECT_EQ(spec.rebalancing.max_receiving, 9u);
   EXPECT_EQ(spec.rebalancing.max_transfer_bytes_per_second, 1u << 30);
+  EXPECT_EQ(spec.rebalancing.pace, RebalancingPace::kFull);
+  EXPECT_EQ(spec.rebalancing.balance_by, BalanceBy::kBytes);
   EXPECT_EQ(spec.strategy, ReshardingStrategy::kSplit);
   EXPECT_EQ(spec.scale_down, ScaleDownPolicy::kForbid);
   EXPECT_TRUE(spec.paused);

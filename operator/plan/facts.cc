@@ -15,9 +15,16 @@ bool MayTakeBuckets(const CollectionSpec& spec, const ShardView& shard) {
   return spec.Override(shard.name).TakesBuckets();
 }
 
+bool IsDiverged(const ShardView& shard, const ReplicaView& replica) {
+  if (replica.info != nullptr) return HasDiverged(replica.info);
+  if (shard.settings == nullptr || replica.corrupt()) return false;
+  const auto& names = shard.settings->diverged_replicas();
+  return std::find(names.begin(), names.end(), replica.name) != names.end();
+}
+
 bool HasDivergedReplica(const ShardView& shard) {
   return std::ranges::any_of(shard.replicas,
-                             [](const ReplicaView& r) { return HasDiverged(r.info); });
+                             [&](const ReplicaView& r) { return IsDiverged(shard, r); });
 }
 
 std::uint32_t WantedRouters(const CollectionSpec& spec, const Observed& seen) {

@@ -16,6 +16,8 @@ bool complete(const View& view);
 bool MayTakeBuckets(const CollectionSpec& spec, const ShardView& shard);
 
 // Whether a replica of the shard has writes that a move of its buckets would leave behind.
+// A replica that does not respond is judged by what the settings remember of it.
+bool IsDiverged(const ShardView& shard, const ReplicaView& replica);
 bool HasDivergedReplica(const ShardView& shard);
 
 // The count in the spec, or the autoscaler's once the routers exist.

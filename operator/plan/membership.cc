@@ -9,6 +9,7 @@
 
 #include "operator/plan/leaders.h"
 #include "operator/plan/lost_shards.h"
+#include "operator/plan/facts.h"
 #include "operator/plan/members.h"
 #include "operator/plan/names.h"
 
@@ -30,7 +31,7 @@ bool PlanMember(const CollectionSpec& spec, const View& view, const ShardView& s
   // It never catches up, and stays until an administrator has chosen a history. Ready says so.
   const auto diverged = [&](const v1::MemberInfo& member) {
     const ReplicaView* replica = shard.Find(member.name());
-    return replica != nullptr && HasDiverged(replica->info);
+    return replica != nullptr && IsDiverged(shard, *replica);
   };
   // A disk that is gone: its replica answers with another one, or says that it is lost.
   for (const v1::MemberInfo& member : leader.members()) {
@@ -166,7 +167,7 @@ void StopRemovedReplicas(const CollectionSpec& spec, const View& view, const Sha
                          [&](const auto& r) { return r.name() == replica.name; });
     };
     if (names(shard.leader->members()) || names(shard.declared->replicas())) continue;
-    if (HasDiverged(replica.info)) continue;
+    if (IsDiverged(shard, replica)) continue;
     std::string who;
     if (view.RoutersKnow(view.topology_version(), &who)) steps->Do(StopStorage{replica.name, true});
   }

@@ -48,7 +48,7 @@ void AddLeaderProblems(const ShardView& shard, std::vector<Problem>* problems) {
 
 void AddDivergedReplicas(const ShardView& shard, std::vector<Problem>* problems) {
   for (const ReplicaView& replica : shard.replicas) {
-    if (HasDiverged(replica.info)) {
+    if (IsDiverged(shard, replica)) {
       problems->push_back(
           {Problem::kStalled, "Diverged",
            fmt::format(

@@ -51,6 +51,17 @@ TEST(Readiness, AShardWithADivergedReplicaIsLocked) {
   EXPECT_TRUE(settings.shards(1).locked());
 }
 
+TEST(Readiness, ADivergedReplicaCountsUntilItRespondsWithoutTheAlert) {
+  const auto diverge = [](Fixture& f) { f.Info(1, 2).add_alerts()->set_code("DIVERGED"); };
+  const v1::Settings locked =
+      std::get<CreateSettings>(AtRest3(2, diverge).Plan().actions.at(0)).settings;
+  const auto lock = [&](Fixture& f) { *f.Settings().mutable_shards() = locked.shards(); };
+  Fixture f = AtRest3(2, lock);
+  EXPECT_FALSE(std::get<CreateSettings>(f.Plan().actions.at(0)).settings.shards(1).locked());
+  f.Silence(1, 2);
+  EXPECT_THAT(f.Keys(), ::testing::Not(::testing::Contains(::testing::HasSubstr("settings"))));
+}
+
 TEST(Readiness, ADivergedReplicaOutlastsAReductionOfTheReplicas) {
   Fixture f = AtRest3(1, [](Fixture& fixture) { fixture.spec.replicas_per_shard = 1; });
   const auto removes = ::testing::Contains(::testing::HasSubstr("remove member"));

@@ -101,6 +101,9 @@ v1::Settings DesiredSettings(const CollectionSpec& spec, const Observed& seen, c
     v1::ShardSettings* out = settings.add_shards();
     out->set_uid(shard.uid.value());
     out->set_weight(DesiredWeight(spec, view, splits, shard, applied));
+    for (const ReplicaView& replica : shard.replicas) {
+      if (IsDiverged(shard, replica)) out->add_diverged_replicas(replica.name);
+    }
     out->set_locked(
         HasDivergedReplica(shard) ||
         (shard.role == Role::kKeep && spec.Override(shard.name).policy == ShardPolicy::kLocked));
@@ -123,6 +126,8 @@ v1::Settings DesiredSettings(const CollectionSpec& spec, const Observed& seen, c
   settings.set_disbalance_threshold_percent(r.disbalance_threshold_percent);
   settings.set_max_freeze_millis(r.max_freeze_millis);
   settings.set_max_transfer_bytes_per_second(r.max_transfer_bytes_per_second);
+  settings.set_full_speed(r.pace == RebalancingPace::kFull);
+  settings.set_balance_by_bytes(r.balance_by == BalanceBy::kBytes);
   settings.set_leader_zone(spec.leader_zone);
   std::set<std::string> closed = splits.to_close;
   if (view.settings() != nullptr) {

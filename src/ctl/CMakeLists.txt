@@ -3,7 +3,7 @@ etalon_library(
   SOURCES bucket.cc change.cc connections.cc data.cc functions.cc import.cc store_client.cc
           kubernetes_platform.cc live_output.cc local_platform.cc manifest_edit.cc observe.cc ordered_writer.cc
           output.cc plan.cc progress_bar.cc release.cc report.cc resharding.cc schema.cc target.cc verify.cc watch.cc
-          login.cc open_target.cc secret_files.cc untyped_write.cc
+          login.cc open_target.cc secret_files.cc top.cc untyped_write.cc
           recovery/abandon.cc recovery/recover.cc recovery/repair_buckets.cc recovery/repair_output.cc
           recovery/target_cluster.cc
   HEADERS bucket.h change.h commands.h connections.h live_output.h manifest_edit.h ordered_writer.h output.h platform.h

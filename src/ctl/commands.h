@@ -23,6 +23,10 @@ Status ShowBucket(Target& target, Format format, const std::string& bucket);
 Status ShowRebalancer(Target& target, Format format);
 Status ShowRoute(Target& target, Format format, const v1::Target& key);
 
+// ---- top.cc ----
+// Lists the `limit` largest and the `limit` busiest buckets of the collection.
+Status ShowTop(Target& target, Format format, std::uint32_t limit);
+
 // ---- watch.cc ----
 // Shows the progress of resharding after each `interval`. Returns only on a permanent failure; an
 // interrupt ends the process.

@@ -30,7 +30,7 @@ struct Flags {
   double timeout_seconds = 5, interval_seconds = 2;
   std::string shard, to, status, bucket, space, key, record, value, file, function, args, task,
       replica, release, mode = "rw";
-  std::uint32_t limit = 100, shard_num = 0;
+  std::uint32_t limit = 100, top = 10, shard_num = 0;
   bool verify = false, watch = false, yes = false, raw = false, dry_run = false;
   bool allow_behind = false, create_empty = false;
   double wait_seconds = repair::kDefaultTimeout.count();
@@ -278,6 +278,9 @@ int main(int argc, char** argv) {
                   [&](Target& t, Format o) { return ShowBucket(t, o, f.bucket); }));
   add("rebalancer", "Show the state and progress of the rebalancer",
       [](Target& t, Format o) { return ShowRebalancer(t, o); });
+  add("top", "Show the largest and the busiest buckets", [&](Target& t, Format o) {
+    return ShowTop(t, o, f.top);
+  })->add_option("--limit", f.top, "Maximum number of buckets in each list (default: 10)");
   add("report", "Print a diagnostic report as JSON; it contains no records",
       [](Target& t, Format) { return MakeReport(t); });
   add("route", "Show the bucket and shard of a sharding key",

@@ -36,6 +36,18 @@ std::string Bar(double share) {
          fmt::format("] {:3.0f} %", share * 100);
 }
 
+// A lower bound, because the counts of former leaders are missing.
+std::uint64_t TablesReceived(const bench::Shards& shards) {
+  std::uint64_t tables = 0;
+  for (const auto& [name, shard] : shards) {
+    if (!shard.leader) continue;
+    const auto& counters = shard.leader->counters();
+    if (const auto it = counters.find("transfers_in_tables"); it != counters.end())
+      tables += it->second;
+  }
+  return tables;
+}
+
 }  // namespace
 
 Status WriteManifest(const std::string& path, int shards, std::uint64_t bucket_count) {
@@ -225,6 +237,8 @@ bool Story::Run() {
   load_ = std::make_unique<Load>(*client_, index_, load, OsSeed());
   load_->Start();
   if (!Scale(4, seconds(120), true) || !Scale(3, seconds(120), false)) return Verdict();
+  Figure(
+      fmt::format("at least {} table files moved between shards", TablesReceived(view_.shards())));
   load_->Stop();
   figures_.push_back(
       fmt::format("{} load calls, {} acknowledged writes, {} errors, {} retried by the client",

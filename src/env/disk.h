@@ -76,6 +76,9 @@ class Disk {
 
   // For every read of this disk that may wait, including those of a store on it.
   virtual ReadPool& readers() = 0;
+  // The same files, for large writes that the log must not wait behind. Its jobs have no order
+  // relative to this disk's, so the two must not write the same file.
+  virtual Disk& bulk() { return *this; }
 };
 
 // Whether a Disk takes `path`: relative, '/' between names, no empty name, no ".", no "..". "" is

@@ -11,6 +11,7 @@ namespace etalon {
 enum class ReadPriority : std::uint8_t {
   kForeground,  // A call waits for it.
   kBackground,  // A bulk read. Only a few run at a time, so they never occupy the whole pool.
+  kLow,         // A bulk read that also runs at a low CPU priority.
 };
 
 // Jobs run concurrently and complete in any order. The pool does not limit the number of queued

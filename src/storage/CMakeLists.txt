@@ -18,6 +18,8 @@ etalon_library(
           node/calls/calls.cc node/calls/map_runs.cc node/calls/replies.cc
           node/snapshots/file_download.cc node/snapshots/saved_export.cc node/snapshots/shard_snapshots.cc
           node/snapshots/snapshot_exporter.cc node/snapshots/snapshot_importer.cc node/snapshots/snapshot_io.cc
+          node/tables/ingest_order.cc node/tables/shard_tables.cc node/tables/table_download.cc
+          node/tables/table_fetcher.cc node/tables/table_files.cc node/tables/table_intake.cc
   HEADERS node/admin.h node/alerts.h node/backup_requests.h node/bucket_requests.h
           node/checkpointer.h node/disk_policy.h node/feed_driver.h node/feed_publisher.h
           node/node.h node/resharding.h node/shard.h node/shard_clock.h
@@ -34,6 +36,9 @@ etalon_library(
           node/snapshots/file_download.h node/snapshots/saved_export.h node/snapshots/shard_snapshots.h
           node/snapshots/snapshot_exporter.h node/snapshots/snapshot_host.h node/snapshots/snapshot_importer.h
           node/snapshots/snapshot_io.h
+          node/tables/ingest_order.h node/tables/shard_tables.h node/tables/table_download.h
+          node/tables/table_fetcher.h node/tables/table_files.h node/tables/table_intake.h
+          node/tables/table_context.h node/config_conflicts.h
   DEPS common env wire placement log consensus replica store bucket transfer balance function text
   TESTS node/alerts_test.cc node/checkpointer_test.cc node/disk_policy_test.cc node/feed_publisher_test.cc
         node/resharding_test.cc node/shard_clock_test.cc
@@ -44,7 +49,7 @@ etalon_library(
         node/functions/function_txn_test.cc node/functions/functions_test.cc node/functions/overlay_test.cc
         node/calls/calls_test.cc node/calls/map_runs_test.cc node/calls/replies_test.cc node/calls/request_bound_test.cc
         node/calls/write_pacer_test.cc
-        node/snapshots/snapshot_io_test.cc
+        node/snapshots/snapshot_io_test.cc node/tables/ingest_order_test.cc
         ${rocksdb_tests}
   TEST_DEPS sim_world ${rocksdb_test_deps})
 target_compile_definitions(etalon_storage_node PRIVATE ETALON_VERSION="${PROJECT_VERSION}")

@@ -10,7 +10,8 @@ constexpr std::uint64_t kMiB = 1U << 20;
 // Threads, connections, the log's cache and the buffers of compactions.
 constexpr std::uint64_t kFixedBytes = 32 * kMiB;
 // The store rejects writes at three buffers and takes at most four. The rest is for changes that
-// open scans hold, or for those of the old store while a snapshot arrives.
+// open scans hold and the tables that a leader sends, or for the old store while a snapshot
+// arrives.
 constexpr std::uint64_t kChangeBuffers = 6;
 // Waiting calls, log entries that are not yet durable, and entries that are not yet committed.
 constexpr std::uint64_t kQueues = 3;

@@ -7,7 +7,9 @@
 
 #include "common/termination.h"
 #include "engine/store/memory_store.h"
+#include "engine/store/memory_table_format.h"
 #include "engine/store/rocksdb_store.h"
+#include "engine/store/rocksdb_table_format.h"
 #include "env/posix/clock.h"
 #include "env/posix/deployment.h"
 #include "env/posix/disk.h"
@@ -77,6 +79,14 @@ Status ApplyBudget(Flags* flags) {
   node.checkpoint_bytes = budget.checkpoint_bytes;
   node.max_queued_bytes = budget.queue_bytes;
   node.transfers.stream.dirty_bytes = budget.note_bytes;
+  if (flags->store == "memory") {
+    // This store inserts the records of a table on the event loop.
+    node.transfers.tables = {.format = store::NewMemoryTableFormat(),
+                             .max_bytes = transfer::kChunkBytes};
+  } else {
+    node.transfers.tables = {.format = store::NewRocksDbTableFormat(flags->data),
+                             .max_bytes = budget.write_buffer_bytes / 4};
+  }
   node.raft.pending_bytes = budget.queue_bytes;
   node.raft.uncommitted_bytes = budget.queue_bytes;
   flags->rocksdb = {.root = flags->data,

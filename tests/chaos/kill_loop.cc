@@ -6,10 +6,12 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <filesystem>
+#include <set>
 
 #include "tests/chaos/faults.h"
 #include "tests/chaos/history.h"
 #include "tests/chaos/resharding.h"
+#include "tests/collection/bulk_records.h"
 #include "tests/collection/load.h"
 #include "tests/collection/machines.h"
 
@@ -18,6 +20,8 @@ namespace {
 
 constexpr int kBuckets = 48;
 constexpr int kKillsOfARound = 25;
+// On average a bucket gets 256 KiB, which is twice what a table file needs.
+constexpr int kBulkRecords = 8 * kBuckets;
 
 struct Flags {
   int kills = 20;
@@ -67,6 +71,15 @@ void ExpectRest(Collection& collection) {
   collection.ExpectReplicasEqual();
 }
 
+// Kills reset the counters of the storages, but a table file stays for at least 10 s.
+void NoteTableFiles(const Collection& collection, std::set<std::string>* names) {
+  for (const Process& storage : collection.storages()) {
+    std::error_code gone;
+    std::filesystem::directory_iterator file(collection.DiskOf(storage.name) + "/tables", gone);
+    for (; file != end(file); file.increment(gone)) names->insert(file->path().stem());
+  }
+}
+
 void KeepLogs(const Collection& collection, const std::string& to) {
   constexpr auto kAll = std::filesystem::copy_options::recursive;
   std::filesystem::create_directories(to);
@@ -86,6 +99,10 @@ void Run(const Flags& flags) {
   collection.SetBinDir(machines.bin_dir());
   ASSERT_NO_FATAL_FAILURE(collection.Start());
   if (!Machines::CanCut()) Say("no network is cut: that takes root, unshare(1) and iptables(8)");
+  BulkRecords bulk(collection);
+  for (int i = 0; i < kBulkRecords; ++i)
+    ASSERT_NO_FATAL_FAILURE(bulk.Put(fmt::format("bulk-{}", i)));
+  std::set<std::string> tables;
   std::unique_ptr<History> history;
   if (!flags.history.empty()) {
     history =
@@ -111,6 +128,7 @@ void Run(const Flags& flags) {
         resharding.Look();
         return load.acknowledged() >= goal && faults.Strike();
       });
+      NoteTableFiles(collection, &tables);
     }
     faults.HealAll();
     collection.AwaitWhole();
@@ -119,6 +137,8 @@ void Run(const Flags& flags) {
     ExpectRest(collection);
     load.ExpectNoFailure();
     load.ExpectAllStored();
+    bulk.ExpectAllStored();
+    NoteTableFiles(collection, &tables);
     Say(fmt::format("at rest after {} kills", faults.kills()));
     for (const auto& disk : std::filesystem::directory_iterator(collection.dir() + "/retired"))
       std::filesystem::remove_all(disk);
@@ -134,6 +154,8 @@ void Run(const Flags& flags) {
   }
   Say(faults.Summary());
   Say(resharding.Summary());
+  Say(fmt::format("at least {} table files were sent", tables.size()));
+  EXPECT_TRUE(faults.kills() < kKillsOfARound || !tables.empty()) << "no bucket moved as a table";
   Say(fmt::format("{} writes acknowledged, the longest took {} ms", acknowledged,
                   std::chrono::duration_cast<std::chrono::milliseconds>(longest).count()));
   if (history) Say(fmt::format("{} operations in {}", history->operations(), flags.history));

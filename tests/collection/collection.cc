@@ -81,11 +81,12 @@ std::string Settings::Manifest() const {
       "  replicasPerShard: {}\n"
       "  spaces: [{}]\n"
       "  router: {{replicas: {}}}\n"
-      "  rebalancing: {{mode: {}, disbalanceThresholdPercent: {}}}\n"
+      "  rebalancing: {{mode: {}, disbalanceThresholdPercent: {}{}}}\n"
       "  paused: {}\n"
       "{}",
       annotations.empty() ? "" : ", annotations: {" + annotations + "}", shards, buckets, replicas,
-      names, routers, rebalance ? "Automatic" : "Disabled", threshold_percent, paused, more);
+      names, routers, rebalance ? "Automatic" : "Disabled", threshold_percent,
+      transfer_rate.empty() ? "" : ", maxTransferBytesPerSecond: " + transfer_rate, paused, more);
 }
 
 Collection::Collection(Settings settings)

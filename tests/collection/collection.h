@@ -46,6 +46,7 @@ struct Settings {
   std::string host = "127.0.0.1";
   std::vector<std::string> environment = {};  // "NAME=value", of the operator and of etalonctl
   std::string annotations = "";               // "key: value", separated by commas
+  std::string transfer_rate = "";             // maxTransferBytesPerSecond, unless empty
 
   std::string Manifest() const;
 };

@@ -201,6 +201,8 @@ TEST_F(PrometheusTest, ReadsBucketsDisbalanceAndAlerts) {
               ElementsAre(Pair("OK", 1)));
   AwaitValues("code", "sum by (code) (etalon_calls_total{function=\"put\"})",
               ElementsAre(Pair("OK", 1)));
+  AwaitValues("shard", "group by (shard) (etalon_busiest_bucket_number)",
+              ElementsAre(Pair("shard-0", 1), Pair("shard-1", 1)));
   const Values names = Query("__name__", "count by (__name__) ({__name__=~\".+\"})");
   for (const metrics::Family& family : metrics::kFamilies) {
     if (family.subject == metrics::Subject::kOperator ||

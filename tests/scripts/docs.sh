@@ -123,6 +123,7 @@ ctl unpin "$bucket" || fail "etalonctl unpin"
 ctl switchover shard-0 || fail "etalonctl switchover"
 ctl report | python3 -c 'import json, sys; json.load(sys.stdin)["storages"]["orders-shard-0-0"]["info"]["topology"]["shards"]' || fail "etalonctl report"
 ctl rebalancer | grep -q shard-1 || fail "etalonctl rebalancer"
+ctl top | grep -q "Busiest buckets" || fail "etalonctl top"
 end=$(($(date +%s) + 60))  # on a busy machine the last of nine storages may still be starting
 until ctl status --verify 2>"$work/verify" | grep -q 'replicas equal'; do
   [ "$(date +%s)" -lt $end ] || { fail "etalonctl status --verify: $(tail -n 1 "$work/verify")"; break; }

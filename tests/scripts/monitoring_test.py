@@ -135,6 +135,9 @@ def troubles():
     yield {"EtalonStorageDown"}, down
     yield {"EtalonStorageDown", "EtalonShardNoLeader"}, all_down
     yield {"EtalonDisbalanceNotFalling"}, {f'etalon_disbalance_ratio{{{STORAGE}0"}}': WRONG.format(0.01, 0.2)}
+    for fires, disbalance in (set(), 0.08), ({"EtalonDisbalanceNotFalling"}, 0.2):
+        yield fires, {f'etalon_disbalance_ratio{{{STORAGE}0"}}': WRONG.format(0.01, disbalance),
+                      f'etalon_byte_disbalance_threshold_ratio{{{STORAGE}0"}}': "0.1x140"}
     # That of a shard that is emptied, and one that shrinks.
     yield set(), {f'etalon_disbalance_ratio{{{STORAGE}0"}}': "0.01x9" + " Inf" * 90 + " 0.01x40"}
     yield set(), {f'etalon_disbalance_ratio{{{STORAGE}0"}}': "0.01x9 0.9-0.009x89 0.01x40"}

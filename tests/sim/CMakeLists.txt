@@ -23,7 +23,7 @@ etalon_library(
           scenarios/maps.cc scenarios/money.cc scenarios/moves.cc scenarios/property.cc scenarios/rare_paths.cc
           scenarios/rebalance.cc scenarios/recover.cc scenarios/repairs.cc scenarios/retire.cc scenarios/scenarios.cc scenarios/split.cc scenarios/traffic.cc scenarios/transfer.cc
           scenarios/expiry.cc scenarios/functions.cc scenarios/outage.cc scenarios/outage_admin.cc scenarios/splitting.cc scenarios/rollback.cc
-          scenarios/copy.cc scenarios/upgrade.cc scenarios/whole.cc scenarios/whole_faults.cc scenarios/whole_neighbours.cc scenarios/whole_user.cc
+          scenarios/copy.cc scenarios/tables.cc scenarios/upgrade.cc scenarios/whole.cc scenarios/whole_faults.cc scenarios/whole_neighbours.cc scenarios/whole_user.cc
           backup/backup_scenario.cc backup/program.cc backup/restore_scenario.cc
   HEADERS cluster/cluster.h scenarios/chaos.h scenarios/moves.h scenarios/pace.h scenarios/rare_paths.h scenarios/repairs.h
           scenarios/outage_admin.h scenarios/splitting.h scenarios/whole_faults.h scenarios/whole_neighbours.h scenarios/whole_user.h backup/program.h
@@ -32,7 +32,7 @@ etalon_library(
         cluster/formats_test.cc cluster/full_disk_test.cc
         cluster/info_test.cc cluster/map_levels_test.cc cluster/public_faults_test.cc cluster/questions_test.cc
         cluster/scans_test.cc cluster/slots_test.cc cluster/slow_store_test.cc cluster/split_contract_test.cc
-        cluster/rollback_test.cc cluster/timeouts_test.cc
+        cluster/rollback_test.cc cluster/tables_test.cc cluster/timeouts_test.cc
         cluster/catch_up_fixture.h cluster/file_snapshots_test.cc cluster/log_space_test.cc backup/backup_test.cc
         backup/backup_world.h backup/routers.h backup/damaged_collection_test.cc
   SLOW_TESTS Each/RestartAtPhase*)

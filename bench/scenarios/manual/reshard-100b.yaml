@@ -1,7 +1,7 @@
 # Small records, where the cost per record dominates.
 kind: reshard
 peers: [valkey]
-system: {shards: 2, useClient: true}
+system: {shards: 2, useClient: true, pace: Full}
 to: 3
 bucketBytes: 100Ki
 recordBytes: 100

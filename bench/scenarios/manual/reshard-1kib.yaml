@@ -1,7 +1,7 @@
 # As reshard-3 without replicas, which the peers lack.
 kind: reshard
 peers: [etalon-secure, vshard-15, valkey]
-system: {shards: 2, useClient: true}
+system: {shards: 2, useClient: true, pace: Full}
 to: 3
 bucketBytes: 200Ki
 recordBytes: 1024

@@ -1,6 +1,6 @@
 # From 2 shards to 3 under 16 writers: just over 1 GB of 100-byte records moves.
 kind: reshard
-system: {shards: 2}
+system: {shards: 2, pace: Full}
 to: 3
 bucketBytes: 1000Ki
 recordBytes: 100

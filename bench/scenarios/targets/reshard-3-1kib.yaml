@@ -1,7 +1,7 @@
 # As reshard-1kib with three replicas, against the last release.
 kind: reshard
 peers: [etalon-baseline]
-system: {shards: 2, replicas: 3}
+system: {shards: 2, replicas: 3, pace: Full}
 to: 3
 bucketBytes: 1000Ki
 recordBytes: 1024

@@ -1,7 +1,7 @@
 # The load of reshard-1kib, in plaintext and with security: just over 1 GB moves.
 kind: reshard
 peers: [etalon-secure]
-system: {shards: 2}
+system: {shards: 2, pace: Full}
 to: 3
 bucketBytes: 1000Ki
 recordBytes: 1024

@@ -8,9 +8,10 @@ namespace etalon::balance {
 Driver::Driver(transfer::Driver& transfers, Host& host, Random& random)
     : transfers_(transfers),
       host_(host),
+      meter_(transfers.context().state, transfers.context().store),
       rebalancer_(transfers.context().state, random.Fork()),
-      order_taker_(transfers.context().state, transfers.context().store, transfers.gate(),
-                   random.Fork()),
+      order_taker_(transfers.context().state, transfers.context().store, meter_, transfers.gate(),
+                   random.Fork(), {.sends_tables = transfers.source().outbox().options().format != nullptr}),
       rebalancer_wake_(transfers.context().executor,
                        [this] { Step(Machine::kRebalancer, Wake{}); }),
       order_taker_wake_(transfers.context().executor,

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "common/random.h"
+#include "engine/balance/bucket_meter.h"
 #include "engine/balance/io.h"
 #include "engine/balance/order_taker.h"
 #include "engine/balance/rebalancer.h"
@@ -38,6 +39,9 @@ class Driver {
 
   const Rebalancer& rebalancer() const { return rebalancer_; }
   const OrderTaker& order_taker() const { return order_taker_; }
+  // The owner ticks it, on every replica.
+  BucketMeter& meter() { return meter_; }
+  const BucketMeter& meter() const { return meter_; }
 
  private:
   enum class Machine : unsigned char { kRebalancer, kOrderTaker };
@@ -48,6 +52,7 @@ class Driver {
 
   transfer::Driver& transfers_;
   Host& host_;
+  BucketMeter meter_;
   Rebalancer rebalancer_;
   OrderTaker order_taker_;
   transfer::WakeTimer rebalancer_wake_;

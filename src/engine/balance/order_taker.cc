@@ -15,6 +15,7 @@ constexpr std::uint32_t kDefaultMaxSending = 4;
 // about the same share of the writes, whatever the bucket count.
 constexpr std::uint64_t kSetBuckets = 32;
 constexpr std::uint64_t kMaxSetBuckets = 1024;
+constexpr std::uint64_t kTableSetBytes = 64U << 20U;
 constexpr std::size_t kMaxAvoided = 1024;
 constexpr Duration kLockedRetry = std::chrono::seconds(1);
 constexpr Duration kRebaseWish = std::chrono::seconds(5);
@@ -37,8 +38,14 @@ std::string WeightsOf(const v1::Settings& settings) {
 }  // namespace
 
 OrderTaker::OrderTaker(const bucket::StateMachine& state, const store::Store& store,
-                       transfer::RebaseGate& gate, Random random, OrderTakerOptions options)
-    : state_(state), store_(store), gate_(gate), random_(random), options_(options) {}
+                       const BucketMeter& meter, transfer::RebaseGate& gate, Random random,
+                       OrderTakerOptions options)
+    : state_(state),
+      store_(store),
+      meter_(meter),
+      gate_(gate),
+      random_(random),
+      options_(options) {}
 
 OrderTaker::~OrderTaker() = default;
 
@@ -79,6 +86,7 @@ void OrderTaker::Handle(const Message& input) {
   if (m.has_query()) {
     if (m.query().has_etalon()) etalon_ = m.query().etalon();
     if (m.query().has_disbalance()) disbalance_ = m.query().disbalance();
+    with_calls_ = m.query().with_calls();
     v1::BalanceMessage message;
     *message.mutable_report() = Report(m.query().number());
     Emit(from, std::move(message));
@@ -122,6 +130,8 @@ void OrderTaker::OnOrder(ShardUid from, Term term, const v1::BalanceOrder& order
   number_ = order.number();
   level_ = static_cast<std::uint8_t>(order.level());
   keep_ = order.keep();
+  large_.assign(order.large().begin(), order.large().end());
+  std::sort(large_.begin(), large_.end());
   std::map<ShardUid, Route> routes;
   for (const v1::BalanceRoute& r : order.routes()) {
     const ShardUid target(r.target());
@@ -131,6 +141,7 @@ void OrderTaker::OnOrder(ShardUid from, Term term, const v1::BalanceOrder& order
                 now_,
                 Backoff(options_.full_backoff, options_.full_cap),
                 Backoff(options_.failure_backoff, options_.failure_cap)};
+    route.named.assign(r.named().begin(), r.named().end());
     // A new plan does not make a target more willing.
     if (const auto old = routes_.find(target); old != routes_.end()) {
       route.careful = old->second.careful;
@@ -275,9 +286,14 @@ void OrderTaker::BeginMoves() {
     if (route == routes_.end()) return;
     if (set_size == 0) set_size = SetSize(slots);
     if (!route->second.start) AssignRuns();
-    std::vector<std::uint32_t> buckets = PickBuckets(
-        *route->second.start,
+    std::vector<std::uint32_t> buckets = PickFor(
+        route->second,
         route->second.careful ? 1 : std::min({set_size, route->second.left, staying - keep_}));
+    if (buckets.empty() && state_.settings().balance_by_bytes() && used == 0 && avoid_.empty()) {
+      // Its buckets were pinned or moved manually, and no new plan is made until this order ends.
+      route->second.left = 0;
+      continue;
+    }
     if (buckets.empty()) return;
     const std::uint64_t count = buckets.size();
     StartTransfer order;
@@ -315,7 +331,13 @@ std::uint64_t OrderTaker::SetSize(std::uint64_t slots) const {
   const std::uint64_t rows = std::max<std::uint64_t>(1, state_.rows().size());
   const std::uint64_t bytes = store::LiveDataBytes(store_) / rows;  // of a bucket
   const auto most = std::clamp<std::uint64_t>(state_.modulus() / 100, kSetBuckets, kMaxSetBuckets);
-  const std::uint64_t fit = std::clamp<std::uint64_t>(kSetBytes / (bytes + 1), 1, most);
+  std::uint64_t set_bytes = kSetBytes;
+  if (options_.sends_tables && state_.version() >= kTableChunkFormat) {
+    // Under a rate limit a set takes about a second, so that the progress stays visible.
+    const std::uint64_t rate = state_.settings().max_transfer_bytes_per_second();
+    set_bytes = rate == 0 ? kTableSetBytes : std::clamp(rate, kSetBytes, kTableSetBytes);
+  }
+  const std::uint64_t fit = std::clamp<std::uint64_t>(set_bytes / (bytes + 1), 1, most);
   return std::min(fit, (Left() + slots - 1) / slots);  // all slots have something to do
 }
 
@@ -324,7 +346,7 @@ void OrderTaker::AssignRuns() {
   auto route = routes_.begin();
   std::uint64_t left = route->second.left;
   VisitInKeyOrder(state_, 0, [&](std::uint32_t bucket) {
-    if (!IsIdle(bucket)) return true;
+    if (!IsIdle(bucket) || IsLarge(bucket)) return true;
     while (left == 0) {
       if (++route == routes_.end()) return false;
       route->second.start = PlaceOfBucket(state_, bucket);
@@ -345,13 +367,29 @@ bool OrderTaker::IsIdle(std::uint32_t bucket) const {
   });
 }
 
+bool OrderTaker::IsLarge(std::uint32_t bucket) const {
+  return std::binary_search(large_.begin(), large_.end(), bucket);
+}
+
+std::vector<std::uint32_t> OrderTaker::PickFor(const Route& route, std::uint64_t count) {
+  std::uint64_t ordinary = route.left;
+  for (const std::uint32_t bucket : route.named) {
+    if (!IsIdle(bucket)) continue;
+    const auto avoided = avoid_.find(bucket);
+    if (avoided == avoid_.end() || now_ >= avoided->second) return {bucket};
+    WakeBy(avoided->second);
+    if (--ordinary == 0) return {};
+  }
+  return PickBuckets(*route.start, std::min(count, ordinary));
+}
+
 std::vector<std::uint32_t> OrderTaker::PickBuckets(std::uint64_t start, std::uint64_t count) {
   for (auto it = avoid_.begin(); it != avoid_.end();) {
     it = now_ >= it->second ? avoid_.erase(it) : std::next(it);
   }
   std::vector<std::uint32_t> picked;
   VisitInKeyOrder(state_, start, [&](std::uint32_t bucket) {
-    if (!IsIdle(bucket)) return true;
+    if (!IsIdle(bucket) || IsLarge(bucket)) return true;
     if (const auto avoided = avoid_.find(bucket); avoided != avoid_.end()) {
       WakeBy(avoided->second);
       return true;
@@ -408,6 +446,7 @@ v1::BalanceReport OrderTaker::Report(std::uint64_t number) const {
   report.set_receiving(static_cast<std::uint32_t>(state_.incoming().size()));
   report.set_settings_version(state_.settings().version());
   report.set_store_bytes(store::LiveDataBytes(store_));
+  meter_.Report(with_calls_, &report);
   report.set_unsettled(!state_.outgoing().empty() || !state_.incoming().empty());
   for (const auto& [id, x] : state_.outgoing()) {
     const std::optional<bucket::Row> row = state_.FindRow(x.set.front().bucket);

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "common/random.h"
+#include "engine/balance/bucket_meter.h"
 #include "engine/balance/io.h"
 #include "engine/bucket/state_machine.h"
 #include "engine/store/store.h"
@@ -28,11 +29,12 @@ struct OrderTakerOptions {
   Duration full_cap = std::chrono::milliseconds(500);
   Duration failure_backoff = std::chrono::milliseconds(200);
   Duration failure_cap = std::chrono::seconds(10);
+  bool sends_tables = false;  // Sets are then larger, so that they fill several tables.
 };
 
 class OrderTaker {
  public:
-  OrderTaker(const bucket::StateMachine& state, const store::Store& store,
+  OrderTaker(const bucket::StateMachine& state, const store::Store& store, const BucketMeter& meter,
              transfer::RebaseGate& gate, Random random, OrderTakerOptions options = {});
   ~OrderTaker();
 
@@ -52,7 +54,8 @@ class OrderTaker {
     Backoff full;
     Backoff failure;
     std::optional<std::uint64_t> start =
-        std::nullopt;  // The place where its run of buckets begins.
+        std::nullopt;                       // The place where its run of buckets begins.
+    std::vector<std::uint32_t> named = {};  // The large buckets that go to this target.
   };
   struct Running {
     ShardUid target;
@@ -80,8 +83,11 @@ class OrderTaker {
   // Gives each route its own run of adjacent buckets.
   void AssignRuns();
   bool IsIdle(std::uint32_t bucket) const;
+  bool IsLarge(std::uint32_t bucket) const;
   // Returns them sorted, and fewer if there are no more.
   std::vector<std::uint32_t> PickBuckets(std::uint64_t start, std::uint64_t count);
+  // Returns one of the route's named buckets, or else up to `count` ordinary ones.
+  std::vector<std::uint32_t> PickFor(const Route& route, std::uint64_t count);
   // Whether the state does not show it yet: OPEN is not applied.
   bool IsOnItsWay(const Running& run) const;
   // What stays here if every transfer that has begun succeeds.
@@ -95,6 +101,7 @@ class OrderTaker {
 
   const bucket::StateMachine& state_;
   const store::Store& store_;
+  const BucketMeter& meter_;
   transfer::RebaseGate& gate_;
   Random random_;
   OrderTakerOptions options_;
@@ -105,6 +112,7 @@ class OrderTaker {
   transfer::PeerTerms peers_;
   std::optional<double> etalon_;
   std::optional<double> disbalance_;
+  bool with_calls_ = false;  // As in the last query.
 
   // The order that is being carried out.
   ShardUid issuer_;
@@ -113,6 +121,7 @@ class OrderTaker {
   std::uint64_t number_ = 0;
   std::uint8_t level_ = 0;
   std::uint64_t keep_ = 0;
+  std::vector<std::uint32_t> large_;  // Sorted. They move only if a route names them.
   std::map<ShardUid, Route> routes_;
   ShardUid last_target_;      // they take turns
   v1::BalanceResult totals_;  // since the issuer began to run

@@ -109,6 +109,7 @@ void Rebalancer::Plan() {
     moving_ = false;
     return GiveOrders(level, {}, {});
   }
+  if (BalancesByBytes()) return PlanByBytes(level);
   std::map<ShardUid, Bounds> bounds;
   double worst = 0;
   for (const placement::ShardEtalon& e : first.shards) {
@@ -244,16 +245,24 @@ void Rebalancer::BeginCampaign() {
   campaign_.Clear();
 }
 
+void Rebalancer::NewOrder(Shard& shard, std::uint32_t level) {
+  shard.order.Clear();
+  shard.order.set_number(next_number_++);
+  shard.order.set_first(first_number_);
+  shard.order.set_settings_version(state_.settings().version());
+  shard.order.set_level(level);
+  shard.taken = false;
+  shard.finished = false;
+  shard.resend.Reset();
+  shard.order_at = now_;
+}
+
 void Rebalancer::GiveOrders(std::uint8_t level, const std::map<ShardUid, Bounds>& bounds,
                             const std::map<ShardUid, std::map<ShardUid, std::uint64_t>>& routes) {
   for (auto& [uid, shard] : shards_) {
     const auto mine = routes.find(uid);
     if (mine == routes.end() && shard.finished) continue;  // nothing to do, nothing to cancel
-    shard.order.Clear();
-    shard.order.set_number(next_number_++);
-    shard.order.set_first(first_number_);
-    shard.order.set_settings_version(state_.settings().version());
-    shard.order.set_level(level);
+    NewOrder(shard, level);
     if (mine != routes.end()) {
       shard.order.set_keep(bounds.at(uid).keep);
       for (const auto& [target, count] : mine->second) {
@@ -263,10 +272,6 @@ void Rebalancer::GiveOrders(std::uint8_t level, const std::map<ShardUid, Bounds>
         route.set_limit(bounds.at(target).limit);
       }
     }
-    shard.taken = false;
-    shard.finished = false;
-    shard.resend.Reset();
-    shard.order_at = now_;
   }
 }
 

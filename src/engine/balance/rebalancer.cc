@@ -55,6 +55,7 @@ void Rebalancer::Stop() {
   Tell(std::move(cleared));
   running_ = false;
   configuration_.clear();
+  outliers_.clear();
   shards_.clear();
   peers_.Clear();
   collecting_ = false;
@@ -142,6 +143,8 @@ void Rebalancer::LoadConfiguration() {
   if (configuration == configuration_) return;
   configuration_ = std::move(configuration);
   judged_settings_ = 0;
+  reconfigured_ = true;
+  steps_ = 0;
   if (!moving_) Show("WAITING", "collecting bucket counts from the shards");
   Shards shards;
   for (const v1::ShardInfo& info : state_.topology().shards()) {
@@ -190,6 +193,7 @@ void Rebalancer::Drive() {
   if (collecting_) {
     if (AllAnswered() || now_ >= collect_until_) {
       collecting_ = false;
+      CheckOutliers();
       Plan();
     } else {
       WakeBy(collect_until_);
@@ -241,6 +245,7 @@ void Rebalancer::SendQuery(ShardUid uid, Shard& shard) {
   v1::BalanceMessage message;
   v1::BalanceQuery& query = *message.mutable_query();
   query.set_number(shard.asked);
+  query.set_with_calls(with_calls_);
   query.set_settings_version(state_.settings().version());
   if (shard.etalon) query.set_etalon(*shard.etalon);
   if (shard.disbalance) query.set_disbalance(*shard.disbalance);

@@ -34,7 +34,14 @@ struct RebalancerOptions {
       250);  // first wait for a shard that does not answer; grows, jittered
   Duration ask_cap = std::chrono::seconds(10);
   Duration unreachable_after = std::chrono::seconds(15);
+  // Sizes swing between compactions, so a disbalance of bytes must last this long to start moves.
+  Duration byte_patience = std::chrono::minutes(10);
 };
+
+// The disbalance, as a ratio, above which balancing by bytes starts. 0 if it is turned off.
+double ByteThreshold(const v1::Settings& settings);
+
+struct BytePlan;
 
 class Rebalancer {
  public:
@@ -72,6 +79,10 @@ class Rebalancer {
     std::optional<double> etalon;  // at the shard's level, as told
     std::optional<double> disbalance;
     placement::ShardEtalon plan;  // at the highest level
+
+    // For balancing by bytes.
+    double planned_bytes = 0;
+    std::optional<SteadyTime> uneven_since;
   };
   using Shards = std::map<ShardUid, Shard>;
   // Etalons that hold whatever the shards hold that nobody has heard of.
@@ -108,6 +119,25 @@ class Rebalancer {
   void GiveOrders(std::uint8_t level, const std::map<ShardUid, Bounds>& bounds,
                   const std::map<ShardUid, std::map<ShardUid, std::uint64_t>>& routes);
   void BeginCampaign();
+  // Replaces the shard's order with one that has no routes yet.
+  void NewOrder(Shard& shard, std::uint32_t level);
+
+  // byte_steps.cc
+  bool BalancesByBytes() const;
+  void PlanByBytes(std::uint8_t level);
+  // What the orders of a step rely on. They are canceled if it changes.
+  std::string StepPremises() const;
+  void FollowStep(std::uint8_t level);
+  // Returns false, and shows why, if the sizes of an unlocked shard are unknown or outdated.
+  bool HasSizes();
+  // Records the plan's disbalances, and returns whether they call for its moves now.
+  bool JudgeBytes(const BytePlan& plan);
+  void BeginStep(const BytePlan& plan);
+
+  // outliers.cc
+  void CheckOutliers();
+  // The alert's text, which is empty if there is no outlier. nullopt if a shard has not reported.
+  std::optional<std::string> FindOutlier(bool calls) const;
 
   void SendQuery(ShardUid uid, Shard& shard);
   void SendOrder(ShardUid uid, Shard& shard);
@@ -141,6 +171,15 @@ class Rebalancer {
   std::uint64_t judged_settings_ = 0;
   std::string shown_state_;
   std::string shown_explanation_;
+
+  // For balancing by bytes.
+  bool reconfigured_ = false;  // There is no verdict on this configuration yet.
+  int steps_ = 0;              // Since the last verdict or change of the configuration.
+  std::string step_premises_;
+  double padding_ = 0;  // See BytePlan.
+
+  bool with_calls_ = false;                           // Some shard has reported a hot bucket.
+  std::map<std::string_view, std::string> outliers_;  // The texts of the two alerts, by code.
 
   SteadyTime now_;
   Output out_;

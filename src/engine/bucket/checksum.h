@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <vector>
 
 #include "common/ids.h"
 #include "common/status.h"
@@ -15,8 +16,10 @@ namespace etalon::bucket {
 
 class ChecksumRun {
  public:
-  // `snapshot` is of the state that `applied` was the last entry of.
-  ChecksumRun(std::unique_ptr<store::Snapshot> snapshot, LogIndex applied);
+  // `snapshot` is of the state that `applied` was the last entry of. It leaves out the records in
+  // `skipped`, whose ranges do not overlap.
+  ChecksumRun(std::unique_ptr<store::Snapshot> snapshot, LogIndex applied,
+              std::vector<store::KeyRange> skipped);
 
   // Reads about so many bytes more. True when that was all of it: response() is complete.
   // It waits for the disk, and may run in the read pool.
@@ -24,9 +27,12 @@ class ChecksumRun {
   const v1::ChecksumResponse& response() const { return response_; }
 
  private:
+  bool Skips(std::string_view key);  // Keys must ascend.
+
   std::unique_ptr<store::Snapshot> snapshot_;
   store::KeyRange left_;
-  bool in_records_ = false;  // the state comes first
+  std::vector<store::KeyRange> skipped_;  // The lowest one is last.
+  bool in_records_ = false;               // the state comes first
   std::uint64_t hash_ = 0;
   v1::ChecksumResponse response_;
 };

@@ -52,6 +52,7 @@ class Commands {
   // The store has no record of the transfer at or above `watermark`, if that is known.
   void PutRecords(std::span<const ChunkRecord> records, std::string_view watermark = {});
   Status CheckRecords(std::span<const ChunkRecord> records, const TransferId& id) const;
+  Status CheckTable(const v1::TableFile& table, const Incoming& transfer) const;
   // Removes all records of these buckets of our level.
   void DeleteRanges(const std::vector<BucketEpoch>& set);
   void RemoveRows(const std::vector<BucketEpoch>& set);

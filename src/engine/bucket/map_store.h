@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "engine/store/store.h"
 
@@ -59,6 +60,7 @@ class MapStore final : public store::Store {
   Status Write(store::Batch&& batch) override {
     if (failing.contains(++attempts)) return ResourceExhausted("full", Reason::kDiskFull);
     ++writes;
+    tables.insert(tables.end(), batch.tables().begin(), batch.tables().end());
     for (store::Batch::Op& op : batch.Take()) {
       switch (op.kind) {
         case store::Batch::Kind::kPut:
@@ -95,8 +97,9 @@ class MapStore final : public store::Store {
   Status Health() const override { return OkStatus(); }
 
   Map map;
-  int attempts = 0;       // of Write
-  std::set<int> failing;  // which of them fail
+  std::vector<store::TableRef> tables;  // Their records are not in the map.
+  int attempts = 0;                     // of Write
+  std::set<int> failing;                // which of them fail
   bool fail_reads = false;
   int writes = 0;
   std::size_t records_in_runs = 0;

@@ -52,6 +52,7 @@ std::string TopologyKey() { return store::MetaKey("state/topology"); }
 std::string RestoreKey() { return store::MetaKey("state/restore"); }
 std::string RestoreSchemaKey() { return store::MetaKey("state/restore-schema"); }
 std::string SettingsKey() { return store::MetaKey("state/settings"); }
+std::string EarlierHistoryKey() { return store::MetaKey("state/earlier-history"); }
 std::string AbortedFreezesKey() { return store::MetaKey("state/aborted-freezes"); }
 std::string BucketPageKey(std::uint32_t page) {
   std::string key = store::MetaKey(kBucketPages);

@@ -16,6 +16,7 @@ std::string HeaderKey();
 std::string TopologyKey();
 std::string SettingsKey();
 std::string AbortedFreezesKey();
+std::string EarlierHistoryKey();
 std::string RestoreKey();
 std::string RestoreSchemaKey();  // Separate, because it may be large and never changes.
 std::string BucketPageKey(std::uint32_t page);

@@ -8,6 +8,7 @@
 #include "engine/bucket/forward_journal.h"
 #include "engine/bucket/meta_codec.h"
 #include "engine/bucket/restore.h"
+#include "engine/bucket/table_chunks.h"
 #include "engine/bucket/transitions.h"
 #include "proto/wire.h"
 
@@ -152,11 +153,23 @@ void ShardState::SetApplied(LogIndex index, Term term) {
   }
   header_.set_applied_index(index.value());
   header_.set_applied_term(term.value());
+  if (header_.has_history() && header_.history().term() == term.value()) {
+    header_.mutable_history()->set_last_index(index.value());
+  }
 }
 
 void ShardState::AddTermNonce(std::uint64_t nonce) {
   if (nonce == 0 || header_.history().term() == header_.applied_term()) return;
   v1::HistoryDigest& history = *header_.mutable_history();
+  if (history.term() != 0) {
+    // A replica that has missed more terms cannot be verified, and counts as diverged.
+    constexpr int kRememberedTerms = 4096;
+    auto& terms = *earlier_history_.mutable_terms();
+    if (terms.size() == kRememberedTerms) terms.DeleteSubrange(0, 1);
+    *terms.Add() = history;
+    changes_.batch().Put(EarlierHistoryKey(), earlier_history_.SerializeAsString());
+  }
+  history.set_last_index(header_.applied_index());
   history.set_term(header_.applied_term());
   history.set_digest(history.digest() ^ nonce);
 }
@@ -223,6 +236,13 @@ void ShardState::PutRun(store::SortedRun run) {
     NoteKind(BaseBucketAt(store::RoutingValueOf(run.key(i), bucket_count()).value()), run.key(i));
   }
   changes_.batch().PutRun(std::move(run));
+}
+
+void ShardState::AddTable(const v1::TableFile& table) {
+  for (const std::uint32_t bucket : table.keyed_buckets()) kinds_.Add(bucket, RecordKind::kKeyed);
+  for (const std::uint32_t bucket : table.keyless_buckets())
+    kinds_.Add(bucket, RecordKind::kKeyless);
+  changes_.batch().AddTable({TablePath(table.id()), table.last_key()});
 }
 
 void ShardState::FinishBatch() {

@@ -80,6 +80,7 @@ class ShardState {
   Marks FindMarks(std::uint32_t bucket) const { return buckets_.FindMarks(bucket); }
   std::uint64_t CountOf(RowStatus status) const { return buckets_.CountOf(status); }
   bool locked() const { return locked_; }
+  const v1::EarlierHistory& earlier_history() const { return earlier_history_; }
   bool FreezeAborted(const TransferId& id) const;  // As StateMachine's.
   // Set if the shard was bootstrapped for a restore.
   const std::optional<v1::RestoreState>& restore() const { return restore_; }
@@ -118,6 +119,8 @@ class ShardState {
   void PutRecord(std::uint32_t base_bucket, std::string key, std::string value);
   // The keys must be valid data keys.
   void PutRun(store::SortedRun run);
+  // Its buckets must be below the bucket count.
+  void AddTable(const v1::TableFile& table);
   void SetRetired() { header_.set_retired(true); }
   // To be called before the batch is written: the header and the changed pages of buckets, each
   // once for all that the batch holds.
@@ -168,6 +171,7 @@ class ShardState {
   std::optional<v1::RestoreState> restore_;
   v1::RestoreSchema restore_schema_;
   v1::AbortedFreezes aborted_freezes_;
+  v1::EarlierHistory earlier_history_;
   // Follow from the above.
   std::map<std::string, SpaceId, std::less<>> spaces_;
   std::map<SpaceId, std::string> space_names_;

@@ -71,6 +71,8 @@ Status ShardState::Load(const store::Snapshot& snapshot) {
       GetMessage(snapshot, RestoreSchemaKey(), "restore", &restore_schema_).status());
   ETALON_RETURN_IF_ERROR(
       GetMessage(snapshot, AbortedFreezesKey(), "aborted transfers", &aborted_freezes_).status());
+  ETALON_RETURN_IF_ERROR(
+      GetMessage(snapshot, EarlierHistoryKey(), "history", &earlier_history_).status());
 
   ETALON_RETURN_IF_ERROR(kinds_.Load(snapshot, bucket_count()));
   ETALON_RETURN_IF_ERROR(

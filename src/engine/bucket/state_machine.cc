@@ -250,6 +250,15 @@ CollectionId StateMachine::collection() const {
 ShardUid StateMachine::shard() const { return impl_->state().shard(); }
 Term StateMachine::recovered_term() const { return Term(impl_->state().header().recovered_term()); }
 const v1::HistoryDigest& StateMachine::history() const { return impl_->state().header().history(); }
+v1::HistoryDigest StateMachine::HistoryAt(Term term) const {
+  const auto& terms = impl_->state().earlier_history().terms();
+  const auto found = std::partition_point(
+      terms.begin(), terms.end(), [term](const auto& each) { return Term(each.term()) < term; });
+  if (found != terms.end() && Term(found->term()) == term) return *found;
+  v1::HistoryDigest none;
+  none.set_term(term.value());
+  return none;
+}
 bool StateMachine::FreezeAborted(const TransferId& id) const {
   return impl_->state().FreezeAborted(id);
 }
@@ -348,7 +357,15 @@ void StateMachine::PredictReads(const consensus::Entry& entry,
 }
 
 ChecksumRun StateMachine::StartChecksum() const {
-  return ChecksumRun(impl_->store().NewSnapshot(), applied_index());
+  // Until a copy is complete, replicas differ in the tables that they have ingested.
+  std::vector<store::KeyRange> incomplete;
+  for (const auto& [id, transfer] : incoming()) {
+    if (transfer.prepared || version() < kTableChunkFormat) continue;
+    for (const BucketEpoch& member : transfer.set) {
+      incomplete.push_back(store::BucketRange({transfer.level, member.bucket}, bucket_count()));
+    }
+  }
+  return ChecksumRun(impl_->store().NewSnapshot(), applied_index(), std::move(incomplete));
 }
 
 Result<v1::ChecksumResponse> StateMachine::Checksum() const {

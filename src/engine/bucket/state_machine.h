@@ -126,6 +126,9 @@ class StateMachine {
   bool retired() const;
   Term recovered_term() const;  // Of the last forced quorum recovery; 0 if there was none.
   const v1::HistoryDigest& history() const;
+  // What history() was at the end of an earlier term. Only the term is set if that is not on
+  // record.
+  v1::HistoryDigest HistoryAt(Term term) const;
   // Whether it is one of the last 1,024 transfers that were aborted after SENDING in format 6.
   bool FreezeAborted(const TransferId& id) const;
   const std::vector<v1::MemberInfo>& members() const;

@@ -9,6 +9,7 @@
 #include "engine/bucket/commands.h"
 #include "engine/bucket/forward_journal.h"
 #include "engine/bucket/meta_codec.h"
+#include "engine/bucket/table_chunks.h"
 #include "proto/wire.h"
 
 namespace etalon::bucket {
@@ -231,6 +232,23 @@ Status Commands::CheckRecords(std::span<const ChunkRecord> records, const Transf
   return OkStatus();
 }
 
+Status Commands::CheckTable(const v1::TableFile& table, const Incoming& transfer) const {
+  if (state_.header().version() < kTableChunkFormat) {
+    return DataLoss("the format in force does not allow tables");
+  }
+  if (table.first_key() < transfer.position.watermark) {
+    return DataLoss("a table overlaps the records that were copied before");
+  }
+  for (const auto* buckets : {&table.keyed_buckets(), &table.keyless_buckets()}) {
+    for (const std::uint32_t bucket : *buckets) {
+      if (bucket >= state_.bucket_count()) return DataLoss("a table names an unknown bucket");
+    }
+  }
+  const ChunkRecord bounds[] = {{table.first_key(), {}, false, 0},
+                                {table.last_key(), {}, false, 0}};
+  return CheckRecords(bounds, transfer.id);
+}
+
 void Commands::PutRecords(std::span<const ChunkRecord> records, std::string_view watermark) {
   std::vector<const ChunkRecord*> rest;
   state_.PutRun(ExtractRun(records, watermark, &rest));
@@ -297,8 +315,20 @@ Status Commands::Take(const v1::Chunk& command) {
     state_.UpdateIncoming(next);
     return mismatch(what);
   };
-  const std::optional<std::vector<ChunkRecord>> records = ParseChunkRecords(command.payload());
+  const std::optional<std::vector<ChunkRecord>> records =
+      ParseChunkRecords(command.table() ? std::string_view() : command.payload());
   if (!records) return remember("it cannot be parsed");
+  const std::optional<v1::TableFile> table = TableOf(command);
+  if (command.table()) {
+    if (!table || command.last()) return remember("it is not a valid table chunk");
+    if (const Status bad = CheckTable(*table, next); !bad.ok()) return remember(bad.message());
+    if (command.position().watermark() <= table->last_key()) {
+      return remember("its table reaches beyond the watermark");
+    }
+    next.records += table->records();
+    next.bytes += table->bytes();
+    state_.AddTable(*table);
+  }
   if (const Status bad = CheckRecords(*records, id); !bad.ok()) return remember(bad.message());
   ++next.next_number;
   if (command.has_position()) next.position = FromProto(command.position());

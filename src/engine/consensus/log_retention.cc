@@ -74,6 +74,17 @@ LogIndex LogRetention::TrimPoint(const log::SegmentedLog& log, const LogBudget& 
   return up_to;
 }
 
+LogIndex LogRetention::NeededAfter(const log::SegmentedLog& log, SteadyTime now) const {
+  const LogIndex base(log.First().value() - 1);
+  LogIndex up_to = log.Last();
+  for (const auto& [member, need] : needs_) {
+    const LogIndex after = need.after.value_or(base);
+    if (member != self_ && after >= base && now - need.at < keep_for_)
+      up_to = std::min(up_to, after);
+  }
+  return up_to;
+}
+
 double LogRetention::Pressure(const log::SegmentedLog& log, const LogBudget& budget,
                               SteadyTime heard_since) const {
   double pressure = 0;

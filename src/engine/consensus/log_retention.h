@@ -44,6 +44,8 @@ class LogRetention {
 
   // The entries up to the result may be trimmed, as far as other members are concerned.
   LogIndex TrimPoint(const log::SegmentedLog& log, const LogBudget& budget, SteadyTime now) const;
+  // No member that can still catch up from the log needs the entries up to the result.
+  LogIndex NeededAfter(const log::SegmentedLog& log, SteadyTime now) const;
   // How close a member that receives a snapshot, or catches up after one, is to losing the entries
   // that follow it: 0 while they take half of their budget, and 1 near all of it. Members without
   // contact since `heard_since` do not count.

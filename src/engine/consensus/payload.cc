@@ -4,6 +4,8 @@
 
 #include <cstdint>
 
+#include "proto/elements.h"
+
 namespace etalon::consensus {
 
 PayloadHeader PeekPayload(std::string_view payload) {
@@ -22,9 +24,43 @@ PayloadHeader PeekPayload(std::string_view payload) {
     if (tag == kTermTag) header.term = Term(value);
     if (tag != kTypeTag) continue;
     header.heartbeat = value == kMsgHeartbeat;
-    header.from_leader = header.heartbeat || value == kMsgAppend || value == kMsgSnapshot;
+    header.append = value == kMsgAppend;
+    header.from_leader = header.heartbeat || header.append || value == kMsgSnapshot;
   }
   return header;
+}
+
+void ForEachAppended(std::string_view payload, const std::function<void(const Entry&)>& visit) {
+  // These are field numbers of eraftpb.Message and eraftpb.Entry.
+  constexpr std::uint32_t kEntries = 7, kType = 1, kTerm = 2, kIndex = 3, kData = 4;
+  if (!PeekPayload(payload).append) return;
+  // Raft rejects a malformed message as a whole.
+  (void)ForEachElement(payload.substr(1), kEntries, [&](std::string_view bytes) {
+    using protozero::pbf_wire_type;
+    using protozero::tag_and_type;
+    Entry entry{};
+    for (protozero::pbf_reader fields(bytes.data(), bytes.size()); fields.next();) {
+      switch (fields.tag_and_type()) {
+        case tag_and_type(kType, pbf_wire_type::varint):
+          entry.kind = fields.get_uint64() == 0 ? EntryKind::kCommands : EntryKind::kMembers;
+          break;
+        case tag_and_type(kTerm, pbf_wire_type::varint):
+          entry.term = Term(fields.get_uint64());
+          break;
+        case tag_and_type(kIndex, pbf_wire_type::varint):
+          entry.index = LogIndex(fields.get_uint64());
+          break;
+        case tag_and_type(kData, pbf_wire_type::length_delimited): {
+          const protozero::data_view data = fields.get_view();
+          entry.data = {data.data(), data.size()};
+          break;
+        }
+        default:
+          fields.skip();
+      }
+    }
+    visit(entry);
+  });
 }
 
 }  // namespace etalon::consensus

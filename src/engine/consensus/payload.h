@@ -1,9 +1,11 @@
 // What can be learned about a message between replicas without stepping it.
 #pragma once
 
+#include <functional>
 #include <string_view>
 
 #include "common/ids.h"
+#include "engine/consensus/types.h"
 
 namespace etalon::consensus {
 
@@ -14,9 +16,13 @@ struct PayloadHeader {
   Term term;                 // 0 if the payload is no Raft message.
   bool from_leader = false;  // It is an append, a heartbeat or a snapshot.
   bool heartbeat = false;
+  bool append = false;
 };
 
 // Takes constant time, whatever the size of the payload.
 PayloadHeader PeekPayload(std::string_view payload);
+
+// Visits the entries of an append, whose data are views into `payload`. Other payloads have none.
+void ForEachAppended(std::string_view payload, const std::function<void(const Entry&)>& visit);
 
 }  // namespace etalon::consensus

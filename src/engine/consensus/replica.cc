@@ -221,7 +221,8 @@ void Replica::Send(const Message& message) {
 
 bool Replica::ApplyTaken() {
   while (!to_apply_.empty()) {
-    const std::span<const Entry> group = to_apply_.NextGroup();
+    const std::span<const Entry> next = to_apply_.NextGroup();
+    const std::span<const Entry> group = next.first(owner_.GroupSize(next));
     if (WaitsFor(group)) break;
     const bool changes = group.back().kind == EntryKind::kMembers;
     if (changes && !change_) change_ = consensus_->ApplyMembers(group.back());

@@ -93,6 +93,8 @@ class Replica {
     // A failure means "not now": the replica stands still (it neither ticks nor leads nor answers)
     // and gives the same group again and again.
     virtual Status Apply(std::span<const Entry> entries, const MembersChange* change) = 0;
+    // How many of these entries may be applied as one group: at least one, and always as many.
+    virtual std::size_t GroupSize(std::span<const Entry> entries) { return entries.size(); }
     // Asked once before each group is applied; `entries` is valid only during the call. After false
     // the replica goes on with everything but Apply until the owner calls `resume`. A snapshot may
     // replace the group meanwhile, and `resume` then has no effect.
@@ -147,6 +149,8 @@ class Replica {
   std::optional<LogIndex> AppliedBy(MemberId member) const;
   // The owner is copying the state as of `index` or later to the member, outside of Raft.
   void KeepLogFor(MemberId member, LogIndex index);
+  // As in LogRetention.
+  LogIndex NeededAfter() const { return retention_.NeededAfter(log_, env_.clock.Now()); }
 
   // Accepted: the entry is applied with this index and this term, or never. UNAVAILABLE/NON_MASTER:
   // not a leader, or one that hands over; the hint has the term, and the leader as hexadecimal

@@ -21,6 +21,7 @@
 // (but for snapshot_provider); they may call the log but not destroy it.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <list>
@@ -119,6 +120,8 @@ class SegmentedLog final : public consensus::Log {
   // Entries up to here are no longer needed; drops whole segments, so First() may stay below.
   // `up_to` must be applied and committed. The files go once what is kept is durable on its own.
   void Trim(LogIndex up_to);
+  // Until a restart, treats exactly the entries up to here as trimmed. `up_to` is as for Trim.
+  void Withhold(LogIndex up_to) { withheld_ = std::max(withheld_, up_to); }
   // The lowest index for Trim that leaves at most `max_bytes`, or else only the newest segment.
   LogIndex EndOfExcess(std::uint64_t max_bytes) const {
     return directory_.LastBelow(writer_->OldestWithin(max_bytes));
@@ -126,7 +129,7 @@ class SegmentedLog final : public consensus::Log {
 
   // consensus::Log. Read without may_wait reads from the disk in place; should that fail, it
   // answers kAbsent and failed() follows.
-  LogIndex First() const override { return directory_.base().Next(); }
+  LogIndex First() const override { return std::max(directory_.base(), withheld_).Next(); }
   LogIndex Last() const override { return directory_.last(); }
   std::optional<Term> TermAt(LogIndex index) const override { return directory_.TermAt(index); }
   Answer Read(LogIndex low, LogIndex high, std::uint64_t max_bytes, bool with_data, bool may_wait,
@@ -177,6 +180,7 @@ class SegmentedLog final : public consensus::Log {
   Recovered recovered_;
 
   Directory directory_;
+  LogIndex withheld_;
   consensus::HardState hard_state_;
   std::deque<Slot> slots_;  // The newest entries, up to Last().
   std::deque<Cached> cache_;

@@ -11,6 +11,12 @@
 
 namespace etalon::store {
 
+// A durable file in the store's TableFormat, which never changes.
+struct TableRef {
+  std::string path;  // Relative to the root of the node's disk.
+  std::string last_key;
+};
+
 // Changes of a store that take effect together. They act in the order of the calls: a later one
 // sees what earlier ones of the same batch did (a DeleteRange removes what was put before it, not
 // what is put after it).
@@ -43,18 +49,25 @@ class Batch {
     Add({Kind::kPutRun, {}, {}, std::make_shared<const SortedRun>(std::move(run))});
   }
 
-  bool empty() const { return ops_.empty(); }
+  // Has the effect of a Put for each record of the table, before all other changes of this batch,
+  // but in the background: see "Tables" in store.h.
+  void AddTable(TableRef table) { tables_.push_back(std::move(table)); }
+  const std::vector<TableRef>& tables() const { return tables_; }
+
+  bool empty() const { return ops_.empty() && tables_.empty(); }
   // Bytes of keys and values, plus a few for each change: what the batch costs in a queue.
   std::size_t bytes() const { return bytes_; }
   const std::vector<Op>& ops() const { return ops_; }
   // Gives the changes away; the batch is empty then.
   std::vector<Op> Take() {
     bytes_ = 0;
+    tables_.clear();
     return std::exchange(ops_, {});
   }
   // Empties the batch and keeps its memory for the next one.
   void clear() {
     ops_.clear();
+    tables_.clear();
     bytes_ = 0;
   }
 
@@ -67,6 +80,7 @@ class Batch {
   }
 
   std::vector<Op> ops_;
+  std::vector<TableRef> tables_;
   std::size_t bytes_ = 0;
 };
 

@@ -115,6 +115,13 @@ KeyRange KeyedRange(RoutingValue value, std::uint32_t bucket_count) {
   return {DataKey(value, bucket_count, kNoSpace, ""), DataKey(value, bucket_count, SpaceId(1), "")};
 }
 
+std::uint32_t BaseBucketOf(std::string_view data_key) {
+  data_key.remove_prefix(1);
+  std::uint32_t bucket = 0;
+  GetBe32(&data_key, &bucket);
+  return bucket;
+}
+
 bool HasShardingKey(std::string_view data_key) {
   return data_key[kPlaceEnd] == '\0' && data_key[kPlaceEnd + 1] == '\0';
 }

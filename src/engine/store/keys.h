@@ -71,6 +71,9 @@ std::string DataPrefixEnd(std::string_view prefix);
 // The keyed records of one routing value. Its keyless records follow them.
 KeyRange KeyedRange(RoutingValue value, std::uint32_t bucket_count);
 
+// The bucket of level 0 that a valid data key is in.
+std::uint32_t BaseBucketOf(std::string_view data_key);
+
 // Both take a valid data key.
 bool HasShardingKey(std::string_view data_key);
 // The key of the keyless record with the routing value, space and key of a keyed record.

@@ -1,6 +1,7 @@
 #include "engine/store/memory_store.h"
 
 #include <algorithm>
+#include <deque>
 #include <list>
 #include <optional>
 #include <utility>
@@ -8,6 +9,7 @@
 #include "engine/store/checkpoint_queue.h"
 #include "engine/store/memory_checkpoint.h"
 #include "engine/store/persistent_map.h"
+#include "engine/store/table_waiters.h"
 
 namespace etalon::store {
 namespace {
@@ -138,23 +140,15 @@ class MemoryStore final : public Store {
         checkpoints_([this] { BeginCheckpoint(); }) {}
 
   Status Write(Batch&& batch) override {
+    if (!unreadable_.ok()) return unreadable_;
+    for (const TableRef& table : batch.tables()) {
+      waiters_.OnAdded();
+      tables_.push_back({table.path, {}});
+      if (tables_.size() == 1) ReadTable();
+    }
     for (const Batch::Op& op : batch.ops()) {
-      switch (op.kind) {
-        case Batch::Kind::kPut:
-          map_.Put(op.key, op.value);
-          break;
-        case Batch::Kind::kDelete:
-          map_.Erase(op.key);
-          break;
-        case Batch::Kind::kDeleteRange:
-          map_.EraseRange(op.key, op.value);
-          break;
-        case Batch::Kind::kPutRun:
-          for (std::size_t i = 0; i < op.run->size(); ++i) {
-            map_.Put(op.run->key(i), op.run->value(i));
-          }
-          break;
-      }
+      Apply(op);
+      if (!tables_.empty()) tables_.back().later.push_back(op);
     }
     batch.clear();
     return OkStatus();
@@ -170,6 +164,8 @@ class MemoryStore final : public Store {
 
   void Checkpoint(Done done) override { checkpoints_.Add(std::move(done)); }
 
+  void AwaitTables(UniqueFunction<void()> done) override { waiters_.Await(std::move(done)); }
+
   // A Disk has no hard links, so the file is written a second time.
   void Export(std::string_view dir, Done done) override {
     Checkpoint([this, alive = std::weak_ptr<void>(alive_), path = std::string(dir),
@@ -181,7 +177,9 @@ class MemoryStore final : public Store {
         exports_.erase(writer);
         done(written);
       };
-      writer->Write(map_, std::move(finish), {DiskOp::MakeDir(path)});
+      WhenComplete([this, writer, path, finish = std::move(finish)]() mutable {
+        writer->Write(map_, std::move(finish), {DiskOp::MakeDir(path)});
+      });
     });
   }
 
@@ -189,19 +187,95 @@ class MemoryStore final : public Store {
     return map_.Bytes(begin, end);
   }
 
-  Status Health() const override { return health_; }
+  Status Health() const override { return unreadable_.ok() ? health_ : unreadable_; }
 
  private:
+  struct QueuedTable {
+    std::string path;
+    std::vector<Batch::Op> later;  // The changes from here up to the next table.
+  };
+
+  void Apply(const Batch::Op& op) {
+    switch (op.kind) {
+      case Batch::Kind::kPut:
+        map_.Put(op.key, op.value);
+        break;
+      case Batch::Kind::kDelete:
+        map_.Erase(op.key);
+        break;
+      case Batch::Kind::kDeleteRange:
+        map_.EraseRange(op.key, op.value);
+        break;
+      case Batch::Kind::kPutRun:
+        for (std::size_t i = 0; i < op.run->size(); ++i) {
+          map_.Put(op.run->key(i), op.run->value(i));
+        }
+        break;
+    }
+  }
+
+  void ReadTable() {
+    auto read = std::make_shared<Result<PersistentMap>>(PersistentMap());
+    disk_.readers().Run(
+        ReadPriority::kBackground,
+        [&disk = disk_, path = tables_.front().path, read] { *read = ReadCheckpoint(disk, path); },
+        [this, alive = std::weak_ptr<void>(alive_), read] {
+          if (alive.expired()) return;
+          if (read->ok()) return Ingest(read->value());
+          const Status& why = read->status();
+          const bool corrupt = why.code() == Code::kNotFound || why.code() == Code::kDataLoss;
+          unreadable_ = DataLoss("cannot ingest a table: " + why.message(),
+                                 corrupt ? Reason::kCorrupt : Reason::kNone);
+          if (std::exchange(checkpoint_waits_, false)) FailCheckpoint();
+        });
+  }
+
+  void Ingest(const PersistentMap& records) {
+    PersistentMap::Cursor record(records);
+    for (record.Seek(""); record.Valid(); record.Next()) map_.Put(record.key(), record.value());
+    for (const QueuedTable& table : tables_) {
+      for (const Batch::Op& op : table.later) Apply(op);
+    }
+    tables_.pop_front();
+    if (!tables_.empty()) ReadTable();
+    waiters_.OnIngested(waiters_.ingested() + 1);
+  }
+
+  // A copy of the map must not have a batch without its table.
+  void WhenComplete(UniqueFunction<void()> then) {
+    if (tables_.empty()) return then();
+    waiters_.Await([this, then = std::move(then)]() mutable { WhenComplete(std::move(then)); });
+  }
+
+  // It passes a copy, because a callback may destroy the store.
+  void FailCheckpoint() { checkpoints_.Finish(Status(unreadable_)); }
+
   void BeginCheckpoint() {
-    writer_.Write(map_, [this](const Status& status) {
-      health_ = status;
-      checkpoints_.Finish(status);
+    if (!unreadable_.ok()) {
+      // The empty job defers the failure, which must not be reported from within.
+      return disk_.readers().Run(
+          ReadPriority::kBackground, [] {},
+          [this, alive = std::weak_ptr<void>(alive_)] {
+            if (!alive.expired()) FailCheckpoint();
+          });
+    }
+    checkpoint_waits_ = true;
+    WhenComplete([this] {
+      checkpoint_waits_ = false;
+      writer_.Write(map_, [this](const Status& status) {
+        health_ = status;
+        checkpoints_.Finish(status);
+      });
     });
   }
 
   Disk& disk_;
   PersistentMap map_;
   Status health_;
+  std::deque<QueuedTable> tables_;
+  TableWaiters waiters_;
+  Status unreadable_;              // Why the first of them cannot be ingested.
+  bool checkpoint_waits_ = false;  // A checkpoint is waiting for tables.
   CheckpointWriter writer_;
   std::list<CheckpointWriter> exports_;
   CheckpointQueue checkpoints_;

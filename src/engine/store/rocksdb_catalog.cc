@@ -62,9 +62,13 @@ TableSummary ReadSummary(const rocksdb::TablePropertiesCollection& all, const st
 std::shared_ptr<TableCatalog> TableCatalog::Install(rocksdb::Options& options) {
   auto catalog = std::make_shared<TableCatalog>();
   options.listeners.push_back(catalog);
+  InstallSummaries(options);
+  return catalog;
+}
+
+void TableCatalog::InstallSummaries(rocksdb::Options& options) {
   options.table_properties_collector_factories.push_back(
       std::make_shared<SummaryCollectorFactory>());
-  return catalog;
 }
 
 void TableCatalog::Refresh(rocksdb::DB& db) {

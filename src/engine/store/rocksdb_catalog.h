@@ -21,6 +21,8 @@ class TableCatalog final : public rocksdb::EventListener {
  public:
   // Makes a database that is opened with `options` write summaries and report to a new catalog.
   static std::shared_ptr<TableCatalog> Install(rocksdb::Options& options);
+  // The part of Install that gives new tables their summaries.
+  static void InstallSummaries(rocksdb::Options& options);
 
   void Refresh(rocksdb::DB& db);
 

@@ -25,6 +25,7 @@
 #include "engine/store/rocksdb_read_guard.h"
 #include "engine/store/rocksdb_reclaimer.h"
 #include "engine/store/rocksdb_writer.h"
+#include "engine/store/table_waiters.h"
 #include "engine/store/worker.h"
 #include "engine/store/write_pressure.h"
 
@@ -117,6 +118,7 @@ class RocksDbStore final : public Store {
       if (op.kind != Batch::Kind::kDeleteRange) continue;
       garbage_.OnDeleteRange({op.key, op.value}, changes_.view(), *monitors_.catalog->tables());
     }
+    for (const TableRef& table : batch.tables()) AddTable(table);
     changes_.Apply(batch);
     batch.clear();
     if (failed.ok() && !writing_) CheckpointIfDue();
@@ -143,6 +145,8 @@ class RocksDbStore final : public Store {
   }
 
   void Checkpoint(Done done) override { checkpoints_.Add(std::move(done)); }
+
+  void AwaitTables(UniqueFunction<void()> done) override { waiters_.Await(std::move(done)); }
 
   void Export(std::string_view dir, Done done) override {
     Checkpoint([this, alive = std::weak_ptr<void>(alive_),
@@ -245,10 +249,27 @@ class RocksDbStore final : public Store {
                  UniqueFunction<void(const rocksdb::Status&)> done) {
     flusher_.Post([this, alive = std::weak_ptr<void>(alive_), job = std::move(job),
                    done = std::move(done)]() mutable {
-      core_.Post([alive, status = job(), done = std::move(done)]() mutable {
-        if (!alive.expired()) done(status);
+      const rocksdb::Status status = job();
+      core_.Post([this, alive, status, ingested = writer_->tables_ingested(),
+                  done = std::move(done)]() mutable {
+        if (alive.expired()) return;
+        waiters_.OnIngested(ingested);
+        done(status);
       });
     });
+  }
+
+  // The flusher runs its jobs in order, so the table precedes every later checkpoint.
+  void AddTable(const TableRef& table) {
+    waiters_.OnAdded();
+    OnFlusher(
+        [this, file = TableRef{options_.root + '/' + table.path, table.last_key},
+         older_snapshots = changes_.HasOlderViews()] {
+          rocksdb::Status status = writer_->AddTable(file, older_snapshots);
+          if (status.ok()) monitors_.catalog->Refresh(*database_->db);
+          return status;
+        },
+        [](const rocksdb::Status&) {});
   }
 
   void CheckpointIfDue() {
@@ -302,6 +323,7 @@ class RocksDbStore final : public Store {
   CheckpointQueue checkpoints_;
   PendingChanges changes_;
   PendingGarbage garbage_;
+  TableWaiters waiters_;
   mutable RecordCache records_{RecordCacheBytes(options_)};
   mutable std::uint64_t record_hits_ = 0;
   bool writing_ = false;  // a checkpoint goes on

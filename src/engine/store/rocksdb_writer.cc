@@ -104,10 +104,37 @@ rocksdb::Status TableWriter::Write(const Delta& delta, bool older_snapshots) {
     keeps_files_ = true;
     state_.SetError(rocksdb::Status::OK());
   }
-  rocksdb::Status status = state_.AwaitLevel0(db_);
+  rocksdb::Status status = IngestQueued();
+  if (status.ok()) status = state_.AwaitLevel0(db_);
   if (status.ok() && !delta.empty()) status = WriteAndIngest(delta, older_snapshots);
   if (!status.ok()) state_.SetError(status);
   return status;
+}
+
+rocksdb::Status TableWriter::AddTable(TableRef table, bool older_snapshots) {
+  queued_.emplace_back(std::move(table), older_snapshots);
+  rocksdb::Status status = IngestQueued();
+  if (!status.ok()) state_.SetError(status);
+  return status;
+}
+
+rocksdb::Status TableWriter::IngestQueued() {
+  for (; !queued_.empty(); queued_.pop_front(), ++tables_ingested_) {
+    rocksdb::Status status = state_.AwaitLevel0(db_);
+    if (status.ok()) status = IngestTable(queued_.front().first, queued_.front().second);
+    if (!status.ok()) return status;
+  }
+  return rocksdb::Status::OK();
+}
+
+rocksdb::Status TableWriter::IngestTable(const TableRef& table, bool older_snapshots) {
+  // RocksDB removes the name that it is given, so it gets a hard link. Without one it makes a copy.
+  const std::string link = NewTablePath(db_.GetName(), 0);
+  db_.GetEnv()->DeleteFile(link).PermitUncheckedError();
+  const bool linked = db_.GetEnv()->LinkFile(table.path, link).ok();
+  frontiers_.Add(table.last_key + '\0');
+  return Ingest({linked ? link : table.path}, older_snapshots || db_.GetLatestSequenceNumber() == 0,
+                linked ? Origin::kLinked : Origin::kToCopy);
 }
 
 rocksdb::Status TableWriter::Export(const std::string& path) {
@@ -162,9 +189,12 @@ rocksdb::Status TableWriter::WriteFile(const Delta& delta, const TablePlan& plan
   return status.ok() ? table.Finish() : status;
 }
 
-rocksdb::Status TableWriter::Ingest(const std::vector<std::string>& paths, bool numbered) {
+rocksdb::Status TableWriter::Ingest(const std::vector<std::string>& paths, bool numbered,
+                                    Origin origin) {
   rocksdb::IngestExternalFileOptions options;
-  options.move_files = true;
+  options.move_files = origin != Origin::kToCopy;
+  // A file may have been damaged since it arrived, and the source is about to delete its records.
+  options.verify_checksums_before_ingest = origin != Origin::kWritten;
   options.allow_blocking_flush = false;  // there is nothing to flush
   options.write_global_seqno = false;
   // While there is a snapshot, this gives every file a sequence number of its own. Otherwise one

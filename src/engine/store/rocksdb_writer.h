@@ -7,6 +7,7 @@
 #include <atomic>
 #include <condition_variable>
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -63,14 +64,23 @@ class TableWriter {
   // Makes all of `delta` a durable part of the database, or nothing. `older_snapshots` says
   // whether a snapshot may be open that must not see the changes.
   rocksdb::Status Write(const Delta& delta, bool older_snapshots);
+  // Ingests a file, given by its full path. If that fails, no Write succeeds before it has
+  // ingested the file, which would otherwise hide newer changes.
+  rocksdb::Status AddTable(TableRef table, bool older_snapshots);
+  std::uint64_t tables_ingested() const { return tables_ingested_; }
   // Creates the directory `path` with hard links to the tables and copies of the other files.
   rocksdb::Status Export(const std::string& path);
 
  private:
+  enum class Origin : std::uint8_t { kWritten, kLinked, kToCopy };
+
+  rocksdb::Status IngestQueued();
+  rocksdb::Status IngestTable(const TableRef& table, bool older_snapshots);
   rocksdb::Status WriteAndIngest(const Delta& delta, bool older_snapshots);
   rocksdb::Status WriteFile(const Delta& delta, const TablePlan& plan,
                             const std::string& path) const;
-  rocksdb::Status Ingest(const std::vector<std::string>& paths, bool numbered);
+  rocksdb::Status Ingest(const std::vector<std::string>& paths, bool numbered,
+                         Origin origin = Origin::kWritten);
 
   const std::shared_ptr<const Database> database_;
   rocksdb::DB& db_;
@@ -79,6 +89,8 @@ class TableWriter {
   const std::uint64_t min_bulk_bytes_;
   // After an error, RocksDB may keep obsolete files until deletions are enabled again.
   bool keeps_files_ = false;
+  std::deque<std::pair<TableRef, bool>> queued_;  // The arguments of AddTable.
+  std::uint64_t tables_ingested_ = 0;
 };
 
 }  // namespace etalon::store

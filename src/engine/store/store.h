@@ -8,6 +8,13 @@
 // of a batch, never a hole. So an owner that puts the index of what it applied into the same batch
 // as the effects reads after a restart where to go on.
 //
+// Tables. Batch::AddTable is the exception to both rules. Its records become visible later (see
+// AwaitTables), and may become durable before earlier Writes do. The owner must therefore ignore
+// them until then, and after a crash until it has added the table again. Earlier changes to their
+// keys, range deletions included, must be in a completed Checkpoint, and the keys must have no
+// values. Snapshots from before that Checkpoint never see the records. The file must stay until a
+// later Checkpoint has completed.
+//
 // Threads: everything on the node's core executor, except that a job of the disk's ReadPool may
 // read a Snapshot. Iterators that a job creates may be destroyed in it while the snapshot lives;
 // the snapshot itself is destroyed on the core executor.
@@ -114,6 +121,10 @@ class Store {
   // failure the store goes on. While the disk does not keep up it waits, and takes no room from
   // Write.
   virtual void Checkpoint(Done done) = 0;
+
+  // Calls `done` once the tables that were added so far are visible, from within if they already
+  // are. A failure shows in Health, and each Checkpoint tries again. Dropped if the Store ends.
+  virtual void AwaitTables(UniqueFunction<void()> done) { done(); }
 
   // Bytes that [begin, end) takes, roughly: what was written lately or deleted lately may be
   // counted or not. An empty `end` means no end.

@@ -4,6 +4,7 @@
 #include <string_view>
 #include <utility>
 
+#include "common/crc32c.h"
 #include "engine/bucket/chunk_records.h"
 
 namespace etalon::transfer {
@@ -44,10 +45,44 @@ class PieceWriter {
   std::size_t bytes_ = 0;
 };
 
+// Gives the records from the key `from` on to `take`, until it declines one. Returns the key of
+// that record, or the end of the last range.
+template <class Take>
+Result<std::string> VisitRanges(const store::Snapshot& snapshot,
+                                std::span<const store::KeyRange> ranges, const std::string& from,
+                                const Take& take) {
+  const auto copied = [&](const store::KeyRange& range) { return range.end <= from; };
+  for (auto range = std::partition_point(ranges.begin(), ranges.end(), copied);
+       range != ranges.end(); ++range) {
+    const auto it =
+        snapshot.Iterate(std::max(range->begin, from), range->end, store::ReadMode::kBulk);
+    for (; it->Valid(); it->Next()) {
+      if (!take(it->key(), it->value())) return std::string(it->key());
+    }
+    ETALON_RETURN_IF_ERROR(it->status());
+  }
+  return ranges.back().end;
+}
+
+// Keeps the description of a table small, because it is logged.
+constexpr int kMaxTableBuckets = 16384;
+
+void DescribeRecord(std::string_view key, std::string_view value, v1::TableFile* file) {
+  if (file->records() == 0) file->mutable_first_key()->assign(key);
+  file->mutable_last_key()->assign(key);
+  file->set_records(file->records() + 1);
+  file->set_bytes(file->bytes() + key.size() + value.size());
+  auto& buckets = *(store::HasShardingKey(key) ? file->mutable_keyed_buckets()
+                                               : file->mutable_keyless_buckets());
+  const std::uint32_t bucket = store::BaseBucketOf(key);
+  if (buckets.empty() || buckets[buckets.size() - 1] != bucket) buckets.Add(bucket);
+}
+
 }  // namespace
 
 bool Piece::HasRoomFor(const Piece& next, std::size_t chunk_bytes) const {
-  return records + next.records <= kChunkRecords && bytes + next.bytes <= chunk_bytes;
+  return !table && !next.table && records + next.records <= kChunkRecords &&
+         bytes + next.bytes <= chunk_bytes;
 }
 
 // Serialized lists can be concatenated.
@@ -60,28 +95,40 @@ void Piece::Append(const Piece& next) {
 Result<RangeRead> ReadRanges(const store::Snapshot& snapshot,
                              std::span<const store::KeyRange> ranges, const std::string& from,
                              const ReadLimits& limits) {
-  RangeRead read{.pieces = {}, .ends = {}, .next = ranges.back().end};
+  RangeRead read;
   PieceWriter writer(limits, &read.pieces);
-  const auto copied = [&](const store::KeyRange& range) { return range.end <= from; };
-  bool stopped = false;
-  for (auto range = std::partition_point(ranges.begin(), ranges.end(), copied);
-       range != ranges.end() && !stopped; ++range) {
-    const auto it =
-        snapshot.Iterate(std::max(range->begin, from), range->end, store::ReadMode::kBulk);
-    for (; it->Valid(); it->Next()) {
-      stopped = writer.full();
-      if (stopped) {
-        read.next = it->key();
-        break;
-      }
-      if (writer.Add(it->key(), it->value()) && read.pieces.size() > 1) {
-        read.ends.emplace_back(it->key());
-      }
-    }
-    ETALON_RETURN_IF_ERROR(it->status());
-  }
+  const auto take = [&](std::string_view key, std::string_view value) {
+    if (writer.full()) return false;
+    if (writer.Add(key, value) && read.pieces.size() > 1) read.ends.emplace_back(key);
+    return true;
+  };
+  ETALON_ASSIGN_OR_RETURN(read.next, VisitRanges(snapshot, ranges, from, take));
   if (!read.pieces.empty()) read.ends.push_back(read.next);
   return read;
+}
+
+Result<std::optional<RangeRead>> ReadTable(const store::Snapshot& snapshot,
+                                           std::span<const store::KeyRange> ranges,
+                                           const std::string& from, const TableOptions& options,
+                                           std::uint64_t bytes,
+                                           const std::shared_ptr<OutgoingTable>& table) {
+  v1::TableFile& file = table->file;
+  const std::unique_ptr<store::TableBuilder> builder = options.format->NewBuilder(bytes);
+  const auto take = [&](std::string_view key, std::string_view value) {
+    const int buckets = file.keyed_buckets_size() + file.keyless_buckets_size();
+    if (file.bytes() >= bytes || buckets >= kMaxTableBuckets) return false;
+    builder->Add(key, value);
+    DescribeRecord(key, value, &file);
+    return true;
+  };
+  ETALON_ASSIGN_OR_RETURN(const std::string next, VisitRanges(snapshot, ranges, from, take));
+  if (file.bytes() < options.min_bytes) return std::optional<RangeRead>();
+  ETALON_ASSIGN_OR_RETURN(table->contents, builder->Finish());
+  file.set_format(options.format_id());
+  file.set_size(table->contents.size());
+  file.set_crc(Crc32c(table->contents));
+  const Piece piece{file.SerializeAsString(), file.records(), file.bytes(), table};
+  return std::optional(RangeRead{{piece}, {next}, next});
 }
 
 Result<KeyRead> ReadKeys(const store::Snapshot& snapshot, std::span<const std::string> keys,

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -13,6 +14,7 @@
 #include "engine/bucket/request_ids.h"
 #include "engine/store/keys.h"
 #include "engine/store/store.h"
+#include "engine/transfer/table_outbox.h"
 
 namespace etalon::transfer {
 
@@ -28,6 +30,8 @@ struct Piece {
   std::string payload;  // serialized v1::ChunkPayload
   std::uint64_t records = 0;
   std::uint64_t bytes = 0;  // of keys and values
+  // If set, it has the records, and the payload is its v1::TableFile.
+  std::shared_ptr<const OutgoingTable> table = nullptr;
 
   // Whether one chunk can hold both, and joining them.
   bool HasRoomFor(const Piece& next, std::size_t chunk_bytes) const;
@@ -51,6 +55,13 @@ struct RangeRead {
 Result<RangeRead> ReadRanges(const store::Snapshot& snapshot,
                              std::span<const store::KeyRange> ranges, const std::string& from,
                              const ReadLimits& limits);
+// The same as one piece, for which it fills `table` with about `bytes`. Nullopt if too little is
+// left for a table.
+Result<std::optional<RangeRead>> ReadTable(const store::Snapshot& snapshot,
+                                           std::span<const store::KeyRange> ranges,
+                                           const std::string& from, const TableOptions& options,
+                                           std::uint64_t bytes,
+                                           const std::shared_ptr<OutgoingTable>& table);
 
 struct KeyRead {
   std::vector<Piece> pieces;

@@ -43,6 +43,7 @@ Copier::Copier(const bucket::StateMachine& state, const store::Store& store,
       max_note_bytes_(max_note_bytes),
       ranges_(std::make_shared<std::vector<store::KeyRange>>(
           RangesOf(transfer.level, Numbers(transfer.set), state.bucket_count()))),
+      stored_bytes_(store.ApproximateBytes(ranges_->front().begin, ranges_->back().end)),
       watermark_(from.watermark),
       // Nothing lies below an empty watermark, so there is nothing to forward.
       forwarded_(from.watermark.empty() ? state.applied_index() : from.forwarded_index),
@@ -134,7 +135,7 @@ Result<Copier::Step> Copier::Advance(const Allowance& allowance) {
     if (began) BeginRound();
   }
   if (round_) return Forward(allowance);
-  return can_copy ? Copy() : Step{began, nullptr};
+  return can_copy ? Copy(allowance) : Step{began, nullptr};
 }
 
 Result<Copier::Step> Copier::Forward(const Allowance& allowance) {
@@ -162,7 +163,7 @@ Result<Copier::Step> Copier::Forward(const Allowance& allowance) {
       });
 }
 
-Copier::Step Copier::Copy() {
+Copier::Step Copier::Copy(const Allowance& allowance) {
   copy_next_ = false;
   if (records_copied()) {
     if (!walk_) walk_.emplace(state_.requests(), *ranges_);
@@ -170,6 +171,18 @@ Copier::Step Copier::Copy() {
     return Step{true, nullptr};
   }
   copying_ = true;
+  if (allowance.table_bytes != 0) {
+    const auto table = std::make_shared<OutgoingTable>();
+    Step step =
+        StartRead([ranges = ranges_, from = watermark_, options = *allowance.tables,
+                   bytes = allowance.table_bytes, table](const store::Snapshot& snapshot) -> Read {
+          auto read = ReadTable(snapshot, *ranges, from, options, bytes, table);
+          if (!read.ok()) return read.status();
+          return *read ? Read(std::move(**read)) : Read(TooFewForTable());
+        });
+    step.table = table;
+    return step;
+  }
   return StartRead([ranges = ranges_, from = watermark_,
                     limits = limits_](const store::Snapshot& snapshot) -> Read {
     auto read = ReadRanges(snapshot, *ranges, from, limits);
@@ -194,7 +207,7 @@ void Copier::OnRead() {
 void Copier::Accept(RangeRead read) {
   if (!forwarded_records_) record_bytes_ = AverageRecordBytes(read.pieces);
   for (std::size_t i = 0; i < read.pieces.size(); ++i) {
-    copied_bytes_ += read.pieces[i].payload.size();
+    copied_bytes_ += read.pieces[i].table ? read.pieces[i].bytes : read.pieces[i].payload.size();
     Push(std::move(read.pieces[i]), std::move(read.ends[i]));
   }
   watermark_ = std::move(read.next);

@@ -45,11 +45,15 @@ class Copier {
     bool round = false;        // A round may start.
     bool small_round = false;  // Nothing is in flight, so even a few keys are worth a chunk.
     bool frozen = false;       // Writes wait, so cached values are read without the pool.
+    // If set, records are copied as a table of about this size.
+    const TableOptions* tables = nullptr;
+    std::uint64_t table_bytes = 0;
   };
   struct Step {
     bool progressed = false;
     // If set, the owner runs it in the read pool, and then calls OnRead.
     std::function<void()> read;
+    std::shared_ptr<OutgoingTable> table = nullptr;  // What it fills. The owner sets its ID first.
   };
 
   // Starts at `from`. The state and the store outlive the copier. `max_note_bytes` bounds the
@@ -73,6 +77,10 @@ class Copier {
 
   const std::string& watermark() const { return watermark_; }
   LogIndex forwarded_index() const { return forwarded_; }
+  // Whether the records that are left may be enough for a table.
+  bool MayFillTable(std::uint64_t min_bytes) const {
+    return !records_copied() && stored_bytes_ >= min_bytes;
+  }
   bool copying() const { return copying_; }
   bool reading() const { return read_ != nullptr; }
   // All records and results have been read once.
@@ -96,7 +104,9 @@ class Copier {
 
  private:
   using Keys = std::set<std::string, std::less<>>;
-  using Read = std::variant<Status, RangeRead, KeyRead, bucket::ForwardJournal::Slice>;
+  struct TooFewForTable {};
+  using Read =
+      std::variant<Status, RangeRead, TooFewForTable, KeyRead, bucket::ForwardJournal::Slice>;
   // Forwarding these keys forwards every write up to an index.
   struct Round {
     Keys records;
@@ -112,9 +122,10 @@ class Copier {
   void BeginRound();
   void EndRoundIfDone();
   Result<Step> Forward(const Allowance& allowance);
-  Step Copy();
+  Step Copy(const Allowance& allowance);
   Step StartRead(std::function<Read(const store::Snapshot&)> read);
   void Accept(const Status& failure) { failure_ = failure; }
+  void Accept(TooFewForTable /*outcome*/) { stored_bytes_ = 0; }
   void Accept(RangeRead read);
   void Accept(KeyRead read);
   void Accept(bucket::ForwardJournal::Slice slice);
@@ -127,6 +138,7 @@ class Copier {
   const bool resumable_;
   const std::uint64_t max_note_bytes_;
   const std::shared_ptr<const std::vector<store::KeyRange>> ranges_;  // Reads share them.
+  std::uint64_t stored_bytes_;  // An upper estimate for them. It is 0 once little is left.
 
   std::string watermark_;
   LogIndex forwarded_;  // The pieces so far hold every write up to here, below the watermark.

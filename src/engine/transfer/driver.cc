@@ -104,8 +104,8 @@ void Driver::Execute(Slot& slot, Action action) {
   } else if (const auto* pause = std::get_if<PauseWrites>(&action)) {
     host_.OnPauseWrites(*pause);
   } else if (auto* read = std::get_if<StartRead>(&action)) {
-    context_.readers.Run(read->urgent ? ReadPriority::kForeground : ReadPriority::kBackground,
-                         std::move(read->job),
+    const ReadPriority bulk = read->yields ? ReadPriority::kLow : ReadPriority::kBackground;
+    context_.readers.Run(read->urgent ? ReadPriority::kForeground : bulk, std::move(read->job),
                          [this, alive = std::weak_ptr<bool>(alive_), token = read->token] {
                            if (!alive.expired()) ToSource(ReadDone{token});
                          });

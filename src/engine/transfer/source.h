@@ -60,6 +60,7 @@ struct SourceOptions {
   // A copy that waits behind older ones gets a turn after this long.
   Duration longest_wait = std::chrono::seconds(5);
   StreamOptions stream;
+  TableOptions tables;
 };
 
 class Source {
@@ -74,6 +75,10 @@ class Source {
   // From Observer, inside Apply, on the leader.
   void OnOpened(const bucket::Outgoing& transfer);
   void OnDataKey(std::uint32_t bucket, std::string_view store_key);
+
+  // Whether this replica has served calls recently. It takes effect with the next Progress.
+  void SetServesCalls(bool serves) { serves_calls_ = serves; }
+  const TableOutbox& outbox() const { return outbox_; }
 
   // Transfers that use a send slot: before SENT, orders that are not opened yet included.
   std::uint32_t slots_in_use() const;
@@ -178,6 +183,8 @@ class Source {
   PeerTerms peers_;
   AlertBook alerts_;
   ByteBudget budget_;
+  TableOutbox outbox_{options_.tables};
+  bool serves_calls_ = false;
   Jobs jobs_;  // by the number of their reservation
   // Of the moves or, if the flag is set, the splits to each shard. They outlive their streams.
   std::map<std::pair<ShardUid, bool>, Window> windows_;

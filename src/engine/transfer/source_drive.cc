@@ -253,7 +253,8 @@ void Source::PumpStream(const bucket::Outgoing& x, Transfer& t, bool may_begin_r
   }
   if (work->read) {
     t.read = next_number_++;
-    out_.actions.push_back(StartRead{t.read, t.holding || t.paused, std::move(work->read)});
+    out_.actions.push_back(
+        StartRead{t.read, t.holding || t.paused, std::move(work->read), work->yields});
   }
   for (v1::Chunk& chunk : work->chunks) {
     // Writes wait for the last one.

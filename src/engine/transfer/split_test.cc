@@ -169,8 +169,10 @@ TEST(Split, ARemovedTargetAbortsIt) {
 }
 
 // The time that it takes to split off 20 MB, with or without a write every millisecond.
-Duration TimeToSplit(Duration latency_max, bool writes, std::uint64_t seed = 6) {
+Duration TimeToSplit(Duration latency_max, bool writes, std::uint64_t seed = 6,
+                     bool full_speed = false) {
   ClusterOptions options = SplitOptions(2, 2, seed);
+  options.settings.set_full_speed(full_speed);
   options.format = kResumableFormat;
   Cluster cluster(options);
   cluster.Fill(0, 1, 2000, 10'000);
@@ -190,15 +192,22 @@ Duration TimeToSplit(Duration latency_max, bool writes, std::uint64_t seed = 6) 
 }
 
 TEST(Split, TheCopyMakesWayForWritersWhileChunksAreDelayed) {
-  // Single runs vary widely with the random delays, so this takes the median.
+  // Single runs vary widely with the random delays, so this compares medians.
   std::vector<std::int64_t> percent;
+  std::vector<std::int64_t> at_full_speed;
   for (std::uint64_t seed = 1; seed <= 7; ++seed) {
-    percent.push_back(100 * TimeToSplit(milliseconds(8), true, seed) /
-                      TimeToSplit(milliseconds(8), false, seed));
+    const Duration alone = TimeToSplit(milliseconds(8), false, seed);
+    const Duration beside_writers = TimeToSplit(milliseconds(8), true, seed);
+    EXPECT_LT(beside_writers, milliseconds(8000))
+        << "80 reads, at most 100 ms apart; seed " << seed;
+    percent.push_back(100 * beside_writers / alone);
+    at_full_speed.push_back(100 * TimeToSplit(milliseconds(8), true, seed, true) / alone);
   }
   std::sort(percent.begin(), percent.end());
+  std::sort(at_full_speed.begin(), at_full_speed.end());
   EXPECT_GT(percent[3], 125);
   EXPECT_LT(percent[3], 400);
+  EXPECT_LE(at_full_speed[3], 125);
 }
 
 TEST(Split, WritersDoNotSlowTheCopyOnAQuickPath) {

@@ -5,6 +5,7 @@
 
 #include "common/crc32c.h"
 #include "engine/bucket/meta_codec.h"
+#include "proto/format.h"
 #include "proto/wire.h"
 
 namespace etalon::transfer {
@@ -16,14 +17,18 @@ constexpr std::size_t kChunksPerRead = 4;
 constexpr std::uint64_t kMaxLastRoundBytes = 1 << 20;
 // Writers are not slowed for a target that has been silent for this long.
 constexpr Duration kUnresponsiveAfter = std::chrono::milliseconds(500);
+// A table that is dropped frees its slot without an event.
+constexpr Duration kTableSlotPoll = std::chrono::milliseconds(50);
 
 }  // namespace
 
 Stream::Stream(const bucket::StateMachine& state, const store::Store& store,
                const bucket::Outgoing& transfer, const v1::Progress& from, StreamOptions options,
-               Window& window)
-    : options_(options),
+               Window& window, TableOutbox& outbox)
+    : state_(state),
+      options_(options),
       id_(transfer.id),
+      target_(transfer.target),
       term_(state.applied_term()),
       resumable_(transfer.resumable),
       copier_(state, store, transfer, bucket::FromProto(from.position()), options.dirty_bytes),
@@ -34,10 +39,27 @@ Stream::Stream(const bucket::StateMachine& state, const store::Store& store,
       bytes_(from.bytes()),
       bytes_at_start_(bytes_),
       window_(window),
+      outbox_(outbox),
       meter_(options.assumed_rate),
       resend_(options.resend_after, options.resend_cap) {}
 
-Stream::~Stream() { window_.Drop(unacknowledged_bytes_); }
+Stream::~Stream() { window_.Drop(window_bytes_); }
+
+void Stream::SetConditions(std::uint32_t table_format, bool busy) {
+  sends_tables_ = resumable_ && state_.version() >= kTableChunkFormat && table_format != 0 &&
+                  table_format == outbox_.options().format_id();
+  busy_ = busy;
+}
+
+TableOutbox::Grant Stream::AskForTable(const ByteBudget& budget, SteadyTime now) {
+  if (!sends_tables_ || finishing_ || !copier_.MayFillTable(outbox_.options().min_bytes)) return {};
+  return outbox_.Ask(target_, busy_ && !state_.settings().full_speed(), budget.rate(), now);
+}
+
+// The target copies a table to all its replicas before it acknowledges the chunk.
+Duration Stream::ResendAllowance() const {
+  return unacknowledged_tables_ == 0 ? Duration::zero() : 4 * options_.resend_after;
+}
 
 // Under a rate limit a read takes about a tenth of a second's worth, which keeps the rate even.
 ReadLimits Stream::Limits(const ByteBudget& budget) const {
@@ -49,7 +71,10 @@ ReadLimits Stream::Limits(const ByteBudget& budget) const {
 // The last round is not held up by the window: it stops writes, and it is short. Its last piece
 // waits until it is known to be the last.
 bool Stream::HasNextChunk() const {
-  if (!finishing_) return !copier_.ready().empty() && window_.HasRoom();
+  const bool has_room = unacknowledged_tables_ == 0
+                            ? window_.HasRoom()
+                            : unacknowledged_bytes_ + window_.chunk() <= options_.window_bytes;
+  if (!finishing_) return !copier_.ready().empty() && has_room;
   return !finished_ &&
          (copier_.ready().size() > 1 || (copier_.only_notes_left() && !copier_.has_notes()));
 }
@@ -71,7 +96,13 @@ void Stream::Cut() {
   records_ += piece.records;
   bytes_ += piece.bytes;
   unacknowledged_bytes_ += piece.payload.size();
-  window_.Add(piece.payload.size());
+  chunk.set_table(piece.table != nullptr);
+  if (piece.table) ++unacknowledged_tables_;
+  const bool in_window = unacknowledged_tables_ == 0;
+  if (in_window) {
+    window_bytes_ += piece.payload.size();
+    window_.Add(piece.payload.size());
+  }
   hash_ = bucket::ChainChunk(hash_, chunk.number(), chunk.crc());
   chunk.set_payload(std::move(piece.payload));
   if (finishing_ && copier_.ready().empty()) {
@@ -81,7 +112,7 @@ void Stream::Cut() {
     chunk.set_bytes(bytes_);
     finished_ = true;
   }
-  unacknowledged_.push_back({std::move(chunk), {}, 0});
+  unacknowledged_.push_back({std::move(chunk), {}, 0, std::move(piece.table), in_window});
   ++unsent_;
 }
 
@@ -89,7 +120,7 @@ Result<Stream::Work> Stream::Pump(SteadyTime now, ByteBudget& budget, bool may_b
                                   Random& random) {
   started_at_ = std::min(started_at_, now);
   if (now >= resend_at_) {
-    if (!unacknowledged_.empty()) window_.OnSilence();
+    if (!unacknowledged_.empty() && unacknowledged_.front().in_window) window_.OnSilence();
     unsent_ = unacknowledged_.size();
     resend_at_ = SteadyTime::max();
   }
@@ -101,7 +132,8 @@ Result<Stream::Work> Stream::Pump(SteadyTime now, ByteBudget& budget, bool may_b
   for (bool more = !finished_; more;) {
     budget.Spend(copier_.TakeCopiedBytes());
     if (!copier_.copying()) budget.Refund(std::exchange(prepaid_, 0));
-    const bool paced = !finishing_ && now < copy_at_;
+    const TableOutbox::Grant grant = AskForTable(budget, now);
+    const bool paced = !finishing_ && (grant.wait || now < copy_at_);
     const bool may_copy = finishing_ || (!paced && budget.MaySend(now));
     // Small rounds would use the time that pacing frees, but throttled writers wait for them.
     const bool small_round = waits_for_source() && (!paced || throttle_.active());
@@ -110,20 +142,29 @@ Result<Stream::Work> Stream::Pump(SteadyTime now, ByteBudget& budget, bool may_b
                                              .copy = may_copy,
                                              .round = finishing_ || may_begin_round,
                                              .small_round = finishing_ || small_round,
-                                             .frozen = finishing_}));
+                                             .frozen = finishing_,
+                                             .tables = &outbox_.options(),
+                                             .table_bytes = grant.table_bytes}));
     work.read = std::move(step.read);
+    if (step.table) {
+      step.table->file.set_id(random.NextId());
+      step.table->file.set_yields(work.yields = grant.yields);
+      outbox_.Add(step.table, target_, now);
+    }
     if (work.read && copier_.copying()) {
       // Otherwise every stream would start a read on the same allowance.
-      prepaid_ = Limits(budget).total_bytes;
+      prepaid_ = step.table ? grant.table_bytes : Limits(budget).total_bytes;
       budget.Spend(prepaid_);
-      if (std::exchange(written_, false)) copy_at_ = now + window_.CopyInterval(prepaid_);
+      if (std::exchange(written_, false) && !step.table && !state_.settings().full_speed()) {
+        copy_at_ = now + window_.CopyInterval(prepaid_);
+      }
     }
     const bool on_loop = step.progressed && !work.read;
     more = on_loop && finishing_;
     if (on_loop && !finishing_) {
       pump_at_ = now;
     } else if (paced) {
-      pump_at_ = copy_at_;
+      pump_at_ = grant.wait ? now + kTableSlotPoll : copy_at_;
     } else if (!may_copy && !copier_.copied()) {
       pump_at_ = budget.NextAt(now);
     }
@@ -137,7 +178,7 @@ Result<Stream::Work> Stream::Pump(SteadyTime now, ByteBudget& budget, bool may_b
     work.chunks.push_back(next.chunk);
   }
   if (!work.chunks.empty() && resend_at_ == SteadyTime::max()) {
-    resend_at_ = now + resend_.Next(random);
+    resend_at_ = now + resend_.Next(random) + ResendAllowance();
   }
   return work;
 }
@@ -148,22 +189,30 @@ bool Stream::OnAcknowledged(std::uint64_t next_number, SteadyTime now) {
   int sends = 0;
   while (!unacknowledged_.empty() && unacknowledged_.front().chunk.number() < next_number) {
     if (unsent_ == unacknowledged_.size()) --unsent_;  // it was to be sent again
-    bytes += unacknowledged_.front().chunk.payload().size();
-    sent = unacknowledged_.front().sent;
-    sends = unacknowledged_.front().sends;
+    const Unacknowledged& first = unacknowledged_.front();
+    unacknowledged_bytes_ -= first.chunk.payload().size();
+    if (first.table) {
+      --unacknowledged_tables_;
+      outbox_.OnAcknowledged(*first.table, now);
+    } else if (first.in_window) {
+      bytes += first.chunk.payload().size();
+      sent = first.sent;
+      sends = first.sends;
+    }
     acknowledged_index_ = LogIndex(unacknowledged_.front().chunk.position().forwarded_index());
     unacknowledged_.pop_front();
   }
   if (next_number <= acknowledged_) return false;
   acknowledged_ = next_number;
   acknowledged_at_ = now;
-  unacknowledged_bytes_ -= bytes;
+  window_bytes_ -= bytes;
   window_.Acknowledge(bytes, now);
   if (bytes > 0) meter_.OnAcknowledged(bytes, sent, now);
   // Of one that was sent again nobody knows which time is meant.
   if (sends == 1) window_.OnDelay(bytes, now - sent.sent_at, now);
   resend_.Reset();
-  resend_at_ = unacknowledged_.size() > unsent_ ? now + options_.resend_after : SteadyTime::max();
+  resend_at_ = unacknowledged_.size() > unsent_ ? now + options_.resend_after + ResendAllowance()
+                                                : SteadyTime::max();
   return true;
 }
 
@@ -189,7 +238,8 @@ bool Stream::MustPauseWrites(SteadyTime now, Duration freeze) {
                           ? !NearEnd(freeze)
                           : copier_.in_journal() || copier_.notes_half_full() ||
                                 copier_.BacklogBytes() > 2 * kChunksPerRead * options_.chunk_bytes;
-  const bool responsive = waits_for_source() || acknowledged_at_ > now - kUnresponsiveAfter;
+  const bool responsive =
+      waits_for_source() || acknowledged_at_ > now - kUnresponsiveAfter - ResendAllowance();
   // An overflow starts the copy of the request IDs again, so it must not recur. The next round
   // empties the notes, unless the journal comes first.
   const bool overflowing = responsive && copier_.notes_nearly_full() && !copier_.in_journal();

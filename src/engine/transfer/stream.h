@@ -37,13 +37,14 @@ class Stream {
   struct Work {
     std::vector<v1::Chunk> chunks;  // To be sent now.
     std::function<void()> read;     // If set, to be run in the read pool, followed by OnRead.
+    bool yields = false;            // That read gets a low priority.
   };
 
   // Continues from what the target has applied; an empty `from` means the start. `window` is shared
-  // by all streams to that shard, and outlives them.
+  // by all streams to that shard, and outlives them, as does `outbox`.
   Stream(const bucket::StateMachine& state, const store::Store& store,
          const bucket::Outgoing& transfer, const v1::Progress& from, StreamOptions options,
-         Window& window);
+         Window& window, TableOutbox& outbox);
   ~Stream();
 
   // Inside each apply from then on, for keys of the set.
@@ -58,6 +59,8 @@ class Stream {
   Result<Work> Pump(SteadyTime now, ByteBudget& budget, bool may_begin_round, Random& random);
   void OnRead() { copier_.OnRead(); }
 
+  // Takes what the target accepts, and whether either shard is serving calls.
+  void SetConditions(std::uint32_t table_format, bool busy);
   // The target has applied everything below `next_number`.
   // True: that is news.
   bool OnAcknowledged(std::uint64_t next_number, SteadyTime now);
@@ -88,11 +91,15 @@ class Stream {
 
  private:
   ReadLimits Limits(const ByteBudget& budget) const;
+  TableOutbox::Grant AskForTable(const ByteBudget& budget, SteadyTime now);
+  Duration ResendAllowance() const;
   bool HasNextChunk() const;
   void Cut();
 
+  const bucket::StateMachine& state_;
   StreamOptions options_;
   TransferId id_;
+  ShardUid target_;
   Term term_;
   bool resumable_;
   Copier copier_;
@@ -102,10 +109,15 @@ class Stream {
     v1::Chunk chunk;
     RateMeter::Mark sent;
     int sends = 0;
+    std::shared_ptr<const OutgoingTable> table;
+    // False for a table and what follows it, whose delays say nothing about the target's queue.
+    bool in_window = true;
   };
   std::deque<Unacknowledged> unacknowledged_;
   std::size_t unsent_ = 0;  // of its tail: not sent yet
   std::uint64_t unacknowledged_bytes_ = 0;
+  std::uint64_t window_bytes_ = 0;  // The part of them that is in the window.
+  std::size_t unacknowledged_tables_ = 0;
   std::uint64_t acknowledged_ = 1;  // the target's next number
   std::uint64_t next_number_ = 1;   // of the chunk to be cut next
   std::uint64_t hash_ = 0;
@@ -126,6 +138,9 @@ class Stream {
   SteadyTime pump_at_ = SteadyTime::max();
 
   Window& window_;
+  TableOutbox& outbox_;
+  bool sends_tables_ = false;
+  bool busy_ = false;
   RateMeter meter_;
   Backoff resend_;
   SteadyTime resend_at_ = SteadyTime::max();

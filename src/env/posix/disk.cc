@@ -132,7 +132,14 @@ Result<std::unique_ptr<PosixDisk>> PosixDisk::Open(const std::string& root, Exec
   Fd fd(::open(root.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (!fd) return ErrnoStatus(errno, "opening the data directory " + root);
   ETALON_RETURN_IF_ERROR(SyncAbove(fd, root));
-  return std::unique_ptr<PosixDisk>(new PosixDisk(std::move(fd), core));
+  std::unique_ptr<PosixDisk> disk(new PosixDisk(std::move(fd), core));
+  ETALON_ASSIGN_OR_RETURN(disk->bulk_root_, disk->OpenAt("", O_RDONLY | O_DIRECTORY));
+  return disk;
+}
+
+Disk& PosixDisk::bulk() {
+  if (bulk_root_) bulk_.reset(new PosixDisk(std::move(bulk_root_), core_));
+  return bulk_ ? *bulk_ : *this;
 }
 
 PosixDisk::PosixDisk(Fd root, Executor& core)

@@ -36,6 +36,7 @@ class PosixDisk final : public Disk {
   Result<std::uint64_t> Size(std::string_view path) override;
   Result<std::uint64_t> FreeBytes() override;
   ReadPool& readers() override { return readers_; }
+  Disk& bulk() override;
 
  private:
   struct Job {
@@ -74,6 +75,8 @@ class PosixDisk final : public Disk {
   const Fd root_;
   Executor& core_;
   ThreadReadPool readers_{core_};
+  Fd bulk_root_;  // Opened in advance, so that bulk() cannot fail.
+  std::unique_ptr<PosixDisk> bulk_;
 
   std::mutex mutex_;
   std::condition_variable wake_;

@@ -48,6 +48,20 @@ TEST_F(PosixDiskTest, FilesAreWhereTheRootIs) {
   EXPECT_EQ(content, "x");
 }
 
+TEST_F(PosixDiskTest, TheBulkDiskHasItsOwnQueueAndTheSameFiles) {
+  Disk& bulk = disk_->bulk();
+  EXPECT_NE(&bulk, disk_.get());
+  EXPECT_EQ(&bulk, &disk_->bulk());
+  EXPECT_EQ(&bulk, &bulk.bulk());
+  ASSERT_TRUE(Do({DiskOp::MakeDir("d")}).ok());
+  bulk.Submit({DiskOp::Write("d/f", 0, "x"), DiskOp::Sync("d/f")}, [this](const Status& status) {
+    EXPECT_TRUE(status.ok()) << status.ToString();
+    executor_.Stop();
+  });
+  executor_.Run();
+  EXPECT_EQ(disk_->Read("d/f", 0, 1).value(), "x");
+}
+
 TEST_F(PosixDiskTest, DataDirectoriesArePrivateButSharedOnesStayOpen) {
   const std::filesystem::path root = dir_.path();
   const auto mode = [&](const char* name) {

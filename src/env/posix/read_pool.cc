@@ -1,5 +1,7 @@
 #include "env/posix/read_pool.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -15,6 +17,11 @@ ThreadReadPool::~ThreadReadPool() {
 }
 
 void ThreadReadPool::Run(ReadPriority priority, Task job, Task done) {
+  if (priority == ReadPriority::kLow) {
+    constexpr int kLowNiceness = 10;
+    if (!low_) low_ = std::make_unique<ThreadReadPool>(core_, kLowNiceness);
+    return low_->Run(ReadPriority::kBackground, std::move(job), std::move(done));
+  }
   std::size_t needed = 0;
   {
     const std::lock_guard lock(mutex_);
@@ -32,6 +39,8 @@ std::size_t ThreadReadPool::Runnable() const {
 }
 
 void ThreadReadPool::Work() {
+  // On Linux this changes only the calling thread. A failure is harmless.
+  [[maybe_unused]] const int niceness = ::nice(niceness_);
   std::unique_lock lock(mutex_);
   for (;;) {
     wake_.wait(lock, [this] { return stopped_ || Runnable() > 0; });

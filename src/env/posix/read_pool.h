@@ -3,6 +3,7 @@
 #include <condition_variable>
 #include <cstddef>
 #include <deque>
+#include <memory>
 #include <mutex>
 #include <thread>
 #include <vector>
@@ -19,8 +20,8 @@ class ThreadReadPool final : public ReadPool {
   static constexpr std::size_t kThreads = 64;
   static constexpr std::size_t kBackgroundThreads = 4;
 
-  // `core` outlives the pool.
-  explicit ThreadReadPool(Executor& core) : core_(core) {}
+  // `core` outlives the pool. `niceness` is added to that of its threads.
+  explicit ThreadReadPool(Executor& core, int niceness = 0) : core_(core), niceness_(niceness) {}
   // Waits for the running jobs and drops the others.
   ~ThreadReadPool() override;
 
@@ -37,6 +38,9 @@ class ThreadReadPool final : public ReadPool {
   std::size_t Runnable() const;
 
   Executor& core_;
+  const int niceness_;
+  // A thread cannot raise its priority again, so kLow has a pool of its own. Core executor only.
+  std::unique_ptr<ThreadReadPool> low_;
   std::vector<std::thread> threads_;  // Core executor only.
 
   std::mutex mutex_;  // Guards everything below.

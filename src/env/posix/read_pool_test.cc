@@ -1,7 +1,9 @@
 #include "env/posix/read_pool.h"
 
 #include <gtest/gtest.h>
+#include <sys/resource.h>
 
+#include <algorithm>
 #include <atomic>
 #include <latch>
 #include <memory>
@@ -60,6 +62,23 @@ TEST_F(ReadPoolTest, BlockedBulkReadsLeaveThreadsForCalls) {
   loop_.Run();
   EXPECT_LE(started_before_call, ThreadReadPool::kBackgroundThreads);
   EXPECT_EQ(started, kBulk);
+}
+
+TEST_F(ReadPoolTest, OnlyLowJobsRunAtALowerCpuPriority) {
+  const auto niceness_of = [this](ReadPriority priority) {
+    int niceness = 0;
+    pool_.Run(
+        priority, [&] { niceness = ::getpriority(PRIO_PROCESS, 0); }, StopAfter(1));
+    loop_.Run();
+    return niceness;
+  };
+  const int normal = ::getpriority(PRIO_PROCESS, 0);
+  for (int i = 0; i < 2; ++i) {
+    EXPECT_EQ(niceness_of(ReadPriority::kLow), std::min(normal + 10, 19));
+    EXPECT_EQ(niceness_of(ReadPriority::kBackground), normal);
+    EXPECT_EQ(niceness_of(ReadPriority::kForeground), normal);
+  }
+  EXPECT_EQ(::getpriority(PRIO_PROCESS, 0), normal);
 }
 
 TEST_F(ReadPoolTest, AJobRunsElsewhereAndIsDestroyedOnTheCore) {

@@ -349,6 +349,7 @@ v1::InfoResponse Admin::Info() const {
   *out.mutable_buckets() = state.counts();
   if (auto etalon = shard_.resharding().etalon()) out.set_etalon(*etalon);
   if (auto disbalance = shard_.resharding().disbalance()) out.set_disbalance(*disbalance);
+  shard_.resharding().meter().Describe(&out);
   out.set_collection_name(state.topology().collection_name());
   out.set_topology_version(state.topology().version());
   out.set_settings_version(state.settings().version());
@@ -403,6 +404,7 @@ v1::InfoResponse Admin::Info() const {
   *out.mutable_freeze_seconds() = stats_.freeze_seconds.ToProto();
   auto& gauges = *out.mutable_gauges();
   for (const auto& [name, value] : shard_.store().Gauges()) gauges[name] = value;
+  gauges["byte_threshold"] = balance::ByteThreshold(state.settings());
   gauges["request_result_bytes"] = static_cast<double>(state.requests().large_result_bytes());
   gauges["request_result_limit_bytes"] =
       static_cast<double>(shard_.calls().budget().ResultLimitBytes());

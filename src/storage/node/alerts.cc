@@ -84,6 +84,10 @@ bool AddMachineAlert(std::string_view code, const std::string& text, AlertFacts*
     facts->all_locked = true;
   } else if (code == balance::kAlertUnreachable) {
     facts->silent_shards.push_back(text);
+  } else if (code == balance::kAlertTooLarge) {
+    facts->large_buckets.push_back(text);
+  } else if (code == balance::kAlertTooHot) {
+    facts->hot_buckets.push_back(text);
   } else {
     return code == transfer::kAlertDoubled;  // counted in the state
   }
@@ -154,6 +158,12 @@ std::vector<StorageAlert> StorageAlerts(const AlertFacts& f) {
   if (!f.silent_shards.empty()) {
     out.push_back({"REBALANCER_SHARD_UNREACHABLE", Join(f.silent_shards), Severity::kYellow});
   }
+  if (!f.large_buckets.empty()) {
+    out.push_back({"BUCKET_TOO_LARGE", Join(f.large_buckets), Severity::kYellow});
+  }
+  if (!f.hot_buckets.empty()) {
+    out.push_back({"BUCKET_TOO_HOT", Join(f.hot_buckets), Severity::kYellow});
+  }
   if (!f.config_conflict.empty()) out.push_back({"INVALID_CFG", f.config_conflict, Severity::kRed});
   if (f.collection_incomplete) {
     out.push_back({"COLLECTION_INCOMPLETE",
@@ -174,6 +184,8 @@ Severity StatusOf(const std::vector<StorageAlert>& alerts) {
 const std::vector<std::string>& StorageAlertCodes() {
   static const std::vector<std::string> kCodes = {"ALL_SHARDS_LOCKED",
                                                   "ALL_WEIGHTS_ZERO",
+                                                  "BUCKET_TOO_HOT",
+                                                  "BUCKET_TOO_LARGE",
                                                   "CLOCK_SKEW",
                                                   "COLLECTION_INCOMPLETE",
                                                   "COMPARISON_PENDING",

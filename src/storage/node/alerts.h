@@ -56,6 +56,8 @@ struct AlertFacts {
   bool all_weights_zero = false;
   bool all_locked = false;
   std::vector<std::string> silent_shards;
+  std::vector<std::string> large_buckets;
+  std::vector<std::string> hot_buckets;
   std::string config_conflict;  // not empty: one version with two contents was seen
   bool collection_incomplete = false;
 };

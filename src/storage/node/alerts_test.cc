@@ -98,6 +98,10 @@ std::vector<AlertRow> Rows() {
        [](AlertFacts& f) { f.config_conflict = "x"; }},
       {"silent_shard", "REBALANCER_SHARD_UNREACHABLE", Severity::kYellow, Healthy(),
        [](AlertFacts& f) { f.silent_shards = {"x"}; }},
+      {"large_bucket", "BUCKET_TOO_LARGE", Severity::kYellow, Healthy(),
+       [](AlertFacts& f) { f.large_buckets = {"x"}; }},
+      {"hot_bucket", "BUCKET_TOO_HOT", Severity::kYellow, Healthy(),
+       [](AlertFacts& f) { f.hot_buckets = {"x"}; }},
       {"incomplete", "COLLECTION_INCOMPLETE", Severity::kYellow, Healthy(),
        [](AlertFacts& f) { f.collection_incomplete = true; }},
   };

@@ -134,6 +134,9 @@ void Node::OnMessage(const NodeName& from, Lane, std::string_view bytes) {
       if (shard_ && shard_->formed())
         shard_->resharding().OnTransfer(from, std::move(*message.mutable_transfer()));
       return;
+    case v1::NodeMessage::kTable:
+      if (shard_) shard_->tables().OnMessage(from, std::move(*message.mutable_table()));
+      return;
     case v1::NodeMessage::kBalance:
       if (shard_ && shard_->formed()) shard_->resharding().OnBalance(from, message.balance());
       return;

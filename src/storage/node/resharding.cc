@@ -58,7 +58,7 @@ v1::NodeMessage Envelope(v1::BalanceMessage message) {
 
 Resharding::Resharding(const transfer::Driver::Context& context, Replica& replica,
                        transfer::RefCounter& refs, Peers& peers, Stats& stats, Logger& log,
-                       Random& random, const transfer::SourceOptions& options)
+                       Random& random, const transfer::SourceOptions& options, ShardTables* tables)
     : clock_(context.clock),
       state_(context.state),
       store_(context.store),
@@ -66,6 +66,7 @@ Resharding::Resharding(const transfer::Driver::Context& context, Replica& replic
       peers_(peers),
       stats_(stats),
       log_(log),
+      tables_(tables),
       transfers_(context, *this, refs, random, options),
       balance_(transfers_, *this, random) {}
 
@@ -123,6 +124,10 @@ void Resharding::OnTransfer(const NodeName& from, v1::TransferMessage message) {
         message.chunk().chunk().last() ? store_.Health() : replica_.WritesAllowed();
     if (status.code() == Code::kResourceExhausted) return;
     stats_.Count("transfers_in_bytes", message.chunk().chunk().payload().size());
+  }
+  if (tables_ != nullptr) {
+    if (message.chunk().chunk().table()) return tables_->Stage(from, std::move(message));
+    transfers_.source().SetServesCalls(tables_->ServesCalls());
   }
   transfers_.OnMessage(std::move(message));
 }
@@ -223,6 +228,9 @@ std::uint64_t Resharding::StoredBytesOf(const TransferId& id) const {
 void Resharding::OnSend(transfer::Send send) {
   const auto name = peers_.LeaderOf(send.to, clock_.Now(), ExpectsResponse(send.message));
   if (!name) return;
+  if (tables_ != nullptr && send.message.has_progress()) {
+    return tables_->SendProgress(*name, std::move(send.message));
+  }
   if (send.message.has_chunk())
     stats_.Count("transfers_out_bytes", send.message.chunk().chunk().payload().size());
   replica_.Send(*name, send.lane, Envelope(std::move(send.message)));

@@ -21,6 +21,7 @@
 #include "storage/node/alerts.h"
 #include "storage/node/base/stats.h"
 #include "storage/node/membership/peers.h"
+#include "storage/node/tables/shard_tables.h"
 
 namespace etalon::storage {
 
@@ -57,16 +58,18 @@ class Resharding final : private transfer::Driver::Host, private balance::Driver
 
   using MoveDone = UniqueFunction<void(Result<TransferId>)>;
 
-  // Everything but `random` and `options` must outlive the instance.
+  // Everything but `random` and `options` must outlive the instance. Without `tables` it accepts
+  // only records.
   Resharding(const transfer::Driver::Context& context, Replica& replica, transfer::RefCounter& refs,
              Peers& peers, Stats& stats, Logger& log, Random& random,
-             const transfer::SourceOptions& options);
+             const transfer::SourceOptions& options, ShardTables* tables = nullptr);
 
   // ---- Events of the replica. ----
   // On loss of leadership, pending manual moves fail with NON_MASTER and holds are forgotten
   // without EndHold: the replica has already failed the held writes.
   void OnRole(const transfer::RoleChanged& role);
   void OnRefsReleased() { transfers_.ToSource(transfer::RefsReleased{}); }
+  void MeasureBuckets() { balance_.meter().OnTick(clock_.Now(), IsLeader(), stats_.busiest); }
   // These three are called on the leader only; the last two from bucket::Observer.
   void OnApplied();
   void OnOpened(const bucket::Outgoing& outgoing) { transfers_.source().OnOpened(outgoing); }
@@ -76,6 +79,7 @@ class Resharding final : private transfer::Driver::Host, private balance::Driver
 
   // ---- Requests. A follower answers transfer and balance messages with NotLeader. ----
   void OnTransfer(const NodeName& from, v1::TransferMessage message);
+  void OnTableStaged(v1::TransferMessage message) { transfers_.OnMessage(std::move(message)); }
   void OnBalance(const NodeName& from, const v1::BalanceMessage& message);
   void OnSuspicion(const v1::Suspicion& suspicion);
   // Finds the copies on other shards that a manual release has outranked.
@@ -87,11 +91,13 @@ class Resharding final : private transfer::Driver::Host, private balance::Driver
   // True if the transfer must be resolved manually (alert LOST_BUCKETS or HELD_TRANSFER).
   bool NeedsDecision(const TransferId& id) const;
   const transfer::Comparison& comparison() const { return transfers_.comparison(); }
+  const transfer::TableOutbox& outbox() const { return transfers_.source().outbox(); }
   void AddAlerts(AlertFacts* facts) const;
   std::vector<v1::TransferInfo> Transfers() const { return transfers_.Describe(); }
   v1::RebalancerStateResponse RebalancerState() const { return balance_.rebalancer().State(); }
   std::optional<double> etalon() const { return balance_.order_taker().etalon(); }
   std::optional<double> disbalance() const { return balance_.order_taker().disbalance(); }
+  const balance::BucketMeter& meter() const { return balance_.meter(); }
 
  private:
   struct Freeze {
@@ -134,6 +140,7 @@ class Resharding final : private transfer::Driver::Host, private balance::Driver
   Peers& peers_;
   Stats& stats_;
   Logger& log_;
+  ShardTables* const tables_;
   transfer::Driver transfers_;
   balance::Driver balance_;
 

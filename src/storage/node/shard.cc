@@ -56,9 +56,10 @@ Result<std::unique_ptr<Shard>> Shard::Open(Env& env, const NodeOptions& options,
     shard->peers_.SetTopology(options.seed_topology, &env.net);
   if (store::Store* store = stores.Current()) {
     ETALON_ASSIGN_OR_RETURN(auto state, bucket::StateMachine::Load(*store, *shard));
-    ETALON_RETURN_IF_ERROR(shard->fence_.Load(*state));
+    ETALON_RETURN_IF_ERROR(shard->fence_.Load(*state, log));
     ETALON_RETURN_IF_ERROR(shard->StartEngine(*store, std::move(state)));
   }
+  ETALON_RETURN_IF_ERROR(shard->tables_.Open());
   shard->CheckDisk();
   consensus::Replica::Options raft = RaftOptionsOf(options, identity.member);
   ETALON_ASSIGN_OR_RETURN(shard->replica_, consensus::Replica::Open(raft, env, log, *shard));
@@ -81,12 +82,12 @@ Status Shard::StartEngine(store::Store& store, std::unique_ptr<bucket::StateMach
   engine->resharding = std::make_unique<Resharding>(
       transfer::Driver::Context{env_.clock, env_.core, *engine->state, store, env_.disk.readers()},
       static_cast<Resharding::Replica&>(*this), calls_->functions(), peers_, stats_, env_.log,
-      random_, options_.transfers);
+      random_, options_.transfers, &tables_);
   engine_ = std::move(engine);
   checkpointer_.SetStore(store, state().applied_index());
   peers_.SetMembers(state().members());
   if (state().topology().version() != 0) peers_.SetTopology(state().topology(), &env_.net);
-  return OkStatus();
+  return tables_.SetStore(state(), store);
 }
 
 void Shard::Post(UniqueFunction<void()> task) {
@@ -235,10 +236,13 @@ void Shard::ProposeControl(v1::Control control, ControlDone done) {
 }
 
 Result<Resharding::Position> Shard::Append(v1::Control control, ControlDone done) {
+  const std::optional<v1::TableFile> table = bucket::TableOf(control.chunk());
+  if (!tables_.KeepFileOf(table)) return Aborted(Reason::kNone, "the table file has expired");
   v1::LogEntry entry;
   *entry.mutable_control() = std::move(control);
   ETALON_ASSIGN_OR_RETURN(const consensus::Proposed proposed, ProposeEntry(std::move(entry)));
   proposals_.Add(proposed.index, {proposed.term, {}, std::move(done)});
+  tables_.KeepFileOf(table, proposed.index);
   return Resharding::Position{proposed.index, proposed.term};
 }
 
@@ -302,6 +306,8 @@ Status Shard::Apply(std::span<const consensus::Entry> entries,
   }
   apply_failed_ = false;
   for (const consensus::Entry& entry : entries) checkpointer_.OnApplied(entry.data.size());
+  // A table is much cheaper to replay than entries of its size.
+  checkpointer_.OnApplied(tables_.order().OnApplied(entries) / 16);
   if (change != nullptr) peers_.SetMembers(state().members());
   for (bucket::EntryOutcome& outcome : *outcomes) Complete(std::move(outcome));
   link_.OnApplied(state().applied_index());
@@ -332,6 +338,7 @@ consensus::AppliedState Shard::Applied() {
 }
 
 bool Shard::ReadyToApply(std::span<const consensus::Entry> entries, UniqueFunction<void()> resume) {
+  if (tables_.order().Delay(entries, resume)) return false;
   return calls_->ReadyToApply(entries, std::move(resume));
 }
 
@@ -370,10 +377,10 @@ SendResult Shard::SendToMember(MemberId to, Lane lane, std::string bytes) {
   MemberLink::Local local;
   if (formed()) {
     local.applied = state().applied_index();
+    local.state = &state();
     local.disk = DiskTakesWrites();
   }
   if (is_leader() && replica_->HasLease()) local.commit = replica_->status().commit;
-  if (is_leader()) local.history = &state().history();
   return link_.Send(to, lane, std::move(bytes), local);
 }
 
@@ -382,8 +389,10 @@ void Shard::OnRaft(const NodeName& from, const v1::RaftMessage& message) {
   const MemberId sender(message.from());
   if (peers_.IsImpostor(from, sender)) return stats_.Count("stranger_messages");
   const HistoryFence::Verdict verdict =
-      formed() ? fence_.Judge(message, state(), raft_.term, Now()) : HistoryFence::Verdict::kAccept;
+      formed() ? fence_.Judge(message, state(), replica_->status(), Now())
+               : HistoryFence::Verdict::kAccept;
   if (verdict == HistoryFence::Verdict::kDrop) return stats_.Count("stranger_messages");
+  if (verdict == HistoryFence::Verdict::kDefer) return;
   if (verdict == HistoryFence::Verdict::kMissedRecovery) {
     return host_.Fatal(
         DataLoss("this replica has diverged from its shard, which was recovered without it. The "
@@ -398,6 +407,7 @@ void Shard::OnRaft(const NodeName& from, const v1::RaftMessage& message) {
   replica_->NoteApplied(sender, message.has_applied_index()
                                     ? std::optional(LogIndex(message.applied_index()))
                                     : std::nullopt);
+  if (!tables_.MayStep(from, message.payload(), replica_->status())) return;
   replica_->Step(sender, message.payload());
   const bool from_leader = sender == replica_->status().leader;
   if (from_leader) OnLeaderMessage(message);
@@ -497,10 +507,12 @@ void Shard::Tick() {
   tick_ = env_.core.PostAt(Now() + options_.tick, [this] { Tick(); });
   if (disk_.MeasurementDue(Now())) CheckDisk();
   snapshots_.OnTick(Staleness() < PeerLiveness::kAliveFor, !disk_.CheckLocal().ok());
+  tables_.OnTick(replica_->NeededAfter(), disk_.LogBudget().snapshot);
   if (!formed()) return;
   if (Status health = engine_->store->Health(); health.code() == Code::kDataLoss)
     return host_.Fatal(health);
   calls_->OnTick();
+  resharding().MeasureBuckets();
   FlushFeed();
   ObserveMembers();
   ApplyDiskPolicy();
@@ -589,12 +601,7 @@ AlertFacts Shard::Facts() const {
     if (s.ok() || s.message() == f.store_failure) continue;
     f.store_failure += (f.store_failure.empty() ? "" : "; ") + s.message();
   }
-  if (topology_conflict_ && topology_conflict_.value() >= state().topology().version())
-    f.config_conflict = "two topologies of version " + std::to_string(topology_conflict_.value()) +
-                        " were received. Check whether a second operator is running";
-  if (settings_conflict_ && settings_conflict_.value() >= state().settings().version())
-    f.config_conflict = "two settings of version " + std::to_string(settings_conflict_.value()) +
-                        " were received. Check whether a second operator is running";
+  f.config_conflict = conflicts_.Describe(state());
   f.collection_incomplete = !state().topology().complete();
   return f;
 }

@@ -23,6 +23,7 @@
 #include "storage/node/base/stats.h"
 #include "storage/node/calls/calls.h"
 #include "storage/node/checkpointer.h"
+#include "storage/node/config_conflicts.h"
 #include "storage/node/disk_policy.h"
 #include "storage/node/feed_driver.h"
 #include "storage/node/membership/history_fence.h"
@@ -33,6 +34,7 @@
 #include "storage/node/resharding.h"
 #include "storage/node/shard_clock.h"
 #include "storage/node/snapshots/shard_snapshots.h"
+#include "storage/node/tables/shard_tables.h"
 
 namespace etalon::storage {
 
@@ -40,6 +42,7 @@ class Shard final : private consensus::Replica::Owner,
                     private bucket::Observer,
                     private CallHost,
                     private SnapshotHost,
+                    private ShardTables::Host,
                     private Resharding::Replica {
  public:
   // What the node does for its shard.
@@ -75,14 +78,15 @@ class Shard final : private consensus::Replica::Owner,
   log::SegmentedLog& log() const { return log_; }
   const NodeOptions& options() const { return options_; }
   Calls& calls() { return *calls_; }
+  ShardTables& tables() { return tables_; }
   ShardClock& clock() { return clock_; }
   // The collection time that an entry proposed now would set. Only a leader that knows enough wall
   // clocks has one, from format 6 on.
   std::optional<UnixTime> NextCollectionTime() const;
   Peers& peers() { return peers_; }
   const PeerLiveness& liveness() const { return link_.liveness(); }
-  bool is_leader() const;        // leads and has applied an entry of its term
-  NodeName leader_name() const;  // empty: unknown
+  bool is_leader() const;                 // leads and has applied an entry of its term
+  NodeName leader_name() const override;  // empty: unknown
   LogIndex checkpoint_index() const { return checkpointer_.index(); }
   Duration lag() const;                 // followers: since level with the leader
   std::uint64_t lag_entries() const;    // committed, as far as was heard, and not applied
@@ -124,8 +128,8 @@ class Shard final : private consensus::Replica::Owner,
   void ReadBarrier(Deadline deadline, UniqueFunction<void(Status)> done) override;
 
   // Another content of this version was seen: an alert until a newer one is applied.
-  void NoteConflict(TopologyVersion version) { topology_conflict_ = version; }
-  void NoteConflict(SettingsVersion version) { settings_conflict_ = version; }
+  void NoteConflict(TopologyVersion version) { conflicts_.Note(version); }
+  void NoteConflict(SettingsVersion version) { conflicts_.Note(version); }
 
   // ---- observation ----
   AlertFacts Facts() const;
@@ -148,6 +152,9 @@ class Shard final : private consensus::Replica::Owner,
                const consensus::MembersChange* change) override;
   bool ReadyToApply(std::span<const consensus::Entry> entries,
                     UniqueFunction<void()> resume) override;
+  std::size_t GroupSize(std::span<const consensus::Entry> entries) override {
+    return IngestOrder::GroupSize(entries);
+  }
   consensus::AppliedState Applied() override;
   LogIndex CheckpointIndex() override { return checkpointer_.index(); }
   consensus::LogBudget BudgetForLog() override { return disk_.LogBudget(); }
@@ -167,9 +174,17 @@ class Shard final : private consensus::Replica::Owner,
   store::Store* UsableStore() override {
     return formed() && !apply_failed_ ? engine_->store : nullptr;
   }
+  bool TablesAreVisible() override { return tables_.order().AllVisible(); }
   bucket::Observer& StateObserver() override { return *this; }
   void KeepLogFor(MemberId member, LogIndex index) override { replica_->KeepLogFor(member, index); }
   void Fatal(const Status& status) override { host_.Fatal(status); }
+
+  // ShardTables::Host, besides the methods that it shares with the others
+  void CheckpointSoon() override { checkpointer_.OnApplied(options_.checkpoint_bytes); }
+  const transfer::TableOutbox& Outbox() const override { return resharding().outbox(); }
+  void OnTableStaged(v1::TransferMessage message) override {
+    resharding().OnTableStaged(std::move(message));
+  }
 
   // bucket::Observer
   void OnRow(std::uint32_t bucket, const std::optional<bucket::Row>& row) override;
@@ -249,9 +264,7 @@ class Shard final : private consensus::Replica::Owner,
   bool handing_over_ = false;
   bool apply_failed_ = false;
 
-  TopologyVersion topology_conflict_;  // 0: none was seen
-  SettingsVersion settings_conflict_;
-
+  ConfigConflicts conflicts_;
   MemberLink link_;
   TermWatch terms_;
   HistoryFence fence_{env_.disk, env_.log};
@@ -259,6 +272,12 @@ class Shard final : private consensus::Replica::Owner,
   DiskPolicy disk_;
   Checkpointer checkpointer_;
   ShardSnapshots snapshots_;
+  ShardTables tables_{{env_, options_.transfers.tables, identity_.collection},
+                      identity_.member,
+                      log_,
+                      link_.liveness(),
+                      stats_,
+                      *this};
 
   Executor::TimerId tick_ = 0;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  // tasks hold it weakly

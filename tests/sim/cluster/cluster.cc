@@ -119,6 +119,7 @@ void Cluster::StartStorage(const NodeName& name, Env env) {
     options.raft.log_bytes = 64u << 10;
     options.raft.log_entries = 200;
   }
+  if (options_.adjust) options_.adjust(name, options);
   auto& factory = factories_[name];
   factory = options_.stores ? options_.stores(name, env.disk) : SeededStores(world_, name);
   auto node = std::make_unique<storage::Node>(

@@ -33,6 +33,8 @@ struct ClusterOptions {
   storage::NodeOptions node = SmallStorage();  // what all storages have in common
   // What a storage keeps its state in; by default SeededStores.
   std::function<std::unique_ptr<store::StoreFactory>(const NodeName&, Disk&)> stores = {};
+  // Adjusts `node` at each start of a storage.
+  std::function<void(const NodeName&, storage::NodeOptions&)> adjust = {};
 };
 
 inline constexpr CollectionId kCollection{0xc0ffee};

@@ -4,6 +4,8 @@
 #include <chrono>
 #include <map>
 #include <string>
+#include <tuple>
+#include <utility>
 #include <vector>
 
 #include "sim/checkers/invariants.h"
@@ -18,6 +20,8 @@ namespace {
 class OlderVolumes : public ::testing::Test {
  protected:
   static constexpr std::chrono::seconds kWait{10};
+
+  explicit OlderVolumes(ClusterOptions options = {}) : cluster_(world_, std::move(options)) {}
 
   void SetUp() override {
     ASSERT_TRUE(cluster_.Form(kWait));
@@ -41,7 +45,7 @@ class OlderVolumes : public ::testing::Test {
   }
 
   SimWorld world_{1};
-  Cluster cluster_{world_, {}};
+  Cluster cluster_;
   Stamps stamps_{cluster_};
   const std::vector<NodeName> names_ = cluster_.StoragesOf(0);
   std::map<NodeName, Platter::Names> snapshots_;
@@ -86,6 +90,50 @@ TEST_P(OlderMajority, LeavesTheThirdReplicaItsWrites) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Terms, OlderMajority, ::testing::Bool());
+
+// The parameters say whether the older majority uses the third replica's term again, whether it
+// trims its log, and whether it needs that replica for a quorum.
+class OlderMajorityFarAhead : public OlderVolumes,
+                              public ::testing::WithParamInterface<std::tuple<bool, bool, bool>> {
+ protected:
+  OlderMajorityFarAhead() : OlderVolumes(Options()) {}
+
+  static ClusterOptions Options() {
+    ClusterOptions options;
+    options.node.log_segment_bytes = 4U << 10U;
+    if (std::get<1>(GetParam())) options.node.raft.log_bytes = 1;
+    return options;
+  }
+};
+
+TEST_P(OlderMajorityFarAhead, ChangesNothingOnTheThirdReplica) {
+  const auto [reuses_term, trims, needs_third] = GetParam();
+  if (reuses_term) RestartShard();
+  ASSERT_TRUE(stamps_.WriteRound());
+  world_.RunFor(kWait);
+  const LogIndex last = Leader().log().Last();
+  cluster_.Crash(names_[2]);
+  for (const NodeName& name : {names_[0], names_[1]}) cluster_.RollBack(name, snapshots_[name]);
+  for (int i = 0; i < 40; ++i) ASSERT_TRUE(stamps_.WriteRound());
+  for (const NodeName& name : {names_[0], names_[1]}) cluster_.Crash(name);
+  for (const NodeName& name : {names_[0], names_[1]}) cluster_.Restart(name);
+  ASSERT_TRUE(stamps_.WriteRound());
+  world_.RunFor(7 * kWait);
+  ASSERT_EQ(Leader().log().First() > last, trims);
+  if (needs_third) cluster_.Crash(cluster_.LeaderOf(0).value());
+  cluster_.Restart(names_[2]);
+  world_.RunFor(kWait);
+  ASSERT_TRUE(cluster_.fatal().empty()) << cluster_.fatal()[0];
+  ASSERT_TRUE(cluster_.storage(names_[2])->shard()->Diverged());
+  EXPECT_EQ(cluster_.storage(names_[2])->shard()->log().Last(), last);
+  ASSERT_TRUE(cluster_.Recover(names_[2], kWait));
+  world_.RunFor(kWait);
+  EXPECT_EQ(stamps_.Read(0), 2);
+}
+
+INSTANTIATE_TEST_SUITE_P(Cases, OlderMajorityFarAhead,
+                         ::testing::Combine(::testing::Bool(), ::testing::Bool(),
+                                            ::testing::Bool()));
 
 TEST_F(OlderVolumes, ThoseFromBeforeAForcedRecoveryNeverLearnItsTerm) {
   for (const NodeName& name : {names_[1], names_[2]}) cluster_.ReplaceDisk(name);

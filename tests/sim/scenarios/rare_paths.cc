@@ -1,5 +1,7 @@
 #include "sim/scenarios/rare_paths.h"
 
+#include "engine/store/memory_table_format.h"
+
 namespace etalon::sim {
 
 namespace {
@@ -56,9 +58,17 @@ constexpr Point kPoints[] = {
        options.raft.snapshot.pull_every = milliseconds(30);
        options.raft.snapshot.give_up = milliseconds(500);
      }},
+    {"tiny tables", UseTinyTables},
 };
 
 }  // namespace
+
+void UseTinyTables(storage::NodeOptions& options) {
+  options.transfers.tables = {.format = store::NewMemoryTableFormat(),
+                              .min_bytes = 100,
+                              .max_bytes = 16U << 10U,
+                              .part_bytes = 700};
+}
 
 void TakeRarePaths(SimWorld& world, storage::NodeOptions* options) {
   Random random = world.ActRandom();

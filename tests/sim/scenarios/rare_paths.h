@@ -9,4 +9,7 @@ namespace etalon::sim {
 
 void TakeRarePaths(SimWorld& world, storage::NodeOptions* options);
 
+// Transfers send tables of a few records, each in several parts.
+void UseTinyTables(storage::NodeOptions& options);
+
 }  // namespace etalon::sim

@@ -6,6 +6,7 @@
 #include <sstream>
 #include <utility>
 
+#include "engine/bucket/table_chunks.h"
 #include "sim/checkers/invariants.h"
 
 namespace etalon::sim {
@@ -165,6 +166,9 @@ bool CheckedRun::Rest() {
                                 before[shard].value(), now.value()));
       if (node->shard()->checkpoint_index() != now)
         return Fail(fmt::format("shard {} takes no checkpoint at rest", shard));
+      const NodeName& name = node->identity().replica;
+      const auto tables = collection_.world().disk(name).List(bucket::kTablesDir);
+      if (tables.ok() && !tables->empty()) return Fail(name + " keeps a table file at rest");
     }
   }
   return true;

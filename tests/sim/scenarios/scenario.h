@@ -54,6 +54,7 @@ Outcome RunClocks(SimWorld& world);
 Outcome RunExpiry(SimWorld& world);
 Outcome RunTraffic(SimWorld& world);
 Outcome RunCopy(SimWorld& world);
+Outcome RunTables(SimWorld& world);
 Outcome RunLeases(SimWorld& world);
 Outcome RunUpgrade(SimWorld& world);
 Outcome RunWhole(SimWorld& world);

@@ -28,6 +28,7 @@ const std::vector<Scenario>& Scenarios() {
        nullptr, RunTraffic},
       {"copy", "slow copies under writes; leaders of both sides are replaced", 5, 0, nullptr,
        RunCopy},
+      {"tables", "buckets move as table files while everything fails", 5, 0, nullptr, RunTables},
       {"leases", "the leadership of a shard is contested all the time", 5, 0, nullptr, RunLeases},
       {"upgrade", "replicas are upgraded and shards raise their format while buckets move", 10, 0,
        nullptr, RunUpgrade},

@@ -24,6 +24,7 @@ class BalancedShard final : public transfer::testing::Shard, private balance::Dr
   void Hear(const v1::BalanceMessage& message) { balance_.OnMessage(message); }
   const OrderTaker& taker() const { return balance_.order_taker(); }
   const Rebalancer& rebalancer() const { return balance_.rebalancer(); }
+  BucketMeter& meter() { return balance_.meter(); }
 
   std::set<std::pair<std::string, std::string>> balance_alerts;  // standing
   std::vector<StartTransfer> begun;                              // by orders

@@ -237,7 +237,10 @@ IOStatus FaultyFs::LinkFile(const std::string& from, const std::string& to,
   const IOStatus status = target()->LinkFile(from, to, options, debug);
   if (!status.ok()) return status;
   const std::lock_guard lock(mutex_);
-  files_[to] = files_[from];
+  // A file from before the last crash, or one that was written elsewhere, is durable.
+  const auto known = files_.find(from);
+  const std::uint64_t size = std::filesystem::file_size(to);
+  files_[to] = known != files_.end() ? known->second : File{size, size};
   files_[to].named = false;
   return status;
 }

@@ -8,6 +8,7 @@
 
 #include "common/random.h"
 #include "engine/store/store.h"
+#include "engine/store/table_format.h"
 #include "env/disk.h"
 
 namespace etalon::store {
@@ -19,6 +20,8 @@ class Harness {
   // Both are new after a crash.
   virtual Disk& disk() = 0;
   virtual StoreFactory& factory() = 0;
+
+  virtual std::shared_ptr<const TableFormat> NewTableFormat() const = 0;
 
   // Runs the next completion; waits for it.
   virtual void Step() = 0;

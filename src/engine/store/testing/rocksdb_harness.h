@@ -10,6 +10,7 @@
 #include <string>
 
 #include "engine/store/rocksdb_store.h"
+#include "engine/store/rocksdb_table_format.h"
 #include "engine/store/testing/faulty_fs.h"
 #include "engine/store/testing/harness.h"
 
@@ -74,6 +75,9 @@ class RocksDbHarness final : public Harness {
 
   Disk& disk() override { return *disk_; }
   StoreFactory& factory() override { return *factory_; }
+  std::shared_ptr<const TableFormat> NewTableFormat() const override {
+    return NewRocksDbTableFormat(root_);
+  }
   void Step() override { executor_.RunOne(); }
   void Idle(Random& random) override;
   void Crash() override;

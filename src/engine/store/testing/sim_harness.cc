@@ -1,6 +1,7 @@
 // The memory store on a simulated disk.
 #include "common/check.h"
 #include "engine/store/memory_store.h"
+#include "engine/store/memory_table_format.h"
 #include "engine/store/testing/harness.h"
 #include "env/sim/world.h"
 
@@ -16,6 +17,9 @@ class SimHarness final : public Harness {
 
   Disk& disk() override { return env_.disk; }
   StoreFactory& factory() override { return factory_; }
+  std::shared_ptr<const TableFormat> NewTableFormat() const override {
+    return NewMemoryTableFormat();
+  }
 
   void Step() override {
     int asked = 0;

@@ -26,6 +26,7 @@ class WrappedStore : public Store {
   std::uint64_t SnapshotIndexBytes() const override { return store_->SnapshotIndexBytes(); }
   void CompactDeletions() override { store_->CompactDeletions(); }
   void Export(std::string_view dir, Done done) override { store_->Export(dir, std::move(done)); }
+  void AwaitTables(UniqueFunction<void()> done) override { store_->AwaitTables(std::move(done)); }
   UniqueFunction<void()> Close() override { return store_->Close(); }
   std::unique_ptr<Snapshot> NewSnapshot() const override { return store_->NewSnapshot(); }
   void Checkpoint(Done done) override { store_->Checkpoint(std::move(done)); }

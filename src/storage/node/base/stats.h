@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/status.h"
+#include "engine/balance/busiest_buckets.h"
 #include "proto/functions.h"
 #include "proto/latency_histogram.h"
 
@@ -18,6 +19,7 @@ struct Stats {
   LatencyHistogram freeze_seconds{2};  // people want 5 ms: 6.4 would say little
   LatencyHistogram loop_lag_seconds;
   std::map<std::pair<Function, Code>, std::uint64_t> calls;
+  balance::BusiestBuckets busiest;
   // Transfers and their bytes are counted by the replica that leads; bytes as often as they are
   // sent, gc_bytes when a bucket that left, or was given up, is deleted.
   std::map<std::string, std::uint64_t> counters = {

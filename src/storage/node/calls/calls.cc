@@ -105,6 +105,7 @@ void Calls::Admit(CallTicket ticket, std::string bytes, v1::Call* parsed) {
   ticket.id = call.id();
   ticket.function = FunctionNamed(call.function());
   ticket.value = RoutingValue(call.routing_value());
+  stats_.busiest.Count(ticket.value);
   ticket.deadline = Deadline::After(ticket.arrived, TimeoutOf(call.timeout_millis()));
   const std::uint64_t size = bytes.size();
   // An idle replica admits a call of any size, whatever the limit is.

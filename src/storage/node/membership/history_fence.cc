@@ -6,7 +6,7 @@
 #include <string>
 
 #include "common/recovery_terms.h"
-#include "engine/consensus/payload.h"
+#include "proto/format.h"
 
 namespace etalon::storage {
 namespace {
@@ -19,9 +19,28 @@ std::string DivergedMarker(const bucket::StateMachine& state) {
   return "diverged." + std::to_string(state.recovered_term().value());
 }
 
+enum class Lineage : std::uint8_t { kConsistent, kForked, kUnknown };
+
+// Raft takes entries with the same term and index to be equal, and a snapshot to contain all that
+// is committed. Neither holds once members on older disks have elected a leader.
+Lineage CompareHistories(const v1::HistoryDigest& ours, const v1::RaftMessage& leader) {
+  if (ours.term() == 0) return Lineage::kConsistent;
+  const bool term_ended = leader.history().term() > ours.term();
+  const v1::HistoryDigest& theirs = term_ended ? leader.earlier_history() : leader.history();
+  const bool same_term = theirs.term() == ours.term();
+  if (term_ended && !same_term) return Lineage::kUnknown;
+  if (same_term && theirs.digest() != ours.digest()) return Lineage::kForked;
+  // A leader may apply an entry later than its follower.
+  const bool passed = term_ended || leader.applied_index() >= ours.last_index();
+  const bool has_ours = same_term && theirs.last_index() >= ours.last_index();
+  return passed && !has_ours ? Lineage::kForked : Lineage::kConsistent;
+}
+
 }  // namespace
 
-Status HistoryFence::Load(const bucket::StateMachine& state) {
+Status HistoryFence::Load(const bucket::StateMachine& state, const log::SegmentedLog& log) {
+  replay_index_ = log.hard_state().commit;
+  replay_term_ = log.TermAt(replay_index_).value_or(Term());
   const Result<std::uint64_t> size = disk_.Size(DivergedMarker(state));
   closed_ = size.ok();
   return closed_ || size.status().code() == Code::kNotFound ? OkStatus() : size.status();
@@ -37,8 +56,8 @@ void HistoryFence::Close(const bucket::StateMachine& state) {
 }
 
 HistoryFence::Verdict HistoryFence::Judge(const v1::RaftMessage& message,
-                                          const bucket::StateMachine& state, Term term,
-                                          SteadyTime now) {
+                                          const bucket::StateMachine& state,
+                                          const consensus::RaftStatus& raft, SteadyTime now) {
   const MemberId sender(message.from());
   const consensus::PayloadHeader theirs = consensus::PeekPayload(message.payload());
   if (!theirs.term) return closed_ || foreign_.contains(sender) ? Verdict::kDrop : Verdict::kAccept;
@@ -55,14 +74,26 @@ HistoryFence::Verdict HistoryFence::Judge(const v1::RaftMessage& message,
   }
   foreign_.erase(sender);
 
-  // Raft takes entries with the same term and index to be equal. That fails if members on older
-  // disks have used a term for the second time.
-  if (theirs.from_leader && theirs.term >= term &&
-      state.history().term() == message.history().term() &&
-      state.history().digest() != message.history().digest()) {
+  if (closed_) return Verdict::kDrop;
+  if (!theirs.from_leader || theirs.term < std::max(raft.term, replay_term_))
+    return Verdict::kAccept;
+  const Lineage lineage = CompareHistories(state.history(), message);
+  if (lineage == Lineage::kForked) {
     Close(state);
+    return Verdict::kDrop;
   }
-  return closed_ ? Verdict::kDrop : Verdict::kAccept;
+  // A heartbeat changes no entry, and its response tells the leader which term to describe.
+  const bool unverified = lineage == Lineage::kUnknown || AwaitsApply(theirs, state, raft.commit);
+  return unverified && !theirs.heartbeat ? Verdict::kDefer : Verdict::kAccept;
+}
+
+// While committed entries are unapplied, the state may be from before the fork. Appends need only
+// the digest of the last term, because Raft notices a conflict between different terms.
+bool HistoryFence::AwaitsApply(const consensus::PayloadHeader& header,
+                               const bucket::StateMachine& state, LogIndex commit) const {
+  if (state.version() < kRollbackFormat) return false;
+  if (!header.append) return state.applied_index() < commit;
+  return state.applied_index() < replay_index_ && Term(state.history().term()) < replay_term_;
 }
 
 bool HistoryFence::HasDiverged(Duration since_leader, SteadyTime now) const {

@@ -11,6 +11,9 @@
 #include "common/status.h"
 #include "common/time.h"
 #include "engine/bucket/state_machine.h"
+#include "engine/consensus/consensus.h"
+#include "engine/consensus/payload.h"
+#include "engine/log/log.h"
 #include "env/disk.h"
 #include "etalon/v1/peer.pb.h"
 
@@ -21,6 +24,7 @@ class HistoryFence {
   enum class Verdict : std::uint8_t {
     kAccept,
     kDrop,
+    kDefer,           // The histories cannot be compared yet. The leader will send it again.
     kMissedRecovery,  // An administrator has chosen the sender's history over this one.
   };
 
@@ -28,11 +32,12 @@ class HistoryFence {
   HistoryFence(Disk& disk, Logger& log) : disk_(disk), log_(log) {}
 
   // Closes the fence if it was closed before a restart, and no forced recovery has followed.
-  Status Load(const bucket::StateMachine& state);
+  // `log` is as recovered.
+  Status Load(const bucket::StateMachine& state, const log::SegmentedLog& log);
 
-  // Judges a message before Raft sees it. `term` is this replica's current term.
-  Verdict Judge(const v1::RaftMessage& message, const bucket::StateMachine& state, Term term,
-                SteadyTime now);
+  // Judges a message before Raft sees it.
+  Verdict Judge(const v1::RaftMessage& message, const bucket::StateMachine& state,
+                const consensus::RaftStatus& raft, SteadyTime now);
 
   // This replica and its leader have committed different entries. Either may hold acknowledged
   // writes, so it keeps its data, and exchanges no more messages.
@@ -43,9 +48,14 @@ class HistoryFence {
   bool HasDiverged(Duration since_leader, SteadyTime now) const;
 
  private:
+  bool AwaitsApply(const consensus::PayloadHeader& header, const bucket::StateMachine& state,
+                   LogIndex commit) const;
+
   Disk& disk_;
   Logger& log_;
   bool closed_ = false;
+  LogIndex replay_index_;  // The last entry that was committed before the restart, and its term.
+  Term replay_term_;
   std::set<MemberId> foreign_;  // Their latest term was on the other side of a forced recovery.
   SteadyTime stale_leader_until_ = SteadyTime::min();
 };

@@ -40,7 +40,14 @@ SendResult MemberLink::Send(MemberId to, Lane lane, std::string payload, const L
     freshness_.Heard(*local.commit, local.applied, now);
   }
   raft.set_compared_shards(compared_shards_);
-  if (local.history != nullptr) *raft.mutable_history() = *local.history;
+  raft.set_table_format(options_.transfers.tables.format_id());
+  if (local.state != nullptr) {
+    *raft.mutable_history() = local.state->history();
+    const auto* report = liveness_.Find(to);
+    if (report != nullptr && report->history_term < Term(raft.history().term())) {
+      *raft.mutable_earlier_history() = local.state->HistoryAt(report->history_term);
+    }
+  }
   raft.set_payload(std::move(payload));
   return env_.net.Send(*name, lane, message.SerializeAsString());
 }

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "engine/bucket/state_machine.h"
 #include "env/env.h"
 #include "etalon/v1/peer.pb.h"
 #include "storage/node/base/options.h"
@@ -23,9 +24,9 @@ class MemberLink {
   // The state of this replica.
   struct Local {
     LogIndex applied;
-    Status disk;                                 // Why it would reject writes as the leader.
-    std::optional<LogIndex> commit;              // Only on a leader that holds its lease.
-    const v1::HistoryDigest* history = nullptr;  // Only on a leader.
+    Status disk;                                  // Why it would reject writes as the leader.
+    std::optional<LogIndex> commit;               // Only on a leader that holds its lease.
+    const bucket::StateMachine* state = nullptr;  // Null if it is uninitialized.
   };
 
   // All arguments must outlive the instance.

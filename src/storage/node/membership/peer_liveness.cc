@@ -17,7 +17,9 @@ void PeerLiveness::OnMessage(const v1::RaftMessage& message, SteadyTime now) {
       StatedFormat(message.max_format()),
       std::chrono::milliseconds(message.election_timeout_millis()),
       FromUnixMillis(message.wall_time_millis()),
-      message.compared_shards()};
+      message.compared_shards(),
+      Term(message.history().term()),
+      message.table_format()};
 }
 
 const PeerLiveness::Report* PeerLiveness::Find(MemberId member) const {

@@ -34,6 +34,8 @@ class PeerLiveness {
     Duration election_timeout{};   // Zero for version 0.1.0.
     UnixTime wall{};               // Its wall clock. Zero before version 0.3.0.
     std::uint64_t compared_shards = 0;  // See RaftMessage.
+    Term history_term;                  // Of its HistoryDigest.
+    std::uint32_t table_format = 0;     // See RaftMessage.
   };
 
   void OnMessage(const v1::RaftMessage& message, SteadyTime now);

@@ -109,7 +109,7 @@ TEST_F(DamagedTableTest, ResumableScan) {
 
 TEST_F(DamagedTableTest, Checksum) {
   const Output sum = layered_.ExpectCompleteOrError([this](Output& out) -> Status {
-    bucket::ChecksumRun run(layered_.store().NewSnapshot(), LogIndex(1));
+    bucket::ChecksumRun run(layered_.store().NewSnapshot(), LogIndex(1), {});
     for (bool complete = false; !complete;) {
       ETALON_ASSIGN_OR_RETURN(complete, run.Read(kPieceBytes));
     }

@@ -84,6 +84,7 @@ std::unique_ptr<consensus::SnapshotSource> ShardSnapshots::StartSnapshot(
     if (progress == SnapshotExporter::Progress::kPending) return nullptr;
     if (progress == SnapshotExporter::Progress::kCopied) return std::make_unique<CopiedSource>();
   }
+  if (!context_.host.TablesAreVisible()) return nullptr;
   consensus::AppliedState applied = context_.host.Applied();
   meta->index = applied.index;
   meta->term = applied.term;

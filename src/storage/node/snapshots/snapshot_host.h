@@ -26,6 +26,8 @@ class SnapshotHost {
   virtual ~SnapshotHost() = default;
   // Null if the replica is uninitialized or cannot apply.
   virtual store::Store* UsableStore() = 0;
+  // Whether a read of that store sees the tables of all applied entries.
+  virtual bool TablesAreVisible() { return true; }
   virtual consensus::AppliedState Applied() = 0;
   // Of the state machine that a snapshot brings.
   virtual bucket::Observer& StateObserver() = 0;

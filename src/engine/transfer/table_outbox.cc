@@ -1,0 +1,60 @@
+#include "engine/transfer/table_outbox.h"
+
+#include <algorithm>
+#include <chrono>
+
+namespace etalon::transfer {
+namespace {
+
+// Forwarded writes wait behind a table, and a transfer that sees no acknowledgement times out.
+constexpr Duration kQuickTable = std::chrono::seconds(1);
+constexpr Duration kSlowTable = std::chrono::seconds(3);
+// The minimum rate holds over a few seconds: neither a lead nor a stall counts for longer.
+constexpr Duration kMaxLead = std::chrono::seconds(2);
+constexpr Duration kMaxLag = std::chrono::seconds(10);
+
+}  // namespace
+
+std::uint64_t TableOutbox::SmallestSize() const {
+  return std::min(8 * options_.min_bytes, options_.max_bytes);
+}
+
+TableOutbox::Grant TableOutbox::Ask(ShardUid target, bool busy, std::uint64_t rate_limit,
+                                    SteadyTime now) {
+  std::erase_if(slots_, [](const auto& slot) { return slot.second.table.expired(); });
+  std::size_t stuck = 0;
+  for (const auto& [id, slot] : slots_) {
+    if (now - slot.since < kSlowTable) continue;
+    size_ = SmallestSize();
+    if (slot.target != target) ++stuck;
+  }
+  // Large tables would make a limited rate uneven, and small ones would litter the store.
+  const std::uint64_t bytes = rate_limit == 0 ? size_ : std::min(size_, rate_limit / 4);
+  // An absent target must not hold up the others.
+  if (bytes < SmallestSize() || stuck == kMaxTables) return {};
+  const bool yields = busy && behind_ <= Duration::zero();
+  return {slots_.size() >= (yields ? stuck + 1 : kMaxTables), bytes, yields};
+}
+
+void TableOutbox::Add(const std::shared_ptr<const OutgoingTable>& table, ShardUid target,
+                      SteadyTime now) {
+  slots_[table->file.id()] = {table, target, now};
+}
+
+void TableOutbox::OnAcknowledged(const OutgoingTable& table, SteadyTime now) {
+  const SteadyTime since = slots_.at(table.file.id()).since;
+  if (now - since < kQuickTable && table.file.bytes() >= size_) {
+    size_ = std::min(2 * size_, options_.max_bytes);
+  }
+  const Duration allowed = std::chrono::microseconds(table.file.bytes() * 1'000'000 / kMinRate);
+  // Tables overlap in time, and each moment counts once.
+  const Duration took = now - std::max(since, std::exchange(acknowledged_at_, now));
+  behind_ = std::clamp(behind_ + took - allowed, -kMaxLead, kMaxLag);
+}
+
+std::shared_ptr<const OutgoingTable> TableOutbox::Find(std::uint64_t id) const {
+  const auto slot = slots_.find(id);
+  return slot == slots_.end() ? nullptr : slot->second.table.lock();
+}
+
+}  // namespace etalon::transfer

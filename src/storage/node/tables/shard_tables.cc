@@ -1,0 +1,195 @@
+#include "storage/node/tables/shard_tables.h"
+
+#include <chrono>
+#include <vector>
+
+#include "engine/consensus/payload.h"
+#include "proto/format.h"
+#include "proto/wire.h"
+
+namespace etalon::storage {
+namespace {
+
+constexpr Duration kBusyAfterCall = std::chrono::seconds(1);
+
+}  // namespace
+
+ShardTables::ShardTables(const TableContext& context, MemberId self, log::SegmentedLog& log,
+                         const PeerLiveness& liveness, Stats& stats, Host& host)
+    : context_(context),
+      self_(self),
+      log_(log),
+      liveness_(liveness),
+      stats_(stats),
+      host_(host),
+      fetcher_(context, [this](const auto&... outcome) { OnFetched(outcome...); }) {}
+
+Status ShardTables::SetStore(const bucket::StateMachine& state, store::Store& store) {
+  state_ = &state;
+  order_ = std::make_unique<IngestOrder>(state, store, [this] { Advance(); });
+  return order_->DropUnappliedTables();
+}
+
+bool ShardTables::MayStep(const NodeName& from, std::string_view payload,
+                          const consensus::RaftStatus& raft) {
+  // Raft appends nothing from an earlier term, and nothing up to its commit index.
+  if (consensus::PeekPayload(payload).term < raft.term) return true;
+  bool complete = true;
+  consensus::ForEachAppended(payload, [&](const consensus::Entry& entry) {
+    if (entry.index <= raft.commit) return;
+    std::optional<bucket::LoggedChunk> chunk = bucket::PeekChunk(entry);
+    if (!chunk || !chunk->table || files_.Keep(chunk->table->id(), entry.index)) return;
+    complete = false;
+    v1::LoggedTable wanted;
+    *wanted.mutable_table() = *std::move(chunk->table);
+    wanted.mutable_table()->set_yields(false);  // Writes may be waiting for this replica.
+    wanted.set_index(entry.index.value());
+    wanted.set_term(entry.term.value());
+    fetcher_.Want(wanted, from);
+  });
+  return complete;
+}
+
+void ShardTables::Stage(const NodeName& from, v1::TransferMessage message) {
+  const v1::Chunk& chunk = message.chunk().chunk();
+  const auto incoming = state_->incoming().find(FromProto(chunk.id()));
+  // Such a chunk needs only a response.
+  if (incoming == state_->incoming().end() || chunk.number() < incoming->second.next_number) {
+    return host_.OnTableStaged(std::move(message));
+  }
+  intake_.Add(from, std::move(message));
+  Advance();
+}
+
+// A voter of another kind could not append the entry, and the quorum may come to need it.
+std::uint32_t ShardTables::AcceptedFormat() const {
+  const std::uint32_t format = context_.options.format_id();
+  for (const v1::MemberInfo& member : state_->members()) {
+    const PeerLiveness::Report* report = liveness_.Find(MemberId(member.member()));
+    const bool other_voter = !member.learner() && MemberId(member.member()) != self_;
+    if (report == nullptr ? other_voter : report->table_format != format) return 0;
+  }
+  return state_->version() >= kTableChunkFormat ? format : 0;
+}
+
+void ShardTables::SendProgress(const NodeName& to, v1::TransferMessage message) {
+  const TransferId id = FromProto(message.progress().id());
+  message.mutable_progress()->set_table_format(AcceptedFormat());
+  message.mutable_progress()->set_serves_calls(ServesCalls());
+  v1::NodeMessage envelope;
+  *envelope.mutable_transfer() = std::move(message);
+  if (order_->Visible(id)) return host_.Send(to, Lane::kControl, std::move(envelope));
+  progress_[id] = {to, std::move(envelope)};
+}
+
+void ShardTables::Advance() {
+  if (!host_.IsLeader()) {
+    progress_.clear();
+    return intake_.Clear();
+  }
+  for (const auto& [id, held] : progress_) {
+    if (order_->Visible(id)) host_.Send(held.first, Lane::kControl, held.second);
+  }
+  std::erase_if(progress_, [this](const auto& held) { return order_->Visible(held.first); });
+  if (intake_.empty()) return;
+  std::vector<TableIntake::Follower> followers;
+  for (const v1::MemberInfo& info : state_->members()) {
+    const MemberId member(info.member());
+    if (member == self_) continue;
+    const bool available =
+        liveness_.IsAlive(member, context_.Now()) && !liveness_.Find(member)->disk_full;
+    followers.push_back({info.name(), !info.learner(), available});
+  }
+  for (v1::TransferMessage& message : intake_.Advance(followers, *order_))
+    host_.OnTableStaged(std::move(message));
+}
+
+void ShardTables::OnMessage(const NodeName& from, v1::TableMessage message) {
+  if (message.has_read()) return OnRead(from, message.id(), message.read());
+  if (message.has_stage()) return OnStageRequest(from, message.stage());
+  if (message.has_unavailable()) return OnUnavailable(message.unavailable());
+  if (message.has_part() || message.has_missing())
+    return fetcher_.OnResponse(from, std::move(message));
+  if (message.has_staged()) intake_.OnStaged(from, message.id());
+  Advance();
+}
+
+void ShardTables::OnRead(const NodeName& from, std::uint64_t id, const v1::TableRange& range) {
+  if (range.size() > kMaxTablePartBytes) return;
+  const auto table = state_ == nullptr ? nullptr : host_.Outbox().Find(id);
+  if (!table) return files_.Serve(from, id, range);
+  if (range.offset() >= table->contents.size()) return;
+  if (range.offset() + range.size() == table->contents.size()) {
+    stats_.Count("transfers_out_tables");
+    stats_.Count("transfers_out_bytes", table->file.bytes());
+  }
+  v1::TableMessage message;
+  message.mutable_part()->set_offset(range.offset());
+  message.mutable_part()->set_data(table->contents.substr(range.offset(), range.size()));
+  context_.Send(from, id, std::move(message));
+}
+
+void ShardTables::OnStageRequest(const NodeName& from, const v1::TableFile& table) {
+  if (from != host_.leader_name()) return;
+  if (files_.Keep(table.id())) {
+    v1::TableMessage message;
+    message.set_staged(true);
+    return context_.Send(from, table.id(), std::move(message));
+  }
+  v1::LoggedTable wanted;
+  *wanted.mutable_table() = table;
+  fetcher_.Want(wanted, from);
+}
+
+void ShardTables::OnFetched(const v1::LoggedTable& logged, const NodeName& from,
+                            const Status& status) {
+  const v1::TableFile& table = logged.table();
+  if (status.ok()) {
+    files_.Add(table);
+    if (!host_.IsLeader()) return OnStageRequest(from, table);
+    stats_.Count("transfers_in_tables");
+    stats_.Count("transfers_in_bytes", table.bytes());
+    return Advance();
+  }
+  if (status.code() == Code::kDataLoss) return host_.Fatal(status.Annotate("receiving a table"));
+  context_.env.log.Warning(
+      "table_copy_failed",
+      {{"table", ToHex(table.id())}, {"from", from}, {"why", status.message()}});
+  if (status.code() != Code::kAborted || logged.index() == 0) return;
+  v1::TableMessage message;
+  *message.mutable_unavailable() = logged;
+  context_.Send(from, table.id(), std::move(message));
+}
+
+// Whether a restart of this replica would need the file.
+bool ShardTables::MustApply(const v1::LoggedTable& logged) {
+  const LogIndex index(logged.index());
+  return index > host_.CheckpointIndex() && log_.TermAt(index) == Term(logged.term());
+}
+
+// The member that reports this needs a snapshot from after the entry, and repeats the report.
+void ShardTables::OnUnavailable(const v1::LoggedTable& logged) {
+  const LogIndex index(logged.index());
+  if (log_.TermAt(index) != Term(logged.term())) return;
+  if (!MustApply(logged)) return log_.Withhold(index);
+  host_.CheckpointSoon();
+  files_.Verify(logged.table(), [this, logged] {
+    if (!MustApply(logged)) return;
+    host_.Fatal(DataLoss("the file " + bucket::TablePath(logged.table().id()) +
+                         " is missing or corrupt. The replica must be rebuilt from its peers"));
+  });
+}
+
+void ShardTables::OnTick(LogIndex needed_after, std::uint64_t budget) {
+  std::uint64_t calls = 0;
+  for (const auto& [kind, count] : stats_.calls) calls += count;
+  if (std::exchange(calls_, calls) != calls) busy_until_ = context_.Now() + kBusyAfterCall;
+  fetcher_.OnTick();
+  // Until its first snapshot, a replica cannot tell which entries it will need.
+  if (!order_) return;
+  order_->OnTick();
+  Advance();
+  files_.Collect({log_.Last(), host_.CheckpointIndex(), needed_after, budget});
+}
+
+}  // namespace etalon::storage

@@ -1,0 +1,90 @@
+// Connects the table files of transfers to one replica (docs/internals/tables.md). It keeps one
+// rule: an entry that names a file enters the log only if this replica holds that file durably.
+// Core executor only.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "engine/consensus/consensus.h"
+#include "engine/log/log.h"
+#include "storage/node/base/stats.h"
+#include "storage/node/membership/peer_liveness.h"
+#include "storage/node/tables/table_intake.h"
+
+namespace etalon::storage {
+
+class ShardTables {
+ public:
+  class Host {
+   public:
+    virtual ~Host() = default;
+    virtual bool IsLeader() const = 0;
+    virtual NodeName leader_name() const = 0;
+    virtual LogIndex CheckpointIndex() = 0;
+    virtual void CheckpointSoon() = 0;
+    virtual void Send(const NodeName& to, Lane lane, v1::NodeMessage message) = 0;
+    virtual void Fatal(const Status& status) = 0;
+    // These two are called only after SetStore.
+    virtual const transfer::TableOutbox& Outbox() const = 0;
+    virtual void OnTableStaged(v1::TransferMessage message) = 0;
+  };
+
+  // The references must outlive the instance.
+  ShardTables(const TableContext& context, MemberId self, log::SegmentedLog& log,
+              const PeerLiveness& liveness, Stats& stats, Host& host);
+
+  Status Open() { return files_.Open(log_.Last()); }
+  // Both must live until the next call.
+  Status SetStore(const bucket::StateMachine& state, store::Store& store);
+  IngestOrder& order() { return *order_; }  // Only after SetStore.
+
+  // ---- The rule. ----
+  // False if a Raft message must be dropped. The missing files are then copied from its sender.
+  bool MayStep(const NodeName& from, std::string_view payload, const consensus::RaftStatus& raft);
+  // A leader calls this before it proposes the command, and again with the index of its entry.
+  bool KeepFileOf(const std::optional<v1::TableFile>& table, LogIndex index = LogIndex()) {
+    return !table || files_.Keep(table->id(), index);
+  }
+
+  // ---- Transfer messages, on the leader. ----
+  // Takes a table chunk, and passes it to OnTableStaged when it is ready for the log.
+  void Stage(const NodeName& from, v1::TransferMessage message);
+  // Completes a Progress, and sends it once the transfer's tables are visible. The source then
+  // neither outruns the store nor freezes while the last chunk would have to wait.
+  void SendProgress(const NodeName& to, v1::TransferMessage message);
+  bool ServesCalls() const { return context_.Now() < busy_until_; }
+
+  void OnMessage(const NodeName& from, v1::TableMessage message);
+  void OnTick(LogIndex needed_after, std::uint64_t budget);
+
+ private:
+  std::uint32_t AcceptedFormat() const;
+  void OnRead(const NodeName& from, std::uint64_t id, const v1::TableRange& range);
+  void OnStageRequest(const NodeName& from, const v1::TableFile& table);
+  void OnFetched(const v1::LoggedTable& logged, const NodeName& from, const Status& status);
+  void OnUnavailable(const v1::LoggedTable& logged);
+  bool MustApply(const v1::LoggedTable& logged);
+  void Advance();
+
+  const TableContext context_;
+  const MemberId self_;
+  log::SegmentedLog& log_;
+  const PeerLiveness& liveness_;
+  Stats& stats_;
+  Host& host_;
+  TableFiles files_{context_};
+  TableFetcher fetcher_;
+  TableIntake intake_{context_, files_, fetcher_};
+  const bucket::StateMachine* state_ = nullptr;
+  std::unique_ptr<IngestOrder> order_;
+  std::map<TransferId, std::pair<NodeName, v1::NodeMessage>> progress_;  // The latest of each.
+  std::uint64_t calls_ = 0;
+  SteadyTime busy_until_ = SteadyTime::min();
+};
+
+}  // namespace etalon::storage

@@ -1,0 +1,40 @@
+// What the parts of table staging share (docs/internals/tables.md). Core executor only.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <utility>
+
+#include "common/ids.h"
+#include "engine/transfer/table_outbox.h"
+#include "env/env.h"
+#include "etalon/v1/peer.pb.h"
+
+namespace etalon::storage {
+
+// The largest part of a file that a replica serves.
+inline constexpr std::uint32_t kMaxTablePartBytes = 1U << 20U;
+
+// Everything must outlive the objects that are given a copy.
+struct TableContext {
+  Env& env;
+  const transfer::TableOptions& options;
+  CollectionId collection;
+
+  // Thread-safe.
+  std::string Encode(std::uint64_t id, v1::TableMessage message) const {
+    message.set_id(id);
+    v1::NodeMessage envelope;
+    envelope.set_collection(collection.value());
+    *envelope.mutable_table() = std::move(message);
+    return envelope.SerializeAsString();
+  }
+  // The message may be lost, so every request is repeated.
+  void Send(const NodeName& to, std::uint64_t id, v1::TableMessage message) const {
+    const Lane lane = message.has_part() ? Lane::kBulk : Lane::kControl;
+    (void)env.net.Send(to, lane, Encode(id, std::move(message)));
+  }
+  SteadyTime Now() const { return env.clock.Now(); }
+};
+
+}  // namespace etalon::storage

@@ -1,0 +1,116 @@
+// Buckets move as table files between shards on RocksDB while replicas of the target fail.
+#include <gtest/gtest.h>
+#include <signal.h>
+
+#include <algorithm>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "tests/collection/bulk_records.h"
+
+namespace etalon::e2e {
+namespace {
+
+class TableMoveTest : public ::testing::Test {
+ protected:
+  // Only these are queried, because a query of a stopped replica takes seconds.
+  using Replicas = std::vector<Process>;
+
+  // The leader is last.
+  Replicas ReplicasOf(int shard) {
+    Replicas replicas = collection_.Followers(collection_.Shard(shard));
+    replicas.push_back(collection_.Leader(collection_.Shard(shard)));
+    return replicas;
+  }
+  v1::InfoResponse InfoOf(const Process& replica) const {
+    return collection_.Info(replica.name).value_or(v1::InfoResponse());
+  }
+  // Only a leader counts, and a restart resets its count.
+  std::uint64_t TablesReceived(const Replicas& replicas) const {
+    std::uint64_t tables = 0;
+    for (const Process& replica : replicas) {
+      tables += (*InfoOf(replica).mutable_counters())["transfers_in_tables"];
+    }
+    return tables;
+  }
+
+  // Writes 10 MiB into the first shard.
+  void Fill() {
+    for (int i = 0; customers_.size() < 10 * kMiB / BulkRecords::kValueBytes; ++i) {
+      v1::Target key;
+      key.set_string_key("customer-" + std::to_string(i));
+      const auto route = collection_.router().Route(key, kCallDeadline);
+      ASSERT_TRUE(route.ok()) << route.status().ToString();
+      if (route->shard_name() != collection_.Shard(0)) continue;
+      buckets_.insert(static_cast<std::uint32_t>(route->bucket().number()));
+      ASSERT_NO_FATAL_FAILURE(records_.Put(customers_.emplace_back(key.string_key())));
+    }
+  }
+  void ChangeSomeRecords(std::size_t first) {
+    for (std::size_t i = first; i + 1 < customers_.size(); i += 20) {
+      records_.Put(customers_[i]);
+      records_.Delete(customers_[i + 1]);
+    }
+  }
+  void StartMoves(const Replicas& from, const Replicas& to) {
+    const Process leader = collection_.Leader(from.back().shard);
+    for (const std::uint32_t bucket : buckets_) {
+      v1::SendRequest request;
+      request.set_bucket(bucket);
+      request.set_target(InfoOf(to.back()).shard());
+      const Status sent = collection_.storage(leader.name).Send(request, kCallDeadline).status();
+      ASSERT_TRUE(sent.ok()) << sent.ToString();
+    }
+  }
+  bool AwaitBuckets(const Replicas& replicas, std::uint64_t active) const {
+    return collection_.Await("the moves of " + replicas.back().shard + " are complete", [&] {
+      return std::all_of(replicas.begin(), replicas.end(), [&](const Process& replica) {
+        const v1::InfoResponse info = InfoOf(replica);
+        return info.formed() && info.buckets().active() == active && info.transfers().empty();
+      });
+    });
+  }
+
+  // This is the lowest rate that allows tables. They have 1 MiB each.
+  Collection collection_{Settings{.shards = 2, .routers = 1, .buckets = 4, .transfer_rate = "4Mi"}};
+  BulkRecords records_{collection_};
+  std::vector<std::string> customers_;
+  std::set<std::uint32_t> buckets_;
+};
+
+TEST_F(TableMoveTest, BucketsSurviveFailuresOfTheTargetAndReturn) {
+  ASSERT_NO_FATAL_FAILURE(collection_.Start());
+  ASSERT_NO_FATAL_FAILURE(Fill());
+  const Replicas home = ReplicasOf(0);
+  const Replicas target = ReplicasOf(1);
+  const Process& absent = target.front();
+  const Process& leader = target.back();
+  const Replicas present(target.begin() + 1, target.end());
+
+  collection_.Signal(absent, SIGSTOP);
+  ASSERT_NO_FATAL_FAILURE(StartMoves(home, present));
+  // The source holds at most three tables, so the fourth follows an acknowledgement.
+  ASSERT_TRUE(
+      collection_.Await("a table is ingested", [&] { return TablesReceived(present) > 3; }));
+  collection_.Signal(leader, SIGKILL);
+  ChangeSomeRecords(0);
+  ASSERT_TRUE(AwaitBuckets(present, 4));
+  EXPECT_GT(TablesReceived(present), 0U) << "no table arrived after the leader was killed";
+  records_.ExpectAllStored();
+
+  collection_.Signal(absent, SIGCONT);
+  ASSERT_TRUE(AwaitBuckets(target, 4) && AwaitBuckets(home, 0));
+  collection_.ExpectReplicasEqual();
+  EXPECT_EQ(Times(collection_.LogOf(absent.name), "snapshot_restored"), 0);
+
+  ChangeSomeRecords(2);
+  ASSERT_NO_FATAL_FAILURE(StartMoves(target, home));
+  ASSERT_TRUE(AwaitBuckets(home, 2) && AwaitBuckets(target, 2));
+  EXPECT_GT(TablesReceived(home), 0U);
+  records_.ExpectAllStored();
+  collection_.ExpectReplicasEqual();
+}
+
+}  // namespace
+}  // namespace etalon::e2e

@@ -1,0 +1,138 @@
+// A bucket moves as table files while a replica of the target cannot take them.
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <string>
+
+#include "sim/checkers/invariants.h"
+#include "sim/cluster/catch_up_fixture.h"
+#include "sim/scenarios/moves.h"
+#include "sim/scenarios/rare_paths.h"
+
+namespace etalon::sim {
+namespace {
+
+// The only bucket starts on shard 1, and returns to shard 0, whose follower `away_` is down.
+class TableMoves : public CatchUpFixture {
+ protected:
+  static constexpr unsigned kRecords = 100;
+
+  void SetUp() override {
+    options_.shards = 2;
+    options_.bucket_count = 1;
+    options_.node.raft.keep_log_for = 5 * kPatience;
+    options_.adjust = [this](const NodeName& name, storage::NodeOptions& options) {
+      if (name != without_tables_) UseTinyTables(options);
+    };
+    Form();
+    for (unsigned i = 0; i < kRecords; ++i) ASSERT_TRUE(Put(std::to_string(i), 500).ok());
+    MoveTo(1);
+    away_ = Follower();
+    ASSERT_TRUE(CatchesUp(away_));
+    cluster_->Crash(away_);
+  }
+  void MoveTo(int target) {
+    Order(*cluster_, PickMove(*cluster_, 1 - target, target).value());
+    ASSERT_TRUE(
+        world_.RunUntil([&] { return !cluster_->LeaderState(1 - target)->FindRow(0); }, kPatience));
+  }
+  void DamageTablesOf(const NodeName& name) {
+    for (const std::string& path : world_.disk(name).Files()) {
+      if (path.starts_with("tables/")) world_.disk(name).FlipBit(path, 50, 1);
+    }
+  }
+  void ExpectRecovery(bool by_snapshot) {
+    ASSERT_TRUE(CatchesUp(away_));
+    EXPECT_EQ(CountFiles(away_, "g-files.") > 0, by_snapshot);
+    world_.RunFor(2 * kPatience);
+    EXPECT_EQ(ShardOf(away_).state().Checksum()->records(), kRecords);
+    std::string why;
+    EXPECT_TRUE(ReplicasEqual(*cluster_, &why)) << why;
+    EXPECT_TRUE(cluster_->fatal().empty()) << cluster_->fatal()[0];
+    for (const NodeName& name : cluster_->storages()) EXPECT_EQ(CountFiles(name, "tables/"), 0U);
+  }
+
+  NodeName away_;
+  NodeName without_tables_;
+};
+
+TEST_F(TableMoves, AFollowerGetsTheFilesFromALaterLeader) {
+  MoveTo(0);
+  world_.RunFor(2 * kPatience);
+  const NodeName leader = Leader();
+  cluster_->Crash(leader);
+  cluster_->Restart(away_);
+  ASSERT_TRUE(CatchesUp(away_));
+  EXPECT_GT(CountFiles(away_, "tables/"), 2U);
+  cluster_->Restart(leader);
+  ExpectRecovery(/*by_snapshot=*/false);
+}
+
+TEST_F(TableMoves, AFollowerGetsASnapshotOnceTheFilesAreGone) {
+  MoveTo(0);
+  world_.RunFor(6 * kPatience);
+  EXPECT_EQ(CountFiles(Leader(), "tables/"), 0U);
+  cluster_->Restart(away_);
+  ExpectRecovery(/*by_snapshot=*/true);
+}
+
+TEST_F(TableMoves, ADamagedFileDoesNotSpread) {
+  MoveTo(0);
+  world_.RunFor(2 * kPatience);
+  DamageTablesOf(Leader());
+  cluster_->Restart(away_);
+  ExpectRecovery(/*by_snapshot=*/true);
+}
+
+TEST_F(TableMoves, ALeaderStopsIfItWouldNeedADamagedFile) {
+  MoveTo(0);
+  const NodeName leader = Leader();
+  DamageTablesOf(leader);
+  cluster_->Restart(away_);
+  ASSERT_TRUE(world_.RunUntil([&] { return !cluster_->fatal().empty(); }, kPatience));
+  EXPECT_TRUE(cluster_->fatal()[0].starts_with(leader + ": DATA_LOSS")) << cluster_->fatal()[0];
+  cluster_->Crash(leader);
+  ASSERT_TRUE(CatchesUp(away_));
+  EXPECT_EQ(ShardOf(away_).state().Checksum()->records(), kRecords);
+}
+
+TEST_F(TableMoves, AFollowerWithAFullDiskCatchesUpLater) {
+  cluster_->Restart(away_);
+  world_.disk(away_).SetCapacity(1);
+  MoveTo(0);
+  world_.RunFor(kPatience);
+  world_.disk(away_).SetCapacity(SimDisk::kAmple);
+  ExpectRecovery(/*by_snapshot=*/false);
+}
+
+TEST_F(TableMoves, RecordsAheadOfTheLogDoNotOutlastARestart) {
+  cluster_->Restart(away_);
+  Order(*cluster_, PickMove(*cluster_, 1, 0).value());
+  ASSERT_TRUE(
+      world_.RunUntil([&] { return !ShardOf(away_).state().incoming().empty(); }, kPatience));
+  CutShards(*cluster_, 0, 1);
+  auto& replica = const_cast<storage::Shard&>(ShardOf(away_));
+  store::Batch ahead;
+  ahead.Put(store::DataKey(RoutingValue(0), 1, SpaceId(1), "deleted since"), "value");
+  ASSERT_TRUE(const_cast<store::Store&>(replica.store()).Write(std::move(ahead)).ok());
+  bool durable = false;
+  replica.Checkpoint([&](const Status& status) { durable = status.ok(); });
+  ASSERT_TRUE(world_.RunUntil([&] { return durable; }, kPatience));
+  cluster_->Crash(away_);
+  cluster_->Restart(away_);
+  HealShards(*cluster_, 0, 1);
+  ExpectRecovery(/*by_snapshot=*/false);
+}
+
+TEST_F(TableMoves, AFollowerOfAnotherKindGetsASnapshotAndThenRecords) {
+  MoveTo(0);
+  without_tables_ = away_;
+  cluster_->Restart(away_);
+  ExpectRecovery(/*by_snapshot=*/true);
+  MoveTo(1);
+  MoveTo(0);
+  EXPECT_EQ(CountFiles(Leader(), "tables/"), 0U);
+}
+
+}  // namespace
+}  // namespace etalon::sim

@@ -1,0 +1,90 @@
+// Buckets move as table files, under writes and deletes, while everything fails. Slow reads keep
+// tables waiting for their ingestion.
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "engine/bucket/table_chunks.h"
+#include "sim/checkers/log_reader.h"
+#include "sim/scenarios/chaos.h"
+#include "sim/scenarios/moves.h"
+#include "sim/scenarios/rare_paths.h"
+#include "sim/scenarios/run.h"
+#include "sim/scenarios/scenario.h"
+#include "sim/workloads/chains.h"
+
+namespace etalon::sim {
+namespace {
+
+// Every entry that is yet to be applied has its file, and replicas at the same index have the same
+// checksum, whichever tables they have ingested.
+std::string CheckTables(Cluster& cluster, int shard) {
+  std::string why;
+  std::map<LogIndex, std::uint64_t> checksums;
+  for (const NodeName& name : cluster.StoragesOf(shard)) {
+    const storage::Node* node = cluster.storage(name);
+    if (node == nullptr || !node->Serving() || !node->shard()->formed()) continue;
+    const storage::Shard& replica = *node->shard();
+    const LogIndex applied = replica.state().applied_index();
+    ForEachControl(replica, applied.Next(), [&](LogIndex, const v1::Control& control) {
+      const std::optional<v1::TableFile> table = bucket::TableOf(control.chunk());
+      if (table && !cluster.world().disk(name).Size(bucket::TablePath(table->id())).ok()) {
+        why = name + " has logged a table without its file";
+      }
+    });
+    if (replica.state().incoming().empty()) continue;
+    const std::uint64_t checksum = replica.state().Checksum().value().checksum();
+    if (checksums.emplace(applied, checksum).first->second != checksum) {
+      why = name + " has another checksum than its peers";
+    }
+  }
+  return why;
+}
+
+}  // namespace
+
+Outcome RunTables(SimWorld& world) {
+  using std::chrono::milliseconds;
+  using std::chrono::seconds;
+  ClusterOptions options;
+  options.shards = options.shards_with_buckets = 2;
+  options.bucket_count = 4;
+  TakeRarePaths(world, &options.node);
+  UseTinyTables(options.node);
+  if (world.random().Chance(1, 4)) options.node.transfers.stream.dirty_bytes = 600;
+  Cluster cluster(world, options);
+  cluster.settings().set_full_speed(world.random().Chance(1, 2));
+  if (!cluster.Form(seconds(30))) return Failed("the collection does not form");
+  RoughNetwork(world);
+  for (const NodeName& name : cluster.storages()) {
+    world.disk(name).SetReadLatency(Duration::zero(), milliseconds(1 + world.random().Below(80)));
+  }
+  Chains chains(cluster, {.keys = 30, .pause = milliseconds(800), .value_bytes = 200});
+  Chaos chaos(cluster, seconds(1));
+  CheckedRun run(cluster);
+  run.Add(chains);
+  chains.Start();
+  chaos.Start();
+  for (const SteadyTime end = world.now() + seconds(15); world.now() < end;) {
+    if (!run.For(milliseconds(50))) return Failed(run.failure());
+    for (const int shard : cluster.shards()) {
+      if (const std::string why = CheckTables(cluster, shard); !why.empty()) return Failed(why);
+    }
+    if (!world.random().Chance(1, 6)) continue;
+    if (const auto move = PickMove(cluster); move && world.Act("move")) Order(cluster, *move);
+  }
+  chaos.Relent();
+  // By now the files have been idle for long, but a restart still needs the last ones.
+  if (!run.For(seconds(13))) return Failed(run.failure());
+  for (const int shard : cluster.shards()) {
+    const std::optional<NodeName> leader = cluster.LeaderOf(shard);
+    if (leader && world.Act("crash of a leader")) chaos.Kill(*leader);
+  }
+  (void)run.Conclude();
+  return run.Result(", " + std::to_string(chaos.kills()) + " kills");
+}
+
+}  // namespace etalon::sim
