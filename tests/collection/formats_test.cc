@@ -67,8 +67,8 @@ void ExpectFixtureRecords(Collection& collection) {
   EXPECT_EQ(records, kCustomers + 1);
 }
 
-void StartFromFixture(Collection& collection, int format) {
-  const std::string archive = ETALON_FIXTURES "/format-" + std::to_string(format) + ".tar.gz";
+void StartFromFixture(Collection& collection, int format, const std::string& kind = "format") {
+  const std::string archive = ETALON_FIXTURES "/" + kind + "-" + std::to_string(format) + ".tar.gz";
   const auto tar = controller::Spawn(
       {.command = {"/bin/tar", "--no-same-owner", "-C", collection.dir(), "-xzf", archive},
        .log_path = collection.dir() + "/../tar.log"});
@@ -116,6 +116,15 @@ TEST(Formats, DataOfLaterFormatsOpensWhole) {
     if (format < static_cast<int>(kRestoreFormat)) continue;
     EXPECT_EQ(collection.Conditions()["Restored"].status, "True");
     EXPECT_EQ(collection.Ctl({"call", "fixture.put", "new", "\"from the backup\""}).code, 0);
+  }
+}
+
+TEST(Formats, ALogWithATableChunkIsReplayed) {
+  Collection collection({.shards = 2, .replicas = 1, .routers = 1, .buckets = 1});
+  ASSERT_NO_FATAL_FAILURE(StartFromFixture(collection, kTableChunkFormat, "tables"));
+  for (char digit = '0'; digit <= '9'; ++digit) {
+    const std::string customer = std::string("customer-") + digit;
+    EXPECT_TRUE(ProfileOf(collection, customer) == std::string(100'000, digit)) << customer;
   }
 }
 
