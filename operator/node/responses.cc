@@ -21,7 +21,13 @@ v1::InfoResponse ForPlanner(v1::InfoResponse info) {
   info.clear_call_seconds();
   info.clear_fsync_seconds();
   info.clear_freeze_seconds();
+  // A scale-down counts garbage as space that will be free.
+  const double garbage =
+      info.gauges().contains("garbage_bytes") ? info.gauges().at("garbage_bytes") : 0;
   info.clear_gauges();
+  if (garbage > 0) (*info.mutable_gauges())["garbage_bytes"] = garbage;
+  info.clear_largest_buckets();
+  info.clear_busiest_buckets();
   info.clear_loop_lag_seconds();
   return info;
 }

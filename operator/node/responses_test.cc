@@ -26,6 +26,15 @@ TEST(ForPlanner, FreesTheMetricsOfAStorage) {
   EXPECT_LT(kept.SpaceUsedLong(), 2 * state.SpaceUsedLong());
 }
 
+TEST(ForPlanner, KeepsTheGarbageOfAStorage) {
+  v1::InfoResponse info;
+  (*info.mutable_gauges())["garbage_bytes"] = 7;
+  (*info.mutable_gauges())["tables"] = 3;
+  const v1::InfoResponse kept = ForPlanner(std::move(info));
+  ASSERT_EQ(kept.gauges().size(), 1U);
+  EXPECT_EQ(kept.gauges().at("garbage_bytes"), 7);
+}
+
 TEST(ForPlanner, KeepsWhichStoragesARouterCannotReach) {
   v1::RouterInfoResponse info;
   for (int shard = 0; shard < 100; ++shard) {
