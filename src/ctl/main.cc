@@ -278,9 +278,10 @@ int main(int argc, char** argv) {
                   [&](Target& t, Format o) { return ShowBucket(t, o, f.bucket); }));
   add("rebalancer", "Show the state and progress of the rebalancer",
       [](Target& t, Format o) { return ShowRebalancer(t, o); });
-  add("top", "Show the largest and the busiest buckets", [&](Target& t, Format o) {
-    return ShowTop(t, o, f.top);
-  })->add_option("--limit", f.top, "Maximum number of buckets in each list (default: 10)");
+  add("top", "Show the largest and the busiest buckets",
+      [&](Target& t, Format o) { return ShowTop(t, o, f.top); })
+      ->add_option("--limit", f.top, "Maximum number of buckets in each list (default: 10)")
+      ->check(CLI::Range(1, 10));
   add("report", "Print a diagnostic report as JSON; it contains no records",
       [](Target& t, Format) { return MakeReport(t); });
   add("route", "Show the bucket and shard of a sharding key",

@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "common/termination.h"
+#include "engine/bucket/table_chunks.h"
 #include "engine/store/memory_store.h"
 #include "engine/store/memory_table_format.h"
 #include "engine/store/rocksdb_store.h"
@@ -165,8 +166,9 @@ int Serve(Flags flags, LogLevel level, rpc::Signals* signals) {
   if (Status status = node->Start(); !status.ok())
     rpc::EndProcess(RefuseDisk(status, rpc::kExitRefused));
   // This comes after the start, so that a directory that was rejected stays as it is.
-  const Status restricted =
-      MakeDataDirectoryPrivate(flags.data, {storage::kLogDir, storage::kStoreDir, "incoming"});
+  const Status restricted = MakeDataDirectoryPrivate(
+      flags.data,
+      {storage::kLogDir, storage::kStoreDir, std::string(bucket::kTablesDir), "incoming"});
   if (!restricted.ok()) log.Warning("data_directory_not_private", {{"why", restricted.message()}});
 
   storage::AdminService admin(endpoint, flags.node.collection);

@@ -48,6 +48,8 @@ void BucketMeter::MeasureSizes(SteadyTime now) {
     searched_buckets_.reset();
     current_ = false;
   }
+  // The result of a search that began during a move would not count.
+  if (settled && !searched_buckets_) search_.reset();
   if (!search_ || search_->result().level() != state_.level()) {
     const Duration pause = settled && !current_ ? kMeasureAfterMove : kMeasureEvery;
     if (!search_ && search_ended_ && now - *search_ended_ < pause) return;
