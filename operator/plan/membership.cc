@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
+#include "operator/plan/facts.h"
 #include "operator/plan/leaders.h"
 #include "operator/plan/lost_shards.h"
-#include "operator/plan/facts.h"
 #include "operator/plan/members.h"
 #include "operator/plan/names.h"
 
