@@ -381,21 +381,23 @@ Chaos::Deed Chaos::FlipBit(Random& random) {
     const Duration unread = repair_ == Repair::kOperator
                                 ? Duration::zero()
                                 : random.Between(Duration::zero(), seconds(2));
-    world().After(unread, [this, name, random]() mutable {
+    world().After(unread, [this, name, path, random]() mutable {
       if (!damaged_.contains(name)) return;
       CrashNow(name, random);
-      WatchDamage(name);
+      WatchDamage(name, path);
     });
   };
 }
 
 // A storage reads all of its disk after it starts. If it still serves then, the bit meant nothing.
-void Chaos::WatchDamage(const NodeName& name) {
-  world().After(kReadOver, [this, name] {
+void Chaos::WatchDamage(const NodeName& name, const std::string& path) {
+  world().After(kReadOver, [this, name, path] {
     if (!damaged_.contains(name)) return;
     const storage::Node* node = collection_.storage(name);
-    if (node == nullptr || !node->Serving() || !node->shard()->log().Verified()) {
-      return WatchDamage(name);
+    // A table file is read when its entry is applied, which may be long after the restart.
+    const bool unread = path.starts_with("tables/") && world().disk(name).Size(path).ok();
+    if (unread || node == nullptr || !node->Serving() || !node->shard()->log().Verified()) {
+      return WatchDamage(name, path);
     }
     damaged_.erase(name);
   });

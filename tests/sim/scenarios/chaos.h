@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <set>
+#include <string>
 #include <vector>
 
 #include "sim/collection.h"
@@ -69,7 +70,7 @@ class Chaos {
   void RejoinLater(const NodeName& name, Random& random);
   bool Expected(const NodeName& name, const Status& status);
   void LoseDiskNow(const NodeName& name);
-  void WatchDamage(const NodeName& name);
+  void WatchDamage(const NodeName& name, const std::string& path);
   // Every disk of the shard of that storage is there, and trusted by its members.
   bool MayLoseOne(const NodeName& name);
 
