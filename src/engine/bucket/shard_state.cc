@@ -233,7 +233,7 @@ void ShardState::PutRecord(std::uint32_t base_bucket, std::string key, std::stri
 
 void ShardState::PutRun(store::SortedRun run) {
   for (std::size_t i = 0; i < run.size(); ++i) {
-    NoteKind(BaseBucketAt(store::RoutingValueOf(run.key(i), bucket_count()).value()), run.key(i));
+    NoteKind(store::BaseBucketOf(run.key(i)), run.key(i));
   }
   changes_.batch().PutRun(std::move(run));
 }

@@ -267,8 +267,7 @@ void Commands::PutRecords(std::span<const ChunkRecord> records, std::string_view
     } else if (record.tombstone) {
       changes_.batch().Delete(std::string(record.key));
     } else {
-      const RoutingValue value = store::RoutingValueOf(record.key, state_.bucket_count()).value();
-      state_.PutRecord(state_.BaseBucketAt(value), std::string(record.key),
+      state_.PutRecord(store::BaseBucketOf(record.key), std::string(record.key),
                        std::string(record.value));
     }
   }
