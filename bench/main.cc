@@ -41,7 +41,7 @@ struct Flags {
   bool no_request_ids = false, no_fill = false;
   CallsPoint point;
   std::string scenario, system = "etalon", results, file;
-  std::string own_dir, baseline;
+  std::string own_dir, baseline, fill_cache;
   double scale = 1;
 };
 
@@ -98,7 +98,8 @@ int RunFile(const Flags& f) {
   scenario->ScaleData(f.scale);
   scenario->system.base_port = f.spec.base_port;
   const auto result =
-      RunScenario(*scenario, f.system, {f.bin_dir, f.baseline, f.own_dir + "/" + kSlowDiskLibrary});
+      RunScenario(*scenario, f.system, {f.bin_dir, f.baseline, f.own_dir + "/" + kSlowDiskLibrary},
+                  f.fill_cache);
   if (!result.ok()) return Fail(result.status());
   if (const int code = Write(f.file, result->dump(2) + "\n"); code != 0) return code;
   const Json violations = (*result)["result"].value("violations", Json::object());
@@ -183,6 +184,8 @@ int main(int argc, char** argv) {
       ->check(CLI::IsMember(kSystems));
   run->add_option("--baseline", f.baseline,
                   "Directory of the binaries of the system etalon-baseline");
+  run->add_option("--fill-cache", f.fill_cache,
+                  "Directory in which reshard scenarios save and reuse filled Etalon collections");
   run->add_option("--scale", f.scale, "Factor for dataBytes and bucketBytes")
       ->check(CLI::Range(0.0001, 10.0));
   auto* systems = app.add_subcommand("systems", "List the systems that a scenario measures");

@@ -11,6 +11,7 @@
 
 #include "bench/limits/confinement.h"
 #include "bench/load/client_channel.h"
+#include "bench/load/clone_directory.h"
 #include "launcher/view.h"
 #include "operator/platform/local/child_process.h"
 #include "operator/platform/local/files.h"
@@ -76,13 +77,15 @@ double BoundOf(const Histogram& histogram, double share) {
 }  // namespace
 
 Result<std::unique_ptr<Collection>> Collection::Start(const std::string& bin_dir,
-                                                      const SystemSpec& spec) {
+                                                      const SystemSpec& spec,
+                                                      const std::string& saved) {
   const auto parent = std::filesystem::temp_directory_path();
   std::string dir = (parent / "etalon-bench-XXXXXX").string();
   if (mkdtemp(dir.data()) == nullptr) {
     return Internal("a directory for the collection cannot be made in " + parent.string());
   }
   std::unique_ptr<Collection> out(new Collection(dir, spec, true));
+  if (!saved.empty()) ETALON_RETURN_IF_ERROR(CloneDirectory(saved, dir));
   if (spec.secure) out->secret_directory_ = out->SecretOf("load");
   if (spec.counters) ETALON_RETURN_IF_ERROR(out->WriteModule());
   ETALON_RETURN_IF_ERROR(out->WriteManifest());
@@ -195,6 +198,16 @@ Status Collection::SetShards(int shards) {
 Status Collection::SetReplicas(int replicas) {
   spec_.replicas = replicas;
   return WriteManifest();
+}
+
+Status Collection::StopAndSave(const std::string& saved) {
+  if (!operator_->Stop()) return DeadlineExceeded("the collection does not stop");
+  // With these files, a copy would look ready before its processes have started.
+  for (const char* name : {"/status.json", "/endpoints.json"}) {
+    std::error_code ignored;
+    std::filesystem::remove(dir_ + name, ignored);
+  }
+  return CloneDirectory(dir_, saved);
 }
 
 Result<std::string> Collection::WrapPrograms(const std::string& bin_dir) const {

@@ -17,9 +17,11 @@ class Collection final : public System {
  public:
   static constexpr int kDefaultBasePort = 7600;
 
-  // Waits until it is ready, or ready for its restore, a minute at most.
+  // Waits until it is ready, or ready for its restore, a minute at most. If `saved` is not empty,
+  // it starts from a copy of that directory, which StopAndSave has written.
   static Result<std::unique_ptr<Collection>> Start(const std::string& bin_dir,
-                                                   const SystemSpec& spec);
+                                                   const SystemSpec& spec,
+                                                   const std::string& saved = "");
   // Of this operator directory. Calls are all that it is asked for. They use the Secret, if any.
   static std::unique_ptr<Collection> Attach(
       const std::string& dir, const std::optional<std::string>& secret_directory = std::nullopt);
@@ -32,6 +34,8 @@ class Collection final : public System {
   // The manifest says another number from now on; the operator does the rest.
   Status SetShards(int shards);
   Status SetReplicas(int replicas);
+  // Stops all processes of a collection from Start, and copies its data to the directory `saved`.
+  Status StopAndSave(const std::string& saved);
 
   const SystemSpec& spec() const override { return spec_; }
   Status Aim(DriverOptions* driver) const override;

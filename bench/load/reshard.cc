@@ -26,7 +26,20 @@ Workload Records(const SystemSpec& spec, const ReshardOptions& options) {
   return Workload(workload);
 }
 
+Status FillBuckets(const System& system, const ReshardOptions& options) {
+  DriverOptions driver;
+  driver.bypass_client = true;
+  ETALON_RETURN_IF_ERROR(system.Aim(&driver));
+  if (options.random_order) driver.buckets = 0;
+  return Fill(Records(system.spec(), options), driver).Annotate("the buckets cannot be filled");
+}
+
 Result<ReshardReport> Reshard(System& system, const ReshardOptions& options) {
+  ETALON_RETURN_IF_ERROR(FillBuckets(system, options));
+  return ReshardFilled(system, options);
+}
+
+Result<ReshardReport> ReshardFilled(System& system, const ReshardOptions& options) {
   ReshardReport report;
   const SystemSpec spec = system.spec();
   report.what = fmt::format(
@@ -37,9 +50,8 @@ Result<ReshardReport> Reshard(System& system, const ReshardOptions& options) {
   DriverOptions driver;
   driver.bypass_client = !spec.use_client;
   ETALON_RETURN_IF_ERROR(system.Aim(&driver));
-  if (options.random_order) driver.buckets = 0;
-  ETALON_RETURN_IF_ERROR(Fill(workload, driver).Annotate("the buckets cannot be filled"));
-  // The compactions that the fill leaves behind would otherwise count as the cost of the move.
+  // Compactions after a fill, or log replay after a start, would otherwise count as the cost of the
+  // move.
   AwaitIdleStorages(system.Processes(), options.before);
 
   driver.outstanding = options.writers;
@@ -54,7 +66,9 @@ Result<ReshardReport> Reshard(System& system, const ReshardOptions& options) {
   }
   const double cpu_before = StorageCpuSeconds(system.Processes());
   BackgroundLoad writers(workload, driver);
+  fmt::print(stderr, "etalon-bench: move begins\n");
   auto moves = system.Reshard(options.to, options.limit);
+  fmt::print(stderr, "etalon-bench: move ends\n");
   report.meanwhile = writers.Stop();
   ETALON_RETURN_IF_ERROR(moves.status());
   report.moves = *moves;

@@ -37,6 +37,13 @@ struct ReshardReport {
 // The records that fill a system, which are also those that the writers write.
 Workload Records(const SystemSpec& spec, const ReshardOptions& options);
 
+// Writes all of Records().
+Status FillBuckets(const System& system, const ReshardOptions& options);
+
+// Measures a system that holds Records(), and reports the start and end of the move on stderr.
+Result<ReshardReport> ReshardFilled(System& system, const ReshardOptions& options);
+
+// FillBuckets, then ReshardFilled.
 Result<ReshardReport> Reshard(System& system, const ReshardOptions& options);
 
 std::string ToTable(const ReshardReport& report);

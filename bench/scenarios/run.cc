@@ -5,6 +5,7 @@
 
 #include "bench/limits/confinement.h"
 #include "bench/load/fill.h"
+#include "bench/load/fill_cache.h"
 #include "bench/load/machine.h"
 #include "bench/peers/peers.h"
 #include "bench/scenarios/backup.h"
@@ -44,7 +45,7 @@ Result<Json> MeasurePoints(const System& system, const CallsPlan& plan) {
 }
 
 Result<Json> Measure(const Scenario& s, const std::string& system, const std::string& bin_dir,
-                     Confinement& confinement) {
+                     const std::string& fill_cache, Confinement& confinement) {
   if (const auto* large = std::get_if<LargePlan>(&s.plan)) {
     ETALON_ASSIGN_OR_RETURN(const auto running, Start(system, s.system, bin_dir));
     return MeasureLarge(*large, *running, dynamic_cast<Collection*>(running.get()), confinement);
@@ -56,6 +57,14 @@ Result<Json> Measure(const Scenario& s, const std::string& system, const std::st
   }
   const auto* calls = std::get_if<CallsPlan>(&s.plan);
   const auto* reshard = std::get_if<ReshardOptions>(&s.plan);
+  // Confined storages are always filled anew: a copy's cached pages would escape their limits.
+  if (reshard != nullptr && !fill_cache.empty() && system.starts_with(kOurSystem) &&
+      s.system.launcher.empty()) {
+    ETALON_ASSIGN_OR_RETURN(const auto copy,
+                            StartFromFillCache(fill_cache, bin_dir, s.system, *reshard));
+    ETALON_ASSIGN_OR_RETURN(const ReshardReport report, ReshardFilled(*copy, *reshard));
+    return ToJson(report);
+  }
   if (calls != nullptr || reshard != nullptr) {
     ETALON_ASSIGN_OR_RETURN(const auto running, Start(system, s.system, bin_dir));
     if (calls != nullptr) return MeasurePoints(*running, *calls);
@@ -80,7 +89,7 @@ Result<Json> Measure(const Scenario& s, const std::string& system, const std::st
 }  // namespace
 
 Result<Json> RunScenario(const Scenario& scenario, const std::string& system,
-                         const Programs& programs) {
+                         const Programs& programs, const std::string& fill_cache) {
   const std::vector<std::string>& peers = scenario.peers;
   if (system != kOurSystem && std::find(peers.begin(), peers.end(), system) == peers.end()) {
     return NotFound(system + " is not among the scenario's peers");
@@ -98,7 +107,8 @@ Result<Json> RunScenario(const Scenario& scenario, const std::string& system,
   if (system == kBaselineSystem) confined.system.pace.clear();
   if (memory != 0 || slow) confined.system.launcher = confinement->launcher();
   Json machine = DescribeMachine();
-  ETALON_ASSIGN_OR_RETURN(Json result, Measure(confined, system, bin_dir, *confinement));
+  ETALON_ASSIGN_OR_RETURN(Json result,
+                          Measure(confined, system, bin_dir, fill_cache, *confinement));
   if (memory != 0) result["oomKills"] = confinement->OomKills();
   if (confinement->OomKills() > 0) result["violations"]["a storage was OOM-killed"] = 1;
   return Json{{"scenario", scenario.name},

@@ -17,8 +17,9 @@ struct Programs {
 
 // `system` is one of kSystems. NOT_FOUND when it is not installed or not a peer in this scenario.
 // Requirements that did not hold are listed in the result under "violations".
+// If `fill_cache` names a directory, Etalon starts a `reshard` scenario with StartFromFillCache.
 Result<Json> RunScenario(const Scenario& scenario, const std::string& system,
-                         const Programs& programs);
+                         const Programs& programs, const std::string& fill_cache);
 
 // How long a fresh router takes until it knows the owner of each bucket, and what each process
 // holds in memory then.
