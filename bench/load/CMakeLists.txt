@@ -6,4 +6,4 @@ etalon_library(
           peaks.h report.h reshard.h samples.h system.h usage.h verify.h workload.h
   DEPS bench_limits launcher common env_posix operator_local placement proto rpc rpc_client security store wire
   LIBS etalon_client nlohmann_json::nlohmann_json fmt::fmt
-  TESTS driver_test.cc load_test.cc records_test.cc)
+  TESTS clone_directory_test.cc driver_test.cc fill_cache_test.cc load_test.cc records_test.cc)
