@@ -13,7 +13,7 @@ namespace etalon::bench {
 
 struct SystemSpec {
   int shards = 1;
-  int replicas = 1;  // a shard; of the peers only etcd has more than one
+  int replicas = 1;  // Per shard. Those of VShard, Redis and Valkey are asynchronous.
   int routers = 1;   // where there are any
   std::uint32_t buckets = 3000;
   std::uint64_t transfer_bytes_per_second = 0;  // of each shard of ours; 0: the default

@@ -1,5 +1,6 @@
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <chrono>
 #include <memory>
 #include <sstream>
@@ -45,7 +46,8 @@ class Redis final : public System {
       ETALON_RETURN_IF_ERROR(
           Ask(port, {"CLUSTER", "MEET", "127.0.0.1", std::to_string(kFirstRedisPort)}).status());
     }
-    return AwaitAgreement();
+    ETALON_RETURN_IF_ERROR(AwaitAgreement());
+    return AttachReplicas(0);
   }
 
   const SystemSpec& spec() const override { return spec_; }
@@ -60,7 +62,8 @@ class Redis final : public System {
   std::map<std::string, int> Processes() const override { return processes_.pids(); }
 
   Result<Moves> Reshard(int shards, Duration limit) override {
-    if (shards <= spec_.shards) return InvalidArgument("Redis is measured with more shards only");
+    if (shards <= spec_.shards || shards > kMostShards)
+      return InvalidArgument("Redis is measured with more shards only, and 16 at most");
     const int before = spec_.shards;
     const std::string first = fmt::format("127.0.0.1:{}", kFirstRedisPort);
     const auto begin = SteadyClock::now();
@@ -73,43 +76,104 @@ class Redis final : public System {
           seconds(60)));
     }
     ETALON_RETURN_IF_ERROR(AwaitAgreement());
+    // Attaching replicas mostly waits for gossip, so it does not count as part of the move.
+    const auto attach_begin = SteadyClock::now();
+    ETALON_RETURN_IF_ERROR(AttachReplicas(before));
+    const auto attaching = SteadyClock::now() - attach_begin;
     std::vector<std::string> rebalance = {flavor_.cli, "--cluster", "rebalance", first};
     rebalance.insert(rebalance.end(), flavor_.rebalance_flags.begin(),
                      flavor_.rebalance_flags.end());
     ETALON_RETURN_IF_ERROR(processes_.Run("rebalance", std::move(rebalance), limit));
     Moves moves;
-    moves.seconds = std::chrono::duration<double>(SteadyClock::now() - begin).count();
+    moves.seconds = std::chrono::duration<double>(SteadyClock::now() - begin - attaching).count();
     moves.of = kRedisSlots;
     for (int i = before; i < shards; ++i) {
       ETALON_ASSIGN_OR_RETURN(const std::uint64_t slots, SlotsOf(kFirstRedisPort + i));
       moves.buckets += slots;
     }
+    // The result is valid only if replication survived the move.
+    ETALON_RETURN_IF_ERROR(AwaitReplicas());
     return moves;
   }
 
  private:
   Status StartServer(int port) {
     const std::string name = fmt::format("redis-{}", port - kFirstRedisPort);
-    ETALON_RETURN_IF_ERROR(processes_.StartStorage(
-        name, {flavor_.server, "--port", std::to_string(port), "--bind", "127.0.0.1", "--dir",
-               processes_.DirOf(name), "--cluster-enabled", "yes", "--cluster-node-timeout", "5000",
-               "--appendonly", "yes", "--appendfsync", "always", "--save", "",
-               "--auto-aof-rewrite-percentage", "0"}));
+    std::vector<std::string> command({flavor_.server, "--port", std::to_string(port), "--bind",
+                                      "127.0.0.1", "--dir", processes_.DirOf(name),
+                                      "--cluster-enabled", "yes", "--cluster-node-timeout", "5000",
+                                      "--appendonly", "yes", "--appendfsync", "always", "--save",
+                                      "", "--auto-aof-rewrite-percentage", "0"});
+    if (spec_.replicas > 1) {
+      // Replicas attach at once, keep their role and master, and are not dropped for lagging.
+      command.insert(command.end(),
+                     {"--repl-diskless-sync-delay", "0", "--cluster-replica-no-failover", "yes",
+                      "--cluster-allow-replica-migration", "no", "--client-output-buffer-limit",
+                      "replica", "0", "0", "0"});
+    }
+    ETALON_RETURN_IF_ERROR(processes_.StartStorage(name, std::move(command)));
+    nodes_.push_back(port);
     return AwaitPeer(name + " answers", seconds(20), [&] { return Ask(port, {"PING"}).ok(); });
   }
 
-  Status AwaitAgreement() {
-    return AwaitPeer("the nodes agree", seconds(60), [this] {
+  // Starts the replicas of the masters from `first_shard` on.
+  Status AttachReplicas(int first_shard) {
+    for (int shard = first_shard; shard < spec_.shards; ++shard) {
+      const int master = kFirstRedisPort + shard;
+      for (int replica = 1; replica < spec_.replicas; ++replica) {
+        ETALON_RETURN_IF_ERROR(StartReplica(master + replica * kMostShards, master));
+      }
+    }
+    ETALON_RETURN_IF_ERROR(AwaitAgreement());
+    return AwaitReplicas();
+  }
+
+  Status StartReplica(int port, int master) {
+    ETALON_ASSIGN_OR_RETURN(const std::string id, Ask(master, {"CLUSTER", "MYID"}));
+    ETALON_RETURN_IF_ERROR(StartServer(port));
+    // Meeting every node is faster than gossip.
+    for (const int other : nodes_) {
+      if (other == port) continue;
+      ETALON_RETURN_IF_ERROR(
+          Ask(port, {"CLUSTER", "MEET", "127.0.0.1", std::to_string(other)}).status());
+    }
+    return AwaitPeer("a replica knows its master", seconds(60), [&] {
+      return Ask(port, {"CLUSTER", "REPLICATE", id}).ok();
+    });
+  }
+
+  Status AwaitReplicas() {
+    return AwaitPeer("the replicas are attached", seconds(60), [this] {
       for (int i = 0; i < spec_.shards; ++i) {
-        const auto info = Ask(kFirstRedisPort + i, {"CLUSTER", "INFO"});
-        const std::string known = fmt::format("cluster_known_nodes:{}\r", spec_.shards);
-        if (!info.ok() || info->find("cluster_state:ok") == std::string::npos ||
-            info->find(known) == std::string::npos) {
-          return false;
-        }
+        const int online =
+            CountInReply(kFirstRedisPort + i, {"INFO", "replication"}, "state=online");
+        if (online != spec_.replicas - 1) return false;
       }
       return true;
     });
+  }
+
+  // The roles matter too: a replica that still passes for an empty master would be given slots.
+  Status AwaitAgreement() {
+    const int replicas = static_cast<int>(nodes_.size()) - spec_.shards;
+    const std::string known = fmt::format("cluster_known_nodes:{}\r", nodes_.size());
+    return AwaitPeer("the nodes agree", seconds(60), [&] {
+      return std::ranges::all_of(nodes_, [&](int port) {
+        return CountInReply(port, {"CLUSTER", "INFO"}, "cluster_state:ok") == 1 &&
+               CountInReply(port, {"CLUSTER", "INFO"}, known) == 1 &&
+               CountInReply(port, {"CLUSTER", "NODES"}, "slave") == replicas;
+      });
+    });
+  }
+
+  // Returns how often `text` occurs in the reply to `command`, or -1 if the command fails.
+  int CountInReply(int port, const std::vector<std::string>& command, const std::string& text) {
+    const auto reply = Ask(port, command);
+    if (!reply.ok()) return -1;
+    int count = 0;
+    for (auto at = reply->find(text); at != std::string::npos; at = reply->find(text, at + 1))
+      ++count;
+    return count;
   }
 
   // A node's own line of CLUSTER NODES ends with its slots: "0-100 200 [201->-...]".
@@ -138,7 +202,8 @@ class Redis final : public System {
 
   SystemSpec spec_;
   const Flavor flavor_;
-  SlotPorts ports_{};  // as at the start
+  SlotPorts ports_{};       // as at the start
+  std::vector<int> nodes_;  // The ports of all masters and replicas.
   PeerProcesses processes_;
   Lines control_{ParseResp};
   std::map<int, std::size_t> lines_;  // of control_, by port

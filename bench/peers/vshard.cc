@@ -67,7 +67,7 @@ class Vshard final : public System {
         processes_(spec.launcher) {}
 
   Status Start() {
-    for (int i = 1; i <= spec_.shards; ++i) ETALON_RETURN_IF_ERROR(StartInstance(i));
+    for (int i = 1; i <= spec_.shards; ++i) ETALON_RETURN_IF_ERROR(StartShard(i));
     ETALON_RETURN_IF_ERROR(StartInstance(0));
     ETALON_RETURN_IF_ERROR(Ask(0, "bootstrap").status());
     return AwaitPeer("the router knows all buckets", seconds(60), [this] {
@@ -92,20 +92,27 @@ class Vshard final : public System {
 
   Result<Moves> Reshard(int shards, Duration limit) override {
     const int before = spec_.shards;
-    if (shards <= before) return InvalidArgument("VShard is measured with more shards only");
+    if (shards <= before || shards > kMostShards)
+      return InvalidArgument("VShard is measured with more shards only, and 16 at most");
     spec_.shards = shards;
     for (int i = 1; i <= before; ++i) ETALON_RETURN_IF_ERROR(Ask(i, "forget_moves").status());
     const auto begin = SteadyClock::now();
-    for (int i = before + 1; i <= shards; ++i) ETALON_RETURN_IF_ERROR(StartInstance(i));
+    for (int i = before + 1; i <= shards; ++i) ETALON_RETURN_IF_ERROR(StartShard(i));
     // The first storage has the rebalancer: it is told last.
-    for (int i = 0; i < before; ++i) ETALON_RETURN_IF_ERROR(Configure(i == 0 ? 0 : i + 1));
-    ETALON_RETURN_IF_ERROR(Configure(1));
+    ETALON_RETURN_IF_ERROR(Configure(0));
+    for (int i = before; i >= 1; --i) {
+      for (int replica = spec_.replicas - 1; replica >= 0; --replica) {
+        ETALON_RETURN_IF_ERROR(Configure(InstanceOf(i, replica)));
+      }
+    }
     ETALON_RETURN_IF_ERROR(
         AwaitPeer("the buckets are balanced", limit, [this] { return Settled(); }));
     Moves moves;
     moves.seconds = std::chrono::duration<double>(SteadyClock::now() - begin).count();
     moves.of = spec_.buckets;
     ETALON_RETURN_IF_ERROR(ReadMoves(&moves));
+    // The result is valid only if replication survived the move.
+    for (int i = 1; i <= shards; ++i) ETALON_RETURN_IF_ERROR(AwaitReplicas(i));
     return moves;
   }
 
@@ -119,13 +126,30 @@ class Vshard final : public System {
   }
 
  private:
+  // Replica 0 is the master. vshard.lua uses the same numbering.
+  static int InstanceOf(int shard, int replica) { return shard + replica * kMostShards; }
+
+  Status StartShard(int shard) {
+    for (int replica = 0; replica < spec_.replicas; ++replica) {
+      ETALON_RETURN_IF_ERROR(StartInstance(InstanceOf(shard, replica)));
+    }
+    return AwaitReplicas(shard);
+  }
+
+  Status AwaitReplicas(int shard) {
+    return AwaitPeer(fmt::format("the replicas of shard {} are attached", shard), seconds(60), [&] {
+      const auto attached = Ask(shard, "replicas_attached");
+      return attached.ok() && (*attached)[0] == true;
+    });
+  }
+
   Status StartInstance(int number) {
     const std::string name = number == 0 ? "router" : fmt::format("storage-{}", number);
     const std::string dir = processes_.DirOf(name);
     // It keeps its files where it stands.
     const std::string command =
-        fmt::format("cd '{}' && exec '{}' '{}' {} {} {} {} {}", dir, program_, script_, number,
-                    port_, spec_.shards, spec_.buckets, workers_);
+        fmt::format("cd '{}' && exec '{}' '{}' {} {} {} {} {} {}", dir, program_, script_, number,
+                    port_, spec_.shards, spec_.buckets, workers_, spec_.replicas);
     const std::vector<std::string> shell = {"/bin/sh", "-c", command};
     ETALON_RETURN_IF_ERROR(number == 0 ? processes_.Start(name, shell)
                                        : processes_.StartStorage(name, shell));

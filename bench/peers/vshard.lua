@@ -1,20 +1,28 @@
--- One instance of a VShard cluster. The first argument is its number: 0 is the router, 1.. the storages.
---   tarantool vshard.lua NUMBER FIRST_PORT SHARDS BUCKETS WORKERS
+-- One instance of a VShard cluster. The first argument is its number: 0 is the router, 1 to 16 are the masters,
+-- and the asynchronous replicas of master N are N + 16, N + 32 and so on. REPLICAS includes the master.
+--   tarantool vshard.lua NUMBER FIRST_PORT SHARDS BUCKETS WORKERS [REPLICAS]
 -- It serves on FIRST_PORT + NUMBER, and is asked by functions alone.
 local number, first_port, shards, buckets, workers = tonumber(arg[1]), tonumber(arg[2]), tonumber(arg[3]),
     tonumber(arg[4]), tonumber(arg[5])
+local replicas = tonumber(arg[6] or 1)
+local MOST_SHARDS = 16
+local is_replica = number > MOST_SHARDS
 local source = assert(os.getenv('VSHARD_SRC'), 'VSHARD_SRC names a checkout of vshard')
 package.path = source .. '/?.lua;' .. source .. '/?/init.lua;' .. package.path
 local clock = require('clock')
 vshard = require('vshard')
 
 local function uuid(kind, i) return ('%s%07d-0000-4000-8000-000000000000'):format(kind, i) end
+local function uri(i) return ('storage:storage@127.0.0.1:%d'):format(first_port + i) end
 
 local function config(count)
     local sharding = {}
     for i = 1, count do
-        local uri = ('storage:storage@127.0.0.1:%d'):format(first_port + i)
-        sharding[uuid('a', i)] = {replicas = {[uuid('b', i)] = {uri = uri, name = 's' .. i, master = true}}}
+        local members = {}
+        for n = i, replicas * MOST_SHARDS, MOST_SHARDS do
+            members[uuid('b', n)] = {uri = uri(n), name = 's' .. n, master = n == i}
+        end
+        sharding[uuid('a', i)] = {replicas = members}
     end
     return {sharding = sharding, bucket_count = buckets, rebalancer_max_sending = workers}
 end
@@ -26,6 +34,8 @@ function configure(count)
         vshard.router.cfg(cfg)
     else
         cfg.wal_mode, cfg.memtx_memory = 'fsync', 16 * 1024 * 1024 * 1024
+        -- Masters never change here. The default, a full mesh, would send every row to each replica more than once.
+        cfg.replication = is_replica and {uri((number - 1) % MOST_SHARDS + 1)} or {}
         vshard.storage.cfg(cfg, uuid('b', number))
     end
     return true
@@ -43,8 +53,10 @@ if number == 0 then
         if not done then error(err) end
         return true
     end
+    -- Reads go to the master, as Etalon's go to the leader.
+    local read = replicas > 1 and vshard.router.callrw or vshard.router.callro
     function get(key, records)
-        local found, err = vshard.router.callro(vshard.router.bucket_id_strcrc32(key), 'find', records)
+        local found, err = read(vshard.router.bucket_id_strcrc32(key), 'find', records)
         if err ~= nil then error(err) end
         return found
     end
@@ -92,9 +104,18 @@ else
     end)
     function forget_moves() frozen, active = {}, {} return true end
     function moves() return {frozen, active} end
+    function replicas_attached()
+        local count = 0
+        for _, member in pairs(box.info.replication) do
+            if member.downstream and member.downstream.status == 'follow' then count = count + 1 end
+        end
+        return count == replicas - 1
+    end
     function held()
+        -- The rebalancer sleeps for 10 s if a new master has not yet synced with its replicas. That is no cost of the move.
+        if replicas > 1 and number == 1 and #frozen == 0 then vshard.storage.rebalancer_wakeup() end
         return {box.space._bucket.index.status:count({'active'}), box.space._bucket:len()}
     end
 end
-box.schema.user.grant('guest', 'super', nil, nil, {if_not_exists = true})
+if not is_replica then box.schema.user.grant('guest', 'super', nil, nil, {if_not_exists = true}) end
 ready = function() return true end
