@@ -10,6 +10,7 @@ namespace etalon::bench {
 namespace {
 
 constexpr char kEtalon[] = "etalon";
+constexpr char kBaseline[] = "etalon-baseline";
 constexpr char kSecure[] = "etalon-secure";
 constexpr char kNotMeasured[] = "not measured";
 
@@ -18,12 +19,16 @@ using Number = std::optional<double>;
 struct Bound {
   enum Kind : std::uint8_t { kAtLeast, kAtMost } kind;
   double value;
+  bool required = false;  // Distinguishes a requirement from the more ambitious targets beside it.
 
   bool Admits(double figure) const { return kind == kAtLeast ? figure >= value : figure <= value; }
   std::string Text(std::string_view unit) const {
-    return fmt::format("{} {:g}{}", kind == kAtLeast ? "at least" : "at most", value, unit);
+    return fmt::format("{} {:g}{}{}", kind == kAtLeast ? "at least" : "at most", value, unit,
+                       required ? " (required)" : "");
   }
 };
+
+constexpr Bound Required(Bound::Kind kind, double value) { return {kind, value, true}; }
 
 constexpr Bound kKeptWithSecurity{Bound::kAtLeast, 0.8};
 
@@ -83,6 +88,7 @@ class TargetRows {
     Limit("share of that write rate kept", Field("splitRateKeptPercent"), {Bound::kAtLeast, 80},
           "%");
     Limit("failed calls during the split", Field("splitFailedCalls"), {Bound::kAtMost, 0});
+    AgainstBaseline("seconds of the split", "splitSeconds", {Bound::kAtMost, 0.5});
   }
 
   void Replica() {
@@ -103,7 +109,8 @@ class TargetRows {
     Limit("OOM kills", Field("oomKills"), {Bound::kAtMost, 0});
   }
 
-  void Reshard(const std::string& records) {
+  // Without a bound, the row has no verdict.
+  void AgainstBestPeer(std::optional<Bound> bound, const std::string& remark = "") {
     std::string best = "best peer";
     Number best_rate;
     for (const auto& [system, result] : scenario_.by_system) {
@@ -112,24 +119,45 @@ class TargetRows {
       best = system;
       best_rate = rate;
     }
-    Compare(fmt::format("resharding MiB/s, {} records, Etalon / {}", records, best),
-            Field("mebibytesPerSecond"), best_rate, {Bound::kAtLeast, 5});
+    Compare(fmt::format("MiB/s, {}, Etalon / {}{}", scenario_.name, best, remark),
+            Field("mebibytesPerSecond"), best_rate, bound.value_or(Bound{Bound::kAtLeast, 0}));
+    if (bound) return;
+    rows_.back().target = "none";
+    rows_.back().holds.reset();
   }
 
   void AgainstBaseline(const std::string& what, const char* field, Bound bound) {
     Compare(fmt::format("{}, {}, Etalon / etalon-baseline", what, scenario_.name), Field(field),
-            Field(field, "etalon-baseline"), bound);
+            Field(field, kBaseline), bound);
+  }
+
+  void UnreplicatedReshard() {
+    AgainstBaseline("MiB/s", "mebibytesPerSecond", Required(Bound::kAtLeast, 1.3));
+    AgainstBaseline("MiB/s", "mebibytesPerSecond", {Bound::kAtLeast, 2});
   }
 
   void ReplicatedReshard() {
+    AgainstBaseline("MiB/s", "mebibytesPerSecond", Required(Bound::kAtLeast, 2));
     AgainstBaseline("MiB/s", "mebibytesPerSecond", {Bound::kAtLeast, 3});
     AgainstBaseline("CPU seconds per GB", "storageCpuSecondsPerGb", {Bound::kAtMost, 0.5});
   }
 
   void SteadyReshard() {
-    AgainstBaseline("MiB/s", "mebibytesPerSecond", {Bound::kAtLeast, 1});
-    Compare("p99 of steady calls, during a move / before", Field("p99WriteMillis"),
-            Field("p99WriteMillisBefore"), {Bound::kAtMost, 2});
+    Limit("failed calls, " + scenario_.name, FailedCalls(), Required(Bound::kAtMost, 0));
+    AgainstBaseline("MiB/s", "mebibytesPerSecond", Required(Bound::kAtLeast, 1));
+    for (const Bound bound : {Required(Bound::kAtMost, 3), Bound{Bound::kAtMost, 2}}) {
+      Compare(fmt::format("p99 in ms, {}, during the move / before", scenario_.name),
+              Field("p99WriteMillis"), Field("p99WriteMillisBefore"), bound);
+    }
+  }
+
+  void ManyBuckets(const Results& results) {
+    Number few;
+    for (const ScenarioResults& other : results.scenarios) {
+      if (other.name == "reshard-buckets-3k") few = TargetRows(other, &rows_).Field("seconds");
+    }
+    Compare("seconds to reshard, 300,000 buckets / 3,000", Field("seconds"), few,
+            {Bound::kAtMost, 3});
   }
 
   void Calls(const std::string& point, const std::string& peer, double at_least) {
@@ -175,6 +203,15 @@ class TargetRows {
     const auto result = scenario_.by_system.find(system);
     if (result == scenario_.by_system.end() || !result->second.contains(name)) return {};
     return result->second[name].get<double>();
+  }
+
+  // Median keeps an error that only one round had, so this is 0 only if no round had any.
+  Number FailedCalls() const {
+    const auto result = scenario_.by_system.find(kEtalon);
+    if (result == scenario_.by_system.end() || !result->second.contains("errors")) return {};
+    double sum = 0;
+    for (const Json& count : result->second["errors"]) sum += count.get<double>();
+    return sum;
   }
 
   Number Rate(const std::string& name, const std::string& system) const {
@@ -223,18 +260,24 @@ std::vector<Target> EvaluateTargets(const Results& results) {
     } else if (scenario.name == "functions") {
       rows.Functions();
     } else if (scenario.name == "reshard-100b") {
-      rows.Reshard("100 B");
+      rows.UnreplicatedReshard();
+      rows.AgainstBestPeer(Bound{Bound::kAtLeast, 5});
     } else if (scenario.name == "reshard-1kib") {
-      rows.Reshard("1 KiB");
+      rows.UnreplicatedReshard();
+      rows.AgainstBestPeer(std::nullopt);
+    } else if (scenario.name.starts_with("reshard-peers-3-")) {
+      rows.AgainstBestPeer(std::nullopt, " with asynchronous replicas");
+    } else if (scenario.name == "reshard-buckets-300k") {
+      rows.ManyBuckets(results);
     } else if (scenario.name.starts_with("reshard-3-")) {
       rows.ReplicatedReshard();
-    } else if (scenario.name == "reshard-steady") {
+    } else if (scenario.name.starts_with("reshard-steady-")) {
       rows.SteadyReshard();
     } else if (scenario.name == "cached") {
-      rows.Calls("put, 512 outstanding, Pipe", "etalon-baseline", 1);
-      rows.Calls("get, 512 outstanding, Pipe", "etalon-baseline", 1);
-      rows.Calls("put, 512 outstanding", "etalon-baseline", 1);
-      rows.Calls("get, 512 outstanding", "etalon-baseline", 1);
+      rows.Calls("put, 512 outstanding, Pipe", kBaseline, 1);
+      rows.Calls("get, 512 outstanding, Pipe", kBaseline, 1);
+      rows.Calls("put, 512 outstanding", kBaseline, 1);
+      rows.Calls("get, 512 outstanding", kBaseline, 1);
     } else if (scenario.name == "replicated") {
       rows.Calls("put, 512 outstanding", "etcd", 3);
     } else if (scenario.name == "security-puts") {

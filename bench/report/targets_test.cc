@@ -7,9 +7,10 @@
 namespace etalon::bench {
 namespace {
 
-void ExpectRow(const ScenarioResults& scenario, const std::string& row) {
+void ExpectRow(const ScenarioResults& scenario, const std::string& row,
+               const ScenarioResults& other = {}) {
   Results results;
-  results.scenarios = {scenario};
+  results.scenarios = {scenario, other};
   const std::string table = ToMarkdown(EvaluateTargets(results));
   EXPECT_NE(table.find(row), std::string::npos) << row << "\n" << table;
 }
@@ -30,7 +31,7 @@ TEST(Targets, AreRatiosWithAVerdict) {
 TEST(Targets, ReshardingIsComparedWithTheBestPeer) {
   const auto rate = [](double value) { return Json{{"mebibytesPerSecond", value}}; };
   ExpectRow(
-      {"reshard-1kib",
+      {"reshard-100b",
        "reshard",
        {{"etalon", rate(60)}, {"redis", rate(2)}, {"valkey", rate(15)}, {"vshard", rate(10)}}},
       "Etalon / valkey | 4× (60 / 15) | at least 5× | MISSED |");
@@ -40,9 +41,56 @@ TEST(Targets, ReplicatedReshardingIsComparedWithTheLastRelease) {
   const auto cpu = [](double value) { return Json{{"storageCpuSecondsPerGb", value}}; };
   ExpectRow({"reshard-3-1kib", "reshard", {{"etalon", cpu(60)}, {"etalon-baseline", cpu(80)}}},
             "| 0.75× (60 / 80) | at most 0.5× | MISSED |");
-  const Json steady = {{"p99WriteMillis", 30}, {"p99WriteMillisBefore", 20}};
-  ExpectRow({"reshard-steady", "reshard", {{"etalon", steady}}},
-            "| 1.50× (30 / 20) | at most 2× | holds |");
+}
+
+TEST(Targets, ReshardingHasARequiredRateAndATarget) {
+  ScenarioResults scenario{"", "reshard", {}};
+  scenario.by_system["etalon"]["mebibytesPerSecond"] = 30;
+  scenario.by_system["etalon-baseline"]["mebibytesPerSecond"] = 20;
+  for (const std::string size : {"100b", "1kib"}) {
+    scenario.name = "reshard-" + size;
+    ExpectRow(scenario, "| 1.50× (30 / 20) | at least 1.3× (required) | holds |");
+    ExpectRow(scenario, "| 1.50× (30 / 20) | at least 2× | MISSED |");
+    ExpectRow(scenario, "Etalon / best peer | not measured |");
+    scenario.name = "reshard-3-" + size;
+    ExpectRow(scenario, "| 1.50× (30 / 20) | at least 2× (required) | MISSED |");
+    ExpectRow(scenario, "| 1.50× (30 / 20) | at least 3× | MISSED |");
+    scenario.name = "reshard-steady-" + size;
+    ExpectRow(scenario, "| 1.50× (30 / 20) | at least 1× (required) | holds |");
+  }
+}
+
+TEST(Targets, SteadyCallsKeepTheirLatencyAndFailInNoRound) {
+  const Json good = {
+      {"p99WriteMillis", 50}, {"p99WriteMillisBefore", 20}, {"errors", Json::object()}};
+  ScenarioResults steady{"reshard-steady-100b", "reshard", {{"etalon", good}}};
+  ExpectRow(steady, "| 2.50× (50 / 20) | at most 3× (required) | holds |");
+  ExpectRow(steady, "| 2.50× (50 / 20) | at most 2× | MISSED |");
+  ExpectRow(steady, "| 0 | at most 0 (required) | holds |");
+  Json bad = good;
+  bad["errors"]["UNAVAILABLE"] = 2;
+  steady.by_system["etalon"] = Median({good, bad, good});
+  ExpectRow(steady, "| 2 | at most 0 (required) | MISSED |");
+}
+
+TEST(Targets, ManyBucketsAreComparedWithFew) {
+  const auto took = [](double value) { return Json{{"seconds", value}}; };
+  const ScenarioResults many{"reshard-buckets-300k", "reshard", {{"etalon", took(14)}}};
+  const ScenarioResults few{"reshard-buckets-3k", "reshard", {{"etalon", took(2)}}};
+  ExpectRow(many, "| 7× (14 / 2) | at most 3× | MISSED |", few);
+  ExpectRow(many, "| not measured | at most 3× |  |");
+}
+
+TEST(Targets, TheSplitIsComparedWithTheLastRelease) {
+  const auto took = [](double value) { return Json{{"splitSeconds", value}}; };
+  ExpectRow({"large", "large", {{"etalon", took(200)}, {"etalon-baseline", took(500)}}},
+            "| 0.40× (200 / 500) | at most 0.5× | holds |");
+}
+
+TEST(Targets, ReplicatedPeersAreShownWithoutAVerdict) {
+  const auto rate = [](double value) { return Json{{"mebibytesPerSecond", value}}; };
+  ExpectRow({"reshard-peers-3-1kib", "reshard", {{"etalon", rate(30)}, {"valkey", rate(10)}}},
+            "Etalon / valkey with asynchronous replicas | 3× (30 / 10) | none |  |");
 }
 
 TEST(Targets, ColdKibibyteRecordsAreComparedWithKvrocks) {

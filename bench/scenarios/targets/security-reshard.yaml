@@ -6,5 +6,6 @@ to: 3
 bucketBytes: 1000Ki
 recordBytes: 1024
 recordsPerKey: 100
+randomOrder: true
 writers: 16
 secondsBefore: 10

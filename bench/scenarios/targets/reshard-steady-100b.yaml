@@ -1,0 +1,14 @@
+# What steady gets and puts at a third of their maximum notice of a move with three replicas.
+kind: reshard
+peers: [etalon-baseline]
+system: {shards: 2, replicas: 3}
+to: 3
+bucketBytes: 1000Ki
+recordBytes: 100
+recordsPerKey: 100
+randomOrder: true
+writers: 16
+getPercent: 50
+steadyPercent: 33
+secondsBefore: 10
+limitSeconds: 7200
