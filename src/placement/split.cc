@@ -20,7 +20,7 @@ Status SortUnique(Residues* residues) {
 }  // namespace
 
 Result<Halves> HalveResidues(Residues owned, Residues pinned, std::uint64_t modulus,
-                             std::uint64_t max_modulus) {
+                             std::uint64_t max_modulus, std::uint32_t bucket_count) {
   ETALON_RETURN_IF_ERROR(SortUnique(&owned));
   ETALON_RETURN_IF_ERROR(SortUnique(&pinned));
   if (owned.empty()) return InvalidArgument("a shard that owns no bucket cannot be split");
@@ -53,6 +53,9 @@ Result<Halves> HalveResidues(Residues owned, Residues pinned, std::uint64_t modu
                             RebaseResidues(owned, modulus, modulus * 2, max_modulus));
     return Halves{modulus * 2, {both[0]}, {both[1]}};
   }
+  std::stable_sort(owned.begin(), owned.end(), [bucket_count](std::uint64_t a, std::uint64_t b) {
+    return a % bucket_count < b % bucket_count;
+  });
   const std::size_t half = (owned.size() + 1) / 2;
   std::size_t room = half - std::min(half, pinned.size());  // how many that are not pinned stay
   for (const std::uint64_t residue : owned) {
@@ -61,6 +64,8 @@ Result<Halves> HalveResidues(Residues owned, Residues pinned, std::uint64_t modu
     if (!is_pinned && stays) --room;
     (stays ? halves.stay : halves.move).push_back(residue);
   }
+  std::sort(halves.stay.begin(), halves.stay.end());
+  std::sort(halves.move.begin(), halves.move.end());
   return halves;
 }
 
@@ -69,9 +74,9 @@ Result<SplitPlan> PlanSplit(const std::vector<std::uint32_t>& buckets,
                             std::uint32_t bucket_count, std::uint64_t max_modulus) {
   ETALON_RETURN_IF_ERROR(CheckLevel(bucket_count, level, max_modulus));
   const std::uint64_t modulus = Modulus(bucket_count, level);
-  ETALON_ASSIGN_OR_RETURN(const Halves halves,
-                          HalveResidues({buckets.begin(), buckets.end()},
-                                        {pinned.begin(), pinned.end()}, modulus, max_modulus));
+  ETALON_ASSIGN_OR_RETURN(const Halves halves, HalveResidues({buckets.begin(), buckets.end()},
+                                                             {pinned.begin(), pinned.end()},
+                                                             modulus, max_modulus, bucket_count));
   SplitPlan plan;
   plan.level = static_cast<std::uint8_t>(halves.modulus == modulus ? level : level + 1);
   for (const std::uint64_t r : halves.stay) plan.stay.push_back(static_cast<std::uint32_t>(r));

@@ -23,8 +23,12 @@ struct Halves {
 // permanently: nothing owned or malformed lists (INVALID_ARGUMENT); nothing may move because all is
 // pinned (BUCKET_IS_PINNED); doubling passes `max_modulus` (MODULUS_CAP). The limit itself is
 // legal.
+//
+// Residues are sorted by their remainder modulo `bucket_count` first. The parts of one bucket of
+// level 0 are adjacent in the store, so each half then consists of few key ranges.
 Result<Halves> HalveResidues(Residues owned, Residues pinned, std::uint64_t modulus,
-                             std::uint64_t max_modulus = kMaxModulus);
+                             std::uint64_t max_modulus = kMaxModulus,
+                             std::uint32_t bucket_count = 1);
 
 // The same in terms of levels: numbers in `stay` and `move` are of `level`, which is the given
 // level or one more.

@@ -65,8 +65,14 @@ TEST(Split, LevelStaysWhileTwoBucketsAreOwned) {
   const auto plan = PlanSplit({9, 7, 8}, {}, 2, 3);
   ASSERT_TRUE(plan.ok());
   EXPECT_EQ(plan->level, 2);
-  EXPECT_THAT(plan->stay, ElementsAre(7u, 8u));
-  EXPECT_THAT(plan->move, ElementsAre(9u));
+  EXPECT_THAT(plan->stay, ElementsAre(7u, 9u));
+  EXPECT_THAT(plan->move, ElementsAre(8u));
+}
+
+TEST(Split, ThePartsOfOneBaseBucketAreCutAsInMilvus) {
+  const auto plan = PlanSplit({6, 0, 4, 2}, {}, 2, 2);
+  ASSERT_TRUE(plan.ok());
+  EXPECT_THAT(plan->move, ElementsAre(4u, 6u));
 }
 
 TEST(Split, PinnedBucketsStayAndCount) {
