@@ -4,7 +4,7 @@
 #include <chrono>
 #include <utility>
 
-#include "engine/store/data_bytes.h"
+#include "engine/balance/parked_transfers.h"
 
 namespace etalon::balance {
 namespace {
@@ -58,15 +58,17 @@ void BucketMeter::MeasureSizes(SteadyTime now) {
   }
   if (!search_->Step()) return;
   largest_ = search_->result();
-  largest_->set_total(store::LiveDataBytes(store_));
+  largest_->set_total(UnparkedBytes(state_, store_));
   current_ = searched_buckets_.has_value();
   search_.reset();
   search_ended_ = now;
 }
 
 std::optional<std::uint64_t> BucketMeter::SettledBuckets() const {
-  if (!state_.outgoing().empty() || !state_.incoming().empty()) return std::nullopt;
-  return state_.rows().size();
+  if (HasUnparkedTransfers(state_)) return std::nullopt;
+  // Parked buckets have rows too, and the number must change if the shard starts to serve them.
+  return state_.rows().size() - state_.buckets().CountOf(bucket::RowStatus::kReceiving) -
+         state_.buckets().CountOf(bucket::RowStatus::kSent);
 }
 
 std::optional<v1::TopBuckets> BucketMeter::Owned(const std::optional<v1::TopBuckets>& top,

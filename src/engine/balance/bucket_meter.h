@@ -35,7 +35,7 @@ class BucketMeter {
  private:
   void MeasureCalls(SteadyTime now, BusiestBuckets& calls);
   void MeasureSizes(SteadyTime now);
-  // The number of buckets, or nullopt while any of them is in a transfer.
+  // The number of buckets, or nullopt while any of them is in a transfer that is not parked.
   std::optional<std::uint64_t> SettledBuckets() const;
   std::optional<v1::TopBuckets> Owned(const std::optional<v1::TopBuckets>& top, int limit) const;
 

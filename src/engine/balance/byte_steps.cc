@@ -1,11 +1,11 @@
-// Balancing by bytes proceeds in steps: measure, plan, and execute the orders to their end. Sizes
-// are unreliable while buckets move, so no plan is made during a step. The next one corrects its
-// errors.
+#include "engine/balance/byte_steps.h"
+
+#include <algorithm>
 #include <set>
 #include <utility>
+#include <vector>
 
-#include "engine/balance/byte_plan.h"
-#include "engine/balance/rebalancer.h"
+#include "placement/etalon.h"
 
 namespace etalon::balance {
 namespace {
@@ -22,6 +22,53 @@ double ByteDisbalancePercent(double bytes, double planned) {
                                       static_cast<std::uint64_t>(planned));
 }
 
+bool TakesPart(const ShardFacts& shard) {
+  return !shard.locked && !(shard.report && shard.report->locked());
+}
+
+std::uint64_t BucketsAtLevel(const v1::BalanceReport& report, std::uint8_t level) {
+  return report.buckets() << (level - report.level());
+}
+
+// What the orders of a step rely on. They are canceled if it changes.
+std::string StepPremises(const ByteSteps::Round& round) {
+  std::string text = std::to_string(round.settings.version());
+  for (const ShardFacts& shard : round.shards) {
+    if (!TakesPart(shard) || !shard.responsive) continue;
+    // A new leader would execute its order from the start.
+    text += ' ' + shard.name + ' ' + std::to_string(shard.term.value());
+  }
+  return text;
+}
+
+std::map<ShardUid, v1::BalanceOrder> StepOrders(std::span<const ShardFacts> shards,
+                                                const BytePlan& plan) {
+  std::map<ShardUid, v1::BalanceOrder> orders;
+  std::set<std::size_t> targets;
+  std::map<std::pair<std::size_t, std::size_t>, v1::BalanceRoute*> routes;
+  for (const BytePlan::Move& move : plan.moves) {
+    // `keep` cannot bound a shard that also receives buckets, so such a move waits for a later
+    // step.
+    if (targets.contains(move.source) || orders.contains(shards[move.target].uid)) continue;
+    targets.insert(move.target);
+    const ShardFacts& source = shards[move.source];
+    v1::BalanceOrder& order = orders[source.uid];
+    if (order.routes().empty()) {
+      // The sizes are known only at the source's own level.
+      order.set_level(source.report->level());
+      order.set_keep(source.report->buckets());
+      for (const std::uint32_t bucket : plan.shards[move.source].large) order.add_large(bucket);
+    }
+    v1::BalanceRoute*& route = routes[{move.source, move.target}];
+    if (route == nullptr) route = order.add_routes();
+    route->set_target(shards[move.target].uid.value());
+    route->set_count(route->count() + move.count);
+    if (move.large) route->add_named(*move.large);
+    order.set_keep(order.keep() - move.count);
+  }
+  return orders;
+}
+
 }  // namespace
 
 double ByteThreshold(const v1::Settings& settings) {
@@ -29,156 +76,146 @@ double ByteThreshold(const v1::Settings& settings) {
   return std::max(kMinByteThreshold, settings.disbalance_threshold_percent() / 100);
 }
 
-bool Rebalancer::BalancesByBytes() const {
+bool BalancesByBytes(const v1::Settings& settings, std::span<const ShardFacts> shards) {
   // A leader of version 0.2.0 stores the setting but measures nothing.
-  return state_.settings().balance_by_bytes() &&
-         std::none_of(shards_.begin(), shards_.end(), [this](const auto& entry) {
-           const auto& report = entry.second.report;
-           return report && report->settings_version() == state_.settings().version() &&
-                  !report->has_measured();
+  return settings.balance_by_bytes() &&
+         std::none_of(shards.begin(), shards.end(), [&](const ShardFacts& shard) {
+           return shard.report && shard.report->settings_version() == settings.version() &&
+                  !shard.report->has_measured();
          });
 }
 
-void Rebalancer::PlanByBytes(std::uint8_t level) {
-  // Another step may follow even if every shard holds its etalon, so only BALANCED is a verdict.
-  const std::uint64_t judged = judged_settings_;
-  if (moving_ || reconfigured_) judged_settings_ = 0;
-  if (std::string premises = StepPremises(); premises != step_premises_) {
-    step_premises_ = std::move(premises);
-    GiveOrders(level, {}, {});
+bool ShareWatcher::Changed(const v1::Settings& settings) {
+  if (version_ == settings.version()) return false;
+  std::string shares = std::to_string(ByteThreshold(settings));
+  if (settings.mode() == v1::REBALANCER_DISABLED) shares += " disabled";
+  for (const v1::ShardSettings& shard : settings.shards()) {
+    if (shard.locked() || shard.weight() == 0) continue;
+    shares += ' ' + std::to_string(shard.uid()) + ' ' + std::to_string(shard.weight());
   }
-  if (OrdersOut()) return FollowStep(level);
-  if (!HasSizes()) return;
+  const bool changed = version_ && shares != shares_;
+  version_ = settings.version();
+  shares_ = std::move(shares);
+  return changed;
+}
 
-  std::vector<SizedShard> sized;
-  sized.reserve(shards_.size());
-  for (const auto& [uid, shard] : shards_) {
-    sized.push_back(
-        {shard.weight, shard.locked || shard.report->locked() ? nullptr : &*shard.report});
-  }
-  const BytePlan plan = PlanBytes(sized, level);
-  const bool moves = JudgeBytes(plan);
-  bool uneven = false;
-  std::size_t i = 0;
-  for (auto& [uid, shard] : shards_) {
-    if (moves && sized[i].report != nullptr) {
-      shard.plan.etalon = plan.shards[i].buckets;
-    } else if (shard.report) {
-      shard.plan.etalon = shard.report->buckets() << (level - shard.report->level());
-    }
-    uneven = uneven || shard.uneven_since;
-    ++i;
-  }
-  TellEtalons(level);
-  if (moves) return BeginStep(plan);
-  Show("BALANCED", uneven
-                       ? "the disbalance of bytes exceeds the threshold; buckets move if it lasts"
-                       : "the disbalance of bytes is within the threshold");
-  judged_settings_ = judged;
-  reconfigured_ = reconfigured_ && judged == 0;
-  moving_ = false;
+void ByteSteps::OnReconfigured() {
+  owes_verdict_ = true;
   steps_ = 0;
 }
 
-std::string Rebalancer::StepPremises() const {
-  std::string text = std::to_string(state_.settings().version());
-  for (const auto& [uid, shard] : shards_) {
-    if (shard.locked || !shard.report || shard.report->locked() || Silent(shard)) continue;
-    // A new leader would execute its order from the start.
-    text += ' ' + shard.name + ' ' + std::to_string(peers_.Highest(uid).value());
-  }
-  return text;
+void ByteSteps::OnReport(const v1::BalanceReport& report) {
+  // Nothing is persisted, so transfers are the only sign that the previous leader had not finished.
+  if (judged_.empty() && report.unsettled() && !report.locked()) skips_wait_ = true;
 }
 
-void Rebalancer::FollowStep(std::uint8_t level) {
-  std::string waits_for;
-  for (auto& [uid, shard] : shards_) {
-    if (Silent(shard)) waits_for = shard.name + " is unresponsive";
-    if (!shard.report || shard.planned_bytes == 0) continue;
-    const auto buckets = shard.report->buckets() << (level - shard.report->level());
-    shard.plan.disbalance_percent = ByteDisbalancePercent(
-        static_cast<double>(shard.report->store_bytes()) + padding_ * static_cast<double>(buckets),
-        shard.planned_bytes);
+ByteSteps::Decision ByteSteps::Decide(const Round& round) {
+  bool executing = false;
+  const ShardFacts* unmeasured = nullptr;
+  for (const ShardFacts& shard : round.shards) {
+    if (!TakesPart(shard)) continue;
+    executing = executing || (shard.has_order && shard.responsive);
+    if (!unmeasured && !(shard.responsive && shard.report->measured())) unmeasured = &shard;
   }
-  TellEtalons(level);
-  Show("MOVING", waits_for);
+  Decision decision = executing    ? FollowStep(round)
+                      : unmeasured ? AwaitSizes(round, *unmeasured)
+                                   : PlanStep(round);
+  const std::string previous = std::exchange(premises_, StepPremises(round));
+  decision.cancels_orders = previous != premises_;
+  return decision;
 }
 
-bool Rebalancer::HasSizes() {
-  for (const auto& [uid, shard] : shards_) {
-    if (shard.locked || (shard.report && shard.report->locked())) continue;
-    const bool silent = !shard.report || Silent(shard);
-    if (!silent && shard.report->measured()) continue;
-    // An election or a manual move does not revoke the last verdict.
-    if (!moving_ && !reconfigured_) return false;
-    Show(moving_ && !silent ? "MOVING" : "WAITING",
-         shard.name + (silent                      ? " is unresponsive"
-                       : shard.report->unsettled() ? " is finishing its transfers"
-                                                   : " is measuring its buckets"));
-    if (!silent) PlanBy(now_ + kAwaitSizes);
-    return false;
+ByteSteps::Decision ByteSteps::FollowStep(const Round& round) const {
+  Decision decision;
+  decision.state = "MOVING";
+  for (const ShardFacts& shard : round.shards) {
+    if (!shard.responsive) decision.explanation = shard.name + " is unresponsive";
+    const auto judged = judged_.find(shard.uid);
+    if (!shard.report || judged == judged_.end() || judged->second.planned_bytes == 0) continue;
+    const auto buckets = static_cast<double>(BucketsAtLevel(*shard.report, round.level));
+    decision.disbalance_percents[shard.uid] =
+        ByteDisbalancePercent(static_cast<double>(shard.report->store_bytes()) + padding_ * buckets,
+                              judged->second.planned_bytes);
   }
-  return true;
+  return decision;
 }
 
-bool Rebalancer::JudgeBytes(const BytePlan& plan) {
-  const double threshold = ByteThreshold(state_.settings());
+ByteSteps::Decision ByteSteps::AwaitSizes(const Round& round, const ShardFacts& shard) const {
+  Decision decision;
+  // An election in another shard or a manual move does not revoke the last verdict.
+  decision.is_verdict = !round.moving && !owes_verdict_;
+  if (decision.is_verdict) return decision;
+  decision.state = round.moving && shard.responsive ? "MOVING" : "WAITING";
+  decision.explanation = shard.name + (!shard.responsive           ? " is unresponsive"
+                                       : shard.report->unsettled() ? " is finishing its transfers"
+                                                                   : " is measuring its buckets");
+  if (shard.responsive) decision.retry_at = round.now + kAwaitSizes;
+  return decision;
+}
+
+ByteSteps::Decision ByteSteps::PlanStep(const Round& round) {
+  std::vector<SizedShard> sized;
+  sized.reserve(round.shards.size());
+  for (const ShardFacts& shard : round.shards) {
+    sized.push_back({shard.weight, TakesPart(shard) ? shard.report : nullptr});
+  }
+  const BytePlan plan = PlanBytes(sized, round.level);
+  const bool moves = Judge(round, plan);
+  Decision decision;
+  bool uneven = false;
+  bool lock_will_end = false;
+  for (std::size_t i = 0; i < round.shards.size(); ++i) {
+    const ShardFacts& shard = round.shards[i];
+    const BytePlan::Shard& planned = plan.shards[i];
+    if (!shard.report) continue;
+    decision.etalons[shard.uid] =
+        moves && TakesPart(shard) ? planned.buckets : BucketsAtLevel(*shard.report, round.level);
+    decision.disbalance_percents[shard.uid] =
+        ByteDisbalancePercent(planned.bytes_now, planned.bytes);
+    uneven = uneven || judged_.at(shard.uid).uneven_since;
+    lock_will_end = lock_will_end || (!shard.locked && shard.report->locked());
+  }
+  if (moves) {
+    ++steps_;
+    for (auto& [uid, judged] : judged_) judged.uneven_since.reset();
+    decision.state = "MOVING";
+    decision.orders = StepOrders(round.shards, plan);
+    return decision;
+  }
+  // Another step may follow even if every shard holds its etalon, so only BALANCED is a verdict.
+  decision.is_verdict = true;
+  decision.state = "BALANCED";
+  decision.explanation =
+      uneven ? "the disbalance of bytes exceeds the threshold; buckets move if it lasts"
+             : "the disbalance of bytes is within the threshold";
+  owes_verdict_ = owes_verdict_ && !round.conclusive;
+  // A shard that is being split, or has older settings, has yet to get its new share.
+  skips_wait_ = skips_wait_ && lock_will_end;
+  steps_ = 0;
+  return decision;
+}
+
+bool ByteSteps::Judge(const Round& round, const BytePlan& plan) {
   padding_ = plan.padding;
+  std::map<ShardUid, Judged> previous = std::exchange(judged_, {});
   bool due = false;
-  auto planned = plan.shards.begin();
-  for (auto& [uid, shard] : shards_) {
-    shard.planned_bytes = planned->bytes;
-    shard.plan.disbalance_percent = ByteDisbalancePercent(planned->bytes_now, planned->bytes);
-    const double disbalance = shard.plan.disbalance_percent / 100;
-    if (disbalance <= threshold) {
-      shard.uneven_since.reset();
-    } else if (!shard.uneven_since) {
-      shard.uneven_since = now_;
+  for (std::size_t i = 0; i < round.shards.size(); ++i) {
+    const ShardFacts& shard = round.shards[i];
+    const BytePlan::Shard& planned = plan.shards[i];
+    const double disbalance = ByteDisbalancePercent(planned.bytes_now, planned.bytes) / 100;
+    std::optional<SteadyTime> since;
+    if (disbalance > ByteThreshold(round.settings)) {
+      since = previous[shard.uid].uneven_since.value_or(round.now);
     }
-    const bool drains = shard.weight == 0 && planned->bytes < planned->bytes_now;
-    const bool starts = shard.uneven_since &&
-                        (reconfigured_ || now_ - *shard.uneven_since >= options_.byte_patience);
-    due = due || drains || (moving_ ? disbalance > kByteGoal && steps_ < kMaxByteSteps : starts);
-    ++planned;
+    judged_[shard.uid] = {planned.bytes, since};
+    const bool drains = shard.weight == 0 && planned.bytes < planned.bytes_now;
+    // No swing of the sizes explains a shard without buckets.
+    const bool starts =
+        since && (skips_wait_ || planned.bytes_now == 0 || round.now - *since >= patience_);
+    const bool continues = disbalance > kByteGoal && steps_ < kMaxByteSteps;
+    due = due || drains || (round.moving ? continues : starts);
   }
   return due;
-}
-
-void Rebalancer::BeginStep(const BytePlan& plan) {
-  if (!moving_) BeginCampaign();
-  ++steps_;
-  judged_settings_ = 0;
-  std::vector<Shards::value_type*> entries;
-  entries.reserve(shards_.size());
-  for (auto& entry : shards_) {
-    entry.second.uneven_since.reset();
-    entries.push_back(&entry);
-  }
-  std::set<std::size_t> sources;
-  std::set<std::size_t> targets;
-  std::map<std::pair<std::size_t, std::size_t>, v1::BalanceRoute*> routes;
-  for (const BytePlan::Move& move : plan.moves) {
-    // `keep` cannot bound a shard that also receives buckets, so such a move waits for a later
-    // step.
-    if (targets.contains(move.source) || sources.contains(move.target)) continue;
-    targets.insert(move.target);
-    Shard& source = entries[move.source]->second;
-    if (sources.insert(move.source).second) {
-      // The sizes are known only at the source's own level.
-      NewOrder(source, source.report->level());
-      source.order.set_keep(source.report->buckets());
-      for (const std::uint32_t bucket : plan.shards[move.source].large) {
-        source.order.add_large(bucket);
-      }
-    }
-    v1::BalanceRoute*& route = routes[{move.source, move.target}];
-    if (route == nullptr) route = source.order.add_routes();
-    route->set_target(entries[move.target]->first.value());
-    route->set_count(route->count() + move.count);
-    if (move.large) route->add_named(*move.large);
-    source.order.set_keep(source.order.keep() - move.count);
-  }
-  Show("MOVING", "");
 }
 
 }  // namespace etalon::balance

@@ -83,6 +83,36 @@ class ByBytes : public ::testing::Test {
     b_->shard(0).Hear(message);
     cluster().RunFor(seconds(12));
   }
+  // Shard 0 grows beyond the threshold after the verdict.
+  void StartAndGrow() {
+    Start(3, 20);
+    Set(0, 100);
+    ASSERT_TRUE(Verdict());
+    for (std::uint32_t bucket = 0; bucket < 4; ++bucket) Store(bucket, 1024);
+    cluster().RunFor(seconds(30));
+  }
+  // Shard 2 drains into the others, but its transfers with shard 1 stop at the commit point.
+  void StartAStuckDrain() {
+    Start(4, 24);
+    for (std::uint32_t bucket = 0; bucket < 96; ++bucket) Store(bucket, 32);
+    cluster().tap = [](transfer::testing::Shard& from, transfer::Send& send) {
+      if (from.uid() != Cluster::Uid(2) || send.to != Cluster::Uid(1)) return true;
+      const auto& outgoing = from.state().outgoing();
+      return std::none_of(outgoing.begin(), outgoing.end(), [&](const auto& entry) {
+        return entry.second.target == send.to &&
+               from.state().FindRow(entry.second.set[0].bucket)->status == bucket::RowStatus::kSent;
+      });
+    };
+    Set(2, 0);
+    cluster().RunFor(seconds(30));
+    ASSERT_GT(b_->shard(2).state().counts().sent(), 0u);
+    ASSERT_GT(b_->shard(1).state().counts().receiving(), 0u);
+  }
+  std::uint64_t MeasuredBytes(int shard) {
+    v1::InfoResponse info;
+    b_->shard(shard).meter().Describe(&info);
+    return info.largest_buckets().total();
+  }
   bool Raised(std::string_view code) {
     return b_->shard(0).balance_alerts.contains({std::string(code), "buckets"});
   }
@@ -130,6 +160,77 @@ TEST_F(ByBytes, GrowthIsReportedAtOnceAndMovedOnlyIfItLasts) {
   EXPECT_GT(b_->shard(0).taker().disbalance(), 0.2);
   EXPECT_GT(MovesDuring(minutes(2)), 0u);
   EXPECT_LT(b_->shard(0).taker().disbalance(), 0.04);
+}
+
+TEST_F(ByBytes, OnlyNewSharesSkipTheWait) {
+  StartAndGrow();
+  cluster().ChangeSettings([](v1::Settings& s) { s.set_max_sending(2); });
+  EXPECT_EQ(MovesDuring(minutes(1)), 0u);
+  b_->shard(0).ChangeLeader(0);
+  EXPECT_EQ(MovesDuring(minutes(1)), 0u);
+  EXPECT_TRUE(Verdict());
+  cluster().ChangeSettings([](v1::Settings& s) { s.set_rebalancer(Cluster::Uid(1).value()); });
+  EXPECT_EQ(MovesDuring(minutes(1)), 0u);
+  cluster().ChangeSettings([](v1::Settings& s) {
+    s.set_rebalancer(Cluster::Uid(2).value());
+    s.mutable_shards(1)->set_weight(101);
+  });
+  EXPECT_GT(MovesDuring(seconds(5)), 0u);
+}
+
+TEST_F(ByBytes, TheWaitAlsoHoldsWhileALockedShardHasNeverReported) {
+  Start(3, 20);
+  b_->shard(2).silent = true;
+  b_->shard(0).ChangeLeader(0);
+  cluster().RunFor(seconds(1));
+  Set(2, 100, /*locked=*/true);
+  cluster().RunFor(seconds(30));
+  for (std::uint32_t bucket = 0; bucket < 4; ++bucket) Store(bucket, 1024);
+  EXPECT_EQ(MovesDuring(minutes(9)), 0u);
+  EXPECT_GT(MovesDuring(minutes(2)), 0u);
+}
+
+TEST_F(ByBytes, ANewLeaderContinuesMovesWithoutTheWait) {
+  Start(2, 20);
+  cluster().RunFor(seconds(1));
+  Set(1, 300);
+  ASSERT_TRUE(cluster().RunUntil([&] { return !b_->shard(0).state().outgoing().empty(); }));
+  b_->shard(0).ChangeLeader(0);
+  ASSERT_TRUE(Verdict());
+  EXPECT_EQ(b_->Count(1), 30u);
+}
+
+TEST_F(ByBytes, ANewLeaderFillsAnEmptyShardWithoutTheWait) {
+  Start(2, 20);
+  Set(1, 0);
+  ASSERT_TRUE(Verdict());
+  Set(1, 100);
+  b_->shard(0).ChangeLeader(b_->shard(0).unapplied());
+  ASSERT_TRUE(Verdict());
+  EXPECT_EQ(b_->Count(1), 20u);
+}
+
+TEST_F(ByBytes, ATransferToALockedShardBlocksNoOtherMove) {
+  ASSERT_NO_FATAL_FAILURE(StartAStuckDrain());
+  b_->shard(1).silent = true;
+  Set(1, 100, /*locked=*/true);
+  Set(3, 0);
+  ASSERT_TRUE(Verdict()) << b_->Counts();
+  EXPECT_EQ(b_->Count(2) + b_->Count(3), 0u);
+  EXPECT_EQ(MeasuredBytes(2), 0u);
+}
+
+TEST_F(ByBytes, ATransferFromALockedShardBlocksNoOtherMove) {
+  ASSERT_NO_FATAL_FAILURE(StartAStuckDrain());
+  Set(2, 0, /*locked=*/true);
+  Set(1, 0);
+  ASSERT_TRUE(Verdict()) << b_->Counts();
+  EXPECT_EQ(b_->Count(1), 0u);
+  EXPECT_EQ(MeasuredBytes(1), 0u);
+  // The drain also takes the buckets that arrive late.
+  cluster().tap = nullptr;
+  cluster().RunFor(minutes(1));
+  EXPECT_TRUE(b_->shard(1).state().rows().empty());
 }
 
 TEST_F(ByBytes, EmptyBucketsAreSpreadByCountOnceEveryShardResponds) {

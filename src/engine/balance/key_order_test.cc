@@ -80,5 +80,24 @@ TEST(KeyOrder, MoreBucketsNeedNoMoreTransfers) {
   EXPECT_LT(transfers(16'000), transfers(3200) * 3 / 2);
 }
 
+TEST(KeyOrder, ASetHoldsAHundredthOf300000Buckets) {
+  Balanced b(AllOnTheFirstShard(2, 300'000), false);
+  b.cluster().check_owners = false;
+  b.Begin();
+  ASSERT_TRUE(b.cluster().RunUntil([&] { return !b.shard(0).begun.empty(); }));
+  EXPECT_EQ(b.shard(0).begun.front().buckets.size(), 3000U);
+}
+
+TEST(KeyOrder, ASplitAboveLevelZeroMovesOneKeyRange) {
+  Balanced b(AllOnTheFirstShard(2, 100), false);
+  RaiseLevel(b, 2);
+  v1::Control control;
+  control.mutable_split()->set_task("task");
+  control.mutable_split()->set_target(Cluster::Uid(1).value());
+  b.shard(0).Shard::Propose(control);
+  ASSERT_TRUE(b.cluster().RunUntil([&] { return b.Count(1) == 200; }));
+  EXPECT_EQ(CountKeyRanges(b.shard(1).state()), 1U);
+}
+
 }  // namespace
 }  // namespace etalon::balance::testing

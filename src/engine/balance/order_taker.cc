@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "engine/balance/key_order.h"
+#include "engine/balance/parked_transfers.h"
 #include "engine/store/data_bytes.h"
 #include "engine/store/keys.h"
 #include "proto/wire.h"
@@ -14,7 +15,7 @@ constexpr std::uint32_t kDefaultMaxSending = 4;
 // A set holds at most a hundredth of all buckets, within these bounds. Its freeze then affects
 // about the same share of the writes, whatever the bucket count.
 constexpr std::uint64_t kSetBuckets = 32;
-constexpr std::uint64_t kMaxSetBuckets = 1024;
+constexpr std::uint64_t kMaxSetBuckets = 4096;
 constexpr std::uint64_t kTableSetBytes = 64U << 20U;
 constexpr std::size_t kMaxAvoided = 1024;
 constexpr Duration kLockedRetry = std::chrono::seconds(1);
@@ -313,7 +314,7 @@ void OrderTaker::BeginMoves() {
     out_.actions.push_back(std::move(order));
   }
   // It must keep the rest: the plan was made from a picture that is gone.
-  if (staying <= keep_ && running_.empty()) routes_.clear();
+  if (staying <= keep_ && OnTheWay() == 0) routes_.clear();
 }
 
 std::map<ShardUid, OrderTaker::Route>::iterator OrderTaker::NextRoute() {
@@ -428,7 +429,9 @@ std::uint64_t OrderTaker::Left() const {
 
 std::uint64_t OrderTaker::OnTheWay() const {
   std::uint64_t buckets = 0;
-  for (const auto& [order, run] : running_) buckets += run.buckets.size();
+  for (const auto& [order, run] : running_) {
+    if (!IsParked(state_, run.buckets.front(), run.target)) buckets += run.buckets.size();
+  }
   return buckets;
 }
 
@@ -447,7 +450,7 @@ v1::BalanceReport OrderTaker::Report(std::uint64_t number) const {
   report.set_settings_version(state_.settings().version());
   report.set_store_bytes(store::LiveDataBytes(store_));
   meter_.Report(with_calls_, &report);
-  report.set_unsettled(!state_.outgoing().empty() || !state_.incoming().empty());
+  report.set_unsettled(HasUnparkedTransfers(state_));
   for (const auto& [id, x] : state_.outgoing()) {
     const std::optional<bucket::Row> row = state_.FindRow(x.set.front().bucket);
     if (!row || row->status == bucket::RowStatus::kGarbage) continue;

@@ -93,7 +93,7 @@ class OrderTaker {
   // What stays here if every transfer that has begun succeeds.
   std::uint64_t Staying() const;
   std::uint64_t Left() const;
-  std::uint64_t OnTheWay() const;  // in all running orders
+  std::uint64_t OnTheWay() const;  // in all running orders that are not parked
   v1::BalanceReport Report(std::uint64_t number) const;
   void SendResult(ShardUid to, std::uint64_t number, const Status& status);
   void Emit(ShardUid to, v1::BalanceMessage message);

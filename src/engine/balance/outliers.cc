@@ -1,36 +1,20 @@
-// The rebalancer's alerts about a bucket that no placement can balance.
-#include <utility>
+#include "engine/balance/outliers.h"
+
+#include <algorithm>
 
 #include "engine/balance/bucket_meter.h"
-#include "engine/balance/rebalancer.h"
 
 namespace etalon::balance {
+namespace {
 
-void Rebalancer::CheckOutliers() {
-  with_calls_ = std::any_of(shards_.begin(), shards_.end(), [](const auto& entry) {
-    const auto& report = entry.second.report;
-    return report && HighestAmount(report->busiest()) >= kAlertBucketCallsPerSecond;
-  });
-  transfer::Output told;
-  for (const std::string_view code : {kAlertTooLarge, kAlertTooHot}) {
-    const std::optional<std::string> text = FindOutlier(/*calls=*/code == kAlertTooHot);
-    if (!text || *text == outliers_[code]) continue;
-    outliers_[code] = *text;
-    alerts_.Clear(code, "buckets", &told);
-    if (!text->empty()) alerts_.Raise(code, "buckets", *text, &told);
-  }
-  Tell(std::move(told));
-}
-
-std::optional<std::string> Rebalancer::FindOutlier(bool calls) const {
+std::optional<std::string> DescribeOutlier(std::span<const ShardFacts> shards, bool calls) {
   constexpr double kToleratedShares = 1.15;
-  if (calls && !with_calls_) return "";
   std::uint64_t total = 0;
   std::uint64_t highest = 0;
   double weights = 0;
   double highest_weight = 0;
   std::string name;
-  for (const auto& [uid, shard] : shards_) {
+  for (const ShardFacts& shard : shards) {
     if (!shard.report || (calls && !shard.report->has_busiest())) return std::nullopt;
     const v1::TopBuckets& top = calls ? shard.report->busiest() : shard.report->largest();
     // The list is older than `store_bytes`, and a compaction may have run in between.
@@ -47,6 +31,17 @@ std::optional<std::string> Rebalancer::FindOutlier(bool calls) const {
   if (fits || (!calls && highest < kAlertBucketBytes)) return "";
   return "bucket " + name + (calls ? " receives more calls" : " holds more data") +
          " than a whole shard should, so no move can balance it. See etalonctl top";
+}
+
+}  // namespace
+
+Outliers FindOutliers(std::span<const ShardFacts> shards) {
+  const bool hot = std::any_of(shards.begin(), shards.end(), [](const ShardFacts& shard) {
+    return shard.report && HighestAmount(shard.report->busiest()) >= kAlertBucketCallsPerSecond;
+  });
+  return {.too_large = DescribeOutlier(shards, /*calls=*/false),
+          .too_hot = hot ? DescribeOutlier(shards, /*calls=*/true) : "",
+          .needs_calls = hot};
 }
 
 }  // namespace etalon::balance

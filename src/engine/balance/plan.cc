@@ -109,7 +109,10 @@ void Rebalancer::Plan() {
     moving_ = false;
     return GiveOrders(level, {}, {});
   }
-  if (BalancesByBytes()) return PlanByBytes(level);
+  if (const std::vector<ShardFacts> facts = Facts(); BalancesByBytes(state_.settings(), facts)) {
+    return Execute(
+        level, byte_steps_.Decide({now_, state_.settings(), facts, level, moving_, conclusive}));
+  }
   std::map<ShardUid, Bounds> bounds;
   double worst = 0;
   for (const placement::ShardEtalon& e : first.shards) {
@@ -179,6 +182,27 @@ void Rebalancer::Plan() {
   } else {
     Show("BALANCED", at_etalon ? "" : "the disbalance is within the threshold");
     moving_ = false;
+  }
+}
+
+void Rebalancer::Execute(std::uint8_t level, const ByteSteps::Decision& decision) {
+  if (decision.cancels_orders) GiveOrders(level, {}, {});
+  if (!decision.orders.empty() && !moving_) BeginCampaign();
+  for (const auto& [uid, order] : decision.orders) {
+    NewOrder(shards_.at(uid), order.level());
+    shards_.at(uid).order.MergeFrom(order);
+  }
+  for (const auto& [uid, etalon] : decision.etalons) shards_.at(uid).plan.etalon = etalon;
+  for (const auto& [uid, percent] : decision.disbalance_percents) {
+    shards_.at(uid).plan.disbalance_percent = percent;
+  }
+  if (!decision.disbalance_percents.empty()) TellEtalons(level);
+  if (!decision.state.empty()) Show(decision.state, decision.explanation);
+  if (decision.retry_at) PlanBy(*decision.retry_at);
+  if (decision.is_verdict) {
+    moving_ = false;
+  } else {
+    judged_settings_ = 0;
   }
 }
 

@@ -3,6 +3,7 @@
 #include <limits>
 #include <utility>
 
+#include "engine/balance/outliers.h"
 #include "placement/modulus.h"
 #include "proto/wire.h"
 
@@ -27,7 +28,7 @@ std::string ConfigurationOf(const v1::Topology& topology, const v1::Settings& se
 }  // namespace
 
 Rebalancer::Rebalancer(const bucket::StateMachine& state, Random random, RebalancerOptions options)
-    : state_(state), random_(random), options_(options) {}
+    : state_(state), random_(random), options_(options), byte_steps_(options.byte_patience) {}
 
 Rebalancer::~Rebalancer() = default;
 
@@ -47,6 +48,7 @@ void Rebalancer::Handle(const RoleChanged& role) {
   if (running_) Stop();
   leader_ = role.leader;
   term_ = role.term;
+  shares_ = {};
 }
 
 void Rebalancer::Stop() {
@@ -56,6 +58,7 @@ void Rebalancer::Stop() {
   running_ = false;
   configuration_.clear();
   outliers_.clear();
+  byte_steps_ = ByteSteps(options_.byte_patience);
   shards_.clear();
   peers_.Clear();
   collecting_ = false;
@@ -94,6 +97,7 @@ void Rebalancer::OnReport(Shard& shard, const v1::BalanceReport& report) {
     shard.ask_at = shard.silent_since = SteadyTime::max();
   }
   shard.report = report;
+  byte_steps_.OnReport(report);
   // While orders are being carried out counts change all the time: that is no news.
   if (back || locks || (news && !OrdersOut() && !collecting_)) PlanBy(now_ + options_.settle);
 }
@@ -143,8 +147,7 @@ void Rebalancer::LoadConfiguration() {
   if (configuration == configuration_) return;
   configuration_ = std::move(configuration);
   judged_settings_ = 0;
-  reconfigured_ = true;
-  steps_ = 0;
+  byte_steps_.OnReconfigured();
   if (!moving_) Show("WAITING", "collecting bucket counts from the shards");
   Shards shards;
   for (const v1::ShardInfo& info : state_.topology().shards()) {
@@ -173,6 +176,8 @@ void Rebalancer::LoadConfiguration() {
 // ---- the rounds ---------------------------------------------------------------------------------
 
 void Rebalancer::Drive() {
+  // Every leader watches, because the same settings may also make it the rebalancer.
+  const bool new_shares = ready() && shares_.Changed(state_.settings());
   const bool runs = ready() && state_.settings().rebalancer() == state_.shard().value() &&
                     state_.settings().mode() != v1::REBALANCER_DISABLED;
   if (!runs) {
@@ -184,6 +189,7 @@ void Rebalancer::Drive() {
     first_number_ = next_number_;
     LoadConfiguration();
   }
+  if (new_shares) byte_steps_.OnSharesChanged();
   if (!state_.topology().complete()) {
     Show("INCOMPLETE",
          "waiting for every shard of the collection to be initialized before moving buckets");
@@ -193,7 +199,7 @@ void Rebalancer::Drive() {
   if (collecting_) {
     if (AllAnswered() || now_ >= collect_until_) {
       collecting_ = false;
-      CheckOutliers();
+      AlertOnOutliers();
       Plan();
     } else {
       WakeBy(collect_until_);
@@ -234,6 +240,36 @@ bool Rebalancer::AllAnswered() const {
 bool Rebalancer::OrdersOut() const {
   return std::any_of(shards_.begin(), shards_.end(),
                      [&](const auto& s) { return !s.second.finished && !Silent(s.second); });
+}
+
+std::vector<ShardFacts> Rebalancer::Facts() const {
+  std::vector<ShardFacts> facts;
+  facts.reserve(shards_.size());
+  for (const auto& [uid, shard] : shards_) {
+    facts.push_back({.uid = uid,
+                     .name = shard.name,
+                     .weight = shard.weight,
+                     .locked = shard.locked,
+                     .responsive = shard.report && !Silent(shard),
+                     .has_order = !shard.finished,
+                     .term = peers_.Highest(uid),
+                     .report = shard.report ? &*shard.report : nullptr});
+  }
+  return facts;
+}
+
+void Rebalancer::AlertOnOutliers() {
+  const Outliers found = FindOutliers(Facts());
+  with_calls_ = found.needs_calls;
+  transfer::Output told;
+  for (const auto& [code, text] :
+       {std::pair(kAlertTooLarge, found.too_large), std::pair(kAlertTooHot, found.too_hot)}) {
+    if (!text || *text == outliers_[code]) continue;
+    outliers_[code] = *text;
+    alerts_.Clear(code, "buckets", &told);
+    if (!text->empty()) alerts_.Raise(code, "buckets", *text, &told);
+  }
+  Tell(std::move(told));
 }
 
 // ---- sending ------------------------------------------------------------------------------------

@@ -16,7 +16,9 @@
 #include <vector>
 
 #include "common/random.h"
+#include "engine/balance/byte_steps.h"
 #include "engine/balance/io.h"
+#include "engine/balance/shard_facts.h"
 #include "engine/bucket/state_machine.h"
 #include "engine/transfer/peers.h"
 #include "etalon/v1/admin.pb.h"
@@ -37,11 +39,6 @@ struct RebalancerOptions {
   // Sizes swing between compactions, so a disbalance of bytes must last this long to start moves.
   Duration byte_patience = std::chrono::minutes(10);
 };
-
-// The disbalance, as a ratio, above which balancing by bytes starts. 0 if it is turned off.
-double ByteThreshold(const v1::Settings& settings);
-
-struct BytePlan;
 
 class Rebalancer {
  public:
@@ -79,10 +76,6 @@ class Rebalancer {
     std::optional<double> etalon;  // at the shard's level, as told
     std::optional<double> disbalance;
     placement::ShardEtalon plan;  // at the highest level
-
-    // For balancing by bytes.
-    double planned_bytes = 0;
-    std::optional<SteadyTime> uneven_since;
   };
   using Shards = std::map<ShardUid, Shard>;
   // Etalons that hold whatever the shards hold that nobody has heard of.
@@ -110,9 +103,12 @@ class Rebalancer {
   bool Silent(const Shard& shard) const;
   bool AllAnswered() const;
   bool OrdersOut() const;
+  std::vector<ShardFacts> Facts() const;
+  void AlertOnOutliers();
 
   // plan.cc
   void Plan();
+  void Execute(std::uint8_t level, const ByteSteps::Decision& decision);
   std::vector<placement::ShardLoad> Loads(std::uint8_t level, std::uint64_t* unheard) const;
   bool CannotPlan(placement::EtalonState state);
   void TellEtalons(std::uint8_t level);
@@ -121,23 +117,6 @@ class Rebalancer {
   void BeginCampaign();
   // Replaces the shard's order with one that has no routes yet.
   void NewOrder(Shard& shard, std::uint32_t level);
-
-  // byte_steps.cc
-  bool BalancesByBytes() const;
-  void PlanByBytes(std::uint8_t level);
-  // What the orders of a step rely on. They are canceled if it changes.
-  std::string StepPremises() const;
-  void FollowStep(std::uint8_t level);
-  // Returns false, and shows why, if the sizes of an unlocked shard are unknown or outdated.
-  bool HasSizes();
-  // Records the plan's disbalances, and returns whether they call for its moves now.
-  bool JudgeBytes(const BytePlan& plan);
-  void BeginStep(const BytePlan& plan);
-
-  // outliers.cc
-  void CheckOutliers();
-  // The alert's text, which is empty if there is no outlier. nullopt if a shard has not reported.
-  std::optional<std::string> FindOutlier(bool calls) const;
 
   void SendQuery(ShardUid uid, Shard& shard);
   void SendOrder(ShardUid uid, Shard& shard);
@@ -172,11 +151,8 @@ class Rebalancer {
   std::string shown_state_;
   std::string shown_explanation_;
 
-  // For balancing by bytes.
-  bool reconfigured_ = false;  // There is no verdict on this configuration yet.
-  int steps_ = 0;              // Since the last verdict or change of the configuration.
-  std::string step_premises_;
-  double padding_ = 0;  // See BytePlan.
+  ShareWatcher shares_;
+  ByteSteps byte_steps_;
 
   bool with_calls_ = false;                           // Some shard has reported a hot bucket.
   std::map<std::string_view, std::string> outliers_;  // The texts of the two alerts, by code.
