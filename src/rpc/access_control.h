@@ -37,6 +37,12 @@ class AccessControl : public std::enable_shared_from_this<AccessControl> {
   // Sets the caller of `call`, or returns why it must be rejected.
   Status Admit(ServerCall::Incoming& call);
 
+  // Applies the latest configuration to the open calls, and returns it.
+  std::shared_ptr<const security::ServerConfig> ConfigInForce() {
+    Refresh();
+    return config_;
+  }
+
   // Fills in the counters of calls and connections.
   void Report(v1::SecurityInfo* info) const;
 

@@ -169,6 +169,21 @@ TEST_F(SecuredServerTest, TakesTlsAndPlaintextOnOnePortUntilThePolicyChanges) {
   EXPECT_TRUE(CallOver(MakeChannel(testing::Local(server_->health_port())), kHealthMethod).ok());
 }
 
+TEST_F(SecuredServerTest, ReportsAPolicyOnlyWhenOpenStreamsFollowIt) {
+  Start({.accept_plaintext = true});
+  testing::RawClient stream(address_, GrpcTransport::kStoragePipe);
+  ASSERT_TRUE(stream.AwaitAccepted());
+  v1::SecurityInfo info;
+  // The policy changes while the loop is busy, as between the admission of a call and its response.
+  storage_.OnCore([&] {
+    SetPolicy(server_dir_, *state_, {});
+    info = DescribeSecurity(*server_, storage_.net());
+  });
+  EXPECT_EQ(info.policy_digest(), state_->config()->policy_digest);
+  EXPECT_EQ(info.rejected_calls().at("unauthenticated"), 1U);
+  EXPECT_EQ(stream.Finish().error_code(), grpc::UNAVAILABLE);
+}
+
 TEST_F(SecuredServerTest, LogsARejectedLoginWithoutThePassword) {
   Start({.users = {{"root", {{.admin = true}, {security::Sha256Hex("right-password")}}}}});
   EXPECT_EQ(CodeFor(realm_.WithPassword("root", "right-password")), grpc::OK);

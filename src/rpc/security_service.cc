@@ -27,7 +27,8 @@ v1::SecurityInfo DescribeSecurity(const Server& server, GrpcTransport& transport
   v1::SecurityInfo info;
   const SecurityState* state = server.security();
   if (state == nullptr) return info;
-  const std::shared_ptr<const security::ServerConfig> config = state->config();
+  const std::shared_ptr<const security::ServerConfig> config =
+      server.access_control()->ConfigInForce();
   info.set_enabled(true);
   info.set_policy_digest(config->policy_digest);
   for (const security::Certificate& ca : config->trusted) info.add_trusted(ca.fingerprint);

@@ -53,7 +53,7 @@ class Server {
 
   // Both are null without security.
   const SecurityState* security() const { return security_.get(); }
-  const AccessControl* access_control() const { return access_control_.get(); }
+  AccessControl* access_control() const { return access_control_.get(); }
 
   void SetServing(bool serving) { *serving_ = serving; }
 
