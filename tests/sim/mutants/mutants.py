@@ -15,6 +15,7 @@ import concurrent.futures
 import os
 import pathlib
 import re
+import signal
 import subprocess
 import sys
 import tomllib
@@ -22,7 +23,8 @@ import tomllib
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 TABLE = tomllib.loads((ROOT / "tests/sim/mutants/mutants.toml").read_text(encoding="utf-8"))
 PAGE = ROOT / "docs/internals/mutations.md"
-SEED_SECONDS = 120  # of a seed that takes some: what does not end is seen too
+# A run that does not end counts as a failure. The limit is CPU time, because CI runs this at a low priority beside other work.
+SEED_CPU_SECONDS = 120
 
 
 # ---- sources ----
@@ -80,9 +82,9 @@ def names():
 def failure(program, scenario, seed, name=None):
     """What the simulator says of this seed; None: all is well."""
     command = [program, "--scenario", scenario, "--seed", str(seed)] + (["--mutant", name] if name else [])
-    try:
-        done = subprocess.run(command, capture_output=True, text=True, timeout=SEED_SECONDS, check=False)
-    except subprocess.TimeoutExpired:
+    limited = ["prlimit", f"--cpu={SEED_CPU_SECONDS}:{SEED_CPU_SECONDS + 5}", "--core=0", *command]
+    done = subprocess.run(limited, capture_output=True, text=True, check=False)
+    if done.returncode == -signal.SIGXCPU:
         return "the run does not end"
     if done.returncode == 0:
         return None
