@@ -116,6 +116,7 @@ void Run(const Flags& flags) {
   while (faults.kills() < flags.kills && goes_on()) {
     Load::Options options{.try_other_routers = true};
     options.colliding = true;
+    options.routers_pause = true;
     options.customers = fmt::format("round-{}", loads.size() + 1);
     Load& load = *loads.emplace_back(std::make_unique<Load>(collection, options));
     load.Start();

@@ -117,8 +117,10 @@ Result<std::string> Load::Send(const v1::ClientCall& call, std::size_t router) {
     auto answer = routers_[router % routers_.size()]->Call(call, end - sent);
     // The router answers at the deadline; before it, unreachable means that there is no router.
     const Reason reason = answer.status().reason();
+    const bool paused = options_.routers_pause && reason == Reason::kOutcomeUnknown &&
+                        answer.status().message().starts_with("the router was paused");
     const bool elsewhere =
-        reason == Reason::kUnreachableReplicaset || reason == Reason::kRouterIsDisabled;
+        paused || reason == Reason::kUnreachableReplicaset || reason == Reason::kRouterIsDisabled;
     if (!elsewhere || !options_.try_other_routers || SteadyClock::now() > end) {
       return answer.ok() ? answer : Result<std::string>(answer.status().Annotate(before));
     }

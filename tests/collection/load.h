@@ -30,6 +30,9 @@ class Load {
     std::string shard = "";              // only customers of this one; empty: of any
     std::string customers = "customer";  // their names begin so; a second load needs others
     bool colliding = false;  // Pairs of customers have the same hash, which needs format 2.
+    // The test pauses routers. One that wakes up either closes the connection or asks for a retry
+    // (docs/internals/router.md, "Stalls"), and both count as a router that cannot be reached.
+    bool routers_pause = false;
   };
   struct Answer {
     std::uint64_t number = 0;
