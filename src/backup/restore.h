@@ -21,7 +21,7 @@ struct RestoreOptions {
   // The restore fails if the collection accepts nothing for this long.
   Duration patience = std::chrono::minutes(10);
   // Small files are sent together up to this size. Only tests lower it.
-  std::uint32_t step_bytes = 4u << 20;
+  std::uint32_t step_bytes = 7u << 20;
 };
 
 // Loads a backup into a collection that was created with spec.restoreFrom, and returns once every

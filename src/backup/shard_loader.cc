@@ -71,10 +71,15 @@ Status ShardLoader::LoadFrom(std::size_t first, const SpaceMap& spaces, const On
 }
 
 Result<std::string> ShardLoader::ReadStep(FileReader& reader) const {
+  // A shard that cannot use a table file inserts each record on its event loop.
+  constexpr std::uint64_t kMaxAddedRecords = 65536;
+  std::uint64_t records = 0;
   ETALON_ASSIGN_OR_RETURN(std::string payload, reader.Next());
   while (reader.position() < context_.files.totals(list_).files) {
     ETALON_ASSIGN_OR_RETURN(const DataFile next, context_.files.At(list_, reader.position()));
-    if (payload.size() + next.bytes > context_.options.step_bytes) break;
+    records += next.records;
+    if (payload.size() + next.bytes > context_.options.step_bytes || records > kMaxAddedRecords)
+      break;
     ETALON_ASSIGN_OR_RETURN(const std::string content, reader.Next());
     payload += content;
   }

@@ -405,6 +405,12 @@ TEST(Restore, WaitsForAUserAndThenAddsShardsBeyondTheBucketCount) {
   ASSERT_EQ(restore.code, 0) << restore.text;
   collection.AwaitWhole();
   ExpectBackupFixture(collection, false);
+  std::uint64_t tables = 0;
+  for (const char* replica : {"t-shard-0-0", "t-shard-1-0"}) {
+    v1::InfoResponse info = collection.Info(replica).value_or(v1::InfoResponse());
+    tables += (*info.mutable_counters())["restored_tables"];
+  }
+  EXPECT_GT(tables, 0U);
 }
 
 TEST(Restore, WorksWithSecurity) {

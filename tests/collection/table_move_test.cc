@@ -3,11 +3,14 @@
 #include <signal.h>
 
 #include <algorithm>
+#include <filesystem>
+#include <fstream>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "tests/collection/bulk_records.h"
+#include "tests/collection/machines.h"
 
 namespace etalon::e2e {
 namespace {
@@ -72,6 +75,29 @@ class TableMoveTest : public ::testing::Test {
     });
   }
 
+  std::vector<std::string> TableFilesOf(const Process& replica) const {
+    std::vector<std::string> paths;
+    std::error_code absent;
+    for (const auto& file : std::filesystem::directory_iterator(
+             collection_.DiskOf(replica.name) + "/tables", absent)) {
+      paths.push_back(file.path());
+    }
+    return paths;
+  }
+  // Each is replaced by a copy, because the store has a hard link to the original.
+  void DamageTableFiles(const Process& replica) const {
+    for (const std::string& path : TableFilesOf(replica)) {
+      std::string bytes = ReadText(path);
+      if (bytes.empty() || !std::filesystem::remove(path)) continue;
+      ++bytes[bytes.size() / 2];
+      std::ofstream(path, std::ios::binary) << bytes;
+    }
+  }
+  void Checkpoint(const Process& replica) {
+    EXPECT_TRUE(collection_.storage(replica.name).Checkpoint(kCallDeadline).ok());
+  }
+
+  Machines machines_;
   // This is the lowest rate that allows tables. They have 1 MiB each.
   Collection collection_{Settings{.shards = 2, .routers = 1, .buckets = 4, .transfer_rate = "4Mi"}};
   BulkRecords records_{collection_};
@@ -110,6 +136,35 @@ TEST_F(TableMoveTest, BucketsSurviveFailuresOfTheTargetAndReturn) {
   EXPECT_GT(TablesReceived(home), 0U);
   records_.ExpectAllStored();
   collection_.ExpectReplicasEqual();
+}
+
+TEST_F(TableMoveTest, AFollowerRecoversFromAFullDiskAndDamagedFilesAndNoneLeaks) {
+  collection_.SetBinDir(machines_.bin_dir());
+  ASSERT_NO_FATAL_FAILURE(collection_.Start());
+  ASSERT_NO_FATAL_FAILURE(Fill());
+  const Replicas target = ReplicasOf(1);
+  const Process& full = target.front();
+  const Replicas others(target.begin() + 1, target.end());
+
+  Machines::SetFull(collection_.DiskOf(full.name), true);
+  ASSERT_NO_FATAL_FAILURE(StartMoves(ReplicasOf(0), others));
+  ASSERT_TRUE(AwaitBuckets(others, 4));
+  ASSERT_GT(TablesReceived(others), 0U);
+  for (const Process& replica : others) {
+    Checkpoint(replica);
+    DamageTableFiles(replica);
+  }
+
+  Machines::SetFull(collection_.DiskOf(full.name), false);
+  ASSERT_TRUE(AwaitBuckets(target, 4));
+  EXPECT_GT(Times(collection_.LogOf(full.name), "snapshot_restored"), 0);
+  records_.ExpectAllStored();
+  collection_.ExpectReplicasEqual();
+  for (const Process& replica : target) {
+    Checkpoint(replica);
+    collection_.Await(replica.name + " removes its table files",
+                      [&] { return TableFilesOf(replica).empty(); });
+  }
 }
 
 }  // namespace

@@ -38,6 +38,7 @@ CLEAN = {
     "a table file on three replicas": StagingBounds(),
     "a table file on five replicas": StagingBounds(replicas=5),
     "tables that are ingested in the background": IngestionBounds(),
+    "tables of a restore": IngestionBounds(restore=True),
 }
 
 LARGE = {
@@ -78,6 +79,7 @@ WITHOUT = {
     **{(rule,): RollbackBounds() for rule in RollbackRules._fields},
     **{(rule,): StagingBounds() for rule in StagingRules._fields},
     **{(rule,): IngestionBounds(aborts=0) for rule in IngestionRules._fields},
+    ("checkpoint_restored_records",): IngestionBounds(restore=True),
 }
 MODELS = {
     Bounds: (Protocol, Rules),

@@ -1,4 +1,4 @@
-"""One replica applies a transfer with table chunks (docs/internals/tables.md, "Order").
+"""One replica applies a transfer or a restore with tables (docs/internals/tables.md, "Order").
 
 The log is committed, and staging.py checks that its files are there. Changes stay in memory, where
 they hide the database, until a checkpoint writes them. Tables enter the database directly and in
@@ -39,12 +39,21 @@ COMPLETED: Log = (
     (Kind.TABLE, ((2, 1),)),
     (Kind.LAST, ((1, 2),)),
 )
+# A restore deletes nothing, its keys have no order, and each entry without a table may be the last.
+RESTORED: Log = (
+    (Kind.RECEIVING, ()),
+    (Kind.TABLE, ((1, 1),)),
+    (Kind.LAST, ((0, 1), (1, 2))),
+    (Kind.TABLE, ((0, 2), (2, 1))),
+    (Kind.LAST, ()),
+)
 
 
 class IngestionRules(NamedTuple):
     """Each field is a rule that check.py disables in turn."""
 
     checkpoint_receiving: bool = True  # A table is applied once RECEIVING is in a checkpoint.
+    checkpoint_restored_records: bool = True  # So must be the records of earlier restore steps.
     checkpoint_after_tables: bool = True  # A checkpoint waits for the tables that precede it.
     last_chunk_waits: bool = True  # The last chunk waits until the tables are ingested.
     snapshot_waits: bool = True  # So does a record snapshot.
@@ -58,6 +67,7 @@ class IngestionBounds(NamedTuple):
 
     aborts: int = 1  # Transfers of the bucket before the one that completes.
     restarts: int = 2  # From the replica's own disk or from a snapshot.
+    restore: bool = False  # The log holds a restore instead of transfers.
 
 
 class Store(NamedTuple):
@@ -84,7 +94,7 @@ class Ingestion:
         """Takes the bounds of the search and the rules in force."""
         self.bounds = bounds
         self.rules = rules
-        self.log = ABORTED * bounds.aborts + COMPLETED
+        self.log = RESTORED if bounds.restore else ABORTED * bounds.aborts + COMPLETED
         self.expected = [EMPTY]  # By applied index.
         for _, records in self.log:
             self.expected.append(updated(self.expected[-1], records))
@@ -118,6 +128,8 @@ class Ingestion:
         if kind == Kind.TABLE:
             in_memory = [each for each, _ in self.log[store.durable : store.applied]]
             if Kind.RECEIVING in in_memory and self.rules.checkpoint_receiving:
+                return
+            if Kind.LAST in in_memory and self.rules.checkpoint_restored_records:
                 return
             if after.applied > store.replay_up_to or self.rules.replay_ingests:
                 after = after._replace(queue=(*store.queue, after.applied))

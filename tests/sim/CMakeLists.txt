@@ -4,11 +4,11 @@ add_subdirectory(kube)
 # A collection, whoever keeps it: its clients, and what must hold.
 etalon_library(
   NAME sim_collection
-  SOURCES checkers/copy_watch.cc checkers/invariants.cc checkers/log_reader.cc checkers/log_watch.cc
+  SOURCES checkers/copy_watch.cc checkers/invariants.cc checkers/table_checks.cc checkers/log_reader.cc checkers/log_watch.cc
           checkers/ownership_watch.cc checkers/register_history.cc client_node.cc collection.cc
           scenarios/run.cc stores.cc workloads/accounts.cc workloads/chains.cc workloads/keys.cc workloads/ledgers.cc workloads/maps.cc
           retry_rules.cc workloads/payments.cc workloads/registers.cc workloads/stamps.cc workloads/steps.cc workloads/table.cc
-  HEADERS checkers/copy_watch.h checkers/invariants.h checkers/log_reader.h checkers/log_watch.h
+  HEADERS checkers/copy_watch.h checkers/invariants.h checkers/table_checks.h checkers/log_reader.h checkers/log_watch.h
           checkers/ownership_watch.h checkers/register_history.h client_node.h collection.h
           scenarios/run.h scenarios/scenario.h stores.h workloads/accounts.h workloads/answers.h workloads/chains.h
           workloads/keys.h workloads/ledgers.h workloads/maps.h retry_rules.h workloads/payments.h

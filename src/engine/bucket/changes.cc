@@ -7,8 +7,8 @@ namespace etalon::bucket {
 const store::Batch::Op* Changes::Find(std::string_view key) {
   const auto& ops = batch_.ops();
   for (; indexed_ < ops.size(); ++indexed_) {
-    ETALON_CHECK(ops[indexed_].kind != store::Batch::Kind::kDeleteRange && !ops[indexed_].run,
-                 "a range delete or a run ends its batch");
+    ETALON_CHECK(ops[indexed_].kind != store::Batch::Kind::kDeleteRange,
+                 "a range delete ends its batch");
     const auto position = static_cast<std::uint32_t>(indexed_);
     index_.erase(position);  // an earlier change of the same key
     index_.insert(position);

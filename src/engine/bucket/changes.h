@@ -46,7 +46,7 @@ class Changes {
   std::vector<Event> TakeEvents() { return std::exchange(events_, {}); }
 
   // What the batch does last to this key; null: nothing. Whoever only writes pays nothing for it:
-  // the batch is indexed when somebody asks. Not to be asked after a DeleteRange or a PutRun.
+  // the batch is indexed when somebody asks. Not to be asked after a DeleteRange.
   const store::Batch::Op* Find(std::string_view key);
   // The least key from `key` on that the batch leaves with a value. The view is valid until the
   // batch changes. As with Find, the batch is indexed on demand and must have neither.

@@ -47,6 +47,8 @@ Status Commands::Apply(const v1::Control& control, Position at) {
       return OkStatus();
     case v1::Control::kRestore:
       return ApplyRestoreStep(control.restore(), state_);
+    case v1::Control::kRestoreTable:
+      return ApplyRestoreTable(control.restore_table(), state_);
     case v1::Control::COMMAND_NOT_SET:
       break;
   }

@@ -49,8 +49,7 @@ class Commands {
   Status StepAtTarget(const v1::TransferStep& command, const Incoming& transfer);
   // A transfer before SENT is undone: its rows are ACTIVE again.
   void Abort(const TransferId& id, std::string_view why);
-  // The store has no record of the transfer at or above `watermark`, if that is known.
-  void PutRecords(std::span<const ChunkRecord> records, std::string_view watermark = {});
+  void PutRecords(std::span<const ChunkRecord> records);
   Status CheckRecords(std::span<const ChunkRecord> records, const TransferId& id) const;
   Status CheckTable(const v1::TableFile& table, const Incoming& transfer) const;
   // Removes all records of these buckets of our level.

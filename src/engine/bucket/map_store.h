@@ -72,12 +72,6 @@ class MapStore final : public store::Store {
         case store::Batch::Kind::kDeleteRange:
           map.erase(map.lower_bound(op.key), map.lower_bound(op.value));
           break;
-        case store::Batch::Kind::kPutRun:
-          records_in_runs += op.run->size();
-          for (std::size_t i = 0; i < op.run->size(); ++i) {
-            map[std::string(op.run->key(i))] = op.run->value(i);
-          }
-          break;
       }
     }
     return OkStatus();
@@ -102,7 +96,6 @@ class MapStore final : public store::Store {
   std::set<int> failing;                // which of them fail
   bool fail_reads = false;
   int writes = 0;
-  std::size_t records_in_runs = 0;
   mutable int reads = 0;
 };
 

@@ -1,9 +1,7 @@
 #include "engine/bucket/restore.h"
 
-#include <cstddef>
 #include <cstdint>
 #include <optional>
-#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -11,6 +9,7 @@
 #include "common/crc32c.h"
 #include "engine/bucket/chunk_records.h"
 #include "engine/store/keys.h"
+#include "proto/format.h"
 
 namespace etalon::bucket {
 namespace {
@@ -44,78 +43,134 @@ Status BeginRestore(const v1::RestoreStep& step, ShardState& state) {
   return OkStatus();
 }
 
-Result<store::SortedRun> RunOfRestoredRecords(std::span<const ChunkRecord> records,
-                                              std::size_t bytes, const ShardState& state) {
-  store::SortedRun run;
-  run.Reserve(records.size(), bytes);
-  std::optional<std::uint32_t> checked;  // Most records are in the bucket of the one before.
-  for (const ChunkRecord& record : records) {
-    const auto parts = store::ParseDataKey(record.key, state.bucket_count());
-    if (!parts.ok() || record.tombstone || (!run.empty() && record.key <= run.last_key())) {
-      return InvalidArgument("a restored record is invalid or out of order");
-    }
-    if (state.SpaceName(parts->space).empty()) {
-      return InvalidArgument("a restored record is in a space that the topology lacks",
-                             Reason::kUnknownSpace);
-    }
-    if (const std::uint32_t bucket = state.BucketAt(parts->value); checked != bucket) {
-      const std::optional<Row> row = state.FindRow(bucket);
-      if (!row || !IsWritable(row->status)) {
-        return InvalidArgument("a restored record is in bucket " + std::to_string(bucket) +
-                               ", which this shard does not own");
-      }
-      checked = bucket;
-    }
-    run.Add(record.key, record.value);
+Status CheckRestoredSpaces(const auto& spaces, const ShardState& state) {
+  for (const std::uint32_t space : spaces) {
+    if (!state.SpaceName(SpaceId(static_cast<std::uint16_t>(space))).empty()) continue;
+    return InvalidArgument("a restored record is in a space that the topology lacks",
+                           Reason::kUnknownSpace);
   }
-  return run;
+  return OkStatus();
 }
 
-Status LoadRestoredFiles(const v1::RestoreLoad& load, ShardState& state) {
-  v1::RestoreState next = *state.restore();
-  v1::RestoreAmount& loaded = *next.mutable_loaded();
-  if (next.phase() == v1::RestoreState::DONE || load.first_file() < loaded.files()) {
-    return OkStatus();
+// No bucket moves during a restore, so a shard has all of a base bucket or nothing.
+Status CheckRestoredBuckets(const auto& base_buckets, const ShardState& state) {
+  for (const std::uint32_t bucket : base_buckets) {
+    const std::optional<Row> row = state.FindRow(bucket);
+    if (row && IsWritable(row->status)) continue;
+    return InvalidArgument("a restored record is in bucket " + std::to_string(bucket) +
+                           ", which this shard does not own");
   }
+  return OkStatus();
+}
+
+Status CheckRestoredBackup(const std::string& backup, const ShardState& state) {
+  if (!state.restore()) {
+    return FailedPrecondition(Reason::kNonEmpty, "this shard was not created for a restore");
+  }
+  if (backup.empty()) return InvalidArgument("a restore step must name its backup");
+  const std::string& chosen = state.restore()->backup();
+  if (chosen.empty() || chosen == backup) return OkStatus();
+  return FailedPrecondition(Reason::kNonEmpty, "this shard restores the backup " + chosen,
+                            {.text = chosen});
+}
+
+bool WasLoaded(std::uint64_t first_file, const v1::RestoreState& restore) {
+  return restore.phase() == v1::RestoreState::DONE || first_file < restore.loaded().files();
+}
+
+// The state after a load that is no repetition.
+Result<v1::RestoreState> AfterLoad(const v1::RestoreTable& load, v1::RestoreState next) {
+  v1::RestoreAmount& loaded = *next.mutable_loaded();
   if (next.phase() == v1::RestoreState::WAITING || load.first_file() > loaded.files()) {
     return FailedPrecondition(
         Reason::kTransferPending,
         "the restore has loaded only " + std::to_string(loaded.files()) + " files on this shard",
         {.number = loaded.files()});
   }
-  if (load.files() == 0 || load.files() > next.total().files() - loaded.files()) {
+  const v1::RestoreAmount& amount = load.amount();
+  if (amount.files() == 0 || amount.files() > next.total().files() - loaded.files()) {
     return InvalidArgument("a restore step has no files, or more than were announced");
   }
-  const auto records = ParseChunkRecords(load.payload());
-  if (!records || Crc32c(load.payload()) != load.crc()) {
-    return InvalidArgument("the records of a restore step are corrupt");
-  }
-  ETALON_ASSIGN_OR_RETURN(store::SortedRun run,
-                          RunOfRestoredRecords(*records, load.payload().size(), state));
-  loaded.set_files(loaded.files() + load.files());
-  loaded.set_records(loaded.records() + records->size());
-  loaded.set_bytes(loaded.bytes() + load.payload().size());
+  loaded.set_files(loaded.files() + amount.files());
+  loaded.set_records(loaded.records() + amount.records());
+  loaded.set_bytes(loaded.bytes() + amount.bytes());
   ETALON_RETURN_IF_ERROR(UpdateRestorePhase(&next));
-  state.PutRun(std::move(run));
+  return next;
+}
+
+Status LoadRestoredRecords(const v1::RestoreStep& step, ShardState& state) {
+  if (WasLoaded(step.load().first_file(), *state.restore())) return OkStatus();
+  ETALON_ASSIGN_OR_RETURN(const RestoredRecords parsed,
+                          ParseRestoreLoad(step.load(), state.bucket_count()));
+  ETALON_ASSIGN_OR_RETURN(
+      v1::RestoreState next,
+      AfterLoad(DescribeRestoreLoad(step, parsed.records.size()), *state.restore()));
+  ETALON_RETURN_IF_ERROR(CheckRestoredSpaces(parsed.spaces, state));
+  ETALON_RETURN_IF_ERROR(CheckRestoredBuckets(parsed.buckets, state));
+  for (const ChunkRecord& record : parsed.records) {
+    state.PutRecord(store::BaseBucketOf(record.key), std::string(record.key),
+                    std::string(record.value));
+  }
   state.SetRestore(std::move(next));
   return OkStatus();
 }
 
 }  // namespace
 
+Result<RestoredRecords> ParseRestoreLoad(const v1::RestoreLoad& load, std::uint32_t bucket_count) {
+  auto records = ParseChunkRecords(load.payload());
+  if (!records || Crc32c(load.payload()) != load.crc()) {
+    return InvalidArgument("the records of a restore step are corrupt");
+  }
+  RestoredRecords parsed{*std::move(records), {}, {}};
+  std::string_view previous;
+  for (const ChunkRecord& record : parsed.records) {
+    const auto parts = store::ParseDataKey(record.key, bucket_count);
+    if (!parts.ok() || record.tombstone || record.key <= previous) {
+      return InvalidArgument("a restored record is invalid or out of order");
+    }
+    previous = record.key;
+    parsed.spaces.insert(parts->space.value());
+    const std::uint32_t bucket = store::BaseBucketOf(record.key);
+    if (parsed.buckets.empty() || parsed.buckets.back() != bucket) parsed.buckets.push_back(bucket);
+  }
+  return parsed;
+}
+
+v1::RestoreTable DescribeRestoreLoad(const v1::RestoreStep& step, std::uint64_t records) {
+  v1::RestoreTable command;
+  command.set_backup(step.backup());
+  command.set_first_file(step.load().first_file());
+  command.mutable_amount()->set_files(step.load().files());
+  command.mutable_amount()->set_records(records);
+  command.mutable_amount()->set_bytes(step.load().payload().size());
+  return command;
+}
+
 Status ApplyRestoreStep(const v1::RestoreStep& step, ShardState& state) {
-  if (!state.restore()) {
-    return FailedPrecondition(Reason::kNonEmpty, "this shard was not created for a restore");
+  ETALON_RETURN_IF_ERROR(CheckRestoredBackup(step.backup(), state));
+  if (step.has_begin()) return BeginRestore(step, state);
+  if (step.has_load()) return LoadRestoredRecords(step, state);
+  return InvalidArgument("a restore step must name its action");
+}
+
+Status ApplyRestoreTable(const v1::RestoreTable& command, ShardState& state) {
+  if (state.header().version() < kTableChunkFormat) {
+    return InvalidArgument("the format in force does not allow tables");
   }
-  if (step.backup().empty() || step.step_case() == v1::RestoreStep::STEP_NOT_SET) {
-    return InvalidArgument("a restore step must name its backup and its action");
+  ETALON_RETURN_IF_ERROR(CheckRestoredBackup(command.backup(), state));
+  if (WasLoaded(command.first_file(), *state.restore())) return OkStatus();
+  ETALON_ASSIGN_OR_RETURN(v1::RestoreState next, AfterLoad(command, *state.restore()));
+  if (command.has_table()) {
+    ETALON_RETURN_IF_ERROR(CheckRestoredSpaces(command.spaces(), state));
+    ETALON_RETURN_IF_ERROR(CheckRestoredBuckets(command.table().keyed_buckets(), state));
+    ETALON_RETURN_IF_ERROR(CheckRestoredBuckets(command.table().keyless_buckets(), state));
+    state.AddTable(command.table());
+    // Calls would miss the table's records, which are not visible yet.
+    if (next.phase() == v1::RestoreState::DONE) return OkStatus();
   }
-  const std::string& chosen = state.restore()->backup();
-  if (!chosen.empty() && chosen != step.backup()) {
-    return FailedPrecondition(Reason::kNonEmpty, "this shard restores the backup " + chosen,
-                              {.text = chosen});
-  }
-  return step.has_begin() ? BeginRestore(step, state) : LoadRestoredFiles(step.load(), state);
+  state.SetRestore(std::move(next));
+  return OkStatus();
 }
 
 Status StillRestoring() {

@@ -1,3 +1,5 @@
+#include "engine/bucket/restore.h"
+
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -77,6 +79,44 @@ TEST(Restore, ServesNothingUntilEveryFileIsLoadedAndResumesAfterARestart) {
   EXPECT_TRUE(shard.Do(TopologyCommand(complete)).ok());
   EXPECT_EQ(shard.Get(0, "k"), "old");
   EXPECT_EQ(shard.Get(1, "k"), "old");
+}
+
+v1::Control RestoreTableCommand(std::uint64_t first_file, std::uint32_t bucket,
+                                std::uint32_t space = 1) {
+  v1::Control control;
+  v1::RestoreTable& command = *control.mutable_restore_table();
+  command = DescribeRestoreLoad(LoadCommand(first_file, RestoredFile({0})).restore(), 1);
+  command.mutable_table()->add_keyless_buckets(bucket);
+  command.add_spaces(space);
+  return control;
+}
+
+TEST(Restore, TablesAreCheckedAndTheLastOneCountsOnlyAfterwards) {
+  v1::FormRequest form = FormForRestore();
+  form.set_format(kTableChunkFormat);
+  Shard shard(form);
+  ASSERT_TRUE(shard.Do(BeginCommand(2)).ok());
+  EXPECT_EQ(shard.Do(RestoreTableCommand(0, 3)).code(), Code::kInvalidArgument);
+  EXPECT_EQ(shard.Do(RestoreTableCommand(0, 0, 3)).reason(), Reason::kUnknownSpace);
+  v1::Control last = RestoreTableCommand(1, 1);
+  EXPECT_EQ(shard.Do(last).reason(), Reason::kTransferPending);
+  EXPECT_TRUE(shard.store.tables.empty());
+
+  for (const v1::Control& load : {RestoreTableCommand(0, 0), RestoreTableCommand(0, 0), last}) {
+    ASSERT_TRUE(shard.Do(load).ok());
+    EXPECT_EQ(shard.sm->restore().value().loaded().files(), 1U);
+  }
+  last.mutable_restore_table()->clear_table();
+  ASSERT_TRUE(shard.Do(last).ok());
+  EXPECT_EQ(shard.sm->restore().value().phase(), v1::RestoreState::DONE);
+  EXPECT_TRUE(shard.Do(RestoreTableCommand(1, 1)).ok());
+  EXPECT_EQ(shard.store.tables.size(), 2U);
+}
+
+TEST(Restore, Format5TakesNoTable) {
+  Shard shard(FormForRestore());
+  ASSERT_TRUE(shard.Do(BeginCommand(2)).ok());
+  EXPECT_EQ(shard.Do(RestoreTableCommand(0, 0)).code(), Code::kInvalidArgument);
 }
 
 TEST(Restore, ALateStepNeverOverwritesANewWrite) {

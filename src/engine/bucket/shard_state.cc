@@ -231,13 +231,6 @@ void ShardState::PutRecord(std::uint32_t base_bucket, std::string key, std::stri
   changes_.batch().Put(std::move(key), std::move(value));
 }
 
-void ShardState::PutRun(store::SortedRun run) {
-  for (std::size_t i = 0; i < run.size(); ++i) {
-    NoteKind(store::BaseBucketOf(run.key(i)), run.key(i));
-  }
-  changes_.batch().PutRun(std::move(run));
-}
-
 void ShardState::AddTable(const v1::TableFile& table) {
   for (const std::uint32_t bucket : table.keyed_buckets()) kinds_.Add(bucket, RecordKind::kKeyed);
   for (const std::uint32_t bucket : table.keyless_buckets())

@@ -117,8 +117,6 @@ class ShardState {
   // Puts a record into the batch. Every record is written by one of these, so that MayHold stays
   // true.
   void PutRecord(std::uint32_t base_bucket, std::string key, std::string value);
-  // The keys must be valid data keys.
-  void PutRun(store::SortedRun run);
   // Its buckets must be below the bucket count.
   void AddTable(const v1::TableFile& table);
   void SetRetired() { header_.set_retired(true); }

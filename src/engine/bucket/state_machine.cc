@@ -12,6 +12,7 @@
 #include "engine/bucket/meta_codec.h"
 #include "engine/bucket/records.h"
 #include "engine/bucket/request_ids.h"
+#include "engine/bucket/restore.h"
 #include "engine/bucket/shard_state.h"
 #include "engine/store/keys.h"
 
@@ -365,6 +366,8 @@ ChecksumRun StateMachine::StartChecksum() const {
       incomplete.push_back(store::BucketRange({transfer.level, member.bucket}, bucket_count()));
     }
   }
+  if (version() >= kTableChunkFormat && IsLoading(restore()))
+    incomplete.push_back(store::DataRange());
   return ChecksumRun(impl_->store().NewSnapshot(), applied_index(), std::move(incomplete));
 }
 

@@ -35,10 +35,20 @@ std::optional<v1::TableFile> TableOf(const v1::Chunk& chunk) {
   return chunk.table() ? ParseAs<v1::TableFile>(chunk.payload()) : std::nullopt;
 }
 
+std::optional<v1::TableFile> TableOf(const v1::Control& control) {
+  if (control.restore_table().has_table()) return control.restore_table().table();
+  return TableOf(control.chunk());
+}
+
 std::optional<LoggedChunk> PeekChunk(const consensus::Entry& entry) {
   if (entry.kind != consensus::EntryKind::kCommands) return std::nullopt;
   const std::string_view control = BytesField(entry.data, v1::LogEntry::kControlFieldNumber);
   if (control.empty()) return std::nullopt;
+  const std::string_view restore = BytesField(control, v1::Control::kRestoreTableFieldNumber);
+  if (!restore.empty() || !BytesField(control, v1::Control::kRestoreFieldNumber).empty()) {
+    const std::string_view table = BytesField(restore, v1::RestoreTable::kTableFieldNumber);
+    return LoggedChunk{kRestoreTransfer, ParseAs<v1::TableFile>(table), table.empty()};
+  }
   const std::string_view chunk = BytesField(control, v1::Control::kChunkFieldNumber);
   const auto id = ParseAs<v1::TransferId>(BytesField(chunk, v1::Chunk::kIdFieldNumber));
   if (!id) return std::nullopt;

@@ -19,6 +19,11 @@ std::string TablePath(std::uint64_t id);
 
 // Nullopt if the chunk has records or is malformed.
 std::optional<v1::TableFile> TableOf(const v1::Chunk& chunk);
+std::optional<v1::TableFile> TableOf(const v1::Control& control);
+
+// The steps of a restore count as the chunks of a transfer with this ID, which no real one has.
+// Each step without a table may be the last.
+inline constexpr TransferId kRestoreTransfer{};
 
 struct LoggedChunk {
   TransferId transfer;

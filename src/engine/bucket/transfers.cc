@@ -52,30 +52,6 @@ Result<std::vector<BucketEpoch>> ParseSet(const Repeated& in, std::uint64_t modu
   return set;
 }
 
-// Moves the copied records, as opposed to the forwarded ones, into a run, and leaves the others in
-// `rest`. Each record of the run is the first one of its key, so the run can be applied first.
-store::SortedRun ExtractRun(std::span<const ChunkRecord> records, std::string_view watermark,
-                            std::vector<const ChunkRecord*>* rest) {
-  std::vector<const ChunkRecord*> copied;
-  std::size_t bytes = 0;
-  std::string_view highest;
-  for (const ChunkRecord& record : records) {
-    const bool is_result = ParseRequestKey(record.key).has_value();
-    const bool ascends = !is_result && highest < record.key;
-    if (ascends) highest = record.key;
-    if (ascends && !record.tombstone && watermark <= record.key) {
-      copied.push_back(&record);
-      bytes += record.key.size() + record.value.size();
-    } else {
-      rest->push_back(&record);
-    }
-  }
-  store::SortedRun run;
-  run.Reserve(copied.size(), bytes);
-  for (const ChunkRecord* record : copied) run.Add(record->key, record->value);
-  return run;
-}
-
 }  // namespace
 
 Status Commands::Open(const v1::Open& command, Position at) {
@@ -249,11 +225,8 @@ Status Commands::CheckTable(const v1::TableFile& table, const Incoming& transfer
   return CheckRecords(bounds, transfer.id);
 }
 
-void Commands::PutRecords(std::span<const ChunkRecord> records, std::string_view watermark) {
-  std::vector<const ChunkRecord*> rest;
-  state_.PutRun(ExtractRun(records, watermark, &rest));
-  for (const ChunkRecord* const single : rest) {
-    const ChunkRecord& record = *single;
+void Commands::PutRecords(std::span<const ChunkRecord> records) {
+  for (const ChunkRecord& record : records) {
     if (const std::optional<RequestKey> request = ParseRequestKey(record.key)) {
       if (record.tombstone || record.life_millis == 0) {
         const LogTime now = state_.log_time();
@@ -346,7 +319,7 @@ Status Commands::Take(const v1::Chunk& command) {
   // The IDs that the source has forgotten must count as expired here too.
   state_.RaiseCollectionTime(FromUnixMicros(command.collection_time_micros()));
   state_.RaiseExpiryFloor(FromUnixMicros(command.expiry_floor_micros()));
-  PutRecords(*records, it->second.position.watermark);
+  PutRecords(*records);
   state_.UpdateIncoming(next);
   return OkStatus();
 }

@@ -250,7 +250,7 @@ TEST(TransfersTest, ChunksAreTakenInOrderOnce) {
             Reason::kUnknownTransfer);
 }
 
-TEST(TransfersTest, CopiedRecordsAreARunAndTheLastChangeOfAKeyWins) {
+TEST(TransfersTest, TheLastChangeOfAKeyWins) {
   Shard b(kB);
   const TransferId x{kA, Term(1), LogIndex(9)};
   ASSERT_TRUE(b.Do(ReceivingCommand(x, 0, {{1, 1}})).ok());
@@ -261,7 +261,6 @@ TEST(TransfersTest, CopiedRecordsAreARunAndTheLastChangeOfAKeyWins) {
     payload.MergeFrom(part);
   }
   ASSERT_TRUE(b.Do(ChunkCutter(x).Cut(payload)).ok());
-  EXPECT_EQ(b.store.records_in_runs, 3u);
   EXPECT_EQ(b.Get(1, "a"), "2");
   EXPECT_EQ(b.Get(1, "c"), std::nullopt);
   EXPECT_EQ(b.Get(1, "e"), "2");

@@ -1,13 +1,10 @@
 #pragma once
 
 #include <cstddef>
-#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
-
-#include "engine/store/sorted_run.h"
 
 namespace etalon::store {
 
@@ -22,12 +19,11 @@ struct TableRef {
 // what is put after it).
 class Batch {
  public:
-  enum class Kind : unsigned char { kPut, kDelete, kDeleteRange, kPutRun };
+  enum class Kind : unsigned char { kPut, kDelete, kDeleteRange };
   struct Op {
     Kind kind;
     std::string key;    // kDeleteRange: the first key that goes
     std::string value;  // kPut: the value; kDeleteRange: the first key that stays
-    std::shared_ptr<const SortedRun> run = nullptr;  // Only for kPutRun, and never empty.
   };
 
   void Put(std::string key, std::string value) {
@@ -39,14 +35,6 @@ class Batch {
   // end of all keys".
   void DeleteRange(std::string begin, std::string end) {
     if (begin < end) Add({Kind::kDeleteRange, std::move(begin), std::move(end)});
-  }
-
-  // Has the effect of a Put for each record. It is much cheaper if the store has no other key
-  // between the first and the last one of the run.
-  void PutRun(SortedRun run) {
-    if (run.empty()) return;
-    bytes_ += run.HeapBytes();
-    Add({Kind::kPutRun, {}, {}, std::make_shared<const SortedRun>(std::move(run))});
   }
 
   // Has the effect of a Put for each record of the table, before all other changes of this batch,

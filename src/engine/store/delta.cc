@@ -14,7 +14,7 @@ class DeltaIterator final : public Iterator {
   DeltaIterator(std::shared_ptr<const Delta> delta, std::unique_ptr<Iterator> below,
                 std::string_view begin, std::string_view end, ReadMode mode)
       : delta_(std::move(delta)),
-        records_(*delta_),
+        records_(delta_->records()),
         dropped_(delta_->dropped()),
         below_(std::move(below)),
         begin_(begin),
@@ -89,7 +89,7 @@ class DeltaIterator final : public Iterator {
   }
 
   const std::shared_ptr<const Delta> delta_;
-  Delta::Cursor records_;
+  PersistentMap::Cursor records_;
   PersistentMap::Cursor dropped_;  // on the first range that ends after the key below
   const std::unique_ptr<Iterator> below_;
   const std::string begin_;
@@ -101,44 +101,19 @@ class DeltaIterator final : public Iterator {
 
 }  // namespace
 
-void Delta::Cursor::Seek(std::string_view key) {
-  records_.Seek(key);
-  runs_.Seek(key);
-  Settle();
-}
-
-void Delta::Cursor::Next() {
-  if (in_run_) {
-    runs_.Next();
-  } else {
-    records_.Next();
-  }
-  Settle();
-}
-
-void Delta::Cursor::Settle() {
-  in_run_ = runs_.Valid();
-  if (!in_run_ || !records_.Valid()) return;
-  const int order = runs_.key().compare(records_.key());
-  if (order == 0) runs_.Next();
-  in_run_ = order < 0;
-}
-
-std::size_t Delta::Apply(std::span<const Batch::Op> ops) {
-  std::size_t singles = 0;
+void Delta::Apply(std::span<const Batch::Op> ops) {
   std::vector<std::string_view> keys;
   while (!ops.empty()) {
     const auto some = ops.first(std::min(ops.size(), kAhead));
     keys.clear();
     for (const Batch::Op& op : some) keys.push_back(op.key);
     records_.ReadAhead(keys);
-    for (const Batch::Op& op : some) singles += Apply(op);
+    for (const Batch::Op& op : some) Apply(op);
     ops = ops.subspan(some.size());
   }
-  return singles;
 }
 
-std::size_t Delta::Apply(const Batch::Op& op) {
+void Delta::Apply(const Batch::Op& op) {
   switch (op.kind) {
     case Batch::Kind::kPut:
       records_.Put(op.key, op.value);
@@ -149,24 +124,11 @@ std::size_t Delta::Apply(const Batch::Op& op) {
     case Batch::Kind::kDeleteRange:
       Drop(op.key, op.value);
       break;
-    case Batch::Kind::kPutRun:
-      return PutRun(op.run);
   }
-  return 1;
-}
-
-// Records hide runs, so a run can stay whole only if no older record lies in its range.
-std::size_t Delta::PutRun(const RunList::Run& run) {
-  PersistentMap::Cursor older(records_);
-  older.Seek(run->first_key());
-  if ((!older.Valid() || run->last_key() < older.key()) && runs_.Add(run)) return 0;
-  for (std::size_t i = 0; i < run->size(); ++i) records_.Put(run->key(i), run->value(i));
-  return run->size();
 }
 
 void Delta::Drop(const std::string& begin, const std::string& end) {
   records_.EraseRange(begin, end);
-  runs_.EraseRange(begin, end);
   std::string from = begin;
   std::string to = end;
   PersistentMap::Cursor range(dropped_);
@@ -184,15 +146,27 @@ bool Delta::Get(std::string_view key, std::optional<std::string>* value) const {
     if (!record->tombstone()) value->emplace(record->value());
     return true;
   }
-  if (const std::optional<std::string_view> found = runs_.Find(key)) {
-    value->emplace(*found);
-    return true;
-  }
   if (dropped_.empty()) return false;
   PersistentMap::Cursor range(dropped_);
   range.Seek(key);
   if (range.Valid() && range.key() == key) range.Next();  // it ends before `key`
   return range.Valid() && range.value() <= key;
+}
+
+std::vector<KeyRange> DeletionsWithEffect(const Delta& delta, Iterator& below) {
+  // A shard that has given buckets away deletes many ranges, and a seek into each would read the
+  // disk for nothing.
+  constexpr std::size_t kMaxOccupiedRanges = 8;
+  std::vector<KeyRange> deletions;
+  PersistentMap::Cursor range(delta.dropped());
+  for (range.Seek(""); range.Valid(); range.Next()) {
+    if (deletions.size() < kMaxOccupiedRanges) {
+      below.Seek(range.value());
+      if (below.Valid() ? range.key() <= below.key() : below.status().ok()) continue;
+    }
+    deletions.push_back({std::string(range.value()), std::string(range.key())});
+  }
+  return deletions;
 }
 
 std::unique_ptr<Iterator> NewDeltaIterator(std::shared_ptr<const Delta> delta,

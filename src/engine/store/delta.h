@@ -9,10 +9,11 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "engine/store/batch.h"
+#include "engine/store/keys.h"
 #include "engine/store/persistent_map.h"
-#include "engine/store/run_list.h"
 #include "engine/store/store.h"
 
 namespace etalon::store {
@@ -24,54 +25,33 @@ class Delta {
   // `retained` is as in PersistentMap.
   explicit Delta(std::shared_ptr<std::uint64_t> retained) : records_(std::move(retained)) {}
 
-  // Returns the number of changes that were stored one by one, as opposed to in runs.
-  std::size_t Apply(std::span<const Batch::Op> ops);
+  void Apply(std::span<const Batch::Op> ops);
 
-  bool empty() const { return records_.empty() && runs_.empty() && dropped_.empty(); }
+  bool empty() const { return records_.empty() && dropped_.empty(); }
   // Whether the changes decide what `key` holds; then `*value` says it. If not, ask below.
   bool Get(std::string_view key, std::optional<std::string>* value) const;
 
   // What was put, and tombstones of what was deleted. They count before the dropped ranges.
   const PersistentMap& records() const { return records_; }
-  // Runs that were put. They count after the records and before the dropped ranges.
-  const RunList& runs() const { return runs_; }
   // The ranges of what lies below that were deleted. They neither meet nor touch; the key is the
   // end of a range and the value its begin.
   const PersistentMap& dropped() const { return dropped_; }
-  // Of the keys and values of records and runs in [begin, end). An empty `end` means no end.
+  // Of the keys and values of records in [begin, end). An empty `end` means no end.
   std::uint64_t Bytes(std::string_view begin, std::string_view end) const {
-    return records_.Bytes(begin, end) + runs_.Bytes(begin, end);
+    return records_.Bytes(begin, end);
   }
 
-  // Walks the records and the runs as one map, like PersistentMap::Cursor.
-  class Cursor {
-   public:
-    explicit Cursor(const Delta& delta) : records_(delta.records_), runs_(delta.runs_) {}
-
-    void Seek(std::string_view key);
-    bool Valid() const { return in_run_ || records_.Valid(); }
-    std::string_view key() const { return in_run_ ? runs_.key() : records_.key(); }
-    std::string_view value() const { return in_run_ ? runs_.value() : records_.value(); }
-    bool tombstone() const { return !in_run_ && records_.tombstone(); }
-    void Next();
-
-   private:
-    void Settle();
-
-    PersistentMap::Cursor records_;
-    RunList::Cursor runs_;
-    bool in_run_ = false;
-  };
-
  private:
-  std::size_t Apply(const Batch::Op& op);
-  std::size_t PutRun(const RunList::Run& run);
+  void Apply(const Batch::Op& op);
   void Drop(const std::string& begin, const std::string& end);
 
   PersistentMap records_;
-  RunList runs_;
   PersistentMap dropped_;
 };
+
+// The dropped ranges of `delta`, sorted, without those that are found to delete nothing. `below` is
+// an unbounded iterator. If it fails, the result is still correct.
+std::vector<KeyRange> DeletionsWithEffect(const Delta& delta, Iterator& below);
 
 // A kCached iterator fails with WouldBlock rather than step over more deleted keys in one move.
 inline constexpr std::size_t kMaxCachedSkips = 1024;

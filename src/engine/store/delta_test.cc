@@ -72,29 +72,27 @@ TEST(Delta, LayersOfChangesReadAsOneMap) {
   }
 }
 
-TEST(Delta, ARunStaysWholeUnlessItMeetsOlderChanges) {
+class FailedIterator final : public Iterator {
+ public:
+  bool Valid() const override { return false; }
+  std::string_view key() const override { return {}; }
+  std::string_view value() const override { return {}; }
+  void Next() override {}
+  void Seek(std::string_view /*key*/) override {}
+  Status status() const override { return Internal("EIO"); }
+};
+
+TEST(Delta, OnlyARangeThatIsKnownToBeEmptyNeedsNoDeletion) {
+  Batch batch;
+  batch.DeleteRange("a", "k");
+  batch.DeleteRange("p", "q");
   Delta delta;
-  const auto put_run = [&delta](const char* first, const char* last) {
-    SortedRun run;
-    run.Add(first, "1");
-    run.Add(last, "2");
-    Batch batch;
-    batch.PutRun(std::move(run));
-    return delta.Apply(batch.ops());
-  };
-  EXPECT_EQ(put_run("m", "p"), 0U);
-  EXPECT_EQ(put_run("c", "f"), 0U);
-  EXPECT_TRUE(delta.records().empty());
-  EXPECT_EQ(delta.Bytes("d", "n"), 4U);
-  EXPECT_EQ(put_run("f", "h"), 2U) << "a run";
-  EXPECT_EQ(put_run("g", "i"), 2U) << "a record";
-  EXPECT_EQ(delta.runs().runs().size(), 2U);
-  for (std::size_t i = 0; i < RunList::kMaxRuns; ++i) {
-    const std::string prefix = "x" + std::to_string(10'000 + i);
-    put_run((prefix + "a").c_str(), (prefix + "b").c_str());
-  }
-  EXPECT_EQ(delta.runs().runs().size(), RunList::kMaxRuns);
-  EXPECT_FALSE(delta.records().empty());
+  delta.Apply(batch.ops());
+  const Model records = {{"g", ""}, {"q", ""}};
+  ModelIterator below(records, "", "");
+  EXPECT_THAT(DeletionsWithEffect(delta, below), ElementsAre(::testing::FieldsAre("a", "k")));
+  FailedIterator failed;
+  EXPECT_EQ(DeletionsWithEffect(delta, failed).size(), 2U);
 }
 
 TEST(Delta, DroppedRangesThatMeetBecomeOne) {

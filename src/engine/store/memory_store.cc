@@ -206,11 +206,6 @@ class MemoryStore final : public Store {
       case Batch::Kind::kDeleteRange:
         map_.EraseRange(op.key, op.value);
         break;
-      case Batch::Kind::kPutRun:
-        for (std::size_t i = 0; i < op.run->size(); ++i) {
-          map_.Put(op.run->key(i), op.run->value(i));
-        }
-        break;
     }
   }
 

@@ -25,7 +25,8 @@ void FreeInPieces(Executor& core, PersistentMap map) {
 }  // namespace
 
 void PendingChanges::Apply(const Batch& batch) {
-  recent_bytes_ += batch.bytes() + view_.recent.Apply(batch.ops()) * kHeapBytesPerChange;
+  view_.recent.Apply(batch.ops());
+  recent_bytes_ += batch.bytes() + batch.ops().size() * kHeapBytesPerChange;
 }
 
 void PendingChanges::Freeze() {

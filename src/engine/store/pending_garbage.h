@@ -1,5 +1,5 @@
 // Estimates the records that are hidden by range deletions which no checkpoint has written yet.
-// From the checkpoint on, the Reclaimer counts them.
+// From the checkpoint on, the TableCatalog counts them.
 #pragma once
 
 #include <atomic>

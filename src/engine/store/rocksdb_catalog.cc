@@ -2,6 +2,7 @@
 
 #include <rocksdb/table_properties.h>
 
+#include <limits>
 #include <map>
 #include <string>
 #include <string_view>
@@ -98,6 +99,8 @@ void TableCatalog::Refresh(rocksdb::DB& db) {
   }
   std::uint64_t debt = 0;
   db.GetIntProperty(rocksdb::DB::Properties::kEstimatePendingCompactionBytes, &debt);
+  // Sizes subtract the garbage from the tables, so both must change together.
+  garbage_bytes_ = PlanReclaim(*list, std::numeric_limits<std::uint64_t>::max()).garbage_bytes;
   table_bytes_ = bytes;
   level0_files_ = level0;
   debt_bytes_ = debt;

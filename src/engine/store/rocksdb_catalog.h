@@ -28,6 +28,8 @@ class TableCatalog final : public rocksdb::EventListener {
 
   std::shared_ptr<const TableList> tables() const;
   std::uint64_t table_bytes() const { return table_bytes_; }
+  // The estimated bytes of deleted ranges that are still in the tables.
+  std::uint64_t garbage_bytes() const { return garbage_bytes_; }
   std::uint64_t level0_files() const { return level0_files_; }
   // RocksDB's estimate of the bytes that compactions must rewrite to restore the levels' sizes.
   std::uint64_t debt_bytes() const { return debt_bytes_; }
@@ -42,6 +44,7 @@ class TableCatalog final : public rocksdb::EventListener {
  private:
   std::mutex refresh_mutex_;  // Keeps an older list from replacing a newer one.
   std::atomic<std::uint64_t> table_bytes_ = 0;
+  std::atomic<std::uint64_t> garbage_bytes_ = 0;
   std::atomic<std::uint64_t> level0_files_ = 0;
   std::atomic<std::uint64_t> debt_bytes_ = 0;
 

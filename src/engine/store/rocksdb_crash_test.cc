@@ -28,7 +28,6 @@ RocksDbOptions Options(const std::string& root) {
   options.root = root;
   options.write_buffer_bytes = 128u << 10;  // checkpoints of its own, too
   options.reclaim_bytes = 4096;
-  options.min_bulk_bytes = 1;
   return options;
 }
 

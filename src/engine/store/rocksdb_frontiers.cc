@@ -6,13 +6,13 @@
 #include <utility>
 #include <vector>
 
-#include "engine/store/checkpoint_plan.h"
 #include "engine/store/rocksdb_database.h"
 
 namespace etalon::store {
 namespace {
 
 constexpr int kDeepestLevel = 6;  // RocksDB has seven levels by default.
+constexpr std::size_t kMaxFrontiers = 8;
 
 class FrontierPartitioner final : public rocksdb::SstPartitioner {
  public:
@@ -43,7 +43,7 @@ class FrontierPartitioner final : public rocksdb::SstPartitioner {
 void Frontiers::Add(std::string key) {
   const std::lock_guard lock(mutex_);
   keys_.push_back(std::move(key));
-  if (keys_.size() > kMaxBulkTables) keys_.pop_front();
+  if (keys_.size() > kMaxFrontiers) keys_.pop_front();
 }
 
 std::unique_ptr<rocksdb::SstPartitioner> Frontiers::CreatePartitioner(

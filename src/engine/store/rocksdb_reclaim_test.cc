@@ -1,8 +1,8 @@
 // The disk space of deleted ranges comes back, and nothing else is lost.
 #include <chrono>
-#include <cmath>
 #include <cstdint>
 #include <filesystem>
+#include <memory>
 #include <string>
 #include <utility>
 
@@ -62,6 +62,20 @@ class ReclaimTest : public RocksDbStoreTest {
           BecomesTrue([&] { return Gauge("garbage_bytes") > (step - 0.5) * 0.02 * kBytes; }));
     }
   }
+  // Deletes all records, which the compaction keeps for `snapshot`.
+  void CompactGarbageIntoTheLastLevel(std::unique_ptr<Snapshot>& snapshot) {
+    RocksDbOptions options = harness_.SmallOptions();
+    options.write_buffer_bytes /= 2;  // This shrinks the level that the puts below must overfill.
+    ASSERT_TRUE(ReopenWith(options).ok());
+    const auto tables = FilesWith(".sst");
+    snapshot = store_->NewSnapshot();
+    Batch batch;
+    batch.DeleteRange(KeyAt(0), KeyAt(kRecords));
+    // These overfill the level above the last one.
+    for (int i = 0; i < kRecords; i += 100) batch.Put(KeyAt(i), Noise(15'000));
+    Commit(std::move(batch));
+    ASSERT_TRUE(BecomesTrue([&] { return !std::filesystem::exists(tables.front()); }));
+  }
   void ExpectShrinksTo(double share) {
     EXPECT_TRUE(BecomesTrue([&] { return static_cast<double>(TableBytes()) < share * kBytes; }))
         << TableBytes();
@@ -117,7 +131,7 @@ TEST_F(ReclaimTest, LiveDataBytesFallsBeforeTheCheckpointAndCountsNothingTwice) 
   }
   EXPECT_NEAR(live(), 0.52, 0.03);
   ASSERT_TRUE(Checkpoint().ok());
-  EXPECT_TRUE(BecomesTrue([&] { return std::abs(live() - 0.52) < 0.03; })) << live();
+  EXPECT_NEAR(live(), 0.52, 0.03);
 }
 
 TEST_F(ReclaimTest, CompactionsStartAfterTheDelayWithoutFurtherWrites) {
@@ -198,19 +212,28 @@ TEST_F(ReclaimTest, ThousandsOfRangesThatAreDeletedDuringACompaction) {
 
 // RocksDB compacts such tables by itself only after a further write.
 TEST_F(ReclaimTest, RecordsThatACompactionKeptForASnapshot) {
-  RocksDbOptions options = harness_.SmallOptions();
-  options.write_buffer_bytes /= 2;  // This shrinks the level that the puts below must overfill.
-  ASSERT_TRUE(ReopenWith(options).ok());
-  const auto tables = FilesWith(".sst");
-  auto snapshot = store_->NewSnapshot();
-  Batch batch;
-  batch.DeleteRange(KeyAt(0), KeyAt(kRecords));
-  // These overfill the level above the last one.
-  for (int i = 0; i < kRecords; i += 100) batch.Put(KeyAt(i), Noise(15'000));
-  Commit(std::move(batch));
-  ASSERT_TRUE(BecomesTrue([&] { return !std::filesystem::exists(tables.front()); }));
+  std::unique_ptr<Snapshot> snapshot;
+  ASSERT_NO_FATAL_FAILURE(CompactGarbageIntoTheLastLevel(snapshot));
   snapshot.reset();
   ExpectShrinksTo(0.8);
+}
+
+TEST_F(ReclaimTest, LiveDataBytesFallsWhileTheReclaimerWaitsForACompaction) {
+  std::unique_ptr<Snapshot> snapshot;
+  ASSERT_NO_FATAL_FAILURE(CompactGarbageIntoTheLastLevel(snapshot));
+  const auto compacting = [this] {
+    return static_cast<double>(FilesWith(".sst").size()) > Gauge("tables");
+  };
+  ASSERT_TRUE(BecomesTrue([&] { return !compacting(); }));
+  harness_.fs().SetStuck(FaultyFs::Stuck::kCompactions);
+  snapshot.reset();
+  EXPECT_TRUE(BecomesTrue(compacting));
+  Batch batch;
+  for (int i = 0; i < kRecords / 5; ++i) batch.Put(KeyAt(kRecords + i), Noise(200));
+  Commit(std::move(batch));
+  Drop(0, 2 * kRecords);
+  EXPECT_LT(LiveDataBytes(*store_), 0.02 * kBytes);
+  harness_.fs().SetStuck(FaultyFs::Stuck::kNobody);
 }
 
 TEST_F(ReclaimTest, RecordsThatArriveAfterTheDeletionOfAnEmptyRangeAreNoGarbage) {

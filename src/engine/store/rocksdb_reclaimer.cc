@@ -59,7 +59,6 @@ void Reclaimer::Run() {
 
 bool Reclaimer::Step(const TableList& tables) {
   const ReclaimPlan plan = PlanReclaim(tables, OldestSnapshot());
-  garbage_bytes_ = plan.garbage_bytes + plan.held_bytes;
   // A compaction would read these tables, so it waits until they are gone.
   if (kRemovesTables && !plan.dead.empty()) return !RemoveDeadTables(plan);
   const auto worthwhile = [this](const ReclaimPlan::Source& s) { return IsWorthCompacting(s); };

@@ -38,8 +38,6 @@ class Reclaimer {
   Reclaimer(Reclaimer&&) = delete;
   Reclaimer& operator=(Reclaimer&&) = delete;
 
-  // The estimated bytes of deleted ranges that are still on the disk.
-  std::uint64_t garbage_bytes() const { return garbage_bytes_; }
   // Compacts the present garbage without waiting for more. Thread-safe.
   void SkipDelay() { skips_delay_ = true; }
 
@@ -61,7 +59,6 @@ class Reclaimer {
   const std::uint64_t min_bytes_;
   ReclaimDelay delay_;
   std::atomic<bool> skips_delay_ = false;
-  std::atomic<std::uint64_t> garbage_bytes_ = 0;
   std::set<std::pair<std::string, int>> marked_;  // Names and levels of the latest round.
   std::thread thread_;                            // Last, because it uses the other members.
 };

@@ -95,8 +95,7 @@ class RocksDbStore final : public Store {
         database_(std::move(database)),
         monitors_(std::move(monitors)),
         checkpoints_([this] { BeginCheckpoint(); }),
-        writer_(std::in_place, database_, *monitors_.background, *monitors_.frontiers,
-                options_.min_bulk_bytes),
+        writer_(std::in_place, database_, *monitors_.background, *monitors_.frontiers),
         reclaimer_(std::in_place, *database_->db, *monitors_.catalog, options_.reclaim_bytes,
                    options_.reclaim_delay) {}
 
@@ -171,7 +170,7 @@ class RocksDbStore final : public Store {
   }
 
   std::uint64_t GarbageBytes() const override {
-    return reclaimer_->garbage_bytes() + garbage_.bytes();
+    return monitors_.catalog->garbage_bytes() + garbage_.bytes();
   }
 
   Status Health() const override {
@@ -292,11 +291,11 @@ class RocksDbStore final : public Store {
   // The flusher reads the frozen changes; they stay as they are until it has answered.
   void WriteFrozen(bool last) {
     OnFlusher(
-        [this, older_snapshots = changes_.HasOlderViews()] {
-          rocksdb::Status status = writer_->Write(changes_.view().frozen, older_snapshots);
+        [this] {
+          rocksdb::Status status = writer_->Write(changes_.view().frozen);
           if (!status.ok()) return status;
-          garbage_.OnFrozenWritten();
           monitors_.catalog->Refresh(*database_->db);
+          garbage_.OnFrozenWritten();
           return status;
         },
         [this, last](const rocksdb::Status& status) { Written(last, status); });

@@ -29,8 +29,6 @@ struct RocksDbOptions {
   Duration reclaim_delay = Duration::zero();
   // The size of the tables that compactions write.
   std::uint64_t table_bytes = 64u << 20;
-  // Sorted runs of at least this size get a table of their own. See checkpoint_plan.h.
-  std::uint64_t min_bulk_bytes = 1u << 20;
   // File descriptors for the tables of all stores of one factory. See rocksdb_files.h.
   std::int64_t max_open_tables = 512;
   int compaction_threads = 2;

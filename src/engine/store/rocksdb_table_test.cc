@@ -8,6 +8,7 @@
 
 #include "engine/store/testing/rocksdb_harness.h"
 #include "engine/store/testing/table_owner.h"
+#include "env/posix/becomes_true.h"
 
 namespace etalon::store {
 namespace {
@@ -17,6 +18,20 @@ class RocksDbTableTest : public ::testing::Test {
   ~RocksDbTableTest() override { harness_.fs().SetStuck(FaultyFs::Stuck::kNobody); }
 
   std::string PathOf(const std::string& name) const { return harness_.root() + '/' + name; }
+
+  // No compaction may be running.
+  std::unique_ptr<rocksdb::DB> OpenReadOnly() const {
+    rocksdb::DB* opened = nullptr;
+    EXPECT_TRUE(rocksdb::DB::OpenForReadOnly({}, PathOf(TableOwner::kStoreDir), &opened).ok());
+    return std::unique_ptr<rocksdb::DB>(opened);
+  }
+  rocksdb::LiveFileMetaData FileEndingAt(const std::string& key) const {
+    std::vector<rocksdb::LiveFileMetaData> files;
+    OpenReadOnly()->GetLiveFilesMetaData(&files);
+    std::erase_if(files, [&](const auto& file) { return file.largestkey != key; });
+    EXPECT_EQ(files.size(), 1U);
+    return files.at(0);
+  }
 
   // The caller has made the disk full.
   void ExpectBlockedAndThenHealed() {
@@ -54,20 +69,35 @@ TEST_F(RocksDbTableTest, ItIsLinkedIntoTheDeepestLevelWithASummary) {
   owner_.AwaitTables();
   EXPECT_GT(owner_.store().ApproximateBytes("b", "c"), 0U);
 
-  rocksdb::DB* opened = nullptr;
-  ASSERT_TRUE(rocksdb::DB::OpenForReadOnly({}, PathOf(TableOwner::kStoreDir), &opened).ok());
-  const std::unique_ptr<rocksdb::DB> db(opened);
-  std::vector<rocksdb::LiveFileMetaData> files;
-  db->GetLiveFilesMetaData(&files);
-  std::erase_if(files, [&](const auto& file) { return file.largestkey != table.last_key; });
-  ASSERT_EQ(files.size(), 1U);
-  EXPECT_EQ(files[0].level, 6);
-  EXPECT_EQ(files[0].largest_seqno, 0U);
-  const std::string path = files[0].db_path + files[0].name;
+  const rocksdb::LiveFileMetaData file = FileEndingAt(table.last_key);
+  EXPECT_EQ(file.level, 6);
+  EXPECT_EQ(file.largest_seqno, 0U);
+  const std::string path = file.db_path + file.name;
   EXPECT_TRUE(std::filesystem::equivalent(path, PathOf(table.path)));
   rocksdb::TablePropertiesCollection properties;
-  ASSERT_TRUE(db->GetPropertiesOfAllTables(&properties).ok());
+  ASSERT_TRUE(OpenReadOnly()->GetPropertiesOfAllTables(&properties).ok());
   EXPECT_TRUE(properties.at(path)->user_collected_properties.contains("etalon.summary.1"));
+}
+
+TEST_F(RocksDbTableTest, ACompactionOpensTheGapInATableThatSpansIt) {
+  const auto level0 = [this] { return owner_.store().Gauges().at("level0_files"); };
+  const auto checkpoint_around_the_gap = [this] {
+    owner_.Put(kIndexKey, EncodeIndex(1));
+    owner_.Put("z", "the record of another bucket");
+    return owner_.Checkpoint().ok();
+  };
+  harness_.fs().SetStuck(FaultyFs::Stuck::kCompactions);
+  ASSERT_TRUE(checkpoint_around_the_gap());
+  owner_.Add(records_);
+  // The twelfth table in level 0 starts a compaction.
+  while (level0() < 12) ASSERT_TRUE(checkpoint_around_the_gap());
+  harness_.fs().SetStuck(FaultyFs::Stuck::kNobody);
+  ASSERT_TRUE(BecomesTrue([&] { return level0() < 12; }));
+  harness_.fs().SetStuck(FaultyFs::Stuck::kCompactions);
+  const TableRef table = owner_.Add(TableOwner::Records('b', 100, 200));
+  owner_.AwaitTables();
+  owner_.ExpectModel();
+  EXPECT_EQ(FileEndingAt(table.last_key).level, 6);
 }
 
 // Other replicas copy the file later and compare its CRC.
@@ -94,6 +124,31 @@ TEST_F(RocksDbTableTest, ADiskThatFillsUpDuringTheIngestionLosesNoLaterWrite) {
   // The first update of an ingestion only reserves file numbers.
   harness_.fs().FailSyncs("MANIFEST", /*skip=*/1);
   ExpectBlockedAndThenHealed();
+}
+
+TEST_F(RocksDbTableTest, AFullDiskNeverLeavesACheckpointWithoutItsTable) {
+  Model expected = owner_.model();
+  int failures = 0;
+  for (int step = 1; step <= 20; ++step) {
+    const Model records = TableOwner::Records('b', 10 * step, 10 * step + 10);
+    Batch batch;
+    batch.AddTable(owner_.Build(records));
+    batch.Put(kIndexKey, EncodeIndex(step));
+    harness_.fs().SetRoom(std::int64_t{150} * (step - 1));
+    owner_.Write(std::move(batch));
+    const bool written = owner_.Checkpoint().ok();
+    failures += written ? 0 : 1;
+    harness_.fs().SetFull(false);
+    owner_.CrashAndOpen();
+    const Model found = Dump(owner_.store());
+    const bool complete = written || found.at(kIndexKey) == EncodeIndex(step);
+    if (complete) expected[kIndexKey] = EncodeIndex(step);
+    if (complete || found.contains(records.begin()->first)) {
+      expected.insert(records.begin(), records.end());
+    }
+    ASSERT_EQ(found, expected) << step;
+  }
+  EXPECT_GT(failures, 5);
 }
 
 }  // namespace

@@ -5,14 +5,10 @@
 #include <rocksdb/utilities/checkpoint.h>
 #include <rocksdb/version.h>
 
-#include <algorithm>
-#include <functional>
 #include <limits>
 #include <memory>
 #include <string_view>
 #include <utility>
-
-#include "engine/store/rocksdb_compression.h"
 
 namespace etalon::store {
 namespace {
@@ -22,17 +18,7 @@ namespace {
 // place of an old one: the old name goes first.
 constexpr std::string_view kNewTableName = "CHECKPOINT.new";
 
-std::string NewTablePath(const std::string& dir, std::size_t number) {
-  return dir + '/' + std::string(kNewTableName) + (number == 0 ? "" : '.' + std::to_string(number));
-}
-
-// Whether the tables should get sequence number 0. RocksDB 7.8 can fail an assertion when it
-// compacts a range deletion with that number.
-bool GainsFromZero(const std::vector<TablePlan>& plan) {
-  const auto deletes = [](const TablePlan& table) { return !table.deletions.empty(); };
-  return std::any_of(plan.begin(), plan.end(), std::mem_fn(&TablePlan::bulk)) &&
-         std::none_of(plan.begin(), plan.end(), deletes);
-}
+std::string NewTablePath(const std::string& dir) { return dir + '/' + std::string(kNewTableName); }
 
 }  // namespace
 
@@ -99,14 +85,14 @@ rocksdb::Status TableWriter::RemoveLeftovers(rocksdb::Env& env, const std::strin
   return status;
 }
 
-rocksdb::Status TableWriter::Write(const Delta& delta, bool older_snapshots) {
+rocksdb::Status TableWriter::Write(const Delta& delta) {
   if (!state_.error().ok()) {
     keeps_files_ = true;
     state_.SetError(rocksdb::Status::OK());
   }
   rocksdb::Status status = IngestQueued();
   if (status.ok()) status = state_.AwaitLevel0(db_);
-  if (status.ok() && !delta.empty()) status = WriteAndIngest(delta, older_snapshots);
+  if (status.ok() && !delta.empty()) status = WriteAndIngest(delta);
   if (!status.ok()) state_.SetError(status);
   return status;
 }
@@ -129,11 +115,12 @@ rocksdb::Status TableWriter::IngestQueued() {
 
 rocksdb::Status TableWriter::IngestTable(const TableRef& table, bool older_snapshots) {
   // RocksDB removes the name that it is given, so it gets a hard link. Without one it makes a copy.
-  const std::string link = NewTablePath(db_.GetName(), 0);
+  const std::string link = NewTablePath(db_.GetName());
   db_.GetEnv()->DeleteFile(link).PermitUncheckedError();
   const bool linked = db_.GetEnv()->LinkFile(table.path, link).ok();
   frontiers_.Add(table.last_key + '\0');
-  return Ingest({linked ? link : table.path}, older_snapshots || db_.GetLatestSequenceNumber() == 0,
+  // Compactions overlook a snapshot at sequence number 0, so the first table needs a number too.
+  return Ingest(linked ? link : table.path, older_snapshots || db_.GetLatestSequenceNumber() == 0,
                 linked ? Origin::kLinked : Origin::kToCopy);
 }
 
@@ -147,50 +134,40 @@ rocksdb::Status TableWriter::Export(const std::string& path) {
       path, /*log_size_for_flush=*/std::numeric_limits<std::uint64_t>::max());
 }
 
-rocksdb::Status TableWriter::WriteAndIngest(const Delta& delta, bool older_snapshots) {
+rocksdb::Status TableWriter::WriteAndIngest(const Delta& delta) {
   rocksdb::Status status = RemoveLeftovers(*db_.GetEnv(), db_.GetName());
-  // Nothing else writes to the database, so the plan stays valid.
-  const std::vector<TablePlan> plan =
-      PlanCheckpoint(delta, *NewDatabaseIterator(database_, nullptr, "", "", ReadMode::kBlocking),
-                     min_bulk_bytes_);
-  std::vector<std::string> paths;
-  for (const TablePlan& table : plan) {
-    paths.push_back(NewTablePath(db_.GetName(), paths.size()));
-    if (status.ok()) status = WriteFile(delta, table, paths.back());
-    if (table.bulk) frontiers_.Add(table.end);
-  }
-  if (!status.ok() || paths.empty()) return status;
-  // Compactions overlook a snapshot at sequence number 0, so the first table needs a number too.
-  return Ingest(paths,
-                older_snapshots || !GainsFromZero(plan) || db_.GetLatestSequenceNumber() == 0);
+  // A transfer begins by deleting its ranges. RocksDB would count those deletions as keys, and keep
+  // every table of the transfer above them.
+  const std::vector<KeyRange> deletions = DeletionsWithEffect(
+      delta, *NewDatabaseIterator(database_, nullptr, "", "", ReadMode::kBlocking));
+  if (!status.ok() || (delta.records().empty() && deletions.empty())) return status;
+  const std::string path = NewTablePath(db_.GetName());
+  status = WriteFile(delta.records(), deletions, path);
+  // RocksDB 7.8 can fail an assertion when it compacts a range deletion with sequence number 0.
+  return status.ok() ? Ingest(path, /*numbered=*/true, Origin::kWritten) : status;
 }
 
-rocksdb::Status TableWriter::WriteFile(const Delta& delta, const TablePlan& plan,
+rocksdb::Status TableWriter::WriteFile(const PersistentMap& records,
+                                       const std::vector<KeyRange>& deletions,
                                        const std::string& path) const {
   const rocksdb::EnvOptions files(db_.GetDBOptions());
-  rocksdb::Options options = db_.GetOptions();
-  if (plan.bulk && !IsCompressible(delta, plan, options.compression)) {
-    options.compression = options.bottommost_compression = rocksdb::kNoCompression;
-  }
-  rocksdb::SstFileWriter table(files, options, db_.DefaultColumnFamily(),
+  rocksdb::SstFileWriter table(files, db_.GetOptions(), db_.DefaultColumnFamily(),
                                /*invalidate_page_cache=*/false);
   rocksdb::Status status = table.Open(path);
-  Delta::Cursor record(delta);
-  for (record.Seek(plan.begin); status.ok() && record.Valid(); record.Next()) {
+  PersistentMap::Cursor record(records);
+  for (record.Seek(""); status.ok() && record.Valid(); record.Next()) {
     if (state_.stopped()) return rocksdb::Status::ShutdownInProgress();
-    if (!plan.end.empty() && plan.end <= record.key()) break;
     const rocksdb::Slice key = ToSlice(record.key());
     status = record.tombstone() ? table.Delete(key) : table.Put(key, ToSlice(record.value()));
   }
   // A range that is deleted here hides nothing of the same file.
-  for (const KeyRange& range : plan.deletions) {
+  for (const KeyRange& range : deletions) {
     if (status.ok()) status = table.DeleteRange(range.begin, range.end);
   }
   return status.ok() ? table.Finish() : status;
 }
 
-rocksdb::Status TableWriter::Ingest(const std::vector<std::string>& paths, bool numbered,
-                                    Origin origin) {
+rocksdb::Status TableWriter::Ingest(const std::string& path, bool numbered, Origin origin) {
   rocksdb::IngestExternalFileOptions options;
   options.move_files = origin != Origin::kToCopy;
   // A file may have been damaged since it arrived, and the source is about to delete its records.
@@ -202,7 +179,7 @@ rocksdb::Status TableWriter::Ingest(const std::vector<std::string>& paths, bool 
   // which RocksDB clears the numbers of a table in the deepest level.
   options.snapshot_consistency = numbered;
   const rocksdb::ManagedSnapshot snapshot(&db_);
-  rocksdb::Status taken = db_.IngestExternalFile(paths, options);
+  rocksdb::Status taken = db_.IngestExternalFile({path}, options);
   // The manifest is whole again by now.
   if (taken.ok() && std::exchange(keeps_files_, false)) {
 #if ROCKSDB_MAJOR >= 9

@@ -1,4 +1,4 @@
-// Adds the changes of a checkpoint to a database as tables, and exports the database's files.
+// Adds the changes of a checkpoint to a database as a table, and exports the database's files.
 #pragma once
 
 #include <rocksdb/db.h>
@@ -14,7 +14,6 @@
 #include <utility>
 #include <vector>
 
-#include "engine/store/checkpoint_plan.h"
 #include "engine/store/delta.h"
 #include "engine/store/rocksdb_database.h"
 #include "engine/store/rocksdb_frontiers.h"
@@ -49,23 +48,19 @@ class BackgroundState final : public rocksdb::EventListener {
 // Waits for the disk. One thread at a time may use it.
 class TableWriter {
  public:
-  // `state` and `frontiers` outlive the writer. `min_bulk_bytes` is as in PlanCheckpoint.
+  // `state` and `frontiers` outlive the writer.
   TableWriter(std::shared_ptr<const Database> database, BackgroundState& state,
-              Frontiers& frontiers, std::uint64_t min_bulk_bytes)
-      : database_(std::move(database)),
-        db_(*database_->db),
-        state_(state),
-        frontiers_(frontiers),
-        min_bulk_bytes_(min_bulk_bytes) {}
+              Frontiers& frontiers)
+      : database_(std::move(database)), db_(*database_->db), state_(state), frontiers_(frontiers) {}
 
   // Removes the files that an interrupted Write may have left in the database's directory.
   static rocksdb::Status RemoveLeftovers(rocksdb::Env& env, const std::string& dir);
 
-  // Makes all of `delta` a durable part of the database, or nothing. `older_snapshots` says
-  // whether a snapshot may be open that must not see the changes.
-  rocksdb::Status Write(const Delta& delta, bool older_snapshots);
+  // Makes all of `delta` a durable part of the database, or nothing.
+  rocksdb::Status Write(const Delta& delta);
   // Ingests a file, given by its full path. If that fails, no Write succeeds before it has
-  // ingested the file, which would otherwise hide newer changes.
+  // ingested the file, which would otherwise hide newer changes. `older_snapshots` says whether a
+  // snapshot may be open that must not see the records.
   rocksdb::Status AddTable(TableRef table, bool older_snapshots);
   std::uint64_t tables_ingested() const { return tables_ingested_; }
   // Creates the directory `path` with hard links to the tables and copies of the other files.
@@ -76,17 +71,15 @@ class TableWriter {
 
   rocksdb::Status IngestQueued();
   rocksdb::Status IngestTable(const TableRef& table, bool older_snapshots);
-  rocksdb::Status WriteAndIngest(const Delta& delta, bool older_snapshots);
-  rocksdb::Status WriteFile(const Delta& delta, const TablePlan& plan,
+  rocksdb::Status WriteAndIngest(const Delta& delta);
+  rocksdb::Status WriteFile(const PersistentMap& records, const std::vector<KeyRange>& deletions,
                             const std::string& path) const;
-  rocksdb::Status Ingest(const std::vector<std::string>& paths, bool numbered,
-                         Origin origin = Origin::kWritten);
+  rocksdb::Status Ingest(const std::string& path, bool numbered, Origin origin);
 
   const std::shared_ptr<const Database> database_;
   rocksdb::DB& db_;
   BackgroundState& state_;
   Frontiers& frontiers_;
-  const std::uint64_t min_bulk_bytes_;
   // After an error, RocksDB may keep obsolete files until deletions are enabled again.
   bool keeps_files_ = false;
   std::deque<std::pair<TableRef, bool>> queued_;  // The arguments of AddTable.

@@ -12,8 +12,8 @@
 // AwaitTables), and may become durable before earlier Writes do. The owner must therefore ignore
 // them until then, and after a crash until it has added the table again. Earlier changes to their
 // keys, range deletions included, must be in a completed Checkpoint, and the keys must have no
-// values. Snapshots from before that Checkpoint never see the records. The file must stay until a
-// later Checkpoint has completed.
+// other values. Snapshots from before that Checkpoint never see the records. The file must stay
+// until a later Checkpoint has completed.
 //
 // Threads: everything on the node's core executor, except that a job of the disk's ReadPool may
 // read a Snapshot. Iterators that a job creates may be destroyed in it while the snapshot lives;

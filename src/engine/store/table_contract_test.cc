@@ -59,6 +59,14 @@ TEST_F(TableContract, ACheckpointContainsItAndNeedsTheFileNoLonger) {
   owner_.ExpectModel();
 }
 
+// A restore repeats a step whose table was ingested before a crash.
+TEST_F(TableContract, ItMayRepeatRecords) {
+  owner_.Add(TableOwner::Records('b', 0, 100));
+  owner_.Add(TableOwner::Records('b', 50, 150));
+  owner_.Put(TableOwner::Key('b', 70), "later");
+  owner_.ExpectModelAfterCheckpointAndCrash();
+}
+
 TEST_F(TableContract, AnExportContainsIt) {
   const TableRef table = owner_.Add(records_);
   ASSERT_TRUE(owner_.Await([this](auto done) { owner_.store().Export("export", done); }).ok());

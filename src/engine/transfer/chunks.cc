@@ -4,8 +4,8 @@
 #include <string_view>
 #include <utility>
 
-#include "common/crc32c.h"
 #include "engine/bucket/chunk_records.h"
+#include "engine/transfer/table_recorder.h"
 
 namespace etalon::transfer {
 
@@ -67,17 +67,6 @@ Result<std::string> VisitRanges(const store::Snapshot& snapshot,
 // Keeps the description of a table small, because it is logged.
 constexpr int kMaxTableBuckets = 16384;
 
-void DescribeRecord(std::string_view key, std::string_view value, v1::TableFile* file) {
-  if (file->records() == 0) file->mutable_first_key()->assign(key);
-  file->mutable_last_key()->assign(key);
-  file->set_records(file->records() + 1);
-  file->set_bytes(file->bytes() + key.size() + value.size());
-  auto& buckets = *(store::HasShardingKey(key) ? file->mutable_keyed_buckets()
-                                               : file->mutable_keyless_buckets());
-  const std::uint32_t bucket = store::BaseBucketOf(key);
-  if (buckets.empty() || buckets[buckets.size() - 1] != bucket) buckets.Add(bucket);
-}
-
 }  // namespace
 
 bool Piece::HasRoomFor(const Piece& next, std::size_t chunk_bytes) const {
@@ -112,21 +101,17 @@ Result<std::optional<RangeRead>> ReadTable(const store::Snapshot& snapshot,
                                            const std::string& from, const TableOptions& options,
                                            std::uint64_t bytes,
                                            const std::shared_ptr<OutgoingTable>& table) {
-  v1::TableFile& file = table->file;
-  const std::unique_ptr<store::TableBuilder> builder = options.format->NewBuilder(bytes);
+  const v1::TableFile& file = table->file;
+  TableRecorder recorder(*options.format, bytes, *table);
   const auto take = [&](std::string_view key, std::string_view value) {
     const int buckets = file.keyed_buckets_size() + file.keyless_buckets_size();
     if (file.bytes() >= bytes || buckets >= kMaxTableBuckets) return false;
-    builder->Add(key, value);
-    DescribeRecord(key, value, &file);
+    recorder.Add(key, value);
     return true;
   };
   ETALON_ASSIGN_OR_RETURN(const std::string next, VisitRanges(snapshot, ranges, from, take));
   if (file.bytes() < options.min_bytes) return std::optional<RangeRead>();
-  ETALON_ASSIGN_OR_RETURN(table->contents, builder->Finish());
-  file.set_format(options.format_id());
-  file.set_size(table->contents.size());
-  file.set_crc(Crc32c(table->contents));
+  ETALON_RETURN_IF_ERROR(recorder.Finish());
   const Piece piece{file.SerializeAsString(), file.records(), file.bytes(), table};
   return std::optional(RangeRead{{piece}, {next}, next});
 }

@@ -114,15 +114,11 @@ Status BackupRequests::CheckRestorable(const v1::RestoreRequest& request) const 
 
 void BackupRequests::Restore(const v1::RestoreRequest& request, Done<v1::RestoreState> done) {
   if (Status allowed = CheckRestorable(request); !allowed.ok()) return done(std::move(allowed));
-  v1::Control control;
-  *control.mutable_restore() = request.step();
-  // An unknown field in a log entry would stop every replica.
-  control.DiscardUnknownFields();
-  shard_.ProposeControl(std::move(control),
-                        [&shard = shard_, done = std::move(done)](const Status& status) mutable {
-                          if (!status.ok()) return done(status);
-                          done(*shard.state().restore());
-                        });
+  steps_.Propose(request.step(),
+                 [&shard = shard_, done = std::move(done)](const Status& status) mutable {
+                   if (!status.ok()) return done(status);
+                   done(*shard.state().restore());
+                 });
 }
 
 }  // namespace etalon::storage

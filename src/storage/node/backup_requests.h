@@ -10,6 +10,7 @@
 #include "env/env.h"
 #include "etalon/v1/admin.pb.h"
 #include "storage/node/reads/bucket_reads.h"
+#include "storage/node/restore_steps.h"
 #include "storage/node/shard.h"
 
 namespace etalon::storage {
@@ -22,7 +23,7 @@ class BackupRequests {
 
   // Both must outlive the instance.
   BackupRequests(Env& env, Shard& shard)
-      : shard_(shard), reads_(env.clock, env.core, env.disk.readers()) {}
+      : shard_(shard), reads_(env.clock, env.core, env.disk.readers()), steps_(env, shard) {}
 
   void ReadIndex(const v1::ReadIndexRequest& request, Deadline deadline,
                  Done<v1::ReadIndexResponse> done);
@@ -36,6 +37,7 @@ class BackupRequests {
 
   Shard& shard_;
   BucketReads reads_;
+  RestoreSteps steps_;
 };
 
 }  // namespace etalon::storage

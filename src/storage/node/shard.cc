@@ -226,23 +226,26 @@ Status Shard::ProposeCalls(std::vector<CallTicket>& tickets) {
   return OkStatus();
 }
 
-void Shard::ProposeControl(v1::Control control, ControlDone done) {
-  if (!is_leader()) return done(NotLeader());
+Result<consensus::Proposed> Shard::ProposeCommand(v1::Control control) {
+  const std::optional<v1::TableFile> table = bucket::TableOf(control);
+  if (!tables_.KeepFileOf(table)) return Aborted(Reason::kNone, "the table file has expired");
   v1::LogEntry entry;
   *entry.mutable_control() = std::move(control);
-  auto proposed = ProposeEntry(std::move(entry));
+  ETALON_ASSIGN_OR_RETURN(const consensus::Proposed proposed, ProposeEntry(std::move(entry)));
+  tables_.KeepFileOf(table, proposed.index);
+  return proposed;
+}
+
+void Shard::ProposeControl(v1::Control control, ControlDone done) {
+  if (!is_leader()) return done(NotLeader());
+  auto proposed = ProposeCommand(std::move(control));
   if (!proposed.ok()) return done(proposed.status());
   proposals_.Add(proposed->index, {proposed->term, {}, std::move(done)});
 }
 
 Result<Resharding::Position> Shard::Append(v1::Control control, ControlDone done) {
-  const std::optional<v1::TableFile> table = bucket::TableOf(control.chunk());
-  if (!tables_.KeepFileOf(table)) return Aborted(Reason::kNone, "the table file has expired");
-  v1::LogEntry entry;
-  *entry.mutable_control() = std::move(control);
-  ETALON_ASSIGN_OR_RETURN(const consensus::Proposed proposed, ProposeEntry(std::move(entry)));
+  ETALON_ASSIGN_OR_RETURN(const consensus::Proposed proposed, ProposeCommand(std::move(control)));
   proposals_.Add(proposed.index, {proposed.term, {}, std::move(done)});
-  tables_.KeepFileOf(table, proposed.index);
   return Resharding::Position{proposed.index, proposed.term};
 }
 

@@ -239,6 +239,7 @@ class Shard final : private consensus::Replica::Owner,
   void ApplyDiskPolicy();
   Result<consensus::Proposed> ProposeEntry(v1::LogEntry entry,
                                            std::span<const CallTicket> calls = {});
+  Result<consensus::Proposed> ProposeCommand(v1::Control control);
   void Complete(bucket::EntryOutcome outcome);
   void Lose(Proposals::Pending pending, const Status& status);
   void WithLeader(Status* status) const;

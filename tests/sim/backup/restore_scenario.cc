@@ -11,6 +11,7 @@
 #include "backup/testing/memory_object_store.h"
 #include "engine/store/keys.h"
 #include "sim/backup/program.h"
+#include "sim/checkers/table_checks.h"
 #include "sim/scenarios/chaos.h"
 #include "sim/scenarios/rare_paths.h"
 #include "sim/scenarios/run.h"
@@ -73,6 +74,21 @@ bool CollectRecords(Cluster& cluster, backup::Records* records) {
   return true;
 }
 
+// A replica serves calls as soon as its restore is done.
+std::string CheckRestoredReplicas(Cluster& cluster) {
+  for (const NodeName& name : cluster.storages()) {
+    const storage::Node* node = cluster.storage(name);
+    if (node == nullptr || !node->Serving() || !node->shard()->formed()) continue;
+    const bucket::StateMachine& state = node->shard()->state();
+    const auto& restore = state.restore();
+    if (!restore || restore->phase() != v1::RestoreState::DONE) continue;
+    if (state.Checksum().value().records() != restore->total().records()) {
+      return name + " has finished its restore without all records";
+    }
+  }
+  return "";
+}
+
 }  // namespace
 
 Outcome RunRestore(SimWorld& world) {
@@ -84,12 +100,16 @@ Outcome RunRestore(SimWorld& world) {
   options.shards_with_buckets = 1 + static_cast<int>(random.Below(3));
   options.drift_ppm = RoughClocks(world);
   TakeRarePaths(world, &options.node);
+  if (random.Chance(2, 3)) UseTinyTables(options.node);
   Cluster cluster(world, options);
   if (!cluster.Start(seconds(30)) || !cluster.FormShards(seconds(30))) {
     return Failed("the collection does not form");
   }
   cluster.StartRouters();
   RoughNetwork(world);
+  for (const NodeName& name : cluster.storages()) {
+    world.disk(name).SetReadLatency(Duration::zero(), std::chrono::milliseconds(random.Below(80)));
+  }
   Chaos chaos(cluster, std::chrono::milliseconds(500));
   CheckedRun run(cluster);
   BackupProgram program(cluster);
@@ -105,6 +125,10 @@ Outcome RunRestore(SimWorld& world) {
   program.SetHook([&](const NodeName& replica, const v1::AdminRequest& request) {
     if (world.now() > faults_end) chaos.Relent();
     if (world.now() > faults_end || !request.has_restore()) return OkStatus();
+    if (const std::string why = CheckRestoredReplicas(cluster); !why.empty()) run.Fail(why);
+    for (const int shard : cluster.shards()) {
+      if (const std::string why = CheckTables(cluster, shard); !why.empty()) run.Fail(why);
+    }
     (void)run.For(random.Between(Duration::zero(), std::chrono::milliseconds(200)));
     if (random.Chance(1, 5) && world.Act("repeat a step")) {
       world.After(random.Between(Duration::zero(), seconds(3)), [&cluster, replica, request] {

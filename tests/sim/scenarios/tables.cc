@@ -2,13 +2,10 @@
 // tables waiting for their ingestion.
 
 #include <chrono>
-#include <cstdint>
-#include <map>
 #include <optional>
 #include <string>
 
-#include "engine/bucket/table_chunks.h"
-#include "sim/checkers/log_reader.h"
+#include "sim/checkers/table_checks.h"
 #include "sim/scenarios/chaos.h"
 #include "sim/scenarios/moves.h"
 #include "sim/scenarios/rare_paths.h"
@@ -17,34 +14,6 @@
 #include "sim/workloads/chains.h"
 
 namespace etalon::sim {
-namespace {
-
-// Every entry that is yet to be applied has its file, and replicas at the same index have the same
-// checksum, whichever tables they have ingested.
-std::string CheckTables(Cluster& cluster, int shard) {
-  std::string why;
-  std::map<LogIndex, std::uint64_t> checksums;
-  for (const NodeName& name : cluster.StoragesOf(shard)) {
-    const storage::Node* node = cluster.storage(name);
-    if (node == nullptr || !node->Serving() || !node->shard()->formed()) continue;
-    const storage::Shard& replica = *node->shard();
-    const LogIndex applied = replica.state().applied_index();
-    ForEachControl(replica, applied.Next(), [&](LogIndex, const v1::Control& control) {
-      const std::optional<v1::TableFile> table = bucket::TableOf(control.chunk());
-      if (table && !cluster.world().disk(name).Size(bucket::TablePath(table->id())).ok()) {
-        why = name + " has logged a table without its file";
-      }
-    });
-    if (replica.state().incoming().empty()) continue;
-    const std::uint64_t checksum = replica.state().Checksum().value().checksum();
-    if (checksums.emplace(applied, checksum).first->second != checksum) {
-      why = name + " has another checksum than its peers";
-    }
-  }
-  return why;
-}
-
-}  // namespace
 
 Outcome RunTables(SimWorld& world) {
   using std::chrono::milliseconds;

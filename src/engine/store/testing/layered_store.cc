@@ -35,11 +35,6 @@ void WriteThrough(rocksdb::DB& db, Batch& batch, Model* model) {
       case Batch::Kind::kDeleteRange:
         MustSucceed(db.DeleteRange({}, db.DefaultColumnFamily(), op.key, op.value));
         break;
-      case Batch::Kind::kPutRun:
-        for (std::size_t i = 0; i < op.run->size(); ++i) {
-          MustSucceed(db.Put({}, op.run->key(i), op.run->value(i)));
-        }
-        break;
     }
   }
   Apply(batch, model);

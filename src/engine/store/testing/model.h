@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <map>
-#include <set>
 #include <string>
 #include <string_view>
 
@@ -28,11 +27,6 @@ inline void Apply(const Batch& batch, Model* model) {
         break;
       case Batch::Kind::kDeleteRange:
         model->erase(model->lower_bound(op.key), model->lower_bound(op.value));
-        break;
-      case Batch::Kind::kPutRun:
-        for (std::size_t i = 0; i < op.run->size(); ++i) {
-          (*model)[std::string(op.run->key(i))] = op.run->value(i);
-        }
         break;
     }
   }
@@ -103,27 +97,11 @@ inline std::string RandomKey(Random& random) {
   return key;
 }
 
-// Its keys share a prefix, so it often fits between the keys that exist.
-inline SortedRun RandomRun(Random& random) {
-  const std::string prefix = RandomKey(random).substr(0, 2);
-  std::set<std::string> keys;
-  for (std::uint64_t left = random.Between(1, 6); left > 0; --left) {
-    keys.insert(prefix + RandomKey(random).substr(0, random.Below(3)));
-  }
-  SortedRun run;
-  for (const std::string& key : keys) {
-    run.Add(key, std::string(random.Below(200), static_cast<char>(random.Next())));
-  }
-  return run;
-}
-
 inline Batch RandomBatch(Random& random) {
   Batch batch;
   for (std::uint64_t left = random.Between(1, 8); left > 0; --left) {
-    const std::uint64_t dice = random.Below(12);
-    if (dice >= 10) {
-      batch.PutRun(RandomRun(random));
-    } else if (dice < 6) {
+    const std::uint64_t dice = random.Below(10);
+    if (dice < 6) {
       const std::uint64_t size = random.Chance(1, 200) ? 400'000 : random.Below(200);
       batch.Put(RandomKey(random), std::string(size, static_cast<char>(random.Next())));
     } else if (dice < 8) {

@@ -183,7 +183,6 @@ RocksDbOptions RocksDbHarness::SmallOptions() {
   options.block_cache_bytes = 1u << 20;
   options.reclaim_bytes = 16u << 10;
   options.table_bytes = 128u << 10;
-  options.min_bulk_bytes = 1;
   options.env = env_.get();
   return options;
 }

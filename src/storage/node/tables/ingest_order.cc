@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "engine/bucket/restore.h"
 #include "engine/transfer/chunks.h"
 #include "engine/transfer/peers.h"
 #include "proto/format.h"
@@ -85,7 +86,10 @@ std::uint64_t IngestOrder::OnApplied(std::span<const consensus::Entry> group) {
   TrackTransfers();
   if (transfers_.empty()) return 0;
   const std::optional<bucket::LoggedChunk> chunk = bucket::PeekChunk(group.front());
-  if (!chunk || !chunk->table || !transfers_.contains(chunk->transfer)) return 0;
+  if (!chunk || !transfers_.contains(chunk->transfer)) return 0;
+  // The steps of a restore have no key order, so a later table could have the same keys.
+  if (chunk->last) transfers_.at(chunk->transfer).started_by = group.front().index;
+  if (!chunk->table) return 0;
   const LogIndex index = transfers_.at(chunk->transfer).last_table = group.front().index;
   ++queued_;
   store_.AwaitTables([this, alive = std::weak_ptr<bool>(alive_), index] {
@@ -99,11 +103,14 @@ std::uint64_t IngestOrder::OnApplied(std::span<const consensus::Entry> group) {
 }
 
 void IngestOrder::TrackTransfers() {
-  std::erase_if(transfers_,
-                [this](const auto& each) { return !state_.incoming().contains(each.first); });
-  for (const auto& [id, incoming] : state_.incoming()) {
-    transfers_.try_emplace(id, Transfer{state_.applied_index(), LogIndex()});
-  }
+  const bool restoring = bucket::IsLoading(state_.restore());
+  std::erase_if(transfers_, [&](const auto& each) {
+    return each.first == bucket::kRestoreTransfer ? !restoring
+                                                  : !state_.incoming().contains(each.first);
+  });
+  const Transfer started{state_.applied_index(), LogIndex()};
+  for (const auto& [id, incoming] : state_.incoming()) transfers_.try_emplace(id, started);
+  if (restoring) transfers_.try_emplace(bucket::kRestoreTransfer, started);
 }
 
 void IngestOrder::Resume() {

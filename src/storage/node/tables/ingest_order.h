@@ -42,7 +42,7 @@ class IngestOrder {
 
  private:
   struct Transfer {
-    LogIndex started_by;  // Its RECEIVING entry is not after this.
+    LogIndex started_by;  // Its tables wait for a checkpoint of this index.
     LogIndex last_table;
   };
 

@@ -57,8 +57,26 @@ void ShardTables::Stage(const NodeName& from, v1::TransferMessage message) {
   if (incoming == state_->incoming().end() || chunk.number() < incoming->second.next_number) {
     return host_.OnTableStaged(std::move(message));
   }
-  intake_.Add(from, std::move(message));
+  const std::optional<v1::TableFile> table = bucket::TableOf(chunk);
+  if (!table) return;
+  intake_.Add(incoming->first, *table, from,
+              [this, message = std::move(message)](bool ready) mutable {
+                if (ready) host_.OnTableStaged(std::move(message));
+              });
   Advance();
+}
+
+void ShardTables::StageRestored(transfer::OutgoingTable table, Disk::Done done) {
+  auto stage = [this, file = table.file, done = std::move(done)](const Status& status) mutable {
+    if (status.code() == Code::kDataLoss) return host_.Fatal(status.Annotate("writing a table"));
+    if (!status.ok()) return done(status);
+    stats_.Count("restored_tables");
+    // No call can wait behind the entry, so slow followers may copy the file when they append it.
+    intake_.Add(bucket::kRestoreTransfer, file, host_.leader_name(),
+                [done = std::move(done)](bool /*ready*/) mutable { done(OkStatus()); });
+    Advance();
+  };
+  files_.Write(std::move(table), std::move(stage));
 }
 
 // A voter of another kind could not append the entry, and the quorum may come to need it.
@@ -85,7 +103,8 @@ void ShardTables::SendProgress(const NodeName& to, v1::TransferMessage message) 
 void ShardTables::Advance() {
   if (!host_.IsLeader()) {
     progress_.clear();
-    return intake_.Clear();
+    for (auto& [then, ready] : intake_.ReleaseAll()) then(ready);
+    return;
   }
   for (const auto& [id, held] : progress_) {
     if (order_->Visible(id)) host_.Send(held.first, Lane::kControl, held.second);
@@ -100,8 +119,7 @@ void ShardTables::Advance() {
         liveness_.IsAlive(member, context_.Now()) && !liveness_.Find(member)->disk_full;
     followers.push_back({info.name(), !info.learner(), available});
   }
-  for (v1::TransferMessage& message : intake_.Advance(followers, *order_))
-    host_.OnTableStaged(std::move(message));
+  for (auto& [then, ready] : intake_.Advance(followers, *order_)) then(ready);
 }
 
 void ShardTables::OnMessage(const NodeName& from, v1::TableMessage message) {

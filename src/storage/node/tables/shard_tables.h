@@ -59,11 +59,17 @@ class ShardTables {
   void SendProgress(const NodeName& to, v1::TransferMessage message);
   bool ServesCalls() const { return context_.Now() < busy_until_; }
 
+  // ---- Restores, on the leader. ----
+  const transfer::TableOptions& options() const { return context_.options; }
+  // The format of the tables that all members can take, or 0.
+  std::uint32_t AcceptedFormat() const;
+  // Calls `done` when the table is ready for the log. One table may wait at a time.
+  void StageRestored(transfer::OutgoingTable table, Disk::Done done);
+
   void OnMessage(const NodeName& from, v1::TableMessage message);
   void OnTick(LogIndex needed_after, std::uint64_t budget);
 
  private:
-  std::uint32_t AcceptedFormat() const;
   void OnRead(const NodeName& from, std::uint64_t id, const v1::TableRange& range);
   void OnStageRequest(const NodeName& from, const v1::TableFile& table);
   void OnFetched(const v1::LoggedTable& logged, const NodeName& from, const Status& status);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/ids.h"
+#include "engine/bucket/table_chunks.h"
 #include "engine/transfer/table_outbox.h"
 #include "env/env.h"
 #include "etalon/v1/peer.pb.h"
@@ -33,6 +34,12 @@ struct TableContext {
   void Send(const NodeName& to, std::uint64_t id, v1::TableMessage message) const {
     const Lane lane = message.has_part() ? Lane::kBulk : Lane::kControl;
     (void)env.net.Send(to, lane, Encode(id, std::move(message)));
+  }
+  // Removes what a failed attempt has left of a file.
+  void Discard(std::uint64_t id) const {
+    const std::string path = bucket::TablePath(id);
+    env.disk.bulk().Submit({DiskOp::Remove(path + ".new"), DiskOp::Remove(path)},
+                           [](const Status&) {});
   }
   SteadyTime Now() const { return env.clock.Now(); }
 };

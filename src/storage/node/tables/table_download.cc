@@ -108,12 +108,6 @@ void TableDownload::Submit(DiskJob job, std::function<void()> then) {
   });
 }
 
-void TableDownload::Discard() {
-  context_.env.disk.bulk().Submit(
-      {DiskOp::Remove(PartialPath()), DiskOp::Remove(bucket::TablePath(table_.id()))},
-      [](const Status&) {});
-}
-
 void TableDownload::End(const Status& status) {
   running_.reset();
   parts_.clear();

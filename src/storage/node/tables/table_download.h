@@ -26,7 +26,7 @@ class TableDownload {
   // Requests the missing parts again if none has arrived for a while.
   void OnTick();
   // Removes what it has written. Only the destructor may follow.
-  void Discard();
+  void Discard() { context_.Discard(table_.id()); }
 
   bool receiving() const { return written_ < table_.size(); }
 

@@ -39,6 +39,23 @@ Status TableFiles::Open(LogIndex last) {
   return OkStatus();
 }
 
+void TableFiles::Write(transfer::OutgoingTable table, Disk::Done done) {
+  const std::string path = bucket::TablePath(table.file.id());
+  DiskJob job = ReplaceFile(path, std::move(table.contents));
+  job.insert(job.begin(), {DiskOp::MakeDir(std::string(bucket::kTablesDir)), DiskOp::SyncDir("")});
+  context_.env.disk.bulk().Submit(
+      std::move(job), [this, alive = std::weak_ptr<bool>(alive_), file = std::move(table.file),
+                       done = std::move(done)](const Status& status) mutable {
+        if (alive.expired()) return;
+        if (status.ok()) {
+          Add(file);
+        } else {
+          context_.Discard(file.id());
+        }
+        done(status);
+      });
+}
+
 bool TableFiles::Keep(std::uint64_t id, LogIndex index) {
   const auto file = files_.find(id);
   if (file == files_.end()) return false;

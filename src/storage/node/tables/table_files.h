@@ -28,6 +28,8 @@ class TableFiles {
 
   // Finds the files from before a restart, which any entry up to `last` may name.
   Status Open(LogIndex last);
+  // Makes a table that this replica has built durable, and adds it.
+  void Write(transfer::OutgoingTable table, Disk::Done done);
   // The file has become durable.
   void Add(const v1::TableFile& table) { files_[table.id()].size = table.size(); }
   // Returns whether it has the file. `index` is that of an entry that may name it, if there is one.

@@ -4,8 +4,6 @@
 #include <cstddef>
 #include <utility>
 
-#include "proto/wire.h"
-
 namespace etalon::storage {
 namespace {
 
@@ -18,13 +16,14 @@ constexpr Duration kWaitForStragglers = std::chrono::milliseconds(500);
 
 }  // namespace
 
-void TableIntake::Add(const NodeName& from, v1::TransferMessage message) {
-  const std::optional<v1::TableFile> table = bucket::TableOf(message.chunk().chunk());
-  if (!table || (chunks_.size() == kMaxWaitingChunks && !chunks_.contains(table->id()))) return;
-  Chunk& chunk = chunks_[table->id()];
+void TableIntake::Add(const TransferId& transfer, const v1::TableFile& table, const NodeName& from,
+                      Then then) {
+  if (chunks_.size() == kMaxWaitingChunks && !chunks_.contains(table.id())) return;
+  Chunk& chunk = chunks_[table.id()];
   chunk.from = from;
-  chunk.message = std::move(message);
-  *chunk.file.mutable_table() = *table;
+  chunk.transfer = transfer;
+  chunk.then = std::move(then);
+  *chunk.file.mutable_table() = table;
   chunk.expires = context_.Now() + kChunkWaitsFor;
 }
 
@@ -33,17 +32,25 @@ void TableIntake::OnStaged(const NodeName& follower, std::uint64_t id) {
     chunk->second.staged.insert(follower);
 }
 
-std::vector<v1::TransferMessage> TableIntake::Advance(const std::vector<Follower>& followers,
-                                                      IngestOrder& order) {
-  std::vector<v1::TransferMessage> ready;
+TableIntake::Released TableIntake::Advance(const std::vector<Follower>& followers,
+                                           IngestOrder& order) {
+  Released released;
   for (auto it = chunks_.begin(); it != chunks_.end();) {
     Chunk& chunk = it->second;
-    const bool applies = order.PrepareForTable(FromProto(chunk.message.chunk().chunk().id()));
-    const bool done = Stage(chunk, followers) && applies;
-    if (done) ready.push_back(std::move(chunk.message));
-    it = done || context_.Now() >= chunk.expires ? chunks_.erase(it) : std::next(it);
+    const bool applies = order.PrepareForTable(chunk.transfer);
+    const bool ready = Stage(chunk, followers) && applies;
+    const bool ends = ready || context_.Now() >= chunk.expires;
+    if (ends) released.emplace_back(std::move(chunk.then), ready);
+    it = ends ? chunks_.erase(it) : std::next(it);
   }
-  return ready;
+  return released;
+}
+
+TableIntake::Released TableIntake::ReleaseAll() {
+  Released released;
+  for (auto& [id, chunk] : chunks_) released.emplace_back(std::move(chunk.then), false);
+  chunks_.clear();
+  return released;
 }
 
 bool TableIntake::Stage(Chunk& chunk, const std::vector<Follower>& followers) {

@@ -6,6 +6,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <utility>
 #include <vector>
 
 #include "storage/node/tables/ingest_order.h"
@@ -26,19 +27,25 @@ class TableIntake {
   TableIntake(const TableContext& context, TableFiles& files, TableFetcher& fetcher)
       : context_(context), files_(files), fetcher_(fetcher) {}
 
-  // Takes a message with a table chunk. It may drop it, since the source sends it again.
-  void Add(const NodeName& from, v1::TransferMessage message);
+  // Its argument is false if the chunk has waited in vain.
+  using Then = UniqueFunction<void(bool ready)>;
+  // Calls of Then, which the owner makes.
+  using Released = std::vector<std::pair<Then, bool>>;
+
+  // `from` has the file. While there are too many chunks it drops this one, which the source sends
+  // again. A repeated chunk replaces the earlier one.
+  void Add(const TransferId& transfer, const v1::TableFile& table, const NodeName& from, Then then);
   void OnStaged(const NodeName& follower, std::uint64_t id);
-  // Sends the requests that are due, and returns the messages that wait no longer.
-  std::vector<v1::TransferMessage> Advance(const std::vector<Follower>& followers,
-                                           IngestOrder& order);
-  void Clear() { chunks_.clear(); }
+  // Sends the requests that are due, and releases the chunks that wait no longer.
+  Released Advance(const std::vector<Follower>& followers, IngestOrder& order);
+  Released ReleaseAll();
   bool empty() const { return chunks_.empty(); }
 
  private:
   struct Chunk {
     NodeName from;
-    v1::TransferMessage message;
+    TransferId transfer;
+    Then then;
     v1::LoggedTable file;
     SteadyTime expires;
     SteadyTime ask_at = SteadyTime::min();

@@ -1,0 +1,90 @@
+#include "storage/node/restore_steps.h"
+
+#include <utility>
+
+#include "engine/bucket/restore.h"
+#include "engine/transfer/table_recorder.h"
+
+namespace etalon::storage {
+namespace {
+
+struct RestoredTable {
+  transfer::OutgoingTable table;
+  v1::RestoreTable command;
+  Status status;
+};
+
+Status BuildRestoredTable(const v1::RestoreStep& step, std::uint32_t bucket_count,
+                          const store::TableFormat& format, RestoredTable* out) {
+  ETALON_ASSIGN_OR_RETURN(const bucket::RestoredRecords parsed,
+                          bucket::ParseRestoreLoad(step.load(), bucket_count));
+  if (parsed.records.empty()) return InvalidArgument("a restore step has data but no records");
+  transfer::TableRecorder recorder(format, step.load().payload().size(), out->table);
+  for (const bucket::ChunkRecord& record : parsed.records) recorder.Add(record.key, record.value);
+  ETALON_RETURN_IF_ERROR(recorder.Finish());
+  out->command = bucket::DescribeRestoreLoad(step, parsed.records.size());
+  *out->command.mutable_table() = out->table.file;
+  out->command.mutable_spaces()->Add(parsed.spaces.begin(), parsed.spaces.end());
+  return OkStatus();
+}
+
+}  // namespace
+
+bool RestoreSteps::IsNext(std::uint64_t first_file) const {
+  const auto& restore = shard_.state().restore();
+  return bucket::IsLoading(restore) && restore->loaded().files() == first_file;
+}
+
+void RestoreSteps::Propose(v1::RestoreStep step, Done done) {
+  const ShardTables& tables = shard_.tables();
+  if (step.load().payload().size() >= tables.options().min_bytes &&
+      IsNext(step.load().first_file()) && tables.AcceptedFormat() != 0) {
+    return BuildTable(std::move(step), std::move(done));
+  }
+  v1::Control control;
+  *control.mutable_restore() = std::move(step);
+  // An unknown field in a log entry would stop every replica.
+  control.DiscardUnknownFields();
+  shard_.ProposeControl(std::move(control), std::move(done));
+}
+
+void RestoreSteps::BuildTable(v1::RestoreStep step, Done done) {
+  if (std::exchange(preparing_, true)) {
+    return done(ResourceExhausted("another restore step is in progress. Back off and retry"));
+  }
+  const std::weak_ptr<bool> alive = alive_;
+  auto built = std::make_shared<RestoredTable>();
+  built->table.file.set_id(env_.random.NextId());
+  auto propose = [this, alive, built, done = std::move(done)](const Status& status) mutable {
+    if (alive.expired()) return;
+    preparing_ = false;
+    if (!status.ok()) return done(status);
+    ProposeTable(built->command, std::move(done));
+  };
+  env_.disk.readers().Run(
+      ReadPriority::kBackground,
+      [step = std::move(step), count = shard_.state().bucket_count(),
+       format = shard_.tables().options().format,
+       built] { built->status = BuildRestoredTable(step, count, *format, built.get()); },
+      [this, alive, built, propose = std::move(propose)]() mutable {
+        if (alive.expired()) return;
+        if (!built->status.ok()) return propose(built->status);
+        shard_.tables().StageRestored(std::move(built->table), std::move(propose));
+      });
+}
+
+void RestoreSteps::ProposeTable(const v1::RestoreTable& command, Done done) {
+  v1::Control control;
+  *control.mutable_restore_table() = command;
+  auto finish = [this, alive = std::weak_ptr<bool>(alive_), control,
+                 done = std::move(done)](const Status& status) mutable {
+    if (alive.expired()) return;
+    if (!status.ok() || !IsNext(control.restore_table().first_file())) return done(status);
+    // This was the last table. Each replica applies the next entry once it has ingested them all.
+    control.mutable_restore_table()->clear_table();
+    shard_.ProposeControl(std::move(control), std::move(done));
+  };
+  shard_.ProposeControl(std::move(control), std::move(finish));
+}
+
+}  // namespace etalon::storage
