@@ -25,18 +25,17 @@ const Value* Find(const List<Value>& list, std::uint32_t bucket) {
   return it == list.end() || it->first != bucket ? nullptr : &it->second;
 }
 
-// Null: there shall be none. The list is short, and may stay for ever: memory counts, not copies.
+// Null: there shall be none.
 template <class Value>
 void Put(List<Value>* list, std::uint32_t bucket, const Value* value) {
   const auto it = PlaceOf(*list, bucket);
   const bool found = it != list->end() && it->first == bucket;
-  if (!found && value == nullptr) return;
-  if (found) list->erase(it);
-  if (value != nullptr) {
-    list->reserve(list->size() + 1);
-    list->emplace(PlaceOf(*list, bucket), bucket, *value);
+  if (value == nullptr) {
+    if (found) list->erase(it);
+  } else if (found) {
+    (*list)[static_cast<std::size_t>(it - list->cbegin())].second = *value;
   } else {
-    list->shrink_to_fit();
+    list->emplace(it, bucket, *value);
   }
 }
 
@@ -152,6 +151,16 @@ void BucketTable::PutChanged(store::Batch* out) {
       out->Put(BucketPageKey(number), PageToProto(number).SerializeAsString());
     }
   }
+  ShrinkChanged();
+}
+
+// A page may stay as it is for ever, so it keeps no spare capacity.
+void BucketTable::ShrinkChanged() {
+  for (const std::uint32_t number : changed_) {
+    if (pages_[number] == nullptr) continue;
+    pages_[number]->rows.shrink_to_fit();
+    pages_[number]->marks.shrink_to_fit();
+  }
   changed_.clear();
 }
 
@@ -178,7 +187,7 @@ bool BucketTable::Load(const v1::BucketPage& page) {
     if (marks.bucket() / kPageBuckets != number) return false;
     SetMarks(marks.bucket(), FromProto(marks));
   }
-  changed_.clear();
+  ShrinkChanged();
   // What contradicts itself, is out of order or says nothing does not come out as it went in.
   return FindPage(number) != nullptr &&
          PageToProto(number).SerializeAsString() == page.SerializeAsString();

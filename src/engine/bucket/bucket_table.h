@@ -78,6 +78,7 @@ class BucketTable {
   // `mask`: here or known.
   std::optional<std::uint32_t> Next(std::uint32_t from, std::uint32_t Page::*mask) const;
   void Set(std::uint32_t bucket, const std::optional<Row>& row, const Marks& marks);
+  void ShrinkChanged();  // The pages then count as unchanged.
   v1::BucketPage PageToProto(std::uint32_t number) const;
 
   std::vector<std::unique_ptr<Page>> pages_;  // null: nothing is known of its buckets

@@ -86,21 +86,21 @@ Status Commands::Open(const v1::Open& command, Position at) {
   ETALON_ASSIGN_OR_RETURN(transfer.set, ParseSet(command.set(), state_.modulus()));
   for (const BucketEpoch& member : transfer.set) {
     const std::optional<Row> row = state_.FindRow(member.bucket);
-    const std::string name = "bucket " + ToString(BucketId{state_.level(), member.bucket});
+    const auto name = [&] { return "bucket " + ToString(BucketId{state_.level(), member.bucket}); };
     if (row && row->status == RowStatus::kPinned) {
-      return FailedPrecondition(Reason::kBucketIsPinned, name + " is pinned");
+      return FailedPrecondition(Reason::kBucketIsPinned, name() + " is pinned");
     }
     if (row && row->status == RowStatus::kActive && row->transfer) {
       return FailedPrecondition(Reason::kTransferPending,
-                                name + " is being moved by " + ToString(row->transfer),
+                                name() + " is being moved by " + ToString(row->transfer),
                                 {.text = ToString(row->transfer)});
     }
     if (!row || row->status != RowStatus::kActive) {
-      return InvalidUpdate(transfer.id, name + " is not ACTIVE here");
+      return InvalidUpdate(transfer.id, name() + " is not ACTIVE here");
     }
     if (row->epoch != member.epoch) {
       return FailedPrecondition(Reason::kStaleEpoch,
-                                name + " has epoch " + std::to_string(row->epoch.value()),
+                                name() + " has epoch " + std::to_string(row->epoch.value()),
                                 {.epoch = row->epoch});
     }
   }
@@ -147,15 +147,15 @@ Status Commands::Receive(const v1::Receiving& command) {
                                                                     << command.level()));
   const std::vector<BucketEpoch> here = state_.Expand(transfer.set, transfer.level);
   for (const BucketEpoch& member : here) {
-    const std::string name = "bucket " + ToString(BucketId{state_.level(), member.bucket});
+    const auto name = [&] { return "bucket " + ToString(BucketId{state_.level(), member.bucket}); };
     if (const std::optional<Row> row = state_.FindRow(member.bucket)) {
       return InvalidUpdate(id,
-                           name + " is " + std::string(RowStatusName(row->status)) + " already");
+                           name() + " is " + std::string(RowStatusName(row->status)) + " already");
     }
     // Without this a delayed order would take a bucket that has moved on.
     if (const Epoch own = state_.FindMarks(member.bucket).own; own > member.epoch) {
       return FailedPrecondition(Reason::kStaleEpoch,
-                                name + " was on this shard at epoch " +
+                                name() + " was on this shard at epoch " +
                                     std::to_string(own.value()) + "; the transfer has epoch " +
                                     std::to_string(member.epoch.value()),
                                 {.epoch = own});

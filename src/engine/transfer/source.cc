@@ -366,24 +366,24 @@ Status Source::CheckOrder(const StartTransfer& order, std::string_view split_tas
   }
   for (const std::uint32_t bucket : order.buckets) {
     const std::optional<bucket::Row> row = state_.FindRow(bucket);
-    const std::string name = "bucket " + ToString(BucketId{order.level, bucket});
+    const auto name = [&] { return "bucket " + ToString(BucketId{order.level, bucket}); };
     if (!row || row->status == bucket::RowStatus::kSent ||
         row->status == bucket::RowStatus::kGarbage) {
       return state_.CheckRead(RoutingValue(bucket), Epoch());  // says where it is
     }
     if (row->status == bucket::RowStatus::kPinned) {
-      return FailedPrecondition(Reason::kBucketIsPinned, name + " is pinned; unpin it first");
+      return FailedPrecondition(Reason::kBucketIsPinned, name() + " is pinned; unpin it first");
     }
     if (row->transfer) {
-      return Unavailable(Reason::kTransferIsInProgress, name + " is already being moved");
+      return Unavailable(Reason::kTransferIsInProgress, name() + " is already being moved");
     }
     if (row->status != bucket::RowStatus::kActive) {
-      return FailedPrecondition(Reason::kBucketInvalidUpdate, name + " is not ACTIVE");
+      return FailedPrecondition(Reason::kBucketInvalidUpdate, name() + " is not ACTIVE");
     }
     for (const auto& [number, job] : jobs_) {
       if (&job != self &&
           std::binary_search(job.order.buckets.begin(), job.order.buckets.end(), bucket)) {
-        return Unavailable(Reason::kTransferIsInProgress, name + " is already being moved");
+        return Unavailable(Reason::kTransferIsInProgress, name() + " is already being moved");
       }
     }
   }

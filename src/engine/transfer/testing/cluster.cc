@@ -114,8 +114,8 @@ void Shard::Commit() {
   }
   const auto outcomes = state_->Apply(entries, {});
   ETALON_CHECK(outcomes.ok(), outcomes.status().ToString());
-  const std::string owners = cluster_.CheckOwners();
-  ETALON_CHECK(owners.empty() || !cluster_.check_owners, owners);
+  const std::string owners = cluster_.check_owners ? cluster_.CheckOwners() : "";
+  ETALON_CHECK(owners.empty(), owners);
   for (std::size_t i = 0; i < group.size(); ++i) {
     if (group[i].name.empty() || !(*outcomes)[i].control) continue;
     ++((*outcomes)[i].control->ok() ? applied_controls : refused_controls)[group[i].name];
