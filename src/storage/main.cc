@@ -14,6 +14,7 @@
 #include "env/posix/clock.h"
 #include "env/posix/deployment.h"
 #include "env/posix/disk.h"
+#include "env/posix/duty_cycle.h"
 #include "env/posix/limits.h"
 #include "env/posix/logger.h"
 #include "env/posix/loop_executor.h"
@@ -86,7 +87,8 @@ Status ApplyBudget(Flags* flags) {
                              .max_bytes = transfer::kChunkBytes};
   } else {
     node.transfers.tables = {.format = store::NewRocksDbTableFormat(flags->data),
-                             .max_bytes = budget.write_buffer_bytes / 4};
+                             .max_bytes = budget.write_buffer_bytes / 4,
+                             .pause = LimitDutyCycle};
   }
   node.raft.pending_bytes = budget.queue_bytes;
   node.raft.uncommitted_bytes = budget.queue_bytes;

@@ -66,6 +66,7 @@ Result<std::string> VisitRanges(const store::Snapshot& snapshot,
 
 // Keeps the description of a table small, because it is logged.
 constexpr int kMaxTableBuckets = 16384;
+constexpr std::uint64_t kBytesPerPause = 16U << 10U;
 
 }  // namespace
 
@@ -103,10 +104,15 @@ Result<std::optional<RangeRead>> ReadTable(const store::Snapshot& snapshot,
                                            const std::shared_ptr<OutgoingTable>& table) {
   const v1::TableFile& file = table->file;
   TableRecorder recorder(*options.format, bytes, *table);
+  std::uint64_t pause_at = 0;
   const auto take = [&](std::string_view key, std::string_view value) {
     const int buckets = file.keyed_buckets_size() + file.keyless_buckets_size();
     if (file.bytes() >= bytes || buckets >= kMaxTableBuckets) return false;
     recorder.Add(key, value);
+    if (options.pause && file.bytes() >= pause_at) {
+      pause_at = file.bytes() + kBytesPerPause;
+      options.pause();
+    }
     return true;
   };
   ETALON_ASSIGN_OR_RETURN(const std::string next, VisitRanges(snapshot, ranges, from, take));

@@ -144,7 +144,8 @@ Result<Stream::Work> Stream::Pump(SteadyTime now, ByteBudget& budget, bool may_b
                                              .small_round = finishing_ || small_round,
                                              .frozen = finishing_,
                                              .tables = &outbox_.options(),
-                                             .table_bytes = grant.table_bytes}));
+                                             .table_bytes = grant.table_bytes,
+                                             .table_pauses = grant.pauses}));
     work.read = std::move(step.read);
     if (step.table) {
       step.table->file.set_id(random.NextId());

@@ -12,6 +12,8 @@ constexpr Duration kSlowTable = std::chrono::seconds(3);
 // The minimum rate holds over a few seconds: neither a lead nor a stall counts for longer.
 constexpr Duration kMaxLead = std::chrono::seconds(2);
 constexpr Duration kMaxLag = std::chrono::seconds(10);
+// Calls notice every table at full speed, so a small lag only ends the pauses.
+constexpr Duration kMaxYieldingLag = std::chrono::seconds(2);
 
 }  // namespace
 
@@ -32,8 +34,9 @@ TableOutbox::Grant TableOutbox::Ask(ShardUid target, bool busy, std::uint64_t ra
   const std::uint64_t bytes = rate_limit == 0 ? size_ : std::min(size_, rate_limit / 4);
   // An absent target must not hold up the others.
   if (bytes < SmallestSize() || stuck == kMaxTables) return {};
-  const bool yields = busy && behind_ <= Duration::zero();
-  return {slots_.size() >= (yields ? stuck + 1 : kMaxTables), bytes, yields};
+  const bool yields = busy && behind_ <= kMaxYieldingLag;
+  return {slots_.size() >= (yields ? stuck + 1 : kMaxTables), bytes, yields,
+          busy && behind_ <= Duration::zero()};
 }
 
 void TableOutbox::Add(const std::shared_ptr<const OutgoingTable>& table, ShardUid target,

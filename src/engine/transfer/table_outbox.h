@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -22,7 +23,9 @@ struct TableOptions {
   std::shared_ptr<const store::TableFormat> format;  // Null: it neither sends nor accepts tables.
   std::uint64_t min_bytes = 128U << 10U;             // Less is sent as records.
   std::uint64_t max_bytes = 16U << 20U;
-  std::uint32_t part_bytes = 256U << 10U;  // Of a file in one message.
+  std::uint32_t part_bytes = 512U << 10U;  // Of a file in one message. Half if the table yields.
+  // A build that yields calls it often, in the read pool, to leave the CPU to others. May be null.
+  std::function<void()> pause = nullptr;
 
   std::uint32_t format_id() const { return format ? format->id() : 0; }
 };
@@ -36,14 +39,15 @@ struct OutgoingTable {
 class TableOutbox {
  public:
   static constexpr std::size_t kMaxTables = 3;
-  // A shard whose tables fall behind this many bytes per second stops yielding.
-  static constexpr std::uint64_t kMinRate = 8U << 20U;
+  // A shard whose tables fall behind this many bytes per second yields less, and then not at all.
+  static constexpr std::uint64_t kMinRate = 6U << 20U;
 
   // What the next read of a copy may do.
   struct Grant {
     bool wait = false;
     std::uint64_t table_bytes = 0;  // 0 means records.
     bool yields = false;
+    bool pauses = false;  // The build calls TableOptions::pause.
   };
 
   explicit TableOutbox(TableOptions options) : options_(std::move(options)) {}

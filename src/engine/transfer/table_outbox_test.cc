@@ -72,5 +72,14 @@ TEST_F(TableOutboxTest, YieldsOnlyAsFarAsTheMinimumRateAllows) {
   EXPECT_NEAR(static_cast<double>(bytes) / 1000 / TableOutbox::kMinRate, 1, 0.1);
 }
 
+TEST_F(TableOutboxTest, ItKeepsYieldingIfTablesWithoutPausesReachTheMinimumRate) {
+  std::uint64_t bytes = 0;
+  while (now_ < SteadyTime() + std::chrono::seconds(1000)) {
+    ASSERT_TRUE(Ask(true).yields);
+    bytes += SendAt((Ask(true).pauses ? 4 : 8) * kMebibyte);
+  }
+  EXPECT_NEAR(static_cast<double>(bytes) / 1000 / TableOutbox::kMinRate, 1, 0.1);
+}
+
 }  // namespace
 }  // namespace etalon::transfer

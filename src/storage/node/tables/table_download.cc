@@ -14,6 +14,7 @@ namespace {
 constexpr std::size_t kTablePartsInFlight = 8;
 constexpr Duration kFirstPartRetry = std::chrono::milliseconds(300);
 constexpr Duration kLongestPartRetry = std::chrono::seconds(2);
+constexpr Duration kLongestPartPause = std::chrono::milliseconds(10);
 
 }  // namespace
 
@@ -31,8 +32,8 @@ TableDownload::TableDownload(const TableContext& context, v1::TableFile table, N
 std::string TableDownload::PartialPath() const { return bucket::TablePath(table_.id()) + ".new"; }
 
 std::uint32_t TableDownload::SizeAt(std::uint64_t offset) const {
-  return static_cast<std::uint32_t>(
-      std::min<std::uint64_t>(context_.options.part_bytes, table_.size() - offset));
+  const std::uint64_t part = context_.options.part_bytes / (table_.yields() ? 2 : 1);
+  return static_cast<std::uint32_t>(std::min(part, table_.size() - offset));
 }
 
 void TableDownload::RequestMore() {
@@ -44,7 +45,17 @@ void TableDownload::RequestMore() {
   }
 }
 
+// The pause is as long as the last part took, so it grows with the load on both ends.
+void TableDownload::RequestAfterPause() {
+  const SteadyTime now = context_.Now();
+  context_.env.core.PostAt(now + std::min(now - requested_at_, kLongestPartPause),
+                           [this, running = std::weak_ptr<bool>(running_)] {
+                             if (!running.expired()) RequestMore();
+                           });
+}
+
 void TableDownload::Request(std::uint64_t offset) {
+  requested_at_ = context_.Now();
   retry_at_ = context_.Now() + retry_after_;
   v1::TableMessage message;
   message.mutable_read()->set_offset(offset);
@@ -68,6 +79,7 @@ void TableDownload::OnPart(v1::TablePart part) {
     ++writing_;
     Submit(std::move(job), [this] {
       if (--writing_ == 0 && !receiving()) return Verify();
+      if (table_.yields()) return RequestAfterPause();
       RequestMore();
     });
   }

@@ -34,6 +34,7 @@ class TableDownload {
   std::string PartialPath() const;
   std::uint32_t SizeAt(std::uint64_t offset) const;
   void RequestMore();
+  void RequestAfterPause();
   void Request(std::uint64_t offset);
   void Submit(DiskJob job, std::function<void()> then);
   void Verify();
@@ -50,6 +51,7 @@ class TableDownload {
   std::uint64_t written_ = 0;  // Submitted to the disk.
   std::size_t writing_ = 0;    // Parts.
   std::uint32_t crc_ = 0;
+  SteadyTime requested_at_;
   SteadyTime retry_at_;
   Duration retry_after_;
   std::shared_ptr<bool> running_ = std::make_shared<bool>(true);
