@@ -28,14 +28,14 @@ if(ETALON_ROCKSDB)
     NAME store_rocksdb THREADS
     SANITIZED
     SOURCES record_cache.cc rocksdb_catalog.cc rocksdb_database.cc rocksdb_files.cc rocksdb_frontiers.cc
-            rocksdb_full_disk.cc rocksdb_options.cc rocksdb_read_guard.cc rocksdb_reclaimer.cc rocksdb_store.cc
+            rocksdb_full_disk.cc rocksdb_manifest.cc rocksdb_options.cc rocksdb_read_guard.cc rocksdb_reclaimer.cc rocksdb_store.cc
             rocksdb_table_format.cc rocksdb_writer.cc
     HEADERS record_cache.h rocksdb_catalog.h rocksdb_database.h rocksdb_files.h rocksdb_frontiers.h
-            rocksdb_full_disk.h rocksdb_options.h rocksdb_read_guard.h rocksdb_reclaimer.h rocksdb_store.h
+            rocksdb_full_disk.h rocksdb_manifest.h rocksdb_options.h rocksdb_read_guard.h rocksdb_reclaimer.h rocksdb_store.h
             rocksdb_table_format.h rocksdb_writer.h worker.h
     DEPS store
     LIBS RocksDB::rocksdb-shared
-    TESTS record_cache_test.cc rocksdb_crash_test.cc rocksdb_damage_test.cc rocksdb_full_disk_test.cc
+    TESTS record_cache_test.cc rocksdb_crash_test.cc rocksdb_damage_test.cc rocksdb_full_disk_test.cc rocksdb_manifest_test.cc
           rocksdb_read_mode_test.cc rocksdb_reclaim_test.cc rocksdb_store_test.cc rocksdb_table_test.cc ${store_contract_tests}
     TEST_DEPS store_rocksdb_testing)
   # Thousands of real syncs: seconds on a machine that is free, minutes on one that is not.

@@ -24,6 +24,20 @@ class ManifestFile final : public rocksdb::FSWritableFileOwnerWrapper {
  public:
   using FSWritableFileOwnerWrapper::FSWritableFileOwnerWrapper;
 
+  IOStatus Append(const rocksdb::Slice& data, const IOOptions& options,
+                  IODebugContext* debug) override {
+    // RocksDB writes concurrent updates one by one and syncs once. A torn one before an intact one
+    // would look like corruption. Until its first sync, the file is not the current manifest.
+    if (synced_ != 0 && target()->GetFileSize(options, debug) > synced_) {
+      if (IOStatus status = target()->Sync(options, debug); !status.ok()) return status;
+    }
+    return target()->Append(data, options, debug);
+  }
+  IOStatus Append(const rocksdb::Slice& data, const IOOptions& options,
+                  const rocksdb::DataVerificationInfo& /*checksum*/,
+                  IODebugContext* debug) override {
+    return Append(data, options, debug);
+  }
   IOStatus Sync(const IOOptions& options, IODebugContext* debug) override {
     return NoteSync(target()->Sync(options, debug));
   }

@@ -13,7 +13,8 @@
 namespace etalon::store {
 
 // A file system over `base` that never deletes the current manifest, cuts a manifest back to its
-// last sync when it is closed, and creates a table only if an empty one fits.
+// last sync when it is closed, and creates a table only if an empty one fits. It also leaves at
+// most one update of a manifest unsynced, which rocksdb_manifest.h relies on.
 std::shared_ptr<rocksdb::FileSystem> NewFullDiskGuard(
     const std::shared_ptr<rocksdb::FileSystem>& base);
 

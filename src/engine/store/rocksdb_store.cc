@@ -21,6 +21,7 @@
 #include "engine/store/rocksdb_catalog.h"
 #include "engine/store/rocksdb_database.h"
 #include "engine/store/rocksdb_files.h"
+#include "engine/store/rocksdb_manifest.h"
 #include "engine/store/rocksdb_options.h"
 #include "engine/store/rocksdb_read_guard.h"
 #include "engine/store/rocksdb_reclaimer.h"
@@ -356,6 +357,9 @@ class RocksDbFactory final : public StoreFactory {
     rocksdb::DB* db = nullptr;
     rocksdb::Status opened = TableWriter::RemoveLeftovers(*env_, database->dir);
     if (opened.ok()) opened = rocksdb::DB::Open(rocks, database->dir, &db);
+    if (opened.IsCorruption() && CutTornManifest(*env_, database->dir)) {
+      opened = rocksdb::DB::Open(rocks, database->dir, &db);
+    }
     database->db.reset(db);
     if (!opened.ok()) return database->Convert(opened);
     monitors.catalog->Refresh(*db);

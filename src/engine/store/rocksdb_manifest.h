@@ -1,0 +1,18 @@
+// Recovers from a power loss during an update of RocksDB's manifest.
+//
+// RocksDB ignores a last record that the end of the file cuts short. But the sectors of an unsynced
+// write and the file's size can reach the disk in any order, and a missing sector reads as zeros.
+// RocksDB reports such a record as corruption.
+#pragma once
+
+#include <rocksdb/env.h>
+
+#include <string>
+
+namespace etalon::store {
+
+// Removes the last update from the manifest of the closed database in `dir`, if that update is
+// invalid and has a sector of zeros. Returns whether it did. Any other damage is left as it is.
+bool CutTornManifest(rocksdb::Env& env, const std::string& dir);
+
+}  // namespace etalon::store
