@@ -41,7 +41,7 @@ etalon_library(
           node/tables/table_context.h node/config_conflicts.h
   DEPS common env wire placement log consensus replica store bucket transfer balance function text
   TESTS node/alerts_test.cc node/checkpointer_test.cc node/disk_policy_test.cc node/feed_publisher_test.cc
-        node/resharding_test.cc node/shard_clock_test.cc
+        node/resharding_test.cc node/shard_clock_test.cc node/base/replica_files_test.cc
         node/membership/bootstrap_test.cc node/membership/forced_recovery_test.cc node/membership/freshness_test.cc
         node/membership/identity_test.cc node/membership/peer_liveness_test.cc node/membership/peers_test.cc
         node/reads/checksums_test.cc node/reads/cold_reads_test.cc node/reads/prefetcher_test.cc node/reads/scan_pages_test.cc

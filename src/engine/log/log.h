@@ -97,6 +97,9 @@ class SegmentedLog final : public consensus::Log {
                                                     Logger& logger, Options options);
   ~SegmentedLog() override;
 
+  // Makes what Open found durable ahead of all later jobs of the disk. It is needed only for jobs
+  // that rely on recovered() and are submitted before SetCallbacks.
+  void SyncRecovered() { writer_->SyncRecovered(); }
   // Once, before the executor runs again.
   void SetCallbacks(Callbacks callbacks);
   // Told how long the disk took for each group that it made durable. Optional.

@@ -48,6 +48,10 @@ class SegmentWriter {
                 std::string dir, std::uint64_t segment_bytes, Tail tail);
 
   void Start(Handlers handlers);
+  // Before Start, which repeats the job and reports its failure.
+  void SyncRecovered() {
+    disk_.Submit(BuildStart(), [](const Status&) {});
+  }
 
   // Whether the next record, with a payload of that size, needs a new segment (and so a
   // Content::start).

@@ -80,7 +80,8 @@ Status StoreSet::Open(std::string_view wanted) {
   if (name.empty()) return OkStatus();
   ETALON_ASSIGN_OR_RETURN(current_, factory_.Open(PathOf(name), OpenMode::kExisting));
   current_name_ = name;
-  DiskJob job;
+  // The previous process may have ended between the pointer's rename and its sync.
+  DiskJob job{DiskOp::SyncDir(dir_)};
   // The pointer may still name an older one, which stays until the pointer is durable.
   if (name == wanted) job = ReplaceFile(PathOf(kPointer), EncodePointer(name));
   // Failure is harmless: the next Open tries again.

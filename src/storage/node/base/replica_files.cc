@@ -9,6 +9,8 @@ Status ReplicaFiles::Open() {
   // A received snapshot is complete before the log names it, but the pointer to the current
   // generation may be older. Bootstrap writes the log first, so its generation may be incomplete.
   const bool received = base && base->name != kFormGeneration;
+  // The pointer must not name that generation while a power loss can still undo the log's record.
+  if (received) log_->SyncRecovered();
   return stores_->Open(received ? base->name : "");
 }
 

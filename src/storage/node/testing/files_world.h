@@ -32,7 +32,11 @@ struct FilesProcess final : ReplicaFiles::User {
   Env env;
   const Identity identity{CollectionId(bucket::testing::kCollection), bucket::testing::kA,
                           "replica-0", MemberId(1)};
-  const NodeOptions options{};
+  const NodeOptions options = [] {
+    NodeOptions small;
+    small.log_segment_bytes = 64 << 10;
+    return small;
+  }();
   Stats stats;
   store::MemoryStoreFactory factory{env.disk};
   ReplicaFiles files{env, options, factory, stats};
@@ -44,6 +48,8 @@ struct FilesProcess final : ReplicaFiles::User {
 
 class FilesWorld {
  public:
+  explicit FilesWorld(std::uint64_t seed = 1) : sim(seed) {}
+
   // A valid request with this replica and one other as members.
   static v1::FormRequest TwoMembers() {
     v1::FormRequest request = bucket::testing::TestForm(bucket::testing::kA);
@@ -85,7 +91,7 @@ class FilesWorld {
     return header;
   }
 
-  sim::SimWorld sim{1};
+  sim::SimWorld sim;
   std::unique_ptr<FilesProcess> process = std::make_unique<FilesProcess>(sim.AddNode("n"));
 
  private:
