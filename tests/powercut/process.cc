@@ -9,7 +9,6 @@
 #include <algorithm>
 #include <cerrno>
 #include <fstream>
-#include <sstream>
 
 #include "common/check.h"
 
@@ -44,6 +43,8 @@ void Process::Reap() {
   siginfo_t end = {};
   ::waitid(P_PID, static_cast<id_t>(child_.pid), &end, WEXITED | WNOWAIT);
   was_killed_ = end.si_code == CLD_KILLED && end.si_status == SIGKILL;
+  exit_reason_ =
+      (end.si_code == CLD_EXITED ? "exit code " : "signal ") + std::to_string(end.si_status);
   (void)controller::Reap(child_);
   ::close(socket_);
   socket_ = -1;
@@ -70,10 +71,12 @@ std::optional<Message> Process::Receive() {
 
 std::string Process::Log() const {
   std::ifstream in(disk_.root() + ".log");
-  std::stringstream text;
-  text << in.rdbuf();
-  const std::string all = text.str();
-  return all.substr(all.size() - std::min<std::size_t>(all.size(), 2000));
+  std::string text;
+  for (std::string line; std::getline(in, line);) {
+    text.insert(0, line + '\n');
+    text.resize(std::min<std::size_t>(text.size(), 2000));
+  }
+  return text;
 }
 
 }  // namespace etalon::powercut

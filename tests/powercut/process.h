@@ -48,7 +48,9 @@ class Process {
   std::optional<Message> Receive();
   // Of the last one: it was killed, as by a cut. Else Log says why it ended.
   bool was_killed() const { return was_killed_; }
-  std::string Log() const;  // the end of it
+  const std::string& exit_reason() const { return exit_reason_; }
+  // The end of the log, newest line first, because CI shows only the first lines of a failure.
+  std::string Log() const;
 
  private:
   void Reap();
@@ -58,6 +60,7 @@ class Process {
   controller::ProcessId child_;
   int socket_ = -1;
   bool was_killed_ = false;
+  std::string exit_reason_;
 };
 
 }  // namespace etalon::powercut

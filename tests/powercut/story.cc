@@ -131,8 +131,9 @@ std::uint64_t Story::NextCut() {
 void Story::OnEnd(Replica& replica) {
   replica.up = false;
   if (!replica.process.was_killed()) {
-    return Fail(
-        Internal("the " + replica.process.name() + " ended by itself:\n" + replica.process.Log()));
+    return Fail(Internal("the " + replica.process.name() + " ended with " +
+                         replica.process.exit_reason() +
+                         ". Its log, newest line first: " + replica.process.Log()));
   }
   ++deaths_;
   Fail(replica.disk.OnDeath());
