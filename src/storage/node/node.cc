@@ -48,6 +48,9 @@ Status Node::Start() {
   if (found.ok()) {
     ETALON_RETURN_IF_ERROR(CheckIdentity(*found, wanted));
     identity_ = *found;
+    // The previous process may have ended before it synced the name, which the log must not
+    // outlive.
+    env_.disk.Submit({DiskOp::SyncDir("")}, [](const Status&) {});
     return StartShard();
   }
   if (found.status().code() != Code::kNotFound) return found.status();
