@@ -20,8 +20,8 @@ struct RestoreOptions {
   int workers = 4;             // The number of shards that are loaded at a time.
   // The restore fails if the collection accepts nothing for this long.
   Duration patience = std::chrono::minutes(10);
-  // Small files are sent together up to this size. Only tests lower it.
-  std::uint32_t step_bytes = 7u << 20;
+  // Files are sent together up to this size, and become one table. Only tests lower it.
+  std::uint32_t step_bytes = 15u << 20;
 };
 
 // Loads a backup into a collection that was created with spec.restoreFrom, and returns once every

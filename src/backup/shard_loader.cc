@@ -1,11 +1,20 @@
 #include "backup/shard_loader.h"
 
+#include <algorithm>
+#include <cstdint>
 #include <utility>
 
 #include "backup/layout.h"
 #include "common/crc32c.h"
 
 namespace etalon::backup {
+namespace {
+
+// A shard rejects a large step if it has little memory, or cannot use a table file at the moment.
+constexpr std::uint32_t kSmallStepBytes = 4U << 20U;
+constexpr int kSmallStepsAfterRejection = 64;
+
+}  // namespace
 
 Result<v1::RestoreAmount> ShardLoader::Begin() {
   v1::RestoreStep step;
@@ -30,6 +39,10 @@ Status ShardLoader::Load(const OnLoaded& on_loaded) {
     }
     ETALON_ASSIGN_OR_RETURN(const SpaceMap spaces, retrier_.Run([this] { return AwaitSpaces(); }));
     const Status status = LoadFrom(state_.loaded().files(), spaces, on_loaded);
+    if (status.reason() == Reason::kTooLarge && small_steps_ == 0) {
+      small_steps_ = kSmallStepsAfterRejection;
+      continue;
+    }
     if (status.reason() != Reason::kTransferPending) {
       ETALON_RETURN_IF_ERROR(status);
       continue;
@@ -65,21 +78,19 @@ Status ShardLoader::LoadFrom(std::size_t first, const SpaceMap& spaces, const On
     ETALON_ASSIGN_OR_RETURN(*load.mutable_payload(), spaces.Translate(std::move(payload)));
     load.set_crc(Crc32c(load.payload()));
     ETALON_RETURN_IF_ERROR(Send(std::move(step)));
+    if (small_steps_ > 0) --small_steps_;
     ETALON_RETURN_IF_ERROR(on_loaded(state_.loaded()));
   }
   return OkStatus();
 }
 
 Result<std::string> ShardLoader::ReadStep(FileReader& reader) const {
-  // A shard that cannot use a table file inserts each record on its event loop.
-  constexpr std::uint64_t kMaxAddedRecords = 65536;
-  std::uint64_t records = 0;
+  const std::uint32_t most = context_.options.step_bytes;
+  const std::uint32_t limit = small_steps_ > 0 ? std::min(most, kSmallStepBytes) : most;
   ETALON_ASSIGN_OR_RETURN(std::string payload, reader.Next());
   while (reader.position() < context_.files.totals(list_).files) {
     ETALON_ASSIGN_OR_RETURN(const DataFile next, context_.files.At(list_, reader.position()));
-    records += next.records;
-    if (payload.size() + next.bytes > context_.options.step_bytes || records > kMaxAddedRecords)
-      break;
+    if (payload.size() + next.bytes > limit) break;
     ETALON_ASSIGN_OR_RETURN(const std::string content, reader.Next());
     payload += content;
   }

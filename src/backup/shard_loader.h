@@ -63,6 +63,7 @@ class ShardLoader {
   Retrier retrier_;
   Result<Leader> leader_ = Unavailable(Reason::kMissingMaster, "not looked up yet");
   v1::RestoreState state_;
+  int small_steps_ = 0;  // Until it tries a large step again.
 };
 
 }  // namespace etalon::backup

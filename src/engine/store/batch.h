@@ -52,8 +52,9 @@ class Batch {
     tables_.clear();
     return std::exchange(ops_, {});
   }
-  // Empties the batch and keeps its memory for the next one.
+  // Empties the batch and keeps its memory for the next one, unless it was unusually large.
   void clear() {
+    if (ops_.capacity() > kMaxKeptOps) ops_ = std::vector<Op>();
     ops_.clear();
     tables_.clear();
     bytes_ = 0;
@@ -61,6 +62,7 @@ class Batch {
 
  private:
   static constexpr std::size_t kOverhead = 16;
+  static constexpr std::size_t kMaxKeptOps = 16384;
 
   void Add(Op op) {
     bytes_ += op.key.size() + op.value.size() + kOverhead;

@@ -1,6 +1,5 @@
 #include "storage/node/backup_requests.h"
 
-#include <cstddef>
 #include <string>
 #include <utility>
 
@@ -9,8 +8,6 @@
 namespace etalon::storage {
 namespace {
 
-// A data file of a backup has at most 7.5 MiB.
-constexpr std::size_t kMaxRestoreStepBytes = 8u << 20;
 // Above this backlog of the store or the followers, a restore pauses.
 constexpr double kMaxRestorePressure = 0.5;
 
@@ -100,9 +97,6 @@ Status BackupRequests::CheckRestorable(const v1::RestoreRequest& request) const 
   if (!shard_.state().restore()) {
     return FailedPrecondition(Reason::kNonEmpty,
                               "this collection was not created with spec.restoreFrom");
-  }
-  if (request.step().ByteSizeLong() > kMaxRestoreStepBytes) {
-    return InvalidArgument("a restore step is limited to 8 MiB", Reason::kTooLarge);
   }
   if (!shard_.is_leader()) return shard_.NotLeader();
   ETALON_RETURN_IF_ERROR(shard_.WritesAllowed());

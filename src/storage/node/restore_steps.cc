@@ -1,5 +1,7 @@
 #include "storage/node/restore_steps.h"
 
+#include <algorithm>
+#include <string>
 #include <utility>
 
 #include "engine/bucket/restore.h"
@@ -7,6 +9,10 @@
 
 namespace etalon::storage {
 namespace {
+
+// A data file of a backup has at most 7.5 MiB.
+constexpr std::uint64_t kMaxLoggedStepBytes = 8U << 20U;
+constexpr std::uint64_t kMaxTableStepBytes = 16U << 20U;
 
 struct RestoredTable {
   transfer::OutgoingTable table;
@@ -37,10 +43,17 @@ bool RestoreSteps::IsNext(std::uint64_t first_file) const {
 
 void RestoreSteps::Propose(v1::RestoreStep step, Done done) {
   const ShardTables& tables = shard_.tables();
-  if (step.load().payload().size() >= tables.options().min_bytes &&
-      IsNext(step.load().first_file()) && tables.AcceptedFormat() != 0) {
-    return BuildTable(std::move(step), std::move(done));
+  const bool as_table = step.load().payload().size() >= tables.options().min_bytes &&
+                        IsNext(step.load().first_file()) && tables.AcceptedFormat() != 0;
+  // The size of a transfer's tables follows the memory limit.
+  const std::uint64_t limit = std::clamp(as_table ? 2 * tables.options().max_bytes : 0,
+                                         kMaxLoggedStepBytes, kMaxTableStepBytes);
+  if (step.ByteSizeLong() > limit) {
+    return done(
+        InvalidArgument("this restore step is limited to " + std::to_string(limit >> 20U) + " MiB",
+                        Reason::kTooLarge));
   }
+  if (as_table) return BuildTable(std::move(step), std::move(done));
   v1::Control control;
   *control.mutable_restore() = std::move(step);
   // An unknown field in a log entry would stop every replica.

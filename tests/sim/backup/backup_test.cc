@@ -175,6 +175,22 @@ TEST(RestoreBackup, WaitsForItsRequestIdsOnlyIfTheShardsKeepNoExpiryFloor) {
   }
 }
 
+TEST(RestoreBackup, TakesSmallerStepsIfAShardRejectsALargeOne) {
+  BackupWorld source({.replicas = 1});
+  for (int i = 0; i < 10; ++i) source.Put(0, std::to_string(i), std::string(1'000'000, 'v'));
+  ASSERT_TRUE(source.Create().ok());
+  BackupWorld target({.replicas = 1, .restore = true});
+  int large_steps = 0;
+  target.program.SetHook([&](const NodeName& /*replica*/, const v1::AdminRequest& request) {
+    if (request.ByteSizeLong() > (8U << 20U)) ++large_steps;
+    return OkStatus();
+  });
+  const auto restored = backup::RestoreBackup(target.program, source.store, target.program, {});
+  ASSERT_TRUE(restored.ok()) << restored.status().ToString();
+  EXPECT_EQ(large_steps, 1);
+  EXPECT_EQ(target.cluster.storage(0, 0)->shard()->state().Checksum().value().records(), 10U);
+}
+
 TEST(RestoreBackup, ContinuesWithItsBackupAndNeverTouchesAnotherCollection) {
   BackupWorld source;
   source.Put(0, "k", "first");
