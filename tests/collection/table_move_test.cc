@@ -93,8 +93,10 @@ class TableMoveTest : public ::testing::Test {
       std::ofstream(path, std::ios::binary) << bytes;
     }
   }
-  void Checkpoint(const Process& replica) {
-    EXPECT_TRUE(collection_.storage(replica.name).Checkpoint(kCallDeadline).ok());
+  // It connects anew, because the storage closes a connection that the test leaves idle.
+  static void Checkpoint(const Process& replica) {
+    const Status status = rpc::StorageClient(replica.address).Checkpoint(kCallDeadline);
+    EXPECT_TRUE(status.ok()) << replica.name << ": " << status.ToString();
   }
 
   Machines machines_;

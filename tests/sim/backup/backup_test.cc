@@ -180,6 +180,7 @@ TEST(RestoreBackup, TakesSmallerStepsIfAShardRejectsALargeOne) {
   for (int i = 0; i < 10; ++i) source.Put(0, std::to_string(i), std::string(1'000'000, 'v'));
   ASSERT_TRUE(source.Create().ok());
   BackupWorld target({.replicas = 1, .restore = true});
+  target.world.net().options().lane_bytes.fill(32U << 20U);
   int large_steps = 0;
   target.program.SetHook([&](const NodeName& /*replica*/, const v1::AdminRequest& request) {
     if (request.ByteSizeLong() > (8U << 20U)) ++large_steps;
