@@ -121,12 +121,15 @@ class Property {
                             n);
   }
 
-  // The second half of what the shard has, of the next level if that is one bucket.
+  // The second half of what the shard has, by base bucket, of the next level if that is one bucket.
   void TellSplit(int source, int target) {
     const auto& state = *cluster_.LeaderState(source);
     std::vector<std::uint32_t> owned;
     std::uint8_t level = state.level();
     for (const auto& [bucket, row] : state.rows()) owned.push_back(bucket);
+    std::stable_sort(owned.begin(), owned.end(), [&](std::uint32_t a, std::uint32_t b) {
+      return a % state.bucket_count() < b % state.bucket_count();
+    });
     if (owned.size() == 1) {
       owned.push_back(owned[0] + static_cast<std::uint32_t>(state.modulus()));
       ++level;

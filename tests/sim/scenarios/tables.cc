@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "engine/bucket/table_chunks.h"
 #include "sim/checkers/table_checks.h"
 #include "sim/scenarios/chaos.h"
 #include "sim/scenarios/moves.h"
@@ -14,6 +15,29 @@
 #include "sim/workloads/chains.h"
 
 namespace etalon::sim {
+namespace {
+
+bool ALeaderIsReceivingATable(Cluster& cluster) {
+  for (const int shard : cluster.shards()) {
+    const std::optional<NodeName> leader = cluster.LeaderOf(shard);
+    if (!leader) continue;
+    const auto names = cluster.world().disk(*leader).List(bucket::kTablesDir);
+    if (!names.ok()) continue;
+    for (const std::string& name : *names) {
+      if (name.ends_with(".new")) return true;
+    }
+  }
+  return false;
+}
+
+void CrashAllLeaders(Cluster& cluster, Chaos& chaos) {
+  for (const int shard : cluster.shards()) {
+    const std::optional<NodeName> leader = cluster.LeaderOf(shard);
+    if (leader && cluster.world().Act("crash of a leader")) chaos.Kill(*leader);
+  }
+}
+
+}  // namespace
 
 Outcome RunTables(SimWorld& world) {
   using std::chrono::milliseconds;
@@ -42,16 +66,17 @@ Outcome RunTables(SimWorld& world) {
     for (const int shard : cluster.shards()) {
       if (const std::string why = CheckTables(cluster, shard); !why.empty()) return Failed(why);
     }
+    // The source then forgets the table, so nothing completes the file.
+    if (world.now() > end - seconds(4) && ALeaderIsReceivingATable(cluster)) {
+      CrashAllLeaders(cluster, chaos);
+    }
     if (!world.random().Chance(1, 6)) continue;
     if (const auto move = PickMove(cluster); move && world.Act("move")) Order(cluster, *move);
   }
   chaos.Relent();
   // By now the files have been idle for long, but a restart still needs the last ones.
   if (!run.For(seconds(13))) return Failed(run.failure());
-  for (const int shard : cluster.shards()) {
-    const std::optional<NodeName> leader = cluster.LeaderOf(shard);
-    if (leader && world.Act("crash of a leader")) chaos.Kill(*leader);
-  }
+  CrashAllLeaders(cluster, chaos);
   (void)run.Conclude();
   return run.Result(", " + std::to_string(chaos.kills()) + " kills");
 }
