@@ -185,6 +185,12 @@ std::optional<v1::InfoResponse> Collection::Info(const std::string& name) const 
   return std::nullopt;
 }
 
+v1::InfoResponse Collection::AwaitInfo(const std::string& name) const {
+  std::optional<v1::InfoResponse> info;
+  Await("a response from " + name, [&] { return (info = Info(name)).has_value(); });
+  return info.value_or(v1::InfoResponse());
+}
+
 Process Collection::Leader(const std::string& shard) {
   Process leader;
   Await("a leader of " + shard, [&] {
@@ -236,7 +242,7 @@ std::optional<Process> Collection::LeaderIfWhole(const std::string& shard) const
 std::string Collection::ShardOf(const std::string& key) {
   v1::Target target;
   target.set_string_key(key);
-  auto route = router().Route(target, kAnswer);
+  auto route = router().Route(target, kCallDeadline);
   EXPECT_TRUE(route.ok()) << route.status().ToString();
   return route.ok() ? route->shard_name() : "";
 }

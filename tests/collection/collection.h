@@ -80,6 +80,8 @@ class Collection {
   std::string Shard(int number) const { return "shard-" + std::to_string(number); }
   // Asks the process itself.
   std::optional<v1::InfoResponse> Info(const std::string& storage) const;
+  // Repeats the query until the storage responds. The test fails if it never does.
+  v1::InfoResponse AwaitInfo(const std::string& storage) const;
   // Waits for one.
   Process Leader(const std::string& shard);
   std::vector<Process> Followers(const std::string& shard);

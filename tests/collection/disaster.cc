@@ -128,7 +128,7 @@ void Disaster::Move(std::uint32_t bucket, const std::string& from, const std::st
 void Disaster::MoveUntilSent(std::uint32_t bucket, const std::string& from, const std::string& to) {
   v1::TransferStep step;
   step.set_kind(v1::TransferStep::ACTIVATE);
-  step.mutable_id()->set_source(collection_->Info(collection_->Leader(from).name).value().shard());
+  step.mutable_id()->set_source(collection_->AwaitInfo(collection_->Leader(from).name).shard());
   std::string pattern = step.SerializeAsString();
   // This byte is the length of the ID, whose term and index are not known yet.
   pattern.at(3) = '?';

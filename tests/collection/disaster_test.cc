@@ -112,7 +112,7 @@ TEST_F(Disaster, AFollowerOnAnOldVolumeIsReplaced) {
   WriteAll("new");
   collection_->ExpectReplicasEqual();
   const std::string follower = collection_->Followers("shard-0").at(0).name;
-  const v1::InfoResponse before = collection_->Info(follower).value();
+  const v1::InfoResponse before = collection_->AwaitInfo(follower);
   RollBackVolumes(follower);
 
   // A new leader does not know what the follower had, and simply sends it the entries again.
@@ -206,7 +206,7 @@ TEST_F(Disaster, AHeldCopyIsKeptUntilItIsChosen) {
   WriteAll("new");
   MoveUntilSent(0, "shard-0", "shard-1");
   Assume(BucketsOf("shard-0"), "old");
-  const std::uint64_t sent_at = collection_->Info("t-shard-0-0").value().applied_index();
+  const std::uint64_t sent_at = collection_->AwaitInfo("t-shard-0-0").applied_index();
   RollBackVolumes("shard-0");
   SnapshotVolumes("shard-1");
   RollBackVolumes("shard-1");
@@ -215,7 +215,7 @@ TEST_F(Disaster, AHeldCopyIsKeptUntilItIsChosen) {
   AwaitStatus("HELD_TRANSFER");
   collection_->Await("the source's log grows past the transfer", [&] {
     Ctl({"put", "accounts", "bucket:1", "0", "old-1-0"});
-    return collection_->Info("t-shard-0-0").value().applied_index() > sent_at;
+    return collection_->AwaitInfo("t-shard-0-0").applied_index() > sent_at;
   });
   // A restarted target queries the source at once.
   collection_->Signal(collection_->Find("t-shard-1-0"), SIGKILL);
@@ -256,7 +256,7 @@ TEST_F(Disaster, AnAbandonedShardStaysFencedWhenItsVolumeReturns) {
   Ctl({"abandon", "shard-1", kLoseData}, kRejectedExit, "has a leader");
   Ctl({"abandon", "shard-7", kLoseData}, 3, "does not exist");
   const Process lost = collection_->Find("t-shard-1-0");
-  const v1::InfoResponse identity = collection_->Info(lost.name).value();
+  const v1::InfoResponse identity = collection_->AwaitInfo(lost.name);
   const std::string deployment =
       controller::VariableOf(controller::FindProcess({"--listen", lost.address}),
                              "ETALON_DEPLOYMENT")
@@ -326,7 +326,7 @@ TEST_F(Disaster, TheOnlyShardCanBeAbandoned) {
 
 TEST_F(Disaster, TheOperatorsRecordsAreRestoredFromABackupAndThenDeleted) {
   ASSERT_NO_FATAL_FAILURE(Start({.shards = 2, .replicas = 1, .buckets = 12, .rebalance = true}));
-  const std::string id = ToHex(collection_->Info("t-shard-0-0").value().collection());
+  const std::string id = ToHex(collection_->AwaitInfo("t-shard-0-0").collection());
   const std::string tar =
       "tar -C '" + collection_->dir() + "' -f '" + scratch_.path() + "/api.tar'";
   collection_->StopOperator();

@@ -138,7 +138,7 @@ TEST(Money, IsConservedWhileBucketsMove) {
     } else {
       v1::SendRequest request;
       request.set_bucket(static_cast<std::uint32_t>(move % 4));
-      request.set_target(collection.Info(collection.Leader(to).name)->shard());
+      request.set_target(collection.AwaitInfo(collection.Leader(to).name).shard());
       const auto sent =
           collection.storage(collection.Leader(from).name).Send(request, kCallDeadline);
       EXPECT_TRUE(sent.ok()) << sent.status().ToString();

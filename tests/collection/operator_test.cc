@@ -149,7 +149,7 @@ TEST(StoppedCollection, IsNotReadyAfterItsOperatorWasKilled) {
 TEST(RecreatedCollection, FindsItsDataBeyondShardNum) {
   Collection old(Settings{.replicas = 1, .routers = 1});
   ASSERT_NO_FATAL_FAILURE(old.Start());
-  const std::string id = ToHex(old.Info("t-shard-0-0").value().collection());
+  const std::string id = ToHex(old.AwaitInfo("t-shard-0-0").collection());
   old.LoseDisk(old.Find("t-shard-0-0"));
   old.Await("the loss is reported", [&] { return old.Conditions()["Stalled"].status == "True"; });
   ASSERT_EQ(old.Ctl({"abandon", "shard-0", "--yes-lose-data"}).code, 0);
@@ -173,7 +173,7 @@ TEST(RecreatedCollection, FindsItsDataBeyondShardNum) {
 TEST(Abandon, CanBeRepeatedBeforeTheStoragesHaveAppliedTheRemoval) {
   Collection collection(Settings{.shards = 2, .replicas = 1, .routers = 1});
   ASSERT_NO_FATAL_FAILURE(collection.Start());
-  const std::string uid = ToHex(collection.Info("t-shard-1-0").value().shard());
+  const std::string uid = ToHex(collection.AwaitInfo("t-shard-1-0").shard());
   collection.LoseDisk(collection.Find("t-shard-1-0"));
   collection.Await("the loss is reported",
                    [&] { return collection.Conditions()["Stalled"].status == "True"; });

@@ -27,19 +27,18 @@ TEST(Recover, AfterTheLossOfAMajority) {
   load.Stop();
   collection.AwaitWhole();
   const Process leader = collection.Leader(shard);
-  const std::uint64_t written = collection.Info(leader.name).value().applied_index();
+  const std::uint64_t written = collection.AwaitInfo(leader.name).applied_index();
   const std::vector<Process> followers = collection.Followers(shard);
   ASSERT_EQ(followers.size(), 2u);
   const Process survivor = followers[0];
-  collection.Await("the survivor has every write", [&] {
-    return collection.Info(survivor.name).value().applied_index() >= written;
-  });
-  const std::uint64_t disk = collection.Info(survivor.name)->member();
+  collection.Await("the survivor has every write",
+                   [&] { return collection.AwaitInfo(survivor.name).applied_index() >= written; });
+  const std::uint64_t disk = collection.AwaitInfo(survivor.name).member();
   // Not while there is a majority, whoever asks for it.
   const auto early = collection.Ctl({"recover", survivor.name, "--yes-lose-data"});
   EXPECT_EQ(early.code, 5) << early.text;
   v1::RecoverRequest request;
-  request.set_shard(collection.Info(survivor.name)->shard());
+  request.set_shard(collection.AwaitInfo(survivor.name).shard());
   request.set_member(disk);
   request.set_term_above(100);
   const Status split_brain = collection.storage(survivor.name).Recover(request, kCallDeadline);
@@ -101,7 +100,7 @@ TEST(Recover, AfterTheLossOfAMajority) {
   elsewhere.ExpectNoFailure();
   elsewhere.ExpectAllStored();
   collection.ExpectReplicasEqual();
-  EXPECT_EQ(collection.Info(survivor.name)->member(), disk);
+  EXPECT_EQ(collection.AwaitInfo(survivor.name).member(), disk);
 }
 
 // A shard goes on with a replica that is behind: what only the others had is given up, and a bucket
@@ -156,7 +155,7 @@ TEST(Recover, WithAReplicaThatIsBehind) {
   CommitMove(collection, bucket, source, target);
   collection.Await("the bucket has moved", [&] {
     return collection.ShardOf(moved) == target &&
-           collection.Info(collection.Leader(source).name)->transfers_size() == 0;
+           collection.AwaitInfo(collection.Leader(source).name).transfers_size() == 0;
   });
   put(moved, "after");
   // Then the others lose their disks.
@@ -247,7 +246,7 @@ TEST(Recover, ABucketThatNobodyHas) {
   CommitMove(collection, static_cast<std::uint32_t>(std::stoul(bucket)), source, target);
   collection.Await("the bucket has moved", [&] {
     return collection.ShardOf(customer) == target &&
-           collection.Info(collection.Leader(source).name)->transfers_size() == 0;
+           collection.AwaitInfo(collection.Leader(source).name).transfers_size() == 0;
   });
   const auto release = [&](const std::string& shard, std::vector<std::string> more = {}) {
     std::vector<std::string> command{"release", bucket, shard, "--to", "active"};

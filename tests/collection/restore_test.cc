@@ -210,7 +210,7 @@ TEST(Restore, AWriteInTheBackupIsNotAppliedAgainEvenAfterAMove) {
   };
   expect_rejected();
 
-  const std::uint64_t buckets = target.Info("t-shard-0-0").value().buckets().active();
+  const std::uint64_t buckets = target.AwaitInfo("t-shard-0-0").buckets().active();
   target.Change([&](Settings* s) {
     s->shards = 2;
     s->more = with_weight(0);

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
-#include <set>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -22,12 +22,16 @@ class TableMoveTest : public ::testing::Test {
 
   // The leader is last.
   Replicas ReplicasOf(int shard) {
-    Replicas replicas = collection_.Followers(collection_.Shard(shard));
-    replicas.push_back(collection_.Leader(collection_.Shard(shard)));
+    const Process leader = collection_.Leader(collection_.Shard(shard));
+    Replicas replicas = collection_.storages();
+    std::erase_if(replicas, [&](const Process& replica) {
+      return replica.shard != leader.shard || replica.name == leader.name;
+    });
+    replicas.push_back(leader);
     return replicas;
   }
   v1::InfoResponse InfoOf(const Process& replica) const {
-    return collection_.Info(replica.name).value_or(v1::InfoResponse());
+    return collection_.AwaitInfo(replica.name);
   }
   // Only a leader counts, and a restart resets its count.
   std::uint64_t TablesReceived(const Replicas& replicas) const {
@@ -38,15 +42,19 @@ class TableMoveTest : public ::testing::Test {
     return tables;
   }
 
-  // Writes 10 MiB into the first shard.
+  // Writes 10 MiB into one bucket of the first shard, and 2 MiB into the other.
   void Fill() {
-    for (int i = 0; customers_.size() < 10 * kMiB / BulkRecords::kValueBytes; ++i) {
+    constexpr std::size_t kPerMiB = kMiB / BulkRecords::kValueBytes;
+    std::map<std::uint32_t, std::size_t> counts;
+    for (int i = 0; customers_.size() < 12 * kPerMiB; ++i) {
       v1::Target key;
       key.set_string_key("customer-" + std::to_string(i));
       const auto route = collection_.router().Route(key, kCallDeadline);
       ASSERT_TRUE(route.ok()) << route.status().ToString();
       if (route->shard_name() != collection_.Shard(0)) continue;
-      buckets_.insert(static_cast<std::uint32_t>(route->bucket().number()));
+      const auto bucket = static_cast<std::uint32_t>(route->bucket().number());
+      if (++counts[bucket] == 1) buckets_.push_back(bucket);
+      if (counts[bucket] > (bucket == buckets_.front() ? 10 : 2) * kPerMiB) continue;
       ASSERT_NO_FATAL_FAILURE(records_.Put(customers_.emplace_back(key.string_key())));
     }
   }
@@ -56,15 +64,17 @@ class TableMoveTest : public ::testing::Test {
       records_.Delete(customers_[i + 1]);
     }
   }
+  // It connects anew, because the storage closes a connection that the test leaves idle.
+  void StartMove(std::uint32_t bucket, const Replicas& from, const Replicas& to) {
+    v1::SendRequest request;
+    request.set_bucket(bucket);
+    request.set_target(InfoOf(to.back()).shard());
+    rpc::StorageClient leader(collection_.Leader(from.back().shard).address);
+    const Status sent = leader.Send(request, kCallDeadline).status();
+    ASSERT_TRUE(sent.ok()) << sent.ToString();
+  }
   void StartMoves(const Replicas& from, const Replicas& to) {
-    const Process leader = collection_.Leader(from.back().shard);
-    for (const std::uint32_t bucket : buckets_) {
-      v1::SendRequest request;
-      request.set_bucket(bucket);
-      request.set_target(InfoOf(to.back()).shard());
-      const Status sent = collection_.storage(leader.name).Send(request, kCallDeadline).status();
-      ASSERT_TRUE(sent.ok()) << sent.ToString();
-    }
+    for (const std::uint32_t bucket : buckets_) StartMove(bucket, from, to);
   }
   bool AwaitBuckets(const Replicas& replicas, std::uint64_t active) const {
     return collection_.Await("the moves of " + replicas.back().shard + " are complete", [&] {
@@ -93,7 +103,6 @@ class TableMoveTest : public ::testing::Test {
       std::ofstream(path, std::ios::binary) << bytes;
     }
   }
-  // It connects anew, because the storage closes a connection that the test leaves idle.
   static void Checkpoint(const Process& replica) {
     const Status status = rpc::StorageClient(replica.address).Checkpoint(kCallDeadline);
     EXPECT_TRUE(status.ok()) << replica.name << ": " << status.ToString();
@@ -104,7 +113,7 @@ class TableMoveTest : public ::testing::Test {
   Collection collection_{Settings{.shards = 2, .routers = 1, .buckets = 4, .transfer_rate = "4Mi"}};
   BulkRecords records_{collection_};
   std::vector<std::string> customers_;
-  std::set<std::uint32_t> buckets_;
+  std::vector<std::uint32_t> buckets_;  // The large one is first.
 };
 
 TEST_F(TableMoveTest, BucketsSurviveFailuresOfTheTargetAndReturn) {
@@ -117,14 +126,19 @@ TEST_F(TableMoveTest, BucketsSurviveFailuresOfTheTargetAndReturn) {
   const Replicas present(target.begin() + 1, target.end());
 
   collection_.Signal(absent, SIGSTOP);
-  ASSERT_NO_FATAL_FAILURE(StartMoves(home, present));
+  ASSERT_NO_FATAL_FAILURE(StartMove(buckets_.front(), home, present));
   // The source holds at most three tables, so the fourth follows an acknowledgement.
   ASSERT_TRUE(
       collection_.Await("a table is ingested", [&] { return TablesReceived(present) > 3; }));
   collection_.Signal(leader, SIGKILL);
   ChangeSomeRecords(0);
+  ASSERT_TRUE(AwaitBuckets(present, 3));
+
+  // The new leader may never have heard from the absent voter.
+  const std::uint64_t tables = TablesReceived(present);
+  ASSERT_NO_FATAL_FAILURE(StartMove(buckets_.back(), home, present));
   ASSERT_TRUE(AwaitBuckets(present, 4));
-  EXPECT_GT(TablesReceived(present), 0U) << "no table arrived after the leader was killed";
+  EXPECT_GT(TablesReceived(present), tables) << "no table arrived after the leader was killed";
   records_.ExpectAllStored();
 
   collection_.Signal(absent, SIGCONT);

@@ -80,7 +80,7 @@ TEST_F(Zones, TheNearestAnswersAndTheFarthestComesLast) {
     collection_.Await(std::string(storage) + " is level", [&] {
       v1::ChecksumRequest level;
       level.set_at_least_index(
-          collection_.Info(collection_.Leader("shard-0").name)->applied_index());
+          collection_.AwaitInfo(collection_.Leader("shard-0").name).applied_index());
       return collection_.storage(storage).Checksum(level, kCallDeadline).ok();
     });
   }

@@ -80,19 +80,19 @@ Result<v1::MapCallResponse> RouterClient::MapCall(const v1::MapCallRequest& requ
 Result<v1::RouteResponse> RouterClient::Route(const v1::Target& target, Duration timeout) {
   v1::RouteRequest request;
   *request.mutable_target() = target;
-  return CallUnary(impl_->connection.stub(), &RouterStub::Route, request, timeout);
+  return AskUnary(impl_->connection.stub(), &RouterStub::Route, request, timeout);
 }
 Result<v1::RouteAllResponse> RouterClient::RouteAll(Duration timeout) {
-  return CallUnary(impl_->connection.stub(), &RouterStub::RouteAll, v1::RouteAllRequest(), timeout);
+  return AskUnary(impl_->connection.stub(), &RouterStub::RouteAll, v1::RouteAllRequest(), timeout);
 }
 Result<v1::BucketIdResponse> RouterClient::BucketId(const v1::Target& target, Duration timeout) {
   v1::BucketIdRequest request;
   *request.mutable_target() = target;
-  return CallUnary(impl_->connection.stub(), &RouterStub::BucketId, request, timeout);
+  return AskUnary(impl_->connection.stub(), &RouterStub::BucketId, request, timeout);
 }
 Result<v1::RouterBucketsResponse> RouterClient::BucketsInfo(const v1::RouterBucketsRequest& request,
                                                             Duration timeout) {
-  return CallUnary(impl_->connection.stub(), &RouterStub::BucketsInfo, request, timeout);
+  return AskUnary(impl_->connection.stub(), &RouterStub::BucketsInfo, request, timeout);
 }
 Result<v1::RouterInfoResponse> RouterClient::Info(Duration timeout, const std::string& zone) {
   v1::RouterInfoRequest request;
@@ -105,8 +105,8 @@ Status RouterClient::Sync(Duration timeout) {
       .status();
 }
 Result<v1::DescribeCollectionResponse> RouterClient::DescribeCollection(Duration timeout) {
-  return Unwrapped(CallUnary(impl_->connection.stub(), &RouterStub::DescribeCollection,
-                             v1::DescribeCollectionRequest(), timeout));
+  return Unwrapped(AskUnary(impl_->connection.stub(), &RouterStub::DescribeCollection,
+                            v1::DescribeCollectionRequest(), timeout));
 }
 Status RouterClient::ApplyTopology(const v1::Topology& topology, Duration timeout) {
   return CallUnary(impl_->connection.stub(), &RouterStub::ApplyTopology, topology, timeout)

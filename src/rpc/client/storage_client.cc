@@ -22,7 +22,7 @@ Result<v1::InfoResponse> StorageClient::Info(Duration timeout, const v1::InfoReq
 }
 Result<v1::BucketsInfoResponse> StorageClient::BucketsInfo(const v1::BucketsInfoRequest& request,
                                                            Duration timeout) {
-  return CallUnary(impl_->connection.stub(), &AdminStub::BucketsInfo, request, timeout);
+  return AskUnary(impl_->connection.stub(), &AdminStub::BucketsInfo, request, timeout);
 }
 Status StorageClient::Form(const v1::FormRequest& request, Duration timeout) {
   return CallUnary(impl_->connection.stub(), &AdminStub::Form, request, timeout).status();
@@ -52,7 +52,7 @@ Result<v1::SplitTask> StorageClient::Split(const v1::SplitRequest& request, Dura
 }
 Result<v1::SplitStatusResponse> StorageClient::SplitStatus(const v1::SplitStatusRequest& request,
                                                            Duration timeout) {
-  return CallUnary(impl_->connection.stub(), &AdminStub::SplitStatus, request, timeout);
+  return AskUnary(impl_->connection.stub(), &AdminStub::SplitStatus, request, timeout);
 }
 Result<v1::SplitTask> StorageClient::AbortSplit(const v1::AbortSplitRequest& request,
                                                 Duration timeout) {
@@ -76,13 +76,13 @@ Result<v1::RebalancerStateResponse> StorageClient::RebalancerState(Duration time
                   v1::RebalancerStateRequest(), timeout);
 }
 Status StorageClient::Checkpoint(Duration timeout) {
-  return CallUnary(impl_->connection.stub(), &AdminStub::Checkpoint, v1::CheckpointRequest(),
-                   timeout)
+  return AskUnary(impl_->connection.stub(), &AdminStub::Checkpoint, v1::CheckpointRequest(),
+                  timeout)
       .status();
 }
 Result<v1::ChecksumResponse> StorageClient::Checksum(const v1::ChecksumRequest& request,
                                                      Duration timeout) {
-  return CallUnary(impl_->connection.stub(), &AdminStub::Checksum, request, timeout);
+  return AskUnary(impl_->connection.stub(), &AdminStub::Checksum, request, timeout);
 }
 Status StorageClient::RaiseFormat(const v1::RaiseFormatRequest& request, Duration timeout) {
   return CallUnary(impl_->connection.stub(), &AdminStub::RaiseFormat, request, timeout).status();
@@ -92,7 +92,7 @@ Status StorageClient::ApplyAddresses(const v1::ApplyAddressesRequest& request, D
 }
 Result<v1::FunctionSet> StorageClient::Functions(const v1::FunctionsRequest& request,
                                                  Duration timeout) {
-  return CallUnary(impl_->connection.stub(), &AdminStub::Functions, request, timeout);
+  return AskUnary(impl_->connection.stub(), &AdminStub::Functions, request, timeout);
 }
 Result<v1::ReadIndexResponse> StorageClient::ReadIndex(const v1::ReadIndexRequest& request,
                                                        Duration timeout) {
