@@ -165,10 +165,11 @@ Result<Moves> Collection::Reshard(int shards, Duration limit) {
     if (SteadyClock::now() - begin > limit) {
       return DeadlineExceeded("the resharding is not over: " + why);
     }
-    // Polling takes CPU time from the system, so a long run is polled less often.
-    std::this_thread::sleep_for(std::clamp<Duration>((SteadyClock::now() - begin) / 200,
-                                                     std::chrono::milliseconds(20),
-                                                     std::chrono::seconds(1)));
+    // A poll takes CPU time from every replica, which calls notice. This interval overstates the
+    // duration of a long run by at most 2 %.
+    const std::chrono::milliseconds shortest(spec_.replicas == 1 ? 20 : 250);
+    std::this_thread::sleep_for(
+        std::clamp<Duration>((SteadyClock::now() - begin) / 50, shortest, std::chrono::seconds(1)));
     view.Poll();
   }
   Moves moves;

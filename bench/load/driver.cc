@@ -85,7 +85,9 @@ class Run {
 
  private:
   bool Stopping(TimePoint now) {
-    return now >= stop_at_ || (o_.stop != nullptr && *o_.stop) ||
+    // A stall that begins in the warm-up can hold every caller of a closed loop beyond a short run.
+    const bool over = now >= stop_at_ && (o_.rate > 0 || answered_.load() > 0);
+    return over || (o_.stop != nullptr && *o_.stop) ||
            (o_.count != 0 && answered_.load() >= o_.count);
   }
 

@@ -14,6 +14,8 @@ namespace etalon::bench {
 
 // Enough calls in flight that a steady load stays an open loop through a pause.
 constexpr int kMaxSteadyCalls = 4096;
+// Of the closed loop that finds the maximum rate for a steady load.
+constexpr Duration kLongestCalibration = std::chrono::seconds(10);
 
 Workload Records(const SystemSpec& spec, const ReshardOptions& options) {
   WorkloadOptions workload;
@@ -57,10 +59,12 @@ Result<ReshardReport> ReshardFilled(System& system, const ReshardOptions& option
   driver.outstanding = options.writers;
   driver.warm_up = std::chrono::seconds(1);
   driver.duration = options.before;
+  if (options.steady_percent > 0) driver.duration = std::min(options.before, kLongestCalibration);
   report.undisturbed = Drive(workload, driver, [] {});
   if (options.steady_percent > 0) {
     driver.rate = report.undisturbed.rate() * options.steady_percent / 100;
     driver.outstanding = kMaxSteadyCalls;
+    driver.duration = options.before;
     report.what += fmt::format(" replaced by a steady {:.0f} calls/s", driver.rate);
     report.undisturbed = Drive(workload, driver, [] {});
   }

@@ -10,5 +10,5 @@ randomOrder: true
 writers: 16
 getPercent: 50
 steadyPercent: 33
-secondsBefore: 10
+secondsBefore: 60  # About as long as the move, so that both periods include checkpoints.
 limitSeconds: 7200

@@ -27,10 +27,10 @@ if(ETALON_ROCKSDB)
   etalon_library(
     NAME store_rocksdb THREADS
     SANITIZED
-    SOURCES record_cache.cc rocksdb_catalog.cc rocksdb_database.cc rocksdb_files.cc rocksdb_frontiers.cc
+    SOURCES record_cache.cc rocksdb_block_cache.cc rocksdb_catalog.cc rocksdb_database.cc rocksdb_files.cc rocksdb_frontiers.cc
             rocksdb_full_disk.cc rocksdb_manifest.cc rocksdb_options.cc rocksdb_read_guard.cc rocksdb_reclaimer.cc rocksdb_store.cc
             rocksdb_table_format.cc rocksdb_writer.cc
-    HEADERS record_cache.h rocksdb_catalog.h rocksdb_database.h rocksdb_files.h rocksdb_frontiers.h
+    HEADERS record_cache.h rocksdb_block_cache.h rocksdb_catalog.h rocksdb_database.h rocksdb_files.h rocksdb_frontiers.h
             rocksdb_full_disk.h rocksdb_manifest.h rocksdb_options.h rocksdb_read_guard.h rocksdb_reclaimer.h rocksdb_store.h
             rocksdb_table_format.h rocksdb_writer.h worker.h
     DEPS store

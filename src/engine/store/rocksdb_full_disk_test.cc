@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/store/rocksdb_block_cache.h"
 #include "engine/store/rocksdb_files.h"
 #include "engine/store/rocksdb_options.h"
 #include "engine/store/rocksdb_writer.h"

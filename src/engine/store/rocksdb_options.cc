@@ -107,15 +107,6 @@ Status CheckRocksDbLibrary() {
   return OkStatus();
 }
 
-std::shared_ptr<rocksdb::Cache> NewBlockCache(std::size_t bytes) {
-  // A shard must hold several of the unpartitioned filters that version 0.1.0 wrote.
-  const int shard_bits = bytes >= (std::size_t{64} << 20) ? 4 : 0;
-  // Pinned metadata comes out of the unprotected part, where new blocks must live until a second
-  // hit.
-  return rocksdb::NewLRUCache(bytes, shard_bits, /*strict_capacity_limit=*/false,
-                              /*high_pri_pool_ratio=*/0.6);
-}
-
 rocksdb::Options ToRocksOptions(const RocksDbOptions& options,
                                 std::shared_ptr<rocksdb::Cache> cache, OpenMode mode) {
   rocksdb::Options out;

@@ -15,10 +15,6 @@ namespace etalon::store {
 // INTERNAL if the RocksDB library lacks something that the table format needs.
 Status CheckRocksDbLibrary();
 
-// Indexes, filters and blocks that were read more than once are evicted last, so a bulk read
-// displaces at most 40 % of the cache.
-std::shared_ptr<rocksdb::Cache> NewBlockCache(std::size_t bytes);
-
 // Sets everything but the Env and the listeners.
 rocksdb::Options ToRocksOptions(const RocksDbOptions& options,
                                 std::shared_ptr<rocksdb::Cache> cache, OpenMode mode);

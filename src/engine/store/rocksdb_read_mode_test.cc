@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "engine/store/delta.h"
+#include "engine/store/rocksdb_block_cache.h"
 #include "engine/store/testing/rocksdb_fixture.h"
 #include "engine/store/testing/tables.h"
 
@@ -107,6 +108,18 @@ TEST_F(ReadModeTest, ABulkScanReadsAheadAndLeavesHotBlocksCached) {
   EXPECT_TRUE(ScanFrom(KeyAt(7), ReadMode::kCached));
   EXPECT_LE(Gauge("cache_bytes"), Gauge("cache_limit_bytes"));
 }
+
+#ifdef ETALON_CACHE_DROPS_BULK_READS
+TEST_F(ReadModeTest, ABulkReadLeavesNoDataInTheCache) {
+  Fill(1);
+  ASSERT_TRUE(ReopenWith(harness_.SmallOptions()).ok());
+  ASSERT_TRUE(ScanFrom(KeyAt(7), ReadMode::kBulk));
+  EXPECT_FALSE(ScanFrom(KeyAt(7), ReadMode::kCached));
+  ASSERT_TRUE(ScanFrom(KeyAt(7), ReadMode::kBlocking));
+  ASSERT_TRUE(ScanFrom(KeyAt(7), ReadMode::kBulk));
+  EXPECT_TRUE(ScanFrom(KeyAt(7), ReadMode::kCached));
+}
+#endif
 
 TEST_F(ReadModeTest, ACachedRecordIsNotReturnedAfterItWasChanged) {
   Fill(1, 10);

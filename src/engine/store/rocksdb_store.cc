@@ -18,6 +18,7 @@
 #include "engine/store/pending_changes.h"
 #include "engine/store/pending_garbage.h"
 #include "engine/store/record_cache.h"
+#include "engine/store/rocksdb_block_cache.h"
 #include "engine/store/rocksdb_catalog.h"
 #include "engine/store/rocksdb_database.h"
 #include "engine/store/rocksdb_files.h"

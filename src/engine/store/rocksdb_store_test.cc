@@ -10,6 +10,7 @@
 #include <fstream>
 #include <thread>
 
+#include "engine/store/rocksdb_block_cache.h"
 #include "engine/store/rocksdb_options.h"
 #include "engine/store/testing/model.h"
 #include "engine/store/testing/rocksdb_fixture.h"

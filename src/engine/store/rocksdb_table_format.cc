@@ -6,6 +6,7 @@
 
 #include <utility>
 
+#include "engine/store/rocksdb_block_cache.h"
 #include "engine/store/rocksdb_catalog.h"
 #include "engine/store/rocksdb_database.h"
 #include "engine/store/rocksdb_options.h"
@@ -100,6 +101,11 @@ class RocksDbTableFormat final : public TableFormat {
     record->SeekToLast();
     if (begins && record->Valid() && ToView(record->key()) == last_key) return OkStatus();
     return DataLoss("the table " + path + " does not have the expected keys");
+  }
+  void Evict(const std::string& path) const override {
+    std::unique_ptr<rocksdb::RandomAccessFile> file;
+    if (!options_.env->NewRandomAccessFile(root_ + '/' + path, &file, {}).ok()) return;
+    file->InvalidateCache(0, /*length=*/0).PermitUncheckedError();  // 0 means up to the end.
   }
 
  private:

@@ -36,6 +36,8 @@ class TableFormat {
   // of it.
   virtual Status Check(Disk& disk, const std::string& path, std::string_view first_key,
                        std::string_view last_key) const = 0;
+  // A hint that nobody will read the file soon, so it need not stay in the page cache.
+  virtual void Evict(const std::string& /*path*/) const {}
 };
 
 }  // namespace etalon::store

@@ -12,8 +12,12 @@ constexpr Duration kSlowTable = std::chrono::seconds(3);
 // The minimum rate holds over a few seconds: neither a lead nor a stall counts for longer.
 constexpr Duration kMaxLead = std::chrono::seconds(2);
 constexpr Duration kMaxLag = std::chrono::seconds(10);
-// Calls notice every table at full speed, so a small lag only ends the pauses.
-constexpr Duration kMaxYieldingLag = std::chrono::seconds(2);
+// Calls notice every burst of work. So a lag first makes tables overlap, then ends the pauses of
+// their builds, and only then ends the yielding.
+constexpr Duration kMaxPausingLag = std::chrono::seconds(2);
+constexpr Duration kMaxYieldingLag = std::chrono::seconds(4);
+// After a longer time without a table, the next one begins a new move.
+constexpr Duration kLongestGap = std::chrono::seconds(2);
 
 }  // namespace
 
@@ -34,9 +38,12 @@ TableOutbox::Grant TableOutbox::Ask(ShardUid target, bool busy, std::uint64_t ra
   const std::uint64_t bytes = rate_limit == 0 ? size_ : std::min(size_, rate_limit / 4);
   // An absent target must not hold up the others.
   if (bytes < SmallestSize() || stuck == kMaxTables) return {};
+  // Waiting for the rate limit must not count as a lag.
+  min_rate_ = rate_limit == 0 ? kMinRate : std::min(kMinRate, rate_limit / 2);
   const bool yields = busy && behind_ <= kMaxYieldingLag;
-  return {slots_.size() >= (yields ? stuck + 1 : kMaxTables), bytes, yields,
-          busy && behind_ <= Duration::zero()};
+  const std::size_t tables = yields ? stuck + (behind_ > Duration::zero() ? 2 : 1) : kMaxTables;
+  return {slots_.size() >= std::min(tables, kMaxTables), bytes, yields,
+          busy && behind_ <= kMaxPausingLag};
 }
 
 void TableOutbox::Add(const std::shared_ptr<const OutgoingTable>& table, ShardUid target,
@@ -49,9 +56,10 @@ void TableOutbox::OnAcknowledged(const OutgoingTable& table, SteadyTime now) {
   if (now - since < kQuickTable && table.file.bytes() >= size_) {
     size_ = std::min(2 * size_, options_.max_bytes);
   }
-  const Duration allowed = std::chrono::microseconds(table.file.bytes() * 1'000'000 / kMinRate);
-  // Tables overlap in time, and each moment counts once.
-  const Duration took = now - std::max(since, std::exchange(acknowledged_at_, now));
+  const Duration allowed = std::chrono::microseconds(table.file.bytes() * 1'000'000 / min_rate_);
+  // Each moment of a move counts once, whether tables overlap or have gaps between them.
+  const SteadyTime previous = std::exchange(acknowledged_at_, now);
+  const Duration took = now - (previous > since - kLongestGap ? previous : since);
   behind_ = std::clamp(behind_ + took - allowed, -kMaxLead, kMaxLag);
 }
 

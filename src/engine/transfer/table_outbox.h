@@ -40,7 +40,7 @@ class TableOutbox {
  public:
   static constexpr std::size_t kMaxTables = 3;
   // A shard whose tables fall behind this many bytes per second yields less, and then not at all.
-  static constexpr std::uint64_t kMinRate = 6U << 20U;
+  static constexpr std::uint64_t kMinRate = 8U << 20U;
 
   // What the next read of a copy may do.
   struct Grant {
@@ -74,7 +74,8 @@ class TableOutbox {
   const TableOptions options_;
   std::map<std::uint64_t, Slot> slots_;  // By the ID of the table.
   std::uint64_t size_ = SmallestSize();
-  Duration behind_{};  // Relative to kMinRate. It is negative when ahead.
+  std::uint64_t min_rate_ = kMinRate;  // It is lower under a low rate limit.
+  Duration behind_{};                  // Relative to min_rate_. It is negative when ahead.
   SteadyTime acknowledged_at_ = SteadyTime::min();
 };
 

@@ -76,9 +76,35 @@ TEST_F(TableOutboxTest, ItKeepsYieldingIfTablesWithoutPausesReachTheMinimumRate)
   std::uint64_t bytes = 0;
   while (now_ < SteadyTime() + std::chrono::seconds(1000)) {
     ASSERT_TRUE(Ask(true).yields);
-    bytes += SendAt((Ask(true).pauses ? 4 : 8) * kMebibyte);
+    bytes += SendAt((Ask(true).pauses ? 5 : 10) * kMebibyte);
   }
   EXPECT_NEAR(static_cast<double>(bytes) / 1000 / TableOutbox::kMinRate, 1, 0.1);
+}
+
+TEST_F(TableOutboxTest, TheTimeBetweenTablesCountsAgainstTheMinimumRate) {
+  std::uint64_t bytes = 0;
+  for (; now_ < SteadyTime() + std::chrono::seconds(1000); now_ += std::chrono::seconds(1))
+    bytes += SendAt((Ask(true).yields ? 9 : 50) * kMebibyte);
+  EXPECT_NEAR(static_cast<double>(bytes) / 1000 / TableOutbox::kMinRate, 1, 0.1);
+}
+
+TEST_F(TableOutboxTest, ASmallLagMakesTwoTablesOverlapAndKeepsThePauses) {
+  SendAt(kMebibyte);
+  std::vector<std::shared_ptr<OutgoingTable>> tables;
+  while (!Ask(true).wait) tables.push_back(Build());
+  EXPECT_EQ(tables.size(), 2U);
+  EXPECT_TRUE(Ask(true).pauses);
+}
+
+TEST_F(TableOutboxTest, NeitherARateLimitNorTheTimeBetweenMovesIsALag) {
+  for (int i = 1; i <= 200; ++i) {
+    const auto table = Build();
+    const TableOutbox::Grant grant = outbox_.Ask(kTarget, true, 4 * kMebibyte, now_);
+    ASSERT_TRUE(grant.pauses);
+    table->file.set_bytes(grant.table_bytes);
+    outbox_.OnAcknowledged(*table, now_);
+    now_ += std::chrono::milliseconds(i % 100 == 0 ? 60'000 : 250);
+  }
 }
 
 }  // namespace

@@ -79,13 +79,16 @@ void ShardTables::StageRestored(transfer::OutgoingTable table, Disk::Done done) 
   files_.Write(std::move(table), std::move(stage));
 }
 
-// A voter of another kind could not append the entry, and the quorum may come to need it.
+// A voter of another kind could not append the entry, and the quorum may come to need it. A new
+// leader knows nothing of an absent voter, but its own files show that the last one accepted
+// tables.
 std::uint32_t ShardTables::AcceptedFormat() const {
   const std::uint32_t format = context_.options.format_id();
   for (const v1::MemberInfo& member : state_->members()) {
     const PeerLiveness::Report* report = liveness_.Find(MemberId(member.member()));
     const bool other_voter = !member.learner() && MemberId(member.member()) != self_;
-    if (report == nullptr ? other_voter : report->table_format != format) return 0;
+    if (report == nullptr ? other_voter && files_.empty() : report->table_format != format)
+      return 0;
   }
   return state_->version() >= kTableChunkFormat ? format : 0;
 }
@@ -208,6 +211,8 @@ void ShardTables::OnTick(LogIndex needed_after, std::uint64_t budget) {
   order_->OnTick();
   Advance();
   files_.Collect({log_.Last(), host_.CheckpointIndex(), needed_after, budget});
+  // Where no call will read them, new tables would only displace other pages.
+  if (!host_.IsLeader() && !ServesCalls()) files_.EvictIdle();
 }
 
 }  // namespace etalon::storage

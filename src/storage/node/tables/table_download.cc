@@ -45,10 +45,10 @@ void TableDownload::RequestMore() {
   }
 }
 
-// The pause is as long as the last part took, so it grows with the load on both ends.
+// The pause is twice as long as the last part took, so it grows with the load on both ends.
 void TableDownload::RequestAfterPause() {
   const SteadyTime now = context_.Now();
-  context_.env.core.PostAt(now + std::min(now - requested_at_, kLongestPartPause),
+  context_.env.core.PostAt(now + std::min(2 * (now - requested_at_), kLongestPartPause),
                            [this, running = std::weak_ptr<bool>(running_)] {
                              if (!running.expired()) RequestMore();
                            });

@@ -11,6 +11,8 @@ namespace etalon::storage {
 namespace {
 
 constexpr std::size_t kMaxTableReads = 64;
+// The store has usually verified and ingested a table this long after its entry was appended.
+constexpr int kTicksBeforeEviction = 10;
 
 // An error of the operating system proves nothing about the file.
 bool IsDamaged(Disk& disk, const v1::TableFile& table) {
@@ -83,6 +85,17 @@ void TableFiles::Collect(const Retention& retention) {
   context_.env.disk.bulk().Submit({DiskOp::Remove(bucket::TablePath(oldest->first))},
                                   [](const Status&) {});
   files_.erase(oldest);
+}
+
+void TableFiles::EvictIdle() {
+  if (!context_.options.format) return;
+  for (const auto& [id, file] : files_) {
+    if (file.idle_ticks != kTicksBeforeEviction || file.named_up_to == LogIndex()) continue;
+    context_.env.disk.readers().Run(
+        ReadPriority::kBackground,
+        [format = context_.options.format, path = bucket::TablePath(id)] { format->Evict(path); },
+        [] {});
+  }
 }
 
 void TableFiles::Serve(const NodeName& to, std::uint64_t id, const v1::TableRange& range) {

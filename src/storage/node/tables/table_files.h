@@ -36,6 +36,9 @@ class TableFiles {
   bool Keep(std::uint64_t id, LogIndex index = LogIndex());
   // Called at every tick.
   void Collect(const Retention& retention);
+  // Called after Collect. Drops the files that have just become idle from the page cache.
+  void EvictIdle();
+  bool empty() const { return files_.empty(); }
 
   void Serve(const NodeName& to, std::uint64_t id, const v1::TableRange& range);
   // Reads the whole file, and calls `damaged` if it is missing or wrong. Does nothing while another
