@@ -2,17 +2,60 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <chrono>
 #include <filesystem>
+#include <map>
+#include <set>
 #include <system_error>
 
 #include "bench/load/usage.h"
 #include "common/crc32c.h"
 #include "env/posix/errno_status.h"
 #include "operator/platform/local/files.h"
+#include "rpc/client/storage_client.h"
 
 namespace etalon::bench {
 namespace {
+
+std::set<std::string> TablesOf(const Collection& collection, const std::string& storage) {
+  std::set<std::string> tables;
+  std::error_code error;
+  std::filesystem::recursive_directory_iterator file(collection.dir() + "/storage/" + storage,
+                                                     error);
+  for (; !error && file != end(file); file.increment(error)) {
+    if (file->path().extension() == ".sst") tables.insert(file->path());
+  }
+  return tables;
+}
+
+// A fill leaves up to 11 tables in level 0. Periodic checkpoints would start their compaction at an
+// arbitrary time before, during or after the move, so this adds checkpoints until it has run.
+Status CompactLevel0(const Collection& collection, const Workload& records) {
+  constexpr int kCompactionTrigger = 12;
+  ETALON_ASSIGN_OR_RETURN(Endpoints left, collection.endpoints());
+  std::map<std::string, std::set<std::string>> tables;
+  for (const auto& storage : left.storages)
+    tables[storage.name] = TablesOf(collection, storage.name);
+  DriverOptions puts;
+  puts.bypass_client = true;
+  ETALON_RETURN_IF_ERROR(collection.Aim(&puts));
+  puts.request_ids = false;
+  puts.warm_up = {};
+  puts.count = 100;
+  for (int i = 0; i < kCompactionTrigger && !left.storages.empty(); ++i) {
+    Drive(records, puts, [] {});
+    for (const auto& storage : left.storages) {
+      ETALON_RETURN_IF_ERROR(
+          rpc::StorageClient(storage.address).Checkpoint(std::chrono::minutes(1)));
+    }
+    AwaitIdleStorages(collection.Processes(), std::chrono::seconds(1));
+    std::erase_if(left.storages, [&](const auto& storage) {
+      return !std::ranges::includes(TablesOf(collection, storage.name), tables[storage.name]);
+    });
+  }
+  return OkStatus();
+}
 
 Status CreateEntry(const std::string& entry, const std::string& bin_dir, SystemSpec spec,
                    const ReshardOptions& options) {
@@ -22,6 +65,10 @@ Status CreateEntry(const std::string& entry, const std::string& bin_dir, SystemS
   ETALON_ASSIGN_OR_RETURN(const auto collection, Collection::Start(bin_dir, spec));
   ETALON_RETURN_IF_ERROR(FillBuckets(*collection, options));
   AwaitIdleStorages(collection->Processes(), std::chrono::seconds(1));
+  // A smaller collection compacts too quickly to matter.
+  if (!spec.secure && spec.buckets * options.bucket_bytes >= (256U << 20U)) {
+    ETALON_RETURN_IF_ERROR(CompactLevel0(*collection, Records(spec, options)));
+  }
   // An interrupted run must not leave an entry that looks complete.
   const std::string partial = entry + ".partial";
   std::error_code error;

@@ -48,6 +48,8 @@ Status ShowPlan(Target& target, Format format, std::uint32_t shard_num) {
   }
   if (plan.by_split) line += "; each new shard takes half of the buckets of an existing one";
   std::printf("%s\n", line.c_str());
+  if (spec.rebalancing.balance_by == controller::BalanceBy::kBytes)
+    std::printf("warning: this plan goes by bucket counts, but the collection balances bytes\n");
   if (plan.few_buckets)
     std::printf(
         "warning: with fewer than 100 buckets per shard, the shards may be unevenly loaded\n");

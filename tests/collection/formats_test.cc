@@ -119,12 +119,15 @@ TEST(Formats, DataOfLaterFormatsOpensWhole) {
   }
 }
 
-TEST(Formats, ALogWithATableChunkIsReplayed) {
-  Collection collection({.shards = 2, .replicas = 1, .routers = 1, .buckets = 1});
-  ASSERT_NO_FATAL_FAILURE(StartFromFixture(collection, kTableChunkFormat, "tables"));
-  for (char digit = '0'; digit <= '9'; ++digit) {
-    const std::string customer = std::string("customer-") + digit;
-    EXPECT_TRUE(ProfileOf(collection, customer) == std::string(100'000, digit)) << customer;
+TEST(Formats, ALogWithATableChunkOrARestoredTableIsReplayed) {
+  for (const auto& [fixture, shards] : {std::pair("tables", 2), std::pair("restored", 1)}) {
+    SCOPED_TRACE(fixture);
+    Collection collection({.shards = shards, .replicas = 1, .routers = 1, .buckets = 1});
+    ASSERT_NO_FATAL_FAILURE(StartFromFixture(collection, kTableChunkFormat, fixture));
+    for (char digit = '0'; digit <= '9'; ++digit) {
+      const std::string customer = std::string("customer-") + digit;
+      EXPECT_TRUE(ProfileOf(collection, customer) == std::string(100'000, digit)) << customer;
+    }
   }
 }
 
