@@ -99,7 +99,8 @@ Status ApplyBudget(Flags* flags) {
                     .reclaim_delay = node.checkpoint_every * 3 / 2,
                     .max_open_tables = budget.max_open_tables,
                     .compaction_threads = budget.compaction_threads,
-                    .nice_compactions = true};
+                    .nice_compactions = true,
+                    .pause = LimitDutyCycle};
   return OkStatus();
 }
 

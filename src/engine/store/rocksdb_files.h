@@ -10,8 +10,10 @@
 #include <rocksdb/env.h>
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
+#include <string>
 
 #include "engine/store/store.h"
 
@@ -29,6 +31,23 @@ class ReadScope {
 
   // Null outside a scope, as in a compaction.
   static std::optional<ReadMode> Current();
+};
+
+// For its lifetime, this thread calls `pause`, unless it is null, before each read of that table.
+class PausedReads {
+ public:
+  PausedReads(std::string path, std::function<void()> pause);
+  ~PausedReads();
+  PausedReads(const PausedReads&) = delete;
+  PausedReads& operator=(const PausedReads&) = delete;
+  PausedReads(PausedReads&&) = delete;
+  PausedReads& operator=(PausedReads&&) = delete;
+
+  static void BeforeRead(const std::string& path);
+
+ private:
+  const std::string path_;
+  const std::function<void()> pause_;
 };
 
 // An Env over the files of `base`, in which reads of a table fail in mode kCached, and read ahead

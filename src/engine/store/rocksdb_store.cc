@@ -97,7 +97,8 @@ class RocksDbStore final : public Store {
         database_(std::move(database)),
         monitors_(std::move(monitors)),
         checkpoints_([this] { BeginCheckpoint(); }),
-        writer_(std::in_place, database_, *monitors_.background, *monitors_.frontiers),
+        writer_(std::in_place, database_, *monitors_.background, *monitors_.frontiers,
+                options_.pause),
         reclaimer_(std::in_place, *database_->db, *monitors_.catalog, options_.reclaim_bytes,
                    options_.reclaim_delay) {}
 
@@ -262,9 +263,11 @@ class RocksDbStore final : public Store {
 
   // The flusher runs its jobs in order, so the table precedes every later checkpoint.
   void AddTable(const TableRef& table) {
+    // A replica that catches up adds many tables at once, and its checkpoints wait behind them.
+    const bool yields = table.yields && waiters_.pending() < 2;
     waiters_.OnAdded();
     OnFlusher(
-        [this, file = TableRef{options_.root + '/' + table.path, table.last_key},
+        [this, file = TableRef{options_.root + '/' + table.path, table.last_key, yields},
          older_snapshots = changes_.HasOlderViews()] {
           rocksdb::Status status = writer_->AddTable(file, older_snapshots);
           if (status.ok()) monitors_.catalog->Refresh(*database_->db);

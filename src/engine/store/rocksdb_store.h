@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -34,6 +35,8 @@ struct RocksDbOptions {
   int compaction_threads = 2;
   // Lowers the CPU priority of RocksDB's compaction threads, which the whole process shares.
   bool nice_compactions = false;
+  // Called often, in the background, while a table that yields is verified. May be null.
+  std::function<void()> pause = nullptr;
   // Tests turn this off to keep the tables that they have prepared.
   bool auto_compactions = true;
   // Null: the default one of RocksDB. Tests put a failing one here.

@@ -14,8 +14,9 @@ constexpr Duration kMaxLead = std::chrono::seconds(2);
 constexpr Duration kMaxLag = std::chrono::seconds(10);
 // Calls notice every burst of work. So a lag first makes tables overlap, then ends the pauses of
 // their builds, and only then ends the yielding.
-constexpr Duration kMaxPausingLag = std::chrono::seconds(2);
-constexpr Duration kMaxYieldingLag = std::chrono::seconds(4);
+constexpr Duration kMaxLagOfTwoTables = std::chrono::seconds(1);
+constexpr Duration kMaxPausingLag = std::chrono::seconds(3);
+constexpr Duration kMaxYieldingLag = std::chrono::seconds(5);
 // After a longer time without a table, the next one begins a new move.
 constexpr Duration kLongestGap = std::chrono::seconds(2);
 
@@ -28,6 +29,8 @@ std::uint64_t TableOutbox::SmallestSize() const {
 TableOutbox::Grant TableOutbox::Ask(ShardUid target, bool busy, std::uint64_t rate_limit,
                                     SteadyTime now) {
   std::erase_if(slots_, [](const auto& slot) { return slot.second.table.expired(); });
+  // A new move does not make up for the last one.
+  if (slots_.empty() && acknowledged_at_ < now - kMaxLag) behind_ = Duration::zero();
   std::size_t stuck = 0;
   for (const auto& [id, slot] : slots_) {
     if (now - slot.since < kSlowTable) continue;
@@ -41,8 +44,12 @@ TableOutbox::Grant TableOutbox::Ask(ShardUid target, bool busy, std::uint64_t ra
   // Waiting for the rate limit must not count as a lag.
   min_rate_ = rate_limit == 0 ? kMinRate : std::min(kMinRate, rate_limit / 2);
   const bool yields = busy && behind_ <= kMaxYieldingLag;
-  const std::size_t tables = yields ? stuck + (behind_ > Duration::zero() ? 2 : 1) : kMaxTables;
-  return {slots_.size() >= std::min(tables, kMaxTables), bytes, yields,
+  const std::size_t overlap = behind_ > kMaxLagOfTwoTables ? 2 : behind_ > Duration::zero() ? 1 : 0;
+  const std::size_t tables = yields ? std::min(stuck + 1 + overlap, kMaxTables) : kMaxTables;
+  // At the minimum rate, overlapping tables of the full size would count as slow.
+  const std::uint64_t most =
+      yields ? std::max(options_.max_bytes / (overlap == 2 ? 4 : 2), SmallestSize()) : bytes;
+  return {slots_.size() >= tables, std::min(bytes, most), yields,
           busy && behind_ <= kMaxPausingLag};
 }
 

@@ -40,7 +40,7 @@ class TableOutbox {
  public:
   static constexpr std::size_t kMaxTables = 3;
   // A shard whose tables fall behind this many bytes per second yields less, and then not at all.
-  static constexpr std::uint64_t kMinRate = 8U << 20U;
+  static constexpr std::uint64_t kMinRate = 9U << 20U;
 
   // What the next read of a copy may do.
   struct Grant {

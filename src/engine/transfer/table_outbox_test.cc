@@ -61,6 +61,7 @@ TEST_F(TableOutboxTest, TheSizeFollowsTheSpeedAndTheRateLimit) {
   EXPECT_EQ(Ask(false).table_bytes, 4 * kMebibyte);
   for (int i = 0; i < 10; ++i) SendAt(100 * kMebibyte);
   EXPECT_EQ(Ask(false).table_bytes, 16 * kMebibyte);
+  EXPECT_EQ(Ask(true).table_bytes, 8 * kMebibyte);
   EXPECT_EQ(outbox_.Ask(kTarget, false, 8 * kMebibyte, now_).table_bytes, 2 * kMebibyte);
   EXPECT_EQ(outbox_.Ask(kTarget, false, 3 * kMebibyte, now_).table_bytes, 0U);
 }
@@ -76,7 +77,7 @@ TEST_F(TableOutboxTest, ItKeepsYieldingIfTablesWithoutPausesReachTheMinimumRate)
   std::uint64_t bytes = 0;
   while (now_ < SteadyTime() + std::chrono::seconds(1000)) {
     ASSERT_TRUE(Ask(true).yields);
-    bytes += SendAt((Ask(true).pauses ? 5 : 10) * kMebibyte);
+    bytes += SendAt((Ask(true).pauses ? 6 : 12) * kMebibyte);
   }
   EXPECT_NEAR(static_cast<double>(bytes) / 1000 / TableOutbox::kMinRate, 1, 0.1);
 }
@@ -93,6 +94,12 @@ TEST_F(TableOutboxTest, ASmallLagMakesTwoTablesOverlapAndKeepsThePauses) {
   std::vector<std::shared_ptr<OutgoingTable>> tables;
   while (!Ask(true).wait) tables.push_back(Build());
   EXPECT_EQ(tables.size(), 2U);
+  EXPECT_TRUE(Ask(true).pauses);
+}
+
+TEST_F(TableOutboxTest, ALaterMoveDoesNotInheritALag) {
+  while (Ask(true).yields) SendAt(kMebibyte);
+  now_ += std::chrono::minutes(1);
   EXPECT_TRUE(Ask(true).pauses);
 }
 

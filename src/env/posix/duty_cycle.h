@@ -2,23 +2,26 @@
 // only within a container or session, and others wait while the computation holds a core.
 #pragma once
 
-#include <algorithm>
-#include <chrono>
-#include <thread>
+#include "common/time.h"
 
 namespace etalon {
 
-// Called often, it lets this thread run for about a quarter of the time, in short slices. A slice
-// that had to wait for a core is followed by a longer pause.
-inline void LimitDutyCycle() {
-  using Steady = std::chrono::steady_clock;
-  constexpr Steady::duration kSlice = std::chrono::microseconds(500);
-  constexpr Steady::duration kLongestPause = std::chrono::milliseconds(6);
-  thread_local Steady::time_point resumed = Steady::now();
-  const Steady::duration ran = Steady::now() - resumed;
-  if (ran < kSlice) return;
-  std::this_thread::sleep_for(std::min(3 * ran, kLongestPause));
-  resumed = Steady::now();
-}
+// Decides the pauses of one thread. It runs in short slices for a third of the time, and for a
+// sixth while other threads wait for a core.
+class DutyCycle {
+ public:
+  // Returns the pause that is due, or zero if the slice continues.
+  Duration EndSlice(SteadyTime now);
+  // Called after each pause. Returns a further one, or zero if the next slice begins.
+  Duration Resume(SteadyTime now, bool cores_contended);
+
+ private:
+  SteadyTime resumed_;
+  // For further pauses. It accumulates, so that the thread can wait out a burst of other work.
+  Duration credit_{};
+};
+
+// Called often, it makes this thread follow a DutyCycle.
+void LimitDutyCycle();
 
 }  // namespace etalon

@@ -68,6 +68,23 @@ TEST_F(TableMoves, AFollowerGetsTheFilesFromALaterLeader) {
   ExpectRecovery(/*by_snapshot=*/false);
 }
 
+TEST_F(TableMoves, AMoveResumesWithTablesUnderALeaderThatHasNotHeardFromAVoter) {
+  Order(*cluster_, PickMove(*cluster_, 1, 0).value());
+  const NodeName leader = Leader();
+  ASSERT_TRUE(world_.RunUntil([&] { return CountFiles(leader, "tables/") > 3; }, kPatience));
+  const auto members = ShardOf(leader).state().members();
+  for (const v1::MemberInfo& member : members) {
+    if (member.name() == away_) continue;
+    cluster_->Crash(member.name());
+    cluster_->Restart(member.name());
+  }
+  ASSERT_TRUE(world_.RunUntil([&] { return !cluster_->LeaderState(1)->FindRow(0); }, kPatience));
+  // Tables that were already built arrive in any case.
+  EXPECT_GT(CountFiles(leader, "tables/"), 4 + transfer::TableOutbox::kMaxTables);
+  cluster_->Restart(away_);
+  ExpectRecovery(/*by_snapshot=*/false);
+}
+
 TEST_F(TableMoves, AFollowerGetsASnapshotOnceTheFilesAreGone) {
   MoveTo(0);
   world_.RunFor(6 * kPatience);

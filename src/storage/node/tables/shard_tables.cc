@@ -24,6 +24,12 @@ ShardTables::ShardTables(const TableContext& context, MemberId self, log::Segmen
       host_(host),
       fetcher_(context, [this](const auto&... outcome) { OnFetched(outcome...); }) {}
 
+Status ShardTables::Open() {
+  ETALON_RETURN_IF_ERROR(files_.Open(log_.Last()));
+  if (!files_.empty()) NoteTableVoters();
+  return OkStatus();
+}
+
 Status ShardTables::SetStore(const bucket::StateMachine& state, store::Store& store) {
   state_ = &state;
   order_ = std::make_unique<IngestOrder>(state, store, [this] { Advance(); });
@@ -79,16 +85,22 @@ void ShardTables::StageRestored(transfer::OutgoingTable table, Disk::Done done) 
   files_.Write(std::move(table), std::move(stage));
 }
 
-// A voter of another kind could not append the entry, and the quorum may come to need it. A new
-// leader knows nothing of an absent voter, but its own files show that the last one accepted
-// tables.
+void ShardTables::NoteTableVoters() {
+  table_voters_.clear();
+  if (state_ == nullptr) return;
+  for (const v1::MemberInfo& member : state_->members()) {
+    if (!member.learner()) table_voters_.emplace(member.member());
+  }
+}
+
+// A voter of another kind could not append the entry, and the quorum may come to need it.
 std::uint32_t ShardTables::AcceptedFormat() const {
   const std::uint32_t format = context_.options.format_id();
   for (const v1::MemberInfo& member : state_->members()) {
-    const PeerLiveness::Report* report = liveness_.Find(MemberId(member.member()));
-    const bool other_voter = !member.learner() && MemberId(member.member()) != self_;
-    if (report == nullptr ? other_voter && files_.empty() : report->table_format != format)
-      return 0;
+    const MemberId id(member.member());
+    const PeerLiveness::Report* report = liveness_.Find(id);
+    const bool needs_report = !member.learner() && id != self_ && !table_voters_.contains(id);
+    if (report == nullptr ? needs_report : report->table_format != format) return 0;
   }
   return state_->version() >= kTableChunkFormat ? format : 0;
 }
@@ -167,6 +179,7 @@ void ShardTables::OnFetched(const v1::LoggedTable& logged, const NodeName& from,
   const v1::TableFile& table = logged.table();
   if (status.ok()) {
     files_.Add(table);
+    NoteTableVoters();
     if (!host_.IsLeader()) return OnStageRequest(from, table);
     stats_.Count("transfers_in_tables");
     stats_.Count("transfers_in_bytes", table.bytes());

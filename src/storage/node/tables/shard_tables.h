@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string_view>
 #include <utility>
 
@@ -38,7 +39,7 @@ class ShardTables {
   ShardTables(const TableContext& context, MemberId self, log::SegmentedLog& log,
               const PeerLiveness& liveness, Stats& stats, Host& host);
 
-  Status Open() { return files_.Open(log_.Last()); }
+  Status Open();
   // Both must live until the next call.
   Status SetStore(const bucket::StateMachine& state, store::Store& store);
   IngestOrder& order() { return *order_; }  // Only after SetStore.
@@ -76,6 +77,7 @@ class ShardTables {
   void OnUnavailable(const v1::LoggedTable& logged);
   bool MustApply(const v1::LoggedTable& logged);
   void Advance();
+  void NoteTableVoters();
 
   const TableContext context_;
   const MemberId self_;
@@ -89,6 +91,9 @@ class ShardTables {
   const bucket::StateMachine* state_ = nullptr;
   std::unique_ptr<IngestOrder> order_;
   std::map<TransferId, std::pair<NodeName, v1::NodeMessage>> progress_;  // The latest of each.
+  // The voters when a table last arrived. The leader at that time knew their kind of store, which a
+  // new leader cannot learn from one that is absent.
+  std::set<MemberId> table_voters_;
   std::uint64_t calls_ = 0;
   SteadyTime busy_until_ = SteadyTime::min();
 };

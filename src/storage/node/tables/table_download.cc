@@ -48,10 +48,10 @@ void TableDownload::RequestMore() {
 // The pause is twice as long as the last part took, so it grows with the load on both ends.
 void TableDownload::RequestAfterPause() {
   const SteadyTime now = context_.Now();
-  context_.env.core.PostAt(now + std::min(2 * (now - requested_at_), kLongestPartPause),
-                           [this, running = std::weak_ptr<bool>(running_)] {
-                             if (!running.expired()) RequestMore();
-                           });
+  const Duration pause = std::min(2 * (now - requested_at_), kLongestPartPause) / (1 + backlog_);
+  context_.env.core.PostAt(now + pause, [this, running = std::weak_ptr<bool>(running_)] {
+    if (!running.expired()) RequestMore();
+  });
 }
 
 void TableDownload::Request(std::uint64_t offset) {

@@ -25,6 +25,9 @@ class TableDownload {
   void OnPart(v1::TablePart part);
   // Requests the missing parts again if none has arrived for a while.
   void OnTick();
+  // How many tables wait for this one. They shorten its pauses, because a follower gets the tables
+  // of all sources from one sender.
+  void SetBacklog(std::ptrdiff_t tables) { backlog_ = tables; }
   // Removes what it has written. Only the destructor may follow.
   void Discard() { context_.Discard(table_.id()); }
 
@@ -51,6 +54,7 @@ class TableDownload {
   std::uint64_t written_ = 0;  // Submitted to the disk.
   std::size_t writing_ = 0;    // Parts.
   std::uint32_t crc_ = 0;
+  std::ptrdiff_t backlog_ = 0;
   SteadyTime requested_at_;
   SteadyTime retry_at_;
   Duration retry_after_;

@@ -75,6 +75,10 @@ void TableFetcher::OnResponse(const NodeName& from, v1::TableMessage message) {
       !request->download->receiving())
     return;
   if (message.has_part()) {
+    const auto queued = [&](const Request& each) {
+      return each.from == from && !each.download && each.retry_at <= context_.Now();
+    };
+    request->download->SetBacklog(std::count_if(requests_.begin(), requests_.end(), queued));
     request->download->OnPart(std::move(*message.mutable_part()));
   } else {
     Finish(request, Aborted(Reason::kNone, "the sender does not have the file"));
