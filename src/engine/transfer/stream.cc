@@ -234,8 +234,9 @@ bool Stream::NearEnd(Duration freeze) const {
 void Stream::Finish() { finishing_ = true; }
 
 bool Stream::MustPauseWrites(SteadyTime now, Duration freeze) {
-  // During the copy, forwarding may take up to two reads for each read of the copy.
-  const bool behind = copier_.copied()
+  // During the copy, forwarding may take up to two reads for each read of the copy. The copy lasts
+  // until its tables are acknowledged, which slower writers would not hasten.
+  const bool behind = copier_.copied() && unacknowledged_tables_ == 0
                           ? !NearEnd(freeze)
                           : copier_.in_journal() || copier_.notes_half_full() ||
                                 copier_.BacklogBytes() > 2 * kChunksPerRead * options_.chunk_bytes;

@@ -1,6 +1,7 @@
 // A bucket moves as table files while a replica of the target cannot take them.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <chrono>
 #include <string>
 
@@ -83,6 +84,25 @@ TEST_F(TableMoves, AMoveResumesWithTablesUnderALeaderThatHasNotHeardFromAVoter) 
   EXPECT_GT(CountFiles(leader, "tables/"), 4 + transfer::TableOutbox::kMaxTables);
   cluster_->Restart(away_);
   ExpectRecovery(/*by_snapshot=*/false);
+}
+
+TEST_F(TableMoves, WritersAreNotThrottledWhileTheLastTablesAreCopied) {
+  MoveTo(0);
+  // This makes the last table take much longer than the throttle's patience.
+  ASSERT_TRUE(Put("last", 100'000).ok());
+  for (const NodeName& name : cluster_->StoragesOf(1))
+    world_.disk(name).SetLatency(std::chrono::milliseconds(2), std::chrono::milliseconds(2));
+  Order(*cluster_, PickMove(*cluster_, 0, 1).value());
+  Duration longest{};
+  for (int i = 0; i < 100'000 && cluster_->LeaderState(0)->FindRow(0); ++i) {
+    const auto begin = world_.now();
+    const Status status = Put("new-" + std::to_string(i), 10);
+    longest = std::max<Duration>(longest, world_.now() - begin);
+    if (!status.ok()) break;
+    world_.RunFor(std::chrono::milliseconds(20));
+  }
+  EXPECT_TRUE(world_.RunUntil([&] { return !cluster_->LeaderState(0)->FindRow(0); }, kPatience));
+  EXPECT_LT(longest / std::chrono::milliseconds(1), 100);
 }
 
 TEST_F(TableMoves, AFollowerGetsASnapshotOnceTheFilesAreGone) {

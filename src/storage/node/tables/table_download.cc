@@ -37,7 +37,8 @@ std::uint32_t TableDownload::SizeAt(std::uint64_t offset) const {
 }
 
 void TableDownload::RequestMore() {
-  const std::size_t window = table_.yields() ? 1 : kTablePartsInFlight;
+  const std::size_t yielding_window = backlog_ < 3 ? 1 : 2;
+  const std::size_t window = table_.yields() ? yielding_window : kTablePartsInFlight;
   while (requested_ < table_.size() && parts_.size() + writing_ < window) {
     parts_[requested_] = std::nullopt;
     Request(requested_);

@@ -25,7 +25,7 @@ class TableDownload {
   void OnPart(v1::TablePart part);
   // Requests the missing parts again if none has arrived for a while.
   void OnTick();
-  // How many tables wait for this one. They shorten its pauses, because a follower gets the tables
+  // How many tables wait for this one. They speed it up, because a follower gets the tables
   // of all sources from one sender.
   void SetBacklog(std::ptrdiff_t tables) { backlog_ = tables; }
   // Removes what it has written. Only the destructor may follow.
