@@ -29,9 +29,7 @@ class Question:
 QUESTIONS = {
     "resharding": Question(lambda runner: runner.scenario("reshard-3"), rounds=3),
     "calls": Question(lambda runner: runner.scenario("sustained-3"), rounds=3),
-    "resharding-peers": Question(
-        lambda runner: runner.scenario("reshard-1kib", "reshard-100b", "reshard-paced", "reshard-replicated")
-    ),
+    "resharding-peers": Question(lambda runner: runner.scenario("reshard-1kib", "reshard-100b", "reshard-paced")),
     "calls-peers": Question(lambda runner: runner.scenario("calls-1", "calls-3")),
     "go": Question(lambda runner: runner.go_client("speed")),
     "ycsb": Question(lambda runner: runner.go_client("ycsb")),

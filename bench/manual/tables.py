@@ -80,9 +80,6 @@ def resharding_peers(result: Result) -> Rows:
         "reshard-1kib/valkey": "Valkey | 1,024",
         "reshard-100b/etalon": "Etalon | 100",
         "reshard-100b/valkey": "Valkey | 100",
-        "reshard-replicated/etalon": "Etalon, 3 replicas | 1,024",
-        "reshard-replicated/vshard-15": "VShard, 3 replicas | 1,024",
-        "reshard-replicated/valkey": "Valkey, 3 replicas | 1,024",
     }.items():
         yield label + fill(result, run, cells)
 
