@@ -24,6 +24,7 @@
 #include "common/status.h"
 #include "common/unique_function.h"
 #include "engine/consensus/apply_queue.h"
+#include "engine/consensus/commit_notices.h"
 #include "engine/consensus/consensus.h"
 #include "engine/consensus/lease.h"
 #include "engine/consensus/log_retention.h"
@@ -215,6 +216,8 @@ class Replica {
   void Schedule();  // a pump
   void Pump();
   void Send(const Message& message);
+  bool HoldsBack(MemberId to, const std::string& payload);
+  void ScheduleNotices();
   bool ApplyTaken();  // false: the owner refused, and nothing goes on until it no longer does
   bool WaitsFor(std::span<const Entry> group);
   void OnMembers(Members members);
@@ -274,11 +277,13 @@ class Replica {
   RaftStatus seen_;                     // as last told to the owner
   Lease lease_;
   LogRetention retention_;
+  CommitNotices notices_;
   double log_pressure_ = 0;
   std::uint64_t max_unapplied_bytes_ = UINT64_MAX;  // Known from the first tick on.
 
   bool pump_scheduled_ = false;
   Executor::TimerId tick_timer_ = 0;
+  Executor::TimerId notice_timer_ = 0;
   std::uint64_t ticks_ = 0;
   bool stalled_ = false;
   std::uint64_t appended_ = 0;  // numbers of Persists

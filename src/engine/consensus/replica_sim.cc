@@ -262,6 +262,7 @@ void SimNode::Read(Duration patience) {
 }
 
 SendResult SimNode::SendToMember(MemberId to, Lane lane, std::string bytes) {
+  ++messages_sent_;
   return env_->net.Send(NameOf(to), lane, std::move(bytes));
 }
 

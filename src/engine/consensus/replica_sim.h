@@ -74,6 +74,7 @@ class SimNode final : public Replica::Owner {
   void RefuseSnapshots(bool refuse) { refuse_snapshots_ = refuse; }
   void RefuseRestores(bool refuse) { refuse_restores_ = refuse; }
   int snapshots_started() const { return snapshots_started_; }
+  int messages_sent() const { return messages_sent_; }
   // Of snapshots that were neither restored nor given up: these keep their space.
   int sinks() const { return sinks_; }
 
@@ -122,6 +123,7 @@ class SimNode final : public Replica::Owner {
   bool refuse_snapshots_ = false;
   bool refuse_restores_ = false;
   int snapshots_started_ = 0;
+  int messages_sent_ = 0;
   int sinks_ = 0;
   bool log_failed_ = false;
   std::string last_context_;
