@@ -12,6 +12,18 @@ namespace {
 // Adding to a frame of this size copies it, which costs more than another frame does.
 constexpr std::size_t kLargeFrameBytes = 256U << 10U;
 
+// Large buffers start on a page, so the element's header shifts this copy by a few bytes. On AMD
+// processors, that makes the instruction that memcpy uses above 2 KiB several times slower.
+void AddLargeElement(std::string* bytes, std::uint32_t field, std::string_view element) {
+  constexpr std::size_t kPieceBytes = 2048;
+  constexpr auto kType = static_cast<std::uint32_t>(protozero::pbf_wire_type::length_delimited);
+  protozero::add_varint_to_buffer(bytes, (field << 3U) | kType);
+  protozero::add_varint_to_buffer(bytes, element.size());
+  bytes->reserve(bytes->size() + element.size());
+  for (std::size_t offset = 0; offset < element.size(); offset += kPieceBytes)
+    bytes->append(element.substr(offset, kPieceBytes));
+}
+
 // The bytes stay where they are; gRPC frees them.
 grpc::ByteBuffer Give(std::string bytes) {
   auto* owned = new std::string(std::move(bytes));
@@ -50,7 +62,11 @@ std::optional<Frame> Frame::Parse(std::string bytes) {
 }
 
 void Frame::Add(std::string_view message) {
-  AddElement(&bytes_, kMessages, message);
+  if (message.size() < kLargeFrameBytes) {
+    AddElement(&bytes_, kMessages, message);
+  } else {
+    AddLargeElement(&bytes_, kMessages, message);
+  }
   ++messages_;
 }
 

@@ -53,6 +53,18 @@ TEST(Frames, AreTheFramesOfClientsToo) {
   EXPECT_EQ(FromBuffer(EncodeFrame(Closing("y"))), replies.SerializeAsString());
 }
 
+TEST(Frames, LargeMessagesHaveTheSameEncoding) {
+  Frame frame;
+  v1::ClientFrame expected;
+  for (const std::size_t size : {1, 256 << 10, (256 << 10) - 1, 300'001, 0}) {
+    std::string message(size, 0);
+    for (std::size_t i = 0; i < size; ++i) message[i] = static_cast<char>(i % 251);
+    frame.Add(message);
+    expected.add_calls(message);
+  }
+  EXPECT_TRUE(frame.bytes() == expected.SerializeAsString());
+}
+
 // Of a newer program, perhaps.
 TEST(Frames, UnknownFieldsAreSkipped) {
   v1::ClientCall other;
