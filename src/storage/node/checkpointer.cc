@@ -3,11 +3,17 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/random.h"
+
 namespace etalon::storage {
 
 Checkpointer::Checkpointer(const Clock& clock, Logger& log, Limits limits,
                            UniqueFunction<void(const Status&)> fatal)
     : clock_(clock), log_(log), limits_(limits), fatal_(std::move(fatal)), began_at_(clock.Now()) {}
+
+Duration Checkpointer::StaggeredInterval(Duration interval, MemberId member) {
+  return Random(member.value()).Between(interval * 2 / 3, interval);
+}
 
 void Checkpointer::SetStore(store::Store& store, LogIndex index) {
   store_ = &store;

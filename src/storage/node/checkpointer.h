@@ -27,6 +27,9 @@ class Checkpointer {
     std::uint64_t applied_bytes = 0;
     Duration interval{};
   };
+  // Between two thirds and all of `interval`. Replicas often start together, and a quorum hides a
+  // busy replica only if the others checkpoint at other times.
+  static Duration StaggeredInterval(Duration interval, MemberId member);
 
   // `fatal` is called when a checkpoint fails with DATA_LOSS. Other failures are logged.
   Checkpointer(const Clock& clock, Logger& log, Limits limits,

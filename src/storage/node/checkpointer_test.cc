@@ -6,6 +6,7 @@
 #include <deque>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -56,6 +57,16 @@ class CheckpointerTest : public ::testing::Test, public Clock {
         fatal_ = status;
       }};
 };
+
+TEST_F(CheckpointerTest, MembersHaveDifferentIntervalsWithinTheLimit) {
+  using std::chrono::seconds;
+  std::set<std::int64_t> intervals;
+  for (std::uint64_t member = 1; member <= 500; ++member)
+    intervals.insert(Checkpointer::StaggeredInterval(seconds(60), MemberId(member)) / seconds(1));
+  EXPECT_EQ(intervals.size(), 20U);
+  EXPECT_EQ(*intervals.begin(), 40);
+  EXPECT_EQ(*intervals.rbegin(), 59);
+}
 
 TEST_F(CheckpointerTest, BeginsOneAtATimeAtTheByteLimitAndCoversTheIndexAtItsStart) {
   checkpointer_.OnApplied(999);

@@ -38,7 +38,9 @@ Shard::Shard(Env& env, const NodeOptions& options, const Identity& identity,
       link_(env, options_, identity_, peers_),
       clock_(env.clock, link_.liveness(), identity.member),
       disk_(options_, link_.liveness(), env.log),
-      checkpointer_(env.clock, env.log, {options.checkpoint_bytes, options.checkpoint_every},
+      checkpointer_(env.clock, env.log,
+                    {options.checkpoint_bytes,
+                     Checkpointer::StaggeredInterval(options.checkpoint_every, identity.member)},
                     [&host](const Status& status) { host.Fatal(status); }),
       snapshots_({env, options_, stores, log, *this}) {}
 
