@@ -53,6 +53,7 @@ void Stream::SetConditions(std::uint32_t table_format, bool busy) {
 
 TableOutbox::Grant Stream::AskForTable(const ByteBudget& budget, SteadyTime now) {
   if (!sends_tables_ || finishing_ || !copier_.MayFillTable(outbox_.options().min_bytes)) return {};
+  outbox_.SetReplicas(state_.members().size());  // The target usually has as many.
   return outbox_.Ask(target_, busy_ && !state_.settings().full_speed(), budget.rate(), now);
 }
 

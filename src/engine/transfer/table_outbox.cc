@@ -12,8 +12,10 @@ constexpr Duration kSlowTable = std::chrono::seconds(3);
 // The minimum rate holds over a few seconds: neither a lead nor a stall counts for longer.
 constexpr Duration kMaxLead = std::chrono::seconds(2);
 constexpr Duration kMaxLag = std::chrono::seconds(10);
-// Calls notice every burst of work. So a lag first makes tables overlap, then ends the pauses of
-// their builds, and only then ends the yielding.
+// Two yielding tables take a steady share of the CPU, so their rate follows the speed of the host.
+constexpr std::size_t kYieldingTables = 2;
+// Calls notice every burst of work. So a lag first adds a table, then ends the pauses of the
+// builds, and only then ends the yielding.
 constexpr Duration kMaxLagOfTwoTables = std::chrono::seconds(1);
 constexpr Duration kMaxPausingLag = std::chrono::seconds(3);
 constexpr Duration kMaxYieldingLag = std::chrono::seconds(5);
@@ -24,6 +26,10 @@ constexpr Duration kLongestGap = std::chrono::seconds(2);
 
 std::uint64_t TableOutbox::SmallestSize() const {
   return std::min(8 * options_.min_bytes, options_.max_bytes);
+}
+
+void TableOutbox::SetReplicas(std::size_t replicas) {
+  unlimited_min_rate_ = kMinRate * 3 / std::clamp<std::size_t>(replicas, 1, 3);
 }
 
 TableOutbox::Grant TableOutbox::Ask(ShardUid target, bool busy, std::uint64_t rate_limit,
@@ -42,13 +48,13 @@ TableOutbox::Grant TableOutbox::Ask(ShardUid target, bool busy, std::uint64_t ra
   // An absent target must not hold up the others.
   if (bytes < SmallestSize() || stuck == kMaxTables) return {};
   // Waiting for the rate limit must not count as a lag.
-  min_rate_ = rate_limit == 0 ? kMinRate : std::min(kMinRate, rate_limit / 2);
+  min_rate_ = rate_limit == 0 ? unlimited_min_rate_ : std::min(unlimited_min_rate_, rate_limit / 2);
   const bool yields = busy && behind_ <= kMaxYieldingLag;
-  const std::size_t overlap = behind_ > kMaxLagOfTwoTables ? 2 : behind_ > Duration::zero() ? 1 : 0;
-  const std::size_t tables = yields ? std::min(stuck + 1 + overlap, kMaxTables) : kMaxTables;
+  const bool lags = behind_ > kMaxLagOfTwoTables;
+  const std::size_t tables = busy && !lags && stuck == 0 ? kYieldingTables : kMaxTables;
   // At the minimum rate, overlapping tables of the full size would count as slow.
   const std::uint64_t most =
-      yields ? std::max(options_.max_bytes / (overlap == 2 ? 4 : 2), SmallestSize()) : bytes;
+      yields ? std::max(options_.max_bytes / (lags ? 4 : 2), SmallestSize()) : bytes;
   return {slots_.size() >= tables, std::min(bytes, most), yields,
           busy && behind_ <= kMaxPausingLag};
 }

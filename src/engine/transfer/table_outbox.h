@@ -40,7 +40,8 @@ class TableOutbox {
  public:
   static constexpr std::size_t kMaxTables = 3;
   // A shard whose tables fall behind this many bytes per second yields less, and then not at all.
-  static constexpr std::uint64_t kMinRate = 9U << 20U;
+  // Fewer than three replicas make fewer copies, so their minimum is higher in proportion.
+  static constexpr std::uint64_t kMinRate = 7U << 20U;
 
   // What the next read of a copy may do.
   struct Grant {
@@ -52,6 +53,7 @@ class TableOutbox {
 
   explicit TableOutbox(TableOptions options) : options_(std::move(options)) {}
 
+  void SetReplicas(std::size_t replicas);
   // `busy` says that there are calls to yield to. A `rate_limit` of 0 means none.
   Grant Ask(ShardUid target, bool busy, std::uint64_t rate_limit, SteadyTime now);
   // The table counts for as long as it exists.
@@ -74,6 +76,7 @@ class TableOutbox {
   const TableOptions options_;
   std::map<std::uint64_t, Slot> slots_;  // By the ID of the table.
   std::uint64_t size_ = SmallestSize();
+  std::uint64_t unlimited_min_rate_ = kMinRate;
   std::uint64_t min_rate_ = kMinRate;  // It is lower under a low rate limit.
   Duration behind_{};                  // Relative to min_rate_. It is negative when ahead.
   SteadyTime acknowledged_at_ = SteadyTime::min();

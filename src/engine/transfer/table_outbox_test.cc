@@ -35,9 +35,11 @@ class TableOutboxTest : public ::testing::Test {
   std::uint64_t id_ = 0;
 };
 
-TEST_F(TableOutboxTest, HoldsThreeTablesOrOneThatYields) {
+TEST_F(TableOutboxTest, HoldsThreeTablesOrTwoThatYield) {
   EXPECT_TRUE(Ask(true).yields);
   std::vector tables = {Build()};
+  EXPECT_FALSE(Ask(true).wait);
+  tables.push_back(Build());
   EXPECT_TRUE(Ask(true).wait);
   while (!Ask(false).wait) tables.push_back(Build());
   EXPECT_EQ(tables.size(), 3U);
@@ -73,11 +75,19 @@ TEST_F(TableOutboxTest, YieldsOnlyAsFarAsTheMinimumRateAllows) {
   EXPECT_NEAR(static_cast<double>(bytes) / 1000 / TableOutbox::kMinRate, 1, 0.1);
 }
 
+TEST_F(TableOutboxTest, OneReplicaHasThreeTimesTheMinimumRate) {
+  outbox_.SetReplicas(1);
+  std::uint64_t bytes = 0;
+  while (now_ < SteadyTime() + std::chrono::seconds(1000))
+    bytes += SendAt((Ask(true).yields ? 3 : 50) * kMebibyte);
+  EXPECT_NEAR(static_cast<double>(bytes) / 1000 / TableOutbox::kMinRate, 3, 0.3);
+}
+
 TEST_F(TableOutboxTest, ItKeepsYieldingIfTablesWithoutPausesReachTheMinimumRate) {
   std::uint64_t bytes = 0;
   while (now_ < SteadyTime() + std::chrono::seconds(1000)) {
     ASSERT_TRUE(Ask(true).yields);
-    bytes += SendAt((Ask(true).pauses ? 6 : 12) * kMebibyte);
+    bytes += SendAt((Ask(true).pauses ? 4 : 8) * kMebibyte);
   }
   EXPECT_NEAR(static_cast<double>(bytes) / 1000 / TableOutbox::kMinRate, 1, 0.1);
 }
@@ -85,15 +95,16 @@ TEST_F(TableOutboxTest, ItKeepsYieldingIfTablesWithoutPausesReachTheMinimumRate)
 TEST_F(TableOutboxTest, TheTimeBetweenTablesCountsAgainstTheMinimumRate) {
   std::uint64_t bytes = 0;
   for (; now_ < SteadyTime() + std::chrono::seconds(1000); now_ += std::chrono::seconds(1))
-    bytes += SendAt((Ask(true).yields ? 9 : 50) * kMebibyte);
+    bytes += SendAt((Ask(true).yields ? 6 : 50) * kMebibyte);
   EXPECT_NEAR(static_cast<double>(bytes) / 1000 / TableOutbox::kMinRate, 1, 0.1);
 }
 
-TEST_F(TableOutboxTest, ASmallLagMakesTwoTablesOverlapAndKeepsThePauses) {
+TEST_F(TableOutboxTest, ASmallLagAddsATableAndKeepsThePauses) {
+  SendAt(kMebibyte);
   SendAt(kMebibyte);
   std::vector<std::shared_ptr<OutgoingTable>> tables;
   while (!Ask(true).wait) tables.push_back(Build());
-  EXPECT_EQ(tables.size(), 2U);
+  EXPECT_EQ(tables.size(), 3U);
   EXPECT_TRUE(Ask(true).pauses);
 }
 

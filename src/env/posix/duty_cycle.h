@@ -6,19 +6,16 @@
 
 namespace etalon {
 
-// Decides the pauses of one thread. It runs in short slices for a third of the time, and for a
-// sixth while other threads wait for a core.
+// Decides the pauses of one thread, which runs in short slices for a sixth of the time.
 class DutyCycle {
  public:
   // Returns the pause that is due, or zero if the slice continues.
-  Duration EndSlice(SteadyTime now);
-  // Called after each pause. Returns a further one, or zero if the next slice begins.
-  Duration Resume(SteadyTime now, bool cores_contended);
+  Duration Pause(SteadyTime now) const;
+  // Called after each pause.
+  void Resume(SteadyTime now) { resumed_ = now; }
 
  private:
   SteadyTime resumed_;
-  // For further pauses. It accumulates, so that the thread can wait out a burst of other work.
-  Duration credit_{};
 };
 
 // Called often, it makes this thread follow a DutyCycle.

@@ -15,6 +15,8 @@ constexpr std::size_t kTablePartsInFlight = 8;
 constexpr Duration kFirstPartRetry = std::chrono::milliseconds(300);
 constexpr Duration kLongestPartRetry = std::chrono::seconds(2);
 constexpr Duration kLongestPartPause = std::chrono::milliseconds(10);
+// A source holds two tables, so a few are waiting even if this replica keeps up.
+constexpr std::ptrdiff_t kUsualBacklog = 2;
 
 }  // namespace
 
@@ -37,7 +39,7 @@ std::uint32_t TableDownload::SizeAt(std::uint64_t offset) const {
 }
 
 void TableDownload::RequestMore() {
-  const std::size_t yielding_window = backlog_ < 3 ? 1 : 2;
+  const std::size_t yielding_window = backlog_ <= 2 * kUsualBacklog ? 1 : 2;
   const std::size_t window = table_.yields() ? yielding_window : kTablePartsInFlight;
   while (requested_ < table_.size() && parts_.size() + writing_ < window) {
     parts_[requested_] = std::nullopt;
@@ -49,7 +51,8 @@ void TableDownload::RequestMore() {
 // The pause is twice as long as the last part took, so it grows with the load on both ends.
 void TableDownload::RequestAfterPause() {
   const SteadyTime now = context_.Now();
-  const Duration pause = std::min(2 * (now - requested_at_), kLongestPartPause) / (1 + backlog_);
+  const std::ptrdiff_t excess = std::max<std::ptrdiff_t>(backlog_ - kUsualBacklog, 0);
+  const Duration pause = std::min(2 * (now - requested_at_), kLongestPartPause) / (1 + excess);
   context_.env.core.PostAt(now + pause, [this, running = std::weak_ptr<bool>(running_)] {
     if (!running.expired()) RequestMore();
   });
