@@ -333,6 +333,31 @@ TEST(Plan, ADrainThatNobodyDrivesSaysSo) {
               HasSubstr("rebalancing.mode is Disabled, so nothing moves"));
 }
 
+TEST(Plan, UnknownMovesNeitherStartNorEndAResharding) {
+  Fixture f = Fixture::AtRest(3);
+  const auto resharding = [&](const char* state, std::uint64_t remaining) {
+    f.seen.rebalancer.get()->set_state(state);
+    f.seen.rebalancer.get()->set_remaining(remaining);
+    f.seen.last = f.Plan().report;
+    return f.seen.last.Find("Resharding")->status;
+  };
+  EXPECT_EQ(resharding("BALANCED", 0), ConditionStatus::kFalse);
+  EXPECT_EQ(resharding("WAITING", 0), ConditionStatus::kFalse);
+  EXPECT_EQ(resharding("MOVING", 7), ConditionStatus::kTrue);
+  EXPECT_EQ(resharding("WAITING", 0), ConditionStatus::kTrue);
+  EXPECT_EQ(resharding("BALANCED", 0), ConditionStatus::kFalse);
+}
+
+TEST(Plan, ReadyMentionsATinyTransferRate) {
+  Fixture f = Fixture::AtRest(3);
+  f.spec.rebalancing.max_transfer_bytes_per_second = 1;
+  f.Settings().set_max_transfer_bytes_per_second(1);
+  EXPECT_EQ(f.Plan().report.Find("Ready")->status, ConditionStatus::kTrue);
+  EXPECT_THAT(f.Plan().report.Find("Ready")->message, HasSubstr("only 1 B/s"));
+  f.seen.rebalancer.get()->set_remaining(7);
+  EXPECT_THAT(f.Plan().report.Find("Ready")->message, HasSubstr("only 1 B/s"));
+}
+
 TEST(Plan, Warnings) {
   Fixture f = Fixture::AtRest(3);
   for (const char* shard : {"shard-0", "shard-1", "shard-2"}) f.spec.shards[shard].weight = 0;

@@ -41,6 +41,16 @@ void FindUnlistedSpaces(const CollectionSpec& spec, const View& view,
   }
 }
 
+// A quantity such as 4m is valid, and is rounded up to one byte.
+void FindTinyTransferRate(const CollectionSpec& spec, std::vector<Problem>* problems) {
+  const std::uint64_t rate = spec.rebalancing.max_transfer_bytes_per_second;
+  if (rate == 0 || rate >= 1000) return;
+  problems->push_back({Problem::kNotice, "TinyTransferRate",
+                       fmt::format("spec.rebalancing.maxTransferBytesPerSecond is only {} B/s (the "
+                                   "suffix m means milli; use Mi for mebibytes)",
+                                   rate)});
+}
+
 void FindIneffectiveSettings(const CollectionSpec& spec, const View& view,
                              std::vector<Problem>* problems) {
   const auto add = [problems](std::string message) {
@@ -109,6 +119,7 @@ std::vector<Problem> FindProblems(const CollectionSpec& spec, const Observed& se
   for (Problem& problem : FindLostShards(spec, view)) problems.push_back(std::move(problem));
   for (Problem& problem : FindBucketProblems(seen, view)) problems.push_back(std::move(problem));
   FindUnlistedSpaces(spec, view, &problems);
+  FindTinyTransferRate(spec, &problems);
   FindUnreachable(seen.storages, &problems);
   FindUnreachable(seen.routers, &problems);
   FindIneffectiveSettings(spec, view, &problems);

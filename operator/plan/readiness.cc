@@ -148,7 +148,7 @@ Steps AwaitService(const Observed& seen, const View& view) {
     if (shard.declared != nullptr && shard.leader != nullptr) AwaitConnections(view, shard, &steps);
   }
   const v1::RebalancerStateResponse* state = seen.rebalancer.get();
-  // Moves in progress have a reason of their own.
+  // Remaining moves have a reason of their own.
   if (view.settings()->rebalancer() == 0 || (state != nullptr && state->remaining() > 0))
     return steps;
   if (!RebalancerHasFinished(state, view)) {

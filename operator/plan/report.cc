@@ -165,11 +165,12 @@ Condition Ready(const CollectionSpec& spec, const Observed& seen, const Decision
         "Ready", false, "RoutersMissing",
         fmt::format("{} of {} routers are ready", report.ready_routers, WantedRouters(spec, seen)));
   }
+  const std::string notices = Summary(decided.problems, IsNotice);
   if (const auto* state = seen.rebalancer.get(); state != nullptr && state->remaining() > 0) {
     return Make("Ready", false, "BucketsMove",
-                fmt::format("{} buckets remain to be moved", state->remaining()));
+                fmt::format("{} buckets remain to be moved{}", state->remaining(),
+                            notices.empty() ? "" : "; " + notices));
   }
-  const std::string notices = Summary(decided.problems, IsNotice);
   return Make(
       "Ready", true, "AsSpecified",
       fmt::format("{} shards and {} routers are ready{}{}", report.shards.size(),
@@ -259,6 +260,13 @@ Condition Reconciling(const Decisions& decided, const Report& report) {
                                                : "");
 }
 
+// Whether moves may remain although the rebalancer reports none.
+bool MovesAreUnknown(const v1::RebalancerStateResponse* state, const View& view) {
+  if (view.settings() == nullptr || view.settings()->rebalancer() == 0) return false;
+  return state == nullptr || !state->runs_here() || state->state() == "WAITING" ||
+         (state->state() == "MOVING" && !IsCurrentVerdict(*state, view));
+}
+
 Condition Resharding(const Observed& seen, const View& view, const Decisions& decided,
                      const Report& report) {
   const v1::RebalancerStateResponse* state = seen.rebalancer.get();
@@ -268,7 +276,14 @@ Condition Resharding(const Observed& seen, const View& view, const Decisions& de
                                            (shard.role == Role::kKeep && shard.creating())));
   }
   const bool moves = state != nullptr && state->remaining() > 0;
-  if (!births && !moves) return Make("Resharding", false, "AtRest", "");
+  if (!births && !moves) {
+    const Condition* last = seen.last.Find("Resharding");
+    if (last != nullptr && last->status == ConditionStatus::kTrue && MovesAreUnknown(state, view)) {
+      return Make("Resharding", true, last->reason,
+                  "the number of remaining moves is unknown; see Balanced");
+    }
+    return Make("Resharding", false, "AtRest", "");
+  }
   std::string message = moves ? DescribeMoves(*state) : "shards are being added or removed";
   if (!report.waits.empty()) message += "; " + First(report.waits);
   return Make("Resharding", true, births ? "ShardsChange" : "BucketsMove", message);

@@ -382,10 +382,11 @@ Status ShowRebalancer(Target& target, Format format) {
     if (format == Format::kTable) {
       std::printf("%s on %s: %s\n", state->state().c_str(), shard.c_str(),
                   state->explanation().c_str());
-      std::printf("planned %llu, moved %llu, remaining %llu, %s",
+      const bool unknown = state->state() == "WAITING" && state->remaining() == 0;
+      std::printf("planned %llu, moved %llu, remaining %s, %s",
                   static_cast<unsigned long long>(state->planned()),
                   static_cast<unsigned long long>(state->moved()),
-                  static_cast<unsigned long long>(state->remaining()),
+                  unknown ? "unknown" : std::to_string(state->remaining()).c_str(),
                   HumanBytes(state->bytes()).c_str());
       if (state->eta_millis() > 0)
         std::printf(", %s left", HumanMillis(state->eta_millis()).c_str());

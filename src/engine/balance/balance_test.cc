@@ -145,6 +145,8 @@ TEST(Rebalancer, AnUnreachableShardDelaysItsOwnMovesOnly) {
   EXPECT_EQ(rest, 48u);
   EXPECT_EQ(b.State().state(), "WAITING");
   EXPECT_NE(b.State().explanation().find("shard-4 is unresponsive"), std::string::npos);
+  EXPECT_EQ(b.State().remaining(), 12u);
+  EXPECT_EQ(b.State().eta_millis(), 0u);
   b.cluster().RunFor(seconds(20));
   EXPECT_EQ(b.shard(0).balance_alerts.count({std::string(kAlertUnreachable), "shard-4"}), 1u);
   b.shard(4).silent = false;
@@ -152,6 +154,15 @@ TEST(Rebalancer, AnUnreachableShardDelaysItsOwnMovesOnly) {
   EXPECT_EQ(Moves(b), 24) << "nothing was moved twice";
   b.cluster().RunFor(seconds(11));
   EXPECT_TRUE(b.shard(0).balance_alerts.empty());
+}
+
+TEST(Rebalancer, NoMovesRemainWithinTheThresholdWhileAShardIsDown) {
+  ClusterOptions options = Options(2, 100, {{0, 52}, {53, 99}});
+  options.settings.set_disbalance_threshold_percent(10);
+  Balanced b(options);
+  b.shard(1).silent = true;
+  b.cluster().RunFor(seconds(25));
+  EXPECT_EQ(b.State().remaining(), 0u);
 }
 
 TEST(Rebalancer, AnUnreachableShardThatMayHoldPinsIsNotGuessed) {
@@ -359,6 +370,9 @@ TEST(Rebalancer, ProgressIsShownInTheMiddleOfARun) {
   EXPECT_EQ(planned, (std::set<std::uint64_t>{0, 20}))
       << "whatever fails, and when plans are renewed";
   EXPECT_EQ(state.moved() + state.remaining(), 20u);
+  for (const v1::ShardBalance& shard : state.shards()) {
+    EXPECT_NEAR(shard.disbalance() * 100, placement::DisbalancePercent(shard.buckets(), 20), 1e-6);
+  }
   ASSERT_EQ(state.failed_size(), 1);
   EXPECT_EQ(state.failed().at("BUCKET_IS_LOCKED"), 1u);
   // What has moved, and the copy that was made in vain.

@@ -89,8 +89,11 @@ std::optional<v1::TopBuckets> BucketMeter::Owned(const std::optional<v1::TopBuck
 }
 
 void BucketMeter::Describe(v1::InfoResponse* info) const {
-  if (auto top = Owned(largest_, kBucketsInInfo))
+  if (auto top = Owned(largest_, kBucketsInInfo)) {
+    // The shards search at different times, so two of their totals could include a moved bucket.
+    top->set_total(UnparkedBytes(state_, store_));
     *info->mutable_largest_buckets() = *std::move(top);
+  }
   if (auto top = Owned(busiest_, kBucketsInInfo))
     *info->mutable_busiest_buckets() = *std::move(top);
 }

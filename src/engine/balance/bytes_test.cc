@@ -109,9 +109,9 @@ class ByBytes : public ::testing::Test {
     ASSERT_GT(b_->shard(1).state().counts().receiving(), 0u);
   }
   std::uint64_t MeasuredBytes(int shard) {
-    v1::InfoResponse info;
-    b_->shard(shard).meter().Describe(&info);
-    return info.largest_buckets().total();
+    v1::BalanceReport report;
+    b_->shard(shard).meter().Report(false, &report);
+    return report.largest().total();
   }
   bool Raised(std::string_view code) {
     return b_->shard(0).balance_alerts.contains({std::string(code), "buckets"});
@@ -255,6 +255,31 @@ TEST_F(ByBytes, CountsDecideWhileALeaderCannotMeasure) {
   old.set_settings_version(cluster().settings().version());
   Pretend(old);
   EXPECT_EQ(b_->Count(0), 30u);
+}
+
+TEST_F(ByBytes, TheShownTotalOmitsBucketsThatLeftSinceTheSearch) {
+  Start(2, 4);
+  for (std::uint32_t bucket = 0; bucket < 8; ++bucket) Store(bucket, 64);
+  BucketMeter meter(b_->shard(1).state(), b_->shard(1).store());
+  meter.OnTick(cluster().now(), true, calls_[1]);
+  v1::InfoResponse info;
+  meter.Describe(&info);
+  ASSERT_GT(info.largest_buckets().total(), 0u);
+  Set(1, 0);
+  cluster().RunFor(minutes(1));
+  ASSERT_EQ(b_->Count(1), 0u);
+  meter.Describe(&info);
+  EXPECT_EQ(info.largest_buckets().total(), 0u);
+}
+
+TEST_F(ByBytes, MovesRemainWhileTheirTargetIsDown) {
+  Start(2, 20);
+  for (std::uint32_t bucket = 0; bucket < 40; ++bucket) Store(bucket, 32);
+  Set(0, 0);
+  ASSERT_TRUE(cluster().RunUntil([&] { return b_->State().remaining() > 0; }));
+  b_->shard(1).silent = true;
+  cluster().RunFor(minutes(2));
+  EXPECT_GT(b_->State().remaining(), 0u) << b_->State().state();
 }
 
 TEST_F(ByBytes, TheSearchIsShortWithAMillionBuckets) {

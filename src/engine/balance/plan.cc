@@ -19,6 +19,10 @@ struct Flows {
   std::map<ShardUid, std::uint64_t> arriving;  // not in the target's count yet
 };
 
+std::uint64_t Surplus(const placement::ShardLoad& load, std::uint64_t etalon) {
+  return load.locked ? 0 : load.buckets - std::min(load.buckets, etalon);
+}
+
 }  // namespace
 
 std::vector<placement::ShardLoad> Rebalancer::Loads(std::uint8_t level,
@@ -72,6 +76,7 @@ std::vector<placement::ShardLoad> Rebalancer::Loads(std::uint8_t level,
 }
 
 void Rebalancer::Plan() {
+  blocked_moves_ = 0;
   // A lock that the settings do not have comes from older ones or from a split, and will end.
   const bool conclusive = std::all_of(shards_.begin(), shards_.end(), [](const auto& entry) {
     const Shard& shard = entry.second;
@@ -110,8 +115,15 @@ void Rebalancer::Plan() {
     return GiveOrders(level, {}, {});
   }
   if (const std::vector<ShardFacts> facts = Facts(); BalancesByBytes(state_.settings(), facts)) {
-    return Execute(
-        level, byte_steps_.Decide({now_, state_.settings(), facts, level, moving_, conclusive}));
+    Execute(level,
+            byte_steps_.Decide({now_, state_.settings(), facts, level, moving_, conclusive}));
+    if (!moving_ || shown_state_ != "WAITING") return;
+    for (const placement::ShardLoad& load : loads) {
+      const Shard& shard = shards_.at(load.uid);
+      if (!shard.etalon) continue;
+      blocked_moves_ += Surplus(load, shard.plan.etalon);
+    }
+    return;
   }
   std::map<ShardUid, Bounds> bounds;
   double worst = 0;
@@ -132,6 +144,7 @@ void Rebalancer::Plan() {
   std::map<std::string, ShardUid> by_name;
   std::string waits_for;
   bool at_etalon = everybody_known;
+  std::uint64_t unrouted = 0;
   for (const placement::ShardLoad& load : guesses.front()) {
     const Shard& shard = shards_.at(load.uid);
     const Bounds& b = bounds[load.uid];
@@ -148,6 +161,7 @@ void Rebalancer::Plan() {
     }
     if (!load.locked && mover.buckets != b.keep) at_etalon = false;
     if (shard.report) {
+      unrouted += Surplus(load, b.keep);
       mover.sending = shard.report->sending();
       mover.receiving = shard.report->receiving();
     }
@@ -164,9 +178,14 @@ void Rebalancer::Plan() {
     limits.disbalance_threshold_percent = 0;
     for (const placement::Route& route : placement::PlanRoutes(movers, limits)) {
       routes[by_name.at(route.source)][by_name.at(route.target)] = route.count;
+      unrouted -= std::min<std::uint64_t>(unrouted, route.count);
     }
   }
   if (!routes.empty() && !moving_) BeginCampaign();
+  if (unrouted > 0 && !waits_for.empty() && (moving_ || worst > threshold)) {
+    if (!moving_) campaign_.Clear();
+    blocked_moves_ = unrouted;
+  }
   GiveOrders(level, bounds, routes);
   TellEtalons(level);
 

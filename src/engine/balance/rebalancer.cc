@@ -1,5 +1,6 @@
 #include "engine/balance/rebalancer.h"
 
+#include <cmath>
 #include <limits>
 #include <utility>
 
@@ -63,6 +64,7 @@ void Rebalancer::Stop() {
   peers_.Clear();
   collecting_ = false;
   moving_ = false;
+  blocked_moves_ = 0;
   plan_at_ = tick_at_ = SteadyTime::max();
 }
 
@@ -326,15 +328,17 @@ v1::RebalancerStateResponse Rebalancer::State() const {
   state.set_explanation(shown_explanation_);
   const std::uint64_t moved = campaign_.moved();
   std::uint64_t remaining = 0;
+  std::uint64_t in_new_orders = 0;
   for (const auto& [reason, n] : campaign_.failures()) (*state.mutable_failed())[reason] = n;
   for (const auto& [uid, shard] : shards_) {
     if (!shard.finished) {
       std::uint64_t ordered = 0;
       for (const v1::BalanceRoute& route : shard.order.routes()) ordered += route.count();
+      const bool acknowledged = shard.totals.number() == shard.order.number();
       // Until it answers: what it had to do before, which the order does not count where it runs.
-      remaining += shard.totals.number() == shard.order.number()
-                       ? shard.totals.remaining()
-                       : std::max(ordered, shard.totals.remaining());
+      remaining +=
+          acknowledged ? shard.totals.remaining() : std::max(ordered, shard.totals.remaining());
+      in_new_orders += acknowledged ? shard.totals.remaining() : ordered;
     }
     v1::ShardBalance& b = *state.add_shards();
     b.set_uid(uid.value());
@@ -348,12 +352,18 @@ v1::RebalancerStateResponse Rebalancer::State() const {
     }
     if (shard.etalon) b.set_etalon(*shard.etalon);
     if (shard.disbalance) b.set_disbalance(*shard.disbalance);
+    // While buckets move, the count is newer than the plan.
+    if (moving_ && !state_.settings().balance_by_bytes() && !b.locked() && b.etalon() > 0) {
+      b.set_disbalance(std::abs(static_cast<double>(b.buckets()) - b.etalon()) / b.etalon());
+    }
   }
+  // A replaced order may include the blocked moves, which must not count twice.
+  remaining = std::max(remaining, in_new_orders + blocked_moves_);
   state.set_moved(moved);
   state.set_remaining(remaining);
   state.set_planned(moved + remaining);
   state.set_bytes(campaign_.bytes());
-  if (moved > 0 && remaining > 0) {
+  if (moved > 0 && remaining > 0 && blocked_moves_ == 0) {
     const auto spent =
         std::chrono::duration_cast<std::chrono::milliseconds>(now_ - campaign_began_).count();
     state.set_eta_millis(static_cast<std::uint64_t>(spent) * remaining / moved);

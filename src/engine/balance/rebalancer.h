@@ -145,6 +145,8 @@ class Rebalancer {
   SteadyTime tick_at_ = SteadyTime::max();
   bool moving_ = false;  // began, and has not reached the etalon: the threshold does not stop it
   SteadyTime campaign_began_;
+  // The moves that no order covers, because they need an unresponsive shard.
+  std::uint64_t blocked_moves_ = 0;
   v1::BalanceResult campaign_;  // what the totals of all shards grew by since
   // The settings of the last plan. 0 if they have changed since, or a shard could not take part.
   std::uint64_t judged_settings_ = 0;
