@@ -51,6 +51,12 @@ class Retries(WithRouter):
             self.client.put("a", "s", "k", "v", request_id=etalon.RequestId.random(ttl=5.2), timeout=1000)
         self.assertTrue(all(request.timeout_millis <= 201 for request in self.router.requests))
 
+    def test_a_timeout_names_the_shard_as_a_possible_cause(self) -> None:
+        self.client.get("a", "s", "k")
+        self.router.script = [None]
+        with self.assertRaisesRegex(etalon.DeadlineExceeded, "the shard or the router"):
+            self.client.get("a", "s", "k", timeout=0.05)
+
     def test_only_leader_calls_have_a_request_id(self) -> None:
         self.client.call("a", "m.f")
         self.client.call("a", "m.f", mode=etalon.ReadMode.NEAREST, max_staleness=0.0001)

@@ -105,7 +105,7 @@ class Routers:
     def situation(self) -> str:
         """Says what a call without a response is waiting for."""
         if self._ready():
-            return "the router did not respond"
+            return "no response; the shard or the router may be down or overloaded"
         problems = [*self._unresolved.copy().values(), self._diagnosis, *(self._watcher.problems() if self._watcher else ())]
         return "; ".join([f"cannot connect to a router at {', '.join(map(str, self._names))}", *filter(None, problems)])
 
