@@ -106,6 +106,8 @@ class Outage {
     for (int i = 2; i < 6; ++i)
       world_.net().Cut("orders-shard-0-0", "orders-shard-" + std::to_string(i) + "-0");
     admin_.Set("/resharding/strategy", "Weights");
+    // By bytes it cannot even count the moves, so only its missing verdict keeps Ready false.
+    if (world_.seed() % 14 < 7) admin_.Set("/rebalancing/balanceBy", "Bytes");
     admin_.Set("/shardNum", 3 + random_.Below(4));
     if (!run_.For(seconds(20)) || !MakeChanges()) return false;
     world_.net().HealAll();
