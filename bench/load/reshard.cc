@@ -85,6 +85,10 @@ Result<ReshardReport> ReshardFilled(System& system, const ReshardOptions& option
     report.cpu_seconds_per_gb =
         (StorageCpuSeconds(system.Processes()) - cpu_before) / (report.mebibytes * (1 << 20) / 1e9);
   }
+  if (options.steady_percent > 0) {
+    driver.duration = options.before / 3;
+    report.p99_millis_after = Drive(workload, driver, [] {}).All().Take().p99 / 1000;
+  }
   return report;
 }
 
@@ -139,6 +143,7 @@ Json ToJson(const ReshardReport& r) {
               {"errors", r.meanwhile.errors},
               {"timelineBefore", Timeline(r.undisturbed)},
               {"timeline", Timeline(r.meanwhile)}};
+  if (r.p99_millis_after) out["p99WriteMillisAfter"] = *r.p99_millis_after;
   if (r.cpu_seconds_per_gb) out["storageCpuSecondsPerGb"] = *r.cpu_seconds_per_gb;
   if (const auto& still = r.moves.unwritable) {
     out["unwritableMillisP50"] = still->p50 * 1000;

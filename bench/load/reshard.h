@@ -29,6 +29,8 @@ struct ReshardOptions {
 struct ReshardReport {
   std::string what;
   Measured undisturbed, meanwhile;
+  // The steady load again, after the move. Added shards share the cores, which slows calls too.
+  std::optional<double> p99_millis_after;
   Moves moves;
   double mebibytes = 0;  // that moved
   std::optional<double> cpu_seconds_per_gb;

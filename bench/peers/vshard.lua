@@ -46,22 +46,22 @@ if number == 0 then
     configure(shards)
     function bootstrap() return assert(vshard.router.bootstrap({timeout = 30})) end
     function known() return vshard.router.info().bucket.unknown == 0 end
+    -- The deadline of Etalon's calls. VShard's default is 0.5 s.
+    local patient = {timeout = 10}
     -- `records` alternates keys and values.
     function put(key, records)
         local bucket = vshard.router.bucket_id_strcrc32(key)
-        local done, err = vshard.router.callrw(bucket, 'store', {bucket, records})
+        local done, err = vshard.router.callrw(bucket, 'store', {bucket, records}, patient)
         if not done then error(err) end
         return true
     end
     -- Reads go to the master, as Etalon's go to the leader.
     local read = replicas > 1 and vshard.router.callrw or vshard.router.callro
     function get(key, records)
-        local found, err = read(vshard.router.bucket_id_strcrc32(key), 'find', records)
+        local found, err = read(vshard.router.bucket_id_strcrc32(key), 'find', records, patient)
         if err ~= nil then error(err) end
         return found
     end
-    -- The deadline of Etalon's calls. VShard's default is 0.5 s.
-    local patient = {timeout = 10}
     function increment(key)
         local bucket = vshard.router.bucket_id_strcrc32(key)
         local value, err = vshard.router.callrw(bucket, 'increment', {bucket, key}, patient)
