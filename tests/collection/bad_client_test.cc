@@ -86,6 +86,8 @@ TEST(BadClient, ThatNeverReads) {
   for (std::uint64_t id = 1; id <= 1000; ++id) {
     v1::ClientCall call = GetCall("big", "accounts", "k");
     call.set_id(id);
+    // The router ends the stream only while it holds reads, so they must not expire first.
+    call.set_timeout_millis(60'000);
     to_router.add_calls(call.SerializeAsString());
     v1::Call inner;
     inner.set_id(id);
