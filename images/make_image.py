@@ -172,7 +172,7 @@ def lock_file(path: str) -> str:
     return moved if os.path.exists(moved) and not os.path.exists(path) else path
 
 
-def sbom(tag, program, own, contained, locks):
+def sbom(tag, program, own, contained, locks, go_programs=()):
     """CycloneDX 1.5. own: path in the image -> bytes of what came from no package; contained: see contained_packages."""
     def component(name, version, kind):
         url = f"pkg:{kind}/{name}@{urllib.parse.quote(version)}"
@@ -183,6 +183,9 @@ def sbom(tag, program, own, contained, locks):
               "hashes": [{"alg": "SHA-256", "content": hashlib.sha256(data).hexdigest()}]} for path, data in sorted(own.items())]
     parts.append(package_metadata.system_component())
     parts += [package_metadata.package_component(package, places) for package, places in contained.items()]
+    for source, module, release in go_programs:
+        modules = {**package_metadata.go_modules(content(source, strip=False)), module: release}
+        parts += [component(*each, "golang") for each in sorted(modules.items())]
     for lock in locks:
         with open(lock_file(lock), "rb") as file:
             crates = tomllib.load(file)["package"]
@@ -205,6 +208,8 @@ def main():
     parser.add_argument("--crates", action="append", default=[], metavar="CARGO_LOCK", help="Cargo.lock of the program, for --sbom")
     parser.add_argument("--debian-program", action="append", default=[], metavar="FILE",
                         help="a further program for /bin, which --sbom lists with its Debian package")
+    parser.add_argument("--go-program", action="append", default=[], nargs=3, metavar=("FILE", "MODULE", "VERSION"),
+                        help="a further program for /bin that loads no libraries, which --sbom lists with its Go modules; never stripped")
     parser.add_argument("program", help="the entry point; installed in /bin")
     parser.add_argument("file", nargs="*", metavar="FILE:PATH")
     args = parser.parse_args()
@@ -224,6 +229,8 @@ def main():
         for library in needed + converters(source, needed):
             files[library[1:]] = (content(library, args.strip), 0o755)
             loaded.add(library)
+    for source, _, _ in args.go_program:
+        files["bin/" + os.path.basename(source)] = (content(source, strip=False), 0o755)
     links = {path.lstrip("/"): target for target, _, path in (link.partition(":") for link in args.link)}
     config = {
         "architecture": {"x86_64": "amd64", "aarch64": "arm64"}[os.uname().machine],
@@ -246,7 +253,7 @@ def main():
         out.write(data)
     if args.sbom:
         with open(args.sbom, "w", encoding="utf-8") as out:
-            out.write(sbom(args.tag, program, own, contained, args.crates))
+            out.write(sbom(args.tag, program, own, contained, args.crates, args.go_program))
     if args.files:
         for path, (part, _) in sorted(files.items()):
             print(f"{len(part):>10}  /{path}")

@@ -5,6 +5,7 @@ Advisories are kept per release of a distribution and per source package, so a s
 
 import dataclasses
 import platform
+import re
 import subprocess
 import urllib.parse
 from collections.abc import Collection, Iterable
@@ -47,6 +48,18 @@ def image_files(packages: Iterable[Package]) -> dict[str, bytes]:
             f"Version: {package.version}\n"
         ).encode()
     return files
+
+
+def go_modules(program: bytes) -> dict[str, str]:
+    """Returns the version of each dependency of a Go program, and that of Go as "stdlib".
+
+    It searches for the build information, because `go version -m` does not find it in conda-forge's rclone.
+    """
+    # A header of 32 bytes is followed by two strings with their lengths: Go's version, and lines that describe the build.
+    found = re.search(rb"\xff Go buildinf:.{19}go(1[.\d]+).*?(path\t.*?\n)build\t", program, re.DOTALL)
+    if not found:
+        raise SystemExit("a Go program has no build information")
+    return {"stdlib": "v" + found[1].decode(), **dict(re.findall(r"^dep\t(\S+)\t(\S+)", found[2].decode(), re.MULTILINE))}
 
 
 def _distribution() -> tuple[str, str]:

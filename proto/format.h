@@ -24,6 +24,10 @@ inline constexpr std::uint32_t kCollectionTimeFormat = 6;
 inline constexpr std::uint32_t kRollbackFormat = 6;
 // The chunks of a transfer can name table files.
 inline constexpr std::uint32_t kTableChunkFormat = 6;
+// A restore can leave out damaged files, and backups are packed by default.
+inline constexpr std::uint32_t kPackedBackupFormat = 6;
+// The buckets of a lost shard can be loaded from a backup.
+inline constexpr std::uint32_t kRefillFormat = 6;
 
 // The highest format that this program supports.
 inline constexpr std::uint32_t kMaxFormat = kCollectionTimeFormat;

@@ -7,12 +7,12 @@ etalon_packages=(
   protobuf-compiler libprotobuf-dev libprotozero-dev protobuf-compiler-grpc libgrpc++-dev
   librocksdb-dev libgoogle-perftools-dev nlohmann-json3-dev libyaml-cpp-dev libcli11-dev libfmt-dev libabsl-dev
   zlib1g-dev libcsv-dev libgtest-dev libgmock-dev libbenchmark-dev libcpprest-dev libssl-dev prometheus-cpp-dev
-  libmicrohttpd-dev liblua5.4-dev libsqlite3-dev libzstd-dev zstd dpkg-dev file pkgconf
+  libmicrohttpd-dev liblua5.4-dev libsodium-dev libsqlite3-dev libzstd-dev zstd dpkg-dev file pkgconf
 )
 # What tests read metrics and check rules with. The package starts a service where there is systemd.
 etalon_prometheus_packages=(prometheus)
-# etalonctl reaches S3 through rclone, so its image and the tests of backups need it.
-etalon_s3_packages=(rclone)
+# scripts/install-rclone downloads the pinned rclone with curl. One test checks that Debian's old rclone keeps working.
+etalon_s3_packages=(curl rclone)
 # Before version 22, clang-tidy spends most of its time on checking library headers.
 etalon_clang_packages=(clang-14 libclang-rt-14-dev clang-format-14 clang-tidy-22 libclang-rt-22-dev)
 

@@ -1,28 +1,24 @@
 #include "backup/backup_writer.h"
 
 #include <algorithm>
-#include <chrono>
+#include <cstddef>
 #include <utility>
 #include <vector>
 
 #include "backup/catalog.h"
 #include "backup/claims.h"
+#include "backup/damage.h"
 #include "backup/data_files.h"
-#include "backup/retrier.h"
+#include "backup/retention.h"
 #include "backup/stored_files.h"
+#include "backup/verify.h"
 #include "common/check.h"
-#include "security/crypto.h"
 
 namespace etalon::backup {
 namespace {
 
-// After this, a backup uploads everything rather than wait any longer for a deletion.
-constexpr Duration kWaitForDeletion = std::chrono::seconds(30);
-
-// Whether the store has responded, but with something that this program cannot use.
-bool IsUnusable(const Status& failure) {
-  return failure.code() == Code::kDataLoss || failure.reason() == Reason::kNewerFormat;
-}
+// This bounds the space that a series of failed backups takes. A Job makes five attempts.
+constexpr std::size_t kMaxUnfinished = 4;
 
 }  // namespace
 
@@ -35,16 +31,32 @@ BackupWriter::BackupWriter(ObjectStore& store, Runtime& runtime, CollectionId co
       id_(std::move(id)),
       deadline_millis_(deadline_millis) {}
 
-Status BackupWriter::Begin(bool reuse) {
+Status BackupWriter::Begin(bool reuse, const Checks& checks) {
   ETALON_ASSIGN_OR_RETURN(const std::optional<Base> base,
                           reuse ? ReadNewestBackup() : std::optional<Base>());
-  Claim claim{.deadline_millis = deadline_millis_};
+  Result<Claims> others = ReadClaims(store_, layout_, runtime_.UnixMillis());
+  if (IsUnusable(others.status())) others = Claims();
+  ETALON_RETURN_IF_ERROR(others.status());
+  found_leftovers_ = !others->expired.empty() && !others->reusable.empty();
+  std::set<std::string> unfinished = others->reusable;
+  while (unfinished.size() > (reuse ? kMaxUnfinished : 0)) unfinished.erase(unfinished.begin());
+
+  Claim claim{.deadline_millis = deadline_millis_, .reusable = {id_}};
   if (base) claim.backups = base->index.directories();
+  claim.backups.insert(unfinished.begin(), unfinished.end());
   claim.backups.insert(id_);
+  verify_ = checks.verify;
+  files_.emplace(store_, runtime_, layout_, id_,
+                 verify_ ? std::chrono::milliseconds(0) : checks.recheck);
   ETALON_RETURN_IF_ERROR(store_.Put(layout_.ClaimOf(id_), EncodeClaim(claim)));
-  if (base) ETALON_RETURN_IF_ERROR(ReuseFiles(*base));
-  uploads_ = store_.StartUploads();
-  return OkStatus();
+  ETALON_RETURN_IF_ERROR(CheckClaim());
+  if (base || !unfinished.empty()) ETALON_RETURN_IF_ERROR(ReuseFiles(base, unfinished));
+  if (!found_leftovers_ || unfinished == others->reusable) return OkStatus();
+  DeleteLeftovers();
+  if (inherited_.empty()) return OkStatus();
+  // That has removed their expired claims, which the next backup needs if this one is killed.
+  return store_.Put(layout_.ClaimOf(NewBackupId(runtime_.UnixMillis(), runtime_.RandomId())),
+                    EncodeClaim({.reusable = inherited_}));
 }
 
 Result<std::optional<BackupWriter::Base>> BackupWriter::ReadNewestBackup() {
@@ -55,59 +67,34 @@ Result<std::optional<BackupWriter::Base>> BackupWriter::ReadNewestBackup() {
     Result<Index> index = ReadIndex(store_, *backup.manifest);
     if (index.ok()) return std::optional(Base{backup.id, *std::move(index)});
     if (!IsUnusable(index.status())) return index.status();
+    DamageLog damage(store_, runtime_, layout_, backup.id);
+    runtime_.OnWarning(damage.Note(backup.manifest->IndexFiles().back(), index.status()));
+    damaged_indexes_ += damage.Flush();
   }
   return std::optional<Base>();
 }
 
-// A deletion that began before the claim was written does not know of it.
-Result<bool> BackupWriter::WaitForDeletions() {
-  Retrier retrier(runtime_, kWaitForDeletion);
-  for (;;) {
-    const Result<Claims> claims = ReadClaims(store_, layout_, runtime_.UnixMillis());
-    if (IsUnusable(claims.status())) return false;
-    ETALON_RETURN_IF_ERROR(claims.status());
-    if (!claims->deleting) return true;
-    const Status waiting = Unavailable(Reason::kNone, "a deletion of backups is in progress");
-    if (!retrier.Pause(waiting).ok()) return false;
+Status BackupWriter::ReuseFiles(const std::optional<Base>& base,
+                                const std::set<std::string>& unfinished) {
+  // A deletion that began before the claim was written does not know of it.
+  const auto waited =
+      AwaitClaims(store_, runtime_, layout_, [](const Claims& all) { return !all.deleting; });
+  if (IsUnusable(waited.status())) return OkStatus();
+  ETALON_ASSIGN_OR_RETURN(const std::optional<Claims> claims, waited);
+  if (!claims) return OkStatus();
+  // From now on the claim protects whatever is there. A request of a failed deletion may still
+  // arrive, but only for a backup that has neither a claim nor a manifest.
+  for (const std::string& directory : unfinished) {
+    if (claims->reusable.contains(directory)) inherited_.insert(directory);
   }
-}
-
-Status BackupWriter::ReuseFiles(const Base& base) {
-  ETALON_ASSIGN_OR_RETURN(const bool safe, WaitForDeletions());
-  if (!safe) return OkStatus();
-  // From now on the claim protects whatever is there. The listing also keeps a missing or truncated
-  // file from being passed on.
+  ETALON_ASSIGN_OR_RETURN(const StoredFiles marks, ListDamageMarks(store_, layout_));
+  ETALON_RETURN_IF_ERROR(files_->OfferUnfinished(inherited_, marks));
+  if (!base) return OkStatus();
   ETALON_ASSIGN_OR_RETURN(const StoredFiles stored,
-                          StoredFiles::List(store_, layout_, base.index.directories()));
-  // A request of a failed deletion may still arrive, but only for a backup without a manifest.
-  const Status exists = store_.Get(layout_.ManifestOf(base.id), kMaxManifestBytes).status();
+                          StoredFiles::List(store_, layout_, base->index.directories()));
+  const Status exists = store_.Get(layout_.ManifestOf(base->id), kMaxManifestBytes).status();
   if (!exists.ok()) return exists.code() == Code::kNotFound ? OkStatus() : exists;
-  return base.index.ForEachFile([&](const DataFile& file) {
-    const Status whole = stored.Check(file);
-    if (whole.ok()) return files_.Put(file.sha256, EncodeFile(file));
-    return IsUnusable(whole) ? OkStatus() : whole;
-  });
-}
-
-Result<DataFile> BackupWriter::Add(std::string_view content, std::uint64_t records) {
-  DataFile file{.backup = id_,
-                .sha256 = security::Sha256Hex(content),
-                .bytes = content.size(),
-                .records = records};
-  ETALON_ASSIGN_OR_RETURN(std::optional<std::string> known, files_.Get(file.sha256));
-  if (known) return DecodeFile(*known);
-  ETALON_ASSIGN_OR_RETURN(const std::string stored, Compress(content));
-  file.stored_bytes = stored.size();
-  {
-    // Another worker may have added the same content meanwhile.
-    const std::scoped_lock lock(mutex_);
-    ETALON_ASSIGN_OR_RETURN(known, files_.Get(file.sha256));
-    if (known) return DecodeFile(*known);
-    ETALON_RETURN_IF_ERROR(files_.Put(file.sha256, EncodeFile(file)));
-    uploaded_bytes_ += stored.size();
-  }
-  ETALON_RETURN_IF_ERROR(uploads_->Add(layout_.PathOf(file), stored));
-  return file;
+  return files_->OfferFinished(base->index, stored, marks);
 }
 
 Status BackupWriter::CheckClaim() {
@@ -139,39 +126,86 @@ Status BackupWriter::Publish(const Manifest& manifest) {
   return OkStatus();
 }
 
-Result<Manifest> BackupWriter::Commit(Manifest manifest, const Index& index) {
-  if (index.encoded_bytes() > kMaxIndexBytes) {
-    return ResourceExhausted("the index of this backup exceeds 1 GiB", Reason::kTooLarge);
+Status BackupWriter::WriteIndex(const Index& index, Manifest* manifest) {
+  const std::uint64_t limit = manifest->packed ? kMaxPackedIndexBytes : kMaxIndexBytes;
+  if (index.encoded_bytes() >= limit) {
+    return ResourceExhausted(
+        "the index of this backup exceeds " + std::to_string(limit >> 30U) + " GiB",
+        Reason::kTooLarge);
   }
+  const auto text = [&index](const ByteSink& sink) { return index.Encode(sink); };
+  ETALON_ASSIGN_OR_RETURN(manifest->index,
+                          WriteLargeFile(store_, layout_, id_, text, index.buckets()));
+  if (!manifest->packed) return OkStatus();
+  // The space gives the copy another checksum, and so another name.
+  const auto copy = [&text](const ByteSink& sink) {
+    ETALON_RETURN_IF_ERROR(sink(" "));
+    return text(sink);
+  };
+  ETALON_ASSIGN_OR_RETURN(manifest->index_copy,
+                          WriteLargeFile(store_, layout_, id_, copy, index.buckets()));
+  return OkStatus();
+}
+
+Status BackupWriter::CheckFiles(const Index& index, Manifest* manifest) {
+  if (verify_) {
+    ETALON_ASSIGN_OR_RETURN(const Verification read, VerifyUploads(store_, runtime_, *manifest));
+    if (read.damaged_files > 0) {
+      return DataLoss("verification failed, so the backup was discarded: " + read.problems.front());
+    }
+    manifest->verified_millis = manifest->started_millis;
+  }
+  if (index.directories() == std::set{id_}) return OkStatus();
+  ETALON_ASSIGN_OR_RETURN(const StoredFiles marks, ListDamageMarks(store_, layout_));
+  ETALON_ASSIGN_OR_RETURN(const bool damaged, UsesMarkedFile(index, marks));
+  if (!damaged) return OkStatus();
+  return Unavailable(Reason::kNone,
+                     "a reused file was found damaged meanwhile. Run the backup again");
+}
+
+Result<Manifest> BackupWriter::Commit(Manifest manifest, const Index& index) {
   ETALON_CHECK(index.bucket_count() == manifest.bucket_count, "the index is of another collection");
   // A restore makes the same checks: the coverage is complete, and every line decodes.
   ETALON_RETURN_IF_ERROR(index.CheckComplete(manifest.gaps));
-  ETALON_RETURN_IF_ERROR(index.ForEachFile([&manifest](const DataFile& file) {
+  ETALON_ASSIGN_OR_RETURN(const Index finished, files_->Finish(index));
+  ETALON_RETURN_IF_ERROR(finished.ForEachFile([&manifest](const DataFile& file) {
     manifest.records += file.records;
     manifest.bytes += file.bytes;
     manifest.stored_bytes += file.stored_bytes;
     return OkStatus();
   }));
-  ETALON_RETURN_IF_ERROR(uploads_->Finish());
-  const auto text = [&index](const ByteSink& sink) { return index.Encode(sink); };
-  ETALON_ASSIGN_OR_RETURN(manifest.index,
-                          WriteLargeFile(store_, layout_, id_, text, index.buckets()));
-  manifest.uploaded_bytes = uploaded_bytes_ + manifest.index.stored_bytes;
+  manifest.damaged_files = damaged_indexes_ + files_->FlushDamage();
+  ETALON_RETURN_IF_ERROR(WriteIndex(finished, &manifest));
+  manifest.uploaded_bytes = files_->uploaded_bytes();
+  for (const DataFile& file : manifest.IndexFiles()) manifest.uploaded_bytes += file.stored_bytes;
+  ETALON_RETURN_IF_ERROR(CheckFiles(finished, &manifest));
   manifest.finished_millis = runtime_.UnixMillis();
   ETALON_RETURN_IF_ERROR(Publish(manifest));
+  if (found_leftovers_) DeleteLeftovers();
   return manifest;
 }
 
-void BackupWriter::Abandon() {
-  uploads_.reset();
-  if (may_be_committed_) return;
-  files_ = TempTable();  // The listing may need its disk space.
-  const Result<StoredFiles> stored = StoredFiles::List(store_, layout_, {id_});
-  // Without the claim, any later deletion removes what is left here.
-  if (!store_.Delete({layout_.ClaimOf(id_)}).ok() || !stored.ok()) return;
-  (void)stored->ForEachBatch([this](const std::vector<std::string>& paths, std::uint64_t) {
-    return store_.Delete(paths);
-  });
+// Another backup may have taken files over, so only a deletion can tell which ones are unused.
+void BackupWriter::DeleteLeftovers() {
+  const Status deleted = DeleteBackups(store_, runtime_, collection_, {}).status();
+  if (!deleted.ok()) runtime_.OnWarning(deleted.Annotate("the files of failed backups remain"));
+}
+
+void BackupWriter::Abandon(const Status& failure) {
+  if (!files_) return;
+  Claim expired{.reusable = inherited_};
+  if (files_->uploaded_bytes() > 0) expired.reusable.insert(id_);
+  files_.reset();
+  // A store that is down would take the whole patience again.
+  const bool outage = failure.code() == Code::kUnavailable && failure.reason() == Reason::kNone;
+  if (may_be_committed_ || outage) return;
+  // If a step fails, the first claim stays, and delays the deletion of the files until it expires.
+  const bool full = failure.code() == Code::kResourceExhausted;
+  if (full || expired.reusable.empty()) {
+    if (store_.Delete({layout_.ClaimOf(id_)}).ok() && full) DeleteLeftovers();
+  } else if (CheckClaim().ok()) {
+    (void)store_.Put(layout_.ClaimOf(id_), EncodeClaim(expired));
+  }
 }
 
 }  // namespace etalon::backup

@@ -1,23 +1,30 @@
 // Writes one backup to an object store: its claim, its data files, and at last its manifest.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
-#include <memory>
-#include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
+#include "backup/file_uploader.h"
 #include "backup/index.h"
 #include "backup/layout.h"
 #include "backup/manifest.h"
 #include "backup/object_store.h"
 #include "backup/runtime.h"
-#include "backup/temp_table.h"
 #include "common/ids.h"
 #include "common/status.h"
 
 namespace etalon::backup {
+
+struct Checks {
+  // Reads every file back before the backup is published. If an upload is damaged, it is DATA_LOSS.
+  bool verify = false;
+  // No file is reused for longer than this without being read back.
+  std::chrono::milliseconds recheck = kDefaultRecheck;
+};
 
 class BackupWriter {
  public:
@@ -25,15 +32,19 @@ class BackupWriter {
   BackupWriter(ObjectStore& store, Runtime& runtime, CollectionId collection, std::string id,
                std::int64_t deadline_millis);
 
-  // Writes the claim. With `reuse`, files of the newest backup are not uploaded again.
-  Status Begin(bool reuse);
+  // Writes the claim and reads it back, which tests the access. With `reuse`, files of the newest
+  // backup and of unfinished ones are not uploaded again.
+  Status Begin(bool reuse, const Checks& checks = {});
   // Threads: any.
-  Result<DataFile> Add(std::string_view content, std::uint64_t records);
+  Result<DataFile> Add(std::string_view content, std::uint64_t records, PlaceRange places = {}) {
+    return files_->Add(content, records, places);
+  }
   // Writes the index, makes everything durable, and writes the manifest, whose sizes, index and end
   // time it sets. The buckets and the gaps must cover every routing value exactly once.
   Result<Manifest> Commit(Manifest manifest, const Index& index);
-  // Removes what was written, as far as the store allows, unless the manifest may exist.
-  void Abandon();
+  // Leaves the uploaded files to the next backup or deletion, whichever comes first. If the failure
+  // is a lack of space, it deletes them.
+  void Abandon(const Status& failure);
 
  private:
   struct Base {
@@ -43,8 +54,10 @@ class BackupWriter {
 
   // Returns nothing if there is no usable backup.
   Result<std::optional<Base>> ReadNewestBackup();
-  Result<bool> WaitForDeletions();
-  Status ReuseFiles(const Base& base);
+  Status ReuseFiles(const std::optional<Base>& base, const std::set<std::string>& unfinished);
+  Status WriteIndex(const Index& index, Manifest* manifest);
+  Status CheckFiles(const Index& index, Manifest* manifest);
+  void DeleteLeftovers();
   // ABORTED if the claim is gone.
   Status CheckClaim();
   Status Publish(const Manifest& manifest);
@@ -55,12 +68,12 @@ class BackupWriter {
   const Layout layout_;
   const std::string id_;
   const std::int64_t deadline_millis_;
-  std::unique_ptr<Uploads> uploads_;
+  bool verify_ = false;
+  std::optional<FileUploader> files_;  // Set from the moment at which the claim may exist.
+  std::set<std::string> inherited_;    // The directories of unfinished backups that it may use.
+  std::uint64_t damaged_indexes_ = 0;
+  bool found_leftovers_ = false;
   bool may_be_committed_ = false;
-
-  std::mutex mutex_;
-  TempTable files_;  // Those that are stored or being uploaded, by checksum.
-  std::uint64_t uploaded_bytes_ = 0;
 };
 
 }  // namespace etalon::backup

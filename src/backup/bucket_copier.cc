@@ -19,41 +19,38 @@ constexpr Duration kWaitWhileBusy = std::chrono::minutes(5);
 
 }  // namespace
 
-Result<BucketCopy> BucketCopier::Copy(const Source& source, BucketId bucket) {
+Result<BucketCopy> BucketCopier::Copy(const Source& source, BucketRun run, bool packed) {
   v1::ReadBucketRequest request;
   request.set_shard(source.shard.value());
-  request.mutable_bucket()->set_level(bucket.level);
-  request.mutable_bucket()->set_number(bucket.number);
+  request.mutable_bucket()->set_level(run.first.level);
+  request.mutable_bucket()->set_number(run.first.number);
+  request.set_more_buckets(run.count - 1);
   request.set_min_index(source.read_index.value());
   request.set_read(runtime_.RandomId());
   request.set_page_bytes(options_.page_bytes);
-  BucketCopy copy{.bucket = bucket, .shard = source.shard};
-  // Files end at places that depend only on the records, so an unchanged bucket has the same files.
-  std::string content;
-  std::uint64_t records = 0;
-  for (bool last = false; !last; request.set_page(request.page() + 1)) {
-    ETALON_RETURN_IF_ERROR(fatal());
-    ETALON_ASSIGN_OR_RETURN(v1::ReadBucketResponse page, ReadPage(source, request));
-    Account(page);
-    copy.epoch = Epoch(page.epoch());
-    copy.applied_index = LogIndex(page.applied_index());
-    last = page.last();
-    records += page.records();
-    if (content.empty()) {
-      content = std::move(*page.mutable_payload());
-    } else {
-      content += page.payload();
-    }
-    if (content.empty() || (!last && content.size() < options_.file_bytes)) continue;
-    Result<DataFile> file = writer_.Add(content, std::exchange(records, 0));
+  BucketCopy copy{.bucket = run.first, .shard = source.shard};
+  const auto store = [&](std::string_view content, std::uint64_t records, PlaceRange places) {
+    Result<DataFile> file = writer_.Add(content, records, places);
     if (!file.ok()) {
       const std::scoped_lock lock(mutex_);
       if (store_failure_.ok()) store_failure_ = file.status();
       return store_failure_;
     }
     copy.files.push_back(*std::move(file));
-    content.clear();
+    return OkStatus();
+  };
+  FileCutter cutter(packed, options_.file_bytes, store);
+  for (bool last = false; !last; request.set_page(request.page() + 1)) {
+    ETALON_RETURN_IF_ERROR(fatal());
+    ETALON_ASSIGN_OR_RETURN(const v1::ReadBucketResponse page, ReadPage(source, request));
+    Account(page);
+    copy.epoch = Epoch(page.epoch());
+    copy.applied_index = LogIndex(page.applied_index());
+    last = page.last();
+    copy.count = page.more_buckets() + 1;
+    ETALON_RETURN_IF_ERROR(cutter.AddPage(page.payload(), page.records()));
   }
+  ETALON_RETURN_IF_ERROR(cutter.EndFile());
   return copy;
 }
 

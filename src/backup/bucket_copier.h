@@ -1,4 +1,4 @@
-// Copies single buckets from replicas into a backup, within its rate limit and deadline.
+// Copies runs of buckets from replicas into a backup, within its rate limit and deadline.
 #pragma once
 
 #include <cstdint>
@@ -8,6 +8,7 @@
 #include "backup/create.h"
 #include "backup/manifest.h"
 #include "backup/pacer.h"
+#include "backup/packing.h"
 #include "backup/runtime.h"
 #include "backup/storages.h"
 #include "common/ids.h"
@@ -43,8 +44,9 @@ class BucketCopier {
         options_(options),
         deadline_(deadline) {}
 
-  // After a failure, fatal() tells whether another replica or a later attempt can help.
-  Result<BucketCopy> Copy(const Source& source, BucketId bucket);
+  // After a failure, fatal() tells whether another replica or a later attempt can help. The result
+  // has only the first buckets of the run if the replica cannot serve the others.
+  Result<BucketCopy> Copy(const Source& source, BucketRun run, bool packed);
   // Fails once the object store has failed, the deadline has passed or the run is interrupted.
   Status fatal() const;
 

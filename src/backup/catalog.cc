@@ -134,11 +134,20 @@ Status ConfirmDeleted(ObjectStore& store, const std::string& path) {
                      store.Describe() + " lists " + path + " but does not return it");
 }
 
+bool IsUnusable(const Status& failure) {
+  return failure.code() == Code::kDataLoss || failure.reason() == Reason::kNewerFormat;
+}
+
 Result<Index> ReadIndex(ObjectStore& store, const Manifest& manifest) {
   const Layout layout(manifest.collection);
-  return Index::Decode(
-      [&](const ByteSink& sink) { return ReadLargeFile(store, layout, manifest.index, sink); },
-      manifest.bucket_count, layout.PathOf(manifest.index), manifest.gaps);
+  const auto read = [&](const DataFile& file) {
+    return Index::Decode(
+        [&](const ByteSink& sink) { return ReadLargeFile(store, layout, file, sink); },
+        manifest.bucket_count, layout.PathOf(file), manifest.gaps);
+  };
+  Result<Index> index = read(manifest.index);
+  if (index.status().code() != Code::kDataLoss || !manifest.index_copy) return index;
+  return read(*manifest.index_copy);
 }
 
 }  // namespace etalon::backup

@@ -1,6 +1,7 @@
 // Finds backups in an object store and reads their descriptions. It never writes.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -12,10 +13,21 @@
 
 namespace etalon::backup {
 
+// What has happened to a backup since it was made. Only ReadStates (states.h) sets it.
+struct BackupState {
+  std::int64_t verified_millis = 0;  // When its last successful verification began, or 0.
+  bool damaged = false;              // It has a marked data file, or no readable index.
+  bool held = false;                 // By a user.
+  bool in_use = false;               // By a restore, a refill or an export.
+
+  bool good() const { return verified_millis != 0 && !damaged; }
+};
+
 struct ListedBackup {
   CollectionId collection;
   std::string id;
   Result<Manifest> manifest;  // A failure if the manifest is damaged or of a newer format.
+  BackupState state = {};
 };
 
 struct Selector {
@@ -39,7 +51,10 @@ Result<bool> IsListed(ObjectStore& store, const std::string& path);
 // been deleted. Otherwise the store is UNAVAILABLE, and the object must not be taken for absent.
 Status ConfirmDeleted(ObjectStore& store, const std::string& path);
 
-// DATA_LOSS if the index is missing or damaged.
+// Whether the store has responded, but with something that this program cannot use.
+bool IsUnusable(const Status& failure);
+
+// DATA_LOSS if every copy of the index is missing or damaged.
 Result<Index> ReadIndex(ObjectStore& store, const Manifest& manifest);
 
 }  // namespace etalon::backup

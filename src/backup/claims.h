@@ -4,12 +4,15 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "backup/layout.h"
 #include "backup/object_store.h"
+#include "backup/runtime.h"
 #include "common/status.h"
 
 namespace etalon::backup {
@@ -21,9 +24,16 @@ struct Claims {
   std::set<std::string> backups = {};     // The data directories that running backups use.
   bool deleting = false;                  // Whether a deletion is running.
   std::vector<std::string> expired = {};  // The paths of the claims that no longer count.
+  std::set<std::string> reusable = {};    // As in Claim, also of expired ones.
+  std::set<std::string> removes = {};     // As in Claim.
 };
 
 // Fails if any claim cannot be read.
 Result<Claims> ReadClaims(ObjectStore& store, const Layout& layout, std::int64_t unix_millis);
+
+// Reads the claims until they are `clear` of some deletion. Returns nothing after 30 s.
+Result<std::optional<Claims>> AwaitClaims(ObjectStore& store, Runtime& runtime,
+                                          const Layout& layout,
+                                          const std::function<bool(const Claims&)>& clear);
 
 }  // namespace etalon::backup

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "backup/retrier.h"
+#include "proto/format.h"
 
 namespace etalon::backup {
 namespace {
@@ -39,6 +40,20 @@ std::vector<v1::ReplicaInfo> HealthyFollowers(const v1::Topology& topology, cons
     if (found != shard->replicas().end()) followers.push_back(*found);
   }
   return followers;
+}
+
+// Returns 0 if the backup is not packed. Below data format 6, the collection can still be rolled
+// back to a version that cannot read packed backups.
+std::uint32_t ChooseRunWidth(const Survey& survey, std::uint32_t bucket_count,
+                             const CreateOptions& options) {
+  std::uint64_t bytes = 0;
+  bool in_force = true;
+  for (const SurveyedShard& shard : survey.shards) {
+    bytes += shard.leader.info.store_bytes();
+    in_force = in_force && shard.leader.info.state_version() >= kPackedBackupFormat;
+  }
+  const bool packed = options.format == 0 ? in_force : options.format > kFirstBackupFormat;
+  return packed ? RunWidth(bucket_count, bytes, options.min_runs) : 0;
 }
 
 }  // namespace
@@ -92,6 +107,9 @@ void Collector::RunRound(Deadline deadline) {
   shards_.clear();
   Survey survey = surveyor_.Run(deadline);
   for (const Status& failure : survey.failures) NoteFailure(failure);
+  if (!run_width_ && !survey.shards.empty()) {
+    run_width_ = ChooseRunWidth(survey, index_.bucket_count(), options_);
+  }
   for (SurveyedShard& shard : survey.shards) PlanShard(std::move(shard));
   runtime_.RunWorkers(options_.workers, [this] {
     while (const std::optional<Task> task = NextTask()) RunTask(*task);
@@ -103,8 +121,12 @@ void Collector::RunRound(Deadline deadline) {
 
 void Collector::PlanShard(SurveyedShard shard) {
   std::erase_if(shard.buckets, [this](BucketId id) { return !index_.coverage().Accepts(id); });
-  std::ranges::reverse(shard.buckets);
   ShardWork& work = shards_.emplace_back(ShardWork{std::move(shard)});
+  // A storage of version 0.2.0 reads one bucket at a time.
+  const bool reads_runs = work.shard.leader.info.max_format() >= kPackedBackupFormat;
+  work.runs = JoinBuckets(std::exchange(work.shard.buckets, {}), index_.bucket_count(),
+                          reads_runs ? run_width_.value_or(0) : 0);
+  std::ranges::reverse(work.runs);
   if (!options_.from_leaders) {
     for (v1::ReplicaInfo& follower : HealthyFollowers(*finder_.topology(), work.shard.leader)) {
       work.sources.push_back({std::move(follower)});
@@ -121,9 +143,9 @@ std::optional<Collector::Task> Collector::NextTask() {
   for (std::size_t tried = 0; tried < shards_.size(); ++tried) {
     next_shard_ = (next_shard_ + 1) % shards_.size();
     ShardWork& work = shards_[next_shard_];
-    if (work.shard.buckets.empty() || work.failed_sources == work.sources.size()) continue;
-    const Task task{next_shard_, work.shard.buckets.back()};
-    work.shard.buckets.pop_back();
+    if (work.runs.empty() || work.failed_sources == work.sources.size()) continue;
+    const Task task{next_shard_, work.runs.back()};
+    work.runs.pop_back();
     return task;
   }
   return std::nullopt;
@@ -138,13 +160,13 @@ void Collector::RunTask(const Task& task) {
     lock.unlock();
     const Deadline confirm_by = Deadline::After(runtime_.Now(), kConfirmAfter);
     Result<BucketCopy> copy = copier_.Copy(
-        {source.replica, ShardUid(work.shard.leader.info.shard()), work.shard.read_index},
-        task.bucket);
+        {source.replica, ShardUid(work.shard.leader.info.shard()), work.shard.read_index}, task.run,
+        packed());
     lock.lock();
     if (copy.ok()) {
       source.unconfirmed.push_back(*std::move(copy));
       source.confirm_by = std::min(source.confirm_by, confirm_by);
-      const bool due = work.shard.buckets.empty() || source.unconfirmed.size() >= kMaxUnconfirmed ||
+      const bool due = work.runs.empty() || source.unconfirmed.size() >= kMaxUnconfirmed ||
                        source.confirm_by.Passed(runtime_.Now());
       lock.unlock();
       if (due) Confirm(work, number);
@@ -166,7 +188,7 @@ void Collector::Confirm(ShardWork& work, std::size_t source) {
   const Status checked = CheckNoRollback(work.shard, from.replica, has_read_index);
   lock.lock();
   if (!checked.ok()) {
-    for (const BucketCopy& copy : copies) work.shard.buckets.push_back(copy.bucket);
+    for (const BucketCopy& copy : copies) work.runs.push_back({copy.bucket, copy.count});
     return FailSource(work, source, checked);
   }
   from.has_read_index = true;

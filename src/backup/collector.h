@@ -33,6 +33,7 @@ class Collector {
   // Returns an index that is complete apart from gaps(). Call it once, with the copier's deadline.
   Result<Index> Run(Deadline deadline);
   const Gaps& gaps() const { return gaps_; }
+  bool packed() const { return run_width_.value_or(0) != 0; }
 
  private:
   struct Source {
@@ -43,13 +44,14 @@ class Collector {
     Deadline confirm_by = {};
   };
   struct ShardWork {
-    SurveyedShard shard;               // Its last bucket is next.
+    SurveyedShard shard;
+    std::vector<BucketRun> runs = {};  // The last one is next.
     std::vector<Source> sources = {};  // In the order of preference.
     std::size_t failed_sources = 0;
   };
   struct Task {
     std::size_t shard;
-    BucketId bucket;
+    BucketRun run;
   };
 
   void RunRound(Deadline deadline);
@@ -74,6 +76,7 @@ class Collector {
   std::mutex mutex_;
   Index index_;
   Gaps gaps_;
+  std::optional<std::uint32_t> run_width_;  // The first shards to respond decide it.
   Status index_failure_;
   // These belong to the current round.
   std::vector<ShardWork> shards_;

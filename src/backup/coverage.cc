@@ -13,19 +13,20 @@ std::uint64_t FirstPlaceOf(BucketId bucket, std::uint32_t bucket_count) {
   return store::PlaceOf(RoutingValue(bucket.number), bucket_count);
 }
 
-bool Coverage::Accepts(BucketId bucket) const {
+bool Coverage::Accepts(BucketId bucket, std::uint32_t count) const {
   if (bucket.level > kHighestLevel) return false;
   if (bucket.number >= std::uint64_t{bucket_count_} << bucket.level) return false;
   const std::uint64_t begin = FirstPlaceOf(bucket, bucket_count_);
-  const auto after = ranges_.lower_bound(begin + PlacesIn(bucket));
+  if (count == 0 || count * PlacesIn(bucket) > Total() - begin) return false;
+  const auto after = ranges_.lower_bound(begin + count * PlacesIn(bucket));
   return after == ranges_.begin() || std::prev(after)->second <= begin;
 }
 
-bool Coverage::Add(BucketId bucket) {
-  if (!Accepts(bucket)) return false;
+bool Coverage::Add(BucketId bucket, std::uint32_t count) {
+  if (!Accepts(bucket, count)) return false;
   const std::uint64_t begin = FirstPlaceOf(bucket, bucket_count_);
-  ranges_.emplace(begin, begin + PlacesIn(bucket));
-  covered_ += PlacesIn(bucket);
+  ranges_.emplace(begin, begin + count * PlacesIn(bucket));
+  covered_ += count * PlacesIn(bucket);
   level_ = std::max(level_, bucket.level);
   return true;
 }

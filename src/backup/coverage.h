@@ -17,10 +17,11 @@ class Coverage {
   // `bucket_count` must not be 0.
   explicit Coverage(std::uint32_t bucket_count) : bucket_count_(bucket_count) {}
 
-  // Whether the bucket exists, and none of its routing values is covered yet.
-  bool Accepts(BucketId bucket) const;
+  // Whether the bucket exists, and none of its routing values is covered yet. With a `count`, the
+  // same for that many buckets in key order.
+  bool Accepts(BucketId bucket, std::uint32_t count = 1) const;
   // Returns false and changes nothing unless it accepts the bucket.
-  bool Add(BucketId bucket);
+  bool Add(BucketId bucket, std::uint32_t count = 1);
 
   bool complete() const { return covered_ == Total(); }
   double fraction() const { return static_cast<double>(covered_) / static_cast<double>(Total()); }

@@ -1,15 +1,18 @@
 #include "backup/create.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "backup/backup_writer.h"
 #include "backup/bucket_copier.h"
 #include "backup/call_counter.h"
+#include "backup/catalog.h"
 #include "backup/collector.h"
 #include "backup/pacer.h"
 #include "backup/retrier.h"
 #include "backup/shard_finder.h"
+#include "backup/states.h"
 
 namespace etalon::backup {
 namespace {
@@ -17,6 +20,12 @@ namespace {
 Status CheckCreateOptions(const CreateOptions& options) {
   if (!IsLabel(options.label)) {
     return InvalidArgument("a label has 1 to 63 characters from a-z, 0-9, '.' and '-'");
+  }
+  if (!options.request.empty() && !IsLabel(options.request)) {
+    return InvalidArgument("a request token has 1 to 63 characters from a-z, 0-9, '.' and '-'");
+  }
+  if (options.format == kFirstBackupFormat && options.allow_partial) {
+    return InvalidArgument("backup format 1 cannot hold a partial backup");
   }
   if (options.bytes_per_second != 0 && options.bytes_per_second < kMinBytesPerSecond) {
     return InvalidArgument("the rate limit of a backup must be 0 or at least 1 MiB per second");
@@ -54,16 +63,30 @@ Result<v1::FunctionSet> ReadFunctions(Storages& storages, ShardFinder& finder,
   return storages.Functions(newest->replica, kControlTimeout);
 }
 
+Result<std::optional<Manifest>> FindRequested(ObjectStore& store, const Runtime& runtime,
+                                              CollectionId collection, const std::string& request) {
+  ETALON_ASSIGN_OR_RETURN(auto backups, ListCollection(store, collection));
+  std::erase_if(backups, [&request](const ListedBackup& other) {
+    return !other.manifest.ok() || other.manifest->request != request;
+  });
+  if (backups.empty()) return std::optional<Manifest>();
+  ETALON_RETURN_IF_ERROR(ReadStates(store, runtime.UnixMillis(), &backups));
+  if (!backups[0].state.damaged) return std::optional(*backups[0].manifest);
+  return DataLoss("this request has already made the backup " + backups[0].id +
+                  ", which is damaged");
+}
+
 Result<Manifest> FillBackup(Storages& storages, ShardFinder& finder, BackupWriter& writer,
                             Runtime& runtime, const CreateOptions& options, Deadline deadline,
                             Manifest manifest) {
-  ETALON_RETURN_IF_ERROR(writer.Begin(/*reuse=*/!options.full));
+  ETALON_RETURN_IF_ERROR(writer.Begin(/*reuse=*/!options.full, options.checks));
   CallCounter calls(finder, runtime);
   Pacer pacer(runtime, options, [&calls] { return calls.Take(); });
   BucketCopier copier(storages, writer, pacer, runtime, options, deadline);
   Collector collector(storages, finder, copier, runtime, options);
   ETALON_ASSIGN_OR_RETURN(const Index index, collector.Run(deadline));
   manifest.gaps = collector.gaps();
+  manifest.packed = collector.packed();
   const BucketCopier::Totals totals = copier.totals();
   ETALON_ASSIGN_OR_RETURN(manifest.functions, Retrier(runtime, options.patience).Run([&] {
     return ReadFunctions(storages, finder, totals.topology_version);
@@ -94,17 +117,24 @@ Result<Manifest> CreateBackup(Storages& storages, ObjectStore& store, Runtime& r
       const ShardFinder::TopologyPtr topology,
       Retrier(runtime, bounded.patience).Run([&] { return finder.AskSeeds(); }));
   finder.AskUnknownSeeds();
+  if (!options.request.empty()) {
+    ETALON_ASSIGN_OR_RETURN(
+        const std::optional<Manifest> made,
+        FindRequested(store, runtime, CollectionId(topology->collection()), options.request));
+    if (made) return *made;
+  }
   const Manifest manifest{.id = NewBackupId(started, runtime.RandomId()),
                           .label = options.label,
                           .collection = CollectionId(topology->collection()),
                           .deployment = finder.deployment(),
                           .collection_name = topology->collection_name(),
-                          .started_millis = started};
+                          .started_millis = started,
+                          .request = options.request};
   BackupWriter writer(
       store, runtime, manifest.collection, manifest.id,
       started + std::chrono::duration_cast<std::chrono::milliseconds>(options.deadline).count());
   auto result = FillBackup(storages, finder, writer, runtime, bounded, deadline, manifest);
-  if (!result.ok()) writer.Abandon();
+  if (!result.ok()) writer.Abandon(result.status());
   return result;
 }
 

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 
+#include "backup/backup_writer.h"
 #include "backup/manifest.h"
 #include "backup/object_store.h"
 #include "backup/runtime.h"
@@ -28,9 +29,15 @@ struct CreateOptions {
   Duration deadline = std::chrono::hours(6);
   // How long it waits for a bucket while it can read nothing else.
   Duration patience = std::chrono::minutes(5);
-  // Only tests lower these two.
+  Checks checks = {};
+  // The backup format. By default, a backup is packed once data format 6 is in force.
+  std::uint32_t format = 0;
+  // Makes the call idempotent: if a backup has this token, that one is the result.
+  std::string request = {};
+  // Only tests lower these three.
   std::uint32_t page_bytes = 1u << 20;
   std::uint32_t file_bytes = 4u << 20;
+  std::uint32_t min_runs = 64;
 };
 
 // Copies every bucket of a collection and then writes the manifest. The backup has every write

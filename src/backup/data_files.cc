@@ -13,6 +13,7 @@ namespace {
 
 // Higher levels cost several times the CPU, which a backup shares with the storages.
 constexpr int kCompressionLevel = 1;
+constexpr char kFileIsMissing[] = "is missing";
 
 Status FileFault(const Layout& layout, const DataFile& file, const std::string& fault) {
   return DataLoss("the backup file " + layout.PathOf(file) + " " + fault);
@@ -26,7 +27,7 @@ Status CheckDownload(const Layout& layout, const DataFile& file, const Status& d
                      std::uint64_t size) {
   if (download.code() == Code::kNotFound) return CheckStoredSize(layout, file, std::nullopt);
   if (download.code() == Code::kDataLoss) {
-    return FileFault(layout, file, "was altered: it is too large");
+    return FileFault(layout, file, "was altered: " + download.message());
   }
   return download.ok() ? CheckStoredSize(layout, file, size) : download;
 }
@@ -136,13 +137,15 @@ Status ReadLargeFile(ObjectStore& store, const Layout& layout, const DataFile& f
 
 Status CheckStoredSize(const Layout& layout, const DataFile& file,
                        std::optional<std::uint64_t> size) {
-  if (!size) return FileFault(layout, file, "is missing");
+  if (!size) return FileFault(layout, file, kFileIsMissing);
   if (*size == file.stored_bytes) return OkStatus();
   return FileFault(layout, file,
                    std::string(*size < file.stored_bytes ? "is truncated" : "was altered") +
                        ": it has " + std::to_string(*size) + " bytes instead of " +
                        std::to_string(file.stored_bytes));
 }
+
+bool SaysMissing(const Status& fault) { return fault.message().ends_with(kFileIsMissing); }
 
 ObjectInfo ObjectOf(const Layout& layout, const DataFile& file) {
   return {.name = layout.PathOf(file), .size = file.stored_bytes};

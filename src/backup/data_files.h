@@ -35,6 +35,8 @@ Status ReadLargeFile(ObjectStore& store, const Layout& layout, const DataFile& f
 // DATA_LOSS as in Unpack if `size` is wrong, or absent because the file is missing.
 Status CheckStoredSize(const Layout& layout, const DataFile& file,
                        std::optional<std::uint64_t> size);
+// Whether a failure of these functions says that the store has not found the file.
+bool SaysMissing(const Status& fault);
 
 ObjectInfo ObjectOf(const Layout& layout, const DataFile& file);
 

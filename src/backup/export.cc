@@ -6,12 +6,15 @@
 #include <deque>
 #include <optional>
 #include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
 #include "backup/comparison_gate.h"
+#include "backup/places.h"
 #include "backup/retrier.h"
 #include "backup/route_cache.h"
+#include "common/bytes.h"
 #include "engine/store/keys.h"
 
 namespace etalon::backup {
@@ -57,14 +60,62 @@ class ScanWindow {
   std::size_t calls_ = 1;
 };
 
+std::string ScanPositionAt(std::uint64_t place) {
+  std::string position(1, store::kDataPrefix);
+  PutBe64(&position, place);
+  return position;
+}
+
+// Divides a selection into stripes of adjacent buckets, each of which is read by one scan. A page
+// can cover a whole stripe of small buckets, and there are enough stripes to fill a ScanWindow.
+class ScanStripes {
+ public:
+  ScanStripes() = default;
+  ScanStripes(const Selection& selection, std::uint32_t bucket_count) {
+    for (PlaceRange range : selection.ranges()) {
+      range.end = std::min(range.end, std::uint64_t{bucket_count} << 32U);
+      total_ += range.end - range.begin;
+      rest_.push_back(range);
+    }
+    width_ = std::clamp<std::uint64_t>((total_ >> 32U) / kMinStripes, 1, kMaxBuckets) << 32U;
+  }
+
+  // These two count places.
+  std::uint64_t total() const { return total_; }
+  std::uint64_t width() const { return width_; }
+
+  std::optional<PlaceRange> Next() {
+    if (rest_.empty()) return std::nullopt;
+    PlaceRange stripe = rest_.front();
+    stripe.end = std::min(stripe.end, (std::uint64_t{stripe.first_bucket()} << 32U) + width_);
+    rest_.front().begin = stripe.end;
+    if (rest_.front().empty()) rest_.pop_front();
+    return stripe;
+  }
+
+ private:
+  static constexpr std::uint64_t kMinStripes = 64;
+  static constexpr std::uint64_t kMaxBuckets = 1024;
+
+  std::deque<PlaceRange> rest_;
+  std::uint64_t total_ = 0;
+  std::uint64_t width_ = 0;
+};
+
 // It works in passes. A pass reads what it can, and defers the other ranges to the next one.
 class Exporter {
  public:
-  Exporter(Routers& routers, Runtime& runtime, const std::string& space,
+  Exporter(Routers& routers, Runtime& runtime, const Selection& selection,
            const ExportOptions& options, const RecordSink& sink)
-      : routers_(routers), runtime_(runtime), space_(space), options_(options), sink_(sink) {}
+      : routers_(routers),
+        runtime_(runtime),
+        selection_(selection),
+        options_(options),
+        sink_(sink) {}
 
   Result<Gaps> Run() {
+    ETALON_RETURN_IF_ERROR(Refresh());
+    stripes_ = ScanStripes(selection_, routes_.bucket_count());
     Retrier retrier(runtime_, options_.patience);
     for (;;) {
       const std::uint64_t before = pages_;
@@ -74,13 +125,15 @@ class Exporter {
       ETALON_ASSIGN_OR_RETURN(const bool retry,
                               gate_.AwaitRetry(failure_, retrier, runtime_.Now()));
       if (!retry) break;
+      routes_.ClearExclusions();
+      needs_refresh_ = true;
     }
     if (pages_ == 0)
       return Unavailable(failure_.reason(), "no bucket is available: " + failure_.message());
     std::set<std::uint32_t> missing;
     // The level may have risen since a range was deferred.
     for (queue_ = std::move(deferred_); !queue_.empty();) {
-      const BucketId bucket = routes_.BucketOf(CutAtBucket(PopRange()).value);
+      const BucketId bucket = BucketOf(CutAtBucket(PopRange()));
       gaps_.level = bucket.level;
       missing.insert(bucket.number);
     }
@@ -89,12 +142,22 @@ class Exporter {
   }
 
  private:
-  // Store keys that remain to be read, within one bucket of level 0.
+  // The gate must learn of new shards even if no call fails.
+  static constexpr Duration kRefreshInterval = std::chrono::seconds(30);
+
+  // What remains to be read of a stripe. It is never empty.
   struct Range {
-    RoutingValue value;  // Of `position`.
-    std::string position;
-    std::string end;
+    std::string position;   // As in ScanArgs. It starts with a place of the collection.
+    std::uint64_t end = 0;  // A place.
+    bool spanning = false;  // Its last call allowed a page of several buckets.
+
+    std::uint64_t begin() const { return PlacesOfKey(position).begin; }
   };
+
+  RoutingValue ValueOf(const Range& range) const {
+    return store::RoutingValueOf(range.position, routes_.bucket_count()).value();
+  }
+  BucketId BucketOf(const Range& range) const { return routes_.BucketOf(ValueOf(range)); }
 
   Status Refresh() {
     ETALON_ASSIGN_OR_RETURN(auto shards, Retrier(runtime_, options_.patience).Run([this] {
@@ -102,13 +165,12 @@ class Exporter {
     }));
     gate_.Update(std::move(shards), runtime_.Now());
     needs_refresh_ = false;
+    refreshed_ = runtime_.Now();
     return OkStatus();
   }
 
   Status RunPass() {
     queue_ = std::exchange(deferred_, {});
-    routes_.ClearExclusions();
-    needs_refresh_ = true;
     for (;;) {
       if (needs_refresh_) ETALON_RETURN_IF_ERROR(Refresh());
       std::vector<Range> sent = SendBatch();
@@ -118,6 +180,7 @@ class Exporter {
       const SteadyTime begin = runtime_.Now();
       const std::vector<Result<std::string>> results = routers_.Receive();
       window_.Adapt(results, runtime_.Now() - begin);
+      if (runtime_.Now() - refreshed_ > kRefreshInterval) ETALON_RETURN_IF_ERROR(Refresh());
       for (std::size_t i = 0; i < sent.size(); ++i) {
         ETALON_RETURN_IF_ERROR(results[i].ok()
                                    ? OnPage(std::move(sent[i]), *results[i])
@@ -131,10 +194,9 @@ class Exporter {
     if (!queue_.empty()) return true;
     // An export that must be complete fails early, rather than after reading everything else.
     if (!deferred_.empty() && !options_.allow_partial) return false;
-    if (next_bucket_ == routes_.bucket_count()) return false;
-    const store::KeyRange keys = store::BucketRange({0, next_bucket_}, routes_.bucket_count());
-    queue_.push_back({RoutingValue(next_bucket_++), "", keys.end});
-    return true;
+    const std::optional<PlaceRange> stripe = stripes_.Next();
+    if (stripe) queue_.push_back({ScanPositionAt(stripe->begin), stripe->end});
+    return stripe.has_value();
   }
 
   Range PopRange() {
@@ -147,16 +209,18 @@ class Exporter {
     std::vector<Range> sent;
     while (sent.size() < window_.calls() && FillQueue()) {
       Range range = PopRange();
-      if (const Status routable = routes_.Check(range.value); !routable.ok()) {
+      if (const Status routable = routes_.Check(ValueOf(range)); !routable.ok()) {
         Defer(std::move(range), routable);
         continue;
       }
       v1::ScanArgs args;
-      args.set_space(space_);
+      args.set_space(selection_.space());
       args.set_position(range.position);
       args.set_with_origin(true);
+      range.spanning = spanning_;
+      if (spanning_) args.set_end_place(range.end);
       v1::ClientCall call;
-      call.mutable_target()->set_routing_value(range.value.value());
+      call.mutable_target()->set_routing_value(ValueOf(range).value());
       call.set_mode(v1::MODE_RW);
       call.set_function("scan");
       call.set_args(args.SerializeAsString());
@@ -166,24 +230,34 @@ class Exporter {
     return sent;
   }
 
-  // Returns the part in the range's first bucket and queues the rest, which another shard may own.
-  Range CutAtBucket(Range range) {
-    const std::uint32_t count = routes_.bucket_count();
-    const std::string cut = store::BucketRange(routes_.BucketOf(range.value), count).end;
-    if (cut < range.end) {
-      queue_.push_front(
-          {store::RoutingValueOf(cut, count).value(), cut, std::exchange(range.end, cut)});
+  // Returns the part before `place` and queues the rest, if that divides the range.
+  Range CutAt(Range range, std::uint64_t place) {
+    if (range.begin() < place && place < range.end) {
+      queue_.push_front({ScanPositionAt(place), std::exchange(range.end, place)});
     }
     return range;
+  }
+
+  // Returns the part in the range's first bucket and queues the rest, which another shard may own.
+  Range CutAtBucket(Range range) {
+    const std::uint64_t end = PlacesOf(BucketOf(range), routes_.bucket_count()).end;
+    return CutAt(std::move(range), end);
   }
 
   void Defer(Range range, const Status& why) {
     if (deferred_.empty()) {
       failure_ = Unavailable(
-          why.reason(),
-          "cannot read bucket " + ToString(routes_.BucketOf(range.value)) + ": " + why.message());
+          why.reason(), "cannot read bucket " + ToString(BucketOf(range)) + ": " + why.message());
     }
-    deferred_.push_back(CutAtBucket(std::move(range)));
+    // An export that must be complete gains nothing from trying the buckets behind this one.
+    if (options_.allow_partial) range = CutAtBucket(std::move(range));
+    // Without joining them, the next pass would make a call for each bucket.
+    if (!deferred_.empty() && range.position == ScanPositionAt(deferred_.back().end) &&
+        range.end - deferred_.back().begin() <= stripes_.width()) {
+      deferred_.back().end = range.end;
+    } else {
+      deferred_.push_back(std::move(range));
+    }
   }
 
   Status OnFailure(Range range, const Status& failure) {
@@ -191,7 +265,12 @@ class Exporter {
     if (IsPermanent(failure) && failure.code() != Code::kUnauthenticated) return failure;
     needs_refresh_ = needs_refresh_ || failure.reason() != Reason::kQuarantined;
     // Otherwise each bucket of a shard that hangs would take a whole timeout.
-    if (GotNoResponse(failure)) routes_.ExcludeOwnerOf(range.value);
+    if (GotNoResponse(failure)) routes_.ExcludeOwnerOf(ValueOf(range));
+    if (options_.allow_partial) {
+      // If the following buckets fail too, halving makes their timeouts overlap.
+      const std::uint64_t middle_bucket = ((range.begin() + range.end) / 2) >> 32U;
+      range = CutAt(std::move(range), middle_bucket << 32U);
+    }
     Defer(std::move(range), failure);
     return OkStatus();
   }
@@ -212,28 +291,45 @@ class Exporter {
       Defer(std::move(range), waived.status());
       return OkStatus();
     }
+    if (range.spanning && !waived->empty()) {
+      // Without the comparison, only the router's epoch can expose a stale copy, and a call has the
+      // epoch of its first bucket only.
+      spanning_ = false;
+      queue_.push_front(std::move(range));
+      return OkStatus();
+    }
     gaps_.uncompared_shards.merge(*waived);
     ++pages_;
     for (v1::Record& record : *page.mutable_records()) {
-      // A shard at a lower level than the router's reads beyond a range that was cut.
+      // Without end_place, a storage reads to the end of its bucket.
       const RoutingValue value(record.routing_value());
-      if (store::RecordPrefix(value, routes_.bucket_count(), std::nullopt) < range.end) {
+      if (store::PlaceOf(value, routes_.bucket_count()) < range.end &&
+          selection_.Contains(record)) {
         unwritten_.push_back(std::move(record));
       }
     }
-    const v1::ScanPosition& next = page.next();
-    if (!next.done() && next.position() < range.end) {
-      queue_.push_front(
-          {RoutingValue(next.routing_value()), next.position(), std::move(range.end)});
+    return Advance(std::move(range), page.next());
+  }
+
+  Status Advance(Range range, const v1::ScanPosition& next) {
+    const std::uint64_t before = range.begin();
+    // A storage that got no end_place, or has ignored it, is done after one bucket of level 0.
+    range.position = next.done() && next.position().empty()
+                         ? ScanPositionAt(((before >> 32U) + 1) << 32U)
+                         : next.position();
+    const std::uint64_t reached = std::min(range.begin(), range.end);
+    progress_.fraction +=
+        static_cast<double>(reached - before) / static_cast<double>(stripes_.total());
+    if (reached == range.end) return OkStatus();
+    if (reached < before || !store::RoutingValueOf(range.position, routes_.bucket_count()).ok()) {
+      return Internal("a storage has returned an invalid scan position");
     }
+    queue_.push_front(std::move(range));
     return OkStatus();
   }
 
   Status WriteRecords() {
-    const std::uint32_t count = routes_.bucket_count();
     for (v1::Record& record : unwritten_) {
-      progress_.fraction =
-          std::max(progress_.fraction, static_cast<double>(record.routing_value() % count) / count);
       ++progress_.records;
       ETALON_RETURN_IF_ERROR(sink_(std::move(record)));
       runtime_.OnProgress(progress_);
@@ -244,16 +340,18 @@ class Exporter {
 
   Routers& routers_;
   Runtime& runtime_;
-  const std::string& space_;
+  const Selection& selection_;
   const ExportOptions& options_;
   const RecordSink& sink_;
   ComparisonGate gate_{options_.allow_partial, options_.patience};
   ScanWindow window_{options_.patience};
   RouteCache routes_;
   bool needs_refresh_ = true;
+  SteadyTime refreshed_;
+  bool spanning_ = true;  // Whether a page may cover several buckets.
 
-  std::uint32_t next_bucket_ = 0;  // The first one of level 0 that was never queued.
-  // Together, these two have at most one range for each bucket.
+  ScanStripes stripes_;  // Those that were never queued.
+  // Together, these two have at most one range for each bucket or sharding key that is selected.
   std::deque<Range> queue_;
   std::deque<Range> deferred_;
   Status failure_;  // Why the first range was deferred.
@@ -265,9 +363,9 @@ class Exporter {
 
 }  // namespace
 
-Result<Gaps> ExportRecords(Routers& routers, Runtime& runtime, const std::string& space,
+Result<Gaps> ExportRecords(Routers& routers, Runtime& runtime, const Selection& selection,
                            const ExportOptions& options, const RecordSink& sink) {
-  return Exporter(routers, runtime, space, options, sink).Run();
+  return Exporter(routers, runtime, selection, options, sink).Run();
 }
 
 }  // namespace etalon::backup

@@ -2,11 +2,11 @@
 
 #include <chrono>
 #include <functional>
-#include <string>
 
 #include "backup/gaps.h"
 #include "backup/routers.h"
 #include "backup/runtime.h"
+#include "backup/selection.h"
 #include "common/status.h"
 #include "common/time.h"
 #include "etalon/v1/call.pb.h"
@@ -21,10 +21,10 @@ struct ExportOptions {
 
 using RecordSink = std::function<Status(v1::Record)>;
 
-// Scans a whole collection through its routers, and takes only pages that a ComparisonGate admits.
+// Scans the selection through the routers, and takes only pages that a ComparisonGate admits.
 // Some records of a missing bucket may have reached `sink`. It fails if `sink` does, if no router
-// responds, or if no bucket can be read. An empty `space` means all.
-Result<Gaps> ExportRecords(Routers& routers, Runtime& runtime, const std::string& space,
+// responds, or if none of the selected buckets can be read.
+Result<Gaps> ExportRecords(Routers& routers, Runtime& runtime, const Selection& selection,
                            const ExportOptions& options, const RecordSink& sink);
 
 }  // namespace etalon::backup

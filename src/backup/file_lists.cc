@@ -15,12 +15,19 @@ std::string KeyAt(std::size_t list, std::uint64_t position) {
 
 }  // namespace
 
-Status FileLists::Append(std::size_t list, const DataFile& file) {
+void FileLists::Totals::Advance(const DataFile& file, Progress* progress) const {
+  progress->records += file.records;
+  progress->bytes += file.bytes;
+  progress->fraction =
+      static_cast<double>(progress->bytes) / static_cast<double>(std::max<std::uint64_t>(bytes, 1));
+}
+
+Status FileLists::Append(std::size_t list, const DataFile& file, const SelectedRecords* part) {
   Totals& totals = totals_[list];
   ETALON_RETURN_IF_ERROR(files_.Put(KeyAt(list, totals.files), EncodeFile(file)));
   ++totals.files;
-  totals.records += file.records;
-  totals.bytes += file.bytes;
+  totals.records += part != nullptr ? part->records : file.records;
+  totals.bytes += part != nullptr ? part->payload.size() : file.bytes;
   return OkStatus();
 }
 
@@ -30,12 +37,16 @@ Result<DataFile> FileLists::At(std::size_t list, std::uint64_t position) const {
   return DecodeFile(*text);
 }
 
-Result<std::string> FileReader::Next() {
+Result<std::string> FileReader::Next(const PlaceSet& places) {
   if (batch_.empty()) ETALON_RETURN_IF_ERROR(StartBatch());
   const DataFile file = std::move(batch_.back());
   batch_.pop_back();
   ++next_;
-  return Unpack(layout_, file, downloads_->Next());
+  Result<std::string> content = Unpack(layout_, file, downloads_->Next());
+  ETALON_RETURN_IF_ERROR(damage_.Note(file, content.status()));
+  if (places.Covers(file.places)) return content;
+  ETALON_ASSIGN_OR_RETURN(SelectedRecords selected, SelectRecords(*content, places));
+  return std::move(selected.payload);
 }
 
 Status FileReader::StartBatch() {

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "backup/damage.h"
 #include "backup/layout.h"
 #include "backup/manifest.h"
 #include "backup/object_store.h"
@@ -23,11 +24,15 @@ class FileLists {
     std::uint64_t files = 0;
     std::uint64_t records = 0;
     std::uint64_t bytes = 0;
+
+    // Counts one file of the list as read.
+    void Advance(const DataFile& file, Progress* progress) const;
   };
 
   explicit FileLists(std::size_t lists) : totals_(lists) {}
 
-  Status Append(std::size_t list, const DataFile& file);
+  // With a `part`, only that counts for the totals.
+  Status Append(std::size_t list, const DataFile& file, const SelectedRecords* part = nullptr);
   // `position` must be in the list.
   Result<DataFile> At(std::size_t list, std::uint64_t position) const;
   const Totals& totals(std::size_t list) const { return totals_[list]; }
@@ -43,20 +48,26 @@ class FileReader {
   // The store is given this many files at a time.
   static constexpr std::size_t kBatchFiles = 1024;
 
-  // Reads one list from the position `first`. `store` and `lists` must outlive it.
-  FileReader(ObjectStore& store, Layout layout, const FileLists& lists, std::size_t list,
-             std::uint64_t first)
-      : store_(store), layout_(std::move(layout)), lists_(lists), list_(list), next_(first) {}
+  // Reads one list from the position `first`. All references must outlive it.
+  FileReader(ObjectStore& store, DamageLog& damage, Layout layout, const FileLists& lists,
+             std::size_t list, std::uint64_t first)
+      : store_(store),
+        damage_(damage),
+        layout_(std::move(layout)),
+        lists_(lists),
+        list_(list),
+        next_(first) {}
 
-  // Returns the content of the next file, as Unpack does. After DATA_LOSS, the following files can
-  // still be read.
-  Result<std::string> Next();
+  // Returns the records of the next file that are in `places`, with the errors of Unpack. After
+  // DATA_LOSS, the file is marked, and the following ones can still be read.
+  Result<std::string> Next(const PlaceSet& places = PlaceSet::All());
   std::uint64_t position() const { return next_; }
 
  private:
   Status StartBatch();
 
   ObjectStore& store_;
+  DamageLog& damage_;
   const Layout layout_;
   const FileLists& lists_;
   const std::size_t list_;

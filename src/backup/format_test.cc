@@ -95,10 +95,13 @@ TEST(Manifest, NoDamageChangesItsMeaning) {
   EXPECT_EQ(DecodeManifest(R"({"format": 3})").status().reason(), Reason::kNewerFormat);
 }
 
-TEST(Manifest, OnlyAPartialOneIsInFormat2) {
+TEST(Manifest, OnlyAPartialOrPackedOneIsInFormat2) {
   Manifest manifest = SampleManifest();
   EXPECT_THAT(EncodeManifest(manifest), HasSubstr(R"("format": 1)"));
   EXPECT_THAT(EncodeClaim({}), HasSubstr(R"("format":1)"));
+  Manifest packed = manifest;
+  packed.packed = true;
+  EXPECT_THAT(EncodeManifest(packed), HasSubstr(R"("format": 2)"));
   for (const Gaps& gaps : {Gaps{1, {0, 1, 2, 7}}, Gaps{.uncompared_shards = {"shard-1"}}}) {
     manifest.gaps = gaps;
     EXPECT_THAT(EncodeManifest(manifest), HasSubstr(R"("format": 2)"));

@@ -21,6 +21,10 @@ bool ConsumeCharacter(std::string_view* text, char wanted) {
 
 }  // namespace
 
+void Gaps::AddDamaged(std::uint32_t first, std::uint32_t last) {
+  for (std::uint32_t bucket = first; bucket <= last; ++bucket) damaged.insert(bucket);
+}
+
 std::string FormatRanges(const std::vector<std::uint32_t>& numbers) {
   std::string text;
   for (std::size_t first = 0, last = 0; first < numbers.size(); first = ++last) {
@@ -58,6 +62,12 @@ std::string DescribeGaps(const Gaps& gaps, bool abbreviate) {
            (gaps.missing.size() == 1 ? " bucket is" : " buckets are") + " missing (" +
            shown(FormatRanges(gaps.missing)) +
            (gaps.level == 0 ? "" : " at level " + std::to_string(gaps.level)) + ")";
+  }
+  if (!gaps.damaged.empty()) {
+    text += (text.empty() ? "" : "; ") + std::to_string(gaps.damaged.size()) +
+            (gaps.damaged.size() == 1 ? " bucket lacks" : " buckets lack") +
+            " the records of damaged files (" +
+            shown(FormatRanges({gaps.damaged.begin(), gaps.damaged.end()})) + ")";
   }
   if (gaps.uncompared_shards.empty()) return text;
   std::string names;

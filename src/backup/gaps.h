@@ -15,8 +15,13 @@ struct Gaps {
   std::vector<std::uint32_t> missing = {};  // The buckets that could not be read, ascending.
   // The names of unavailable shards that may have newer copies of buckets that were read.
   std::set<std::string> uncompared_shards = {};
+  // After reading a backup: the buckets, at level 0, that lack the records of damaged files.
+  std::set<std::uint32_t> damaged = {};
 
-  bool partial() const { return !missing.empty() || !uncompared_shards.empty(); }
+  void AddDamaged(std::uint32_t first, std::uint32_t last);
+  bool partial() const {
+    return !missing.empty() || !uncompared_shards.empty() || !damaged.empty();
+  }
   bool operator==(const Gaps&) const = default;
 };
 

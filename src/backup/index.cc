@@ -25,12 +25,16 @@ Status Index::Encode(const ByteSink& sink) const {
 }
 
 Status Index::Insert(const BucketCopy& copy, std::string_view line) {
-  if (!coverage_.Accepts(copy.bucket)) {
+  if (!coverage_.Accepts(copy.bucket, copy.count)) {
     return DataLoss("bucket " + ToString(copy.bucket) + " is invalid or listed twice");
   }
-  ETALON_RETURN_IF_ERROR(
-      lines_.Put(TempTable::KeyOf(FirstPlaceOf(copy.bucket, bucket_count_)), line));
-  coverage_.Add(copy.bucket);
+  const PlaceRange places = PlacesOf(copy.bucket, bucket_count_, copy.count);
+  for (const DataFile& file : copy.files) {
+    if (file.places.empty() || places.Covers(file.places)) continue;
+    return DataLoss("a file lies outside bucket " + ToString(copy.bucket));
+  }
+  ETALON_RETURN_IF_ERROR(lines_.Put(TempTable::KeyOf(places.begin), line));
+  coverage_.Add(copy.bucket, copy.count);
   ++buckets_;
   encoded_bytes_ += line.size() + 1;
   for (const DataFile& file : copy.files) directories_.insert(file.backup);
@@ -57,8 +61,11 @@ Status Index::ForEachBucket(const std::function<Status(const BucketCopy&)>& visi
 }
 
 Status Index::ForEachFile(const std::function<Status(const DataFile&)>& visit) const {
-  return ForEachBucket([&visit](const BucketCopy& copy) {
-    for (const DataFile& file : copy.files) ETALON_RETURN_IF_ERROR(visit(file));
+  return ForEachBucket([&](const BucketCopy& copy) {
+    for (DataFile file : copy.files) {
+      if (file.places.empty()) file.places = PlacesOf(copy.bucket, bucket_count_, copy.count);
+      ETALON_RETURN_IF_ERROR(visit(file));
+    }
     return OkStatus();
   });
 }

@@ -33,11 +33,12 @@ class Index {
 
   // These visit in key order, until `visit` fails.
   Status ForEachBucket(const std::function<Status(const BucketCopy&)>& visit) const;
+  // A file that has no places of its own gets those of its bucket.
   Status ForEachFile(const std::function<Status(const DataFile&)>& visit) const;
 
   std::uint32_t bucket_count() const { return bucket_count_; }
   const Coverage& coverage() const { return coverage_; }
-  std::uint64_t buckets() const { return buckets_; }
+  std::uint64_t buckets() const { return buckets_; }  // A run counts once.
   std::uint64_t encoded_bytes() const { return encoded_bytes_; }
   // The backups in whose directories the files are.
   const std::set<std::string>& directories() const { return directories_; }

@@ -18,6 +18,7 @@ using Json = nlohmann::json;
 constexpr int kMaxJsonDepth = 8;
 constexpr std::uint32_t kMaxBucketCount = 1u << 20;
 constexpr char kPartialFeature[] = "partial";
+constexpr char kPackedFeature[] = "packed";
 
 // The readers below throw, as the JSON library does. Decode turns that into a Status.
 void Require(bool holds, const std::string& what) {
@@ -55,6 +56,17 @@ Number NumberAt(const Json& object, const char* key,
   return value.get<Number>();
 }
 
+template <class Number>
+Number NumberOr(const Json& object, const char* key, Number absent = 0) {
+  return object.contains(key) ? NumberAt<Number>(object, key) : absent;
+}
+
+std::set<std::string> BackupIdsAt(const Json& object, const char* key) {
+  auto ids = object.value(key, std::set<std::string>());
+  for (const std::string& id : ids) Require(IsBackupId(id), "a backup ID is invalid");
+  return ids;
+}
+
 std::string TextAt(const Json& object, const char* key) {
   return object.at(key).get<std::string>();
 }
@@ -70,7 +82,7 @@ Status CheckFormat(const Json& object) {
 
 Status CheckFeatures(const Json& backup) {
   for (const Json& feature : backup.value("requires", Json::array())) {
-    if (feature == kPartialFeature) continue;
+    if (feature == kPartialFeature || feature == kPackedFeature) continue;
     return FailedPrecondition(Reason::kNewerFormat, "it requires the feature " + feature.dump() +
                                                         ". Use a newer version");
   }
@@ -78,19 +90,29 @@ Status CheckFeatures(const Json& backup) {
 }
 
 Json FileToJson(const DataFile& file) {
-  return {{"backup", file.backup},
-          {"sha256", file.sha256},
-          {"bytes", file.bytes},
-          {"storedBytes", file.stored_bytes},
-          {"records", file.records}};
+  Json out = {{"backup", file.backup},
+              {"sha256", file.sha256},
+              {"bytes", file.bytes},
+              {"storedBytes", file.stored_bytes},
+              {"records", file.records}};
+  if (file.checked_millis != 0) out["checkedMillis"] = file.checked_millis;
+  if (!file.places.empty()) {
+    out["begin"] = file.places.begin;
+    out["end"] = file.places.end;
+  }
+  return out;
 }
 
 DataFile FileFromJson(const Json& in, std::uint64_t max_bytes) {
-  DataFile file{.backup = TextAt(in, "backup"),
-                .sha256 = TextAt(in, "sha256"),
-                .bytes = NumberAt(in, "bytes", max_bytes),
-                .stored_bytes = NumberAt(in, "storedBytes", 2 * max_bytes),
-                .records = NumberAt<std::uint64_t>(in, "records")};
+  DataFile file{
+      .backup = TextAt(in, "backup"),
+      .sha256 = TextAt(in, "sha256"),
+      .bytes = NumberAt(in, "bytes", max_bytes),
+      .stored_bytes = NumberAt(in, "storedBytes", 2 * max_bytes),
+      .records = NumberAt<std::uint64_t>(in, "records"),
+      .checked_millis = NumberOr<std::int64_t>(in, "checkedMillis"),
+      .places = {NumberOr<std::uint64_t>(in, "begin"), NumberOr<std::uint64_t>(in, "end")}};
+  Require(!file.places.empty() || file.places == PlaceRange(), "a file ends before it begins");
   Require(IsBackupId(file.backup) && IsSha256(file.sha256), "a file name is invalid");
   return file;
 }
@@ -164,9 +186,14 @@ Manifest ManifestFromJson(const Json& in) {
                     .bytes = NumberAt<std::uint64_t>(in, "bytes"),
                     .stored_bytes = NumberAt<std::uint64_t>(in, "storedBytes"),
                     .uploaded_bytes = NumberAt<std::uint64_t>(in, "uploadedBytes"),
-                    .index = FileFromJson(in.at("index"), kMaxIndexBytes)};
-  if (in.contains("latestExpiryMicros")) {
-    manifest.latest_expiry_micros = NumberAt<std::uint64_t>(in, "latestExpiryMicros");
+                    .index = FileFromJson(in.at("index"), kMaxPackedIndexBytes),
+                    .request = in.value("request", ""),
+                    .verified_millis = NumberOr<std::int64_t>(in, "verifiedMillis"),
+                    .damaged_files = NumberOr<std::uint64_t>(in, "damagedFiles")};
+  manifest.latest_expiry_micros = NumberOr<std::uint64_t>(in, "latestExpiryMicros");
+  manifest.packed = in.value("requires", std::set<std::string>()).contains(kPackedFeature);
+  if (in.contains("indexCopy")) {
+    manifest.index_copy = FileFromJson(in.at("indexCopy"), kMaxPackedIndexBytes);
   }
   for (const Json& entry : in.at("spaces")) {
     v1::Space& space = manifest.spaces.emplace_back();
@@ -186,7 +213,8 @@ BucketCopy BucketFromJson(const Json& in) {
       .bucket = {NumberAt<std::uint8_t>(in, "level"), NumberAt<std::uint32_t>(in, "bucket")},
       .shard = ShardUid(FromHex(TextAt(in, "shard"))),
       .epoch = Epoch(NumberAt<std::uint64_t>(in, "epoch")),
-      .applied_index = LogIndex(NumberAt<std::uint64_t>(in, "appliedIndex"))};
+      .applied_index = LogIndex(NumberAt<std::uint64_t>(in, "appliedIndex")),
+      .count = NumberOr<std::uint32_t>(in, "count", 1)};
   for (const Json& file : in.at("files")) {
     copy.files.push_back(FileFromJson(file, kMaxDataFileBytes));
   }
@@ -221,6 +249,10 @@ bool IsLabel(std::string_view text) {
          HasOnly(text, "abcdefghijklmnopqrstuvwxyz0123456789.-");
 }
 
+std::uint32_t FormatOf(const Manifest& manifest) {
+  return manifest.packed || manifest.gaps.partial() ? kMaxBackupFormat : kFirstBackupFormat;
+}
+
 std::string EncodeManifest(const Manifest& manifest) {
   Json spaces = Json::array();
   for (const v1::Space& space : manifest.spaces) {
@@ -250,14 +282,19 @@ std::string EncodeManifest(const Manifest& manifest) {
   if (manifest.latest_expiry_micros != 0) {
     backup["latestExpiryMicros"] = manifest.latest_expiry_micros;
   }
+  if (!manifest.request.empty()) backup["request"] = manifest.request;
+  if (manifest.verified_millis != 0) backup["verifiedMillis"] = manifest.verified_millis;
+  if (manifest.damaged_files != 0) backup["damagedFiles"] = manifest.damaged_files;
+  if (manifest.index_copy) backup["indexCopy"] = FileToJson(*manifest.index_copy);
+  if (manifest.packed) backup["requires"].push_back(kPackedFeature);
   const Gaps& gaps = manifest.gaps;
   if (gaps.partial()) {
-    backup["requires"] = Json::array({kPartialFeature});
+    backup["requires"].push_back(kPartialFeature);
     backup[kPartialFeature] = {{"level", gaps.level},
                                {"missing", FormatRanges(gaps.missing)},
                                {"uncomparedShards", gaps.uncompared_shards}};
   }
-  const Json whole = {{"format", gaps.partial() ? kPartialBackupFormat : kFirstBackupFormat},
+  const Json whole = {{"format", FormatOf(manifest)},
                       {"backup", backup},
                       {"sha256", security::Sha256Hex(backup.dump())}};
   return whole.dump(1) + "\n";
@@ -278,12 +315,13 @@ Result<Manifest> DecodeManifest(std::string_view text) {
 std::string EncodeBucket(const BucketCopy& copy) {
   Json files = Json::array();
   for (const DataFile& file : copy.files) files.push_back(FileToJson(file));
-  const Json line = {{"bucket", copy.bucket.number},
-                     {"level", copy.bucket.level},
-                     {"shard", ToHex(copy.shard.value())},
-                     {"epoch", copy.epoch.value()},
-                     {"appliedIndex", copy.applied_index.value()},
-                     {"files", std::move(files)}};
+  Json line = {{"bucket", copy.bucket.number},
+               {"level", copy.bucket.level},
+               {"shard", ToHex(copy.shard.value())},
+               {"epoch", copy.epoch.value()},
+               {"appliedIndex", copy.applied_index.value()},
+               {"files", std::move(files)}};
+  if (copy.count != 1) line["count"] = copy.count;
   return line.dump();
 }
 
@@ -304,10 +342,9 @@ std::string SpecName(v1::HashFunction hash) {
 }
 
 std::string EncodeClaim(const Claim& claim) {
-  const Json out = {{"format", kFirstBackupFormat},
-                    {"deadlineMillis", claim.deadline_millis},
-                    {"backups", claim.backups},
-                    {"deleting", claim.deleting}};
+  const Json out = {{"format", kFirstBackupFormat}, {"deadlineMillis", claim.deadline_millis},
+                    {"backups", claim.backups},     {"deleting", claim.deleting},
+                    {"reusable", claim.reusable},   {"removes", claim.removes}};
   return out.dump() + "\n";
 }
 
@@ -317,7 +354,9 @@ Result<Claim> DecodeClaim(std::string_view text) {
     ETALON_RETURN_IF_ERROR(CheckFormat(in));
     return Claim{.deadline_millis = NumberAt<std::int64_t>(in, "deadlineMillis"),
                  .backups = in.at("backups").get<std::set<std::string>>(),
-                 .deleting = in.at("deleting").get<bool>()};
+                 .deleting = in.at("deleting").get<bool>(),
+                 .reusable = BackupIdsAt(in, "reusable"),
+                 .removes = BackupIdsAt(in, "removes")};
   });
 }
 

@@ -2,12 +2,14 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "backup/gaps.h"
+#include "backup/places.h"
 #include "common/ids.h"
 #include "common/status.h"
 #include "etalon/v1/topology.pb.h"
@@ -15,15 +17,15 @@
 namespace etalon::backup {
 
 // Backup formats are independent of the shards' data format. Each object is written in the lowest
-// one that can express it, so that older programs can use all but partial backups.
+// one that can express it, so that older programs can use all but partial and packed backups.
 inline constexpr std::uint32_t kFirstBackupFormat = 1;
-inline constexpr std::uint32_t kPartialBackupFormat = 2;
-inline constexpr std::uint32_t kMaxBackupFormat = kPartialBackupFormat;
+inline constexpr std::uint32_t kMaxBackupFormat = 2;
 
 // The limits of the uncompressed sizes.
 inline constexpr std::uint64_t kMaxManifestBytes = 16u << 20;
 inline constexpr std::uint64_t kMaxDataFileBytes = 7680u << 10;
 inline constexpr std::uint64_t kMaxIndexBytes = 1u << 30;
+inline constexpr std::uint64_t kMaxPackedIndexBytes = 8 * kMaxIndexBytes;
 
 // A compressed file. The backup that uploaded it may be older than those that use it.
 struct DataFile {
@@ -32,17 +34,21 @@ struct DataFile {
   std::uint64_t bytes = 0;  // Uncompressed.
   std::uint64_t stored_bytes = 0;
   std::uint64_t records = 0;
+  std::int64_t checked_millis = 0;  // When a backup last uploaded it or read it back. 0 if unknown.
+  PlaceRange places = {};           // From its first record to its last. Stored only if packed.
 
   bool operator==(const DataFile&) const = default;
 };
 
-// One bucket, as it was at one applied index of one shard.
+// A bucket, or in a packed backup a run of buckets in key order, as it was at one applied index of
+// one shard.
 struct BucketCopy {
   BucketId bucket = {};
   ShardUid shard = {};
   Epoch epoch = {};
   LogIndex applied_index = {};
   std::vector<DataFile> files = {};  // In key order. An empty bucket has none.
+  std::uint32_t count = 1;
 
   bool operator==(const BucketCopy&) const = default;
 };
@@ -72,6 +78,15 @@ struct Manifest {
   std::uint64_t uploaded_bytes = 0;  // Of the files that it added, including the index.
   DataFile index = {};               // Its records are the BucketCopy entries.
   Gaps gaps = {};
+  bool packed = false;  // Files are cut by content, and may hold several buckets.
+  std::optional<DataFile> index_copy = {};
+  std::string request = {};          // See CreateOptions.
+  std::int64_t verified_millis = 0;  // Not 0 if every file was read back before it was published.
+  std::uint64_t damaged_files = 0;   // The files of earlier backups that it found damaged.
+
+  std::vector<DataFile> IndexFiles() const {
+    return index_copy ? std::vector{index, *index_copy} : std::vector{index};
+  }
 };
 
 // Announces a backup or a deletion in progress (claims.h).
@@ -79,6 +94,9 @@ struct Claim {
   std::int64_t deadline_millis = 0;    // Unix time.
   std::set<std::string> backups = {};  // The data directories that a backup uses.
   bool deleting = false;
+  // Those of `backups` whose files another backup may take over for as long as this claim exists.
+  std::set<std::string> reusable = {};
+  std::set<std::string> removes = {};  // The backups that a deletion may remove.
 };
 
 std::string NewBackupId(std::int64_t unix_millis, std::uint64_t random);
@@ -87,6 +105,8 @@ bool IsBackupId(std::string_view text);
 bool IsSha256(std::string_view text);
 // Labels have 1 to 63 characters from a-z, 0-9, "." and "-".
 bool IsLabel(std::string_view text);
+
+std::uint32_t FormatOf(const Manifest& manifest);
 
 // The decoders fail with DATA_LOSS, or with FAILED_PRECONDITION/NEWER_FORMAT.
 std::string EncodeManifest(const Manifest& manifest);

@@ -29,6 +29,8 @@ class Uploads {
   // Blocks while the store is behind. It may report the failure of an earlier object, and then
   // keeps failing. Threads: any.
   virtual Status Add(const std::string& path, std::string_view bytes) = 0;
+  // Makes an object durable that an unfinished upload has left complete. Threads: any.
+  virtual Status Adopt(const std::string& /*path*/) { return OkStatus(); }
   // Succeeds once every object is durable.
   virtual Status Finish() = 0;
 };

@@ -1,5 +1,7 @@
 // Backups in an object store: finding, verifying and deleting them, also at the same time.
 
+#include "backup/testing/repository.h"
+
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -31,76 +33,6 @@ using std::chrono::hours;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
-
-constexpr CollectionId kOrders{0xabc};
-
-std::vector<BucketId> TwoBuckets() { return {{0, 0}, {0, 1}}; }
-
-// Bucket 0 is the same in every backup, and bucket 1 has `value`.
-Records RecordsWith(const std::string& value) {
-  return {{store::DataKey(RoutingValue(0), 2, SpaceId(1), "k"), "constant"},
-          {store::DataKey(RoutingValue(1), 2, SpaceId(1), "k"), value}};
-}
-
-struct Repository {
-  Manifest Template() const {
-    Manifest manifest{.label = label,
-                      .collection = collection,
-                      .deployment = deployment,
-                      .collection_name = name,
-                      .started_millis = runtime.UnixMillis(),
-                      .bucket_count = 2};
-    manifest.spaces.emplace_back().set_number(1);
-    return manifest;
-  }
-  Result<Manifest> TryWrite(ObjectStore& client, const std::string& value) {
-    runtime.Sleep(std::chrono::minutes(1));
-    return WriteBackup(client, runtime, Template(), RecordsWith(value), TwoBuckets(), 10);
-  }
-  Manifest Write(const std::string& value) { return TryWrite(store, value).value(); }
-  // It lacks bucket 1.
-  Manifest WritePartial() {
-    runtime.Sleep(std::chrono::minutes(1));
-    Manifest manifest = Template();
-    manifest.gaps.missing = {1};
-    return WriteBackup(store, runtime, manifest, RecordsWith(""), {{0, 0}}, 10).value();
-  }
-  Result<Deletion> Delete(const std::vector<std::string>& ids) {
-    return DeleteBackups(store, runtime, collection, ids);
-  }
-  std::string PathOfBucket(const Manifest& manifest, std::size_t bucket) {
-    return Layout(collection)
-        .PathOf(BucketsOf(ReadIndex(store, manifest).value())[bucket].files[0]);
-  }
-  // Returns their IDs.
-  std::vector<std::string> ExpectListedBackupsAreWhole() {
-    std::vector<std::string> ids;
-    const std::vector<ListedBackup> backups = ListBackups(store).value();
-    for (const ListedBackup& backup : backups) {
-      const Result<Verification> verified = VerifyBackup(store, runtime, backup.manifest.value());
-      EXPECT_THAT(verified.ok() ? verified->problems : std::vector{verified.status().message()},
-                  IsEmpty());
-      ids.push_back(backup.id);
-    }
-    return ids;
-  }
-
-  MemoryObjectStore::Objects objects;
-  MemoryObjectStore store{objects};
-  FakeRuntime runtime;
-  CollectionId collection = kOrders;
-  std::uint64_t deployment = 1;
-  std::string name = "orders";
-  std::string label = "schedule";
-};
-
-// Returns a hook that runs `at[n]` before operation n, and counts the operations.
-MemoryObjectStore::Hook Before(int* count, std::map<int, std::function<Status()>> at) {
-  return [count, at = std::move(at)](std::string_view, const std::string&) {
-    const auto found = at.find((*count)++);
-    return found == at.end() ? OkStatus() : found->second();
-  };
-}
 
 TEST(Repository, ALaterBackupSharesUnchangedFilesAndOutlivesTheirBackup) {
   Repository repo;
@@ -191,7 +123,7 @@ TEST(Repository, AnAbandonedBackupReleasesItsClaimEvenIfItsFilesCannotBeListed) 
   repo.store.SetHook([](std::string_view operation, const std::string&) {
     return operation == "List" ? ResourceExhausted("full") : OkStatus();
   });
-  writer.Abandon();
+  writer.Abandon(ResourceExhausted("full"));
   repo.store.SetHook(nullptr);
   EXPECT_EQ(repo.Delete({}).value().files, 2U);
   EXPECT_THAT(repo.objects, IsEmpty());
@@ -259,7 +191,7 @@ TEST(Repository, DeletingTheBaseAtAnyStepOfABackupDoesNotHarmIt) {
 // The deletion may have read the claims before the backup began, and the manifests after its base
 // was removed by a second deletion.
 TEST(Repository, ABackupThatBeginsAndEndsAtAnyStepsOfADeletionIsNotHarmed) {
-  constexpr int kSteps = 16;
+  constexpr int kSteps = 20;
   for (int begin = 0; begin < kSteps; ++begin) {
     for (int end = begin + 1; end <= kSteps; ++end) {
       Repository repo;

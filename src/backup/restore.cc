@@ -9,40 +9,35 @@
 #include <utility>
 #include <vector>
 
-#include "backup/file_lists.h"
-#include "backup/layout.h"
+#include "backup/compatibility.h"
+#include "backup/holds.h"
+#include "backup/restore_plan.h"
 #include "backup/retrier.h"
 #include "backup/shard_finder.h"
 #include "backup/shard_loader.h"
-#include "backup/stored_files.h"
 #include "proto/format.h"
 
 namespace etalon::backup {
 namespace {
 
-std::string DescribeShardBy(const v1::ShardBy& shard_by) {
-  return "{field: " + shard_by.field() + ", type: " + SpecName(shard_by.type()) +
-         ", hash: " + SpecName(shard_by.hash()) + "}";
-}
-
-Status CheckCompatible(const Manifest& backup, const v1::Topology& target) {
-  if (backup.data_format > kMaxFormat) {
-    return FailedPrecondition(Reason::kNewerFormat,
-                              "the backup " + backup.id + " has records in data format " +
-                                  std::to_string(backup.data_format) + ". Use a newer version");
+Status CheckRestorable(const Manifest& backup, const v1::Topology& target, const Leader& first,
+                       const RestoreOptions& options) {
+  if (backup.gaps.partial() && !options.allow_partial && first.info.restore().backup().empty()) {
+    return FailedPrecondition(
+        Reason::kNone, "the backup " + backup.id + " is partial: " + DescribeGaps(backup.gaps) +
+                           ". To restore it with missing buckets empty, use --allow-partial or "
+                           "spec.restoreFrom.allowPartial");
   }
-  const auto mismatch = [&backup](const std::string& field, const std::string& wanted,
-                                  const std::string& found) {
-    if (wanted == found) return OkStatus();
-    return FailedPrecondition(Reason::kInvalidCfg,
-                              "the backup " + backup.id + " has " + field + " " + wanted +
-                                  ", but this collection has " + found +
-                                  ". Create the collection again with the backup's " + field);
-  };
-  ETALON_RETURN_IF_ERROR(
-      mismatch("shardBy", DescribeShardBy(backup.shard_by), DescribeShardBy(target.shard_by())));
-  return mismatch("bucketCount", std::to_string(backup.bucket_count),
-                  std::to_string(target.bucket_count()));
+  if (options.skip_damaged && first.info.state_version() < kPackedBackupFormat) {
+    return FailedPrecondition(Reason::kFormatTooOld,
+                              "skipping damaged files needs a collection in data format 6");
+  }
+  ETALON_RETURN_IF_ERROR(CheckDataFormat(backup));
+  const Status routing = CheckSameRouting(backup, target);
+  if (routing.ok()) return OkStatus();
+  return FailedPrecondition(
+      routing.reason(),
+      routing.message() + ". Create the collection again with the backup's value");
 }
 
 // Shards begin in order, so the first one decides which backup the collection gets.
@@ -62,38 +57,20 @@ Result<Selector> ResumedSelector(const Leader& first, const Selector& wanted) {
   return Selector{.backup = begun, .source = wanted.source};
 }
 
-// Finds missing and truncated files before the collection is bound to the backup.
-Status CheckFilesExist(ObjectStore& store, const Manifest& manifest, const Index& index) {
-  ETALON_ASSIGN_OR_RETURN(
-      const StoredFiles stored,
-      StoredFiles::List(store, Layout(manifest.collection), index.directories()));
-  return index.ForEachFile([&stored](const DataFile& file) { return stored.Check(file); });
-}
-
-// The lists are parallel to the shards. No bucket moves before the collection is complete.
-Result<FileLists> FilesByShard(const v1::Topology& topology, const Index& index) {
-  std::vector<int> owners(topology.bucket_count(), -1);
-  for (int shard = 0; shard < topology.shards_size(); ++shard) {
-    for (const v1::BucketRange& range : topology.shards(shard).initial()) {
-      for (std::size_t b = range.first(); b <= range.last() && b < owners.size(); ++b) {
-        owners[b] = shard;
-      }
+// Makes the manifest describe what was restored.
+void ExcludeSkipped(const std::vector<v1::RestoreState>& states, Manifest* manifest) {
+  std::uint64_t records = 0;
+  std::uint64_t bytes = 0;
+  for (const v1::RestoreState& state : states) {
+    records += state.loaded().records();
+    bytes += state.loaded().bytes();
+    for (const v1::BucketRange& range : state.damaged()) {
+      manifest->gaps.AddDamaged(range.first(), range.last());
     }
   }
-  FileLists files(static_cast<std::size_t>(topology.shards_size()));
-  const auto append = [&](const BucketCopy& copy) {
-    const int owner = owners[copy.bucket.number % owners.size()];
-    if (owner < 0) {
-      return FailedPrecondition(Reason::kUnknownBuckets,
-                                "no shard was created with bucket " + ToString(copy.bucket));
-    }
-    for (const DataFile& file : copy.files) {
-      ETALON_RETURN_IF_ERROR(files.Append(static_cast<std::size_t>(owner), file));
-    }
-    return OkStatus();
-  };
-  ETALON_RETURN_IF_ERROR(index.ForEachBucket(append));
-  return files;
+  if (manifest->gaps.damaged.empty()) return;
+  manifest->records = records;
+  manifest->bytes = bytes;
 }
 
 // Shards below data format 6 keep no expiry floor, so the backup's request IDs must expire first.
@@ -112,12 +89,14 @@ Status AwaitExpiry(const Manifest& backup, Runtime& runtime) {
   return runtime.Interrupted();
 }
 
-Status LoadShards(const ShardLoader::Context& context, std::vector<ShardLoader>& loaders) {
+Status LoadShards(const ShardLoader::Context& context, BackupUse& use,
+                  std::vector<ShardLoader>& loaders) {
   std::mutex mutex;
   Status failure;
   Progress progress;
   std::vector<v1::RestoreAmount> loaded(loaders.size());
   const auto on_loaded = [&](std::size_t shard, const v1::RestoreAmount& amount) {
+    use.Renew();
     const std::scoped_lock lock(mutex);
     progress.records += amount.records() - loaded[shard].records();
     progress.bytes += amount.bytes() - loaded[shard].bytes();
@@ -158,30 +137,38 @@ Result<Manifest> RestoreBackup(Storages& storages, ObjectStore& store, Runtime& 
   const ShardFinder::TopologyPtr topology = finder.topology();
   ETALON_ASSIGN_OR_RETURN(const Selector selector, ResumedSelector(first, options.selector));
   ETALON_ASSIGN_OR_RETURN(const ListedBackup found, FindBackup(store, selector));
-  ETALON_ASSIGN_OR_RETURN(const Manifest manifest, found.manifest);
+  ETALON_ASSIGN_OR_RETURN(Manifest manifest, found.manifest);
+  BackupUse use(store, runtime, manifest, topology->collection());
+  std::vector<v1::RestoreState> states;
   // A shard accepts a complete topology only after its restore, and gets it only after all others.
-  if (topology->complete()) return manifest;
-
-  if (manifest.gaps.partial() && !options.allow_partial && first.info.restore().backup().empty()) {
-    return FailedPrecondition(
-        Reason::kNone, "the backup " + manifest.id + " is partial: " + DescribeGaps(manifest.gaps) +
-                           ". To restore it with missing buckets empty, use --allow-partial or "
-                           "spec.restoreFrom.allowPartial");
+  if (topology->complete()) {
+    use.End();
+    for (const v1::ShardInfo& shard : topology->shards()) {
+      ETALON_ASSIGN_OR_RETURN(const Leader leader,
+                              retrier.Run([&] { return finder.FindLeader(shard.uid()); }));
+      states.push_back(leader.info.restore());
+    }
+    ExcludeSkipped(states, &manifest);
+    return manifest;
   }
-  ETALON_RETURN_IF_ERROR(CheckCompatible(manifest, *topology));
-  ETALON_ASSIGN_OR_RETURN(const Index index, ReadIndex(store, manifest));
-  ETALON_RETURN_IF_ERROR(CheckFilesExist(store, manifest, index));
-  ETALON_ASSIGN_OR_RETURN(const FileLists files, FilesByShard(*topology, index));
+
+  ETALON_RETURN_IF_ERROR(CheckRestorable(manifest, *topology, first, options));
+  ETALON_RETURN_IF_ERROR(use.Begin());
+  ETALON_ASSIGN_OR_RETURN(const RestorePlan plan,
+                          PlanRestore(store, runtime, manifest, *topology, options.skip_damaged));
   if (first.info.state_version() < kCollectionTimeFormat) {
     ETALON_RETURN_IF_ERROR(AwaitExpiry(manifest, runtime));
   }
-  const ShardLoader::Context context{storages, finder, store, runtime, manifest, files, options};
+  const ShardLoader::Context context{storages, finder, store, runtime, manifest, plan, options};
   std::vector<ShardLoader> loaders;
   loaders.reserve(static_cast<std::size_t>(topology->shards_size()));
   for (const v1::ShardInfo& shard : topology->shards()) {
     loaders.emplace_back(context, ShardUid(shard.uid()), loaders.size());
   }
-  ETALON_RETURN_IF_ERROR(LoadShards(context, loaders));
+  ETALON_RETURN_IF_ERROR(LoadShards(context, use, loaders));
+  use.End();
+  for (const ShardLoader& loader : loaders) states.push_back(loader.state());
+  ExcludeSkipped(states, &manifest);
   return manifest;
 }
 

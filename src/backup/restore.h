@@ -17,6 +17,7 @@ struct RestoreOptions {
   // If the restore has begun, it continues with its backup, and another ID is an error.
   Selector selector = {};
   bool allow_partial = false;  // Accepts a partial backup. Its missing buckets are left empty.
+  bool skip_damaged = false;   // Leaves out damaged files, and names their buckets in the gaps.
   int workers = 4;             // The number of shards that are loaded at a time.
   // The restore fails if the collection accepts nothing for this long.
   Duration patience = std::chrono::minutes(10);
@@ -26,10 +27,10 @@ struct RestoreOptions {
 
 // Loads a backup into a collection that was created with spec.restoreFrom, and returns once every
 // shard has its part. It resumes where an earlier call stopped, and may run beside another one.
+// The backup is protected from deletion until the restore has succeeded (BackupUse).
 //   DATA_LOSS            a file is missing, truncated or altered
 //   FAILED_PRECONDITION  shardBy or bucketCount differ, the backup's format is newer, it is
-//   partial,
-//                        or the collection was not created for this restore
+//                        partial, or the collection was not created for this restore
 //   NOT_FOUND, INVALID_ARGUMENT  as FindBackup
 //   UNAVAILABLE          the object store or the collection does not respond
 Result<Manifest> RestoreBackup(Storages& storages, ObjectStore& store, Runtime& runtime,

@@ -4,17 +4,27 @@
 #include <chrono>
 #include <cstddef>
 #include <set>
+#include <utility>
 
 #include "backup/claims.h"
+#include "backup/damage.h"
 #include "backup/layout.h"
+#include "backup/states.h"
 #include "backup/stored_files.h"
+#include "backup/tags.h"
 
 namespace etalon::backup {
 namespace {
 
 constexpr std::chrono::milliseconds kDeletionTime = std::chrono::hours(1);
 
-Status KeepFilesOf(ObjectStore& store, const ListedBackup& backup, StoredFiles* unused) {
+struct Unused {
+  StoredFiles files;
+  StoredFiles marks;
+  std::vector<Tag> tags;
+};
+
+Status KeepFilesOf(ObjectStore& store, const ListedBackup& backup, Unused* unused) {
   const Layout layout(backup.collection);
   ETALON_RETURN_IF_ERROR(backup.manifest.status());
   const Result<Index> index = ReadIndex(store, *backup.manifest);
@@ -22,25 +32,27 @@ Status KeepFilesOf(ObjectStore& store, const ListedBackup& backup, StoredFiles* 
     const bool just_deleted = ConfirmDeleted(store, layout.ManifestOf(backup.id)).ok();
     return just_deleted ? OkStatus() : index.status();
   }
-  ETALON_RETURN_IF_ERROR(unused->Exclude(backup.manifest->index));
-  return index->ForEachFile([unused](const DataFile& file) { return unused->Exclude(file); });
+  const auto keep = [unused](const DataFile& file) {
+    ETALON_RETURN_IF_ERROR(unused->files.Exclude(file));
+    return unused->marks.found_any() ? unused->marks.Exclude(file) : OkStatus();
+  };
+  for (const DataFile& file : backup.manifest->IndexFiles()) ETALON_RETURN_IF_ERROR(keep(file));
+  return index->ForEachFile(keep);
 }
 
 // The order matters. A backup writes its claim, its files and its manifest, and then removes the
 // claim. So a backup that needs a listed file is in the claims or, after those, in the manifests.
-Result<StoredFiles> FindUnusedFiles(ObjectStore& store, const Runtime& runtime,
-                                    CollectionId collection) {
+Result<Unused> FindUnused(ObjectStore& store, const Runtime& runtime, CollectionId collection,
+                          std::vector<Tag> tags) {
   const Layout layout(collection);
-  ETALON_ASSIGN_OR_RETURN(const auto objects, store.List(layout.Data()));
-  std::set<std::string> directories;
-  for (const ObjectInfo& object : objects) {
-    if (object.is_directory && IsBackupId(object.name)) directories.insert(object.name);
-  }
-  ETALON_ASSIGN_OR_RETURN(StoredFiles unused, StoredFiles::List(store, layout, directories));
+  ETALON_ASSIGN_OR_RETURN(StoredFiles marks, ListDamageMarks(store, layout));
+  ETALON_ASSIGN_OR_RETURN(StoredFiles files, StoredFiles::ListAll(store, layout));
+  Unused unused{std::move(files), std::move(marks), std::move(tags)};
 
   ETALON_ASSIGN_OR_RETURN(const Claims claims, ReadClaims(store, layout, runtime.UnixMillis()));
   for (const std::string& claimed : claims.backups) {
-    ETALON_RETURN_IF_ERROR(unused.ExcludeDirectory(claimed));
+    ETALON_RETURN_IF_ERROR(unused.files.ExcludeDirectory(claimed));
+    ETALON_RETURN_IF_ERROR(unused.marks.ExcludeDirectory(claimed));
   }
   // A backup that is still alive then notices that it has lost its claim.
   if (!claims.expired.empty()) ETALON_RETURN_IF_ERROR(store.Delete(claims.expired));
@@ -51,14 +63,18 @@ Result<StoredFiles> FindUnusedFiles(ObjectStore& store, const Runtime& runtime,
     ETALON_RETURN_IF_ERROR(KeepFilesOf(store, backup, &unused)
                                .Annotate("no data was deleted, because the files of backup " +
                                          backup.id + " are unknown"));
+    std::erase_if(unused.tags, [&](const Tag& tag) {
+      return tag.backup == backup.id &&
+             (tag.kind != Tag::Kind::kUse || tag.Protects(runtime.UnixMillis()));
+    });
   }
   return unused;
 }
 
-Status DeleteUnusedFiles(ObjectStore& store, const Runtime& runtime, CollectionId collection,
-                         std::int64_t deadline_millis, Deletion* deletion) {
-  ETALON_ASSIGN_OR_RETURN(const StoredFiles unused, FindUnusedFiles(store, runtime, collection));
-  return unused.ForEachBatch([&](const std::vector<std::string>& paths, std::uint64_t bytes) {
+Status DeleteUnused(ObjectStore& store, const Runtime& runtime, const Layout& layout,
+                    const Unused& unused, std::int64_t deadline_millis, Deletion* deletion) {
+  using Paths = std::vector<std::string>;
+  const Status deleted = unused.files.ForEachBatch([&](const Paths& paths, std::uint64_t bytes) {
     ETALON_RETURN_IF_ERROR(runtime.Interrupted());
     if (runtime.UnixMillis() > deadline_millis) {
       return DeadlineExceeded("deleting files took over an hour; the next deletion continues");
@@ -67,6 +83,45 @@ Status DeleteUnusedFiles(ObjectStore& store, const Runtime& runtime, CollectionI
     deletion->bytes += bytes;
     return store.Delete(paths);
   });
+  ETALON_RETURN_IF_ERROR(deleted);
+  ETALON_RETURN_IF_ERROR(unused.marks.ForEachBatch(
+      [&store](const Paths& paths, std::uint64_t) { return store.Delete(paths); }));
+  Paths tags;
+  for (const Tag& tag : unused.tags) tags.push_back(PathOfTag(layout, tag));
+  return tags.empty() ? OkStatus() : store.Delete(tags);
+}
+
+Result<Deletion> ClaimAndDelete(ObjectStore& store, const Runtime& runtime, CollectionId collection,
+                                const std::vector<std::string>& ids,
+                                const std::string& claim_path) {
+  const Layout layout(collection);
+  const Claim claim{.deadline_millis = runtime.UnixMillis() + kDeletionTime.count(),
+                    .deleting = true,
+                    .removes = {ids.begin(), ids.end()}};
+  // On a full disk, deleting the manifests frees the space for the claim.
+  Status claimed = store.Put(claim_path, EncodeClaim(claim));
+  if (!claimed.ok() && claimed.code() != Code::kResourceExhausted) return claimed;
+  ETALON_ASSIGN_OR_RETURN(std::vector<Tag> tags, ListTags(store, layout));
+  Deletion deletion;
+  std::vector<std::string> manifests;
+  for (const std::string& id : ids) {
+    const bool held = std::ranges::any_of(tags, [&](const Tag& tag) {
+      return tag.backup == id && tag.Protects(runtime.UnixMillis());
+    });
+    (held ? deletion.held : deletion.backups).push_back(id);
+    if (!held) manifests.push_back(layout.ManifestOf(id));
+  }
+  // A hold may have been granted once the claim had expired.
+  if (runtime.UnixMillis() > claim.deadline_millis) {
+    return DeadlineExceeded("the deletion was delayed for over an hour, and has deleted nothing");
+  }
+  if (!manifests.empty()) ETALON_RETURN_IF_ERROR(store.Delete(manifests));
+  if (!claimed.ok()) ETALON_RETURN_IF_ERROR(store.Put(claim_path, EncodeClaim(claim)));
+  ETALON_ASSIGN_OR_RETURN(const Unused unused,
+                          FindUnused(store, runtime, collection, std::move(tags)));
+  ETALON_RETURN_IF_ERROR(
+      DeleteUnused(store, runtime, layout, unused, claim.deadline_millis, &deletion));
+  return deletion;
 }
 
 }  // namespace
@@ -75,7 +130,9 @@ std::vector<std::string> ExpiredBackups(const std::vector<ListedBackup>& backups
                                         const Manifest& newest, const Retention& retention) {
   std::vector<std::string> expired;
   if (retention.keep_last == 0 && retention.keep_seconds == 0) return expired;
-  if (newest.gaps.partial()) return expired;
+  const auto own = std::ranges::find(backups, newest.id, &ListedBackup::id);
+  if (newest.gaps.partial() || own == backups.end() || own->state.damaged) return expired;
+  bool has_good = own->state.good();
   std::uint64_t newer_complete = 1;
   for (std::size_t i = backups.size(); i > 0; --i) {
     const ListedBackup& backup = backups[i - 1];
@@ -84,41 +141,46 @@ std::vector<std::string> ExpiredBackups(const std::vector<ListedBackup>& backups
     if (other.label != newest.label || other.deployment != newest.deployment) continue;
     // Otherwise two overlapping runs could each delete the other's backup.
     if (other.started_millis >= newest.started_millis) continue;
+    if (!other.request.empty() && other.request == newest.request) continue;
     const std::int64_t age_seconds = (newest.started_millis - other.started_millis) / 1000;
-    if (newer_complete >= retention.keep_last && age_seconds >= retention.keep_seconds) {
+    const BackupState& state = backup.state;
+    const bool good = state.good() && !other.gaps.partial();
+    const bool spared = state.held || state.in_use || (good && !has_good);
+    has_good = has_good || good;
+    if (!spared && newer_complete >= retention.keep_last && age_seconds >= retention.keep_seconds) {
       expired.push_back(backup.id);
     }
-    if (!other.gaps.partial()) ++newer_complete;
+    if (!other.gaps.partial() && !state.damaged) ++newer_complete;
   }
   return expired;
 }
 
 Result<Deletion> DeleteBackups(ObjectStore& store, Runtime& runtime, CollectionId collection,
                                const std::vector<std::string>& ids) {
-  const Layout layout(collection);
-  std::vector<std::string> manifests;
-  for (const std::string& id : ids) {
-    if (!IsBackupId(id)) return InvalidArgument("a backup ID looks like 20261228-084600-1a2b3c4d");
-    manifests.push_back(layout.ManifestOf(id));
+  if (!std::ranges::all_of(ids, IsBackupId)) {
+    return InvalidArgument("a backup ID looks like 20261228-084600-1a2b3c4d");
   }
-  if (!manifests.empty()) ETALON_RETURN_IF_ERROR(store.Delete(manifests));
-
-  const std::int64_t now = runtime.UnixMillis();
-  const Claim claim{.deadline_millis = now + kDeletionTime.count(), .deleting = true};
-  const std::string claim_path = layout.ClaimOf(NewBackupId(now, runtime.RandomId()));
-  ETALON_RETURN_IF_ERROR(store.Put(claim_path, EncodeClaim(claim)));
-  Deletion deletion{.backups = ids};
-  const Status deleted =
-      DeleteUnusedFiles(store, runtime, collection, claim.deadline_millis, &deletion);
-  const Status released = store.Delete({claim_path});
-  ETALON_RETURN_IF_ERROR(deleted);
+  const std::string claim_path =
+      Layout(collection).ClaimOf(NewBackupId(runtime.UnixMillis(), runtime.RandomId()));
+  Result<Deletion> deletion = ClaimAndDelete(store, runtime, collection, ids, claim_path);
+  // The request for the manifests may still arrive, so no hold must be granted for them.
+  const bool in_doubt = !ids.empty() && deletion.status().code() == Code::kUnavailable;
+  const Status released = in_doubt ? deletion.status() : store.Delete({claim_path});
+  if (!released.ok()) {
+    // This claim does not make backups upload everything.
+    Claim ended{.deadline_millis = runtime.UnixMillis()};
+    if (in_doubt) ended.removes = {ids.begin(), ids.end()};
+    (void)store.Put(claim_path, EncodeClaim(ended));
+  }
+  ETALON_RETURN_IF_ERROR(deletion.status());
   ETALON_RETURN_IF_ERROR(released);
   return deletion;
 }
 
 Result<Deletion> ApplyRetention(ObjectStore& store, Runtime& runtime, const Manifest& newest,
                                 const Retention& retention) {
-  ETALON_ASSIGN_OR_RETURN(const auto backups, ListCollection(store, newest.collection));
+  ETALON_ASSIGN_OR_RETURN(auto backups, ListCollection(store, newest.collection));
+  ETALON_RETURN_IF_ERROR(ReadStates(store, runtime.UnixMillis(), &backups, /*read_indexes=*/true));
   return DeleteBackups(store, runtime, newest.collection,
                        ExpiredBackups(backups, newest, retention));
 }

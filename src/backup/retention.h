@@ -25,11 +25,13 @@ struct Deletion {
   std::vector<std::string> backups = {};  // Their IDs.
   std::uint64_t files = 0;
   std::uint64_t bytes = 0;
+  std::vector<std::string> held = {};  // Those that were left, because they are on hold or in use.
 };
 
 // Selects among the readable backups that have the label and deployment of `newest`, which has
-// just been completed and is never selected. Only complete backups displace others: a partial
-// one does not count towards `keep_last`, and selects nothing if it is `newest`.
+// just been completed and is never selected. A partial or damaged backup does not count towards
+// `keep_last`, and selects nothing if it is `newest`. It spares backups that are on hold or in use,
+// and the newest good one.
 std::vector<std::string> ExpiredBackups(const std::vector<ListedBackup>& backups,
                                         const Manifest& newest, const Retention& retention);
 

@@ -33,6 +33,8 @@ class Runtime {
   virtual void OnProgress(const Progress& /*progress*/) {}
   // Reports why the work is delayed, before each pause.
   virtual void OnRetry(const Status& /*why*/) {}
+  // Reports a fault that does not end the work.
+  virtual void OnWarning(const Status& /*fault*/) {}
 };
 
 }  // namespace etalon::backup

@@ -19,7 +19,7 @@ constexpr int kSmallStepsAfterRejection = 64;
 Result<v1::RestoreAmount> ShardLoader::Begin() {
   v1::RestoreStep step;
   v1::RestoreAmount& total = *step.mutable_begin()->mutable_total();
-  const FileLists::Totals& totals = context_.files.totals(list_);
+  const FileLists::Totals& totals = context_.plan.files.totals(list_);
   total.set_files(totals.files);
   total.set_records(totals.records);
   total.set_bytes(totals.bytes);
@@ -27,13 +27,14 @@ Result<v1::RestoreAmount> ShardLoader::Begin() {
   for (const v1::Space& space : context_.manifest.spaces) schema.add_spaces(space.name());
   *schema.mutable_functions() = context_.manifest.functions;
   step.mutable_begin()->set_latest_expiry_micros(context_.manifest.latest_expiry_micros);
+  step.mutable_begin()->set_estimated(context_.plan.estimated);
   ETALON_RETURN_IF_ERROR(Send(std::move(step)));
   return state_.loaded();
 }
 
 Status ShardLoader::Load(const OnLoaded& on_loaded) {
   while (state_.phase() != v1::RestoreState::DONE) {
-    if (state_.total().files() != context_.files.totals(list_).files) {
+    if (state_.total().files() != context_.plan.files.totals(list_).files) {
       return FailedPrecondition(Reason::kNone,
                                 "the backup's index has changed since the restore began");
     }
@@ -66,16 +67,16 @@ Result<SpaceMap> ShardLoader::AwaitSpaces() {
 }
 
 Status ShardLoader::LoadFrom(std::size_t first, const SpaceMap& spaces, const OnLoaded& on_loaded) {
-  FileReader reader(context_.store, Layout(context_.manifest.collection), context_.files, list_,
-                    first);
-  while (reader.position() < context_.files.totals(list_).files &&
+  const Layout layout(context_.manifest.collection);
+  DamageLog damage(context_.store, context_.runtime, layout, context_.manifest.id);
+  FileReader reader(context_.store, damage, layout, context_.plan.files, list_, first);
+  while (reader.position() < context_.plan.files.totals(list_).files &&
          reader.position() == state_.loaded().files()) {
     v1::RestoreStep step;
     v1::RestoreLoad& load = *step.mutable_load();
-    load.set_first_file(reader.position());
-    ETALON_ASSIGN_OR_RETURN(std::string payload, ReadStep(reader));
-    load.set_files(reader.position() - load.first_file());
-    ETALON_ASSIGN_OR_RETURN(*load.mutable_payload(), spaces.Translate(std::move(payload)));
+    ETALON_ASSIGN_OR_RETURN(load, ReadStep(reader));
+    ETALON_ASSIGN_OR_RETURN(*load.mutable_payload(),
+                            spaces.Translate(std::move(*load.mutable_payload())));
     load.set_crc(Crc32c(load.payload()));
     ETALON_RETURN_IF_ERROR(Send(std::move(step)));
     if (small_steps_ > 0) --small_steps_;
@@ -84,17 +85,29 @@ Status ShardLoader::LoadFrom(std::size_t first, const SpaceMap& spaces, const On
   return OkStatus();
 }
 
-Result<std::string> ShardLoader::ReadStep(FileReader& reader) const {
+Result<v1::RestoreLoad> ShardLoader::ReadStep(FileReader& reader) const {
   const std::uint32_t most = context_.options.step_bytes;
   const std::uint32_t limit = small_steps_ > 0 ? std::min(most, kSmallStepBytes) : most;
-  ETALON_ASSIGN_OR_RETURN(std::string payload, reader.Next());
-  while (reader.position() < context_.files.totals(list_).files) {
-    ETALON_ASSIGN_OR_RETURN(const DataFile next, context_.files.At(list_, reader.position()));
-    if (payload.size() + next.bytes > limit) break;
-    ETALON_ASSIGN_OR_RETURN(const std::string content, reader.Next());
-    payload += content;
+  v1::RestoreLoad load;
+  load.set_first_file(reader.position());
+  load.mutable_payload()->reserve(limit);
+  for (std::uint64_t bytes = 0; reader.position() < context_.plan.files.totals(list_).files;) {
+    ETALON_ASSIGN_OR_RETURN(const DataFile file, context_.plan.files.At(list_, reader.position()));
+    bytes += file.bytes;
+    if (load.files() > 0 && bytes > limit) break;
+    load.set_files(load.files() + 1);
+    const Result<std::string> content = reader.Next(context_.plan.places[list_]);
+    if (content.ok()) {
+      load.mutable_payload()->append(*content);
+      continue;
+    }
+    ETALON_RETURN_IF_ERROR(
+        SkipOrStop(file, content.status(), context_.options.skip_damaged, context_.runtime));
+    v1::BucketRange& damaged = *load.add_damaged();
+    damaged.set_first(file.places.first_bucket());
+    damaged.set_last(file.places.last_bucket());
   }
-  return payload;
+  return load;
 }
 
 Status ShardLoader::Send(v1::RestoreStep step) {

@@ -10,6 +10,7 @@
 #include "backup/manifest.h"
 #include "backup/object_store.h"
 #include "backup/restore.h"
+#include "backup/restore_plan.h"
 #include "backup/retrier.h"
 #include "backup/runtime.h"
 #include "backup/shard_finder.h"
@@ -30,13 +31,13 @@ class ShardLoader {
     ObjectStore& store;
     Runtime& runtime;
     const Manifest& manifest;
-    const FileLists& files;
+    const RestorePlan& plan;
     const RestoreOptions& options;
   };
   // Receives the shard's progress after each step. A failure ends the load.
   using OnLoaded = std::function<Status(const v1::RestoreAmount&)>;
 
-  // The list `list` of `context.files` has the files of the shard's buckets, in key order.
+  // `list` is the shard's position in the plan.
   ShardLoader(const Context& context, ShardUid shard, std::size_t list)
       : context_(context),
         shard_(shard),
@@ -47,13 +48,14 @@ class ShardLoader {
   Result<v1::RestoreAmount> Begin();
   // Requires Begin.
   Status Load(const OnLoaded& on_loaded);
+  const v1::RestoreState& state() const { return state_; }
 
  private:
   Result<SpaceMap> AwaitSpaces();
   // Returns when the shard is done, or is not where this call expects it to be.
   Status LoadFrom(std::size_t first, const SpaceMap& spaces, const OnLoaded& on_loaded);
-  // Returns the content of the next files, as many as fit into one step and at least one.
-  Result<std::string> ReadStep(FileReader& reader) const;
+  // Reads the next files, as many as fit into one step and at least one.
+  Result<v1::RestoreLoad> ReadStep(FileReader& reader) const;
   // Sends the step to the leader until that decides. Sets `state_`.
   Status Send(v1::RestoreStep step);
 

@@ -34,7 +34,9 @@ std::vector<ListedBucket> TakeBucketsInKeyOrder(std::vector<SurveyedShard>& shar
       listed.push_back({FirstPlaceOf(bucket, bucket_count), bucket, shard});
     }
   }
-  std::ranges::stable_sort(listed, {}, &ListedBucket::first_place);
+  if (!std::ranges::is_sorted(listed, {}, &ListedBucket::first_place)) {
+    std::ranges::stable_sort(listed, {}, &ListedBucket::first_place);
+  }
   return listed;
 }
 

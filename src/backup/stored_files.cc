@@ -15,11 +15,39 @@ Result<StoredFiles> StoredFiles::List(ObjectStore& store, const Layout& layout,
     ETALON_RETURN_IF_ERROR(
         store.ForEachObject(layout.DataOf(backup), [&](const ObjectInfo& object) {
           const DataFile file{.backup = backup, .sha256 = object.name.substr(0, 64)};
-          if (!IsSha256(file.sha256) || object.name.substr(64) != ".zst") return OkStatus();
+          if (!IsSha256(file.sha256) || object.name.substr(64) != layout.Suffix()) {
+            return OkStatus();
+          }
+          files.found_any_ = true;
           return files.sizes_.Put(layout.PathOf(file), ToHex(object.size));
         }));
   }
   return files;
+}
+
+Result<StoredFiles> StoredFiles::ListAll(ObjectStore& store, const Layout& layout) {
+  ETALON_ASSIGN_OR_RETURN(const auto objects, store.List(layout.Data()));
+  std::set<std::string> directories;
+  for (const ObjectInfo& object : objects) {
+    if (object.is_directory && IsBackupId(object.name)) directories.insert(object.name);
+  }
+  return List(store, layout, directories);
+}
+
+Result<bool> StoredFiles::Contains(const DataFile& file) const {
+  if (!found_any_) return false;
+  ETALON_ASSIGN_OR_RETURN(const std::optional<std::string> size, sizes_.Get(layout_.PathOf(file)));
+  return size.has_value();
+}
+
+Status StoredFiles::ForEachFile(const std::function<Status(const DataFile&)>& visit) const {
+  const std::size_t start = layout_.DataOf("").size();
+  return sizes_.ForEach([&](const std::string& path, const std::string& size) {
+    const std::size_t slash = path.rfind('/');
+    return visit({.backup = path.substr(start, slash - start),
+                  .sha256 = path.substr(slash + 1, 64),
+                  .stored_bytes = FromHex(size)});
+  });
 }
 
 Status StoredFiles::Check(const DataFile& file) const {

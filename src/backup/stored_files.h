@@ -25,9 +25,14 @@ class StoredFiles {
   // Lists the data directories of `backups`. It leaves out objects that are not named like ours.
   static Result<StoredFiles> List(ObjectStore& store, const Layout& layout,
                                   const std::set<std::string>& backups);
+  static Result<StoredFiles> ListAll(ObjectStore& store, const Layout& layout);
 
+  bool found_any() const { return found_any_; }
+  Result<bool> Contains(const DataFile& file) const;
   // DATA_LOSS as in Unpack, if the file is missing or has the wrong size.
   Status Check(const DataFile& file) const;
+  // Visits each file with its name and stored size, older directories first.
+  Status ForEachFile(const std::function<Status(const DataFile&)>& visit) const;
   // Visits up to 1,000 files at a time, until `visit` fails.
   Status ForEachBatch(const BatchVisitor& visit) const;
 
@@ -40,6 +45,7 @@ class StoredFiles {
 
   Layout layout_;
   TempTable sizes_;  // By path.
+  bool found_any_ = false;
 };
 
 }  // namespace etalon::backup

@@ -20,8 +20,12 @@ struct Verification {
   std::vector<std::string> problems = {};  // The first ones. Each names a file and its fault.
 };
 
-// Reads every file back, and checks its checksum and that its records belong to its bucket.
-// DATA_LOSS only if the index is missing or damaged; other damage is in the result.
+// Reads every file back, and checks its checksum and that its records belong to its buckets. It
+// records the outcome in the location, or warns that it cannot. DATA_LOSS only if no index can be
+// read; other damage is in the result.
 Result<Verification> VerifyBackup(ObjectStore& store, Runtime& runtime, const Manifest& manifest);
+
+// The same for only the files that this backup has uploaded. It records only damage.
+Result<Verification> VerifyUploads(ObjectStore& store, Runtime& runtime, const Manifest& manifest);
 
 }  // namespace etalon::backup

@@ -94,6 +94,7 @@ struct ImportOptions {
   std::string file;      // "-": standard input
   std::string encoding;  // empty: detected
   ReadOptions read;
+  bool skip_existing = false;
 };
 Status Import(Target& target, Format format, const ImportOptions& options);
 // A dry run. With a null `target`, it checks only what does not depend on the collection.

@@ -2,9 +2,22 @@
 
 #include <fmt/format.h>
 
+#include <chrono>
+#include <condition_variable>
+#include <csignal>
+#include <cstddef>
+#include <cstdint>
 #include <cstdio>
+#include <memory>
+#include <mutex>
+#include <set>
+#include <stop_token>
+#include <thread>
 #include <utility>
 
+#include "backup/backup_export.h"
+#include "backup/stores/open_store.h"
+#include "common/text/utf8.h"
 #include "ctl/backup/listing.h"
 #include "ctl/backup/routers.h"
 #include "ctl/backup/runtime.h"
@@ -23,35 +36,142 @@ Record FromMessage(v1::Record message) {
   return record;
 }
 
+// The lines and the summary of an export. Without Commit, it ends as an OutputFile does.
+class ExportOutput {
+ public:
+  static Result<ExportOutput> Create(const std::string& file) {
+    ExportOutput output;
+    output.name_ = file.empty() || file == "/dev/stdout" ? "-" : file;
+    ETALON_ASSIGN_OR_RETURN(output.file_, OutputFile::Create(output.name_));
+    return output;
+  }
+
+  Status Write(v1::Record record) {
+    ++records_;
+    return file_->Write(EnvelopeLine(FromMessage(std::move(record))));
+  }
+
+  // `backup_id` is empty for a live collection.
+  Status Commit(Format format, const backup::Gaps& gaps, const std::string& backup_id) {
+    ETALON_RETURN_IF_ERROR(file_->Commit());
+    nlohmann::json result = {{"records", records_}, {"file", name_}};
+    if (!backup_id.empty()) result["backup"] = backup_id;
+    std::string line = fmt::format("Exported {}{}.", Count(records_, "record"),
+                                   backup_id.empty() ? "" : " from backup " + backup_id);
+    if (gaps.partial()) {
+      // Unlike a backup, an export has no manifest in which to look the buckets up later.
+      const std::string described = DescribeGaps(gaps, /*abbreviate=*/false);
+      line +=
+          fmt::format(" The export is partial: {}.", text::Printable(described, described.size()));
+    }
+    if (name_ == "-") {
+      std::fprintf(stderr, "%s\n", line.c_str());
+    } else {
+      PrintResult(format, line, WithGaps(std::move(result), gaps));
+    }
+    return OkStatus();
+  }
+
+ private:
+  std::string name_;
+  std::unique_ptr<OutputFile> file_;
+  std::uint64_t records_ = 0;
+};
+
+// While it exists, a write of this thread to a closed pipe only fails. SIGPIPE arrives afterwards.
+class DeferredPipeSignal {
+ public:
+  DeferredPipeSignal() {
+    sigset_t blocked;
+    sigemptyset(&blocked);
+    sigaddset(&blocked, SIGPIPE);
+    pthread_sigmask(SIG_BLOCK, &blocked, &previous_);
+  }
+  DeferredPipeSignal(const DeferredPipeSignal&) = delete;
+  DeferredPipeSignal& operator=(const DeferredPipeSignal&) = delete;
+  ~DeferredPipeSignal() { pthread_sigmask(SIG_SETMASK, &previous_, nullptr); }
+
+ private:
+  sigset_t previous_{};
+};
+
+// An export that is blocked on a full pipe cannot notice a signal, so this ends the process for it.
+void LimitExportCleanup(const std::stop_token& finished, const BackupRuntime* runtime) {
+  constexpr int kGraceSeconds = 10;
+  std::mutex mutex;
+  std::unique_lock lock(mutex);
+  std::condition_variable_any timer;
+  for (int seconds = 0; !finished.stop_requested();) {
+    if (!runtime->Interrupted().ok() && ++seconds > kGraceSeconds) ExitIfInterrupted();
+    timer.wait_for(lock, finished, std::chrono::seconds(1), [] { return false; });
+  }
+}
+
+Result<backup::Selection> SelectInBackup(const backup::SelectionOptions& options,
+                                         const backup::Manifest& manifest) {
+  std::set<std::string> spaces;
+  for (const v1::Space& space : manifest.spaces) spaces.insert(space.name());
+  if (!options.space.empty()) {
+    const Status known = CheckSpace(spaces, options.space);
+    if (!known.ok()) return known.Annotate("in the backup " + manifest.id);
+  }
+  return backup::Selection::Parse(options, manifest.shard_by, manifest.bucket_count);
+}
+
+Status CopyBackupToOutput(ExportOutput output, BackupRuntime& runtime, Format format,
+                          const ExportOptions& options) {
+  const DeferredPipeSignal deferred;
+  backup::S3Options s3 = options.s3;
+  s3.patience = options.read.patience;
+  s3.on_retry = [&runtime](const Status& why) { runtime.OnRetry(why); };
+  s3.interrupted = [&runtime] { return runtime.Interrupted(); };
+  ETALON_ASSIGN_OR_RETURN(const auto store,
+                          backup::OpenStore(options.location, std::move(s3), /*create=*/false));
+  ETALON_ASSIGN_OR_RETURN(const auto found, backup::FindBackup(*store, options.selector));
+  ETALON_ASSIGN_OR_RETURN(const backup::Manifest manifest, found.manifest);
+  ETALON_ASSIGN_OR_RETURN(const auto selection, SelectInBackup(options.selection, manifest));
+  const auto write = [&](v1::Record record) -> Status {
+    ETALON_RETURN_IF_ERROR(runtime.Interrupted());
+    return output.Write(std::move(record));
+  };
+  const Result<backup::Gaps> gaps = backup::ExportBackupRecords(
+      *store, runtime, manifest, selection,
+      {.allow_partial = options.read.allow_partial, .skip_damaged = options.skip_damaged}, write);
+  runtime.EraseProgress();
+  ETALON_RETURN_IF_ERROR(gaps.status());
+  return output.Commit(format, *gaps, manifest.id);
+}
+
 }  // namespace
 
-Status Export(Target& target, Format format, const std::string& space, const std::string& file,
-              const ExportOptions& options) {
-  ETALON_ASSIGN_OR_RETURN(const auto out, OutputFile::Create(file));
+Status Export(Target& target, Format format, const ExportOptions& options) {
+  ETALON_ASSIGN_OR_RETURN(ExportOutput output, ExportOutput::Create(options.file));
   ETALON_ASSIGN_OR_RETURN(const Schema schema, FetchSchema(target));
+  const std::string& space = options.selection.space;
   if (!space.empty()) ETALON_RETURN_IF_ERROR(CheckSpace(schema.spaces, space));
+  ETALON_ASSIGN_OR_RETURN(
+      const auto selection,
+      backup::Selection::Parse(options.selection, schema.shard_by, schema.bucket_count));
   BackupRuntime runtime(BackupRuntime::Use::kExport);
-  std::uint64_t records = 0;
-  const auto write = [&](v1::Record record) {
-    ++records;
-    return out->Write(EnvelopeLine(FromMessage(std::move(record))));
-  };
+  const auto write = [&output](v1::Record record) { return output.Write(std::move(record)); };
   ETALON_ASSIGN_OR_RETURN(
       const backup::Gaps gaps,
-      backup::ExportRecords(*RoutersOf(target), runtime, space, options, write));
+      backup::ExportRecords(*RoutersOf(target), runtime, selection, options.read, write));
   runtime.EraseProgress();
-  ETALON_RETURN_IF_ERROR(out->Commit());
-  std::string line = fmt::format("Exported {}.", Count(records, "record"));
-  if (gaps.partial()) {
-    // Unlike a backup, an export has no manifest in which to look the buckets up later.
-    line += fmt::format(" The export is partial: {}.", DescribeGaps(gaps, /*abbreviate=*/false));
-  }
-  if (file == "-") {
-    std::fprintf(stderr, "%s\n", line.c_str());
-  } else {
-    PrintResult(format, line, WithGaps({{"records", records}, {"file", file}}, gaps));
-  }
-  return OkStatus();
+  return output.Commit(format, gaps, /*backup_id=*/"");
+}
+
+Status ExportFromBackup(Format format, const ExportOptions& options) {
+  // The output comes first, so that an import behind a pipe learns of any later failure.
+  ETALON_ASSIGN_OR_RETURN(ExportOutput output, ExportOutput::Create(options.file));
+  BackupRuntime runtime;
+  const std::jthread watchdog(LimitExportCleanup, &runtime);
+  const Status status = CopyBackupToOutput(std::move(output), runtime, format, options);
+  if (status.ok()) return OkStatus();
+  ExitIfInterrupted();
+  // Messages quote manifests and the responses of object stores.
+  constexpr std::size_t kMaxBytes = 4096;
+  return {status.code(), status.reason(), text::Printable(status.message(), kMaxBytes)};
 }
 
 }  // namespace etalon::ctl

@@ -3,17 +3,32 @@
 
 #include <string>
 
+#include "backup/catalog.h"
 #include "backup/export.h"
+#include "backup/selection.h"
+#include "backup/stores/s3_options.h"
 #include "common/status.h"
 #include "ctl/output.h"
 #include "ctl/target.h"
 
 namespace etalon::ctl {
 
-using backup::ExportOptions;
+struct ExportOptions {
+  std::string file;  // Empty and "-" mean standard output.
+  backup::SelectionOptions selection;
+  backup::ExportOptions read;
 
-// An empty `space` means all spaces, and the file "-" standard output.
-Status Export(Target& target, Format format, const std::string& space, const std::string& file,
-              const ExportOptions& options);
+  // Only ExportFromBackup uses these.
+  std::string location;
+  backup::S3Options s3;
+  backup::Selector selector;
+  bool skip_damaged = false;
+};
+
+Status Export(Target& target, Format format, const ExportOptions& options);
+
+// Needs no collection. After SIGINT, SIGTERM or SIGPIPE, it releases the backup and then ends the
+// process by that signal.
+Status ExportFromBackup(Format format, const ExportOptions& options);
 
 }  // namespace etalon::ctl

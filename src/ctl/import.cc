@@ -17,9 +17,11 @@
 namespace etalon::ctl {
 namespace {
 
-api::v1::Request PutRequest(const Record& record) {
+// The client gives each write a request ID, so a retried insert does not take its own first attempt
+// for an existing record.
+api::v1::Request PutRequest(const Record& record, bool skip_existing) {
   api::v1::Request request;
-  api::v1::WriteRequest* put = request.mutable_put();
+  api::v1::WriteRequest* put = skip_existing ? request.mutable_insert() : request.mutable_put();
   api::v1::ShardingKey* key = put->mutable_sharding_key();
   if (const auto* bytes = std::get_if<std::string>(&record.shard_key)) {
     key->set_raw(*bytes);
@@ -59,12 +61,20 @@ Status ReadRecords(const ImportOptions& options, const std::optional<Schema>& sc
   ETALON_ASSIGN_OR_RETURN(auto input,
                           text::TextReader::Open(std::move(file), source.name(), options.encoding));
   ETALON_ASSIGN_OR_RETURN(RecordReader reader, RecordReader::Open(&input, std::move(read)));
-  ProgressBar bar;
+  std::optional<ProgressBar> bar(std::in_place);
   for (std::uint64_t count = 1;; ++count) {
     ETALON_ASSIGN_OR_RETURN(std::optional<Record> record, reader.Next());
-    if (!record || !take(*std::move(record), reader.line())) return OkStatus();
-    bar.Update(source.ReadFraction() * input.ConsumedFraction(), count);
+    if (!record || !take(*std::move(record), reader.line())) break;
+    bar->Update(source.ReadFraction() * input.ConsumedFraction(), count);
   }
+  bar.reset();
+  if (const auto line = reader.truncated_line()) {
+    fmt::print(stderr,
+               "etalonctl: warning: the input is incomplete, because scan stopped at its --limit "
+               "in line {}. To copy all records, use export --shard-key\n",
+               *line);
+  }
+  return OkStatus();
 }
 
 }  // namespace
@@ -104,10 +114,11 @@ Status Import(Target& target, Format format, const ImportOptions& options) {
   ETALON_ASSIGN_OR_RETURN(const auto store, StoreClient::Open(target, StoreClient::Use::kBulk));
   OrderedWriter writer(
       [&](const Record& record, OrderedWriter::Done done) {
-        store->Submit(PutRequest(record), std::move(done));
+        store->Submit(PutRequest(record, options.skip_existing), std::move(done));
       },
       // A keyless record, and every record of format 1, is shared by all keys of its routing value.
-      [&](const ShardKey& key) { return schema ? RoutingValueOf(*schema, key) : key; });
+      [&](const ShardKey& key) { return schema ? RoutingValueOf(*schema, key) : key; },
+      options.skip_existing ? OrderedWriter::Winner::kFirst : OrderedWriter::Winner::kLast);
   Status status = ReadRecords(
       options, schema, std::move(file),
       [&](Record record, std::uint64_t line) { return writer.Add(std::move(record), line); });
@@ -116,11 +127,14 @@ Status Import(Target& target, Format format, const ImportOptions& options) {
     status = text::FileError(name, outcome.line,
                              Status(failed.code(), failed.reason(), failed.ToString()));
   }
-  PrintResult(
-      format,
-      fmt::format("Imported {}{}", Count(outcome.written, "record"),
-                  status.ok() ? "." : " before the error. It is safe to import the file again."),
-      {{"records", outcome.written}});
+  std::string summary = "Imported " + Count(outcome.written, "record");
+  nlohmann::json result = {{"records", outcome.written}};
+  if (options.skip_existing) {
+    summary += " and skipped " + Count(outcome.skipped, "existing record");
+    result["skipped"] = outcome.skipped;
+  }
+  summary += status.ok() ? "." : " before the error. It is safe to import the file again.";
+  PrintResult(format, summary, result);
   return status;
 }
 

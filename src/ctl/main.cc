@@ -13,6 +13,7 @@
 #include "ctl/backup/command_line.h"
 #include "ctl/commands.h"
 #include "ctl/export.h"
+#include "ctl/export_command_line.h"
 #include "ctl/kubernetes/plugin.h"
 #include "ctl/open_target.h"
 #include "ctl/recovery/commands.h"
@@ -79,6 +80,8 @@ void AddImportOptions(CLI::App* sub, Flags* f) {
   sub->add_option("--encoding", f->import.encoding,
                   "Encoding of a file that is not Unicode, such as windows-1252");
   sub->add_flag("--keep-spaces", read.keep_spaces, "Keep the spaces around unquoted CSV cells");
+  sub->add_flag("--skip-existing", f->import.skip_existing,
+                "Leave records that exist unchanged, and count them");
   sub->add_flag("--dry-run", f->dry_run, "Check the file without writing");
   sub->footer(
       "Without --key-field, each JSON object is an envelope, as export writes it:\n"
@@ -362,13 +365,9 @@ int main(int argc, char** argv) {
                          return f.dry_run ? CheckImport(&t, o, f.import) : Import(t, o, f.import);
                        }),
                    &f);
-  auto* dump = add("export", "Write all records to a JSON Lines file", [&](Target& t, Format o) {
-    return Export(t, o, f.space, f.file.empty() || f.file == "/dev/stdout" ? "-" : f.file, f.dump);
-  });
-  dump->add_option("file", f.file,
-                   "File to write, gzipped if it ends in .gz (default: standard output)");
-  dump->add_option("--space", f.space, "Export only this space");
-  AddPartialOptions(dump, &f.dump.allow_partial, &f.dump.patience);
+  AddExportOptions(add("export", "Write records of the collection or of a backup as JSON Lines",
+                       [&](Target& t, Format o) { return Export(t, o, f.dump); }),
+                   &f.dump);
   auto* call = add("call", "Call a stored or built-in function with JSON arguments",
                    with_key([&](Target& t, Format, const v1::Target& k) {
                      return Call(t, k, f.function, f.args, ModeOf(f.mode));
@@ -403,6 +402,7 @@ int main(int argc, char** argv) {
   if (!collection->empty()) f.target.kubernetes = f.kubernetes;
   if (f.backup.verb || !f.backup.storages.empty())
     return RunBackupCommand(f.backup, f.target, timeout, format);
+  if (!f.dump.location.empty()) return Finish(ExportFromBackup(format, f.dump));
   Result<Target> target = OpenTarget(f.target, timeout);
   if (target.ok()) return Finish(target->login().Explain(command(*target, format)));
   const bool offline = f.dry_run && !f.target.NamesCollection();

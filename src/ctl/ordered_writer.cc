@@ -17,6 +17,11 @@ bool OrderedWriter::Add(Record record, std::uint64_t line) {
   if (!outcome_.status.ok()) return false;
   const auto queue = queues_.try_emplace(std::move(identity)).first;
   std::list<Write>& writes = queue->second;
+  if (winner_ == Winner::kFirst && !writes.empty() &&
+      writes.back().record.shard_key == record.shard_key) {
+    ++writes.back().count;
+    return true;
+  }
   std::uint64_t count = 1;
   if (writes.size() > 1 && writes.back().record.shard_key == record.shard_key) {
     count += writes.back().count;
@@ -44,8 +49,13 @@ void OrderedWriter::SendFirst(Queues::iterator queue, const Record& record) {
 void OrderedWriter::OnResponse(Queues::iterator queue, const Status& status) {
   std::unique_lock lock(mutex_);
   std::list<Write>& writes = queue->second;
-  if (status.ok()) {
-    outcome_.written += writes.front().count;
+  const bool existed = winner_ == Winner::kFirst && status.reason() == Reason::kKeyExists;
+  if (existed) {
+    outcome_.skipped += writes.front().count;
+  } else if (status.ok()) {
+    const std::uint64_t written = winner_ == Winner::kFirst ? 1 : writes.front().count;
+    outcome_.written += written;
+    outcome_.skipped += writes.front().count - written;
   } else if (outcome_.status.ok() || writes.front().line < outcome_.line) {
     outcome_.status = status;
     outcome_.line = writes.front().line;
@@ -54,7 +64,7 @@ void OrderedWriter::OnResponse(Queues::iterator queue, const Status& status) {
   do {
     weight_ -= writes.front().weight;
     writes.pop_front();
-  } while (!status.ok() && !writes.empty());
+  } while (!status.ok() && !existed && !writes.empty());
   // Notify under the lock, because the writer may be destroyed as soon as Finish returns.
   changed_.notify_all();
   if (writes.empty()) {

@@ -30,17 +30,23 @@ class OrderedWriter {
   // Maps sharding keys that may address the same stored record to the same value.
   using Alias = std::function<ShardKey(const ShardKey&)>;
 
+  // kFirst is for a Send that inserts. KEY_EXISTS is then not a failure, and a repeated record is
+  // skipped instead of replacing the waiting one.
+  enum class Winner : std::uint8_t { kLast, kFirst };
+
   // Bounds on the writes that are in flight or waiting.
   static constexpr std::size_t kMaxBytes = std::size_t{4} << 20;
   static constexpr std::size_t kMaxWrites = 256;
 
   struct Outcome {
     std::uint64_t written = 0;  // includes those that a later write of the same record replaced
+    std::uint64_t skipped = 0;  // only with Winner::kFirst
     Status status;              // of the failed write with the lowest line
     std::uint64_t line = 0;
   };
 
-  OrderedWriter(Send send, Alias alias) : send_(std::move(send)), alias_(std::move(alias)) {}
+  OrderedWriter(Send send, Alias alias, Winner winner = Winner::kLast)
+      : send_(std::move(send)), alias_(std::move(alias)), winner_(winner) {}
 
   // Blocks while a bound is reached. Returns false, without writing, once a write has failed.
   bool Add(Record record, std::uint64_t line);
@@ -62,6 +68,7 @@ class OrderedWriter {
 
   const Send send_;
   const Alias alias_;
+  const Winner winner_;
   std::mutex mutex_;
   std::condition_variable changed_;
   Queues queues_;

@@ -68,5 +68,24 @@ TEST_F(OrderedWriterTest, NothingFollowsAFailedWriteAndTheLowestLineIsReported) 
   EXPECT_EQ(outcome.written, 0u);
 }
 
+TEST_F(OrderedWriterTest, WithInsertsTheFirstLineWinsAndExistingRecordsAreCounted) {
+  OrderedWriter writer(
+      [this](const Record& record, const OrderedWriter::Done& done) {
+        in_flight_.emplace_back(record, done);
+      },
+      [](const ShardKey&) { return ShardKey(RoutingValue(1)); }, OrderedWriter::Winner::kFirst);
+  for (int i = 1; i <= 5; ++i) {
+    ASSERT_TRUE(writer.Add({i <= 2 ? "a" : "b", "s", "x", std::to_string(i)}, i));
+  }
+  Respond(0, Status(Code::kAlreadyExists, Reason::kKeyExists, "exists"));
+  Respond(0);
+  ASSERT_TRUE(in_flight_.empty());
+  EXPECT_EQ(stored_["x"], "3");
+  const auto outcome = writer.Finish();
+  EXPECT_TRUE(outcome.status.ok());
+  EXPECT_EQ(outcome.written, 1U);
+  EXPECT_EQ(outcome.skipped, 4U);
+}
+
 }  // namespace
 }  // namespace etalon::ctl

@@ -10,6 +10,7 @@ namespace {
 Schema SchemaOf(const v1::RouterInfoResponse& info) {
   Schema schema;
   schema.bucket_count = info.bucket_count();
+  schema.shard_by = info.shard_by();
   schema.shard_key_field = info.shard_by().field();
   if (info.shard_by().type() == v1::KEY_TYPE_INT64) schema.key_type = placement::KeyType::kInt64;
   if (info.shard_by().hash() == v1::HASH_CRC32) schema.hash = placement::HashFunction::kCrc32;

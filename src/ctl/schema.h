@@ -9,6 +9,7 @@
 #include "common/status.h"
 #include "ctl/files/record.h"
 #include "ctl/target.h"
+#include "etalon/v1/topology.pb.h"
 #include "placement/hash.h"
 
 namespace etalon::ctl {
@@ -22,6 +23,7 @@ struct Schema {
   placement::KeyType key_type = placement::KeyType::kString;
   placement::HashFunction hash = placement::HashFunction::kMurmur3;
   std::set<std::string> spaces;
+  v1::ShardBy shard_by;
 };
 
 // Returns `key` itself if its type is not that of the collection.

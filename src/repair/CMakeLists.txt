@@ -1,7 +1,17 @@
+find_package(absl REQUIRED)
+
 etalon_library(
   NAME repair
-  SOURCES plan.cc repair.cc rules.cc survey.cc
-  HEADERS cluster.h plan.h repair.h rules.h survey.h
+  SOURCES fence.cc plan.cc repair.cc rules.cc survey.cc
+  HEADERS cluster.h fence.h plan.h repair.h rules.h survey.h
   DEPS common placement proto wire
   LIBS fmt::fmt
   TESTS repair_test.cc)
+
+# Its tests need a collection, and are in tests/sim/backup.
+etalon_library(
+  NAME refill
+  SOURCES refill/bucket_loader.cc refill/refill.cc
+  HEADERS refill/bucket_loader.h refill/refill.h
+  DEPS backup bucket common placement proto repair wire
+  LIBS absl::time)

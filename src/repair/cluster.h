@@ -17,8 +17,8 @@ class Cluster {
   // Is called before each survey. It may omit shards, which the storages' topology then supplies,
   // and include removed ones. Any other shard that it names must respond.
   virtual Result<std::vector<ShardUid>> ListShards() = 0;
-  // Sends `info`, `buckets_info` or `release_quarantine` to the shard's leader, with a timeout.
-  // A failure goes into the response's status. A release must not be repeated.
+  // Sends `info`, `buckets_info`, `release_quarantine` or `restore` to the shard's leader, with a
+  // timeout. A failure goes into the response's status. A release must not be repeated.
   virtual v1::AdminResponse CallLeader(ShardUid shard, const v1::AdminRequest& request) = 0;
 
   virtual SteadyTime Now() = 0;

@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "proto/wire.h"
+#include "repair/fence.h"
 #include "repair/plan.h"
-#include "repair/rules.h"
 #include "repair/survey.h"
 
 namespace etalon::repair {
@@ -35,7 +35,7 @@ class SurveyBackoff {
   Duration delay_ = std::chrono::milliseconds(50);
 };
 
-v1::AdminRequest RequestFor(const Step& step, std::uint64_t highest_epoch) {
+v1::AdminRequest RequestFor(const Step& step, const Survey& survey) {
   v1::AdminRequest request;
   v1::ReleaseQuarantineRequest& release = *request.mutable_release_quarantine();
   release.set_bucket(step.buckets.front().number);
@@ -46,16 +46,29 @@ v1::AdminRequest RequestFor(const Step& step, std::uint64_t highest_epoch) {
   if (step.action == Action::kActivate || step.action == Action::kCreate) {
     release.set_to_active(true);
     // This makes storages older than 0.3.0 start a generation too: they take the next epoch.
-    release.set_own_seen((highest_epoch / kEpochsPerGeneration + 1) * kEpochsPerGeneration - 1);
+    release.set_own_seen(survey.NextGeneration() - 1);
   }
+  if (step.action == Action::kCreate)
+    release.set_refill_run(survey.leaders.at(step.shard).refill().run());
   return request;
+}
+
+bool CreatesBuckets(const std::vector<Step>& steps) {
+  return std::ranges::find(steps, Action::kCreate, &Step::action) != steps.end();
+}
+
+// Whether a shard keeps a part of a bucket that no refill will complete.
+bool HasRefillLeftovers(const Survey& survey, const RepairPlan& plan) {
+  return plan.ownerless.empty() && plan.unsettled.ok() &&
+         std::ranges::any_of(survey.leaders,
+                             [](const auto& shard) { return shard.second.refill().has_partial(); });
 }
 
 // Counts the acknowledged steps in `report`, and stops at the first failure.
 Status Execute(Cluster& cluster, const Survey& survey, const std::vector<Step>& steps,
                Report* report) {
   for (const Step& step : steps) {
-    const auto response = cluster.CallLeader(step.shard, RequestFor(step, survey.highest_epoch));
+    const auto response = cluster.CallLeader(step.shard, RequestFor(step, survey));
     ETALON_RETURN_IF_ERROR(FromProto(response.status()).Annotate(survey.NameOf(step.shard)));
     if (step.action == Action::kDelete) report->deleted += step.buckets.size();
     if (step.action == Action::kActivate) report->activated += step.buckets.size();
@@ -112,8 +125,8 @@ class Repairer {
   }
 
   Result<Report> Run() {
-    // Dividing sets and releasing their buckets take a round each, whatever the timeout.
-    int immediate_rounds = 2;
+    // Dividing sets, fencing refills and releasing take a round each, whatever the timeout.
+    int immediate_rounds = 3;
     SurveyBackoff backoff(cluster_, options_.timeout);
     while (true) {
       const Result<bool> finished = Round();
@@ -137,6 +150,10 @@ class Repairer {
       if (only_ && copy->in_transit() && copy->peer == abandoned_) only_->insert(copy->bucket);
     }
     RepairPlan plan = PlanRepair(survey, options_, only_);
+    if ((CreatesBuckets(plan.steps) && !fence_.Holds(survey)) || HasRefillLeftovers(survey, plan)) {
+      ETALON_RETURN_IF_ERROR(fence_.Raise(cluster_, survey));
+      return false;
+    }
     ETALON_RETURN_IF_ERROR(Execute(cluster_, survey, plan.steps, &report_));
     if (!plan.steps.empty()) return false;
     ETALON_RETURN_IF_ERROR(plan.unsettled);
@@ -151,6 +168,7 @@ class Repairer {
   const ShardUid abandoned_;
   // The buckets of transfers with `abandoned_`. A quarantined bucket no longer names its peer.
   std::optional<std::set<BucketId>> only_;
+  RefillFence fence_;
   Report report_;
 };
 
@@ -158,11 +176,17 @@ class Repairer {
 
 Result<Released> Release(Cluster& cluster, const ReleaseOptions& options) {
   SurveyBackoff backoff(cluster, kDefaultTimeout);
+  RefillFence fence;
   while (true) {
     ETALON_ASSIGN_OR_RETURN(const Survey survey, SurveyForRelease(cluster, options));
     const Result<std::vector<Step>> steps = PlanRelease(survey, options);
     if (steps.status().code() == Code::kAborted && backoff.Wait()) continue;
     ETALON_RETURN_IF_ERROR(steps.status());
+    if (CreatesBuckets(*steps) && !fence.Holds(survey)) {
+      ETALON_RETURN_IF_ERROR(fence.Raise(cluster, survey));
+      if (backoff.Wait()) continue;
+      return Unavailable(Reason::kNone, "new refills keep starting");
+    }
     Report report;
     const Status status = Execute(cluster, survey, *steps, &report);
     if (!status.ok()) return WithProgress(status, report);

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <utility>
 
+#include "placement/generation.h"
 #include "placement/modulus.h"
 #include "proto/wire.h"
 
@@ -183,6 +184,10 @@ std::vector<const Copy*> Survey::Copies() const {
     }
   }
   return all;
+}
+
+std::uint64_t Survey::NextGeneration() const {
+  return (highest_epoch / placement::kEpochsPerGeneration + 1) * placement::kEpochsPerGeneration;
 }
 
 bool Survey::IsRemoved(ShardUid shard) const {

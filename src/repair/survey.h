@@ -60,6 +60,8 @@ struct Survey {
   std::vector<std::uint32_t> PartsOf(BucketId bucket) const;
   // Every copy with a state, once. The pointers refer to `parts`.
   std::vector<const Copy*> Copies() const;
+  // The first epoch of a generation above all known epochs.
+  std::uint64_t NextGeneration() const;
   bool IsRemoved(ShardUid shard) const;
   std::string NameOf(ShardUid shard) const;
 };

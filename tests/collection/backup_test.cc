@@ -28,9 +28,11 @@ class Backups : public ::testing::Test {
     std::filesystem::create_directory(Path("tmp"));
     std::filesystem::create_directory(Path("bin"));
     // This rclone pauses before the run whose number is in the file hold, until held is removed.
+    // It counts from the first upload.
     std::ofstream(Path("bin/rclone"))
         << "#!/bin/sh\ncd '" << dir_.path() << "'\n"
-        << "if [ -e hold ] && echo >>runs && [ $(wc -l <runs) = $(cat hold) ]; then\n"
+        << "if [ -e hold ] && { [ $1 = move ] || [ -e runs ]; } && echo >>runs &&\n"
+        << "  [ $(wc -l <runs) = $(cat hold) ]; then\n"
         << "  rm hold runs; echo $$ >held; while [ -e held ]; do sleep 0.02; done\n"
         << "fi\nPATH=${PATH#*:} exec rclone \"$@\"\n";
     std::filesystem::permissions(Path("bin/rclone"), std::filesystem::perms::owner_all);
@@ -137,11 +139,12 @@ class Backups : public ::testing::Test {
     EXPECT_EQ(listed[1]["bucketCount"], 16);
     EXPECT_EQ(listed[1]["shardBy"]["type"], "String");
 
-    EXPECT_EQ(Json("delete", {first["id"]})["deletedFiles"], 2);
+    EXPECT_EQ(Json("delete", {first["id"]})["deletedFiles"], 3);  // One bucket and two indexes.
     EXPECT_EQ(Backup("verify", {first["id"]}).exit_code, 3);
     EXPECT_EQ(Json("verify")["id"], second["id"]);
 
-    const nlohmann::json third = Json("create", {"--label", "daily", "--keep-last", "1"});
+    const nlohmann::json third =
+        Json("create", {"--label", "daily", "--keep-last", "1", "--verify"});
     EXPECT_EQ(third["expired"], nlohmann::json::array({second["id"]}));
     const std::string old_directory = "/" + first["id"].get<std::string>() + "/";
     std::string damaged;
@@ -153,6 +156,13 @@ class Backups : public ::testing::Test {
     EXPECT_EQ(verified.exit_code, 1);
     EXPECT_THAT(verified.err, ::testing::HasSubstr(damaged.substr(root_.size() + 1)));
 
+    Json("hold", {third["id"]});
+    const nlohmann::json healed = Json("create", {"--label=daily", "--keep-last=1", "--request=r"});
+    EXPECT_EQ(Json("verify")["id"], healed["id"]);
+    EXPECT_THAT(Backup("list").out, ::testing::ContainsRegex("damaged .* held.*\n.* good "));
+    EXPECT_EQ(Json("delete", {"--request=r"})["id"], healed["id"]);
+    EXPECT_EQ(Backup("delete", {third["id"]}).exit_code, 5);
+    Json("release", {third["id"]});
     EXPECT_EQ(Backup("delete", {third["id"]}).exit_code, 0);
     EXPECT_THAT(DataFiles(), ::testing::IsEmpty());
     EXPECT_TRUE(std::filesystem::is_empty(Path("tmp")));
@@ -226,9 +236,9 @@ TEST_F(Backups, ReportWhyTheStoreCannotBeUsed) {
   expect_failure(1, "PERMISSION_DENIED", "check the S3 credentials");
 }
 
-// A full backup runs rclone to write its claim, upload the data, write the index, check the claim,
-// write the manifest and check the claim again.
-constexpr int kBackupSteps = 6;
+// A full backup runs rclone to write its claim, read it, upload the data, write two indexes, check
+// the claim, write the manifest and check the claim again.
+constexpr int kBackupSteps = 8;
 
 TEST_F(Backups, AreCompleteOrUnlistedIfEtalonctlIsKilled) {
   ASSERT_NO_FATAL_FAILURE(StartCollection({.replicas = 1, .routers = 1}));
@@ -243,13 +253,14 @@ TEST_F(Backups, AreCompleteOrUnlistedIfEtalonctlIsKilled) {
   }
   EXPECT_TRUE(std::filesystem::is_empty(Path("tmp")));
 
-  const std::size_t files = DataFiles().size();
-  const auto backup = BeginAndHold(3);
+  ASSERT_EQ(collection_->Ctl({"put", "accounts", "customer0", "k", "changed"}).code, 0);
+  const auto backup = BeginAndHold(4);
   ::kill(std::stoi(ReadText(Path("pid"))), SIGTERM);
   EXPECT_EQ(backup->Wait(kPatience).exit_code, 128 + SIGTERM);
   EXPECT_TRUE(std::filesystem::is_empty(Path("tmp")));
-  EXPECT_EQ(DataFiles().size(), files);
-  EXPECT_EQ(Backup("create").exit_code, 0);
+  const std::string next = Json("create")["id"];
+  EXPECT_THAT(DataFiles(), ::testing::Contains(::testing::HasSubstr(next)).Times(2))
+      << "it uploads only its indexes";
   ExpectBackups(2);
 }
 

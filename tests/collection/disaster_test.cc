@@ -312,6 +312,28 @@ TEST_F(Disaster, AnAbandonedShardStaysFencedWhenItsVolumeReturns) {
   ExpectHealthy();
 }
 
+TEST_F(Disaster, AnAbandonedShardIsRefilledWhileTheOthersKeepTheirNewerWrites) {
+  ASSERT_NO_FATAL_FAILURE(Start({.shards = 3, .replicas = 1, .buckets = 12}));
+  const std::string backups = scratch_.path() + "/backups";
+  Ctl({"backup", "create", backups});
+  WriteAll("new");
+  Assume(BucketsOf("shard-1"), "old");
+  collection_->LoseDisk(collection_->Find("t-shard-1-0"));
+  AwaitReason("Available", "MajorityLost");
+  Ctl({"abandon", "shard-1", kLoseData}, 0, "etalonctl refill");
+  AwaitReason("Ready", "BucketsLost");
+  collection_->Await("the replacement has a leader", [&] {
+    const auto info = collection_->Info("t-shard-3-0");
+    return info && info->leader();
+  });
+
+  Ctl({"refill", backups}, kRejectedExit, "(4-7)");
+  Ctl({"refill", backups, kLoseData}, 0, "Refilled 4 buckets");
+  EXPECT_EQ(BucketsOf("shard-3"), (Buckets{4, 5, 6, 7}));
+  Ctl({"refill", backups, kLoseData}, 0, "nothing to refill");
+  ExpectHealthy();
+}
+
 TEST_F(Disaster, TheOnlyShardCanBeAbandoned) {
   ASSERT_NO_FATAL_FAILURE(Start({.replicas = 1}));
   collection_->LoseDisk(collection_->Find("t-shard-0-0"));

@@ -7,6 +7,7 @@
 #include <array>
 #include <filesystem>
 #include <fstream>
+#include <map>
 #include <nlohmann/json.hpp>
 #include <set>
 #include <sstream>
@@ -53,9 +54,17 @@ class ImportExport : public ::testing::Test {
   std::string Run(const std::vector<std::string>& arguments) const {
     return Succeed(collection_, arguments);
   }
-  std::multiset<std::string> Exported() const {
-    Run({"export", Path("exported")});
+  std::multiset<std::string> Exported(std::vector<std::string> options = {}) const {
+    options.insert(options.begin(), "export");
+    options.push_back(Path("exported"));
+    Run(options);
     return LinesOf(ReadText(Path("exported")));
+  }
+  // Runs in the collection's directory, and also returns the standard error.
+  Collection::Output Shell(const std::string& script) const {
+    return RunShell(
+        fmt::format("exec 2>&1; cd '{}'; export ETALON_DATA=\"$PWD\" PATH='{}':\"$PATH\"; {}",
+                    collection_.dir(), ETALON_BIN_DIR, script));
   }
 
   Collection collection_{Settings{.replicas = 1, .buckets = 2, .rebalance = true}};
@@ -184,6 +193,78 @@ TEST_F(ImportExport, PutGetAndScanHandleBinaryValues) {
   const std::string bucket = "bucket:" + parsed({"route", "alice"}).at(0).at("bucket").dump();
   EXPECT_THAT(Run({"scan", "accounts", bucket}),
               testing::HasSubstr(R"(alice      accounts  a    \xff\xfe\x00\x0d\x0a)"));
+}
+
+TEST_F(ImportExport, OneCustomerComesBackAndNewerRecordsStay) {
+  std::string customer;
+  for (int i = 0; i < 250; ++i) customer += AccountLine(50 * i, std::string(1000, 'x'));
+  Run({"import", File("in", customer + AccountLine(1, "other"))});
+  Run({"backup", "create", Path("backups")});
+  const auto cut = Shell("etalonctl scan accounts c0 -o json | etalonctl import -");
+  EXPECT_EQ(cut.code, 0);
+  EXPECT_THAT(cut.text, testing::HasSubstr("the input is incomplete"));
+
+  Run({"delete", "accounts", "c0", "0"});
+  Run({"delete", "accounts", "c1", "1"});
+  Run({"put", "accounts", "c0", "50", "newer"});
+  EXPECT_THAT(Shell("etalonctl export --from-backup backups --shard-key c0 | etalonctl import "
+                    "--skip-existing -")
+                  .text,
+              testing::HasSubstr("Imported 1 record and skipped 249 existing records."));
+  EXPECT_EQ(Run({"get", "accounts", "c0", "50", "--raw"}), "newer");
+  EXPECT_EQ(Exported().size(), 250U);
+  EXPECT_EQ(JsonOnStdout(collection_, "import --skip-existing " + Path("in")).dump(),
+            R"({"records":1,"skipped":250})");
+  EXPECT_EQ(Shell("etalonctl export --from-backup nowhere | etalonctl import -").code, 2);
+
+  // The records do not fit into a pipe, so both exports are stopped while they use the backup.
+  EXPECT_THAT(Shell("etalonctl export --from-backup backups | head -c 1").text,
+              testing::Not(testing::HasSubstr("Exported")));
+  EXPECT_THAT(
+      Shell("mkfifo pipe; etalonctl export --from-backup backups pipe & "
+            "{ read -r line; etalonctl backup list backups; kill $!; tail -n 1; } <pipe; wait")
+          .text,
+      testing::AllOf(testing::HasSubstr("in-use"), testing::HasSubstr("INCOMPLETE")));
+  EXPECT_THAT(Run({"backup", "list", Path("backups")}), testing::Not(testing::HasSubstr("in-use")));
+}
+
+TEST_F(ImportExport, ASelectionIsTheSameFromTheCollectionAndFromItsBackup) {
+  Run({"import", File("in", R"(
+      {"shardKey": "", "space": "accounts", "key": "", "value": ""}
+      {"routingValue": 0, "space": "customers", "key": "has the hash of the empty key", "value": 1}
+      {"routingValue": 1000001, "space": "accounts", "key": "k", "value": 2}
+      {"shardKey": "{}", "space": "accounts", "key": "k", "value": 3}
+      {"shardKey": "[a,b]", "space": "customers", "key": "k", "value": 4}
+      {"shardKey": "-5", "space": "accounts", "key": "k", "value": 5}
+      {"shardKeyBase64": "/wA=", "space": "accounts", "key": "k", "valueBase64": "/g=="})")});
+  for (const char* format : {"1", "2"})
+    Run({"backup", "create", Path(format), "--backup-format", format});
+  const std::vector<std::pair<std::vector<std::string>, std::size_t>> cases = {
+      {{}, 7},
+      {{"--shard-key", ""}, 2},
+      {{"--shard-key", "", "--space", "accounts"}, 1},
+      {{"--shard-key", "{}"}, 1},
+      {{"--shard-key", "[a,b]", "--shard-key", "-5", "--shard-key", "-5"}, 2},
+      {{"--shard-key", "nobody"}, 0},
+      {{"--shard-key-base64", "/wA=", "--bucket", "1000001/19"}, 2},
+      {{"--bucket", "0", "--bucket", "1,3/1", "--shard-key", "{}"}, 7}};
+  std::map<std::vector<std::string>, std::multiset<std::string>> live;
+  for (const auto& [options, count] : cases) {
+    live[options] = Exported(options);
+    EXPECT_EQ(live[options].size(), count) << testing::PrintToString(options);
+  }
+  EXPECT_EQ(collection_.Ctl({"export", "--skip-damaged"}).code, 2);
+  collection_.StopOperator();
+  for (const auto& [options, lines] : live) {
+    for (const char* format : {"1", "2"}) {
+      std::vector<std::string> arguments = options;
+      arguments.insert(arguments.end(), {"--from-backup", Path(format)});
+      EXPECT_EQ(Exported(arguments), lines) << testing::PrintToString(arguments);
+    }
+  }
+  EXPECT_THAT(Shell("etalonctl export --from-backup 2 --shard-key ''").text,
+              testing::StartsWith(R"({"routingValue":0,)"));
+  EXPECT_EQ(Shell("etalonctl export --from-backup 2 --space nowhere").code, 2);
 }
 
 TEST(Listings, SayOnStandardErrorThatTheyAreTruncated) {

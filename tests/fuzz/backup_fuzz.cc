@@ -73,17 +73,16 @@ std::vector<BucketCopy> EntriesOf(const Index& index) {
   return entries;
 }
 
-// Buckets are residue classes. They must be disjoint, and their shares must add up to the whole.
+// In key order, each entry must begin where the previous one ends, from the first place to the
+// last.
 void CheckCoverage(const std::vector<BucketCopy>& entries) {
   constexpr std::uint64_t kWholeBucket = std::uint64_t{1} << 32;
   std::uint64_t covered = 0;
   for (const BucketCopy& one : entries) {
-    const std::uint64_t modulus = std::uint64_t{kBuckets} << one.bucket.level;
-    for (const BucketCopy& other : entries) {
-      ETALON_CHECK((other.bucket.number % modulus == one.bucket.number) == (&other == &one),
-                   "a bucket overlaps another or does not exist");
-    }
-    covered += kWholeBucket >> one.bucket.level;
+    ETALON_CHECK(one.bucket.number < std::uint64_t{kBuckets} << one.bucket.level &&
+                     FirstPlaceOf(one.bucket, kBuckets) == covered,
+                 "a bucket overlaps another or does not exist");
+    covered += one.count * (kWholeBucket >> one.bucket.level);
   }
   ETALON_CHECK(covered == kBuckets * kWholeBucket, "a bucket is missing");
 }

@@ -21,14 +21,19 @@ pids() { json endpoints.json '" ".join(str(p["pid"]) for p in j["storages"] + j[
 condition() { json status.json "[c['status'] + ' ' + c['reason'] for c in j['conditions'] if c['type'] == '$1'][0]"; }
 ctl() { "$new/etalonctl" --data "$data" "$@"; }
 
-clean_up() {
-  local status=$? pid
-  set +e
-  [ -z "$load" ] || kill "$load"
+stop_collection() {
+  local pid
   [ -z "$operator" ] || stop_operator
   for pid in $(pids); do
     if grep -qsF "$data" "/proc/$pid/cmdline"; then kill -9 "$pid"; fi
   done
+}
+clean_up() {
+  local status=$?
+  set +e
+  # A stopped process handles the first signal only after the second.
+  [ -z "$load" ] || { kill "$load" && kill -CONT "$load"; }
+  stop_collection
   if [ "$status" -eq 0 ]; then
     rm -rf "$work"
   else

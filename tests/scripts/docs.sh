@@ -103,6 +103,7 @@ bash -e -c "$(block docs/reference/etalonctl.md binary)" | grep -q valueBase64 |
 bash -e -c "$(block docs/operate/import-export.md import)" >import.out && grep -q '^Exported ' import.out || fail "the examples of docs/operate/import-export.md"
 timeout 200 bash -e -c "$(block docs/operate/backup.md backup)" >backup.out && [ "$(tail -n 1 backup.out)" = '{"amount": 70}' ] ||
   fail "the examples of docs/operate/backup.md: $(cat backup.out)"
+bash -e -c "$(block docs/operate/backup-integrity.md integrity)" >/dev/null || fail "the examples of docs/operate/backup-integrity.md"
 
 ctl() { "$bin/etalonctl" "$@"; }
 [ "$(ctl get orders alice order-1)" = '{"amount": 10}' ] || fail "etalonctl get"

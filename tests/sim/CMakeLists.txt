@@ -24,17 +24,17 @@ etalon_library(
           scenarios/rebalance.cc scenarios/recover.cc scenarios/repairs.cc scenarios/retire.cc scenarios/scenarios.cc scenarios/split.cc scenarios/traffic.cc scenarios/transfer.cc
           scenarios/expiry.cc scenarios/functions.cc scenarios/outage.cc scenarios/outage_admin.cc scenarios/splitting.cc scenarios/rollback.cc
           scenarios/copy.cc scenarios/tables.cc scenarios/upgrade.cc scenarios/whole.cc scenarios/whole_faults.cc scenarios/whole_neighbours.cc scenarios/whole_user.cc
-          backup/backup_scenario.cc backup/program.cc backup/restore_scenario.cc
+          backup/backup_scenario.cc backup/program.cc backup/restore_scenario.cc backup/lost_shard.cc backup/refill_scenario.cc
   HEADERS cluster/cluster.h scenarios/chaos.h scenarios/moves.h scenarios/pace.h scenarios/rare_paths.h scenarios/repairs.h
-          scenarios/outage_admin.h scenarios/splitting.h scenarios/whole_faults.h scenarios/whole_neighbours.h scenarios/whole_user.h backup/program.h
-  DEPS backup_testing repair sim_collection sim_operator sim_world storage_node router store wire placement
+          scenarios/outage_admin.h scenarios/splitting.h scenarios/whole_faults.h scenarios/whole_neighbours.h scenarios/whole_user.h backup/program.h backup/lost_shard.h
+  DEPS backup_testing refill repair sim_collection sim_operator sim_world storage_node router store wire placement
   TESTS cluster/alerts_test.cc cluster/checkers_test.cc cluster/checkpoint_test.cc cluster/cold_reads_test.cc cluster/form_test.cc
         cluster/formats_test.cc cluster/full_disk_test.cc
         cluster/info_test.cc cluster/map_levels_test.cc cluster/public_faults_test.cc cluster/questions_test.cc
         cluster/scans_test.cc cluster/slots_test.cc cluster/slow_store_test.cc cluster/split_contract_test.cc
         cluster/rollback_test.cc cluster/tables_test.cc cluster/timeouts_test.cc
         cluster/catch_up_fixture.h cluster/file_snapshots_test.cc cluster/log_space_test.cc backup/backup_test.cc
-        backup/backup_world.h backup/routers.h backup/damaged_collection_test.cc
+        backup/backup_world.h backup/routers.h backup/damaged_collection_test.cc backup/refill_test.cc
   SLOW_TESTS Each/RestartAtPhase*)
 
 add_subdirectory(runner)

@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <fstream>
 #include <memory>
 #include <optional>
 #include <set>
@@ -9,6 +10,7 @@
 #include <thread>
 #include <vector>
 
+#include "backup/stores/content_cipher.h"
 #include "backup/stores/open_store.h"
 #include "backup/stores/testing/s3_server.h"
 
@@ -24,14 +26,21 @@ class StoreContract : public ::testing::TestWithParam<std::string> {
   void SetUp() override {
     const std::string odd = "/-a b,c:d'e\"f*[g]{h}#%20+&=?\\/\xC3\xBC\xE4\xB8\xAD";
     std::string location = dir_.path() + odd + "/";
-    if (GetParam() == "S3") {
+    if (GetParam().ends_with("S3")) {
       ASSERT_NO_FATAL_FAILURE(server_.emplace().Start());
       location = std::string("s3://") + S3Server::kBucket + odd;
     }
-    auto store = OpenStore(location, server_ ? server_->options() : S3Options(), /*create=*/true);
+    S3Options options = server_ ? server_->options() : S3Options();
+    if (Encrypted()) {
+      options.encryption_key_file = dir_.path() + "/key";
+      std::ofstream(options.encryption_key_file) << "yMnKy8zNzs/Q0dLT1NXW19jZ2tvc3d7f4OHi4+Tl5uc=";
+    }
+    auto store = OpenStore(location, options, /*create=*/true);
     ASSERT_EQ(store.status().ToString(), "OK");
     store_ = *std::move(store);
   }
+
+  static bool Encrypted() { return GetParam().starts_with("Encrypted"); }
 
   // Returns "NAME/" for a directory and "NAME=SIZE" for an object.
   std::vector<std::string> Listed(const std::string& directory) {
@@ -119,7 +128,7 @@ TEST_P(StoreContract, RejectsPathsThatLeaveTheRoot) {
 }
 
 TEST_P(StoreContract, TransfersMoreThanOneBatch) {
-  constexpr std::size_t kObjects = 150;
+  constexpr std::size_t kObjects = 260;
   constexpr std::size_t kThreads = 3;
   const auto content = [](std::size_t i) {
     return std::string(i < 17 ? 4u << 20 : i, static_cast<char>(i)) + std::to_string(i);
@@ -159,14 +168,16 @@ TEST_P(StoreContract, DownloadsContinueAfterMissingAndOversizedObjects) {
       {{"d/small", 5}, {"d/missing", 5}, {"d/huge", 5}, {"d/small", 4}, {"d/small", 6}});
   EXPECT_EQ(Shown(downloads->Next()), "small");
   EXPECT_EQ(Shown(downloads->Next()), "NOT_FOUND");
-  EXPECT_THAT(downloads->Next().status().ToString(), HasSubstr("d/huge has 12582912 bytes"));
+  const std::string stored = std::to_string(Encrypted() ? EncryptedSize(12582912) : 12582912);
+  EXPECT_THAT(downloads->Next().status().ToString(), HasSubstr("d/huge has " + stored + " bytes"));
   EXPECT_EQ(Shown(downloads->Next()), "DATA_LOSS");
   EXPECT_EQ(Shown(downloads->Next()), "small");
   EXPECT_EQ(store_->StartUploads()->Finish().ToString(), "OK");
 }
 
-INSTANTIATE_TEST_SUITE_P(Directory, StoreContract, ::testing::Values("Directory"));
-INSTANTIATE_TEST_SUITE_P(RealS3, StoreContract, ::testing::Values("S3"));
+INSTANTIATE_TEST_SUITE_P(Directory, StoreContract,
+                         ::testing::Values("Directory", "EncryptedDirectory"));
+INSTANTIATE_TEST_SUITE_P(RealS3, StoreContract, ::testing::Values("S3", "EncryptedS3"));
 
 }  // namespace
 }  // namespace etalon::backup

@@ -91,12 +91,15 @@ class DirectoryUploads final : public Uploads {
     if (!fd.ok()) return Remember(fd.status());
     // This is only a hint; fsync reports the errors.
     ::sync_file_range(fd->get(), 0, 0, SYNC_FILE_RANGE_WRITE);
-    std::unique_lock lock(mutex_);
-    AddParents(path, &directories_);
-    unsynced_.emplace_back(root_ + "/" + path, *std::move(fd));
-    unsynced_bytes_ += bytes.size();
-    if (unsynced_.size() < kGroupFiles && unsynced_bytes_ < kGroupBytes) return OkStatus();
-    return SyncGroup(std::move(lock));
+    return AddToGroup(path, *std::move(fd), bytes.size());
+  }
+
+  Status Adopt(const std::string& path) override {
+    ETALON_RETURN_IF_ERROR(Remember(CheckObjectPath(path)));
+    const std::string whole = root_ + "/" + path;
+    Fd fd(::open(whole.c_str(), O_RDONLY | O_CLOEXEC));
+    if (!fd) return Remember(FileFailure(errno, "open", whole));
+    return AddToGroup(path, std::move(fd), 0);
   }
 
   Status Finish() override {
@@ -107,6 +110,15 @@ class DirectoryUploads final : public Uploads {
  private:
   static constexpr std::size_t kGroupFiles = 64;
   static constexpr std::uint64_t kGroupBytes = 128u << 20;
+
+  Status AddToGroup(const std::string& path, Fd fd, std::uint64_t bytes) {
+    std::unique_lock lock(mutex_);
+    AddParents(path, &directories_);
+    unsynced_.emplace_back(root_ + "/" + path, std::move(fd));
+    unsynced_bytes_ += bytes;
+    if (unsynced_.size() < kGroupFiles && unsynced_bytes_ < kGroupBytes) return OkStatus();
+    return SyncGroup(std::move(lock));
+  }
 
   Status SyncGroup(std::unique_lock<std::mutex> lock) {
     const auto group = std::exchange(unsynced_, {});

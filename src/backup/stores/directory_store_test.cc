@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <cerrno>
 #include <chrono>
 #include <csignal>
 #include <cstdio>
@@ -13,6 +14,7 @@
 #include <fstream>
 #include <string>
 
+#include "backup/stores/files.h"
 #include "backup/stores/open_store.h"
 #include "env/posix/temp_dir.h"
 
@@ -38,6 +40,26 @@ TEST(DirectoryStore, OnlyCreateMakesTheRoot) {
 
   std::ofstream(root) << "a file";
   EXPECT_EQ(OpenDirectoryStore(root, true).status().code(), Code::kInvalidArgument);
+}
+
+TEST(DirectoryStore, RootWritesAsTheOwnerOfACollection) {
+  const TempDir dir;
+  const std::string root = dir.path() + "/root";
+  const auto store = OpenDirectoryStore(root, true).value();
+  fs::create_directory(root + "/c");
+  if (::chown(root.c_str(), 1234, 1234) != 0) GTEST_SKIP() << "this needs root";
+  ASSERT_EQ(::chown((root + "/c").c_str(), 1234, 1234), 0);
+  ASSERT_TRUE(store->Put("c/tags/t", "x").ok());
+  for (const auto& entry : fs::recursive_directory_iterator(root)) {
+    struct stat info {};
+    ASSERT_EQ(::stat(entry.path().c_str(), &info), 0);
+    EXPECT_EQ(info.st_uid, 1234U) << entry;
+  }
+}
+
+TEST(DirectoryStore, ABadSectorIsDamage) {
+  EXPECT_EQ(ReadFailure(EIO, "f").code(), Code::kDataLoss);
+  EXPECT_NE(ReadFailure(ESTALE, "f").code(), Code::kDataLoss);
 }
 
 TEST(DirectoryStore, OnlyTheOwnerHasAccess) {

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <sys/fsuid.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -13,19 +14,47 @@
 namespace etalon::backup {
 namespace {
 
+// While it exists, a thread of root creates files as the owner of a directory. Otherwise
+// `sudo etalonctl backup verify` would leave tags that the owner's retention cannot read. Unlike
+// chown, this cannot be misled by a symbolic link.
+class AsOwnerOf {
+ public:
+  explicit AsOwnerOf(const std::string& directory) {
+    struct stat info {};
+    if (::geteuid() != 0 || ::stat(directory.c_str(), &info) != 0 || info.st_uid == 0) return;
+    switched_ = true;
+    ::setfsgid(info.st_gid);
+    ::setfsuid(info.st_uid);
+  }
+  AsOwnerOf(const AsOwnerOf&) = delete;
+  AsOwnerOf& operator=(const AsOwnerOf&) = delete;
+  ~AsOwnerOf() {
+    if (!switched_) return;
+    ::setfsuid(0);
+    ::setfsgid(::getegid());
+  }
+
+ private:
+  bool switched_ = false;
+};
+
 Result<Fd> CreateFileBelow(const std::string& root, const std::string& path) {
   // A concurrent deletion may remove a new directory while it is still empty.
   constexpr int kAttempts = 20;
   const std::string whole = root + "/" + path;
+  // The owner may have no access to the directories above the root.
+  const Fd base(::open(root.c_str(), O_PATH | O_CLOEXEC));
+  if (!base) return FileFailure(errno, "create", whole);
+  const AsOwnerOf owner(root + "/" + path.substr(0, path.find('/')));
   for (int attempt = 1;; ++attempt) {
-    Fd fd(::open(whole.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
+    Fd fd(::openat(base.get(), path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
     if (fd) return fd;
     if (errno != ENOENT || attempt == kAttempts) return FileFailure(errno, "create", whole);
-    for (std::size_t end = whole.find('/', root.size() + 1); end != std::string::npos;
-         end = whole.find('/', end + 1)) {
-      const std::string directory = whole.substr(0, end);
-      if (::mkdir(directory.c_str(), 0700) != 0 && errno != EEXIST && errno != ENOENT)
-        return FileFailure(errno, "create", directory);
+    for (std::size_t end = path.find('/'); end != std::string::npos;
+         end = path.find('/', end + 1)) {
+      if (::mkdirat(base.get(), path.substr(0, end).c_str(), 0700) != 0 && errno != EEXIST &&
+          errno != ENOENT)
+        return FileFailure(errno, "create", whole.substr(0, root.size() + 1 + end));
     }
   }
 }
@@ -56,6 +85,12 @@ Result<Fd> WriteFileBelow(const std::string& root, const std::string& path,
   return status;
 }
 
+Status ReadFailure(int error, const std::string& path) {
+  Status status = FileFailure(error, "read", path);
+  if (error != EIO && error != EBADMSG && error != EUCLEAN) return status;
+  return DataLoss(status.message());
+}
+
 Status ReadFileInPieces(const std::string& path, std::uint64_t max_bytes, const ByteSink& sink) {
   constexpr std::uint64_t kPieceBytes = 1u << 20;
   // Without O_NONBLOCK, a named pipe would block forever.
@@ -71,7 +106,7 @@ Status ReadFileInPieces(const std::string& path, std::uint64_t max_bytes, const 
     const ssize_t count = ::read(fd.get(), buffer.data(), std::min(left, kPieceBytes));
     if (count == 0) break;
     if (count < 0 && errno == EINTR) continue;
-    if (count < 0) return FileFailure(errno, "read", path);
+    if (count < 0) return ReadFailure(errno, path);
     left -= static_cast<std::uint64_t>(count);
     ETALON_RETURN_IF_ERROR(sink({buffer.data(), static_cast<std::size_t>(count)}));
   }

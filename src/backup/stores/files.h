@@ -19,7 +19,11 @@ Status FileFailure(int error, std::string_view action, const std::string& path);
 Result<Fd> WriteFileBelow(const std::string& root, const std::string& path,
                           const ByteSource& content);
 
-// NOT_FOUND if it is missing, and DATA_LOSS if it is larger than `max_bytes` or no regular file.
+// For an open file. A bad sector or a checksum error of the file system is DATA_LOSS.
+Status ReadFailure(int error, const std::string& path);
+
+// NOT_FOUND if it is missing. DATA_LOSS as above, or if it exceeds `max_bytes` or is no regular
+// file.
 Status ReadFileInPieces(const std::string& path, std::uint64_t max_bytes, const ByteSink& sink);
 
 // The DATA_LOSS of an object that exceeds its limit.

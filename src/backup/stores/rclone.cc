@@ -46,6 +46,10 @@ constexpr auto kKnownFailures = std::to_array<KnownFailure>({
      "the store's certificate is not accepted; add ca.crt to the S3 credentials"},
     {"NoCredentialProviders:", Code::kUnauthenticated, kNoAmbient},
     {"no EC2 IMDS role found", Code::kUnauthenticated, kNoAmbient},
+    {"AccessControlListNotSupported:", Code::kFailedPrecondition,
+     "the bucket does not accept ACLs; install rclone 1.61 or later, which sends none"},
+    {"SignatureDoesNotMatch:", Code::kPermissionDenied,
+     "access is denied because of the signature; check the S3 credentials and the provider"},
     {"status code: 401", Code::kPermissionDenied, kDenied},
     {"status code: 403", Code::kPermissionDenied, kDenied},
     {"StatusCode: 401", Code::kPermissionDenied, kDenied},
@@ -95,11 +99,17 @@ std::vector<std::string> RcloneEnvironment(const S3Options& options,
     variables.emplace_back("AWS_EC2_METADATA_DISABLED=true");
     variables.push_back("HOME=" + home);
   }
+  // A current rclone does not pass its region on to the token exchange, which fails without one.
+  const auto is_region = [](const std::string& v) { return v.starts_with("AWS_DEFAULT_REGION="); };
+  if (ambient && std::ranges::none_of(variables, is_region)) {
+    variables.push_back("AWS_DEFAULT_REGION=" +
+                        (options.region.empty() ? "us-east-1" : options.region));
+  }
   const auto set = [&variables](const std::string& name, const std::string& value) {
     if (!value.empty()) variables.push_back("RCLONE_CONFIG_STORE_" + name + "=" + value);
   };
   set("TYPE", "s3");
-  set("PROVIDER", options.endpoint.empty() ? "AWS" : "Other");
+  set("PROVIDER", options.provider);
   set("ENDPOINT", options.endpoint);
   set("REGION", options.region);
   set("ENV_AUTH", ambient ? "true" : "false");
@@ -112,6 +122,15 @@ std::vector<std::string> RcloneEnvironment(const S3Options& options,
 }
 
 }  // namespace
+
+Duration RclonePause(Duration patience, int attempt) {
+  const Duration first = std::min<Duration>(patience / 64, std::chrono::milliseconds(500));
+  return first * (1U << static_cast<unsigned>(std::min(attempt - 1, 4)));
+}
+
+Duration RcloneProbeInterval(Duration patience) {
+  return std::min<Duration>(patience / 4, std::chrono::seconds(8));
+}
 
 Status RcloneFailure(const ChildProcess::Output& output, const S3Credentials& credentials) {
   constexpr int kDirectoryNotFound = 3;
@@ -135,12 +154,10 @@ Status RcloneFailure(const ChildProcess::Output& output, const S3Credentials& cr
 
 Result<std::string> Rclone::Run(const Command& command) {
   constexpr int kMinAttempts = 3;
-  constexpr Duration kMaxPause = std::chrono::seconds(8);
   const PosixClock clock;
   const bool cleaning_up = !options_.interrupted().ok();
   std::optional<Deadline> patience;
-  Duration pause = std::min(kMaxPause, options_.patience / 64);
-  for (int attempt = 1;; ++attempt, pause = std::min(kMaxPause, 2 * pause)) {
+  for (int attempt = 1;; ++attempt) {
     Result<std::string> output = RunOnce(command, cleaning_up);
     if (output.ok()) return output;
     Status failure = output.status().Annotate("cannot " + command.action);
@@ -148,6 +165,7 @@ Result<std::string> Rclone::Run(const Command& command) {
     if (!patience) patience = Deadline::After(clock.Now(), options_.patience);
     if (attempt >= kMinAttempts && patience->Passed(clock.Now())) return failure;
     options_.on_retry(failure);
+    const Duration pause = RclonePause(options_.patience, attempt);
     for (const auto end = Deadline::After(clock.Now(), pause); !end.Passed(clock.Now());) {
       ETALON_RETURN_IF_ERROR(Stopped(command).Annotate(failure.message()));
       std::this_thread::sleep_for(kRclonePoll);
@@ -164,7 +182,11 @@ Result<std::string> Rclone::RunOnce(const Command& command, bool cleaning_up) {
   std::vector<std::string> words = {options_.program};
   words.insert(words.end(), command.arguments.begin(), command.arguments.end());
   words.insert(words.end(), {"--config=/dev/null", "--log-format=", "--retries=1",
-                             "--low-level-retries=2", "--contimeout=10s", "--timeout=30s"});
+                             "--contimeout=10s", "--timeout=30s"});
+  // rclone's own retries are silent and take seconds, so they only pay where much would be
+  // repeated.
+  const bool large = !command.probe.empty() || command.on_line != nullptr;
+  words.emplace_back(large ? "--low-level-retries=2" : "--low-level-retries=1");
   if (!credentials.trust.empty()) {
     ETALON_RETURN_IF_ERROR(
         WriteFileBelow(home->path(), "ca.crt", SourceOf(credentials.trust)).status());
@@ -180,7 +202,7 @@ Result<std::string> Rclone::RunOnce(const Command& command, bool cleaning_up) {
                       .on_output = std::move(on_output)});
   const PosixClock clock;
   const Deadline deadline = Deadline::After(clock.Now(), cleaning_up ? kShortLimit : kLongLimit);
-  const Duration probe_interval = options_.patience / 4;
+  const Duration probe_interval = RcloneProbeInterval(options_.patience);
   Deadline next_probe = Deadline::After(clock.Now(), probe_interval);
   for (;;) {
     ChildProcess::Output output = child.Wait(kRclonePoll);

@@ -41,7 +41,7 @@ class Rclone {
   //   PERMISSION_DENIED    the store rejects the keys or the request
   //   NOT_FOUND            the bucket does not exist
   //   OUT_OF_RANGE         --max-transfer is exceeded
-  //   FAILED_PRECONDITION  rclone is missing, or the store's certificate is not trusted
+  //   FAILED_PRECONDITION  rclone is missing or too old, or the store's certificate is not trusted
   Result<std::string> Run(const Command& command);
 
  private:
@@ -54,6 +54,11 @@ class Rclone {
   std::mutex mutex_;
   S3Credentials credentials_;
 };
+
+// The pause after the failure of an attempt, counted from 1, and the time between probes. A long
+// patience must not delay noticing that an outage has begun or ended.
+Duration RclonePause(Duration patience, int attempt);
+Duration RcloneProbeInterval(Duration patience);
 
 // The status of a run of rclone that has failed or has not ended in time.
 Status RcloneFailure(const ChildProcess::Output& output, const S3Credentials& credentials);

@@ -17,6 +17,10 @@ struct S3Options {
   std::string credentials_dir = {};
   // Without keys, rclone may look for credentials itself, also at a metadata address.
   bool ambient_credentials = false;
+  // One of rclone's names for a kind of store. If empty, it follows from the endpoint.
+  std::string provider = {};
+  // If set, OpenStore encrypts with the key in this file. It applies to a directory too.
+  std::string encryption_key_file = {};
 
   // A failure that may pass is retried at least twice, and until it has lasted this long.
   Duration patience = std::chrono::seconds(30);

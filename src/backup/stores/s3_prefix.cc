@@ -12,6 +12,8 @@ namespace etalon::backup {
 namespace {
 
 constexpr char kBatchDirectory[] = "objects";
+// A data file has about 1 MiB, so the latency of a request matters more than its bandwidth.
+constexpr std::size_t kParallelRequests = 32;
 
 std::string BatchIn(const ScratchDirectory& scratch) {
   return scratch.path() + "/" + kBatchDirectory;
@@ -83,11 +85,14 @@ Status S3Prefix::ForEachObject(const std::string& directory, const ObjectVisitor
 
 Status S3Prefix::Delete(const std::vector<std::string>& paths) {
   for (const std::string& path : paths) ETALON_RETURN_IF_ERROR(CheckObjectPath(path));
+  constexpr std::size_t kBatchPaths = 256;
+  // rclone 1.60 deletes with its transfers, and a current one with its checkers.
+  const Rclone::Command command{"delete from " + Url(), {"delete", Remote(), "--transfers=128"}};
   std::vector<std::string> batch;
   for (const std::string& path : paths) {
     batch.push_back(path);
-    if (batch.size() < kMaxBatchObjects && &path != &paths.back()) continue;
-    ETALON_RETURN_IF_ERROR(RunOn(batch, {"delete from " + Url(), {"delete", Remote()}}).status());
+    if (batch.size() < kBatchPaths && &path != &paths.back()) continue;
+    ETALON_RETURN_IF_ERROR(RunOn(batch, command).status());
     batch.clear();
   }
   return OkStatus();
@@ -105,7 +110,8 @@ Status S3Prefix::Upload(const ScratchDirectory& scratch, const std::atomic<bool>
   return rclone_
       .Run({"write to " + Url(),
             {"move", BatchIn(scratch), Remote(), "--no-check-dest", "--no-traverse",
-             "--ignore-checksum", "--transfers=16", "--buffer-size=0"},
+             "--ignore-checksum", "--transfers=" + std::to_string(kParallelRequests),
+             "--buffer-size=0"},
             abandoned,
             Probe()})
       .status();
@@ -129,12 +135,12 @@ Result<FetchedObjects> S3Prefix::Fetch(const std::vector<ObjectInfo>& objects,
   const auto copy = [&](const std::string& limit) -> Status {
     ETALON_ASSIGN_OR_RETURN(fetched.scratch, ScratchDirectory::Create());
     if (paths.empty()) return OkStatus();
-    return RunOn(paths,
-                 {action,
-                  {"copy", Remote(), BatchIn(*fetched.scratch), "--no-check-dest",
-                   "--ignore-checksum", "--transfers=8", "--buffer-size=0",
-                   "--multi-thread-streams=0", "--local-no-preallocate", "--max-transfer=" + limit},
-                  abandoned})
+    return RunOn(paths, {action,
+                         {"copy", Remote(), BatchIn(*fetched.scratch), "--no-check-dest",
+                          "--ignore-checksum", "--transfers=" + std::to_string(kParallelRequests),
+                          "--buffer-size=0", "--multi-thread-streams=0", "--local-no-preallocate",
+                          "--max-transfer=" + limit},
+                         abandoned})
         .status();
   };
   const Status copied = copy(std::to_string(total) + "B");
@@ -165,6 +171,9 @@ Status S3Prefix::Read(const FetchedObjects& fetched, const ObjectInfo& object,
       !error && size > object.size)
     return ObjectTooLarge(url, size, object.size);
   Status read = ReadFileInPieces(file, object.size, sink);
+  // A fault of the temporary disk says nothing about the object.
+  if (read.code() == Code::kDataLoss && read.message().find(file) != std::string::npos)
+    return Unavailable(Reason::kNone, read.message());
   if (read.code() != Code::kNotFound) return read;
   if (!std::filesystem::exists(fetched.scratch->path(), error))
     return Unavailable(Reason::kNone, fetched.scratch->path() + " was removed while in use");
@@ -178,9 +187,10 @@ Result<std::string> S3Prefix::RunOn(const std::vector<std::string>& paths,
   ETALON_ASSIGN_OR_RETURN(const auto scratch, ScratchDirectory::Create());
   ETALON_RETURN_IF_ERROR(WriteFileBelow(scratch->path(), "paths", SourceOf(lines)).status());
   // If all lookups fail, rclone 1.60 hangs unless there is a checker for every second path.
+  const std::size_t checkers = std::max(kParallelRequests, (paths.size() / 2) + 1);
   command.arguments.insert(command.arguments.end(),
                            {"--files-from-raw=" + scratch->path() + "/paths", "--no-traverse",
-                            "--checkers=" + std::to_string(paths.size() / 2 + 1)});
+                            "--checkers=" + std::to_string(checkers)});
   if (paths.size() > 1) command.probe = Probe();
   return rclone_.Run(command);
 }

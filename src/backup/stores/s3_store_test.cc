@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "backup/stores/rclone.h"
 #include "backup/stores/s3_credentials.h"
 #include "backup/stores/testing/s3_server.h"
 
@@ -95,7 +96,18 @@ class S3StoreTest : public ::testing::Test {
   std::map<std::string, std::optional<std::string>> saved_;
 };
 
-using RealS3Store = S3StoreTest;
+class RealS3Store : public S3StoreTest {
+ protected:
+  void SetUp() override { S3Server::Install(); }
+};
+
+TEST_F(S3StoreTest, ALongPatienceDelaysNeitherRetriesNorProbes) {
+  const Duration patience = std::chrono::minutes(5);
+  EXPECT_EQ(RclonePause(patience, 1), std::chrono::milliseconds(500));
+  EXPECT_EQ(RclonePause(patience, 2), std::chrono::seconds(1));
+  EXPECT_EQ(RclonePause(patience, 1000), std::chrono::seconds(8));
+  EXPECT_EQ(RcloneProbeInterval(patience), std::chrono::seconds(8));
+}
 
 TEST_F(S3StoreTest, RejectsBadLocationsAndOptions) {
   for (const char* url : {"s3://", "s3:///p", "s3://key:password@b/p", "s3://b//p", "s3://b/../p",
@@ -142,7 +154,8 @@ TEST_F(S3StoreTest, NeedsBothKeysUnlessAmbientCredentialsAreAllowed) {
   options_.credentials_dir = "";
   ASSERT_TRUE(Open()->List("").ok());
   EXPECT_THAT(Recorded("environment"),
-              AllOf(HasSubstr("ENV_AUTH=true\n"), HasSubstr("AWS_PROFILE=mine\n")));
+              AllOf(HasSubstr("ENV_AUTH=true\n"), HasSubstr("AWS_PROFILE=mine\n"),
+                    HasSubstr("AWS_DEFAULT_REGION=")));
   options_.ambient_credentials = false;
   EXPECT_THAT(OpenS3Store("s3://b", options_).status().message(), HasSubstr("no S3 credentials"));
 }

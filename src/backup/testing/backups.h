@@ -24,9 +24,10 @@ Result<Index> AddBuckets(BackupWriter& writer, const Records& records,
                          std::uint64_t per_file);
 
 // Writes a whole backup that is described by `manifest`, apart from its ID, times and sizes.
+// If it is packed, `per_file` is only a rough guide. After a failure, it abandons the backup.
 Result<Manifest> WriteBackup(ObjectStore& store, Runtime& runtime, Manifest manifest,
                              const Records& records, const std::vector<BucketId>& buckets,
-                             std::uint64_t per_file);
+                             std::uint64_t per_file, const Checks& checks = {});
 
 std::vector<BucketCopy> BucketsOf(const Index& index);
 

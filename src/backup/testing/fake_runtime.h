@@ -4,6 +4,8 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <string>
+#include <vector>
 
 #include "backup/runtime.h"
 
@@ -24,8 +26,12 @@ class FakeRuntime : public Runtime {
   void RunWorkers(int count, const std::function<void()>& work) override {
     for (int i = 0; i < count; ++i) work();
   }
+  void OnWarning(const Status& fault) override { warnings_.push_back(fault.message()); }
+
+  const std::vector<std::string>& warnings() const { return warnings_; }
 
  private:
+  std::vector<std::string> warnings_;
   SteadyTime now_;
   std::uint64_t last_id_ = 0;
 };

@@ -18,22 +18,35 @@ inline CLI::Validator NotEmpty() {
       ""};
 }
 
+// For every command that takes a location.
+inline void AddStoreOptions(CLI::App* sub, backup::S3Options* s3) {
+  sub->add_option("--s3-endpoint", s3->endpoint, "The store's URL (default: Amazon S3)")
+      ->type_name("URL")
+      ->check(NotEmpty());
+  sub->add_option("--s3-region", s3->region, "The bucket's region (default: us-east-1)");
+  sub->add_option("--s3-credentials", s3->credentials_dir,
+                  "Directory with the files AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY "
+                  "(default: the variables of these names)")
+      ->type_name("DIR")
+      ->check(NotEmpty());
+  sub->add_flag("--s3-ambient-credentials", s3->ambient_credentials,
+                "Without keys, use the cloud credentials of this machine or pod");
+  sub->add_option("--s3-provider", s3->provider,
+                  "The kind of store, such as GCS (default: AWS, or Other with an endpoint)")
+      ->type_name("NAME")
+      ->check(NotEmpty());
+  sub->add_option("--encryption-key", s3->encryption_key_file,
+                  "File with the key of an encrypted location")
+      ->type_name("FILE")
+      ->check(NotEmpty());
+}
+
 inline CLI::App* AddBackupVerb(CLI::App* parent, BackupVerb verb, const char* name,
                                const char* about, BackupOptions* options) {
   CLI::App* sub = parent->add_subcommand(name, about);
   sub->callback([options, verb] { options->verb = verb; });
   sub->add_option("location", options->location, "A directory, or s3://BUCKET/PREFIX")->required();
-  sub->add_option("--s3-endpoint", options->s3.endpoint, "The store's URL (default: Amazon S3)")
-      ->type_name("URL")
-      ->check(NotEmpty());
-  sub->add_option("--s3-region", options->s3.region, "The bucket's region (default: us-east-1)");
-  sub->add_option("--s3-credentials", options->s3.credentials_dir,
-                  "Directory with the files AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY "
-                  "(default: the variables of these names)")
-      ->type_name("DIR")
-      ->check(NotEmpty());
-  sub->add_flag("--s3-ambient-credentials", options->s3.ambient_credentials,
-                "Without keys, use the cloud credentials of this machine or pod");
+  AddStoreOptions(sub, &options->s3);
   sub->add_option("--result-file", options->result_file, "Write the outcome here as JSON")
       ->type_name("FILE");
   if (verb != BackupVerb::kCreate) {
@@ -80,11 +93,39 @@ inline void AddCreateOptions(CLI::App* sub, BackupOptions* options) {
          "Fail after this many seconds (default: 21600)")
       ->check(CLI::Range(std::int64_t{1}, kMaxSeconds).description(""));
   AddPartialOptions(sub, &create.allow_partial, &create.patience);
+  sub->add_flag("--verify", create.checks.verify,
+                "Read every file back before the backup is listed");
+  sub->add_option_function<std::int64_t>(
+         "--recheck-seconds",
+         [&create](const std::int64_t& seconds) {
+           create.checks.recheck = std::chrono::seconds(seconds);
+         },
+         "Read reused files back at least this often (default: 604800)")
+      ->check(CLI::Range(std::int64_t{0}, kMaxSeconds).description(""));
+  sub->add_option("--backup-format", create.format,
+                  "The format to write (default: 2 in data format 6, or else 1)")
+      ->check(CLI::Range(backup::kFirstBackupFormat, backup::kMaxBackupFormat));
+  sub->add_option("--request", create.request, "Make no new backup if one was made with this token")
+      ->type_name("TOKEN")
+      ->check(NotEmpty());
   sub->add_option("--keep-last", options->retention.keep_last,
                   "Afterwards, keep only this many backups of the label");
   sub->add_option("--keep-seconds", options->retention.keep_seconds,
                   "Afterwards, keep only backups this young; with --keep-last, either rule keeps")
       ->check(CLI::Range(std::int64_t{0}, kMaxSeconds).description(""));
+}
+
+// For restore and refill. `missing` is the state in which they leave what a partial backup lacks.
+inline void AddLoadOptions(CLI::App* sub, const std::string& missing, BackupOptions* options) {
+  sub->add_option("--backup", options->selector.backup,
+                  "The backup (default: the newest complete one)")
+      ->type_name("ID")
+      ->check(NotEmpty());
+  sub->add_flag("--allow-partial", options->restore_partial,
+                "Accept a partial backup, and leave its missing buckets " + missing)
+      ->needs("--backup");
+  sub->add_flag("--skip-damaged", options->skip_damaged,
+                "Leave out damaged files and name their buckets, instead of stopping");
 }
 
 // `app` must have the options that select a collection.
@@ -95,7 +136,7 @@ inline void AddBackupCommands(CLI::App* app, BackupOptions* options) {
       ->allow_extra_args(false)
       ->excludes("--data", "--router", "--collection", "--user");
   std::string& id = options->selector.backup;
-  CLI::App* group = app->add_subcommand("backup", "Create, list, verify or delete backups");
+  CLI::App* group = app->add_subcommand("backup", "Create, list, verify, hold or delete backups");
   group->require_subcommand(1);
   AddCreateOptions(
       AddBackupVerb(group, BackupVerb::kCreate, "create", "Back up the collection", options),
@@ -104,20 +145,29 @@ inline void AddBackupCommands(CLI::App* app, BackupOptions* options) {
   AddBackupVerb(group, BackupVerb::kVerify, "verify", "Read a backup back and check it", options)
       ->add_option("id", id, "The backup (default: the newest complete one)")
       ->check(NotEmpty());
-  AddBackupVerb(group, BackupVerb::kDelete, "delete",
-                "Delete a backup and the files that no other one needs", options)
+  CLI::App* remove =
+      AddBackupVerb(group, BackupVerb::kDelete, "delete",
+                    "Delete a backup and the files that no other one needs", options);
+  remove->add_option("id", id, "The backup");
+  remove
+      ->add_option("--request", options->create.request, "In place of the ID, the token of create")
+      ->type_name("TOKEN")
+      ->excludes("id");
+  AddBackupVerb(group, BackupVerb::kHold, "hold", "Protect a backup from deletion", options)
       ->add_option("id", id, "The backup")
       ->required();
-  CLI::App* restore =
+  AddBackupVerb(group, BackupVerb::kRelease, "release", "Allow its deletion again", options)
+      ->add_option("id", id, "The backup")
+      ->required();
+  AddLoadOptions(
       AddBackupVerb(app, BackupVerb::kRestore, "restore",
-                    "Load a backup into a new collection that has spec.restoreFrom", options);
-  restore->add_option("--backup", id, "The backup (default: the newest complete one)")
-      ->type_name("ID")
-      ->check(NotEmpty());
-  restore
-      ->add_flag("--allow-partial", options->restore_partial,
-                 "Accept a partial backup, and leave its missing buckets empty")
-      ->needs("--backup");
+                    "Load a backup into a new collection that has spec.restoreFrom", options),
+      "empty", options);
+  CLI::App* refill = AddBackupVerb(app, BackupVerb::kRefill, "refill",
+                                   "Load the buckets that no shard has from a backup", options);
+  AddLoadOptions(refill, "unavailable", options);
+  refill->add_flag("--yes-lose-data", options->lose_data,
+                   "Confirm that their writes since the backup are lost");
 }
 
 }  // namespace etalon::ctl

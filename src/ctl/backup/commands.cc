@@ -2,13 +2,16 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <atomic>
 #include <cstdio>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "backup/holds.h"
 #include "backup/restore.h"
+#include "backup/states.h"
 #include "backup/stores/open_store.h"
 #include "backup/verify.h"
 #include "common/text/utf8.h"
@@ -16,13 +19,15 @@
 #include "ctl/backup/result_file.h"
 #include "ctl/backup/runtime.h"
 #include "ctl/backup/storages.h"
+#include "ctl/recovery/target_cluster.h"
+#include "repair/refill/refill.h"
 
 namespace etalon::ctl {
 namespace {
 
 // Messages quote manifests and the responses of object stores.
 std::string SafeMessage(const std::string& message) {
-  constexpr std::size_t kMaxBytes = 4096;
+  constexpr std::size_t kMaxBytes = 1U << 20U;  // Enough for a list of damaged buckets.
   return text::Printable(message, kMaxBytes);
 }
 
@@ -30,13 +35,19 @@ void PrintBackupError(const std::string& message) {
   std::fprintf(stderr, "etalonctl: %s\n", SafeMessage(message).c_str());
 }
 
+void AddWarning(const std::string& warning, nlohmann::json* result) {
+  PrintBackupError("warning: " + warning);
+  const std::string earlier = result->value("warning", "");
+  (*result)["warning"] = earlier.empty() ? warning : earlier + "; " + warning;
+}
+
 // Returns the summary of a backup. If that is partial, it also prints a warning.
 nlohmann::json SummarizeAndWarn(const backup::Manifest& manifest) {
   nlohmann::json result = BackupSummary(manifest);
   if (!manifest.gaps.partial()) return result;
-  const std::string warning = "the backup is partial: " + DescribeGaps(manifest.gaps);
-  PrintBackupError("warning: " + warning);
-  result["warning"] = warning;
+  // No manifest has the damaged buckets, so their list is not cut.
+  const bool abbreviate = manifest.gaps.damaged.empty();
+  AddWarning("the backup is partial: " + DescribeGaps(manifest.gaps, abbreviate), &result);
   return result;
 }
 
@@ -52,6 +63,7 @@ class BackupCommand {
     if (verb == BackupVerb::kCreate || verb == BackupVerb::kRestore) {
       ETALON_ASSIGN_OR_RETURN(collection_, OpenStorages(target_, options_.storages, timeout_));
     }
+    if (verb == BackupVerb::kCreate) store_deadline_ = runtime_.Now() + options_.create.deadline;
     ETALON_ASSIGN_OR_RETURN(store_, backup::OpenStore(options_.location, StoreOptions(),
                                                       /*create=*/verb == BackupVerb::kCreate));
     switch (verb) {
@@ -63,8 +75,13 @@ class BackupCommand {
         return Verify();
       case BackupVerb::kDelete:
         return Delete();
+      case BackupVerb::kHold:
+      case BackupVerb::kRelease:
+        return SetHold(verb == BackupVerb::kHold);
       case BackupVerb::kRestore:
         return Restore();
+      case BackupVerb::kRefill:
+        return Refill();
     }
     return Internal("unknown command");
   }
@@ -72,6 +89,10 @@ class BackupCommand {
  private:
   backup::S3Options StoreOptions() {
     backup::S3Options s3 = options_.s3;
+    // Nobody sits waiting for these, and a failure would cost much work.
+    if (collection_.storages || options_.verb == BackupVerb::kVerify || options_.lose_data) {
+      s3.patience = std::max(s3.patience, options_.create.patience);
+    }
     s3.on_retry = [this](const Status& why) { runtime_.OnRetry(why); };
     s3.interrupted = [this] {
       if (runtime_.Now() < store_deadline_.load()) return runtime_.Interrupted();
@@ -81,7 +102,6 @@ class BackupCommand {
   }
 
   Result<nlohmann::json> Create() {
-    store_deadline_ = runtime_.Now() + options_.create.deadline;
     const Result<backup::Manifest> manifest =
         backup::CreateBackup(*collection_.storages, *store_, runtime_, options_.create);
     store_deadline_ = SteadyTime::max();
@@ -92,11 +112,18 @@ class BackupCommand {
                                    manifest->gaps.partial() ? "partial " : "", manifest->id,
                                    Count(manifest->records, "record"), HumanBytes(manifest->bytes),
                                    HumanBytes(manifest->uploaded_bytes));
+    result["verified"] = manifest->verified_millis != 0;
+    result["damagedFiles"] = manifest->damaged_files;
+    if (manifest->verified_millis != 0) line += " It is verified.";
+    if (manifest->damaged_files > 0) {
+      AddWarning(fmt::format("found {} in earlier backups; this backup does not use them",
+                             Count(manifest->damaged_files, "damaged file")),
+                 &result);
+    }
     const Result<std::vector<std::string>> expired = DeleteExpired(*manifest);
     if (!expired.ok()) {
-      const std::string warning = "retention failed: " + expired.status().message();
-      PrintBackupError("warning: " + warning);
-      result["warning"] = warning;
+      AddWarning("retention failed: " + expired.status().message(), &result);
+      result["retentionFailed"] = true;
     } else if (!expired->empty()) {
       line += " Deleted " + Count(expired->size(), "expired backup") + ".";
     }
@@ -117,8 +144,8 @@ class BackupCommand {
   }
 
   Result<nlohmann::json> List() {
-    ETALON_ASSIGN_OR_RETURN(const auto backups,
-                            backup::ListBackups(*store_, options_.selector.source));
+    ETALON_ASSIGN_OR_RETURN(auto backups, backup::ListBackups(*store_, options_.selector.source));
+    ETALON_RETURN_IF_ERROR(backup::ReadStates(*store_, runtime_.UnixMillis(), &backups));
     BackupTable(backups).Print(format_);
     return nlohmann::json{{"backups", backups.size()}};
   }
@@ -144,12 +171,53 @@ class BackupCommand {
     return result;
   }
 
-  Result<nlohmann::json> Delete() {
+  Result<backup::ListedBackup> FindNamed() {
     // An empty ID would select the newest backup.
     if (options_.selector.backup.empty()) return InvalidArgument("the backup ID is empty");
-    ETALON_ASSIGN_OR_RETURN(const auto found, backup::FindBackup(*store_, options_.selector));
+    return backup::FindBackup(*store_, options_.selector);
+  }
+
+  // Attempts of one request that overlapped can each have made a backup.
+  Result<std::vector<backup::ListedBackup>> FindRequested() {
+    const std::string& request = options_.create.request;
+    if (request.empty()) {
+      ETALON_ASSIGN_OR_RETURN(const auto named, FindNamed());
+      return std::vector{named};
+    }
+    ETALON_ASSIGN_OR_RETURN(auto backups, backup::ListBackups(*store_, options_.selector.source));
+    std::erase_if(backups, [&request](const backup::ListedBackup& other) {
+      return !other.manifest.ok() || other.manifest->request != request;
+    });
+    if (backups.empty()) return NotFound(store_->Describe() + " has no backup of that request");
+    for (const backup::ListedBackup& other : backups) {
+      if (other.collection == backups[0].collection) continue;
+      return InvalidArgument("several collections have a backup of that request. Use --source");
+    }
+    return backups;
+  }
+
+  Result<nlohmann::json> SetHold(bool held) {
+    ETALON_ASSIGN_OR_RETURN(const auto found, FindNamed());
+    ETALON_RETURN_IF_ERROR(held ? backup::HoldBackup(*store_, runtime_, found.collection, found.id)
+                                : backup::ReleaseBackup(*store_, found.collection, found.id));
+    nlohmann::json result = {{"id", found.id}, {"held", held}};
+    PrintResult(format_, fmt::format("Backup {} is {}on hold.", found.id, held ? "" : "not "),
+                result);
+    return result;
+  }
+
+  Result<nlohmann::json> Delete() {
+    ETALON_ASSIGN_OR_RETURN(const auto backups, FindRequested());
+    const backup::ListedBackup& found = backups.front();
+    std::vector<std::string> ids(backups.size());
+    std::ranges::transform(backups, ids.begin(), &backup::ListedBackup::id);
     ETALON_ASSIGN_OR_RETURN(const backup::Deletion deletion,
-                            backup::DeleteBackups(*store_, runtime_, found.collection, {found.id}));
+                            backup::DeleteBackups(*store_, runtime_, found.collection, ids));
+    if (!deletion.held.empty()) {
+      return FailedPrecondition(Reason::kNone, "the backup " + deletion.held.front() +
+                                                   " is on hold or being read. To delete it "
+                                                   "anyway, run `etalonctl backup release` first");
+    }
     nlohmann::json result = {
         {"id", found.id}, {"deletedFiles", deletion.files}, {"deletedBytes", deletion.bytes}};
     PrintResult(format_,
@@ -160,9 +228,11 @@ class BackupCommand {
   }
 
   Result<nlohmann::json> Restore() {
-    const Result<backup::Manifest> manifest = backup::RestoreBackup(
-        *collection_.storages, *store_, runtime_,
-        {.selector = options_.selector, .allow_partial = options_.restore_partial});
+    const Result<backup::Manifest> manifest =
+        backup::RestoreBackup(*collection_.storages, *store_, runtime_,
+                              {.selector = options_.selector,
+                               .allow_partial = options_.restore_partial,
+                               .skip_damaged = options_.skip_damaged});
     runtime_.EraseProgress();
     if (!manifest.ok()) return collection_.login->Explain(manifest.status());
     nlohmann::json result = SummarizeAndWarn(*manifest);
@@ -170,6 +240,33 @@ class BackupCommand {
                 fmt::format("Restored backup {}: {}, {}.", manifest->id,
                             Count(manifest->records, "record"), HumanBytes(manifest->bytes)),
                 result);
+    return result;
+  }
+
+  Result<nlohmann::json> Refill() {
+    ETALON_ASSIGN_OR_RETURN(Target target, OpenTarget(target_, timeout_));
+    ETALON_RETURN_IF_ERROR(target.login().Explain(target.Observe()));
+    TargetCluster cluster(target);
+    const Result<repair::Refilled> done = repair::Refill(cluster, *store_, runtime_,
+                                                         {.selector = options_.selector,
+                                                          .allow_partial = options_.restore_partial,
+                                                          .skip_damaged = options_.skip_damaged,
+                                                          .lose_data = options_.lose_data});
+    runtime_.EraseProgress();
+    if (!done.ok()) return target.login().Explain(done.status());
+    nlohmann::json result =
+        WithGaps({{"buckets", done->buckets}, {"records", done->records}}, done->gaps);
+    if (done->gaps.partial()) {
+      AddWarning("the refill is partial: " + DescribeGaps(done->gaps, /*abbreviate=*/false),
+                 &result);
+    }
+    std::string line = "Every bucket is on some shard, so there is nothing to refill.";
+    if (!done->backup.empty()) {
+      result["id"] = done->backup;
+      line = fmt::format("Refilled {} from backup {}: {}.", Count(done->buckets, "bucket"),
+                         done->backup, Count(done->records, "record"));
+    }
+    PrintResult(format_, line, result);
     return result;
   }
 
@@ -187,7 +284,9 @@ class BackupCommand {
 Result<nlohmann::json> RunWithEmptyResultFile(const BackupOptions& options,
                                               const TargetOptions& target, Duration timeout,
                                               Format format) {
-  if (!options.verb) return InvalidArgument("--storage works only with backup create and restore");
+  if (!options.verb || (options.verb == BackupVerb::kRefill && !options.storages.empty())) {
+    return InvalidArgument("--storage works only with backup create and restore");
+  }
   // A crash must not leave the result of an earlier run.
   if (!options.result_file.empty())
     ETALON_RETURN_IF_ERROR(WriteResultFile(options.result_file, ""));
@@ -202,7 +301,10 @@ int RunBackupCommand(const BackupOptions& options, const TargetOptions& target, 
   const Status status = result.status();
   if (!status.ok()) PrintBackupError(status.ToString());
   if (!options.result_file.empty()) {
-    const nlohmann::json failure = {{"error", status.message()}, {"code", CodeName(status.code())}};
+    nlohmann::json failure = {{"error", status.message()}, {"code", CodeName(status.code())}};
+    if (options.create.checks.verify && status.code() == Code::kDataLoss) {
+      failure["verificationFailed"] = true;
+    }
     const Status written =
         WriteResultFile(options.result_file, ResultFileText(status.ok() ? *result : failure));
     if (!written.ok() && status.ok()) PrintBackupError("warning: " + written.message());

@@ -1,4 +1,4 @@
-// etalonctl backup and etalonctl restore (docs/reference/etalonctl.md).
+// etalonctl backup, restore and refill (docs/reference/etalonctl.md).
 #pragma once
 
 #include <cstdint>
@@ -16,7 +16,16 @@
 
 namespace etalon::ctl {
 
-enum class BackupVerb : std::uint8_t { kCreate, kList, kVerify, kDelete, kRestore };
+enum class BackupVerb : std::uint8_t {
+  kCreate,
+  kList,
+  kVerify,
+  kDelete,
+  kHold,
+  kRelease,
+  kRestore,
+  kRefill
+};
 
 struct BackupOptions {
   std::optional<BackupVerb> verb;  // Absent if the command line has another command.
@@ -26,6 +35,8 @@ struct BackupOptions {
   std::vector<std::string> storages;  // If not empty, they take the place of TargetOptions.
   backup::Selector selector;
   bool restore_partial = false;
+  bool skip_damaged = false;
+  bool lose_data = false;
   backup::CreateOptions create;
   backup::Retention retention;
 };

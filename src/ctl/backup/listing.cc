@@ -1,5 +1,6 @@
 #include "ctl/backup/listing.h"
 
+#include <absl/time/time.h>
 #include <fmt/format.h>
 
 #include <nlohmann/json.hpp>
@@ -32,10 +33,30 @@ Cell TookCell(const backup::Manifest& manifest) {
 
 Cell GapsCell(const backup::Gaps& gaps) {
   if (!gaps.partial()) return None();
-  return {std::to_string(gaps.missing.size()),
-          {{"level", gaps.level},
-           {"missing", backup::FormatRanges(gaps.missing)},
-           {"uncomparedShards", gaps.uncompared_shards}}};
+  nlohmann::json value = {{"level", gaps.level},
+                          {"missing", backup::FormatRanges(gaps.missing)},
+                          {"uncomparedShards", gaps.uncompared_shards}};
+  if (!gaps.damaged.empty()) {
+    value["damaged"] = backup::FormatRanges({gaps.damaged.begin(), gaps.damaged.end()});
+  }
+  return {std::to_string(gaps.missing.size()), std::move(value)};
+}
+
+Cell VerifiedCell(const backup::BackupState& state) {
+  if (state.verified_millis == 0) return None();
+  return {absl::FormatTime("%Y%m%d-%H%M%S", absl::FromUnixMillis(state.verified_millis),
+                           absl::UTCTimeZone()),
+          state.verified_millis};
+}
+
+Cell HealthCell(const backup::BackupState& state) {
+  if (state.damaged) return "damaged";
+  return state.good() ? "good" : "unverified";
+}
+
+Cell HoldCell(const backup::BackupState& state) {
+  if (state.held) return "held";
+  return state.in_use ? Cell("in-use") : None();
 }
 
 }  // namespace
@@ -44,6 +65,7 @@ nlohmann::json WithGaps(nlohmann::json result, const backup::Gaps& gaps) {
   result["partial"] = gaps.partial();
   if (!gaps.partial()) return result;
   result["missingBuckets"] = gaps.missing.size();
+  if (!gaps.damaged.empty()) result["damagedBuckets"] = gaps.damaged.size();
   result["gaps"] = GapsCell(gaps).value;
   return result;
 }
@@ -74,6 +96,10 @@ Table BackupTable(const std::vector<backup::ListedBackup>& backups) {
                                        {"SHARD-BY", "shardBy"},
                                        "PARTIAL",
                                        {"MISSING", "gaps"},
+                                       "FORMAT",
+                                       "HEALTH",
+                                       {"VERIFIED", "verifiedMillis"},
+                                       "HOLD",
                                        "ERROR"};
   Table table(columns);
   for (const backup::ListedBackup& listed : backups) {
@@ -83,11 +109,13 @@ Table BackupTable(const std::vector<backup::ListedBackup>& backups) {
       row.insert(row.end(), {UntrustedCell(m.collection_name), UntrustedCell(m.label), m.records,
                              Bytes(m.bytes), Bytes(m.stored_bytes), Bytes(m.uploaded_bytes),
                              TookCell(m), m.bucket_count, ShardByCell(m.shard_by),
-                             YesNo(m.gaps.partial()), GapsCell(m.gaps), None()});
-    } else {
-      row.resize(columns.size() - 1, Unknown());
-      row.push_back(UntrustedCell(listed.manifest.status().message()));
+                             YesNo(m.gaps.partial()), GapsCell(m.gaps), backup::FormatOf(m)});
     }
+    const std::vector<Cell> last = {
+        HealthCell(listed.state), VerifiedCell(listed.state), HoldCell(listed.state),
+        listed.manifest.ok() ? None() : UntrustedCell(listed.manifest.status().message())};
+    row.resize(columns.size() - last.size(), Unknown());
+    row.insert(row.end(), last.begin(), last.end());
     table.Row(std::move(row));
   }
   return table;

@@ -17,6 +17,8 @@
 namespace etalon::ctl {
 namespace {
 
+constexpr std::size_t kMaxReportBytes = 1000;
+
 std::atomic<int> stop_signal = 0;
 
 [[noreturn]] void EndBySignal(int number) {
@@ -76,13 +78,19 @@ void BackupRuntime::OnProgress(const backup::Progress& progress) {
 }
 
 void BackupRuntime::OnRetry(const Status& why) {
-  constexpr std::size_t kMaxBytes = 1000;
   const std::lock_guard lock(mutex_);
   if (Now() < next_report_) return;
   next_report_ = Now() + std::chrono::seconds(5);
   bar_.reset();
   std::fprintf(stderr, "etalonctl: retrying: %s\n",
-               text::Printable(why.message(), kMaxBytes).c_str());
+               text::Printable(why.message(), kMaxReportBytes).c_str());
+}
+
+void BackupRuntime::OnWarning(const Status& fault) {
+  const std::lock_guard lock(mutex_);
+  bar_.reset();
+  std::fprintf(stderr, "etalonctl: warning: %s\n",
+               text::Printable(fault.message(), kMaxReportBytes).c_str());
 }
 
 void BackupRuntime::EraseProgress() {

@@ -31,6 +31,7 @@ class BackupRuntime final : public backup::Runtime {
   void OnProgress(const backup::Progress& progress) override;
   // Prints at most one reason in 5 seconds.
   void OnRetry(const Status& why) override;
+  void OnWarning(const Status& fault) override;
 
   // Call this before printing anything else.
   void EraseProgress();

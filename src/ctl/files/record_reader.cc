@@ -164,8 +164,8 @@ Result<RecordReader> RecordReader::Open(text::TextReader* input, ReadOptions opt
   const bool envelopes = options.key_field.empty();
   std::set<std::string> fields = {options.key_field, options.shard_key_field};
   if (envelopes) {
-    fields = {"shardKey", "shardKeyBase64", "routingValue", "space",      "spaceBase64",
-              "key",      "keyBase64",      "value",        "valueBase64"};
+    fields = {"shardKey", "shardKeyBase64", "routingValue", "space",       "spaceBase64",
+              "key",      "keyBase64",      "value",        "valueBase64", "truncated"};
   }
   if (options.format == FileFormat::kDetect) options.format = DetectFormat(input, options);
   std::unique_ptr<DocumentReader> documents;
@@ -183,6 +183,10 @@ Result<std::optional<Record>> RecordReader::Next() {
   ETALON_ASSIGN_OR_RETURN(std::optional<Document> document, documents_->Next());
   if (!document) return std::optional<Record>();
   line_ = document->line;
+  if (options_.key_field.empty() && !truncated_line_) {
+    const auto mark = document->fields.find("truncated");
+    if (mark != document->fields.end() && mark->second.text == "true") truncated_line_ = line_;
+  }
   auto record = CheckedRecord(&*document, options_);
   if (!record.ok()) return text::FileError(name_, line_, record.status());
   return std::optional<Record>(*std::move(record));

@@ -46,6 +46,8 @@ class RecordReader {
   Result<std::optional<Record>> Next();
   // Where the last record starts.
   std::uint64_t line() const { return line_; }
+  // Of the first envelope so far that `scan` has marked as truncated.
+  std::optional<std::uint64_t> truncated_line() const { return truncated_line_; }
 
  private:
   RecordReader(std::string name, ReadOptions options, std::unique_ptr<DocumentReader> documents)
@@ -55,6 +57,7 @@ class RecordReader {
   ReadOptions options_;
   std::unique_ptr<DocumentReader> documents_;
   std::uint64_t line_ = 0;
+  std::optional<std::uint64_t> truncated_line_;
 };
 
 }  // namespace etalon::ctl

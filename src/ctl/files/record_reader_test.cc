@@ -203,5 +203,17 @@ TEST(RecordReader, StreamsAnArray) {
   EXPECT_LT(input->Peek().size(), 3 * text::kChunkBytes);
 }
 
+TEST(TruncatedScan, IsNoticedOnlyInEnvelopes) {
+  const auto line = [](const std::string& file, const ReadOptions& options = {}) {
+    auto input = text::TextReader::Open(text::MemorySource(file, 1), "f").value();
+    auto reader = RecordReader::Open(&input, options).value();
+    EXPECT_TRUE(reader.Next().value());
+    return reader.truncated_line();
+  };
+  EXPECT_EQ(line(Envelope(R"(1, "truncated": true)")), 1U);
+  EXPECT_FALSE(line(Envelope(R"({"truncated": true}, "truncated": false)")));
+  EXPECT_FALSE(line(R"({"id": 1, "c": "a", "truncated": true})", Documents()));
+}
+
 }  // namespace
 }  // namespace etalon::ctl

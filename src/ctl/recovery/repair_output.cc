@@ -45,8 +45,9 @@ std::string RepairText(const Target& target, const repair::Report& report) {
   if (!report.ownerless.empty()) {
     out += fmt::format(
         "\nUnavailable buckets{}, which no shard has: {}\n"
-        "To create them empty, run 'etalonctl repair --create-empty --yes-lose-data'.\n"
-        "First copy the last backup that has them, because retention may then delete it.",
+        "To load them from a backup, run 'etalonctl refill LOCATION'.\n"
+        "To create them empty, run 'etalonctl repair --create-empty --yes-lose-data'. Retention "
+        "may then delete the last backup that has them, unless you run 'etalonctl backup hold'.",
         report.level == 0 ? std::string() : fmt::format(" at level {}", report.level),
         NumberRanges(report.ownerless));
   }

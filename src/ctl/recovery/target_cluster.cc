@@ -72,6 +72,7 @@ Status TargetCluster::Send(ShardUid shard, const v1::AdminRequest& request,
   const Duration timeout = target_.timeout();
   if (request.has_release_quarantine())
     return storage->ReleaseQuarantine(request.release_quarantine(), timeout);
+  if (request.has_restore()) return storage->Restore(request.restore(), timeout).status();
   if (request.has_info()) {
     ETALON_ASSIGN_OR_RETURN(*response->mutable_info(), storage->Info(timeout, request.info()));
     return OkStatus();

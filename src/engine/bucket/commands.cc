@@ -49,6 +49,8 @@ Status Commands::Apply(const v1::Control& control, Position at) {
       return ApplyRestoreStep(control.restore(), state_);
     case v1::Control::kRestoreTable:
       return ApplyRestoreTable(control.restore_table(), state_);
+    case v1::Control::kRefill:
+      return Refill(control.refill());
     case v1::Control::COMMAND_NOT_SET:
       break;
   }
@@ -156,6 +158,7 @@ Status Commands::Retire() {
                                   " buckets. Drain it before retiring it",
                               {.number = state_.rows().size()});
   }
+  DropPartialRefill();
   state_.SetRetired();
   return OkStatus();
 }

@@ -70,6 +70,14 @@ class Commands {
   void QuarantineSet(const std::vector<BucketEpoch>& set);
   void SetStatus(const std::vector<BucketEpoch>& set, RowStatus to);
 
+  // refill.cc
+  Status Refill(const v1::RefillStep& step);
+  Status LoadRefill(const v1::RefillStep& step);
+  // Deletes the partial bucket, if there is one, and then accepts no more steps of its run.
+  void DropPartialRefill();
+  // The same if that bucket overlaps `set`, which is about to get rows.
+  void DropPartialRefillIn(const std::vector<BucketEpoch>& set);
+
   // splits.cc
   Status BeginSplit(const v1::Split& command);
   Status AbortSplit(const v1::AbortSplit& command);

@@ -104,9 +104,13 @@ Status Commands::ReleaseMissing(const std::vector<std::uint32_t>& buckets,
   const std::string name = "bucket " + ToString(BucketId{state_.level(), buckets.front()});
   if (!command.to_active()) return NotReleased(name + " is not on this shard");
   if (state_.retired()) return FailedPrecondition(Reason::kShardRetired, "this shard is retired");
+  if (command.has_refill_run() && command.refill_run() != state_.refill().run()) {
+    return NotReleased("a refill has started meanwhile, so " + name + " may have an owner now");
+  }
   ETALON_ASSIGN_OR_RETURN(const Epoch epoch, AboveAll(command.own_seen()));
   std::vector<BucketEpoch> set;
   for (const std::uint32_t bucket : buckets) set.push_back({bucket, epoch});
+  DropPartialRefillIn(set);
   DeleteRanges(set);
   for (const std::uint32_t bucket : buckets) Own(bucket, epoch);
   return OkStatus();

@@ -1,5 +1,6 @@
 #include "engine/bucket/restore.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -19,8 +20,9 @@ Status UpdateRestorePhase(v1::RestoreState* restore) {
   const v1::RestoreAmount& loaded = restore->loaded();
   const v1::RestoreAmount& total = restore->total();
   const bool done = loaded.files() >= total.files();
-  if (done && (loaded.files() != total.files() || loaded.records() != total.records() ||
-               loaded.bytes() != total.bytes())) {
+  const bool exact = !restore->estimated() && restore->damaged().empty();
+  const bool matches = loaded.records() == total.records() && loaded.bytes() == total.bytes();
+  if (done && (loaded.files() != total.files() || (exact && !matches))) {
     return InvalidArgument("the loaded data does not add up to the announced " +
                            std::to_string(total.files()) + " files, " +
                            std::to_string(total.records()) + " records and " +
@@ -35,6 +37,7 @@ Status BeginRestore(const v1::RestoreStep& step, ShardState& state) {
   v1::RestoreState next;
   next.set_backup(step.backup());
   *next.mutable_total() = step.begin().total();
+  next.set_estimated(step.begin().estimated());
   next.set_with_functions(!step.begin().schema().functions().modules().empty());
   ETALON_RETURN_IF_ERROR(UpdateRestorePhase(&next));
   state.SetRestore(std::move(next));
@@ -78,6 +81,19 @@ bool WasLoaded(std::uint64_t first_file, const v1::RestoreState& restore) {
   return restore.phase() == v1::RestoreState::DONE || first_file < restore.loaded().files();
 }
 
+// The state is part of every response of Admin.Info, so the list is bounded.
+void NoteDamaged(const v1::BucketRange& range, v1::RestoreState* restore) {
+  constexpr int kMaxRanges = 1024;
+  const int size = restore->damaged_size();
+  if (size == 0 || (size < kMaxRanges && range.first() > restore->damaged(size - 1).last() + 1)) {
+    *restore->add_damaged() = range;
+    return;
+  }
+  v1::BucketRange& last = *restore->mutable_damaged(size - 1);
+  last.set_first(std::min(last.first(), range.first()));
+  last.set_last(std::max(last.last(), range.last()));
+}
+
 // The state after a load that is no repetition.
 Result<v1::RestoreState> AfterLoad(const v1::RestoreTable& load, v1::RestoreState next) {
   v1::RestoreAmount& loaded = *next.mutable_loaded();
@@ -94,6 +110,7 @@ Result<v1::RestoreState> AfterLoad(const v1::RestoreTable& load, v1::RestoreStat
   loaded.set_files(loaded.files() + amount.files());
   loaded.set_records(loaded.records() + amount.records());
   loaded.set_bytes(loaded.bytes() + amount.bytes());
+  for (const v1::BucketRange& range : load.damaged()) NoteDamaged(range, &next);
   ETALON_RETURN_IF_ERROR(UpdateRestorePhase(&next));
   return next;
 }
@@ -122,6 +139,10 @@ Result<RestoredRecords> ParseRestoreLoad(const v1::RestoreLoad& load, std::uint3
   if (!records || Crc32c(load.payload()) != load.crc()) {
     return InvalidArgument("the records of a restore step are corrupt");
   }
+  for (const v1::BucketRange& range : load.damaged()) {
+    if (range.first() <= range.last() && range.last() < bucket_count) continue;
+    return InvalidArgument("a restore step names buckets that do not exist");
+  }
   RestoredRecords parsed{*std::move(records), {}, {}};
   std::string_view previous;
   for (const ChunkRecord& record : parsed.records) {
@@ -144,6 +165,7 @@ v1::RestoreTable DescribeRestoreLoad(const v1::RestoreStep& step, std::uint64_t 
   command.mutable_amount()->set_files(step.load().files());
   command.mutable_amount()->set_records(records);
   command.mutable_amount()->set_bytes(step.load().payload().size());
+  *command.mutable_damaged() = step.load().damaged();
   return command;
 }
 

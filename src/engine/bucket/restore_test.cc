@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "engine/bucket/chunk_records.h"
@@ -179,6 +180,64 @@ TEST(Restore, RejectsInvalidRecordsWithoutAnyEffect) {
   ASSERT_TRUE(shard.Do(LoadCommand(0, RestoredFile({0}))).ok());
   EXPECT_EQ(shard.Do(LoadCommand(1, RestoredFile({1, 2}))).code(), Code::kInvalidArgument);
   EXPECT_EQ(shard.sm->restore().value().phase(), v1::RestoreState::LOADING);
+}
+
+v1::FormRequest FormForSkipping(std::uint32_t bucket_count = kBuckets) {
+  v1::FormRequest form = FormForRestore();
+  form.set_format(kPackedBackupFormat);
+  form.mutable_topology()->set_bucket_count(bucket_count);
+  return form;
+}
+
+v1::Control WithDamaged(v1::Control load, std::uint32_t first, std::uint32_t last) {
+  v1::BucketRange& range = *load.mutable_restore()->mutable_load()->add_damaged();
+  range.set_first(first);
+  range.set_last(last);
+  return load;
+}
+
+TEST(Restore, EndsWithoutDamagedFilesAndRemembersTheirBuckets) {
+  Shard shard(FormForSkipping());
+  ASSERT_TRUE(shard.Do(BeginCommand(3)).ok());
+  EXPECT_EQ(shard.Do(WithDamaged(LoadCommand(0, ""), 1, 0)).code(), Code::kInvalidArgument);
+  EXPECT_EQ(shard.Do(WithDamaged(LoadCommand(0, ""), 0, kBuckets)).code(), Code::kInvalidArgument);
+  ASSERT_TRUE(shard.Do(WithDamaged(LoadCommand(0, ""), 0, 0)).ok());
+  ASSERT_TRUE(shard.Do(WithDamaged(LoadCommand(1, ""), 1, 1)).ok());
+  shard.Restart();
+  ASSERT_TRUE(shard.Do(LoadCommand(2, RestoredFile({2}))).ok());
+  const v1::RestoreState state = shard.sm->restore().value();
+  EXPECT_EQ(state.phase(), v1::RestoreState::DONE);
+  ASSERT_EQ(state.damaged_size(), 1);
+  EXPECT_EQ(state.damaged(0).first(), 0U);
+  EXPECT_EQ(state.damaged(0).last(), 1U);
+  EXPECT_EQ(shard.Get(2, "k"), "old");
+}
+
+TEST(Restore, TheListOfDamagedBucketsIsBoundedAndOmitsNone) {
+  Shard shard(FormForSkipping(3000));
+  ASSERT_TRUE(shard.Do(BeginCommand(1)).ok());
+  v1::Control load = LoadCommand(0, "");
+  for (std::uint32_t b = 0; b < 3000; b += 2) load = WithDamaged(std::move(load), b, b);
+  ASSERT_TRUE(shard.Do(load).ok());
+  const v1::RestoreState state = shard.sm->restore().value();
+  ASSERT_EQ(state.damaged_size(), 1024);
+  EXPECT_EQ(state.damaged(1023).first(), 2046U);
+  EXPECT_EQ(state.damaged(1023).last(), 2998U);
+}
+
+TEST(Restore, AnEstimatedTotalBindsOnlyTheNumberOfFiles) {
+  for (const bool estimated : {false, true}) {
+    Shard shard(FormForSkipping());
+    v1::Control begin = BeginCommand(1);
+    begin.mutable_restore()->mutable_begin()->set_estimated(estimated);
+    ASSERT_TRUE(shard.Do(begin).ok());
+    shard.Restart();
+    v1::Control two_files = LoadCommand(0, RestoredFile({0}));
+    two_files.mutable_restore()->mutable_load()->set_files(2);
+    EXPECT_EQ(shard.Do(two_files).code(), Code::kInvalidArgument);
+    EXPECT_EQ(shard.Do(LoadCommand(0, RestoredFile({0, 1}))).ok(), estimated);
+    EXPECT_EQ(shard.sm->CheckRead(RoutingValue(0), Epoch()).ok(), estimated);
+  }
 }
 
 TEST(Restore, NeedsANewShardOfFormatFiveAndOneBackup) {

@@ -86,6 +86,7 @@ class ShardState {
   const std::optional<v1::RestoreState>& restore() const { return restore_; }
   const v1::RestoreSchema& restore_schema() const { return restore_schema_; }
   bool restoring() const { return restore_ && restore_->phase() != v1::RestoreState::DONE; }
+  const v1::RefillState& refill() const { return header_.refill(); }
   // The task that is neither Done nor Aborted; null: none. There is at most one.
   const SplitTask* OpenSplit() const;
   Result<SpaceId> FindSpace(std::string_view name) const;
@@ -138,6 +139,7 @@ class ShardState {
   void SetSettings(v1::Settings settings);
   void SetRestore(v1::RestoreState restore);
   void SetRestoreSchema(v1::RestoreSchema schema);
+  void SetRefill(v1::RefillState refill) { *header_.mutable_refill() = std::move(refill); }
   // Each row and mark r is copied to r + M, r + 2M, ... up to that level, which must be above ours
   // and within kModulusCap.
   void Rebase(std::uint8_t level);

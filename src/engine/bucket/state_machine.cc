@@ -288,6 +288,7 @@ const std::optional<v1::RestoreState>& StateMachine::restore() const {
 const v1::RestoreSchema& StateMachine::restore_schema() const {
   return impl_->state().restore_schema();
 }
+const v1::RefillState& StateMachine::refill() const { return impl_->state().refill(); }
 const RequestIds& StateMachine::requests() const { return impl_->requests(); }
 std::size_t StateMachine::live_request_ids() const { return requests().size(); }
 

@@ -156,6 +156,7 @@ class StateMachine {
   // Set if the shard was bootstrapped for a restore.
   const std::optional<v1::RestoreState>& restore() const;
   const v1::RestoreSchema& restore_schema() const;
+  const v1::RefillState& refill() const;
   const RequestIds& requests() const;    // lives as long as this machine
   std::size_t live_request_ids() const;  // about 80 bytes of memory each; with some that are over
 

@@ -161,6 +161,7 @@ Status Commands::Receive(const v1::Receiving& command) {
                                 {.epoch = own});
     }
   }
+  DropPartialRefillIn(here);
   DeleteRanges(here);
   for (const BucketEpoch& member : here) {
     state_.SetRow(member.bucket,

@@ -358,6 +358,7 @@ v1::InfoResponse Admin::Info() const {
   }
   out.set_locked(state.locked());
   out.set_state_version(state.version());
+  if (state.refill().run() != 0) *out.mutable_refill() = state.refill();
   if (state.restore()) *out.mutable_restore() = *state.restore();
   if (!state.topology().complete()) *out.mutable_restore_spaces() = state.restore_schema().spaces();
   out.set_request_ids(state.requests().weight());

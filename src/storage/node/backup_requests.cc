@@ -1,9 +1,12 @@
 #include "storage/node/backup_requests.h"
 
+#include <algorithm>
+#include <cstddef>
 #include <string>
 #include <utility>
 
 #include "engine/store/keys.h"
+#include "proto/format.h"
 
 namespace etalon::storage {
 namespace {
@@ -25,6 +28,20 @@ v1::ReadIndexResponse DescribeReadable(const bucket::StateMachine& state) {
     range->set_last(number);
   }
   return out;
+}
+
+// Extends `range` over the next readable buckets, and returns their number.
+std::uint32_t ExtendOverReadable(const bucket::StateMachine& state, std::uint32_t wanted,
+                                 store::KeyRange* range) {
+  constexpr std::uint32_t kMaxMore = 4095;  // This runs on the Raft loop.
+  std::uint32_t more = 0;
+  for (; more < std::min(wanted, kMaxMore); ++more) {
+    const Result<RoutingValue> next = store::RoutingValueOf(range->end, state.bucket_count());
+    if (!next.ok() || !state.CheckRead(*next, Epoch()).ok()) break;
+    const BucketId bucket{state.level(), static_cast<std::uint32_t>(next->value())};
+    range->end = store::BucketRange(bucket, state.bucket_count()).end;
+  }
+  return more;
 }
 
 }  // namespace
@@ -85,9 +102,11 @@ void BackupRequests::ReadBucket(const v1::ReadBucketRequest& request,
   origin.set_topology_version(state.topology().version());
   origin.set_format(StatedFormat(state.version()));
   origin.set_latest_expiry_micros(UnixMicros(state.LatestExpiry()));
+  store::KeyRange range = store::BucketRange(bucket, state.bucket_count());
+  origin.set_more_buckets(ExtendOverReadable(state, request.more_buckets(), &range));
   reads_.Start(request,
-               {shard_.store().NewSnapshot(), shard_.checkpoint_index(),
-                store::BucketRange(bucket, state.bucket_count()), std::move(origin)},
+               {shard_.store().NewSnapshot(), shard_.checkpoint_index(), std::move(range),
+                std::move(origin)},
                std::move(done));
 }
 
@@ -98,6 +117,32 @@ Status BackupRequests::CheckRestorable(const v1::RestoreRequest& request) const 
     return FailedPrecondition(Reason::kNonEmpty,
                               "this collection was not created with spec.restoreFrom");
   }
+  const bool skips = request.step().begin().estimated() || !request.step().load().damaged().empty();
+  if (skips && shard_.state().version() < kPackedBackupFormat) {
+    return FailedPrecondition(Reason::kFormatTooOld, "skipping damaged files needs data format 6");
+  }
+  return CheckTakesLoad();
+}
+
+Status BackupRequests::CheckRefillable(const v1::RestoreRequest& request) const {
+  constexpr std::size_t kMaxBytes = 8U << 20U;
+  constexpr int kMaxBuckets = 4096;
+  ETALON_RETURN_IF_ERROR(CheckShard(request.shard()));
+  if (request.has_step()) return InvalidArgument("a request cannot both restore and refill");
+  // A member that runs an older program would stop at the entry.
+  if (shard_.state().version() < kRefillFormat) {
+    return FailedPrecondition(Reason::kFormatTooOld, "a refill needs data format 6");
+  }
+  const v1::RefillStep& step = request.refill();
+  if (step.payload().size() > kMaxBytes || step.complete_size() > kMaxBuckets) {
+    return InvalidArgument("a refill step is limited to 8 MiB and 4,096 buckets",
+                           Reason::kTooLarge);
+  }
+  // A new run must reach busy and full shards too, and can only free space.
+  return step.payload().empty() ? OkStatus() : CheckTakesLoad();
+}
+
+Status BackupRequests::CheckTakesLoad() const {
   if (!shard_.is_leader()) return shard_.NotLeader();
   ETALON_RETURN_IF_ERROR(shard_.WritesAllowed());
   if (shard_.WritePressure() > kMaxRestorePressure) {
@@ -106,7 +151,23 @@ Status BackupRequests::CheckRestorable(const v1::RestoreRequest& request) const 
   return OkStatus();
 }
 
+void BackupRequests::Refill(const v1::RestoreRequest& request, Done<v1::RestoreState> done) {
+  if (Status allowed = CheckRefillable(request); !allowed.ok()) return done(std::move(allowed));
+  v1::Control control;
+  *control.mutable_refill() = request.refill();
+  // An unknown field in a log entry would stop every replica.
+  control.DiscardUnknownFields();
+  const bool activates = !request.refill().complete().empty();
+  shard_.ProposeControl(std::move(control), [&shard = shard_, activates,
+                                             done = std::move(done)](const Status& status) mutable {
+    if (!status.ok()) return done(status);
+    if (activates) shard.resharding().OnReleased();
+    done(v1::RestoreState());
+  });
+}
+
 void BackupRequests::Restore(const v1::RestoreRequest& request, Done<v1::RestoreState> done) {
+  if (request.has_refill()) return Refill(request, std::move(done));
   if (Status allowed = CheckRestorable(request); !allowed.ok()) return done(std::move(allowed));
   steps_.Propose(request.step(),
                  [&shard = shard_, done = std::move(done)](const Status& status) mutable {

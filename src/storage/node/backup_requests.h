@@ -34,6 +34,9 @@ class BackupRequests {
   Status CheckShard(std::uint64_t uid) const;
   Status CheckReadable(const v1::ReadBucketRequest& request) const;
   Status CheckRestorable(const v1::RestoreRequest& request) const;
+  Status CheckRefillable(const v1::RestoreRequest& request) const;
+  Status CheckTakesLoad() const;
+  void Refill(const v1::RestoreRequest& request, Done<v1::RestoreState> done);
 
   Shard& shard_;
   BucketReads reads_;

@@ -156,6 +156,10 @@ Result<v1::Control> ReleaseEntry(const Shard& shard, const v1::ReleaseQuarantine
   release.set_to_active(request.to_active());
   release.set_own_seen(EndOfGeneration(request.own_seen()));
   *release.mutable_more() = request.more();
+  // In an older format, no refill can precede this entry.
+  if (request.has_refill_run() && state.version() >= kRefillFormat) {
+    release.set_refill_run(request.refill_run());
+  }
   return control;
 }
 

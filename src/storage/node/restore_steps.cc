@@ -42,8 +42,11 @@ bool RestoreSteps::IsNext(std::uint64_t first_file) const {
 }
 
 void RestoreSteps::Propose(v1::RestoreStep step, Done done) {
+  // An unknown field in a log entry would stop every replica.
+  step.DiscardUnknownFields();
   const ShardTables& tables = shard_.tables();
-  const bool as_table = step.load().payload().size() >= tables.options().min_bytes &&
+  const bool as_table = !step.load().payload().empty() &&
+                        step.load().payload().size() >= tables.options().min_bytes &&
                         IsNext(step.load().first_file()) && tables.AcceptedFormat() != 0;
   // The size of a transfer's tables follows the memory limit.
   const std::uint64_t limit = std::clamp(as_table ? 2 * tables.options().max_bytes : 0,
@@ -56,8 +59,6 @@ void RestoreSteps::Propose(v1::RestoreStep step, Done done) {
   if (as_table) return BuildTable(std::move(step), std::move(done));
   v1::Control control;
   *control.mutable_restore() = std::move(step);
-  // An unknown field in a log entry would stop every replica.
-  control.DiscardUnknownFields();
   shard_.ProposeControl(std::move(control), std::move(done));
 }
 

@@ -132,9 +132,11 @@ Outcome RunBackup(SimWorld& world) {
     StarveFollower(cluster, made % options.shards);
     (void)run.For(milliseconds(400));
     const NumbersByKey before = AppliedNumbers(cluster);
-    const auto manifest = backup::CreateBackup(
-        program, store, program,
-        {.from_leaders = random.Chance(1, 4), .page_bytes = 200, .file_bytes = 400});
+    const auto manifest = backup::CreateBackup(program, store, program,
+                                               {.from_leaders = random.Chance(1, 4),
+                                                .page_bytes = 200,
+                                                .file_bytes = 400,
+                                                .min_runs = made % 2 == 0 ? 64U : 1U});
     const auto records = manifest.ok() ? backup::ReadRecords(store, *manifest) : manifest.status();
     const std::string fault = records.ok()
                                   ? CheckBackedUpRecords(*records, before, options.bucket_count)

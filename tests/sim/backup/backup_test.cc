@@ -12,6 +12,7 @@
 #include "backup/call_counter.h"
 #include "backup/create.h"
 #include "backup/restore.h"
+#include "backup/retention.h"
 #include "backup/testing/backups.h"
 #include "sim/backup/backup_world.h"
 #include "storage/node/reads/bucket_reads.h"
@@ -22,6 +23,24 @@ namespace {
 using std::chrono::seconds;
 using storage::BucketReads;
 using ::testing::HasSubstr;
+
+CollectionId CollectionOf(BackupWorld& w) {
+  return CollectionId(w.cluster.topology().collection());
+}
+
+// What a failed backup leaves for the next one goes with any deletion.
+void ExpectOnlyLeftovers(BackupWorld& w) {
+  EXPECT_TRUE(backup::DeleteBackups(w.store, w.program, CollectionOf(w), {}).ok());
+  EXPECT_THAT(w.objects, ::testing::IsEmpty());
+}
+
+std::uint64_t CountRecords(BackupWorld& w) {
+  std::uint64_t records = 0;
+  for (const int shard : w.cluster.shards()) {
+    records += w.cluster.storage(shard, 0)->shard()->state().Checksum().value().records();
+  }
+  return records;
+}
 
 TEST(Backup, ReadsFromFollowersAndFallsBackToTheLeader) {
   BackupWorld w;
@@ -68,7 +87,7 @@ TEST(Backup, KeepsItsRateLimitAndItsDeadline) {
     w.Put(bucket, "k", std::string(1 << 18, 'v'));
   const Status late = w.Create({.bytes_per_second = 1 << 20, .deadline = seconds(1)}).status();
   EXPECT_THAT(late.message(), HasSubstr("deadline"));
-  EXPECT_THAT(w.objects, ::testing::IsEmpty());
+  ExpectOnlyLeftovers(w);
   const backup::Manifest manifest = w.Create({.bytes_per_second = 1 << 20}).value();
   EXPECT_NEAR(static_cast<double>(manifest.finished_millis - manifest.started_millis), 3000, 300);
 }
@@ -104,7 +123,7 @@ TEST(Backup, FailsAndNamesTheShardThatStaysDown) {
   const Status status = w.Create({.patience = seconds(20)}).status();
   EXPECT_EQ(status.code(), Code::kUnavailable);
   EXPECT_THAT(status.message(), HasSubstr("bucket 4: shard-1 has no leader"));
-  EXPECT_THAT(w.objects, ::testing::IsEmpty());
+  ExpectOnlyLeftovers(w);
 }
 
 TEST(Backup, WorksInTheFirstDataFormat) {
@@ -113,6 +132,77 @@ TEST(Backup, WorksInTheFirstDataFormat) {
   const backup::Manifest manifest = w.Create().value();
   EXPECT_EQ(manifest.data_format, kFirstFormat);
   EXPECT_EQ(backup::ReadRecords(w.store, manifest).value().size(), 1U);
+}
+
+TEST(Backup, IsPackedOnlyOnceTheCollectionCannotBeRolledBack) {
+  for (const std::uint32_t format : {kRestoreFormat, kPackedBackupFormat}) {
+    BackupWorld w({.format = format});
+    EXPECT_EQ(FormatOf(w.Create().value()), format == kRestoreFormat ? 1U : 2U);
+    for (const std::uint32_t chosen : {1U, 2U}) {
+      EXPECT_EQ(FormatOf(w.Create({.format = chosen}).value()), chosen);
+    }
+  }
+}
+
+TEST(Backup, ReadsManyBucketsAtOnceAndMakesOneBackupForOneRequest) {
+  ClusterOptions options{.replicas = 1};
+  options.bucket_count = 4096;
+  BackupWorld w(options);
+  for (const std::uint32_t bucket : {0U, 1U, 63U, 4095U}) w.Put(bucket, "k", "v");
+  int reads = 0;
+  w.program.SetHook([&reads](const NodeName&, const v1::AdminRequest& request) {
+    if (request.has_read_bucket()) ++reads;
+    return OkStatus();
+  });
+  const backup::Manifest manifest = w.Create({.request = "a"}).value();
+  EXPECT_EQ(w.Create({.request = "a"}).value().id, manifest.id);
+  EXPECT_EQ(reads, 64 + options.shards - 1);
+  EXPECT_EQ(w.objects.size(), 5U) << "two data files, two indexes and the manifest";
+  EXPECT_EQ(backup::ReadRecords(w.store, manifest).value().size(), 4U);
+}
+
+// The files have the buckets 0-7 and 8-11, and each new shard gets four buckets.
+TEST(RestoreBackup, StopsAtADamagedFileAndThenRestoresTheRestOnRequest) {
+  for (const std::size_t damaged : {0U, 1U}) {
+    ClusterOptions options{.replicas = 1};
+    options.shards_with_buckets = 1;
+    BackupWorld source(options);
+    for (std::uint32_t bucket = 0; bucket < 12; ++bucket) source.Put(bucket, "k", "v");
+    const backup::Manifest made = source.Create({.min_runs = 1}).value();
+    const backup::DataFile file =
+        BucketsOf(ReadIndex(source.store, made).value())[damaged].files[0];
+    source.objects[backup::Layout(made.collection).PathOf(file)][0] ^= 1;
+    BackupWorld target({.replicas = 1, .restore = true});
+    const auto restore = [&](bool skip) {
+      return RestoreBackup(target.program, source.store, target.program, {.skip_damaged = skip});
+    };
+    const auto remove = [&] {
+      return DeleteBackups(source.store, source.program, made.collection, {made.id})
+          .value()
+          .backups;
+    };
+    EXPECT_THAT(restore(false).status().message(), HasSubstr("--skip-damaged"));
+    EXPECT_THAT(remove(), ::testing::IsEmpty());
+    for (int run = 0; run < 2; ++run) {
+      const backup::Manifest restored = restore(true).value();
+      EXPECT_THAT(DescribeGaps(restored.gaps), HasSubstr(damaged == 0 ? "(0-7)" : "(8-11)"));
+      EXPECT_EQ(restored.records, 12 - file.records);
+      EXPECT_EQ(CountRecords(target), restored.records);
+    }
+    EXPECT_THAT(remove(), ::testing::ElementsAre(made.id));
+  }
+}
+
+TEST(RestoreBackup, IgnoresTheNameOfTheShardingField) {
+  BackupWorld source({.replicas = 1});
+  source.Put(0, "k", "v");
+  backup::Manifest renamed = source.Create().value();
+  renamed.shard_by.set_field("customerId");
+  source.objects[backup::Layout(renamed.collection).ManifestOf(renamed.id)] =
+      EncodeManifest(renamed);
+  BackupWorld target({.replicas = 1, .restore = true});
+  ASSERT_TRUE(RestoreBackup(target.program, source.store, target.program, {}).ok());
+  EXPECT_EQ(CountRecords(target), 1U);
 }
 
 TEST(BucketRead, ShowsOneSnapshotOfAWholeBucket) {

@@ -11,7 +11,10 @@
 #include <utility>
 #include <vector>
 
+#include "backup/backup_export.h"
+#include "backup/catalog.h"
 #include "backup/export.h"
+#include "backup/layout.h"
 #include "backup/restore.h"
 #include "backup/testing/backups.h"
 #include "engine/store/keys.h"
@@ -35,6 +38,13 @@ struct DamagedWorld : BackupWorld {
   struct Copy {
     Values values;
     backup::Gaps gaps;
+
+    backup::RecordSink Sink() {
+      return [this](const v1::Record& record) {
+        values.emplace(record.routing_value(), record.value());
+        return OkStatus();
+      };
+    }
   };
   static constexpr Duration kWait = seconds(10);
 
@@ -53,8 +63,9 @@ struct DamagedWorld : BackupWorld {
   Values WrittenWithout(const backup::Gaps& gaps) const {
     Values values = written;
     for (const std::uint32_t bucket : gaps.missing) {
-      std::erase_if(values,
-                    [&](const auto& one) { return one.first % (12U << gaps.level) == bucket; });
+      std::erase_if(values, [&](const auto& one) {
+        return one.first % (cluster.topology().bucket_count() << gaps.level) == bucket;
+      });
     }
     return values;
   }
@@ -105,13 +116,9 @@ struct DamagedWorld : BackupWorld {
   Result<Copy> Read(ReaderKind kind, bool allow_partial = false) {
     Copy copy;
     if (kind == ReaderKind::kExport) {
-      ExportRouters routers(cluster);
-      const auto keep = [&copy](const v1::Record& record) {
-        copy.values.emplace(record.routing_value(), record.value());
-        return OkStatus();
-      };
       ETALON_ASSIGN_OR_RETURN(
-          copy.gaps, backup::ExportRecords(routers, program, "", {allow_partial, kWait}, keep));
+          copy.gaps,
+          backup::ExportRecords(routers, program, selection, {allow_partial, kWait}, copy.Sink()));
       return copy;
     }
     ETALON_ASSIGN_OR_RETURN(const auto manifest,
@@ -130,7 +137,15 @@ struct DamagedWorld : BackupWorld {
     EXPECT_EQ(DescribeGaps(copy->gaps), DescribeGaps(gaps));
     EXPECT_EQ(copy->values, WrittenWithout(gaps));
   }
+  void Select(const std::string& buckets) {
+    const v1::Topology& topology = cluster.topology();
+    selection = backup::Selection::Parse({.buckets = {buckets}}, topology.shard_by(),
+                                         topology.bucket_count())
+                    .value();
+  }
 
+  ExportRouters routers{cluster};
+  backup::Selection selection;  // Of an export.
   Values written;
   Platter::Names saved;
 };
@@ -215,6 +230,119 @@ TEST(DamagedExport, FailsRatherThanSkipsWithoutARouter) {
   w.world.After(seconds(2), [&w] { w.cluster.Crash(Cluster::RouterName(0)); });
   EXPECT_THAT(w.Read(ReaderKind::kExport, /*allow_partial=*/true).status().message(),
               HasSubstr("no router"));
+}
+
+TEST(DamagedExport, ASelectionNeedsOnlyItsOwnBuckets) {
+  DamagedWorld w;
+  w.Stop(1);
+  const auto partial = w.Create({.allow_partial = true, .patience = seconds(5)}).value();
+  DamagedWorld::Copy copy;
+  const auto from_backup = [&](const backup::BackupExportOptions& options) {
+    return backup::ExportBackupRecords(w.store, w.program, partial, w.selection, options,
+                                       copy.Sink());
+  };
+  w.Select("3,20/1");
+  const DamagedWorld::Values expected = {{3, "old"}, {20, "old"}};
+  EXPECT_EQ(w.Read(ReaderKind::kExport).value().values, expected);
+  EXPECT_EQ(w.routers.pages(), 2);
+  EXPECT_FALSE(from_backup({}).value().partial());
+  EXPECT_EQ(copy.values, expected);
+  w.routers.SetHook([](v1::ScanArgs& args) { args.clear_end_place(); });
+  EXPECT_EQ(w.Read(ReaderKind::kExport).value().values, expected);
+
+  w.Select("3-4");
+  EXPECT_THAT(w.Read(ReaderKind::kExport).status().message(), HasSubstr("bucket 4"));
+  EXPECT_THAT(from_backup({}).status().message(), HasSubstr("--allow-partial"));
+  EXPECT_THAT(w.Read(ReaderKind::kExport, /*allow_partial=*/true).value().gaps.missing,
+              ElementsAre(4));
+  EXPECT_THAT(from_backup({.allow_partial = true}).value().missing, ElementsAre(4));
+}
+
+TEST(DamagedExport, ADamagedFileMattersOnlyWithinTheSelection) {
+  DamagedWorld w;
+  const auto manifest = w.Create({.format = backup::kFirstBackupFormat}).value();
+  for (const backup::BucketCopy& bucket :
+       backup::BucketsOf(backup::ReadIndex(w.store, manifest).value())) {
+    if (bucket.bucket.number != 5) continue;
+    ASSERT_EQ(w.objects.erase(backup::Layout(manifest.collection).PathOf(bucket.files.at(0))), 1U);
+  }
+  DamagedWorld::Copy copy;
+  const auto from_backup = [&](const backup::BackupExportOptions& options) {
+    return backup::ExportBackupRecords(w.store, w.program, manifest, w.selection, options,
+                                       copy.Sink());
+  };
+  EXPECT_THAT(from_backup({.skip_damaged = true}).value().damaged, ElementsAre(5));
+  EXPECT_EQ(copy.values, w.WrittenWithout({.missing = {5}}));
+  EXPECT_EQ(from_backup({.allow_partial = true}).status().code(), Code::kDataLoss);
+  w.Select("4,6");
+  EXPECT_FALSE(from_backup({}).value().partial());
+}
+
+// It has so many buckets that a page of an export covers several. 200 more records are spread out.
+struct WideWorld : DamagedWorld {
+  explicit WideWorld(std::uint32_t buckets = 600)
+      : DamagedWorld({.replicas = 1, .routers = 1, .bucket_count = buckets}) {
+    for (std::uint32_t i = 1; i <= 200; ++i)
+      Write(i * (buckets / 200) - 1 + i % 2 * buckets, "wide");
+  }
+};
+
+TEST(WideExport, MakesFewCallsAndRunsThemInParallel) {
+  WideWorld w(30'000);
+  w.ExpectRead(ReaderKind::kExport);
+  EXPECT_LE(w.routers.pages(), 70);
+  EXPECT_EQ(w.routers.largest_batch(), 32);
+  // The buckets that were deferred are not read one by one either.
+  w.Stop(1);
+  w.world.RunFor(seconds(5));
+  w.world.After(seconds(1), [&w] { w.cluster.Restart(Cluster::StorageName(1, 0)); });
+  w.ExpectRead(ReaderKind::kExport);
+  EXPECT_LE(w.routers.calls(), 500);
+}
+
+TEST(WideExport, IsCompleteIfStoragesIgnoreTheEnd) {
+  WideWorld w;
+  w.routers.SetHook([](v1::ScanArgs& args) { args.clear_end_place(); });
+  w.ExpectRead(ReaderKind::kExport);
+  EXPECT_EQ(w.routers.pages(), 600);
+}
+
+TEST(WideExport, ReturnsEachRecordOnceDuringMovesAndASplit) {
+  WideWorld w;
+  v1::AdminRequest split;
+  split.mutable_split()->set_task("halves");
+  split.mutable_split()->set_target(Cluster::Uid(2).value());
+  ASSERT_TRUE(w.cluster.AdminUntilOk(1, split, seconds(10)));
+  int moves = 0;
+  w.routers.SetHook([&](v1::ScanArgs& args) {
+    args.set_limit(2);
+    // Some storages are not upgraded yet.
+    if (w.routers.calls() % 5 == 0) args.clear_end_place();
+    if (const auto move = PickMove(w.cluster); move && w.routers.calls() % 3 == 0) {
+      Order(w.cluster, *move);
+      ++moves;
+    }
+    w.world.RunFor(std::chrono::milliseconds(3));
+  });
+  for (int round = 0; round < 2; ++round) {
+    w.ExpectRead(ReaderKind::kExport);
+    EXPECT_EQ(w.Read(ReaderKind::kExport).value().values, w.written);
+  }
+  EXPECT_GT(moves, 100);
+}
+
+TEST(WideExport, NeverReadsAStaleCopyInTheMiddleOfAPage) {
+  WideWorld w;
+  w.SaveVolume();
+  w.Send({0, 3}, 0, 2);
+  w.Write(3, "new");
+  w.Stop(2);
+  w.RollBack();
+  backup::Gaps gaps = {.missing = {3}, .uncompared_shards = {"shard-2"}};
+  for (std::uint32_t bucket = 400; bucket < 600; ++bucket) gaps.missing.push_back(bucket);
+  w.ExpectRead(ReaderKind::kExport, gaps);
+  w.cluster.Restart(Cluster::StorageName(2, 0));
+  w.ExpectRead(ReaderKind::kExport);
 }
 
 TEST(DamagedBackup, NamesTheLostShardAtItsDeadlineOrSkipsItInTime) {

@@ -32,6 +32,7 @@ DrawnBackup DrawBackup(Random& random, const v1::Topology& target) {
   DrawnBackup drawn;
   drawn.manifest = {
       .collection = CollectionId(0x01d), .bucket_count = count, .shard_by = target.shard_by()};
+  drawn.manifest.packed = random.Chance(2, 3);
   const bool reversed = random.Chance(1, 2);
   for (v1::Space space : target.spaces()) {
     if (reversed) space.set_number(1000 - space.number());

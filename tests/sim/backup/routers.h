@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -18,6 +19,13 @@ namespace etalon::sim {
 class ExportRouters final : public backup::Routers {
  public:
   explicit ExportRouters(Cluster& cluster) : cluster_(cluster) {}
+
+  // `hook` runs before each call is sent, and may change its arguments.
+  void SetHook(std::function<void(v1::ScanArgs&)> hook) { hook_ = std::move(hook); }
+  int calls() const { return calls_; }
+  // The successful calls. The simulator also breaks some at random.
+  int pages() const { return pages_; }
+  int largest_batch() const { return largest_batch_; }
 
   Result<v1::RouterInfoResponse> Connect() override {
     v1::ClientRequest request;
@@ -41,6 +49,11 @@ class ExportRouters final : public backup::Routers {
   }
 
   void Send(v1::ClientCall call, Duration timeout) override {
+    ++calls_;
+    if (v1::ScanArgs args; hook_ && args.ParseFromString(call.args())) {
+      hook_(args);
+      call.set_args(args.SerializeAsString());
+    }
     timeout_ = timeout;
     call.set_timeout_millis(static_cast<std::uint32_t>(timeout / std::chrono::milliseconds(1)));
     v1::ClientRequest request;
@@ -54,6 +67,7 @@ class ExportRouters final : public backup::Routers {
   }
 
   std::vector<Result<std::string>> Receive() override {
+    largest_batch_ = std::max(largest_batch_, static_cast<int>(pending_.size()));
     const auto slots = std::exchange(pending_, {});
     const auto filled = [](const auto& slot) { return slot->has_value(); };
     cluster_.world().RunUntil([&] { return std::ranges::all_of(slots, filled); },
@@ -62,6 +76,7 @@ class ExportRouters final : public backup::Routers {
     results.reserve(slots.size());
     for (const auto& slot : slots)
       results.push_back(slot->value_or(DeadlineExceeded("no response")));
+    for (const auto& result : results) pages_ += result.ok() ? 1 : 0;
     return results;
   }
 
@@ -70,6 +85,10 @@ class ExportRouters final : public backup::Routers {
   static constexpr Duration kGrace = std::chrono::seconds(1);
 
   Cluster& cluster_;
+  std::function<void(v1::ScanArgs&)> hook_;
+  int calls_ = 0;
+  int pages_ = 0;
+  int largest_batch_ = 0;
   NodeName router_;
   Duration timeout_ = {};
   std::vector<std::shared_ptr<Slot>> pending_;

@@ -61,5 +61,6 @@ Outcome RunWhole(SimWorld& world);
 Outcome RunOutage(SimWorld& world);
 Outcome RunBackup(SimWorld& world);
 Outcome RunRestore(SimWorld& world);
+Outcome RunRefill(SimWorld& world);
 
 }  // namespace etalon::sim

@@ -40,6 +40,8 @@ const std::vector<Scenario>& Scenarios() {
        nullptr, RunBackup},
       {"restore", "a restore that is interrupted and repeated, while everything fails", 3, 0,
        nullptr, RunRestore},
+      {"refill", "refills and repairs compete for a lost shard's buckets, while everything fails",
+       3, 0, nullptr, RunRefill},
   };
   return kScenarios;
 }

@@ -1,4 +1,5 @@
-// For tests: a real S3 server (tests/s3/server) on a loopback address of its own.
+// For tests: a real S3 server (tests/s3/server) on a loopback address of its own. Creating one
+// puts the pinned rclone first on the PATH of this process and its children.
 #pragma once
 
 #include <arpa/inet.h>
@@ -6,6 +7,7 @@
 #include <sys/socket.h>
 
 #include <array>
+#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <memory>
@@ -30,6 +32,7 @@ class S3Server {
 
   // `flags` go to the server.
   explicit S3Server(std::vector<std::string> flags = {}) : flags_(std::move(flags)) {
+    PreferPinnedRclone();
     // No other test takes the port while the server is down, because none has this address.
     address_.sin_family = AF_INET;
     address_.sin_addr.s_addr = htonl(0x7F400001U | static_cast<std::uint32_t>(OsSeed() & 0x3FFFFE));
@@ -40,6 +43,13 @@ class S3Server {
     std::filesystem::create_directory(credentials_dir());
     std::ofstream(credentials_dir() + "/AWS_ACCESS_KEY_ID") << kKeyId;
     std::ofstream(credentials_dir() + "/AWS_SECRET_ACCESS_KEY") << kSecretKey;
+  }
+
+  // Installs the server and rclone if they are missing. Start does so too.
+  static void Install() {
+    ChildProcess script({.command = {ETALON_S3_SERVER, "--install"}});
+    const ChildProcess::Output output = script.Wait(std::chrono::minutes(15));
+    ASSERT_EQ(output.exit_code, 0) << output.err;
   }
 
   // Returns once it accepts connections. The objects survive a restart.
@@ -75,6 +85,17 @@ class S3Server {
   }
 
  private:
+  // NOLINTBEGIN(concurrency-mt-unsafe): replacing a variable leaves its old value valid.
+  static void PreferPinnedRclone() {
+    const auto root =
+        std::filesystem::path(ETALON_S3_SERVER).parent_path().parent_path().parent_path();
+    const std::string first = root.string() + "/build/tools/rclone:";
+    const char* variable = std::getenv("PATH");
+    const std::string path = variable == nullptr ? "/usr/bin:/bin" : variable;
+    if (!path.starts_with(first)) ::setenv("PATH", (first + path).c_str(), 1);
+  }
+  // NOLINTEND(concurrency-mt-unsafe)
+
   bool IsListening() const {
     const Fd fd(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
     return ::connect(fd.get(), reinterpret_cast<const sockaddr*>(&address_), sizeof address_) == 0;

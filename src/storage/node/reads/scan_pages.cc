@@ -172,7 +172,8 @@ Result<ScanPageReader::Page> ScanPageReader::ReadByValue(std::string_view from,
 }
 
 Result<v1::ScanResult> ScanPageReader::ReadResumable(BucketId bucket, std::string_view position,
-                                                     SpaceId space) const {
+                                                     SpaceId space,
+                                                     const std::optional<ScanSpan>& span) const {
   const std::uint32_t count = schema_.bucket_count;
   const store::KeyRange base = store::BucketRange({0, bucket.number % count}, count);
   const store::KeyRange range = store::BucketRange(bucket, count);
@@ -182,8 +183,10 @@ Result<v1::ScanResult> ScanPageReader::ReadResumable(BucketId bucket, std::strin
         "the position does not belong to this routing value. Pass both from ScanResult.next, or "
         "start with an empty position and a routing value below bucketCount");
   }
-  ETALON_ASSIGN_OR_RETURN(Page page, ReadByValue(position, range.end, space));
-  if (page.next.empty()) page.next = range.end;
+  const std::string& end = span ? span->page_end : range.end;
+  if (position >= end) return InvalidArgument("end_place must be after the position of the scan");
+  ETALON_ASSIGN_OR_RETURN(Page page, ReadByValue(position, end, space));
+  if (page.next.empty()) page.next = end;
 
   // An import cannot create a keyless record once its routing value has too many sharding keys.
   auto& found = *page.result.mutable_records();
@@ -192,8 +195,10 @@ Result<v1::ScanResult> ScanPageReader::ReadResumable(BucketId bucket, std::strin
   });
 
   v1::ScanPosition& next = *page.result.mutable_next();
-  if (page.next == base.end) {
+  if (page.next == (span ? span->scan_end : base.end)) {
     next.set_done(true);
+    // The position shows the client that this storage has not ignored end_place.
+    if (span) next.set_position(std::move(page.next));
   } else {
     ETALON_ASSIGN_OR_RETURN(const RoutingValue at, store::RoutingValueOf(page.next, count));
     next.set_routing_value(at.value());

@@ -35,6 +35,12 @@ struct ScanSchema {
   std::map<SpaceId, std::string> space_names;
 };
 
+// The bounds of a page with ScanArgs.end_place. Both are the prefixes of places.
+struct ScanSpan {
+  std::string page_end;  // The shard serves all buckets from the call's up to here.
+  std::string scan_end;  // Not before `page_end`.
+};
+
 class ScanPageReader {
  public:
   struct Page {
@@ -57,13 +63,13 @@ class ScanPageReader {
                           std::string_view from) const;
 
   // Like ReadRange, but misses no record if the pages come from different snapshots. `from` is the
-  // start of a bucket or the `next` of such a page, and `end` is the end of a bucket.
+  // start of a routing value or the `next` of such a page, and `end` is the end of a routing value.
   Result<Page> ReadByValue(std::string_view from, std::string_view end, SpaceId space) const;
 
-  // A page of a resumable scan (ScanArgs.position) with ScanResult.next. It reads only `bucket`.
-  // INVALID_ARGUMENT if the position is not in that bucket.
-  Result<v1::ScanResult> ReadResumable(BucketId bucket, std::string_view position,
-                                       SpaceId space) const;
+  // A page of a resumable scan (ScanArgs.position) with ScanResult.next. Without a `span` it reads
+  // only `bucket`. INVALID_ARGUMENT if the position is not in that bucket, or not in the span.
+  Result<v1::ScanResult> ReadResumable(BucketId bucket, std::string_view position, SpaceId space,
+                                       const std::optional<ScanSpan>& span) const;
 
  private:
   // False if the page is full.

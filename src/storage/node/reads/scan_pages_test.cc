@@ -177,5 +177,60 @@ TEST_F(ScanPagesTest, AForeignPositionIsRejected) {
   }
 }
 
+class ScanSpanTest : public ScanPagesTest {
+ protected:
+  // Each bucket of level 1 has one record, whose key is its number.
+  void SetUp() override {
+    for (std::uint32_t value = 0; value < 2 * keyed::kBuckets; ++value) {
+      Write(keyed::PutCall(value, std::to_string(value), "v"));
+    }
+  }
+  static v1::Call SpanCall(std::uint64_t value, std::uint64_t end_place) {
+    v1::ScanArgs args;
+    args.set_position(store::RecordPrefix(RoutingValue(value), keyed::kBuckets, std::nullopt));
+    args.set_end_place(end_place);
+    return testing::ScanCall(value, args);
+  }
+  std::vector<std::string> PageFrom(std::uint64_t value, std::uint64_t end_place = UINT64_MAX) {
+    std::vector<std::string> names;
+    next_ = ReadInto(SpanCall(value, end_place), &names).next();
+    return names;
+  }
+
+  v1::ScanPosition next_;
+};
+
+TEST_F(ScanSpanTest, APageCoversAdjacentBucketsUpToItsEnd) {
+  EXPECT_THAT(PageFrom(5), ElementsAre("-/5", "-/2", "-/6", "-/3", "-/7"));
+  EXPECT_TRUE(next_.done() && !next_.position().empty());
+  EXPECT_THAT(PageFrom(0, /*end_place=*/1), ElementsAre("-/0"));
+  EXPECT_TRUE(next_.done());
+}
+
+TEST_F(ScanSpanTest, APageEndsBeforeABucketThatTheShardDoesNotServe) {
+  world_.Control(keyed::RebaseCommand(1));
+  world_.MoveAway(5);
+  const std::uint64_t epoch = world_.State().FindRow(3).value().epoch.value();
+  world_.Control(keyed::QuarantineCommand(3, epoch, epoch + 1, /*level=*/1));
+  EXPECT_THAT(PageFrom(0), ElementsAre("-/0", "-/4", "-/1"));
+  EXPECT_EQ(next_.routing_value(), 5U);
+  EXPECT_THAT(PageFrom(2), ElementsAre("-/2", "-/6"));
+  EXPECT_EQ(next_.routing_value(), 3U);
+}
+
+TEST_F(ScanSpanTest, APageCoversABoundedNumberOfBuckets) {
+  static_assert(Scans::kMaxPageBuckets == 2U << 9U);
+  for (std::uint32_t level = 1; level <= 9; ++level) world_.Control(keyed::RebaseCommand(level));
+  EXPECT_THAT(PageFrom(0), ElementsAre("-/0", "-/4", "-/1", "-/5"));
+  EXPECT_EQ(next_.routing_value(), 2U);
+}
+
+TEST_F(ScanSpanTest, AnEndNeedsAnEarlierPosition) {
+  EXPECT_EQ(world_.Do(SpanCall(1, 1)).status.code(), Code::kInvalidArgument);
+  v1::ScanArgs args;
+  args.set_end_place(1);
+  EXPECT_EQ(world_.Do(testing::ScanCall(0, args)).status.code(), Code::kInvalidArgument);
+}
+
 }  // namespace
 }  // namespace etalon::storage

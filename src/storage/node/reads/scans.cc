@@ -53,6 +53,23 @@ bool IsInSpaceOf(const Scans::Scan& scan, const v1::ScanArgs& args,
   return space.ok() && *space == scan.space;
 }
 
+// The caller has checked the bucket of `value`. A shard keeps records of buckets that it does not
+// serve, so the page must end before the first of those.
+ScanSpan SpanOfPage(RoutingValue value, std::uint64_t end_place,
+                    const bucket::StateMachine& state) {
+  const std::uint32_t count = state.bucket_count();
+  std::string scan_end(1, store::kDataPrefix);
+  PutBe64(&scan_end, std::min(end_place, std::uint64_t{count} << 32U));
+  for (std::uint32_t buckets = 1;; ++buckets) {
+    const std::string end = store::BucketRange({state.level(), state.BucketAt(value)}, count).end;
+    if (end >= scan_end) return {scan_end, scan_end};
+    value = store::RoutingValueOf(end, count).value();
+    if (buckets == Scans::kMaxPageBuckets || !state.CheckRead(value, Epoch()).ok()) {
+      return {end, scan_end};
+    }
+  }
+}
+
 }  // namespace
 
 std::uint64_t Scans::Scan::KeyBytes() const {
@@ -64,7 +81,7 @@ Result<ScanPageReader::Page> Scans::Read::Run(store::ReadMode mode) const {
   const ScanPageReader reader(*schema, view, limit);
   if (paging == Paging::kResumable) {
     ETALON_ASSIGN_OR_RETURN(v1::ScanResult result,
-                            reader.ReadResumable(scan->bucket, from, scan->space));
+                            reader.ReadResumable(scan->bucket, from, scan->space, span));
     if (origin) *result.mutable_origin() = *origin;
     return ScanPageReader::Page{std::move(result), {}};
   }
@@ -99,6 +116,11 @@ Result<Scans::Read> Scans::Plan(const v1::Call& call, const v1::ScanArgs& args,
   if (args.stateless()) read.paging = Read::Paging::kStateless;
   auto part_level = call.has_level() ? static_cast<std::uint8_t>(call.level()) : state.level();
 
+  if (args.has_end_place()) {
+    if (!args.has_position())
+      return InvalidArgument("end_place needs a position, even an empty one");
+    read.span = SpanOfPage(RoutingValue(call.routing_value()), args.end_place(), state);
+  }
   if (args.has_position()) {
     read.paging = Read::Paging::kResumable;
     read.from = args.position();

@@ -29,6 +29,8 @@ class Scans {
  public:
   static constexpr Duration kLease = std::chrono::seconds(30);  // renewed by every page
   static constexpr std::uint32_t kDefaultLimit = 1000;
+  // Of one page with ScanArgs.end_place. Each is checked on the event loop.
+  static constexpr std::uint32_t kMaxPageBuckets = 1024;
   // Above any of these limits, the scans that were used least recently are evicted.
   static constexpr std::size_t kMaxOpen = 1024;
   static constexpr std::uint64_t kMaxKeyBytes = 8u << 20;  // Of their sharding keys and bounds.
@@ -65,6 +67,7 @@ class Scans {
     std::string from;      // Empty for the first page.
     std::uint32_t limit = 0;
     std::optional<v1::ScanOrigin> origin;  // As of the snapshot, for a resumable scan.
+    std::optional<ScanSpan> span;          // Likewise.
 
     // INVALID_ARGUMENT for a cursor of another scan, AMBIGUOUS_KEY (records.h), or a store error.
     Result<ScanPageReader::Page> Run(store::ReadMode mode) const;

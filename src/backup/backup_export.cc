@@ -1,0 +1,102 @@
+#include "backup/backup_export.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "backup/backup_reader.h"
+#include "backup/places.h"
+#include "engine/bucket/chunk_records.h"
+#include "engine/bucket/sharding_keys.h"
+#include "engine/store/keys.h"
+
+namespace etalon::backup {
+namespace {
+
+// Turns the content of data files into the selected records.
+class ExportDecoder {
+ public:
+  ExportDecoder(const Manifest& manifest, const Selection& selection, const RecordSink& sink)
+      : manifest_(manifest), selection_(selection), sink_(sink) {
+    for (const v1::Space& space : manifest.spaces) spaces_[space.number()] = space.name();
+  }
+
+  Status Decode(std::string_view payload) {
+    const auto records = bucket::ParseChunkRecords(payload);
+    if (!records) return DataLoss("a backup file has invalid records");
+    for (const bucket::ChunkRecord& stored : *records) {
+      ETALON_ASSIGN_OR_RETURN(const store::DataKeyParts parts,
+                              store::ParseDataKey(stored.key, manifest_.bucket_count));
+      if (parts.space == store::kRequestSpace) continue;
+      const auto space = spaces_.find(parts.space.value());
+      if (space == spaces_.end()) return DataLoss("a backup file has a record of an unknown space");
+      v1::Record record;
+      record.set_space(space->second);
+      record.set_routing_value(parts.value.value());
+      if (parts.sharding_key) {
+        bucket::SetShardingKey(manifest_.shard_by, *parts.sharding_key, &record);
+      }
+      if (!selection_.Contains(record)) continue;
+      record.set_key(std::string(parts.key));
+      record.set_value(std::string(stored.value));
+      ETALON_RETURN_IF_ERROR(parts.sharding_key ? Hold(std::move(record))
+                                                : sink_(std::move(record)));
+    }
+    return OkStatus();
+  }
+
+  Status Flush() {
+    for (v1::Record& record : held_) ETALON_RETURN_IF_ERROR(sink_(std::move(record)));
+    held_.clear();
+    held_bytes_ = 0;
+    return OkStatus();
+  }
+
+ private:
+  static constexpr std::size_t kMaxHeldBytes = std::size_t{16} << 20U;
+
+  // Keyless records are stored after the keyed ones of their routing value. They overtake them
+  // here, because an import cannot create one once that value has too many sharding keys.
+  Status Hold(v1::Record record) {
+    if (held_bytes_ > kMaxHeldBytes ||
+        (!held_.empty() && held_.back().routing_value() != record.routing_value())) {
+      ETALON_RETURN_IF_ERROR(Flush());
+    }
+    held_bytes_ += sizeof(record) + record.ByteSizeLong();
+    held_.push_back(std::move(record));
+    return OkStatus();
+  }
+
+  const Manifest& manifest_;
+  const Selection& selection_;
+  const RecordSink& sink_;
+  std::map<std::uint32_t, std::string> spaces_;  // The names, by number.
+  std::vector<v1::Record> held_;
+  std::size_t held_bytes_ = 0;
+};
+
+}  // namespace
+
+Result<Gaps> ExportBackupRecords(ObjectStore& store, Runtime& runtime, const Manifest& manifest,
+                                 const Selection& selection, const BackupExportOptions& options,
+                                 const RecordSink& sink) {
+  PlaceSet places;
+  for (const PlaceRange range : selection.ranges()) places.Add(range);
+  if (const Gaps known = GapsWithin(manifest, places); known.partial() && !options.allow_partial) {
+    return FailedPrecondition(Reason::kNone, "the backup " + manifest.id +
+                                                 " is partial: " + DescribeGaps(known) +
+                                                 ". To export what it has, use --allow-partial");
+  }
+  ExportDecoder decoder(manifest, selection, sink);
+  const auto decode = [&decoder](const std::string& payload) { return decoder.Decode(payload); };
+  BackupReader reader(store, runtime, manifest);
+  ETALON_ASSIGN_OR_RETURN(Gaps gaps, reader.Read(places, options.skip_damaged, decode));
+  ETALON_RETURN_IF_ERROR(decoder.Flush());
+  return gaps;
+}
+
+}  // namespace etalon::backup

@@ -1,0 +1,25 @@
+// An export that reads a backup in place of a collection.
+#pragma once
+
+#include "backup/export.h"
+#include "backup/gaps.h"
+#include "backup/manifest.h"
+#include "backup/object_store.h"
+#include "backup/runtime.h"
+#include "backup/selection.h"
+#include "common/status.h"
+
+namespace etalon::backup {
+
+struct BackupExportOptions {
+  bool allow_partial = false;  // Otherwise a gap within the selection is FAILED_PRECONDITION.
+  bool skip_damaged = false;   // Otherwise a damaged file within the selection is DATA_LOSS.
+};
+
+// Passes the records to `sink` as a scan would return them, and returns what the selection lacks.
+// It downloads only the files that overlap the selection's ranges, and fails if `sink` does.
+Result<Gaps> ExportBackupRecords(ObjectStore& store, Runtime& runtime, const Manifest& manifest,
+                                 const Selection& selection, const BackupExportOptions& options,
+                                 const RecordSink& sink);
+
+}  // namespace etalon::backup

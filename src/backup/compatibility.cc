@@ -1,0 +1,37 @@
+#include "backup/compatibility.h"
+
+#include <string>
+
+#include "proto/format.h"
+
+namespace etalon::backup {
+namespace {
+
+std::string DescribeShardBy(const v1::ShardBy& shard_by) {
+  return "{type: " + SpecName(shard_by.type()) + ", hash: " + SpecName(shard_by.hash()) + "}";
+}
+
+}  // namespace
+
+Status CheckDataFormat(const Manifest& backup) {
+  if (backup.data_format <= kMaxFormat) return OkStatus();
+  return FailedPrecondition(Reason::kNewerFormat,
+                            "the backup " + backup.id + " has records in data format " +
+                                std::to_string(backup.data_format) + ". Use a newer version");
+}
+
+Status CheckSameRouting(const Manifest& backup, const v1::Topology& target) {
+  const auto mismatch = [&backup](const std::string& field, const std::string& wanted,
+                                  const std::string& found) {
+    if (wanted == found) return OkStatus();
+    return FailedPrecondition(Reason::kInvalidCfg, "the backup " + backup.id + " has " + field +
+                                                       " " + wanted + ", but this collection has " +
+                                                       found);
+  };
+  ETALON_RETURN_IF_ERROR(
+      mismatch("shardBy", DescribeShardBy(backup.shard_by), DescribeShardBy(target.shard_by())));
+  return mismatch("bucketCount", std::to_string(backup.bucket_count),
+                  std::to_string(target.bucket_count()));
+}
+
+}  // namespace etalon::backup

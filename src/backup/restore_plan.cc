@@ -1,0 +1,90 @@
+#include "backup/restore_plan.h"
+
+#include <cstddef>
+#include <string>
+
+#include "backup/catalog.h"
+#include "backup/damage.h"
+#include "backup/data_files.h"
+#include "backup/layout.h"
+#include "backup/stored_files.h"
+
+namespace etalon::backup {
+namespace {
+
+Result<std::string> ReadOneFile(ObjectStore& store, const Layout& layout, const DataFile& file) {
+  return Unpack(layout, file, store.Get(layout.PathOf(file), file.stored_bytes));
+}
+
+// It marks nothing, because the location may still be being copied.
+Status CheckForDamage(ObjectStore& store, const Layout& layout, const Index& index) {
+  ETALON_ASSIGN_OR_RETURN(const StoredFiles stored,
+                          StoredFiles::List(store, layout, index.directories()));
+  ETALON_ASSIGN_OR_RETURN(const StoredFiles marks, ListDamageMarks(store, layout));
+  return index.ForEachFile([&](const DataFile& file) {
+    ETALON_ASSIGN_OR_RETURN(const bool marked, marks.Contains(file));
+    const Status checked = marked ? ReadOneFile(store, layout, file).status() : stored.Check(file);
+    return WithDamageAdvice(checked);
+  });
+}
+
+// No bucket moves before the collection is complete.
+Result<std::vector<PlaceSet>> InitialPlaces(const v1::Topology& topology) {
+  const std::uint32_t count = topology.bucket_count();
+  std::vector<PlaceSet> shards;
+  PlaceSet all;
+  for (const v1::ShardInfo& shard : topology.shards()) {
+    shards.emplace_back();
+    for (const v1::BucketRange& range : shard.initial()) {
+      const PlaceRange places =
+          PlacesOf({0, range.first()}, count, range.last() - range.first() + 1);
+      shards.back().Add(places);
+      all.Add(places);
+    }
+  }
+  if (all.Covers(PlacesOf({0, 0}, count, count))) return shards;
+  return FailedPrecondition(Reason::kUnknownBuckets,
+                            "the shards were not created with all buckets");
+}
+
+// Only the content tells how many records each shard gets. It is a failure for a damaged file.
+Status DivideFile(const DataFile& file, const Result<std::string>& content, RestorePlan* plan) {
+  plan->estimated = plan->estimated || !content.ok();
+  for (std::size_t shard = 0; shard < plan->places.size(); ++shard) {
+    if (!plan->places[shard].Overlaps(file.places)) continue;
+    if (!content.ok()) {
+      ETALON_RETURN_IF_ERROR(plan->files.Append(shard, file));
+      continue;
+    }
+    ETALON_ASSIGN_OR_RETURN(const SelectedRecords part,
+                            SelectRecords(*content, plan->places[shard]));
+    ETALON_RETURN_IF_ERROR(plan->files.Append(shard, file, &part));
+  }
+  return OkStatus();
+}
+
+}  // namespace
+
+Result<RestorePlan> PlanRestore(ObjectStore& store, Runtime& runtime, const Manifest& manifest,
+                                const v1::Topology& topology, bool skip_damaged) {
+  const Layout layout(manifest.collection);
+  DamageLog damage(store, runtime, layout, manifest.id);
+  ETALON_ASSIGN_OR_RETURN(const Index index, damage.ReadIndex(manifest));
+  if (!skip_damaged) ETALON_RETURN_IF_ERROR(CheckForDamage(store, layout, index));
+  RestorePlan plan{FileLists(static_cast<std::size_t>(topology.shards_size())), {}};
+  ETALON_ASSIGN_OR_RETURN(plan.places, InitialPlaces(topology));
+  const auto assign = [&](const DataFile& file) {
+    for (std::size_t shard = 0; shard < plan.places.size(); ++shard) {
+      if (plan.places[shard].Covers(file.places)) return plan.files.Append(shard, file);
+    }
+    const Result<std::string> content = ReadOneFile(store, layout, file);
+    const Status read = damage.Note(file, content.status());
+    if (read.code() != Code::kDataLoss || !skip_damaged)
+      ETALON_RETURN_IF_ERROR(WithDamageAdvice(read));
+    return DivideFile(file, content, &plan);
+  };
+  ETALON_RETURN_IF_ERROR(index.ForEachFile(assign));
+  return plan;
+}
+
+}  // namespace etalon::backup

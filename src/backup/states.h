@@ -1,0 +1,17 @@
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "backup/catalog.h"
+#include "backup/object_store.h"
+#include "common/status.h"
+
+namespace etalon::backup {
+
+// Sets the state of each backup from the tags and damage marks of its collection. It reads indexes
+// only if there are marks, or with `read_indexes`.
+Status ReadStates(ObjectStore& store, std::int64_t unix_millis, std::vector<ListedBackup>* backups,
+                  bool read_indexes = false);
+
+}  // namespace etalon::backup

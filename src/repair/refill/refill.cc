@@ -1,0 +1,294 @@
+#include "repair/refill/refill.h"
+
+#include <absl/time/time.h>
+
+#include <algorithm>
+#include <optional>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "backup/backup_reader.h"
+#include "backup/compatibility.h"
+#include "backup/retrier.h"
+#include "backup/space_map.h"
+#include "proto/format.h"
+#include "proto/wire.h"
+#include "repair/fence.h"
+#include "repair/plan.h"
+#include "repair/refill/bucket_loader.h"
+
+namespace etalon::repair {
+namespace {
+
+// A request ID that expires later than this after its backup comes from a wrong clock.
+constexpr std::int64_t kLongestExpiryMillis = 1'200'000;
+
+struct Losses {
+  Survey survey;
+  std::vector<std::uint32_t> ownerless;  // At the survey's level.
+  std::vector<Assignment> assignments;
+};
+
+Result<Losses> FindLosses(Cluster& cluster) {
+  Losses losses;
+  ETALON_ASSIGN_OR_RETURN(losses.survey, TakeSurvey(cluster));
+  const Survey& survey = losses.survey;
+  ETALON_RETURN_IF_ERROR(survey.missing);
+  if (!survey.same_shards) return Unavailable(Reason::kNone, "the set of shards keeps changing");
+  for (const auto& [shard, info] : survey.leaders) {
+    if (info.topology_version() < survey.topology.version())
+      return Unavailable(Reason::kNone, survey.NameOf(shard) + " lacks the current topology");
+  }
+  // With no copy selected, the plan has only creations.
+  RepairPlan plan = PlanRepair(survey, {.create_empty = true}, std::set<BucketId>());
+  if (plan.ownerless.empty()) ETALON_RETURN_IF_ERROR(plan.unsettled);
+  if (!plan.ownerless.empty() && plan.steps.empty())
+    return Unavailable(Reason::kNone, "no shard can take the lost buckets");
+  losses.ownerless = std::move(plan.ownerless);
+  for (const Step& step : plan.steps) {
+    for (const BucketId bucket : step.buckets) {
+      losses.assignments.push_back(
+          {step.shard, bucket, backup::PlacesOf(bucket, survey.topology.bucket_count())});
+    }
+  }
+  return losses;
+}
+
+backup::PlaceSet AssignedPlaces(const Losses& losses) {
+  backup::PlaceSet places;
+  for (const Assignment& one : losses.assignments) places.Add(one.places);
+  return places;
+}
+
+Status CheckRefillFormat(const Survey& survey) {
+  for (const auto& [shard, info] : survey.leaders) {
+    if (info.state_version() >= kRefillFormat) continue;
+    return FailedPrecondition(Reason::kFormatTooOld,
+                              "a refill needs data format 6, but " + survey.NameOf(shard) +
+                                  " is in format " +
+                                  std::to_string(StatedFormat(info.state_version())) +
+                                  ". Create the buckets empty, then export their records from the "
+                                  "backup and import them");
+  }
+  return OkStatus();
+}
+
+bool IsOwnBackup(const backup::Manifest& manifest, const Survey& survey) {
+  return manifest.collection.value() == survey.topology.collection() &&
+         manifest.deployment == survey.leaders.begin()->second.deployment();
+}
+
+Result<backup::Manifest> ChooseBackup(backup::ObjectStore& store, backup::Selector selector,
+                                      const Survey& survey) {
+  const v1::Topology& topology = survey.topology;
+  const bool named = !selector.backup.empty();
+  if (!named && selector.source.empty()) selector.source = ToHex(topology.collection());
+  ETALON_ASSIGN_OR_RETURN(const backup::ListedBackup found, backup::FindBackup(store, selector));
+  ETALON_ASSIGN_OR_RETURN(backup::Manifest manifest, found.manifest);
+  if (!named && !IsOwnBackup(manifest, survey)) {
+    return FailedPrecondition(Reason::kNone, "the backup " + manifest.id +
+                                                 " is of another collection, or of a copy of this "
+                                                 "one. To use it, name it with --backup");
+  }
+  ETALON_RETURN_IF_ERROR(backup::CheckDataFormat(manifest));
+  ETALON_RETURN_IF_ERROR(backup::CheckSameRouting(manifest, topology));
+  for (const v1::Space& space : manifest.spaces) {
+    const auto same = [&space](const v1::Space& ours) { return ours.name() == space.name(); };
+    if (std::any_of(topology.spaces().begin(), topology.spaces().end(), same)) continue;
+    return FailedPrecondition(
+        Reason::kUnknownSpace,
+        "the backup " + manifest.id + " has the space " + space.name() + ". Add it to spec.spaces");
+  }
+  return manifest;
+}
+
+Status AskToConfirmRefill(const Losses& losses, const backup::Manifest& manifest) {
+  backup::Gaps lost{.level = losses.survey.level};
+  for (const Assignment& one : losses.assignments) {
+    for (const std::uint32_t part : losses.survey.PartsOf(one.bucket)) lost.missing.push_back(part);
+  }
+  std::ranges::sort(lost.missing);
+  const std::string time = absl::FormatTime(
+      "%Y-%m-%d %H:%M:%S UTC", absl::FromUnixMillis(manifest.started_millis), absl::UTCTimeZone());
+  return FailedPrecondition(
+      Reason::kNone,
+      backup::DescribeGaps(lost) + " and would get the records of the backup " + manifest.id +
+          " from " + time +
+          ". Later writes to them are lost. To proceed, repeat with --yes-lose-data");
+}
+
+// Surveys, fences, surveys again and loads, until no bucket is left that the backup has.
+class Refiller {
+ public:
+  Refiller(Cluster& cluster, backup::ObjectStore& store, backup::Runtime& runtime,
+           const RefillOptions& options)
+      : cluster_(cluster),
+        store_(store),
+        runtime_(runtime),
+        options_(options),
+        retrier_(runtime, options.patience) {}
+
+  Result<Refilled> Run() {
+    for (;;) {
+      const Result<bool> finished = Round();
+      if (finished.ok() && *finished) return result_;
+      if (finished.ok()) continue;
+      if (result_.buckets == 0) return finished.status();
+      return finished.status().Annotate("stopped with " + std::to_string(result_.buckets) +
+                                        " buckets refilled");
+    }
+  }
+
+ private:
+  // Returns true if there was nothing to do.
+  Result<bool> Round() {
+    ETALON_RETURN_IF_ERROR(runtime_.Interrupted());
+    ETALON_ASSIGN_OR_RETURN(Losses losses, retrier_.Run([this] { return FindLosses(cluster_); }));
+    const Survey& survey = losses.survey;
+    if (fence_.IsOvertaken(survey)) {
+      return FailedPrecondition(
+          Reason::kNone, "another refill, or a command that creates buckets empty, has taken over");
+    }
+    result_.gaps.level = survey.level;
+    result_.gaps.missing = losses.ownerless;
+    if (losses.ownerless.empty()) return true;
+    ETALON_RETURN_IF_ERROR(CheckRefillFormat(survey));
+    if (result_.backup.empty()) {
+      ETALON_ASSIGN_OR_RETURN(manifest_, ChooseBackup(store_, options_.selector, survey));
+      result_.backup = manifest_.id;
+    }
+    ETALON_RETURN_IF_ERROR(ExcludeMissing(&losses));
+    if (losses.assignments.empty()) return true;
+    if (!options_.lose_data) return AskToConfirmRefill(losses, manifest_);
+
+    // A run is loaded only once, so that no two different steps have the same number.
+    if (fence_.run() != loaded_run_ && fence_.Holds(survey)) {
+      loaded_run_ = fence_.run();
+      ETALON_RETURN_IF_ERROR(AwaitExpiry(losses));
+      ETALON_RETURN_IF_ERROR(Load(losses));
+    } else if (const Status raised = fence_.Raise(cluster_, survey); !raised.ok()) {
+      ETALON_RETURN_IF_ERROR(retrier_.Pause(raised));
+    }
+    return false;
+  }
+
+  // Another backup may have the buckets that this one lacks, so they are not created empty.
+  Status ExcludeMissing(Losses* losses) {
+    const backup::Gaps gaps = backup::GapsWithin(manifest_, AssignedPlaces(*losses));
+    if (gaps.partial() && !options_.allow_partial) {
+      return FailedPrecondition(Reason::kNone,
+                                "the backup " + manifest_.id +
+                                    " is partial: " + backup::DescribeGaps(gaps) +
+                                    ". To refill the buckets that it has, use --allow-partial");
+    }
+    result_.gaps.uncompared_shards = gaps.uncompared_shards;
+    backup::PlaceSet missing;
+    for (const std::uint32_t number : gaps.missing)
+      missing.Add(backup::PlacesOf(BucketId{gaps.level, number}, manifest_.bucket_count));
+    std::erase_if(losses->assignments,
+                  [&missing](const Assignment& one) { return missing.Overlaps(one.places); });
+    return OkStatus();
+  }
+
+  std::int64_t PlausibleExpiryMillis() const {
+    return std::min(
+        static_cast<std::int64_t>((manifest_.latest_expiry_micros + 999) / 1000),
+        std::min(runtime_.UnixMillis(), manifest_.finished_millis) + kLongestExpiryMillis);
+  }
+
+  // The expiry floor applies to a whole shard. Once it has passed, it rejects no other write.
+  Status AwaitExpiry(const Losses& losses) {
+    const bool shared = std::ranges::any_of(losses.assignments, [&losses](const Assignment& one) {
+      const v1::BucketCounts& counts = losses.survey.leaders.at(one.shard).buckets();
+      return counts.active() + counts.pinned() > 0;
+    });
+    const std::int64_t millis = PlausibleExpiryMillis() - runtime_.UnixMillis();
+    if (!shared || millis <= 0) return OkStatus();
+    runtime_.OnRetry(
+        Unavailable(Reason::kNone, "waiting " + std::to_string((millis + 999) / 1000) +
+                                       " s until the request IDs of the backup have expired"));
+    runtime_.Sleep(std::chrono::milliseconds(millis));
+    retrier_.Reset();
+    return runtime_.Interrupted();
+  }
+
+  // It also succeeds if a shard has aborted the run, which the next round then replaces.
+  Status Load(const Losses& losses) {
+    const Survey& survey = losses.survey;
+    ETALON_ASSIGN_OR_RETURN(const auto spaces,
+                            backup::SpaceMap::Create(manifest_, survey.topology));
+    // The wrong clock of another collection must not advance the time of this one.
+    const std::uint64_t floor =
+        IsOwnBackup(manifest_, survey)
+            ? manifest_.latest_expiry_micros
+            : static_cast<std::uint64_t>(std::max<std::int64_t>(PlausibleExpiryMillis(), 0)) * 1000;
+    BucketLoader loader(
+        losses.assignments, options_.step_bytes,
+        [&](ShardUid shard, v1::RefillStep step, std::uint64_t records) {
+          step.set_run(fence_.run());
+          step.set_epoch(survey.NextGeneration());
+          step.set_latest_expiry_micros(floor);
+          return Send(shard, std::move(step), records).Annotate(survey.NameOf(shard));
+        });
+    Status loaded;
+    const auto sink = [&](std::string payload) -> Status {
+      ETALON_ASSIGN_OR_RETURN(const std::string records, spaces.Translate(std::move(payload)));
+      if (loaded.ok()) loaded = loader.Add(records);
+      // Only a finished read names the damage in the buckets that are served already.
+      return options_.skip_damaged && loaded.code() == Code::kAborted ? OkStatus() : loaded;
+    };
+    if (!reader_) reader_.emplace(store_, runtime_, manifest_);
+    const auto gaps = reader_->Read(AssignedPlaces(losses), options_.skip_damaged, sink);
+    if (gaps.ok()) {
+      result_.gaps.damaged.insert(gaps->damaged.begin(), gaps->damaged.end());
+      if (loaded.ok()) loaded = loader.Finish();
+    } else {
+      loaded = gaps.status();
+    }
+    return loaded.code() == Code::kAborted ? retrier_.Pause(loaded) : loaded;
+  }
+
+  Status Send(ShardUid shard, v1::RefillStep step, std::uint64_t records) {
+    const auto buckets = static_cast<std::uint64_t>(step.complete_size());
+    v1::AdminRequest request;
+    request.mutable_restore()->set_shard(shard.value());
+    *request.mutable_restore()->mutable_refill() = std::move(step);
+    for (;;) {
+      ETALON_RETURN_IF_ERROR(runtime_.Interrupted());
+      Status status = FromProto(cluster_.CallLeader(shard, request).status());
+      if (status.ok()) break;
+      if (status.code() == Code::kAborted) return status;
+      ETALON_RETURN_IF_ERROR(retrier_.Pause(status));
+      if (status.code() == Code::kResourceExhausted) continue;
+      // This also makes the cluster find the current leader.
+      const Result<Survey> shards = TakeSurvey(cluster_, std::set<std::uint32_t>());
+      if (shards.ok() && shards->IsRemoved(shard))
+        return Aborted(Reason::kShardRetired, "it has been removed");
+    }
+    retrier_.Reset();
+    result_.buckets += buckets;
+    result_.records += records;
+    return OkStatus();
+  }
+
+  Cluster& cluster_;
+  backup::ObjectStore& store_;
+  backup::Runtime& runtime_;
+  const RefillOptions& options_;
+  backup::Retrier retrier_;
+  RefillFence fence_;
+  std::uint64_t loaded_run_ = 0;
+  backup::Manifest manifest_;  // Set together with `result_.backup`.
+  std::optional<backup::BackupReader> reader_;
+  Refilled result_;
+};
+
+}  // namespace
+
+Result<Refilled> Refill(Cluster& cluster, backup::ObjectStore& store, backup::Runtime& runtime,
+                        const RefillOptions& options) {
+  return Refiller(cluster, store, runtime, options).Run();
+}
+
+}  // namespace etalon::repair

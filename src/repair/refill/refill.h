@@ -1,0 +1,45 @@
+// `etalonctl refill` (docs/internals/transfer.md#refill).
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+#include "backup/catalog.h"
+#include "backup/gaps.h"
+#include "backup/object_store.h"
+#include "backup/runtime.h"
+#include "repair/cluster.h"
+
+namespace etalon::repair {
+
+struct RefillOptions {
+  backup::Selector selector = {};  // A backup of another collection must be named by its ID.
+  bool allow_partial = false;      // The buckets that a partial backup lacks stay ownerless.
+  bool skip_damaged = false;       // Serves buckets without the records of damaged files.
+  bool lose_data = false;          // Without it, the refill fails and says what it would do.
+  // The refill fails if the collection accepts nothing for this long.
+  Duration patience = std::chrono::minutes(2);
+  std::size_t step_bytes = 512U << 10U;
+};
+
+// What one call has done.
+struct Refilled {
+  std::string backup;         // Empty if no bucket was ownerless.
+  std::uint64_t buckets = 0;  // At the level of their shard.
+  std::uint64_t records = 0;
+  backup::Gaps gaps;  // The missing buckets are still ownerless.
+};
+
+// Loads the buckets that no shard has, onto the shards on which a repair would create them. Each is
+// served once it is complete. It can be repeated after any failure, and then loads the rest.
+//   FAILED_PRECONDITION  it is not confirmed, a shard is below data format 6, the backup does not
+//                        fit or is partial, or a later refill or creation has taken over
+//   DATA_LOSS            a file is damaged
+//   NOT_FOUND, INVALID_ARGUMENT  as FindBackup
+//   UNAVAILABLE          a shard or the object store does not respond
+Result<Refilled> Refill(Cluster& cluster, backup::ObjectStore& store, backup::Runtime& runtime,
+                        const RefillOptions& options);
+
+}  // namespace etalon::repair
