@@ -38,6 +38,7 @@ spec:
             - rule: >-
                 self.collection == oldSelf.collection && self.deadlineSeconds == oldSelf.deadlineSeconds && self.full == oldSelf.full &&
                 self.allowPartial == oldSelf.allowPartial &&
+                (has(self.verify) && self.verify) == (has(oldSelf.verify) && oldSelf.verify) &&
                 string(self.maxBytesPerSecond) == string(oldSelf.maxBytesPerSecond) &&
                 (has(self.location) ? has(oldSelf.location) && self.location == oldSelf.location : !has(oldSelf.location))
               message: 'only deletionPolicy can be changed: create another CollectionBackup'
@@ -54,6 +55,9 @@ spec:
                 - rule: "!self.url.startsWith('s3://') || has(self.credentialsSecretRef) != (has(self.ambientCredentials) && self.ambientCredentials)"
                   fieldPath: .credentialsSecretRef
                   message: S3 needs either credentialsSecretRef or ambientCredentials, and not both
+                - rule: "self.url.startsWith('s3://') || !has(self.provider)"
+                  fieldPath: .provider
+                  message: applies only to a url that starts with s3://
                 - rule: "self.url.startsWith('s3://') || !has(self.endpoint) && !has(self.region) && !has(self.credentialsSecretRef) && !(has(self.ambientCredentials) && self.ambientCredentials)"
                   fieldPath: .url
                   message: must start with s3:// if endpoint, region or credentials are set
@@ -84,6 +88,14 @@ spec:
                     properties:
                       name: {type: string, maxLength: 253, pattern: '^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$', description: Name of a Secret in the same namespace.}
                   ambientCredentials: {type: boolean, description: 'Uses the cloud identity of the pod or its node, which may involve the metadata service.'}
+                  provider: {type: string, maxLength: 63, pattern: '^[a-zA-Z0-9]+$', description: 'Kind of S3 store as rclone names it, such as GCS. If absent, it is AWS, or Other with an endpoint. Needs version 0.3.0.'}
+                  encryptionKeySecretRef:
+                    type: object
+                    required: [name, key]
+                    description: Key with which the location is encrypted. Its backups cannot be read without it. Needs version 0.3.0.
+                    properties:
+                      name: {type: string, maxLength: 253, pattern: '^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$', description: Name of a Secret in the same namespace.}
+                      key: {type: string, maxLength: 253, pattern: '^[.]?[-_a-zA-Z0-9][-._a-zA-Z0-9]*$', description: Entry of the Secret that holds the encryption key.}
                   serviceAccountName: {type: string, maxLength: 253, pattern: '^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$', description: 'ServiceAccount of the Jobs, for ambient credentials. Only with this field may their pods get a token.'}
               deadlineSeconds: {type: integer, format: int64, minimum: 1, maximum: 2592000, default: 21600, description: The backup fails if it has not finished this long after the creation of the resource.}
               maxBytesPerSecond:
@@ -98,6 +110,7 @@ spec:
                   message: must be a number of bytes of at least 1Mi, or 0 for no limit
               full: {type: boolean, default: false, description: 'Uploads every bucket, instead of sharing unchanged files with the previous backup.'}
               allowPartial: {type: boolean, default: false, description: 'Skips the buckets that stay unavailable, instead of failing. The collection needs version 0.3.0.'}
+              verify: {type: boolean, description: Reads every file back before the backup completes. The collection needs version 0.3.0.}
               deletionPolicy:
                 type: string
                 enum: [Retain, Delete]
@@ -119,7 +132,13 @@ spec:
               storedBytes: {type: integer, format: int64, description: 'Compressed size, including the files shared with earlier backups.'}
               uploadedBytes: {type: integer, format: int64, description: Compressed size of the files that this backup added.}
               durationMilliseconds: {type: integer, format: int64, description: Time that the successful attempt took.}
+              verified: {type: boolean, description: True if every file was read back.}
+              damagedFiles: {type: integer, format: int64, description: Damaged files that it found in earlier backups. It uses none of them.}
               collectionID: {type: string, description: ID of the collection in hexadecimal.}
               job: {type: string, description: Name of its Job.}
+              request: {type: string, description: Token by which all attempts make one backup. Absent unless the tag of the Job's image is 0.3.0 or later.}
+              lostJobs: {type: integer, format: int64, description: How often its Job was deleted before its result was known and was replaced.}
+              recovered: {type: boolean, description: True if the status was missing and comes from the annotation etalon.dev/saved-status.}
+              copied: {type: boolean, description: 'True if the resource is a copy of another. It describes the backup of that one, and never deletes it.'}
               location: {type: object, x-kubernetes-preserve-unknown-fields: true, description: The location that is used.}
               jobSettings: {type: object, x-kubernetes-preserve-unknown-fields: true, description: Image and pod settings for deleting the backup once the collection is gone.}

@@ -602,8 +602,8 @@ spec:
               restoreFrom:
                 type: object
                 description: >-
-                  Fills a new collection from a backup, which must have the same bucketCount and shardBy. The collection serves nothing
-                  until the Restored condition is true. This can be set only at creation, corrected during the restore, and removed after
+                  Fills a new collection from a backup, which must have the same bucketCount, shardBy.type and shardBy.hash.
+                  The collection serves nothing until the Restored condition is true. This can be set only at creation, corrected during the restore, and removed after
                   it. {} waits for you to run etalonctl restore.
                 x-kubernetes-validations:
                 - rule: has(self.location) || !has(self.backup) && !has(self.source)
@@ -612,6 +612,9 @@ spec:
                 - rule: '!has(self.allowPartial) || !self.allowPartial || has(self.backup)'
                   fieldPath: .backup
                   message: is required with allowPartial
+                - rule: '!has(self.skipDamaged) || !self.skipDamaged || has(self.location)'
+                  fieldPath: .location
+                  message: is required with skipDamaged
                 properties:
                   location: &location
                     type: object
@@ -624,6 +627,9 @@ spec:
                     - rule: "!self.url.startsWith('s3://') || has(self.credentialsSecretRef) != (has(self.ambientCredentials) && self.ambientCredentials)"
                       fieldPath: .credentialsSecretRef
                       message: S3 needs either credentialsSecretRef or ambientCredentials, and not both
+                    - rule: "self.url.startsWith('s3://') || !has(self.provider)"
+                      fieldPath: .provider
+                      message: applies only to a url that starts with s3://
                     - rule: "self.url.startsWith('s3://') || !has(self.endpoint) && !has(self.region) && !has(self.credentialsSecretRef) && !(has(self.ambientCredentials) && self.ambientCredentials)"
                       fieldPath: .url
                       message: must start with s3:// if endpoint, region or credentials are set
@@ -654,10 +660,19 @@ spec:
                         properties:
                           name: {type: string, maxLength: 253, pattern: '^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$', description: Name of a Secret in the same namespace.}
                       ambientCredentials: {type: boolean, description: 'Uses the cloud identity of the pod or its node, which may involve the metadata service.'}
+                      provider: {type: string, maxLength: 63, pattern: '^[a-zA-Z0-9]+$', description: 'Kind of S3 store as rclone names it, such as GCS. If absent, it is AWS, or Other with an endpoint. Needs version 0.3.0.'}
+                      encryptionKeySecretRef:
+                        type: object
+                        required: [name, key]
+                        description: Key with which the location is encrypted. Its backups cannot be read without it. Needs version 0.3.0.
+                        properties:
+                          name: {type: string, maxLength: 253, pattern: '^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$', description: Name of a Secret in the same namespace.}
+                          key: {type: string, maxLength: 253, pattern: '^[.]?[-_a-zA-Z0-9][-._a-zA-Z0-9]*$', description: Entry of the Secret that holds the encryption key.}
                       serviceAccountName: {type: string, maxLength: 253, pattern: '^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$', description: 'ServiceAccount of the Jobs, for ambient credentials. Only with this field may their pods get a token.'}
                   backup: {type: string, maxLength: 24, pattern: '^[0-9]{8}-[0-9]{6}-[0-9a-f]{8}$', description: 'ID of the backup. If absent, the newest complete one is restored.'}
                   source: {type: string, maxLength: 40, pattern: '^[-a-zA-Z0-9]+$', description: 'Name or ID of the collection that was backed up, if the location holds several.'}
                   allowPartial: {type: boolean, description: 'Accepts a partial backup, which the field backup must name. Its missing buckets are created empty.'}
+                  skipDamaged: {type: boolean, description: 'Leaves out damaged files instead of stopping. The Restored condition names their buckets. It can be added to a restore that has stopped. Needs version 0.3.0 and data format 6.'}
               backup:
                 type: object
                 required: [location]
@@ -672,6 +687,9 @@ spec:
                     - rule: self.matches('^ *([-*?,/a-zA-Z0-9]+ +){4}[-*?,/a-zA-Z0-9]+ *$')
                       message: must have five fields (minute, hour, day, month, weekday), such as "0 3 * * *"
                   suspend: {type: boolean, default: false, description: Starts no more scheduled backups. One that is running continues.}
+                  # These two have no default, because an operator of version 0.2.0 rejects them.
+                  verify: {type: boolean, description: 'Reads every file of a scheduled backup back before it counts, and before retention runs. Needs version 0.3.0.'}
+                  recheckSeconds: {type: integer, format: int64, minimum: 0, maximum: 3153600000, description: 'Scheduled backups read the files that they reuse back at least this often. If absent, every 7 days. Needs version 0.3.0.'}
                   deadlineSeconds: {type: integer, format: int64, minimum: 1, maximum: 2592000, default: 21600, description: A scheduled backup fails if it has not finished within this time.}
                   maxBytesPerSecond:
                     x-kubernetes-int-or-string: true
@@ -781,13 +799,31 @@ spec:
                       storedBytes: {type: integer, format: int64, description: 'Compressed size, including the files shared with earlier backups.'}
                       uploadedBytes: {type: integer, format: int64, description: Compressed size of the files that this backup added.}
                       durationMilliseconds: {type: integer, format: int64, description: Time that the successful attempt took.}
-                      message: {type: string, description: 'Why the retention failed afterwards, if it did.'}
+                      verified: {type: boolean, description: True if every file was read back.}
+                      damagedFiles: {type: integer, format: int64, description: Damaged files that it found in earlier backups. It uses none of them.}
+                      message: {type: string, description: 'Its warnings, such as why the retention failed afterwards.'}
                   lastFailure:
                     type: object
                     description: The last backup Job that failed. It stays after a later success.
                     properties:
                       time: {type: string, format: date-time, description: When it failed.}
                       job: {type: string, description: Name of the Job.}
+                      message: {type: string, description: Cause of the failure.}
+                  verification:
+                    type: object
+                    description: The last backup that found damaged files or was verified.
+                    properties:
+                      time: {type: string, format: date-time, description: When it finished.}
+                      job: {type: string, description: Name of its Job.}
+                      failed: {type: boolean, description: Whether it found damaged files.}
+                      message: {type: string, description: Cause of the failure.}
+                  retention:
+                    type: object
+                    description: The last attempt to delete expired backups. Absent without a schedule and a retention rule.
+                    properties:
+                      time: {type: string, format: date-time, description: When it finished.}
+                      job: {type: string, description: Name of its Job.}
+                      failed: {type: boolean, description: Whether it failed.}
                       message: {type: string, description: Cause of the failure.}
               conditions:
                 type: array

@@ -249,6 +249,21 @@ groups:
       summary: '{{ $labels.collection }} has no recent backup'
       description: No backup has succeeded for 93600 seconds, although there is a schedule. Check status.backup.
       runbook_url: docs/runbooks/EtalonBackupTooOld.md
+  # The range keeps these two firing while the operator restarts.
+  - alert: EtalonBackupVerificationFailed
+    expr: max by (namespace, collection) (max_over_time(etalon_backup_verification_failed[10m])) == 1
+    labels: {severity: warning}
+    annotations:
+      summary: 'Backups of {{ $labels.collection }} have damaged files'
+      description: A file was missing or changed when it was read back, so some backups may not restore. Check status.backup.verification.
+      runbook_url: docs/runbooks/EtalonBackupVerificationFailed.md
+  - alert: EtalonBackupRetentionFailed
+    expr: max by (namespace, collection) (max_over_time(etalon_backup_retention_failed[10m])) == 1
+    labels: {severity: warning}
+    annotations:
+      summary: 'Expired backups of {{ $labels.collection }} are not deleted'
+      description: The last scheduled backup succeeded, but its retention failed, so the location keeps growing. Check status.backup.retention.
+      runbook_url: docs/runbooks/EtalonBackupRetentionFailed.md
 
 - name: etalon-operator
   rules:

@@ -1,6 +1,8 @@
 package collection
 
 import (
+	"crypto/sha256"
+	"encoding/base64"
 	"fmt"
 	"net"
 	"os"
@@ -20,7 +22,7 @@ const s3Key, s3Secret = "test-key", "test-secret"
 
 const backedUpCollection = `{"spec": {"security": {}, "router": {"replicas": 1},
 	"resharding": {"strategy": "Weights"}, "rebalancing": {"maxTransferBytesPerSecond": "32Ki"},
-	"backup": {"location": {"url": "daily", "claimName": "backups"}, "schedule": "* * * * *", "retention": {"keepLast": 1}}}}`
+	"backup": {"location": {"url": "daily", "claimName": "backups"}, "schedule": "* * * * *", "verify": true, "retention": {"keepLast": 1}}}}`
 
 // The backup supplies the spaces.
 const restoredCollection = `{"spec": {"security": {}, "router": {"replicas": 1}, "shardNum": 3, "replicasPerShard": 1, "spaces": null,
@@ -58,13 +60,16 @@ spec:
 `
 
 // TestBackup restores a backup that was taken during a resharding, after its namespace is gone. Meanwhile a schedule backs up to a claim.
+// That backup is encrypted, and one Job of each kind gets a sidecar that never ends.
 func TestBackup(t *testing.T) {
 	reshardingTests.join(t)
 	begun := time.Now()
 	o := newOrders(t, backedUpCollection)
 	o.submit(backupClaim)
+	o.injectSidecars("moving-backup-", "unwanted-delete-", "second-", "orders-restore-")
 	location := o.startS3()
 	o.createS3Secret()
+	o.createEncryptionSecret()
 	bank := o.openBank()
 	o.patch(shards(4))
 	o.eventually("buckets move", func() bool { return o.movedBuckets() > 0 })
@@ -73,7 +78,7 @@ func TestBackup(t *testing.T) {
 	if slices.Max(acknowledged[:]) == 0 {
 		o.t.Fatal("no transfer was acknowledged")
 	}
-	o.submit(fmt.Sprintf(collectionBackup, "moving", "maxBytesPerSecond: 1Mi, location: "+location))
+	o.submit(fmt.Sprintf(collectionBackup, "moving", "maxBytesPerSecond: 1Mi, verify: true, location: "+location))
 	o.submit(fmt.Sprintf(collectionBackup, "unwanted", "full: true"))
 	id := o.completedBackup("moving")
 	if now := o.movedBuckets(); now == moved {
@@ -84,6 +89,17 @@ func TestBackup(t *testing.T) {
 	o.completedBackup("unwanted")
 	o.kubectl("delete", "colbackup/unwanted", "--timeout=3m")
 	o.checkSchedule()
+	o.eventually("the Jobs with a sidecar are gone", func() bool {
+		return o.kubectl("get", "jobs", "second", o.field("colbackup/moving", ".status.job"), "--ignore-not-found", "-o", "name") == ""
+	})
+	if o.field("colbackup/moving", ".status.verified") != "true" {
+		o.t.Errorf("the backup is not verified: %s", o.field("colbackup/moving", ".status"))
+	}
+	for _, check := range []string{"verification", "retention"} {
+		if o.field("shcol/orders", ".status.backup."+check+".failed") != "false" {
+			o.t.Errorf("the %s has not passed: %s", check, o.field("shcol/orders", ".status.backup"))
+		}
+	}
 	// The server's defaults must not make the operator write the same thing again and again.
 	writes, err := cluster.Writes(o.ctx, kube, begun, func(w cluster.Write) bool {
 		return strings.HasPrefix(w.Agent, "etalon") && (w.Resource == "cronjobs" || w.Resource == "collectionbackups")
@@ -95,6 +111,7 @@ func TestBackup(t *testing.T) {
 	// The finalizer of the CollectionBackup neither blocks the namespace nor deletes the backup.
 	o.kubectl("delete", "namespace", o.ns, "--wait=false")
 	restored := newNamespaceNamed(t, o.ns+"-restored")
+	restored.createEncryptionSecret()
 	restored.create(fmt.Sprintf(restoredCollection, location))
 	o.kubectl("delete", "pods", "--all", "--force", "--grace-period=0", "--wait=false", "--ignore-not-found")
 	restored.eventually("the missing Secret is reported", func() bool {
@@ -123,23 +140,36 @@ func (o *orders) createS3Secret() {
 		"--from-literal=AWS_ACCESS_KEY_ID="+s3Key, "--from-literal=AWS_SECRET_ACCESS_KEY="+s3Secret)
 }
 
-// startS3 runs a server on this machine's address in the test cluster's network, and returns a location in it.
-func (o *orders) startS3() string {
+func (o *orders) createEncryptionSecret() {
 	o.t.Helper()
-	root, err := cluster.Root()
-	if err != nil {
-		o.t.Fatal(err)
-	}
+	key := sha256.Sum256([]byte("the same in both namespaces"))
+	o.kubectl("create", "secret", "generic", "backup-key", "--from-literal=key="+base64.StdEncoding.EncodeToString(key[:]))
+}
+
+// listenInCluster opens a free port on this machine's address in the test cluster's network.
+func (o *orders) listenInCluster() net.Listener {
+	o.t.Helper()
 	// Connecting a UDP socket selects the local address and sends nothing.
 	route, err := net.Dial("udp", net.JoinHostPort(o.field("pod/orders-shard-0-0", ".status.hostIP"), "7100"))
 	if err != nil {
 		o.t.Fatal(err)
 	}
 	defer route.Close()
-	free, err := net.ListenTCP("tcp", &net.TCPAddr{IP: route.LocalAddr().(*net.UDPAddr).IP})
+	listener, err := net.ListenTCP("tcp", &net.TCPAddr{IP: route.LocalAddr().(*net.UDPAddr).IP})
 	if err != nil {
 		o.t.Fatal(err)
 	}
+	return listener
+}
+
+// startS3 runs a server that pods can reach, and returns an encrypted location in it.
+func (o *orders) startS3() string {
+	o.t.Helper()
+	root, err := cluster.Root()
+	if err != nil {
+		o.t.Fatal(err)
+	}
+	free := o.listenInCluster()
 	address := free.Addr().String()
 	_ = free.Close()
 	server := exec.CommandContext(o.ctx, filepath.Join(root, "tests/s3/server"), address, o.t.TempDir(), "backups")
@@ -153,7 +183,8 @@ func (o *orders) startS3() string {
 		connection, err := net.DialTimeout("tcp", address, time.Second)
 		return err == nil && connection.Close() == nil
 	})
-	return fmt.Sprintf(`{"url": "s3://backups/shop", "endpoint": "http://%s", "credentialsSecretRef": {"name": "s3-keys"}}`, address)
+	return fmt.Sprintf(`{"url": "s3://backups/shop", "endpoint": "http://%s", "credentialsSecretRef": {"name": "s3-keys"}, `+
+		`"provider": "Other", "encryptionKeySecretRef": {"name": "backup-key", "key": "key"}}`, address)
 }
 
 // movedBuckets counts the buckets of all shards but the first two.

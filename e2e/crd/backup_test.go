@@ -16,7 +16,7 @@ func TestOnlyTheDeletionPolicyOfABackupChanges(t *testing.T) {
 		}
 		path := backups + "/" + name
 		for field, value := range (object{"collection": "other", "full": true, "allowPartial": true, "deadlineSeconds": 5, "maxBytesPerSecond": 0,
-			"location": object{"url": "weekly", "claimName": "backups"}}) {
+			"verify": true, "location": object{"url": "weekly", "claimName": "backups"}}) {
 			wantRefusal(t, api.Do(t.Context(), "PATCH", path, object{"spec": object{field: value}}, nil), "only deletionPolicy can be changed")
 		}
 		if err := api.Do(t.Context(), "PATCH", path, object{"spec": object{"deletionPolicy": "Delete"}}, nil); err != nil {
@@ -64,5 +64,12 @@ func TestRestoreFromComesBackDuringAndAfterTheRestore(t *testing.T) {
 		if err := set("", object{"spec": object{"restoreFrom": object{}}}); err != nil {
 			t.Error(err)
 		}
+	}
+}
+
+func TestSkipDamagedCanBeAddedToARestore(t *testing.T) {
+	create(t, "spec.restoreFrom", object{"location": object{"url": "daily", "claimName": "backups"}})
+	if err := api.Do(t.Context(), "PATCH", collections+"/orders", object{"spec": object{"restoreFrom": object{"skipDamaged": true}}}, nil); err != nil {
+		t.Error(err)
 	}
 }

@@ -21,10 +21,14 @@ std::vector<std::string> LocationArguments(std::vector<std::string> command,
                                            const BackupPaths& paths) {
   AddFlag("--s3-endpoint", location.endpoint, &command);
   AddFlag("--s3-region", location.region, &command);
+  AddFlag("--s3-provider", location.provider, &command);
   if (!location.credentials_secret.empty()) {
     AddFlag("--s3-credentials", paths.credentials, &command);
   }
   if (location.ambient_credentials) command.emplace_back("--s3-ambient-credentials");
+  if (!location.encryption_secret.empty()) {
+    command.push_back("--encryption-key=" + paths.encryption_key);
+  }
   AddFlag("--result-file", paths.result_file, &command);
   command.emplace_back("--");
   command.push_back(location.is_s3() ? location.url : paths.directory);
@@ -36,6 +40,7 @@ std::vector<std::string> RestoreArguments(const RestoreSpec& restore, const Back
   AddFlag("--backup", restore.backup, &command);
   AddFlag("--source", restore.source, &command);
   if (restore.allow_partial) command.emplace_back("--allow-partial");
+  if (restore.skip_damaged) command.emplace_back("--skip-damaged");
   return LocationArguments(std::move(command), restore.location.value_or(BackupLocation()), paths);
 }
 

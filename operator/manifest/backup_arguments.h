@@ -15,6 +15,7 @@ struct BackupPaths {
   std::string directory = {};    // The location, unless it is in S3.
   std::string credentials = {};  // The Secret's directory, if the location names a Secret.
   std::string result_file = {};
+  std::string encryption_key = {};  // The key's file, if the location is encrypted.
 };
 
 // `command` (such as {"backup", "create", "--full"}), then the flags of the location, "--" and the

@@ -84,10 +84,25 @@ void CheckLocationKind(const BackupLocation& location, YamlReader* reader) {
   for (const auto& [key, set] :
        {std::pair("endpoint", !location.endpoint.empty()),
         std::pair("region", !location.region.empty()),
+        std::pair("provider", !location.provider.empty()),
         std::pair("credentialsSecretRef", !location.credentials_secret.empty()),
         std::pair("ambientCredentials", location.ambient_credentials)}) {
     if (set) reader->Error(key, "applies only to a url that starts with s3://");
   }
+}
+
+void ReadEncryptionKeyRef(YamlReader reader, BackupLocation* location) {
+  location->encryption_secret = ReadObjectName(&reader, "name", "Secret");
+  if (location->encryption_secret.empty()) {
+    reader.Error("name", "must name the Secret with the encryption key");
+  }
+  location->encryption_entry = reader.String("key");
+  const std::string& entry = location->encryption_entry;
+  if (entry.empty() || entry.size() > 253 || entry == "." || entry.starts_with("..") ||
+      !HasOnly(entry, "-_.")) {
+    reader.Error("key", "must name the entry of the Secret that holds the encryption key");
+  }
+  reader.Finish();
 }
 
 bool LooksLikeBackupId(std::string_view id) {
@@ -124,6 +139,8 @@ RestoreSpec ReadRestoreFrom(YamlReader reader) {
   if (out.allow_partial && out.backup.empty()) {
     reader.Error("backup", "is required with allowPartial");
   }
+  out.skip_damaged = reader.Bool("skipDamaged", false);
+  if (out.skip_damaged && !out.location) reader.Error("location", "is required with skipDamaged");
   if (!out.location && (!out.backup.empty() || !out.source.empty())) {
     reader.Error("location", "is required with backup or source");
   }
@@ -149,6 +166,10 @@ BackupSpec ReadBackup(YamlReader reader) {
   if (out.max_bytes_per_second != 0 && out.max_bytes_per_second < kMinBackupRate) {
     reader.Error("maxBytesPerSecond", "must be at least 1Mi, or 0 for no limit");
   }
+  out.verify = reader.Bool("verify", false);
+  constexpr std::uint64_t kUnset = kMaxKeepSeconds + 1;
+  const std::uint64_t recheck = reader.Number("recheckSeconds", kUnset, 0, kMaxKeepSeconds);
+  if (recheck != kUnset) out.recheck_seconds = recheck;
   YamlReader retention = reader.Map("retention");
   out.keep_last = static_cast<std::uint32_t>(retention.Number("keepLast", 0, 0, kMaxKeptBackups));
   out.keep_seconds = retention.Number("keepSeconds", 0, 0, kMaxKeepSeconds);
@@ -172,6 +193,13 @@ BackupLocation ReadBackupLocation(YamlReader reader) {
     secret.Error("name", "must name the Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
   }
   secret.Finish();
+  // A field without a value counts, because ignoring it would leave the backups unencrypted.
+  YamlReader encryption = reader.Map("encryptionKeySecretRef");
+  if (reader.Has("encryptionKeySecretRef")) ReadEncryptionKeyRef(std::move(encryption), &out);
+  out.provider = reader.String("provider");
+  if (out.provider.size() > 63 || !HasOnly(out.provider, "")) {
+    reader.Error("provider", "must be the name of a provider, such as GCS");
+  }
   if (const std::string why = WhyNotUrl(out); why.empty()) {
     CheckLocationKind(out, &reader);
   } else {

@@ -25,6 +25,11 @@ TEST(BackupReader, AKeyWithoutAValueStillRestores) {
   EXPECT_EQ(ParseWithBackup("restoreFrom:").spec->restore_from, RestoreSpec());
 }
 
+TEST(BackupReader, AnEmptyReferenceToAKeyIsNotIgnored) {
+  EXPECT_THAT(ParseWithBackup("backup: {location: {url: d, encryptionKeySecretRef: null}}").errors,
+              ::testing::Contains(::testing::HasSubstr("encryptionKeySecretRef.name")));
+}
+
 TEST(BackupReader, ReadsEveryField) {
   const Manifest parsed = ParseWithBackup(R"(restoreFrom:
     location: {url: "s3://b/p q", endpoint: "http://[::1]:9000", region: eu-west-1, credentialsSecretRef: {name: keys}}
@@ -74,6 +79,12 @@ TEST(BackupReader, NamesTheInvalidFieldAndQuotesNoPassword) {
       {at + "{url: 's3://b', region: 'a b'}}", "region: must be"},
       {at + "{url: 's3://b', claimName: c}}", "claimName: applies only to a directory"},
       {at + "{url: d, region: r}}", "region: applies only"},
+      {at + "{url: d, provider: GCS}}", "provider: applies only"},
+      {at + "{url: 's3://b', provider: 'a,b'}}", "provider: must be"},
+      {at + "{url: d, encryptionKeySecretRef: {key: k}}}", "Ref.name: must name"},
+      {at + "{url: d, encryptionKeySecretRef: {name: s}}}", "Ref.key: must name"},
+      {at + "{url: d, encryptionKeySecretRef: {name: s, key: ../hunter2}}}", "Ref.key: must name"},
+      {"restoreFrom: {skipDamaged: true}", "location: is required with skipDamaged"},
       {at + "{url: 's3://b', credentialsSecretRef: {}}}", "Ref.name: must name"},
       {at + "{url: 's3://b', credentialsSecretRef: {name: ../k}}}", "name of a Secret"},
       {at + "{url: 's3://b', credentialsSecretRef: {name: k}, ambientCredentials: true}}",

@@ -99,7 +99,10 @@ struct BackupLocation {
   std::string region = {};              // Empty means the default region.
   std::string credentials_secret = {};  // credentialsSecretRef.name
   bool ambient_credentials = false;
-  std::string service_account = {};  // Kubernetes only.
+  std::string service_account = {};    // Kubernetes only.
+  std::string provider = {};           // As rclone names it. Empty lets etalonctl choose.
+  std::string encryption_secret = {};  // encryptionKeySecretRef.name
+  std::string encryption_entry = {};   // encryptionKeySecretRef.key
 
   bool is_s3() const { return url.starts_with("s3://"); }
   bool operator==(const BackupLocation&) const = default;
@@ -111,6 +114,7 @@ struct RestoreSpec {
   std::string backup = {};                      // A backup's ID. Empty means the newest.
   std::string source = {};                      // The name or ID of the backed-up collection.
   bool allow_partial = false;                   // A backup that lacks buckets may be restored.
+  bool skip_damaged = false;
 
   bool operator==(const RestoreSpec&) const = default;
 };
@@ -125,6 +129,8 @@ struct BackupSpec {
   // A backup is kept if either rule keeps it. If both are 0, every backup is kept.
   std::uint32_t keep_last = 0;
   std::uint64_t keep_seconds = 0;
+  bool verify = false;
+  std::optional<std::uint64_t> recheck_seconds = {};  // Without it, etalonctl chooses.
 
   bool operator==(const BackupSpec&) const = default;
 };
@@ -135,6 +141,7 @@ struct CollectionSpec {
   std::string version;
   std::string storage_image;     // empty: selected by `version`
   std::string router_image;      // empty: selected by `version`
+  std::string jobs_image;        // empty: selected by `version`
   std::uint32_t max_format = 0;  // the data format is not raised above it; 0: no limit
   std::uint32_t shard_num = 0;   // 1..1024
   std::uint32_t bucket_count = 3000;

@@ -269,7 +269,7 @@ void ReadSpec(YamlReader reader, CollectionSpec* spec) {
   sidecar.Ignore("image");
   sidecar.Ignore("resources");
   sidecar.Finish();
-  reader.Ignore("jobs");
+  spec->jobs_image = reader.Map("jobs").String("image");
   ReadZones(reader.Map("zones"), spec);
   if (reader.Has("functionsConfigMapRef"))
     ReadFunctionsRef(reader.Map("functionsConfigMapRef"), spec);

@@ -19,6 +19,8 @@ void AddBackupSamples(const BackupMetrics& backup, metrics::Samples* out) {
   add_size("uncompressed", backup.bytes);
   add_size("stored", backup.stored_bytes);
   add_size("uploaded", backup.uploaded_bytes);
+  add("etalon_backup_verification_failed", backup.verification_failed);
+  add("etalon_backup_retention_failed", backup.retention_failed);
 }
 
 double LoadedRatio(const RestoreReport& restore) {

@@ -26,6 +26,9 @@ struct BackupMetrics {
   std::optional<double> bytes = {};
   std::optional<double> stored_bytes = {};
   std::optional<double> uploaded_bytes = {};
+  // These are 0 or 1, and absent before the first result.
+  std::optional<double> verification_failed = {};
+  std::optional<double> retention_failed = {};
 };
 
 struct CollectionFacts {

@@ -49,12 +49,18 @@ TEST(OperatorFamilies, OfBackupsAndRestores) {
   Report report;
   report.restore.emplace().loaded_bytes = 1;
   report.restore->total_bytes = 4;
-  const BackupMetrics backup{.schedule_start = 5, .last_success = 9, .stored_bytes = 0};
+  const BackupMetrics backup{.schedule_start = 5,
+                             .last_success = 9,
+                             .stored_bytes = 0,
+                             .verification_failed = 1,
+                             .retention_failed = 0};
   EXPECT_EQ(Text(CollectionFamilies({{"a", "b", &report, {}, {}, backup}})),
             R"(etalon_reshard_remaining_buckets{namespace="a",collection="b"} 0
 etalon_backup_schedule_start_timestamp_seconds{namespace="a",collection="b"} 5
 etalon_backup_last_success_timestamp_seconds{namespace="a",collection="b"} 9
 etalon_backup_last_size_bytes{namespace="a",collection="b",size="stored"} 0
+etalon_backup_verification_failed{namespace="a",collection="b"} 1
+etalon_backup_retention_failed{namespace="a",collection="b"} 0
 etalon_restore_progress_ratio{namespace="a",collection="b"} 0.25
 )");
 }

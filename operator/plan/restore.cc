@@ -13,6 +13,8 @@
 #include <vector>
 
 #include "common/crc32c.h"
+#include "operator/plan/etalonctl_version.h"
+#include "operator/plan/restore_damage.h"
 #include "proto/format.h"
 
 namespace etalon::controller {
@@ -37,6 +39,7 @@ struct RestoreSurvey {
   std::uint64_t total_bytes = 0;
   bool with_functions = false;
   std::vector<std::string> spaces;
+  DamagedRanges damaged;
 };
 
 // What any replica has applied is committed, so the most advanced one stands in for a leader.
@@ -57,6 +60,8 @@ void AddRestoreProgress(const v1::InfoResponse& info, RestoreSurvey* survey) {
   if (!state.backup().empty()) survey->backups.insert(state.backup());
   survey->loaded_bytes += state.loaded().bytes();
   survey->total_bytes += state.total().bytes();
+  for (const v1::BucketRange& range : state.damaged())
+    survey->damaged.emplace(range.first(), range.last());
   survey->with_functions = survey->with_functions || state.with_functions();
   if (survey->spaces.empty()) {
     survey->spaces.assign(info.restore_spaces().begin(), info.restore_spaces().end());
@@ -87,10 +92,14 @@ RestoreSurvey SurveyRestore(const View& view) {
 // Covers everything that a run depends on, so that a correction takes effect at once.
 std::string RestoreDigest(const CollectionSpec& spec, const RestoreSpec& restore,
                           const BackupLocation& at) {
-  const std::string text =
+  std::string text =
       fmt::format("{}\n{}\n{}\n{}\n{}\n{}\n{}\n{}\n{}\n{}\n{}", at.url, at.claim_name, at.endpoint,
                   at.region, at.credentials_secret, at.ambient_credentials, at.service_account,
                   restore.backup, restore.source, spec.version, spec.security.has_value());
+  // Fields that are not set add nothing, so an upgrade of the operator replaces no run.
+  if (!at.provider.empty() || !at.encryption_secret.empty())
+    text += fmt::format("\n{}\n{}\n{}", at.provider, at.encryption_secret, at.encryption_entry);
+  if (restore.skip_damaged) text += "\nskipDamaged";
   return fmt::format("{:08x}", Crc32c(restore.allow_partial ? text + "\nallowPartial" : text));
 }
 
@@ -115,6 +124,7 @@ class RestorePlanner {
   RestorePlan Run() && {
     if (seen_.topologies.known() && seen_.forms.known() && seen_.storages.known()) {
       Decide();
+      ReportDamage();
     } else if (const Condition* last = seen_.last.Find(kRestoredType)) {
       plan_.condition = *last;
       plan_.report = seen_.last.restore;
@@ -145,6 +155,14 @@ class RestorePlanner {
                        "spec.restoreFrom has no effect, because the collection already exists: "
                        "remove it, or restore into a new collection"};
     }
+  }
+
+  void ReportDamage() {
+    if (!plan_.condition) return;
+    std::string& message = plan_.condition->message;
+    message += DamageList(survey_.damaged);
+    if (const Condition* last = seen_.last.Find(kRestoredType))
+      message = WithLongerDamageList(message, last->message);
   }
 
   void ReportFinished() {
@@ -215,6 +233,8 @@ class RestorePlanner {
 
   void Supervise(const RestoreSpec& restore, const BackupLocation& location,
                  RestoreReport* report) {
+    const std::string unsupported = WhyEtalonctlCannot(EtalonctlVersionOf(spec_), restore);
+    if (!unsupported.empty()) return Stall("Failed", "spec.restoreFrom." + unsupported);
     const RestoreRun& run = seen_.restore_run;
     StartRestore start{restore, RestoreDigest(spec_, restore, location), 0};
     if (run.state == RestoreRun::kUnknown) {

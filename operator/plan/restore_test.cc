@@ -378,5 +378,45 @@ TEST_F(RestorePlanning, TheSpecsFunctionsWinAndCanBeRemoved) {
   EXPECT_EQ(ModulesOnRecord(), "none");
 }
 
+TEST_F(RestorePlanning, ContinuesWithSkipDamagedAndKeepsNamingTheBuckets) {
+  f_.spec.version = "0.3.0";
+  Settle();
+  Load(0, 4);
+  EndRun(3, "a file is damaged");
+  Step();
+  f_.spec.restore_from = RestoreSpec{.location = BackupLocation{"s3://b/p"}, .skip_damaged = true};
+  EXPECT_EQ(SecondsUntilRetry(), 0);
+  const auto damage = [this](std::uint32_t shard, std::uint32_t first, std::uint32_t last) {
+    OnShard(f_.Uid(shard), [&](v1::InfoResponse& info) {
+      v1::BucketRange& range = *info.mutable_restore()->add_damaged();
+      range.set_first(first);
+      range.set_last(last);
+    });
+  };
+  damage(0, 2, 5);
+  damage(1, 4, 6);
+  damage(1, 9, 9);
+  LoadAll();
+  Settle();
+  const std::string expected =
+      std::string("True Restored: the collection was restored from backup ") + kBackupId +
+      "; buckets that lack the records of damaged files (6): 2-6,9";
+  EXPECT_EQ(Says(), expected);
+  OnShard(f_.Uid(1), [](v1::InfoResponse& info) { info.clear_restore(); });
+  Settle();
+  EXPECT_EQ(Says(), expected);
+}
+
+TEST_F(RestorePlanning, StartsNoEtalonctlThatLacksAFlag) {
+  f_.spec.version = "0.2.0";
+  f_.spec.restore_from = RestoreSpec{BackupLocation{.url = "s3://b/p", .provider = "GCS"}};
+  Settle();
+  EXPECT_THAT(Says(), HasSubstr("spec.restoreFrom.location.provider needs etalonctl 0.3.0"));
+  EXPECT_EQ(f_.seen.restore_run.state, RestoreRun::kNone);
+  f_.spec.jobs_image = "mirror/etalonctl:0.3.0";
+  Step();
+  EXPECT_EQ(f_.seen.restore_run.state, RestoreRun::kRunning);
+}
+
 }  // namespace
 }  // namespace etalon::controller::testing

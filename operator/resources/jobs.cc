@@ -6,7 +6,10 @@
 #include <array>
 #include <utility>
 
+#include "kube/api/json.h"
 #include "operator/manifest/backup_arguments.h"
+#include "operator/plan/etalonctl_version.h"
+#include "operator/plan/versions.h"
 #include "operator/resources/build.h"
 #include "operator/security/secret_names.h"
 
@@ -19,6 +22,7 @@ constexpr char kAdminOfLabel[] = "etalon.dev/admin-of";
 constexpr char kAdminDirectory[] = "/etalon/admin";
 constexpr char kCredentialsDirectory[] = "/etalon/s3";
 constexpr char kClaimDirectory[] = "/etalon/backups";
+constexpr char kEncryptionDirectory[] = "/etalon/encryption";
 constexpr char kTemporaryDirectory[] = "/etalon/tmp";
 constexpr int kJobRetries = 4;
 // The operator must get to read the result, even after a long outage.
@@ -31,7 +35,8 @@ constexpr std::array kInheritedPodFields = {"imagePullSecrets", "securityContext
 BackupPaths PathsInPod(const BackupLocation& location) {
   return {.directory = fmt::format("{}/{}", kClaimDirectory, location.url),
           .credentials = kCredentialsDirectory,
-          .result_file = "/dev/termination-log"};
+          .result_file = "/dev/termination-log",
+          .encryption_key = fmt::format("{}/{}", kEncryptionDirectory, location.encryption_entry)};
 }
 
 // Kubernetes expands $(NAME) in arguments, and turns $$ into $.
@@ -54,7 +59,11 @@ Json EtalonctlContainer(const JobContext& context, const Owner& owner,
   for (const std::string& storage : context.storages) args.push_back("--storage=" + storage);
   if (context.secured) args.push_back(fmt::format("--secret={}", kAdminDirectory));
   for (const std::string& argument : command) args.push_back(WithoutExpansion(argument));
-  out["env"].push_back({{"name", "TMPDIR"}, {"value", kTemporaryDirectory}});
+  const auto sets_directory = [](const Json& one) {
+    return kube::TextAt(one, {"name"}) == "TMPDIR";
+  };
+  if (std::none_of(out["env"].begin(), out["env"].end(), sets_directory))
+    out["env"].push_back({{"name", "TMPDIR"}, {"value", kTemporaryDirectory}});
   SetDefaultResources("100m", "256Mi", "2", "1Gi", &out);
   return out;
 }
@@ -79,10 +88,21 @@ Json EtalonctlTemplate(const JobContext& context, const std::string& component,
     MountInJob(SecretVolume(pod, "etalon-s3", location.credentials_secret), kCredentialsDirectory,
                true, &pod);
   }
+  if (!location.encryption_secret.empty()) {
+    // With `items`, the kubelet reports a missing entry, and the pod sees no other one.
+    Json volume = SecretVolume(pod, "etalon-encryption", location.encryption_secret);
+    volume["secret"]["items"][0] = {{"key", location.encryption_entry},
+                                    {"path", location.encryption_entry}};
+    MountInJob(std::move(volume), kEncryptionDirectory, true, &pod);
+  }
   if (!location.claim_name.empty()) {
+    // A newer restore writes a tag that keeps retention from deleting its backup. A read-only
+    // volume is still mounted, and etalonctl then only warns.
+    const bool read_only =
+        component == kRestoreComponent && IsOldEtalonctl(EtalonctlVersion(context.settings));
     MountInJob({{"name", "etalon-backups"},
                 {"persistentVolumeClaim", {{"claimName", location.claim_name}}}},
-               kClaimDirectory, component == kRestoreComponent, &pod);
+               kClaimDirectory, read_only, &pod);
   }
   Json labels = {{kCollectionLabel, owner.name}, {kComponentLabel, component}};
   AddUserSettings(owner, kJobsSection, labels, &pod);
@@ -93,12 +113,11 @@ Json EtalonctlTemplate(const JobContext& context, const std::string& component,
           {"spec", std::move(pod)}};
 }
 
-// Of etalonctl's exit codes, only 4 is worth another attempt. So is being killed or evicted.
 Json RetryingJobSpec(Json pod_template, std::uint64_t deadline_seconds) {
   const Json permanent = {
       {"action", "FailJob"},
       {"onExitCodes",
-       {{"containerName", kJobContainer}, {"operator", "In"}, {"values", {1, 2, 3, 5}}}}};
+       {{"containerName", kJobContainer}, {"operator", "In"}, {"values", kPermanentExitCodes}}}};
   return {{"activeDeadlineSeconds", deadline_seconds},
           {"backoffLimit", kJobRetries},
           {"podFailurePolicy", {{"rules", Json::array({permanent})}}},
@@ -111,6 +130,9 @@ Json CreateJobSpec(const JobContext& context, const BackupSpec& backup,
       "backup", "create", fmt::format("--deadline={}", backup.deadline_seconds),
       fmt::format("--max-bytes-per-second={}", backup.max_bytes_per_second)};
   command.insert(command.end(), flags.begin(), flags.end());
+  if (backup.verify) command.emplace_back("--verify");
+  if (backup.recheck_seconds)
+    command.push_back(fmt::format("--recheck-seconds={}", *backup.recheck_seconds));
   command = LocationArguments(std::move(command), backup.location, PathsInPod(backup.location));
   return RetryingJobSpec(EtalonctlTemplate(context, kBackupComponent, backup.location, command),
                          backup.deadline_seconds);
@@ -168,6 +190,10 @@ Json LastingJobSettings(const Json& settings) {
   return {{"image", settings.at("image")}, {"pod", std::move(pod)}};
 }
 
+std::string EtalonctlVersion(const Json& settings) {
+  return ImageTag(kube::TextAt(settings, {"image"}));
+}
+
 std::string ScheduleName(const std::string& collection) { return collection + "-backup"; }
 
 Json BackupCronJob(const JobContext& context, const BackupSpec& backup) {
@@ -197,10 +223,11 @@ std::string BackupJobName(const kube::Meta& resource) { return JobNameOf(resourc
 std::string DeletionJobName(const kube::Meta& resource) { return JobNameOf(resource, "delete"); }
 
 Json BackupJob(const JobContext& context, const kube::Meta& resource, const BackupSpec& backup,
-               bool full, bool allow_partial) {
+               bool full, bool allow_partial, bool with_token) {
   std::vector<std::string> flags;
   if (full) flags.emplace_back("--full");
   if (allow_partial) flags.emplace_back("--allow-partial");
+  if (with_token) flags.push_back("--request=" + resource.uid);
   Json job = JobNamed(context.owner, BackupJobName(resource), kBackupComponent,
                       CreateJobSpec(context, backup, flags));
   if (allow_partial) job["metadata"]["annotations"][kAllowPartialAnnotation] = "true";
@@ -209,9 +236,10 @@ Json BackupJob(const JobContext& context, const kube::Meta& resource, const Back
 
 Json DeletionJob(const JobContext& context, const kube::Meta& resource,
                  const BackupLocation& location, const std::string& backup_id) {
-  std::vector<std::string> command =
-      LocationArguments({"backup", "delete"}, location, PathsInPod(location));
-  command.push_back(backup_id);
+  std::vector<std::string> command = {"backup", "delete"};
+  if (backup_id.empty()) command.push_back("--request=" + resource.uid);
+  command = LocationArguments(std::move(command), location, PathsInPod(location));
+  if (!backup_id.empty()) command.push_back(backup_id);
   // A deletion needs neither the storages nor the admin's credentials.
   const JobContext offline{context.owner, context.settings};
   Json spec = RetryingJobSpec(EtalonctlTemplate(offline, kDeletionComponent, location, command),

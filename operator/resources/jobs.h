@@ -1,6 +1,7 @@
 // The Jobs that run etalonctl to create, delete and restore backups. Pure.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -13,6 +14,8 @@ namespace etalon::controller {
 
 inline constexpr char kJobContainer[] = "etalonctl";
 inline constexpr std::int64_t kDeletionDeadlineSeconds = 3600;
+// Of etalonctl's exit codes, only 4 is worth another attempt. So is being killed or evicted.
+inline constexpr std::array kPermanentExitCodes = {1, 2, 3, 5};
 
 // What the Jobs of one collection have in common.
 struct JobContext {
@@ -27,6 +30,8 @@ Json JobSettings(const Owner& owner);
 // The part of them that a DeletionJob needs when the collection is gone. It has no user's
 // variables or annotations, so it may be shown in a status.
 Json LastingJobSettings(const Json& settings);
+// The tag of the image in either kind of settings.
+std::string EtalonctlVersion(const Json& settings);
 
 std::string ScheduleName(const std::string& collection);  // "orders-backup"
 // `backup` must have a schedule.
@@ -37,9 +42,13 @@ std::string BackupJobName(const kube::Meta& resource);
 std::string DeletionJobName(const kube::Meta& resource);
 // Marks a Job whose success does not imply a complete backup.
 inline constexpr char kAllowPartialAnnotation[] = "etalon.dev/allow-partial";
-// The schedule and the retention of `backup` are ignored.
+// Marks a Job whose success says nothing about the collection's spec.backup.location.
+inline constexpr char kOtherLocationAnnotation[] = "etalon.dev/other-location";
+// The schedule and the retention of `backup` are ignored. `with_token` passes the resource's UID
+// as its request token, so that all attempts together make one backup.
 Json BackupJob(const JobContext& context, const kube::Meta& resource, const BackupSpec& backup,
-               bool full, bool allow_partial);
+               bool full, bool allow_partial, bool with_token);
+// With an empty `backup_id`, it deletes what was made with that token.
 Json DeletionJob(const JobContext& context, const kube::Meta& resource,
                  const BackupLocation& location, const std::string& backup_id);
 

@@ -107,6 +107,13 @@ TEST(Resources, GoldenJobs) {
                           {BackupLocation{.url = "-daily", .claim_name = "backups"}, "", "old"}));
 }
 
+TEST(Resources, AUserCanMoveTheTemporaryFilesOfJobs) {
+  Owner owner = Orders();
+  owner.spec["jobs"]["pod"] = Json::parse(R"({"env": [{"name": "TMPDIR", "value": "/large"}]})");
+  Json job = RestoreJob({owner, JobSettings(owner)}, "restore", {BackupLocation{"s3://b"}});
+  EXPECT_EQ(job["spec"]["template"]["spec"]["containers"][0]["env"].back()["value"], "/large");
+}
+
 TEST(Resources, JobsOfACollectionBackup) {
   kube::Meta resource;
   resource.name = "a.b" + std::string(250, 'c');

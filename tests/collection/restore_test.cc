@@ -68,7 +68,7 @@ void ExpectNothingServed(const Collection& collection) {
 }
 
 // Unpacks tests/fixtures/backup-N.tar.gz into "backups", beside the manifest.
-std::string UnpackBackups(const Collection& collection, int format = 1) {
+std::string UnpackBackups(const Collection& collection, const std::string& format = "1") {
   std::string location = Beside(collection, "backups");
   std::filesystem::create_directory(location);
   EXPECT_EQ(RunShell(fmt::format("tar --no-same-owner -C '{}' -xzf '{}/backup-{}.tar.gz'", location,
@@ -283,7 +283,7 @@ TEST(Restore, TheShardsBesideALostOneAreExportedBackedUpAndRestored) {
 
 TEST(Restore, TheFixtureOfFormat2IsRestoredOnlyOnRequest) {
   Collection collection({.replicas = 1, .routers = 1, .buckets = 2});
-  const std::string id = FilesIn(UnpackBackups(collection, 2), ".json").rbegin()->stem();
+  const std::string id = FilesIn(UnpackBackups(collection, "2"), ".json").rbegin()->stem();
   const auto request = [&](bool allow_partial) {
     collection.Change([&](Settings* s) {
       s->more = fmt::format(
@@ -304,6 +304,40 @@ TEST(Restore, TheFixtureOfFormat2IsRestoredOnlyOnRequest) {
     EXPECT_EQ(RestoredValue(collection, get),
               bucket->routing_value() % 4 == 0 ? "absent" : fmt::format("value-{}", i));
   }
+}
+
+TEST(Restore, ThePackedFixtureIsDividedAmongShards) {
+  Collection collection({.shards = 3,
+                         .replicas = 1,
+                         .routers = 1,
+                         .buckets = 1000,
+                         .more = "  restoreFrom: {location: {url: backups}}\n"});
+  UnpackBackups(collection, "packed");
+  ASSERT_NO_FATAL_FAILURE(collection.Start());
+  ExpectBackupFixture(collection, true);
+}
+
+TEST(Restore, ContinuesWithoutADamagedFileOnRequest) {
+  Collection collection({.shards = 2,
+                         .replicas = 1,
+                         .routers = 1,
+                         .buckets = 1000,
+                         .more = "  restoreFrom: {location: {url: backups}}\n"});
+  const std::string location = UnpackBackups(collection, "packed");
+  for (const auto& file : FilesIn(location, ".zst")) {
+    if (Times(ReadText(file), "by-bucket") > 0) std::fstream(file) << "damage";
+  }
+  ASSERT_NO_FATAL_FAILURE(collection.StartOperator());
+  ASSERT_TRUE(AwaitRestored(collection, "Failed", "skipDamaged"));
+  collection.Change([](Settings* s) {
+    s->more = "  restoreFrom: {location: {url: backups}, skipDamaged: true}\n";
+  });
+  collection.AwaitWhole();
+  EXPECT_THAT(collection.Conditions()["Restored"].message, HasSubstr("damaged"));
+  EXPECT_EQ(collection.Ctl({"get", "accounts", "bucket:1", "by-bucket"}).code, 3);
+  const std::string restored = SortedExport(collection);
+  EXPECT_GT(Times(restored, "\n"), 50);
+  EXPECT_TRUE(restored == SortedExport(collection, {"--from-backup", location, "--skip-damaged"}));
 }
 
 TEST(Restore, StopsAtADamagedFileAndResumesThroughCrashes) {
@@ -389,7 +423,7 @@ TEST(Restore, NamesAMismatchOfShardBy) {
   std::string manifest = ReadText(path);
   std::ofstream(path) << manifest.replace(manifest.find("Crc32"), 5, "Murmur3");
   ASSERT_NO_FATAL_FAILURE(collection.StartOperator());
-  AwaitRestored(collection, "Failed", "has shardBy {field: customer, type: String, hash: Crc32}");
+  AwaitRestored(collection, "Failed", "has shardBy {type: String, hash: Crc32}");
   ExpectNothingServed(collection);
 }
 

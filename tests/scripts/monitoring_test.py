@@ -156,6 +156,9 @@ def troubles():
     yield {"EtalonBackupTooOld"}, {start: "-93000x140", success: "_x100 6000x40"}  # It has never succeeded.
     yield set(), {start: "0x140", success: "-900000x140"}  # It was resumed a moment ago.
     yield set(), {success: "-900000x140"}  # There is no schedule.
+    for check in ("verification", "retention"):
+        for values in (WRONG.format(0, 1), "_x10 1x84 stale _x4 0x40"):  # In the second, the operator is down for a while.
+            yield {f"EtalonBackup{check.title()}Failed"}, {f"etalon_backup_{check}_failed{{{OF}}}": values}
     yield {"EtalonRouterErrors"}, {
         f'etalon_router_calls_total{{{OF}, router="orders-router-a", mode="rw", code="UNAVAILABLE"}}': "0x9 0+600x89 54000x40"}
     yield {"EtalonOperatorFailing"}, {f'etalon_operator_reconciles_total{{{IN}, result="failed"}}': "0x9 0+20x89 1800x40"}

@@ -9,8 +9,10 @@
 #include "kube/api/json.h"
 #include "operator/manifest/backup_reader.h"
 #include "operator/manifest/quantity.h"
+#include "operator/plan/etalonctl_version.h"
 #include "operator/platform/kubernetes/identity.h"
 #include "operator/platform/kubernetes/repair.h"
+#include "operator/platform/kubernetes/saved_status.h"
 
 namespace etalon::controller {
 namespace {
@@ -33,6 +35,17 @@ const kube::Collection* LivingCollection(const Cluster& cluster, const std::stri
   const auto& objects = cluster.collections.In(group);
   return objects.empty() || objects.begin()->second.meta.deleting ? nullptr
                                                                   : &objects.begin()->second;
+}
+
+// The Job's name has part of the resource's UID, which suffices if its owner reference is removed.
+bool IsJobOf(const kube::Meta& resource, const kube::Meta& job) {
+  return !job.deleting && (job.owner_uid.empty() || job.owner_uid == resource.uid);
+}
+
+// The collection's spec.backup, or an empty object.
+Json BackupSectionOf(const kube::Collection* collection) {
+  if (collection == nullptr) return Json::object();
+  return Json::parse(collection->spec.Text()).value("backup", Json::object());
 }
 
 std::string KeyOfBackup(const kube::Meta& meta) { return meta.ns + "/" + meta.name; }
@@ -111,14 +124,15 @@ const kube::Job* BackupController::FindJob(const kube::Backup& backup, const Wor
                                            const std::string& name) const {
   const auto& jobs = cluster_.jobs.In(work.collection);
   const auto found = jobs.find(name);
-  if (found == jobs.end() || found->second.meta.deleting) return nullptr;
-  return found->second.meta.owner_uid == backup.meta.uid ? &found->second : nullptr;
+  return found != jobs.end() && IsJobOf(backup.meta, found->second.meta) ? &found->second : nullptr;
 }
 
 BackupFacts BackupController::FactsOf(const kube::Backup& backup, Work& work) const {
   BackupFacts facts;
   facts.spec = Json::parse(backup.spec.Text());
   facts.status = Json::parse(backup.status.Text());
+  facts.saved_status = backup.meta.Annotation(kSavedStatusAnnotation);
+  facts.job_name = BackupJobName(backup.meta);
   facts.has_finalizer = std::ranges::count(backup.finalizers, kBackupFinalizer) != 0;
   facts.now = std::chrono::floor<std::chrono::seconds>(wall_());
   facts.created = kube::ParseTime(backup.created).value_or(facts.now);
@@ -127,7 +141,7 @@ BackupFacts BackupController::FactsOf(const kube::Backup& backup, Work& work) co
   if (cluster_.jobs.stale()) {
     facts.jobs_unknown = cluster_.JobsFailure();
   } else {
-    if (const kube::Job* job = FindJob(backup, work, BackupJobName(backup.meta)))
+    if (const kube::Job* job = FindJob(backup, work, facts.job_name))
       facts.job = work.reader.Read(*job, clock_.Now());
     if (const kube::Job* job = FindJob(backup, work, DeletionJobName(backup.meta)))
       facts.deletion = work.reader.Read(*job, clock_.Now());
@@ -139,7 +153,9 @@ BackupFacts BackupController::FactsOf(const kube::Backup& backup, Work& work) co
     // The operator has no permission to read namespaces.
     facts.namespace_terminating = why.find("is being terminated") != std::string::npos;
   }
-  if (!facts.job && !facts.status.contains("completionTime")) AddOrigin(work, &facts);
+  if ((!facts.job || !facts.status.contains("location")) &&
+      !facts.status.contains("completionTime"))
+    AddOrigin(work, &facts);
   return facts;
 }
 
@@ -154,6 +170,7 @@ void BackupController::AddOrigin(const Work& work, BackupFacts* facts) const {
   owner.options = options_;
   const Json location = facts->spec.value(
       "location", owner.spec.value("backup", Json::object()).value("location", Json()));
+  const std::string version = EtalonctlVersion(JobSettings(owner));
   if (location.is_null()) {
     facts->blocker = fmt::format(
         "waiting for a location: this resource has none, and {} has no spec.backup", name);
@@ -161,12 +178,20 @@ void BackupController::AddOrigin(const Work& work, BackupFacts* facts) const {
     // Unlike this resource's spec, that of the collection can be corrected.
     (facts->spec.contains("location") ? facts->invalid : facts->blocker) =
         parsed.status().message();
+  } else if (std::string why = WhyEtalonctlCannot(
+                 version,
+                 BackupSpec{.location = *parsed, .verify = HasFlag(facts->spec, "verify")});
+             !why.empty()) {
+    facts->invalid = std::move(why);
   } else if (Inventory(cluster_, owner).Routers() == nullptr) {
     facts->blocker = fmt::format("waiting for the collection {} to be created or restored", name);
   } else {
     facts->origin = {{"collectionID", ToHex(owner.collection.value())},
                      {"location", location},
                      {"jobSettings", LastingJobSettings(JobSettings(owner))}};
+    // The tag alone does not decide, because an image of 0.2.0 may have one such as "2026.10".
+    if (IsNewEtalonctl(version) && !IsOldEtalonctl(kube::TextAt(owner.spec, {"version"})))
+      facts->origin["request"] = work.uid;
   }
 }
 
@@ -178,20 +203,31 @@ Result<Json> BackupController::JobFor(const kube::Backup& backup, const Work& wo
   OwnerRef gone;
   gone.ns = backup.meta.ns;
   gone.name = kube::TextAt(facts.spec, {"collection"});
-  const JobContext context =
-      ContextOf(work.collection)
-          .value_or(JobContext{gone, facts.status.value("jobSettings", Json::object())});
-  if (step.kind == BackupStep::kStartDeletion)
-    return DeletionJob(context, backup.meta, *location, kube::TextAt(facts.status, {"backupID"}));
+  const Json recorded = facts.status.value("jobSettings", Json::object());
+  JobContext context = ContextOf(work.collection).value_or(JobContext{gone, recorded});
+  if (!context.settings.contains("image"))
+    return NotFound("the collection is gone, and status.jobSettings was removed");
+  if (step.kind == BackupStep::kStartDeletion) {
+    // After a rollback, the collection's etalonctl knows neither encryption nor holds.
+    if (IsOldEtalonctl(EtalonctlVersion(context.settings)) &&
+        IsNewEtalonctl(EtalonctlVersion(recorded)))
+      context.settings["image"] = recorded.at("image");
+    return DeletionJob(context, backup.meta, *location, step.backup_id);
+  }
   BackupSpec run{.location = *location,
-                 .deadline_seconds = static_cast<std::uint64_t>(step.left.count())};
+                 .deadline_seconds = static_cast<std::uint64_t>(step.left.count()),
+                 .verify = HasFlag(facts.spec, "verify")};
   if (const auto rate = facts.spec.find("maxBytesPerSecond"); rate != facts.spec.end()) {
     run.max_bytes_per_second =
         ParseQuantity(rate->is_string() ? rate->get<std::string>() : rate->dump())
             .value_or(run.max_bytes_per_second);
   }
-  return BackupJob(context, backup.meta, run, facts.spec.value("full", false),
-                   facts.spec.value("allowPartial", false));
+  Json job = BackupJob(context, backup.meta, run, facts.spec.value("full", false),
+                       facts.spec.value("allowPartial", false), facts.status.contains("request"));
+  const Json usual = BackupSectionOf(LivingCollection(cluster_, work.collection));
+  if (usual.contains("location") && usual.at("location") != facts.status.at("location"))
+    job["metadata"]["annotations"][kOtherLocationAnnotation] = "true";
+  return job;
 }
 
 // Every write names the version of the resource that the decision was based on.
@@ -203,17 +239,10 @@ void BackupController::Execute(const std::string& key, const kube::Backup& backu
     case BackupStep::kWriteStatus:
       return WriteStatus(key, meta, MergePatchBetween(facts.status, step.status));
     case BackupStep::kReportLostJob:
-      return cluster_.client.Get(
-          kube::kJobs, {meta.ns, BackupJobName(meta)},
-          [this, key, meta, patch = MergePatchBetween(facts.status, step.status),
-           alive = std::weak_ptr<bool>(alive_)](const Result<Json>& live) {
-            if (alive.expired()) return;
-            const Result<kube::Job> job =
-                live.ok() ? kube::Decode<kube::Job>(*live) : Result<kube::Job>(live.status());
-            if (job.ok() ? job->meta.owner_uid != meta.uid : job.status().code() == Code::kNotFound)
-              return WriteStatus(key, meta, patch);
-            Finishing(key)(Aborted(Reason::kNone, "the Job may still exist"));
-          });
+      return ReportLostJob(key, meta, MergePatchBetween(facts.status, step.status));
+    case BackupStep::kSaveStatus:
+      return PatchMetadata(key, meta,
+                           {{"annotations", {{kSavedStatusAnnotation, SaveStatus(facts.status)}}}});
     case BackupStep::kAddFinalizer:
     case BackupStep::kRemoveFinalizer: {
       if (!step.warning.empty()) {
@@ -224,11 +253,11 @@ void BackupController::Execute(const std::string& key, const kube::Backup& backu
       std::vector<std::string> finalizers = backup.finalizers;
       std::erase(finalizers, std::string(kBackupFinalizer));
       if (step.kind == BackupStep::kAddFinalizer) finalizers.emplace_back(kBackupFinalizer);
-      Json patch;
-      patch["metadata"]["finalizers"] = finalizers;
-      return cluster_.client.Patch(kube::kBackups, meta.key(), patch,
-                                   {meta.uid, meta.resource_version}, "", Finishing(key));
+      return PatchMetadata(key, meta, {{"finalizers", finalizers}});
     }
+    case BackupStep::kDeletePod:
+      return cluster_.client.Delete(kube::kPods, step.pod.key(), {step.pod.uid, ""},
+                                    kube::Client::Dependents::kBackground, Finishing(key));
     case BackupStep::kStopJob: {
       const kube::Meta& job = FindJob(backup, work, BackupJobName(meta))->meta;
       return cluster_.client.Delete(kube::kJobs, job.key(), {job.uid, ""},
@@ -250,6 +279,41 @@ void BackupController::WriteStatus(const std::string& key, const kube::Meta& met
                                    const Json& patch) {
   cluster_.client.Patch(kube::kBackups, meta.key(), {{"status", patch}},
                         {meta.uid, meta.resource_version}, "status", Finishing(key));
+}
+
+void BackupController::ReportLostJob(const std::string& key, const kube::Meta& meta,
+                                     const Json& patch) {
+  cluster_.client.Get(
+      kube::kJobs, {meta.ns, BackupJobName(meta)},
+      [this, key, meta, patch, alive = std::weak_ptr<bool>(alive_)](const Result<Json>& live) {
+        if (alive.expired()) return;
+        const Result<kube::Job> job =
+            live.ok() ? kube::Decode<kube::Job>(*live) : Result<kube::Job>(live.status());
+        if (job.ok() ? !IsJobOf(meta, job->meta) : job.status().code() == Code::kNotFound)
+          return WriteStatus(key, meta, patch);
+        // No watch will show a Job that has lost these labels, and the operator may not patch it.
+        if (job.ok() && (kube::TextAt(*live, {"metadata", "labels", kManagedBy}) != kOperatorName ||
+                         Cluster::GroupOf(meta.ns, job->meta.Label(kCollectionLabel)) !=
+                             work_.at(key).collection)) {
+          return cluster_.client.Delete(kube::kJobs, job->meta.key(), {job->meta.uid, ""},
+                                        kube::Client::Dependents::kBackground, Finishing(key));
+        }
+        Finishing(key)(Aborted(Reason::kNone, "the Job may still exist"));
+      });
+}
+
+void BackupController::PatchMetadata(const std::string& key, const kube::Meta& meta,
+                                     const Json& patch) {
+  cluster_.client.Patch(
+      kube::kBackups, meta.key(), {{"metadata", patch}}, {meta.uid, meta.resource_version}, "",
+      [meta, done = Finishing(key)](Result<Json> result) mutable {
+        // Without a failure, and so a backoff, the patch would be repeated at once.
+        if (result.ok() && !meta.deleting &&
+            kube::TextAt(*result, {"metadata", "resourceVersion"}) == meta.resource_version) {
+          return done(Unavailable(Reason::kNone, "an admission policy has undone the change"));
+        }
+        done(std::move(result));
+      });
 }
 
 kube::Client::Done BackupController::Finishing(const std::string& key, bool creates) {

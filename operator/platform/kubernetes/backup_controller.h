@@ -56,6 +56,8 @@ class BackupController {
   Result<Json> JobFor(const kube::Backup& backup, const Work& work, const BackupFacts& facts,
                       const BackupStep& step) const;
   void WriteStatus(const std::string& key, const kube::Meta& meta, const Json& patch);
+  void ReportLostJob(const std::string& key, const kube::Meta& meta, const Json& patch);
+  void PatchMetadata(const std::string& key, const kube::Meta& meta, const Json& patch);
   // The callback of a step's last call. `creates` says that the step creates a Job.
   kube::Client::Done Finishing(const std::string& key, bool creates = false);
 

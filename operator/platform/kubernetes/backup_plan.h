@@ -17,6 +17,9 @@ inline constexpr char kBackupFinalizer[] = "etalon.dev/delete-backup";
 struct BackupFacts {
   Json spec = Json::object();
   Json status = Json::object();
+  std::string saved_status = {};  // The annotation.
+  // It contains part of the UID, so a status that names another Job is that of another resource.
+  std::string job_name = {};
   bool has_finalizer = false;
   std::chrono::seconds now = {};
   std::chrono::seconds created = {};
@@ -40,10 +43,12 @@ struct BackupStep {
     kWait,
     kWriteStatus,
     kReportLostJob,  // Writes the status if the API server confirms that the Job is gone.
+    kSaveStatus,
     kAddFinalizer,
     kRemoveFinalizer,
     kStartJob,
     kStopJob,
+    kDeletePod,
     kStartDeletion,
   };
 
@@ -51,6 +56,8 @@ struct BackupStep {
   Json status = {};                // The whole new status.
   std::chrono::seconds left = {};  // kStartJob: the time until the deadline.
   std::string warning = {};        // kRemoveFinalizer: why the data stays although it should go.
+  kube::Meta pod = {};             // kDeletePod: the one that is stuck.
+  std::string backup_id = {};      // kStartDeletion: empty selects the backup by its request token.
 };
 
 BackupStep PlanBackup(const BackupFacts& facts);

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "kube/api/json.h"
+#include "operator/platform/kubernetes/saved_status.h"
 
 namespace etalon::controller {
 namespace {
@@ -16,6 +17,7 @@ class BackupPlanTest : public ::testing::Test {
   BackupPlanTest() {
     facts_.spec = {{"collection", "orders"}, {"deadlineSeconds", 100}};
     facts_.origin = {{"location", {{"url", "s3://bucket"}}}};
+    facts_.job_name = "job";
   }
 
   // Applies the writes of the status, and returns the first other step.
@@ -25,7 +27,9 @@ class BackupPlanTest : public ::testing::Test {
       facts_.status = step.status;
       step = PlanBackup(facts_);
     }
-    return step;
+    if (step.kind != BackupStep::kSaveStatus) return step;
+    facts_.saved_status = SaveStatus(facts_.status);
+    return PlanBackup(facts_);
   }
   std::string State() const {
     return kube::TextAt(facts_.status, {"phase"}) + ": " + kube::TextAt(facts_.status, {"message"});
@@ -102,6 +106,44 @@ TEST_F(BackupPlanTest, ADeletionThatCannotRunEndsWithAWarning) {
   facts_.now = std::chrono::hours(1);
   EXPECT_EQ(AfterWrites().kind, BackupStep::kRemoveFinalizer);
   EXPECT_EQ(AfterWrites().warning, "the deletion has timed out: forbidden");
+}
+
+TEST_F(BackupPlanTest, ALostJobIsReplacedOnlyByOneThatWouldFindItsBackup) {
+  facts_.origin.update({{"request", "uid"}, {"collectionID", "c0"}});
+  facts_.status = facts_.origin;
+  facts_.status.update({{"phase", "Running"}, {"job", "job"}});
+  EXPECT_EQ(PlanBackup(facts_).status["phase"], "Pending");
+  for (const char* field : {"request", "collectionID", "location"}) {
+    BackupFacts changed = facts_;
+    changed.origin[field] = "other";
+    EXPECT_EQ(PlanBackup(changed).status["phase"], "Failed") << field;
+  }
+  facts_.now = std::chrono::seconds(100);
+  EXPECT_EQ(PlanBackup(facts_).status["phase"], "Failed");
+}
+
+TEST_F(BackupPlanTest, AnEditedAnnotationSelectsNeitherAnImageNorABackupToDelete) {
+  facts_.saved_status = R"({"phase": "Completed", "job": "job", "backupID": "foreign",
+      "request": "r", "records": "many", "startTime": "now", "jobSettings": {"image": "other"}})";
+  EXPECT_EQ(AfterWrites().kind, BackupStep::kNothing);
+  for (const char* field : {"jobSettings", "records", "startTime"})
+    EXPECT_FALSE(facts_.status.contains(field)) << field;
+  RequestDeletion("Completed");
+  EXPECT_EQ(AfterWrites().kind, BackupStep::kStartDeletion);
+  EXPECT_EQ(AfterWrites().backup_id, "");
+}
+
+TEST_F(BackupPlanTest, AfterALostJobTheTokenSelectsWhatIsDeleted) {
+  facts_.status = {{"job", "job"}, {"backupID", "one-of-two"}, {"request", "r"}, {"lostJobs", 1}};
+  RequestDeletion("Completed");
+  EXPECT_EQ(AfterWrites().kind, BackupStep::kStartDeletion);
+  EXPECT_EQ(AfterWrites().backup_id, "");
+}
+
+TEST_F(BackupPlanTest, ACopyThatComesWithItsStatusDeletesNothing) {
+  facts_.status = {{"job", "job-of-the-original"}, {"backupID", "the-id"}};
+  RequestDeletion("Completed");
+  EXPECT_EQ(AfterWrites().kind, BackupStep::kRemoveFinalizer);
 }
 
 }  // namespace

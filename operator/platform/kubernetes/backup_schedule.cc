@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "kube/api/json.h"
+#include "operator/plan/etalonctl_version.h"
+#include "operator/platform/kubernetes/backup_history.h"
 
 namespace etalon::controller {
 namespace {
@@ -13,17 +15,6 @@ namespace {
 constexpr Duration kScheduleDelay = std::chrono::milliseconds(200);
 // A failed Job counts as running until its pod has terminated, which a lost node never reports.
 constexpr std::chrono::seconds kLongestFailing(120);
-
-// The time orders the records, so that an old Job never replaces a newer one that has been deleted.
-void KeepNewest(const JobOutcome& outcome, Json record, Json* kept) {
-  if (std::pair(outcome.finished, outcome.name) <=
-      std::pair(kube::TextAt(*kept, {"time"}), kube::TextAt(*kept, {"job"}))) {
-    return;
-  }
-  record["time"] = outcome.finished;
-  record["job"] = outcome.name;
-  *kept = std::move(record);
-}
 
 std::optional<double> UnixSeconds(const std::string& text) {
   const auto time = kube::ParseTime(text);
@@ -49,7 +40,10 @@ BackupSchedule::BackupSchedule(Cluster& cluster, const OwnerRef& owner, const Cl
 
 void BackupSchedule::Sync(const CollectionSpec* spec) {
   frozen_ = spec == nullptr || spec->paused;
-  if (spec != nullptr) backup_ = spec->backup;
+  if (spec != nullptr) {
+    backup_ = spec->backup;
+    unsupported_ = backup_ ? WhyEtalonctlCannot(EtalonctlVersionOf(*spec), *backup_) : "";
+  }
   // An operator that starts must export the metrics from its first scrape on.
   if (const kube::Collection* object = Object(); object != nullptr && written_.is_null())
     written_ = BackupStatusOf(*object);
@@ -68,6 +62,10 @@ BackupMetrics BackupSchedule::Metrics() const {
     if (!written_.contains(path) || !written_.at(path).is_number()) return std::nullopt;
     return written_.at(path).get<double>();
   };
+  const auto has_failed = [this](const char* check) -> std::optional<double> {
+    if (!written_.contains(check)) return std::nullopt;
+    return HasFlag(written_.at(check), "failed") ? 1.0 : 0.0;
+  };
   const std::optional<double> milliseconds = of_success("durationMilliseconds");
   return {.schedule_start = UnixSeconds(kube::TextAt(written_, {"scheduledSince"})),
           .last_success = UnixSeconds(kube::TextAt(written_, {"lastSuccess", "time"})),
@@ -75,7 +73,9 @@ BackupMetrics BackupSchedule::Metrics() const {
           .duration_seconds = milliseconds ? std::optional(*milliseconds / 1000) : std::nullopt,
           .bytes = of_success("bytes"),
           .stored_bytes = of_success("storedBytes"),
-          .uploaded_bytes = of_success("uploadedBytes")};
+          .uploaded_bytes = of_success("uploadedBytes"),
+          .verification_failed = has_failed("verification"),
+          .retention_failed = has_failed("retention")};
 }
 
 const kube::Collection* BackupSchedule::Object() const {
@@ -118,40 +118,47 @@ void BackupSchedule::Look() {
   change([this](const Status& status) { WriteStatus(status, true); });
 }
 
-Children::Step BackupSchedule::NextChange(const kube::Collection& object) {
-  const auto removing = [this](const kube::Resource& resource, const kube::Meta& meta) {
-    return [this, resource, meta](Children::Done done) {
-      children_.Remove(resource, meta, std::move(done));
-    };
+Children::Step BackupSchedule::Removing(const kube::Resource& resource, const kube::Meta& meta) {
+  return [this, resource, meta](Children::Done done) {
+    children_.Remove(resource, meta, std::move(done));
   };
+}
+
+Children::Step BackupSchedule::NextChange(const kube::Collection& object) {
   const kube::Meta* live = inventory_.Child(kube::kCronJobs, ScheduleName(owner_.name));
-  if (!IsScheduled()) {
+  if (!backup_ || !IsScheduled()) {
     if (live == nullptr || live->deleting) return nullptr;
-    return removing(kube::kCronJobs, *live);
+    return Removing(kube::kCronJobs, *live);
   }
   const Owner owner{owner_, Json::parse(object.spec.Text())};
-  const Json wanted = BackupCronJob(JobContextOf(owner, inventory_), *backup_);
+  // With its previous settings, the CronJob might go on making unencrypted backups.
+  BackupSpec backup = *backup_;
+  backup.suspend = backup.suspend || !unsupported_.empty();
+  const Json wanted = BackupCronJob(JobContextOf(owner, inventory_), backup);
   if (live == nullptr || !IsCurrent(*live, Stamped(owner_, wanted))) {
     return [this, wanted](Children::Done done) {
       children_.Write(kube::kCronJobs, wanted, ReplicaCount::kKeep, std::move(done));
     };
   }
-  for (const auto& [name, job] : cluster_.jobs.In(inventory_.group())) {
-    if (job.meta.owner_uid != live->uid || job.state != kube::Job::State::kFailing) continue;
-    polls_ = true;
-    const auto failed = kube::ParseTime(job.finished);
-    if (failed && wall_() > *failed + kLongestFailing && !job.meta.deleting &&
-        kube::TextAt(written_, {"lastFailure", "time"}) >= job.finished) {
-      return removing(kube::kJobs, job.meta);
-    }
-  }
   return nullptr;
+}
+
+void BackupSchedule::CheckBlocking(const kube::Job& job, const JobOutcome& outcome) {
+  if (job.meta.deleting) return;
+  const bool failing = job.state == kube::Job::State::kFailing;
+  polls_ = polls_ || failing || outcome.obstructed;
+  const auto finished = kube::ParseTime(job.finished);
+  const bool overdue = failing && finished && wall_() > *finished + kLongestFailing;
+  if (outcome.ended() && (overdue || outcome.stuck_pod)) {
+    unblock_ = Removing(kube::kJobs, job.meta);
+  } else if (outcome.stuck_pod) {
+    unblock_ = Removing(kube::kPods, *outcome.stuck_pod);
+  }
 }
 
 std::string BackupSchedule::RecordJobs(Json* status) {
   const kube::Meta* schedule = inventory_.Child(kube::kCronJobs, ScheduleName(owner_.name));
-  Json success = status->value("lastSuccess", Json());
-  Json failure = status->value("lastFailure", Json());
+  unblock_ = nullptr;
   std::string trouble;
   for (const auto& [name, job] : cluster_.jobs.In(inventory_.group())) {
     // A CollectionBackup and its Job can outlive their collection.
@@ -161,22 +168,15 @@ std::string BackupSchedule::RecordJobs(Json* status) {
     }
     const JobOutcome outcome = reader_.Read(job, clock_.Now());
     polls_ = polls_ || outcome.starting || outcome.state == JobOutcome::kEnding;
-    if (outcome.state == JobOutcome::kSucceeded) {
-      // A partial backup must not silence the alert for a missing complete one.
-      if (outcome.partial) continue;
-      Json record = SummaryOf(outcome);
-      const std::string& warning = kube::TextAt(outcome.result, {"warning"});
-      if (!warning.empty()) record["message"] = warning;
-      KeepNewest(outcome, std::move(record), &success);
-    } else if (outcome.state == JobOutcome::kFailed) {
-      KeepNewest(outcome, {{"message", outcome.message}}, &failure);
-    } else if (schedule && job.meta.owner_uid == schedule->uid && !outcome.message.empty()) {
+    const bool scheduled = schedule != nullptr && job.meta.owner_uid == schedule->uid;
+    if (scheduled) CheckBlocking(job, outcome);
+    if (outcome.ended()) {
+      RecordBackupJob(job, outcome, scheduled, status);
+    } else if (scheduled && !outcome.message.empty()) {
       trouble = fmt::format("Job {}: {}", name, outcome.message);
     }
   }
   reader_.EndRound();
-  if (!success.is_null()) (*status)["lastSuccess"] = std::move(success);
-  if (!failure.is_null()) (*status)["lastFailure"] = std::move(failure);
   return trouble;
 }
 
@@ -185,12 +185,18 @@ Json BackupSchedule::WantedStatus(const Status& change) {
   std::string message = RecordJobs(&out);
   if (!change.ok()) {
     message = "the schedule cannot be applied: " + change.message();
+  } else if (!unsupported_.empty()) {
+    message = "the schedule cannot be applied: spec.backup." + unsupported_;
   } else if (backup_ && !backup_->schedule.empty() && !IsScheduled()) {
     message = "the schedule starts when the collection has been created or restored";
   }
   out.erase("message");
   if (!message.empty()) out["message"] = message;
   if (frozen_) return out;
+  if (!backup_ || backup_->schedule.empty() ||
+      (backup_->keep_last == 0 && backup_->keep_seconds == 0)) {
+    out.erase("retention");
+  }
   if (!IsScheduled() || backup_->suspend) {
     out.erase("scheduledSince");
   } else if (!out.contains("scheduledSince")) {
@@ -205,6 +211,15 @@ void BackupSchedule::WriteStatus(const Status& change, bool changed) {
   written_ = BackupStatusOf(*object);
   const Json wanted = WantedStatus(change);
   const bool failed = !change.ok();
+  if (wanted == written_ && unblock_) {
+    return unblock_([this, failed, changed](const Status& status) {
+      if (!status.ok()) {
+        log_.Warning("backup_step_failed",
+                     {{"collection", inventory_.group()}, {"why", status.message()}});
+      }
+      Finish(failed || !status.ok(), changed);
+    });
+  }
   if (wanted == written_) return Finish(failed, changed);
   const Json patch = wanted.empty() ? Json() : MergePatchBetween(written_, wanted);
   cluster_.client.Patch(

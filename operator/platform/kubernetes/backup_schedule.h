@@ -24,7 +24,7 @@ class BackupSchedule {
                  Random random, Logger& log, const kube::WallTime& wall);
 
   // Call this whenever the collection or one of its objects has changed. `spec` is null if the
-  // newest spec was rejected. Then, and while it is paused, only the status is written.
+  // newest spec was rejected. Then, and while it is paused, the CronJob is not written.
   void Sync(const CollectionSpec* spec);
   BackupMetrics Metrics() const;
 
@@ -33,11 +33,14 @@ class BackupSchedule {
   bool IsScheduled() const;
   void LookAfter(Duration pause);
   void Look();
-  // The next change to the CronJob or its Jobs. Empty if there is none.
+  Children::Step Removing(const kube::Resource& resource, const kube::Meta& meta);
+  // The next change to the CronJob. Empty if there is none.
   Children::Step NextChange(const kube::Collection& object);
   Json WantedStatus(const Status& change);
   // Adds the Jobs that have ended to `status`. Returns what holds up a scheduled one.
   std::string RecordJobs(Json* status);
+  // Sets `unblock_` if this scheduled Job would keep the next one from starting.
+  void CheckBlocking(const kube::Job& job, const JobOutcome& outcome);
   void WriteStatus(const Status& change, bool changed);
   void Finish(bool failed, bool changed);
 
@@ -54,6 +57,8 @@ class BackupSchedule {
   Backoff backoff_{std::chrono::milliseconds(500), std::chrono::seconds(30)};
 
   std::optional<BackupSpec> backup_;
+  std::string unsupported_;  // Why the Jobs' etalonctl cannot run `backup_`.
+  Children::Step unblock_;   // It runs once the status is up to date.
   bool frozen_ = true;
   Json written_;        // status.backup, as last read. Null before the first look.
   bool busy_ = false;   // A look is scheduled or in progress.

@@ -1,10 +1,12 @@
 // Finds out how a Job that runs etalonctl is doing, from the Job, its pods and their events.
+// The etalonctl container decides, because the Job also depends on injected containers.
 //
 // Threads: everything on the executor.
 #pragma once
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 
 #include "operator/platform/kubernetes/cluster.h"
@@ -33,9 +35,18 @@ struct JobOutcome {
   std::string message = {};      // Why it has failed, or what holds it up.
   bool starting = false;         // It is active, and no pod of it runs.
   bool partial = false;          // Its backup is partial, or may be and the result is lost.
+  bool suspended = false;
+  // etalonctl has ended, but another container keeps the Job from acting on that.
+  bool obstructed = false;
+  // Set once that has lasted. The caller records the outcome, and then deletes the Job if it has
+  // ended(), or else this pod, so that the Job makes its next attempt.
+  std::optional<kube::Meta> stuck_pod = {};
 
   bool ended() const { return state == kSucceeded || state == kFailed; }
 };
+
+// Whether `object` has that key with the value true.
+bool HasFlag(const Json& object, const char* key);
 
 // The ID, sizes and duration in a result, with the names that statuses use for them.
 Json SummaryOf(const JobOutcome& outcome);
@@ -55,11 +66,14 @@ class JobReader {
   struct Memory {
     SteadyTime first_seen;
     SteadyTime ended = SteadyTime::max();
+    SteadyTime obstructed = SteadyTime::max();
     // At its deadline a Job deletes its pod, and with it the reason why that did not start.
     std::string trouble = {};
+    std::string failure = {};  // Of the last attempt, whose pod may be gone.
     bool read = false;
   };
 
+  void ReadActive(const kube::Job& job, const kube::Pod* pod, SteadyTime now, JobOutcome* out);
   std::string WhyNotRunning(const kube::Job& job, const kube::Pod* pod, SteadyTime now);
 
   const Cluster& cluster_;

@@ -6,6 +6,7 @@
 #include <array>
 #include <cmath>
 
+#include "operator/plan/restore_damage.h"
 #include "operator/resources/labels.h"
 
 namespace etalon::controller {
@@ -71,9 +72,23 @@ Json ConditionJson(const Condition& c, const StatusInput& input) {
           {"message", c.message}};
 }
 
+// A new operator has no previous report, and the shards that knew of the damage may be gone.
+void KeepDamageList(const Json& restored, Json* conditions) {
+  const std::string previous = restored.value("message", "");
+  for (Json& condition : *conditions) {
+    if (condition["type"] != "Restored") continue;
+    condition["message"] = WithLongerDamageList(condition.value("message", ""), previous);
+    return;
+  }
+  if (!WithLongerDamageList("", previous).empty()) conditions->push_back(restored);
+}
+
 Json Conditions(const Report& report, const StatusInput& input) {
   Json out = Json::array();
   for (const Condition& c : report.conditions) out.push_back(ConditionJson(c, input));
+  for (const Json& written : input.written.value("conditions", Json::array())) {
+    if (written.value("type", "") == "Restored") KeepDamageList(written, &out);
+  }
   return out;
 }
 

@@ -26,7 +26,9 @@ Status RestoreRunner::Start(const StartRestore& action) {
   const BackupPaths paths{
       .directory = std::filesystem::path(paths_.manifest).parent_path() / location.url,
       .credentials = paths_.secrets + "/" + location.credentials_secret,
-      .result_file = ResultPath()};
+      .result_file = ResultPath(),
+      .encryption_key =
+          paths_.secrets + "/" + location.encryption_secret + "/" + location.encryption_entry};
   SpawnOptions spawn{.command = {paths_.program, "--data", paths_.data},
                      .log_path = paths_.log,
                      .die_with_parent = true};

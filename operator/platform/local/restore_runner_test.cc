@@ -50,6 +50,15 @@ TEST_F(RestoreRunnerTest, RunsEachAttemptOnceAndReportsItsOwnError) {
   EXPECT_EQ(runner_.Observe().exit_code, -1);
 }
 
+TEST_F(RestoreRunnerTest, TakesTheEncryptionKeyFromTheDirectoryOfItsSecret) {
+  UseScript(R"(echo "$4")");
+  start_.restore.location =
+      BackupLocation{.url = "d", .encryption_secret = "vault", .encryption_entry = "backups"};
+  ASSERT_TRUE(runner_.Start(start_).ok());
+  EXPECT_EQ(AwaitEnd().exit_code, 0);
+  EXPECT_EQ(*ReadFile(log_), "--encryption-key=/secrets/vault/backups\n");
+}
+
 TEST_F(RestoreRunnerTest, StopsARunInProgress) {
   UseScript("exec sleep 600");
   ASSERT_TRUE(runner_.Start(start_).ok());

@@ -254,6 +254,10 @@ inline constexpr auto kFamilies = [] {
             "Duration of the last successful backup"),
       Gauge(kCollection, "etalon_backup_last_size_bytes", {"size"},
             "Size of the last successful backup (size: uncompressed, stored, uploaded)"),
+      Gauge(kCollection, "etalon_backup_verification_failed", {},
+            "1 from when a backup Job finds a damaged file until a verified backup finds none"),
+      Gauge(kCollection, "etalon_backup_retention_failed", {},
+            "1 if the last scheduled backup could not delete the expired ones"),
       Gauge(kCollection, "etalon_restore_progress_ratio", {},
             "Share of the backup that a restore has loaded, from 0 to 1"),
   });

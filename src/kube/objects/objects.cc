@@ -227,6 +227,16 @@ std::set<std::string> SecretVolumes(const Field& pod_spec) {
   return out;
 }
 
+void ReadUnfinishedInit(const Field& status, Pod& out) {
+  std::vector<Container> one(1);
+  Container& init = one.front();
+  init.name = status["name"].Text();
+  if (out.Find(init.name) != nullptr) return;
+  ReadContainerStatus(status, one);
+  if (init.running || init.blocked || (init.last_end != nullptr && init.last_end->exit_code != 0))
+    out.unfinished_init = std::make_shared<Container>(std::move(init));
+}
+
 void ReadPod(const Field& object, Pod& out) {
   const Field spec = object["spec"];
   const Field status = object["status"];
@@ -249,7 +259,9 @@ void ReadPod(const Field& object, Pod& out) {
   spec["initContainers"].Each([&](const Field& container) {
     if (container["restartPolicy"].Text() == "Always") add(container);
   });
+  for (Container& container : out.containers) container.init = true;
   spec["containers"].Each(add);
+  status["initContainerStatuses"].Each([&](const Field& one) { ReadUnfinishedInit(one, out); });
   for (const char* list : {"initContainerStatuses", "containerStatuses"}) {
     status[list].Each([&](const Field& one) { ReadContainerStatus(one, out.containers); });
   }
@@ -431,6 +443,8 @@ Result<Collection> Decode<Collection>(const json& object) {
 template <>
 Result<Job> Decode<Job>(const json& object) {
   return DecodeAs<Job>("Job", object, [](const Field& in, Job& out) {
+    out.created = in["metadata"]["creationTimestamp"].Text();
+    out.suspended = in["spec"]["suspend"].Flag();
     EachCondition(in["status"], [&](const std::string& type, bool holds, const Field& condition) {
       const Job::State state = type == "Complete"        ? Job::State::kComplete
                                : type == "FailureTarget" ? Job::State::kFailing

@@ -66,6 +66,7 @@ struct Container {
   std::int32_t restarts = 0;
   std::string waiting;   // reason: "CrashLoopBackOff", "ImagePullBackOff"; with the message, if any
   bool blocked = false;  // `waiting` is not a normal step of its start
+  bool init = false;     // The kubelet stops it once the ordinary containers have ended.
   std::shared_ptr<const ContainerEnd> last_end;  // null: it never ended
 };
 
@@ -78,6 +79,8 @@ struct Pod {
   std::string unschedulable;          // why; empty: it is not said to be
   std::vector<Container> containers;  // init containers that keep running included
   std::set<std::string> secrets;      // that it has as volumes
+  // The init container that has failed, or for whose end the pod waits. Null if there is none.
+  std::shared_ptr<const Container> unfinished_init;
 
   bool ended() const { return phase == "Failed" || phase == "Succeeded"; }
   const Container* Find(const std::string& container) const;
@@ -139,6 +142,8 @@ struct Job {
   State state = State::kActive;
   std::string finished;  // empty while it is active
   std::string failure;   // why it failed, such as "DeadlineExceeded"
+  std::string created;
+  bool suspended = false;
 };
 
 // Of kinds of which nothing but this is looked at.

@@ -14,6 +14,7 @@ namespace {
 using ::testing::Contains;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
+using ::testing::Not;
 using ::testing::SizeIs;
 
 constexpr char kBackupId[] = "20260101-000100-1a2b3c4d";
@@ -95,6 +96,43 @@ class BackupsTest : public OperatorTest {
                             {{"status", status}}, "status");
     Settle();
   }
+  // Runs a pod whose first container never ends, and returns its name.
+  std::string EndBesideSidecar(Json job, int exit_code, const std::string& message) {
+    Json& containers = job["spec"]["template"]["spec"]["containers"];
+    containers.insert(containers.begin(), Json{{"name", "mesh"}, {"image", "mesh:1"}});
+    std::string pod = Instantiate(kube::kPods, job, "template");
+    Settle();
+    kube.kubelets().EndContainer({"shop", pod}, controller::kJobContainer, exit_code, message);
+    Settle(2);
+    return pod;
+  }
+  // `list` and `container` say which container of a new, failed pod has ended.
+  void FailPod(const Json& job, const char* list, const char* container, int exit_code,
+               const std::string& message) {
+    Json status = {{"phase", "Failed"}};
+    status[list][0]["name"] = container;
+    status[list][0]["state"]["terminated"] = {{"exitCode", exit_code},
+                                              {"message", message},
+                                              {"finishedAt", kube.server.TimeText(world.now())}};
+    Tamper(kube::kPods, Instantiate(kube::kPods, job, "template"), {{"status", status}});
+  }
+  void Tamper(const kube::Resource& resource, const std::string& name, const Json& patch) {
+    EXPECT_EQ(
+        kube.server.Patch(resource, {"shop", name}, patch, patch.contains("status") ? "status" : "")
+            .status,
+        200);
+    Settle();
+  }
+  void Copy(const std::string& from, const std::string& to) {
+    Json object = Get(kube::kBackups, from);
+    object["metadata"]["name"] = to;
+    for (const char* field : {"uid", "resourceVersion"}) object["metadata"].erase(field);
+    ASSERT_EQ(kube.server.Create(kube::kBackups, object).status, 201);
+    Settle();
+  }
+  controller::BackupMetrics Metrics() const {
+    return kube.candidate().controller()->Collections().at(0).backup;
+  }
   void Delete(const kube::Resource& resource, const std::string& name) {
     (void)kube.server.Delete(resource, {"shop", name});
     Settle();
@@ -116,7 +154,12 @@ TEST_F(BackupsTest, ABackupWaitsForItsCollectionAndRunsOnce) {
   EXPECT_EQ(Get(kube::kBackups, "second")["status"]["backupID"], kBackupId);
   EXPECT_EQ(BackupStatus()["lastSuccess"]["durationMilliseconds"], 2500);
 
-  for (const std::string& job : JobsNamed("")) Delete(kube::kJobs, job);
+  const std::string token =
+      "--request=" + TextAt(Get(kube::kBackups, "first"), {"metadata", "uid"});
+  for (int i = 0; i < 3; ++i) {
+    EXPECT_THAT(JobNamed("first").dump(), HasSubstr(token)) << "each Job asks for the same backup";
+    for (const std::string& job : JobsNamed("")) Delete(kube::kJobs, job);
+  }
   EXPECT_EQ(StateOf("first"), "Failed: its Job was deleted before its result was known");
   kube.server.ForgetWrites();
   RestartOperator();
@@ -257,6 +300,198 @@ TEST_F(BackupsTest, TheRestoredConditionShowsWhatIsWrongWithTheJob) {
   Settle(10);
   EXPECT_THAT(JobsNamed(""), IsEmpty());
   EXPECT_FALSE(kube.IsReady("orders"));
+}
+
+TEST_F(BackupsTest, ASidecarHoldsUpNeitherABackupNorItsDeletion) {
+  ASSERT_TRUE(Start(Scheduled()));
+  Request("meshed", {{"deletionPolicy", "Delete"}});
+  std::string pod = EndBesideSidecar(JobNamed("meshed"), 4, R"({"error": "no leader"})");
+  Settle(40);
+  EXPECT_TRUE(Get(kube::kPods, pod).is_null()) << "only then does the Job try again";
+  EXPECT_EQ(StateOf("meshed"), "Running: an attempt failed: no leader");
+  EndBesideSidecar(JobNamed("meshed"), 0, kBackupResult);
+  EXPECT_EQ(StateOf("meshed"), "Completed: ");
+  RestartOperator();
+  EXPECT_THAT(JobsNamed(""), IsEmpty());
+  EXPECT_EQ(BackupStatus()["lastSuccess"]["backupID"], kBackupId);
+
+  Delete(kube::kBackups, "meshed");
+  pod = EndBesideSidecar(JobNamed("meshed-delete"), 4, "");
+  Settle(40);
+  EXPECT_TRUE(Get(kube::kPods, pod).is_null());
+  EndBesideSidecar(JobNamed("meshed-delete"), 0, "");
+  EXPECT_TRUE(Get(kube::kBackups, "meshed").is_null());
+
+  Request("denied");
+  EndBesideSidecar(JobNamed("denied"), 1, R"({"error": "access denied"})");
+  Settle(10);
+  EXPECT_EQ(StateOf("denied"), "Failed: access denied");
+  EXPECT_THAT(JobsNamed(""), IsEmpty());
+}
+
+TEST_F(BackupsTest, ASidecarDoesNotBlockTheSchedule) {
+  ASSERT_TRUE(Start(Scheduled()));
+  Settle();
+  const std::string pod = EndBesideSidecar(RunSchedule(), 4, "");
+  Settle(40);
+  EXPECT_TRUE(Get(kube::kPods, pod).is_null());
+  EndBesideSidecar(JobNamed(""), 1, R"({"error": "access denied"})");
+  Set("/paused", true);
+  EndBesideSidecar(RunSchedule(), 0, kBackupResult);
+  Settle(10);
+  EXPECT_THAT(JobsNamed(""), IsEmpty());
+  EXPECT_EQ(BackupStatus()["lastFailure"]["message"], "access denied");
+  EXPECT_EQ(BackupStatus()["lastSuccess"]["backupID"], kBackupId);
+}
+
+TEST_F(BackupsTest, ASidecarDoesNotHideTheFailureOfARestore) {
+  kube.StartOperator();
+  Json spec = Spec(1, 1);
+  spec["restoreFrom"]["location"] = Json::parse(kLocationText);
+  kube.Make("orders", spec);
+  Settle(20);
+  EndBesideSidecar(JobNamed(""), 4, R"({"error": "no leader"})");
+  EXPECT_TRUE(Says("Restored", "the restore failed: no leader"));
+  Settle(20);
+  EXPECT_THAT(JobsNamed(""), ::testing::ElementsAre(::testing::EndsWith("-1")));
+  Set("/restoreFrom/skipDamaged", true);
+  Settle(10);
+  EXPECT_THAT(JobNamed("").dump(), HasSubstr("--skip-damaged"));
+}
+
+TEST_F(BackupsTest, TheStatusTellsWhatOtherToolsDoToTheJob) {
+  ASSERT_TRUE(Start(Scheduled()));
+  Request("one");
+  const Json first = JobNamed("");
+  const std::string name = kube::KeyOf(first).name;
+  Tamper(kube::kJobs, name,
+         Json::parse(R"({"spec": {"suspend": true}, "metadata": {"ownerReferences": null}})"));
+  EXPECT_EQ(StateOf("one"), "Pending: the Job is suspended");
+  Tamper(kube::kJobs, name, Json::parse(R"({"metadata": {"labels": null}})"));
+  EXPECT_EQ(Get(kube::kBackups, "one")["status"]["lostJobs"], 1);
+  FailPod(JobNamed(""), "initContainerStatuses", "mesh-init", 2, "");
+  EXPECT_EQ(StateOf("one"),
+            "Running: an attempt failed: init container mesh-init: exited with code 2");
+  FailPod(JobNamed(""), "containerStatuses", controller::kJobContainer, 0, kBackupResult);
+  Settle();
+  EXPECT_EQ(StateOf("one"), "Completed: ") << "only another container has failed";
+  EXPECT_THAT(JobsNamed(""), IsEmpty());
+}
+
+TEST_F(BackupsTest, AResultOutlastsItsPod) {
+  ASSERT_TRUE(Start(Scheduled()));
+  Settle();
+  const Json job = RunSchedule();
+  const std::string pod = EndBesideSidecar(job, 0, kBackupResult);
+  SetCondition(job, "Complete", "");
+  Delete(kube::kPods, pod);
+  Settle(60);
+  EXPECT_EQ(BackupStatus()["lastSuccess"]["backupID"], kBackupId);
+  EXPECT_THAT(JobsNamed(""), SizeIs(1)) << "a Job that ends by itself stays";
+}
+
+TEST_F(BackupsTest, ACopyNeitherTakesNorDeletesABackup) {
+  ASSERT_TRUE(Start(Scheduled()));
+  Request("original", {{"deletionPolicy", "Delete"}});
+  Copy("original", "early");
+  EndJob(JobNamed(""), 0, kBackupResult);
+  Copy("original", "late");
+  EXPECT_THAT(StateOf("early"), HasSubstr("Failed: this is a copy"));
+  EXPECT_THAT(StateOf("late"), HasSubstr("Completed: this is a copy"));
+  EXPECT_EQ(Get(kube::kBackups, "late")["status"]["backupID"], kBackupId);
+  Delete(kube::kBackups, "late");
+  EXPECT_TRUE(Get(kube::kBackups, "late").is_null());
+  EXPECT_THAT(JobsNamed(""), SizeIs(1));
+}
+
+TEST_F(BackupsTest, StrippedMetadataAndStatusComeBack) {
+  ASSERT_TRUE(Start(Scheduled()));
+  Request("one", {{"deletionPolicy", "Delete"}});
+  EndJob(JobNamed(""), 0, kBackupResult);
+  Delete(kube::kJobs, JobsNamed("").at(0));
+  Tamper(kube::kBackups, "one",
+         Json::parse(R"({"metadata": {"annotations": null, "finalizers": null}})"));
+  Tamper(kube::kBackups, "one", {{"status", nullptr}});
+  const Json backup = Get(kube::kBackups, "one");
+  EXPECT_EQ(TextAt(backup, {"status", "backupID"}), kBackupId);
+  EXPECT_THAT(JobsNamed(""), IsEmpty());
+  Delete(kube::kBackups, "one");
+  EXPECT_THAT(JobNamed("one-delete").dump(),
+              HasSubstr("--request=" + TextAt(backup, {"metadata", "uid"})));
+}
+
+TEST_F(BackupsTest, AnOldEtalonctlGetsNoNewFlagAndMakesNoUnencryptedBackup) {
+  Json spec = Scheduled();
+  spec["version"] = "0.2.0";
+  ASSERT_TRUE(Start(spec));
+  Request("plain");
+  EXPECT_THAT(JobNamed("").dump(), Not(HasSubstr("--request")));
+  Delete(kube::kJobs, JobsNamed("").at(0));
+  EXPECT_EQ(StateOf("plain"), "Failed: its Job was deleted before its result was known");
+  Request("verified", {{"verify", true}});
+  EXPECT_THAT(StateOf("verified"), HasSubstr("Failed: verify needs etalonctl 0.3.0"));
+  Set("/backup/location/encryptionKeySecretRef", {{"name", "vault"}, {"key", "k"}});
+  Request("secret");
+  EXPECT_THAT(StateOf("secret"), HasSubstr("Failed: location.encryptionKeySecretRef needs"));
+  EXPECT_THAT(TextAt(BackupStatus(), {"message"}), HasSubstr("encryptionKeySecretRef needs"));
+  EXPECT_EQ(Get(kube::kCronJobs, "orders-backup")["spec"]["suspend"], true);
+  EXPECT_TRUE(BackupStatus().contains("scheduledSince")) << "the alert must fire";
+
+  Set("/jobs/image", "etalon/etalonctl:0.3.0");
+  Request("new", {{"deletionPolicy", "Delete"}, {"verify", true}});
+  EXPECT_THAT(JobNamed("").dump(), HasSubstr("--verify"));
+  EXPECT_THAT(JobNamed("").dump(), Not(HasSubstr("--request")));
+  EndJob(JobNamed(""), 0, kBackupResult);
+  Set("/jobs", nullptr);
+  Delete(kube::kBackups, "new");
+  EXPECT_THAT(JobNamed("new-delete").dump(),
+              ::testing::AllOf(HasSubstr("etalonctl:0.3.0"), HasSubstr("--encryption-key")));
+}
+
+TEST_F(BackupsTest, FailedChecksLastUntilTheSameCheckPasses) {
+  constexpr char kVerified[] = R"({"id": "v", "verified": true, "damagedFiles": 0})";
+  Json spec = Scheduled();
+  spec["backup"]["retention"]["keepLast"] = 1;
+  ASSERT_TRUE(Start(spec));
+  Settle();
+  EndJob(RunSchedule(), 0,
+         R"({"id": "a", "verified": true, "damagedFiles": 1, "retentionFailed": true})");
+  Delete(kube::kJobs, JobsNamed("").at(0));
+  RestartOperator();
+  Request("elsewhere", {{"location", {{"url", "other"}, {"claimName", "other"}}}});
+  EndJob(JobNamed("elsewhere"), 0, kVerified);
+  EXPECT_EQ(Metrics().verification_failed, 1);
+  Request("manual");
+  EndJob(JobNamed("manual"), 0, kVerified);
+  EXPECT_EQ(Metrics().verification_failed, 0);
+  EXPECT_EQ(Metrics().retention_failed, 1);
+
+  EndJob(RunSchedule(), 3, R"({"error": "a bad checksum", "verificationFailed": true})");
+  EndJob(RunSchedule(), 0, kBackupResult);
+  EXPECT_EQ(BackupStatus()["verification"]["message"], "a bad checksum");
+  EXPECT_EQ(Metrics().retention_failed, 0);
+  EndJob(RunSchedule(), 0, R"({"id": "b", "warning": "retention failed: denied"})");
+  EXPECT_EQ(Metrics().retention_failed, 1);
+  Set("/backup/retention", nullptr);
+  Settle();
+  EXPECT_FALSE(Metrics().retention_failed.has_value());
+}
+
+TEST_F(BackupsTest, ANewOperatorKeepsTheListOfDamagedBuckets) {
+  kube.StartOperator();
+  Json spec = Spec(1, 1);
+  spec["restoreFrom"] = Json::object();
+  kube.Make("orders", spec);
+  ASSERT_TRUE(Says("Restored", "waiting for a backup"));
+  kube.KillOperator();
+  const std::string list = "; buckets that lack the records of damaged files (2): 3-4";
+  Json status = kube.Object("orders")["status"];
+  for (Json& condition : status["conditions"]) {
+    if (condition["type"] == "Restored") condition["message"] = "earlier" + list;
+  }
+  Tamper(kube::kCollections, "orders", {{"status", status}});
+  kube.StartOperator();
+  EXPECT_TRUE(Says("Restored", "spec.restoreFrom.location" + list));
 }
 
 }  // namespace
