@@ -29,13 +29,15 @@ class Question:
 QUESTIONS = {
     "resharding": Question(lambda runner: runner.scenario("reshard-3"), rounds=3),
     "calls": Question(lambda runner: runner.scenario("sustained-3"), rounds=3),
-    "resharding-peers": Question(lambda runner: runner.scenario("reshard-1kib", "reshard-100b", "reshard-paced")),
+    "resharding-peers": Question(
+        lambda runner: runner.scenario("reshard-1kib", "reshard-100b", "reshard-paced", "reshard-replicated")
+    ),
     "calls-peers": Question(lambda runner: runner.scenario("calls-1", "calls-3")),
     "go": Question(lambda runner: runner.go_client("speed")),
     "ycsb": Question(lambda runner: runner.go_client("ycsb")),
     "functions": Question(lambda runner: runner.scenario("functions")),
     "failover": Question(Runner.failover, rounds=5, dev_targets=("programs", "failover")),
-    "backup": Question(lambda runner: runner.scenario("backup")),
+    "backup": Question(lambda runner: runner.scenario("backup", "backup-buckets")),
     "large": Question(lambda runner: runner.scenario("large")),
     "buckets": Question(lambda runner: runner.scenario("buckets")),
     "shards": Question(Runner.shards, dev_targets=("shards_bench",)),

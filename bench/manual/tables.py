@@ -80,6 +80,9 @@ def resharding_peers(result: Result) -> Rows:
         "reshard-1kib/valkey": "Valkey | 1,024",
         "reshard-100b/etalon": "Etalon | 100",
         "reshard-100b/valkey": "Valkey | 100",
+        "reshard-replicated/etalon": "Etalon, 3 replicas | 1,024",
+        "reshard-replicated/vshard-15": "VShard, 3 replicas | 1,024",
+        "reshard-replicated/valkey": "Valkey, 3 replicas | 1,024",
     }.items():
         yield label + fill(result, run, cells)
 
@@ -153,10 +156,20 @@ def backup(result: Result) -> Rows:
         "`tar` and `zstd` | {tarMebibytesPerSecond} MiB/s",
         "unlimited backup | {backupMebibytesPerSecond} MiB/s; {backupIdleCpuPercent:%} idle CPU",
         "restore | {restoreMebibytesPerSecond} MiB/s; {restoreIdleCpuPercent:%} idle CPU",
-        "uploaded after 1% of the buckets changed | {incrementalPercent}%",
+        "backup, restore with S3 | {s3BackupMebibytesPerSecond}, {s3RestoreMebibytesPerSecond} MiB/s",
+        "uploaded after ten inserts | {tenInsertsBytes:MiB} of {backupBytes:MiB} MiB",
+        "uploaded after 1% of the records changed at random | {changedRecordsPercent}%",
         "default backup under 16 writers | {limitedMebibytesPerSecond} MiB/s; writers keep {rateKeptPercent:%}",
     ):
         yield fill(result, "backup/etalon", row)
+    for row in (
+        (
+            "backup of {records} small records in {fewBuckets}, {manyBuckets} buckets | "
+            "{backupFewSeconds}, {backupManySeconds} s: {backupTimeRatio} times"
+        ),
+        "export of the same | {exportFewSeconds}, {exportManySeconds} s: {exportTimeRatio} times",
+    ):
+        yield fill(result, "backup-buckets/etalon", row)
 
 
 def large(result: Result) -> Rows:

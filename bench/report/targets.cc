@@ -188,6 +188,11 @@ class TargetRows {
           {Bound::kAtMost, 5}, "%");
   }
 
+  void BackupBuckets() {
+    Limit("backup time, many buckets / few", Field("backupTimeRatio"), {Bound::kAtMost, 3}, "×");
+    Limit("export time, many buckets / few", Field("exportTimeRatio"), {Bound::kAtMost, 3}, "×");
+  }
+
   // A median hides what went wrong in one round only, but the list of violations keeps it.
   void Violations(const std::string& system = kEtalon) {
     const auto run = scenario_.by_system.find(system);
@@ -257,6 +262,8 @@ std::vector<Target> EvaluateTargets(const Results& results) {
       rows.ColdKibibyte();
     } else if (scenario.name == "backup") {
       rows.Backup();
+    } else if (scenario.name == "backup-buckets") {
+      rows.BackupBuckets();
     } else if (scenario.name == "functions") {
       rows.Functions();
     } else if (scenario.name == "reshard-100b") {

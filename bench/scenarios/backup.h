@@ -10,8 +10,9 @@
 
 namespace etalon::bench {
 
-// Starts its own two collections from the programs in `bin_dir`.
+// Starts its own collections from the programs in `bin_dir`. The step `baseline` takes only
+// etalonctl from `baseline_bin_dir`.
 Result<Json> MeasureBackup(const BackupPlan& plan, const SystemSpec& spec,
-                           const std::string& bin_dir);
+                           const std::string& bin_dir, const std::string& baseline_bin_dir);
 
 }  // namespace etalon::bench

@@ -9,6 +9,7 @@
 #include "bench/load/machine.h"
 #include "bench/peers/peers.h"
 #include "bench/scenarios/backup.h"
+#include "bench/scenarios/backup_buckets.h"
 #include "bench/scenarios/functions.h"
 #include "bench/scenarios/large.h"
 
@@ -45,7 +46,8 @@ Result<Json> MeasurePoints(const System& system, const CallsPlan& plan) {
 }
 
 Result<Json> Measure(const Scenario& s, const std::string& system, const std::string& bin_dir,
-                     const std::string& fill_cache, Confinement& confinement) {
+                     const std::string& baseline_bin_dir, const std::string& fill_cache,
+                     Confinement& confinement) {
   if (const auto* large = std::get_if<LargePlan>(&s.plan)) {
     ETALON_ASSIGN_OR_RETURN(const auto running, Start(system, s.system, bin_dir));
     return MeasureLarge(*large, *running, dynamic_cast<Collection*>(running.get()), confinement);
@@ -77,7 +79,10 @@ Result<Json> Measure(const Scenario& s, const std::string& system, const std::st
     return MeasureDiscovery(*discovery, s.system, bin_dir);
   }
   if (const auto* backup = std::get_if<BackupPlan>(&s.plan)) {
-    return MeasureBackup(*backup, s.system, bin_dir);
+    return MeasureBackup(*backup, s.system, bin_dir, baseline_bin_dir);
+  }
+  if (const auto* buckets = std::get_if<BackupBucketsPlan>(&s.plan)) {
+    return MeasureBackupBuckets(*buckets, s.system, bin_dir);
   }
   ETALON_ASSIGN_OR_RETURN(const auto collection, Collection::Start(bin_dir, s.system));
   if (const auto* recovery = std::get_if<RecoveryPlan>(&s.plan)) {
@@ -107,8 +112,8 @@ Result<Json> RunScenario(const Scenario& scenario, const std::string& system,
   if (system == kBaselineSystem) confined.system.pace.clear();
   if (memory != 0 || slow) confined.system.launcher = confinement->launcher();
   Json machine = DescribeMachine();
-  ETALON_ASSIGN_OR_RETURN(Json result,
-                          Measure(confined, system, bin_dir, fill_cache, *confinement));
+  ETALON_ASSIGN_OR_RETURN(Json result, Measure(confined, system, bin_dir, programs.baseline_bin_dir,
+                                               fill_cache, *confinement));
   if (memory != 0) result["oomKills"] = confinement->OomKills();
   if (confinement->OomKills() > 0) result["violations"]["a storage was OOM-killed"] = 1;
   return Json{{"scenario", scenario.name},

@@ -135,6 +135,17 @@ DiscoveryPlan ReadDiscovery(YamlReader& reader) {
   return out;
 }
 
+std::vector<std::string> ReadSteps(YamlReader& reader, const std::vector<std::string>& known,
+                                   const std::vector<std::string>& otherwise) {
+  std::vector<std::string> steps = reader.Has("steps") ? reader.Strings("steps") : otherwise;
+  for (const std::string& step : steps) {
+    if (std::find(known.begin(), known.end(), step) != known.end()) continue;
+    reader.Error("steps",
+                 fmt::format("must be among {}, one is \"{}\"", fmt::join(known, ", "), step));
+  }
+  return steps;
+}
+
 LargePlan ReadLarge(YamlReader& reader, const SystemSpec& system) {
   const std::vector<std::string> known = {"memory", "cold", "replica", "split", "verify"};
   LargePlan out;
@@ -144,12 +155,7 @@ LargePlan ReadLarge(YamlReader& reader, const SystemSpec& system) {
   out.max_disk_bytes = reader.Quantity("maxDiskBytes", 0);
   out.duration = Seconds(reader.Real("seconds", 10, 0.1, 86400));
   out.limit = Seconds(reader.Real("limitSeconds", 3600, 1, 86400));
-  out.steps = reader.Has("steps") ? reader.Strings("steps") : known;
-  for (const std::string& step : out.steps) {
-    if (std::find(known.begin(), known.end(), step) != known.end()) continue;
-    reader.Error("steps",
-                 fmt::format("must be among {}, one is \"{}\"", fmt::join(known, ", "), step));
-  }
+  out.steps = ReadSteps(reader, known, known);
   if (system.shards != 1) reader.Error("system", "must have one shard");
   if (out.Has("replica") && system.replicas != 1) {
     reader.Error("system", "must have one replica for the step replica");
@@ -168,11 +174,29 @@ LargePlan ReadLarge(YamlReader& reader, const SystemSpec& system) {
 
 BackupPlan ReadBackup(YamlReader& reader) {
   reader.Require("dataBytes", "the size of all values");
-  return {.data_bytes = reader.Quantity("dataBytes", 0),
-          .record_bytes = reader.Number("recordBytes", 1024, 1, 16 << 10),
-          .to = static_cast<int>(reader.Number("to", 3, 1, 16)),
-          .writers = static_cast<int>(reader.Number("writers", 16, 1, 1000)),
-          .duration = Seconds(reader.Real("seconds", 10, 0.1, 86400))};
+  BackupPlan out{.data_bytes = reader.Quantity("dataBytes", 0),
+                 .record_bytes = reader.Number("recordBytes", 1024, 1, 16 << 10),
+                 .to = static_cast<int>(reader.Number("to", 3, 1, 16)),
+                 .writers = static_cast<int>(reader.Number("writers", 16, 1, 1000)),
+                 .duration = Seconds(reader.Real("seconds", 10, 0.1, 86400))};
+  const std::vector<std::string> usual = {"tar", "restore", "verify", "incremental", "writers"};
+  std::vector<std::string> known = usual;
+  known.insert(known.end(), {"inserts", "changes", "s3", "s3-verify", "baseline"});
+  out.steps = ReadSteps(reader, known, usual);
+  if (out.Has("verify") && !out.Has("restore")) reader.Error("steps", "verify needs restore");
+  if (out.Has("s3-verify") && !(out.Has("s3") && out.Has("restore"))) {
+    reader.Error("steps", "s3-verify needs s3 and restore");
+  }
+  return out;
+}
+
+BackupBucketsPlan ReadBackupBuckets(YamlReader& reader) {
+  BackupBucketsPlan out;
+  out.data.keys = reader.Number("keys", 20'000, 1, 1'000'000'000);
+  out.data.value_bytes = reader.Number("valueBytes", 100, 0, 1 << 20);
+  out.many_buckets = static_cast<std::uint32_t>(reader.Number("manyBuckets", 300'000, 1, 1 << 20));
+  out.repeats = static_cast<int>(reader.Number("repeats", 5, 1, 100));
+  return out;
 }
 
 // `peers` is a list of systems, or a boolean for the usual ones of this kind of scenario.
@@ -221,6 +245,10 @@ WorkloadOptions LargePlan::Data() const {
   return out;
 }
 
+bool BackupPlan::Has(const std::string& step) const {
+  return std::find(steps.begin(), steps.end(), step) != steps.end();
+}
+
 WorkloadOptions BackupPlan::Data() const {
   WorkloadOptions out;
   out.value_bytes = record_bytes;
@@ -259,10 +287,12 @@ Result<Scenario> ParseScenario(const std::string& name, const std::string& yaml)
     kReplacement,
     kLarge,
     kFunctions,
-    kBackup
+    kBackup,
+    kBackupBuckets
   };
   reader.Require("kind",
-                 "calls, reshard, discovery, recovery, replacement, large, functions or backup");
+                 "calls, reshard, discovery, recovery, replacement, large, functions, backup or "
+                 "backup-buckets");
   const Work kind = reader.Enum<Work>("kind", kNone,
                                       {{"calls", kCalls},
                                        {"reshard", kReshard},
@@ -271,7 +301,8 @@ Result<Scenario> ParseScenario(const std::string& name, const std::string& yaml)
                                        {"replacement", kReplacement},
                                        {"large", kLarge},
                                        {"functions", kFunctions},
-                                       {"backup", kBackup}});
+                                       {"backup", kBackup},
+                                       {"backup-buckets", kBackupBuckets}});
   if (kind == kNone) return InvalidArgument(errors.front());
   out.kind = reader.String("kind");
   out.system = ReadSystem(reader.Map("system"));
@@ -279,6 +310,7 @@ Result<Scenario> ParseScenario(const std::string& name, const std::string& yaml)
   out.peers = ReadPeers(reader, peers.IsDefined() && peers.IsSequence(), out.kind);
   if (kind == kLarge) out.plan = ReadLarge(reader, out.system);
   if (kind == kBackup) out.plan = ReadBackup(reader);
+  if (kind == kBackupBuckets) out.plan = ReadBackupBuckets(reader);
   if (kind == kCalls) out.plan = ReadCalls(reader);
   if (kind == kFunctions) out.plan = ReadFunctions(reader);
   out.system.counters = kind == kFunctions;

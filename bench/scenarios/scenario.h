@@ -52,8 +52,17 @@ struct BackupPlan {
   int to = 0;  // The number of shards to restore into.
   int writers = 0;
   Duration duration{};  // Of the writers alone.
+  std::vector<std::string> steps = {};
 
+  bool Has(const std::string& step) const;
   WorkloadOptions Data() const;
+};
+
+// The same records in the system's number of buckets and in a larger one.
+struct BackupBucketsPlan {
+  WorkloadOptions data;
+  std::uint32_t many_buckets = 0;
+  int repeats = 0;
 };
 
 inline constexpr char kOurSystem[] = "etalon";
@@ -71,7 +80,7 @@ struct Scenario {
   std::vector<std::string> peers;  // the same work is given to them
   SystemSpec system;
   std::variant<CallsPlan, ReshardOptions, DiscoveryPlan, RecoveryPlan, ReplacementPlan, LargePlan,
-               FunctionsPlan, BackupPlan>
+               FunctionsPlan, BackupPlan, BackupBucketsPlan>
       plan;
 
   // Multiplies the amount of data of a resharding, a large or a backup scenario.

@@ -54,6 +54,18 @@ TEST(Scenario, OnlyAPlainReshardingTakesASteadyLoad) {
   EXPECT_FALSE(ParseScenario("some", "{kind: recovery, steadyPercent: 33}").ok());
 }
 
+TEST(Scenario, BackupStepsAreSelectedAndChecked) {
+  const auto with = [](const std::string& steps) {
+    return ParseScenario("some", "{kind: backup, dataBytes: 1M, steps: [" + steps + "]}");
+  };
+  const auto scenario = with("s3, restore");
+  EXPECT_TRUE(std::get<BackupPlan>(scenario.value().plan).Has("s3"));
+  EXPECT_FALSE(std::get<BackupPlan>(scenario.value().plan).Has("tar"));
+  for (const char* steps : {"split", "verify", "restore, s3-verify", "s3, s3-verify"}) {
+    EXPECT_FALSE(with(steps).ok()) << steps;
+  }
+}
+
 TEST(Scenario, LargeDataScalesWithoutItsMemoryLimit) {
   auto scenario = ParseScenario("some", R"(
 kind: large

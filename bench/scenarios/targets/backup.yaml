@@ -4,5 +4,6 @@ system: {shards: 2}
 to: 3
 dataBytes: 10G
 recordBytes: 1024
+steps: [tar, s3, restore, verify, incremental, inserts, changes, writers]
 writers: 16
 seconds: 20
