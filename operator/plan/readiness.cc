@@ -91,7 +91,8 @@ std::optional<Problem> CountOwners(const Observed& seen, const View& view) {
   }
   return Problem{
       Problem::kStalled, "BucketsLost",
-      fmt::format("{} of {} buckets have no owner and are unavailable: run `etalonctl repair`",
+      fmt::format("{} of {} buckets have no owner and are unavailable: run `etalonctl repair` "
+                  "or `etalonctl refill`",
                   all - owned, all)};
 }
 

@@ -60,6 +60,18 @@ bool WasClosed(const View& view, const v1::SplitTask& task) {
   return std::find(closed.begin(), closed.end(), task.task()) != closed.end();
 }
 
+// The replacement of an abandoned shard is to get the lost buckets, not half of another shard's.
+bool LacksAbandonedBuckets(const View& view) {
+  if (view.topology() == nullptr || view.topology()->removed_shards().empty()) return false;
+  std::uint64_t owned = 0;
+  for (const ShardView& shard : view.shards()) {
+    if (shard.declared == nullptr) continue;
+    if (shard.leader == nullptr || !shard.leader->transfers().empty()) return false;
+    owned += view.AtHighestLevel(*shard.leader, OwnedBy(*shard.leader));
+  }
+  return owned < std::uint64_t{view.topology()->bucket_count()} << view.level();
+}
+
 bool BySplit(const CollectionSpec& spec, const View& view, const Splits& splits) {
   Births births;
   births.modulus = std::uint64_t{spec.bucket_count} << view.level();
@@ -78,7 +90,7 @@ bool BySplit(const CollectionSpec& spec, const View& view, const Splits& splits)
     }
   }
   // The shards that had the buckets may have been abandoned.
-  if (!divisible) return false;
+  if (!divisible || (!tried && LacksAbandonedBuckets(view))) return false;
   // What was begun like that ends like that.
   return (tried && spec.strategy == ReshardingStrategy::kAutomatic) || BornBySplit(spec, births);
 }

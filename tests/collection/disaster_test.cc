@@ -313,7 +313,7 @@ TEST_F(Disaster, AnAbandonedShardStaysFencedWhenItsVolumeReturns) {
 }
 
 TEST_F(Disaster, AnAbandonedShardIsRefilledWhileTheOthersKeepTheirNewerWrites) {
-  ASSERT_NO_FATAL_FAILURE(Start({.shards = 3, .replicas = 1, .buckets = 12}));
+  ASSERT_NO_FATAL_FAILURE(Start({.shards = 2, .replicas = 1, .buckets = 8, .rebalance = true}));
   const std::string backups = scratch_.path() + "/backups";
   Ctl({"backup", "create", backups});
   WriteAll("new");
@@ -322,14 +322,16 @@ TEST_F(Disaster, AnAbandonedShardIsRefilledWhileTheOthersKeepTheirNewerWrites) {
   AwaitReason("Available", "MajorityLost");
   Ctl({"abandon", "shard-1", kLoseData}, 0, "etalonctl refill");
   AwaitReason("Ready", "BucketsLost");
-  collection_->Await("the replacement has a leader", [&] {
-    const auto info = collection_->Info("t-shard-3-0");
-    return info && info->leader();
+  collection_->Await("the replacement has a leader and its weight", [&] {
+    const auto info = collection_->Info("t-shard-2-0");
+    if (!info || !info->leader()) return false;
+    const std::string shards = collection_->Ctl({"rebalancer", "-o", "json"}).text;
+    return Times(shards, R"("weight": 1)") == 2;
   });
 
   Ctl({"refill", backups}, kRejectedExit, "(4-7)");
   Ctl({"refill", backups, kLoseData}, 0, "Refilled 4 buckets");
-  EXPECT_EQ(BucketsOf("shard-3"), (Buckets{4, 5, 6, 7}));
+  EXPECT_EQ(BucketsOf("shard-2"), (Buckets{4, 5, 6, 7}));
   Ctl({"refill", backups, kLoseData}, 0, "nothing to refill");
   ExpectHealthy();
 }

@@ -47,7 +47,9 @@ nlohmann::json SummarizeAndWarn(const backup::Manifest& manifest) {
   if (!manifest.gaps.partial()) return result;
   // No manifest has the damaged buckets, so their list is not cut.
   const bool abbreviate = manifest.gaps.damaged.empty();
-  AddWarning("the backup is partial: " + DescribeGaps(manifest.gaps, abbreviate), &result);
+  AddWarning((abbreviate ? "the backup is partial: " : "the restore is incomplete: ") +
+                 DescribeGaps(manifest.gaps, abbreviate),
+             &result);
   return result;
 }
 
