@@ -23,6 +23,8 @@ std::uint64_t Surplus(const placement::ShardLoad& load, std::uint64_t etalon) {
   return load.locked ? 0 : load.buckets - std::min(load.buckets, etalon);
 }
 
+bool IsDraining(const placement::ShardLoad& load) { return load.weight == 0 && load.buckets > 0; }
+
 }  // namespace
 
 std::vector<placement::ShardLoad> Rebalancer::Loads(std::uint8_t level,
@@ -112,6 +114,13 @@ void Rebalancer::Plan() {
   const placement::EtalonResult first = placement::ComputeEtalon(guesses.front());
   if (CannotPlan(first.state)) {
     moving_ = false;
+    return GiveOrders(level, {}, {});
+  }
+  // An abandoned shard's buckets will fill its replacement, so moving others there would be wasted.
+  if (everybody_known && unheard > 0 && !moving_ && !state_.topology().removed_shards().empty() &&
+      std::none_of(loads.begin(), loads.end(), IsDraining)) {
+    judged_settings_ = 0;
+    Show("WAITING", std::to_string(unheard) + " buckets have no owner");
     return GiveOrders(level, {}, {});
   }
   if (const std::vector<ShardFacts> facts = Facts(); BalancesByBytes(state_.settings(), facts)) {
