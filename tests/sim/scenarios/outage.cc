@@ -300,6 +300,9 @@ class Outage {
   }
 
   bool Abandon(const std::set<std::string>& lost) {
+    // A rebalancer waits for the lost buckets. Without one, only their count keeps Ready false.
+    const bool without_rebalancer = world_.seed() % 14 < 7;
+    if (without_rebalancer) admin_.Set("/rebalancing/mode", "Disabled");
     std::string uids;
     for (const std::string& shard : lost) {
       uids += (uids.empty() ? "" : ",") + uids_.at(shard);
@@ -323,6 +326,7 @@ class Outage {
       if (admin_.List(kube::kClaims, shard).empty())
         return run_.Fail("the volumes of " + shard + " were deleted");
     }
+    if (without_rebalancer) admin_.Set("/rebalancing/mode", "Automatic");
     return Succeeds("repair", admin_.Repair({.lose_data = true, .create_empty = true}));
   }
 
