@@ -20,6 +20,9 @@
 namespace etalon::backup {
 namespace {
 
+// It is short, so that the rotation comes before most files are rewritten or verified.
+constexpr std::chrono::milliseconds kHistoryRecheck = std::chrono::hours(12);
+
 class LocationHistory {
  public:
   explicit LocationHistory(std::uint64_t seed) : random_(seed) {
@@ -75,10 +78,22 @@ class LocationHistory {
     if (random_.Chance(1, 5)) records_.erase(key);
   }
 
+  // Only the damage of such a file can spread. Returns "" if there is none.
+  std::string AFileOfTheNewestBackup() {
+    const Result<ListedBackup> newest = FindBackup(repo_.store, {});
+    if (!newest.ok()) return "";
+    const Result<Index> index = ReadIndex(repo_.store, *newest->manifest);
+    if (!index.ok()) return "";
+    const std::vector<DataFile> files = BucketsOf(*index).front().files;
+    return files.empty() ? "" : Layout(kOrders).PathOf(files[random_.Below(files.size())]);
+  }
+
   void Damage() {
     if (repo_.objects.empty()) return;
-    const auto it =
-        std::next(repo_.objects.begin(), static_cast<int>(random_.Below(repo_.objects.size())));
+    auto it = repo_.objects.find(random_.Chance(2, 3) ? AFileOfTheNewestBackup() : "");
+    if (it == repo_.objects.end()) {
+      it = std::next(repo_.objects.begin(), static_cast<int>(random_.Below(repo_.objects.size())));
+    }
     if (!it->first.ends_with(".zst") || !damaged_at_.emplace(it->first, Now()).second) return;
     it->second[0] ^= 1;
     if (random_.Chance(1, 4)) it->second.pop_back();
@@ -106,7 +121,7 @@ class LocationHistory {
     std::string& payload = payloads_[Now()];
     for (const auto& [key, value] : records_) bucket::AppendChunkRecord({key, value}, &payload);
     const auto made = WriteBackup(client, repo_.runtime, repo_.Template(), records_, TwoBuckets(),
-                                  3, {.verify = random_.Chance(1, 4)});
+                                  3, {.verify = random_.Chance(1, 4), .recheck = kHistoryRecheck});
     if (made.ok()) (void)ApplyRetention(client, repo_.runtime, *made, {.keep_last = 2});
   }
 
@@ -119,7 +134,7 @@ class LocationHistory {
       const auto damaged = damaged_at_.find(layout.PathOf(file));
       if (damaged == damaged_at_.end()) return OkStatus();
       any = true;
-      EXPECT_GT(damaged->second, started - kDefaultRecheck.count()) << "it was not read back";
+      EXPECT_GT(damaged->second, started - kHistoryRecheck.count()) << "it was not read back";
       EXPECT_GT(damaged->second, backup.state.verified_millis) << "it passed a verification";
       if (!file.places.empty() && repo_.objects.contains(layout.DamageMarks().PathOf(file))) {
         EXPECT_TRUE(backup.state.damaged);
