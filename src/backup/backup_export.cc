@@ -84,8 +84,7 @@ class ExportDecoder {
 Result<Gaps> ExportBackupRecords(ObjectStore& store, Runtime& runtime, const Manifest& manifest,
                                  const Selection& selection, const BackupExportOptions& options,
                                  const RecordSink& sink) {
-  PlaceSet places;
-  for (const PlaceRange range : selection.ranges()) places.Add(range);
+  const PlaceSet& places = selection.places();
   if (const Gaps known = GapsWithin(manifest, places); known.partial() && !options.allow_partial) {
     return FailedPrecondition(Reason::kNone, "the backup " + manifest.id +
                                                  " is partial: " + DescribeGaps(known) +

@@ -249,7 +249,7 @@ class Exporter {
       failure_ = Unavailable(
           why.reason(), "cannot read bucket " + ToString(BucketOf(range)) + ": " + why.message());
     }
-    // An export that must be complete gains nothing from trying the buckets behind this one.
+    // An export that must be complete gains nothing from trying the buckets after this one.
     if (options_.allow_partial) range = CutAtBucket(std::move(range));
     // Without joining them, the next pass would make a call for each bucket.
     if (!deferred_.empty() && range.position == ScanPositionAt(deferred_.back().end) &&

@@ -45,7 +45,7 @@ class FileUploader {
 
   // These two require that no Add is running.
   std::uint64_t uploaded_bytes() const { return uploaded_bytes_; }
-  // Returns the number of offered files that are damaged, whoever has found them.
+  // Returns the number of offered files that are damaged, including those marked earlier.
   std::uint64_t FlushDamage() { return already_marked_ + damage_.Flush(); }
 
  private:

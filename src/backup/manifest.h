@@ -27,6 +27,9 @@ inline constexpr std::uint64_t kMaxDataFileBytes = 7680u << 10;
 inline constexpr std::uint64_t kMaxIndexBytes = 1u << 30;
 inline constexpr std::uint64_t kMaxPackedIndexBytes = 8 * kMaxIndexBytes;
 
+// A request ID that expires later than this after its backup comes from a wrong clock.
+inline constexpr std::int64_t kLongestExpiryMillis = 1'200'000;
+
 // A compressed file. The backup that uploaded it may be older than those that use it.
 struct DataFile {
   std::string backup = {};

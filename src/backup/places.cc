@@ -55,6 +55,13 @@ bool PlaceSet::Overlaps(PlaceRange range) const {
   return after != ranges_.begin() && std::prev(after)->second > range.begin;
 }
 
+std::vector<PlaceRange> PlaceSet::ranges() const {
+  std::vector<PlaceRange> ranges;
+  ranges.reserve(ranges_.size());
+  for (const auto& [begin, end] : ranges_) ranges.push_back({begin, end});
+  return ranges;
+}
+
 Result<SelectedRecords> SelectRecords(std::string_view payload, const PlaceSet& places) {
   const auto records = bucket::ParseChunkRecords(payload);
   if (!records) return DataLoss("a backup file has invalid records");

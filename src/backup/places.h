@@ -6,6 +6,7 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "common/ids.h"
 #include "common/status.h"
@@ -39,6 +40,9 @@ class PlaceSet {
   void Add(PlaceRange range);
   bool Covers(PlaceRange range) const;
   bool Overlaps(PlaceRange range) const;
+
+  // In ascending order. No two of them touch.
+  std::vector<PlaceRange> ranges() const;
 
  private:
   std::map<std::uint64_t, std::uint64_t> ranges_;  // From begin to end. No two of them touch.

@@ -75,11 +75,10 @@ void ExcludeSkipped(const std::vector<v1::RestoreState>& states, Manifest* manif
 
 // Shards below data format 6 keep no expiry floor, so the backup's request IDs must expire first.
 Status AwaitExpiry(const Manifest& backup, Runtime& runtime) {
-  // A later expiry comes from a wrong clock, and waiting for it could take years.
-  constexpr std::int64_t kLongestMillis = 1'200'000;
   const std::int64_t now = runtime.UnixMillis();
   const auto expiry = static_cast<std::int64_t>(backup.latest_expiry_micros / 1000);
-  const std::int64_t end = std::min(expiry, std::min(now, backup.finished_millis) + kLongestMillis);
+  const std::int64_t end =
+      std::min(expiry, std::min(now, backup.finished_millis) + kLongestExpiryMillis);
   if (end <= now) return OkStatus();
   runtime.OnRetry(
       Unavailable(Reason::kNone, "this collection is below data format 6, so the restore waits " +

@@ -1,6 +1,5 @@
 #include "backup/selection.h"
 
-#include <algorithm>
 #include <charconv>
 #include <cstddef>
 #include <system_error>
@@ -41,7 +40,7 @@ Result<Selection> Selection::Parse(const SelectionOptions& options, const v1::Sh
   selection.space_ = options.space;
   selection.bucket_count_ = bucket_count;
   if (options.sharding_keys.empty() && options.buckets.empty()) return selection;
-  selection.ranges_.clear();
+  selection.places_ = PlaceSet();
   selection.buckets_ = PlaceSet();
   for (const std::string& key : options.sharding_keys) {
     ETALON_RETURN_IF_ERROR(selection.AddKey(key, shard_by));
@@ -49,7 +48,6 @@ Result<Selection> Selection::Parse(const SelectionOptions& options, const v1::Sh
   for (const std::string& list : options.buckets) {
     ETALON_RETURN_IF_ERROR(selection.AddBuckets(list));
   }
-  selection.MergeRanges();
   return selection;
 }
 
@@ -66,7 +64,7 @@ Status Selection::AddKey(const std::string& text, const v1::ShardBy& shard_by) {
   }
   ETALON_ASSIGN_OR_RETURN(const RoutingValue value, bucket::HashShardingKey(shard_by, bytes));
   keys_[value].insert(std::move(bytes));
-  ranges_.push_back(PlacesOf(value, bucket_count_));
+  places_.Add(PlacesOf(value, bucket_count_));
   return OkStatus();
 }
 
@@ -89,19 +87,12 @@ Status Selection::AddBuckets(std::string_view list) {
                              "; use a list such as 0-3,7, or 0-3,7/1 for level 1");
     }
     for (const std::uint32_t number : *numbers) {
-      ranges_.push_back(PlacesOf(BucketId{level, number}, bucket_count_));
-      buckets_.Add(ranges_.back());
+      const PlaceRange range = PlacesOf(BucketId{level, number}, bucket_count_);
+      places_.Add(range);
+      buckets_.Add(range);
     }
     if (comma == std::string_view::npos) return OkStatus();
     list = list.substr(0, comma);
-  }
-}
-
-void Selection::MergeRanges() {
-  std::ranges::sort(ranges_, {}, &PlaceRange::begin);
-  for (const PlaceRange range : std::exchange(ranges_, {})) {
-    if (ranges_.empty() || ranges_.back().end < range.begin) ranges_.push_back(range);
-    ranges_.back().end = std::max(ranges_.back().end, range.end);
   }
 }
 

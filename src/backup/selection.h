@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <limits>
 #include <map>
 #include <set>
 #include <string>
@@ -33,7 +32,8 @@ class Selection {
 
   const std::string& space() const { return space_; }
   // What must be read, in ascending ranges that do not touch. The last may exceed the collection.
-  const std::vector<PlaceRange>& ranges() const { return ranges_; }
+  std::vector<PlaceRange> ranges() const { return places_.ranges(); }
+  const PlaceSet& places() const { return places_; }
 
   // A sharding key selects what a scan with it returns: its own records and the keyless ones of its
   // routing value, but not those of another key with the same hash.
@@ -42,11 +42,10 @@ class Selection {
  private:
   Status AddKey(const std::string& text, const v1::ShardBy& shard_by);
   Status AddBuckets(std::string_view list);
-  void MergeRanges();
 
   std::string space_;
   std::uint32_t bucket_count_ = 1;
-  std::vector<PlaceRange> ranges_ = {{0, std::numeric_limits<std::uint64_t>::max()}};
+  PlaceSet places_ = PlaceSet::All();
   PlaceSet buckets_ = PlaceSet::All();
   std::map<RoutingValue, std::set<std::string>> keys_;  // As records store them.
 };

@@ -21,9 +21,6 @@
 namespace etalon::repair {
 namespace {
 
-// A request ID that expires later than this after its backup comes from a wrong clock.
-constexpr std::int64_t kLongestExpiryMillis = 1'200'000;
-
 struct Losses {
   Survey survey;
   std::vector<std::uint32_t> ownerless;  // At the survey's level.
@@ -194,7 +191,7 @@ class Refiller {
   std::int64_t PlausibleExpiryMillis() const {
     return std::min(
         static_cast<std::int64_t>((manifest_.latest_expiry_micros + 999) / 1000),
-        std::min(runtime_.UnixMillis(), manifest_.finished_millis) + kLongestExpiryMillis);
+        std::min(runtime_.UnixMillis(), manifest_.finished_millis) + backup::kLongestExpiryMillis);
   }
 
   // The expiry floor applies to a whole shard. Once it has passed, it rejects no other write.
