@@ -8,7 +8,7 @@ FROM debian:12 AS build
 SHELL ["/bin/bash", "-euc"]
 WORKDIR /src
 COPY scripts/deps.sh scripts/
-RUN . scripts/deps.sh && etalon_install_all && etalon_install curl && rm -rf /var/lib/apt/lists
+RUN . scripts/deps.sh && etalon_install_all && rm -rf /var/lib/apt/lists
 COPY . .
 RUN cmake --preset release && ninja -C build/release programs
 RUN images/build build/release/bin build/images; \

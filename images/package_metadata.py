@@ -53,7 +53,7 @@ def image_files(packages: Iterable[Package]) -> dict[str, bytes]:
 def go_modules(program: bytes) -> dict[str, str]:
     """Returns the version of each dependency of a Go program, and that of Go as "stdlib".
 
-    It searches for the build information, because `go version -m` does not find it in conda-forge's rclone.
+    It searches for the build information, so it needs no Go toolchain.
     """
     # A header of 32 bytes is followed by two strings with their lengths: Go's version, and lines that describe the build.
     found = re.search(rb"\xff Go buildinf:.{19}go(1[.\d]+).*?(path\t.*?\n)build\t", program, re.DOTALL)

@@ -11,8 +11,8 @@ etalon_packages=(
 )
 # What tests read metrics and check rules with. The package starts a service where there is systemd.
 etalon_prometheus_packages=(prometheus)
-# scripts/install-rclone downloads the pinned rclone with curl. One test checks that Debian's old rclone keeps working.
-etalon_s3_packages=(curl rclone)
+# One test checks that Debian's old rclone keeps working.
+etalon_s3_packages=(rclone)
 # Before version 22, clang-tidy spends most of its time on checking library headers.
 etalon_clang_packages=(clang-14 libclang-rt-14-dev clang-format-14 clang-tidy-22 libclang-rt-22-dev)
 

@@ -61,7 +61,7 @@ func run(m *testing.M) (code int, err error) {
 		}
 		mebibytes := int64(60)
 		if name == "etalonctl" {
-			mebibytes = 160 // It also contains rclone.
+			mebibytes = 100 // It also contains rclone.
 		}
 		if info, err := os.Stat(image); err != nil || info.Size() > mebibytes<<20 {
 			return 1, fmt.Errorf("%s has to be there, with less than %d MiB: %v", image, mebibytes, err)
