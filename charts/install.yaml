@@ -180,6 +180,13 @@ spec:
                       x-kubernetes-validations:
                       - rule: size(bytes(self)) <= 63
                         message: must be at most 63 bytes in UTF-8
+                    ttl:
+                      type: object
+                      description: >-
+                        Lets records expire; write {} for no default. An existing space can neither gain nor lose it. The space
+                        is created once data format 6 is in force.
+                      properties:
+                        defaultSeconds: {type: integer, format: int64, minimum: 1, maximum: 3155760000, description: 'TTL of a write that gives none. If absent, such records never expire. A change affects only later writes.'}
               shards:
                 type: array
                 maxItems: 1024
@@ -1007,6 +1014,7 @@ spec:
               lostJobs: {type: integer, format: int64, description: How often its Job was deleted before its result was known and was replaced.}
               recovered: {type: boolean, description: True if the status was missing and comes from the annotation etalon.dev/saved-status.}
               copied: {type: boolean, description: 'True if the resource is a copy of another. It describes the backup of that one, and never deletes it.'}
+              originalBackupID: {type: string, description: 'In a copy, the backupID of the original. A copy has none of its own.'}
               location: {type: object, x-kubernetes-preserve-unknown-fields: true, description: The location that is used.}
               jobSettings: {type: object, x-kubernetes-preserve-unknown-fields: true, description: Image and pod settings for deleting the backup once the collection is gone.}
 ---

@@ -158,6 +158,13 @@ spec:
                       x-kubernetes-validations:
                       - rule: size(bytes(self)) <= 63
                         message: must be at most 63 bytes in UTF-8
+                    ttl:
+                      type: object
+                      description: >-
+                        Lets records expire; write {} for no default. An existing space can neither gain nor lose it. The space
+                        is created once data format 6 is in force.
+                      properties:
+                        defaultSeconds: {type: integer, format: int64, minimum: 1, maximum: 3155760000, description: 'TTL of a write that gives none. If absent, such records never expire. A change affects only later writes.'}
               shards:
                 type: array
                 maxItems: 1024

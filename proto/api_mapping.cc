@@ -1,7 +1,9 @@
 #include "proto/api_mapping.h"
 
 #include <fmt/format.h>
+#include <google/protobuf/unknown_field_set.h>
 
+#include <initializer_list>
 #include <map>
 #include <protozero/pbf_writer.hpp>
 #include <utility>
@@ -19,7 +21,7 @@ using ApiRequest = api::v1::Request;
 using ApiResponse = api::v1::Response;
 
 // Most clients limit trailers to 8 KiB. They hold the message percent-encoded, and the message and
-// one metadata value in base64.
+// two metadata values in base64.
 constexpr std::size_t kMaxErrorText = 1024;
 
 Status CheckUtf8(std::string_view field, std::string_view value) {
@@ -144,6 +146,64 @@ Status WriteTxnCall(const api::v1::TxnRequest& txn, pbf_writer& call) {
   return OkStatus();
 }
 
+// An option of a newer client must not be ignored. Nested messages are not checked.
+Status CheckFieldsKnown(std::initializer_list<const google::protobuf::Message*> messages) {
+  for (const google::protobuf::Message* message : messages) {
+    const auto& unknown = message->GetReflection()->GetUnknownFields(*message);
+    if (unknown.empty()) continue;
+    return InvalidArgument(
+        fmt::format("this router does not support field {} of {}: upgrade the collection",
+                    unknown.field(0).number(), message->GetTypeName()));
+  }
+  return OkStatus();
+}
+
+// v1::Change has the same fields, and the storage checks their values.
+Status WriteChange(const api::v1::Change& change, pbf_writer& args) {
+  ETALON_RETURN_IF_ERROR(CheckFieldsKnown({&change, &change.expiry(), &change.delete_range()}));
+  ETALON_RETURN_IF_ERROR(CheckUtf8("space", change.space()));
+  args.add_message(v1::MutateArgs::kChangesFieldNumber, change.SerializeAsString());
+  return OkStatus();
+}
+
+Status WriteMutateCall(const ApiRequest& request, pbf_writer& call) {
+  static_assert(int{v1::TxnArgs::kConditionsFieldNumber} == v1::MutateArgs::kConditionsFieldNumber);
+  const api::v1::MutateRequest& mutate = request.mutate();
+  ETALON_RETURN_IF_ERROR(
+      CheckFieldsKnown({&request, &mutate, &mutate.sharding_key(), &mutate.request_id()}));
+  ETALON_RETURN_IF_ERROR(WriteHeader("mutate", mutate, call));
+  pbf_writer args(call, v1::ClientCall::kArgsFieldNumber);
+  for (int i = 0; i < mutate.conditions_size(); ++i) {
+    Status status = CheckFieldsKnown({&mutate.conditions(i)});
+    if (status.ok()) status = WriteCondition(mutate.conditions(i), args);
+    if (!status.ok()) return status.Annotate(fmt::format("condition {}", i));
+  }
+  for (int i = 0; i < mutate.changes_size(); ++i) {
+    const Status status = WriteChange(mutate.changes(i), args);
+    if (!status.ok()) return status.Annotate(fmt::format("change {}", i));
+  }
+  return OkStatus();
+}
+
+Status WritePageCall(const ApiRequest& request, pbf_writer& call) {
+  const api::v1::ScanPageRequest& page = request.scan_page();
+  ETALON_RETURN_IF_ERROR(
+      CheckFieldsKnown({&request, &page, &page.sharding_key(), &page.range(), &page.read()}));
+  ETALON_RETURN_IF_ERROR(CheckUtf8("space", page.space()));
+  ETALON_RETURN_IF_ERROR(CheckUtf8("page_token", page.page_token()));
+  ETALON_RETURN_IF_ERROR(WriteHeader("page", page, call));
+  pbf_writer args(call, v1::ClientCall::kArgsFieldNumber);
+  args.add_string(v1::PageArgs::kSpaceFieldNumber, page.space());
+  if (page.has_range()) {
+    args.add_message(v1::PageArgs::kRangeFieldNumber, page.range().SerializeAsString());
+  }
+  args.add_bool(v1::PageArgs::kReverseFieldNumber, page.reverse());
+  args.add_bool(v1::PageArgs::kKeysOnlyFieldNumber, page.keys_only());
+  args.add_uint32(v1::PageArgs::kLimitFieldNumber, page.limit());
+  args.add_string(v1::PageArgs::kPageTokenFieldNumber, page.page_token());
+  return OkStatus();
+}
+
 Status WriteStoredCall(const api::v1::CallRequest& request, pbf_writer& call) {
   ETALON_RETURN_IF_ERROR(CheckStoredCall(request.function(), request.args_json()));
   ETALON_RETURN_IF_ERROR(WriteHeader(request.function(), request, call));
@@ -165,6 +225,10 @@ Status WriteAnyCall(const ApiRequest& request, pbf_writer& call) {
       return WriteRecordCall<v1::DeleteArgs>("delete", request.delete_(), call);
     case ApiRequest::kTxn:
       return WriteTxnCall(request.txn(), call);
+    case ApiRequest::kMutate:
+      return WriteMutateCall(request, call);
+    case ApiRequest::kScanPage:
+      return WritePageCall(request, call);
     case ApiRequest::kFunction:
       return WriteStoredCall(request.function(), call);
     case ApiRequest::CALL_NOT_SET:
@@ -173,7 +237,20 @@ Status WriteAnyCall(const ApiRequest& request, pbf_writer& call) {
   return InvalidArgument("the request has no call, or one that this router does not support");
 }
 
-Status BadGetResult() { return Internal("the storage's result is not a GetResult"); }
+Status BadResult() { return Internal("the storage's result cannot be parsed"); }
+
+// The results of get, mutate and page have the fields of their typed responses, so values are
+// copied only once.
+Status PassResult(protozero::pbf_tag_type field, std::string_view result, pbf_writer& response) {
+  if (!ForEachElement(result, field, [](std::string_view) {})) return BadResult();
+  response.add_message(field, result.data(), result.size());
+  return OkStatus();
+}
+
+Status ParseResult(std::string_view result, google::protobuf::MessageLite* response) {
+  return response->ParseFromArray(result.data(), static_cast<int>(result.size())) ? OkStatus()
+                                                                                  : BadResult();
+}
 
 Status CheckJsonResult(std::string_view result) {
   return text::IsUtf8(result) ? OkStatus() : Internal("the function's result is not valid UTF-8");
@@ -181,15 +258,14 @@ Status CheckJsonResult(std::string_view result) {
 
 // Writes the outcome of a successful call into an api::v1::Response, or nothing if it fails.
 Status WriteOutcome(ApiRequest::CallCase kind, std::string_view result, pbf_writer& response) {
-  if (kind == ApiRequest::kGet) {
-    // The two messages have the same fields, so the value is copied only once.
-    static_assert(int{v1::GetResult::kFoundFieldNumber} == api::v1::GetResponse::kFoundFieldNumber);
-    static_assert(int{v1::GetResult::kValueFieldNumber} == api::v1::GetResponse::kValueFieldNumber);
-    if (!ForEachElement(result, v1::GetResult::kValueFieldNumber, [](std::string_view) {})) {
-      return BadGetResult();
-    }
-    response.add_message(ApiResponse::kGetFieldNumber, result.data(), result.size());
-  } else if (kind == ApiRequest::kFunction) {
+  if (kind == ApiRequest::kGet) return PassResult(ApiResponse::kGetFieldNumber, result, response);
+  if (kind == ApiRequest::kMutate) {
+    return PassResult(ApiResponse::kMutateFieldNumber, result, response);
+  }
+  if (kind == ApiRequest::kScanPage) {
+    return PassResult(ApiResponse::kScanPageFieldNumber, result, response);
+  }
+  if (kind == ApiRequest::kFunction) {
     ETALON_RETURN_IF_ERROR(CheckJsonResult(result));
     pbf_writer(response, ApiResponse::kFunctionFieldNumber)
         .add_string(api::v1::CallResponse::kResultJsonFieldNumber, result.data(), result.size());
@@ -228,7 +304,8 @@ Result<v1::ClientCall> ToClientCall(const ApiRequest& request) {
 
 bool MayWrite(const ApiRequest& request) {
   if (request.has_function()) return request.function().read().mode() == api::v1::READ_MODE_LEADER;
-  return !request.has_get() && request.call_case() != ApiRequest::CALL_NOT_SET;
+  return !request.has_get() && !request.has_scan_page() &&
+         request.call_case() != ApiRequest::CALL_NOT_SET;
 }
 
 Result<v1::Target> ToTarget(const api::v1::ShardingKey& key) {
@@ -286,14 +363,21 @@ ApiResponse ToApiResponse(ApiRequest::CallCase kind, const v1::ClientReply& repl
   ApiResponse response;
   if (!response.ParseFromString(bytes)) {
     response.set_id(reply.id());
-    *response.mutable_error() = ToApiError(BadGetResult());
+    *response.mutable_error() = ToApiError(BadResult());
   }
   return response;
 }
 
 Status ReadApiResult(std::string_view result, api::v1::GetResponse* response) {
-  return response->ParseFromArray(result.data(), static_cast<int>(result.size())) ? OkStatus()
-                                                                                  : BadGetResult();
+  return ParseResult(result, response);
+}
+
+Status ReadApiResult(std::string_view result, api::v1::MutateResponse* response) {
+  return ParseResult(result, response);
+}
+
+Status ReadApiResult(std::string_view result, api::v1::ScanPageResponse* response) {
+  return ParseResult(result, response);
 }
 
 Status ReadApiResult(std::string_view, api::v1::WriteResponse*) { return OkStatus(); }
@@ -319,6 +403,7 @@ api::v1::Record ToApiRecord(v1::Record record) {
   out.set_space(std::move(*record.mutable_space()));
   out.set_key(std::move(*record.mutable_key()));
   out.set_value(std::move(*record.mutable_value()));
+  out.set_expires_at_millis(record.expires_at_millis());
   return out;
 }
 
@@ -355,6 +440,9 @@ api::v1::Error ToApiError(const Status& failure) {
   }
   if (failure.reason() == Reason::kFunctionFailed && !valid.hint().text().empty()) {
     (*error.mutable_metadata())["code"] = ShortErrorText(valid.hint().text());
+  }
+  if (!valid.hint().traceback().empty()) {
+    (*error.mutable_metadata())["traceback"] = ShortErrorText(valid.hint().traceback());
   }
   return error;
 }

@@ -19,8 +19,9 @@ inline constexpr std::size_t kMaxApiRequestBytes = std::size_t{8} << 20;
 // ---- Requests ----
 
 // The equivalent call, with the request's ID and timeout.
-//   INVALID_ARGUMENT/MALFORMED      an unset oneof, `delete: false`, an unknown read mode, or a
-//                                   string that is not UTF-8
+//   INVALID_ARGUMENT/MALFORMED      an unset oneof, `delete: false`, an unknown read mode, a
+//                                   string that is not UTF-8, or an unknown field in a mutate or
+//                                   scan_page
 //   INVALID_ARGUMENT/TOO_LARGE      above kMaxApiRequestBytes
 //   UNIMPLEMENTED/UNKNOWN_FUNCTION  a function name that is not "module.function"
 Result<v1::ClientCall> ToClientCall(const api::v1::Request& request);
@@ -48,6 +49,8 @@ void EncodeApiResponse(std::uint64_t id, api::v1::Request::CallCase kind, const 
 Status ReadApiResult(std::string_view result, api::v1::GetResponse* response);
 Status ReadApiResult(std::string_view result, api::v1::WriteResponse* response);
 Status ReadApiResult(std::string_view result, api::v1::CallResponse* response);
+Status ReadApiResult(std::string_view result, api::v1::MutateResponse* response);
+Status ReadApiResult(std::string_view result, api::v1::ScanPageResponse* response);
 
 api::v1::Record ToApiRecord(v1::Record record);
 api::v1::MapResult ToApiMapResult(v1::MapResult result);

@@ -8,6 +8,7 @@
 #include <map>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "common/text/utf8.h"
 #include "proto/wire.h"
@@ -58,6 +59,71 @@ TEST(ApiMapping, TranslatesRecordCalls) {
   ExpectCall<v1::DeleteArgs>(R"(delete { sharding_key { raw: "\377" } space: "s" key: "k" })",
                              R"(target { string_key: "\377" } function: "delete")",
                              R"(space: "s" key: "k")");
+}
+
+TEST(ApiMapping, TranslatesMutateAndScanPage) {
+  const std::string changes = R"(
+      changes { space: "s" key: "\377" put: "" expiry { keep: true } previous: PREVIOUS_VALUE }
+      changes { space: "s" delete_range {} } changes {})";
+  ExpectCall<v1::MutateArgs>(
+      "mutate { sharding_key { int: 1 } request_id { client: 2 } conditions { exists: false }" +
+          changes + "}",
+      "target { int_key: 1 } request { client: 2 } function: 'mutate'",
+      "conditions { kind: ABSENT }" + changes);
+  const std::string page = R"(space: "s" range { start: "a" end: "\377" prefix: "b" } reverse: true
+                              keys_only: true limit: 3 page_token: "t")";
+  ExpectCall<v1::PageArgs>(
+      "scan_page { sharding_key { int: 1 } read { mode: READ_MODE_NEAREST }" + page + "}",
+      "target { int_key: 1 } mode: MODE_RO function: 'page'", page);
+  EXPECT_TRUE(MayWrite(FromText<api::v1::Request>("mutate {}")));
+  EXPECT_FALSE(MayWrite(FromText<api::v1::Request>("scan_page {}")));
+}
+
+// Expects each field of `from` in `to`, at any depth.
+void ExpectSameFields(const google::protobuf::Descriptor* from,
+                      const google::protobuf::Descriptor* to) {
+  for (int i = 0; i < from->field_count(); ++i) {
+    const auto* field = from->field(i);
+    const auto* other = to->FindFieldByNumber(field->number());
+    ASSERT_NE(other, nullptr) << field->full_name();
+    ASSERT_EQ(other->name(), field->name());
+    ASSERT_EQ(other->type(), field->type()) << field->full_name();
+    if (field->message_type() != nullptr)
+      ExpectSameFields(field->message_type(), other->message_type());
+  }
+}
+
+TEST(ApiMapping, MessagesThatArePassedOnHaveTheSameFields) {
+  ExpectSameFields(api::v1::Change::descriptor(), v1::Change::descriptor());
+  ExpectSameFields(v1::MutateResult::descriptor(), api::v1::MutateResponse::descriptor());
+  ExpectSameFields(v1::PageResult::descriptor(), api::v1::ScanPageResponse::descriptor());
+}
+
+// Adds an unknown field to `part` of `request`, and then to each message below it.
+void ExpectUnknownFieldsRejected(const api::v1::Request& request, google::protobuf::Message* part) {
+  const auto* reflection = part->GetReflection();
+  reflection->MutableUnknownFields(part)->AddVarint(12, 1);
+  EXPECT_THAT(ToClientCall(request).status().message(),
+              HasSubstr("field 12 of " + part->GetTypeName()));
+  reflection->MutableUnknownFields(part)->Clear();
+  std::vector<const google::protobuf::FieldDescriptor*> fields;
+  reflection->ListFields(*part, &fields);
+  for (const auto* field : fields) {
+    if (field->message_type() == nullptr) continue;
+    ExpectUnknownFieldsRejected(request, field->is_repeated()
+                                             ? reflection->MutableRepeatedMessage(part, field, 0)
+                                             : reflection->MutableMessage(part, field));
+  }
+}
+
+TEST(ApiMapping, MutateAndScanPageRejectUnknownFields) {
+  for (const char* call : {R"(mutate { sharding_key { int: 1 } conditions { exists: true }
+                                       changes { delete_range {} expiry {} } request_id {} })",
+                           "scan_page { sharding_key { int: 1 } range {} read {} }"}) {
+    auto request = FromText<api::v1::Request>(call);
+    EXPECT_TRUE(ToClientCall(request).ok());
+    ExpectUnknownFieldsRejected(request, &request);
+  }
 }
 
 TEST(ApiMapping, KeepsZeroAndEmptyShardingKeys) {
@@ -203,9 +269,10 @@ TEST(ApiMapping, ErrorTextsAreShortUtf8) {
       "\xff"
       "a";
   for (int i = 0; i < 5000; ++i) text += "€";
-  const api::v1::Error error =
-      ToApiError(FailedPrecondition(Reason::kFunctionFailed, text, {.text = text}));
-  for (const std::string& cut : {error.message(), error.metadata().at("code")}) {
+  const api::v1::Error error = ToApiError(
+      FailedPrecondition(Reason::kFunctionFailed, text, {.text = text, .traceback = text}));
+  for (const std::string& cut :
+       {error.message(), error.metadata().at("code"), error.metadata().at("traceback")}) {
     EXPECT_TRUE(text::IsUtf8(cut));
     EXPECT_THAT(cut.size(), ::testing::AllOf(::testing::Gt(1000u), ::testing::Le(1027u)));
   }

@@ -28,6 +28,8 @@ inline constexpr std::uint32_t kTableChunkFormat = 6;
 inline constexpr std::uint32_t kPackedBackupFormat = 6;
 // The buckets of a lost shard can be loaded from a backup.
 inline constexpr std::uint32_t kRefillFormat = 6;
+// Spaces can have a TTL, and the log can hold calls of mutate and range deletes.
+inline constexpr std::uint32_t kMutateFormat = 6;
 
 // The highest format that this program supports.
 inline constexpr std::uint32_t kMaxFormat = kCollectionTimeFormat;

@@ -9,8 +9,8 @@ namespace etalon {
 namespace {
 
 // In the order of the enum.
-constexpr std::array<std::string_view, 7> kFunctionNames = {"delete", "get", "insert", "put",
-                                                            "scan",   "txn", "update"};
+constexpr std::array<std::string_view, 9> kFunctionNames = {
+    "delete", "get", "insert", "mutate", "page", "put", "scan", "txn", "update"};
 static_assert(kFunctionNames.size() == static_cast<std::size_t>(Function::kStored));
 
 }  // namespace

@@ -15,6 +15,8 @@ enum class Function : std::uint8_t {
   kDelete,
   kGet,
   kInsert,
+  kMutate,
+  kPage,
   kPut,
   kScan,
   kTxn,
@@ -33,7 +35,8 @@ std::string_view FunctionName(Function function);
 
 // Known to change nothing.
 inline bool IsRead(Function f) {
-  return f == Function::kGet || f == Function::kScan || f == Function::kStoredRead;
+  return f == Function::kGet || f == Function::kPage || f == Function::kScan ||
+         f == Function::kStoredRead;
 }
 inline bool IsRead(std::string_view function) { return IsRead(FunctionNamed(function)); }
 // Known to change something.

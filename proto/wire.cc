@@ -56,6 +56,7 @@ void FillHint(const Hint& hint, v1::Hint* out) {
   if (hint.term) out->set_term(hint.term->value());
   if (hint.number) out->set_number(*hint.number);
   out->set_text(ValidUtf8(hint.text));
+  out->set_traceback(ValidUtf8(hint.traceback));
 }
 
 Hint HintFromProto(const v1::Hint& hint) {
@@ -66,6 +67,7 @@ Hint HintFromProto(const v1::Hint& hint) {
   if (hint.has_term()) out.term = Term(hint.term());
   if (hint.has_number()) out.number = hint.number();
   out.text = hint.text();
+  out.traceback = hint.traceback();
   return out;
 }
 

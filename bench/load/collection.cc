@@ -87,7 +87,8 @@ Result<std::unique_ptr<Collection>> Collection::Start(const std::string& bin_dir
   std::unique_ptr<Collection> out(new Collection(dir, spec, true));
   if (!saved.empty()) ETALON_RETURN_IF_ERROR(CloneDirectory(saved, dir));
   if (spec.secure) out->secret_directory_ = out->SecretOf("load");
-  if (spec.counters) ETALON_RETURN_IF_ERROR(out->WriteModule());
+  if (spec.counters) ETALON_RETURN_IF_ERROR(out->WriteModule("counter", kCounterModule));
+  if (!spec.app_module.empty()) ETALON_RETURN_IF_ERROR(out->WriteModule("app", spec.app_module));
   ETALON_RETURN_IF_ERROR(out->WriteManifest());
   std::string programs = bin_dir;
   if (!spec.launcher.empty()) {
@@ -238,9 +239,9 @@ std::string Collection::SecretOf(const std::string& user) const {
   return dir_ + "/secrets/bench-user-" + user;
 }
 
-Status Collection::WriteModule() const {
+Status Collection::WriteModule(const std::string& name, const std::string& source) const {
   ETALON_RETURN_IF_ERROR(controller::MakeDirs(dir_ + "/modules"));
-  return controller::ReplaceFile(dir_ + "/modules/counter.lua", kCounterModule);
+  return controller::ReplaceFile(dir_ + "/modules/" + name + ".lua", source);
 }
 
 Status Collection::WriteManifest() const {
@@ -256,12 +257,17 @@ Status Collection::WriteManifest() const {
       "  bucketCount: {}\n"
       "  shardBy: {{field: key, type: String, hash: Murmur3}}\n"
       "  replicasPerShard: {}\n"
-      "  spaces: [{{name: load}}]\n"
       "  router: {{replicas: {}, configUpdate: Live}}\n",
       spec_.shards, spec_.buckets, spec_.replicas, spec_.routers);
+  text += "  spaces:\n  - {name: load}\n";
+  if (spec_.ttl_seconds != 0) {
+    text += fmt::format("  - {{name: {}, ttl: {{defaultSeconds: {}}}}}\n", kExpiringSpace,
+                        spec_.ttl_seconds);
+  }
   if (spec_.secure) text += kSecuritySpec;
   if (spec_.awaits_restore) text += "  restoreFrom: {}\n";
-  if (spec_.counters) text += "  functionsConfigMapRef: {name: modules}\n";
+  if (spec_.counters || !spec_.app_module.empty())
+    text += "  functionsConfigMapRef: {name: modules}\n";
   if (spec_.transfer_bytes_per_second != 0 || !spec_.pace.empty()) text += "  rebalancing:\n";
   if (!spec_.pace.empty()) text += fmt::format("    pace: {}\n", spec_.pace);
   if (spec_.transfer_bytes_per_second != 0) {

@@ -48,7 +48,7 @@ class Collection final : public System {
       : dir_(std::move(dir)), own_(own), spec_(spec) {}
   std::string SecretOf(const std::string& user) const;
   Status WriteManifest() const;
-  Status WriteModule() const;
+  Status WriteModule(const std::string& name, const std::string& source) const;
   // Returns a directory of programs in which the storage starts through the launcher.
   Result<std::string> WrapPrograms(const std::string& bin_dir) const;
 

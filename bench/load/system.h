@@ -11,6 +11,8 @@
 
 namespace etalon::bench {
 
+inline constexpr char kExpiringSpace[] = "expiring";
+
 struct SystemSpec {
   int shards = 1;
   int replicas = 1;  // Per shard. Those of VShard, Redis and Valkey are asynchronous.
@@ -27,6 +29,8 @@ struct SystemSpec {
   bool awaits_restore = false;  // Etalon starts with an empty spec.restoreFrom.
   bool use_client = false;      // Loads that default to the Pipe go through the client too.
   int base_port = 0;  // Etalon and VShard listen on ports from this one on. 0 means their own.
+  std::string app_module = {};  // If not empty, Etalon serves this Lua source as the module "app".
+  int ttl_seconds = 0;          // If not 0, Etalon also has kExpiringSpace, with this default TTL.
 };
 
 struct Moves {

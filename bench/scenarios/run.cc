@@ -12,6 +12,7 @@
 #include "bench/scenarios/backup_buckets.h"
 #include "bench/scenarios/functions.h"
 #include "bench/scenarios/large.h"
+#include "bench/scenarios/operations.h"
 
 namespace etalon::bench {
 namespace {
@@ -77,6 +78,9 @@ Result<Json> Measure(const Scenario& s, const std::string& system, const std::st
     return NotFound("a peer is measured with calls, reshard, large and functions alone");
   if (const auto* discovery = std::get_if<DiscoveryPlan>(&s.plan)) {
     return MeasureDiscovery(*discovery, s.system, bin_dir);
+  }
+  if (const auto* operations = std::get_if<OperationsPlan>(&s.plan)) {
+    return MeasureOperations(*operations, s.system, bin_dir);
   }
   if (const auto* backup = std::get_if<BackupPlan>(&s.plan)) {
     return MeasureBackup(*backup, s.system, bin_dir, baseline_bin_dir);

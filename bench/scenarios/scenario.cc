@@ -199,6 +199,17 @@ BackupBucketsPlan ReadBackupBuckets(YamlReader& reader) {
   return out;
 }
 
+OperationsPlan ReadOperations(YamlReader& reader, const SystemSpec& system) {
+  if (system.shards != 1 || system.replicas != 1) reader.Error("system", "must have one storage");
+  const std::vector<std::string> known = {"pages", "queue", "deletes", "expiry"};
+  return {.steps = ReadSteps(reader, known, known),
+          .keys = reader.Number("keys", 20'000, 1, 10'000'000),
+          .jobs = reader.Number("jobs", 200'000, 1, 100'000'000),
+          .takes = reader.Number("takes", 20'000, 1000, 100'000'000),
+          .records = reader.Number("records", 27'000, 1000, 100'000'000),
+          .limit = Seconds(reader.Real("limitSeconds", 180, 1, 86400))};
+}
+
 // `peers` is a list of systems, or a boolean for the usual ones of this kind of scenario.
 std::vector<std::string> ReadPeers(YamlReader& reader, bool is_list, const std::string& kind) {
   if (!is_list) {
@@ -288,11 +299,13 @@ Result<Scenario> ParseScenario(const std::string& name, const std::string& yaml)
     kLarge,
     kFunctions,
     kBackup,
-    kBackupBuckets
+    kBackupBuckets,
+    kOperations
   };
-  reader.Require("kind",
-                 "calls, reshard, discovery, recovery, replacement, large, functions, backup or "
-                 "backup-buckets");
+  reader.Require(
+      "kind",
+      "calls, reshard, discovery, recovery, replacement, large, functions, operations, backup or "
+      "backup-buckets");
   const Work kind = reader.Enum<Work>("kind", kNone,
                                       {{"calls", kCalls},
                                        {"reshard", kReshard},
@@ -301,6 +314,7 @@ Result<Scenario> ParseScenario(const std::string& name, const std::string& yaml)
                                        {"replacement", kReplacement},
                                        {"large", kLarge},
                                        {"functions", kFunctions},
+                                       {"operations", kOperations},
                                        {"backup", kBackup},
                                        {"backup-buckets", kBackupBuckets}});
   if (kind == kNone) return InvalidArgument(errors.front());
@@ -311,6 +325,7 @@ Result<Scenario> ParseScenario(const std::string& name, const std::string& yaml)
   if (kind == kLarge) out.plan = ReadLarge(reader, out.system);
   if (kind == kBackup) out.plan = ReadBackup(reader);
   if (kind == kBackupBuckets) out.plan = ReadBackupBuckets(reader);
+  if (kind == kOperations) out.plan = ReadOperations(reader, out.system);
   if (kind == kCalls) out.plan = ReadCalls(reader);
   if (kind == kFunctions) out.plan = ReadFunctions(reader);
   out.system.counters = kind == kFunctions;

@@ -65,6 +65,16 @@ struct BackupBucketsPlan {
   int repeats = 0;
 };
 
+// Pages, a queue, and the space of deleted and expired records.
+struct OperationsPlan {
+  std::vector<std::string> steps;
+  std::uint64_t keys = 0;     // Sharding keys to read pages of.
+  std::uint64_t jobs = 0;     // That pass through the queue first.
+  std::uint64_t takes = 0;    // In each measurement.
+  std::uint64_t records = 0;  // Of which most are deleted, or expire.
+  Duration limit{};           // For their space to return.
+};
+
 inline constexpr char kOurSystem[] = "etalon";
 // Etalon from other programs, usually those of the last release.
 inline constexpr char kBaselineSystem[] = "etalon-baseline";
@@ -80,7 +90,7 @@ struct Scenario {
   std::vector<std::string> peers;  // the same work is given to them
   SystemSpec system;
   std::variant<CallsPlan, ReshardOptions, DiscoveryPlan, RecoveryPlan, ReplacementPlan, LargePlan,
-               FunctionsPlan, BackupPlan, BackupBucketsPlan>
+               FunctionsPlan, BackupPlan, BackupBucketsPlan, OperationsPlan>
       plan;
 
   // Multiplies the amount of data of a resharding, a large or a backup scenario.

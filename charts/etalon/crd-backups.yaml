@@ -140,5 +140,6 @@ spec:
               lostJobs: {type: integer, format: int64, description: How often its Job was deleted before its result was known and was replaced.}
               recovered: {type: boolean, description: True if the status was missing and comes from the annotation etalon.dev/saved-status.}
               copied: {type: boolean, description: 'True if the resource is a copy of another. It describes the backup of that one, and never deletes it.'}
+              originalBackupID: {type: string, description: 'In a copy, the backupID of the original. A copy has none of its own.'}
               location: {type: object, x-kubernetes-preserve-unknown-fields: true, description: The location that is used.}
               jobSettings: {type: object, x-kubernetes-preserve-unknown-fields: true, description: Image and pod settings for deleting the backup once the collection is gone.}

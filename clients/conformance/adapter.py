@@ -143,9 +143,22 @@ class Adapter:
     async def txn(self, sharding_key: ShardingKey, conditions: list[Json], mutations: list[Json]) -> None:
         await self.send("txn", {"shardingKey": key_json(sharding_key), "conditions": conditions, "mutations": mutations})
 
-    async def scan(self, space: str, sharding_key: ShardingKey | None = None, **options: Any) -> list[Record]:
+    async def change(self, sharding_key: ShardingKey, change: Json, **options: Any) -> list[bytes | None]:
+        """Returns the previous value, if the change asks for it."""
+        response = await self.send("change", {"shardingKey": key_json(sharding_key), "changes": [change]}, **options)
+        return [_value_of(one) for one in response.get("previous", [])]
+
+    async def mutate(self, sharding_key: ShardingKey, conditions: list[Json], changes: list[Json]) -> None:
+        await self.send("mutate", {"shardingKey": key_json(sharding_key), "conditions": conditions, "changes": changes})
+
+    async def scan_page(self, space: str, sharding_key: ShardingKey, **options: Any) -> tuple[list[bytes], str]:
+        """Returns the keys and the token."""
+        response = await self.send("scan_page", {"space": space, "shardingKey": key_json(sharding_key)}, **options)
+        return [base64.b64decode(one.get("key", "")) for one in response.get("records", [])], response.get("nextPageToken", "")
+
+    async def scan(self, space: str, sharding_key: ShardingKey | None = None, op: str = "scan", **options: Any) -> list[Record]:
         scope = {} if sharding_key is None else {"shardingKey": key_json(sharding_key)}
-        return [_record_of(record) for record in (await self.send("scan", {"space": space} | scope, **options)).get("records", [])]
+        return [_record_of(record) for record in (await self.send(op, {"space": space} | scope, **options)).get("records", [])]
 
     async def call(self, function: str, sharding_key: ShardingKey, args: object = None, **options: Any) -> Any:
         request = {"function": function, "shardingKey": key_json(sharding_key), "argsJson": "" if args is None else json.dumps(args)}

@@ -15,6 +15,7 @@ import time
 from collections.abc import Awaitable, Callable, Sequence
 from pathlib import Path
 
+import change_cases
 import connection_cases
 import isolation_cases
 import late_cases
@@ -76,13 +77,16 @@ async def run_on_shared_collections(options: argparse.Namespace, work: Path, rep
         await report.each(clients, connection_cases.load_reaches_two_routers, integers)
 
     async with contextlib.AsyncExitStack() as stack:
-        strings = Collection(work / "strings", {"shardNum": 2, "replicasPerShard": 3, "router": {"replicas": 1}} | WITH_FUNCTIONS)
+        strings = Collection(work / "strings", {"shardNum": 2, "replicasPerShard": 3, "router": {"replicas": 1}} | WITH_FUNCTIONS
+                             | ({} if options.old_servers else change_cases.SPEC))
         clients = await connect(stack, options, strings, options.base_port)
         # All clients read what each of them wrote.
         await together(store(client, (PAGES + LARGE)[index::len(clients)]) for index, client in enumerate(clients))
         for operation_case in (*operation_cases.CASES, *(operation_cases.SLOW_CASES if options.slow else ())):
             if not (options.old_servers and operation_case in operation_cases.NEED_NEW_SERVERS):
                 await report.each(clients, operation_case)
+        for change_case in change_cases.OLD_SERVER_CASES if options.old_servers else change_cases.CASES:
+            await report.each(clients, change_case)
         for repeat_case in repeat_cases.CASES:
             await report.each(clients, repeat_case)
         for connection_case in connection_cases.CASES:
@@ -143,7 +147,7 @@ def main() -> int:
     parser.add_argument("--only", default="", metavar="REGEX", help="run only the cases whose name matches")
     parser.add_argument("--slow", action="store_true", help="add the cases that move much data or wait for default timeouts")
     parser.add_argument("--scenarios", action="store_true", help="run only the cases that have a collection of their own")
-    parser.add_argument("--old-servers", action="store_true", help="leave out the cases that need servers newer than 0.2.0")
+    parser.add_argument("--old-servers", action="store_true", help="the servers are of version 0.2.0, and must reject newer operations")
     # Below the range from which the kernel takes the ports of outgoing connections.
     parser.add_argument("--base-port", type=int, default=random.randrange(10000, 30000), help="default: a random one")
     options = parser.parse_args()

@@ -69,6 +69,9 @@ func encode(buffer []byte, request proto.Message) ([]byte, *Error) {
 // do sends a request on a Batch stream and retries it until it has a result.
 func (c *Client) do(retry *retry, request *storepb.Request) (*storepb.Response, error) {
 	defer retry.finish()
+	if retry.invalid != nil {
+		return nil, retry.fail(retry.invalid)
+	}
 	timeout := retry.deadline.Sub(retry.start)
 	if retry.ctx.Err() != nil || timeout <= 0 {
 		return nil, retry.interrupted()

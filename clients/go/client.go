@@ -9,6 +9,7 @@
 package etalon
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"sync/atomic"
@@ -70,19 +71,32 @@ func (c *Client) Close() error {
 
 // Get reads one record. A missing record is not an error.
 func (c *Client) Get(ctx context.Context, shardingKey ShardingKey, space, key string, options ...CallOption) (value []byte, found bool, err error) {
-	get := &storepb.GetRequest{ShardingKey: shardingKey.proto(), Space: space, Key: []byte(key), Read: collect(options).read}
+	entry, found, err := c.GetEntry(ctx, shardingKey, space, key, options...)
+	return entry.Value, found, err
+}
+
+// GetEntry is [Client.Get] with the record's expiry.
+func (c *Client) GetEntry(ctx context.Context, shardingKey ShardingKey, space, key string, options ...CallOption) (entry Entry, found bool, err error) {
 	retry := c.newRetry(ctx)
+	get := &storepb.GetRequest{ShardingKey: shardingKey.proto(), Space: space, Key: []byte(key), Read: retry.accept(options, basicOptions).read}
 	response, err := c.do(&retry, &storepb.Request{Call: &storepb.Request_Get{Get: get}})
-	return response.GetGet().GetValue(), response.GetGet().GetFound(), err
+	result := response.GetGet()
+	if !result.GetFound() {
+		return Entry{}, false, err
+	}
+	return entryOf(Record{shardingKey, space, key, result.Value}, result.ExpiresAtMillis), true, nil
 }
 
 // BatchGet reads up to 1,000 records of any sharding keys and returns the results in the same order.
 // The reads are independent, and the call fails if one of them does.
 func (c *Client) BatchGet(ctx context.Context, refs []Ref, options ...CallOption) ([]Lookup, error) {
-	read := collect(options).read
+	collected := collect(options)
+	if invalid := collected.check(basicOptions); invalid != nil {
+		return nil, invalid
+	}
 	request := &storepb.BatchGetRequest{Requests: make([]*storepb.GetRequest, len(refs))}
 	for i, ref := range refs {
-		request.Requests[i] = &storepb.GetRequest{ShardingKey: ref.ShardingKey.proto(), Space: ref.Space, Key: []byte(ref.Key), Read: read}
+		request.Requests[i] = &storepb.GetRequest{ShardingKey: ref.ShardingKey.proto(), Space: ref.Space, Key: []byte(ref.Key), Read: collected.read}
 	}
 	if _, err := encode(nil, request); err != nil {
 		return nil, err
@@ -121,27 +135,28 @@ func (c *Client) attemptBatchGet(ctx context.Context, request *storepb.BatchGetR
 	return response, nil
 }
 
-// Put creates or replaces a record.
+// Put creates or replaces a record. In a space with a TTL, it expires after the space's default, unless
+// [WithTTL] or [WithExpiry] is given.
 func (c *Client) Put(ctx context.Context, shardingKey ShardingKey, space, key string, value []byte, options ...CallOption) error {
 	retry := c.newRetry(ctx)
-	write := writeRequest(shardingKey, space, key, value, retry.write(shardingKey, options))
-	_, err := c.do(&retry, &storepb.Request{Call: &storepb.Request_Put{Put: write}})
+	write, expiry := writeRequest(&retry, shardingKey, space, key, value, options)
+	_, err := c.do(&retry, expiring(&storepb.Request{Call: &storepb.Request_Put{Put: write}}, write, expiry))
 	return err
 }
 
 // Insert creates a record. It fails with [ErrKeyExists] if there is one.
 func (c *Client) Insert(ctx context.Context, shardingKey ShardingKey, space, key string, value []byte, options ...CallOption) error {
 	retry := c.newRetry(ctx)
-	write := writeRequest(shardingKey, space, key, value, retry.write(shardingKey, options))
-	_, err := c.do(&retry, &storepb.Request{Call: &storepb.Request_Insert{Insert: write}})
+	write, expiry := writeRequest(&retry, shardingKey, space, key, value, options)
+	_, err := c.do(&retry, expiring(&storepb.Request{Call: &storepb.Request_Insert{Insert: write}}, write, expiry))
 	return err
 }
 
 // Update replaces a record. It fails with [ErrKeyNotFound] if there is none.
 func (c *Client) Update(ctx context.Context, shardingKey ShardingKey, space, key string, value []byte, options ...CallOption) error {
 	retry := c.newRetry(ctx)
-	write := writeRequest(shardingKey, space, key, value, retry.write(shardingKey, options))
-	_, err := c.do(&retry, &storepb.Request{Call: &storepb.Request_Update{Update: write}})
+	write, expiry := writeRequest(&retry, shardingKey, space, key, value, options)
+	_, err := c.do(&retry, expiring(&storepb.Request{Call: &storepb.Request_Update{Update: write}}, write, expiry))
 	return err
 }
 
@@ -161,10 +176,9 @@ func (c *Client) Txn(ctx context.Context, shardingKey ShardingKey, conditions []
 	for _, condition := range conditions {
 		txn.Conditions = append(txn.Conditions, condition.proto)
 	}
-	for _, mutation := range mutations {
-		txn.Mutations = append(txn.Mutations, mutation.proto)
-	}
-	_, err := c.do(&retry, &storepb.Request{Call: &storepb.Request_Txn{Txn: txn}})
+	request, invalid := withMutations(txn, mutations)
+	retry.invalid = cmp.Or(retry.invalid, invalid)
+	_, err := c.do(&retry, request)
 	return err
 }
 
@@ -177,14 +191,12 @@ func (c *Client) Txn(ctx context.Context, shardingKey ShardingKey, conditions []
 // as a write.
 func (c *Client) Call(ctx context.Context, shardingKey ShardingKey, function string, args, result any, options ...CallOption) error {
 	argsJSON, invalid := encodeArgs(args)
-	request := &storepb.CallRequest{ShardingKey: shardingKey.proto(), Function: function, ArgsJson: argsJSON, Read: collect(options).read}
 	retry := c.newRetry(ctx)
+	collected := retry.accept(options, basicOptions)
+	retry.invalid = cmp.Or(retry.invalid, invalid)
+	request := &storepb.CallRequest{ShardingKey: shardingKey.proto(), Function: function, ArgsJson: argsJSON, Read: collected.read}
 	if request.Read.GetMode() == storepb.ReadMode_READ_MODE_LEADER {
-		request.RequestId = retry.write(shardingKey, options)
-	}
-	if invalid != nil {
-		defer retry.finish()
-		return retry.fail(invalid)
+		request.RequestId = retry.identify(shardingKey, collected.id, 0)
 	}
 	response, err := c.do(&retry, &storepb.Request{Call: &storepb.Request_Function{Function: request}})
 	if err != nil || result == nil {
@@ -193,8 +205,10 @@ func (c *Client) Call(ctx context.Context, shardingKey ShardingKey, function str
 	return decodeResult([]byte(response.GetFunction().GetResultJson()), result)
 }
 
-func writeRequest(shardingKey ShardingKey, space, key string, value []byte, id *storepb.RequestId) *storepb.WriteRequest {
-	return &storepb.WriteRequest{ShardingKey: shardingKey.proto(), Space: space, Key: []byte(key), Value: value, RequestId: id}
+func writeRequest(retry *retry, shardingKey ShardingKey, space, key string, value []byte, options []CallOption) (*storepb.WriteRequest, Expiry) {
+	collected := retry.accept(options, expiryOptions)
+	id := retry.identify(shardingKey, collected.id, 0)
+	return &storepb.WriteRequest{ShardingKey: shardingKey.proto(), Space: space, Key: []byte(key), Value: value, RequestId: id}, collected.expiry
 }
 
 func encodeArgs(args any) (string, *Error) {

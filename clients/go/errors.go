@@ -41,6 +41,9 @@ const (
 	reasonOutcomeUnknown = "OUTCOME_UNKNOWN"
 	reasonOverloaded     = "OVERLOADED"
 	reasonRequestExpired = "REQUEST_EXPIRED"
+
+	// A router of version 0.2.0 reports the calls that came later with this text, and with no reason of their own.
+	unknownCall = "the request has no call, or one that this router does not support"
 )
 
 var kindOfReason = map[string]error{
@@ -64,6 +67,7 @@ type Error struct {
 	Message      string     // An explanation for people. The text may change between versions.
 	Condition    int        // With ErrConditionFailed: the index of the condition.
 	FunctionCode string     // With ErrFunctionFailed: the code that the function gave, if any.
+	Traceback    string     // The Lua stack of a function that raised an error.
 	RequestID    RequestID  // With ErrOutcomeUnknown: the ID of the write, with its expiry.
 
 	kind, cause    error
@@ -104,7 +108,7 @@ func (e *Error) describe() string {
 }
 
 func newError(code codes.Code, reason, message string, metadata map[string]string) *Error {
-	e := &Error{Code: code, Reason: reason, Message: message, FunctionCode: metadata["code"], kind: kindOfReason[reason]}
+	e := &Error{Code: code, Reason: reason, Message: message, FunctionCode: metadata["code"], Traceback: metadata["traceback"], kind: kindOfReason[reason]}
 	e.Condition, _ = strconv.Atoi(metadata["condition"]) // Other errors have no index.
 	if reason == reasonRequestExpired {
 		e.timeMillis, _ = strconv.ParseInt(metadata["time_millis"], 10, 64) // Without it, the error is final.
@@ -126,6 +130,9 @@ func newError(code codes.Code, reason, message string, metadata map[string]strin
 }
 
 func fromProto(e *storepb.Error) *Error {
+	if codes.Code(e.Code) == codes.InvalidArgument && e.Message == unknownCall {
+		return &Error{Code: codes.Unimplemented, Message: "this operation or option needs routers of version 0.3.0 or later: upgrade the collection"}
+	}
 	return newError(codes.Code(e.Code), e.Reason, e.Message, e.Metadata)
 }
 

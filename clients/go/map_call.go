@@ -85,6 +85,9 @@ func (c *Client) expectStart(function string) (started func()) {
 
 // runMap passes each result to accept, until that returns false.
 func (c *Client) runMap(ctx context.Context, function string, args any, options callOptions, accept func(MapResult) bool) error {
+	if invalid := options.check(basicOptions); invalid != nil {
+		return invalid
+	}
 	if options.noBuckets {
 		return nil
 	}

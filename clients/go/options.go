@@ -62,7 +62,8 @@ func WithDialOptions(options ...grpc.DialOption) Option {
 	}
 }
 
-// A CallOption configures one call. Methods ignore the options that do not apply to them.
+// A CallOption configures one call. Methods reject an expiry or a scan option that does not apply to
+// them, and ignore any other such option.
 type CallOption func(*callOptions)
 
 type callOptions struct {
@@ -71,6 +72,31 @@ type callOptions struct {
 	buckets   []uint32
 	noBuckets bool
 	write     bool
+	groups    optionGroups
+	expiry    Expiry
+	prefix    string
+	reverse   bool
+	keysOnly  bool
+}
+
+// optionGroups is a set of the options that only some methods accept.
+type optionGroups uint8
+
+const (
+	expiryOptions optionGroups = 1 << iota
+	scanOptions
+	basicOptions optionGroups = 0
+)
+
+// check returns an error if an option is invalid or not allowed.
+func (o *callOptions) check(allowed optionGroups) *Error {
+	switch misplaced := o.groups &^ allowed; {
+	case misplaced&expiryOptions != 0:
+		return invalidArgument("WithTTL and WithExpiry apply only to Put, Insert, Update and GetAndPut: in a transaction, use PutExpiring")
+	case misplaced&scanOptions != 0:
+		return invalidArgument("WithPrefix, Reverse and KeysOnly apply only to scans")
+	}
+	return o.expiry.invalid
 }
 
 func collect(options []CallOption) callOptions {

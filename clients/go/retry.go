@@ -35,6 +35,7 @@ type retry struct {
 	backoff  backoff
 	last     *Error // Why the last attempt failed.
 	moves    int    // How many frozen routers the call has left.
+	invalid  *Error // Why the call must not be sent.
 
 	// These are zero for a read.
 	claim
@@ -77,7 +78,14 @@ func (r *retry) identify(scope ShardingKey, given RequestID, minTTL time.Duratio
 
 // write is identify for the calls on a Batch stream.
 func (r *retry) write(scope ShardingKey, options []CallOption) *storepb.RequestId {
-	return r.identify(scope, collect(options).id, 0)
+	return r.identify(scope, r.accept(options, basicOptions).id, 0)
+}
+
+// accept collects the options of a call on a Batch stream. If one is wrong, the call will fail unsent.
+func (r *retry) accept(options []CallOption, allowed optionGroups) callOptions {
+	collected := collect(options)
+	r.invalid = collected.check(allowed)
+	return collected
 }
 
 func (r *retry) writes() bool { return r.id.Client != 0 }

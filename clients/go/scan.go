@@ -8,7 +8,7 @@ import (
 	"google.golang.org/grpc"
 )
 
-// A Range selects the records of [Client.Scan] and [Client.ScanAll].
+// A Range selects the records of a scan. [WithPrefix], [Reverse] and [KeysOnly] refine it.
 type Range struct {
 	ShardingKey ShardingKey // Only this sharding key's records, sorted by key within each space.
 	Bucket      *uint32     // Only this bucket's records. Excludes ShardingKey.
@@ -35,50 +35,83 @@ func (c *Client) Scan(ctx context.Context, scope Range, options ...CallOption) i
 	if scope.wholeCollection() {
 		unscopedScan.log("space", scope.Space)
 	}
-	return c.scan(ctx, scope, options)
+	return recordsOf(c.scan(ctx, scope, options))
 }
 
 // ScanAll is [Client.Scan] for the whole collection. The range may have only a space and a limit.
 func (c *Client) ScanAll(ctx context.Context, scope Range, options ...CallOption) iter.Seq2[Record, error] {
-	if !scope.wholeCollection() {
-		return func(yield func(Record, error) bool) {
-			yield(Record{}, invalidArgument("ScanAll takes no sharding key or bucket: use Scan"))
-		}
+	return recordsOf(c.ScanAllEntries(ctx, scope, options...))
+}
+
+// ScanEntries is [Client.Scan] with the records' expiries. It needs a sharding key or a bucket.
+func (c *Client) ScanEntries(ctx context.Context, scope Range, options ...CallOption) iter.Seq2[Entry, error] {
+	if scope.wholeCollection() {
+		return failedScan(invalidArgument("ScanEntries needs a sharding key or a bucket: ScanAllEntries reads the whole collection"))
 	}
 	return c.scan(ctx, scope, options)
 }
 
-func (c *Client) scan(ctx context.Context, scope Range, options []CallOption) iter.Seq2[Record, error] {
+// ScanAllEntries is [Client.ScanAll] with the records' expiries.
+func (c *Client) ScanAllEntries(ctx context.Context, scope Range, options ...CallOption) iter.Seq2[Entry, error] {
+	if !scope.wholeCollection() {
+		return failedScan(invalidArgument("ScanAll takes no sharding key or bucket: use Scan"))
+	}
+	return c.scan(ctx, scope, options)
+}
+
+func failedScan(err error) iter.Seq2[Entry, error] {
+	return func(yield func(Entry, error) bool) { yield(Entry{}, err) }
+}
+
+func recordsOf(entries iter.Seq2[Entry, error]) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
-		request, err := scope.request(collect(options).read)
-		if err != nil {
-			yield(Record{}, err)
-			return
-		}
-		var count uint64
-		pages := pager[storepb.ScanResponse]{retry: c.newRetry(ctx)}
-		pages.open = func(ctx context.Context, store storepb.StoreClient, token []byte) (grpc.ServerStreamingClient[storepb.ScanResponse], error) {
-			request.ResumeToken = token
-			if scope.Limit > 0 {
-				request.Limit = scope.Limit - count
-			}
-			return store.Scan(ctx, request)
-		}
-		pages.consume = func(page *storepb.ScanResponse) ([]byte, step) {
-			for _, record := range page.Records {
-				if !yield(Record{shardingKeyOf(record.ShardingKey), record.Space, string(record.Key), record.Value}, nil) {
-					return nil, stop
-				}
-				if count++; count == scope.Limit {
-					return nil, readOn
-				}
-			}
-			return page.ResumeToken, readOn
-		}
-		if err := pages.run(); err != nil {
-			yield(Record{}, err)
+		entries(func(entry Entry, err error) bool { return yield(entry.Record, err) })
+	}
+}
+
+func (c *Client) scan(ctx context.Context, scope Range, options []CallOption) iter.Seq2[Entry, error] {
+	collected := collect(options)
+	if invalid := collected.check(scanOptions); invalid != nil {
+		return failedScan(invalid)
+	}
+	run := c.scanStream
+	if collected.prefix != "" || collected.reverse || collected.keysOnly {
+		run = c.scanPages
+	}
+	return func(yield func(Entry, error) bool) {
+		if err := run(ctx, scope, collected, func(entry Entry) bool { return yield(entry, nil) }); err != nil {
+			yield(Entry{}, err)
 		}
 	}
+}
+
+// scanStream passes each record to accept, until that returns false.
+func (c *Client) scanStream(ctx context.Context, scope Range, options callOptions, accept func(Entry) bool) error {
+	request, invalid := scope.request(options.read)
+	if invalid != nil {
+		return invalid
+	}
+	var count uint64
+	pages := pager[storepb.ScanResponse]{retry: c.newRetry(ctx)}
+	pages.open = func(ctx context.Context, store storepb.StoreClient, token []byte) (grpc.ServerStreamingClient[storepb.ScanResponse], error) {
+		request.ResumeToken = token
+		if scope.Limit > 0 {
+			request.Limit = scope.Limit - count
+		}
+		return store.Scan(ctx, request)
+	}
+	pages.consume = func(page *storepb.ScanResponse) ([]byte, step) {
+		for _, record := range page.Records {
+			if !accept(entryOf(Record{shardingKeyOf(record.ShardingKey), record.Space, string(record.Key), record.Value}, record.ExpiresAtMillis)) {
+				return nil, stop
+			}
+			if count++; count == scope.Limit {
+				return nil, readOn
+			}
+		}
+		return page.ResumeToken, readOn
+	}
+	return pages.run()
 }
 
 func (r Range) wholeCollection() bool { return r.ShardingKey.kind == noKey && r.Bucket == nil }

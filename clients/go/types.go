@@ -120,14 +120,18 @@ func Equals(space, key string, value []byte) Condition {
 }
 
 // A Mutation is one change of [Client.Txn].
-type Mutation struct{ proto *storepb.Mutation }
+type Mutation struct {
+	proto   *storepb.Mutation
+	change  *storepb.Change // Replaces proto for what only Mutate can express.
+	invalid *Error
+}
 
 // Put creates or replaces the record.
 func Put(space, key string, value []byte) Mutation {
-	return Mutation{&storepb.Mutation{Space: space, Key: []byte(key), Change: &storepb.Mutation_Put{Put: value}}}
+	return Mutation{proto: &storepb.Mutation{Space: space, Key: []byte(key), Change: &storepb.Mutation_Put{Put: value}}}
 }
 
 // Delete deletes the record if it exists.
 func Delete(space, key string) Mutation {
-	return Mutation{&storepb.Mutation{Space: space, Key: []byte(key), Change: &storepb.Mutation_Delete{Delete: true}}}
+	return Mutation{proto: &storepb.Mutation{Space: space, Key: []byte(key), Change: &storepb.Mutation_Delete{Delete: true}}}
 }

@@ -7,7 +7,11 @@ spec:
   bucketCount: 400
   shardBy: {field: customer, type: String, hash: Murmur3}
   replicasPerShard: 3
-  spaces: [{name: customers}, {name: accounts}, {name: transfers}]
+  spaces:
+  - {name: customers}
+  - {name: accounts}
+  - {name: transfers}
+  - {name: logins, ttl: {defaultSeconds: 1800}}
   functionsConfigMapRef: {name: functions}
   router: {replicas: 2}
   security: {}

@@ -150,6 +150,8 @@ struct CollectionSpec {
   v1::HashFunction hash = v1::HASH_MURMUR3;
   std::uint32_t replicas_per_shard = 3;  // 1, 3 or 5
   std::vector<std::string> spaces;       // names, in the order of the manifest
+  // The spaces with a TTL, and their defaults. 0 means that there is no default.
+  std::map<std::string, std::uint64_t> ttl_millis;
   std::map<std::string, ShardOverride> shards;
   RebalancingSpec rebalancing;
   ReshardingStrategy strategy = ReshardingStrategy::kAutomatic;

@@ -25,6 +25,7 @@ constexpr std::uint64_t kMaxWeight = 1'000'000;
 constexpr std::size_t kMaxName = 40;
 constexpr std::size_t kMaxSpaceName = 63;
 constexpr std::size_t kMaxSpaces = 1000;
+constexpr std::uint64_t kMaxDefaultTtlSeconds = 3'155'760'000;  // 100 years.
 constexpr std::uint64_t kMaxCount = 1'000'000;
 
 bool IsDnsLabel(std::string_view name) {
@@ -112,6 +113,11 @@ void ReadSpaces(YamlReader* spec_reader, CollectionSpec* spec) {
     } else {
       spec->spaces.push_back(name);
     }
+    YamlReader ttl = item.Map("ttl");
+    if (item.Has("ttl")) {
+      spec->ttl_millis[name] = 1000 * ttl.Number("defaultSeconds", 0, 1, kMaxDefaultTtlSeconds);
+    }
+    ttl.Finish();
     item.Finish();
   }
   if (names.size() > kMaxSpaces)

@@ -29,6 +29,7 @@
 #include "operator/plan/routers.h"
 #include "operator/plan/scale.h"
 #include "operator/plan/settings.h"
+#include "operator/plan/spaces.h"
 #include "operator/plan/splits.h"
 #include "operator/plan/steps.h"
 #include "operator/plan/topology.h"
@@ -120,6 +121,7 @@ PlanOutput Plan(const CollectionSpec& spec, const Observed& observed, SteadyTime
 
   std::vector<Problem> problems = FindProblems(spec, observed, view);
   if (restore.problem) problems.push_back(*restore.problem);
+  for (Problem& found : FindTtlProblems(spec, view, format)) problems.push_back(std::move(found));
   // Nothing else tells the operator when a pending problem has lasted too long, or has ended.
   if (std::any_of(problems.begin(), problems.end(),
                   [](const Problem& p) { return p.severity == Problem::kPending; })) {

@@ -39,6 +39,8 @@ struct RestoreSurvey {
   std::uint64_t total_bytes = 0;
   bool with_functions = false;
   std::vector<std::string> spaces;
+  std::map<std::string, std::uint64_t> ttl_millis;
+  std::uint64_t expired = 0;
   DamagedRanges damaged;
 };
 
@@ -59,12 +61,16 @@ void AddRestoreProgress(const v1::InfoResponse& info, RestoreSurvey* survey) {
   const v1::RestoreState& state = info.restore();
   if (!state.backup().empty()) survey->backups.insert(state.backup());
   survey->loaded_bytes += state.loaded().bytes();
+  survey->expired += state.loaded().expired();
   survey->total_bytes += state.total().bytes();
   for (const v1::BucketRange& range : state.damaged())
     survey->damaged.emplace(range.first(), range.last());
   survey->with_functions = survey->with_functions || state.with_functions();
   if (survey->spaces.empty()) {
     survey->spaces.assign(info.restore_spaces().begin(), info.restore_spaces().end());
+    for (const v1::Space& space : info.restore_ttl_spaces()) {
+      survey->ttl_millis[space.name()] = space.default_ttl_millis();
+    }
   }
 }
 
@@ -173,11 +179,16 @@ class RestorePlanner {
     }
     plan_.condition = {kRestoredType, ConditionStatus::kTrue, "Restored",
                        "the collection was restored from " + BackupName(), SteadyTime()};
+    if (survey_.expired == 0) return;
+    // Shards that are down or have been removed are not counted.
+    plan_.condition->message +=
+        fmt::format("; at least {} of its records had already expired", survey_.expired);
   }
 
   void Continue() {
     plan_.holds_completion = true;
     plan_.spaces = survey_.spaces;
+    plan_.ttl_millis = survey_.ttl_millis;
     plan_.with_functions = survey_.with_functions;
     RestoreReport& report = plan_.report.emplace();
     if (!survey_.backups.empty()) report.backup = *survey_.backups.begin();

@@ -3,6 +3,8 @@
 // so no edit can make the collection serve without its data, or load data into an existing one.
 #pragma once
 
+#include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -25,6 +27,7 @@ struct RestorePlan {
   bool holds_completion = false;
   // What the backup needs, while the restore is unfinished.
   std::vector<std::string> spaces;
+  std::map<std::string, std::uint64_t> ttl_millis;  // As in CollectionSpec.
   bool with_functions = false;
 
   std::vector<Action> actions;

@@ -418,5 +418,25 @@ TEST_F(RestorePlanning, StartsNoEtalonctlThatLacksAFlag) {
   EXPECT_EQ(f_.seen.restore_run.state, RestoreRun::kRunning);
 }
 
+TEST_F(RestorePlanning, CreatesTheBackupsSpacesWithTheirTtl) {
+  spaces_ = {"orders", "logins"};
+  LoadAll();
+  for (const std::uint32_t shard : {0U, 1U}) {
+    OnShard(f_.Uid(shard), [](v1::InfoResponse& info) {
+      info.set_max_format(kMutateFormat);
+      info.set_state_version(kMutateFormat);
+      info.mutable_restore()->mutable_loaded()->set_expired(2);
+      info.add_restore_ttl_spaces()->set_name("logins");
+      info.mutable_restore_ttl_spaces(0)->set_default_ttl_millis(5000);
+    });
+  }
+  f_.spec.version = "0.3.0";
+  Settle();
+  ASSERT_EQ(f_.Topology().spaces_size(), 2);
+  EXPECT_FALSE(f_.Topology().spaces(0).has_default_ttl_millis());
+  EXPECT_EQ(f_.Topology().spaces(1).default_ttl_millis(), 5000U);
+  EXPECT_THAT(Says(), HasSubstr("4 of its records had already expired"));
+}
+
 }  // namespace
 }  // namespace etalon::controller::testing

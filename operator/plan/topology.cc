@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -14,6 +13,7 @@
 #include "operator/plan/facts.h"
 #include "operator/plan/lost_shards.h"
 #include "operator/plan/names.h"
+#include "operator/plan/spaces.h"
 #include "placement/etalon.h"
 
 namespace etalon::controller {
@@ -81,21 +81,9 @@ void DescribeReplicas(const CollectionSpec& spec, const ShardView& shard, v1::Sh
   info->mutable_replicas()->Assign(replicas.begin(), replicas.end());
 }
 
-void DescribeSpec(const CollectionSpec& spec, const RestorePlan& restore, v1::Topology* topology) {
-  std::uint32_t highest = 0;
-  std::set<std::string> names;
-  for (const v1::Space& space : topology->spaces()) {
-    highest = std::max(highest, space.number());
-    names.insert(space.name());
-  }
-  for (const auto* wanted : {&spec.spaces, &restore.spaces}) {
-    for (const std::string& name : *wanted) {
-      if (!names.insert(name).second) continue;
-      v1::Space* space = topology->add_spaces();
-      space->set_name(name);
-      space->set_number(++highest);
-    }
-  }
+void DescribeSpec(const CollectionSpec& spec, const View& view, const RestorePlan& restore,
+                  v1::Topology* topology) {
+  DescribeSpaces(spec, view, restore, topology);
   topology->clear_distances();
   for (const ZoneDistance& d : spec.distances) {
     v1::ZoneDistance* out = topology->add_distances();
@@ -110,7 +98,7 @@ void DescribeSpec(const CollectionSpec& spec, const RestorePlan& restore, v1::To
 v1::Topology AdoptedTopology(const CollectionSpec& spec, const View& view,
                              const RestorePlan& restore) {
   v1::Topology topology = *view.adopted();
-  DescribeSpec(spec, restore, &topology);
+  DescribeSpec(spec, view, restore, &topology);
   topology.clear_shards();
   for (const ShardView& shard : view.shards()) {
     if (shard.role != Role::kNew) continue;
@@ -142,7 +130,7 @@ v1::Topology FirstTopology(const CollectionSpec& spec, const Observed& seen, con
   topology.mutable_shard_by()->set_field(spec.shard_by_field);
   topology.mutable_shard_by()->set_type(spec.key_type);
   topology.mutable_shard_by()->set_hash(spec.hash);
-  DescribeSpec(spec, restore, &topology);
+  DescribeSpec(spec, view, restore, &topology);
   std::vector<placement::ShardLoad> loads;
   for (const ShardView& shard : view.shards()) {
     if (shard.role != Role::kNew) continue;
@@ -182,7 +170,7 @@ v1::Topology DesiredTopology(const CollectionSpec& spec, const View& view,
                              const RestorePlan& restore, const FunctionsPlan& functions,
                              Steps* steps) {
   v1::Topology topology = *view.topology();
-  DescribeSpec(spec, restore, &topology);
+  DescribeSpec(spec, view, restore, &topology);
   std::vector<v1::ShardInfo> shards;
   bool all_led = true;
   for (const ShardView& shard : view.shards()) {

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "backup/backup_expiry.h"
 #include "backup/backup_reader.h"
 #include "backup/places.h"
 #include "engine/bucket/chunk_records.h"
@@ -21,7 +22,10 @@ namespace {
 class ExportDecoder {
  public:
   ExportDecoder(const Manifest& manifest, const Selection& selection, const RecordSink& sink)
-      : manifest_(manifest), selection_(selection), sink_(sink) {
+      : manifest_(manifest),
+        selection_(selection),
+        sink_(sink),
+        expiry_(BackupExpiry(manifest).FilterAt(manifest.started_millis)) {
     for (const v1::Space& space : manifest.spaces) spaces_[space.number()] = space.name();
   }
 
@@ -41,8 +45,11 @@ class ExportDecoder {
         bucket::SetShardingKey(manifest_.shard_by, *parts.sharding_key, &record);
       }
       if (!selection_.Contains(record)) continue;
+      ETALON_ASSIGN_OR_RETURN(const auto live, expiry_.Open(parts.space, stored.value));
+      if (!live) continue;
       record.set_key(std::string(parts.key));
-      record.set_value(std::string(stored.value));
+      record.set_value(std::string(live->value));
+      record.set_expires_at_millis(live->expires_at_millis);
       ETALON_RETURN_IF_ERROR(parts.sharding_key ? Hold(std::move(record))
                                                 : sink_(std::move(record)));
     }
@@ -74,6 +81,7 @@ class ExportDecoder {
   const Manifest& manifest_;
   const Selection& selection_;
   const RecordSink& sink_;
+  const bucket::ExpiryFilter expiry_;
   std::map<std::uint32_t, std::string> spaces_;  // The names, by number.
   std::vector<v1::Record> held_;
   std::size_t held_bytes_ = 0;

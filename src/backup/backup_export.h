@@ -16,8 +16,9 @@ struct BackupExportOptions {
   bool skip_damaged = false;   // Otherwise a damaged file within the selection is DATA_LOSS.
 };
 
-// Passes the records to `sink` as a scan would return them, and returns what the selection lacks.
-// It downloads only the files that overlap the selection's ranges, and fails if `sink` does.
+// Passes the records to `sink` as a scan at the start of the backup would have returned them, and
+// returns what the selection lacks. It downloads only the files that overlap the selection's
+// ranges, and fails if `sink` does.
 Result<Gaps> ExportBackupRecords(ObjectStore& store, Runtime& runtime, const Manifest& manifest,
                                  const Selection& selection, const BackupExportOptions& options,
                                  const RecordSink& sink);

@@ -1,7 +1,9 @@
 // Copies runs of buckets from replicas into a backup, within its rate limit and deadline.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
+#include <map>
 #include <mutex>
 
 #include "backup/backup_writer.h"
@@ -47,6 +49,9 @@ class BucketCopier {
   // After a failure, fatal() tells whether another replica or a later attempt can help. The result
   // has only the first buckets of the run if the replica cannot serve the others.
   Result<BucketCopy> Copy(const Source& source, BucketRun run, bool packed);
+  // Copies all of a stripe, or fails. `sources` has one entry for each of its shards.
+  Result<BucketCopy> CopyStripe(const std::map<std::size_t, Source>& sources, const Stripe& stripe,
+                                std::uint32_t bucket_count);
   // Fails once the object store has failed, the deadline has passed or the run is interrupted.
   Status fatal() const;
 
@@ -55,8 +60,9 @@ class BucketCopier {
   Totals totals() const;
 
  private:
-  Result<v1::ReadBucketResponse> ReadPage(const Source& source,
-                                          const v1::ReadBucketRequest& request);
+  FileCutter NewCutter(bool packed, BucketCopy* copy);
+  // Adds the source's fields to the request.
+  Result<v1::ReadBucketResponse> ReadPage(const Source& source, v1::ReadBucketRequest request);
   // Counts the page, and waits as long as the pacer requires.
   void Account(const v1::ReadBucketResponse& page);
 

@@ -1,5 +1,7 @@
 #include "backup/claims.h"
 
+#include <absl/strings/numbers.h>
+
 #include <utility>
 
 #include "backup/catalog.h"
@@ -7,10 +9,47 @@
 #include "backup/retrier.h"
 
 namespace etalon::backup {
+namespace {
+
+constexpr char kEmptyClaimSuffix[] = ".deleting";
+
+bool ClaimHasExpired(std::int64_t deadline_millis, std::int64_t unix_millis) {
+  return deadline_millis < unix_millis - kClaimGrace.count();
+}
+
+Result<Claims> ReadEmptyClaims(ObjectStore& store, const Layout& layout, std::int64_t unix_millis) {
+  ETALON_ASSIGN_OR_RETURN(const auto objects, store.List(layout.Manifests()));
+  Claims claims;
+  bool removing = false;
+  for (const ObjectInfo& object : objects) {
+    const std::string& name = object.name;
+    if (const std::string id = IdOfObject(name); !id.empty()) claims.removes.insert(id);
+    std::int64_t deadline_millis = 0;
+    if (object.is_directory || !name.ends_with(kEmptyClaimSuffix) ||
+        !absl::SimpleAtoi(name.substr(0, name.find('.')), &deadline_millis)) {
+      continue;
+    }
+    if (ClaimHasExpired(deadline_millis, unix_millis)) {
+      claims.expired.push_back(layout.Manifests() + "/" + name);
+    } else {
+      removing = true;
+    }
+  }
+  if (!removing) claims.removes.clear();
+  return claims;
+}
+
+}  // namespace
+
+std::string PathOfEmptyClaim(const Layout& layout, std::int64_t deadline_millis,
+                             std::uint64_t random) {
+  return layout.Manifests() + "/" + std::to_string(deadline_millis) + "." + ToHex(random) +
+         kEmptyClaimSuffix;
+}
 
 Result<Claims> ReadClaims(ObjectStore& store, const Layout& layout, std::int64_t unix_millis) {
+  ETALON_ASSIGN_OR_RETURN(Claims claims, ReadEmptyClaims(store, layout, unix_millis));
   ETALON_ASSIGN_OR_RETURN(const auto objects, store.List(layout.Claims()));
-  Claims claims;
   for (const ObjectInfo& object : objects) {
     const std::string id = IdOfObject(object.name);
     if (id.empty() || object.is_directory) continue;
@@ -25,7 +64,7 @@ Result<Claims> ReadClaims(ObjectStore& store, const Layout& layout, std::int64_t
       return claim.status().Annotate("cannot read the claim " + path +
                                      " (remove it if it is damaged)");
     claims.reusable.insert(claim->reusable.begin(), claim->reusable.end());
-    if (claim->deadline_millis < unix_millis - kClaimGrace.count()) {
+    if (ClaimHasExpired(claim->deadline_millis, unix_millis)) {
       claims.expired.push_back(path);
       continue;
     }

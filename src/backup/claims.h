@@ -28,6 +28,11 @@ struct Claims {
   std::set<std::string> removes = {};     // As in Claim.
 };
 
+// The path of the empty object that replaces a deletion's claim on a full disk. It may remove any
+// backup. It lies beside the manifests, because a new directory would need space.
+std::string PathOfEmptyClaim(const Layout& layout, std::int64_t deadline_millis,
+                             std::uint64_t random);
+
 // Fails if any claim cannot be read.
 Result<Claims> ReadClaims(ObjectStore& store, const Layout& layout, std::int64_t unix_millis);
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <map>
 #include <string>
 #include <utility>
 
@@ -105,27 +106,45 @@ void Collector::RunRound(Deadline deadline) {
   failure_ = OkStatus();
   round_end_ = Deadline::Never();
   shards_.clear();
+  stripes_.clear();
   Survey survey = surveyor_.Run(deadline);
   for (const Status& failure : survey.failures) NoteFailure(failure);
   if (!run_width_ && !survey.shards.empty()) {
     run_width_ = ChooseRunWidth(survey, index_.bucket_count(), options_);
   }
-  for (SurveyedShard& shard : survey.shards) PlanShard(std::move(shard));
+  std::vector<ShardRun> runs;
+  for (SurveyedShard& shard : survey.shards) PlanShard(std::move(shard), &runs);
+  std::vector<Stripe> joined =
+      JoinRuns(std::move(runs), index_.bucket_count(), run_width_.value_or(0));
+  std::ranges::reverse(joined);
+  for (Stripe& stripe : joined) {
+    if (stripe.size() == 1) {
+      shards_[stripe[0].shard].runs.push_back(stripe[0].run);
+    } else {
+      stripes_.push_back(std::move(stripe));
+    }
+  }
   runtime_.RunWorkers(options_.workers, [this] {
-    while (const std::optional<Task> task = NextTask()) RunTask(*task);
+    for (Stripe task = NextTask(); !task.empty(); task = NextTask()) {
+      task.size() == 1 ? CopyRun(task[0]) : CopyStripe(task);
+    }
   });
   for (ShardWork& work : shards_) {
     for (std::size_t i = 0; i < work.sources.size() && copier_.fatal().ok(); ++i) Confirm(work, i);
   }
 }
 
-void Collector::PlanShard(SurveyedShard shard) {
+void Collector::PlanShard(SurveyedShard shard, std::vector<ShardRun>* runs) {
   std::erase_if(shard.buckets, [this](BucketId id) { return !index_.coverage().Accepts(id); });
   ShardWork& work = shards_.emplace_back(ShardWork{std::move(shard)});
   // A storage of version 0.2.0 reads one bucket at a time.
   const bool reads_runs = work.shard.leader.info.max_format() >= kPackedBackupFormat;
   work.runs = JoinBuckets(std::exchange(work.shard.buckets, {}), index_.bucket_count(),
                           reads_runs ? run_width_.value_or(0) : 0);
+  if (reads_runs && packed()) {
+    for (const BucketRun run : std::exchange(work.runs, {}))
+      runs->push_back({run, shards_.size() - 1});
+  }
   std::ranges::reverse(work.runs);
   if (!options_.from_leaders) {
     for (v1::ReplicaInfo& follower : HealthyFollowers(*finder_.topology(), work.shard.leader)) {
@@ -136,22 +155,25 @@ void Collector::PlanShard(SurveyedShard shard) {
 }
 
 // Shards take turns, so that all of them share the load.
-std::optional<Collector::Task> Collector::NextTask() {
-  if (!copier_.fatal().ok()) return std::nullopt;
+Stripe Collector::NextTask() {
+  if (!copier_.fatal().ok()) return {};
   const std::scoped_lock lock(mutex_);
-  if (!index_failure_.ok() || round_end_.Passed(runtime_.Now())) return std::nullopt;
+  if (!index_failure_.ok() || round_end_.Passed(runtime_.Now())) return {};
   for (std::size_t tried = 0; tried < shards_.size(); ++tried) {
     next_shard_ = (next_shard_ + 1) % shards_.size();
     ShardWork& work = shards_[next_shard_];
     if (work.runs.empty() || work.failed_sources == work.sources.size()) continue;
-    const Task task{next_shard_, work.runs.back()};
+    const ShardRun task{work.runs.back(), next_shard_};
     work.runs.pop_back();
-    return task;
+    return {task};
   }
-  return std::nullopt;
+  if (stripes_.empty()) return {};
+  Stripe stripe = std::move(stripes_.back());
+  stripes_.pop_back();
+  return stripe;
 }
 
-void Collector::RunTask(const Task& task) {
+void Collector::CopyRun(const ShardRun& task) {
   ShardWork& work = shards_[task.shard];
   std::unique_lock lock(mutex_);
   while (work.failed_sources < work.sources.size()) {
@@ -175,6 +197,48 @@ void Collector::RunTask(const Task& task) {
     if (ConcernsOnlyTheBucket(copy.status())) return NoteFailure(copy.status());
     FailSource(work, number, copy.status());
   }
+}
+
+void Collector::CopyStripe(const Stripe& stripe) {
+  const Result<BucketCopy> copy = CopyAndConfirm(stripe);
+  const std::scoped_lock lock(mutex_);
+  if (!copy.ok()) {
+    for (const ShardRun& one : stripe) shards_[one.shard].runs.push_back(one.run);
+    return;
+  }
+  if (index_failure_.ok()) index_failure_ = index_.Add(*copy);
+  for (const ShardRun& one : stripe) {
+    gaps_.uncompared_shards.merge(shards_[one.shard].shard.uncompared_shards);
+  }
+  copier_.SetFraction(index_.coverage().fraction());
+}
+
+Result<BucketCopy> Collector::CopyAndConfirm(const Stripe& stripe) {
+  std::map<std::size_t, Source*> chosen;
+  std::map<std::size_t, BucketCopier::Source> sources;
+  std::unique_lock lock(mutex_);
+  for (const ShardRun& one : stripe) {
+    ShardWork& work = shards_[one.shard];
+    if (work.failed_sources == work.sources.size()) {
+      return Unavailable(Reason::kNone, "every replica of a shard has failed");
+    }
+    Source& source = work.sources[work.failed_sources];
+    if (!chosen.emplace(one.shard, &source).second) continue;
+    sources[one.shard] = {source.replica, ShardUid(work.shard.leader.info.shard()),
+                          work.shard.read_index};
+  }
+  lock.unlock();
+  ETALON_ASSIGN_OR_RETURN(BucketCopy copy,
+                          copier_.CopyStripe(sources, stripe, index_.bucket_count()));
+  lock.lock();
+  for (const auto& [shard, source] : chosen) {
+    const bool has_read_index = source->has_read_index;
+    lock.unlock();
+    ETALON_RETURN_IF_ERROR(CheckNoRollback(shards_[shard].shard, source->replica, has_read_index));
+    lock.lock();
+    source->has_read_index = true;
+  }
+  return copy;
 }
 
 void Collector::Confirm(ShardWork& work, std::size_t source) {

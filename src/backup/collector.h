@@ -49,15 +49,15 @@ class Collector {
     std::vector<Source> sources = {};  // In the order of preference.
     std::size_t failed_sources = 0;
   };
-  struct Task {
-    std::size_t shard;
-    BucketRun run;
-  };
 
   void RunRound(Deadline deadline);
-  void PlanShard(SurveyedShard shard);
-  std::optional<Task> NextTask();
-  void RunTask(const Task& task);
+  void PlanShard(SurveyedShard shard, std::vector<ShardRun>* runs);
+  // Empty if the round has nothing more to copy.
+  Stripe NextTask();
+  void CopyRun(const ShardRun& task);
+  // After any failure, it schedules the runs singly, which finds the replica or bucket at fault.
+  void CopyStripe(const Stripe& stripe);
+  Result<BucketCopy> CopyAndConfirm(const Stripe& stripe);
   // Moves the source's unconfirmed copies to the index, or else schedules their buckets again.
   void Confirm(ShardWork& work, std::size_t source);
   Status CheckNoRollback(const SurveyedShard& shard, const v1::ReplicaInfo& replica,
@@ -80,6 +80,7 @@ class Collector {
   Status index_failure_;
   // These belong to the current round.
   std::vector<ShardWork> shards_;
+  std::vector<Stripe> stripes_;  // Those of several shards. The last one is next.
   std::size_t next_shard_ = 0;
   Deadline round_end_;
   Status failure_;

@@ -1,5 +1,6 @@
 #include "backup/compatibility.h"
 
+#include <algorithm>
 #include <string>
 
 #include "proto/format.h"
@@ -32,6 +33,19 @@ Status CheckSameRouting(const Manifest& backup, const v1::Topology& target) {
       mismatch("shardBy", DescribeShardBy(backup.shard_by), DescribeShardBy(target.shard_by())));
   return mismatch("bucketCount", std::to_string(backup.bucket_count),
                   std::to_string(target.bucket_count()));
+}
+
+Status CheckSameTtl(const Manifest& backup, const v1::Topology& target) {
+  for (const v1::Space& space : backup.spaces) {
+    const bool has_ttl = space.has_default_ttl_millis();
+    const auto ours = std::ranges::find(target.spaces(), space.name(), &v1::Space::name);
+    if (ours == target.spaces().end() || ours->has_default_ttl_millis() == has_ttl) continue;
+    return FailedPrecondition(Reason::kInvalidCfg,
+                              "the space " + space.name() + " has " + (has_ttl ? "a" : "no") +
+                                  " `ttl` in the backup " + backup.id + ", but " +
+                                  (has_ttl ? "none" : "one") + " in this collection");
+  }
+  return OkStatus();
 }
 
 }  // namespace etalon::backup

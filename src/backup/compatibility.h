@@ -13,4 +13,7 @@ Status CheckDataFormat(const Manifest& backup);
 // that.
 Status CheckSameRouting(const Manifest& backup, const v1::Topology& target);
 
+// Whether each space that both have has a TTL in both or in neither. The defaults may differ.
+Status CheckSameTtl(const Manifest& backup, const v1::Topology& target);
+
 }  // namespace etalon::backup

@@ -36,6 +36,15 @@ Status CheckCreateOptions(const CreateOptions& options) {
   return OkStatus();
 }
 
+Status CheckFormatHolds(const v1::Topology& topology, const CreateOptions& options) {
+  for (const v1::Space& space : topology.spaces()) {
+    if (options.format != kFirstBackupFormat || !space.has_default_ttl_millis()) continue;
+    return InvalidArgument("backup format 1 cannot hold the space " + space.name() +
+                           ", which has a TTL");
+  }
+  return OkStatus();
+}
+
 // A partial backup may wait twice, and must then have time to finish. Elections take less than the
 // lower bound.
 Duration PatienceOf(const CreateOptions& options) {
@@ -93,6 +102,8 @@ Result<Manifest> FillBackup(Storages& storages, ShardFinder& finder, BackupWrite
   }));
   manifest.functions.clear_version();
   const ShardFinder::TopologyPtr topology = finder.topology();
+  // A space may have been added meanwhile.
+  ETALON_RETURN_IF_ERROR(CheckFormatHolds(*topology, options));
   manifest.data_format = totals.data_format;
   manifest.latest_expiry_micros = totals.latest_expiry_micros;
   manifest.bucket_count = topology->bucket_count();
@@ -117,6 +128,7 @@ Result<Manifest> CreateBackup(Storages& storages, ObjectStore& store, Runtime& r
       const ShardFinder::TopologyPtr topology,
       Retrier(runtime, bounded.patience).Run([&] { return finder.AskSeeds(); }));
   finder.AskUnknownSeeds();
+  ETALON_RETURN_IF_ERROR(CheckFormatHolds(*topology, options));
   if (!options.request.empty()) {
     ETALON_ASSIGN_OR_RETURN(
         const std::optional<Manifest> made,

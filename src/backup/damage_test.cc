@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "backup/backup_reader.h"
+#include "backup/claims.h"
 #include "backup/holds.h"
 #include "backup/testing/repository.h"
 
@@ -265,6 +266,62 @@ TEST(FailedBackup, UploadsNothingToAStoreThatItCannotRead) {
     return operation == "Get" ? Status(Code::kPermissionDenied, {}, "denied") : OkStatus();
   });
   EXPECT_EQ(repo.TryWrite(repo.store, "a").status().code(), Code::kPermissionDenied);
+}
+
+// The disk is full for the deletion until the manifest is gone, but the holder finds space.
+TEST(Retention, AHoldThatSucceedsDuringADeletionOnAFullDiskIsKept) {
+  int granted = 0;
+  int deleted = 0;
+  for (int step = 0, count = 1; step < count || deleted == 0; ++step) {
+    Repository repo;
+    const Manifest backup = repo.Write("a");
+    bool held = false;
+    MemoryObjectStore deleter(repo.objects);
+    count = 0;
+    deleter.SetHook([&](std::string_view operation, const std::string&) {
+      if (count++ == step) held = HoldBackup(repo.store, repo.runtime, kOrders, backup.id).ok();
+      const bool full = repo.objects.contains(Layout(kOrders).ManifestOf(backup.id));
+      return operation == "Put" && full ? ResourceExhausted("full") : OkStatus();
+    });
+    const Result<Deletion> deletion = DeleteBackups(deleter, repo.runtime, kOrders, {backup.id});
+    ASSERT_TRUE(deletion.ok() && step < 100) << step;
+    if (deletion->files == 3) ++deleted;
+    EXPECT_THAT(ReadClaims(repo.store, Layout(kOrders), 0).value().removes, IsEmpty());
+    if (!held) continue;
+    ++granted;
+    EXPECT_THAT(repo.ExpectListedBackupsAreWhole(), ElementsAre(backup.id)) << step;
+  }
+  EXPECT_GT(granted, 0);
+}
+
+TEST(Retention, DeletesNothingWithoutAnyClaimAndAnEmptyOneExpires) {
+  Repository repo;
+  const Manifest backup = repo.Write("a");
+  repo.store.SetHook([](std::string_view operation, const std::string&) {
+    return operation == "Put" || operation == "Touch" ? ResourceExhausted("full") : OkStatus();
+  });
+  EXPECT_EQ(repo.Delete({backup.id}).status().code(), Code::kResourceExhausted);
+  repo.store.SetHook(nullptr);
+  const std::string path = PathOfEmptyClaim(Layout(kOrders), repo.runtime.UnixMillis(), 1);
+  ASSERT_TRUE(repo.store.Touch(path).ok());
+  EXPECT_EQ(HoldBackup(repo.store, repo.runtime, kOrders, backup.id).code(), Code::kUnavailable);
+  repo.runtime.Sleep(kClaimGrace);
+  EXPECT_TRUE(HoldBackup(repo.store, repo.runtime, kOrders, backup.id).ok());
+  ASSERT_TRUE(repo.Delete({}).ok());
+  EXPECT_FALSE(repo.objects.contains(path));
+}
+
+TEST(Retention, SaysWhetherAHoldOrAReaderBlocksADeletion) {
+  Repository repo;
+  const Manifest backup = repo.Write("a");
+  const auto why = [&] { return CheckNothingHeld(repo.Delete({backup.id}).value()).ToString(); };
+  BackupUse use(repo.store, repo.runtime, backup, 1);
+  ASSERT_TRUE(use.Begin().ok());
+  EXPECT_THAT(why(), ::testing::ContainsRegex("is being read.*2026-12-29 08:47 UTC"));
+  ASSERT_TRUE(HoldBackup(repo.store, repo.runtime, kOrders, backup.id).ok());
+  EXPECT_THAT(why(), ::testing::HasSubstr("is on hold and being read."));
+  use.End();
+  EXPECT_THAT(why(), ::testing::HasSubstr("is on hold. To delete"));
 }
 
 }  // namespace

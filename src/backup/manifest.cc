@@ -2,12 +2,14 @@
 
 #include <absl/time/time.h>
 
+#include <algorithm>
 #include <limits>
 #include <nlohmann/json.hpp>
 #include <stdexcept>
 #include <utility>
 
 #include "backup/coverage.h"
+#include "engine/bucket/record_expiry.h"
 #include "security/crypto.h"
 
 namespace etalon::backup {
@@ -19,6 +21,7 @@ constexpr int kMaxJsonDepth = 8;
 constexpr std::uint32_t kMaxBucketCount = 1u << 20;
 constexpr char kPartialFeature[] = "partial";
 constexpr char kPackedFeature[] = "packed";
+constexpr char kTtlFeature[] = "ttl";
 
 // The readers below throw, as the JSON library does. Decode turns that into a Status.
 void Require(bool holds, const std::string& what) {
@@ -82,7 +85,7 @@ Status CheckFormat(const Json& object) {
 
 Status CheckFeatures(const Json& backup) {
   for (const Json& feature : backup.value("requires", Json::array())) {
-    if (feature == kPartialFeature || feature == kPackedFeature) continue;
+    if (feature == kPartialFeature || feature == kPackedFeature || feature == kTtlFeature) continue;
     return FailedPrecondition(Reason::kNewerFormat, "it requires the feature " + feature.dump() +
                                                         ". Use a newer version");
   }
@@ -199,6 +202,10 @@ Manifest ManifestFromJson(const Json& in) {
     v1::Space& space = manifest.spaces.emplace_back();
     space.set_name(TextAt(entry, "name"));
     space.set_number(NumberAt<std::uint16_t>(entry, "number"));
+    if (entry.contains("defaultTtlMillis")) {
+      space.set_default_ttl_millis(
+          NumberAt(entry, "defaultTtlMillis", bucket::kMaxRecordTtlMillis));
+    }
   }
   Require(IsBackupId(manifest.id) && manifest.collection && manifest.bucket_count > 0,
           "its ID, collection or bucketCount is invalid");
@@ -249,14 +256,21 @@ bool IsLabel(std::string_view text) {
          HasOnly(text, "abcdefghijklmnopqrstuvwxyz0123456789.-");
 }
 
+bool HasTtlSpaces(const Manifest& manifest) {
+  return std::ranges::any_of(manifest.spaces, &v1::Space::has_default_ttl_millis);
+}
+
 std::uint32_t FormatOf(const Manifest& manifest) {
-  return manifest.packed || manifest.gaps.partial() ? kMaxBackupFormat : kFirstBackupFormat;
+  const bool has_feature = manifest.packed || manifest.gaps.partial() || HasTtlSpaces(manifest);
+  return has_feature ? kMaxBackupFormat : kFirstBackupFormat;
 }
 
 std::string EncodeManifest(const Manifest& manifest) {
   Json spaces = Json::array();
   for (const v1::Space& space : manifest.spaces) {
     spaces.push_back({{"name", space.name()}, {"number", space.number()}});
+    if (space.has_default_ttl_millis())
+      spaces.back()["defaultTtlMillis"] = space.default_ttl_millis();
   }
   Json backup = {{"id", manifest.id},
                  {"label", manifest.label},
@@ -287,6 +301,7 @@ std::string EncodeManifest(const Manifest& manifest) {
   if (manifest.damaged_files != 0) backup["damagedFiles"] = manifest.damaged_files;
   if (manifest.index_copy) backup["indexCopy"] = FileToJson(*manifest.index_copy);
   if (manifest.packed) backup["requires"].push_back(kPackedFeature);
+  if (HasTtlSpaces(manifest)) backup["requires"].push_back(kTtlFeature);
   const Gaps& gaps = manifest.gaps;
   if (gaps.partial()) {
     backup["requires"].push_back(kPartialFeature);

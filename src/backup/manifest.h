@@ -17,7 +17,7 @@
 namespace etalon::backup {
 
 // Backup formats are independent of the shards' data format. Each object is written in the lowest
-// one that can express it, so that older programs can use all but partial and packed backups.
+// one that can express it, so that older programs can use all that need no later feature.
 inline constexpr std::uint32_t kFirstBackupFormat = 1;
 inline constexpr std::uint32_t kMaxBackupFormat = 2;
 
@@ -44,7 +44,7 @@ struct DataFile {
 };
 
 // A bucket, or in a packed backup a run of buckets in key order, as it was at one applied index of
-// one shard.
+// one shard. If the run is a stripe of several shards, the shard, epoch and index are 0.
 struct BucketCopy {
   BucketId bucket = {};
   ShardUid shard = {};
@@ -86,6 +86,8 @@ struct Manifest {
   std::string request = {};          // See CreateOptions.
   std::int64_t verified_millis = 0;  // Not 0 if every file was read back before it was published.
   std::uint64_t damaged_files = 0;   // The files of earlier backups that it found damaged.
+  std::uint64_t expired_records =
+      0;  // Not stored: those that had expired when a restore loaded them.
 
   std::vector<DataFile> IndexFiles() const {
     return index_copy ? std::vector{index, *index_copy} : std::vector{index};
@@ -109,6 +111,7 @@ bool IsSha256(std::string_view text);
 // Labels have 1 to 63 characters from a-z, 0-9, "." and "-".
 bool IsLabel(std::string_view text);
 
+bool HasTtlSpaces(const Manifest& manifest);
 std::uint32_t FormatOf(const Manifest& manifest);
 
 // The decoders fail with DATA_LOSS, or with FAILED_PRECONDITION/NEWER_FORMAT.

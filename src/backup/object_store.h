@@ -64,6 +64,9 @@ class ObjectStore {
   // Is atomic, and durable on success. After a failure the object may exist, or appear later. It
   // reads `content` once.
   virtual Status Write(const std::string& path, const ByteSource& content) = 0;
+  // As Write, for an object that is only listed and never read. It has no content, so most file
+  // systems accept it in an existing directory even when they are full.
+  virtual Status Touch(const std::string& path) { return Put(path, ""); }
   // Is durable on success. Missing objects are no error, and emptied directories disappear.
   virtual Status Delete(const std::vector<std::string>& paths) = 0;
 

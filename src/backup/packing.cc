@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <set>
 
 #include "common/crc32c.h"
 #include "engine/bucket/chunk_records.h"
@@ -11,6 +12,11 @@ namespace {
 
 constexpr std::uint32_t kMaxRunBuckets = 4096;  // The limit of Admin.ReadBucket.
 constexpr std::uint64_t kMaxRunBytes = 64U << 20U;
+constexpr std::size_t kMaxStripeShards = 64;
+
+bool MayJoinAt(std::uint64_t place, std::uint32_t width) {
+  return width != 0 && place % (std::uint64_t{width} << 32U) != 0;
+}
 
 }  // namespace
 
@@ -27,7 +33,7 @@ std::vector<BucketRun> JoinBuckets(const std::vector<BucketId>& buckets, std::ui
   for (const BucketId bucket : buckets) {
     const PlaceRange places = PlacesOf(bucket, bucket_count);
     const bool follows = !runs.empty() && places.begin == end && runs.back().count < kMaxRunBuckets;
-    if (follows && width != 0 && places.begin % (std::uint64_t{width} << 32U) != 0) {
+    if (follows && MayJoinAt(places.begin, width)) {
       ++runs.back().count;
     } else {
       runs.push_back({bucket});
@@ -35,6 +41,36 @@ std::vector<BucketRun> JoinBuckets(const std::vector<BucketId>& buckets, std::ui
     end = places.end;
   }
   return runs;
+}
+
+std::vector<Stripe> JoinRuns(std::vector<ShardRun> runs, std::uint32_t bucket_count,
+                             std::uint32_t width) {
+  const auto places = [bucket_count](const ShardRun& one) {
+    return PlacesOf(one.run.first, bucket_count, one.run.count);
+  };
+  std::ranges::sort(runs, {}, [&places](const ShardRun& one) { return places(one).begin; });
+  std::vector<Stripe> stripes;
+  for (auto next = runs.begin(); next != runs.end();) {
+    Stripe stripe = {*next};
+    std::set<std::size_t> shards = {next->shard};
+    std::uint32_t buckets = next->run.count;
+    for (++next; next != runs.end() && shards.size() < kMaxStripeShards; ++next) {
+      const std::uint64_t end = places(stripe.back()).end;
+      buckets += next->run.count;
+      if (places(*next).begin != end || !MayJoinAt(end, width) || buckets > kMaxRunBuckets ||
+          next->run.first.level != stripe.back().run.first.level) {
+        break;
+      }
+      stripe.push_back(*next);
+      shards.insert(next->shard);
+    }
+    if (stripe.size() > shards.size()) {
+      stripes.push_back(std::move(stripe));
+    } else {
+      for (const ShardRun& one : stripe) stripes.push_back({one});
+    }
+  }
+  return stripes;
 }
 
 Status FileCutter::AddPage(std::string_view page, std::uint64_t records) {
@@ -45,14 +81,16 @@ Status FileCutter::AddPage(std::string_view page, std::uint64_t records) {
   }
   const auto parsed = bucket::ParseChunkRecords(page);
   if (!parsed || parsed->size() != records) return DataLoss("a page has invalid records");
-  for (const bucket::ChunkRecord& record : *parsed) {
-    const std::uint64_t before = content_.size();
-    bucket::AppendChunkRecord(record, &content_);
-    const PlaceRange place = PlacesOfKey(record.key);
-    places_ = {++records_ == 1 ? place.begin : places_.begin, place.end};
-    if (EndsAfter(record.key, content_.size() - before)) ETALON_RETURN_IF_ERROR(EndFile());
-  }
+  for (const bucket::ChunkRecord& record : *parsed) ETALON_RETURN_IF_ERROR(AddRecord(record));
   return OkStatus();
+}
+
+Status FileCutter::AddRecord(const bucket::ChunkRecord& record) {
+  const std::uint64_t before = content_.size();
+  bucket::AppendChunkRecord(record, &content_);
+  const PlaceRange place = PlacesOfKey(record.key);
+  places_ = {++records_ == 1 ? place.begin : places_.begin, place.end};
+  return EndsAfter(record.key, content_.size() - before) ? EndFile() : OkStatus();
 }
 
 // The chance is proportional to the record's size, so the size of files does not depend on it.

@@ -2,6 +2,7 @@
 // as possible on anything but the records nearby, so that later backups have the same files.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <string>
@@ -12,6 +13,7 @@
 #include "backup/places.h"
 #include "common/ids.h"
 #include "common/status.h"
+#include "engine/bucket/chunk_records.h"
 
 namespace etalon::backup {
 
@@ -32,6 +34,18 @@ std::uint32_t RunWidth(std::uint32_t bucket_count, std::uint64_t bytes, std::uin
 std::vector<BucketRun> JoinBuckets(const std::vector<BucketId>& buckets, std::uint32_t bucket_count,
                                    std::uint32_t width);
 
+struct ShardRun {
+  BucketRun run;
+  std::size_t shard = 0;  // Any number that tells the shards apart.
+};
+// Runs of one level that follow each other in key order.
+using Stripe = std::vector<ShardRun>;
+
+// Joins the runs of all shards within the same limits, but only where that saves reads: where
+// shards take turns. Every other run is a stripe of its own. The result is in key order.
+std::vector<Stripe> JoinRuns(std::vector<ShardRun> runs, std::uint32_t bucket_count,
+                             std::uint32_t width);
+
 class FileCutter {
  public:
   // `places` is empty unless the files are packed.
@@ -46,6 +60,7 @@ class FileCutter {
 
   // Takes a serialized ChunkPayload. DATA_LOSS if it is invalid. These fail if the sink does.
   Status AddPage(std::string_view page, std::uint64_t records);
+  Status AddRecord(const bucket::ChunkRecord& record);  // Only if packed.
   Status EndFile();
 
  private:

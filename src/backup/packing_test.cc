@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "backup/index.h"
+#include "backup/stripe_reader.h"
 #include "backup/testing/backups.h"
 #include "common/random.h"
 #include "engine/bucket/chunk_records.h"
@@ -88,6 +89,55 @@ TEST(Packing, AnInsertChangesItsOwnFile) {
   for (std::uint64_t n = 1; n < 20'000; n += 2000) records[key(n)] = "new";
   const auto is_new = [&before](const std::string& file) { return !before.contains(file); };
   EXPECT_EQ(std::ranges::count_if(CutIntoFiles(records, 100), is_new), 10);
+}
+
+TEST(Stripes, JoinOnlyShardsThatTakeTurnsWithinOneWidth) {
+  // Each character is the shard of one bucket.
+  const auto sizes = [](const std::string& owners) {
+    std::vector<ShardRun> runs;
+    for (std::uint32_t i = 0; i < owners.size(); ++i) {
+      if (owners[i] != '-') runs.push_back({{{0, i}}, static_cast<std::size_t>(owners[i])});
+    }
+    std::string out;
+    for (const Stripe& stripe : JoinRuns(runs, 8, 4)) out += std::to_string(stripe.size());
+    return out;
+  };
+  EXPECT_EQ(sizes("abababab"), "44");
+  EXPECT_EQ(sizes("abcdaba-"), "11113");
+  EXPECT_EQ(sizes("ab-a"), "111");
+}
+
+TEST(Stripes, TakeNoRecordFromAShardThatDoesNotOwnIt) {
+  const auto record = [](std::uint32_t number, std::size_t shard) {
+    std::string payload;
+    bucket::AppendChunkRecord(
+        {store::DataKey(RoutingValue(number), 4, SpaceId(1), "k"), std::to_string(shard)},
+        &payload);
+    return payload;
+  };
+  // Both shards have a record in every bucket.
+  const auto pages = [&record](std::size_t shard, const v1::ReadBucketRequest& request) {
+    v1::ReadBucketResponse page;
+    page.set_payload(
+        record(request.bucket().number() + static_cast<std::uint32_t>(request.page()), shard));
+    page.set_records(1);
+    page.set_more_buckets(request.more_buckets());
+    page.set_last(request.page() == request.more_buckets());
+    return Result<v1::ReadBucketResponse>(page);
+  };
+  Stripe stripe;
+  std::string expected;
+  for (std::uint32_t number = 0; number < 4; ++number) {
+    stripe.push_back({{{0, number}}, number % 2});
+    expected += record(number, number % 2);
+  }
+  std::string content;
+  FileCutter cutter(/*packed=*/true, 1, [&](std::string_view file, std::uint64_t, PlaceRange) {
+    content += file;
+    return OkStatus();
+  });
+  ASSERT_TRUE(ReadStripe(stripe, 4, pages, cutter).ok());
+  EXPECT_EQ(content, expected);
 }
 
 }  // namespace

@@ -33,11 +33,17 @@ Status CheckRestorable(const Manifest& backup, const v1::Topology& target, const
                               "skipping damaged files needs a collection in data format 6");
   }
   ETALON_RETURN_IF_ERROR(CheckDataFormat(backup));
-  const Status routing = CheckSameRouting(backup, target);
-  if (routing.ok()) return OkStatus();
+  if (HasTtlSpaces(backup) && first.info.state_version() < kMutateFormat) {
+    return FailedPrecondition(
+        Reason::kFormatTooOld,
+        "the backup " + backup.id +
+            " has spaces with a TTL, so it needs a collection that is created in data format 6");
+  }
+  Status same = CheckSameRouting(backup, target);
+  if (same.ok()) same = CheckSameTtl(backup, target);
+  if (same.ok()) return OkStatus();
   return FailedPrecondition(
-      routing.reason(),
-      routing.message() + ". Create the collection again with the backup's value");
+      same.reason(), same.message() + ". Create the collection again with the backup's value");
 }
 
 // Shards begin in order, so the first one decides which backup the collection gets.
@@ -58,12 +64,13 @@ Result<Selector> ResumedSelector(const Leader& first, const Selector& wanted) {
 }
 
 // Makes the manifest describe what was restored.
-void ExcludeSkipped(const std::vector<v1::RestoreState>& states, Manifest* manifest) {
+void DescribeRestored(const std::vector<v1::RestoreState>& states, Manifest* manifest) {
   std::uint64_t records = 0;
   std::uint64_t bytes = 0;
   for (const v1::RestoreState& state : states) {
     records += state.loaded().records();
     bytes += state.loaded().bytes();
+    manifest->expired_records += state.loaded().expired();
     for (const v1::BucketRange& range : state.damaged()) {
       manifest->gaps.AddDamaged(range.first(), range.last());
     }
@@ -147,7 +154,7 @@ Result<Manifest> RestoreBackup(Storages& storages, ObjectStore& store, Runtime& 
                               retrier.Run([&] { return finder.FindLeader(shard.uid()); }));
       states.push_back(leader.info.restore());
     }
-    ExcludeSkipped(states, &manifest);
+    DescribeRestored(states, &manifest);
     return manifest;
   }
 
@@ -167,7 +174,7 @@ Result<Manifest> RestoreBackup(Storages& storages, ObjectStore& store, Runtime& 
   ETALON_RETURN_IF_ERROR(LoadShards(context, use, loaders));
   use.End();
   for (const ShardLoader& loader : loaders) states.push_back(loader.state());
-  ExcludeSkipped(states, &manifest);
+  DescribeRestored(states, &manifest);
   return manifest;
 }
 

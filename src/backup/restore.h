@@ -29,8 +29,8 @@ struct RestoreOptions {
 // shard has its part. It resumes where an earlier call stopped, and may run beside another one.
 // The backup is protected from deletion until the restore has succeeded (BackupUse).
 //   DATA_LOSS            a file is missing, truncated or altered
-//   FAILED_PRECONDITION  shardBy or bucketCount differ, the backup's format is newer, it is
-//                        partial, or the collection was not created for this restore
+//   FAILED_PRECONDITION  shardBy, bucketCount or the presence of a TTL differ, the backup's format
+//                        is newer, it is partial, or the collection was not created for it
 //   NOT_FOUND, INVALID_ARGUMENT  as FindBackup
 //   UNAVAILABLE          the object store or the collection does not respond
 Result<Manifest> RestoreBackup(Storages& storages, ObjectStore& store, Runtime& runtime,

@@ -1,5 +1,7 @@
 #include "backup/retention.h"
 
+#include <absl/time/time.h>
+
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
@@ -91,32 +93,62 @@ Status DeleteUnused(ObjectStore& store, const Runtime& runtime, const Layout& la
   return tags.empty() ? OkStatus() : store.Delete(tags);
 }
 
-Result<Deletion> ClaimAndDelete(ObjectStore& store, const Runtime& runtime, CollectionId collection,
+// Requires a claim with this deadline. Returns the tags that it has read.
+Result<std::vector<Tag>> DeleteManifests(ObjectStore& store, Runtime& runtime, const Layout& layout,
+                                         const std::vector<std::string>& ids,
+                                         std::int64_t deadline_millis, Deletion* deletion) {
+  ETALON_ASSIGN_OR_RETURN(std::vector<Tag> tags, ListTags(store, layout));
+  std::vector<std::string> manifests;
+  for (const std::string& id : ids) {
+    bool held = false;
+    for (const Tag& tag : tags) {
+      if (tag.backup != id || !tag.Protects(runtime.UnixMillis())) continue;
+      held = true;
+      deletion->blockers.push_back(tag);
+    }
+    (held ? deletion->held : deletion->backups).push_back(id);
+    if (!held) manifests.push_back(layout.ManifestOf(id));
+  }
+  // A hold may have been granted once the claim had expired.
+  if (runtime.UnixMillis() > deadline_millis) {
+    return DeadlineExceeded("the deletion was delayed for over an hour, and has deleted nothing");
+  }
+  if (!manifests.empty()) ETALON_RETURN_IF_ERROR(store.Delete(manifests));
+  return tags;
+}
+
+// Deleting the manifests frees the space for the claim, which the deletion of files needs.
+Result<std::vector<Tag>> DeleteManifestsOnFullDisk(ObjectStore& store, Runtime& runtime,
+                                                   const Layout& layout,
+                                                   const std::vector<std::string>& ids,
+                                                   std::int64_t deadline_millis,
+                                                   Deletion* deletion) {
+  const std::string path = PathOfEmptyClaim(layout, deadline_millis, runtime.RandomId());
+  ETALON_RETURN_IF_ERROR(store.Touch(path).Annotate(
+      "nothing was deleted, because not even an empty file fits. Free some space first"));
+  auto tags = DeleteManifests(store, runtime, layout, ids, deadline_millis, deletion);
+  // The request for the manifests may still arrive. An empty claim that stays behind expires.
+  if (tags.status().code() != Code::kUnavailable) (void)store.Delete({path});
+  return tags;
+}
+
+Result<Deletion> ClaimAndDelete(ObjectStore& store, Runtime& runtime, CollectionId collection,
                                 const std::vector<std::string>& ids,
                                 const std::string& claim_path) {
   const Layout layout(collection);
   const Claim claim{.deadline_millis = runtime.UnixMillis() + kDeletionTime.count(),
                     .deleting = true,
                     .removes = {ids.begin(), ids.end()}};
-  // On a full disk, deleting the manifests frees the space for the claim.
   Status claimed = store.Put(claim_path, EncodeClaim(claim));
-  if (!claimed.ok() && claimed.code() != Code::kResourceExhausted) return claimed;
-  ETALON_ASSIGN_OR_RETURN(std::vector<Tag> tags, ListTags(store, layout));
+  const bool full = claimed.code() == Code::kResourceExhausted && !ids.empty();
+  if (!claimed.ok() && !full) return claimed;
   Deletion deletion;
-  std::vector<std::string> manifests;
-  for (const std::string& id : ids) {
-    const bool held = std::ranges::any_of(tags, [&](const Tag& tag) {
-      return tag.backup == id && tag.Protects(runtime.UnixMillis());
-    });
-    (held ? deletion.held : deletion.backups).push_back(id);
-    if (!held) manifests.push_back(layout.ManifestOf(id));
-  }
-  // A hold may have been granted once the claim had expired.
-  if (runtime.UnixMillis() > claim.deadline_millis) {
-    return DeadlineExceeded("the deletion was delayed for over an hour, and has deleted nothing");
-  }
-  if (!manifests.empty()) ETALON_RETURN_IF_ERROR(store.Delete(manifests));
-  if (!claimed.ok()) ETALON_RETURN_IF_ERROR(store.Put(claim_path, EncodeClaim(claim)));
+  const auto delete_manifests = full ? DeleteManifestsOnFullDisk : DeleteManifests;
+  ETALON_ASSIGN_OR_RETURN(
+      std::vector<Tag> tags,
+      delete_manifests(store, runtime, layout, ids, claim.deadline_millis, &deletion));
+  if (full && deletion.backups.empty()) return deletion;
+  if (full) ETALON_RETURN_IF_ERROR(store.Put(claim_path, EncodeClaim(claim)));
   ETALON_ASSIGN_OR_RETURN(const Unused unused,
                           FindUnused(store, runtime, collection, std::move(tags)));
   ETALON_RETURN_IF_ERROR(
@@ -125,6 +157,27 @@ Result<Deletion> ClaimAndDelete(ObjectStore& store, const Runtime& runtime, Coll
 }
 
 }  // namespace
+
+Status CheckNothingHeld(const Deletion& deletion) {
+  if (deletion.held.empty()) return OkStatus();
+  const std::string& id = deletion.held.front();
+  std::string why;
+  std::int64_t read_until = 0;
+  for (const Tag& tag : deletion.blockers) {
+    if (tag.backup != id) continue;
+    if (tag.kind == Tag::Kind::kHold) why = "on hold";
+    if (tag.kind == Tag::Kind::kUse) read_until = std::max(read_until, tag.millis);
+  }
+  if (read_until != 0) {
+    if (!why.empty()) why += " and ";
+    why += "being read. If the reader has stopped, its lease ends at " +
+           absl::FormatTime("%Y-%m-%d %H:%M UTC", absl::FromUnixMillis(read_until),
+                            absl::UTCTimeZone());
+  }
+  return FailedPrecondition(Reason::kNone,
+                            "the backup " + id + " is " + why +
+                                ". To delete it anyway, run `etalonctl backup release` first");
+}
 
 std::vector<std::string> ExpiredBackups(const std::vector<ListedBackup>& backups,
                                         const Manifest& newest, const Retention& retention) {

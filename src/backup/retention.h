@@ -10,6 +10,7 @@
 #include "backup/manifest.h"
 #include "backup/object_store.h"
 #include "backup/runtime.h"
+#include "backup/tags.h"
 #include "common/ids.h"
 #include "common/status.h"
 
@@ -26,7 +27,11 @@ struct Deletion {
   std::uint64_t files = 0;
   std::uint64_t bytes = 0;
   std::vector<std::string> held = {};  // Those that were left, because they are on hold or in use.
+  std::vector<Tag> blockers = {};      // Their holds and uses.
 };
+
+// FAILED_PRECONDITION if a backup was left. It says whether a hold or a reader is the cause.
+Status CheckNothingHeld(const Deletion& deletion);
 
 // Selects among the readable backups that have the label and deployment of `newest`, which has
 // just been completed and is never selected. A partial or damaged backup does not count towards

@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <utility>
 
+#include "backup/backup_expiry.h"
+#include "backup/compatibility.h"
 #include "backup/layout.h"
 #include "common/crc32c.h"
 
@@ -24,7 +26,10 @@ Result<v1::RestoreAmount> ShardLoader::Begin() {
   total.set_records(totals.records);
   total.set_bytes(totals.bytes);
   v1::RestoreSchema& schema = *step.mutable_begin()->mutable_schema();
-  for (const v1::Space& space : context_.manifest.spaces) schema.add_spaces(space.name());
+  for (const v1::Space& space : context_.manifest.spaces) {
+    schema.add_spaces(space.name());
+    if (space.has_default_ttl_millis()) *schema.add_ttl_spaces() = space;
+  }
   *schema.mutable_functions() = context_.manifest.functions;
   step.mutable_begin()->set_latest_expiry_micros(context_.manifest.latest_expiry_micros);
   step.mutable_begin()->set_estimated(context_.plan.estimated);
@@ -39,6 +44,8 @@ Status ShardLoader::Load(const OnLoaded& on_loaded) {
                                 "the backup's index has changed since the restore began");
     }
     ETALON_ASSIGN_OR_RETURN(const SpaceMap spaces, retrier_.Run([this] { return AwaitSpaces(); }));
+    // The operator may have added a space of the spec since the restore began.
+    ETALON_RETURN_IF_ERROR(CheckSameTtl(context_.manifest, *context_.finder.topology()));
     const Status status = LoadFrom(state_.loaded().files(), spaces, on_loaded);
     if (status.reason() == Reason::kTooLarge && small_steps_ == 0) {
       small_steps_ = kSmallStepsAfterRejection;
@@ -70,11 +77,15 @@ Status ShardLoader::LoadFrom(std::size_t first, const SpaceMap& spaces, const On
   const Layout layout(context_.manifest.collection);
   DamageLog damage(context_.store, context_.runtime, layout, context_.manifest.id);
   FileReader reader(context_.store, damage, layout, context_.plan.files, list_, first);
+  const BackupExpiry expiry(context_.manifest);
   while (reader.position() < context_.plan.files.totals(list_).files &&
          reader.position() == state_.loaded().files()) {
     v1::RestoreStep step;
     v1::RestoreLoad& load = *step.mutable_load();
     ETALON_ASSIGN_OR_RETURN(load, ReadStep(reader));
+    ETALON_ASSIGN_OR_RETURN(const std::uint64_t expired,
+                            expiry.CountExpired(load.payload(), context_.runtime.UnixMillis()));
+    load.set_expired(expired);
     ETALON_ASSIGN_OR_RETURN(*load.mutable_payload(),
                             spaces.Translate(std::move(*load.mutable_payload())));
     load.set_crc(Crc32c(load.payload()));

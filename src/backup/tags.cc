@@ -50,7 +50,9 @@ Result<std::vector<Tag>> ListTags(ObjectStore& store, const Layout& layout) {
 
 Status WriteTag(ObjectStore& store, const Layout& layout, const Tag& tag) {
   // Some tools that copy a location skip empty objects.
-  ETALON_RETURN_IF_ERROR(store.Put(PathOfTag(layout, tag), "\n"));
+  Status written = store.Put(PathOfTag(layout, tag), "\n");
+  if (written.code() == Code::kResourceExhausted) written = store.Touch(PathOfTag(layout, tag));
+  ETALON_RETURN_IF_ERROR(written);
   // A replaced tag that stays behind says nothing wrong, and goes with its backup.
   (void)DeleteTags(store, layout, [&tag](const Tag& old) {
     return old.backup == tag.backup && old.kind == tag.kind && old.user == tag.user &&

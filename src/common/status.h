@@ -51,6 +51,7 @@ struct Hint {
   std::optional<std::uint64_t> number =
       {};                 // failed condition, topology version, level of the bucket, ... by reason
   std::string text = {};  // task ID, key, ... by reason
+  std::string traceback = {};  // The Lua stack of a stored function that failed.
 
   bool operator==(const Hint&) const = default;
 };

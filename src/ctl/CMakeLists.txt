@@ -4,11 +4,12 @@ etalon_library(
           kubernetes_platform.cc live_output.cc local_platform.cc manifest_edit.cc observe.cc ordered_writer.cc
           output.cc plan.cc progress_bar.cc release.cc report.cc resharding.cc schema.cc target.cc verify.cc watch.cc
           login.cc open_target.cc secret_files.cc top.cc untyped_write.cc
+          delete_range.cc import_findings.cc record_output.cc scan.cc truncate.cc
           recovery/abandon.cc recovery/recover.cc recovery/repair_buckets.cc recovery/repair_output.cc
           recovery/target_cluster.cc
   HEADERS bucket.h change.h commands.h connections.h live_output.h manifest_edit.h ordered_writer.h output.h platform.h
           processes.h progress_bar.h resharding.h schema.h store_client.h target.h verify.h
-          login.h open_target.h secret_files.h untyped_write.h
+          login.h open_target.h secret_files.h untyped_write.h import_findings.h record_options.h record_output.h
           recovery/commands.h recovery/repair_output.h recovery/target_cluster.h
   DEPS api_mapping client common ctl_files ctl_kubernetes env_posix operator_manifest operator_plan placement proto rpc
        repair rpc_client security text wire

@@ -3,11 +3,13 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "ctl/files/record_reader.h"
 #include "ctl/output.h"
+#include "ctl/record_options.h"
 #include "ctl/target.h"
 
 namespace etalon::ctl {
@@ -20,6 +22,7 @@ Status ShowShards(Target& target, Format format);
 Status ShowBuckets(Target& target, Format format, const std::string& shard,
                    const std::string& status, std::uint32_t limit);
 Status ShowBucket(Target& target, Format format, const std::string& bucket);
+Status ShowSpaces(Target& target, Format format);
 Status ShowRebalancer(Target& target, Format format);
 Status ShowRoute(Target& target, Format format, const v1::Target& key);
 
@@ -56,15 +59,14 @@ Status ReleaseBucket(Target& target, Format format, const std::string& bucket,
 
 // ---- data.cc ----
 Status Get(Target& target, Format format, const v1::Target& key, const std::string& space,
-           const std::string& record, v1::Mode mode, bool raw);
+           const std::string& record, v1::Mode mode, GetOptions options);
 // The bytes of a file ("-": standard input), unchanged.
 Result<std::string> ReadValue(const std::string& file);
 Status Put(Target& target, Format format, const v1::Target& key, const std::string& function,
-           const std::string& space, const std::string& record, const std::string& value);
+           const std::string& space, const std::string& record, const std::string& value,
+           const WriteOptions& options);
 Status Delete(Target& target, Format format, const v1::Target& key, const std::string& space,
-              const std::string& record);
-Status Scan(Target& target, Format format, const v1::Target& key, const std::string& space,
-            std::uint32_t limit);
+              const std::string& record, const WriteOptions& options);
 // `args` is the JSON form of the function's argument message; the answer is that of its result.
 // A stored function takes and returns any JSON.
 Status Call(Target& target, const v1::Target& key, const std::string& function,
@@ -73,6 +75,20 @@ Status Call(Target& target, const v1::Target& key, const std::string& function,
 // The key as the collection's shardBy wants it: an Int64 collection takes a number. "bucket:N"
 // names a bucket of the highest level.
 Result<v1::Target> ParseKey(Target& target, const std::string& text);
+
+// ---- scan.cc ----
+Status Scan(Target& target, Format format, const v1::Target& key, const std::string& space,
+            const ScanOptions& options);
+
+// ---- delete_range.cc ----
+Status DeleteRange(Target& target, Format format, const v1::Target& key, const std::string& space,
+                   const DeleteRangeOptions& options);
+// Deletes the sharding key's records in all spaces. `keyless` is as in DeleteRangeOptions.
+Status Erase(Target& target, Format format, const v1::Target& key, bool keyless);
+
+// ---- truncate.cc ----
+// Deletes every record that the space has at the start. It is not atomic, but safe to repeat.
+Status Truncate(Target& target, Format format, const std::string& space, bool confirmed);
 
 // ---- functions.cc ----
 Status CallStored(Target& target, const v1::Target& key, const std::string& function,
@@ -95,6 +111,7 @@ struct ImportOptions {
   std::string encoding;  // empty: detected
   ReadOptions read;
   bool skip_existing = false;
+  std::optional<api::v1::Expiry> ttl;  // For the records whose expiry the file does not give.
 };
 Status Import(Target& target, Format format, const ImportOptions& options);
 // A dry run. With a null `target`, it checks only what does not depend on the collection.

@@ -28,11 +28,13 @@
 namespace etalon::ctl {
 namespace {
 
-Record FromMessage(v1::Record message) {
+Record FromMessage(v1::Record message, bool has_ttl) {
   Record record{RoutingValue(message.routing_value()), message.space(), message.key(),
                 std::move(*message.mutable_value())};
   if (message.has_string_key()) record.shard_key = message.string_key();
   if (message.has_int_key()) record.shard_key = message.int_key();
+  // Without an explicit "never", an import would give the record the default TTL of its space.
+  if (has_ttl) record.expires_at_millis = message.expires_at_millis();
   return record;
 }
 
@@ -46,9 +48,9 @@ class ExportOutput {
     return output;
   }
 
-  Status Write(v1::Record record) {
+  Status Write(v1::Record record, bool has_ttl) {
     ++records_;
-    return file_->Write(EnvelopeLine(FromMessage(std::move(record))));
+    return file_->Write(EnvelopeLine(FromMessage(std::move(record), has_ttl)));
   }
 
   // `backup_id` is empty for a live collection.
@@ -130,9 +132,14 @@ Status CopyBackupToOutput(ExportOutput output, BackupRuntime& runtime, Format fo
   ETALON_ASSIGN_OR_RETURN(const auto found, backup::FindBackup(*store, options.selector));
   ETALON_ASSIGN_OR_RETURN(const backup::Manifest manifest, found.manifest);
   ETALON_ASSIGN_OR_RETURN(const auto selection, SelectInBackup(options.selection, manifest));
+  std::set<std::string> ttl_spaces;
+  for (const v1::Space& space : manifest.spaces) {
+    if (space.has_default_ttl_millis()) ttl_spaces.insert(space.name());
+  }
   const auto write = [&](v1::Record record) -> Status {
     ETALON_RETURN_IF_ERROR(runtime.Interrupted());
-    return output.Write(std::move(record));
+    const bool has_ttl = ttl_spaces.contains(record.space());
+    return output.Write(std::move(record), has_ttl);
   };
   const Result<backup::Gaps> gaps = backup::ExportBackupRecords(
       *store, runtime, manifest, selection,
@@ -153,7 +160,12 @@ Status Export(Target& target, Format format, const ExportOptions& options) {
       const auto selection,
       backup::Selection::Parse(options.selection, schema.shard_by, schema.bucket_count));
   BackupRuntime runtime(BackupRuntime::Use::kExport);
-  const auto write = [&output](v1::Record record) { return output.Write(std::move(record)); };
+  const auto write = [&](v1::Record record) {
+    // A space that was added during the export may have a TTL.
+    const bool has_ttl = schema.default_ttl_millis.contains(record.space()) ||
+                         !schema.spaces.contains(record.space());
+    return output.Write(std::move(record), has_ttl);
+  };
   ETALON_ASSIGN_OR_RETURN(
       const backup::Gaps gaps,
       backup::ExportRecords(*RoutersOf(target), runtime, selection, options.read, write));

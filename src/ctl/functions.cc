@@ -23,7 +23,7 @@ namespace {
 // A function chooses its error code and message, so they may hold control characters.
 Status PrintableStatus(const Status& status) {
   constexpr std::size_t kShown = 4096;
-  return {status.code(), status.reason(), text::Printable(status.message(), kShown)};
+  return {status.code(), status.reason(), text::Printable(status.message(), kShown), status.hint()};
 }
 
 std::string MapBucketName(const api::v1::MapResult& result) {
@@ -37,11 +37,12 @@ std::string MapResultJson(const api::v1::MapResult& result) {
   if (result.has_error()) {
     const client::Error error = client::ErrorOf(result);
     const std::string code = error.function_code();
-    const nlohmann::json object = {
+    nlohmann::json object = {
         {"code", CodeName(ToStatus(error).code())},
         {"reason", error.reason},
         {"message", error.message},
         {"functionCode", code.empty() ? nlohmann::json() : nlohmann::json(code)}};
+    if (error.metadata.contains("traceback")) object["traceback"] = error.metadata.at("traceback");
     outcome = "\"error\": " + object.dump();
   }
   return fmt::format(R"({{"bucket": {}, "level": {}, {}}})", result.bucket(), result.level(),

@@ -1,14 +1,16 @@
+#include <absl/time/clock.h>
 #include <fmt/format.h>
 
 #include <functional>
 #include <memory>
 #include <optional>
 #include <utility>
-#include <variant>
+#include <vector>
 
 #include "common/text/text_reader.h"
 #include "ctl/commands.h"
 #include "ctl/files/input_file.h"
+#include "ctl/import_findings.h"
 #include "ctl/ordered_writer.h"
 #include "ctl/progress_bar.h"
 #include "ctl/schema.h"
@@ -19,21 +21,18 @@ namespace {
 
 // The client gives each write a request ID, so a retried insert does not take its own first attempt
 // for an existing record.
-api::v1::Request PutRequest(const Record& record, bool skip_existing) {
+api::v1::Request PutRequest(const Record& record, const ImportOptions& options) {
   api::v1::Request request;
-  api::v1::WriteRequest* put = skip_existing ? request.mutable_insert() : request.mutable_put();
-  api::v1::ShardingKey* key = put->mutable_sharding_key();
-  if (const auto* bytes = std::get_if<std::string>(&record.shard_key)) {
-    key->set_raw(*bytes);
-  } else if (const auto* number = std::get_if<std::int64_t>(&record.shard_key)) {
-    key->set_int_(*number);
-  } else {
-    key->set_routing_value(std::get<RoutingValue>(record.shard_key).value());
-  }
+  api::v1::WriteRequest* put =
+      options.skip_existing ? request.mutable_insert() : request.mutable_put();
+  *put->mutable_sharding_key() = ToShardingKey(record.shard_key);
   put->set_space(record.space);
   put->set_key(record.key);
   put->set_value(record.value);
-  return request;
+  // A record that looks expired is written too, so that a wrong clock here cannot lose it.
+  return WithWriteOptions(std::move(request), record.expires_at_millis
+                                                  ? ExpiryAt(*record.expires_at_millis)
+                                                  : options.ttl);
 }
 
 Result<ReadOptions> CompleteOptions(ReadOptions options, const std::optional<Schema>& schema) {
@@ -41,6 +40,7 @@ Result<ReadOptions> CompleteOptions(ReadOptions options, const std::optional<Sch
   if (schema) {
     options.key_type = schema->key_type;
     options.spaces = schema->spaces;
+    for (const auto& [space, millis] : schema->default_ttl_millis) options.ttl_spaces.insert(space);
     if (options.shard_key_field.empty()) options.shard_key_field = schema->shard_key_field;
     if (documents) ETALON_RETURN_IF_ERROR(CheckSpace(schema->spaces, options.space));
   }
@@ -52,22 +52,39 @@ Result<ReadOptions> CompleteOptions(ReadOptions options, const std::optional<Sch
   return options;
 }
 
-// Passes each record and its line to `take`, until that returns false.
+void PrintImportWarnings(const std::vector<std::string>& warnings) {
+  for (const std::string& warning : warnings)
+    fmt::print(stderr, "etalonctl: warning: {}\n", warning);
+}
+
+// Passes each record and its line to `take`, until that returns false. Prints the warnings about
+// them, also after a failure, and adds their counts to `result`.
 Status ReadRecords(const ImportOptions& options, const std::optional<Schema>& schema,
-                   std::unique_ptr<InputFile> file,
+                   std::unique_ptr<InputFile> file, nlohmann::json* result,
                    const std::function<bool(Record, std::uint64_t)>& take) {
   ETALON_ASSIGN_OR_RETURN(ReadOptions read, CompleteOptions(options.read, schema));
+  read.require_ttl = options.ttl.has_value();
   const InputFile& source = *file;
   ETALON_ASSIGN_OR_RETURN(auto input,
                           text::TextReader::Open(std::move(file), source.name(), options.encoding));
   ETALON_ASSIGN_OR_RETURN(RecordReader reader, RecordReader::Open(&input, std::move(read)));
   std::optional<ProgressBar> bar(std::in_place);
+  ImportFindings findings(
+      {.first_wins = options.skip_existing, .with_ttl = options.ttl.has_value()});
+  Status status;
   for (std::uint64_t count = 1;; ++count) {
-    ETALON_ASSIGN_OR_RETURN(std::optional<Record> record, reader.Next());
-    if (!record || !take(*std::move(record), reader.line())) break;
+    Result<std::optional<Record>> record = reader.Next();
+    status = record.status();
+    if (!record.ok() || !*record) break;
+    findings.Add(**record, reader.line(), absl::ToUnixMillis(absl::Now()));
+    if (!take(**std::move(record), reader.line())) break;
     bar->Update(source.ReadFraction() * input.ConsumedFraction(), count);
   }
   bar.reset();
+  PrintImportWarnings(reader.Warnings());
+  PrintImportWarnings(findings.Warnings());
+  findings.AddCounts(result);
+  ETALON_RETURN_IF_ERROR(status);
   if (const auto line = reader.truncated_line()) {
     fmt::print(stderr,
                "etalonctl: warning: the input is incomplete, because scan stopped at its --limit "
@@ -89,15 +106,17 @@ Status CheckImport(Target* target, Format format, const ImportOptions& options) 
     }
   }
   std::uint64_t records = 0;
+  nlohmann::json result = {{"dryRun", true}, {"checkedSchema", schema.has_value()}};
   ETALON_RETURN_IF_ERROR(
-      ReadRecords(options, schema, std::move(file), [&](const Record&, std::uint64_t) {
+      ReadRecords(options, schema, std::move(file), &result, [&](const Record&, std::uint64_t) {
         ++records;
         return true;
       }));
+  result["records"] = records;
   PrintResult(format,
               fmt::format("Checked {}; nothing was written.{}", Count(records, "record"),
                           schema ? "" : " Spaces and the sharding key type were not checked."),
-              {{"records", records}, {"dryRun", true}, {"checkedSchema", schema.has_value()}});
+              result);
   return OkStatus();
 }
 
@@ -114,13 +133,14 @@ Status Import(Target& target, Format format, const ImportOptions& options) {
   ETALON_ASSIGN_OR_RETURN(const auto store, StoreClient::Open(target, StoreClient::Use::kBulk));
   OrderedWriter writer(
       [&](const Record& record, OrderedWriter::Done done) {
-        store->Submit(PutRequest(record, options.skip_existing), std::move(done));
+        store->Submit(PutRequest(record, options), std::move(done));
       },
       // A keyless record, and every record of format 1, is shared by all keys of its routing value.
       [&](const ShardKey& key) { return schema ? RoutingValueOf(*schema, key) : key; },
       options.skip_existing ? OrderedWriter::Winner::kFirst : OrderedWriter::Winner::kLast);
+  nlohmann::json result;
   Status status = ReadRecords(
-      options, schema, std::move(file),
+      options, schema, std::move(file), &result,
       [&](Record record, std::uint64_t line) { return writer.Add(std::move(record), line); });
   const OrderedWriter::Outcome outcome = writer.Finish();
   if (const Status& failed = outcome.status; !failed.ok()) {
@@ -128,7 +148,7 @@ Status Import(Target& target, Format format, const ImportOptions& options) {
                              Status(failed.code(), failed.reason(), failed.ToString()));
   }
   std::string summary = "Imported " + Count(outcome.written, "record");
-  nlohmann::json result = {{"records", outcome.written}};
+  result["records"] = outcome.written;
   if (options.skip_existing) {
     summary += " and skipped " + Count(outcome.skipped, "existing record");
     result["skipped"] = outcome.skipped;

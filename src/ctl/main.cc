@@ -1,6 +1,8 @@
 // etalonctl: looks at a collection and changes it. Exit codes: see ctl/output.h and
 // docs/reference/etalonctl.md.
 
+#include <absl/strings/str_split.h>
+
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cstdio>
@@ -10,12 +12,14 @@
 #include <vector>
 
 #include "common/text/text_reader.h"
+#include "common/text/utf8.h"
 #include "ctl/backup/command_line.h"
 #include "ctl/commands.h"
 #include "ctl/export.h"
 #include "ctl/export_command_line.h"
 #include "ctl/kubernetes/plugin.h"
 #include "ctl/open_target.h"
+#include "ctl/record_command_line.h"
 #include "ctl/recovery/commands.h"
 #include "proto/functions.h"
 #include "proto/version.h"
@@ -32,10 +36,14 @@ struct Flags {
   std::string shard, to, status, bucket, space, key, record, value, file, function, args, task,
       replica, release, mode = "rw";
   std::uint32_t limit = 100, top = 10, shard_num = 0;
-  bool verify = false, watch = false, yes = false, raw = false, dry_run = false;
+  bool verify = false, watch = false, yes = false, dry_run = false;
   bool allow_behind = false, create_empty = false;
   double wait_seconds = repair::kDefaultTimeout.count();
   KubectlOptions kubernetes;
+  GetOptions get;
+  WriteOptions write;
+  ScanOptions scan;
+  DeleteRangeOptions delete_range;
   ImportOptions import;
   MapCallOptions map_call;
   BackupOptions backup;
@@ -62,10 +70,10 @@ void AddImportOptions(CLI::App* sub, Flags* f) {
   sub->add_option("file", f->import.file, "File to read, optionally gzipped; - is standard input")
       ->required();
   auto* space = sub->add_option("--space", read.space, "Store plain documents in this space");
-  auto* key =
-      sub->add_option("--key-field", read.key_field, "Field or column that holds the record key")
-          ->check(NotEmpty())
-          ->needs(space);
+  auto* key = sub->add_option("--key-field", read.key_field,
+                              "Field, dotted path or column that holds the record key")
+                  ->check(NotEmpty())
+                  ->needs(space);
   space->needs(key);
   sub->add_option("--shard-key-field", read.shard_key_field,
                   "Field or column that holds the sharding key (default: shardBy.field)")
@@ -80,6 +88,15 @@ void AddImportOptions(CLI::App* sub, Flags* f) {
   sub->add_option("--encoding", f->import.encoding,
                   "Encoding of a file that is not Unicode, such as windows-1252");
   sub->add_flag("--keep-spaces", read.keep_spaces, "Keep the spaces around unquoted CSV cells");
+  AddCsvOptions(sub, &read.csv);
+  AddTtlOption(sub, "TTL of the records whose expiry the file does not give, such as 7d",
+               &f->import.ttl);
+  auto* expiry = sub->add_option("--expiry-field", read.expiry_field,
+                                 "Field or column that holds the time of expiry")
+                     ->check(NotEmpty())
+                     ->needs(key);
+  sub->add_flag("--drop-expiry", read.drop_expiry, "Ignore the expiry times of an export")
+      ->excludes(expiry);
   sub->add_flag("--skip-existing", f->import.skip_existing,
                 "Leave records that exist unchanged, and count them");
   sub->add_flag("--dry-run", f->dry_run, "Check the file without writing");
@@ -201,6 +218,45 @@ void AddRecoveryCommands(const auto& add, Flags& f) {
       "Delete or displace what may be the newest copy, or create a lost bucket empty");
 }
 
+// `with_key` passes the parsed sharding key to a command's function.
+void AddDeleteCommands(const auto& add, const auto& with_key, Flags& f) {
+  CLI::App* one =
+      add("delete", "Delete a record", with_key([&f](Target& t, Format o, const v1::Target& k) {
+            return Delete(t, o, k, f.space, f.record, f.write);
+          }));
+  AddRecordArguments(one, &f);
+  one->add_flag("--previous", f.write.previous, "Print the deleted value");
+  one->add_flag("--must-exist", f.write.must_exist, "Exit with 3 if there is no such record");
+
+  CLI::App* range = add("delete-range", "Atomically delete a range of a sharding key's records",
+                        with_key([&f](Target& t, Format o, const v1::Target& k) {
+                          return DeleteRange(t, o, k, f.space, f.delete_range);
+                        }));
+  range->add_option("space", f.space, "Name of the space")->required();
+  range->add_option("shard-key", f.key, "Sharding key")->required();
+  AddDeleteRangeOptions(range, &f.delete_range);
+
+  CLI::App* all = add("erase", "Atomically delete a sharding key's records in all spaces",
+                      with_key([&f](Target& t, Format o, const v1::Target& k) {
+                        return Erase(t, o, k, f.delete_range.keyless);
+                      }));
+  all->add_option("shard-key", f.key, "Sharding key")->required();
+  AddKeylessOption(all, &f.delete_range.keyless);
+
+  CLI::App* space = add("truncate", "Delete all records of a space, bucket by bucket",
+                        [&f](Target& t, Format o) { return Truncate(t, o, f.space, f.yes); });
+  space->add_option("space", f.space, "Name of the space")->required();
+  space->add_flag("--yes-lose-data", f.yes, "Accept the loss of the space's records");
+}
+
+// A function can influence its traceback, which may therefore hold control characters.
+void PrintTraceback(const std::string& traceback) {
+  for (const auto line : absl::StrSplit(traceback, '\n', absl::SkipWhitespace())) {
+    const std::string frame(line);
+    std::fprintf(stderr, "  at %s\n", text::Printable(frame, frame.size()).c_str());
+  }
+}
+
 int Finish(Status status) {
   const bool written = std::fflush(stdout) == 0 && std::ferror(stdout) == 0;
   if (status.ok() && !written) status = Internal("standard output cannot be written");
@@ -208,6 +264,7 @@ int Finish(Status status) {
     std::fprintf(stderr, "%s\n", status.message().c_str());
   } else if (!status.ok()) {
     std::fprintf(stderr, "etalonctl: %s\n", status.ToString().c_str());
+    PrintTraceback(status.hint().traceback);
   }
   return ExitCode(status);
 }
@@ -271,6 +328,8 @@ int main(int argc, char** argv) {
       &f);
   add("shards", "Show each shard's bucket count, target count (etalon) and disbalance",
       [](Target& t, Format o) { return ShowShards(t, o); });
+  add("spaces", "List the spaces and their TTLs",
+      [](Target& t, Format o) { return ShowSpaces(t, o); });
   auto* buckets = add("buckets", "List buckets and their states", [&](Target& t, Format o) {
     return ShowBuckets(t, o, f.shard, f.status, f.limit);
   });
@@ -324,11 +383,13 @@ int main(int argc, char** argv) {
   AddRecoveryCommands(add, f);
 
   auto* get = add("get", "Read a record", with_key([&](Target& t, Format o, const v1::Target& k) {
-                    return Get(t, o, k, f.space, f.record, ModeOf(f.mode), f.raw);
+                    return Get(t, o, k, f.space, f.record, ModeOf(f.mode), f.get);
                   }));
   AddRecordArguments(get, &f);
   get->add_option("--mode", f.mode, "Read mode (default: rw, the leader)")->check(modes);
-  get->add_flag("--raw", f.raw, "Print exactly the value's bytes, without a final newline");
+  get->add_flag("--raw", f.get.raw, "Print exactly the value's bytes, without a final newline");
+  get->add_flag("--expiry", f.get.expiry, "Print when the record expires, instead of its value")
+      ->excludes("--raw");
   for (const char* function : {"put", "insert", "update"}) {
     const char* about = function[0] == 'p'   ? "Write a record"
                         : function[0] == 'i' ? "Write a record; fail if it exists"
@@ -338,28 +399,25 @@ int main(int argc, char** argv) {
                       if (!f.file.empty()) {
                         ETALON_ASSIGN_OR_RETURN(f.value, ReadValue(f.file));
                       }
-                      return Put(t, o, k, function, f.space, f.record, f.value);
+                      return Put(t, o, k, function, f.space, f.record, f.value, f.write);
                     }));
     AddRecordArguments(put, &f);
     auto* value = put->add_option("value", f.value, "Value; required unless --file is given");
     put->add_option("-f,--file", f.file, "Read the value from this file; - is standard input")
         ->excludes(value);
+    AddWriteOptions(put, &f.write);
     put->parse_complete_callback([&f, value] {
       if (value->empty() && f.file.empty()) throw CLI::RequiredError("value or --file");
     });
   }
-  auto* del =
-      add("delete", "Delete a record", with_key([&](Target& t, Format o, const v1::Target& k) {
-            return Delete(t, o, k, f.space, f.record);
-          }));
-  AddRecordArguments(del, &f);
+  AddDeleteCommands(add, with_key, f);
   auto* scan = add("scan", "List the records of a sharding key or of a bucket",
                    with_key([&](Target& t, Format o, const v1::Target& k) {
-                     return Scan(t, o, k, f.space, f.limit);
+                     return Scan(t, o, k, f.space, f.scan);
                    }));
   scan->add_option("space", f.space, "Name of the space")->required();
   scan->add_option("shard-key", f.key, "Sharding key, or bucket:N")->required();
-  scan->add_option("--limit", f.limit, "Maximum number of records (default: 100)");
+  AddScanOptions(scan, &f.scan);
   AddImportOptions(add("import", "Write the records of a JSON Lines, JSON array or CSV file",
                        [&](Target& t, Format o) {
                          return f.dry_run ? CheckImport(&t, o, f.import) : Import(t, o, f.import);

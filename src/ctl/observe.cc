@@ -6,7 +6,9 @@
 #include <optional>
 
 #include "ctl/commands.h"
+#include "ctl/files/expiry.h"
 #include "ctl/resharding.h"
+#include "ctl/schema.h"
 #include "ctl/verify.h"
 #include "placement/modulus.h"
 #include "proto/format.h"
@@ -367,6 +369,18 @@ Status ShowBucket(Target& target, Format format, const std::string& name) {
   if (!found)
     return Unavailable(Reason::kNoRouteToBucket,
                        "no reachable shard has bucket " + BucketName(bucket, target.levels()));
+  return OkStatus();
+}
+
+Status ShowSpaces(Target& target, Format format) {
+  ETALON_ASSIGN_OR_RETURN(const Schema schema, FetchSchema(target));
+  Table table({"SPACE", "TTL", {"DEFAULT-TTL", "defaultTtlMillis"}});
+  for (const std::string& space : schema.spaces) {
+    const bool has_ttl = schema.default_ttl_millis.contains(space);
+    const std::uint64_t millis = has_ttl ? schema.default_ttl_millis.at(space) : 0;
+    table.Row({space, YesNo(has_ttl), millis == 0 ? None() : Cell(TtlText(millis), millis)});
+  }
+  table.Print(format);
   return OkStatus();
 }
 

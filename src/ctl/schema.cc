@@ -9,6 +9,7 @@ namespace {
 
 Schema SchemaOf(const v1::RouterInfoResponse& info) {
   Schema schema;
+  schema.collection = info.collection_name();
   schema.bucket_count = info.bucket_count();
   schema.shard_by = info.shard_by();
   schema.shard_key_field = info.shard_by().field();
@@ -16,7 +17,12 @@ Schema SchemaOf(const v1::RouterInfoResponse& info) {
   if (info.shard_by().hash() == v1::HASH_CRC32) schema.hash = placement::HashFunction::kCrc32;
   if (info.shard_by().hash() == v1::HASH_VSHARD_CRC32C)
     schema.hash = placement::HashFunction::kVshardCrc32c;
-  for (const v1::Space& space : info.spaces()) schema.spaces.insert(space.name());
+  for (const v1::Space& space : info.spaces()) {
+    schema.spaces.insert(space.name());
+    if (space.has_default_ttl_millis()) {
+      schema.default_ttl_millis[space.name()] = space.default_ttl_millis();
+    }
+  }
   return schema;
 }
 
@@ -48,6 +54,14 @@ ShardKey RoutingValueOf(const Schema& schema, const ShardKey& key) {
                                       : placement::HashKey(schema.key_type, schema.hash,
                                                            std::get<std::int64_t>(key));
   return value.ok() ? ShardKey(*value) : key;
+}
+
+bool HasTtl(const Target& target, const std::string& space) {
+  return std::ranges::any_of(target.routers(), [&](const Router& router) {
+    if (!router.info) return false;
+    const auto defaults = SchemaOf(*router.info).default_ttl_millis;
+    return space.empty() ? !defaults.empty() : defaults.contains(space);
+  });
 }
 
 Result<Schema> FetchSchema(Target& target) {

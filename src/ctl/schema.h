@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string>
 
@@ -18,16 +19,23 @@ namespace etalon::ctl {
 inline constexpr std::chrono::seconds kBulkDeadline{30};
 
 struct Schema {
+  std::string collection;
   std::uint32_t bucket_count = 0;
   std::string shard_key_field;
   placement::KeyType key_type = placement::KeyType::kString;
   placement::HashFunction hash = placement::HashFunction::kMurmur3;
   std::set<std::string> spaces;
+  // Of the spaces whose records can expire. 0 means that by default they do not.
+  std::map<std::string, std::uint64_t> default_ttl_millis;
   v1::ShardBy shard_by;
 };
 
 // Returns `key` itself if its type is not that of the collection.
 ShardKey RoutingValueOf(const Schema& schema, const ShardKey& key);
+
+// Whether a router has reported a TTL for `space` or, if that is empty, for any space. Requires
+// Target::Connect.
+bool HasTtl(const Target& target, const std::string& space);
 
 // Asks the routers and takes the newest topology. Retries for the target's timeout while none is
 // ready. UNIMPLEMENTED if a router is too old to report it.

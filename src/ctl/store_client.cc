@@ -4,8 +4,10 @@
 #include <chrono>
 #include <string>
 #include <utility>
+#include <variant>
 
 #include "common/random.h"
+#include "ctl/files/expiry.h"
 #include "ctl/schema.h"
 #include "ctl/secret_files.h"
 #include "ctl/untyped_write.h"
@@ -20,6 +22,10 @@ namespace {
 bool LacksTypedApi(const client::Error& error) {
   return error.code == static_cast<int>(Code::kUnimplemented) &&
          (error.reason.empty() || error.type == client::ErrorType::kOutcomeUnknown);
+}
+
+bool HasFallback(const api::v1::Request& request) {
+  return !request.has_mutate() && !request.has_scan_page();
 }
 
 // `login` outlives the result. A client cannot change to plaintext, so it keeps the last
@@ -45,8 +51,11 @@ Status ToStatus(const client::Error& error) {
   if (!v1::Reason_Parse("REASON_" + error.reason, &reason) && code == Code::kUnavailable)
     reason = v1::REASON_UNREACHABLE_REPLICASET;
   const std::string function_code = error.function_code();
+  Hint hint;
+  if (error.metadata.contains("traceback")) hint.traceback = error.metadata.at("traceback");
   return {code, static_cast<Reason>(reason),
-          function_code.empty() ? error.message : function_code + ": " + error.message};
+          function_code.empty() ? error.message : function_code + ": " + error.message,
+          std::move(hint)};
 }
 
 api::v1::ShardingKey ToShardingKey(const v1::Target& key) {
@@ -56,6 +65,59 @@ api::v1::ShardingKey ToShardingKey(const v1::Target& key) {
   if (key.has_bucket()) typed.set_routing_value(key.bucket());
   if (key.has_routing_value()) typed.set_routing_value(key.routing_value());
   return typed;
+}
+
+api::v1::ShardingKey ToShardingKey(const ShardKey& key) {
+  api::v1::ShardingKey typed;
+  if (const auto* bytes = std::get_if<std::string>(&key)) typed.set_raw(*bytes);
+  if (const auto* number = std::get_if<std::int64_t>(&key)) typed.set_int_(*number);
+  if (const auto* value = std::get_if<RoutingValue>(&key)) typed.set_routing_value(value->value());
+  return typed;
+}
+
+api::v1::Expiry ExpiryAt(std::uint64_t millis) {
+  api::v1::Expiry expiry;
+  if (millis == kNeverExpires) {
+    expiry.set_never(true);
+  } else {
+    expiry.set_at_millis(millis);
+  }
+  return expiry;
+}
+
+api::v1::Request ChangeRequest(api::v1::ShardingKey key, api::v1::Change change) {
+  api::v1::Request request;
+  *request.mutable_mutate()->mutable_sharding_key() = std::move(key);
+  *request.mutable_mutate()->add_changes() = std::move(change);
+  return request;
+}
+
+api::v1::Request WithWriteOptions(api::v1::Request request,
+                                  const std::optional<api::v1::Expiry>& expiry,
+                                  api::v1::Previous previous) {
+  if (!expiry && previous == api::v1::PREVIOUS_NONE) return request;
+  api::v1::Change change;
+  if (expiry) *change.mutable_expiry() = *expiry;
+  change.set_previous(previous);
+  const auto for_record_of = [&change](const auto& write) {
+    change.set_space(write.space());
+    change.set_key(write.key());
+    return ChangeRequest(write.sharding_key(), std::move(change));
+  };
+  switch (request.call_case()) {
+    case api::v1::Request::kPut:
+      change.set_put(request.put().value());
+      return for_record_of(request.put());
+    case api::v1::Request::kInsert:
+      change.set_insert(request.insert().value());
+      return for_record_of(request.insert());
+    case api::v1::Request::kUpdate:
+      change.set_update(request.update().value());
+      return for_record_of(request.update());
+    default:
+      change.set_delete_(true);
+      return for_record_of(request.delete_());
+  }
 }
 
 api::v1::ReadMode ToReadMode(v1::Mode mode) {
@@ -125,7 +187,7 @@ Result<v1::ClientCall> StoreClient::UntypedCall(const api::v1::Request& request,
 Result<api::v1::Response> StoreClient::Execute(const api::v1::Request& request) {
   auto typed = client_->Execute(request);
   if (typed.ok()) return *std::move(typed);
-  if (!LacksTypedApi(typed.error())) return ToStatus(typed.error());
+  if (!HasFallback(request) || !LacksTypedApi(typed.error())) return ToStatus(typed.error());
 
   const std::optional<api::v1::RequestId>& sent = typed.error().request_id;
   ETALON_ASSIGN_OR_RETURN(v1::ClientCall call, UntypedCall(request, sent));
@@ -140,13 +202,15 @@ Result<api::v1::Response> StoreClient::Execute(const api::v1::Request& request) 
 }
 
 void StoreClient::Submit(api::v1::Request request, std::function<void(const Status&)> done) {
-  if (untyped_) return SubmitUntyped(request, std::nullopt, std::move(done));
+  if (untyped_ && HasFallback(request))
+    return SubmitUntyped(request, std::nullopt, std::move(done));
   api::v1::Request copy = request;
   client_->Submit(std::move(copy), {},
                   [this, request = std::move(request),
                    done = std::move(done)](const client::Result<api::v1::Response>& result) {
                     if (result.ok()) return done(OkStatus());
-                    if (!LacksTypedApi(result.error())) return done(ToStatus(result.error()));
+                    if (!HasFallback(request) || !LacksTypedApi(result.error()))
+                      return done(ToStatus(result.error()));
                     untyped_ = true;
                     SubmitUntyped(request, result.error().request_id, done);
                   });

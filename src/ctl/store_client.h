@@ -11,6 +11,7 @@
 #include <string>
 
 #include "common/status.h"
+#include "ctl/files/record.h"
 #include "ctl/target.h"
 #include "etalon/client.h"
 #include "rpc/client/router_pool.h"
@@ -22,6 +23,18 @@ Status ToStatus(const client::Error& error);
 
 // "bucket:N" becomes the routing value N.
 api::v1::ShardingKey ToShardingKey(const v1::Target& key);
+api::v1::ShardingKey ToShardingKey(const ShardKey& key);
+
+// `millis` counts from 1970, or is kNeverExpires.
+api::v1::Expiry ExpiryAt(std::uint64_t millis);
+
+// A Mutate with one change.
+api::v1::Request ChangeRequest(api::v1::ShardingKey key, api::v1::Change change);
+
+// Turns a put, insert, update or delete into a Mutate, if it has an option that needs one.
+api::v1::Request WithWriteOptions(api::v1::Request request,
+                                  const std::optional<api::v1::Expiry>& expiry,
+                                  api::v1::Previous previous = api::v1::PREVIOUS_NONE);
 
 api::v1::ReadMode ToReadMode(v1::Mode mode);
 
@@ -46,7 +59,8 @@ class StoreClient {
   client::Client& client() { return *client_; }
 
   // If the routers lack the typed API, these two translate the request and send it to the Router
-  // service. `done` runs once, on any thread. Wait for it before destroying this object.
+  // service, except for Mutate and ScanPage. `done` runs once, on any thread. Wait for it before
+  // destroying this object.
   Result<api::v1::Response> Execute(const api::v1::Request& request);
   void Submit(api::v1::Request request, std::function<void(const Status&)> done);
 

@@ -247,6 +247,12 @@ class RepairPlanner {
           {copy->shard, copy->bucket, copy->status, copy->peer, Explain(*copy)});
   }
 
+  // Buckets of one level, and a shard for each.
+  struct Creations {
+    std::vector<ShardUid> shards;
+    std::vector<BucketId> buckets;
+  };
+
   // Gives each bucket to the emptiest shard, preferably an unlocked one. A shard of a lower level
   // qualifies only if all parts of its larger bucket are ownerless.
   void PlanCreations() {
@@ -257,6 +263,7 @@ class RepairPlanner {
         shards.emplace(info.locked(), buckets << (survey_.level - info.level()), shard);
     }
     std::set<std::uint32_t> left(plan_.ownerless.begin(), plan_.ownerless.end());
+    std::map<std::uint8_t, Creations> by_level;
     for (const std::uint32_t number : plan_.ownerless) {
       for (auto it = shards.begin(); it != shards.end() && left.contains(number); ++it) {
         const auto [locked, load, shard] = *it;
@@ -267,11 +274,26 @@ class RepairPlanner {
         if (!std::ranges::all_of(parts, [&](std::uint32_t part) { return left.contains(part); }))
           continue;
         for (const std::uint32_t part : parts) left.erase(part);
-        plan_.steps.push_back({Action::kCreate, shard, {bucket}});
+        by_level[bucket.level].shards.push_back(shard);
+        by_level[bucket.level].buckets.push_back(bucket);
         shards.erase(it);
         shards.emplace(locked, load + parts.size(), shard);
         break;
       }
+    }
+    for (auto& [level, creations] : by_level) CreateAdjacent(std::move(creations));
+  }
+
+  // Each shard keeps its number of buckets, but gets neighbors in key order, which backups, exports
+  // and transfers read as one range.
+  void CreateAdjacent(Creations creations) {
+    const std::uint32_t count = survey_.topology.bucket_count();
+    std::ranges::sort(creations.shards);
+    std::ranges::sort(creations.buckets, {}, [count](BucketId bucket) {
+      return std::pair(bucket.number % count, bucket.number);
+    });
+    for (std::size_t i = 0; i < creations.buckets.size(); ++i) {
+      plan_.steps.push_back({Action::kCreate, creations.shards[i], {creations.buckets[i]}});
     }
   }
 

@@ -306,5 +306,13 @@ TEST_P(RepairTest, SettlesOnlyTheTransfersOfTheAbandonedShardOnceItIsFenced) {
   EXPECT_THAT(report.ownerless, ElementsAre(3));
 }
 
+TEST_P(RepairTest, CreatesNeighborsOnTheSameShard) {
+  shards_[kC].info.set_retired(true);
+  for (const ShardUid shard : {kA, kB}) shards_[shard].info.set_level(1);
+  ASSERT_TRUE(Repair(*this, {.lose_data = true, .create_empty = true}).ok());
+  for (const std::uint32_t part : {0U, 4U, 1U, 5U}) EXPECT_EQ(StatusOf(kA, part), kActive) << part;
+  for (const std::uint32_t part : {2U, 6U, 3U, 7U}) EXPECT_EQ(StatusOf(kB, part), kActive) << part;
+}
+
 }  // namespace
 }  // namespace etalon::repair

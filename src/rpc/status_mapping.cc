@@ -8,7 +8,7 @@ namespace etalon::rpc {
 namespace {
 
 constexpr std::size_t kMaxText =
-    1024;  // percent-encoding and base64 included, two of them stay below 8 KiB
+    1024;  // percent-encoding and base64 included, all texts stay below 8 KiB
 
 // Cuts before a whole UTF-8 character.
 std::string Shortened(const std::string& text) {
@@ -31,7 +31,10 @@ grpc::Status ToGrpc(const Status& status, grpc::ServerContextBase& context) {
   if (status.ok()) return grpc::Status::OK;
   v1::Status message = ToProto(status);
   message.set_message(Shortened(message.message()));
-  if (message.has_hint()) message.mutable_hint()->set_text(Shortened(message.hint().text()));
+  if (message.has_hint()) {
+    message.mutable_hint()->set_text(Shortened(message.hint().text()));
+    message.mutable_hint()->set_traceback(Shortened(message.hint().traceback()));
+  }
   context.AddTrailingMetadata(kStatusTrailer, message.SerializeAsString());
   return {static_cast<grpc::StatusCode>(status.code()), message.message()};
 }

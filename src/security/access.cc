@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <optional>
 #include <protozero/exception.hpp>
 #include <protozero/pbf_reader.hpp>
 #include <utility>
@@ -9,6 +10,7 @@
 #include "common/text/utf8.h"
 #include "etalon/v1/call.pb.h"
 #include "etalon/v1/peer.pb.h"
+#include "proto/change_view.h"
 #include "proto/elements.h"
 #include "proto/functions.h"
 
@@ -36,6 +38,8 @@ class GrantCheck {
         return Record<v1::GetArgs>(function, args, &GrantCheck::Read);
       case Function::kScan:
         return Record<v1::ScanArgs>(function, args, &GrantCheck::Scan);
+      case Function::kPage:
+        return Record<v1::PageArgs>(function, args, &GrantCheck::Read);
       case Function::kPut:
       case Function::kInsert:
       case Function::kUpdate:
@@ -43,7 +47,9 @@ class GrantCheck {
       case Function::kDelete:
         return Record<v1::DeleteArgs>(function, args, &GrantCheck::Write);
       case Function::kTxn:
-        return Transaction(args);
+        return Transaction(function, args, &GrantCheck::Mutation);
+      case Function::kMutate:
+        return Transaction(function, args, &GrantCheck::Change);
       case Function::kStored:
         if (!grants_.function.empty()) return OkStatus();
         return Denied(fmt::format("{} has no Function grant, which \"{}\" needs", Describe(caller_),
@@ -86,20 +92,39 @@ class GrantCheck {
     return (this->*check)(space);
   }
 
-  Status Transaction(std::string_view args) const {
+  Status Mutation(std::string_view mutation) const {
+    return Record<v1::Mutation>("txn", mutation, &GrantCheck::Write);
+  }
+
+  Status Change(std::string_view bytes) const {
+    const std::optional<ChangeView> change = ViewChange(bytes);
+    if (!change) return MalformedArguments("mutate");
+    if (change->deletes_all && !HasAllSpaces(grants_.write)) {
+      return Denied(Describe(caller_) + " has no Write grant on \"*\", which delete_all needs");
+    }
+    ETALON_RETURN_IF_ERROR(Write(change->space));
+    return change->reads_previous ? Read(change->space) : OkStatus();
+  }
+
+  // Applies `check` to each mutation of a txn, or each change of a mutate.
+  Status Transaction(std::string_view function, std::string_view args,
+                     Status (GrantCheck::*check)(std::string_view) const) const {
+    static_assert(int{v1::TxnArgs::kConditionsFieldNumber} ==
+                  v1::MutateArgs::kConditionsFieldNumber);
+    static_assert(int{v1::TxnArgs::kMutationsFieldNumber} == v1::MutateArgs::kChangesFieldNumber);
     Status status;
     bool empty = true;
     const auto condition = [&](std::string_view item) {
       empty = false;
-      if (status.ok()) status = Record<v1::Condition>("txn", item, &GrantCheck::Read);
+      if (status.ok()) status = Record<v1::Condition>(function, item, &GrantCheck::Read);
     };
     const auto mutation = [&](std::string_view item) {
       empty = false;
-      if (status.ok()) status = Record<v1::Mutation>("txn", item, &GrantCheck::Write);
+      if (status.ok()) status = (this->*check)(item);
     };
     if (!ForEachElement(args, v1::TxnArgs::kConditionsFieldNumber, condition) ||
         !ForEachElement(args, v1::TxnArgs::kMutationsFieldNumber, mutation)) {
-      return MalformedArguments("txn");
+      return MalformedArguments(function);
     }
     // An empty transaction names no space, but it is still written to the log.
     if (empty && grants_.write.empty()) {

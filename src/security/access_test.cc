@@ -2,6 +2,7 @@
 
 #include <gmock/gmock.h>
 #include <google/protobuf/stubs/logging.h>
+#include <google/protobuf/text_format.h>
 #include <gtest/gtest.h>
 
 #include <cstddef>
@@ -23,7 +24,7 @@ using ::testing::HasSubstr;
 
 Caller Alice(Grants grants) { return {Caller::Kind::kUser, "alice", std::move(grants)}; }
 
-// The space is the first field in the arguments of every built-in function except txn.
+// The space is the first field in the arguments of get, scan and the single writes.
 std::string InSpace(const std::string& space) {
   v1::GetArgs args;
   args.set_space(space);
@@ -93,6 +94,57 @@ TEST(AccessTest, EveryItemOfATransactionIsChecked) {
   EXPECT_THAT(Decide(alice, "txn", TxnOn({"r"}, {"w", "r", "w"})), HasSubstr("no Write grant"));
   EXPECT_EQ(Decide(alice, "txn", ""), "OK");
   EXPECT_THAT(Decide(Alice({.read = {"*"}}), "txn", ""), HasSubstr("no Write grant"));
+}
+
+// The arguments of a mutate with one change, which is the concatenation of these messages.
+std::string ChangeOf(std::initializer_list<const char*> parts) {
+  std::string bytes;
+  for (const char* part : parts) {
+    v1::Change change;
+    EXPECT_TRUE(google::protobuf::TextFormat::ParseFromString(part, &change)) << part;
+    bytes += change.SerializeAsString();
+  }
+  std::string args;
+  AddElement(&args, v1::MutateArgs::kChangesFieldNumber, bytes);
+  return args;
+}
+
+TEST(AccessTest, AMutateNeedsTheGrantsOfAllThatItReadsAndWrites) {
+  const Caller alice = Alice({.read = {"r", "rw"}, .write = {"w", "rw"}});
+  const std::string allowed = ChangeOf({"space: 'w' delete_range {}"});
+  const std::string no_read = "no Read grant on the space \"w\"";
+  const std::string no_write = "no Write grant on the space \"r\"";
+  const std::string not_all = "no Write grant on \"*\"";
+  const std::vector<std::pair<std::string, std::string>> cases = {
+      {ChangeOf({"space: 'rw' put: '' previous: PREVIOUS_VALUE"}), "OK"},
+      {TxnOn({"r"}, {}), "OK"},
+      {TxnOn({"w"}, {}), no_read},
+      {ChangeOf({"space: 'r' delete_range {}"}), no_write},
+      {ChangeOf({"space: 'r' delete: true previous: PREVIOUS_FOUND"}), no_write},
+      {ChangeOf({"space: 'w' delete: true previous: PREVIOUS_FOUND"}), no_read},
+      {ChangeOf({"space: 'w' put: '' previous: -1"}), no_read},
+      {ChangeOf({"delete_all: true"}), not_all},
+      {ChangeOf({"space: 'w' put: ''", "delete_all: true"}), not_all},
+      {ChangeOf({"space: 'w' put: ''", "space: 'r'"}), no_write},
+      {ChangeOf({"space: 'rw' put: '' previous: PREVIOUS_VALUE", "space: 'w'"}), no_read},
+      {"\x12\x01\xff", "cannot be parsed"},
+  };
+  for (const auto& [item, expected] : cases) {
+    EXPECT_THAT(Decide(alice, "mutate", allowed + item), HasSubstr(expected));
+    EXPECT_THAT(Decide(alice, "mutate", item + allowed), HasSubstr(expected));
+  }
+  EXPECT_EQ(Decide(Alice({.write = {"*"}}), "mutate", ChangeOf({"delete_all: true"})), "OK");
+  EXPECT_THAT(Decide(Alice({.read = {"*"}}), "mutate", ""), HasSubstr("no Write grant"));
+}
+
+TEST(AccessTest, APageNeedsReadOnItsLastSpace) {
+  const Caller alice = Alice({.read = {"r"}, .write = {"*"}});
+  std::string args;
+  EXPECT_THAT(Decide(alice, "page", args), HasSubstr("no Read grant"));
+  AddElement(&args, v1::PageArgs::kSpaceFieldNumber, "r");
+  EXPECT_EQ(Decide(alice, "page", args), "OK");
+  AddElement(&args, v1::PageArgs::kSpaceFieldNumber, "w");
+  EXPECT_THAT(Decide(alice, "page", args), HasSubstr("no Read grant on the space \"w\""));
 }
 
 TEST(AccessTest, UnknownFunctionsAreDeniedExceptToCallersWithAllGrants) {

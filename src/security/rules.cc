@@ -36,6 +36,8 @@ constexpr auto kRules = std::to_array<Rule>({
     {"/etalon.api.v1.Store/Update", kApplications},
     {"/etalon.api.v1.Store/Delete", kApplications},
     {"/etalon.api.v1.Store/Txn", kApplications},
+    {"/etalon.api.v1.Store/Mutate", kApplications},
+    {"/etalon.api.v1.Store/ScanPage", kApplications},
     {"/etalon.api.v1.Store/Scan", kApplications},
     {"/etalon.api.v1.Store/Call", kApplications},
     {"/etalon.api.v1.Store/MapCall", kApplications},

@@ -1,3 +1,5 @@
+find_package(absl REQUIRED)
+
 if(ETALON_ROCKSDB)
   set(rocksdb_tests node/snapshots/damaged_table_test.cc)
   set(rocksdb_test_deps store_rocksdb_testing)
@@ -6,22 +8,24 @@ endif()
 etalon_library(
   NAME storage_node
   SOURCES node/admin.cc node/alerts.cc node/backup_requests.cc node/restore_steps.cc node/bucket_requests.cc
-          node/checkpointer.cc node/disk_policy.cc node/feed_driver.cc node/feed_publisher.cc
+          node/checkpointer.cc node/disk_policy.cc node/expiry_sweeper.cc node/feed_driver.cc node/feed_publisher.cc
           node/node.cc node/resharding.cc node/shard.cc node/shard_clock.cc
           node/base/replica_files.cc node/base/request_budget.cc
           node/membership/bootstrap.cc node/membership/forced_recovery.cc node/membership/history_fence.cc node/membership/identity.cc
           node/membership/member_link.cc node/membership/peer_liveness.cc node/membership/peers.cc
           node/reads/bucket_reads.cc node/reads/checksums.cc node/reads/cold_reads.cc node/reads/prefetcher.cc
+          node/reads/expiry_search.cc node/reads/expiry_waits.cc node/reads/page_read.cc node/reads/page_token.cc
           node/reads/reads.cc node/reads/scan_pages.cc node/reads/scans.cc
           node/functions/function_checks.cc node/functions/function_code.cc node/functions/function_job.cc
+          node/functions/function_log.cc node/functions/function_reader.cc
           node/functions/function_refs.cc node/functions/function_txn.cc node/functions/functions.cc node/functions/overlay.cc
-          node/calls/calls.cc node/calls/map_runs.cc node/calls/replies.cc
+          node/calls/calls.cc node/calls/map_runs.cc node/calls/mutate_results.cc node/calls/replies.cc
           node/snapshots/file_download.cc node/snapshots/saved_export.cc node/snapshots/shard_snapshots.cc
           node/snapshots/snapshot_exporter.cc node/snapshots/snapshot_importer.cc node/snapshots/snapshot_io.cc
           node/tables/ingest_order.cc node/tables/shard_tables.cc node/tables/table_download.cc
           node/tables/table_fetcher.cc node/tables/table_files.cc node/tables/table_intake.cc
   HEADERS node/admin.h node/alerts.h node/backup_requests.h node/restore_steps.h node/bucket_requests.h
-          node/checkpointer.h node/disk_policy.h node/feed_driver.h node/feed_publisher.h
+          node/checkpointer.h node/disk_policy.h node/expiry_sweeper.h node/feed_driver.h node/feed_publisher.h
           node/node.h node/resharding.h node/shard.h node/shard_clock.h
           node/base/call_host.h node/base/options.h node/base/proposals.h node/base/replica_files.h
           node/base/request_budget.h node/base/stats.h
@@ -29,10 +33,12 @@ etalon_library(
           node/membership/member_link.h node/membership/member_names.h node/membership/peer_liveness.h node/membership/peers.h
           node/membership/history_fence.h node/membership/term_watch.h
           node/reads/bucket_reads.h node/reads/checksums.h node/reads/cold_reads.h node/reads/miss_predictor.h
+          node/reads/expiry_search.h node/reads/expiry_waits.h node/reads/page_budget.h node/reads/page_read.h node/reads/page_token.h
           node/reads/prefetcher.h node/reads/reads.h node/reads/scan_pages.h node/reads/scans.h
           node/functions/function_checks.h node/functions/function_code.h node/functions/function_job.h
+          node/functions/function_log.h node/functions/function_reader.h node/functions/function_scope.h
           node/functions/function_refs.h node/functions/function_txn.h node/functions/functions.h node/functions/overlay.h
-          node/calls/calls.h node/calls/map_runs.h node/calls/replies.h node/calls/write_pacer.h
+          node/calls/calls.h node/calls/map_runs.h node/calls/mutate_results.h node/calls/replies.h node/calls/write_pacer.h
           node/snapshots/file_download.h node/snapshots/saved_export.h node/snapshots/shard_snapshots.h
           node/snapshots/snapshot_exporter.h node/snapshots/snapshot_host.h node/snapshots/snapshot_importer.h
           node/snapshots/snapshot_io.h
@@ -40,15 +46,17 @@ etalon_library(
           node/tables/table_fetcher.h node/tables/table_files.h node/tables/table_intake.h
           node/tables/table_context.h node/config_conflicts.h
   DEPS common env wire placement log consensus replica store bucket transfer balance function text
+  LIBS absl::strings
   TESTS node/alerts_test.cc node/checkpointer_test.cc node/disk_policy_test.cc node/feed_publisher_test.cc
-        node/resharding_test.cc node/shard_clock_test.cc node/base/replica_files_test.cc
+        node/expiry_sweeper_test.cc node/resharding_test.cc node/shard_clock_test.cc node/base/replica_files_test.cc
         node/membership/bootstrap_test.cc node/membership/forced_recovery_test.cc node/membership/freshness_test.cc
         node/membership/identity_test.cc node/membership/peer_liveness_test.cc node/membership/peers_test.cc
         node/reads/checksums_test.cc node/reads/cold_reads_test.cc node/reads/prefetcher_test.cc node/reads/scan_pages_test.cc
-        node/reads/scans_test.cc
+        node/reads/scans_test.cc node/reads/expiry_waits_test.cc node/reads/page_read_test.cc node/reads/scan_expiry_test.cc
+        node/functions/function_operations_test.cc
         node/functions/function_txn_test.cc node/functions/functions_test.cc node/functions/overlay_test.cc
         node/calls/calls_test.cc node/calls/map_runs_test.cc node/calls/replies_test.cc node/calls/request_bound_test.cc
-        node/calls/write_pacer_test.cc
+        node/calls/mutate_results_test.cc node/calls/write_pacer_test.cc
         node/snapshots/snapshot_io_test.cc node/tables/ingest_order_test.cc
         ${rocksdb_tests}
   TEST_DEPS sim_world ${rocksdb_test_deps})

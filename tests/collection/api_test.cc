@@ -192,6 +192,53 @@ TEST(TypedApi, ReadsAndWritesRecords) {
   EXPECT_EQ(all.ShortDebugString(), "responses { } responses { found: true }");
 }
 
+TEST(TypedApi, MutatesAndReadsPages) {
+  constexpr std::uint64_t kYear2100 = 4'102'444'800'000;
+  Collection collection({.replicas = 1, .routers = 1, .spaces = {"accounts, ttl: {}"}});
+  ASSERT_NO_FATAL_FAILURE(collection.Start());
+  TypedRouter router(collection.routers().at(0));
+  auto mutate = RequestFor<api::v1::MutateRequest>("c");
+  for (const char* key : {"", "a", "\xff"}) {
+    api::v1::Change& change = *mutate.add_changes();
+    change.set_space("accounts");
+    change.set_key(key);
+    change.set_put("v");
+    change.mutable_expiry()->set_at_millis(kYear2100);
+  }
+  ASSERT_EQ(router.Call(&Store::Stub::Mutate, mutate).error_message(), "");
+  api::v1::GetResponse got;
+  ASSERT_TRUE(
+      router.Call(&Store::Stub::Get, RecordRequest<api::v1::GetRequest>("c", "a"), &got).ok());
+  EXPECT_EQ(got.expires_at_millis(), kYear2100);
+  std::vector<api::v1::ScanResponse> scanned;
+  ASSERT_TRUE(
+      router.Stream(&Store::Stub::Scan, RequestFor<api::v1::ScanRequest>("c"), &scanned).ok());
+  EXPECT_EQ(scanned.at(0).records().at(0).expires_at_millis(), kYear2100);
+
+  auto request = RequestFor<api::v1::ScanPageRequest>("c");
+  request.set_space("accounts");
+  request.set_reverse(true);
+  request.set_limit(2);
+  api::v1::ScanPageResponse page;
+  ASSERT_TRUE(router.Call(&Store::Stub::ScanPage, request, &page).ok());
+  ASSERT_EQ(page.records_size(), 2);
+  EXPECT_EQ(page.records(0).key(), "\xff");
+  api::v1::BatchRequest batch;
+  api::v1::Request& call = *batch.add_requests();
+  *call.mutable_scan_page() = request;
+  call.mutable_scan_page()->set_page_token(page.next_page_token());
+  EXPECT_EQ(router.Batch(batch).at(0).ShortDebugString(),
+            R"(scan_page { records { value: "v" expires_at_millis: 4102444800000 } })");
+
+  mutate.mutable_changes(1)->set_previous(api::v1::PREVIOUS_VALUE);
+  mutate.add_changes()->set_delete_all(true);
+  *call.mutable_mutate() = mutate;
+  EXPECT_EQ(router.Batch(batch).at(0).ShortDebugString(),
+            "mutate { previous { " + got.ShortDebugString() + " } }");
+  *call.mutable_scan_page() = request;
+  EXPECT_EQ(router.Batch(batch).at(0).ShortDebugString(), "scan_page { }");
+}
+
 TEST(TypedApi, AScanResumesOnAnotherRouterWhileShardsChange) {
   Collection collection({.shards = 2, .replicas = 1, .rebalance = true});
   ASSERT_NO_FATAL_FAILURE(collection.Start());

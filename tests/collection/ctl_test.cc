@@ -160,6 +160,7 @@ TEST_F(Ctl, StoredFunctions) {
   Expect({"call", "m.get", "alice", "\xff"}, 2, "UTF-8");
   Expect({"call", "alice", "m.get"}, 2, "the function comes first");
   Expect({"call", "m.picky", "alice"}, 5, "FUNCTION_FAILED: NOT_EMPTY: m.lua:7: a\\x1bb");
+  Expect({"call", "m.picky", "alice"}, 5, "\n  at m.lua:7");
 
   EXPECT_EQ(Json({"map-call", "m.touch", "--write"}).size(), 8u);
   EXPECT_EQ(Json({"map-call", "m.touch", "--write", "--bucket", "5", "--bucket", "2"}).at(1),
@@ -545,6 +546,8 @@ TEST_F(SecuredCtl, ConnectsAsEachKindOfUser) {
   Expect("export", 1, "PERMISSION_DENIED", as_app);
   Expect("status", 1, "PERMISSION_DENIED: this command needs an admin user", as_app);
   Expect("--user app functions", 1, "PERMISSION_DENIED: this command needs an admin user");
+  Expect("--user app truncate accounts --yes-lose-data", 1, "this command needs an admin user");
+  Expect("--user app erase alice", 1, "PERMISSION_DENIED");
   Expect("--user job export all.jsonl", 0, "Exported 2 records", as_app);
   Expect("--user app export accounts.jsonl --space accounts", 0, "Exported 1 record");
   Expect("--user app import accounts.jsonl", 0, "Imported 1 record");
@@ -566,6 +569,7 @@ TEST_F(SecuredCtl, ConnectsAsEachKindOfUser) {
   const std::string path = "PATH=\"$PWD:$PATH\"";
   Expect("--kubectl-plugin t status --verify", 0, "replicas equal", path);
   Expect("--kubectl-plugin t backup create backups", 0, "2 records", path);
+  Expect("--kubectl-plugin t truncate customers --yes-lose-data", 0, "1 sharding key", path);
   Expect("--kubectl-plugin --user app t get accounts alice k", 0, "v2", path);
   Expect("--kubectl-plugin t --user app shards", 1, "needs an admin user", path);
   Expect("--kubectl-plugin t --user nobody get a b c", 1, "t-user-nobody: it does not exist", path);

@@ -83,10 +83,13 @@ TEST_F(ImportExport, TheLastLineOfAKeyWinsAndValuesKeepTheirBytes) {
     file += AccountLine(i, "first") + AccountLine(i, "second") + AccountLine(i, "last");
     last += AccountLine(i, "last");
   }
+  const std::string warning =
+      "etalonctl: warning: 1000 records repeated an earlier key, such as '0' in line 2; the last "
+      "line of a key wins\n";
   EXPECT_EQ(Run({"import", "--dry-run", File("in", file)}),
-            "Checked 1500 records; nothing was written.\n");
+            warning + "Checked 1500 records; nothing was written.\n");
   EXPECT_THAT(Exported(), testing::IsEmpty());
-  EXPECT_EQ(Run({"import", Path("in")}), "Imported 1500 records.\n");
+  EXPECT_EQ(Run({"import", Path("in")}), warning + "Imported 1500 records.\n");
   EXPECT_EQ(Exported(), LinesOf(last));
 
   const std::string document =

@@ -10,6 +10,7 @@
 #include "proto/format.h"
 #include "tests/collection/calls.h"
 #include "tests/collection/collection.h"
+#include "tests/collection/fixture_logins.h"
 
 namespace etalon::e2e {
 namespace {
@@ -129,6 +130,13 @@ TEST(Formats, ALogWithATableChunkOrARestoredTableIsReplayed) {
       EXPECT_TRUE(ProfileOf(collection, customer) == std::string(100'000, digit)) << customer;
     }
   }
+}
+
+TEST(Formats, ExpiriesRangeDeletesAndARefillOpenFromTheStoreAndTheLog) {
+  Collection collection({.shards = 1, .replicas = 1, .routers = 1, .buckets = 2});
+  ASSERT_NO_FATAL_FAILURE(StartFromFixture(collection, kMutateFormat, "ttl"));
+  for (const char* customer : {"stored", "logged", "refilled"})
+    ExpectFixtureLogins(collection, customer);
 }
 
 TEST(Formats, ShardingKeysWithOneHashKeepTheirRecordsThroughASplit) {

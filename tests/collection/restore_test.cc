@@ -18,6 +18,7 @@
 
 #include "tests/collection/calls.h"
 #include "tests/collection/collection.h"
+#include "tests/collection/fixture_logins.h"
 #include "tests/collection/load.h"
 
 namespace etalon::e2e {
@@ -473,6 +474,18 @@ TEST(Restore, LeavesAnExistingCollectionAloneAndSaysSo) {
               ::testing::AllOf(HasSubstr("already exists"), HasSubstr("need Kubernetes")));
   EXPECT_THAT(collection.Ctl({"restore", location}).text, HasSubstr("Nothing was changed"));
   EXPECT_EQ(RestoredValue(collection, GetCall("plumless", "accounts", "profile")), "absent");
+}
+
+TEST(Restore, TheFixtureWithATtlSpaceKeepsItsExpiries) {
+  Collection target({.shards = 1,
+                     .replicas = 1,
+                     .routers = 1,
+                     .buckets = 2,
+                     .more = "  restoreFrom: {location: {url: backups}}\n"});
+  UnpackBackups(target, "ttl");
+  ASSERT_NO_FATAL_FAILURE(target.Start());
+  EXPECT_THAT(target.Conditions()["Restored"].message, HasSubstr("1 of its records had already"));
+  ExpectFixtureLogins(target, "stored");
 }
 
 }  // namespace

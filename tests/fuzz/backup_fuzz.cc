@@ -73,14 +73,26 @@ std::vector<BucketCopy> EntriesOf(const Index& index) {
   return entries;
 }
 
+constexpr std::uint64_t kWholeBucket = std::uint64_t{1} << 32;
+
+// This shares no code with the index. Each doubling halves a bucket, and gives the upper half the
+// higher number.
+std::uint64_t BeginOf(BucketId bucket) {
+  std::uint64_t begin = bucket.number % kBuckets * kWholeBucket;
+  for (unsigned level = 1; level <= bucket.level; ++level) {
+    const std::uint64_t modulus = std::uint64_t{kBuckets} << level;
+    if (bucket.number % modulus >= modulus / 2) begin += kWholeBucket >> level;
+  }
+  return begin;
+}
+
 // In key order, each entry must begin where the previous one ends, from the first place to the
 // last.
 void CheckCoverage(const std::vector<BucketCopy>& entries) {
-  constexpr std::uint64_t kWholeBucket = std::uint64_t{1} << 32;
   std::uint64_t covered = 0;
   for (const BucketCopy& one : entries) {
     ETALON_CHECK(one.bucket.number < std::uint64_t{kBuckets} << one.bucket.level &&
-                     FirstPlaceOf(one.bucket, kBuckets) == covered,
+                     BeginOf(one.bucket) == covered,
                  "a bucket overlaps another or does not exist");
     covered += one.count * (kWholeBucket >> one.bucket.level);
   }

@@ -35,6 +35,8 @@ CLEAN = {
     "a copy with a new leader": CopyBounds(),
     "a shard that goes back in time": RollbackBounds(),
     "a copy with lost notes": CopyBounds(changes=0, overflows=1),
+    "range deletes with a new leader": CopyBounds(keys=1, ranges=True),
+    "range deletes with lost notes": CopyBounds(changes=0, overflows=1, ranges=True),
     "a table file on three replicas": StagingBounds(),
     "a table file on five replicas": StagingBounds(replicas=5),
     "tables that are ingested in the background": IngestionBounds(),
@@ -49,6 +51,8 @@ LARGE = {
     "sets, a change of leaders": Bounds(buckets=2, transfers=2, changes=1, proposals=2),
     "a set that is scattered, with timers": SCATTERED._replace(timers=True),
     "a shard that goes back in time, four transfers": RollbackBounds(transfers=4),
+    "range deletes of two keys, a new leader": CopyBounds(ranges=True),
+    "range deletes among three writes, lost notes": CopyBounds(writes=3, changes=0, overflows=1, ranges=True),
     "a copy of one key, two new leaders, lost notes": CopyBounds(keys=1, changes=2, overflows=1),
 }
 
@@ -76,6 +80,7 @@ WITHOUT = {
     ("answers_repeat_question",): USUAL,
     ("each_bucket",): SCATTERED,
     **{(rule,): CopyBounds(overflows=1) for rule in CopyRules._fields},
+    **{(rule,): CopyBounds(changes=0, overflows=1, ranges=True) for rule in CopyRules._fields if rule.startswith("range_")},
     **{(rule,): RollbackBounds() for rule in RollbackRules._fields},
     **{(rule,): StagingBounds() for rule in StagingRules._fields},
     **{(rule,): IngestionBounds(aborts=0) for rule in IngestionRules._fields},

@@ -1,15 +1,16 @@
 """The copy of one resumable transfer (docs/internals/transfer.md, "The copy").
 
 protocol.py treats the copy as a sequence of chunks that is complete. This model checks that it is:
-with a watermark, reads that take time, forwarded writes, lost notes and new leaders of the source.
-A chunk that was sent once can be applied at any later time. The hash of the whole sequence is left
-out, so that no rule can hide behind it.
+with a watermark, reads that take time, forwarded writes and range deletes, lost notes and new leaders
+of the source. A chunk that was sent once can be applied at any later time. The hash of the whole
+sequence is left out, so that no rule can hide behind it.
 """
 
 from collections.abc import Iterator
 from typing import NamedTuple
 
 Records = tuple[tuple[int, int], ...]  # Pairs of a key and its value; 0 is a deleted record.
+RANGE = -1  # In the journal, a range delete of all keys.
 
 
 class CopyRules(NamedTuple):
@@ -23,6 +24,10 @@ class CopyRules(NamedTuple):
     trim_acknowledged: bool = True  # The journal is trimmed only up to what the target applied.
     fence_chunks: bool = True  # The target applies chunks of one term of the source only.
     resume_after_fence: bool = True  # A new leader continues from the position after its RESUME.
+    range_during_read: bool = True  # A range deleted during a read is noted up to where that ends.
+    range_clipped_when_noted: bool = True  # A noted range ends at the watermark of its own time.
+    range_clipped_in_journal: bool = True  # A journaled one ends at that of the start of the notes.
+    range_before_keys: bool = True  # A round sends its ranges first.
 
 
 class CopyBounds(NamedTuple):
@@ -32,6 +37,7 @@ class CopyBounds(NamedTuple):
     writes: int = 2
     changes: int = 1  # Of the source's leader.
     overflows: int = 0
+    ranges: bool = False  # Records are deleted by range instead of by key.
 
 
 class Position(NamedTuple):
@@ -53,6 +59,9 @@ class Stream(NamedTuple):
     round_keys: frozenset[int] = frozenset()
     round_up_to: int = 0
     read: Records | None = None  # What the read in flight saw at the watermark.
+    noted_range: int = 0  # The end of the noted range, which starts at the first key.
+    round_range: int = 0
+    journal_end: int = 0  # Where the ranges of the journal are clipped.
 
 
 class CopyWorld(NamedTuple):
@@ -86,6 +95,11 @@ def send(world: CopyWorld, stream: Stream, records: Records, position: Position)
     return world._replace(
         stream=stream._replace(position=position), chunks=world.chunks | {(position, records)}
     )
+
+
+def without_notes(world: CopyWorld, stream: Stream) -> Stream:
+    """Returns the stream with notes that start now."""
+    return stream._replace(notes=frozenset(), noted_range=0, noted_after=len(world.journal))
 
 
 class Copying:
@@ -124,9 +138,26 @@ class Copying:
             ):
                 stream = stream._replace(notes=stream.notes | {key})
             after = world._replace(stream=stream, journal=(*world.journal, key))
-            for value in (0, len(world.journal) + 2):
+            written = len(world.journal) + 2
+            for value in (written,) if self.bounds.ranges else (0, written):
                 source = updated(world.source, ((key, value),))
                 yield f"key {key} becomes {value}", after._replace(source=source), False
+        if self.bounds.ranges:
+            yield "all keys are deleted", self._delete_range(world), False
+
+    def _read_end(self, stream: Stream) -> int:
+        if not self.bounds.ranges:
+            return 0  # It would only multiply the states.
+        reading = stream.read is not None and self.rules.range_during_read
+        return stream.position.watermark + reading
+
+    def _delete_range(self, world: CopyWorld) -> CopyWorld:
+        stream = world.stream
+        if stream:
+            end = self._read_end(stream) if self.rules.range_clipped_when_noted else self.bounds.keys
+            stream = stream._replace(noted_range=end)
+        source = (0,) * self.bounds.keys
+        return world._replace(source=source, stream=stream, journal=(*world.journal, RANGE))
 
     def _failures(self, world: CopyWorld) -> Iterator[Step]:
         if world.term <= self.bounds.changes:
@@ -134,8 +165,8 @@ class Copying:
         stream = world.stream
         if stream is None:
             return
-        if stream.notes and world.overflows < self.bounds.overflows:
-            emptied = stream._replace(notes=frozenset(), noted_after=len(world.journal))
+        if (stream.notes or stream.noted_range) and world.overflows < self.bounds.overflows:
+            emptied = without_notes(world, stream)._replace(journal_end=self._read_end(stream))
             after = world._replace(stream=emptied, overflows=world.overflows + 1)
             yield "the notes overflow", after, False
         known = world.applied if self.rules.trim_acknowledged else stream.position
@@ -145,6 +176,7 @@ class Copying:
     def _resume(self, world: CopyWorld) -> Iterator[Step]:
         if world.applied.term == world.term or not self.rules.resume_after_fence:
             stream = Stream(world.applied._replace(term=world.term), len(world.journal))
+            stream = stream._replace(journal_end=self._read_end(stream))
             yield "the leader resumes", world._replace(stream=stream), True
 
     def _copy(self, world: CopyWorld, stream: Stream) -> Iterator[Step]:
@@ -153,36 +185,50 @@ class Copying:
             moved = stream.position._replace(watermark=key + 1)
             after = send(world, stream._replace(read=None), stream.read, moved)
             yield f"the read of key {key} ends", after, True
-        elif key < self.bounds.keys and not stream.round_keys:
+        elif key < self.bounds.keys and not stream.round_keys and not stream.round_range:
             seen = ((key, world.source[key]),) if world.source[key] else ()
             after = world._replace(stream=stream._replace(read=seen))
             yield f"a read of key {key} starts", after, True
 
     def _forward(self, world: CopyWorld, stream: Stream) -> Iterator[Step]:
         position = stream.position
-        if stream.round_keys:
-            key = min(stream.round_keys)
-            rest = stream._replace(round_keys=stream.round_keys - {key})
-            if not rest.round_keys or not self.rules.index_after_round:
-                position = position._replace(forwarded=stream.round_up_to)
-            after = send(world, rest, ((key, world.source[key]),), position)
-            yield f"key {key} is forwarded", after, True
+        if stream.round_keys or stream.round_range:
+            yield self._continue_round(world, stream)
         elif position.forwarded < stream.noted_after and self.rules.replay_journal:
             keys = world.journal[max(position.forwarded, world.trimmed) : stream.noted_after]
-            yield "the journal is read", self._begin_round(world, stream, frozenset(keys)), True
+            end = stream.journal_end if self.rules.range_clipped_in_journal else position.watermark
+            taken = stream._replace(round_range=end if RANGE in keys else 0, journal_end=0)
+            after = self._begin_round(world, taken, frozenset(keys) - {RANGE})
+            yield "the journal is read", after, True
         elif stream.notes or position.forwarded < len(world.journal):
-            taken = stream._replace(notes=frozenset(), noted_after=len(world.journal))
+            end = min(stream.noted_range, position.watermark)
+            taken = without_notes(world, stream)._replace(round_range=end, journal_end=0)
             yield "a round starts", self._begin_round(world, taken, stream.notes), True
         elif world.frozen and position.watermark == self.bounds.keys:
             yield "the last chunk is cut", send(world, stream, (), position._replace(last=True)), True
         if position.watermark == self.bounds.keys and not world.frozen:
             yield "SENDING is applied", world._replace(frozen=True), True
 
+    def _continue_round(self, world: CopyWorld, stream: Stream) -> Step:
+        if stream.round_range and (self.rules.range_before_keys or not stream.round_keys):
+            what = f"the range below key {stream.round_range}"
+            records = tuple((key, 0) for key in range(stream.round_range))
+            rest = stream._replace(round_range=0)
+        else:
+            key = min(stream.round_keys)
+            what = f"key {key}"
+            records = ((key, world.source[key]),)
+            rest = stream._replace(round_keys=stream.round_keys - {key})
+        position = stream.position
+        if not (rest.round_keys or rest.round_range) or not self.rules.index_after_round:
+            position = position._replace(forwarded=stream.round_up_to)
+        return f"{what} is forwarded", send(world, rest, records, position), True
+
     def _begin_round(self, world: CopyWorld, stream: Stream, keys: frozenset[int]) -> CopyWorld:
         if self.rules.nothing_above_watermark:
             keys = frozenset(key for key in keys if key < stream.position.watermark)
         position = stream.position
-        if not keys:
+        if not keys and not stream.round_range:
             position = position._replace(forwarded=stream.noted_after)
         begun = stream._replace(position=position, round_keys=keys, round_up_to=stream.noted_after)
         return world._replace(stream=begun)

@@ -55,7 +55,8 @@ tutorial() (
   excerpts lua $page functions/bank.lua
   excerpts python $page bank.py
   excerpts lua docs/develop/functions.md functions/bank.lua
-  code lua docs/develop/recipes.md >functions/payments.lua
+  code lua docs/develop/recipes.md | awk '/^-- [a-z]+[.]lua$/ {file = "functions/" $2} {print >file}'
+  code yaml docs/develop/recipes.md | sed -i '/{name: logins,/r /dev/stdin' bank.yaml
   trap 'kill "$operator"; wait' EXIT
   step start
   step by-hand '^{"balance":30}$'
@@ -71,7 +72,7 @@ tutorial() (
   # The pages build on each other and contain their own assertions. They run with Debian's gRPC; the tutorial had PyPI's.
   export PYTHONPATH=$root/clients/python/src
   eval "$(block docs/develop/connecting.md secret)"
-  for name in connecting operations transactions scans read-modes retries recipes; do code python "docs/develop/$name.md"; done >develop.py
+  for name in connecting operations transactions scans expiry read-modes retries recipes; do code python "docs/develop/$name.md"; done >develop.py
   code python docs/develop/functions.md >>develop.py || true
   python3 develop.py >"$work/step.out" 2>&1
   code python clients/python/README.md | python3 >"$work/step.out" 2>&1
@@ -99,7 +100,7 @@ secured=$!
 timeout 60 bash -c "until grep -q '\"started\"' secured.log; do sleep 0.1; done"
 kill "$secured"
 grep -q '"security_loaded".*"users":"1"' secured.log || fail "the directory of docs/reference/security-directory.md: $(cat secured.log)"
-bash -e -c "$(block docs/reference/etalonctl.md binary)" | grep -q valueBase64 || fail "the example of docs/reference/etalonctl.md"
+bash -e -c "$(block docs/reference/etalonctl.md binary)" >binary.out && grep -q valueBase64 binary.out || fail "the example of docs/reference/etalonctl.md"
 bash -e -c "$(block docs/operate/import-export.md import)" >import.out && grep -q '^Exported ' import.out || fail "the examples of docs/operate/import-export.md"
 timeout 200 bash -e -c "$(block docs/operate/backup.md backup)" >backup.out && [ "$(tail -n 1 backup.out)" = '{"amount": 70}' ] ||
   fail "the examples of docs/operate/backup.md: $(cat backup.out)"

@@ -8,11 +8,13 @@ etalon_library(
           checkers/ownership_watch.cc checkers/register_history.cc client_node.cc collection.cc
           scenarios/run.cc stores.cc workloads/accounts.cc workloads/chains.cc workloads/keys.cc workloads/ledgers.cc workloads/maps.cc
           retry_rules.cc workloads/payments.cc workloads/registers.cc workloads/stamps.cc workloads/steps.cc workloads/table.cc
+          checkers/expected_records.cc workloads/logins.cc
   HEADERS checkers/copy_watch.h checkers/invariants.h checkers/table_checks.h checkers/log_reader.h checkers/log_watch.h
           checkers/ownership_watch.h checkers/register_history.h client_node.h collection.h
           scenarios/run.h scenarios/scenario.h stores.h workloads/accounts.h workloads/answers.h workloads/chains.h
           workloads/keys.h workloads/ledgers.h workloads/maps.h retry_rules.h workloads/payments.h
           workloads/questions.h workloads/registers.h workloads/stamps.h workloads/steps.h workloads/table.h workloads/workload.h
+          checkers/expected_records.h workloads/logins.h
   DEPS sim_world storage_node store wire placement)
 
 add_subdirectory(operator)
@@ -22,7 +24,7 @@ etalon_library(
   SOURCES cluster/cluster.cc cluster/requests.cc scenarios/chaos.cc scenarios/clocks.cc scenarios/leases.cc
           scenarios/maps.cc scenarios/money.cc scenarios/moves.cc scenarios/property.cc scenarios/rare_paths.cc
           scenarios/rebalance.cc scenarios/recover.cc scenarios/repairs.cc scenarios/retire.cc scenarios/scenarios.cc scenarios/split.cc scenarios/traffic.cc scenarios/transfer.cc
-          scenarios/expiry.cc scenarios/functions.cc scenarios/outage.cc scenarios/outage_admin.cc scenarios/splitting.cc scenarios/rollback.cc
+          scenarios/expiry.cc scenarios/logins.cc scenarios/functions.cc scenarios/outage.cc scenarios/outage_admin.cc scenarios/splitting.cc scenarios/rollback.cc
           scenarios/copy.cc scenarios/tables.cc scenarios/upgrade.cc scenarios/whole.cc scenarios/whole_faults.cc scenarios/whole_neighbours.cc scenarios/whole_user.cc
           backup/backup_scenario.cc backup/program.cc backup/restore_scenario.cc backup/lost_shard.cc backup/refill_scenario.cc
   HEADERS cluster/cluster.h scenarios/chaos.h scenarios/moves.h scenarios/pace.h scenarios/rare_paths.h scenarios/repairs.h
@@ -35,6 +37,7 @@ etalon_library(
         cluster/rollback_test.cc cluster/tables_test.cc cluster/timeouts_test.cc
         cluster/catch_up_fixture.h cluster/file_snapshots_test.cc cluster/log_space_test.cc backup/backup_test.cc
         backup/backup_world.h backup/routers.h backup/damaged_collection_test.cc backup/refill_test.cc
+        backup/backup_ttl_test.cc
   SLOW_TESTS Each/RestartAtPhase*)
 
 add_subdirectory(runner)

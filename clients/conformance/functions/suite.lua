@@ -23,6 +23,10 @@ suite.write_then_fail = etalon.read_write(function(tx, args)
   return nil, { code = "ON_PURPOSE", message = "failed on purpose" }
 end)
 
+suite.raise = etalon.read_only(function()
+  error("raised on purpose")
+end)
+
 suite.spin = etalon.read_only(function()
   while true do
   end

@@ -5,12 +5,14 @@
 #include <google/protobuf/util/json_util.h>
 
 #include <chrono>
+#include <concepts>
 #include <cstdint>
 #include <cstdlib>
 #include <functional>
 #include <future>
 #include <iostream>
 #include <list>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <nlohmann/json.hpp>
@@ -30,6 +32,7 @@ using etalon::client::CallOptions;
 using etalon::client::Client;
 using etalon::client::Error;
 using etalon::client::ErrorType;
+using etalon::client::Expiry;
 using etalon::client::Result;
 using nlohmann::json;
 
@@ -134,6 +137,139 @@ void MapCall(Client& client, const json& id, const json& input, CallOptions opti
   Reply(id, response);
 }
 
+Expiry ExpiryOf(const api::Expiry& expiry) {
+  using std::chrono::milliseconds;
+  if (expiry.never()) return Expiry::Never();
+  if (expiry.keep()) return Expiry::Keep();
+  if (!expiry.has_at_millis()) return Expiry::After(milliseconds(expiry.ttl_millis()));
+  return Expiry::At(std::chrono::sys_time<milliseconds>(milliseconds(expiry.at_millis())));
+}
+
+etalon::client::KeyRange RangeOf(const api::KeyRange& range) {
+  return {range.start(), range.end(), range.prefix()};
+}
+
+etalon::client::RangeOptions ScanOf(const api::ScanPageRequest& request) {
+  return {RangeOf(request.range()), request.reverse(), request.keys_only(), request.limit(),
+          request.page_token()};
+}
+
+// `T` is the result of a write: nothing, whether it found a record, or the previous value.
+template <class T>
+Result<api::MutateResponse> Written(const Result<T>& result) {
+  if (!result.ok()) return result.error();
+  api::MutateResponse response;
+  if constexpr (std::same_as<T, bool>) {
+    response.add_previous()->set_found(*result);
+  } else if constexpr (std::same_as<T, std::optional<std::string>>) {
+    response.add_previous()->set_found(result->has_value());
+    response.mutable_previous(0)->set_value(result->value_or(""));
+  }
+  return response;
+}
+
+Result<api::MutateResponse> Change(Client& client, const api::MutateRequest& request,
+                                   const CallOptions& options) {
+  if (request.changes_size() != 1) return BadInput("the op 'change' takes one change");
+  const api::ShardingKey& owner = request.sharding_key();
+  const api::Change& change = request.changes(0);
+  const std::string& space = change.space();
+  const std::string& key = change.key();
+  if (change.delete_all()) return Written(client.DeleteAll(owner, options));
+  if (change.has_delete_range())
+    return Written(client.DeleteRange(owner, space, RangeOf(change.delete_range()), options));
+  if (change.previous() == api::PREVIOUS_FOUND)
+    return Written(client.Remove(owner, space, key, options));
+  const bool get = change.previous() == api::PREVIOUS_VALUE;
+  if (change.delete_()) {
+    return get ? Written(client.GetAndDelete(owner, space, key, options))
+               : Written(client.Delete(owner, space, key, options));
+  }
+  std::optional<Expiry> expiry;
+  if (change.has_expiry()) expiry = ExpiryOf(change.expiry());
+  if (get) return Written(client.GetAndPut(owner, space, key, change.put(), expiry, options));
+  const auto write = [&](const auto&... rest) {
+    if (change.has_insert()) return client.Insert(owner, space, key, change.insert(), rest...);
+    if (change.has_update()) return client.Update(owner, space, key, change.update(), rest...);
+    return client.Put(owner, space, key, change.put(), rest...);
+  };
+  return Written(expiry ? write(*expiry, options) : write(options));
+}
+
+Result<api::MutateResponse> Mutate(Client& client, const api::MutateRequest& request,
+                                   const CallOptions& options) {
+  etalon::client::Transaction txn(request.sharding_key());
+  for (const api::Condition& condition : request.conditions()) {
+    if (condition.has_equals()) {
+      txn.IfEquals(condition.space(), condition.key(), condition.equals());
+    } else if (condition.exists()) {
+      txn.IfExists(condition.space(), condition.key());
+    } else {
+      txn.IfMissing(condition.space(), condition.key());
+    }
+  }
+  for (const api::Change& change : request.changes()) {
+    if (change.delete_all()) {
+      txn.DeleteAll();
+    } else if (change.has_delete_range()) {
+      txn.DeleteRange(change.space(), RangeOf(change.delete_range()));
+    } else if (change.delete_()) {
+      txn.Delete(change.space(), change.key());
+    } else if (change.has_expiry()) {
+      txn.Put(change.space(), change.key(), change.put(), ExpiryOf(change.expiry()));
+    } else {
+      txn.Put(change.space(), change.key(), change.put());
+    }
+  }
+  return Written(client.Txn(txn, options));
+}
+
+Result<api::GetResponse> GetRecord(Client& client, const api::GetRequest& request,
+                                   const CallOptions& options) {
+  return client.GetRecord(request.sharding_key(), request.space(), request.key(), options);
+}
+
+Result<api::ScanPageResponse> ScanPage(Client& client, const api::ScanPageRequest& request,
+                                       const CallOptions& options) {
+  return client.ScanPage(request.sharding_key(), request.space(), ScanOf(request), options);
+}
+
+Result<api::ScanResponse> ScanRange(Client& client, const api::ScanPageRequest& request,
+                                    const CallOptions& options) {
+  auto records =
+      client.ScanRange(request.sharding_key(), request.space(), ScanOf(request), options);
+  api::ScanResponse response;
+  for (const api::PageRecord& record : records) {
+    api::Record* out = response.add_records();
+    *out->mutable_sharding_key() = request.sharding_key();
+    out->set_space(request.space());
+    out->set_key(record.key());
+    out->set_value(record.value());
+    out->set_expires_at_millis(record.expires_at_millis());
+  }
+  if (const std::optional<Error>& error = records.error()) return *error;
+  return response;
+}
+
+using BlockingOp = std::function<void(Client&, const json&, const json&, const CallOptions&)>;
+
+// Parses the request of `method`, and replies with its result.
+template <class Request, class Response>
+BlockingOp OpOf(Result<Response> (*method)(Client&, const Request&, const CallOptions&)) {
+  return [method](Client& client, const json& id, const json& input, CallOptions options) {
+    Request request;
+    if (const auto error = Parse(input, &request)) return Reply(id, *error);
+    if constexpr (std::same_as<Request, api::MutateRequest>) {
+      if (request.has_request_id()) options.request_id = request.request_id();
+    } else {
+      options.read = request.read();
+    }
+    const Result<Response> response = method(client, request, options);
+    if (!response.ok()) return Reply(id, response.error());
+    Reply(id, *response);
+  };
+}
+
 void NewRequestId(Client& client, const json& id, const json& input) {
   api::RequestId wanted;
   if (const auto error = Parse(input, &wanted)) return Reply(id, *error);
@@ -163,9 +299,12 @@ std::future<void> Start(Client& client, json line) {
     return std::async(std::launch::async, MapCall, std::ref(client), id, input, options,
                       line.value("no_buckets", false));
   }
-  const auto blocking = op == "batch_get" ? BatchGet : op == "scan" ? Scan : nullptr;
-  if (blocking != nullptr)
-    return std::async(std::launch::async, blocking, std::ref(client), id, input, options);
+  static const std::map<std::string, BlockingOp> kBlockingOps = {
+      {"batch_get", BatchGet},        {"change", OpOf(Change)}, {"get_record", OpOf(GetRecord)},
+      {"mutate", OpOf(Mutate)},       {"scan", Scan},           {"scan_page", OpOf(ScanPage)},
+      {"scan_range", OpOf(ScanRange)}};
+  if (const auto found = kBlockingOps.find(op); found != kBlockingOps.end())
+    return std::async(std::launch::async, found->second, std::ref(client), id, input, options);
 
   const auto replied = std::make_shared<std::promise<void>>();
   std::future<void> future = replied->get_future();

@@ -90,8 +90,7 @@ void Balancer::OnResponse(CallPtr call, api::v1::Response& response) {
   }
   if (!response.has_error()) {
     call->retry.MarkLost();
-    return Fail(std::move(call),
-                MakeError(grpc::INTERNAL, "", "the router's response does not match the call"));
+    return Fail(std::move(call), MismatchError());
   }
   const Error error = FromMessage(response.error());
   if (IsRetryable(error)) return RetryLater(std::move(call), error);

@@ -1,11 +1,12 @@
 #include "etalon/client.h"
 
 #include <algorithm>
-#include <future>
 #include <new>
 
+#include "changes.h"
 #include "dispatcher.h"
 #include "errors.h"
+#include "page_reader.h"
 #include "process.h"
 #include "requests.h"
 #include "streaming_call.h"
@@ -75,11 +76,13 @@ api::v1::Request MakeWrite(api::v1::WriteRequest* (api::v1::Request::*select)(),
   return request;
 }
 
-template <class Step>
-Step* Named(Step* step, std::string space, std::string key) {
-  step->set_space(std::move(space));
-  step->set_key(std::move(key));
-  return step;
+// Makes `request` a mutate, and returns its only change.
+api::v1::Change* SetChange(const ShardingKey& sharding_key, std::string space, std::string key,
+                           const std::optional<Expiry>& expiry, api::v1::Request* request) {
+  *request->mutable_mutate()->mutable_sharding_key() = sharding_key.proto();
+  api::v1::Change* change = request->mutable_mutate()->add_changes();
+  if (expiry) *change->mutable_expiry() = expiry->proto();
+  return internal::Named(change, std::move(space), std::move(key));
 }
 
 Status StatusOf(const Result<api::v1::Response>& result) {
@@ -89,6 +92,17 @@ Status StatusOf(const Result<api::v1::Response>& result) {
 std::optional<std::string> TakeValue(api::v1::GetResponse* response) {
   if (!response->found()) return std::nullopt;
   return std::move(*response->mutable_value());
+}
+
+// Runs a mutate with one change, and returns what that reports about the previous record.
+Result<std::optional<std::string>> Exchange(Dispatcher& dispatcher, api::v1::Request request,
+                                            api::v1::Previous previous,
+                                            const CallOptions& options) {
+  request.mutable_mutate()->mutable_changes(0)->set_previous(previous);
+  Result<api::v1::Response> response = dispatcher.Execute(std::move(request), options);
+  if (!response.ok()) return response.error();
+  if (response->mutate().previous_size() != 1) return internal::MismatchError();
+  return TakeValue(response->mutable_mutate()->mutable_previous(0));
 }
 
 // Moves the items out of a page, and adjusts the request for what remains. Sets `*last` if the
@@ -199,35 +213,6 @@ Cursor<api::v1::MapResult> OpenMapCall(const std::shared_ptr<Dispatcher>& dispat
 
 }  // namespace
 
-Transaction::Transaction(const ShardingKey& sharding_key) {
-  *request_.mutable_sharding_key() = sharding_key.proto();
-}
-
-Transaction& Transaction::IfExists(std::string space, std::string key) {
-  Named(request_.add_conditions(), std::move(space), std::move(key))->set_exists(true);
-  return *this;
-}
-
-Transaction& Transaction::IfMissing(std::string space, std::string key) {
-  Named(request_.add_conditions(), std::move(space), std::move(key))->set_exists(false);
-  return *this;
-}
-
-Transaction& Transaction::IfEquals(std::string space, std::string key, std::string value) {
-  Named(request_.add_conditions(), std::move(space), std::move(key))->set_equals(std::move(value));
-  return *this;
-}
-
-Transaction& Transaction::Put(std::string space, std::string key, std::string value) {
-  Named(request_.add_mutations(), std::move(space), std::move(key))->set_put(std::move(value));
-  return *this;
-}
-
-Transaction& Transaction::Delete(std::string space, std::string key) {
-  Named(request_.add_mutations(), std::move(space), std::move(key))->set_delete_(true);
-  return *this;
-}
-
 Error ErrorOf(const api::v1::MapResult& result) { return internal::FromMessage(result.error()); }
 
 Result<std::unique_ptr<Client>> Client::Connect(const std::vector<std::string>& addresses,
@@ -268,11 +253,19 @@ Client::~Client() {
 
 Result<std::optional<std::string>> Client::Get(const ShardingKey& sharding_key, std::string space,
                                                std::string key, const CallOptions& options) {
+  Result<api::v1::GetResponse> record =
+      GetRecord(sharding_key, std::move(space), std::move(key), options);
+  if (!record.ok()) return record.error();
+  return TakeValue(&*record);
+}
+
+Result<api::v1::GetResponse> Client::GetRecord(const ShardingKey& sharding_key, std::string space,
+                                               std::string key, const CallOptions& options) {
   api::v1::Request request;
   SetRecord(sharding_key, std::move(space), std::move(key), request.mutable_get());
   Result<api::v1::Response> response = Execute(std::move(request), options);
   if (!response.ok()) return response.error();
-  return TakeValue(response->mutable_get());
+  return std::move(*response->mutable_get());
 }
 
 Result<std::vector<std::optional<std::string>>> Client::BatchGet(
@@ -288,8 +281,7 @@ Result<std::vector<std::optional<std::string>>> Client::BatchGet(
   api::v1::BatchGetResponse response;
   if (const Result<bool> read = call.Read(batch, &response); !read.ok()) return read.error();
   call.Finish();
-  if (response.responses_size() != batch.requests_size())
-    return internal::MakeError(grpc::INTERNAL, "", "the router's response does not match the call");
+  if (response.responses_size() != batch.requests_size()) return internal::MismatchError();
   std::vector<std::optional<std::string>> values;
   values.reserve(requests.size());
   for (api::v1::GetResponse& get : *response.mutable_responses()) values.push_back(TakeValue(&get));
@@ -325,9 +317,86 @@ Status Client::Delete(const ShardingKey& sharding_key, std::string space, std::s
 }
 
 Status Client::Txn(const Transaction& transaction, const CallOptions& options) {
+  Result<api::v1::Request> request = transaction.ToRequest();
+  if (!request.ok()) return request.error();
+  return StatusOf(Execute(*std::move(request), options));
+}
+
+Status Client::Put(const ShardingKey& sharding_key, std::string space, std::string key,
+                   std::string value, const Expiry& expiry, const CallOptions& options) {
   api::v1::Request request;
-  *request.mutable_txn() = transaction.proto();
+  SetChange(sharding_key, std::move(space), std::move(key), expiry, &request)
+      ->set_put(std::move(value));
   return StatusOf(Execute(std::move(request), options));
+}
+
+Status Client::Insert(const ShardingKey& sharding_key, std::string space, std::string key,
+                      std::string value, const Expiry& expiry, const CallOptions& options) {
+  api::v1::Request request;
+  SetChange(sharding_key, std::move(space), std::move(key), expiry, &request)
+      ->set_insert(std::move(value));
+  return StatusOf(Execute(std::move(request), options));
+}
+
+Status Client::Update(const ShardingKey& sharding_key, std::string space, std::string key,
+                      std::string value, const Expiry& expiry, const CallOptions& options) {
+  api::v1::Request request;
+  SetChange(sharding_key, std::move(space), std::move(key), expiry, &request)
+      ->set_update(std::move(value));
+  return StatusOf(Execute(std::move(request), options));
+}
+
+Result<std::optional<std::string>> Client::GetAndPut(const ShardingKey& sharding_key,
+                                                     std::string space, std::string key,
+                                                     std::string value,
+                                                     const std::optional<Expiry>& expiry,
+                                                     const CallOptions& options) {
+  api::v1::Request request;
+  SetChange(sharding_key, std::move(space), std::move(key), expiry, &request)
+      ->set_put(std::move(value));
+  return Exchange(*dispatcher_, std::move(request), api::v1::PREVIOUS_VALUE, options);
+}
+
+Result<std::optional<std::string>> Client::GetAndDelete(const ShardingKey& sharding_key,
+                                                        std::string space, std::string key,
+                                                        const CallOptions& options) {
+  api::v1::Request request;
+  SetChange(sharding_key, std::move(space), std::move(key), {}, &request)->set_delete_(true);
+  return Exchange(*dispatcher_, std::move(request), api::v1::PREVIOUS_VALUE, options);
+}
+
+Result<bool> Client::Remove(const ShardingKey& sharding_key, std::string space, std::string key,
+                            const CallOptions& options) {
+  api::v1::Request request;
+  SetChange(sharding_key, std::move(space), std::move(key), {}, &request)->set_delete_(true);
+  const auto found = Exchange(*dispatcher_, std::move(request), api::v1::PREVIOUS_FOUND, options);
+  if (!found.ok()) return found.error();
+  return found->has_value();
+}
+
+Status Client::DeleteRange(const ShardingKey& sharding_key, std::string space,
+                           const KeyRange& range, const CallOptions& options) {
+  return Txn(Transaction(sharding_key).DeleteRange(std::move(space), range), options);
+}
+
+Status Client::DeleteAll(const ShardingKey& sharding_key, const CallOptions& options) {
+  return Txn(Transaction(sharding_key).DeleteAll(), options);
+}
+
+Result<api::v1::ScanPageResponse> Client::ScanPage(const ShardingKey& sharding_key,
+                                                   std::string space, const RangeOptions& scan,
+                                                   const CallOptions& options) {
+  CallOptions whole = options;
+  whole.timeout = options.timeout.value_or(dispatcher_->session().options().timeout);
+  return internal::PageReader(dispatcher_, sharding_key, std::move(space), scan, std::move(whole))
+      .NextPage(scan.limit);
+}
+
+Cursor<api::v1::PageRecord> Client::ScanRange(const ShardingKey& sharding_key, std::string space,
+                                              const RangeOptions& scan,
+                                              const CallOptions& options) {
+  return Cursor<api::v1::PageRecord>(
+      internal::PageReader(dispatcher_, sharding_key, std::move(space), scan, options));
 }
 
 Result<std::string> Client::Call(const ShardingKey& sharding_key, std::string function,
@@ -418,13 +487,7 @@ void Client::Submit(api::v1::Request request, const CallOptions& options, Callba
 }
 
 Result<api::v1::Response> Client::Execute(api::v1::Request request, const CallOptions& options) {
-  if (auto error = dispatcher_->CheckMayBlock()) return *std::move(error);
-  // The callback shares the promise, because this function may return while set_value still runs.
-  const auto promise = std::make_shared<std::promise<Result<api::v1::Response>>>();
-  auto future = promise->get_future();
-  Submit(std::move(request), options,
-         [promise](Result<api::v1::Response> result) { promise->set_value(std::move(result)); });
-  return future.get();
+  return dispatcher_->Execute(std::move(request), options);
 }
 
 std::uint64_t Client::retries() const {

@@ -1,6 +1,7 @@
 #include "dispatcher.h"
 
 #include <chrono>
+#include <future>
 #include <memory>
 #include <utility>
 
@@ -24,6 +25,8 @@ void ApplyReadOptions(const CallOptions& options, Request* request) {
 
 api::v1::Response::OutcomeCase ExpectedOutcome(const api::v1::Request& request) {
   if (request.has_get()) return api::v1::Response::kGet;
+  if (request.has_mutate()) return api::v1::Response::kMutate;
+  if (request.has_scan_page()) return api::v1::Response::kScanPage;
   return request.has_function() ? api::v1::Response::kFunction : api::v1::Response::kWrite;
 }
 
@@ -65,6 +68,7 @@ void Dispatcher::Submit(api::v1::Request request, const CallOptions& options,
   auto call = std::make_unique<PendingCall>(
       ExpectedOutcome(request), session_.Deadline(options, now.steady), std::move(done));
   if (request.has_get()) ApplyReadOptions(options, request.mutable_get());
+  if (request.has_scan_page()) ApplyReadOptions(options, request.mutable_scan_page());
   if (request.has_function()) ApplyReadOptions(options, request.mutable_function());
   if (const WriteFields write = WriteFieldsOf(&request); write.id != nullptr) {
     if (write.id->client() == 0 && options.request_id) *write.id = *options.request_id;
@@ -75,6 +79,17 @@ void Dispatcher::Submit(api::v1::Request request, const CallOptions& options,
   request.SerializeToString(&call->body);
   call->bytes = call->body.size();
   if (auto error = Admit(call)) call->done(call->retry.Final(*std::move(error)));
+}
+
+Result<api::v1::Response> Dispatcher::Execute(api::v1::Request request,
+                                              const CallOptions& options) {
+  if (auto error = CheckMayBlock()) return *std::move(error);
+  // The callback shares the promise, because this function may return while set_value still runs.
+  const auto promise = std::make_shared<std::promise<Result<api::v1::Response>>>();
+  auto future = promise->get_future();
+  Submit(std::move(request), options,
+         [promise](Result<api::v1::Response> result) { promise->set_value(std::move(result)); });
+  return future.get();
 }
 
 std::optional<Error> Dispatcher::Admit(CallPtr& call) {

@@ -17,7 +17,7 @@
 
 namespace etalon::client::internal {
 
-// Thread-safe. Submit and Close behave as those of Client.
+// Thread-safe. Submit, Execute and Close behave as those of Client.
 class Dispatcher {
  public:
   Dispatcher(std::vector<HostPort> addresses, Options options, Lookup lookup = SystemLookup,
@@ -29,6 +29,7 @@ class Dispatcher {
   std::optional<Error> CheckMayBlock() const;
 
   void Submit(api::v1::Request request, const CallOptions& options, Client::Callback done);
+  Result<api::v1::Response> Execute(api::v1::Request request, const CallOptions& options);
   void Close();
 
  private:

@@ -109,6 +109,11 @@ std::string Error::function_code() const {
   return found == metadata.end() ? std::string() : found->second;
 }
 
+std::string Error::traceback() const {
+  const auto found = metadata.find("traceback");
+  return found == metadata.end() ? std::string() : found->second;
+}
+
 std::string Error::ToString() const { return internal::CauseOf(*this) + ": " + message; }
 
 namespace internal {
@@ -119,6 +124,11 @@ Error MakeError(int code, std::string reason, std::string message) {
 }
 
 Error FromMessage(const api::v1::Error& message) {
+  // This client sends no call without a kind, so the router does not know the kind.
+  if (message.reason() == "MALFORMED" && message.message().starts_with("the request has no call")) {
+    return MakeError(grpc::UNIMPLEMENTED, "",
+                     "this operation or option needs routers of version 0.3.0 or later");
+  }
   Error error = MakeError(static_cast<int>(message.code()), message.reason(), message.message());
   for (const auto& [key, value] : message.metadata()) error.metadata[key] = value;
   return error;
@@ -134,6 +144,10 @@ Error FromGrpc(const grpc::Status& status) {
   if (error.code == grpc::UNIMPLEMENTED && error.reason.empty())
     error.message = "the server does not offer etalon.api.v1.Store; use a router of 0.2.0 or later";
   return error;
+}
+
+Error MismatchError() {
+  return MakeError(grpc::INTERNAL, "", "the router's response does not match the call");
 }
 
 Error ClosedError() { return MakeError(grpc::CANCELLED, "", "the client is closed"); }

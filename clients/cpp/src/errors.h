@@ -17,6 +17,7 @@ Error FromMessage(const api::v1::Error& message);
 Error FromGrpc(const grpc::Status& status);
 
 Error ClosedError();
+Error MismatchError();
 Error ForkedError();
 Error FrozenRouterError();
 // "UNAVAILABLE/NON_MASTER", or the code alone.

@@ -46,11 +46,12 @@ const char* BadFunctionField(const Request& request) {
   return IsUtf8(request.args_json()) ? nullptr : "args_json";
 }
 
-const char* BadTxnField(const api::v1::TxnRequest& txn) {
+template <class Request, class Writes>
+const char* BadTxnField(const Request& txn, const Writes& writes) {
   if (!IsUtf8(txn.sharding_key().text())) return "sharding_key.text";
   const auto valid = [](const auto& step) { return IsUtf8(step.space()); };
   return std::all_of(txn.conditions().begin(), txn.conditions().end(), valid) &&
-                 std::all_of(txn.mutations().begin(), txn.mutations().end(), valid)
+                 std::all_of(writes.begin(), writes.end(), valid)
              ? nullptr
              : "space";
 }
@@ -61,7 +62,12 @@ const char* BadField(const api::v1::Request& request) {
   if (request.has_insert()) return BadRecordField(request.insert());
   if (request.has_update()) return BadRecordField(request.update());
   if (request.has_delete_()) return BadRecordField(request.delete_());
-  if (request.has_txn()) return BadTxnField(request.txn());
+  if (request.has_txn()) return BadTxnField(request.txn(), request.txn().mutations());
+  if (request.has_mutate()) return BadTxnField(request.mutate(), request.mutate().changes());
+  if (request.has_scan_page()) {
+    const api::v1::ScanPageRequest& page = request.scan_page();
+    return IsUtf8(page.page_token()) ? BadRecordField(page) : "page_token";
+  }
   if (!IsUtf8(request.function().sharding_key().text())) return "sharding_key.text";
   return BadFunctionField(request.function());
 }
@@ -111,6 +117,7 @@ WriteFields WriteFieldsOf(api::v1::Request* request) {
   if (request->has_update()) return of(request->mutable_update());
   if (request->has_delete_()) return of(request->mutable_delete_());
   if (request->has_txn()) return of(request->mutable_txn());
+  if (request->has_mutate()) return of(request->mutable_mutate());
   if (request->has_function() && request->function().read().mode() == api::v1::READ_MODE_LEADER)
     return of(request->mutable_function());
   return {};

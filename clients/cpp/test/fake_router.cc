@@ -19,6 +19,8 @@ api::Response Success(const api::Request& request) {
     response.mutable_get()->set_value(request.get().key());
   } else if (request.has_function()) {
     response.mutable_function()->set_result_json(request.function().args_json());
+  } else if (request.has_mutate()) {
+    response.mutable_mutate();
   } else {
     response.mutable_write();
   }

@@ -83,6 +83,9 @@ func failureOf(err error) *failure {
 	if e.FunctionCode != "" {
 		f.Metadata["code"] = e.FunctionCode
 	}
+	if e.Traceback != "" {
+		f.Metadata["traceback"] = e.Traceback
+	}
 	return f
 }
 

@@ -32,6 +32,11 @@ var operations = map[string]operation{
 	"delete":         parsed(remove),
 	"txn":            parsed(txn),
 	"scan":           parsed(scan),
+	"get_record":     parsed(getRecord),
+	"change":         parsed(change),
+	"mutate":         parsed(mutate),
+	"scan_page":      parsed(scanPage),
+	"scan_range":     parsed(scanRange),
 	"call":           parsed(call),
 	"map_call":       parsed(mapCall),
 	"new_request_id": parsed(newRequestID),
@@ -76,9 +81,9 @@ func remove(ctx context.Context, client caller, r *storepb.DeleteRequest) (proto
 	return &storepb.WriteResponse{}, client.Delete(ctx, keyOf(r.ShardingKey), r.Space, string(r.Key), client.withID(r.RequestId))
 }
 
-func txn(ctx context.Context, client caller, r *storepb.TxnRequest) (proto.Message, error) {
-	conditions := make([]etalon.Condition, len(r.Conditions))
-	for i, c := range r.Conditions {
+func conditionsOf(messages []*storepb.Condition) []etalon.Condition {
+	conditions := make([]etalon.Condition, len(messages))
+	for i, c := range messages {
 		switch check := c.Check.(type) {
 		case *storepb.Condition_Equals:
 			conditions[i] = etalon.Equals(c.Space, string(c.Key), check.Equals)
@@ -89,6 +94,10 @@ func txn(ctx context.Context, client caller, r *storepb.TxnRequest) (proto.Messa
 			}
 		}
 	}
+	return conditions
+}
+
+func txn(ctx context.Context, client caller, r *storepb.TxnRequest) (proto.Message, error) {
 	mutations := make([]etalon.Mutation, len(r.Mutations))
 	for i, m := range r.Mutations {
 		if put, ok := m.Change.(*storepb.Mutation_Put); ok {
@@ -97,7 +106,7 @@ func txn(ctx context.Context, client caller, r *storepb.TxnRequest) (proto.Messa
 			mutations[i] = etalon.Delete(m.Space, string(m.Key))
 		}
 	}
-	return &storepb.WriteResponse{}, client.Txn(ctx, keyOf(r.ShardingKey), conditions, mutations, client.withID(r.RequestId))
+	return &storepb.WriteResponse{}, client.Txn(ctx, keyOf(r.ShardingKey), conditionsOf(r.Conditions), mutations, client.withID(r.RequestId))
 }
 
 func scan(ctx context.Context, client caller, r *storepb.ScanRequest) (proto.Message, error) {
@@ -105,19 +114,11 @@ func scan(ctx context.Context, client caller, r *storepb.ScanRequest) (proto.Mes
 	if bucket, ok := r.Scope.(*storepb.ScanRequest_Bucket); ok {
 		scope.Bucket = &bucket.Bucket
 	}
-	response := &storepb.ScanResponse{}
-	method := client.Scan
+	method := client.ScanEntries
 	if r.Scope == nil {
-		method = client.ScanAll
+		method = client.ScanAllEntries
 	}
-	for record, err := range method(ctx, scope, readFrom(r.Read)) {
-		if err != nil {
-			return nil, err
-		}
-		response.Records = append(response.Records,
-			&storepb.Record{ShardingKey: protoOf(record.ShardingKey), Space: record.Space, Key: []byte(record.Key), Value: record.Value})
-	}
-	return response, nil
+	return scanResponse(method(ctx, scope, readFrom(r.Read)))
 }
 
 func call(ctx context.Context, client caller, r *storepb.CallRequest) (proto.Message, error) {

@@ -82,6 +82,56 @@ func (ReadMode) EnumDescriptor() ([]byte, []int) {
 	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{0}
 }
 
+// What a change reports about its record, as it was before the request. It needs the Read grant.
+type Previous int32
+
+const (
+	Previous_PREVIOUS_NONE  Previous = 0 // Nothing.
+	Previous_PREVIOUS_FOUND Previous = 1 // Whether it existed, and its expiry.
+	Previous_PREVIOUS_VALUE Previous = 2 // Also its value. A request whose previous values exceed 1 MiB fails with TOO_LARGE.
+)
+
+// Enum value maps for Previous.
+var (
+	Previous_name = map[int32]string{
+		0: "PREVIOUS_NONE",
+		1: "PREVIOUS_FOUND",
+		2: "PREVIOUS_VALUE",
+	}
+	Previous_value = map[string]int32{
+		"PREVIOUS_NONE":  0,
+		"PREVIOUS_FOUND": 1,
+		"PREVIOUS_VALUE": 2,
+	}
+)
+
+func (x Previous) Enum() *Previous {
+	p := new(Previous)
+	*p = x
+	return p
+}
+
+func (x Previous) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (Previous) Descriptor() protoreflect.EnumDescriptor {
+	return file_etalon_api_v1_store_proto_enumTypes[1].Descriptor()
+}
+
+func (Previous) Type() protoreflect.EnumType {
+	return &file_etalon_api_v1_store_proto_enumTypes[1]
+}
+
+func (x Previous) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use Previous.Descriptor instead.
+func (Previous) EnumDescriptor() ([]byte, []int) {
+	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{1}
+}
+
 // Selects the bucket, and is part of a record's identity. Its type must be that of the collection's spec.shardBy.
 type ShardingKey struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -392,11 +442,13 @@ func (x *GetRequest) GetRead() *ReadOptions {
 
 // The response of Get.
 type GetResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Found         bool                   `protobuf:"varint,1,opt,name=found,proto3" json:"found,omitempty"` // Whether the record exists.
-	Value         []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`  // The record's value.
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Found bool                   `protobuf:"varint,1,opt,name=found,proto3" json:"found,omitempty"` // Whether the record exists.
+	Value []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`  // The record's value.
+	// When the record expires, in milliseconds since 1970. 0 means never.
+	ExpiresAtMillis uint64 `protobuf:"varint,3,opt,name=expires_at_millis,json=expiresAtMillis,proto3" json:"expires_at_millis,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *GetResponse) Reset() {
@@ -441,6 +493,13 @@ func (x *GetResponse) GetValue() []byte {
 		return x.Value
 	}
 	return nil
+}
+
+func (x *GetResponse) GetExpiresAtMillis() uint64 {
+	if x != nil {
+		return x.ExpiresAtMillis
+	}
+	return 0
 }
 
 // The request of BatchGet.
@@ -983,6 +1042,694 @@ func (x *TxnRequest) GetRequestId() *RequestId {
 	return nil
 }
 
+// When a record expires. Spaces without a TTL reject it.
+type Expiry struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Types that are valid to be assigned to When:
+	//
+	//	*Expiry_TtlMillis
+	//	*Expiry_AtMillis
+	//	*Expiry_Never
+	//	*Expiry_Keep
+	When          isExpiry_When `protobuf_oneof:"when"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Expiry) Reset() {
+	*x = Expiry{}
+	mi := &file_etalon_api_v1_store_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Expiry) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Expiry) ProtoMessage() {}
+
+func (x *Expiry) ProtoReflect() protoreflect.Message {
+	mi := &file_etalon_api_v1_store_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Expiry.ProtoReflect.Descriptor instead.
+func (*Expiry) Descriptor() ([]byte, []int) {
+	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *Expiry) GetWhen() isExpiry_When {
+	if x != nil {
+		return x.When
+	}
+	return nil
+}
+
+func (x *Expiry) GetTtlMillis() uint64 {
+	if x != nil {
+		if x, ok := x.When.(*Expiry_TtlMillis); ok {
+			return x.TtlMillis
+		}
+	}
+	return 0
+}
+
+func (x *Expiry) GetAtMillis() uint64 {
+	if x != nil {
+		if x, ok := x.When.(*Expiry_AtMillis); ok {
+			return x.AtMillis
+		}
+	}
+	return 0
+}
+
+func (x *Expiry) GetNever() bool {
+	if x != nil {
+		if x, ok := x.When.(*Expiry_Never); ok {
+			return x.Never
+		}
+	}
+	return false
+}
+
+func (x *Expiry) GetKeep() bool {
+	if x != nil {
+		if x, ok := x.When.(*Expiry_Keep); ok {
+			return x.Keep
+		}
+	}
+	return false
+}
+
+type isExpiry_When interface {
+	isExpiry_When()
+}
+
+type Expiry_TtlMillis struct {
+	TtlMillis uint64 `protobuf:"varint,1,opt,name=ttl_millis,json=ttlMillis,proto3,oneof"` // This long after the write: from 1 ms to 100 years.
+}
+
+type Expiry_AtMillis struct {
+	AtMillis uint64 `protobuf:"varint,2,opt,name=at_millis,json=atMillis,proto3,oneof"` // At this time in milliseconds since 1970, from 1 to the end of the year 9999.
+}
+
+type Expiry_Never struct {
+	Never bool `protobuf:"varint,3,opt,name=never,proto3,oneof"` // Never. It must be true.
+}
+
+type Expiry_Keep struct {
+	Keep bool `protobuf:"varint,4,opt,name=keep,proto3,oneof"` // As before the request, or by the space's default for a new record. It must be true.
+}
+
+func (*Expiry_TtlMillis) isExpiry_When() {}
+
+func (*Expiry_AtMillis) isExpiry_When() {}
+
+func (*Expiry_Never) isExpiry_When() {}
+
+func (*Expiry_Keep) isExpiry_When() {}
+
+// The keys that satisfy all three fields. The default is all keys.
+type KeyRange struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Start         []byte                 `protobuf:"bytes,1,opt,name=start,proto3" json:"start,omitempty"`   // The first key, inclusive.
+	End           []byte                 `protobuf:"bytes,2,opt,name=end,proto3" json:"end,omitempty"`       // The end key, exclusive. Empty means no end.
+	Prefix        []byte                 `protobuf:"bytes,3,opt,name=prefix,proto3" json:"prefix,omitempty"` // What the keys begin with.
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeyRange) Reset() {
+	*x = KeyRange{}
+	mi := &file_etalon_api_v1_store_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeyRange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeyRange) ProtoMessage() {}
+
+func (x *KeyRange) ProtoReflect() protoreflect.Message {
+	mi := &file_etalon_api_v1_store_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeyRange.ProtoReflect.Descriptor instead.
+func (*KeyRange) Descriptor() ([]byte, []int) {
+	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *KeyRange) GetStart() []byte {
+	if x != nil {
+		return x.Start
+	}
+	return nil
+}
+
+func (x *KeyRange) GetEnd() []byte {
+	if x != nil {
+		return x.End
+	}
+	return nil
+}
+
+func (x *KeyRange) GetPrefix() []byte {
+	if x != nil {
+		return x.Prefix
+	}
+	return nil
+}
+
+// One change of Mutate.
+type Change struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Space string                 `protobuf:"bytes,1,opt,name=space,proto3" json:"space,omitempty"` // The name of the space. Empty for delete_all.
+	Key   []byte                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`     // The record's key. Empty for delete_range and delete_all.
+	// Types that are valid to be assigned to Action:
+	//
+	//	*Change_Put
+	//	*Change_Insert
+	//	*Change_Update
+	//	*Change_Delete
+	//	*Change_DeleteRange
+	//	*Change_DeleteAll
+	Action        isChange_Action `protobuf_oneof:"action"`
+	Expiry        *Expiry         `protobuf:"bytes,9,opt,name=expiry,proto3" json:"expiry,omitempty"`                                   // For put, insert and update. Absent: the space's default.
+	Previous      Previous        `protobuf:"varint,10,opt,name=previous,proto3,enum=etalon.api.v1.Previous" json:"previous,omitempty"` // For put, insert, update and delete.
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Change) Reset() {
+	*x = Change{}
+	mi := &file_etalon_api_v1_store_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Change) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Change) ProtoMessage() {}
+
+func (x *Change) ProtoReflect() protoreflect.Message {
+	mi := &file_etalon_api_v1_store_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Change.ProtoReflect.Descriptor instead.
+func (*Change) Descriptor() ([]byte, []int) {
+	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *Change) GetSpace() string {
+	if x != nil {
+		return x.Space
+	}
+	return ""
+}
+
+func (x *Change) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *Change) GetAction() isChange_Action {
+	if x != nil {
+		return x.Action
+	}
+	return nil
+}
+
+func (x *Change) GetPut() []byte {
+	if x != nil {
+		if x, ok := x.Action.(*Change_Put); ok {
+			return x.Put
+		}
+	}
+	return nil
+}
+
+func (x *Change) GetInsert() []byte {
+	if x != nil {
+		if x, ok := x.Action.(*Change_Insert); ok {
+			return x.Insert
+		}
+	}
+	return nil
+}
+
+func (x *Change) GetUpdate() []byte {
+	if x != nil {
+		if x, ok := x.Action.(*Change_Update); ok {
+			return x.Update
+		}
+	}
+	return nil
+}
+
+func (x *Change) GetDelete() bool {
+	if x != nil {
+		if x, ok := x.Action.(*Change_Delete); ok {
+			return x.Delete
+		}
+	}
+	return false
+}
+
+func (x *Change) GetDeleteRange() *KeyRange {
+	if x != nil {
+		if x, ok := x.Action.(*Change_DeleteRange); ok {
+			return x.DeleteRange
+		}
+	}
+	return nil
+}
+
+func (x *Change) GetDeleteAll() bool {
+	if x != nil {
+		if x, ok := x.Action.(*Change_DeleteAll); ok {
+			return x.DeleteAll
+		}
+	}
+	return false
+}
+
+func (x *Change) GetExpiry() *Expiry {
+	if x != nil {
+		return x.Expiry
+	}
+	return nil
+}
+
+func (x *Change) GetPrevious() Previous {
+	if x != nil {
+		return x.Previous
+	}
+	return Previous_PREVIOUS_NONE
+}
+
+type isChange_Action interface {
+	isChange_Action()
+}
+
+type Change_Put struct {
+	Put []byte `protobuf:"bytes,3,opt,name=put,proto3,oneof"` // Creates or replaces the record with this value.
+}
+
+type Change_Insert struct {
+	Insert []byte `protobuf:"bytes,4,opt,name=insert,proto3,oneof"` // Creates it. The request can have no other change and no condition.
+}
+
+type Change_Update struct {
+	Update []byte `protobuf:"bytes,5,opt,name=update,proto3,oneof"` // Replaces it. The request can have no other change and no condition.
+}
+
+type Change_Delete struct {
+	Delete bool `protobuf:"varint,6,opt,name=delete,proto3,oneof"` // Deletes it. It must be true.
+}
+
+type Change_DeleteRange struct {
+	DeleteRange *KeyRange `protobuf:"bytes,7,opt,name=delete_range,json=deleteRange,proto3,oneof"` // Deletes these keys of the space, however many there are.
+}
+
+type Change_DeleteAll struct {
+	DeleteAll bool `protobuf:"varint,8,opt,name=delete_all,json=deleteAll,proto3,oneof"` // Deletes the sharding key's records in all spaces. It must be true.
+}
+
+func (*Change_Put) isChange_Action() {}
+
+func (*Change_Insert) isChange_Action() {}
+
+func (*Change_Update) isChange_Action() {}
+
+func (*Change_Delete) isChange_Action() {}
+
+func (*Change_DeleteRange) isChange_Action() {}
+
+func (*Change_DeleteAll) isChange_Action() {}
+
+// The request of Mutate.
+type MutateRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	ShardingKey   *ShardingKey           `protobuf:"bytes,1,opt,name=sharding_key,json=shardingKey,proto3" json:"sharding_key,omitempty"` // The sharding key of all its records.
+	Conditions    []*Condition           `protobuf:"bytes,2,rep,name=conditions,proto3" json:"conditions,omitempty"`                      // Checked in order, before any change.
+	Changes       []*Change              `protobuf:"bytes,3,rep,name=changes,proto3" json:"changes,omitempty"`                            // Applied atomically and in order. At most 1,024 delete a range.
+	RequestId     *RequestId             `protobuf:"bytes,4,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`       // Recommended for every write.
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MutateRequest) Reset() {
+	*x = MutateRequest{}
+	mi := &file_etalon_api_v1_store_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MutateRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MutateRequest) ProtoMessage() {}
+
+func (x *MutateRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_etalon_api_v1_store_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MutateRequest.ProtoReflect.Descriptor instead.
+func (*MutateRequest) Descriptor() ([]byte, []int) {
+	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *MutateRequest) GetShardingKey() *ShardingKey {
+	if x != nil {
+		return x.ShardingKey
+	}
+	return nil
+}
+
+func (x *MutateRequest) GetConditions() []*Condition {
+	if x != nil {
+		return x.Conditions
+	}
+	return nil
+}
+
+func (x *MutateRequest) GetChanges() []*Change {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
+}
+
+func (x *MutateRequest) GetRequestId() *RequestId {
+	if x != nil {
+		return x.RequestId
+	}
+	return nil
+}
+
+// The response of Mutate.
+type MutateResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Previous      []*GetResponse         `protobuf:"bytes,1,rep,name=previous,proto3" json:"previous,omitempty"` // One for each change that sets `previous`, in their order.
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MutateResponse) Reset() {
+	*x = MutateResponse{}
+	mi := &file_etalon_api_v1_store_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MutateResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MutateResponse) ProtoMessage() {}
+
+func (x *MutateResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_etalon_api_v1_store_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MutateResponse.ProtoReflect.Descriptor instead.
+func (*MutateResponse) Descriptor() ([]byte, []int) {
+	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *MutateResponse) GetPrevious() []*GetResponse {
+	if x != nil {
+		return x.Previous
+	}
+	return nil
+}
+
+// The request of ScanPage.
+type ScanPageRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The sharding key of the records.
+	ShardingKey   *ShardingKey `protobuf:"bytes,1,opt,name=sharding_key,json=shardingKey,proto3" json:"sharding_key,omitempty"`
+	Space         string       `protobuf:"bytes,2,opt,name=space,proto3" json:"space,omitempty"`                          // The name of the space.
+	Range         *KeyRange    `protobuf:"bytes,3,opt,name=range,proto3" json:"range,omitempty"`                          // The keys to read.
+	Reverse       bool         `protobuf:"varint,4,opt,name=reverse,proto3" json:"reverse,omitempty"`                     // Reads from the last key of the range to the first.
+	KeysOnly      bool         `protobuf:"varint,5,opt,name=keys_only,json=keysOnly,proto3" json:"keys_only,omitempty"`   // Leaves out the values.
+	Limit         uint32       `protobuf:"varint,6,opt,name=limit,proto3" json:"limit,omitempty"`                         // The maximum number of records, up to 10,000. 0 means 1,000.
+	PageToken     string       `protobuf:"bytes,7,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"` // Of the previous page. Repeat the sharding key, space, range and direction.
+	Read          *ReadOptions `protobuf:"bytes,8,opt,name=read,proto3" json:"read,omitempty"`                            // The consistency of the read.
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ScanPageRequest) Reset() {
+	*x = ScanPageRequest{}
+	mi := &file_etalon_api_v1_store_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ScanPageRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ScanPageRequest) ProtoMessage() {}
+
+func (x *ScanPageRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_etalon_api_v1_store_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ScanPageRequest.ProtoReflect.Descriptor instead.
+func (*ScanPageRequest) Descriptor() ([]byte, []int) {
+	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *ScanPageRequest) GetShardingKey() *ShardingKey {
+	if x != nil {
+		return x.ShardingKey
+	}
+	return nil
+}
+
+func (x *ScanPageRequest) GetSpace() string {
+	if x != nil {
+		return x.Space
+	}
+	return ""
+}
+
+func (x *ScanPageRequest) GetRange() *KeyRange {
+	if x != nil {
+		return x.Range
+	}
+	return nil
+}
+
+func (x *ScanPageRequest) GetReverse() bool {
+	if x != nil {
+		return x.Reverse
+	}
+	return false
+}
+
+func (x *ScanPageRequest) GetKeysOnly() bool {
+	if x != nil {
+		return x.KeysOnly
+	}
+	return false
+}
+
+func (x *ScanPageRequest) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *ScanPageRequest) GetPageToken() string {
+	if x != nil {
+		return x.PageToken
+	}
+	return ""
+}
+
+func (x *ScanPageRequest) GetRead() *ReadOptions {
+	if x != nil {
+		return x.Read
+	}
+	return nil
+}
+
+// A record of a page.
+type PageRecord struct {
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Key             []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`                                                   // The record's key.
+	Value           []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`                                               // The record's value. Empty with keys_only.
+	ExpiresAtMillis uint64                 `protobuf:"varint,3,opt,name=expires_at_millis,json=expiresAtMillis,proto3" json:"expires_at_millis,omitempty"` // When it expires, in milliseconds since 1970. 0 means never.
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *PageRecord) Reset() {
+	*x = PageRecord{}
+	mi := &file_etalon_api_v1_store_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PageRecord) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PageRecord) ProtoMessage() {}
+
+func (x *PageRecord) ProtoReflect() protoreflect.Message {
+	mi := &file_etalon_api_v1_store_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PageRecord.ProtoReflect.Descriptor instead.
+func (*PageRecord) Descriptor() ([]byte, []int) {
+	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *PageRecord) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *PageRecord) GetValue() []byte {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+func (x *PageRecord) GetExpiresAtMillis() uint64 {
+	if x != nil {
+		return x.ExpiresAtMillis
+	}
+	return 0
+}
+
+// The response of ScanPage.
+type ScanPageResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Fewer than the limit, or none, if the page reached 1 MiB or skipped very many expired records.
+	Records []*PageRecord `protobuf:"bytes,1,rep,name=records,proto3" json:"records,omitempty"`
+	// URL-safe text that continues after this page on any router, and does not expire. Empty if no record follows. It
+	// holds a key of the range, and can be given to untrusted callers: no token leads outside the request's range.
+	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ScanPageResponse) Reset() {
+	*x = ScanPageResponse{}
+	mi := &file_etalon_api_v1_store_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ScanPageResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ScanPageResponse) ProtoMessage() {}
+
+func (x *ScanPageResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_etalon_api_v1_store_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ScanPageResponse.ProtoReflect.Descriptor instead.
+func (*ScanPageResponse) Descriptor() ([]byte, []int) {
+	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *ScanPageResponse) GetRecords() []*PageRecord {
+	if x != nil {
+		return x.Records
+	}
+	return nil
+}
+
+func (x *ScanPageResponse) GetNextPageToken() string {
+	if x != nil {
+		return x.NextPageToken
+	}
+	return ""
+}
+
 // The request of Scan. Without a scope it reads the whole collection.
 type ScanRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1003,7 +1750,7 @@ type ScanRequest struct {
 
 func (x *ScanRequest) Reset() {
 	*x = ScanRequest{}
-	mi := &file_etalon_api_v1_store_proto_msgTypes[13]
+	mi := &file_etalon_api_v1_store_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1015,7 +1762,7 @@ func (x *ScanRequest) String() string {
 func (*ScanRequest) ProtoMessage() {}
 
 func (x *ScanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_etalon_api_v1_store_proto_msgTypes[13]
+	mi := &file_etalon_api_v1_store_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1028,7 +1775,7 @@ func (x *ScanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanRequest.ProtoReflect.Descriptor instead.
 func (*ScanRequest) Descriptor() ([]byte, []int) {
-	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{13}
+	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ScanRequest) GetScope() isScanRequest_Scope {
@@ -1116,18 +1863,20 @@ func (*ScanRequest_Bucket) isScanRequest_Scope() {}
 
 // A record returned by Scan.
 type Record struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	ShardingKey   *ShardingKey           `protobuf:"bytes,1,opt,name=sharding_key,json=shardingKey,proto3" json:"sharding_key,omitempty"` // Its sharding key: text if that is valid UTF-8, or routing_value if it has none.
-	Space         string                 `protobuf:"bytes,2,opt,name=space,proto3" json:"space,omitempty"`                                // The name of the space.
-	Key           []byte                 `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`                                    // The record's key.
-	Value         []byte                 `protobuf:"bytes,4,opt,name=value,proto3" json:"value,omitempty"`                                // The record's value.
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	ShardingKey *ShardingKey           `protobuf:"bytes,1,opt,name=sharding_key,json=shardingKey,proto3" json:"sharding_key,omitempty"` // Its sharding key: text if that is valid UTF-8, or routing_value if it has none.
+	Space       string                 `protobuf:"bytes,2,opt,name=space,proto3" json:"space,omitempty"`                                // The name of the space.
+	Key         []byte                 `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`                                    // The record's key.
+	Value       []byte                 `protobuf:"bytes,4,opt,name=value,proto3" json:"value,omitempty"`                                // The record's value.
+	// When the record expires, in milliseconds since 1970. 0 means never.
+	ExpiresAtMillis uint64 `protobuf:"varint,5,opt,name=expires_at_millis,json=expiresAtMillis,proto3" json:"expires_at_millis,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_etalon_api_v1_store_proto_msgTypes[14]
+	mi := &file_etalon_api_v1_store_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1139,7 +1888,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_etalon_api_v1_store_proto_msgTypes[14]
+	mi := &file_etalon_api_v1_store_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1152,7 +1901,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{14}
+	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Record) GetShardingKey() *ShardingKey {
@@ -1183,6 +1932,13 @@ func (x *Record) GetValue() []byte {
 	return nil
 }
 
+func (x *Record) GetExpiresAtMillis() uint64 {
+	if x != nil {
+		return x.ExpiresAtMillis
+	}
+	return 0
+}
+
 // One page of a scan. Pages are read at different times.
 type ScanResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1194,7 +1950,7 @@ type ScanResponse struct {
 
 func (x *ScanResponse) Reset() {
 	*x = ScanResponse{}
-	mi := &file_etalon_api_v1_store_proto_msgTypes[15]
+	mi := &file_etalon_api_v1_store_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1206,7 +1962,7 @@ func (x *ScanResponse) String() string {
 func (*ScanResponse) ProtoMessage() {}
 
 func (x *ScanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_etalon_api_v1_store_proto_msgTypes[15]
+	mi := &file_etalon_api_v1_store_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1219,7 +1975,7 @@ func (x *ScanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanResponse.ProtoReflect.Descriptor instead.
 func (*ScanResponse) Descriptor() ([]byte, []int) {
-	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{15}
+	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ScanResponse) GetRecords() []*Record {
@@ -1250,7 +2006,7 @@ type CallRequest struct {
 
 func (x *CallRequest) Reset() {
 	*x = CallRequest{}
-	mi := &file_etalon_api_v1_store_proto_msgTypes[16]
+	mi := &file_etalon_api_v1_store_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1262,7 +2018,7 @@ func (x *CallRequest) String() string {
 func (*CallRequest) ProtoMessage() {}
 
 func (x *CallRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_etalon_api_v1_store_proto_msgTypes[16]
+	mi := &file_etalon_api_v1_store_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1275,7 +2031,7 @@ func (x *CallRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallRequest.ProtoReflect.Descriptor instead.
 func (*CallRequest) Descriptor() ([]byte, []int) {
-	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{16}
+	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *CallRequest) GetShardingKey() *ShardingKey {
@@ -1323,7 +2079,7 @@ type CallResponse struct {
 
 func (x *CallResponse) Reset() {
 	*x = CallResponse{}
-	mi := &file_etalon_api_v1_store_proto_msgTypes[17]
+	mi := &file_etalon_api_v1_store_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1335,7 +2091,7 @@ func (x *CallResponse) String() string {
 func (*CallResponse) ProtoMessage() {}
 
 func (x *CallResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_etalon_api_v1_store_proto_msgTypes[17]
+	mi := &file_etalon_api_v1_store_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1348,7 +2104,7 @@ func (x *CallResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallResponse.ProtoReflect.Descriptor instead.
 func (*CallResponse) Descriptor() ([]byte, []int) {
-	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{17}
+	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *CallResponse) GetResultJson() string {
@@ -1376,7 +2132,7 @@ type MapCallRequest struct {
 
 func (x *MapCallRequest) Reset() {
 	*x = MapCallRequest{}
-	mi := &file_etalon_api_v1_store_proto_msgTypes[18]
+	mi := &file_etalon_api_v1_store_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1388,7 +2144,7 @@ func (x *MapCallRequest) String() string {
 func (*MapCallRequest) ProtoMessage() {}
 
 func (x *MapCallRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_etalon_api_v1_store_proto_msgTypes[18]
+	mi := &file_etalon_api_v1_store_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1401,7 +2157,7 @@ func (x *MapCallRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MapCallRequest.ProtoReflect.Descriptor instead.
 func (*MapCallRequest) Descriptor() ([]byte, []int) {
-	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{18}
+	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *MapCallRequest) GetFunction() string {
@@ -1469,7 +2225,7 @@ type MapResult struct {
 
 func (x *MapResult) Reset() {
 	*x = MapResult{}
-	mi := &file_etalon_api_v1_store_proto_msgTypes[19]
+	mi := &file_etalon_api_v1_store_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1481,7 +2237,7 @@ func (x *MapResult) String() string {
 func (*MapResult) ProtoMessage() {}
 
 func (x *MapResult) ProtoReflect() protoreflect.Message {
-	mi := &file_etalon_api_v1_store_proto_msgTypes[19]
+	mi := &file_etalon_api_v1_store_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1494,7 +2250,7 @@ func (x *MapResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MapResult.ProtoReflect.Descriptor instead.
 func (*MapResult) Descriptor() ([]byte, []int) {
-	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{19}
+	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *MapResult) GetBucket() uint32 {
@@ -1565,7 +2321,7 @@ type MapCallResponse struct {
 
 func (x *MapCallResponse) Reset() {
 	*x = MapCallResponse{}
-	mi := &file_etalon_api_v1_store_proto_msgTypes[20]
+	mi := &file_etalon_api_v1_store_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1577,7 +2333,7 @@ func (x *MapCallResponse) String() string {
 func (*MapCallResponse) ProtoMessage() {}
 
 func (x *MapCallResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_etalon_api_v1_store_proto_msgTypes[20]
+	mi := &file_etalon_api_v1_store_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1590,7 +2346,7 @@ func (x *MapCallResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MapCallResponse.ProtoReflect.Descriptor instead.
 func (*MapCallResponse) Descriptor() ([]byte, []int) {
-	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{20}
+	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *MapCallResponse) GetResults() []*MapResult {
@@ -1622,6 +2378,7 @@ type Error struct {
 	Message string                 `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"` // An explanation for people. The text may change between versions.
 	// "condition": the index of the condition that failed. "code": the error code that a stored function gave.
 	// "time_millis": the collection time of the shard that reports REQUEST_EXPIRED or CLOCK_SKEW.
+	// "traceback": the Lua stack of a stored function that raised an error.
 	Metadata      map[string]string `protobuf:"bytes,4,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1629,7 +2386,7 @@ type Error struct {
 
 func (x *Error) Reset() {
 	*x = Error{}
-	mi := &file_etalon_api_v1_store_proto_msgTypes[21]
+	mi := &file_etalon_api_v1_store_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1641,7 +2398,7 @@ func (x *Error) String() string {
 func (*Error) ProtoMessage() {}
 
 func (x *Error) ProtoReflect() protoreflect.Message {
-	mi := &file_etalon_api_v1_store_proto_msgTypes[21]
+	mi := &file_etalon_api_v1_store_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1654,7 +2411,7 @@ func (x *Error) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Error.ProtoReflect.Descriptor instead.
 func (*Error) Descriptor() ([]byte, []int) {
-	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{21}
+	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Error) GetCode() uint32 {
@@ -1699,6 +2456,8 @@ type Request struct {
 	//	*Request_Delete
 	//	*Request_Txn
 	//	*Request_Function
+	//	*Request_Mutate
+	//	*Request_ScanPage
 	Call          isRequest_Call `protobuf_oneof:"call"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1706,7 +2465,7 @@ type Request struct {
 
 func (x *Request) Reset() {
 	*x = Request{}
-	mi := &file_etalon_api_v1_store_proto_msgTypes[22]
+	mi := &file_etalon_api_v1_store_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1718,7 +2477,7 @@ func (x *Request) String() string {
 func (*Request) ProtoMessage() {}
 
 func (x *Request) ProtoReflect() protoreflect.Message {
-	mi := &file_etalon_api_v1_store_proto_msgTypes[22]
+	mi := &file_etalon_api_v1_store_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1731,7 +2490,7 @@ func (x *Request) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Request.ProtoReflect.Descriptor instead.
 func (*Request) Descriptor() ([]byte, []int) {
-	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{22}
+	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Request) GetId() uint64 {
@@ -1818,6 +2577,24 @@ func (x *Request) GetFunction() *CallRequest {
 	return nil
 }
 
+func (x *Request) GetMutate() *MutateRequest {
+	if x != nil {
+		if x, ok := x.Call.(*Request_Mutate); ok {
+			return x.Mutate
+		}
+	}
+	return nil
+}
+
+func (x *Request) GetScanPage() *ScanPageRequest {
+	if x != nil {
+		if x, ok := x.Call.(*Request_ScanPage); ok {
+			return x.ScanPage
+		}
+	}
+	return nil
+}
+
 type isRequest_Call interface {
 	isRequest_Call()
 }
@@ -1850,6 +2627,16 @@ type Request_Function struct {
 	Function *CallRequest `protobuf:"bytes,9,opt,name=function,proto3,oneof"` // As Call.
 }
 
+type Request_Mutate struct {
+	// As Mutate.
+	Mutate *MutateRequest `protobuf:"bytes,10,opt,name=mutate,proto3,oneof"`
+}
+
+type Request_ScanPage struct {
+	// As ScanPage.
+	ScanPage *ScanPageRequest `protobuf:"bytes,11,opt,name=scan_page,json=scanPage,proto3,oneof"`
+}
+
 func (*Request_Get) isRequest_Call() {}
 
 func (*Request_Put) isRequest_Call() {}
@@ -1864,6 +2651,10 @@ func (*Request_Txn) isRequest_Call() {}
 
 func (*Request_Function) isRequest_Call() {}
 
+func (*Request_Mutate) isRequest_Call() {}
+
+func (*Request_ScanPage) isRequest_Call() {}
+
 // The response to a Request.
 type Response struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1874,6 +2665,8 @@ type Response struct {
 	//	*Response_Get
 	//	*Response_Write
 	//	*Response_Function
+	//	*Response_Mutate
+	//	*Response_ScanPage
 	Outcome       isResponse_Outcome `protobuf_oneof:"outcome"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1881,7 +2674,7 @@ type Response struct {
 
 func (x *Response) Reset() {
 	*x = Response{}
-	mi := &file_etalon_api_v1_store_proto_msgTypes[23]
+	mi := &file_etalon_api_v1_store_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1893,7 +2686,7 @@ func (x *Response) String() string {
 func (*Response) ProtoMessage() {}
 
 func (x *Response) ProtoReflect() protoreflect.Message {
-	mi := &file_etalon_api_v1_store_proto_msgTypes[23]
+	mi := &file_etalon_api_v1_store_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1906,7 +2699,7 @@ func (x *Response) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Response.ProtoReflect.Descriptor instead.
 func (*Response) Descriptor() ([]byte, []int) {
-	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{23}
+	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Response) GetId() uint64 {
@@ -1959,6 +2752,24 @@ func (x *Response) GetFunction() *CallResponse {
 	return nil
 }
 
+func (x *Response) GetMutate() *MutateResponse {
+	if x != nil {
+		if x, ok := x.Outcome.(*Response_Mutate); ok {
+			return x.Mutate
+		}
+	}
+	return nil
+}
+
+func (x *Response) GetScanPage() *ScanPageResponse {
+	if x != nil {
+		if x, ok := x.Outcome.(*Response_ScanPage); ok {
+			return x.ScanPage
+		}
+	}
+	return nil
+}
+
 type isResponse_Outcome interface {
 	isResponse_Outcome()
 }
@@ -1979,6 +2790,15 @@ type Response_Function struct {
 	Function *CallResponse `protobuf:"bytes,5,opt,name=function,proto3,oneof"` // Of a stored function.
 }
 
+type Response_Mutate struct {
+	Mutate *MutateResponse `protobuf:"bytes,6,opt,name=mutate,proto3,oneof"` // Of a mutate.
+}
+
+type Response_ScanPage struct {
+	// Of a scan_page.
+	ScanPage *ScanPageResponse `protobuf:"bytes,7,opt,name=scan_page,json=scanPage,proto3,oneof"`
+}
+
 func (*Response_Error) isResponse_Outcome() {}
 
 func (*Response_Get) isResponse_Outcome() {}
@@ -1986,6 +2806,10 @@ func (*Response_Get) isResponse_Outcome() {}
 func (*Response_Write) isResponse_Outcome() {}
 
 func (*Response_Function) isResponse_Outcome() {}
+
+func (*Response_Mutate) isResponse_Outcome() {}
+
+func (*Response_ScanPage) isResponse_Outcome() {}
 
 // Calls that travel together. They run concurrently and independently.
 type BatchRequest struct {
@@ -1997,7 +2821,7 @@ type BatchRequest struct {
 
 func (x *BatchRequest) Reset() {
 	*x = BatchRequest{}
-	mi := &file_etalon_api_v1_store_proto_msgTypes[24]
+	mi := &file_etalon_api_v1_store_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2009,7 +2833,7 @@ func (x *BatchRequest) String() string {
 func (*BatchRequest) ProtoMessage() {}
 
 func (x *BatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_etalon_api_v1_store_proto_msgTypes[24]
+	mi := &file_etalon_api_v1_store_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2022,7 +2846,7 @@ func (x *BatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchRequest.ProtoReflect.Descriptor instead.
 func (*BatchRequest) Descriptor() ([]byte, []int) {
-	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{24}
+	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *BatchRequest) GetRequests() []*Request {
@@ -2045,7 +2869,7 @@ type BatchResponse struct {
 
 func (x *BatchResponse) Reset() {
 	*x = BatchResponse{}
-	mi := &file_etalon_api_v1_store_proto_msgTypes[25]
+	mi := &file_etalon_api_v1_store_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2057,7 +2881,7 @@ func (x *BatchResponse) String() string {
 func (*BatchResponse) ProtoMessage() {}
 
 func (x *BatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_etalon_api_v1_store_proto_msgTypes[25]
+	mi := &file_etalon_api_v1_store_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2070,7 +2894,7 @@ func (x *BatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchResponse.ProtoReflect.Descriptor instead.
 func (*BatchResponse) Descriptor() ([]byte, []int) {
-	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{25}
+	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *BatchResponse) GetResponses() []*Response {
@@ -2112,10 +2936,11 @@ const file_etalon_api_v1_store_proto_rawDesc = "" +
 	"\fsharding_key\x18\x01 \x01(\v2\x1a.etalon.api.v1.ShardingKeyR\vshardingKey\x12\x14\n" +
 	"\x05space\x18\x02 \x01(\tR\x05space\x12\x10\n" +
 	"\x03key\x18\x03 \x01(\fR\x03key\x12.\n" +
-	"\x04read\x18\x04 \x01(\v2\x1a.etalon.api.v1.ReadOptionsR\x04read\"9\n" +
+	"\x04read\x18\x04 \x01(\v2\x1a.etalon.api.v1.ReadOptionsR\x04read\"e\n" +
 	"\vGetResponse\x12\x14\n" +
 	"\x05found\x18\x01 \x01(\bR\x05found\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\fR\x05value\"H\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value\x12*\n" +
+	"\x11expires_at_millis\x18\x03 \x01(\x04R\x0fexpiresAtMillis\"H\n" +
 	"\x0fBatchGetRequest\x125\n" +
 	"\brequests\x18\x01 \x03(\v2\x19.etalon.api.v1.GetRequestR\brequests\"L\n" +
 	"\x10BatchGetResponse\x128\n" +
@@ -2154,7 +2979,60 @@ const file_etalon_api_v1_store_proto_rawDesc = "" +
 	"conditions\x125\n" +
 	"\tmutations\x18\x03 \x03(\v2\x17.etalon.api.v1.MutationR\tmutations\x127\n" +
 	"\n" +
-	"request_id\x18\x04 \x01(\v2\x18.etalon.api.v1.RequestIdR\trequestId\"\x98\x02\n" +
+	"request_id\x18\x04 \x01(\v2\x18.etalon.api.v1.RequestIdR\trequestId\"~\n" +
+	"\x06Expiry\x12\x1f\n" +
+	"\n" +
+	"ttl_millis\x18\x01 \x01(\x04H\x00R\tttlMillis\x12\x1d\n" +
+	"\tat_millis\x18\x02 \x01(\x04H\x00R\batMillis\x12\x16\n" +
+	"\x05never\x18\x03 \x01(\bH\x00R\x05never\x12\x14\n" +
+	"\x04keep\x18\x04 \x01(\bH\x00R\x04keepB\x06\n" +
+	"\x04when\"J\n" +
+	"\bKeyRange\x12\x14\n" +
+	"\x05start\x18\x01 \x01(\fR\x05start\x12\x10\n" +
+	"\x03end\x18\x02 \x01(\fR\x03end\x12\x16\n" +
+	"\x06prefix\x18\x03 \x01(\fR\x06prefix\"\xdf\x02\n" +
+	"\x06Change\x12\x14\n" +
+	"\x05space\x18\x01 \x01(\tR\x05space\x12\x10\n" +
+	"\x03key\x18\x02 \x01(\fR\x03key\x12\x12\n" +
+	"\x03put\x18\x03 \x01(\fH\x00R\x03put\x12\x18\n" +
+	"\x06insert\x18\x04 \x01(\fH\x00R\x06insert\x12\x18\n" +
+	"\x06update\x18\x05 \x01(\fH\x00R\x06update\x12\x18\n" +
+	"\x06delete\x18\x06 \x01(\bH\x00R\x06delete\x12<\n" +
+	"\fdelete_range\x18\a \x01(\v2\x17.etalon.api.v1.KeyRangeH\x00R\vdeleteRange\x12\x1f\n" +
+	"\n" +
+	"delete_all\x18\b \x01(\bH\x00R\tdeleteAll\x12-\n" +
+	"\x06expiry\x18\t \x01(\v2\x15.etalon.api.v1.ExpiryR\x06expiry\x123\n" +
+	"\bprevious\x18\n" +
+	" \x01(\x0e2\x17.etalon.api.v1.PreviousR\bpreviousB\b\n" +
+	"\x06action\"\xf2\x01\n" +
+	"\rMutateRequest\x12=\n" +
+	"\fsharding_key\x18\x01 \x01(\v2\x1a.etalon.api.v1.ShardingKeyR\vshardingKey\x128\n" +
+	"\n" +
+	"conditions\x18\x02 \x03(\v2\x18.etalon.api.v1.ConditionR\n" +
+	"conditions\x12/\n" +
+	"\achanges\x18\x03 \x03(\v2\x15.etalon.api.v1.ChangeR\achanges\x127\n" +
+	"\n" +
+	"request_id\x18\x04 \x01(\v2\x18.etalon.api.v1.RequestIdR\trequestId\"H\n" +
+	"\x0eMutateResponse\x126\n" +
+	"\bprevious\x18\x01 \x03(\v2\x1a.etalon.api.v1.GetResponseR\bprevious\"\xb1\x02\n" +
+	"\x0fScanPageRequest\x12=\n" +
+	"\fsharding_key\x18\x01 \x01(\v2\x1a.etalon.api.v1.ShardingKeyR\vshardingKey\x12\x14\n" +
+	"\x05space\x18\x02 \x01(\tR\x05space\x12-\n" +
+	"\x05range\x18\x03 \x01(\v2\x17.etalon.api.v1.KeyRangeR\x05range\x12\x18\n" +
+	"\areverse\x18\x04 \x01(\bR\areverse\x12\x1b\n" +
+	"\tkeys_only\x18\x05 \x01(\bR\bkeysOnly\x12\x14\n" +
+	"\x05limit\x18\x06 \x01(\rR\x05limit\x12\x1d\n" +
+	"\n" +
+	"page_token\x18\a \x01(\tR\tpageToken\x12.\n" +
+	"\x04read\x18\b \x01(\v2\x1a.etalon.api.v1.ReadOptionsR\x04read\"`\n" +
+	"\n" +
+	"PageRecord\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value\x12*\n" +
+	"\x11expires_at_millis\x18\x03 \x01(\x04R\x0fexpiresAtMillis\"o\n" +
+	"\x10ScanPageResponse\x123\n" +
+	"\arecords\x18\x01 \x03(\v2\x19.etalon.api.v1.PageRecordR\arecords\x12&\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x98\x02\n" +
 	"\vScanRequest\x12?\n" +
 	"\fsharding_key\x18\x01 \x01(\v2\x1a.etalon.api.v1.ShardingKeyH\x00R\vshardingKey\x12\x18\n" +
 	"\x06bucket\x18\x02 \x01(\rH\x00R\x06bucket\x12\x14\n" +
@@ -2164,12 +3042,13 @@ const file_etalon_api_v1_store_proto_rawDesc = "" +
 	"\x05limit\x18\x06 \x01(\x04R\x05limit\x12.\n" +
 	"\x04read\x18\a \x01(\v2\x1a.etalon.api.v1.ReadOptionsR\x04read\x12!\n" +
 	"\fresume_token\x18\b \x01(\fR\vresumeTokenB\a\n" +
-	"\x05scope\"\x85\x01\n" +
+	"\x05scope\"\xb1\x01\n" +
 	"\x06Record\x12=\n" +
 	"\fsharding_key\x18\x01 \x01(\v2\x1a.etalon.api.v1.ShardingKeyR\vshardingKey\x12\x14\n" +
 	"\x05space\x18\x02 \x01(\tR\x05space\x12\x10\n" +
 	"\x03key\x18\x03 \x01(\fR\x03key\x12\x14\n" +
-	"\x05value\x18\x04 \x01(\fR\x05value\"b\n" +
+	"\x05value\x18\x04 \x01(\fR\x05value\x12*\n" +
+	"\x11expires_at_millis\x18\x05 \x01(\x04R\x0fexpiresAtMillis\"b\n" +
 	"\fScanResponse\x12/\n" +
 	"\arecords\x18\x01 \x03(\v2\x15.etalon.api.v1.RecordR\arecords\x12!\n" +
 	"\fresume_token\x18\x02 \x01(\fR\vresumeToken\"\xee\x01\n" +
@@ -2210,7 +3089,7 @@ const file_etalon_api_v1_store_proto_rawDesc = "" +
 	"\bmetadata\x18\x04 \x03(\v2\".etalon.api.v1.Error.MetadataEntryR\bmetadata\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb7\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xae\x04\n" +
 	"\aRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12%\n" +
 	"\x0etimeout_millis\x18\x02 \x01(\rR\rtimeoutMillis\x12-\n" +
@@ -2220,14 +3099,19 @@ const file_etalon_api_v1_store_proto_rawDesc = "" +
 	"\x06update\x18\x06 \x01(\v2\x1b.etalon.api.v1.WriteRequestH\x00R\x06update\x126\n" +
 	"\x06delete\x18\a \x01(\v2\x1c.etalon.api.v1.DeleteRequestH\x00R\x06delete\x12-\n" +
 	"\x03txn\x18\b \x01(\v2\x19.etalon.api.v1.TxnRequestH\x00R\x03txn\x128\n" +
-	"\bfunction\x18\t \x01(\v2\x1a.etalon.api.v1.CallRequestH\x00R\bfunctionB\x06\n" +
-	"\x04call\"\xf4\x01\n" +
+	"\bfunction\x18\t \x01(\v2\x1a.etalon.api.v1.CallRequestH\x00R\bfunction\x126\n" +
+	"\x06mutate\x18\n" +
+	" \x01(\v2\x1c.etalon.api.v1.MutateRequestH\x00R\x06mutate\x12=\n" +
+	"\tscan_page\x18\v \x01(\v2\x1e.etalon.api.v1.ScanPageRequestH\x00R\bscanPageB\x06\n" +
+	"\x04call\"\xed\x02\n" +
 	"\bResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12,\n" +
 	"\x05error\x18\x02 \x01(\v2\x14.etalon.api.v1.ErrorH\x00R\x05error\x12.\n" +
 	"\x03get\x18\x03 \x01(\v2\x1a.etalon.api.v1.GetResponseH\x00R\x03get\x124\n" +
 	"\x05write\x18\x04 \x01(\v2\x1c.etalon.api.v1.WriteResponseH\x00R\x05write\x129\n" +
-	"\bfunction\x18\x05 \x01(\v2\x1b.etalon.api.v1.CallResponseH\x00R\bfunctionB\t\n" +
+	"\bfunction\x18\x05 \x01(\v2\x1b.etalon.api.v1.CallResponseH\x00R\bfunction\x127\n" +
+	"\x06mutate\x18\x06 \x01(\v2\x1d.etalon.api.v1.MutateResponseH\x00R\x06mutate\x12>\n" +
+	"\tscan_page\x18\a \x01(\v2\x1f.etalon.api.v1.ScanPageResponseH\x00R\bscanPageB\t\n" +
 	"\aoutcome\"B\n" +
 	"\fBatchRequest\x122\n" +
 	"\brequests\x18\x01 \x03(\v2\x16.etalon.api.v1.RequestR\brequests\"`\n" +
@@ -2239,7 +3123,11 @@ const file_etalon_api_v1_store_proto_rawDesc = "" +
 	"\x11READ_MODE_NEAREST\x10\x01\x12\x1e\n" +
 	"\x1aREAD_MODE_NEAREST_FOLLOWER\x10\x02\x12\x16\n" +
 	"\x12READ_MODE_BALANCED\x10\x03\x12\x1f\n" +
-	"\x1bREAD_MODE_BALANCED_FOLLOWER\x10\x042\xfc\x05\n" +
+	"\x1bREAD_MODE_BALANCED_FOLLOWER\x10\x04*E\n" +
+	"\bPrevious\x12\x11\n" +
+	"\rPREVIOUS_NONE\x10\x00\x12\x12\n" +
+	"\x0ePREVIOUS_FOUND\x10\x01\x12\x12\n" +
+	"\x0ePREVIOUS_VALUE\x10\x022\x90\a\n" +
 	"\x05Store\x12<\n" +
 	"\x03Get\x12\x19.etalon.api.v1.GetRequest\x1a\x1a.etalon.api.v1.GetResponse\x12K\n" +
 	"\bBatchGet\x12\x1e.etalon.api.v1.BatchGetRequest\x1a\x1f.etalon.api.v1.BatchGetResponse\x12@\n" +
@@ -2247,7 +3135,9 @@ const file_etalon_api_v1_store_proto_rawDesc = "" +
 	"\x06Insert\x12\x1b.etalon.api.v1.WriteRequest\x1a\x1c.etalon.api.v1.WriteResponse\x12C\n" +
 	"\x06Update\x12\x1b.etalon.api.v1.WriteRequest\x1a\x1c.etalon.api.v1.WriteResponse\x12D\n" +
 	"\x06Delete\x12\x1c.etalon.api.v1.DeleteRequest\x1a\x1c.etalon.api.v1.WriteResponse\x12>\n" +
-	"\x03Txn\x12\x19.etalon.api.v1.TxnRequest\x1a\x1c.etalon.api.v1.WriteResponse\x12A\n" +
+	"\x03Txn\x12\x19.etalon.api.v1.TxnRequest\x1a\x1c.etalon.api.v1.WriteResponse\x12E\n" +
+	"\x06Mutate\x12\x1c.etalon.api.v1.MutateRequest\x1a\x1d.etalon.api.v1.MutateResponse\x12K\n" +
+	"\bScanPage\x12\x1e.etalon.api.v1.ScanPageRequest\x1a\x1f.etalon.api.v1.ScanPageResponse\x12A\n" +
 	"\x04Scan\x12\x1a.etalon.api.v1.ScanRequest\x1a\x1b.etalon.api.v1.ScanResponse0\x01\x12?\n" +
 	"\x04Call\x12\x1a.etalon.api.v1.CallRequest\x1a\x1b.etalon.api.v1.CallResponse\x12J\n" +
 	"\aMapCall\x12\x1d.etalon.api.v1.MapCallRequest\x1a\x1e.etalon.api.v1.MapCallResponse0\x01\x12F\n" +
@@ -2265,103 +3155,132 @@ func file_etalon_api_v1_store_proto_rawDescGZIP() []byte {
 	return file_etalon_api_v1_store_proto_rawDescData
 }
 
-var file_etalon_api_v1_store_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_etalon_api_v1_store_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
+var file_etalon_api_v1_store_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+var file_etalon_api_v1_store_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
 var file_etalon_api_v1_store_proto_goTypes = []any{
 	(ReadMode)(0),            // 0: etalon.api.v1.ReadMode
-	(*ShardingKey)(nil),      // 1: etalon.api.v1.ShardingKey
-	(*RequestId)(nil),        // 2: etalon.api.v1.RequestId
-	(*ReadOptions)(nil),      // 3: etalon.api.v1.ReadOptions
-	(*GetRequest)(nil),       // 4: etalon.api.v1.GetRequest
-	(*GetResponse)(nil),      // 5: etalon.api.v1.GetResponse
-	(*BatchGetRequest)(nil),  // 6: etalon.api.v1.BatchGetRequest
-	(*BatchGetResponse)(nil), // 7: etalon.api.v1.BatchGetResponse
-	(*WriteRequest)(nil),     // 8: etalon.api.v1.WriteRequest
-	(*DeleteRequest)(nil),    // 9: etalon.api.v1.DeleteRequest
-	(*WriteResponse)(nil),    // 10: etalon.api.v1.WriteResponse
-	(*Condition)(nil),        // 11: etalon.api.v1.Condition
-	(*Mutation)(nil),         // 12: etalon.api.v1.Mutation
-	(*TxnRequest)(nil),       // 13: etalon.api.v1.TxnRequest
-	(*ScanRequest)(nil),      // 14: etalon.api.v1.ScanRequest
-	(*Record)(nil),           // 15: etalon.api.v1.Record
-	(*ScanResponse)(nil),     // 16: etalon.api.v1.ScanResponse
-	(*CallRequest)(nil),      // 17: etalon.api.v1.CallRequest
-	(*CallResponse)(nil),     // 18: etalon.api.v1.CallResponse
-	(*MapCallRequest)(nil),   // 19: etalon.api.v1.MapCallRequest
-	(*MapResult)(nil),        // 20: etalon.api.v1.MapResult
-	(*MapCallResponse)(nil),  // 21: etalon.api.v1.MapCallResponse
-	(*Error)(nil),            // 22: etalon.api.v1.Error
-	(*Request)(nil),          // 23: etalon.api.v1.Request
-	(*Response)(nil),         // 24: etalon.api.v1.Response
-	(*BatchRequest)(nil),     // 25: etalon.api.v1.BatchRequest
-	(*BatchResponse)(nil),    // 26: etalon.api.v1.BatchResponse
-	nil,                      // 27: etalon.api.v1.Error.MetadataEntry
+	(Previous)(0),            // 1: etalon.api.v1.Previous
+	(*ShardingKey)(nil),      // 2: etalon.api.v1.ShardingKey
+	(*RequestId)(nil),        // 3: etalon.api.v1.RequestId
+	(*ReadOptions)(nil),      // 4: etalon.api.v1.ReadOptions
+	(*GetRequest)(nil),       // 5: etalon.api.v1.GetRequest
+	(*GetResponse)(nil),      // 6: etalon.api.v1.GetResponse
+	(*BatchGetRequest)(nil),  // 7: etalon.api.v1.BatchGetRequest
+	(*BatchGetResponse)(nil), // 8: etalon.api.v1.BatchGetResponse
+	(*WriteRequest)(nil),     // 9: etalon.api.v1.WriteRequest
+	(*DeleteRequest)(nil),    // 10: etalon.api.v1.DeleteRequest
+	(*WriteResponse)(nil),    // 11: etalon.api.v1.WriteResponse
+	(*Condition)(nil),        // 12: etalon.api.v1.Condition
+	(*Mutation)(nil),         // 13: etalon.api.v1.Mutation
+	(*TxnRequest)(nil),       // 14: etalon.api.v1.TxnRequest
+	(*Expiry)(nil),           // 15: etalon.api.v1.Expiry
+	(*KeyRange)(nil),         // 16: etalon.api.v1.KeyRange
+	(*Change)(nil),           // 17: etalon.api.v1.Change
+	(*MutateRequest)(nil),    // 18: etalon.api.v1.MutateRequest
+	(*MutateResponse)(nil),   // 19: etalon.api.v1.MutateResponse
+	(*ScanPageRequest)(nil),  // 20: etalon.api.v1.ScanPageRequest
+	(*PageRecord)(nil),       // 21: etalon.api.v1.PageRecord
+	(*ScanPageResponse)(nil), // 22: etalon.api.v1.ScanPageResponse
+	(*ScanRequest)(nil),      // 23: etalon.api.v1.ScanRequest
+	(*Record)(nil),           // 24: etalon.api.v1.Record
+	(*ScanResponse)(nil),     // 25: etalon.api.v1.ScanResponse
+	(*CallRequest)(nil),      // 26: etalon.api.v1.CallRequest
+	(*CallResponse)(nil),     // 27: etalon.api.v1.CallResponse
+	(*MapCallRequest)(nil),   // 28: etalon.api.v1.MapCallRequest
+	(*MapResult)(nil),        // 29: etalon.api.v1.MapResult
+	(*MapCallResponse)(nil),  // 30: etalon.api.v1.MapCallResponse
+	(*Error)(nil),            // 31: etalon.api.v1.Error
+	(*Request)(nil),          // 32: etalon.api.v1.Request
+	(*Response)(nil),         // 33: etalon.api.v1.Response
+	(*BatchRequest)(nil),     // 34: etalon.api.v1.BatchRequest
+	(*BatchResponse)(nil),    // 35: etalon.api.v1.BatchResponse
+	nil,                      // 36: etalon.api.v1.Error.MetadataEntry
 }
 var file_etalon_api_v1_store_proto_depIdxs = []int32{
 	0,  // 0: etalon.api.v1.ReadOptions.mode:type_name -> etalon.api.v1.ReadMode
-	1,  // 1: etalon.api.v1.GetRequest.sharding_key:type_name -> etalon.api.v1.ShardingKey
-	3,  // 2: etalon.api.v1.GetRequest.read:type_name -> etalon.api.v1.ReadOptions
-	4,  // 3: etalon.api.v1.BatchGetRequest.requests:type_name -> etalon.api.v1.GetRequest
-	5,  // 4: etalon.api.v1.BatchGetResponse.responses:type_name -> etalon.api.v1.GetResponse
-	1,  // 5: etalon.api.v1.WriteRequest.sharding_key:type_name -> etalon.api.v1.ShardingKey
-	2,  // 6: etalon.api.v1.WriteRequest.request_id:type_name -> etalon.api.v1.RequestId
-	1,  // 7: etalon.api.v1.DeleteRequest.sharding_key:type_name -> etalon.api.v1.ShardingKey
-	2,  // 8: etalon.api.v1.DeleteRequest.request_id:type_name -> etalon.api.v1.RequestId
-	1,  // 9: etalon.api.v1.TxnRequest.sharding_key:type_name -> etalon.api.v1.ShardingKey
-	11, // 10: etalon.api.v1.TxnRequest.conditions:type_name -> etalon.api.v1.Condition
-	12, // 11: etalon.api.v1.TxnRequest.mutations:type_name -> etalon.api.v1.Mutation
-	2,  // 12: etalon.api.v1.TxnRequest.request_id:type_name -> etalon.api.v1.RequestId
-	1,  // 13: etalon.api.v1.ScanRequest.sharding_key:type_name -> etalon.api.v1.ShardingKey
-	3,  // 14: etalon.api.v1.ScanRequest.read:type_name -> etalon.api.v1.ReadOptions
-	1,  // 15: etalon.api.v1.Record.sharding_key:type_name -> etalon.api.v1.ShardingKey
-	15, // 16: etalon.api.v1.ScanResponse.records:type_name -> etalon.api.v1.Record
-	1,  // 17: etalon.api.v1.CallRequest.sharding_key:type_name -> etalon.api.v1.ShardingKey
-	3,  // 18: etalon.api.v1.CallRequest.read:type_name -> etalon.api.v1.ReadOptions
-	2,  // 19: etalon.api.v1.CallRequest.request_id:type_name -> etalon.api.v1.RequestId
-	2,  // 20: etalon.api.v1.MapCallRequest.request_id:type_name -> etalon.api.v1.RequestId
-	22, // 21: etalon.api.v1.MapResult.error:type_name -> etalon.api.v1.Error
-	20, // 22: etalon.api.v1.MapCallResponse.results:type_name -> etalon.api.v1.MapResult
-	27, // 23: etalon.api.v1.Error.metadata:type_name -> etalon.api.v1.Error.MetadataEntry
-	4,  // 24: etalon.api.v1.Request.get:type_name -> etalon.api.v1.GetRequest
-	8,  // 25: etalon.api.v1.Request.put:type_name -> etalon.api.v1.WriteRequest
-	8,  // 26: etalon.api.v1.Request.insert:type_name -> etalon.api.v1.WriteRequest
-	8,  // 27: etalon.api.v1.Request.update:type_name -> etalon.api.v1.WriteRequest
-	9,  // 28: etalon.api.v1.Request.delete:type_name -> etalon.api.v1.DeleteRequest
-	13, // 29: etalon.api.v1.Request.txn:type_name -> etalon.api.v1.TxnRequest
-	17, // 30: etalon.api.v1.Request.function:type_name -> etalon.api.v1.CallRequest
-	22, // 31: etalon.api.v1.Response.error:type_name -> etalon.api.v1.Error
-	5,  // 32: etalon.api.v1.Response.get:type_name -> etalon.api.v1.GetResponse
-	10, // 33: etalon.api.v1.Response.write:type_name -> etalon.api.v1.WriteResponse
-	18, // 34: etalon.api.v1.Response.function:type_name -> etalon.api.v1.CallResponse
-	23, // 35: etalon.api.v1.BatchRequest.requests:type_name -> etalon.api.v1.Request
-	24, // 36: etalon.api.v1.BatchResponse.responses:type_name -> etalon.api.v1.Response
-	4,  // 37: etalon.api.v1.Store.Get:input_type -> etalon.api.v1.GetRequest
-	6,  // 38: etalon.api.v1.Store.BatchGet:input_type -> etalon.api.v1.BatchGetRequest
-	8,  // 39: etalon.api.v1.Store.Put:input_type -> etalon.api.v1.WriteRequest
-	8,  // 40: etalon.api.v1.Store.Insert:input_type -> etalon.api.v1.WriteRequest
-	8,  // 41: etalon.api.v1.Store.Update:input_type -> etalon.api.v1.WriteRequest
-	9,  // 42: etalon.api.v1.Store.Delete:input_type -> etalon.api.v1.DeleteRequest
-	13, // 43: etalon.api.v1.Store.Txn:input_type -> etalon.api.v1.TxnRequest
-	14, // 44: etalon.api.v1.Store.Scan:input_type -> etalon.api.v1.ScanRequest
-	17, // 45: etalon.api.v1.Store.Call:input_type -> etalon.api.v1.CallRequest
-	19, // 46: etalon.api.v1.Store.MapCall:input_type -> etalon.api.v1.MapCallRequest
-	25, // 47: etalon.api.v1.Store.Batch:input_type -> etalon.api.v1.BatchRequest
-	5,  // 48: etalon.api.v1.Store.Get:output_type -> etalon.api.v1.GetResponse
-	7,  // 49: etalon.api.v1.Store.BatchGet:output_type -> etalon.api.v1.BatchGetResponse
-	10, // 50: etalon.api.v1.Store.Put:output_type -> etalon.api.v1.WriteResponse
-	10, // 51: etalon.api.v1.Store.Insert:output_type -> etalon.api.v1.WriteResponse
-	10, // 52: etalon.api.v1.Store.Update:output_type -> etalon.api.v1.WriteResponse
-	10, // 53: etalon.api.v1.Store.Delete:output_type -> etalon.api.v1.WriteResponse
-	10, // 54: etalon.api.v1.Store.Txn:output_type -> etalon.api.v1.WriteResponse
-	16, // 55: etalon.api.v1.Store.Scan:output_type -> etalon.api.v1.ScanResponse
-	18, // 56: etalon.api.v1.Store.Call:output_type -> etalon.api.v1.CallResponse
-	21, // 57: etalon.api.v1.Store.MapCall:output_type -> etalon.api.v1.MapCallResponse
-	26, // 58: etalon.api.v1.Store.Batch:output_type -> etalon.api.v1.BatchResponse
-	48, // [48:59] is the sub-list for method output_type
-	37, // [37:48] is the sub-list for method input_type
-	37, // [37:37] is the sub-list for extension type_name
-	37, // [37:37] is the sub-list for extension extendee
-	0,  // [0:37] is the sub-list for field type_name
+	2,  // 1: etalon.api.v1.GetRequest.sharding_key:type_name -> etalon.api.v1.ShardingKey
+	4,  // 2: etalon.api.v1.GetRequest.read:type_name -> etalon.api.v1.ReadOptions
+	5,  // 3: etalon.api.v1.BatchGetRequest.requests:type_name -> etalon.api.v1.GetRequest
+	6,  // 4: etalon.api.v1.BatchGetResponse.responses:type_name -> etalon.api.v1.GetResponse
+	2,  // 5: etalon.api.v1.WriteRequest.sharding_key:type_name -> etalon.api.v1.ShardingKey
+	3,  // 6: etalon.api.v1.WriteRequest.request_id:type_name -> etalon.api.v1.RequestId
+	2,  // 7: etalon.api.v1.DeleteRequest.sharding_key:type_name -> etalon.api.v1.ShardingKey
+	3,  // 8: etalon.api.v1.DeleteRequest.request_id:type_name -> etalon.api.v1.RequestId
+	2,  // 9: etalon.api.v1.TxnRequest.sharding_key:type_name -> etalon.api.v1.ShardingKey
+	12, // 10: etalon.api.v1.TxnRequest.conditions:type_name -> etalon.api.v1.Condition
+	13, // 11: etalon.api.v1.TxnRequest.mutations:type_name -> etalon.api.v1.Mutation
+	3,  // 12: etalon.api.v1.TxnRequest.request_id:type_name -> etalon.api.v1.RequestId
+	16, // 13: etalon.api.v1.Change.delete_range:type_name -> etalon.api.v1.KeyRange
+	15, // 14: etalon.api.v1.Change.expiry:type_name -> etalon.api.v1.Expiry
+	1,  // 15: etalon.api.v1.Change.previous:type_name -> etalon.api.v1.Previous
+	2,  // 16: etalon.api.v1.MutateRequest.sharding_key:type_name -> etalon.api.v1.ShardingKey
+	12, // 17: etalon.api.v1.MutateRequest.conditions:type_name -> etalon.api.v1.Condition
+	17, // 18: etalon.api.v1.MutateRequest.changes:type_name -> etalon.api.v1.Change
+	3,  // 19: etalon.api.v1.MutateRequest.request_id:type_name -> etalon.api.v1.RequestId
+	6,  // 20: etalon.api.v1.MutateResponse.previous:type_name -> etalon.api.v1.GetResponse
+	2,  // 21: etalon.api.v1.ScanPageRequest.sharding_key:type_name -> etalon.api.v1.ShardingKey
+	16, // 22: etalon.api.v1.ScanPageRequest.range:type_name -> etalon.api.v1.KeyRange
+	4,  // 23: etalon.api.v1.ScanPageRequest.read:type_name -> etalon.api.v1.ReadOptions
+	21, // 24: etalon.api.v1.ScanPageResponse.records:type_name -> etalon.api.v1.PageRecord
+	2,  // 25: etalon.api.v1.ScanRequest.sharding_key:type_name -> etalon.api.v1.ShardingKey
+	4,  // 26: etalon.api.v1.ScanRequest.read:type_name -> etalon.api.v1.ReadOptions
+	2,  // 27: etalon.api.v1.Record.sharding_key:type_name -> etalon.api.v1.ShardingKey
+	24, // 28: etalon.api.v1.ScanResponse.records:type_name -> etalon.api.v1.Record
+	2,  // 29: etalon.api.v1.CallRequest.sharding_key:type_name -> etalon.api.v1.ShardingKey
+	4,  // 30: etalon.api.v1.CallRequest.read:type_name -> etalon.api.v1.ReadOptions
+	3,  // 31: etalon.api.v1.CallRequest.request_id:type_name -> etalon.api.v1.RequestId
+	3,  // 32: etalon.api.v1.MapCallRequest.request_id:type_name -> etalon.api.v1.RequestId
+	31, // 33: etalon.api.v1.MapResult.error:type_name -> etalon.api.v1.Error
+	29, // 34: etalon.api.v1.MapCallResponse.results:type_name -> etalon.api.v1.MapResult
+	36, // 35: etalon.api.v1.Error.metadata:type_name -> etalon.api.v1.Error.MetadataEntry
+	5,  // 36: etalon.api.v1.Request.get:type_name -> etalon.api.v1.GetRequest
+	9,  // 37: etalon.api.v1.Request.put:type_name -> etalon.api.v1.WriteRequest
+	9,  // 38: etalon.api.v1.Request.insert:type_name -> etalon.api.v1.WriteRequest
+	9,  // 39: etalon.api.v1.Request.update:type_name -> etalon.api.v1.WriteRequest
+	10, // 40: etalon.api.v1.Request.delete:type_name -> etalon.api.v1.DeleteRequest
+	14, // 41: etalon.api.v1.Request.txn:type_name -> etalon.api.v1.TxnRequest
+	26, // 42: etalon.api.v1.Request.function:type_name -> etalon.api.v1.CallRequest
+	18, // 43: etalon.api.v1.Request.mutate:type_name -> etalon.api.v1.MutateRequest
+	20, // 44: etalon.api.v1.Request.scan_page:type_name -> etalon.api.v1.ScanPageRequest
+	31, // 45: etalon.api.v1.Response.error:type_name -> etalon.api.v1.Error
+	6,  // 46: etalon.api.v1.Response.get:type_name -> etalon.api.v1.GetResponse
+	11, // 47: etalon.api.v1.Response.write:type_name -> etalon.api.v1.WriteResponse
+	27, // 48: etalon.api.v1.Response.function:type_name -> etalon.api.v1.CallResponse
+	19, // 49: etalon.api.v1.Response.mutate:type_name -> etalon.api.v1.MutateResponse
+	22, // 50: etalon.api.v1.Response.scan_page:type_name -> etalon.api.v1.ScanPageResponse
+	32, // 51: etalon.api.v1.BatchRequest.requests:type_name -> etalon.api.v1.Request
+	33, // 52: etalon.api.v1.BatchResponse.responses:type_name -> etalon.api.v1.Response
+	5,  // 53: etalon.api.v1.Store.Get:input_type -> etalon.api.v1.GetRequest
+	7,  // 54: etalon.api.v1.Store.BatchGet:input_type -> etalon.api.v1.BatchGetRequest
+	9,  // 55: etalon.api.v1.Store.Put:input_type -> etalon.api.v1.WriteRequest
+	9,  // 56: etalon.api.v1.Store.Insert:input_type -> etalon.api.v1.WriteRequest
+	9,  // 57: etalon.api.v1.Store.Update:input_type -> etalon.api.v1.WriteRequest
+	10, // 58: etalon.api.v1.Store.Delete:input_type -> etalon.api.v1.DeleteRequest
+	14, // 59: etalon.api.v1.Store.Txn:input_type -> etalon.api.v1.TxnRequest
+	18, // 60: etalon.api.v1.Store.Mutate:input_type -> etalon.api.v1.MutateRequest
+	20, // 61: etalon.api.v1.Store.ScanPage:input_type -> etalon.api.v1.ScanPageRequest
+	23, // 62: etalon.api.v1.Store.Scan:input_type -> etalon.api.v1.ScanRequest
+	26, // 63: etalon.api.v1.Store.Call:input_type -> etalon.api.v1.CallRequest
+	28, // 64: etalon.api.v1.Store.MapCall:input_type -> etalon.api.v1.MapCallRequest
+	34, // 65: etalon.api.v1.Store.Batch:input_type -> etalon.api.v1.BatchRequest
+	6,  // 66: etalon.api.v1.Store.Get:output_type -> etalon.api.v1.GetResponse
+	8,  // 67: etalon.api.v1.Store.BatchGet:output_type -> etalon.api.v1.BatchGetResponse
+	11, // 68: etalon.api.v1.Store.Put:output_type -> etalon.api.v1.WriteResponse
+	11, // 69: etalon.api.v1.Store.Insert:output_type -> etalon.api.v1.WriteResponse
+	11, // 70: etalon.api.v1.Store.Update:output_type -> etalon.api.v1.WriteResponse
+	11, // 71: etalon.api.v1.Store.Delete:output_type -> etalon.api.v1.WriteResponse
+	11, // 72: etalon.api.v1.Store.Txn:output_type -> etalon.api.v1.WriteResponse
+	19, // 73: etalon.api.v1.Store.Mutate:output_type -> etalon.api.v1.MutateResponse
+	22, // 74: etalon.api.v1.Store.ScanPage:output_type -> etalon.api.v1.ScanPageResponse
+	25, // 75: etalon.api.v1.Store.Scan:output_type -> etalon.api.v1.ScanResponse
+	27, // 76: etalon.api.v1.Store.Call:output_type -> etalon.api.v1.CallResponse
+	30, // 77: etalon.api.v1.Store.MapCall:output_type -> etalon.api.v1.MapCallResponse
+	35, // 78: etalon.api.v1.Store.Batch:output_type -> etalon.api.v1.BatchResponse
+	66, // [66:79] is the sub-list for method output_type
+	53, // [53:66] is the sub-list for method input_type
+	53, // [53:53] is the sub-list for extension type_name
+	53, // [53:53] is the sub-list for extension extendee
+	0,  // [0:53] is the sub-list for field type_name
 }
 
 func init() { file_etalon_api_v1_store_proto_init() }
@@ -2384,14 +3303,28 @@ func file_etalon_api_v1_store_proto_init() {
 		(*Mutation_Delete)(nil),
 	}
 	file_etalon_api_v1_store_proto_msgTypes[13].OneofWrappers = []any{
+		(*Expiry_TtlMillis)(nil),
+		(*Expiry_AtMillis)(nil),
+		(*Expiry_Never)(nil),
+		(*Expiry_Keep)(nil),
+	}
+	file_etalon_api_v1_store_proto_msgTypes[15].OneofWrappers = []any{
+		(*Change_Put)(nil),
+		(*Change_Insert)(nil),
+		(*Change_Update)(nil),
+		(*Change_Delete)(nil),
+		(*Change_DeleteRange)(nil),
+		(*Change_DeleteAll)(nil),
+	}
+	file_etalon_api_v1_store_proto_msgTypes[21].OneofWrappers = []any{
 		(*ScanRequest_ShardingKey)(nil),
 		(*ScanRequest_Bucket)(nil),
 	}
-	file_etalon_api_v1_store_proto_msgTypes[19].OneofWrappers = []any{
+	file_etalon_api_v1_store_proto_msgTypes[27].OneofWrappers = []any{
 		(*MapResult_ResultJson)(nil),
 		(*MapResult_Error)(nil),
 	}
-	file_etalon_api_v1_store_proto_msgTypes[22].OneofWrappers = []any{
+	file_etalon_api_v1_store_proto_msgTypes[30].OneofWrappers = []any{
 		(*Request_Get)(nil),
 		(*Request_Put)(nil),
 		(*Request_Insert)(nil),
@@ -2399,20 +3332,24 @@ func file_etalon_api_v1_store_proto_init() {
 		(*Request_Delete)(nil),
 		(*Request_Txn)(nil),
 		(*Request_Function)(nil),
+		(*Request_Mutate)(nil),
+		(*Request_ScanPage)(nil),
 	}
-	file_etalon_api_v1_store_proto_msgTypes[23].OneofWrappers = []any{
+	file_etalon_api_v1_store_proto_msgTypes[31].OneofWrappers = []any{
 		(*Response_Error)(nil),
 		(*Response_Get)(nil),
 		(*Response_Write)(nil),
 		(*Response_Function)(nil),
+		(*Response_Mutate)(nil),
+		(*Response_ScanPage)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_etalon_api_v1_store_proto_rawDesc), len(file_etalon_api_v1_store_proto_rawDesc)),
-			NumEnums:      1,
-			NumMessages:   27,
+			NumEnums:      2,
+			NumMessages:   35,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -31,6 +31,8 @@ const (
 	Store_Update_FullMethodName   = "/etalon.api.v1.Store/Update"
 	Store_Delete_FullMethodName   = "/etalon.api.v1.Store/Delete"
 	Store_Txn_FullMethodName      = "/etalon.api.v1.Store/Txn"
+	Store_Mutate_FullMethodName   = "/etalon.api.v1.Store/Mutate"
+	Store_ScanPage_FullMethodName = "/etalon.api.v1.Store/ScanPage"
 	Store_Scan_FullMethodName     = "/etalon.api.v1.Store/Scan"
 	Store_Call_FullMethodName     = "/etalon.api.v1.Store/Call"
 	Store_MapCall_FullMethodName  = "/etalon.api.v1.Store/MapCall"
@@ -70,6 +72,14 @@ type StoreClient interface {
 	//
 	//	FAILED_PRECONDITION  CONDITION_FAILED
 	Txn(ctx context.Context, in *TxnRequest, opts ...grpc.CallOption) (*WriteResponse, error)
+	// Like Txn, with TTLs, range deletes and previous values. It needs version 0.3.0 and data format 6.
+	//
+	//	FAILED_PRECONDITION  CONDITION_FAILED; FORMAT_TOO_OLD; AMBIGUOUS_KEY
+	//	ALREADY_EXISTS       KEY_EXISTS
+	//	NOT_FOUND            KEY_NOT_FOUND
+	Mutate(ctx context.Context, in *MutateRequest, opts ...grpc.CallOption) (*MutateResponse, error)
+	// Reads one page of the records of a sharding key in one space, at one point in time. It needs version 0.3.0.
+	ScanPage(ctx context.Context, in *ScanPageRequest, opts ...grpc.CallOption) (*ScanPageResponse, error)
 	// Streams the records of a sharding key, a bucket or the collection. It continues across failovers and resharding.
 	//
 	//	OUT_OF_RANGE         BUCKET_OUT_OF_RANGE
@@ -161,6 +171,26 @@ func (c *storeClient) Txn(ctx context.Context, in *TxnRequest, opts ...grpc.Call
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(WriteResponse)
 	err := c.cc.Invoke(ctx, Store_Txn_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *storeClient) Mutate(ctx context.Context, in *MutateRequest, opts ...grpc.CallOption) (*MutateResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(MutateResponse)
+	err := c.cc.Invoke(ctx, Store_Mutate_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *storeClient) ScanPage(ctx context.Context, in *ScanPageRequest, opts ...grpc.CallOption) (*ScanPageResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ScanPageResponse)
+	err := c.cc.Invoke(ctx, Store_ScanPage_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -261,6 +291,14 @@ type StoreServer interface {
 	//
 	//	FAILED_PRECONDITION  CONDITION_FAILED
 	Txn(context.Context, *TxnRequest) (*WriteResponse, error)
+	// Like Txn, with TTLs, range deletes and previous values. It needs version 0.3.0 and data format 6.
+	//
+	//	FAILED_PRECONDITION  CONDITION_FAILED; FORMAT_TOO_OLD; AMBIGUOUS_KEY
+	//	ALREADY_EXISTS       KEY_EXISTS
+	//	NOT_FOUND            KEY_NOT_FOUND
+	Mutate(context.Context, *MutateRequest) (*MutateResponse, error)
+	// Reads one page of the records of a sharding key in one space, at one point in time. It needs version 0.3.0.
+	ScanPage(context.Context, *ScanPageRequest) (*ScanPageResponse, error)
 	// Streams the records of a sharding key, a bucket or the collection. It continues across failovers and resharding.
 	//
 	//	OUT_OF_RANGE         BUCKET_OUT_OF_RANGE
@@ -308,6 +346,12 @@ func (UnimplementedStoreServer) Delete(context.Context, *DeleteRequest) (*WriteR
 }
 func (UnimplementedStoreServer) Txn(context.Context, *TxnRequest) (*WriteResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method Txn not implemented")
+}
+func (UnimplementedStoreServer) Mutate(context.Context, *MutateRequest) (*MutateResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method Mutate not implemented")
+}
+func (UnimplementedStoreServer) ScanPage(context.Context, *ScanPageRequest) (*ScanPageResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method ScanPage not implemented")
 }
 func (UnimplementedStoreServer) Scan(*ScanRequest, grpc.ServerStreamingServer[ScanResponse]) error {
 	return status.Errorf(codes.Unimplemented, "method Scan not implemented")
@@ -468,6 +512,42 @@ func _Store_Txn_Handler(srv interface{}, ctx context.Context, dec func(interface
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Store_Mutate_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(MutateRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(StoreServer).Mutate(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Store_Mutate_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(StoreServer).Mutate(ctx, req.(*MutateRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Store_ScanPage_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ScanPageRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(StoreServer).ScanPage(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Store_ScanPage_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(StoreServer).ScanPage(ctx, req.(*ScanPageRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Store_Scan_Handler(srv interface{}, stream grpc.ServerStream) error {
 	m := new(ScanRequest)
 	if err := stream.RecvMsg(m); err != nil {
@@ -549,6 +629,14 @@ var Store_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Txn",
 			Handler:    _Store_Txn_Handler,
+		},
+		{
+			MethodName: "Mutate",
+			Handler:    _Store_Mutate_Handler,
+		},
+		{
+			MethodName: "ScanPage",
+			Handler:    _Store_ScanPage_Handler,
 		},
 		{
 			MethodName: "Call",

@@ -40,9 +40,45 @@ def _condition(condition: Json) -> etalon.Condition:
     return etalon.Exists(space, key) if condition["exists"] else etalon.Absent(space, key)
 
 
+def _expiry(change: Json) -> Json:
+    expiry = change.get("expiry", {})
+    if "ttlMillis" in expiry:
+        return {"ttl": int(expiry["ttlMillis"]) / 1000}
+    if "atMillis" in expiry:
+        return {"expires_at": int(expiry["atMillis"]) / 1000}
+    return {"ttl": etalon.NO_EXPIRY if "never" in expiry else etalon.KEEP_TTL} if expiry else {}
+
+
+def _bounds(keys: Json) -> Json:
+    return {name: _bytes(keys, name) for name in keys} or {"prefix": ""}
+
+
 def _mutation(mutation: Json) -> etalon.Mutation:
     space, key = mutation.get("space", ""), _bytes(mutation, "key")
-    return etalon.Put(space, key, _bytes(mutation, "put")) if "put" in mutation else etalon.Delete(space, key)
+    if "deleteAll" in mutation:
+        return etalon.DeleteAll()
+    if "deleteRange" in mutation:
+        return etalon.DeleteRange(space, **_bounds(mutation["deleteRange"]))
+    return etalon.Put(space, key, _bytes(mutation, "put"), **_expiry(mutation)) if "put" in mutation else etalon.Delete(space, key)
+
+
+def _change(change: Json) -> tuple[str, Json]:
+    """Returns the method that makes a change, and its keyword arguments."""
+    record = {"space": change.get("space", ""), "key": _bytes(change, "key")}
+    if "deleteAll" in change:
+        return "delete_all", {}
+    if "deleteRange" in change:
+        return "delete_range", {"space": record["space"]} | _bounds(change["deleteRange"])
+    if "delete" in change:
+        return {"PREVIOUS_FOUND": "remove", "PREVIOUS_VALUE": "get_and_delete"}.get(change.get("previous", ""), "delete"), record
+    (kind,) = change.keys() & {"put", "insert", "update"}
+    return "get_and_put" if "previous" in change else kind, record | {"value": _bytes(change, kind)} | _expiry(change)
+
+
+def _page_options(request: Json) -> Json:
+    token = {"token": request["pageToken"]} if "pageToken" in request else {}
+    return _bounds(request.get("range", {})) | token | {"space": request.get("space", ""), "limit": request.get("limit") or None,
+                                                        "reverse": request.get("reverse", False), "keys_only": request.get("keysOnly", False)}
 
 
 def _read_options(request: Json) -> Json:
@@ -51,8 +87,7 @@ def _read_options(request: Json) -> Json:
             "max_staleness": read.get("maxStalenessMillis", 0) / 1000 or None}
 
 
-def _arguments(line: Json) -> Json:
-    """Returns the keyword arguments of the client's method that has the name of the operation."""
+def _common_arguments(line: Json) -> Json:
     request = line["request"]
     found: Json = {"timeout": line["timeout_ms"] / 1000 if line.get("timeout_ms") else None}
     if "shardingKey" in request:
@@ -63,10 +98,16 @@ def _arguments(line: Json) -> Json:
                                                int(given.get("expiresAtMillis", 0)) or None)
     if "request_id_text" in line:
         found["request_id"] = etalon.RequestId.parse(line["request_id_text"])
+    return found
+
+
+def _arguments(line: Json) -> Json:
+    """Returns the keyword arguments of the client's method for the operation."""
+    request, found = line["request"], _common_arguments(line)
     record = {"space": request.get("space", ""), "key": _bytes(request, "key")}
     function = {"function": request.get("function", ""), "args": json.loads(request.get("argsJson") or "null")}
     match line["op"]:
-        case "get":
+        case "get" | "get_record":
             return found | record | _read_options(request)
         case "batch_get":
             gets = request.get("requests", [])
@@ -76,9 +117,11 @@ def _arguments(line: Json) -> Json:
             return found | record | {"value": _bytes(request, "value")}
         case "delete":
             return found | record
-        case "txn":
+        case "txn" | "mutate":
             return found | {"conditions": [_condition(one) for one in request.get("conditions", [])],
-                            "mutations": [_mutation(one) for one in request.get("mutations", [])]}
+                            "mutations": [_mutation(one) for one in request.get("mutations", request.get("changes", []))]}
+        case "scan_page" | "scan_range":
+            return found | _read_options(request) | _page_options(request)
         case "scan":
             return found | _read_options(request) | {
                 "space": record["space"], "bucket": request.get("bucket"), "start": _bytes(request, "start"),
@@ -94,17 +137,25 @@ def _arguments(line: Json) -> Json:
 
 def invoke(client: etalon.Client | etalon.AsyncClient, line: Json) -> Any:
     """Calls the safe form of the operation. The result may have to be awaited or iterated."""
+    if line["op"] == "change":
+        method, arguments = _change(*line["request"]["changes"])
+        return getattr(client, method)(**_common_arguments(line), **arguments)
     method, arguments = line["op"], _arguments(line)
     # Only `scan` takes a range, which the router must reject without a sharding key.
     if method == "scan" and not line["request"].keys() & {"shardingKey", "bucket", "start", "end"}:
         return client.scan_all(**{name: value for name, value in arguments.items() if name not in ("bucket", "start", "end")})
     if method == "map_call" and line["request"].get("write"):
         method = "map_write"
-    return getattr(client, method)(**arguments)
+    return getattr(client, {"mutate": "txn", "scan_range": "scan"}.get(method, method))(**arguments)
 
 
 def _get_json(value: bytes | None) -> Json:
     return {} if value is None else {"found": True, "value": _text(value)}
+
+
+def _content_json(record: etalon.Record) -> Json:
+    expiry = {"expiresAtMillis": str(round(record.expires_at.timestamp() * 1000))} if record.expires_at else {}
+    return {"value": _text(record.value)} | expiry
 
 
 def _error_json(error: etalon.Error) -> Json:
@@ -113,6 +164,8 @@ def _error_json(error: etalon.Error) -> Json:
         metadata["condition"] = str(error.index)
     if isinstance(error, etalon.FunctionFailed) and error.function_code:
         metadata["code"] = error.function_code
+    if isinstance(error, etalon.FunctionFailed) and error.traceback:
+        metadata["traceback"] = error.traceback
     return {"code": error.code.value[0], "reason": error.reason, "message": error.message, "metadata": metadata}
 
 
@@ -129,9 +182,16 @@ def response(line: Json, result: Any) -> str:
             message = _get_json(result)
         case "batch_get":
             message = {"responses": [_get_json(value) for value in result]}
-        case "scan":
+        case "get_record" if result:
+            message = {"found": True} | _content_json(result)
+        case "change" if "previous" in line["request"]["changes"][0]:
+            message = {"previous": [{"found": result} if isinstance(result, bool) else _get_json(result)]}
+        case "scan_page":
+            message = {"records": [{"key": _text(record.key)} | _content_json(record) for record in result.records],
+                       "nextPageToken": result.next_token or ""}
+        case "scan" | "scan_range":
             message = {"records": [{"shardingKey": _sharding_key_json(record.sharding_key), "space": record.space,
-                                    "key": _text(record.key), "value": _text(record.value)} for record in result]}
+                                    "key": _text(record.key)} | _content_json(record) for record in result]}
         case "call":
             message = {"resultJson": json.dumps(result)}
         case "map_call":

@@ -19,7 +19,7 @@ output_lock = threading.Lock()
 def serve(client: etalon.Client, line: protocol.Json) -> None:
     try:
         result = protocol.invoke(client, line)
-        answer = protocol.response(line, list(result) if line["op"] in ("scan", "map_call") else result)
+        answer = protocol.response(line, list(result) if line["op"] in ("scan", "scan_range", "map_call") else result)
     except Exception as error:  # noqa: BLE001 (The suite must see every failure.)
         answer = protocol.failure(line, error)
     with output_lock:

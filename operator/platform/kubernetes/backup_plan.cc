@@ -35,6 +35,11 @@ bool DeletesBackup(const BackupFacts& facts) {
 
 // A copy describes the backup of its original, which may still exist and rely on it.
 Json AsCopy(const BackupFacts& facts, Json status) {
+  // Version 0.2.0 knows no copies, and would delete the backup that backupID names.
+  if (status.contains("backupID")) {
+    status["originalBackupID"] = Json(status["backupID"]);
+    status.erase("backupID");
+  }
   if (IsFinal(status) && HasFlag(status, "copied")) return status;
   if (!IsFinal(status)) {
     status["phase"] = "Failed";

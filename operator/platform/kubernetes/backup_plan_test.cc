@@ -146,5 +146,15 @@ TEST_F(BackupPlanTest, ACopyThatComesWithItsStatusDeletesNothing) {
   EXPECT_EQ(AfterWrites().kind, BackupStep::kRemoveFinalizer);
 }
 
+TEST_F(BackupPlanTest, ACopyHasNoIdThatAnOlderOperatorWouldDelete) {
+  facts_.saved_status = R"({"phase": "Completed", "job": "of-the-original", "backupID": "the-id"})";
+  for (int copy = 0; copy < 2; ++copy) {
+    const Json status = PlanBackup(facts_).status;
+    EXPECT_FALSE(status.contains("backupID"));
+    EXPECT_EQ(status.value("originalBackupID", ""), "the-id");
+    facts_.saved_status = SaveStatus(status);
+  }
+}
+
 }  // namespace
 }  // namespace etalon::controller

@@ -17,7 +17,7 @@ Json SavedFields(const Json& status) {
       if (status.contains(name) && is_valid(status.at(name))) out[name] = status.at(name);
     }
   };
-  copy({"phase", "message", "backupID", "collectionID", "job", "request"},
+  copy({"phase", "message", "backupID", "originalBackupID", "collectionID", "job", "request"},
        [](const Json& value) { return value.is_string(); });
   copy({"partial", "verified", "copied"}, [](const Json& value) { return value.is_boolean(); });
   copy({"records", "bytes", "storedBytes", "uploadedBytes", "missingBuckets", "damagedFiles",

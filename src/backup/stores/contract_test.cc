@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <filesystem>
 #include <fstream>
 #include <memory>
 #include <optional>
@@ -85,6 +86,14 @@ TEST_P(StoreContract, PutsListsGetsAndDeletes) {
   EXPECT_THAT(Listed("a"), ElementsAre("empty=0"));
   EXPECT_EQ(store_->Delete({"a/empty"}).ToString(), "OK");
   EXPECT_THAT(Listed(""), IsEmpty());
+}
+
+TEST_P(StoreContract, ATouchedObjectIsListedAndTakesNoSpace) {
+  ASSERT_EQ(store_->Touch("a/touched").ToString(), "OK");
+  EXPECT_THAT(Listed("a"), ElementsAre("touched=0"));
+  for (const auto& entry : std::filesystem::recursive_directory_iterator(dir_.path())) {
+    EXPECT_TRUE(entry.path().filename() != "touched" || entry.file_size() == 0);
+  }
 }
 
 TEST_P(StoreContract, VisitsOnlyTheObjectsOfOneDirectory) {

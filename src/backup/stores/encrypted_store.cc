@@ -128,6 +128,8 @@ class EncryptedStore final : public ObjectStore {
     });
   }
 
+  Status Touch(const std::string& path) override { return inner_->Touch(tree_.StoredPath(path)); }
+
   Status Delete(const std::vector<std::string>& paths) override {
     std::vector<std::string> stored;
     stored.reserve(paths.size());

@@ -86,6 +86,12 @@ Status MemoryObjectStore::Write(const std::string& path, const ByteSource& conte
   return OkStatus();
 }
 
+Status MemoryObjectStore::Touch(const std::string& path) {
+  ETALON_RETURN_IF_ERROR(Before("Touch", path));
+  objects_[path].clear();
+  return OkStatus();
+}
+
 Status MemoryObjectStore::Delete(const std::vector<std::string>& paths) {
   for (const std::string& path : paths) {
     ETALON_RETURN_IF_ERROR(Before("Delete", path));

@@ -34,6 +34,7 @@ class MemoryObjectStore final : public ObjectStore {
   Status ForEachObject(const std::string& directory, const ObjectVisitor& visit) override;
   Status Read(const std::string& path, std::uint64_t max_bytes, const ByteSink& sink) override;
   Status Write(const std::string& path, const ByteSource& content) override;
+  Status Touch(const std::string& path) override;
   Status Delete(const std::vector<std::string>& paths) override;
   // An upload has half of its content until Finish.
   std::unique_ptr<Uploads> StartUploads() override;

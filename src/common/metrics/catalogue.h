@@ -163,6 +163,8 @@ inline constexpr auto kFamilies = [] {
             "Version of the stored functions in force on this replica"),
       Counter(kStorage, "etalon_function_reruns_total", {},
               "Runs of stored functions that were repeated with disk reads or the full limits"),
+      Counter(kStorage, "etalon_expired_records_removed_total", {},
+              "Expired records whose removal this replica logged as the leader"),
       Histogram(kStorage, "etalon_loop_lag_seconds", "How late the event loop ran its timers"),
       Gauge(kStorage, "etalon_refs", {"kind"},
             "Bucket references (kind: ro, open scans and read-only functions; rw, writes and "

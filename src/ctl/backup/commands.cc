@@ -215,11 +215,7 @@ class BackupCommand {
     std::ranges::transform(backups, ids.begin(), &backup::ListedBackup::id);
     ETALON_ASSIGN_OR_RETURN(const backup::Deletion deletion,
                             backup::DeleteBackups(*store_, runtime_, found.collection, ids));
-    if (!deletion.held.empty()) {
-      return FailedPrecondition(Reason::kNone, "the backup " + deletion.held.front() +
-                                                   " is on hold or being read. To delete it "
-                                                   "anyway, run `etalonctl backup release` first");
-    }
+    ETALON_RETURN_IF_ERROR(backup::CheckNothingHeld(deletion));
     nlohmann::json result = {
         {"id", found.id}, {"deletedFiles", deletion.files}, {"deletedBytes", deletion.bytes}};
     PrintResult(format_,
@@ -238,10 +234,13 @@ class BackupCommand {
     runtime_.EraseProgress();
     if (!manifest.ok()) return collection_.login->Explain(manifest.status());
     nlohmann::json result = SummarizeAndWarn(*manifest);
-    PrintResult(format_,
-                fmt::format("Restored backup {}: {}, {}.", manifest->id,
-                            Count(manifest->records, "record"), HumanBytes(manifest->bytes)),
-                result);
+    result["expiredRecords"] = manifest->expired_records;
+    std::string line = fmt::format("Restored backup {}: {}, {}.", manifest->id,
+                                   Count(manifest->records, "record"), HumanBytes(manifest->bytes));
+    if (manifest->expired_records > 0) {
+      line += " " + Count(manifest->expired_records, "record") + " had already expired.";
+    }
+    PrintResult(format_, line, result);
     return result;
   }
 

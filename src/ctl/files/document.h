@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "common/status.h"
 
@@ -18,6 +19,9 @@ inline constexpr char kNotUtf8[] =
 struct Field {
   bool is_string = false;
   std::string text;  // a string is decoded; any other value is its source text
+
+  bool IsNull() const { return !is_string && text == "null"; }
+  bool IsObject() const { return !is_string && text.starts_with('{'); }
 };
 
 struct Document {
@@ -31,6 +35,9 @@ class DocumentReader {
   virtual ~DocumentReader() = default;
   // Returns nullopt at the end of the input. A failure is a FileError and ends the reading.
   virtual Result<std::optional<Document>> Next() = 0;
+  // Where the input so far could also be read in another way. Each starts with file and line, and
+  // there is at most one of a kind.
+  virtual std::vector<std::string> Warnings() const { return {}; }
 };
 
 }  // namespace etalon::ctl

@@ -25,9 +25,12 @@ std::string ShardKeyMember(const ShardKey& key) {
 }  // namespace
 
 std::string EnvelopeLine(const Record& record) {
-  return fmt::format("{{{},{},{},{}}}\n", ShardKeyMember(record.shard_key),
+  const std::string expiry = record.expires_at_millis ? fmt::format(R"(,"{}":{})", kExpiryMember,
+                                                                    *record.expires_at_millis)
+                                                      : "";
+  return fmt::format("{{{},{},{},{}{}}}\n", ShardKeyMember(record.shard_key),
                      BytesMember("space", record.space), BytesMember("key", record.key),
-                     BytesMember("value", record.value));
+                     BytesMember("value", record.value), expiry);
 }
 
 std::string JsonString(const std::string& utf8) { return nlohmann::json(utf8).dump(); }

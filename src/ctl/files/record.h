@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <variant>
 
@@ -15,6 +16,9 @@ inline constexpr std::size_t kMaxRecordKeyBytes = std::size_t{4} << 10;
 inline constexpr std::size_t kMaxRecordValueBytes = std::size_t{1} << 20;
 inline constexpr std::size_t kMaxShardKeyBytes = std::size_t{1} << 20;
 
+// The name of Record::expires_at_millis in JSON.
+inline constexpr char kExpiryMember[] = "expiresAtMillis";
+
 // A String or Int64 sharding key, or the routing value of a keyless record.
 using ShardKey = std::variant<std::string, std::int64_t, RoutingValue>;
 
@@ -23,6 +27,9 @@ struct Record {
   std::string space;
   std::string key;
   std::string value;
+  // In milliseconds since 1970, or kNeverExpires. Not set if the space has no TTL, or if a file
+  // leaves the expiry open.
+  std::optional<std::uint64_t> expires_at_millis = {};
 
   bool operator==(const Record&) const = default;
 };

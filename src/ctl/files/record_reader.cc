@@ -9,6 +9,8 @@
 
 #include "common/text/utf8.h"
 #include "ctl/files/csv_reader.h"
+#include "ctl/files/expiry.h"
+#include "ctl/files/field_path.h"
 #include "ctl/files/json_reader.h"
 
 namespace etalon::ctl {
@@ -61,7 +63,7 @@ Result<ShardKey> EnvelopeShardKey(Document* envelope, std::optional<KeyType> typ
   const auto& fields = envelope->fields;
   const auto key = fields.find("shardKey");
   const bool binary = fields.contains("shardKeyBase64");
-  const bool absent = key == fields.end() || (!key->second.is_string && key->second.text == "null");
+  const bool absent = key == fields.end() || key->second.IsNull();
   if (const auto it = fields.find("routingValue"); it != fields.end() && absent && !binary) {
     const auto value = ParseWhole<std::uint64_t>(it->second.text);
     if (!value) return WrongType(it->first, "a non-negative integer", it->second);
@@ -85,17 +87,42 @@ Result<Record> FromEnvelope(Document* envelope, const ReadOptions& options) {
   ETALON_ASSIGN_OR_RETURN(record.space, TakeBytes(envelope, "space", false));
   ETALON_ASSIGN_OR_RETURN(record.key, TakeBytes(envelope, "key", false));
   ETALON_ASSIGN_OR_RETURN(record.value, TakeBytes(envelope, "value", true));
+  const auto expiry = envelope->fields.find(kExpiryMember);
+  if (options.drop_expiry || expiry == envelope->fields.end() || expiry->second.IsNull())
+    return record;
+  record.expires_at_millis = ParseWhole<std::uint64_t>(expiry->second.text);
+  if (!record.expires_at_millis || *record.expires_at_millis > kLatestExpiry) {
+    return WrongType(kExpiryMember,
+                     "milliseconds since 1970, or 0 for never (--drop-expiry ignores it)",
+                     expiry->second);
+  }
   return record;
 }
 
+Result<Field> RequiredField(const Document& document, const std::string& path, const char* role) {
+  if (auto field = FindField(document, path)) return *std::move(field);
+  const bool dotted = path.find('.') != std::string::npos;
+  return InvalidArgument(
+      fmt::format("the document has no {}field '{}' {}", dotted ? "" : "top-level ", path, role));
+}
+
 // Other numbers are rejected, because 12, 12.0 and 1.2e1 would silently be three keys.
-Result<Field> KeyField(const Document& document, const std::string& name, const char* role) {
-  const auto it = document.fields.find(name);
-  if (it == document.fields.end())
-    return InvalidArgument(fmt::format("the document has no top-level field '{}' {}", name, role));
-  if (!IsStringOrInteger(it->second))
-    return WrongType("field '" + name + "'", "a string or an integer", it->second);
-  return it->second;
+Result<Field> KeyField(const Document& document, const std::string& path, const char* role) {
+  ETALON_ASSIGN_OR_RETURN(Field field, RequiredField(document, path, role));
+  if (IsStringOrInteger(field)) return field;
+  Status wrong = WrongType("field '" + path + "'", "a string or an integer", field);
+  if (!field.IsObject()) return wrong;
+  return InvalidArgument(
+      fmt::format("{}; the path '{}.NAME' selects a field inside it", wrong.message(), path));
+}
+
+Result<std::optional<std::uint64_t>> ExpiryField(const Document& document,
+                                                 const std::string& path) {
+  ETALON_ASSIGN_OR_RETURN(const Field field, RequiredField(document, path, "for the expiry"));
+  if (field.IsNull() || field.text.empty()) return std::optional<std::uint64_t>();
+  const Result<std::uint64_t> millis = ParseExpiry(field.text);
+  if (!millis.ok()) return InvalidArgument("field '" + path + "' " + millis.status().message());
+  return std::optional(*millis);
 }
 
 Result<Record> FromDocument(Document* document, const ReadOptions& options) {
@@ -108,7 +135,26 @@ Result<Record> FromDocument(Document* document, const ReadOptions& options) {
     ETALON_ASSIGN_OR_RETURN(record.shard_key,
                             Int64Key("field '" + options.shard_key_field + "'", shard_key));
   }
+  if (!options.expiry_field.empty()) {
+    ETALON_ASSIGN_OR_RETURN(record.expires_at_millis, ExpiryField(*document, options.expiry_field));
+  }
   return record;
+}
+
+// A record that never expires fits into a space without a TTL, but such a space rejects any expiry.
+Status AdaptToSpaceWithoutTtl(Record* record, const ReadOptions& options) {
+  const char* advice = nullptr;
+  if (record->expires_at_millis.value_or(kNeverExpires) != kNeverExpires) {
+    advice = "pass --drop-expiry to import the record without its expiry";
+  }
+  if (!options.expiry_field.empty()) advice = "remove --expiry-field";
+  if (options.require_ttl) advice = "remove --ttl";
+  if (advice != nullptr) {
+    return InvalidArgument(fmt::format("space '{}' has no TTL, so its records cannot expire; {}",
+                                       text::Printable(record->space), advice));
+  }
+  record->expires_at_millis.reset();
+  return OkStatus();
 }
 
 Status CheckSize(const char* what, const std::string& bytes, std::size_t limit) {
@@ -126,7 +172,11 @@ Result<Record> CheckedRecord(Document* document, const ReadOptions& options) {
     ETALON_RETURN_IF_ERROR(CheckSize("sharding key", *bytes, kMaxShardKeyBytes));
   ETALON_RETURN_IF_ERROR(CheckSize("key", record.key, kMaxRecordKeyBytes));
   ETALON_RETURN_IF_ERROR(CheckSize("value", record.value, kMaxRecordValueBytes));
-  if (options.spaces) ETALON_RETURN_IF_ERROR(CheckSpace(*options.spaces, record.space));
+  if (!options.spaces) return record;
+  ETALON_RETURN_IF_ERROR(CheckSpace(*options.spaces, record.space));
+  if (!options.ttl_spaces.contains(record.space)) {
+    ETALON_RETURN_IF_ERROR(AdaptToSpaceWithoutTtl(&record, options));
+  }
   return record;
 }
 
@@ -150,6 +200,31 @@ FileFormat DetectFormat(text::TextReader* input, const ReadOptions& options) {
                                                                            : FileFormat::kCsv;
 }
 
+Result<std::unique_ptr<DocumentReader>> OpenDocuments(text::TextReader* input,
+                                                      const ReadOptions& options) {
+  const bool envelopes = options.key_field.empty();
+  const std::set<std::string> keys = {options.key_field, options.shard_key_field};
+  std::set<std::string> paths = keys;
+  if (!options.expiry_field.empty()) paths.insert(options.expiry_field);
+  if (options.format == FileFormat::kCsv) {
+    if (envelopes) return input->Error(1, "a CSV file needs --space and --key-field");
+    return OpenCsv(input, {.all = paths, .keys = keys}, options.csv, options.keep_spaces);
+  }
+  if (options.csv != CsvOptions() && !input->Peek().empty()) {
+    return input->Error(1,
+                        "the file is read as JSON, but --delimiter, --quotes, --index-column and "
+                        "--drop-index are for CSV; remove them, or pass --format csv");
+  }
+  std::set<std::string> fields;
+  if (envelopes) {
+    fields = {"shardKey",  "shardKeyBase64", "routingValue", "space",     "spaceBase64", "key",
+              "keyBase64", "value",          "valueBase64",  "truncated", kExpiryMember};
+  } else {
+    for (const std::string& path : paths) fields.merge(PathPrefixes(path));
+  }
+  return std::unique_ptr<DocumentReader>(std::make_unique<JsonReader>(input, std::move(fields)));
+}
+
 }  // namespace
 
 Status CheckSpace(const std::set<std::string>& spaces, const std::string& space) {
@@ -161,21 +236,8 @@ Status CheckSpace(const std::set<std::string>& spaces, const std::string& space)
 }
 
 Result<RecordReader> RecordReader::Open(text::TextReader* input, ReadOptions options) {
-  const bool envelopes = options.key_field.empty();
-  std::set<std::string> fields = {options.key_field, options.shard_key_field};
-  if (envelopes) {
-    fields = {"shardKey", "shardKeyBase64", "routingValue", "space",       "spaceBase64",
-              "key",      "keyBase64",      "value",        "valueBase64", "truncated"};
-  }
   if (options.format == FileFormat::kDetect) options.format = DetectFormat(input, options);
-  std::unique_ptr<DocumentReader> documents;
-  if (options.format == FileFormat::kJson) {
-    documents = std::make_unique<JsonReader>(input, std::move(fields));
-  } else if (envelopes) {
-    return input->Error(1, "a CSV file needs --space and --key-field");
-  } else {
-    ETALON_ASSIGN_OR_RETURN(documents, OpenCsv(input, fields, options.keep_spaces));
-  }
+  ETALON_ASSIGN_OR_RETURN(auto documents, OpenDocuments(input, options));
   return RecordReader(input->name(), std::move(options), std::move(documents));
 }
 

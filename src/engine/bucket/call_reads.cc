@@ -43,22 +43,33 @@ bool MayReadAtApply(std::string_view call, const ShardState& state) {
   return !keyed && state.MayHold(state.BaseBucketAt(value), RecordKind::kKeyed);
 }
 
+Status TouchKey(const ApplyReads::Key& one, Records& records) {
+  if (!one.end.empty()) return records.MayHaveKeyless({one.key, one.end}).status();
+  return one.condition ? records.Get(one.key).status() : records.KeyedMatches(one.key).status();
+}
+
+// `command` is a serialized v1::RemoveExpired.
+ApplyReads ReadsOfRemoval(std::string_view command, const ShardState& state) {
+  ApplyReads reads;
+  ForEachElement(command, v1::RemoveExpired::kKeysFieldNumber, [&](std::string_view key) {
+    if (!store::ParseDataKey(key, state.bucket_count()).ok()) return;
+    reads.keys.push_back({std::string(key), true});
+  });
+  return reads;
+}
+
 }  // namespace
 
 Result<v1::GetResult> GetRead::Run(StoreView view) const {
-  ETALON_ASSIGN_OR_RETURN(std::optional<std::string> value, Records(scope, view).Get(key));
-  v1::GetResult result;
-  result.set_found(value.has_value());
-  if (value) result.set_value(std::move(*value));
-  return result;
+  ETALON_ASSIGN_OR_RETURN(std::optional<LiveRecord> record, Records(scope, view).Get(key));
+  return ToGetResult(std::move(record));
 }
 
 std::vector<ApplyReads::Key> ApplyReads::Touch(StoreView view) const {
   Records records(scope, view);
   std::vector<Key> cold;
   for (const Key& one : keys) {
-    const Status status =
-        one.condition ? records.Get(one.key).status() : records.KeyedMatches(one.key).status();
+    const Status status = TouchKey(one, records);
     if (store::IsWouldBlock(status)) {
       cold.push_back(one);
     } else if (!status.ok()) {
@@ -79,12 +90,28 @@ void PredictReads(std::string_view entry, const ShardState& state, std::vector<A
     for (Txn::Condition& condition : txn.conditions) {
       found.keys.push_back({std::move(condition.key), true});
     }
+    for (const Txn::Report& report : txn.reports) {
+      found.keys.push_back({txn.mutations[report.mutation].key, true});
+    }
+    for (const Txn::ExpiringPut& put : txn.expiring) {
+      if (put.expiry.keep()) found.keys.push_back({txn.mutations[put.mutation].key, true});
+    }
+    for (const Txn::RangeDelete& range : txn.ranges) {
+      if (!range.keyless || !found.scope.keyless) continue;
+      found.keys.push_back({range.keyless->begin, false, range.keyless->end});
+    }
     for (Mutation& mutation : txn.mutations) {
       if (found.scope.keyed && !store::HasShardingKey(mutation.key)) {
         found.keys.push_back({std::move(mutation.key), false});
       }
     }
     if (!found.keys.empty()) reads->push_back(std::move(found));
+  });
+  if (state.ttl_spaces() == nullptr) return;
+  ForEachElement(entry, v1::LogEntry::kControlFieldNumber, [&](std::string_view control) {
+    ForEachElement(control, v1::Control::kRemoveExpiredFieldNumber, [&](std::string_view command) {
+      reads->push_back(ReadsOfRemoval(command, state));
+    });
   });
 }
 

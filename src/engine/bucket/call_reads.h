@@ -30,6 +30,7 @@ struct ApplyReads {
     std::string key;  // The store key.
     // A condition reads the record. A keyless mutation only searches for its sharding key.
     bool condition = false;
+    std::string end = {};  // If set, a range delete looks for keyless records in [key, end).
   };
 
   RecordScope scope;

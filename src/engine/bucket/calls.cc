@@ -4,9 +4,10 @@
 #include <utility>
 
 #include "engine/bucket/collection_time.h"
-#include "engine/bucket/sharding_keys.h"
+#include "engine/bucket/key_ranges.h"
+#include "engine/bucket/record_expiry.h"
+#include "engine/store/expiring_value.h"
 #include "etalon/v1/log.pb.h"
-#include "proto/functions.h"
 #include "proto/request_ttl.h"
 #include "proto/wire.h"
 
@@ -14,12 +15,6 @@ namespace etalon::bucket {
 namespace {
 
 constexpr std::size_t kKeptBytes = 64u << 10;  // of calls, whose memory is used again
-
-Status TooLarge(std::string_view what, std::size_t bytes, std::size_t limit) {
-  return InvalidArgument(std::string(what) + " of " + std::to_string(bytes) +
-                             " bytes is over the limit of " + std::to_string(limit),
-                         Reason::kTooLarge);
-}
 
 CallOutcome OutcomeOf(v1::RequestResult result) {
   CallOutcome outcome{etalon::FromProto(result.failure()), {}};
@@ -37,12 +32,12 @@ CallOutcome OutcomeOf(v1::RequestResult result) {
 
 // What a request ID keeps of an outcome. It is empty for a write that was applied.
 std::string KeptOf(const CallOutcome& outcome, const Txn& txn) {
-  if (outcome.status.ok() && !txn.effects) return {};
+  if (outcome.status.ok() && !txn.effects && txn.reports.empty()) return {};
   v1::RequestResult kept;
-  if (txn.effects) {
+  if (txn.effects || !txn.reports.empty() || !txn.ranges.empty()) {
     kept.set_result(outcome.result);
     if (!outcome.status.ok()) *kept.mutable_failure() = ToProto(outcome.status);
-    if (txn.effects->has_map_level()) kept.set_map_level(txn.effects->map_level());
+    if (txn.effects && txn.effects->has_map_level()) kept.set_map_level(txn.effects->map_level());
   } else {
     kept.set_reason(static_cast<v1::Reason>(outcome.status.reason()));
     if (outcome.status.reason() == Reason::kConditionFailed) {
@@ -52,221 +47,57 @@ std::string KeptOf(const CallOutcome& outcome, const Txn& txn) {
   return kept.SerializeAsString();
 }
 
-// Builds the Txn of one call.
-class Compiler {
- public:
-  // kCheck makes the same checks, but builds no conditions or mutations and so allocates nothing
-  // for a put.
-  enum class Goal : std::uint8_t { kCheck, kBuild };
+// Whether the transaction needs no record. Most writes are like that.
+bool IsBlind(const Txn& txn) {
+  return txn.conditions.empty() && txn.ranges.empty() && txn.reports.empty() &&
+         std::all_of(txn.mutations.begin(), txn.mutations.end(),
+                     [](const Mutation& mutation) { return store::HasShardingKey(mutation.key); });
+}
 
-  Compiler(const v1::Call& call, const ShardState& state, Goal goal, Txn* txn)
-      : call_(call), state_(state), goal_(goal), txn_(*txn) {}
+bool Holds(const Txn::Condition& condition, const std::optional<LiveRecord>& record) {
+  if (!record) return condition.test == Txn::Test::kAbsent;
+  if (condition.test == Txn::Test::kEquals) return record->value == condition.value;
+  return condition.test == Txn::Test::kExists;
+}
 
-  Status Run() {
-    txn_.conditions.clear();
-    txn_.mutations.clear();
-    txn_.failure = Reason::kConditionFailed;
-    txn_.unknown = false;
-    txn_.names_sharding_key = false;
-    txn_.effects.reset();
-    const std::string_view function = call_.function();
-    if (function == "put") {
-      ETALON_RETURN_IF_ERROR(Put());
-    } else if (function == "insert") {
-      txn_.failure = Reason::kKeyExists;
-      ETALON_RETURN_IF_ERROR(Put(Txn::Test::kAbsent));
-    } else if (function == "update") {
-      txn_.failure = Reason::kKeyNotFound;
-      ETALON_RETURN_IF_ERROR(Put(Txn::Test::kExists));
-    } else if (function == "delete") {
-      ETALON_RETURN_IF_ERROR(Delete());
-    } else if (function == "txn") {
-      ETALON_RETURN_IF_ERROR(Transaction());
-    } else if (function == kEffectsFunction && state_.header().version() >= kFunctionsFormat) {
-      ETALON_RETURN_IF_ERROR(Effects());
-    } else {
-      txn_.unknown = true;
-      return Status(Code::kUnimplemented, Reason::kUnknownFunction,
-                    "\"" + call_.function().substr(0, 64) +
-                        "\" is not a write function. Use put, insert, update, delete or txn");
+// Returns a serialized v1::MutateResult.
+Result<std::string> ReportPrevious(const Txn& txn, Records& records) {
+  v1::MutateResult result;
+  std::size_t bytes = 0;
+  for (const Txn::Report& report : txn.reports) {
+    ETALON_ASSIGN_OR_RETURN(std::optional<LiveRecord> record,
+                            records.Get(txn.mutations[report.mutation].key));
+    v1::GetResult& previous = *result.add_previous();
+    previous = ToGetResult(std::move(record));
+    if (!report.with_value) std::string().swap(*previous.mutable_value());
+    bytes += previous.value().size();
+    if (bytes > kMaxValueBytes) {
+      return InvalidArgument("the previous values exceed " + std::to_string(kMaxValueBytes) +
+                                 " bytes, so nothing was changed. Request fewer of them",
+                             Reason::kTooLarge);
     }
-    return OkStatus();
   }
+  return result.SerializeAsString();
+}
 
- private:
-  // Whose record a condition or mutation names.
-  struct Owner {
-    RoutingValue value;
-    std::optional<std::string_view> sharding_key;
-  };
-
-  Owner OwnerOfCall() const {
-    return {RoutingValue(call_.routing_value()), state_.ShardingKeyOf(call_)};
-  }
-
-  template <class Args>
-  Status Parse(Args* args) {
-    if (args->ParseFromString(call_.args())) return OkStatus();
-    return InvalidArgument("the arguments of " + call_.function() + " cannot be parsed");
-  }
-
-  Status Put(std::optional<Txn::Test> test = std::nullopt) {
-    v1::PutArgs& args = txn_.put_args;
-    ETALON_RETURN_IF_ERROR(Parse(&args));
-    const Owner owner = OwnerOfCall();
-    if (test) ETALON_RETURN_IF_ERROR(AddCondition(args.space(), args.key(), owner, *test, {}));
-    return AddMutation(args.space(), args.key(), owner, args.mutable_value());
-  }
-
-  Status Delete() {
-    v1::DeleteArgs args;
-    ETALON_RETURN_IF_ERROR(Parse(&args));
-    return AddMutation(args.space(), args.key(), OwnerOfCall(), nullptr);
-  }
-
-  Status Transaction() {
-    v1::TxnArgs args;
-    ETALON_RETURN_IF_ERROR(Parse(&args));
-    for (v1::Condition& condition : *args.mutable_conditions()) {
-      Txn::Test test = Txn::Test::kEquals;
-      if (condition.kind() == v1::Condition::EXISTS) {
-        test = Txn::Test::kExists;
-      } else if (condition.kind() == v1::Condition::ABSENT) {
-        test = Txn::Test::kAbsent;
-      } else if (condition.kind() != v1::Condition::EQUALS) {
-        txn_.unknown = true;
-        return InvalidArgument("a condition must be EXISTS, ABSENT or EQUALS");
-      }
-      ETALON_ASSIGN_OR_RETURN(const Owner owner, OwnerOf(condition));
-      ETALON_RETURN_IF_ERROR(AddCondition(condition.space(), condition.key(), owner, test,
-                                          std::move(*condition.mutable_value())));
+// Adds the expiry to each value for a space with a TTL. Returns those that are not 0.
+Result<std::vector<std::uint64_t>> AddExpiries(UnixTime ttl_base, Records& records, Txn* txn) {
+  std::vector<std::uint64_t> expiries;
+  for (const Txn::ExpiringPut& put : txn->expiring) {
+    Mutation& mutation = txn->mutations[put.mutation];
+    std::optional<std::uint64_t> previous;
+    if (put.expiry.keep()) {
+      ETALON_ASSIGN_OR_RETURN(const std::optional<LiveRecord> record, records.Get(mutation.key));
+      if (record) previous = record->expires_at_millis;
     }
-    return AddMutations(args.mutable_mutations());
+    const std::uint64_t at = ExpiryMillis(put.expiry, put.default_ttl_millis, ttl_base, previous);
+    mutation.put = store::EncodeExpiringValue({*mutation.put, at});
+    if (at != 0) expiries.push_back(at);
   }
-
-  Status Effects() {
-    v1::Effects& effects = txn_.effects.emplace();
-    ETALON_RETURN_IF_ERROR(Parse(&effects));
-    // Functions that ran together saw each other's writes, so none of them may be applied alone.
-    if (effects.shard_level() != state_.level()) {
-      return Aborted(Reason::kBucketOutOfRange, "the modulus doubled while the function ran",
-                     {.number = state_.level()});
-    }
-    return AddMutations(effects.mutable_mutations());
-  }
-
-  Status AddMutations(google::protobuf::RepeatedPtrField<v1::Mutation>* mutations) {
-    for (v1::Mutation& mutation : *mutations) {
-      std::string* put = nullptr;
-      if (!mutation.delete_()) {
-        put = mutation.mutable_put();
-      } else if (!mutation.put().empty()) {
-        return InvalidArgument("a mutation must be either a put or a delete");
-      }
-      ETALON_ASSIGN_OR_RETURN(const Owner owner, OwnerOf(mutation));
-      ETALON_RETURN_IF_ERROR(AddMutation(mutation.space(), mutation.key(), owner, put));
-    }
-    return OkStatus();
-  }
-
-  // The result is valid until the next call of this function.
-  template <class Item>
-  Result<Owner> OwnerOf(const Item& item) {
-    const bool keyed = item.sharding_key_case() != Item::SHARDING_KEY_NOT_SET;
-    txn_.names_sharding_key = txn_.names_sharding_key || keyed;
-    if (!keyed || !state_.stores_sharding_keys()) {
-      if (!item.has_routing_value()) return OwnerOfCall();
-      return Owner{RoutingValue(item.routing_value()), std::nullopt};
-    }
-    if (item.has_routing_value()) {
-      return InvalidArgument(
-          "a condition or mutation has both a sharding key and a routing value. Set only one");
-    }
-    const v1::ShardBy& shard_by = state_.topology().shard_by();
-    if (item.has_int_key() != (shard_by.type() == v1::KEY_TYPE_INT64)) {
-      return InvalidArgument(
-          "the sharding key of a condition or mutation does not have the type in spec.shardBy");
-    }
-    item_key_ = item.has_int_key() ? IntKeyBytes(item.int_key()) : item.string_key();
-    ETALON_ASSIGN_OR_RETURN(const RoutingValue value, HashShardingKey(shard_by, item_key_));
-    return Owner{value, item_key_};
-  }
-
-  // The store key, after all checks of one condition or mutation. Empty for kCheck.
-  Result<std::string> Place(const std::string& space, const std::string& key, const Owner& owner,
-                            std::size_t value_bytes) {
-    if (key.size() > kMaxKeyBytes) return TooLarge("a key", key.size(), kMaxKeyBytes);
-    if (value_bytes > kMaxValueBytes) return TooLarge("a value", value_bytes, kMaxValueBytes);
-    bytes_ += key.size() + value_bytes + kTxnItemBytes;
-    if (bytes_ > kMaxTxnBytes) return TooLarge("a transaction", bytes_, kMaxTxnBytes);
-    if (owner.sharding_key) {
-      ETALON_RETURN_IF_ERROR(CheckShardingKeySize(owner.sharding_key->size()));
-      sharding_key_bytes_ += owner.sharding_key->size();
-      if (sharding_key_bytes_ > kMaxTxnShardingKeyBytes) {
-        return TooLarge("a transaction's sum of sharding keys", sharding_key_bytes_,
-                        kMaxTxnShardingKeyBytes);
-      }
-    }
-    const RoutingValue of_call(call_.routing_value());
-    if (owner.value != of_call && state_.BucketAt(owner.value) != state_.BucketAt(of_call)) {
-      return InvalidArgument("a transaction must stay within one bucket, but routing value " +
-                             std::to_string(owner.value.value()) +
-                             " belongs to a different bucket than the call");
-    }
-    ETALON_ASSIGN_OR_RETURN(const SpaceId number, state_.FindSpace(space));
-    if (goal_ == Goal::kCheck) return std::string();
-    return store::DataKey(owner.value, state_.bucket_count(), number, key, owner.sharding_key);
-  }
-
-  Status AddCondition(const std::string& space, const std::string& key, const Owner& owner,
-                      Txn::Test test, std::string value) {
-    ETALON_ASSIGN_OR_RETURN(std::string at, Place(space, key, owner, value.size()));
-    if (goal_ == Goal::kBuild) txn_.conditions.push_back({std::move(at), test, std::move(value)});
-    return OkStatus();
-  }
-
-  // Takes the value from `put`. Null means a delete.
-  Status AddMutation(const std::string& space, const std::string& key, const Owner& owner,
-                     std::string* put) {
-    ETALON_ASSIGN_OR_RETURN(std::string at, Place(space, key, owner, put ? put->size() : 0));
-    if (goal_ == Goal::kCheck) return OkStatus();
-    txn_.mutations.push_back({std::move(at), std::nullopt});
-    if (put != nullptr) txn_.mutations.back().put = std::move(*put);
-    return OkStatus();
-  }
-
-  const v1::Call& call_;
-  const ShardState& state_;
-  const Goal goal_;
-  std::size_t bytes_ = 0;
-  std::size_t sharding_key_bytes_ = 0;
-  std::string item_key_;
-  Txn& txn_;
-};
+  return expiries;
+}
 
 }  // namespace
-
-Status Compile(const v1::Call& call, const ShardState& state, Txn* txn) {
-  return Compiler(call, state, Compiler::Goal::kBuild, txn).Run();
-}
-
-Status CheckCall(const v1::Call& call, const ShardState& state, Txn* txn) {
-  ETALON_RETURN_IF_ERROR(Compiler(call, state, Compiler::Goal::kCheck, txn).Run());
-  if (txn->names_sharding_key && !state.stores_sharding_keys()) {
-    return FailedPrecondition(Reason::kFormatTooOld,
-                              "a sharding key in a condition or mutation needs data format 2, and "
-                              "format 1 is in force. Finish the upgrade, or use routing_value",
-                              {.number = kFirstFormat});
-  }
-  if (const auto sharding_key = state.ShardingKeyOf(call)) {
-    ETALON_ASSIGN_OR_RETURN(const RoutingValue value,
-                            HashShardingKey(state.topology().shard_by(), *sharding_key));
-    if (value.value() != call.routing_value()) {
-      return InvalidArgument("the routing value of the call is not the hash of its sharding key");
-    }
-  }
-  return OkStatus();
-}
 
 Status NewerFormat(const std::string& what) {
   return FailedPrecondition(Reason::kNewerFormat,
@@ -298,33 +129,42 @@ Result<std::optional<CallOutcome>> FirstOutcome(const v1::Call& call, std::uint3
   return std::optional(OutcomeOf(std::move(kept)));
 }
 
-Result<std::optional<std::size_t>> Calls::Evaluate(RoutingValue routing_value, Txn* txn) {
+Result<CallOutcome> Calls::Evaluate(RoutingValue routing_value, UnixTime ttl_base, Txn* txn) {
   Records records(RecordScope::Of(state_, routing_value), {store_, store::ReadMode::kBlocking},
                   &changes_);
   for (std::size_t i = 0; i < txn->conditions.size(); ++i) {
     const Txn::Condition& condition = txn->conditions[i];
-    ETALON_ASSIGN_OR_RETURN(const std::optional<std::string> value, records.Get(condition.key));
-    bool holds = false;
-    switch (condition.test) {
-      case Txn::Test::kExists:
-        holds = value.has_value();
-        break;
-      case Txn::Test::kAbsent:
-        holds = !value.has_value();
-        break;
-      case Txn::Test::kEquals:
-        holds = value == condition.value;
-        break;
-    }
-    if (!holds) return std::optional<std::size_t>(i);
+    ETALON_ASSIGN_OR_RETURN(const std::optional<LiveRecord> record, records.Get(condition.key));
+    if (!Holds(condition, record)) return CallOutcome{ConditionFailure(txn->failure, i), {}};
   }
+  for (const Txn::RangeDelete& range : txn->ranges) {
+    if (!range.keyless) continue;
+    ETALON_ASSIGN_OR_RETURN(const bool found, records.MayHaveKeyless(*range.keyless));
+    if (found) return KeylessInRange(range.value);
+  }
+  CallOutcome outcome;
+  if (!txn->reports.empty()) {
+    ETALON_ASSIGN_OR_RETURN(outcome.result, ReportPrevious(*txn, records));
+  }
+  ETALON_ASSIGN_OR_RETURN(const auto expiries, AddExpiries(ttl_base, records, txn));
   ETALON_RETURN_IF_ERROR(records.Resolve(&txn->mutations));
-  return std::optional<std::size_t>();
+  for (const std::uint64_t expiry : expiries) {
+    changes_.Tell({.kind = Event::Kind::kExpiring,
+                   .bucket = state_.BaseBucketAt(routing_value),
+                   .marker = expiry});
+  }
+  return outcome;
 }
 
-void Calls::Mutate(RoutingValue value, bool captured, std::vector<Mutation>* mutations) {
+void Calls::Mutate(RoutingValue value, bool captured, Txn* txn) {
   const std::uint32_t base_bucket = state_.BaseBucketAt(value);
-  for (Mutation& mutation : *mutations) {
+  auto range = txn->ranges.begin();
+  for (std::size_t i = 0;; ++i) {
+    for (; range != txn->ranges.end() && range->before == i; ++range) {
+      DeleteRange(std::move(*range), captured);
+    }
+    if (i == txn->mutations.size()) return;
+    Mutation& mutation = txn->mutations[i];
     if (state_.MayHold(base_bucket, RecordKind::kKeyless) && store::HasShardingKey(mutation.key)) {
       std::string keyless = store::WithoutShardingKey(mutation.key);
       if (captured) Capture(state_.BucketAt(value), keyless);
@@ -337,6 +177,39 @@ void Calls::Mutate(RoutingValue value, bool captured, std::vector<Mutation>* mut
       changes_.batch().Delete(std::move(mutation.key));
     }
   }
+}
+
+void Calls::DeleteRange(Txn::RangeDelete range, bool captured) {
+  if (captured) {
+    const std::uint32_t bucket = state_.BucketAt(range.value);
+    const TransferId id = state_.FindRow(bucket)->transfer;
+    if (state_.outgoing().at(id).resumable) journal_.AddRange(id, range.keys);
+    changes_.Tell({.kind = Event::Kind::kDataRange,
+                   .bucket = bucket,
+                   .text = range.keys.begin,
+                   .end = range.keys.end});
+  }
+  changes_.batch().DeleteRange(std::move(range.keys.begin), std::move(range.keys.end));
+}
+
+Status Calls::RemoveExpired(const v1::RemoveExpired& command) {
+  const UnixTime time = std::min(FromUnixMicros(command.time_micros()), state_.collection_time());
+  const ExpiryFilter filter{state_.ttl_spaces(), time, time};
+  // This scope reads exactly the given key, and sees expired records.
+  Records records({}, {store_, store::ReadMode::kBlocking}, &changes_);
+  for (const std::string& key : command.keys()) {
+    const auto parts = store::ParseDataKey(key, state_.bucket_count());
+    if (!parts.ok() || !state_.CheckWrite(parts->value, Epoch()).ok()) continue;
+    ETALON_ASSIGN_OR_RETURN(const std::optional<LiveRecord> stored, records.Get(key));
+    if (!stored) continue;
+    // The record may have been written again since the leader found it.
+    ETALON_ASSIGN_OR_RETURN(const auto live, filter.Open(parts->space, stored->value));
+    if (live.has_value()) continue;
+    const std::uint32_t bucket = state_.BucketAt(parts->value);
+    if (state_.FindRow(bucket)->transfer) Capture(bucket, key);
+    changes_.batch().Delete(key);
+  }
+  return OkStatus();
 }
 
 void Calls::Capture(std::uint32_t bucket, const std::string& key) {
@@ -371,12 +244,14 @@ Result<std::vector<CallOutcome>> Calls::Apply(const v1::LogEntry& entry) {
   outcomes.reserve(count);
   for (std::size_t i = 0; i < count; ++i) {
     if (good[i]) {
-      ETALON_ASSIGN_OR_RETURN(CallOutcome done,
-                              Apply(calls_[i], entry.collection_time_micros() != 0));
+      ETALON_ASSIGN_OR_RETURN(CallOutcome done, Apply(calls_[i], entry));
       outcomes.push_back(std::move(done));
     } else {
       outcomes.push_back({InvalidArgument("a call in the log cannot be parsed"), {}});
     }
+  }
+  if (entry.control().has_remove_expired()) {
+    ETALON_RETURN_IF_ERROR(RemoveExpired(entry.control().remove_expired()));
   }
   journal_.EndEntry(LogIndex(state_.header().applied_index()), &changes_.batch());
   if (bytes > kKeptBytes) calls_ = {};
@@ -397,7 +272,8 @@ Status Calls::CheckInTime(const v1::Call& call, bool stamped) {
   return status;
 }
 
-Result<CallOutcome> Calls::Apply(const v1::Call& call, bool stamped) {
+Result<CallOutcome> Calls::Apply(const v1::Call& call, const v1::LogEntry& entry) {
+  const bool stamped = entry.collection_time_micros() != 0;
   const RoutingValue value(call.routing_value());
   if (Status refused = state_.CheckLevel(call); !refused.ok()) {
     return CallOutcome{std::move(refused), {}};
@@ -416,19 +292,28 @@ Result<CallOutcome> Calls::Apply(const v1::Call& call, bool stamped) {
     if (txn.unknown) return NewerFormat("a call with an unknown function or condition");
     return CallOutcome{std::move(bad), {}};
   }
-  const Result<std::optional<std::size_t>> evaluated = Evaluate(value, &txn);
-  if (!evaluated.ok() && !IsCallFailure(evaluated.status())) return evaluated.status();
+  // After an outage the collection time may be old, and would end new TTLs early.
+  if (txn.uses_ttl_space && !stamped && !txn.effects) return CallOutcome{WaitingForClocks(), {}};
+  CallOutcome outcome;
+  if (txn.uses_ttl_space || !IsBlind(txn)) {
+    const UnixTime ttl_base =
+        std::max(state_.collection_time(), FromUnixMicros(entry.ttl_base_micros()));
+    Result<CallOutcome> evaluated = Evaluate(value, ttl_base, &txn);
+    if (!evaluated.ok() && !IsCallFailure(evaluated.status())) return evaluated.status();
+    outcome = evaluated.ok() ? *std::move(evaluated) : CallOutcome{evaluated.status(), {}};
+  }
+  if (call.has_max_result_bytes() && outcome.result.size() > call.max_result_bytes()) {
+    return CallOutcome{Aborted(Reason::kTooLarge, "the result exceeds its reserved memory",
+                               {.number = outcome.result.size()}),
+                       {}};
+  }
 
   const std::uint32_t bucket = state_.BucketAt(value);
-  const bool captured = static_cast<bool>(state_.FindRow(bucket)->transfer);
-  CallOutcome outcome;  // WriteResult and TxnResult are empty messages
-  if (!evaluated.ok()) {
-    outcome.status = evaluated.status();
-  } else if (evaluated->has_value()) {
-    outcome.status = ConditionFailure(txn.failure, **evaluated);
-  } else {
-    Mutate(value, captured, &txn.mutations);
+  const bool captured = !state_.outgoing().empty() && state_.FindRow(bucket)->transfer;
+  if (outcome.status.ok()) {
+    Mutate(value, captured, &txn);
     if (txn.effects) {
+      state_.RaiseCollectionTime(FromUnixMicros(txn.effects->time_micros()));
       outcome = {etalon::FromProto(txn.effects->failure()),
                  std::move(*txn.effects->mutable_result())};
     }

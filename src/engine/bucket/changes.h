@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -25,14 +26,17 @@ struct Event {
     kRebase,
     kOpened,
     kDataKey,
+    kDataRange,
+    kExpiring,
     kTopology,
     kChecksum,
   };
   Kind kind;
-  std::uint32_t bucket = 0;  // kRow, kDataKey
+  std::uint32_t bucket = 0;  // kRow, kDataKey, kDataRange, kExpiring
   TransferId transfer = {};  // kOpened
-  std::string text = {};     // kDataKey: the store key
-  std::uint64_t marker = 0;  // kChecksum
+  std::string text = {};     // kDataKey: the store key; kDataRange: its begin
+  std::string end = {};      // kDataRange
+  std::uint64_t marker = 0;  // kChecksum; kExpiring: the expiry in milliseconds
 };
 
 class Changes {
@@ -46,11 +50,13 @@ class Changes {
   std::vector<Event> TakeEvents() { return std::exchange(events_, {}); }
 
   // What the batch does last to this key; null: nothing. Whoever only writes pays nothing for it:
-  // the batch is indexed when somebody asks. Not to be asked after a DeleteRange.
+  // the batch is indexed when somebody asks. A range delete shows as a kDelete without a key.
   const store::Batch::Op* Find(std::string_view key);
   // The least key from `key` on that the batch leaves with a value. The view is valid until the
-  // batch changes. As with Find, the batch is indexed on demand and must have neither.
+  // batch changes. As with Find, the batch is indexed on demand.
   std::optional<std::string_view> FirstPutFrom(std::string_view key);
+  // The end of the deleted range that has this key, if there is one. The view is valid as above.
+  std::optional<std::string_view> EndOfDeletedRange(std::string_view key);
 
   // After the batch was written.
   void Written();
@@ -78,12 +84,16 @@ class Changes {
     }
   };
 
+  void Index();
+  void AddDeletedRange(std::string begin, std::string end);
+
   store::Batch batch_;
   std::vector<Event> events_;
   std::size_t indexed_ = 0;  // so many changes of the batch are in the index
   std::unordered_set<std::uint32_t, Hash, Equal> index_{0, Hash{&batch_}, Equal{&batch_}};
   std::size_t sorted_ = 0;  // The number of changes that `puts_` reflects.
   std::set<std::string, std::less<>> puts_;
+  std::map<std::string, std::string, std::less<>> deleted_;  // Disjoint ranges: end to begin.
 };
 
 }  // namespace etalon::bucket

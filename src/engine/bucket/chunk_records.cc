@@ -38,6 +38,9 @@ ChunkRecord ParseChunkRecord(std::string_view bytes) {
       case tag_and_type(v1::ChunkRecord::kLifeMillisFieldNumber, pbf_wire_type::varint):
         record.life_millis = fields.get_uint64();
         break;
+      case tag_and_type(v1::ChunkRecord::kRangeEndFieldNumber, pbf_wire_type::length_delimited):
+        record.range_end = NextBytes(fields);
+        break;
       default:
         fields.skip();
     }
@@ -48,9 +51,10 @@ ChunkRecord ParseChunkRecord(std::string_view bytes) {
 }  // namespace
 
 void AppendChunkRecord(const ChunkRecord& record, std::string* payload) {
-  const auto& [key, value, tombstone, life_millis] = record;
+  const auto& [key, value, tombstone, life_millis, range_end] = record;
   const std::size_t size = FieldBytes(key.size()) + key.size() + FieldBytes(value.size()) +
-                           value.size() + FieldBytes(tombstone ? 1 : 0) + FieldBytes(life_millis);
+                           value.size() + FieldBytes(tombstone ? 1 : 0) + FieldBytes(life_millis) +
+                           FieldBytes(range_end.size()) + range_end.size();
   protozero::pbf_writer records(*payload);
   protozero::pbf_writer fields(records, v1::ChunkPayload::kRecordsFieldNumber, size);
   fields.add_bytes(v1::ChunkRecord::kKeyFieldNumber, key.data(), key.size());
@@ -59,6 +63,9 @@ void AppendChunkRecord(const ChunkRecord& record, std::string* payload) {
   }
   if (tombstone) fields.add_bool(v1::ChunkRecord::kTombstoneFieldNumber, true);
   if (life_millis != 0) fields.add_uint64(v1::ChunkRecord::kLifeMillisFieldNumber, life_millis);
+  if (!range_end.empty()) {
+    fields.add_bytes(v1::ChunkRecord::kRangeEndFieldNumber, range_end.data(), range_end.size());
+  }
 }
 
 std::optional<std::vector<ChunkRecord>> ParseChunkRecords(std::string_view payload) {

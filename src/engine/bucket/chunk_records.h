@@ -15,6 +15,7 @@ struct ChunkRecord {
   std::string_view value;
   bool tombstone = false;
   std::uint64_t life_millis = 0;
+  std::string_view range_end = {};  // Only the chunks of transfers may set it.
 };
 
 // The key must not be empty.

@@ -17,6 +17,7 @@ TEST(ChunkRecords, AreEncodedAsByProtobuf) {
   const std::vector<ChunkRecord> records = {{"k", "", false, 0},
                                             {zero, large, false, 0},
                                             {large, "", true, 0},
+                                            {zero, "", true, 0, large},
                                             {"id", "result", false, 600'000}};
   v1::ChunkPayload expected;
   std::string payload;
@@ -26,6 +27,7 @@ TEST(ChunkRecords, AreEncodedAsByProtobuf) {
     message.set_value(std::string(record.value));
     message.set_tombstone(record.tombstone);
     message.set_life_millis(record.life_millis);
+    message.set_range_end(std::string(record.range_end));
     AppendChunkRecord(record, &payload);
   }
   EXPECT_TRUE(payload == expected.SerializeAsString());

@@ -26,6 +26,12 @@ UnixTime CollectionTimeAt(UnixTime time, LogTime from, LogTime to) {
   return FromUnixMicros(UnixMicros(time) + millis * kMicrosPerLogMilli);
 }
 
+Status WaitingForClocks() {
+  return Unavailable(Reason::kNone,
+                     "the leader is waiting for the wall clocks of its followers and of a router "
+                     "of version 0.3.0 or later");
+}
+
 Status CheckExpiry(const v1::RequestId& id, UnixTime now, UnixTime floor, bool current) {
   if (id.client() == 0 || id.expires_at_millis() == 0) return OkStatus();
   const UnixTime expiry = FromUnixMillis(id.expires_at_millis());
@@ -43,11 +49,7 @@ Status CheckExpiry(const v1::RequestId& id, UnixTime now, UnixTime floor, bool c
                                   "the ID is new, check the clocks of the client and the storages",
                               {.number = UnixMillis(now)});
   }
-  if (!current) {
-    return Unavailable(Reason::kNone,
-                       "the leader is waiting for the wall clocks of its followers and of a router "
-                       "of version 0.3.0 or later");
-  }
+  if (!current) return WaitingForClocks();
   if (expiry - std::max(now, floor) <= kMaxExpiryAhead) return OkStatus();
   return FailedPrecondition(Reason::kClockSkew,
                             "the request ID expires in " + SecondsText(expiry - now) +

@@ -30,4 +30,7 @@ Status CheckExpiry(const v1::RequestId& id, UnixTime now, UnixTime floor, bool c
 // The log time after which both the TTL and the expiry of the ID have passed.
 std::uint64_t RetentionMillis(const v1::RequestId& id, UnixTime now);
 
+// The retryable failure of a call that needs the time while the leader does not know it.
+Status WaitingForClocks();
+
 }  // namespace etalon::bucket

@@ -51,6 +51,8 @@ Status Commands::Apply(const v1::Control& control, Position at) {
       return ApplyRestoreTable(control.restore_table(), state_);
     case v1::Control::kRefill:
       return Refill(control.refill());
+    case v1::Control::kRemoveExpired:
+      return OkStatus();  // It changes only records, so Calls has applied it.
     case v1::Control::COMMAND_NOT_SET:
       break;
   }

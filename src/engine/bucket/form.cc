@@ -17,6 +17,7 @@ Result<store::Batch> StateMachine::FormState(const v1::FormRequest& request) {
   const std::uint32_t format = StatedFormat(request.format());
   ETALON_RETURN_IF_ERROR(CheckSupported(format, kMaxFormat, "this program"));
   ETALON_RETURN_IF_ERROR(CheckTopology(topology));
+  ETALON_RETURN_IF_ERROR(CheckTopologyFormat(topology, format));
   if (request.restore() && (format < kRestoreFormat || topology.complete())) {
     return InvalidArgument("a restore requires data format 5 and a new collection");
   }

@@ -11,6 +11,13 @@ namespace etalon::bucket {
 // A list is a sequence of be32(size of the key) and the key.
 void ForwardJournal::Add(const TransferId& id, std::string_view key) { PutSized(&lists_[id], key); }
 
+// No store key is empty, so an empty one announces the two ends of a range.
+void ForwardJournal::AddRange(const TransferId& id, const store::KeyRange& range) {
+  Add(id, "");
+  Add(id, range.begin);
+  Add(id, range.end);
+}
+
 void ForwardJournal::EndEntry(LogIndex index, store::Batch* batch) {
   for (auto& [id, list] : lists_) batch->Put(ForwardKey(id, index), std::move(list));
   lists_.clear();
@@ -30,10 +37,17 @@ Result<ForwardJournal::Slice> ForwardJournal::Read(const store::Snapshot& snapsh
   for (; it->Valid(); it->Next()) {
     for (std::string_view list = it->value(); !list.empty();) {
       std::string_view key;
-      if (!GetSized(&list, &key)) {
+      std::string_view begin;
+      std::string_view end;
+      if (!GetSized(&list, &key) ||
+          (key.empty() && !(GetSized(&list, &begin) && GetSized(&list, &end)))) {
         return DataLoss("the journal of transfer " + ToString(id) + " is corrupt");
       }
-      slice.keys.emplace_back(key);
+      if (key.empty()) {
+        slice.ranges.push_back({std::string(begin), std::string(end)});
+      } else {
+        slice.keys.emplace_back(key);
+      }
     }
     bytes += it->value().size();
     if (bytes >= max_bytes) {

@@ -13,6 +13,7 @@
 #include "common/ids.h"
 #include "common/status.h"
 #include "engine/store/batch.h"
+#include "engine/store/keys.h"
 #include "engine/store/store.h"
 
 namespace etalon::bucket {
@@ -22,10 +23,13 @@ class ForwardJournal {
   struct Slice {
     std::vector<std::string> keys;  // In the order of their writes, with repetitions.
     LogIndex up_to;                 // It holds all keys that were written up to this entry.
+    std::vector<store::KeyRange> ranges = {};  // The range deletes of the same entries.
   };
 
   // Records a store key that the current entry writes or deletes.
   void Add(const TransferId& id, std::string_view key);
+  // Records a range that the current entry deletes. It needs format 6.
+  void AddRange(const TransferId& id, const store::KeyRange& range);
   // Moves the current entry's lists into the batch.
   void EndEntry(LogIndex index, store::Batch* batch);
 

@@ -13,30 +13,11 @@
 #include <vector>
 
 #include "engine/store/store.h"
+#include "engine/store/testing/map_iterator.h"
 
 namespace etalon::bucket::testing {
 
 using Map = std::map<std::string, std::string>;
-
-class MapIterator final : public store::Iterator {
- public:
-  MapIterator(std::shared_ptr<const Map> map, std::string_view begin, std::string_view end)
-      : map_(std::move(map)), begin_(begin), end_(end), it_(map_->lower_bound(begin_)) {}
-  bool Valid() const override { return it_ != map_->end() && (end_.empty() || it_->first < end_); }
-  std::string_view key() const override { return it_->first; }
-  std::string_view value() const override { return it_->second; }
-  void Next() override { ++it_; }
-  void Seek(std::string_view key) override {
-    it_ = map_->lower_bound(std::string(std::max<std::string_view>(key, begin_)));
-  }
-  Status status() const override { return OkStatus(); }
-
- private:
-  std::shared_ptr<const Map> map_;
-  std::string begin_;
-  std::string end_;
-  Map::const_iterator it_;
-};
 
 class MapSnapshot final : public store::Snapshot {
  public:
@@ -48,7 +29,13 @@ class MapSnapshot final : public store::Snapshot {
   }
   std::unique_ptr<store::Iterator> NewIterator(std::string_view begin,
                                                std::string_view end) const override {
-    return std::make_unique<MapIterator>(map_, begin, end);
+    return std::make_unique<store::MapIterator>(map_,
+                                                store::Walk{std::string(begin), std::string(end)});
+  }
+  std::unique_ptr<store::Iterator> IterateReverse(std::string_view begin, std::string_view end,
+                                                  store::ReadMode mode) const override {
+    return std::make_unique<store::MapIterator>(
+        map_, store::Walk{std::string(begin), std::string(end), mode, /*reverse=*/true});
   }
 
  private:

@@ -123,6 +123,7 @@ v1::OutgoingTransfer ToProto(const Outgoing& transfer) {
   out.set_forwarded_index(transfer.forwarded_index.value());
   out.set_sent_bytes(transfer.sent_bytes);
   out.set_interrupted_at(transfer.interrupted_at.value());
+  out.set_frozen_at_micros(UnixMicros(transfer.frozen_at));
   return out;
 }
 
@@ -136,7 +137,8 @@ Outgoing FromProto(const v1::OutgoingTransfer& transfer) {
           .resumable = transfer.resumable(),
           .forwarded_index = LogIndex(transfer.forwarded_index()),
           .sent_bytes = transfer.sent_bytes(),
-          .interrupted_at = LogIndex(transfer.interrupted_at())};
+          .interrupted_at = LogIndex(transfer.interrupted_at()),
+          .frozen_at = FromUnixMicros(transfer.frozen_at_micros())};
 }
 
 v1::CopyPosition ToProto(const CopyPosition& position) {

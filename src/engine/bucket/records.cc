@@ -33,14 +33,25 @@ bool IsCallFailure(const Status& status) {
   return status.reason() == Reason::kAmbiguousKey || status.reason() == Reason::kTooLarge;
 }
 
-RecordScope RecordScope::Of(const ShardState& state, RoutingValue value) {
-  const std::uint32_t base_bucket = state.BaseBucketAt(value);
-  return {.bucket_count = state.bucket_count(),
-          .keyless = state.MayHold(base_bucket, RecordKind::kKeyless),
-          .keyed = state.MayHold(base_bucket, RecordKind::kKeyed)};
+v1::GetResult ToGetResult(std::optional<LiveRecord> record) {
+  v1::GetResult result;
+  if (!record) return result;
+  result.set_found(true);
+  result.set_value(std::move(record->value));
+  result.set_expires_at_millis(record->expires_at_millis);
+  return result;
 }
 
-Result<std::optional<std::string>> Records::Read(const std::string& key) const {
+RecordScope RecordScope::Of(const ShardState& state, RoutingValue value) {
+  const std::uint32_t base_bucket = state.BaseBucketAt(value);
+  const UnixTime time = state.ttl_spaces() == nullptr ? UnixTime() : state.SettledTime(value);
+  return {.bucket_count = state.bucket_count(),
+          .keyless = state.MayHold(base_bucket, RecordKind::kKeyless),
+          .keyed = state.MayHold(base_bucket, RecordKind::kKeyed),
+          .expiry = {state.ttl_spaces(), time, time}};
+}
+
+Result<std::optional<std::string>> Records::ReadStored(const std::string& key) const {
   if (const store::Batch::Op* op = pending_ == nullptr ? nullptr : pending_->Find(key)) {
     if (op->kind == store::Batch::Kind::kDelete) return std::optional<std::string>();
     return std::optional<std::string>(op->value);
@@ -48,9 +59,21 @@ Result<std::optional<std::string>> Records::Read(const std::string& key) const {
   return view_.Get(key);
 }
 
-Result<std::optional<std::string>> Records::Get(const std::string& key) {
+Result<std::optional<LiveRecord>> Records::Read(const std::string& key) const {
+  ETALON_ASSIGN_OR_RETURN(std::optional<std::string> stored, ReadStored(key));
+  if (!stored) return std::optional<LiveRecord>();
+  if (scope_.expiry.spaces == nullptr) return std::optional(LiveRecord{*std::move(stored)});
+  ETALON_ASSIGN_OR_RETURN(const store::DataKeyParts parts,
+                          store::ParseDataKey(key, scope_.bucket_count));
+  ETALON_ASSIGN_OR_RETURN(const auto live, scope_.expiry.Open(parts.space, *stored));
+  if (!live) return std::optional<LiveRecord>();
+  stored->erase(0, stored->size() - live->value.size());
+  return std::optional(LiveRecord{*std::move(stored), live->expires_at_millis});
+}
+
+Result<std::optional<LiveRecord>> Records::Get(const std::string& key) {
   if (store::HasShardingKey(key)) {
-    Result<std::optional<std::string>> keyed = Read(key);
+    Result<std::optional<LiveRecord>> keyed = Read(key);
     if (!keyed.ok() || keyed->has_value() || !scope_.keyless) return keyed;
     return Read(store::WithoutShardingKey(key));
   }
@@ -123,20 +146,41 @@ const Result<std::vector<std::string>>& Records::KeyedPrefixesOf(RoutingValue va
 
 // Replicas group entries into store writes differently, so the result must not depend on which
 // changes are still pending.
+Result<std::string_view> Records::FirstKey(store::Iterator& stored, std::string_view from,
+                                           std::string_view end) {
+  if (stored.Valid() && stored.key() < from) stored.Seek(from);
+  // A stored record with a pending change is deleted, or is among the pending puts.
+  while (stored.Valid() && pending_ != nullptr && pending_->Find(stored.key()) != nullptr) {
+    if (const auto deleted_to = pending_->EndOfDeletedRange(stored.key())) {
+      stored.Seek(*deleted_to);
+    } else {
+      stored.Next();
+    }
+  }
+  ETALON_RETURN_IF_ERROR(stored.status());
+  const std::string_view first = stored.Valid() ? stored.key() : end;
+  if (pending_ == nullptr) return first;
+  return std::min(first, pending_->FirstPutFrom(from).value_or(first));
+}
+
+Result<bool> Records::MayHaveKeyless(const store::KeyRange& range) {
+  if (!scope_.keyless) return false;
+  const auto stored = view_.NewIterator(range.begin, range.end);
+  for (std::string key = range.begin;; key.push_back('\0')) {
+    ETALON_ASSIGN_OR_RETURN(key, FirstKey(*stored, key, range.end));
+    if (key == range.end) return false;
+    ETALON_ASSIGN_OR_RETURN(const std::optional<LiveRecord> record, Read(key));
+    if (record || !Charge(key.size(), false).ok()) return true;
+  }
+}
+
 Result<std::vector<std::string>> Records::FindKeyedPrefixes(RoutingValue value) {
   std::vector<std::string> prefixes;
   if (!scope_.keyed) return prefixes;
   const store::KeyRange range = store::KeyedRange(value, scope_.bucket_count);
   const auto stored = view_.NewIterator(range.begin, range.end);
   for (std::string from = range.begin;;) {
-    if (stored->Valid() && stored->key() < from) stored->Seek(from);
-    // A stored record with a pending change is deleted, or is among the pending puts.
-    while (stored->Valid() && pending_ != nullptr && pending_->Find(stored->key()) != nullptr) {
-      stored->Next();
-    }
-    ETALON_RETURN_IF_ERROR(stored->status());
-    std::string_view first = stored->Valid() ? stored->key() : std::string_view(range.end);
-    if (pending_ != nullptr) first = std::min(first, pending_->FirstPutFrom(from).value_or(first));
+    ETALON_ASSIGN_OR_RETURN(const std::string_view first, FirstKey(*stored, from, range.end));
     if (first >= range.end) return prefixes;
     if (prefixes.size() == kMaxKeysOfRoutingValue) return TooManyShardingKeys();
     ETALON_ASSIGN_OR_RETURN(const store::DataKeyParts parts,
@@ -155,14 +199,14 @@ Result<std::set<std::string>> Records::KeyedMatches(const std::string& key) {
   const Result<std::vector<std::string>>& prefixes = KeyedPrefixesOf(parts.value);
   if (prefixes.status().reason() == Reason::kAmbiguousKey) {
     // A keyless record proves that no keyed record matches.
-    ETALON_ASSIGN_OR_RETURN(const std::optional<std::string> keyless, Read(key));
+    ETALON_ASSIGN_OR_RETURN(const std::optional<LiveRecord> keyless, Read(key));
     if (keyless) return matches;
   }
   ETALON_RETURN_IF_ERROR(prefixes.status());
   for (const std::string& prefix : *prefixes) {
     ETALON_RETURN_IF_ERROR(Charge(prefix.size(), &prefix == &prefixes->front()));
     std::string candidate = store::RecordKey(prefix, parts.space, parts.key);
-    ETALON_ASSIGN_OR_RETURN(const std::optional<std::string> value, Read(candidate));
+    ETALON_ASSIGN_OR_RETURN(const std::optional<LiveRecord> value, Read(candidate));
     if (value) matches.insert(std::move(candidate));
   }
   return matches;

@@ -9,7 +9,8 @@
 //     its sharding key, and creates a keyless record if there is none. If there are several, it
 //     fails with FAILED_PRECONDITION/AMBIGUOUS_KEY.
 //
-// So a keyless record and a keyed record that it could stand for never exist together.
+// So a keyless record and a keyed record that it could stand for never exist together, unless the
+// keyed one has expired.
 #pragma once
 
 #include <cstddef>
@@ -19,11 +20,15 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "common/ids.h"
 #include "common/status.h"
+#include "engine/bucket/record_expiry.h"
 #include "engine/bucket/store_view.h"
+#include "engine/store/keys.h"
+#include "etalon/v1/call.pb.h"
 
 namespace etalon::bucket {
 
@@ -49,6 +54,13 @@ struct Mutation {
   std::optional<std::string> put;  // No value means a delete.
 };
 
+struct LiveRecord {
+  std::string value;
+  std::uint64_t expires_at_millis = 0;  // 0 means never.
+};
+
+v1::GetResult ToGetResult(std::optional<LiveRecord> record);
+
 // All that Records needs of a shard's state, for one base bucket.
 struct RecordScope {
   // `value` is any routing value of the bucket.
@@ -57,6 +69,7 @@ struct RecordScope {
   std::uint32_t bucket_count = 0;
   bool keyless = false;  // Whether the bucket may hold records of that kind.
   bool keyed = false;
+  ExpiryFilter expiry = {};  // Of sets both of its times to ShardState::SettledTime.
 };
 
 // A view of the records of one base bucket, valid for one call. The records must not change while
@@ -65,10 +78,13 @@ class Records {
  public:
   // `pending` holds changes that the store does not have yet, and may be null.
   Records(RecordScope scope, StoreView view, Changes* pending = nullptr)
-      : scope_(scope), view_(view), pending_(pending) {}
+      : scope_(std::move(scope)), view_(view), pending_(pending) {}
 
-  // The value of the record that a call with this store key means.
-  Result<std::optional<std::string>> Get(const std::string& key);
+  // The record that a call with this store key means, unless it has expired.
+  Result<std::optional<LiveRecord>> Get(const std::string& key);
+
+  // Whether this range of keyless store keys has a record, or too many expired ones to tell.
+  Result<bool> MayHaveKeyless(const store::KeyRange& range);
 
   // Gives each keyless mutation the store key of the record that it means after the mutations
   // before it. Reads nothing if all have a sharding key, or if the bucket has no keyed records.
@@ -82,7 +98,12 @@ class Records {
   Result<std::set<std::string>> KeyedMatches(const std::string& key);
 
  private:
-  Result<std::optional<std::string>> Read(const std::string& key) const;
+  Result<std::optional<std::string>> ReadStored(const std::string& key) const;
+  Result<std::optional<LiveRecord>> Read(const std::string& key) const;
+  // The first key in [from, end), with the pending changes, or else `end`. `stored` covers the
+  // range and is not past that key.
+  Result<std::string_view> FirstKey(store::Iterator& stored, std::string_view from,
+                                    std::string_view end);
   // The record prefixes of the sharding keys that have a record with this routing value.
   const Result<std::vector<std::string>>& KeyedPrefixesOf(RoutingValue value);
   Result<std::vector<std::string>> FindKeyedPrefixes(RoutingValue value);

@@ -62,9 +62,10 @@ Result<std::vector<ChunkRecord>> RecordsOfRefill(const v1::RefillStep& step,
   }
   for (const ChunkRecord& record : *records) {
     const auto parts = store::ParseDataKey(record.key, state.bucket_count());
-    if (!parts.ok() || record.tombstone || !buckets.contains(state.BucketAt(parts->value))) {
+    if (!parts.ok() || !buckets.contains(state.BucketAt(parts->value))) {
       return InvalidArgument("a refilled record is invalid or outside the buckets of its step");
     }
+    ETALON_RETURN_IF_ERROR(CheckBackupRecord(record, parts->space, state.ttl_spaces().get()));
     if (state.SpaceName(parts->space).empty()) {
       return InvalidArgument("a refilled record is in a space that the topology lacks",
                              Reason::kUnknownSpace);

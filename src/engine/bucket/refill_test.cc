@@ -132,5 +132,14 @@ TEST_F(RefillSteps, RejectsTheRequestIdsThatTheBackupMayContain) {
   EXPECT_TRUE(shard_.Do(Expiring(PutCall(0, "k", "v"), 2, latest + 1)).status.ok());
 }
 
+TEST_F(RefillSteps, RejectsAValueWithoutItsExpiry) {
+  v1::FormRequest form = Form(kMutateFormat);
+  form.mutable_topology()->mutable_spaces(0)->set_default_ttl_millis(0);
+  Shard shard(form);
+  ASSERT_TRUE(shard.Do(Step(1, 0)).ok());
+  EXPECT_EQ(shard.Do(Step(1, 1, Record(0), {0})).code(), Code::kInvalidArgument);
+  EXPECT_TRUE(shard.Do(Step(1, 1, Record(0, 2), {0})).ok());
+}
+
 }  // namespace
 }  // namespace etalon::bucket::testing

@@ -46,7 +46,24 @@ Status BeginRestore(const v1::RestoreStep& step, ShardState& state) {
   return OkStatus();
 }
 
+// An older program does not check this, and the start of each value would become its expiry.
+Status CheckRestoredTtl(const ShardState& state) {
+  const v1::RestoreSchema& schema = state.restore_schema();
+  std::set<std::string_view> with_ttl;
+  for (const v1::Space& space : schema.ttl_spaces()) with_ttl.insert(space.name());
+  for (const v1::Space& space : state.topology().spaces()) {
+    if (space.has_default_ttl_millis() == with_ttl.contains(space.name())) continue;
+    if (std::ranges::count(schema.spaces(), space.name()) == 0) continue;
+    return InvalidArgument(
+        "the space " + space.name() +
+            " must have a TTL in both the backup and the collection, or in neither",
+        Reason::kInvalidCfg);
+  }
+  return OkStatus();
+}
+
 Status CheckRestoredSpaces(const auto& spaces, const ShardState& state) {
+  ETALON_RETURN_IF_ERROR(CheckRestoredTtl(state));
   for (const std::uint32_t space : spaces) {
     if (!state.SpaceName(SpaceId(static_cast<std::uint16_t>(space))).empty()) continue;
     return InvalidArgument("a restored record is in a space that the topology lacks",
@@ -110,6 +127,7 @@ Result<v1::RestoreState> AfterLoad(const v1::RestoreTable& load, v1::RestoreStat
   loaded.set_files(loaded.files() + amount.files());
   loaded.set_records(loaded.records() + amount.records());
   loaded.set_bytes(loaded.bytes() + amount.bytes());
+  loaded.set_expired(loaded.expired() + amount.expired());
   for (const v1::BucketRange& range : load.damaged()) NoteDamaged(range, &next);
   ETALON_RETURN_IF_ERROR(UpdateRestorePhase(&next));
   return next;
@@ -117,8 +135,9 @@ Result<v1::RestoreState> AfterLoad(const v1::RestoreTable& load, v1::RestoreStat
 
 Status LoadRestoredRecords(const v1::RestoreStep& step, ShardState& state) {
   if (WasLoaded(step.load().first_file(), *state.restore())) return OkStatus();
-  ETALON_ASSIGN_OR_RETURN(const RestoredRecords parsed,
-                          ParseRestoreLoad(step.load(), state.bucket_count()));
+  ETALON_ASSIGN_OR_RETURN(
+      const RestoredRecords parsed,
+      ParseRestoreLoad(step.load(), state.bucket_count(), state.ttl_spaces().get()));
   ETALON_ASSIGN_OR_RETURN(
       v1::RestoreState next,
       AfterLoad(DescribeRestoreLoad(step, parsed.records.size()), *state.restore()));
@@ -134,7 +153,18 @@ Status LoadRestoredRecords(const v1::RestoreStep& step, ShardState& state) {
 
 }  // namespace
 
-Result<RestoredRecords> ParseRestoreLoad(const v1::RestoreLoad& load, std::uint32_t bucket_count) {
+Status CheckBackupRecord(const ChunkRecord& record, SpaceId space, const TtlSpaces* ttl_spaces) {
+  if (record.tombstone || !record.range_end.empty()) {
+    return InvalidArgument("a record of a backup cannot delete anything");
+  }
+  if (ttl_spaces == nullptr || !ttl_spaces->contains(space)) return OkStatus();
+  const Result<store::ExpiringValue> value = store::DecodeExpiringValue(record.value);
+  if (value.ok() && value->expires_at_millis <= kMaxExpiryMillis) return OkStatus();
+  return InvalidArgument("a record of the backup has no expiry, but its space has a TTL");
+}
+
+Result<RestoredRecords> ParseRestoreLoad(const v1::RestoreLoad& load, std::uint32_t bucket_count,
+                                         const TtlSpaces* ttl_spaces) {
   auto records = ParseChunkRecords(load.payload());
   if (!records || Crc32c(load.payload()) != load.crc()) {
     return InvalidArgument("the records of a restore step are corrupt");
@@ -147,9 +177,10 @@ Result<RestoredRecords> ParseRestoreLoad(const v1::RestoreLoad& load, std::uint3
   std::string_view previous;
   for (const ChunkRecord& record : parsed.records) {
     const auto parts = store::ParseDataKey(record.key, bucket_count);
-    if (!parts.ok() || record.tombstone || record.key <= previous) {
+    if (!parts.ok() || record.key <= previous) {
       return InvalidArgument("a restored record is invalid or out of order");
     }
+    ETALON_RETURN_IF_ERROR(CheckBackupRecord(record, parts->space, ttl_spaces));
     previous = record.key;
     parsed.spaces.insert(parts->space.value());
     const std::uint32_t bucket = store::BaseBucketOf(record.key);
@@ -165,6 +196,7 @@ v1::RestoreTable DescribeRestoreLoad(const v1::RestoreStep& step, std::uint64_t 
   command.mutable_amount()->set_files(step.load().files());
   command.mutable_amount()->set_records(records);
   command.mutable_amount()->set_bytes(step.load().payload().size());
+  command.mutable_amount()->set_expired(step.load().expired());
   *command.mutable_damaged() = step.load().damaged();
   return command;
 }

@@ -8,6 +8,7 @@
 
 #include "common/status.h"
 #include "engine/bucket/chunk_records.h"
+#include "engine/bucket/record_expiry.h"
 #include "engine/bucket/shard_state.h"
 #include "etalon/v1/log.pb.h"
 
@@ -18,8 +19,11 @@ struct RestoredRecords {
   std::set<std::uint32_t> spaces;
   std::vector<std::uint32_t> buckets;
 };
-// Checks all that needs no state, so any thread may call it.
-Result<RestoredRecords> ParseRestoreLoad(const v1::RestoreLoad& load, std::uint32_t bucket_count);
+// Checks all that needs no other state, so any thread may call it. `ttl_spaces` may be null.
+Result<RestoredRecords> ParseRestoreLoad(const v1::RestoreLoad& load, std::uint32_t bucket_count,
+                                         const TtlSpaces* ttl_spaces);
+// INVALID_ARGUMENT unless the record of a backup is a put, with an expiry if its space has a TTL.
+Status CheckBackupRecord(const ChunkRecord& record, SpaceId space, const TtlSpaces* ttl_spaces);
 
 // The command that has the effect of the load in `step`, once it is given a table and its spaces.
 v1::RestoreTable DescribeRestoreLoad(const v1::RestoreStep& step, std::uint64_t records);

@@ -251,5 +251,37 @@ TEST(Restore, NeedsANewShardOfFormatFiveAndOneBackup) {
   EXPECT_EQ(shard.Do(BeginCommand(0, "second")).reason(), Reason::kNonEmpty);
 }
 
+TEST(Restore, ASpaceWithATtlTakesOnlyValuesOfSuchASpace) {
+  v1::FormRequest form = FormForRestore();
+  form.set_format(kMutateFormat);
+  form.mutable_topology()->mutable_spaces(0)->set_default_ttl_millis(0);
+  const auto load = [](const std::string& value) {
+    std::string payload;
+    AppendChunkRecord({store::DataKey(RoutingValue(0), kBuckets, SpaceId(1), "k"), value},
+                      &payload);
+    return LoadCommand(0, payload);
+  };
+  const std::string stored = store::EncodeExpiringValue({"v", 1});
+  v1::Control begin = BeginCommand(2);
+  Shard of_plain_backup(form);
+  ASSERT_TRUE(of_plain_backup.Do(begin).ok());
+  EXPECT_EQ(of_plain_backup.Do(load(stored)).reason(), Reason::kInvalidCfg);
+  EXPECT_EQ(of_plain_backup.Do(RestoreTableCommand(0, 0)).reason(), Reason::kInvalidCfg);
+
+  *begin.mutable_restore()->mutable_begin()->mutable_schema()->add_ttl_spaces() =
+      form.topology().spaces(0);
+  Shard shard(form);
+  ASSERT_TRUE(shard.Do(begin).ok());
+  for (const char* value : {"", "short", "a longer text"}) {
+    EXPECT_EQ(shard.Do(load(value)).code(), Code::kInvalidArgument) << value;
+  }
+  EXPECT_TRUE(shard.Do(load(stored)).ok());
+
+  form.mutable_topology()->mutable_spaces(0)->clear_default_ttl_millis();
+  Shard plain(form);
+  ASSERT_TRUE(plain.Do(begin).ok());
+  EXPECT_EQ(plain.Do(load(stored)).reason(), Reason::kInvalidCfg);
+}
+
 }  // namespace
 }  // namespace etalon::bucket::testing

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "common/ids.h"
+#include "common/time.h"
 
 namespace etalon::bucket {
 
@@ -71,6 +72,7 @@ struct Outgoing {
   // The first entry of a new term since the transfer opened or its journal was last trimmed. No
   // leader sends chunks while it is set, so a target cannot have writes from this index on.
   LogIndex interrupted_at = {};
+  UnixTime frozen_at = {};  // The collection time of the SENDING entry.
   bool operator==(const Outgoing&) const = default;
 };
 

@@ -37,6 +37,13 @@ std::string_view ShardState::SpaceName(SpaceId space) const {
   return it == space_names_.end() ? std::string_view() : it->second;
 }
 
+// The last chunk gives the target a time that is not before the freeze, but nothing later.
+UnixTime ShardState::SettledTime(RoutingValue v) const {
+  const std::optional<Row> row = outgoing_.empty() ? std::nullopt : FindRow(BucketAt(v));
+  const bool frozen = row && row->status == RowStatus::kSending;
+  return frozen ? outgoing_.at(row->transfer).frozen_at : collection_time();
+}
+
 std::vector<std::uint32_t> ShardState::Expand(std::uint32_t bucket, std::uint8_t at) const {
   ETALON_CHECK(at <= level(), "only a bucket of a lower level can be expanded");
   std::vector<std::uint32_t> out;
@@ -325,11 +332,14 @@ void ShardState::SetTopology(v1::Topology topology) {
 void ShardState::IndexTopology() {
   spaces_.clear();
   space_names_.clear();
+  TtlSpaces with_ttl;
   for (const v1::Space& space : topology_.spaces()) {
     const SpaceId number(static_cast<std::uint16_t>(space.number()));
     spaces_[space.name()] = number;
     space_names_[number] = space.name();
+    if (space.has_default_ttl_millis()) with_ttl[number] = space.default_ttl_millis();
   }
+  ttl_spaces_ = with_ttl.empty() ? nullptr : std::make_shared<const TtlSpaces>(std::move(with_ttl));
 }
 
 void ShardState::SetSettings(v1::Settings settings) {

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -15,6 +16,7 @@
 #include "common/time.h"
 #include "engine/bucket/bucket_table.h"
 #include "engine/bucket/changes.h"
+#include "engine/bucket/record_expiry.h"
 #include "engine/bucket/record_kinds.h"
 #include "engine/bucket/rows.h"
 #include "engine/store/store.h"
@@ -91,6 +93,9 @@ class ShardState {
   const SplitTask* OpenSplit() const;
   Result<SpaceId> FindSpace(std::string_view name) const;
   std::string_view SpaceName(SpaceId space) const;  // empty: no such space
+  // Both as StateMachine's.
+  const std::shared_ptr<const TtlSpaces>& ttl_spaces() const { return ttl_spaces_; }
+  UnixTime SettledTime(RoutingValue v) const;
 
   // The buckets of our level that a bucket of a lower one stands for, ascending.
   std::vector<std::uint32_t> Expand(std::uint32_t bucket, std::uint8_t level) const;
@@ -175,6 +180,7 @@ class ShardState {
   // Follow from the above.
   std::map<std::string, SpaceId, std::less<>> spaces_;
   std::map<SpaceId, std::string> space_names_;
+  std::shared_ptr<const TtlSpaces> ttl_spaces_;
   bool locked_ = false;
 };
 

@@ -14,6 +14,7 @@
 #include "engine/bucket/request_ids.h"
 #include "engine/bucket/restore.h"
 #include "engine/bucket/shard_state.h"
+#include "engine/bucket/unknown_fields.h"
 #include "engine/store/keys.h"
 
 namespace etalon::bucket {
@@ -25,10 +26,6 @@ std::size_t ExpiriesOf(const v1::LogEntry& entry, const ShardState& state) {
   // A leader proposes an empty entry when expired results keep it from admitting writes.
   if (entry.calls().empty() && !entry.has_control() && state.has_collection_time()) return 8192;
   return 64 + 2 * static_cast<std::size_t>(entry.calls_size());
-}
-
-bool HasUnknownFields(const google::protobuf::Message& message) {
-  return !message.GetReflection()->GetUnknownFields(message).empty();
 }
 
 // Topologies, settings and chunks are logged as another program sent them, and are kept as they
@@ -204,6 +201,10 @@ void StateMachine::Impl::Tell(const Event& event) {
       return observer_.OnOpened(state_.outgoing().at(event.transfer));
     case Event::Kind::kDataKey:
       return observer_.OnDataKey(event.bucket, event.text);
+    case Event::Kind::kDataRange:
+      return observer_.OnDataRange(event.bucket, {event.text, event.end});
+    case Event::Kind::kExpiring:
+      return observer_.OnExpiringRecord(event.bucket, FromUnixMillis(event.marker));
     case Event::Kind::kTopology:
       return observer_.OnTopology();
     case Event::Kind::kChecksum:
@@ -331,6 +332,10 @@ Result<SpaceId> StateMachine::FindSpace(std::string_view name) const {
 std::string_view StateMachine::SpaceName(SpaceId space) const {
   return impl_->state().SpaceName(space);
 }
+const std::shared_ptr<const TtlSpaces>& StateMachine::ttl_spaces() const {
+  return impl_->state().ttl_spaces();
+}
+UnixTime StateMachine::SettledTime(RoutingValue v) const { return impl_->state().SettledTime(v); }
 
 std::optional<std::string_view> StateMachine::ShardingKeyOf(const v1::Call& call) const {
   return impl_->state().ShardingKeyOf(call);

@@ -72,6 +72,10 @@ class Observer {
   // carries an outgoing transfer. Results that expire are not told: the target's copy expires by
   // itself.
   virtual void OnDataKey(std::uint32_t bucket, std::string_view store_key) = 0;
+  // The same for a range delete, which lies within the records of one routing value.
+  virtual void OnDataRange(std::uint32_t /*bucket*/, const store::KeyRange& /*range*/) {}
+  // A call wrote a record that expires at this time into a bucket of level 0.
+  virtual void OnExpiringRecord(std::uint32_t /*base_bucket*/, UnixTime /*expiry*/) {}
   virtual void OnTopology() = 0;
   // A checksum marker was applied. The store shows exactly the state of this entry now.
   virtual void OnChecksumMarker(std::uint64_t /*id*/) {}
@@ -175,6 +179,11 @@ class StateMachine {
   // Space number of a name; NOT_FOUND/UNKNOWN_SPACE with the names there are.
   Result<SpaceId> FindSpace(std::string_view name) const;
   std::string_view SpaceName(SpaceId space) const;
+  // Null if no space has a TTL.
+  const std::shared_ptr<const TtlSpaces>& ttl_spaces() const;
+  // The collection time that this and every later owner of the bucket has reached. It stops while
+  // the bucket is frozen.
+  UnixTime SettledTime(RoutingValue v) const;
 
   // ---- reads of applied records ----
   // The call's sharding key, if it has one and the format in force uses it.

@@ -26,6 +26,12 @@ class StoreView {
     if (store_ != nullptr) return store_->NewSnapshot()->Iterate(begin, end, mode_);
     return snapshot_->Iterate(begin, end, mode_);
   }
+  // As Snapshot::IterateReverse.
+  std::unique_ptr<store::Iterator> NewReverseIterator(std::string_view begin,
+                                                      std::string_view end) const {
+    if (store_ != nullptr) return store_->NewSnapshot()->IterateReverse(begin, end, mode_);
+    return snapshot_->IterateReverse(begin, end, mode_);
+  }
 
  private:
   const store::Store* store_ = nullptr;

@@ -53,6 +53,9 @@ Status CheckTopology(const v1::Topology& topology) {
       return Invalid("space " + space.name() + " has number " + std::to_string(space.number()) +
                      "; numbers are 1 to " + std::to_string(kLastSpace));
     }
+    if (space.default_ttl_millis() > kMaxRecordTtlMillis) {
+      return Invalid("the default TTL of space " + space.name() + " exceeds 100 years");
+    }
     if (space.name().empty() || !names.insert(space.name()).second ||
         !numbers.insert(space.number()).second) {
       return Invalid("space names and numbers must be unique, but \"" + space.name() +
@@ -74,6 +77,18 @@ Status CheckTopology(const v1::Topology& topology) {
   return OkStatus();
 }
 
+Status CheckTopologyFormat(const v1::Topology& topology, std::uint32_t format) {
+  for (const v1::Space& space : topology.spaces()) {
+    if (!space.has_default_ttl_millis() || format >= kMutateFormat) continue;
+    return FailedPrecondition(Reason::kFormatTooOld,
+                              "the TTL of space " + space.name() +
+                                  " needs data format 6, and format " + std::to_string(format) +
+                                  " is in force. Finish the upgrade",
+                              {.number = format});
+  }
+  return OkStatus();
+}
+
 Status CheckTopologyChange(const v1::Topology& old, const v1::Topology& topology) {
   bool again = false;
   ETALON_RETURN_IF_ERROR(CheckVersion("topology", old, topology, &again));
@@ -85,11 +100,15 @@ Status CheckTopologyChange(const v1::Topology& old, const v1::Topology& topology
   }
   for (const v1::Space& space : old.spaces()) {
     const auto& spaces = topology.spaces();
-    if (std::none_of(spaces.begin(), spaces.end(), [&](const v1::Space& kept) {
-          return kept.name() == space.name() && kept.number() == space.number();
-        })) {
+    const auto kept = std::find_if(spaces.begin(), spaces.end(), [&](const v1::Space& each) {
+      return each.name() == space.name() && each.number() == space.number();
+    });
+    if (kept == spaces.end()) {
       return Invalid("space " + space.name() + " must keep its number " +
                      std::to_string(space.number()) + "; spaces can only be added");
+    }
+    if (kept->has_default_ttl_millis() != space.has_default_ttl_millis()) {
+      return Invalid("space " + space.name() + " cannot gain or lose its TTL");
     }
   }
   const std::set<std::uint64_t> removed(topology.removed_shards().begin(),
@@ -110,6 +129,7 @@ Status CheckTopologyChange(const v1::Topology& old, const v1::Topology& topology
 
 Status Commands::SetTopology(const v1::Topology& topology) {
   ETALON_RETURN_IF_ERROR(CheckTopologyChange(state_.topology(), topology));
+  ETALON_RETURN_IF_ERROR(CheckTopologyFormat(topology, state_.header().version()));
   // Buckets could otherwise move away before they are loaded.
   if (topology.complete() && state_.restoring()) return StillRestoring();
   if (topology.version() > state_.topology().version()) state_.SetTopology(topology);

@@ -2,6 +2,8 @@
 // decide at apply.
 #pragma once
 
+#include <cstdint>
+
 #include "common/status.h"
 #include "etalon/v1/topology.pb.h"
 
@@ -9,6 +11,9 @@ namespace etalon::bucket {
 
 // INVALID_ARGUMENT/INVALID_CFG with what is wrong.
 Status CheckTopology(const v1::Topology& topology);
+
+// FAILED_PRECONDITION/FORMAT_TOO_OLD if the topology needs a later data format than this one.
+Status CheckTopologyFormat(const v1::Topology& topology, std::uint32_t format);
 
 // Whether `next` may follow `old`; the same content again may. FAILED_PRECONDITION: STALE_TOPOLOGY
 // for an older version, TOPOLOGY_CONFLICT for the same version with another content; hint.number is

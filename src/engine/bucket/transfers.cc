@@ -52,6 +52,22 @@ Result<std::vector<BucketEpoch>> ParseSet(const Repeated& in, std::uint64_t modu
   return set;
 }
 
+// The ends of a range need not be the keys of records.
+Status CheckForwardedRange(const ChunkRecord& range, const TransferId& id,
+                           const ShardState& state) {
+  if (state.header().version() < kMutateFormat) {
+    return DataLoss("the format in force does not allow range deletes");
+  }
+  ETALON_ASSIGN_OR_RETURN(const BucketId bucket,
+                          store::BucketOfDataKey(range.key, state.bucket_count(), state.level()));
+  const std::optional<Row> row = state.FindRow(bucket.number);
+  if (!row || row->transfer != id || range.range_end <= range.key ||
+      range.range_end > store::BucketRange(bucket, state.bucket_count()).end) {
+    return DataLoss("a deleted range is not within one of the buckets being transferred");
+  }
+  return OkStatus();
+}
+
 }  // namespace
 
 Status Commands::Open(const v1::Open& command, Position at) {
@@ -185,6 +201,10 @@ Status Commands::Resume(const v1::Resume& command) {
 Status Commands::CheckRecords(std::span<const ChunkRecord> records, const TransferId& id) const {
   std::optional<std::uint32_t> checked;  // Most records are in the bucket of the one before.
   for (const ChunkRecord& record : records) {
+    if (!record.range_end.empty()) {
+      ETALON_RETURN_IF_ERROR(CheckForwardedRange(record, id, state_));
+      continue;
+    }
     const auto parts = store::ParseDataKey(record.key, state_.bucket_count());
     if (!parts.ok()) return parts.status();
     if (const std::uint32_t bucket = state_.BucketAt(parts->value); checked != bucket) {
@@ -228,7 +248,9 @@ Status Commands::CheckTable(const v1::TableFile& table, const Incoming& transfer
 
 void Commands::PutRecords(std::span<const ChunkRecord> records) {
   for (const ChunkRecord& record : records) {
-    if (const std::optional<RequestKey> request = ParseRequestKey(record.key)) {
+    if (!record.range_end.empty()) {
+      changes_.batch().DeleteRange(std::string(record.key), std::string(record.range_end));
+    } else if (const std::optional<RequestKey> request = ParseRequestKey(record.key)) {
       if (record.tombstone || record.life_millis == 0) {
         const LogTime now = state_.log_time();
         if (requests_.Find(*request, now)) requests_.Put(*request, now, {});  // its life ends here
@@ -308,7 +330,11 @@ Status Commands::Take(const v1::Chunk& command) {
   next.hash = ChainChunk(next.hash, command.number(), command.crc());
   next.records += records->size();
   for (const ChunkRecord& record : *records) {
-    next.bytes += record.key.size() + record.value.size();
+    next.bytes += record.key.size() + record.value.size() + record.range_end.size();
+    // Whether it would delete from a later table depends on each replica's checkpoints.
+    if (command.has_position() && record.range_end > next.position.watermark) {
+      return remember("a deleted range reaches beyond the watermark");
+    }
   }
   if (command.last()) {
     if (command.hash() != next.hash || command.records() != next.records ||
@@ -317,7 +343,7 @@ Status Commands::Take(const v1::Chunk& command) {
     }
     next.prepared = true;
   }
-  // The IDs that the source has forgotten must count as expired here too.
+  // The IDs and records that have expired at the source must count as expired here too.
   state_.RaiseCollectionTime(FromUnixMicros(command.collection_time_micros()));
   state_.RaiseExpiryFloor(FromUnixMicros(command.expiry_floor_micros()));
   PutRecords(*records);
@@ -354,6 +380,8 @@ Status Commands::StepAtSource(const v1::TransferStep& command, Position at,
   if (kind == v1::TransferStep::SENDING && AllAre(set, id, RowStatus::kActive)) {
     SetStatus(set, RowStatus::kSending);
     next.sending_index = at.index;
+    // The last chunk is sent after this entry, so it brings the target at least this time.
+    next.frozen_at = state_.collection_time();
     SplitSending(next);
     state_.SetOutgoing(std::move(next));
     return OkStatus();

@@ -1,4 +1,5 @@
 #include "engine/bucket/commands.h"
+#include "engine/bucket/keyed_testing.h"
 #include "engine/bucket/testing.h"
 
 namespace etalon::bucket::testing {
@@ -20,6 +21,57 @@ v1::ChunkPayload Tombstone(std::uint64_t value, std::string key) {
   v1::ChunkPayload payload = One(value, std::move(key), "");
   payload.mutable_records(0)->set_tombstone(true);
   return payload;
+}
+
+TEST(TransfersTest, AForwardedRangeStaysInItsBucketAndBelowTheWatermark) {
+  const auto key = [](std::uint64_t value, const char* name) {
+    return store::DataKey(RoutingValue(value), kBuckets, SpaceId(1), name);
+  };
+  const auto forward = [&](const store::KeyRange& range, const std::string& watermark,
+                           std::uint32_t format) {
+    const TransferId x{kA, Term(1), LogIndex(5)};
+    Shard b(KeyedForm(format, kB));
+    EXPECT_TRUE(b.Do(ReceivingCommand(x, 0, {{1, 1}})).ok());
+    ChunkCutter cutter(x);
+    for (const char* name : {"a", "b", "c"}) EXPECT_TRUE(b.Do(cutter.Cut(One(1, name, name))).ok());
+    v1::ChunkPayload payload = Tombstone(1, "");
+    payload.mutable_records(0)->set_key(range.begin);
+    payload.mutable_records(0)->set_range_end(range.end);
+    payload.MergeFrom(One(1, "a", "A"));
+    v1::Control control = cutter.Cut(payload);
+    control.mutable_chunk()->mutable_position()->set_source_term(1);
+    control.mutable_chunk()->mutable_position()->set_watermark(watermark);
+    std::string outcome = b.Do(control).ok() ? "" : "rejected ";
+    for (const char* name : {"a", "b", "c"}) outcome += b.Get(1, name).value_or("-");
+    return outcome;
+  };
+  const std::string all = store::DataRange().end;
+  EXPECT_EQ(forward({key(1, ""), key(1, "c")}, key(1, "c"), kMutateFormat), "A-c");
+  EXPECT_EQ(forward(store::BucketRange({0, 1}, kBuckets), all, kMutateFormat), "A--");
+  EXPECT_EQ(forward({key(1, ""), key(1, "c")}, key(1, "b"), kMutateFormat), "rejected abc");
+  EXPECT_EQ(forward({key(1, ""), key(1, "c")}, all, kMutateFormat - 1), "rejected abc");
+  const std::vector<store::KeyRange> invalid = {{key(0, ""), key(1, "c")},
+                                                {key(1, ""), key(2, "")},
+                                                {key(2, ""), key(2, "c")},
+                                                {key(1, "c"), key(1, "a")},
+                                                {store::MetaKey(""), key(1, "c")}};
+  for (const store::KeyRange& range : invalid) {
+    EXPECT_EQ(forward(range, all, kMutateFormat), "rejected abc");
+  }
+}
+
+TEST(TransfersTest, TheTimeOfAFrozenBucketStandsStillUntilAnAbort) {
+  Shard a(KeyedForm());
+  ASSERT_TRUE(a.Do(OpenCommand(kB, 0, {{1, 1}})).ok());
+  const TransferId x = a.Opened();
+  a.wall_millis = 5000;
+  ASSERT_TRUE(a.Do(StepCommand(Step::SENDING, x)).ok());
+  a.wall_millis = 6000;
+  a.Apply({a.Entry()});
+  EXPECT_EQ(UnixMillis(a.sm->SettledTime(RoutingValue(1))), 5000U);
+  EXPECT_EQ(UnixMillis(a.sm->SettledTime(RoutingValue(2))), 6000U);
+  ASSERT_TRUE(a.Do(StepCommand(Step::ABORT, x)).ok());
+  EXPECT_EQ(UnixMillis(a.sm->SettledTime(RoutingValue(1))), 6000U);
 }
 
 TEST(TransfersTest, AWholeMove) {

@@ -52,6 +52,7 @@ void Budget::Start(const Limits& limits) {
   run_bytes_ = 0;
   next_collection_ = limits_.memory_bytes / 2;
   failed_at_ = {};
+  traceback_.clear();
   last_return_ = {};
   SetHookInterval(kCheckInterval);
 }
@@ -64,7 +65,8 @@ Status Budget::Finish() {
   if (heap_bytes_ > 3 * idle_heap_bytes_ + kToleratedGarbageBytes) CollectAll();
   Status failure = std::exchange(failure_, OkStatus());
   if (failure.ok() || std::exchange(aborted_, false)) return failure;
-  return {failure.code(), failure.reason(), failed_at_.Prefix(failure.message())};
+  return {failure.code(), failure.reason(), failed_at_.Prefix(failure.message()),
+          Hint{.traceback = traceback_}};
 }
 
 void Budget::Check() {
@@ -192,6 +194,7 @@ void Budget::FailForMemory() {
 
 void Budget::RaiseFailure() {
   if (!failed_at_.known()) failed_at_ = SourceLine::Current(lua_);
+  if (!aborted_ && traceback_.empty()) traceback_ = Traceback(lua_);
   // No Lua code sees the error value, and nil needs no memory.
   lua_pushnil(lua_);
   RaiseTop(lua_);

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 
 #include "common/status.h"
 #include "common/time.h"
@@ -99,6 +100,7 @@ class Budget {
   Status failure_;
   bool aborted_ = false;  // The failure is the caller's, and is returned unchanged.
   SourceLine failed_at_;
+  std::string traceback_;
   SourceLine last_return_;
 };
 

@@ -51,6 +51,23 @@ std::string SourceLine::Prefix(std::string_view message) const {
   return fmt::format("{}:{}: {}", file_.data(), line_, message);
 }
 
+std::string Traceback(lua_State* lua) {
+  constexpr int kMaxFrames = 12;
+  std::string trace;
+  int frames = 0;
+  lua_Debug frame{};
+  for (int level = 0; lua_getstack(lua, level, &frame) != 0; ++level) {
+    lua_getinfo(lua, "Slnt", &frame);
+    if (frame.currentline <= 0) continue;
+    if (!trace.empty()) trace += '\n';
+    if (++frames > kMaxFrames) return BoundedText(trace + "...");
+    trace += fmt::format("{}:{}", frame.short_src, frame.currentline);
+    if (frame.name != nullptr) trace += ": in " + text::Printable(frame.name);
+    if (frame.istailcall != 0) trace += " (tail call)";
+  }
+  return BoundedText(trace);
+}
+
 bool StartsWithFile(std::string_view message) {
   const auto* end = std::find_if_not(message.begin(), message.end(), [](char c) {
     return absl::ascii_isalnum(c) || c == '_' || c == '-';
@@ -67,7 +84,7 @@ std::string BoundedText(std::string_view bytes, std::size_t limit) {
   return result.append(kEllipsis);
 }
 
-Status DescribeError(lua_State* lua, int index, const SourceLine& where) {
+Status DescribeError(lua_State* lua, int index, const SourceLine& where, std::string traceback) {
   index = lua_absindex(lua, index);
   std::string code;
   std::string message;
@@ -82,7 +99,7 @@ Status DescribeError(lua_State* lua, int index, const SourceLine& where) {
     message = fmt::format("the error is a {} value", luaL_typename(lua, index));
   }
   return FailedPrecondition(Reason::kFunctionFailed, BoundedText(where.Prefix(message)),
-                            Hint{.text = std::move(code)});
+                            Hint{.text = std::move(code), .traceback = std::move(traceback)});
 }
 
 }  // namespace etalon::function

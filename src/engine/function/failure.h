@@ -33,6 +33,10 @@ class SourceLine {
   int line_ = 0;
 };
 
+// The innermost Lua functions on the stack, one per line, in at most kMaxMessageBytes. Unlike
+// luaL_traceback, it uses none of the run's memory and never raises.
+std::string Traceback(lua_State* lua);
+
 // Whether `message` starts with "NAME.lua:".
 bool StartsWithFile(std::string_view message);
 
@@ -41,6 +45,7 @@ std::string BoundedText(std::string_view bytes, std::size_t limit = kMaxMessageB
 
 // FUNCTION_FAILED for the error value at `index`: a string or a table {code=, message=}. It calls
 // no metamethods.
-Status DescribeError(lua_State* lua, int index, const SourceLine& where);
+Status DescribeError(lua_State* lua, int index, const SourceLine& where,
+                     std::string traceback = {});
 
 }  // namespace etalon::function

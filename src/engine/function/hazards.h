@@ -18,6 +18,8 @@ inline constexpr std::string_view kDecodedNumberWarning =
 inline constexpr std::string_view kArgumentNumberWarning =
     "a number from the argument was encoded with other digits; declare the function with "
     "etalon.strict.read_write or etalon.strict.read_only";
+inline constexpr std::string_view kWriteOptionsWarning =
+    "a write takes no table of options; to set a TTL, use space:with_ttl(seconds):put(key, value)";
 
 // It uses neither the steps nor the memory of the run, so that it cannot make a function fail.
 class Hazards {
@@ -29,6 +31,7 @@ class Hazards {
   void Reset() { *this = {}; }
 
   void OnWrite() { wrote_ = true; }
+  void OnWriteOptions() { Warn(kWriteOptionsWarning); }
   void OnFalseAndError();
   // If `value` is encoded later, and not as `token`, that causes `warning`, which must be static.
   void OnDecoded(double value, std::string_view token, std::string_view warning);

@@ -113,7 +113,9 @@ class Interpreter::Impl {
   // Runs before the stack unwinds, while the line of the error is known.
   static int OnError(lua_State* lua) {
     Impl& self = BoundObject<Impl>(lua);
-    if (!self.budget_.failed()) self.error_ = DescribeError(lua, 1, SourceLine::Current(lua));
+    if (!self.budget_.failed()) {
+      self.error_ = DescribeError(lua, 1, SourceLine::Current(lua), Traceback(lua));
+    }
     return 1;
   }
 

@@ -70,6 +70,7 @@ class Interpreter {
   //   INVALID_ARGUMENT/MALFORMED           the arguments are not JSON
   //   UNIMPLEMENTED/UNKNOWN_FUNCTION
   //   any failure that ended the transaction, unchanged
+  // The first two have hint.traceback if Lua code was running.
   Result<std::string> Run(const Invocation& invocation, Transaction& transaction);
   // The steps of the last run, roughly.
   std::uint64_t steps_used() const;

@@ -30,7 +30,7 @@ class FakeClock : public Clock {
   Duration tick{0};
 };
 
-// Has every space but "missing".
+// Has every space but "missing". Time stands still, and scans go forward only.
 class FakeTransaction : public Transaction {
  public:
   using Owner = std::variant<std::int64_t, std::string>;
@@ -39,15 +39,21 @@ class FakeTransaction : public Transaction {
     return key ? std::optional(View(*key)) : std::nullopt;
   }
   BucketId bucket() const override { return {.level = 2, .number = 17}; }
+  bool HasTtl(std::string_view space) const override { return space == "leases"; }
+  Result<UnixTime> Now() const override { return FromUnixMillis(kNowMillis); }
+  void Log(std::string line) override { lines.push_back(std::move(line)); }
 
-  Result<std::optional<std::string>> Get(const Table& table, std::string_view name) override {
+  Result<std::optional<RecordValue>> Get(const Table& table, std::string_view name) override {
     ETALON_ASSIGN_OR_RETURN(const Address address, Locate(table, name));
     const auto found = records.find(address);
-    return found != records.end() ? std::optional(found->second) : std::nullopt;
+    if (found == records.end()) return std::optional<RecordValue>();
+    return std::optional(RecordValue{found->second, expiries_[address]});
   }
   Status Put(const Table& table, std::string_view name, std::string_view value) override {
     ETALON_ASSIGN_OR_RETURN(const Address address, Locate(table, name));
     records[address] = value;
+    expiries_[address] =
+        table.expiry.millis + (table.expiry.kind == Expiry::Kind::kAfter ? kNowMillis : 0);
     return OkStatus();
   }
   Status Delete(const Table& table, std::string_view name) override {
@@ -55,6 +61,11 @@ class FakeTransaction : public Transaction {
     records.erase(address);
     return OkStatus();
   }
+  // The tests of FunctionTxn cover what these two delete.
+  Status DeleteRange(const Table& table, std::string_view, std::string_view) override {
+    return Use(table);
+  }
+  Status DeleteAll(const std::optional<ShardingKey>& owner) override { return Use({"", owner}); }
   Result<std::optional<Record>> Next(const Table& table, const ScanRange& range,
                                      std::string_view position) override {
     ETALON_RETURN_IF_ERROR(Use(table));
@@ -80,8 +91,11 @@ class FakeTransaction : public Transaction {
   std::optional<Owner> key = "alice";
   Status failure;  // Of every operation.
   int operations = 0;
+  std::vector<std::string> lines;
 
  private:
+  static constexpr std::uint64_t kNowMillis = 1'790'000'000'123;
+
   static ShardingKey View(const Owner& owner) {
     return std::visit([](const auto& value) { return ShardingKey(value); }, owner);
   }
@@ -100,6 +114,7 @@ class FakeTransaction : public Transaction {
                    name);
   }
 
+  std::map<Address, std::uint64_t> expiries_;
   std::vector<Address> positions_;
   std::string position_;
 };

@@ -2,120 +2,70 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <cmath>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
-#include <variant>
 
 #include "common/text/utf8.h"
 #include "engine/function/budget.h"
 #include "engine/function/failure.h"
 #include "engine/function/hazards.h"
+#include "engine/function/range_binding.h"
+#include "engine/function/space_object.h"
 
 namespace etalon::function {
 namespace {
 
-constexpr char kSpaceMetatable[] = "space";
-constexpr char kErrorMetatable[] = "error";
-// The user values of a space object.
-constexpr int kSpaceName = 1;
-constexpr int kSpaceOwner = 2;
-
-constexpr std::uint64_t kStepsPerOperation = 50;
-constexpr std::uint64_t kStepsPerScannedRecord = 20;
-
-Transaction& CurrentTransaction(lua_State* lua) { return *BoundObject<Transaction*>(lua); }
-
-// Raises {code=, message=}.
-[[noreturn]] void RaiseCoded(lua_State* lua, std::string_view code, std::string_view message) {
-  lua_createtable(lua, 0, 2);
-  PushView(lua, code);
-  lua_setfield(lua, -2, "code");
-  PushView(lua, SourceLine::Current(lua).Prefix(message));
-  lua_setfield(lua, -2, "message");
-  luaL_setmetatable(lua, kErrorMetatable);
-  RaiseTop(lua);
-}
+constexpr char kTransactionMetatable[] = "transaction";
 
 int ErrorToString(lua_State* lua) {
   lua_getfield(lua, 1, "message");
   return 1;
 }
 
-// Follows each use of the transaction, which may have waited for the disk.
-void CheckOutcome(lua_State* lua, const Status& status) {
-  if (status.code() == Code::kInvalidArgument || status.code() == Code::kNotFound) {
-    const bool generic = status.reason() == Reason::kNone || status.reason() == Reason::kMalformed;
-    RaiseCoded(lua, generic ? CodeName(status.code()) : ReasonName(status.reason()),
-               status.message());
-  }
-  if (!status.ok()) Budget::Of(lua).Abort(status);
-  Budget::Of(lua).Check();
+void PushSeconds(lua_State* lua, std::uint64_t millis) {
+  lua_pushnumber(lua, static_cast<double>(millis) / 1000);
 }
 
-void PushShardingKey(lua_State* lua, const std::optional<ShardingKey>& key) {
-  if (!key) {
-    lua_pushnil(lua);
-  } else if (const auto* number = std::get_if<std::int64_t>(&*key)) {
-    lua_pushinteger(lua, *number);
-  } else {
-    PushView(lua, std::get<std::string_view>(*key));
-  }
+// Numbers that are out of range stay so, and the transaction rejects them.
+std::uint64_t SecondsToMillis(double seconds) {
+  return seconds > 0 ? static_cast<std::uint64_t>(std::round(std::min(seconds, 1e15) * 1000)) : 0;
 }
 
-// Numbers are not converted: 1 and 1.0 would be different keys, and 10 would sort before 9.
-std::string_view CheckString(lua_State* lua, int index, std::string_view what) {
-  if (lua_type(lua, index) != LUA_TSTRING) {
-    Raise(lua, fmt::format("{} must be a string, got {}", what, luaL_typename(lua, index)));
-  }
-  return ToView(lua, index);
-}
-
-// The views are valid while Lua holds the space object at `index`.
-Table ToTable(lua_State* lua, int index) {
-  Table table;
-  lua_getiuservalue(lua, index, kSpaceName);
-  table.space = ToView(lua, -1);
-  const int owner = lua_getiuservalue(lua, index, kSpaceOwner);
-  if (owner == LUA_TSTRING) table.owner = ToView(lua, -1);
-  if (owner == LUA_TNUMBER) table.owner = static_cast<std::int64_t>(lua_tointeger(lua, -1));
-  lua_pop(lua, 2);
-  return table;
-}
-
-Table CheckSpace(lua_State* lua) {
-  if (luaL_testudata(lua, 1, kSpaceMetatable) == nullptr) {
-    Raise(lua, "call the methods of a space with a colon, as in tx.space.NAME:get(key)");
-  }
-  return ToTable(lua, 1);
-}
-
-// Replaces the name at the top with a space object.
-void WrapSpaceName(lua_State* lua) {
-  lua_newuserdatauv(lua, 0, 2);
-  luaL_setmetatable(lua, kSpaceMetatable);
-  lua_insert(lua, -2);
-  lua_setiuservalue(lua, -2, kSpaceName);
-}
-
-std::optional<std::string> ReadRecord(lua_State* lua, const Table& table, std::string_view key) {
+// The record that the first two arguments name.
+std::optional<RecordValue> ReadRecord(lua_State* lua) {
+  const Table table = CheckSpace(lua);
+  const std::string_view key = CheckString(lua, 2, "the key");
   Budget& budget = Budget::Of(lua);
   budget.Charge(kStepsPerOperation + key.size() / kCopiedBytesPerStep);
-  Result<std::optional<std::string>> value = CurrentTransaction(lua).Get(table, key);
-  CheckOutcome(lua, value.status());
-  if (*value) budget.Charge((*value)->size() / kCopiedBytesPerStep);
-  return *std::move(value);
+  Result<std::optional<RecordValue>> read = CurrentTransaction(lua).Get(table, key);
+  CheckOutcome(lua, read.status());
+  std::optional<RecordValue> record = *std::move(read);
+  if (record) budget.Charge(record->value.size() / kCopiedBytesPerStep);
+  return record;
 }
 
-int SpaceGet(lua_State* lua) {
-  const Table table = CheckSpace(lua);
-  if (const auto value = ReadRecord(lua, table, CheckString(lua, 2, "the key"))) {
-    PushView(lua, *value);
-  } else {
-    lua_pushnil(lua);
+int ReturnValueOf(lua_State* lua, const std::optional<RecordValue>& record) {
+  record ? PushView(lua, record->value) : lua_pushnil(lua);
+  return 1;
+}
+
+int SpaceGet(lua_State* lua) { return ReturnValueOf(lua, ReadRecord(lua)); }
+
+int SpaceGetRecord(lua_State* lua) {
+  const std::optional<RecordValue> record = ReadRecord(lua);
+  if (!record) return ReturnValueOf(lua, record);
+  lua_createtable(lua, 0, 2);
+  PushView(lua, record->value);
+  lua_setfield(lua, -2, "value");
+  if (record->expires_at_millis != 0) {
+    PushSeconds(lua, record->expires_at_millis);
+    lua_setfield(lua, -2, "expires_at");
   }
   return 1;
 }
@@ -127,8 +77,13 @@ int SpaceWrite(lua_State* lua) {
   const Table table = CheckSpace(lua);
   const std::string_view key = CheckString(lua, 2, "the key");
   const std::string_view value = CheckString(lua, 3, "the value");
+  // Version 0.2.0 ignores further arguments, so they can be an error only where it cannot write.
+  if (lua_istable(lua, 4)) {
+    if (CurrentTransaction(lua).HasTtl(table.space)) Raise(lua, kWriteOptionsWarning);
+    Hazards::Of(lua).OnWriteOptions();
+  }
   if constexpr (kExpect != Expect::kAnything) {
-    const bool present = ReadRecord(lua, table, key).has_value();
+    const bool present = ReadRecord(lua).has_value();
     if (present != (kExpect == Expect::kPresent)) {
       RaiseCoded(lua, ReasonName(present ? Reason::kKeyExists : Reason::kKeyNotFound),
                  fmt::format("the key \"{}\" {} in space {}", text::Printable(key),
@@ -150,93 +105,100 @@ int SpaceDelete(lua_State* lua) {
   return 0;
 }
 
-int SpaceOf(lua_State* lua) {
-  CheckSpace(lua);
-  if (lua_type(lua, 2) != LUA_TSTRING && lua_isinteger(lua, 2) == 0) {
-    Raise(lua, fmt::format("a sharding key must be a string or an integer, got {}",
-                           lua_type(lua, 2) == LUA_TNUMBER ? "float" : luaL_typename(lua, 2)));
-  }
-  lua_getiuservalue(lua, 1, kSpaceName);
-  WrapSpaceName(lua);
-  lua_pushvalue(lua, 2);
-  lua_setiuservalue(lua, -2, kSpaceOwner);
+template <lua_CFunction kWrite>
+int ReturningPrevious(lua_State* lua) {
+  const std::optional<RecordValue> previous = ReadRecord(lua);
+  kWrite(lua);
+  return ReturnValueOf(lua, previous);
+}
+
+int SpaceRemove(lua_State* lua) {
+  const bool found = ReadRecord(lua).has_value();
+  SpaceDelete(lua);
+  lua_pushboolean(lua, found ? 1 : 0);
   return 1;
 }
 
-// The upvalues of a scan's iterator, after the bound transaction. SpaceScan prepares them in the
-// stack slots with the same numbers.
-enum ScanSlot : std::uint8_t { kScanSpace = 2, kScanStart, kScanStop, kScanLeft, kScanPosition };
-
-int NextRecord(lua_State* lua) {
-  const lua_Integer left = lua_tointeger(lua, lua_upvalueindex(kScanLeft));
-  if (left == 0) return 0;
-  const ScanRange range{ToView(lua, lua_upvalueindex(kScanStart)),
-                        ToView(lua, lua_upvalueindex(kScanStop))};
-  Budget::Of(lua).Charge(kStepsPerScannedRecord +
-                         (range.start.size() + range.end.size()) / kCopiedBytesPerStep);
-  const Result<std::optional<Record>> next =
-      CurrentTransaction(lua).Next(ToTable(lua, lua_upvalueindex(kScanSpace)), range,
-                                   ToView(lua, lua_upvalueindex(kScanPosition)));
-  CheckOutcome(lua, next.status());
-  const std::optional<Record>& record = *next;
-  lua_pushinteger(lua, record ? left - 1 : 0);
-  lua_replace(lua, lua_upvalueindex(kScanLeft));
-  if (!record) return 0;
-  PushView(lua, record->position);
-  lua_replace(lua, lua_upvalueindex(kScanPosition));
-  PushView(lua, record->key);
-  PushView(lua, record->value);
-  PushShardingKey(lua, record->owner);
-  return 3;
+int SpaceOf(lua_State* lua) {
+  const Table table = CheckSpace(lua);
+  CheckShardingKey(lua, 2);
+  UnwrapSpace(lua, 1);
+  lua_copy(lua, 2, -1);
+  WrapSpace(lua, table.expiry);
+  return 1;
 }
 
-// Validates the name and value at the top, and returns where the value belongs.
-ScanSlot CheckScanOption(lua_State* lua) {
-  const std::string_view name = CheckString(lua, -2, "the name of a scan option");
-  if (name == "start" || name == "stop") {
-    CheckString(lua, -1, name);
-    return name == "start" ? kScanStart : kScanStop;
+Expiry CheckTtlArgument(lua_State* lua) {
+  if (lua_type(lua, 2) == LUA_TNUMBER) {
+    return {Expiry::Kind::kAfter, SecondsToMillis(lua_tonumber(lua, 2))};
   }
-  if (name != "limit") {
-    Raise(lua, fmt::format("unknown scan option \"{}\"; the options are start, stop and limit",
-                           text::Printable(name)));
-  }
-  int whole = 0;
-  if (lua_tointegerx(lua, -1, &whole) < 0 || whole == 0 || lua_type(lua, -1) != LUA_TNUMBER) {
-    Raise(lua, "limit must be an integer of at least 0");
-  }
-  return kScanLeft;
+  if (ToView(lua, 2) == "never") return {Expiry::Kind::kNever};
+  if (ToView(lua, 2) == "keep") return {Expiry::Kind::kKeep};
+  Raise(lua, fmt::format(R"(a TTL must be a number of seconds, "never" or "keep", got {})",
+                         luaL_typename(lua, 2)));
 }
 
-int SpaceScan(lua_State* lua) {
+Expiry CheckTimeArgument(lua_State* lua) {
+  luaL_checktype(lua, 2, LUA_TNUMBER);
+  return {Expiry::Kind::kAt, SecondsToMillis(lua_tonumber(lua, 2))};
+}
+
+template <Expiry (*kCheckArgument)(lua_State*)>
+int SpaceWithExpiry(lua_State* lua) {
   CheckSpace(lua);
-  lua_settop(lua, 2);
-  const bool has_options = !lua_isnil(lua, 2);
-  if (has_options) luaL_checktype(lua, 2, LUA_TTABLE);
-  // The options move to slot 1, and the space to kScanSpace.
-  lua_insert(lua, 1);
-  lua_pushliteral(lua, "");
-  lua_pushliteral(lua, "");
-  lua_pushinteger(lua, LUA_MAXINTEGER);
-  lua_pushliteral(lua, "");
-  if (has_options) {
-    for (lua_pushnil(lua); lua_next(lua, 1) != 0;) {
-      const int slot = CheckScanOption(lua);
-      lua_replace(lua, slot);
-    }
-  }
-  lua_copy(lua, lua_upvalueindex(1), 1);
-  lua_pushcclosure(lua, NextRecord, kScanPosition);
+  const Expiry expiry = kCheckArgument(lua);
+  UnwrapSpace(lua, 1);
+  WrapSpace(lua, expiry);
   return 1;
 }
 
 int IndexSpaces(lua_State* lua) {
   CheckString(lua, 2, "the name of a space");
-  WrapSpaceName(lua);
+  lua_pushnil(lua);
+  WrapSpace(lua, {});
   return 1;
 }
 
-// The second upvalue is tx.space.
+Transaction& CheckTransaction(lua_State* lua) {
+  if (luaL_testudata(lua, 1, kTransactionMetatable) == nullptr) {
+    Raise(lua, "call the methods of the transaction with a colon, as in tx:now()");
+  }
+  return CurrentTransaction(lua);
+}
+
+int TransactionNow(lua_State* lua) {
+  const Result<UnixTime> now = CheckTransaction(lua).Now();
+  CheckOutcome(lua, now.status());
+  PushSeconds(lua, UnixMillis(*now));
+  return 1;
+}
+
+int TransactionLog(lua_State* lua) {
+  Transaction& transaction = CheckTransaction(lua);
+  std::string line;
+  for (int i = 2; i <= lua_gettop(lua) && line.size() <= kMaxMessageBytes; ++i) {
+    if (i > 2) line += ' ';
+    luaL_tolstring(lua, i, nullptr);
+    line += ToView(lua, -1).substr(0, kMaxMessageBytes + 1);
+    lua_pop(lua, 1);
+  }
+  Budget::Of(lua).Charge(kStepsPerOperation + line.size() / kScannedBytesPerStep);
+  transaction.Log(BoundedText(line));
+  return 0;
+}
+
+int TransactionDeleteAll(lua_State* lua) {
+  Transaction& transaction = CheckTransaction(lua);
+  std::optional<ShardingKey> owner;
+  // A sharding key that is nil by mistake must not stand for the call's own.
+  if (!lua_isnone(lua, 2)) owner = CheckShardingKey(lua, 2);
+  Budget::Of(lua).Charge(kStepsPerOperation);
+  CheckOutcome(lua, transaction.DeleteAll(owner));
+  Hazards::Of(lua).OnWrite();
+  return 0;
+}
+
+// The second upvalue is tx.space, and the third is the table of methods.
 int IndexTransaction(lua_State* lua) {
   const std::string_view field = ToView(lua, 2);
   if (field == "space") {
@@ -248,7 +210,7 @@ int IndexTransaction(lua_State* lua) {
   } else if (field == "level") {
     lua_pushinteger(lua, CurrentTransaction(lua).bucket().level);
   } else {
-    lua_pushnil(lua);
+    lua_rawget(lua, lua_upvalueindex(3));
   }
   return 1;
 }
@@ -262,6 +224,12 @@ void WrapIndexFunction(lua_State* lua, const char* name) {
   lua_setmetatable(lua, -2);
 }
 
+void PushBoundMethods(lua_State* lua, const luaL_Reg* methods, Transaction*& current) {
+  lua_newtable(lua);
+  lua_pushlightuserdata(lua, &current);
+  luaL_setfuncs(lua, methods, 1);
+}
+
 }  // namespace
 
 void PushTransactionObject(lua_State* lua, Transaction*& current) {
@@ -270,26 +238,37 @@ void PushTransactionObject(lua_State* lua, Transaction*& current) {
   lua_setfield(lua, -2, "__tostring");
   lua_pop(lua, 1);
 
-  constexpr luaL_Reg kMethods[] = {{"get", SpaceGet},
-                                   {"put", SpaceWrite<Expect::kAnything>},
-                                   {"insert", SpaceWrite<Expect::kAbsent>},
-                                   {"update", SpaceWrite<Expect::kPresent>},
-                                   {"delete", SpaceDelete},
-                                   {"scan", SpaceScan},
-                                   {"of", SpaceOf},
-                                   {nullptr, nullptr}};
+  constexpr luaL_Reg kMethods[] = {
+      {"get", SpaceGet},
+      {"get_record", SpaceGetRecord},
+      {"put", SpaceWrite<Expect::kAnything>},
+      {"insert", SpaceWrite<Expect::kAbsent>},
+      {"update", SpaceWrite<Expect::kPresent>},
+      {"delete", SpaceDelete},
+      {"remove", SpaceRemove},
+      {"get_and_put", ReturningPrevious<SpaceWrite<Expect::kAnything>>},
+      {"get_and_delete", ReturningPrevious<SpaceDelete>},
+      {"delete_range", SpaceDeleteRange},
+      {"scan", SpaceScan},
+      {"with_ttl", SpaceWithExpiry<CheckTtlArgument>},
+      {"with_expiry", SpaceWithExpiry<CheckTimeArgument>},
+      {"of", SpaceOf},
+      {nullptr, nullptr}};
   PushSealedMetatable(lua, kSpaceMetatable);
-  lua_newtable(lua);
-  lua_pushlightuserdata(lua, &current);
-  luaL_setfuncs(lua, kMethods, 1);
+  PushBoundMethods(lua, kMethods, current);
   lua_setfield(lua, -2, "__index");
   lua_pop(lua, 1);
 
   lua_pushlightuserdata(lua, &current);
   lua_pushcfunction(lua, IndexSpaces);
   WrapIndexFunction(lua, "tx.space");
-  lua_pushcclosure(lua, IndexTransaction, 2);
-  WrapIndexFunction(lua, "transaction");
+  constexpr luaL_Reg kTransactionMethods[] = {{"now", TransactionNow},
+                                              {"log", TransactionLog},
+                                              {"delete_all", TransactionDeleteAll},
+                                              {nullptr, nullptr}};
+  PushBoundMethods(lua, kTransactionMethods, current);
+  lua_pushcclosure(lua, IndexTransaction, 3);
+  WrapIndexFunction(lua, kTransactionMetatable);
 }
 
 }  // namespace etalon::function

@@ -99,5 +99,71 @@ TEST_F(TransactionBindingTest, OtherFailuresEndTheRunUnchanged) {
   EXPECT_EQ(Call("m.f"), "1");
 }
 
+TEST_F(TransactionBindingTest, ReleasedMethodsKeepTheirArgumentsAndResults) {
+  EXPECT_EQ(Eval(R"(local s = tx.space.s
+                    return {select("#", s:put("k", ("a"):gsub("a", "b"))), select("#", s:get("k")),
+                            select("#", s:scan()()), select("#", s:delete("k"))})"),
+            "[0,1,3,0]");
+  EXPECT_TRUE(interpreter_->warnings().empty());
+  EXPECT_EQ(Eval("tx.space.s:put('k', 'v', {ttl = 1})"), "null");
+  EXPECT_THAT(interpreter_->warnings(), testing::ElementsAre(testing::HasSubstr("with_ttl")));
+  EXPECT_THAT(Eval("tx.space.leases:put('k', 'v', {ttl = 1})"), Fails("with_ttl"));
+}
+
+TEST_F(TransactionBindingTest, WritesReportWhatTheyFound) {
+  EXPECT_EQ(Eval(R"(local s = tx.space.s
+                    return {s:get_and_put("k", "") == nil, s:get_and_put("k", "b"),
+                            s:get_and_delete("k"), s:get_and_delete("k") == nil, s:remove("k"),
+                            s:put("k", "") or s:remove("k")})"),
+            R"([true,"","b",true,false,true])");
+  EXPECT_TRUE(tx_.records.empty());
+}
+
+TEST_F(TransactionBindingTest, AnExpiryCombinesWithAnOwnerAndLeavesTheSpaceUnchanged) {
+  EXPECT_EQ(Eval(R"(local s = tx.space.leases
+                    s:with_ttl(0.5):of(7):put("a", "") s:of(7):with_expiry(tx:now() + 1):put("b", "")
+                    s:put("c", "")
+                    return {s:of(7):get_record("a").expires_at, s:of(7):get_record("b").expires_at,
+                            s:get_record("c")})"),
+            R"([1790000000.623,1790000001.123,{"value":""}])");
+}
+
+TEST_F(TransactionBindingTest, AMissingOrMisspelledArgumentChangesNothing) {
+  for (const std::string range : {"{}", "{start = 'a'}", "{stop = 'a', prefix = args}"}) {
+    EXPECT_THAT(Eval("tx.space.s:delete_range" + range), Fails("both start and stop"));
+  }
+  EXPECT_THAT(Eval("tx.space.s:delete_range()"), Fails("table expected"));
+  EXPECT_THAT(Eval("tx.space.s:delete_range{prefix = '', limit = 1}"), Fails("option \"limit\""));
+  EXPECT_THAT(Eval("tx.space.s:delete_range{prefix = json.null}"), Fails("must be a string"));
+  EXPECT_THAT(Eval("tx:delete_all(args)"), Fails("got nil"));
+  EXPECT_THAT(Eval("tx.delete_all('bob')"), Fails("with a colon"));
+  EXPECT_THAT(Eval("tx.space.s:with_ttl(args)"), Fails("a TTL must be"));
+  EXPECT_THAT(Eval("tx.space.s:with_ttl('60')"), Fails("a TTL must be"));
+  EXPECT_THAT(Eval("tx.space.s:with_expiry()"), Fails("number expected"));
+  EXPECT_THAT(Eval("tx.space.s:scan{reverse = json.null}"), Fails("true or false"));
+  tx_.key = std::nullopt;
+  EXPECT_THAT(Eval("tx.space.s:scan{after = 'a'}"), Fails("needs a sharding key"));
+  EXPECT_EQ(tx_.operations, 0);
+}
+
+TEST_F(TransactionBindingTest, LogLinesAreBoundedText) {
+  EXPECT_EQ(Eval(R"(tx:log("a", 1, nil, true) tx:log("\xff") tx:log(("x"):rep(5000), "y"))"),
+            "null");
+  EXPECT_THAT(tx_.lines,
+              testing::ElementsAre("a 1 nil true", "\\xff", std::string(1021, 'x') + "..."));
+}
+
+TEST_F(TransactionBindingTest, RaisedErrorsAndLimitsHaveABoundedTraceback) {
+  for (const std::string failure :
+       {"error('no')", "tx.space.s:update('k', '')", "while 1 do end"}) {
+    Eval("local function inner() " + failure + " end\nlocal function outer() inner() end\nouter()");
+    EXPECT_EQ(status_.hint().traceback, "m.lua:1: in inner\nm.lua:2: in outer\nm.lua:3") << failure;
+  }
+  Eval("local function f(n) assert(n < 500) f(n + 1) end f(1)");
+  EXPECT_THAT(status_.hint().traceback, testing::MatchesRegex("(m.lua:1: in f\n){12}[.]{3}"));
+  EXPECT_THAT(Eval("pcall(error) return nil, 'no'"), Fails("no"));
+  EXPECT_EQ(status_.hint().traceback, "");
+}
+
 }  // namespace
 }  // namespace etalon::function

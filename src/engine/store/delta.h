@@ -14,6 +14,7 @@
 #include "engine/store/batch.h"
 #include "engine/store/keys.h"
 #include "engine/store/persistent_map.h"
+#include "engine/store/range_set.h"
 #include "engine/store/store.h"
 
 namespace etalon::store {
@@ -23,11 +24,12 @@ class Delta {
  public:
   Delta() = default;
   // `retained` is as in PersistentMap.
-  explicit Delta(std::shared_ptr<std::uint64_t> retained) : records_(std::move(retained)) {}
+  explicit Delta(std::shared_ptr<std::uint64_t> retained)
+      : records_(retained), dropped_(std::move(retained)) {}
 
   void Apply(std::span<const Batch::Op> ops);
 
-  bool empty() const { return records_.empty() && dropped_.empty(); }
+  bool empty() const { return records_.empty() && dropped().empty(); }
   // Whether the changes decide what `key` holds; then `*value` says it. If not, ask below.
   bool Get(std::string_view key, std::optional<std::string>* value) const;
 
@@ -35,7 +37,8 @@ class Delta {
   const PersistentMap& records() const { return records_; }
   // The ranges of what lies below that were deleted. They neither meet nor touch; the key is the
   // end of a range and the value its begin.
-  const PersistentMap& dropped() const { return dropped_; }
+  const PersistentMap& dropped() const { return dropped_.map(); }
+  const RangeSet& dropped_ranges() const { return dropped_; }
   // Of the keys and values of records in [begin, end). An empty `end` means no end.
   std::uint64_t Bytes(std::string_view begin, std::string_view end) const {
     return records_.Bytes(begin, end);
@@ -43,24 +46,17 @@ class Delta {
 
  private:
   void Apply(const Batch::Op& op);
-  void Drop(const std::string& begin, const std::string& end);
 
   PersistentMap records_;
-  PersistentMap dropped_;
+  RangeSet dropped_;
 };
 
 // The dropped ranges of `delta`, sorted, without those that are found to delete nothing. `below` is
-// an unbounded iterator. If it fails, the result is still correct.
+// an unbounded iterator. If it fails, the result is still correct. Record ranges are left to
+// RecordRangeKeys.
 std::vector<KeyRange> DeletionsWithEffect(const Delta& delta, Iterator& below);
 
 // A kCached iterator fails with WouldBlock rather than step over more deleted keys in one move.
 inline constexpr std::size_t kMaxCachedSkips = 1024;
-
-// [begin, end) of `below` as `delta` changes it; an empty `end` means no end. `below` has the same
-// bounds and stands on its first key. The delta is shared, because only one thread may copy it.
-std::unique_ptr<Iterator> NewDeltaIterator(std::shared_ptr<const Delta> delta,
-                                           std::unique_ptr<Iterator> below, std::string_view begin,
-                                           std::string_view end,
-                                           ReadMode mode = ReadMode::kBlocking);
 
 }  // namespace etalon::store

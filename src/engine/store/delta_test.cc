@@ -2,6 +2,9 @@
 
 #include <algorithm>
 
+#include "engine/store/delta_iterator.h"
+#include "engine/store/record_ranges.h"
+#include "engine/store/testing/map_iterator.h"
 #include "engine/store/testing/model.h"
 #include "gmock/gmock.h"
 
@@ -18,9 +21,13 @@ struct Layers {
   Delta newer;
 
   std::unique_ptr<Iterator> Walk(const std::string& begin, const std::string& end) const {
-    std::unique_ptr<Iterator> it = std::make_unique<ModelIterator>(below, begin, end);
-    it = NewDeltaIterator(std::make_shared<Delta>(older), std::move(it), begin, end);
-    return NewDeltaIterator(std::make_shared<Delta>(newer), std::move(it), begin, end);
+    const auto walk = std::make_shared<store::Walk>(store::Walk{begin, end});
+    std::unique_ptr<Iterator> it =
+        std::make_unique<MapIterator>(std::make_shared<Model>(below), *walk);
+    it = NewDeltaIterator(std::make_shared<Delta>(older), nullptr, std::move(it), walk);
+    it = NewDeltaIterator(std::make_shared<Delta>(newer), nullptr, std::move(it), walk);
+    it->Seek(begin);
+    return it;
   }
   std::optional<std::string> Get(const std::string& key) const {
     std::optional<std::string> value;
@@ -89,7 +96,7 @@ TEST(Delta, OnlyARangeThatIsKnownToBeEmptyNeedsNoDeletion) {
   Delta delta;
   delta.Apply(batch.ops());
   const Model records = {{"g", ""}, {"q", ""}};
-  ModelIterator below(records, "", "");
+  MapIterator below(std::make_shared<Model>(records), {});
   EXPECT_THAT(DeletionsWithEffect(delta, below), ElementsAre(::testing::FieldsAre("a", "k")));
   FailedIterator failed;
   EXPECT_EQ(DeletionsWithEffect(delta, failed).size(), 2U);
@@ -111,6 +118,16 @@ TEST(Delta, DroppedRangesThatMeetBecomeOne) {
   EXPECT_THAT(drop("c", "d"), ElementsAre(Pair("b", "d"), Pair("e", "f")));
   EXPECT_THAT(drop("bb", "cc"), ElementsAre(Pair("b", "d"), Pair("e", "f")));
   EXPECT_THAT(drop("a", "g"), ElementsAre(Pair("a", "g")));
+}
+
+TEST(Delta, ARecordRangeThatCannotBeReadIsKept) {
+  const KeyRange range = KeyedRange(RoutingValue(1), 10);
+  RangeSet ranges;
+  ranges.Add(range.begin, range.end);
+  std::vector<KeyRange> kept;
+  const auto open = [](const RangeSet::Range&) { return std::make_unique<FailedIterator>(); };
+  EXPECT_FALSE(RecordRangeKeys(ranges, open, kept).Valid());
+  EXPECT_THAT(kept, ElementsAre(range));
 }
 
 }  // namespace

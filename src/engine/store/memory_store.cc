@@ -10,6 +10,7 @@
 #include "engine/store/memory_checkpoint.h"
 #include "engine/store/persistent_map.h"
 #include "engine/store/table_waiters.h"
+#include "engine/store/walk.h"
 
 namespace etalon::store {
 namespace {
@@ -20,26 +21,22 @@ constexpr std::uint64_t kSyncEvery = 8u << 20;
 
 class MemoryIterator final : public Iterator {
  public:
-  MemoryIterator(std::shared_ptr<const PersistentMap> map, std::string_view begin,
-                 std::string_view end)
-      : map_(std::move(map)), cursor_(*map_), begin_(begin), end_(end) {
-    cursor_.Seek(begin_);
+  MemoryIterator(std::shared_ptr<const PersistentMap> map, Walk walk)
+      : map_(std::move(map)), cursor_(*map_), walk_(std::move(walk)) {
+    walk_.Seek(cursor_, walk_.start());
   }
 
-  bool Valid() const override { return cursor_.Valid() && (end_.empty() || cursor_.key() < end_); }
+  bool Valid() const override { return cursor_.Valid() && !walk_.EndsBefore(cursor_.key()); }
   std::string_view key() const override { return cursor_.key(); }
   std::string_view value() const override { return cursor_.value(); }
-  void Next() override { cursor_.Next(); }
-  void Seek(std::string_view key) override {
-    cursor_.Seek(std::max<std::string_view>(key, begin_));
-  }
+  void Next() override { walk_.Step(cursor_); }
+  void Seek(std::string_view key) override { walk_.Seek(cursor_, walk_.Clamp(key)); }
   Status status() const override { return OkStatus(); }
 
  private:
   const std::shared_ptr<const PersistentMap> map_;
   PersistentMap::Cursor cursor_;
-  const std::string begin_;
-  const std::string end_;
+  const Walk walk_;
 };
 
 std::optional<std::string> Lookup(const PersistentMap& map, std::string_view key) {
@@ -56,7 +53,12 @@ class MemorySnapshot final : public Snapshot {
   }
   std::unique_ptr<Iterator> NewIterator(std::string_view begin,
                                         std::string_view end) const override {
-    return std::make_unique<MemoryIterator>(map_, begin, end);
+    return std::make_unique<MemoryIterator>(map_, Walk{std::string(begin), std::string(end)});
+  }
+  std::unique_ptr<Iterator> IterateReverse(std::string_view begin, std::string_view end,
+                                           ReadMode mode) const override {
+    return std::make_unique<MemoryIterator>(
+        map_, Walk{std::string(begin), std::string(end), mode, /*reverse=*/true});
   }
 
  private:

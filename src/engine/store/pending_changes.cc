@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/store/delta_iterator.h"
+
 namespace etalon::store {
 namespace {
 
@@ -30,6 +32,9 @@ void PendingChanges::Apply(const Batch& batch) {
 }
 
 void PendingChanges::Freeze() {
+  Shortcuts& shortcuts = view_.recent_shortcuts;
+  shortcuts.AdoptReports();
+  view_.frozen_shortcuts = std::exchange(shortcuts, shortcuts.Above(view_.recent.records()));
   view_.frozen = std::exchange(view_.recent, Delta(retained_));
   view_.frozen_pin = std::exchange(view_.recent_pin, std::make_shared<std::uint64_t>());
   frozen_bytes_ = std::exchange(recent_bytes_, 0);
@@ -43,13 +48,22 @@ bool PendingChanges::HasOlderViews() const {
 }
 
 void PendingChanges::ReleaseFrozen(Executor& core) {
+  if (!view_.frozen.dropped().empty()) FreeInPieces(core, view_.frozen.dropped());
   FreeInPieces(core, std::exchange(view_.frozen, {}).records());
+  view_.frozen_shortcuts = {};
   frozen_bytes_ = 0;
   released_pins_.emplace_back(std::exchange(view_.frozen_pin, std::make_shared<std::uint64_t>()));
   std::erase_if(released_pins_, [](const auto& pin) { return pin.expired(); });
 }
 
+void PendingChanges::ForgetShortcuts() {
+  view_.recent_shortcuts = {};
+  view_.frozen_shortcuts = {};
+}
+
 std::shared_ptr<const PendingChanges::View> PendingChanges::Share() const {
+  view_.recent_shortcuts.AdoptReports();
+  view_.frozen_shortcuts.AdoptReports();
   *view_.recent_pin = recent_bytes_;
   *view_.frozen_pin = frozen_bytes_;
   return std::make_shared<View>(view_);
@@ -61,6 +75,20 @@ std::uint64_t PendingChanges::PinnedBytes() const {
     if (const auto pin = released.lock()) bytes += *pin;
   }
   return bytes;
+}
+
+std::unique_ptr<Iterator> IterateChanges(const std::shared_ptr<const PendingChanges::View>& view,
+                                         std::unique_ptr<Iterator> below,
+                                         const std::shared_ptr<const Walk>& walk) {
+  // A bulk read passes each key once, and its reports would evict the useful shortcuts.
+  const bool bulk = walk->mode == ReadMode::kBulk;
+  const auto cover = [&](const Delta& delta, const Shortcuts& shortcuts) {
+    below = NewDeltaIterator({view, &delta}, bulk ? nullptr : &shortcuts, std::move(below), walk);
+  };
+  if (!view->frozen.empty()) cover(view->frozen, view->frozen_shortcuts);
+  if (!view->recent.empty() || !bulk) cover(view->recent, view->recent_shortcuts);
+  below->Seek(walk->start());
+  return below;
 }
 
 }  // namespace etalon::store

@@ -10,6 +10,8 @@
 
 #include "engine/store/batch.h"
 #include "engine/store/delta.h"
+#include "engine/store/shortcuts.h"
+#include "engine/store/walk.h"
 #include "env/executor.h"
 
 namespace etalon::store {
@@ -21,6 +23,9 @@ class PendingChanges {
   struct View {
     Delta recent;
     Delta frozen;  // A checkpoint is writing them, or has failed to.
+    // Share updates these, which changes no result of a read.
+    mutable Shortcuts recent_shortcuts;
+    mutable Shortcuts frozen_shortcuts;
     // How much of each of the two a shared View holds at most.
     std::shared_ptr<std::uint64_t> recent_pin = std::make_shared<std::uint64_t>();
     std::shared_ptr<std::uint64_t> frozen_pin = std::make_shared<std::uint64_t>();
@@ -39,6 +44,8 @@ class PendingChanges {
   void Freeze();
   // Drops the frozen changes. They are freed in short tasks of `core`.
   void ReleaseFrozen(Executor& core);
+  // Must be called when records have appeared below the changes, other than the frozen ones.
+  void ForgetShortcuts();
 
   const View& view() const { return view_; }
   // A copy that later changes do not affect.
@@ -61,5 +68,11 @@ class PendingChanges {
   std::vector<std::weak_ptr<const std::uint64_t>> released_pins_;
   std::vector<std::weak_ptr<void>> older_generations_;
 };
+
+// The records of `below` as both deltas change them, standing on the first one. `below` makes the
+// same walk, and need not stand anywhere.
+std::unique_ptr<Iterator> IterateChanges(const std::shared_ptr<const PendingChanges::View>& view,
+                                         std::unique_ptr<Iterator> below,
+                                         const std::shared_ptr<const Walk>& walk);
 
 }  // namespace etalon::store

@@ -1,6 +1,8 @@
 #include "engine/store/persistent_map.h"
 
 #include <algorithm>
+#include <bit>
+#include <cstring>
 #include <new>
 #include <string>
 
@@ -13,9 +15,12 @@ constexpr std::size_t kCacheLine = 64;
 // that is never greater than that of a greater key.
 struct PersistentMap::Key {
   explicit Key(std::string_view key) : text(key) {
-    for (std::size_t i = 0; i < 8; ++i) {
-      prefix = prefix << 8 | (i < key.size() ? static_cast<unsigned char>(key[i]) : 0u);
+    if (key.size() >= sizeof(prefix)) {
+      std::memcpy(&prefix, key.data(), sizeof(prefix));
+    } else {
+      key.copy(reinterpret_cast<char*>(&prefix), key.size());
     }
+    if constexpr (std::endian::native == std::endian::little) prefix = __builtin_bswap64(prefix);
   }
   std::string_view text;
   std::uint64_t prefix = 0;
@@ -33,12 +38,12 @@ PersistentMap::Record* PersistentMap::NewRecord(std::string_view key, std::strin
   return record;
 }
 
-std::uint64_t PersistentMap::BytesOf(const Record& record) {
-  return std::uint64_t{record.key_size_} + record.value_size_;
+PersistentMap::Totals PersistentMap::TotalsOf(const Record& record) {
+  return {std::uint64_t{record.key_size_} + record.value_size_, record.tombstone_ ? 0U : 1U};
 }
 
-std::uint64_t PersistentMap::BytesOf(const Slot& slot) {
-  return slot.child == nullptr ? BytesOf(*slot.record) : slot.child->bytes;
+PersistentMap::Totals PersistentMap::TotalsOf(const Slot& slot) {
+  return slot.child == nullptr ? TotalsOf(*slot.record) : slot.child->totals;
 }
 
 void PersistentMap::Retain(const Slot& slot) {
@@ -121,6 +126,18 @@ const PersistentMap::Record* PersistentMap::Find(std::string_view key) const {
   return found ? node->slots[at].record : nullptr;
 }
 
+const PersistentMap::Record* PersistentMap::FindAfter(std::string_view key, bool or_equal) const {
+  const Key wanted(key);
+  const Record* found = nullptr;
+  for (const Node* node = root_; node != nullptr;) {
+    std::size_t at = LowerBound(*node, wanted);
+    if (!or_equal && at < node->size && Compare(node->slots[at], wanted) == 0) ++at;
+    if (at < node->size) found = node->slots[at].record;
+    node = at == 0 ? nullptr : node->slots[at - 1].child;
+  }
+  return found;
+}
+
 void PersistentMap::ReadAhead(std::span<const std::string_view> keys) const {
   if (root_ == nullptr) return;
   std::vector<std::pair<const Node*, Key>> paths;
@@ -143,7 +160,7 @@ std::uint64_t PersistentMap::BytesBelow(std::string_view key) const {
   std::uint64_t bytes = 0;
   for (const Node* node = root_; node != nullptr;) {
     const std::size_t at = node->leaf ? LowerBound(*node, end) : ChildFor(*node, end);
-    for (std::size_t i = 0; i < at; ++i) bytes += BytesOf(node->slots[i]);
+    for (std::size_t i = 0; i < at; ++i) bytes += TotalsOf(node->slots[i]).bytes;
     node = node->leaf ? nullptr : node->slots[at].child;
   }
   return bytes;
@@ -151,7 +168,7 @@ std::uint64_t PersistentMap::BytesBelow(std::string_view key) const {
 
 std::uint64_t PersistentMap::Bytes(std::string_view begin, std::string_view end) const {
   if (root_ == nullptr) return 0;
-  const std::uint64_t below_end = end.empty() ? root_->bytes : BytesBelow(end);
+  const std::uint64_t below_end = end.empty() ? root_->totals.bytes : BytesBelow(end);
   const std::uint64_t below_begin = BytesBelow(begin);
   return below_end > below_begin ? below_end - below_begin : 0;
 }
@@ -166,12 +183,12 @@ void PersistentMap::InsertSlot(Node* node, std::size_t at, const Slot& slot) {
   std::copy_backward(node->slots + at, node->slots + node->size, node->slots + node->size + 1);
   node->slots[at] = slot;
   ++node->size;
-  node->bytes += BytesOf(slot);
+  node->totals += TotalsOf(slot);
 }
 
 void PersistentMap::RemoveSlots(Node* node, std::size_t from, std::size_t to) {
   for (std::size_t i = from; i < to; ++i) {
-    node->bytes -= BytesOf(node->slots[i]);
+    node->totals -= TotalsOf(node->slots[i]);
     Release(node->slots[i]);
   }
   std::copy(node->slots + to, node->slots + node->size, node->slots + from);
@@ -184,7 +201,7 @@ PersistentMap::Node* PersistentMap::Split(Node* node, std::size_t keep) {
   rest->leaf = node->leaf;
   for (std::size_t i = keep; i < node->size; ++i) InsertSlot(rest, i - keep, node->slots[i]);
   node->size = static_cast<std::uint32_t>(keep);
-  node->bytes -= rest->bytes;
+  node->totals -= rest->totals;
   return rest;
 }
 
@@ -200,7 +217,7 @@ void PersistentMap::Join(Node* node, std::size_t at) {
     Retain(right.slots[i]);
     InsertSlot(left, left->size, right.slots[i]);
   }
-  node->bytes += right.bytes;
+  node->totals += right.totals;
   RemoveSlots(node, at + 1, at + 2);
 }
 
@@ -222,7 +239,8 @@ PersistentMap::Node* PersistentMap::Insert(Node* node, Record* record, const Key
   if (node->leaf) {
     at = LowerBound(*node, key);
     if (at < node->size && Compare(node->slots[at], key) == 0) {
-      node->bytes += BytesOf(*record) - BytesOf(node->slots[at]);
+      node->totals += TotalsOf(*record);
+      node->totals -= TotalsOf(node->slots[at]);
       Release(node->slots[at]);
       node->slots[at].record = record;
       return nullptr;
@@ -232,9 +250,9 @@ PersistentMap::Node* PersistentMap::Insert(Node* node, Record* record, const Key
     at = ChildFor(*node, key);
     Slot& slot = node->slots[at];
     Own(&slot.child);
-    node->bytes -= slot.child->bytes;
+    node->totals -= slot.child->totals;
     Node* right = Insert(slot.child, record, key);
-    node->bytes += slot.child->bytes;
+    node->totals += slot.child->totals;
     slot = SlotOf(slot.child);
     if (right == nullptr) return nullptr;
     InsertSlot(node, ++at, SlotOf(right));
@@ -251,9 +269,8 @@ void PersistentMap::Erase(std::string_view key) {
 }
 
 void PersistentMap::EraseRange(std::string_view begin, std::string_view end) {
-  Cursor cursor(*this);
-  cursor.Seek(begin);
-  if (!cursor.Valid() || cursor.key() >= end) return;  // nothing to copy a path for
+  const Record* first = FindAfter(begin, /*or_equal=*/true);
+  if (first == nullptr || first->key() >= end) return;  // nothing to copy a path for
   Own(&root_);
   EraseRange(root_, Key(begin), Key(end));
   while (!root_->leaf && root_->size == 1) {
@@ -283,22 +300,58 @@ void PersistentMap::EraseRange(Node* node, const Key& begin, const Key& end) {
 void PersistentMap::EraseInChild(Node* node, std::size_t at, const Key& begin, const Key& end) {
   Slot& slot = node->slots[at];
   Own(&slot.child);
-  node->bytes -= slot.child->bytes;
+  node->totals -= slot.child->totals;
   EraseRange(slot.child, begin, end);
-  node->bytes += slot.child->bytes;
+  node->totals += slot.child->totals;
   if (slot.child->size > 0) slot = SlotOf(slot.child);
 }
 
 // ---- cursor
 
-void PersistentMap::Cursor::Seek(std::string_view key) {
+void PersistentMap::Cursor::Descend(std::string_view key) {
+  constexpr std::size_t kUsualDepth = 6;
   path_.clear();
+  if (root_ != nullptr) path_.reserve(kUsualDepth);
   const Key wanted(key);
   for (const Node* node = root_; node != nullptr;) {
     path_.push_back({node, node->leaf ? LowerBound(*node, wanted) : ChildFor(*node, wanted)});
     node = node->leaf ? nullptr : node->slots[path_.back().at].child;
   }
+}
+
+void PersistentMap::Cursor::Seek(std::string_view key) {
+  Descend(key);
   Settle();
+}
+
+void PersistentMap::Cursor::SeekBefore(std::string_view key) {
+  Descend(key);
+  Prev();
+}
+
+void PersistentMap::Cursor::Prev() {
+  while (!path_.empty() && path_.back().at == 0) path_.pop_back();
+  if (path_.empty()) return;
+  --path_.back().at;
+  while (const Node* child = path_.back().node->slots[path_.back().at].child) {
+    path_.push_back({child, child->size - 1});
+  }
+}
+
+void PersistentMap::Cursor::SkipTombstones(bool reverse) {
+  while (!path_.empty()) {
+    const auto [node, at] = path_.back();
+    // A step back from the first slot wraps around, and so ends the node too.
+    if (at >= node->size || node->totals.values == 0) {
+      path_.pop_back();
+      if (path_.empty()) return;
+    } else if (const Slot& slot = node->slots[at]; TotalsOf(slot).values > 0) {
+      if (node->leaf) return;
+      path_.push_back({slot.child, reverse ? slot.child->size - 1 : 0});
+      continue;
+    }
+    reverse ? --path_.back().at : ++path_.back().at;
+  }
 }
 
 void PersistentMap::Cursor::Next() {

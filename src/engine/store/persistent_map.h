@@ -58,6 +58,8 @@ class PersistentMap {
   };
 
   bool empty() const { return root_ == nullptr; }
+  // The number of records that are no tombstones.
+  std::uint64_t values() const { return empty() ? 0 : root_->totals.values; }
 
   void Put(std::string_view key, std::string_view value) { Insert(NewRecord(key, value, false)); }
   void PutTombstone(std::string_view key) { Insert(NewRecord(key, {}, true)); }
@@ -71,12 +73,27 @@ class PersistentMap {
 
   // Null when absent. Good until the next change of this map.
   const Record* Find(std::string_view key) const;
+  // The same for the first record after `key`.
+  const Record* FindAfter(std::string_view key, bool or_equal) const;
   // Bytes of keys and values in [begin, end); an empty `end` means no end.
   std::uint64_t Bytes(std::string_view begin, std::string_view end) const;
 
  private:
   static constexpr std::size_t kSlots = 32;
 
+  struct Totals {
+    std::uint64_t bytes = 0;   // Of keys and values.
+    std::uint64_t values = 0;  // Records that are no tombstones.
+
+    void operator+=(const Totals& other) {
+      bytes += other.bytes;
+      values += other.values;
+    }
+    void operator-=(const Totals& other) {
+      bytes -= other.bytes;
+      values -= other.values;
+    }
+  };
   struct Node;
   struct Slot {
     std::uint64_t prefix;  // of the key of `record`
@@ -87,15 +104,15 @@ class PersistentMap {
     std::uint32_t references = 1;
     std::uint32_t size = 0;
     bool leaf = true;
-    std::uint64_t bytes = 0;  // of keys and values below
+    Totals totals;            // Of the records below.
     Slot slots[kSlots] = {};  // `size` of them, by key; never all between two changes
     std::shared_ptr<std::uint64_t> counted_in;  // Set once the node has been replaced.
   };
   struct Key;
 
   static Record* NewRecord(std::string_view key, std::string_view value, bool tombstone);
-  static std::uint64_t BytesOf(const Record& record);
-  static std::uint64_t BytesOf(const Slot& slot);
+  static Totals TotalsOf(const Record& record);
+  static Totals TotalsOf(const Slot& slot);
   static void Retain(const Slot& slot);
   static void Release(const Slot& slot);
   static void Release(Node* node);
@@ -129,11 +146,16 @@ class PersistentMap {
 
     // To the first key at or after `key`. A new cursor stands nowhere.
     void Seek(std::string_view key);
+    // To the last key before `key`.
+    void SeekBefore(std::string_view key);
     bool Valid() const { return !path_.empty(); }
     std::string_view key() const { return record().key(); }
     std::string_view value() const { return record().value(); }
     bool tombstone() const { return record().tombstone(); }
     void Next();
+    void Prev();
+    // If it stands on a tombstone, goes on to the nearest value, in logarithmic time.
+    void SkipTombstones(bool reverse);
 
    private:
     struct Step {
@@ -142,6 +164,7 @@ class PersistentMap {
     };
 
     const Record& record() const { return *path_.back().node->slots[path_.back().at].record; }
+    void Descend(std::string_view key);
     void Settle();
 
     const Node* root_;

@@ -9,10 +9,13 @@
 #include <utility>
 #include <vector>
 
+#include "engine/store/key_sampler.h"
+
 namespace etalon::store {
 namespace {
 
 constexpr const char* kSummaryProperty = "etalon.summary.1";
+constexpr const char* kSamplesProperty = "etalon.samples.1";
 
 class SummaryCollector final : public rocksdb::TablePropertiesCollector {
  public:
@@ -25,17 +28,22 @@ class SummaryCollector final : public rocksdb::TablePropertiesCollector {
       builder_.AddDeletedRange({key.ToString(), value.ToString(), sequence});
     } else {
       builder_.AddRecord({key.data(), key.size()}, key.size() + value.size());
+      sampler_.Add({key.data(), key.size()}, key.size() + value.size());
     }
     return rocksdb::Status::OK();
   }
   rocksdb::Status Finish(rocksdb::UserCollectedProperties* properties) override {
     properties->emplace(kSummaryProperty, builder_.Encode());
+    if (std::string keys = sampler_.Encode(); !keys.empty()) {
+      properties->emplace(kSamplesProperty, std::move(keys));
+    }
     return rocksdb::Status::OK();
   }
   rocksdb::UserCollectedProperties GetReadableProperties() const override { return {}; }
 
  private:
   TableSummary::Builder builder_;
+  KeySampler sampler_;
 };
 
 class SummaryCollectorFactory final : public rocksdb::TablePropertiesCollectorFactory {
@@ -56,6 +64,16 @@ TableSummary ReadSummary(const rocksdb::TablePropertiesCollection& all, const st
     }
   }
   return TableSummary::Uniform(bounds);
+}
+
+void AddContents(const std::shared_ptr<const rocksdb::TableProperties>& properties,
+                 TableInfo& table) {
+  table.deletions = properties->num_deletions;
+  table.records = properties->num_entries - properties->num_deletions;
+  const auto& own = properties->user_collected_properties;
+  if (const auto keys = own.find(kSamplesProperty); keys != own.end()) {
+    table.sampled_keys = {properties, &keys->second};
+  }
 }
 
 }  // namespace
@@ -94,6 +112,9 @@ void TableCatalog::Refresh(rocksdb::DB& db) {
                      found != known.end() ? found->second
                                           : std::make_shared<const TableSummary>(ReadSummary(
                                                 properties, file.db_path + file.name, bounds))});
+    if (const auto table = properties.find(file.db_path + file.name); table != properties.end()) {
+      AddContents(table->second, list->back());
+    }
     bytes += file.size;
     level0 += file.level == 0 ? 1 : 0;
   }
@@ -131,6 +152,11 @@ void TableCatalog::Close() {
   const std::lock_guard lock(mutex_);
   closed_ = true;
   changed_.notify_all();
+}
+
+bool TableCatalog::closed() const {
+  const std::lock_guard lock(mutex_);
+  return closed_;
 }
 
 void TableCatalog::OnCompactionCompleted(rocksdb::DB* db, const rocksdb::CompactionJobInfo& job) {

@@ -38,6 +38,7 @@ class TableCatalog final : public rocksdb::EventListener {
   bool AwaitChange(const std::shared_ptr<const TableList>& seen,
                    std::optional<std::chrono::milliseconds> timeout);
   void Close();
+  bool closed() const;
 
   void OnCompactionCompleted(rocksdb::DB* db, const rocksdb::CompactionJobInfo& job) override;
 

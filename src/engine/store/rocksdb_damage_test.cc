@@ -65,6 +65,17 @@ TEST_P(RocksDbDamageTest, IterationOverEverything) {
       Expected());
 }
 
+TEST_P(RocksDbDamageTest, ReverseIteration) {
+  for (const std::string& end : {std::string("l"), NumberedKey(190)}) {
+    const auto read = [&](Output& out) {
+      return Read(*layered_.store().NewSnapshot()->IterateReverse("", end, ReadMode::kBlocking),
+                  out);
+    };
+    const Output expected = Expected("", end);
+    EXPECT_EQ(layered_.ExpectCompleteOrError(read), Output(expected.rbegin(), expected.rend()));
+  }
+}
+
 TEST_P(RocksDbDamageTest, BulkIteration) {
   const auto read = [this](Output& out) {
     return Read(*layered_.store().NewSnapshot()->Iterate("", "", ReadMode::kBulk), out);

@@ -1,6 +1,8 @@
 #include "engine/store/rocksdb_database.h"
 
-#include <algorithm>
+#include <rocksdb/perf_context.h>
+
+#include <cstdint>
 #include <utility>
 
 #include "engine/store/delta.h"
@@ -33,56 +35,66 @@ bool LacksSpaceForOptions(const rocksdb::Status& status) {
 class RocksIterator final : public Iterator {
  public:
   RocksIterator(std::shared_ptr<const Database> database,
-                std::shared_ptr<const rocksdb::Snapshot> snapshot, std::string_view begin,
-                std::string_view end, ReadMode mode)
+                std::shared_ptr<const rocksdb::Snapshot> snapshot, std::shared_ptr<const Walk> walk)
       : database_(std::move(database)),
         snapshot_(std::move(snapshot)),
-        begin_(begin),
-        end_(end),
-        end_slice_(end_),
-        mode_(mode) {
-    rocksdb::ReadOptions options = ToReadOptions(snapshot_.get(), mode_);
-    if (!end_.empty()) options.iterate_upper_bound = &end_slice_;
-    Move([&] {
-      iterator_.reset(database_->db->NewIterator(options));
-      iterator_->Seek(begin_);
-    });
-  }
+        walk_(std::move(walk)),
+        begin_(walk_->begin),
+        end_(walk_->end) {}
 
   bool Valid() const override { return valid_; }
   std::string_view key() const override { return ToView(iterator_->key()); }
   std::string_view value() const override { return ToView(iterator_->value()); }
   void Next() override {
-    Move([this] { iterator_->Next(); });
+    Move([this] { walk_->reverse ? iterator_->Prev() : iterator_->Next(); });
   }
   void Seek(std::string_view key) override {
-    Move([&] { iterator_->Seek(ToSlice(std::max<std::string_view>(key, begin_))); });
+    const std::string position(walk_->Clamp(key));  // `key` may be our own.
+    valid_ = false;
+    if (walk_->EndsAt(position)) return;
+    Move([&] {
+      if (iterator_ == nullptr) Open();
+      walk_->reverse ? iterator_->SeekForPrev(position) : iterator_->Seek(position);
+    });
+    if (walk_->reverse && valid_ && iterator_->key() == position) Next();
   }
   Status status() const override { return status_; }
+  std::uint64_t skipped() const override { return skipped_; }
 
  private:
+  void Open() {
+    rocksdb::ReadOptions options = ToReadOptions(snapshot_.get(), walk_->mode);
+    if (walk_->reverse) options.iterate_lower_bound = &begin_;
+    if (!end_.empty()) options.iterate_upper_bound = &end_;
+    iterator_.reset(database_->db->NewIterator(options));
+  }
+
   template <class Operation>
   void Move(const Operation& operation) {
     if (!status_.ok()) return;
-    const ReadScope scope(mode_);
+    const ReadScope scope(walk_->mode);
+    // RocksDB counts these for each thread by default.
+    const std::uint64_t& tombstones = rocksdb::get_perf_context()->internal_delete_skipped_count;
+    const std::uint64_t before = tombstones;
     if constexpr (ReadGuard::kNeeded) {
       guard_.Run(operation);
     } else {
       operation();
     }
+    skipped_ += tombstones - before;
     valid_ = guard_.status().ok() && iterator_->Valid();
     if (valid_) return;
     // RocksDB's own error, if it kept one, describes the damage in more detail.
     const rocksdb::Status reported = iterator_->status();
-    status_ = database_->ConvertRead(reported.ok() ? guard_.status() : reported, mode_);
+    status_ = database_->ConvertRead(reported.ok() ? guard_.status() : reported, walk_->mode);
   }
 
   const std::shared_ptr<const Database> database_;
   const std::shared_ptr<const rocksdb::Snapshot> snapshot_;
-  const std::string begin_;
-  const std::string end_;
-  const rocksdb::Slice end_slice_;
-  const ReadMode mode_;
+  const std::shared_ptr<const Walk> walk_;
+  const rocksdb::Slice begin_;
+  const rocksdb::Slice end_;
+  std::uint64_t skipped_ = 0;
   std::unique_ptr<rocksdb::Iterator> iterator_;
   ReadGuard guard_;
   bool valid_ = false;
@@ -123,6 +135,7 @@ Status Database::Convert(const rocksdb::Status& status) const {
   if (converted.code() == Code::kDataLoss) {
     const std::lock_guard lock(mutex_);
     if (damage_.ok()) damage_ = converted;
+    damaged_ = true;
   }
   return converted;
 }
@@ -132,6 +145,7 @@ Status Database::ConvertRead(const rocksdb::Status& status, ReadMode mode) const
 }
 
 Status Database::Damage() const {
+  if (!damaged_) return OkStatus();
   const std::lock_guard lock(mutex_);
   return damage_;
 }
@@ -149,10 +163,8 @@ Result<std::optional<std::string>> Database::Get(const rocksdb::Snapshot* snapsh
 
 std::unique_ptr<Iterator> NewDatabaseIterator(std::shared_ptr<const Database> database,
                                               std::shared_ptr<const rocksdb::Snapshot> snapshot,
-                                              std::string_view begin, std::string_view end,
-                                              ReadMode mode) {
-  return std::make_unique<RocksIterator>(std::move(database), std::move(snapshot), begin, end,
-                                         mode);
+                                              std::shared_ptr<const Walk> walk) {
+  return std::make_unique<RocksIterator>(std::move(database), std::move(snapshot), std::move(walk));
 }
 
 }  // namespace etalon::store

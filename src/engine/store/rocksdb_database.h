@@ -11,6 +11,7 @@
 #include <string_view>
 
 #include "engine/store/store.h"
+#include "engine/store/walk.h"
 
 namespace etalon::store {
 
@@ -45,13 +46,13 @@ struct Database {
 
   mutable std::mutex mutex_;
   mutable Status damage_;
+  mutable std::atomic<bool> damaged_ = false;  // Saves each call the lock.
 };
 
 // The iterator keeps the snapshot, which RocksDB reads whenever it enters a table with range
-// deletions.
+// deletions. It needs a Seek before it is valid, and reads nothing until then.
 std::unique_ptr<Iterator> NewDatabaseIterator(std::shared_ptr<const Database> database,
                                               std::shared_ptr<const rocksdb::Snapshot> snapshot,
-                                              std::string_view begin, std::string_view end,
-                                              ReadMode mode);
+                                              std::shared_ptr<const Walk> walk);
 
 }  // namespace etalon::store

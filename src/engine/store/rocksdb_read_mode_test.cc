@@ -67,6 +67,8 @@ TEST_F(ReadModeTest, ACachedReadIsRightOrWouldBlockAndTouchesNoFile) {
     }
     const std::uint64_t accesses = FaultyFs::TableAccesses();
     ++(ScanFrom(key, ReadMode::kCached) ? served : blocked);
+    const Walk back{"", key + '5', ReadMode::kCached, /*reverse=*/true};
+    ExpectRecords(*Iterate(*store_->NewSnapshot(), back), model_, back, 20);
     const auto value = store_->Read(key, ReadMode::kCached);
     ASSERT_TRUE(value.ok() ? *value == model_.at(key) : IsWouldBlock(value.status()));
     EXPECT_GT(store_->ApproximateBytes(key, ""), 0U);
@@ -87,10 +89,17 @@ TEST_F(ReadModeTest, ACachedScanDoesNotStepOverVeryManyDeletedKeys) {
   MustWrite(harness_, *store_, std::move(batch));
   for (const char* where : {"in memory", "in a table"}) {
     SCOPED_TRACE(where);
+    // The scan fills the cache. Its shortcut reaches only later snapshots.
+    const auto snapshot = store_->NewSnapshot();
     EXPECT_TRUE(ScanFrom("", ReadMode::kBlocking));
-    EXPECT_FALSE(ScanFrom("", ReadMode::kCached));
+    EXPECT_TRUE(IsWouldBlock(snapshot->Iterate("", "", ReadMode::kCached)->status()));
+    EXPECT_TRUE(IsWouldBlock(
+        snapshot->IterateReverse("", KeyAt(2 * kMaxCachedSkips), ReadMode::kCached)->status()));
+    EXPECT_TRUE(snapshot->Iterate(KeyAt(2 * kMaxCachedSkips - 10), "", ReadMode::kCached)->Valid());
+    EXPECT_TRUE(ScanFrom("", ReadMode::kCached));
     EXPECT_TRUE(ScanFrom(KeyAt(2 * kMaxCachedSkips - 10), ReadMode::kCached));
     ASSERT_TRUE(Checkpoint().ok());
+    ASSERT_TRUE(Reopen().ok());
   }
 }
 

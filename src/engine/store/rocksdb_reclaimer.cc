@@ -1,7 +1,5 @@
 #include "engine/store/rocksdb_reclaimer.h"
 
-#include <rocksdb/snapshot.h>
-
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
@@ -9,6 +7,8 @@
 #include <optional>
 #include <span>
 #include <vector>
+
+#include "engine/store/rocksdb_compaction.h"
 
 namespace etalon::store {
 namespace {
@@ -19,7 +19,8 @@ constexpr std::chrono::milliseconds kLastReclaimRetry{2000};
 constexpr std::size_t kTablesPerRemoval = 32;
 // A marked table is merged with about ten others, which must free this fraction of `min_bytes`.
 constexpr std::uint64_t kMinGarbageDivisor = 16;
-constexpr std::uint64_t kTablesPerCompaction = 12;
+// An idle store has time for smaller gains.
+constexpr std::uint64_t kIdleGarbageDivisor = 64;
 
 rocksdb::Status RemoveTable([[maybe_unused]] rocksdb::DB& db, const std::string& name) {
 #if ROCKSDB_MAJOR >= 10
@@ -33,11 +34,13 @@ rocksdb::Status RemoveTable([[maybe_unused]] rocksdb::DB& db, const std::string&
 
 }  // namespace
 
-Reclaimer::Reclaimer(rocksdb::DB& db, TableCatalog& catalog, std::uint64_t min_bytes,
-                     Duration delay)
-    : db_(db), catalog_(catalog), min_bytes_(min_bytes), delay_(delay), thread_([this] {
-        Run();
-      }) {}
+Reclaimer::Reclaimer(rocksdb::DB& db, TableCatalog& catalog, const RocksDbOptions& options)
+    : db_(db),
+      catalog_(catalog),
+      min_bytes_(options.reclaim_bytes),
+      delay_(options.reclaim_delay),
+      idle_(db, catalog, min_bytes_ / kIdleGarbageDivisor, options.idle_after),
+      thread_([this] { Run(); }) {}
 
 Reclaimer::~Reclaimer() {
   catalog_.Close();
@@ -58,7 +61,7 @@ void Reclaimer::Run() {
 }
 
 bool Reclaimer::Step(const TableList& tables) {
-  const ReclaimPlan plan = PlanReclaim(tables, OldestSnapshot());
+  const ReclaimPlan plan = PlanReclaim(tables, OldestSnapshot(db_));
   // A compaction would read these tables, so it waits until they are gone.
   if (kRemovesTables && !plan.dead.empty()) return !RemoveDeadTables(plan);
   const auto worthwhile = [this](const ReclaimPlan::Source& s) { return IsWorthCompacting(s); };
@@ -66,25 +69,17 @@ bool Reclaimer::Step(const TableList& tables) {
       std::none_of(plan.sources.begin(), plan.sources.end(), worthwhile)) {
     delay_.Reset();
     skips_delay_ = false;
-    return plan.held_bytes > 0;
+    return idle_.Step(tables) || plan.held_bytes > 0;
   }
   if (!skips_delay_ && AwaitsMoreGarbage(plan)) return true;
   // RocksDB marks no table of the last level that is in use.
   for (const ReclaimPlan::Source& source : plan.sources) {
     if (source.table->level == tables.back().level && IsWorthCompacting(source)) {
-      return !Rewrite(*source.table);
+      return !CompactRangeOf(db_, *source.table);
     }
   }
   MarkForCompaction(plan);
   return plan.held_bytes > 0;
-}
-
-std::uint64_t Reclaimer::OldestSnapshot() const {
-  // Without this one, the property would be 0 when there is no snapshot.
-  const rocksdb::ManagedSnapshot newest(&db_);
-  std::uint64_t sequence = 0;
-  db_.GetIntProperty(rocksdb::DB::Properties::kOldestSnapshotSequence, &sequence);
-  return sequence;
 }
 
 // DeleteFilesInRange would also remove newer records, and the tables that hold the deletion.
@@ -122,15 +117,6 @@ bool Reclaimer::IsWorthCompacting(const ReclaimPlan::Source& source) const {
   return source.garbage_bytes >= min_bytes_ / kMinGarbageDivisor;
 }
 
-bool Reclaimer::Rewrite(const TableInfo& table) {
-  rocksdb::CompactRangeOptions options;
-  options.exclusive_manual_compaction = false;
-  options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
-  const rocksdb::Slice begin(table.bounds.smallest);
-  const rocksdb::Slice end(table.bounds.largest);
-  return db_.CompactRange(options, &begin, &end).ok();
-}
-
 // Each request also marks the tables above, including all of level 0, so a round starts only when
 // the previous one has ended. RocksDB retries a failed compaction by itself.
 void Reclaimer::MarkForCompaction(const ReclaimPlan& plan) {
@@ -158,12 +144,7 @@ rocksdb::Status MarkTombstones(rocksdb::DB& db) {
     bytes += file.size;
     if (file.level < files.back().level) tombstones += file.num_deletions;
   }
-  if (tombstones <= entries / 100) return rocksdb::Status::OK();
-  // A compaction that runs out of space would stop the deletes too, and would be repeated.
-  std::uint64_t free = 0;
-  rocksdb::Status status = db.GetEnv()->GetFreeSpace(db.GetName(), &free);
-  const std::uint64_t needed = kTablesPerCompaction * db.GetOptions().target_file_size_base;
-  if (!status.ok() || free < std::min(bytes, needed)) return status;
+  if (tombstones <= entries / 100 || !HasSpaceToCompact(db, bytes)) return rocksdb::Status::OK();
   return db.SuggestCompactRange(db.DefaultColumnFamily(), nullptr, nullptr);
 }
 

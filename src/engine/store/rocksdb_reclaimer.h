@@ -19,6 +19,8 @@
 #include "common/time.h"
 #include "engine/store/reclaim_delay.h"
 #include "engine/store/rocksdb_catalog.h"
+#include "engine/store/rocksdb_idle_compactor.h"
+#include "engine/store/rocksdb_store.h"
 #include "engine/store/table_list.h"
 
 namespace etalon::store {
@@ -28,9 +30,9 @@ class Reclaimer {
   // RocksDB 10 has no call that removes a single table, so compactions free covered tables too.
   static constexpr bool kRemovesTables = ROCKSDB_MAJOR < 10;
 
-  // Starts a thread. Less garbage than `min_bytes` is not worth a compaction. For `delay`, see
-  // ReclaimDelay. `db` and `catalog` outlive the reclaimer.
-  Reclaimer(rocksdb::DB& db, TableCatalog& catalog, std::uint64_t min_bytes, Duration delay);
+  // Starts a thread, which also runs an IdleCompactor while no range is to be reclaimed. `db` and
+  // `catalog` outlive the reclaimer.
+  Reclaimer(rocksdb::DB& db, TableCatalog& catalog, const RocksDbOptions& options);
   // Closes the catalog and waits for the thread.
   ~Reclaimer();
   Reclaimer(const Reclaimer&) = delete;
@@ -40,24 +42,24 @@ class Reclaimer {
 
   // Compacts the present garbage without waiting for more. Thread-safe.
   void SkipDelay() { skips_delay_ = true; }
+  // As IdleCompactor::OnWritten.
+  void OnWritten(std::uint64_t bytes) { idle_.OnWritten(bytes); }
 
  private:
   void Run();
   // Returns whether to try again even if the tables do not change.
   bool Step(const TableList& tables);
-  std::uint64_t OldestSnapshot() const;
   // Returns whether any table was removed.
   bool RemoveDeadTables(const ReclaimPlan& plan);
   bool AwaitsMoreGarbage(const ReclaimPlan& plan);
   bool IsWorthCompacting(const ReclaimPlan::Source& source) const;
-  // Waits for the compaction, and returns whether it succeeded.
-  bool Rewrite(const TableInfo& table);
   void MarkForCompaction(const ReclaimPlan& plan);
 
   rocksdb::DB& db_;
   TableCatalog& catalog_;
   const std::uint64_t min_bytes_;
   ReclaimDelay delay_;
+  IdleCompactor idle_;
   std::atomic<bool> skips_delay_ = false;
   std::set<std::pair<std::string, int>> marked_;  // Names and levels of the latest round.
   std::thread thread_;                            // Last, because it uses the other members.

@@ -18,6 +18,7 @@
 #include "engine/store/pending_changes.h"
 #include "engine/store/pending_garbage.h"
 #include "engine/store/record_cache.h"
+#include "engine/store/record_ranges.h"
 #include "engine/store/rocksdb_block_cache.h"
 #include "engine/store/rocksdb_catalog.h"
 #include "engine/store/rocksdb_database.h"
@@ -60,15 +61,19 @@ class RocksSnapshot final : public Snapshot {
   }
   std::unique_ptr<Iterator> Iterate(std::string_view begin, std::string_view end,
                                     ReadMode mode) const override {
-    std::unique_ptr<Iterator> it = NewDatabaseIterator(database_, snapshot_, begin, end, mode);
-    for (const Delta* delta : {&changes_->frozen, &changes_->recent}) {
-      if (!delta->empty())
-        it = NewDeltaIterator({changes_, delta}, std::move(it), begin, end, mode);
-    }
-    return it;
+    return Start({std::string(begin), std::string(end), mode});
+  }
+  std::unique_ptr<Iterator> IterateReverse(std::string_view begin, std::string_view end,
+                                           ReadMode mode) const override {
+    return Start({std::string(begin), std::string(end), mode, /*reverse=*/true});
   }
 
  private:
+  std::unique_ptr<Iterator> Start(Walk walk) const {
+    const auto shared = std::make_shared<const Walk>(std::move(walk));
+    return IterateChanges(changes_, NewDatabaseIterator(database_, snapshot_, shared), shared);
+  }
+
   const std::shared_ptr<const PendingChanges::View> changes_;
   const std::shared_ptr<const Database> database_;
   const std::shared_ptr<const rocksdb::Snapshot> snapshot_;  // Iterators share it.
@@ -99,8 +104,7 @@ class RocksDbStore final : public Store {
         checkpoints_([this] { BeginCheckpoint(); }),
         writer_(std::in_place, database_, *monitors_.background, *monitors_.frontiers,
                 options_.pause),
-        reclaimer_(std::in_place, *database_->db, *monitors_.catalog, options_.reclaim_bytes,
-                   options_.reclaim_delay) {}
+        reclaimer_(std::in_place, *database_->db, *monitors_.catalog, options_) {}
 
   ~RocksDbStore() override { CloseDatabase(); }
 
@@ -116,11 +120,15 @@ class RocksDbStore final : public Store {
     }
     // A full disk is healed by a later checkpoint, and that writes what comes until then as well.
     if (!failed.ok() && failed.code() != Code::kResourceExhausted) return failed;
+    bool moves_buckets = !batch.tables().empty();
     for (const Batch::Op& op : batch.ops()) {
-      if (op.kind != Batch::Kind::kDeleteRange) continue;
+      // The summaries cannot resolve a record range, and searching them all would delay the loop.
+      if (op.kind != Batch::Kind::kDeleteRange || IsRecordRange(op.key, op.value)) continue;
+      moves_buckets = true;
       garbage_.OnDeleteRange({op.key, op.value}, changes_.view(), *monitors_.catalog->tables());
     }
     for (const TableRef& table : batch.tables()) AddTable(table);
+    reclaimer_->OnWritten(moves_buckets ? IdleCompactor::kBusyBytes : batch.bytes());
     changes_.Apply(batch);
     batch.clear();
     if (failed.ok() && !writing_) CheckpointIfDue();
@@ -243,7 +251,10 @@ class RocksDbStore final : public Store {
     return status.IsNoSpace() ? ResourceExhausted(message, Reason::kDiskFull) : Internal(message);
   }
 
-  Status BackgroundError() const { return database_->Convert(monitors_.background->error()); }
+  Status BackgroundError() const {
+    const BackgroundState& state = *monitors_.background;
+    return state.failed() ? database_->Convert(state.error()) : OkStatus();
+  }
   Status TooMuchWaits() const { return database_->Behind("too many writes are pending"); }
 
   // Runs `job` on the flusher and then `done` on the core, unless the store has ended.
@@ -255,6 +266,7 @@ class RocksDbStore final : public Store {
       core_.Post([this, alive, status, ingested = writer_->tables_ingested(),
                   done = std::move(done)]() mutable {
         if (alive.expired()) return;
+        if (ingested != waiters_.ingested()) changes_.ForgetShortcuts();
         waiters_.OnIngested(ingested);
         done(status);
       });

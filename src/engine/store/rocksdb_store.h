@@ -1,6 +1,7 @@
 // The store on RocksDB, in directories of the real file system.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -28,6 +29,8 @@ struct RocksDbOptions {
   std::uint64_t reclaim_bytes = 64u << 20;
   // Those compactions wait this long for further deletions. See reclaim_delay.h.
   Duration reclaim_delay = Duration::zero();
+  // Deleted records are compacted away once the store has been idle this long. Zero means never.
+  Duration idle_after = std::chrono::seconds(5);
   // The size of the tables that compactions write.
   std::uint64_t table_bytes = 64u << 20;
   // File descriptors for the tables of all stores of one factory. See rocksdb_files.h.
@@ -49,7 +52,7 @@ struct RocksDbOptions {
 // says what went wrong.
 //
 // Each store owns two threads: one writes checkpoints, one frees the space of deleted
-// ranges. `core` gets the completions; it must outlive the stores. The end of a Store waits for a
+// records. `core` gets the completions; it must outlive the stores. The end of a Store waits for a
 // running checkpoint or compaction to notice (on a disk that hangs, for ever), and writes nothing.
 std::unique_ptr<StoreFactory> NewRocksDbFactory(Executor& core, RocksDbOptions options);
 

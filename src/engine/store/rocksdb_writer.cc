@@ -47,6 +47,7 @@ void BackgroundState::OnStallConditionsChanged(const rocksdb::WriteStallInfo& /*
 void BackgroundState::SetError(const rocksdb::Status& error) {
   const std::lock_guard lock(mutex_);
   error_ = error;
+  failed_ = !error.ok();
   changed_.notify_all();
 }
 
@@ -143,16 +144,31 @@ rocksdb::Status TableWriter::WriteAndIngest(const Delta& delta) {
   rocksdb::Status status = RemoveLeftovers(*db_.GetEnv(), db_.GetName());
   // A transfer begins by deleting its ranges. RocksDB would count those deletions as keys, and keep
   // every table of the transfer above them.
-  const std::vector<KeyRange> deletions = DeletionsWithEffect(
-      delta, *NewDatabaseIterator(database_, nullptr, "", "", ReadMode::kBlocking));
-  if (!status.ok() || (delta.records().empty() && deletions.empty())) return status;
+  std::vector<KeyRange> deletions = DeletionsWithEffect(
+      delta, *NewDatabaseIterator(database_, nullptr, std::make_shared<Walk>()));
+  RecordRangeKeys deleted_keys(
+      delta.dropped_ranges(), [this](const RangeSet::Range& range) { return ReadRange(range); },
+      deletions);
+  if (state_.stopped()) return rocksdb::Status::ShutdownInProgress();
+  if (!status.ok() || (delta.records().empty() && !deleted_keys.Valid() && deletions.empty())) {
+    return status;
+  }
   const std::string path = NewTablePath(db_.GetName());
-  status = WriteFile(delta.records(), deletions, path);
+  status = WriteFile(delta.records(), deleted_keys, deletions, path);
   // RocksDB 7.8 can fail an assertion when it compacts a range deletion with sequence number 0.
   return status.ok() ? Ingest(path, /*numbered=*/true, Origin::kWritten) : status;
 }
 
-rocksdb::Status TableWriter::WriteFile(const PersistentMap& records,
+std::unique_ptr<Iterator> TableWriter::ReadRange(const RangeSet::Range& range) const {
+  if (state_.stopped()) return nullptr;
+  auto records = NewDatabaseIterator(
+      database_, nullptr,
+      std::make_shared<Walk>(Walk{std::string(range.begin), std::string(range.end)}));
+  records->Seek(range.begin);
+  return records;
+}
+
+rocksdb::Status TableWriter::WriteFile(const PersistentMap& records, RecordRangeKeys& deleted_keys,
                                        const std::vector<KeyRange>& deletions,
                                        const std::string& path) const {
   const rocksdb::EnvOptions files(db_.GetDBOptions());
@@ -160,11 +176,20 @@ rocksdb::Status TableWriter::WriteFile(const PersistentMap& records,
                                /*invalidate_page_cache=*/false);
   rocksdb::Status status = table.Open(path);
   PersistentMap::Cursor record(records);
-  for (record.Seek(""); status.ok() && record.Valid(); record.Next()) {
-    if (state_.stopped()) return rocksdb::Status::ShutdownInProgress();
+  record.Seek("");
+  while (status.ok() && !state_.stopped() && (record.Valid() || deleted_keys.Valid())) {
+    if (deleted_keys.Valid() && (!record.Valid() || deleted_keys.key() <= record.key())) {
+      // A record of the delta is newer than the deletion of its range.
+      const bool replaced = record.Valid() && deleted_keys.key() == record.key();
+      if (!replaced) status = table.Delete(ToSlice(deleted_keys.key()));
+      deleted_keys.Next();
+      continue;
+    }
     const rocksdb::Slice key = ToSlice(record.key());
     status = record.tombstone() ? table.Delete(key) : table.Put(key, ToSlice(record.value()));
+    record.Next();
   }
+  if (state_.stopped()) return rocksdb::Status::ShutdownInProgress();
   // A range that is deleted here hides nothing of the same file.
   for (const KeyRange& range : deletions) {
     if (status.ok()) status = table.DeleteRange(range.begin, range.end);

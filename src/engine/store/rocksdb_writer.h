@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "engine/store/delta.h"
+#include "engine/store/record_ranges.h"
 #include "engine/store/rocksdb_database.h"
 #include "engine/store/rocksdb_frontiers.h"
 
@@ -31,6 +32,8 @@ class BackgroundState final : public rocksdb::EventListener {
 
   void SetError(const rocksdb::Status& error);
   rocksdb::Status error() const;
+  // Whether there is an error. It takes no lock.
+  bool failed() const { return failed_; }
   // Ends AwaitLevel0 and any checkpoint, now and in the future.
   void Stop();
   bool stopped() const { return stopped_; }
@@ -43,6 +46,7 @@ class BackgroundState final : public rocksdb::EventListener {
   std::condition_variable changed_;
   rocksdb::Status error_;
   std::uint64_t stall_changes_ = 0;
+  std::atomic<bool> failed_ = false;
   std::atomic<bool> stopped_ = false;
 };
 
@@ -77,8 +81,10 @@ class TableWriter {
   rocksdb::Status IngestQueued();
   rocksdb::Status IngestTable(const TableRef& table, bool older_snapshots);
   rocksdb::Status WriteAndIngest(const Delta& delta);
-  rocksdb::Status WriteFile(const PersistentMap& records, const std::vector<KeyRange>& deletions,
-                            const std::string& path) const;
+  std::unique_ptr<Iterator> ReadRange(const RangeSet::Range& range) const;
+  // `deleted_keys` adds to `deletions` as it advances.
+  rocksdb::Status WriteFile(const PersistentMap& records, RecordRangeKeys& deleted_keys,
+                            const std::vector<KeyRange>& deletions, const std::string& path) const;
   rocksdb::Status Ingest(const std::string& path, bool numbered, Origin origin);
 
   const std::shared_ptr<const Database> database_;

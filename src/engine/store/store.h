@@ -62,6 +62,8 @@ class Iterator {
   // the range.
   virtual void Seek(std::string_view key) = 0;
   virtual Status status() const = 0;
+  // How many deleted keys it has stepped over so far, if the store counts them.
+  virtual std::uint64_t skipped() const { return 0; }
 };
 
 // The store as it was when the snapshot was taken, whatever is written, deleted or replaced
@@ -84,6 +86,10 @@ class Snapshot {
                                             ReadMode /*mode*/) const {
     return NewIterator(begin, end);
   }
+  // Over [begin, end) in descending order, standing on the last key. `end` is not empty. Its Seek
+  // goes to the last key of the range that is before the given one.
+  virtual std::unique_ptr<Iterator> IterateReverse(std::string_view begin, std::string_view end,
+                                                   ReadMode mode) const = 0;
 };
 
 // Errors of every function:
@@ -143,10 +149,10 @@ class Store {
   // OVERLOADED. The owner delays writes in proportion. Cheap: for every call.
   virtual double Pressure() const { return 0; }
 
-  // Asks for the space of individually deleted records, which otherwise returns only with later
-  // writes. It may rewrite the whole store in the background, so it is for a full disk. Each call
-  // starts one step, and does nothing if few deletions are left. It also ends the delay before
-  // deleted ranges are compacted.
+  // Asks for the space of individually deleted records, which otherwise returns with later
+  // writes or once the store is idle. It may rewrite the whole store in the background, so it is
+  // for a full disk. Each call starts one step, and does nothing if few deletions are left. It also
+  // ends the delay before deleted ranges are compacted.
   virtual void CompactDeletions() {}
 
   // Memory that snapshots cost because each has its own version of the index of recent writes. It

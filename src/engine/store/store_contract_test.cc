@@ -385,5 +385,55 @@ TEST(StoreContractRandom, ACrashReturnsToAPrefixNotBeforeTheCheckpoint) {
   EXPECT_GT(kept_all, 10);
 }
 
+TEST_F(StoreContract, IteratorsOfBothDirectionsAgreeWithTheModel) {
+  Random random(53);
+  Put("", "the empty key");
+  Model model = Dump(store());
+  for (int step = 0; step < 600 && !HasFailure(); ++step) {
+    Batch batch = RandomBatch(random);
+    Apply(batch, &model);
+    Write(std::move(batch));
+    if (step % 20 == 0) {
+      ASSERT_TRUE(Checkpoint().ok());
+    }
+    if (step % 20 == 10) store().Checkpoint([](const Status&) {});
+    for (int i = 0; i < 5; ++i) {
+      ExpectRandomWalk(*store().NewSnapshot(), model, random, [&] { return RandomKey(random); });
+    }
+  }
+}
+
+// Readers remember runs of deleted keys, and checkpoints rewrite the ranges of one sharding key.
+TEST_F(StoreContract, RunsOfKeysAreDeletedAndReturnUnderOldAndNewSnapshots) {
+  Random random(54 + static_cast<std::uint64_t>(GTEST_FLAG_GET(random_seed)));
+  const auto key = [&] { return JobKey(random.Below(600)) + std::string(random.Below(2), '\0'); };
+  Model model;
+  std::deque<std::pair<std::unique_ptr<Snapshot>, Model>> views;
+  for (int step = 0; step < 600 && !HasFailure(); ++step) {
+    Batch batch;
+    const std::uint64_t from = random.Below(600);
+    const std::uint64_t to = from + random.Between(1, random.Chance(1, 3) ? 2 : 120);
+    const std::uint64_t dice = random.Below(6);
+    if (dice == 0) batch.DeleteRange(JobKey(from), JobKey(to));
+    for (std::uint64_t i = from; i < to && dice > 0; ++i) {
+      dice < 3 ? batch.Put(JobKey(i), std::to_string(step)) : batch.Delete(JobKey(i));
+    }
+    if (random.Chance(1, 4)) batch.Put(key(), std::string(random.Chance(1, 4) ? 70'000 : 0, 'v'));
+    Apply(batch, &model);
+    Write(std::move(batch));
+    if (step % 24 == 0) {
+      ASSERT_TRUE(Checkpoint().ok());
+    }
+    if (step % 24 == 12) store().Checkpoint([](const Status&) {});
+    views.emplace_back(store().NewSnapshot(), model);
+    if (views.size() > 5) views.erase(views.begin() + static_cast<int>(random.Below(5)));
+    for (const auto& view : views) ExpectRandomWalk(*view.first, view.second, random, key);
+  }
+  views.clear();
+  ASSERT_TRUE(Checkpoint().ok());
+  CrashAndOpen();
+  EXPECT_TRUE(Dump(store()) == model);
+}
+
 }  // namespace
 }  // namespace etalon::store

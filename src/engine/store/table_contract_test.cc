@@ -222,5 +222,41 @@ TEST(TableReplay, CrashesAndReplaysGiveTheStateOfTheModel) {
   }
 }
 
+TEST_F(TableContract, RecordRangesAreDeletedWhileItIsIngested) {
+  Model records;
+  for (std::uint64_t i = 0; i < 1000; ++i) records[JobKey(i)] = std::string(200, 'v');
+  Batch batch;
+  batch.AddTable(owner_.Add(records));
+  // The first attempt crashes after the ingestion, and the owner applies its log again.
+  for (const bool crashes : {true, false}) {
+    owner_.DeleteRange(JobKey(3), JobKey(9));
+    owner_.DeleteRange(JobKey(100), JobKey(900));
+    for (const std::uint64_t i : {5U, 500U}) owner_.Put(JobKey(i), "newer");
+    if (!crashes) break;
+    owner_.AwaitTables();
+    owner_.ExpectModel();
+    owner_.CrashAndOpen();
+    owner_.Write(batch);
+  }
+  // Here the checkpoint begins while the ranges are still empty.
+  owner_.Add({{JobKey(2000), "goes"}, {JobKey(2001), "stays"}});
+  owner_.DeleteRange(JobKey(1500), JobKey(2001));
+  owner_.ExpectModelAfterCheckpointAndCrash();
+}
+
+TEST_F(TableContract, ItAppearsWhereReadersHaveFoundOnlyDeletedKeys) {
+  owner_.Put("c", "after the deleted keys");
+  Batch batch;
+  for (const auto& record : records_) batch.Delete(record.first);
+  owner_.Write(std::move(batch));
+  ASSERT_TRUE(owner_.Checkpoint().ok());
+  const auto older = owner_.store().NewSnapshot();
+  owner_.ExpectModel();
+  owner_.Add(records_);
+  owner_.AwaitTables();
+  EXPECT_TRUE(Dump(*older).contains("c"));  // What it finds now must not mislead later readers.
+  owner_.ExpectModel();
+}
+
 }  // namespace
 }  // namespace etalon::store

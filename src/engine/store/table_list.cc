@@ -10,15 +10,6 @@
 namespace etalon::store {
 namespace {
 
-std::span<const DeletedRange> RangesOver(const std::vector<DeletedRange>& ranges,
-                                         const TableBounds& bounds) {
-  const auto first = std::partition_point(ranges.begin(), ranges.end(),
-                                          [&](const auto& r) { return r.end <= bounds.smallest; });
-  const auto last = std::partition_point(first, ranges.end(),
-                                         [&](const auto& r) { return r.begin <= bounds.largest; });
-  return {first, last};
-}
-
 bool HidesWholeTable(const DeletedRange& range, const TableBounds& bounds) {
   return range.begin <= bounds.smallest && bounds.largest < range.end &&
          bounds.sequence < range.sequence;
@@ -45,6 +36,15 @@ std::uint64_t BytesInUnion(const TableInfo& table, std::vector<const DeletedRang
 }
 
 }  // namespace
+
+std::span<const DeletedRange> RangesOver(const std::vector<DeletedRange>& ranges,
+                                         const TableBounds& bounds) {
+  const auto first = std::partition_point(ranges.begin(), ranges.end(),
+                                          [&](const auto& r) { return r.end <= bounds.smallest; });
+  const auto last = std::partition_point(first, ranges.end(),
+                                         [&](const auto& r) { return r.begin <= bounds.largest; });
+  return {first, last};
+}
 
 std::uint64_t TableInfo::BytesIn(std::string_view begin, std::string_view end) const {
   if (bounds.largest < begin || (!end.empty() && end <= bounds.smallest)) return 0;

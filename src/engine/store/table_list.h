@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,6 +18,9 @@ struct TableInfo {
   std::uint64_t bytes = 0;
   TableBounds bounds;
   std::shared_ptr<const TableSummary> summary;
+  std::uint64_t records = 0;
+  std::uint64_t deletions = 0;                                // Of single records and of ranges.
+  std::shared_ptr<const std::string> sampled_keys = nullptr;  // See KeySampler. May be null.
 
   // An empty `end` means no end.
   std::uint64_t BytesIn(std::string_view begin, std::string_view end) const;
@@ -24,6 +28,10 @@ struct TableInfo {
 
 // Ordered by level, and from new to old within level 0.
 using TableList = std::vector<TableInfo>;
+
+// Those of a summary's deleted ranges that overlap `bounds`.
+std::span<const DeletedRange> RangesOver(const std::vector<DeletedRange>& ranges,
+                                         const TableBounds& bounds);
 
 // Estimates the bytes in [begin, end) that no range deletion in these tables hides.
 std::uint64_t LiveBytesIn(const TableList& tables, std::string_view begin, std::string_view end);

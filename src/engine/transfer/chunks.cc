@@ -134,6 +134,13 @@ Result<KeyRead> ReadKeys(const store::Snapshot& snapshot, std::span<const std::s
   return read;
 }
 
+Piece RangeTombstone(const store::KeyRange& range) {
+  Piece piece{.payload = {}, .records = 1, .bytes = range.begin.size() + range.end.size()};
+  bucket::AppendChunkRecord(
+      {.key = range.begin, .value = {}, .tombstone = true, .range_end = range.end}, &piece.payload);
+  return piece;
+}
+
 KeyRead ReadResults(const bucket::RequestIds& requests, std::span<const std::string> keys,
                     const ReadLimits& limits, LogTime now) {
   KeyRead read;

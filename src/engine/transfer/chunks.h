@@ -71,6 +71,9 @@ struct KeyRead {
 Result<KeyRead> ReadKeys(const store::Snapshot& snapshot, std::span<const std::string> keys,
                          const ReadLimits& limits, store::ReadMode mode);
 
+// A piece that deletes a range, which is not empty.
+Piece RangeTombstone(const store::KeyRange& range);
+
 // ---- Results of request IDs, which are in memory. Core executor only. ----
 // A result travels with its remaining TTL, rounded up to seconds.
 

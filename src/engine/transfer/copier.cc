@@ -47,7 +47,8 @@ Copier::Copier(const bucket::StateMachine& state, const store::Store& store,
       watermark_(from.watermark),
       // Nothing lies below an empty watermark, so there is nothing to forward.
       forwarded_(from.watermark.empty() ? state.applied_index() : from.forwarded_index),
-      noted_after_(state.applied_index()) {
+      noted_after_(state.applied_index()),
+      journal_end_(from.watermark) {
   if (transfer.sending_index && transfer.forwarded_index && records_copied()) {
     NoteResultsAfter(transfer.forwarded_index);
   }
@@ -78,6 +79,15 @@ void Copier::NoteKey(std::string_view store_key) {
   if (note_bytes_ > NoteLimit()) Overflow();
 }
 
+void Copier::NoteRange(const store::KeyRange& range) {
+  if (!failure_.ok()) return;
+  const std::uint64_t before = noted_ranges_.bytes();
+  const bool added = noted_ranges_.Add(range, read_end());
+  if (added || (in_journal() && range.begin < watermark_)) ++keys_noted_;
+  note_bytes_ += std::max(noted_ranges_.bytes(), before) - before;
+  if (note_bytes_ > NoteLimit()) Overflow();
+}
+
 std::uint64_t Copier::NoteLimit() const {
   const auto& all = state_.outgoing();
   const auto open = std::count_if(all.begin(), all.end(),
@@ -92,6 +102,8 @@ void Copier::Overflow() {
   }
   noted_records_.clear();
   noted_results_.clear();
+  noted_ranges_ = {};
+  journal_end_ = read_end();
   note_bytes_ = 0;
   noted_after_ = state_.applied_index();
   walk_.reset();  // The journal has no results, so they are walked again.
@@ -100,14 +112,18 @@ void Copier::Overflow() {
 void Copier::BeginRound() {
   noted_records_.erase(noted_records_.lower_bound(watermark_), noted_records_.end());
   noted_after_ = state_.applied_index();
-  round_ =
-      Round{std::exchange(noted_records_, {}), std::exchange(noted_results_, {}), {}, noted_after_};
+  round_ = Round{std::exchange(noted_records_, {}),
+                 std::exchange(noted_results_, {}),
+                 {},
+                 noted_after_,
+                 std::exchange(noted_ranges_, {})};
   note_bytes_ = 0;
   EndRoundIfDone();
 }
 
 void Copier::EndRoundIfDone() {
   if (!round_->records.empty() || !round_->results.empty() || !round_->batch.empty()) return;
+  if (!round_->ranges.empty()) return;
   forwarded_ = round_->up_to;
   if (!ready_.empty()) ready_.back().forwarded_index = forwarded_;
   round_.reset();
@@ -130,7 +146,8 @@ Result<Copier::Step> Copier::Advance(const Allowance& allowance) {
         return slice.ok() ? Read(*std::move(slice)) : Read(slice.status());
       });
     }
-    const bool many = noted_records_.size() + noted_results_.size() >= kBatchKeys;
+    const bool many =
+        noted_records_.size() + noted_results_.size() + noted_ranges_.size() >= kBatchKeys;
     began = allowance.round && (can_copy || many || (allowance.small_round && has_notes()));
     if (began) BeginRound();
   }
@@ -139,6 +156,11 @@ Result<Copier::Step> Copier::Advance(const Allowance& allowance) {
 }
 
 Result<Copier::Step> Copier::Forward(const Allowance& allowance) {
+  if (!round_->ranges.empty()) {
+    PushRanges();
+    EndRoundIfDone();
+    return Step{true, nullptr};
+  }
   if (!round_->results.empty()) {
     std::vector<std::string> keys;
     MoveKeys(&round_->results, &keys);
@@ -202,8 +224,12 @@ Copier::Step Copier::StartRead(std::function<Read(const store::Snapshot&)> read)
 
 void Copier::OnRead() {
   const std::shared_ptr<Read> read = std::exchange(read_, nullptr);
-  copying_ = false;
+  const bool was_copying = std::exchange(copying_, false);
   std::visit([this](auto& outcome) { Accept(std::move(outcome)); }, *read);
+  if (!was_copying) return;
+  // Only now is it known where the read has ended.
+  noted_ranges_.ClipTo(watermark_);
+  journal_end_ = std::min(journal_end_, watermark_);
 }
 
 void Copier::Accept(RangeRead read) {
@@ -230,11 +256,21 @@ void Copier::Accept(bucket::ForwardJournal::Slice slice) {
   for (std::string& key : slice.keys) {
     if (key < watermark_) keys.insert(std::move(key));
   }
-  round_ = Round{std::move(keys), {}, {}, slice.up_to};
+  DeletedRanges ranges;
+  for (const store::KeyRange& range : slice.ranges) ranges.Add(range, journal_end_);
+  round_ = Round{std::move(keys), {}, {}, slice.up_to, std::move(ranges)};
   EndRoundIfDone();
 }
 
 // ---- pieces
+
+void Copier::PushRanges() {
+  for (int i = 0; i < kBatchKeys && !round_->ranges.empty(); ++i) {
+    Push(RangeTombstone(round_->ranges.TakeFirst()), watermark_);
+    ++keys_forwarded_;
+    if (ready_bytes_ >= limits_.total_bytes) return;
+  }
+}
 
 void Copier::PushResults(const std::vector<std::string>& keys) {
   const ReadLimits all{limits_.chunk_bytes, std::numeric_limits<std::size_t>::max()};
@@ -265,11 +301,13 @@ std::uint64_t Copier::TakeCopiedBytes() { return std::exchange(copied_bytes_, 0)
 std::uint64_t Copier::BacklogBytes() const {
   std::uint64_t records = noted_records_.size();
   std::uint64_t results = noted_results_.size();
+  std::uint64_t range_bytes = noted_ranges_.bytes();
   if (round_) {
+    range_bytes += round_->ranges.bytes();
     records += round_->records.size() + round_->batch.size();
     results += round_->results.size();
   }
-  return records * record_bytes_ + results * kResultBytes;
+  return records * record_bytes_ + results * kResultBytes + range_bytes;
 }
 
 // Buckets between the ranges count as well, which keeps this at two estimates for any set.

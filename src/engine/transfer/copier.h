@@ -7,6 +7,9 @@
 // never follows a newer one. The results of request IDs expire quickly, and are therefore copied
 // last.
 //
+// A range delete is noted only as far as the copy has read by then, and a round sends its ranges
+// before its keys. Every later write in that part is noted too, and so follows the range.
+//
 // Notes are bounded. A resumable transfer drops them at the bound and reads the keys from the
 // replicated journal instead, which is also how a new leader continues.
 #pragma once
@@ -28,6 +31,7 @@
 #include "engine/bucket/state_machine.h"
 #include "engine/store/store.h"
 #include "engine/transfer/chunks.h"
+#include "engine/transfer/deleted_ranges.h"
 
 namespace etalon::transfer {
 
@@ -66,6 +70,8 @@ class Copier {
 
   // Must be called inside each apply for every key of the set that is written.
   void NoteKey(std::string_view store_key);
+  // The same for a range delete. The calls of both must be in the order of the changes.
+  void NoteRange(const store::KeyRange& range);
 
   // Does one small piece of work, or starts one read. An error ends the transfer.
   Result<Step> Advance(const Allowance& allowance);
@@ -88,7 +94,9 @@ class Copier {
   bool copied() const { return records_copied() && walk_ && walk_->done(); }
   // Nothing is left to read but the notes.
   bool only_notes_left() const { return copied() && !round_ && !reading() && !in_journal(); }
-  bool has_notes() const { return !noted_records_.empty() || !noted_results_.empty(); }
+  bool has_notes() const {
+    return !noted_records_.empty() || !noted_results_.empty() || !noted_ranges_.empty();
+  }
   bool notes_half_full() const { return 2 * note_bytes_ > NoteLimit(); }
   bool notes_nearly_full() const { return 4 * note_bytes_ > 3 * NoteLimit(); }
   // Writes that are not in the notes remain to be forwarded, and their number is unknown.
@@ -99,7 +107,7 @@ class Copier {
   std::uint64_t BacklogBytes() const;
   // The share of the records that is still to be copied, from 0 to 1.
   double ShareLeft() const;
-  // These count keys from the start.
+  // These count keys from the start. A range counts as one key.
   std::uint64_t keys_noted() const { return keys_noted_; }
   std::uint64_t keys_forwarded() const { return keys_forwarded_; }
 
@@ -114,9 +122,12 @@ class Copier {
     Keys results;
     std::vector<std::string> batch;  // Records that are being read, or were left by a read.
     LogIndex up_to;
+    DeletedRanges ranges;
   };
 
   bool records_copied() const { return watermark_ >= ranges_->back().end; }
+  // No snapshot that exists now is copied from this key on.
+  const std::string& read_end() const { return copying_ ? ranges_->back().end : watermark_; }
   void NoteResultsAfter(LogIndex index);
   std::uint64_t NoteLimit() const;
   void Overflow();
@@ -130,6 +141,7 @@ class Copier {
   void Accept(RangeRead read);
   void Accept(KeyRead read);
   void Accept(bucket::ForwardJournal::Slice slice);
+  void PushRanges();
   void PushResults(const std::vector<std::string>& keys);
   void Push(Piece piece, std::string watermark);
 
@@ -147,8 +159,11 @@ class Copier {
 
   Keys noted_records_;
   Keys noted_results_;
+  DeletedRanges noted_ranges_;
   std::uint64_t note_bytes_ = 0;
   LogIndex noted_after_;  // The notes hold every write after this index that needs forwarding.
+  // The ranges of the journal end here. Later keys were copied after them, and may have no notes.
+  std::string journal_end_;
   std::optional<Round> round_;
   bool copy_next_ = true;  // The copy gets one read after each round.
 

@@ -65,12 +65,20 @@ bool Source::MayResume(const bucket::Outgoing& x) const {
   return x.resumable && x.id.term > state_.recovered_term();
 }
 
-void Source::OnDataKey(std::uint32_t bucket, std::string_view store_key) {
-  if (!leader_) return;
+Stream* Source::StreamOf(std::uint32_t bucket) {
+  if (!leader_) return nullptr;
   const std::optional<bucket::Row> row = state_.FindRow(bucket);
-  if (!row || !row->transfer) return;
+  if (!row || !row->transfer) return nullptr;
   const auto it = transfers_.find(row->transfer);
-  if (it != transfers_.end() && it->second.stream) it->second.stream->NoteKey(store_key);
+  return it == transfers_.end() ? nullptr : it->second.stream.get();
+}
+
+void Source::OnDataKey(std::uint32_t bucket, std::string_view store_key) {
+  if (Stream* const stream = StreamOf(bucket)) stream->NoteKey(store_key);
+}
+
+void Source::OnDataRange(std::uint32_t bucket, const store::KeyRange& range) {
+  if (Stream* const stream = StreamOf(bucket)) stream->NoteRange(range);
 }
 
 std::uint32_t Source::slots_in_use() const {

@@ -75,6 +75,7 @@ class Source {
   // From Observer, inside Apply, on the leader.
   void OnOpened(const bucket::Outgoing& transfer);
   void OnDataKey(std::uint32_t bucket, std::string_view store_key);
+  void OnDataRange(std::uint32_t bucket, const store::KeyRange& range);
 
   // Whether this replica has served calls recently. It takes effect with the next Progress.
   void SetServesCalls(bool serves) { serves_calls_ = serves; }
@@ -125,6 +126,7 @@ class Source {
   void OnProgress(ShardUid from, const v1::Progress& progress);
   void OnReceiving(const bucket::Outgoing& x, Transfer& t, const v1::Progress& progress);
   void StartStream(const bucket::Outgoing& x, Transfer& t, const v1::Progress& from);
+  Stream* StreamOf(std::uint32_t bucket);  // Null unless this leader is copying the bucket.
   void OnAnswer(ShardUid from, const v1::Answer& answer);
   void OnNotLeader(ShardUid peer);
   Status CheckOrder(const StartTransfer& order, std::string_view split_task,

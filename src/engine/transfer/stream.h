@@ -52,6 +52,10 @@ class Stream {
     written_ = true;
     copier_.NoteKey(store_key);
   }
+  void NoteRange(const store::KeyRange& range) {
+    written_ = true;
+    copier_.NoteRange(range);
+  }
 
   // Sends new chunks as far as the window allows, and all unacknowledged ones again when nothing
   // was acknowledged for long. The budget limits copying, not forwarding. Starts further rounds

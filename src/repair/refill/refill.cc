@@ -90,12 +90,14 @@ Result<backup::Manifest> ChooseBackup(backup::ObjectStore& store, backup::Select
   }
   ETALON_RETURN_IF_ERROR(backup::CheckDataFormat(manifest));
   ETALON_RETURN_IF_ERROR(backup::CheckSameRouting(manifest, topology));
+  ETALON_RETURN_IF_ERROR(backup::CheckSameTtl(manifest, topology));
   for (const v1::Space& space : manifest.spaces) {
     const auto same = [&space](const v1::Space& ours) { return ours.name() == space.name(); };
     if (std::any_of(topology.spaces().begin(), topology.spaces().end(), same)) continue;
-    return FailedPrecondition(
-        Reason::kUnknownSpace,
-        "the backup " + manifest.id + " has the space " + space.name() + ". Add it to spec.spaces");
+    return FailedPrecondition(Reason::kUnknownSpace,
+                              "the backup " + manifest.id + " has the space " + space.name() +
+                                  ". Add it to spec.spaces" +
+                                  (space.has_default_ttl_millis() ? ", with `ttl`" : ""));
   }
   return manifest;
 }

@@ -33,7 +33,7 @@ CallMachine::Output CallMachine::Start(SteadyTime now, Routing& routing, Random&
   return Route(now, routing, random);
 }
 
-CallMachine::Output CallMachine::SendTo(SteadyTime now, const NodeName& to, const Owner& owner) {
+CallMachine::Output CallMachine::SendTo(SteadyTime now, NodeName to, const Owner& owner) {
   if (owner.shard != asked_.shard) tried_.clear();
   if (Follower()) tried_.push_back(to);
   asked_ = owner;
@@ -50,7 +50,7 @@ CallMachine::Output CallMachine::SendTo(SteadyTime now, const NodeName& to, cons
     if (Follower() && !traits_.stored) bound = std::min(bound, (traits_.deadline - now) / 2);
     until_ = EndOfTry(now + bound);
   }
-  return {Send{to, owner, until_}, Ask::kNothing, {}};
+  return {Send{std::move(to), owner, until_}, Ask::kNothing, {}};
 }
 
 // A try that no other can follow is awaited until the deadline.
@@ -139,7 +139,7 @@ CallMachine::Output CallMachine::Route(SteadyTime now, Routing& routing, Random&
   }
   if (owner->shard != asked_.shard) tried_.clear();
   if (!Follower()) {
-    if (const auto leader = routing.Leader(owner->shard)) return SendTo(now, *leader, *owner);
+    if (auto leader = routing.Leader(owner->shard)) return SendTo(now, *std::move(leader), *owner);
     if (last_.ok()) {
       last_ = Unavailable(Reason::kMissingMaster, "no leader of the bucket's shard is known");
     }

@@ -138,7 +138,7 @@ class CallMachine {
 
  private:
   Output Route(SteadyTime now, Routing& routing, Random& random);
-  Output SendTo(SteadyTime now, const NodeName& to, const Owner& owner);
+  Output SendTo(SteadyTime now, NodeName to, const Owner& owner);
   Output Pause(SteadyTime now, WaitFor what, Random& random, Ask ask, ShardUid shard);
   Output OtherReplica(SteadyTime now, WaitFor otherwise, Routing& routing, Random& random, Ask ask);
   Output Expired();

@@ -21,7 +21,7 @@ class Alarms {
     const auto [it, added] = when_.try_emplace(key, when);
     if (!added && std::exchange(it->second, when) == when) return;
     order_.emplace(when, key);
-    Settle();
+    if (!added) Settle();
   }
   void Clear(const Key& key) {
     if (when_.erase(key) != 0) Settle();

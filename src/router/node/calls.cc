@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "placement/modulus.h"
+#include "proto/change_view.h"
 #include "proto/elements.h"
 #include "proto/functions.h"
 #include "proto/wire.h"
@@ -39,7 +40,8 @@ Flow::Kind FlowKindOf(const CallMachine::Traits& traits) {
   return traits.mode == v1::MODE_RW ? Flow::Kind::kLeaderRead : Flow::Kind::kReplicaRead;
 }
 
-std::string FieldsOfAllTries(const v1::ClientCall& client, RoutingValue value) {
+// Inlining the writer turns the encoding of each field's tag into a constant.
+[[gnu::flatten]] std::string FieldsOfAllTries(const v1::ClientCall& client, RoutingValue value) {
   std::string bytes;
   bytes.reserve(kOverhead + client.target().string_key().size() + client.args().size());
   protozero::pbf_writer call(bytes);
@@ -54,7 +56,8 @@ std::string FieldsOfAllTries(const v1::ClientCall& client, RoutingValue value) {
   call.add_string(v1::Call::kFunctionFieldNumber, client.function());
   call.add_bytes(v1::Call::kArgsFieldNumber, client.args());
   if (client.request().client() != 0) {
-    call.add_message(v1::Call::kRequestFieldNumber, client.request().SerializeAsString());
+    const protozero::pbf_writer request(call, v1::Call::kRequestFieldNumber);
+    client.request().AppendPartialToString(&bytes);
   }
   if (client.max_staleness_millis() != 0) {
     call.add_uint32(v1::Call::kMaxStalenessMillisFieldNumber, client.max_staleness_millis());
@@ -65,6 +68,30 @@ std::string FieldsOfAllTries(const v1::ClientCall& client, RoutingValue value) {
                      client.allowed_spaces().SerializeAsString());
   }
   return bytes;
+}
+
+[[gnu::flatten]] std::string EncodeTry(std::uint64_t wire_id, Epoch epoch,
+                                       std::uint32_t timeout_millis, const std::string& fields) {
+  std::string bytes;
+  bytes.reserve(kOverhead + fields.size());
+  protozero::pbf_writer call(bytes);
+  call.add_uint64(v1::Call::kIdFieldNumber, wire_id);
+  call.add_uint64(v1::Call::kEpochFieldNumber, epoch.value());
+  call.add_uint32(v1::Call::kTimeoutMillisFieldNumber, timeout_millis);
+  bytes += fields;  // serialized messages in a row are one
+  return bytes;
+}
+
+Status StatusOfReply(const v1::CallReply& reply, Function function, const NodeName& from) {
+  Status status = FromProto(reply.status());
+  if (status.reason() != Reason::kUnknownFunction ||
+      (function != Function::kMutate && function != Function::kPage)) {
+    return status;
+  }
+  return FailedPrecondition(
+      Reason::kFormatTooOld,
+      fmt::format("{} needs version 0.3.0, and the storage {} is older: finish the upgrade",
+                  FunctionName(function), from));
 }
 
 Status Unreachable(const NodeName& peer) {
@@ -105,7 +132,7 @@ void Calls::Admit(SteadyTime now, Caller caller, const v1::ClientCall& call, Rou
   traits.value = value;
   traits.mode = call.mode();
   traits.read = IsRead(function) || call.mode() != v1::MODE_RW;
-  traits.safe = IsRepeatable(call);
+  traits.safe = traits.read || call.request().client() != 0;
   traits.stored = function == Function::kStored;
   if (function == Function::kScan) traits.turn = value.value();  // its pages are at one replica
   traits.deadline =
@@ -134,13 +161,15 @@ void Calls::Admit(SteadyTime now, Caller caller, const v1::ClientCall& call, Rou
   pending.client = client;
   pending.flow.kind = FlowKindOf(traits);
   // Only a storage knows whether a stored function reads.
-  pending.paced = !caller.request && pending.flow.kind != Flow::Kind::kWrite;
+  pending.paced =
+      !caller.request && (pending.flow.kind != Flow::Kind::kWrite ||
+                          (function == Function::kMutate && ReturnsValues(call.args())));
   pending.caller = std::move(caller);
   pending.function = function;
   pending.fields = FieldsOfAllTries(call, value);
   pending.started = now;
   pending.base_bucket = static_cast<std::uint32_t>(value.value() % bucket_count);
-  Perform(now, it->first, std::move(output));
+  Perform(now, it->first, pending, std::move(output));
 }
 
 void Calls::Ask(const CallMachine::Output& output) {
@@ -156,8 +185,7 @@ void Calls::Ask(const CallMachine::Output& output) {
   }
 }
 
-void Calls::Perform(SteadyTime now, Number number, CallMachine::Output output) {
-  Pending& pending = calls_.at(number);
+void Calls::Perform(SteadyTime now, Number number, Pending& pending, CallMachine::Output output) {
   pending.lacks_space = false;
   for (;;) {
     Ask(output);
@@ -165,7 +193,7 @@ void Calls::Perform(SteadyTime now, Number number, CallMachine::Output output) {
       if (finish->status.code() == Code::kDeadlineExceeded && pending.flow.shard) {
         finish->status = finish->status.Annotate("shard " + host_.ShardName(pending.flow.shard));
       }
-      return Finish(now, number, finish->status, {});
+      return Finish(now, calls_.find(number), finish->status, {});
     }
     if (const auto* wait = std::get_if<CallMachine::Wait>(&output.action)) {
       return Wait(now, number, pending, *wait);
@@ -184,13 +212,8 @@ void Calls::Perform(SteadyTime now, Number number, CallMachine::Output output) {
 bool Calls::Send(SteadyTime now, Number number, Pending& pending, const CallMachine::Send& send) {
   pending.wire_id = (number << kTryBits) | (pending.machine.tries() & ((1u << kTryBits) - 1));
   const SteadyTime until = pending.machine.StartBy(now);
-  std::string bytes;
-  bytes.reserve(kOverhead + pending.fields.size());
-  protozero::pbf_writer call(bytes);
-  call.add_uint64(v1::Call::kIdFieldNumber, pending.wire_id);
-  call.add_uint64(v1::Call::kEpochFieldNumber, send.owner.epoch.value());
-  call.add_uint32(v1::Call::kTimeoutMillisFieldNumber, MillisLeft(now, until));
-  bytes += pending.fields;  // serialized messages in a row are one
+  std::string bytes =
+      EncodeTry(pending.wire_id, send.owner.epoch, MillisLeft(now, until), pending.fields);
   if (!outbox_.HasRoom(send.to, bytes.size())) return false;
   pending.queued_bytes = bytes.size();
   pending.sent = now;
@@ -241,9 +264,8 @@ void Calls::EndTry(Pending& pending) {
   if (!outbox_.empty() || pacer.held() != 0) host_.ScheduleFlush();  // others waited for the answer
 }
 
-void Calls::Finish(SteadyTime now, Number number, const Status& status, std::string&& result) {
-  const auto it = calls_.find(number);
-  Pending& pending = it->second;
+void Calls::Finish(SteadyTime now, Table::iterator it, const Status& status, std::string&& result) {
+  auto& [number, pending] = *it;
   alarms_.Clear(number);
   counters_.Finished(pending.machine.traits().mode, pending.function, status.code(),
                      now - pending.started);
@@ -273,13 +295,14 @@ void Calls::OnReply(SteadyTime now, const NodeName& from, v1::CallReply* reply) 
     return;
   }
   EndTry(pending);
-  const Status status = FromProto(reply->status());
+  const Status status = StatusOfReply(*reply, pending.function, from);
   backlogs_.OnReply(now, from, pending.sent);
   if (pending.extended && pending.machine.traits().read &&
       status.reason() == Reason::kDeadlinePassed) {
     // Only the try has expired, in the storage's queue. The call still has time.
     counters_.Retried(status.reason());
-    return Perform(now, number, pending.machine.OnLost(now, Loss::kSilent, host_, host_.random()));
+    return Perform(now, number, pending,
+                   pending.machine.OnLost(now, Loss::kSilent, host_, host_.random()));
   }
   const Verdict verdict = Judge(status);
   if (verdict != Verdict::kFinal && verdict != Verdict::kRefused) {
@@ -290,15 +313,15 @@ void Calls::OnReply(SteadyTime now, const NodeName& from, v1::CallReply* reply) 
     outages_.OnResult(now, pending.flow, pending.blocked.since.has_value());
     if (pending.paced) pending.client->second.pacer.OnResult(pending.flow, reply->result().size());
   }
-  if (status.ok()) return Finish(now, number, status, std::move(*reply->mutable_result()));
-  Perform(now, number, pending.machine.OnReply(now, status, host_, host_.random()));
+  if (status.ok()) return Finish(now, it, status, std::move(*reply->mutable_result()));
+  Perform(now, number, pending, pending.machine.OnReply(now, status, host_, host_.random()));
 }
 
 void Calls::Wake(SteadyTime now, const std::vector<Number>& numbers) {
   for (Number number : numbers) {
     Pending& pending = calls_.at(number);
     StopWaiting(number, pending);
-    Perform(now, number, pending.machine.OnNews(now, host_, host_.random()));
+    Perform(now, number, pending, pending.machine.OnNews(now, host_, host_.random()));
   }
 }
 
@@ -348,7 +371,7 @@ void Calls::OnPeerLost(SteadyTime now, const NodeName& peer, Loss why) {
     Pending& pending = calls_.at(number);
     EndTry(pending);
     counters_.Retried(Reason::kUnreachableReplicaset);
-    Perform(now, number,
+    Perform(now, number, pending,
             unsent.contains(pending.wire_id)
                 ? pending.machine.OnNotSent(now, Unreachable(peer), host_, host_.random())
                 : pending.machine.OnLost(now, why, host_, host_.random()));
@@ -366,7 +389,7 @@ void Calls::DropWrites(SteadyTime now, const Status& why) {
     auto& [number, pending] = *it++;
     if (pending.machine.traits().read) continue;
     Interrupt(number, pending);
-    Finish(now, number, why, {});
+    Finish(now, calls_.find(number), why, {});
   }
 }
 
@@ -389,7 +412,7 @@ void Calls::OnAlarm(SteadyTime now, Number number) {
     if (!machine.deposed()) host_.NoteSilence(machine.peer());
   }
   Interrupt(number, pending);
-  Perform(now, number, machine.OnWake(now, host_, host_.random()));
+  Perform(now, number, pending, machine.OnWake(now, host_, host_.random()));
 }
 
 void Calls::Flush(SteadyTime now, std::uint64_t topology_version,
@@ -411,7 +434,8 @@ void Calls::Flush(SteadyTime now, std::uint64_t topology_version,
       }
       EndTry(it->second);
       counters_.Retried(why.reason());
-      Perform(now, number, it->second.machine.OnNotSent(now, why, host_, host_.random()));
+      Perform(now, number, it->second,
+              it->second.machine.OnNotSent(now, why, host_, host_.random()));
     }
   }
 }
@@ -442,7 +466,7 @@ void Calls::ReleaseHeld(SteadyTime now) {
     while (const std::optional<Number> number = client->second.pacer.NextReady()) {
       Pending& pending = calls_.at(*number);
       StopWaiting(*number, pending);
-      Perform(now, *number, pending.machine.OnNews(now, host_, host_.random()));
+      Perform(now, *number, pending, pending.machine.OnNews(now, host_, host_.random()));
     }
     ++name;
   }
@@ -491,7 +515,7 @@ void Calls::ReturnEarly(SteadyTime now, Number number, Pending& pending) {
   const std::string calls = "calls that wait for shard " + host_.ShardName(pending.flow.shard);
   host_.NoteRejection(calls);
   const std::string why = "there are too many " + calls;
-  Finish(now, number,
+  Finish(now, calls_.find(number),
          pending.machine.in_doubt()
              ? Unavailable(Reason::kOutcomeUnknown, why + "; the write may have been applied")
              : ResourceExhausted(why + ": back off"),

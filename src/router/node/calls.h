@@ -96,13 +96,14 @@ class Calls {
     bool extended = false;     // The last try has outlasted the timeout that the storage was given.
     bool lacks_space = false;  // It waits because its storage has too many bytes in flight.
   };
+  using Table = std::map<Number, Pending>;
 
   void OnReply(SteadyTime now, const NodeName& from, v1::CallReply* reply);
-  void Perform(SteadyTime now, Number number, CallMachine::Output output);
+  void Perform(SteadyTime now, Number number, Pending& pending, CallMachine::Output output);
   void Ask(const CallMachine::Output& output);
   bool Send(SteadyTime now, Number number, Pending& pending, const CallMachine::Send& send);
   void Wait(SteadyTime now, Number number, Pending& pending, const CallMachine::Wait& wait);
-  void Finish(SteadyTime now, Number number, const Status& status, std::string&& result);
+  void Finish(SteadyTime now, Table::iterator it, const Status& status, std::string&& result);
   void StopWaiting(Number number, Pending& pending);
   void EndTry(Pending& pending);
   void Wake(SteadyTime now, const std::vector<Number>& numbers);
@@ -134,7 +135,7 @@ class Calls {
   SteadyTime sweep_at_ = SteadyTime::max();
   SteadyTime release_at_ = SteadyTime::max();
   Number last_ = 0;
-  std::map<Number, Pending> calls_;  // as they came
+  Table calls_;  // as they came
   Alarms<Number> alarms_;
   std::set<std::pair<std::uint32_t, Number>> by_bucket_;  // level 0 of what is waited for
   std::set<std::pair<ShardUid, Number>> by_shard_;

@@ -203,6 +203,17 @@ TEST(RouterReads, ASlowReadIsGivenMoreTimeAtTheNextReplica) {
   EXPECT_EQ(reply.status().code(), 0u) << reply.status().message();
 }
 
+TEST(RouterReads, AStorageThatLacksABuiltInFunctionIsTooOld) {
+  Cluster c;
+  c.Start();
+  c.leader(0).refuse = [](const v1::Call&) {
+    return Status(Code::kUnimplemented, Reason::kUnknownFunction, "there is no function");
+  };
+  EXPECT_EQ(c.Call(c.Make("page", 0)).status().reason(), v1::REASON_FORMAT_TOO_OLD);
+  EXPECT_EQ(c.Call(c.Make("mutate", 0)).status().reason(), v1::REASON_FORMAT_TOO_OLD);
+  EXPECT_EQ(c.Call(c.Make("m.f", 0)).status().reason(), v1::REASON_UNKNOWN_FUNCTION);
+}
+
 TEST(RouterReads, MaxStalenessIsPassedOn) {
   Cluster c;
   c.Start();

@@ -116,6 +116,23 @@ TEST_F(WaitingCallsTest, TheFunctionsThatRunAreReturnedLast) {
   EXPECT_EQ(answered_frames_, std::set<std::uint64_t>{2});
 }
 
+TEST_F(WaitingCallsTest, OnlyMutatesThatReturnValuesArePaced) {
+  Start();
+  c_->leader(0).hold_replies = true;
+  for (const v1::Previous previous : {v1::PREVIOUS_VALUE, v1::PREVIOUS_FOUND}) {
+    v1::MutateArgs args;
+    args.add_changes()->set_previous(previous);
+    args.add_changes();
+    v1::ClientCall call = c_->Make("mutate", 0);
+    call.set_args(args.SerializeAsString());
+    v1::ClientFrame frame;
+    for (int i = 0; i < 40; ++i) frame.add_calls(call.SerializeAsString());
+    c_->SendFrame(frame);
+  }
+  RunFor(milliseconds(50));
+  EXPECT_EQ(c_->CallsSeen(), ReadPacer::kInitialWindow + 40);
+}
+
 TEST_F(WaitingCallsTest, SlowFunctionsHoldUpNoOthers) {
   Start();
   c_->leader(0).hold_replies = true;

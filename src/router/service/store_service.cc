@@ -106,6 +106,9 @@ void StoreService::AddTo(rpc::Methods* methods) {
   AddSingleCall<WriteResponse>(methods, endpoint_, "Update", &Request::mutable_update);
   AddSingleCall<WriteResponse>(methods, endpoint_, "Delete", &Request::mutable_delete_);
   AddSingleCall<WriteResponse>(methods, endpoint_, "Txn", &Request::mutable_txn);
+  AddSingleCall<api::v1::MutateResponse>(methods, endpoint_, "Mutate", &Request::mutable_mutate);
+  AddSingleCall<api::v1::ScanPageResponse>(methods, endpoint_, "ScanPage",
+                                           &Request::mutable_scan_page);
   AddSingleCall<api::v1::CallResponse>(methods, endpoint_, "Call", &Request::mutable_function);
 
   PagedMethod paged;

@@ -209,8 +209,8 @@ class StoreServiceTest : public ::testing::Test {
     if (key == "fail") {
       std::string text;
       for (int i = 0; i < 10'000; ++i) text += "é";
-      *reply.mutable_status() =
-          ToProto(FailedPrecondition(Reason::kFunctionFailed, text, {.text = text}));
+      *reply.mutable_status() = ToProto(
+          FailedPrecondition(Reason::kFunctionFailed, text, {.text = text, .traceback = text}));
     } else if (call.function() == "get") {
       v1::GetResult result;
       result.set_value(value);

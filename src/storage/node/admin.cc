@@ -252,7 +252,8 @@ v1::AdminResponse Admin::SplitStatus(const v1::SplitStatusRequest& request) cons
 
 void Admin::ApplyTopology(const v1::ApplyTopologyRequest& request, Done done) {
   if (!shard_.is_leader()) return done(AdminFailure(shard_.NotLeader()));
-  const Status check = bucket::CheckTopologyChange(shard_.state().topology(), request.topology());
+  Status check = bucket::CheckTopologyChange(shard_.state().topology(), request.topology());
+  if (check.ok()) check = bucket::CheckTopologyFormat(request.topology(), shard_.state().version());
   if (check.reason() == Reason::kTopologyConflict)
     shard_.NoteConflict(TopologyVersion(request.topology().version()));
   if (!check.ok() || request.dry_run()) return done(check.ok() ? AdminDone() : AdminFailure(check));
@@ -360,7 +361,10 @@ v1::InfoResponse Admin::Info() const {
   out.set_state_version(state.version());
   if (state.refill().run() != 0) *out.mutable_refill() = state.refill();
   if (state.restore()) *out.mutable_restore() = *state.restore();
-  if (!state.topology().complete()) *out.mutable_restore_spaces() = state.restore_schema().spaces();
+  if (!state.topology().complete()) {
+    *out.mutable_restore_spaces() = state.restore_schema().spaces();
+    *out.mutable_restore_ttl_spaces() = state.restore_schema().ttl_spaces();
+  }
   out.set_request_ids(state.requests().weight());
   out.set_max_request_ids(shard_.options().max_request_ids);
   for (const auto& member : state.members()) {

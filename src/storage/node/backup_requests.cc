@@ -30,14 +30,17 @@ v1::ReadIndexResponse DescribeReadable(const bucket::StateMachine& state) {
   return out;
 }
 
-// Extends `range` over the next readable buckets, and returns their number.
-std::uint32_t ExtendOverReadable(const bucket::StateMachine& state, std::uint32_t wanted,
-                                 store::KeyRange* range) {
+// Extends `range` over the next buckets that are readable or unchecked, and returns their number.
+std::uint32_t ExtendOverReadable(const bucket::StateMachine& state,
+                                 const v1::ReadBucketRequest& request, store::KeyRange* range) {
   constexpr std::uint32_t kMaxMore = 4095;  // This runs on the Raft loop.
   std::uint32_t more = 0;
-  for (; more < std::min(wanted, kMaxMore); ++more) {
+  auto unchecked = request.unchecked().begin();
+  for (; more < std::min(request.more_buckets(), kMaxMore); ++more) {
+    if (unchecked != request.unchecked().end() && unchecked->last() <= more) ++unchecked;
+    const bool checked = unchecked == request.unchecked().end() || unchecked->first() > more + 1;
     const Result<RoutingValue> next = store::RoutingValueOf(range->end, state.bucket_count());
-    if (!next.ok() || !state.CheckRead(*next, Epoch()).ok()) break;
+    if (!next.ok() || (checked && !state.CheckRead(*next, Epoch()).ok())) break;
     const BucketId bucket{state.level(), static_cast<std::uint32_t>(next->value())};
     range->end = store::BucketRange(bucket, state.bucket_count()).end;
   }
@@ -81,6 +84,11 @@ Status BackupRequests::CheckReadable(const v1::ReadBucketRequest& request) const
   if (state.applied_index() < LogIndex(request.min_index())) {
     return Unavailable(Reason::kNone, "this replica has not applied the read index yet");
   }
+  // The manifest of an older program would present each expiry as a part of the value.
+  if (state.ttl_spaces() != nullptr && !request.with_expiry()) {
+    return InvalidArgument(
+        "this collection has spaces with a TTL, so its backups need etalonctl 0.3.0 or later");
+  }
   // A part of a bucket could hold a part of a transaction.
   if (request.bucket().level() != state.level() || request.bucket().number() >= state.modulus()) {
     return Aborted(Reason::kBucketOutOfRange,
@@ -103,7 +111,7 @@ void BackupRequests::ReadBucket(const v1::ReadBucketRequest& request,
   origin.set_format(StatedFormat(state.version()));
   origin.set_latest_expiry_micros(UnixMicros(state.LatestExpiry()));
   store::KeyRange range = store::BucketRange(bucket, state.bucket_count());
-  origin.set_more_buckets(ExtendOverReadable(state, request.more_buckets(), &range));
+  origin.set_more_buckets(ExtendOverReadable(state, request, &range));
   reads_.Start(request,
                {shard_.store().NewSnapshot(), shard_.checkpoint_index(), std::move(range),
                 std::move(origin)},
@@ -120,6 +128,12 @@ Status BackupRequests::CheckRestorable(const v1::RestoreRequest& request) const 
   const bool skips = request.step().begin().estimated() || !request.step().load().damaged().empty();
   if (skips && shard_.state().version() < kPackedBackupFormat) {
     return FailedPrecondition(Reason::kFormatTooOld, "skipping damaged files needs data format 6");
+  }
+  const v1::RestoreBegin& begin = request.step().begin();
+  const bool expires = !begin.schema().ttl_spaces().empty() || begin.total().expired() != 0 ||
+                       request.step().load().expired() != 0;
+  if (expires && shard_.state().version() < kMutateFormat) {
+    return FailedPrecondition(Reason::kFormatTooOld, "spaces with a TTL need data format 6");
   }
   return CheckTakesLoad();
 }

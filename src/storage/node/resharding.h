@@ -70,11 +70,14 @@ class Resharding final : private transfer::Driver::Host, private balance::Driver
   void OnRole(const transfer::RoleChanged& role);
   void OnRefsReleased() { transfers_.ToSource(transfer::RefsReleased{}); }
   void MeasureBuckets() { balance_.meter().OnTick(clock_.Now(), IsLeader(), stats_.busiest); }
-  // These three are called on the leader only; the last two from bucket::Observer.
+  // These four are called on the leader only; the last three from bucket::Observer.
   void OnApplied();
   void OnOpened(const bucket::Outgoing& outgoing) { transfers_.source().OnOpened(outgoing); }
   void OnDataKey(std::uint32_t bucket, std::string_view store_key) {
     transfers_.source().OnDataKey(bucket, store_key);
+  }
+  void OnDataRange(std::uint32_t bucket, const store::KeyRange& range) {
+    transfers_.source().OnDataRange(bucket, range);
   }
 
   // ---- Requests. A follower answers transfer and balance messages with NotLeader. ----

@@ -21,9 +21,10 @@ struct RestoredTable {
 };
 
 Status BuildRestoredTable(const v1::RestoreStep& step, std::uint32_t bucket_count,
-                          const store::TableFormat& format, RestoredTable* out) {
+                          const bucket::TtlSpaces* ttl_spaces, const store::TableFormat& format,
+                          RestoredTable* out) {
   ETALON_ASSIGN_OR_RETURN(const bucket::RestoredRecords parsed,
-                          bucket::ParseRestoreLoad(step.load(), bucket_count));
+                          bucket::ParseRestoreLoad(step.load(), bucket_count, ttl_spaces));
   if (parsed.records.empty()) return InvalidArgument("a restore step has data but no records");
   transfer::TableRecorder recorder(format, step.load().payload().size(), out->table);
   for (const bucket::ChunkRecord& record : parsed.records) recorder.Add(record.key, record.value);
@@ -78,8 +79,8 @@ void RestoreSteps::BuildTable(v1::RestoreStep step, Done done) {
   env_.disk.readers().Run(
       ReadPriority::kBackground,
       [step = std::move(step), count = shard_.state().bucket_count(),
-       format = shard_.tables().options().format,
-       built] { built->status = BuildRestoredTable(step, count, *format, built.get()); },
+       ttl = shard_.state().ttl_spaces(), format = shard_.tables().options().format,
+       built] { built->status = BuildRestoredTable(step, count, ttl.get(), *format, built.get()); },
       [this, alive, built, propose = std::move(propose)]() mutable {
         if (alive.expired()) return;
         if (!built->status.ok()) return propose(built->status);

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "common/check.h"
-#include "engine/bucket/collection_time.h"
 #include "engine/store/keys.h"
 #include "proto/elements.h"
 #include "proto/replies.h"
@@ -192,19 +191,12 @@ void Shard::ReadBarrier(Deadline deadline, UniqueFunction<void(Status)> done) {
 
 // ---- proposing ----------------------------------------------------------------------------------
 
-std::optional<UnixTime> Shard::NextCollectionTime() const {
-  if (!is_leader() || state().version() < kCollectionTimeFormat) return std::nullopt;
-  const UnixTime agreed = clock_.AgreedTime(state().members());
-  if (agreed == UnixTime()) return std::nullopt;
-  return std::max(agreed, bucket::CollectionTimeAt(state().collection_time(), state().log_time(),
-                                                   NextLogTime()));
-}
-
 Result<consensus::Proposed> Shard::ProposeEntry(v1::LogEntry entry,
                                                 std::span<const CallTicket> calls) {
   entry.set_version(state().version());
   entry.set_log_time_millis(NextLogTime().value());
   entry.set_collection_time_micros(UnixMicros(NextCollectionTime().value_or(UnixTime())));
+  if (state().ttl_spaces() && !calls.empty()) entry.set_ttl_base_micros(UnixMicros(TtlBase()));
   if (state().version() >= kRollbackFormat && Term(state().history().term()) != raft_.term) {
     entry.set_term_nonce(random_.NextId());
   }
@@ -315,6 +307,7 @@ Status Shard::Apply(std::span<const consensus::Entry> entries,
   checkpointer_.OnApplied(tables_.order().OnApplied(entries) / 16);
   if (change != nullptr) peers_.SetMembers(state().members());
   for (bucket::EntryOutcome& outcome : *outcomes) Complete(std::move(outcome));
+  calls_->OnApplied();
   link_.OnApplied(state().applied_index());
   if (raft_.role == consensus::Role::kLeader) resharding().OnApplied();
   FlushFeed();
@@ -361,6 +354,7 @@ void Shard::OnRole(const consensus::RaftStatus& status) {
   raft_ = status;
   if (lost) {
     calls_->OnLeadershipLost();
+    sweeper_.OnLeadershipLost();
     for (auto& [index, pending] : proposals_.TakeAll()) Lose(std::move(pending), OutcomeUnknown());
     feed_.Close(NotLeader());
   }
@@ -461,6 +455,7 @@ void Shard::OnRestored(const consensus::Snapshot& meta,
 void Shard::OnRow(std::uint32_t bucket, const std::optional<bucket::Row>& row) {
   feed_.publisher().OnRow(bucket);
   calls_->OnRow(bucket, row);
+  sweeper_.OnRow(bucket, row);
 }
 void Shard::OnRebase(std::uint8_t) {
   feed_.publisher().OnRebase();
@@ -471,6 +466,9 @@ void Shard::OnOpened(const bucket::Outgoing& transfer) {
 }
 void Shard::OnDataKey(std::uint32_t bucket, std::string_view store_key) {
   if (raft_.role == consensus::Role::kLeader) resharding().OnDataKey(bucket, store_key);
+}
+void Shard::OnDataRange(std::uint32_t bucket, const store::KeyRange& range) {
+  if (raft_.role == consensus::Role::kLeader) resharding().OnDataRange(bucket, range);
 }
 void Shard::OnTopology() { peers_.SetTopology(state().topology(), &env_.net); }
 
@@ -517,6 +515,7 @@ void Shard::Tick() {
   if (Status health = engine_->store->Health(); health.code() == Code::kDataLoss)
     return host_.Fatal(health);
   calls_->OnTick();
+  sweeper_.OnTick();
   resharding().MeasureBuckets();
   FlushFeed();
   ObserveMembers();

@@ -25,6 +25,7 @@
 #include "storage/node/checkpointer.h"
 #include "storage/node/config_conflicts.h"
 #include "storage/node/disk_policy.h"
+#include "storage/node/expiry_sweeper.h"
 #include "storage/node/feed_driver.h"
 #include "storage/node/membership/history_fence.h"
 #include "storage/node/membership/identity.h"
@@ -41,6 +42,7 @@ namespace etalon::storage {
 class Shard final : private consensus::Replica::Owner,
                     private bucket::Observer,
                     private CallHost,
+                    private ExpirySweeper::Owner,
                     private SnapshotHost,
                     private ShardTables::Host,
                     private Resharding::Replica {
@@ -82,7 +84,9 @@ class Shard final : private consensus::Replica::Owner,
   ShardClock& clock() { return clock_; }
   // The collection time that an entry proposed now would set. Only a leader that knows enough wall
   // clocks has one, from format 6 on.
-  std::optional<UnixTime> NextCollectionTime() const;
+  std::optional<UnixTime> NextCollectionTime() const override {
+    return is_leader() ? clock_.NextCollectionTime(state()) : std::nullopt;
+  }
   Peers& peers() { return peers_; }
   const PeerLiveness& liveness() const { return link_.liveness(); }
   bool is_leader() const;                 // leads and has applied an entry of its term
@@ -117,7 +121,7 @@ class Shard final : private consensus::Replica::Owner,
 
   // ---- changes; each `done` is called once ----
   // OUTCOME_UNKNOWN when leadership is lost meanwhile. All commands are idempotent.
-  void ProposeControl(v1::Control control, ControlDone done);
+  void ProposeControl(v1::Control control, ControlDone done) override;
   enum class MemberChange { kAddLearner, kPromote, kRemove };
   void ChangeMembers(MemberChange change, MemberId member, const std::string& name,
                      ControlDone done);
@@ -191,6 +195,10 @@ class Shard final : private consensus::Replica::Owner,
   void OnRebase(std::uint8_t level) override;
   void OnOpened(const bucket::Outgoing& transfer) override;
   void OnDataKey(std::uint32_t bucket, std::string_view store_key) override;
+  void OnDataRange(std::uint32_t bucket, const store::KeyRange& range) override;
+  void OnExpiringRecord(std::uint32_t base_bucket, UnixTime expiry) override {
+    sweeper_.OnExpiringRecord(base_bucket, expiry);
+  }
   void OnTopology() override;
   void OnChecksumMarker(std::uint64_t id) override { host_.OnChecksumMarker(id); }
 
@@ -199,6 +207,9 @@ class Shard final : private consensus::Replica::Owner,
   const Clock& TimeSource() const override { return env_.clock; }
   Logger& Log() override { return env_.log; }
   LogTime NextLogTime() const override { return clock_.NextLogTime(); }
+  UnixTime TtlBase() const override {
+    return is_leader() ? clock_.TtlBase(state()) : state().collection_time();
+  }
   const bucket::StateMachine& State() const override { return *engine_->state; }
   const store::Store& Store() const override { return *engine_->store; }
   ReadPool& Readers() override { return env_.disk.readers(); }
@@ -219,6 +230,11 @@ class Shard final : private consensus::Replica::Owner,
     env_.core.PostAt(when, [alive = std::weak_ptr<bool>(alive_), task = std::move(task)]() mutable {
       if (!alive.expired()) task();
     });
+  }
+
+  // ExpirySweeper::Owner, besides ProposeControl
+  UnixTime SettledTime(RoutingValue value) override {
+    return calls_->functions().ExpiryFilterOf(value, UnixTime()).settled;
   }
 
   // Resharding::Replica, besides the methods that it shares with CallHost
@@ -272,6 +288,7 @@ class Shard final : private consensus::Replica::Owner,
   ShardClock clock_;
   DiskPolicy disk_;
   Checkpointer checkpointer_;
+  ExpirySweeper sweeper_{*this, *this, stats_};
   ShardSnapshots snapshots_;
   ShardTables tables_{{env_, options_.transfers.tables, identity_.collection},
                       identity_.member,

@@ -4,6 +4,9 @@
 #include <cstdint>
 #include <functional>
 
+#include "engine/bucket/collection_time.h"
+#include "proto/format.h"
+
 namespace etalon::storage {
 namespace {
 
@@ -42,17 +45,46 @@ UnixTime ShardClock::ClockOf(MemberId member, SteadyTime now) const {
   return report == nullptr ? UnixTime() : Extrapolate(report->wall, now - report->received_at);
 }
 
-UnixTime ShardClock::AgreedTime(const std::vector<v1::MemberInfo>& members) const {
-  const SteadyTime now = clock_.Now();
+std::vector<UnixTime> ShardClock::VoterClocks(const std::vector<v1::MemberInfo>& members,
+                                              SteadyTime now) const {
   std::vector<UnixTime> clocks;
-  clocks.reserve(members.size());
+  clocks.reserve(members.size() + 1);
   for (const v1::MemberInfo& member : members) {
     if (!member.learner()) clocks.push_back(ClockOf(MemberId(member.member()), now));
   }
+  return clocks;
+}
+
+UnixTime ShardClock::AgreedTime(const std::vector<v1::MemberInfo>& members) const {
+  const SteadyTime now = clock_.Now();
+  std::vector<UnixTime> clocks = VoterClocks(members, now);
   if (clocks.empty()) return {};
   std::sort(clocks.begin(), clocks.end(), std::greater<>());
   const UnixTime of_majority = clocks[clocks.size() / 2];
   return std::min(of_majority, RouterClock(now));
+}
+
+UnixTime ShardClock::SecondLatestClock(const std::vector<v1::MemberInfo>& members) const {
+  const SteadyTime now = clock_.Now();
+  std::vector<UnixTime> clocks = VoterClocks(members, now);
+  clocks.push_back(RouterClock(now));
+  std::sort(clocks.begin(), clocks.end(), std::greater<>());
+  return clocks.size() < 2 ? UnixTime() : clocks[1];
+}
+
+std::optional<UnixTime> ShardClock::NextCollectionTime(const bucket::StateMachine& state) const {
+  if (state.version() < kCollectionTimeFormat) return std::nullopt;
+  const UnixTime agreed = AgreedTime(state.members());
+  if (agreed == UnixTime()) return std::nullopt;
+  return std::max(
+      agreed, bucket::CollectionTimeAt(state.collection_time(), state.log_time(), NextLogTime()));
+}
+
+// One clock that is behind can hold the collection time back. TTLs that counted from there would
+// end early when that clock is corrected.
+UnixTime ShardClock::TtlBase(const bucket::StateMachine& state) const {
+  return std::max(NextCollectionTime(state).value_or(state.collection_time()),
+                  SecondLatestClock(state.members()));
 }
 
 std::string ShardClock::DescribeSkew(const std::vector<v1::MemberInfo>& members,

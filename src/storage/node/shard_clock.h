@@ -1,12 +1,14 @@
-// The two times that a leader puts into log entries (docs/internals/time.md). Core executor only.
+// The times that a leader puts into log entries (docs/internals/time.md). Core executor only.
 #pragma once
 
 #include <chrono>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "common/ids.h"
 #include "common/time.h"
+#include "engine/bucket/state_machine.h"
 #include "env/clock.h"
 #include "etalon/v1/log.pb.h"
 #include "storage/node/membership/peer_liveness.h"
@@ -33,6 +35,12 @@ class ShardClock {
   // The latest time that the wall clocks of a majority of the voters and of one router have
   // reached. Zero while too few are known.
   UnixTime AgreedTime(const std::vector<v1::MemberInfo>& members) const;
+  // Of the voters and the router that is furthest ahead. With three or more clocks, one that is
+  // wrong moves it in neither direction. Zero while fewer than two are known.
+  UnixTime SecondLatestClock(const std::vector<v1::MemberInfo>& members) const;
+  // As in CallHost, on a leader.
+  std::optional<UnixTime> NextCollectionTime(const bucket::StateMachine& state) const;
+  UnixTime TtlBase(const bucket::StateMachine& state) const;
   // Names the wall clocks that differ too much from `time`. Empty if there are none.
   std::string DescribeSkew(const std::vector<v1::MemberInfo>& members, UnixTime time) const;
 
@@ -40,6 +48,8 @@ class ShardClock {
   // What a clock shows now. Zero if that is unknown.
   UnixTime ClockOf(MemberId member, SteadyTime now) const;
   UnixTime RouterClock(SteadyTime now) const;
+  std::vector<UnixTime> VoterClocks(const std::vector<v1::MemberInfo>& members,
+                                    SteadyTime now) const;
 
   const Clock& clock_;
   const PeerLiveness& liveness_;

@@ -57,6 +57,19 @@ TEST_F(ShardClockTest, ASoleReplicaNeedsOneRouterToAgree) {
   EXPECT_EQ(clock_.AgreedTime(members_), At(102));
 }
 
+TEST_F(ShardClockTest, OneWrongClockDoesNotMoveTheBaseOfTtls) {
+  EXPECT_EQ(clock_.SecondLatestClock(members_), UnixTime());
+  Report(2, At(1000));
+  clock_.OnRouterClock(At(100));
+  EXPECT_EQ(clock_.AgreedTime(members_), At(100));
+  EXPECT_EQ(clock_.SecondLatestClock(members_), At(1000));
+  clock_.OnRouterClock(At(1000));
+  for (const UnixTime wrong : {At(100), At(9000)}) {
+    Report(2, wrong);
+    EXPECT_EQ(clock_.SecondLatestClock(members_), At(1000));
+  }
+}
+
 TEST_F(ShardClockTest, WrongClocksAreNamed) {
   Report(2, At(1005));
   EXPECT_EQ(clock_.DescribeSkew(members_, At(1000)), "");

@@ -161,6 +161,47 @@ TEST(Backup, ReadsManyBucketsAtOnceAndMakesOneBackupForOneRequest) {
   EXPECT_EQ(backup::ReadRecords(w.store, manifest).value().size(), 4U);
 }
 
+void MoveFromFirstShard(BackupWorld& w, std::uint32_t bucket, int target) {
+  v1::AdminRequest request;
+  request.mutable_send()->set_bucket(bucket);
+  request.mutable_send()->set_target(Cluster::Uid(target).value());
+  ASSERT_TRUE(w.cluster.AdminUntilOk(0, request, seconds(10)));
+  const auto arrived = [&] {
+    return w.cluster.LeaderState(target)->CheckRead(RoutingValue(bucket), Epoch()).ok();
+  };
+  ASSERT_TRUE(w.world.RunUntil(arrived, seconds(10)));
+}
+
+TEST(Backup, ShardsThatTakeTurnsAreReadOnceEachAndGiveTheSameFiles) {
+  BackupWorld w({.replicas = 1, .bucket_count = 16, .shards_with_buckets = 1});
+  for (std::uint32_t bucket = 0; bucket < 16; ++bucket) w.Put(bucket, "k", "v");
+  const backup::Manifest adjacent = w.Create({.min_runs = 1}).value();
+  for (int bucket = 1; bucket < 16; ++bucket) {
+    if (bucket % 3 != 0) MoveFromFirstShard(w, static_cast<std::uint32_t>(bucket), bucket % 3);
+  }
+  int reads = 0;
+  w.program.SetHook([&reads](const NodeName&, const v1::AdminRequest& request) {
+    if (request.has_read_bucket() && request.read_bucket().page() == 0) ++reads;
+    return OkStatus();
+  });
+  const backup::Manifest scattered = w.Create({.page_bytes = 1, .min_runs = 1}).value();
+  EXPECT_EQ(reads, 3);
+  EXPECT_EQ(ReadIndex(w.store, scattered).value().directories(), std::set{adjacent.id});
+  EXPECT_EQ(ReadRecords(w.store, scattered).value(), ReadRecords(w.store, adjacent).value());
+
+  // A bucket leaves after the last shard has listed its own.
+  int listed = 0;
+  w.program.SetHook([&](const NodeName&, const v1::AdminRequest& request) {
+    if (request.has_read_index() && ++listed == 3) {
+      MoveFromFirstShard(w, 6, 1);
+      w.world.RunFor(seconds(10));
+    }
+    return OkStatus();
+  });
+  const backup::Manifest moving = w.Create({.min_runs = 1}).value();
+  EXPECT_EQ(ReadRecords(w.store, moving).value(), ReadRecords(w.store, adjacent).value());
+}
+
 // The files have the buckets 0-7 and 8-11, and each new shard gets four buckets.
 TEST(RestoreBackup, StopsAtADamagedFileAndThenRestoresTheRestOnRequest) {
   for (const std::size_t damaged : {0U, 1U}) {

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "backup/create.h"
 #include "backup/testing/memory_object_store.h"
@@ -14,7 +15,10 @@
 namespace etalon::sim {
 
 struct BackupWorld {
-  explicit BackupWorld(const ClusterOptions& options = {}) : cluster(world, options) {
+  explicit BackupWorld(const ClusterOptions& options = {},
+                       const std::vector<v1::Space>& more_spaces = {})
+      : cluster(world, options) {
+    for (const v1::Space& space : more_spaces) *cluster.mutable_topology().add_spaces() = space;
     EXPECT_TRUE(cluster.Start(std::chrono::seconds(30)) &&
                 cluster.FormShards(std::chrono::seconds(30)));
     EXPECT_TRUE(options.restore || cluster.Complete(std::chrono::seconds(30)));

@@ -38,6 +38,13 @@ std::string CopyWatch::Check(const storage::Shard& now) {
   }
   for (const auto& [id, transfer] : state.outgoing()) {
     const std::optional<bucket::Row> row = state.FindRow(transfer.set.front().bucket);
+    if (row && row->status == bucket::RowStatus::kSending && state.ttl_spaces() != nullptr) {
+      const storage::Shard* const prepared = TargetOf(transfer);
+      const UnixTime settled = state.SettledTime(RoutingValue(transfer.set.front().bucket));
+      if (prepared != nullptr && prepared->state().collection_time() < settled) {
+        return "the target of " + ToString(id) + " is behind the time that readers may have seen";
+      }
+    }
     if (!row || row->status != bucket::RowStatus::kSent || compared_.contains(id)) continue;
     const storage::Shard* const target = TargetOf(transfer);
     if (target == nullptr) continue;

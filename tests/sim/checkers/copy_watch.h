@@ -1,5 +1,6 @@
 // The two copies of what moves. When the source has given a set of buckets up, and the target has
 // all of it but does not serve it yet, nobody may write to it: both hold the same records.
+// No record that has expired for the readers of the source may be alive at the target.
 #pragma once
 
 #include <set>

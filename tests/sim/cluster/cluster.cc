@@ -230,7 +230,11 @@ bool Cluster::FormShards(Duration limit) {
 }
 
 void Cluster::StartRouters() {
-  for (const NodeName& name : router_names_) StartRouter(name, AddNode(name));
+  for (const NodeName& name : router_names_) {
+    const Env env = AddNode(name);
+    world_.SetWallError(name, options_.router_wall_error);
+    StartRouter(name, env);
+  }
 }
 
 bool Cluster::Complete(Duration limit) {

@@ -35,6 +35,7 @@ struct ClusterOptions {
   std::function<std::unique_ptr<store::StoreFactory>(const NodeName&, Disk&)> stores = {};
   // Adjusts `node` at each start of a storage.
   std::function<void(const NodeName&, storage::NodeOptions&)> adjust = {};
+  Duration router_wall_error = {};  // From their first message on.
 };
 
 inline constexpr CollectionId kCollection{0xc0ffee};

@@ -52,6 +52,10 @@ class WatchedSnapshot final : public store::Snapshot {
                                                std::string_view end) const override {
     return snapshot_->NewIterator(begin, end);
   }
+  std::unique_ptr<store::Iterator> IterateReverse(std::string_view begin, std::string_view end,
+                                                  store::ReadMode mode) const override {
+    return snapshot_->IterateReverse(begin, end, mode);
+  }
 
  private:
   const std::unique_ptr<Snapshot> snapshot_;

@@ -398,7 +398,8 @@ TEST_F(BackupsTest, ACopyNeitherTakesNorDeletesABackup) {
   Copy("original", "late");
   EXPECT_THAT(StateOf("early"), HasSubstr("Failed: this is a copy"));
   EXPECT_THAT(StateOf("late"), HasSubstr("Completed: this is a copy"));
-  EXPECT_EQ(Get(kube::kBackups, "late")["status"]["backupID"], kBackupId);
+  EXPECT_EQ(Get(kube::kBackups, "late")["status"]["originalBackupID"], kBackupId);
+  EXPECT_FALSE(Get(kube::kBackups, "late")["status"].contains("backupID"));
   Delete(kube::kBackups, "late");
   EXPECT_TRUE(Get(kube::kBackups, "late").is_null());
   EXPECT_THAT(JobsNamed(""), SizeIs(1));

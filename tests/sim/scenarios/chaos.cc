@@ -188,6 +188,7 @@ Chaos::Deed Chaos::JumpClock(Random& random) {
   const Duration ahead = random.Between(milliseconds(1), seconds(5));
   return [this, name, ahead] {
     next_jump_ = world().now() + kBetweenJumps;
+    jumped_ += ahead;
     world().JumpClock(name, ahead);
   };
 }

@@ -32,6 +32,7 @@ class Chaos {
   // Crashes a node and brings it back after a while.
   void Kill(const NodeName& name);
   int kills() const { return kills_; }
+  Duration jumped() const { return jumped_; }  // The sum of all jumps of monotonic clocks.
 
  private:
   // What is to be done; null: it is not possible now.
@@ -86,6 +87,7 @@ class Chaos {
   int life_ = 0;  // between a Start and its Stop
   int kills_ = 0;
   SteadyTime next_jump_;
+  Duration jumped_{};
   std::set<NodeName> failing_;  // disks whose next sync fails
   std::set<NodeName> full_;     // disks without space, a moment ago at the latest
   std::set<NodeName> damaged_;  // disks with a flipped bit, until they were read

@@ -4,7 +4,6 @@
 
 #include <chrono>
 #include <cstdint>
-#include <optional>
 #include <string>
 
 #include "sim/scenarios/chaos.h"
@@ -30,20 +29,6 @@ ClusterOptions SlowCopyOptions(SimWorld& world) {
   transfers.trim_every = milliseconds(1 + world.random().Below(300));
   if (world.random().Chance(1, 2)) transfers.stream.dirty_bytes = 300;
   return options;
-}
-
-void ReplaceALeader(Cluster& cluster, Chaos& chaos) {
-  SimWorld& world = cluster.world();
-  const std::optional<NodeName> leader =
-      cluster.LeaderOf(static_cast<int>(world.random().Below(2)));
-  if (!leader) return;
-  if (world.random().Chance(1, 3)) {
-    if (world.Act("crash of a leader")) chaos.Kill(*leader);
-  } else if (world.Act("hand-over")) {
-    v1::AdminRequest request;
-    request.mutable_transfer_leader();
-    cluster.Admin(*leader, request, [](const v1::AdminResponse&) {});
-  }
 }
 
 }  // namespace

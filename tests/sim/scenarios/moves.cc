@@ -45,6 +45,20 @@ void Order(Cluster& cluster, const Move& move) {
   cluster.Admin(*leader, request, [](const v1::AdminResponse&) {});
 }
 
+void ReplaceALeader(Cluster& cluster, Chaos& chaos) {
+  SimWorld& world = cluster.world();
+  const std::optional<NodeName> leader =
+      cluster.LeaderOf(static_cast<int>(world.random().Below(2)));
+  if (!leader) return;
+  if (world.random().Chance(1, 3)) {
+    if (world.Act("crash of a leader")) chaos.Kill(*leader);
+  } else if (world.Act("hand-over")) {
+    v1::AdminRequest request;
+    request.mutable_transfer_leader();
+    cluster.Admin(*leader, request, [](const v1::AdminResponse&) {});
+  }
+}
+
 void CutShards(Cluster& cluster, int a, int b) {
   ForEachLink(cluster, a, b,
               [&](const NodeName& x, const NodeName& y) { cluster.world().net().Cut(x, y); });

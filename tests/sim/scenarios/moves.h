@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "sim/cluster/cluster.h"
+#include "sim/scenarios/chaos.h"
 
 namespace etalon::sim {
 
@@ -20,6 +21,9 @@ struct Move {
 std::optional<Move> PickMove(Cluster& cluster, int source, int target);
 std::optional<Move> PickMove(Cluster& cluster);  // between any two shards
 void Order(Cluster& cluster, const Move& move);
+
+// Crashes the leader of shard 0 or 1, or has it transfer its leadership.
+void ReplaceALeader(Cluster& cluster, Chaos& chaos);
 
 // Cuts every link between two shards, or heals them.
 void CutShards(Cluster& cluster, int a, int b);

@@ -20,6 +20,8 @@ constexpr Duration kAfterHealing = milliseconds(500);  // clients go on for that
 constexpr Duration kRoutersKnowWithin = seconds(20);
 constexpr Duration kLastThings = seconds(30);        // until no doubled message is on its way
 constexpr Duration kRest = std::chrono::minutes(2);  // twice what a checkpoint may wait
+// With a TTL space, the leader logs the time once a second by a clock that may be 4 % fast.
+constexpr std::uint64_t kStampsAtRest = 126;
 }  // namespace
 
 CheckedRun::CheckedRun(Collection& collection, Disks disks)
@@ -161,10 +163,12 @@ bool CheckedRun::Rest() {
     for (const storage::Node* node : collection_.NodesOf(shard)) {
       if (node == nullptr || !node->Serving()) return Fail("a storage does not serve at rest");
       const LogIndex now = node->shard()->state().applied_index();
-      if (now != before[shard])
+      const std::uint64_t stamps = node->shard()->state().ttl_spaces() ? kStampsAtRest : 0;
+      if (now < before[shard] || now.value() > before[shard].value() + stamps)
         return Fail(fmt::format("shard {} went from entry {} to {} at rest", shard,
                                 before[shard].value(), now.value()));
-      if (node->shard()->checkpoint_index() != now)
+      if (node->shard()->checkpoint_index() < before[shard] ||
+          node->shard()->checkpoint_index() > now)
         return Fail(fmt::format("shard {} takes no checkpoint at rest", shard));
       const NodeName& name = node->identity().replica;
       const auto tables = collection_.world().disk(name).List(bucket::kTablesDir);

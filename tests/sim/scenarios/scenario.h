@@ -55,6 +55,8 @@ Outcome RunExpiry(SimWorld& world);
 Outcome RunTraffic(SimWorld& world);
 Outcome RunCopy(SimWorld& world);
 Outcome RunTables(SimWorld& world);
+Outcome RunTtl(SimWorld& world);
+Outcome RunRanges(SimWorld& world);
 Outcome RunLeases(SimWorld& world);
 Outcome RunUpgrade(SimWorld& world);
 Outcome RunWhole(SimWorld& world);

@@ -100,6 +100,48 @@ class ShardingKey {
   api::v1::ShardingKey key_;
 };
 
+// When a record expires. Spaces without a TTL reject it.
+class Expiry {
+ public:
+  // This long after the write: from 1 ms to 100 years.
+  static Expiry After(std::chrono::milliseconds ttl);
+  template <class Duration>
+  static Expiry At(std::chrono::sys_time<Duration> time) {
+    return SinceEpoch(std::chrono::ceil<std::chrono::milliseconds>(time.time_since_epoch()));
+  }
+  static Expiry Never();
+  // As before the write, or by the space's default for a new record.
+  static Expiry Keep();
+
+  const api::v1::Expiry& proto() const { return expiry_; }
+
+ private:
+  explicit Expiry(api::v1::Expiry expiry) : expiry_(std::move(expiry)) {}
+  static Expiry SinceEpoch(std::chrono::milliseconds time);
+
+  api::v1::Expiry expiry_;
+};
+
+// The keys that satisfy all three fields. A delete rejects the default, so that a forgotten bound
+// deletes nothing: select all keys with {.prefix = ""}.
+struct KeyRange {
+  std::string start = {};  // Inclusive.
+  std::string end = {};    // Exclusive. Empty means no end.
+  std::optional<std::string> prefix = std::nullopt;
+};
+
+struct RangeOptions {
+  KeyRange range = {};
+  bool reverse = false;    // From the last key to the first.
+  bool keys_only = false;  // Leaves out the values.
+  // The maximum number of records. For ScanPage, up to 10,000, and 0 means 1,000. For ScanRange, 0
+  // means all.
+  std::uint32_t limit = 0;
+  // The next_page_token of a page with the same sharding key, space, range and direction. It may
+  // come from an untrusted caller.
+  std::string page_token = {};
+};
+
 // The conditions and mutations of a transaction on the records of one sharding key.
 class Transaction {
  public:
@@ -110,11 +152,23 @@ class Transaction {
   Transaction& IfEquals(std::string space, std::string key, std::string value);
   Transaction& Put(std::string space, std::string key, std::string value);
   Transaction& Delete(std::string space, std::string key);
+  // These three need version 0.3.0. They work like the methods of Client.
+  Transaction& Put(std::string space, std::string key, std::string value, const Expiry& expiry);
+  Transaction& DeleteRange(std::string space, const KeyRange& range);
+  Transaction& DeleteAll();
 
+  // The request for Client::Submit. Fails with kInvalidArgument for a range without bounds.
+  Result<api::v1::Request> ToRequest() const;
+  // Prefer ToRequest. A step that needs version 0.3.0 is an empty mutation here, which routers
+  // reject.
   const api::v1::TxnRequest& proto() const { return request_; }
 
  private:
+  api::v1::Change* AddChange();
+
   api::v1::TxnRequest request_;
+  std::map<int, api::v1::Change> changes_;  // By the index of the empty mutation.
+  bool unbounded_delete_ = false;
 };
 
 // The items of a scan or map call, fetched as they are consumed. After a failure it resumes on any
@@ -218,6 +272,9 @@ class Client {
   // Returns the value, or nullopt if there is no such record.
   Result<std::optional<std::string>> Get(const ShardingKey& sharding_key, std::string space,
                                          std::string key, const CallOptions& options = {});
+  // Like Get, with the record's expiry.
+  Result<api::v1::GetResponse> GetRecord(const ShardingKey& sharding_key, std::string space,
+                                         std::string key, const CallOptions& options = {});
   // Reads up to 1,000 records of any sharding keys. The values are in the order of the requests.
   Result<std::vector<std::optional<std::string>>> BatchGet(
       std::vector<api::v1::GetRequest> requests, const CallOptions& options = {});
@@ -236,6 +293,41 @@ class Client {
                 const CallOptions& options = {});
   // Applies all mutations atomically, or fails with kConditionFailed.
   Status Txn(const Transaction& transaction, const CallOptions& options = {});
+
+  // The methods from here to ScanRange need version 0.3.0.
+
+  // These replace the space's default TTL.
+  Status Put(const ShardingKey& sharding_key, std::string space, std::string key, std::string value,
+             const Expiry& expiry, const CallOptions& options = {});
+  Status Insert(const ShardingKey& sharding_key, std::string space, std::string key,
+                std::string value, const Expiry& expiry, const CallOptions& options = {});
+  Status Update(const ShardingKey& sharding_key, std::string space, std::string key,
+                std::string value, const Expiry& expiry, const CallOptions& options = {});
+  // These return the previous value, or nullopt if there was no record. They need the Read grant.
+  Result<std::optional<std::string>> GetAndPut(const ShardingKey& sharding_key, std::string space,
+                                               std::string key, std::string value,
+                                               const std::optional<Expiry>& expiry = std::nullopt,
+                                               const CallOptions& options = {});
+  Result<std::optional<std::string>> GetAndDelete(const ShardingKey& sharding_key,
+                                                  std::string space, std::string key,
+                                                  const CallOptions& options = {});
+  // Deletes a record and returns whether it existed. It needs the Read grant.
+  Result<bool> Remove(const ShardingKey& sharding_key, std::string space, std::string key,
+                      const CallOptions& options = {});
+  // Deletes these keys atomically, however many there are.
+  Status DeleteRange(const ShardingKey& sharding_key, std::string space, const KeyRange& range,
+                     const CallOptions& options = {});
+  // Deletes the sharding key's records in all spaces atomically. It needs the Write grant on "*".
+  Status DeleteAll(const ShardingKey& sharding_key, const CallOptions& options = {});
+  // Reads one page of at most about 1 MiB. Only the last page has no token, and only it can be
+  // empty.
+  Result<api::v1::ScanPageResponse> ScanPage(const ShardingKey& sharding_key, std::string space,
+                                             const RangeOptions& scan = {},
+                                             const CallOptions& options = {});
+  // Iterates over the records of all such pages.
+  Cursor<api::v1::PageRecord> ScanRange(const ShardingKey& sharding_key, std::string space,
+                                        const RangeOptions& scan = {},
+                                        const CallOptions& options = {});
 
   // Runs the stored function "module.function" and returns its result as JSON.
   Result<std::string> Call(const ShardingKey& sharding_key, std::string function,

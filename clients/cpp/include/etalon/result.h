@@ -45,6 +45,8 @@ struct Error {
   std::optional<int> condition() const;
   // The error code that a stored function gave, or an empty string.
   std::string function_code() const;
+  // The Lua stack of a stored function that raised an error, or an empty string.
+  std::string traceback() const;
   // "ALREADY_EXISTS/KEY_EXISTS: the message".
   std::string ToString() const;
 };

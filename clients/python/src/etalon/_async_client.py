@@ -1,6 +1,7 @@
 """The asyncio client."""
 
 import asyncio
+import contextlib
 import functools
 import os
 from collections.abc import AsyncGenerator, Callable, Iterable, Sequence
@@ -10,8 +11,10 @@ import grpc
 
 from . import _messages
 from ._attempt import Failure
+from ._bulk_put import BulkPut
 from ._core import DEFAULT_TIMEOUT, DEFAULT_TTL, Core
 from ._errors import OutcomeUnknown
+from ._expiry import expiry_of
 from ._generated import store_pb2 as pb
 from ._inbox import inbox_of, settle
 from ._misuse import StartGuard, warn_of_unscoped_scan
@@ -19,12 +22,20 @@ from ._operations import Operation, Single
 from ._types import (
     Condition,
     Data,
+    Delete,
+    DeleteAll,
+    DeleteRange,
     MapResult,
+    Moment,
     Mutation,
+    Page,
+    Put,
     ReadMode,
     Record,
     RequestId,
+    Row,
     ShardingKey,
+    Ttl,
 )
 
 T = TypeVar("T")
@@ -98,36 +109,91 @@ class AsyncClient:
         request = pb.Request(get=_messages.get(sharding_key, space, key, mode, max_staleness))
         return _messages.value_of((await _run(self._core.read(request, timeout))).get)
 
+    async def get_record(self, sharding_key: ShardingKey, space: str, key: Data, *, mode: ReadMode = ReadMode.LEADER,
+                         max_staleness: float | None = None, timeout: float | None = None) -> Record | None:
+        """Returns a record with its expiry, or None if it does not exist."""
+        request = pb.Request(get=_messages.get(sharding_key, space, key, mode, max_staleness))
+        return _messages.found_record(request.get, (await _run(self._core.read(request, timeout))).get)
+
     async def batch_get(self, keys: Iterable[tuple[ShardingKey, str, Data]], *, mode: ReadMode = ReadMode.LEADER,
                   max_staleness: float | None = None, timeout: float | None = None) -> list[bytes | None]:
         """Reads up to 1,000 records, each given as (sharding key, space, key). The reads are independent."""
         response = await _run(self._core.batch_get(_messages.batch_get(keys, mode, max_staleness), timeout))
         return [_messages.value_of(one) for one in response.responses]
 
-    async def put(self, sharding_key: ShardingKey, space: str, key: Data, value: Data, *, request_id: RequestId | None = None,
-                  timeout: float | None = None) -> None:
+    async def put(self, sharding_key: ShardingKey, space: str, key: Data, value: Data, *, ttl: Ttl | None = None,
+                  expires_at: Moment | None = None, request_id: RequestId | None = None, timeout: float | None = None) -> None:
         """Creates or replaces a record."""
-        await _write(self._core.write(_messages.write("put", sharding_key, space, key, value), request_id, timeout))
+        request = _messages.write("put", sharding_key, space, key, value, expiry_of(ttl, expires_at))
+        await _write(self._core.write(request, request_id, timeout))
 
-    async def insert(self, sharding_key: ShardingKey, space: str, key: Data, value: Data, *, request_id: RequestId | None = None,
-                     timeout: float | None = None) -> None:
+    async def insert(self, sharding_key: ShardingKey, space: str, key: Data, value: Data, *, ttl: Ttl | None = None,
+                     expires_at: Moment | None = None, request_id: RequestId | None = None, timeout: float | None = None) -> None:
         """Creates a record, or raises `KeyExists`."""
-        await _write(self._core.write(_messages.write("insert", sharding_key, space, key, value), request_id, timeout))
+        request = _messages.write("insert", sharding_key, space, key, value, expiry_of(ttl, expires_at))
+        await _write(self._core.write(request, request_id, timeout))
 
-    async def update(self, sharding_key: ShardingKey, space: str, key: Data, value: Data, *, request_id: RequestId | None = None,
-                     timeout: float | None = None) -> None:
+    async def update(self, sharding_key: ShardingKey, space: str, key: Data, value: Data, *, ttl: Ttl | None = None,
+                     expires_at: Moment | None = None, request_id: RequestId | None = None, timeout: float | None = None) -> None:
         """Replaces a record, or raises `KeyNotFound`."""
-        await _write(self._core.write(_messages.write("update", sharding_key, space, key, value), request_id, timeout))
+        request = _messages.write("update", sharding_key, space, key, value, expiry_of(ttl, expires_at))
+        await _write(self._core.write(request, request_id, timeout))
+
+    async def get_and_put(self, sharding_key: ShardingKey, space: str, key: Data, value: Data, *, ttl: Ttl | None = None,
+                          expires_at: Moment | None = None, request_id: RequestId | None = None, timeout: float | None = None) -> bytes | None:
+        """Like `put`, and returns the previous value, or None if there was no record."""
+        request = _messages.with_previous(sharding_key, Put(space, key, value, ttl=ttl, expires_at=expires_at), pb.PREVIOUS_VALUE)
+        return _messages.previous_of(await _write(self._core.write(request, request_id, timeout)))
+
+    async def put_many(self, records: Iterable[Row], *, ttl: Ttl | None = None, expires_at: Moment | None = None,
+                       timeout: float | None = None) -> None:
+        """Puts any number of records, each given as (sharding key, space, key, value). It is not atomic."""
+        loop, woken = asyncio.get_running_loop(), asyncio.Event()
+
+        def wake() -> None:
+            with contextlib.suppress(RuntimeError):  # The loop has been closed, so nothing waits for the outcome.
+                loop.call_soon_threadsafe(woken.set)
+
+        bulk = BulkPut(records, expiry_of(ttl, expires_at), lambda request: self._core.write(request, None, timeout), wake)
+        with contextlib.closing(bulk):
+            while (seconds := bulk.advance()) is not None:
+                timer = loop.call_later(seconds, woken.set)
+                try:
+                    await woken.wait()
+                finally:
+                    timer.cancel()
+                woken.clear()
 
     async def delete(self, sharding_key: ShardingKey, space: str, key: Data, *, request_id: RequestId | None = None,
                      timeout: float | None = None) -> None:
         """Deletes a record. A missing record is not an error."""
         await _write(self._core.write(pb.Request(delete=_messages.delete(sharding_key, space, key)), request_id, timeout))
 
+    async def remove(self, sharding_key: ShardingKey, space: str, key: Data, *, request_id: RequestId | None = None,
+                     timeout: float | None = None) -> bool:
+        """Like `delete`, and returns whether there was a record."""
+        request = _messages.with_previous(sharding_key, Delete(space, key), pb.PREVIOUS_FOUND)
+        return _messages.previous_of(await _write(self._core.write(request, request_id, timeout))) is not None
+
+    async def get_and_delete(self, sharding_key: ShardingKey, space: str, key: Data, *, request_id: RequestId | None = None,
+                             timeout: float | None = None) -> bytes | None:
+        """Like `delete`, and returns the previous value, or None if there was no record."""
+        request = _messages.with_previous(sharding_key, Delete(space, key), pb.PREVIOUS_VALUE)
+        return _messages.previous_of(await _write(self._core.write(request, request_id, timeout)))
+
+    async def delete_range(self, sharding_key: ShardingKey, space: str, *, start: Data = b"", end: Data = b"", prefix: Data | None = None,
+                           request_id: RequestId | None = None, timeout: float | None = None) -> None:
+        """Atomically deletes the keys from `start` (inclusive) to `end` (exclusive) that begin with `prefix`."""
+        await self.txn(sharding_key, mutations=[DeleteRange(space, start=start, end=end, prefix=prefix)], request_id=request_id, timeout=timeout)
+
+    async def delete_all(self, sharding_key: ShardingKey, *, request_id: RequestId | None = None, timeout: float | None = None) -> None:
+        """Atomically deletes the records of a sharding key in all spaces."""
+        await self.txn(sharding_key, mutations=[DeleteAll()], request_id=request_id, timeout=timeout)
+
     async def txn(self, sharding_key: ShardingKey, *, conditions: Iterable[Condition] = (), mutations: Iterable[Mutation] = (),
                   request_id: RequestId | None = None, timeout: float | None = None) -> None:
         """Applies the mutations atomically if all conditions hold, or raises `ConditionFailed`."""
-        await _write(self._core.write(pb.Request(txn=_messages.txn(sharding_key, conditions, mutations)), request_id, timeout))
+        await _write(self._core.write(_messages.txn(sharding_key, conditions, mutations), request_id, timeout))
 
     async def call(self, sharding_key: ShardingKey, function: str, args: object = None, *, mode: ReadMode = ReadMode.LEADER,
                    max_staleness: float | None = None, request_id: RequestId | None = None, timeout: float | None = None) -> Any:
@@ -136,12 +202,27 @@ class AsyncClient:
         return _messages.result_of((await _write(self._core.call(request, request_id, timeout))).function.result_json)
 
     def scan(self, sharding_key: ShardingKey | None = None, space: str = "", *, bucket: int | None = None, start: Data = b"",
-             end: Data = b"", limit: int | None = None, mode: ReadMode = ReadMode.LEADER, max_staleness: float | None = None,
+             end: Data = b"", prefix: Data = b"", reverse: bool = False, keys_only: bool = False, limit: int | None = None,
+             mode: ReadMode = ReadMode.LEADER, max_staleness: float | None = None,
              timeout: float | None = None) -> AsyncGenerator[Record, None]:
         """Yields the records of a sharding key or a bucket, in one space or in all."""
+        if _messages.needs_pages(prefix, reverse, keys_only):
+            scope = _messages.scan(sharding_key, space, bucket, start, end, limit, mode, max_staleness)
+            return self._key_scan(_messages.scan_page(scope, prefix, reverse, keys_only), limit, timeout)
         if sharding_key is None and bucket is None:
             warn_of_unscoped_scan()
         return self._scan(lambda: _messages.scan(sharding_key, space, bucket, start, end, limit, mode, max_staleness), timeout)
+
+    async def scan_page(self, sharding_key: ShardingKey, space: str, *, start: Data = b"", end: Data = b"", prefix: Data = b"",
+                        reverse: bool = False, keys_only: bool = False, limit: int | None = None, token: str | None = None,
+                        mode: ReadMode = ReadMode.LEADER, max_staleness: float | None = None, timeout: float | None = None) -> Page:
+        """Reads one page of up to `limit` records: by default 1,000, and at most 10,000."""
+        scope = _messages.scan(sharding_key, space, None, start, end, limit, mode, max_staleness)
+        scan = self._core.scan_page(_messages.scan_page(scope, prefix, reverse, keys_only, limit, token), timeout)
+        while True:
+            page = scan.accept(await _run(scan.next_page()))
+            if page.records or scan.finished:
+                return page
 
     def scan_all(self, space: str = "", *, limit: int | None = None, mode: ReadMode = ReadMode.LEADER,
                  max_staleness: float | None = None, timeout: float | None = None) -> AsyncGenerator[Record, None]:
@@ -174,6 +255,12 @@ class AsyncClient:
                     yield _messages.record_of(record)
         finally:
             scan.close()
+
+    async def _key_scan(self, request: pb.ScanPageRequest, limit: int | None, timeout: float | None) -> AsyncGenerator[Record, None]:
+        scan = self._core.key_scan(request, limit, timeout)
+        while not scan.finished:
+            for record in scan.accept(await _run(scan.next_page())).records:
+                yield record
 
     async def _map(self, build: Callable[[], pb.MapCallRequest | None], request_id: RequestId | None, timeout: float | None,
                    guard: StartGuard) -> AsyncGenerator[MapResult, None]:

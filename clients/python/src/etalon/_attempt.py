@@ -18,6 +18,8 @@ _CODES = {code.value[0]: code for code in Code}
 _TRANSIENT = (Code.UNAVAILABLE, Code.ABORTED, Code.CANCELLED, Code.DEADLINE_EXCEEDED)
 # gRPC itself rejects a call with these before a handler runs, and would do so again.
 _REJECTED = (Code.UNIMPLEMENTED, Code.UNAUTHENTICATED, Code.PERMISSION_DENIED, Code.FAILED_PRECONDITION)
+# A router of version 0.2.0 reports the calls that came later with this text, and with no reason of their own.
+_UNKNOWN_CALL = "the request has no call, or one that this router does not support"
 
 
 @dataclass(frozen=True)
@@ -57,6 +59,8 @@ def unavailable(message: str, lost: bool) -> Failure:
 
 
 def error_of(error: pb.Error) -> Error:
+    if error.message == _UNKNOWN_CALL and _CODES.get(error.code) == Code.INVALID_ARGUMENT:
+        return Error(Code.UNIMPLEMENTED, "", "this operation or option needs routers of version 0.3.0 or later; upgrade the collection")
     return typed_error(_CODES.get(error.code, Code.UNKNOWN), error.reason, error.message, error.metadata)
 
 

@@ -1,7 +1,9 @@
 """The blocking client."""
 
+import contextlib
 import os
 import queue
+import threading
 import time
 from collections.abc import Callable, Generator, Iterable, Sequence
 from typing import Any, Self, TypeVar
@@ -10,20 +12,30 @@ import grpc
 
 from . import _messages
 from ._attempt import Failure
+from ._bulk_put import BulkPut
 from ._core import DEFAULT_TIMEOUT, DEFAULT_TTL, Core
 from ._errors import OutcomeUnknown
+from ._expiry import expiry_of
 from ._generated import store_pb2 as pb
 from ._misuse import StartGuard, warn_of_unscoped_scan
 from ._operations import Operation, Single
 from ._types import (
     Condition,
     Data,
+    Delete,
+    DeleteAll,
+    DeleteRange,
     MapResult,
+    Moment,
     Mutation,
+    Page,
+    Put,
     ReadMode,
     Record,
     RequestId,
+    Row,
     ShardingKey,
+    Ttl,
 )
 
 T = TypeVar("T")
@@ -97,36 +109,94 @@ class Client:
         request = pb.Request(get=_messages.get(sharding_key, space, key, mode, max_staleness))
         return _messages.value_of(_run(self._core.read(request, timeout)).get)
 
+    def get_record(self, sharding_key: ShardingKey, space: str, key: Data, *, mode: ReadMode = ReadMode.LEADER,
+                   max_staleness: float | None = None, timeout: float | None = None) -> Record | None:
+        """Returns a record with its expiry, or None if it does not exist."""
+        request = pb.Request(get=_messages.get(sharding_key, space, key, mode, max_staleness))
+        return _messages.found_record(request.get, _run(self._core.read(request, timeout)).get)
+
     def batch_get(self, keys: Iterable[tuple[ShardingKey, str, Data]], *, mode: ReadMode = ReadMode.LEADER,
                   max_staleness: float | None = None, timeout: float | None = None) -> list[bytes | None]:
         """Reads up to 1,000 records, each given as (sharding key, space, key). The reads are independent."""
         response = _run(self._core.batch_get(_messages.batch_get(keys, mode, max_staleness), timeout))
         return [_messages.value_of(one) for one in response.responses]
 
-    def put(self, sharding_key: ShardingKey, space: str, key: Data, value: Data, *, request_id: RequestId | None = None,
-            timeout: float | None = None) -> None:
-        """Creates or replaces a record."""
-        _write(self._core.write(_messages.write("put", sharding_key, space, key, value), request_id, timeout))
+    def put(self, sharding_key: ShardingKey, space: str, key: Data, value: Data, *, ttl: Ttl | None = None,
+            expires_at: Moment | None = None, request_id: RequestId | None = None, timeout: float | None = None) -> None:
+        """Creates or replaces a record.
 
-    def insert(self, sharding_key: ShardingKey, space: str, key: Data, value: Data, *, request_id: RequestId | None = None,
-               timeout: float | None = None) -> None:
+        In a space with a TTL, the record expires after `ttl`, at `expires_at`, or else after the space's default. `ttl` is a positive
+        duration, `NO_EXPIRY` or `KEEP_TTL`. Other spaces reject both arguments.
+        """
+        request = _messages.write("put", sharding_key, space, key, value, expiry_of(ttl, expires_at))
+        _write(self._core.write(request, request_id, timeout))
+
+    def insert(self, sharding_key: ShardingKey, space: str, key: Data, value: Data, *, ttl: Ttl | None = None,
+               expires_at: Moment | None = None, request_id: RequestId | None = None, timeout: float | None = None) -> None:
         """Creates a record, or raises `KeyExists`."""
-        _write(self._core.write(_messages.write("insert", sharding_key, space, key, value), request_id, timeout))
+        request = _messages.write("insert", sharding_key, space, key, value, expiry_of(ttl, expires_at))
+        _write(self._core.write(request, request_id, timeout))
 
-    def update(self, sharding_key: ShardingKey, space: str, key: Data, value: Data, *, request_id: RequestId | None = None,
-               timeout: float | None = None) -> None:
+    def update(self, sharding_key: ShardingKey, space: str, key: Data, value: Data, *, ttl: Ttl | None = None,
+               expires_at: Moment | None = None, request_id: RequestId | None = None, timeout: float | None = None) -> None:
         """Replaces a record, or raises `KeyNotFound`."""
-        _write(self._core.write(_messages.write("update", sharding_key, space, key, value), request_id, timeout))
+        request = _messages.write("update", sharding_key, space, key, value, expiry_of(ttl, expires_at))
+        _write(self._core.write(request, request_id, timeout))
+
+    def get_and_put(self, sharding_key: ShardingKey, space: str, key: Data, value: Data, *, ttl: Ttl | None = None,
+                    expires_at: Moment | None = None, request_id: RequestId | None = None, timeout: float | None = None) -> bytes | None:
+        """Like `put`, and returns the previous value, or None if there was no record."""
+        request = _messages.with_previous(sharding_key, Put(space, key, value, ttl=ttl, expires_at=expires_at), pb.PREVIOUS_VALUE)
+        return _messages.previous_of(_write(self._core.write(request, request_id, timeout)))
+
+    def put_many(self, records: Iterable[Row], *, ttl: Ttl | None = None, expires_at: Moment | None = None,
+                 timeout: float | None = None) -> None:
+        """Puts any number of records, each given as (sharding key, space, key, value). It is not atomic.
+
+        Up to 512 puts or about 4 MiB are in progress at once, and `timeout` applies to each put. Those of one record keep their order.
+        After a failure it takes no more records, finishes the puts in progress and raises `PutManyFailed`. An exception of the
+        iterable is raised when the records before it are written.
+        """
+        woken = threading.Event()
+        bulk = BulkPut(records, expiry_of(ttl, expires_at), lambda request: self._core.write(request, None, timeout), woken.set)
+        with contextlib.closing(bulk):
+            while (seconds := bulk.advance()) is not None:
+                woken.wait(seconds)
+                woken.clear()
 
     def delete(self, sharding_key: ShardingKey, space: str, key: Data, *, request_id: RequestId | None = None,
                timeout: float | None = None) -> None:
         """Deletes a record. A missing record is not an error."""
         _write(self._core.write(pb.Request(delete=_messages.delete(sharding_key, space, key)), request_id, timeout))
 
+    def remove(self, sharding_key: ShardingKey, space: str, key: Data, *, request_id: RequestId | None = None,
+               timeout: float | None = None) -> bool:
+        """Like `delete`, and returns whether there was a record."""
+        request = _messages.with_previous(sharding_key, Delete(space, key), pb.PREVIOUS_FOUND)
+        return _messages.previous_of(_write(self._core.write(request, request_id, timeout))) is not None
+
+    def get_and_delete(self, sharding_key: ShardingKey, space: str, key: Data, *, request_id: RequestId | None = None,
+                       timeout: float | None = None) -> bytes | None:
+        """Like `delete`, and returns the previous value, or None if there was no record."""
+        request = _messages.with_previous(sharding_key, Delete(space, key), pb.PREVIOUS_VALUE)
+        return _messages.previous_of(_write(self._core.write(request, request_id, timeout)))
+
+    def delete_range(self, sharding_key: ShardingKey, space: str, *, start: Data = b"", end: Data = b"", prefix: Data | None = None,
+                     request_id: RequestId | None = None, timeout: float | None = None) -> None:
+        """Atomically deletes the keys from `start` (inclusive) to `end` (exclusive) that begin with `prefix`.
+
+        An empty `start` or `end` is no bound. Deleting all keys of the sharding key in this space takes `prefix=""`.
+        """
+        self.txn(sharding_key, mutations=[DeleteRange(space, start=start, end=end, prefix=prefix)], request_id=request_id, timeout=timeout)
+
+    def delete_all(self, sharding_key: ShardingKey, *, request_id: RequestId | None = None, timeout: float | None = None) -> None:
+        """Atomically deletes the records of a sharding key in all spaces."""
+        self.txn(sharding_key, mutations=[DeleteAll()], request_id=request_id, timeout=timeout)
+
     def txn(self, sharding_key: ShardingKey, *, conditions: Iterable[Condition] = (), mutations: Iterable[Mutation] = (),
             request_id: RequestId | None = None, timeout: float | None = None) -> None:
         """Applies the mutations atomically if all conditions hold, or raises `ConditionFailed`."""
-        _write(self._core.write(pb.Request(txn=_messages.txn(sharding_key, conditions, mutations)), request_id, timeout))
+        _write(self._core.write(_messages.txn(sharding_key, conditions, mutations), request_id, timeout))
 
     def call(self, sharding_key: ShardingKey, function: str, args: object = None, *, mode: ReadMode = ReadMode.LEADER,
              max_staleness: float | None = None, request_id: RequestId | None = None, timeout: float | None = None) -> Any:
@@ -135,17 +205,36 @@ class Client:
         return _messages.result_of(_write(self._core.call(request, request_id, timeout)).function.result_json)
 
     def scan(self, sharding_key: ShardingKey | None = None, space: str = "", *, bucket: int | None = None, start: Data = b"",
-             end: Data = b"", limit: int | None = None, mode: ReadMode = ReadMode.LEADER, max_staleness: float | None = None,
+             end: Data = b"", prefix: Data = b"", reverse: bool = False, keys_only: bool = False, limit: int | None = None,
+             mode: ReadMode = ReadMode.LEADER, max_staleness: float | None = None,
              timeout: float | None = None) -> Generator[Record, None, None]:
         """Yields the records of a sharding key or a bucket, in one space or in all.
 
-        `start` is inclusive and `end` exclusive; both need a space and a sharding key. `timeout` limits the whole scan.
+        `start` is inclusive and `end` exclusive, also with `reverse`. They need a space and a sharding key, as do `prefix`,
+        `reverse` and `keys_only`, which leaves the values empty. `timeout` limits the whole scan.
         Without it, the client's timeout limits the wait for each page. Passing neither a sharding key nor a bucket is
         deprecated: it reads the whole collection, as `scan_all` does.
         """
+        if _messages.needs_pages(prefix, reverse, keys_only):
+            scope = _messages.scan(sharding_key, space, bucket, start, end, limit, mode, max_staleness)
+            return self._key_scan(_messages.scan_page(scope, prefix, reverse, keys_only), limit, timeout)
         if sharding_key is None and bucket is None:
             warn_of_unscoped_scan()
         return self._scan(lambda: _messages.scan(sharding_key, space, bucket, start, end, limit, mode, max_staleness), timeout)
+
+    def scan_page(self, sharding_key: ShardingKey, space: str, *, start: Data = b"", end: Data = b"", prefix: Data = b"",
+                  reverse: bool = False, keys_only: bool = False, limit: int | None = None, token: str | None = None,
+                  mode: ReadMode = ReadMode.LEADER, max_staleness: float | None = None, timeout: float | None = None) -> Page:
+        """Reads one page of up to `limit` records: by default 1,000, and at most 10,000.
+
+        To continue, pass its `next_token` with the same range and direction. Any page can be short, but only the last can be empty.
+        """
+        scope = _messages.scan(sharding_key, space, None, start, end, limit, mode, max_staleness)
+        scan = self._core.scan_page(_messages.scan_page(scope, prefix, reverse, keys_only, limit, token), timeout)
+        while True:
+            page = scan.accept(_run(scan.next_page()))
+            if page.records or scan.finished:
+                return page
 
     def scan_all(self, space: str = "", *, limit: int | None = None, mode: ReadMode = ReadMode.LEADER,
                  max_staleness: float | None = None, timeout: float | None = None) -> Generator[Record, None, None]:
@@ -184,6 +273,11 @@ class Client:
                 yield from map(_messages.record_of, scan.accept(_run(scan.next_page())))
         finally:
             scan.close()
+
+    def _key_scan(self, request: pb.ScanPageRequest, limit: int | None, timeout: float | None) -> Generator[Record, None, None]:
+        scan = self._core.key_scan(request, limit, timeout)
+        while not scan.finished:
+            yield from scan.accept(_run(scan.next_page())).records
 
     def _map(self, build: Callable[[], pb.MapCallRequest | None], request_id: RequestId | None, timeout: float | None,
              guard: StartGuard) -> Generator[MapResult, None, None]:

@@ -13,6 +13,7 @@ import grpc
 
 from . import _messages, _process
 from ._generated import store_pb2 as pb
+from ._key_scan import KeyScan
 from ._operations import BatchGet, MapCall, Scan, Single, checked_size
 from ._request_ids import MAX_TTL, Claim
 from ._retry import Retry
@@ -109,6 +110,13 @@ class Core:
     def scan(self, request: pb.ScanRequest, timeout: float | None) -> Scan:
         seconds, patience = self._stream_limits(timeout)
         return Scan(self._routers(_process.current()), Retry(time.monotonic() + seconds), patience, request)
+
+    def key_scan(self, request: pb.ScanPageRequest, limit: int | None, timeout: float | None) -> KeyScan:
+        return KeyScan(self._routers(_process.current()), request, limit, *self._stream_limits(timeout))
+
+    def scan_page(self, request: pb.ScanPageRequest, timeout: float | None) -> KeyScan:
+        """The empty pages before the first record share one timeout."""
+        return self.key_scan(request, None, self._seconds(timeout))
 
     def map_call(self, request: pb.MapCallRequest, request_id: RequestId | None, timeout: float | None) -> MapCall:
         seconds, patience = self._stream_limits(timeout)

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 import grpc
 
 if TYPE_CHECKING:
-    from ._types import MapResult, RequestId
+    from ._types import FailedPut, MapResult, RequestId
 
 
 class Error(Exception):
@@ -18,6 +18,8 @@ class Error(Exception):
         self.message = message
         self.metadata = dict(metadata or {})
         super().__init__(code, reason, message, self.metadata)  # Pickle rebuilds an exception from these.
+        if traceback := self.metadata.get("traceback"):
+            self.add_note(traceback)
 
     def __str__(self) -> str:
         return f"{self.reason or self.code.name}: {self.message}"
@@ -47,6 +49,11 @@ class FunctionFailed(Error):
     def function_code(self) -> str:
         """The code that the function gave, such as "INSUFFICIENT_FUNDS", or an empty string."""
         return self.metadata.get("code", "")
+
+    @property
+    def traceback(self) -> str:
+        """The Lua stack if the function raised the error, or an empty string."""
+        return self.metadata.get("traceback", "")
 
 
 class FunctionLimit(Error):
@@ -86,6 +93,13 @@ class OutcomeUnknown(Error):
 
     request_id: "RequestId | None" = None  # With its expiry. Every error that a call raises has one.
     results: "Sequence[MapResult]" = ()  # What `map_write` had received when it failed.
+
+
+class PutManyFailed(Error):
+    """`put_many` has stopped. It took `taken` records from its input, and wrote all of them except `failures`."""
+
+    taken: int = 0
+    failures: "Sequence[FailedPut]" = ()  # In the order of the input.
 
 
 _BY_REASON: dict[str, type[Error]] = {

@@ -2,26 +2,34 @@
 
 import json
 import math
-from collections.abc import Iterable
+from collections.abc import Hashable, Iterable
 from typing import Any, Literal
 
-from ._attempt import error_of
+from ._attempt import Code, error_of
+from ._errors import Error, InvalidArgument
+from ._expiry import expiry_of, time_of
 from ._generated import store_pb2 as pb
 from ._types import (
     Absent,
     Condition,
     Data,
     Delete,
+    DeleteAll,
+    DeleteRange,
     Equals,
     Exists,
     MapResult,
     Mutation,
+    Page,
     Put,
     ReadMode,
     Record,
     RoutingValue,
     ShardingKey,
+    with_expiry,
 )
+
+_PAGE_RECORDS = 1000
 
 
 def _bytes(data: Data) -> bytes:
@@ -68,12 +76,35 @@ def _condition(condition: Condition) -> pb.Condition:
     raise TypeError(f"a condition must be Exists, Absent or Equals, not {type(condition).__name__}")
 
 
-def _mutation(mutation: Mutation) -> pb.Mutation:
+def _deleted_range(mutation: DeleteRange) -> pb.KeyRange:
+    keys = pb.KeyRange(start=_bytes(mutation.start), end=_bytes(mutation.end))
+    if mutation.prefix is not None:
+        keys.prefix = _bytes(mutation.prefix)
+    elif not (keys.start or keys.end):
+        raise ValueError('a range delete needs a start, an end or a prefix; pass prefix="" to delete all keys')
+    return keys
+
+
+def _change(mutation: Mutation) -> pb.Change:
     if isinstance(mutation, Put):
+        return pb.Change(space=mutation.space, key=_bytes(mutation.key), put=_bytes(mutation.value),
+                         expiry=expiry_of(mutation.ttl, mutation.expires_at))
+    if isinstance(mutation, Delete):
+        return pb.Change(space=mutation.space, key=_bytes(mutation.key), delete=True)
+    if isinstance(mutation, DeleteRange):
+        return pb.Change(space=mutation.space, delete_range=_deleted_range(mutation))
+    if isinstance(mutation, DeleteAll):
+        return pb.Change(delete_all=True)
+    raise TypeError(f"a mutation must be Put, Delete, DeleteRange or DeleteAll, not {type(mutation).__name__}")
+
+
+def _mutation(mutation: Mutation) -> pb.Mutation | None:
+    """Returns None unless Txn can express the mutation."""
+    if isinstance(mutation, Put) and mutation.ttl is None and mutation.expires_at is None:
         return pb.Mutation(space=mutation.space, key=_bytes(mutation.key), put=_bytes(mutation.value))
     if isinstance(mutation, Delete):
         return pb.Mutation(space=mutation.space, key=_bytes(mutation.key), delete=True)
-    raise TypeError(f"a mutation must be Put or Delete, not {type(mutation).__name__}")
+    return None
 
 
 def get(sharding_key: ShardingKey, space: str, key: Data, mode: ReadMode, max_staleness: float | None) -> pb.GetRequest:
@@ -84,9 +115,14 @@ def batch_get(keys: Iterable[tuple[ShardingKey, str, Data]], mode: ReadMode, max
     return pb.BatchGetRequest(requests=[get(sharding_key, space, key, mode, max_staleness) for sharding_key, space, key in keys])
 
 
-def write(kind: Literal["put", "insert", "update"], sharding_key: ShardingKey, space: str, key: Data, value: Data) -> pb.Request:
+def write(kind: Literal["put", "insert", "update"], sharding_key: ShardingKey, space: str, key: Data, value: Data,
+          expiry: pb.Expiry | None = None) -> pb.Request:
     """Fills the request in place, because each nested constructor would copy its part."""
     request = pb.Request()
+    if expiry is not None:
+        _set_sharding_key(request.mutate.sharding_key, sharding_key)
+        setattr(request.mutate.changes.add(space=space, key=_bytes(key), expiry=expiry), kind, _bytes(value))
+        return request
     body: pb.WriteRequest = getattr(request, kind)
     _set_sharding_key(body.sharding_key, sharding_key)
     body.space, body.key, body.value = space, _bytes(key), _bytes(value)
@@ -97,9 +133,19 @@ def delete(sharding_key: ShardingKey, space: str, key: Data) -> pb.DeleteRequest
     return pb.DeleteRequest(sharding_key=_sharding_key(sharding_key), space=space, key=_bytes(key))
 
 
-def txn(sharding_key: ShardingKey, conditions: Iterable[Condition], mutations: Iterable[Mutation]) -> pb.TxnRequest:
-    return pb.TxnRequest(sharding_key=_sharding_key(sharding_key), conditions=[_condition(one) for one in conditions],
-                         mutations=[_mutation(one) for one in mutations])
+def with_previous(sharding_key: ShardingKey, mutation: Put | Delete, previous: pb.Previous) -> pb.Request:
+    change = _change(mutation)
+    change.previous = previous
+    return pb.Request(mutate=pb.MutateRequest(sharding_key=_sharding_key(sharding_key), changes=[change]))
+
+
+def txn(sharding_key: ShardingKey, conditions: Iterable[Condition], mutations: Iterable[Mutation]) -> pb.Request:
+    """Prefers Txn, which every router and data format supports."""
+    key, checks, given = _sharding_key(sharding_key), [_condition(one) for one in conditions], list(mutations)
+    plain = [message for one in given if (message := _mutation(one)) is not None]
+    if len(plain) == len(given):
+        return pb.Request(txn=pb.TxnRequest(sharding_key=key, conditions=checks, mutations=plain))
+    return pb.Request(mutate=pb.MutateRequest(sharding_key=key, conditions=checks, changes=[_change(one) for one in given]))
 
 
 def scan(sharding_key: ShardingKey | None, space: str, bucket: int | None, start: Data, end: Data, limit: int | None,
@@ -110,6 +156,23 @@ def scan(sharding_key: ShardingKey | None, space: str, bucket: int | None, start
         raise ValueError(f"limit must be positive, or None for no limit, not {limit}")
     return pb.ScanRequest(sharding_key=None if sharding_key is None else _sharding_key(sharding_key), bucket=bucket, space=space,
                           start=_bytes(start), end=_bytes(end), limit=limit, read=_read(mode, max_staleness))
+
+
+def needs_pages(prefix: Data, reverse: bool, keys_only: bool) -> bool:
+    """Whether a scan has an option that only ScanPage supports."""
+    return bool(_bytes(prefix)) or reverse or keys_only
+
+
+def scan_page(scope: pb.ScanRequest, prefix: Data, reverse: bool, keys_only: bool, page_size: int | None = None,
+              token: str | None = None) -> pb.ScanPageRequest:
+    if not (scope.HasField("sharding_key") and scope.space):
+        raise ValueError("scan_page, and a scan with prefix, reverse or keys_only, need a sharding key and a space")
+    if token and not token.isascii():
+        # A token may come from an untrusted caller, so text that cannot be encoded must fail like any other bad token.
+        raise InvalidArgument(Code.INVALID_ARGUMENT, "MALFORMED", "the page token is invalid")
+    return pb.ScanPageRequest(sharding_key=scope.sharding_key, space=scope.space, read=scope.read, reverse=reverse, keys_only=keys_only,
+                              range=pb.KeyRange(start=scope.start, end=scope.end, prefix=_bytes(prefix)),
+                              limit=page_size or _PAGE_RECORDS, page_token=token)
 
 
 def call(sharding_key: ShardingKey, function: str, args: object, mode: ReadMode, max_staleness: float | None) -> pb.CallRequest:
@@ -134,19 +197,53 @@ def scope_of(key: pb.ShardingKey) -> int:
     return hash((key.int, key.routing_value, key.raw or key.text.encode()))
 
 
+def identity_of(sharding_key: ShardingKey, space: str, key: Data) -> Hashable:
+    """Returns equal values for one record, whether its keys are given as text or as bytes."""
+    return sharding_key.encode() if isinstance(sharding_key, str) else sharding_key, space, _bytes(key)
+
+
 def value_of(response: pb.GetResponse) -> bytes | None:
     return response.value if response.found else None
+
+
+def previous_of(response: pb.Response) -> bytes | None:
+    if len(response.mutate.previous) != 1:
+        raise Error(Code.UNKNOWN, "", "the result has no previous value; was its request ID used for another write?")
+    return value_of(response.mutate.previous[0])
 
 
 def result_of(result_json: str) -> Any:
     return json.loads(result_json) if result_json else None
 
 
+def _sharding_key_of(key: pb.ShardingKey) -> ShardingKey:
+    match key.WhichOneof("value"):
+        case "text":
+            return key.text
+        case "int":
+            return key.int
+        case "raw":
+            try:
+                return key.raw.decode()
+            except UnicodeDecodeError:
+                return key.raw
+    return RoutingValue(key.routing_value)
+
+
 def record_of(record: pb.Record) -> Record:
-    kind = record.sharding_key.WhichOneof("value")
-    if kind in (None, "routing_value"):
-        return Record(RoutingValue(record.sharding_key.routing_value), record.space, record.key, record.value)
-    return Record(getattr(record.sharding_key, str(kind)), record.space, record.key, record.value)
+    return with_expiry(Record(_sharding_key_of(record.sharding_key), record.space, record.key, record.value), time_of(record.expires_at_millis))
+
+
+def found_record(request: pb.GetRequest, response: pb.GetResponse) -> Record | None:
+    if not response.found:
+        return None
+    return with_expiry(Record(_sharding_key_of(request.sharding_key), request.space, request.key, response.value), time_of(response.expires_at_millis))
+
+
+def page_of(request: pb.ScanPageRequest, response: pb.ScanPageResponse) -> Page:
+    sharding_key, space = _sharding_key_of(request.sharding_key), request.space
+    records = [with_expiry(Record(sharding_key, space, one.key, one.value), time_of(one.expires_at_millis)) for one in response.records]
+    return Page(records, response.next_page_token or None)
 
 
 def map_result_of(result: pb.MapResult) -> MapResult:

@@ -5,8 +5,9 @@ import math
 import re
 import secrets
 import string
-from dataclasses import dataclass
-from typing import Any, TypeAlias
+from dataclasses import KW_ONLY, dataclass
+from datetime import datetime, timedelta
+from typing import Any, Final, NamedTuple, TypeAlias
 
 from ._errors import Error
 
@@ -20,6 +21,20 @@ class RoutingValue:
 
 ShardingKey: TypeAlias = int | str | bytes | RoutingValue
 Data: TypeAlias = bytes | str  # A string is encoded as UTF-8.
+Row: TypeAlias = tuple[ShardingKey, str, Data, Data]  # A sharding key, a space, a key and a value.
+
+
+class SpecialTtl(enum.Enum):
+    """The values of `ttl` that are not durations."""
+
+    NO_EXPIRY = enum.auto()  # The record never expires, whatever the space's default is.
+    KEEP_TTL = enum.auto()  # The record keeps its expiry. A new record gets the space's default.
+
+
+NO_EXPIRY: Final = SpecialTtl.NO_EXPIRY
+KEEP_TTL: Final = SpecialTtl.KEEP_TTL
+Ttl: TypeAlias = float | timedelta | SpecialTtl  # A number is in seconds.
+Moment: TypeAlias = float | datetime  # A number is in seconds since 1970.
 
 
 class ReadMode(enum.Enum):
@@ -115,11 +130,14 @@ class Equals:
 
 @dataclass(frozen=True)
 class Put:
-    """The mutation that creates or replaces a record."""
+    """The mutation that creates or replaces a record. `ttl` and `expires_at` are those of `Client.put`."""
 
     space: str
     key: Data
     value: Data
+    _: KW_ONLY
+    ttl: Ttl | None = None
+    expires_at: Moment | None = None
 
 
 @dataclass(frozen=True)
@@ -130,18 +148,61 @@ class Delete:
     key: Data
 
 
+@dataclass(frozen=True)
+class DeleteRange:
+    """The mutation that deletes a range of keys, with the bounds of `Client.delete_range`."""
+
+    space: str
+    _: KW_ONLY
+    start: Data = b""
+    end: Data = b""
+    prefix: Data | None = None
+
+
+@dataclass(frozen=True)
+class DeleteAll:
+    """The mutation that deletes the sharding key's records in all spaces."""
+
+
 Condition: TypeAlias = Exists | Absent | Equals
-Mutation: TypeAlias = Put | Delete
+Mutation: TypeAlias = Put | Delete | DeleteRange | DeleteAll
 
 
 @dataclass(frozen=True)
 class Record:
-    """A record of a scan. A String sharding key is a `str` if it is valid UTF-8, and otherwise `bytes`."""
+    """A record that was read. A String sharding key is a `str` if it is valid UTF-8, and otherwise `bytes`."""
 
     sharding_key: ShardingKey
     space: str
     key: bytes
     value: bytes
+
+    @property
+    def expires_at(self) -> datetime | None:
+        """When the record expires, in UTC, or None for never. It is not a field, so `==`, `astuple` and `asdict` leave it out."""
+        return vars(self).get("_expires_at")
+
+
+def with_expiry(record: Record, expires_at: datetime | None) -> Record:
+    if expires_at is not None:
+        vars(record)["_expires_at"] = expires_at
+    return record
+
+
+class Page(NamedTuple):
+    """The result of `scan_page`. `next_token` is URL-safe text, or None after the last page."""
+
+    records: list[Record]
+    next_token: str | None
+
+
+@dataclass(frozen=True)
+class FailedPut:
+    """A record of `put_many`, at a zero-based position of its input. It was not written, unless `error` is `OutcomeUnknown`."""
+
+    position: int
+    record: Row
+    error: Error
 
 
 @dataclass(frozen=True)

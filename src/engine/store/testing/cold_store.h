@@ -111,6 +111,11 @@ class ColdSnapshot final : public Snapshot {
                                     ReadMode mode) const override {
     return std::make_unique<ColdIterator>(snapshot_->NewIterator(begin, end), cache_, mode);
   }
+  std::unique_ptr<Iterator> IterateReverse(std::string_view begin, std::string_view end,
+                                           ReadMode mode) const override {
+    return std::make_unique<ColdIterator>(
+        snapshot_->IterateReverse(begin, end, ReadMode::kBlocking), cache_, mode);
+  }
 
  private:
   const std::unique_ptr<Snapshot> snapshot_;

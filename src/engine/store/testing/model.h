@@ -8,8 +8,10 @@
 
 #include "common/bytes.h"
 #include "common/random.h"
+#include "engine/store/keys.h"
 #include "engine/store/store.h"
 #include "engine/store/testing/harness.h"
+#include "engine/store/walk.h"
 #include "gtest/gtest.h"
 
 namespace etalon::store {
@@ -32,29 +34,55 @@ inline void Apply(const Batch& batch, Model* model) {
   }
 }
 
-class ModelIterator final : public Iterator {
- public:
-  ModelIterator(const Model& model, std::string begin, const std::string& end)
-      : begin_(std::move(begin)),
-        end_(end.empty() ? model.end() : model.lower_bound(end)),
-        model_(model),
-        at_(model.lower_bound(begin_)) {}
-  bool Valid() const override { return at_ != end_; }
-  std::string_view key() const override { return at_->first; }
-  std::string_view value() const override { return at_->second; }
-  void Next() override { ++at_; }
-  void Seek(std::string_view key) override {
-    at_ = model_.lower_bound(std::max<std::string>(std::string(key), begin_));
-    if (end_ != model_.end() && (at_ == model_.end() || at_->first > end_->first)) at_ = end_;
-  }
-  Status status() const override { return OkStatus(); }
+// A key among the records of one sharding key. The keys ascend with `number`.
+inline std::string JobKey(std::uint64_t number, std::uint64_t queue = 0) {
+  return DataKey(RoutingValue(queue), 3000, SpaceId(1), std::to_string(1'000'000 + number),
+                 "queue");
+}
 
- private:
-  const std::string begin_;
-  const Model::const_iterator end_;
-  const Model& model_;
-  Model::const_iterator at_;
-};
+inline std::unique_ptr<Iterator> Iterate(const Snapshot& snapshot, const Walk& walk) {
+  return walk.reverse ? snapshot.IterateReverse(walk.begin, walk.end, walk.mode)
+                      : snapshot.Iterate(walk.begin, walk.end, walk.mode);
+}
+
+// Expects the records of [begin, end) next, or the first `limit` of them. Only in mode kCached may
+// the iterator fail instead.
+inline void ExpectRecords(Iterator& it, const Model& model, const Walk& walk, std::uint64_t limit) {
+  auto first = model.lower_bound(walk.begin);
+  auto last = model.lower_bound(std::max(walk.begin, walk.end));
+  for (; it.Valid(); it.Next()) {
+    ASSERT_TRUE(first != last) << "a surplus record";
+    const auto& [key, value] = walk.reverse ? *--last : *first++;
+    ASSERT_EQ(it.key(), key);
+    ASSERT_TRUE(it.value() == value);
+    if (--limit == 0) return;
+  }
+  if (walk.mode == ReadMode::kCached && IsWouldBlock(it.status())) return;
+  ASSERT_TRUE(it.status().ok()) << it.status().ToString();
+  ASSERT_TRUE(first == last) << "a record is missing";
+}
+
+// Reads and seeks in a random range, direction and mode. `key` draws keys, which are not empty.
+inline void ExpectRandomWalk(const Snapshot& snapshot, const Model& model, Random& random,
+                             const auto& key) {
+  Walk walk{key(), key(), static_cast<ReadMode>(random.Below(3)), random.Chance(1, 2)};
+  if (walk.end < walk.begin && random.Chance(9, 10)) std::swap(walk.begin, walk.end);
+  if (random.Chance(1, 10)) walk.begin.clear();
+  const auto it = Iterate(snapshot, walk);
+  ExpectRecords(*it, model, walk, random.Between(1, 100));
+  for (int seeks = 0; seeks < 3; ++seeks) {
+    const bool own = it->Valid() && random.Chance(1, 4);
+    const std::string target = own ? std::string(it->key()) : key();
+    it->Seek(own ? it->key() : std::string_view(target));
+    Walk rest = walk;
+    if (walk.reverse) {
+      rest.end = std::min(walk.end, target);
+    } else {
+      rest.begin = std::max(walk.begin, target);
+    }
+    ExpectRecords(*it, model, rest, random.Between(1, 20));
+  }
+}
 
 // All of [begin, end) as an iterator shows it; a read error fails the test.
 inline Model Dump(const Snapshot& snapshot, std::string_view begin = "",

@@ -182,6 +182,23 @@ void Shard::ProposeDelete(std::uint32_t bucket, const std::string& key, Done don
   Append(std::move(entry), std::move(done));
 }
 
+void Shard::ProposeDeletePrefix(std::uint32_t bucket, const std::string& prefix) {
+  v1::MutateArgs args;
+  args.add_changes()->set_space("data");
+  args.mutable_changes(0)->mutable_delete_range()->set_prefix(prefix);
+  v1::Call call;
+  call.set_routing_value(bucket);
+  call.set_function("mutate");
+  call.set_args(args.SerializeAsString());
+  v1::LogEntry entry;
+  entry.add_calls(call.SerializeAsString());
+  Append(std::move(entry), [this, bucket, prefix](const Status& status) {
+    if (!status.ok()) return;
+    auto& truth = cluster_.truth;
+    truth.erase(truth.lower_bound({bucket, prefix}), truth.lower_bound({bucket, prefix + '\xff'}));
+  });
+}
+
 OrderId Shard::Move(ShardUid target, std::vector<std::uint32_t> buckets) {
   StartTransfer order;
   order.order = next_order_++;

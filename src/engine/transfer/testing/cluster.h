@@ -57,6 +57,8 @@ class Shard : public bucket::Observer, public RefCounter, public Driver::Host {
   void ProposePut(std::uint32_t bucket, const std::string& key, const std::string& value,
                   std::uint64_t request = 0, Done done = {});
   void ProposeDelete(std::uint32_t bucket, const std::string& key, Done done = {});
+  // Deletes the keys with this prefix, and takes them out of Cluster::truth.
+  void ProposeDeletePrefix(std::uint32_t bucket, const std::string& prefix);
   // A new leader; the first `survive` entries of the log that are not applied yet are kept.
   void ChangeLeader(std::size_t survive);
   // A new leader that inherits no comparison, as after a restart of the whole shard.
@@ -108,6 +110,9 @@ class Shard : public bucket::Observer, public RefCounter, public Driver::Host {
   void OnRebase(std::uint8_t) override {}
   void OnOpened(const bucket::Outgoing& transfer) override;
   void OnDataKey(std::uint32_t bucket, std::string_view store_key) override;
+  void OnDataRange(std::uint32_t bucket, const store::KeyRange& range) override {
+    source().OnDataRange(bucket, range);
+  }
   void OnTopology() override {}
 
  protected:

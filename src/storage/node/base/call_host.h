@@ -1,6 +1,7 @@
 // What the classes that serve calls need from their replica.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -26,6 +27,11 @@ class CallHost {
   virtual Logger& Log() = 0;
   // On a leader, the log time that an entry proposed now would get.
   virtual LogTime NextLogTime() const = 0;
+  // The same for the collection time. Nullopt on a follower, below format 6, and while too few wall
+  // clocks are known.
+  virtual std::optional<UnixTime> NextCollectionTime() const = 0;
+  // The time from which a TTL that is given now counts. It is not before the collection time.
+  virtual UnixTime TtlBase() const = 0;
   virtual const bucket::StateMachine& State() const = 0;
   virtual const store::Store& Store() const = 0;
   virtual ReadPool& Readers() = 0;

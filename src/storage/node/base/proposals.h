@@ -33,7 +33,10 @@ struct CallTicket {
   // Of a stored function that has run: the serialized v1::Call that is logged in place of `bytes`.
   std::string effects;
   bool joined = false;  // The effects must be in the same entry as the write before them.
-  std::uint64_t reserved_bytes = 0;  // For the result in the effects. See RequestBudget.
+  std::uint64_t reserved_bytes = 0;  // For the result that its request ID keeps. See RequestBudget.
+  std::uint32_t reply_bytes = 0;     // Reserved for the reply to a mutate. See MutateResults.
+  std::uint32_t needed_bytes = 0;    // The size of its result at the last attempt.
+  UnixTime read_time;  // Of a read: ExpiryFilter::current. Zero if it may see an expiry late.
 
   const std::string& logged() const { return effects.empty() ? bytes : effects; }
 };

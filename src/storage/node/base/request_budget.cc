@@ -36,8 +36,9 @@ Status RequestBudget::CheckId(const v1::Call& call, std::uint64_t others) {
   const LogTime now = host_.NextLogTime();
   if (!id || ids.Find(*id, now)) return OkStatus();
   if (ids.MoreExpiredThan(others, now)) {
-    // The result of a function may be larger than the one that it replaces.
-    const bool may_grow = FunctionNamed(call.function()) == Function::kStored;
+    // The result of a function or a mutate may be larger than the one that it replaces.
+    const Function function = FunctionNamed(call.function());
+    const bool may_grow = function == Function::kStored || function == Function::kMutate;
     if (!may_grow || weight < max_ids_ + max_ids_ / 16) return OkStatus();
     RemoveExpired();
   }
@@ -60,11 +61,21 @@ Result<std::uint64_t> RequestBudget::ReserveResult(const v1::Call& call,
     return bytes;
   }
   RemoveExpired();
+  if (FunctionNamed(call.function()) == Function::kMutate) {
+    return ResourceExhausted(
+        "this shard's memory for previous values is full until their request IDs expire. Back off, "
+        "use shorter timeouts, or raise --max-request-ids");
+  }
   return ResourceExhausted(std::string("this shard's memory for the results of ") +
                            (call.has_level() ? "writing map calls" : "read-write functions") +
                            " is full until their request IDs expire. Return at most " +
                            std::to_string(RequestIds::kSmallResultBytes) +
                            " bytes, or raise --max-request-ids");
+}
+
+bool RequestBudget::HasSpare(std::uint64_t result_bytes) const {
+  const std::uint64_t used = host_.State().requests().large_result_bytes() + reserved_bytes_;
+  return used + RequestIds::kBytesOfId + result_bytes <= ResultLimitBytes() / 2;
 }
 
 void RequestBudget::OnTick() {

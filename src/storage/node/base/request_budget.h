@@ -21,9 +21,11 @@ class RequestBudget {
 
   // OVERLOADED if the call's ID is new and does not fit beside `others` writes in progress.
   Status CheckId(const v1::Call& call, std::uint64_t others);
-  // Reserves memory for the result of a function that has run, or fails with OVERLOADED. Returns
+  // Reserves memory for the result of a function or a mutate, or fails with OVERLOADED. Returns
   // the amount to release when the call's effects are applied or lost.
   Result<std::uint64_t> ReserveResult(const v1::Call& call, std::uint64_t result_bytes);
+  // Whether a reservation that may not be needed would leave plenty for those that are.
+  bool HasSpare(std::uint64_t result_bytes) const;
   void Release(std::uint64_t bytes) { reserved_bytes_ -= bytes; }
   // After a rejection, it proposes entries until the expired results are removed.
   void OnTick();

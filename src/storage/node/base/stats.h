@@ -41,6 +41,7 @@ struct Stats {
       {"apply_prefetches", 0},
       {"write_pauses", 0},
       {"function_reruns", 0},
+      {"expired_records_removed", 0},
   };
 
   void Count(const std::string& name, std::uint64_t n = 1) { counters[name] += n; }

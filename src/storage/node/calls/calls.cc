@@ -44,12 +44,23 @@ bool IsTxnOfDeletes(const CallTicket& ticket) {
                      [](const v1::Mutation& mutation) { return mutation.delete_(); });
 }
 
+bool IsMutateOfDeletes(const CallTicket& ticket) {
+  v1::Call call;
+  v1::MutateArgs args;
+  return ticket.function == Function::kMutate && call.ParseFromString(ticket.bytes) &&
+         args.ParseFromString(call.args()) && !args.changes().empty() &&
+         std::all_of(args.changes().begin(), args.changes().end(), [](const v1::Change& change) {
+           return change.delete_() || change.has_delete_range() || change.delete_all();
+         });
+}
+
 }  // namespace
 
 Status UnknownFunction(std::string_view function) {
-  return Status(Code::kUnimplemented, Reason::kUnknownFunction,
-                "there is no function '" + std::string(function.substr(0, 64)) +
-                    "': use get, put, insert, update, delete, scan, txn or module.function");
+  return Status(
+      Code::kUnimplemented, Reason::kUnknownFunction,
+      "there is no function '" + std::string(function.substr(0, 64)) +
+          "': use get, put, insert, update, delete, scan, txn, mutate, page or module.function");
 }
 
 Calls::Calls(CallHost& host, Stats& stats, Random random, std::uint64_t max_request_ids,
@@ -58,7 +69,11 @@ Calls::Calls(CallHost& host, Stats& stats, Random random, std::uint64_t max_requ
       stats_(stats),
       budget_(host, stats, max_request_ids),
       max_queued_bytes_(limits.queued_bytes),
-      reads_(host, *this, stats, random, limits.checkpoint_bytes),
+      expiry_(host, *this,
+              [this](RoutingValue value, UnixTime time) {
+                return functions_.ExpiryFilterOf(value, time);
+              }),
+      reads_(host, *this, expiry_, stats, random, limits.checkpoint_bytes),
       functions_(host, *this, budget_, stats, random.Fork()),
       prefetcher_(host, stats) {}
 
@@ -169,7 +184,19 @@ bool Calls::IsFirstAttempt(const CallTicket& ticket, const v1::Call& call) {
 void Calls::HandleWrite(CallTicket ticket, const v1::Call& call) {
   if (!MayWrite(ticket, call)) return;
   if (ticket.function == Function::kStoredWrite) return functions_.Call(std::move(ticket), call);
+  if (ticket.function == Function::kMutate && !ReserveResult(ticket, call)) return;
   functions_.Write(std::move(ticket));
+}
+
+bool Calls::ReserveResult(CallTicket& ticket, const v1::Call& call) {
+  if (!MutateResults::AreRequested(call)) return true;
+  // A repeated call needs no more memory, and its first result may exceed any estimate.
+  if (!IsFirstAttempt(ticket, call)) return false;
+  const std::size_t size = ticket.bytes.size();
+  const Status status = results_.Reserve(ticket, call);
+  queued_bytes_ += ticket.bytes.size() - size;
+  if (!status.ok()) Finish(ticket, status);
+  return status.ok();
 }
 
 bool Calls::MayWrite(CallTicket& ticket, const v1::Call& call) {
@@ -257,12 +284,14 @@ void Calls::Settle(CallTicket* ticket) {
   ticket->effects = {};
   ticket->joined = false;
   budget_.Release(std::exchange(ticket->reserved_bytes, 0));
+  results_.Release(std::exchange(ticket->reply_bytes, 0));
 }
 
 Status Calls::CheckAllowed(const CallTicket& ticket) const {
   Status status = host_.WritesAllowed();
   if (status.reason() != Reason::kDiskFull) return status;
-  const bool frees_space = ticket.function == Function::kDelete || IsTxnOfDeletes(ticket);
+  const bool frees_space =
+      ticket.function == Function::kDelete || IsTxnOfDeletes(ticket) || IsMutateOfDeletes(ticket);
   return frees_space ? host_.DeletesAllowed() : status;
 }
 
@@ -395,7 +424,10 @@ void Calls::Read(CallTicket ticket, const v1::Call& call) {
   if (PutOff(ticket)) return;
   const SteadyTime now = host_.Now();
   if (ticket.deadline.Passed(now)) return Finish(ticket, ReadTooLate());
-  if (ticket.function == Function::kStoredRead) return functions_.Call(std::move(ticket), call);
+  if (ticket.function == Function::kStoredRead) {
+    expiry_.SetReadTime(ticket, call);
+    return functions_.Call(std::move(ticket), call);
+  }
   const bool next_page = ticket.function == Function::kScan;
   v1::ScanArgs scan;
   if (next_page && !scan.ParseFromString(call.args())) {
@@ -409,12 +441,14 @@ void Calls::Read(CallTicket ticket, const v1::Call& call) {
     }
     return Finish(ticket, s);
   }
+  if (ticket.function == Function::kPage) return reads_.Page(std::move(ticket), call);
   next_page ? reads_.Scan(std::move(ticket), call, scan) : reads_.Get(std::move(ticket), call);
 }
 
 void Calls::OnOutcome(CallTicket ticket, bucket::CallOutcome outcome) {
   Settle(&ticket);
-  if (ticket.function == Function::kStoredWrite && MustRunAgain(outcome.status)) {
+  if ((ticket.function == Function::kStoredWrite && MustRunAgain(outcome.status)) ||
+      MutateResults::NeedMore(outcome.status, ticket)) {
     v1::Call call;
     ETALON_CHECK(call.ParseFromString(ticket.bytes), "the call was parsed when it arrived");
     return HandleWrite(std::move(ticket), call);
@@ -457,6 +491,7 @@ void Calls::EndHold(std::uint32_t bucket) {
 
 void Calls::OnLeadershipLost() {
   functions_.OnLeadershipLost();
+  expiry_.OnChange();
   std::deque<CallTicket> out = std::exchange(writes_, {});
   for (CallTicket& ticket : out) Settle(&ticket);
   for (auto& [bucket, tickets] : std::exchange(held_, {})) {
@@ -471,6 +506,7 @@ void Calls::OnTick() {
   reads_.Expire(now);
   prefetcher_.Expire(now);
   budget_.OnTick();
+  expiry_.OnTick();
   const auto passed = [now](const CallTicket& t) { return t.deadline.Passed(now); };
   const auto expire = [&](std::deque<CallTicket>& tickets, Status (*why)()) {
     for (const CallTicket& ticket : tickets) {
@@ -504,6 +540,13 @@ void Calls::OnTick() {
 }
 
 void Calls::Finish(const CallTicket& ticket, const Status& status, std::string result) {
+  if (ticket.read_time != UnixTime() && bucket::IsExpiryUnsettled(status))
+    return expiry_.Wait(ticket);
+  if (ticket.function == Function::kMutate) {
+    // It still has its reservations if it ends while it waits for stored functions.
+    budget_.Release(ticket.reserved_bytes);
+    results_.Release(ticket.reply_bytes);
+  }
   queued_bytes_ -= ticket.bytes.size();
   stats_.call_seconds.Add(host_.Now() - ticket.arrived);
   if (IsWrite(ticket.function)) {

@@ -28,8 +28,10 @@
 #include "storage/node/base/proposals.h"
 #include "storage/node/base/request_budget.h"
 #include "storage/node/base/stats.h"
+#include "storage/node/calls/mutate_results.h"
 #include "storage/node/calls/write_pacer.h"
 #include "storage/node/functions/functions.h"
+#include "storage/node/reads/expiry_waits.h"
 #include "storage/node/reads/prefetcher.h"
 #include "storage/node/reads/reads.h"
 
@@ -79,6 +81,8 @@ class Calls : private ColdReads::Owner, private Functions::Owner {
   void OnOutcome(CallTicket ticket, bucket::CallOutcome outcome);
   // It will never be applied (NON_MASTER), or nobody here can tell (OUTCOME_UNKNOWN).
   void OnLost(CallTicket ticket, const Status& status);
+  // A group of entries was applied, and its outcomes are reported.
+  void OnApplied() { expiry_.OnChange(); }
   void OnRow(std::uint32_t bucket, const std::optional<bucket::Row>& row);
   void OnRebase();
   // From now on writes of this bucket wait, bounded in bytes and by their deadlines, those too that
@@ -109,10 +113,11 @@ class Calls : private ColdReads::Owner, private Functions::Owner {
   void Admit(CallTicket ticket, std::string bytes, v1::Call* parsed);
   void HandleStored(CallTicket ticket, const v1::Call& call);
   void HandleWrite(CallTicket ticket, const v1::Call& call);
-  // These three return false if they have answered the call or keep it for later.
+  // These four return false if they have answered the call or keep it for later.
   bool MayWrite(CallTicket& ticket, const v1::Call& call);
   bool MayRun(CallTicket& ticket, const v1::Call& call) override;
   bool IsFirstAttempt(const CallTicket& ticket, const v1::Call& call);
+  bool ReserveResult(CallTicket& ticket, const v1::Call& call);
   void Enqueue(CallTicket ticket) override;
   // Takes back an enqueued write that is applied or never will be.
   void Settle(CallTicket* ticket);
@@ -135,6 +140,8 @@ class Calls : private ColdReads::Owner, private Functions::Owner {
   RequestBudget budget_;
   RecentTexts rejections_{kRejectionAlertFor, /*capacity=*/16};
   const std::uint64_t max_queued_bytes_;
+  MutateResults results_{host_, budget_};
+  ExpiryWaits expiry_;
   Reads reads_;
   Functions functions_;
   Prefetcher prefetcher_;

@@ -143,8 +143,13 @@ Status Check(const v1::MapRun& request, std::uint8_t level, std::uint32_t bucket
     return InvalidArgument("a map run names at most " + std::to_string(kMaxMapBuckets) + " buckets",
                            Reason::kTooLarge);
   }
-  if (FunctionNamed(request.function()) == Function::kOther)
-    return UnknownFunction(request.function());
+  const Function function = FunctionNamed(request.function());
+  if (function == Function::kOther) return UnknownFunction(request.function());
+  if (function == Function::kPage || function == Function::kMutate) {
+    return InvalidArgument(
+        request.function() +
+        " works on one sharding key, not on whole buckets. Use scan or a stored function");
+  }
   if (IsWrite(request.function()) && !request.write()) {
     return InvalidArgument(request.function() + " modifies records: set `write` in the request");
   }

@@ -5,7 +5,9 @@
 #include <utility>
 
 #include "engine/bucket/calls.h"
+#include "proto/format.h"
 #include "proto/wire.h"
+#include "storage/node/functions/function_txn.h"
 #include "storage/node/functions/overlay.h"
 
 namespace etalon::storage {
@@ -14,6 +16,8 @@ namespace {
 constexpr std::uint64_t kSmallSteps = 50'000;
 constexpr std::size_t kSmallMemoryBytes = std::size_t{256} << 10;
 constexpr std::size_t kSmallOutputBytes = std::size_t{16} << 10;
+constexpr std::size_t kSmallExpiredRecords = 2'000;
+constexpr std::size_t kHeavyExpiredRecords = 1'000'000;
 constexpr Duration kFastTime = std::chrono::milliseconds(20);
 // Past any of these a batch ends, so that the plain writes of its bucket get their turn.
 constexpr std::uint64_t kBatchSteps = 2'000'000;
@@ -38,17 +42,25 @@ bool IsOutcomeOfFunction(const Status& status) {
          status.reason() == Reason::kFunctionLimit;
 }
 
+// Version 0.2.0 would drop the traceback from what it stores for the request ID, and so diverge.
+v1::Status FailureToLog(const Status& status, std::uint32_t format) {
+  Hint hint = status.hint();
+  if (format < kMutateFormat) hint.traceback.clear();
+  return ToProto(Status(status.code(), status.reason(), status.message(), std::move(hint)));
+}
+
 // An error is logged too: it may depend on earlier writes of the batch, and a retry must repeat it.
 Result<std::string> EffectsCall(const FunctionCall& run, std::uint8_t shard_level,
                                 const FunctionTxn& txn, Result<std::string> result) {
   v1::Effects effects;
   effects.set_shard_level(shard_level);
   if (run.call.has_level()) effects.set_map_level(run.call.level());
+  if (run.scope.now) effects.set_time_micros(UnixMicros(*run.scope.now));
   if (result.ok()) {
     effects.set_result(*std::move(result));
-    ETALON_RETURN_IF_ERROR(txn.AddMutations(&effects));
+    ETALON_RETURN_IF_ERROR(txn.AddWrites(&effects));
   } else {
-    *effects.mutable_failure() = ToProto(result.status());
+    *effects.mutable_failure() = FailureToLog(result.status(), run.scope.format);
   }
   v1::Call call;
   call.set_routing_value(run.call.routing_value());
@@ -66,6 +78,7 @@ void RunCall(FunctionJob& job, FunctionCall& run, Overlay& overlay, const Clock&
   const function::Limits limits = LimitsOf(job.tier, run.scope.read_only);
   FunctionTxn txn(*job.code, run.call, run.scope, overlay,
                   {.write_bytes = heavy ? bucket::kMaxTxnBytes : kSmallOutputBytes,
+                   .expired_records = heavy ? kHeavyExpiredRecords : kSmallExpiredRecords,
                    .deadline = Deadline::After(clock.Now(), limits.time)},
                   clock);
   Result<std::string> result =
@@ -73,16 +86,21 @@ void RunCall(FunctionJob& job, FunctionCall& run, Overlay& overlay, const Clock&
   const Status status = result.status();
   if (job.tier == FunctionTier::kFast && store::IsWouldBlock(status)) {
     run.tier = FunctionTier::kCold;
-  } else if (!heavy && status.reason() == Reason::kFunctionLimit) {
+  } else if (!heavy && (status.reason() == Reason::kFunctionLimit ||
+                        status.reason() == Reason::kOverloaded)) {
     run.tier = FunctionTier::kHeavy;
   } else if (run.scope.read_only || !IsOutcomeOfFunction(status)) {
     run.outcome = std::move(result);
   } else {
-    run.result_bytes = result.ok() ? result->size() : ToProto(status).ByteSizeLong();
+    run.result_bytes =
+        result.ok() ? result->size() : FailureToLog(status, run.scope.format).ByteSizeLong();
     run.outcome = EffectsCall(run, job.shard_level, txn, std::move(result));
     if (status.ok() && run.outcome->ok()) overlay.Commit();
   }
   overlay.Rollback();
+  if (!run.outcome) return;
+  run.output = txn.TakeOutput();
+  run.output.warnings = job.interpreter->warnings();
 }
 
 void RunBatch(FunctionJob& job, FunctionBatch& batch, const Clock& clock) {
@@ -95,7 +113,6 @@ void RunBatch(FunctionJob& job, FunctionBatch& batch, const Clock& clock) {
     if (run.tier > job.tier) return;
     RunCall(job, run, overlay, clock);
     if (!run.outcome) return;
-    run.warnings = job.interpreter->warnings();
     steps += job.interpreter->steps_used();
     bytes += run.outcome->ok() ? (*run.outcome)->size() : 0;
     if (steps > kBatchSteps || bytes > kBatchBytes || clock.Now() > end) return;

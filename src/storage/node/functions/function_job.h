@@ -10,7 +10,6 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "common/ids.h"
@@ -21,7 +20,8 @@
 #include "etalon/v1/call.pb.h"
 #include "storage/node/base/proposals.h"
 #include "storage/node/functions/function_code.h"
-#include "storage/node/functions/function_txn.h"
+#include "storage/node/functions/function_log.h"
+#include "storage/node/functions/function_scope.h"
 
 namespace etalon::storage {
 
@@ -48,8 +48,7 @@ struct FunctionCall {
   // v1::Call to log, which holds the function's result or error.
   std::optional<Result<std::string>> outcome = {};
   std::size_t result_bytes = 0;  // Of that result or error.
-  // Likely mistakes of the run that gave the outcome. The texts are static and hold no user data.
-  std::vector<std::string_view> warnings = {};
+  FunctionOutput output = {};    // Of the run that gave the outcome.
 };
 
 // Calls that run in order, each on top of the writes of those before it. The effects of those with

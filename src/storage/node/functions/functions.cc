@@ -81,6 +81,16 @@ void Functions::Settle(const CallTicket& ticket) {
   if (--in_flight_[id] == 0 && lanes_.contains(id)) CheckDrained(id);
 }
 
+bucket::ExpiryFilter Functions::ExpiryFilterOf(RoutingValue v, UnixTime read_time) const {
+  const bucket::StateMachine& state = host_.State();
+  if (state.ttl_spaces() == nullptr) return {};
+  UnixTime settled = state.SettledTime(v);
+  if (const auto found = unsettled_.find(LaneOf(v)); found != unsettled_.end()) {
+    settled = std::min(settled, found->second.time);
+  }
+  return {state.ttl_spaces(), settled, read_time};
+}
+
 void Functions::BeginCycle(std::uint32_t id) {
   Lane& lane = lanes_.at(id);
   for (CallTicket& write : lane.writes) Enqueue(std::move(write));
@@ -169,7 +179,9 @@ void Functions::StartFastJob() {
 FunctionBatch Functions::TakeBatch(Turn turn) {
   FunctionBatch batch;
   if (turn.read) {
-    if (Prepare(*turn.read)) batch.push_back(*std::move(turn.read));
+    if (!Prepare(*turn.read)) return batch;
+    SetTimeOfRead(*turn.read);
+    batch.push_back(*std::move(turn.read));
     return batch;
   }
   Lane& lane = lanes_.at(turn.lane);
@@ -188,7 +200,7 @@ FunctionBatch Functions::TakeBatch(Turn turn) {
       batch.push_back(std::move(call));
     }
   }
-  if (batch.empty()) BeginCycle(turn.lane);
+  batch.empty() ? BeginCycle(turn.lane) : SetTimeOfWrites(turn.lane, batch);
   return batch;
 }
 
@@ -204,11 +216,44 @@ bool Functions::Prepare(FunctionCall& call) {
       call.call.has_level() ? static_cast<std::uint8_t>(call.call.level()) : state.level();
   call.scope = {.bucket = placement::BucketOf(value, state.bucket_count(), level),
                 .keyless = state.ScopeOf(value).keyless,
-                .read_only = IsRead(call.ticket.function)};
+                .read_only = IsRead(call.ticket.function),
+                .format = state.version()};
   call.epoch = state.FindRow(state.BucketAt(value)).value_or(bucket::Row()).epoch;
   call.seed = random_.Next();
   refs_.Acquire(value, call.scope.read_only);
   return true;
+}
+
+void Functions::SetTimeOfRead(FunctionCall& call) const {
+  FunctionScope& scope = call.scope;
+  if (scope.format < kMutateFormat) return;
+  const UnixTime read_time = call.ticket.read_time;
+  scope.expiry = ExpiryFilterOf(call.ticket.value, read_time);
+  if (read_time != UnixTime() && read_time != UnixTime::max()) {
+    // The function sees exactly the records that expire after this time.
+    scope.now = std::max(read_time, scope.expiry.settled);
+    return;
+  }
+  scope.now = host_.NextCollectionTime();
+  if (scope.now || call.call.mode() == v1::MODE_RW) return;
+  // An idle shard logs nothing, so a follower's collection time can be days old.
+  const UnixTime local = std::max(host_.State().collection_time(), host_.TimeSource().WallNow());
+  if (local != UnixTime()) scope.now = local;
+}
+
+void Functions::SetTimeOfWrites(std::uint32_t lane, FunctionBatch& batch) {
+  const std::optional<UnixTime> now = host_.NextCollectionTime();
+  const UnixTime time = now.value_or(UnixTime());
+  const bucket::ExpiryFilter expiry{host_.State().ttl_spaces(), time, time};
+  const UnixTime ttl_base = expiry.spaces != nullptr ? std::max(time, host_.TtlBase()) : time;
+  for (FunctionCall& call : batch) {
+    call.scope.now = now;
+    call.scope.expiry = expiry;
+    call.scope.ttl_base = ttl_base;
+  }
+  Unsettled& unsettled = unsettled_[lane];
+  unsettled.calls += batch.size();
+  if (now) unsettled.time = std::min(unsettled.time, time);
 }
 
 void Functions::Start(FunctionTier tier, std::vector<FunctionBatch> batches) {
@@ -230,7 +275,6 @@ void Functions::Start(FunctionTier tier, std::vector<FunctionBatch> batches) {
         --TierOf(job->tier).used;
         cache_.Return(*job->code, std::move(job->interpreter));
         for (FunctionBatch& batch : job->batches) {
-          for (const FunctionCall& call : batch) LogWarnings(call);
           if (batch.front().scope.read_only) {
             OnRead(std::move(batch.front()));
           } else {
@@ -248,6 +292,7 @@ void Functions::OnRead(FunctionCall call) {
     return Add(std::move(call));
   }
   Result<std::string>& result = *call.outcome;
+  if (!bucket::IsExpiryUnsettled(result.status())) LogOutput(call);
   owner_.Finish(call.ticket, result.status(), result.ok() ? std::move(*result) : std::string());
 }
 
@@ -257,6 +302,7 @@ void Functions::OnWrites(FunctionBatch batch, bool same_term) {
   bool joined = false;
   if (same_term) ReserveResults(batch);
   for (FunctionCall& call : batch) {
+    if (same_term && call.outcome) LogOutput(call);
     if (same_term && call.outcome && call.outcome->ok()) {
       call.ticket.effects = std::move(**call.outcome);
       call.ticket.joined = std::exchange(joined, true);
@@ -297,16 +343,14 @@ void Functions::ReserveResults(FunctionBatch& batch) {
   }
 }
 
-void Functions::LogWarnings(const FunctionCall& call) {
-  for (const std::string_view warning : call.warnings) {
-    const std::string key = call.call.function() + " " + std::string(warning);
-    if (warned_.Contains(key, host_.Now()) || !warned_.Add(key, host_.Now())) continue;
-    host_.Log().Warning("function_warning",
-                        {{"function", call.call.function()}, {"warning", std::string(warning)}});
-  }
+void Functions::LogOutput(const FunctionCall& call) {
+  if (call.output.lines.empty() && call.output.warnings.empty()) return;
+  log_.Write(call.call.function(), call.output, host_.Now(), host_.Log());
 }
 
 void Functions::ReleaseWriteRef(RoutingValue value) {
+  const std::uint32_t lane = LaneOf(value);
+  if (--unsettled_.at(lane).calls == 0) unsettled_.erase(lane);
   refs_.Release(value, /*read_only=*/false);
   if (refs_.IsClosed(value) && refs_.Drained(host_.Now())) host_.OnRefsReleased();
 }
@@ -352,6 +396,7 @@ void Functions::Expire(SteadyTime now) {
                   [&](const Turn& turn) { return turn.read && expire_call(*turn.read); });
   }
   std::erase_if(parked_, expire_call);
+  log_.ReportDropped(now, host_.Log());
   if (refs_.any_closed() && refs_.Drained(now)) host_.OnRefsReleased();
 }
 

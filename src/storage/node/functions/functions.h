@@ -20,9 +20,9 @@
 #include <vector>
 
 #include "common/random.h"
-#include "common/recent_texts.h"
 #include "common/status.h"
 #include "common/time.h"
+#include "engine/bucket/record_expiry.h"
 #include "engine/transfer/source.h"
 #include "etalon/v1/call.pb.h"
 #include "proto/functions.h"
@@ -32,6 +32,7 @@
 #include "storage/node/base/stats.h"
 #include "storage/node/functions/function_code.h"
 #include "storage/node/functions/function_job.h"
+#include "storage/node/functions/function_log.h"
 #include "storage/node/functions/function_refs.h"
 
 namespace etalon::storage {
@@ -67,6 +68,9 @@ class Functions final : public transfer::RefCounter {
   void Write(CallTicket ticket);
   // An enqueued write has been applied or will not be.
   void Settle(const CallTicket& ticket);
+  // The filter for a read of the applied state. A read-write function may still extend a record
+  // that it saw alive, so the settled time does not pass its time until its effects are settled.
+  bucket::ExpiryFilter ExpiryFilterOf(RoutingValue v, UnixTime read_time) const;
 
   void CloseRw(std::uint8_t level, const std::vector<std::uint32_t>& buckets) override;
   bool Drained(std::uint8_t /*level*/,
@@ -103,6 +107,11 @@ class Functions final : public transfer::RefCounter {
     std::size_t used = 0;  // Slots.
     std::deque<Turn> turns;
   };
+  // The read-write functions of a base bucket that hold a reference.
+  struct Unsettled {
+    std::size_t calls = 0;
+    UnixTime time = UnixTime::max();  // The earliest that one of them sees.
+  };
 
   Tier& TierOf(FunctionTier tier) { return tiers_[static_cast<std::size_t>(tier)]; }
   std::uint32_t LaneOf(RoutingValue value) const;
@@ -118,13 +127,15 @@ class Functions final : public transfer::RefCounter {
   // Returns the calls of a turn that may run now, with their references.
   FunctionBatch TakeBatch(Turn turn);
   bool Prepare(FunctionCall& call);
+  void SetTimeOfRead(FunctionCall& call) const;
+  void SetTimeOfWrites(std::uint32_t lane, FunctionBatch& batch);
   // Takes over a used slot.
   void Start(FunctionTier tier, std::vector<FunctionBatch> batches);
   void OnRead(FunctionCall call);
   void OnWrites(FunctionBatch batch, bool same_term);
   // Fails each call whose result does not fit. The others that follow such a call run again.
   void ReserveResults(FunctionBatch& batch);
-  void LogWarnings(const FunctionCall& call);
+  void LogOutput(const FunctionCall& call);
   void ReleaseWriteRef(RoutingValue value);
 
   CallHost& host_;
@@ -134,7 +145,8 @@ class Functions final : public transfer::RefCounter {
   Random random_;
   FunctionCache cache_;
   FunctionRefs refs_;
-  RecentTexts warned_{std::chrono::minutes(1), /*capacity=*/64};
+  FunctionLog log_;
+  std::map<std::uint32_t, Unsettled> unsettled_;
   std::vector<std::uint32_t> in_flight_;  // The enqueued writes of each base bucket.
   std::map<std::uint32_t, Lane> lanes_;
   std::array<Tier, 3> tiers_;

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <iterator>
 #include <map>
 #include <optional>
 #include <string>
@@ -23,7 +24,7 @@ std::string AwkwardKey(Random& random) {
 }
 
 TEST(Overlay, BehavesLikeAMapWithRollback) {
-  for (std::uint64_t seed = 1; seed <= 50; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 200; ++seed) {
     Random random(seed);
     bucket::testing::MapStore stored;
     std::map<std::string, std::string> committed;
@@ -49,11 +50,24 @@ TEST(Overlay, BehavesLikeAMapWithRollback) {
       } else if (choice == 5) {
         overlay.Rollback();
         model = committed;
+      } else if (choice == 6 && seed > 50) {
+        const store::KeyRange deleted{key, AwkwardKey(random)};
+        overlay.DeleteRange(deleted);
+        std::erase_if(model, [&](const auto& record) { return deleted.Contains(record.first); });
       }
       ASSERT_EQ(overlay.Get(key)->value_or("absent"), model.contains(key) ? model[key] : "absent");
 
       const store::KeyRange range{std::string(random.Below(3), 'a'),
                                   std::string(1 + random.Below(3), '\xff')};
+      const std::string before = AwkwardKey(random);
+      const std::optional<Overlay::Entry> last = overlay.Last(range, before).value();
+      const auto below = std::make_reverse_iterator(model.lower_bound(std::min(before, range.end)));
+      ASSERT_EQ(last.has_value(), below != model.rend() && below->first >= range.begin);
+      if (last) {
+        ASSERT_EQ(last->key, below->first) << seed << " " << step;
+        ASSERT_EQ(last->value, below->second);
+      }
+
       const auto found = overlay.First(range, key);
       ASSERT_TRUE(found.ok());
       const auto expected = model.lower_bound(std::max(key, range.begin));

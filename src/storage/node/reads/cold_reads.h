@@ -15,6 +15,7 @@
 #include "common/status.h"
 #include "common/time.h"
 #include "common/unique_function.h"
+#include "engine/bucket/record_expiry.h"
 #include "storage/node/base/call_host.h"
 #include "storage/node/base/proposals.h"
 
@@ -23,7 +24,8 @@ namespace etalon::storage {
 Status ReadTooLate();
 // Whether a read failed because a snapshot from the leader has replaced the store that it read.
 inline bool IsStoreReplaced(const Status& status) {
-  return status.code() == Code::kAborted && status.reason() == Reason::kNone;
+  return status.code() == Code::kAborted && status.reason() == Reason::kNone &&
+         !bucket::IsExpiryUnsettled(status);
 }
 
 class ColdReads {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "engine/bucket/call_reads.h"
+#include "storage/node/reads/page_read.h"
 
 namespace etalon::storage {
 namespace {
@@ -24,6 +25,20 @@ class ColdGet final : public ColdReads::Job {
   const bucket::GetRead read_;
   const std::unique_ptr<store::Snapshot> snapshot_;
   Result<v1::GetResult> result_{v1::GetResult()};
+};
+
+class ColdPage final : public ColdReads::Job {
+ public:
+  ColdPage(PageRead read, std::unique_ptr<store::Snapshot> snapshot)
+      : read_(std::move(read)), snapshot_(std::move(snapshot)) {}
+
+  void Run() override { result_ = read_.Run({*snapshot_, store::ReadMode::kBlocking}); }
+  Result<std::string> TakeResult() override { return std::move(result_); }
+
+ private:
+  const PageRead read_;
+  const std::unique_ptr<store::Snapshot> snapshot_;
+  Result<std::string> result_{std::string()};
 };
 
 class ColdScan final : public ColdReads::Job {
@@ -51,6 +66,13 @@ class ColdScan final : public ColdReads::Job {
 
 }  // namespace
 
+void Reads::SetExpiry(CallTicket& ticket, const v1::Call& call, SpaceId space,
+                      bucket::RecordScope* scope) const {
+  if (!scope->expiry.HasTtl(space)) return;
+  expiry_.SetReadTime(ticket, call);
+  scope->expiry = expiry_.FilterOf(ticket.value, ticket.read_time);
+}
+
 void Reads::Get(CallTicket ticket, const v1::Call& call) {
   v1::GetArgs args;
   if (!args.ParseFromString(call.args())) {
@@ -59,6 +81,7 @@ void Reads::Get(CallTicket ticket, const v1::Call& call) {
   const bucket::StateMachine& state = host_.State();
   Result<bucket::GetRead> read = state.PlanGet(ticket.value, args, state.ShardingKeyOf(call));
   if (!read.ok()) return owner_.Finish(ticket, read.status(), {});
+  if (state.ttl_spaces()) SetExpiry(ticket, call, *state.FindSpace(args.space()), &read->scope);
   // A get that the cache can answer must never wait for a slot.
   if (!cold_.HasSlot() || !misses_.NextSkips()) {
     const Result<v1::GetResult> result = read->Run({host_.Store(), store::ReadMode::kCached});
@@ -75,9 +98,29 @@ void Reads::Get(CallTicket ticket, const v1::Call& call) {
               std::make_unique<ColdGet>(*std::move(read), host_.Store().NewSnapshot()));
 }
 
+void Reads::Page(CallTicket ticket, const v1::Call& call) {
+  Result<PageRead> read = PageRead::Plan(call, host_.State());
+  if (!read.ok()) return owner_.Finish(ticket, read.status(), {});
+  SetExpiry(ticket, call, read->space, &read->scope);
+  Result<std::string> page = read->Run({host_.Store(), store::ReadMode::kCached});
+  if (page.ok()) return owner_.Finish(ticket, OkStatus(), *std::move(page));
+  if (!store::IsWouldBlock(page.status())) return owner_.Finish(ticket, page.status(), {});
+  if (!cold_.HasSlot()) return cold_.Wait(std::move(ticket));
+  stats_.Count("cold_reads");
+  cold_.Start(std::move(ticket),
+              std::make_unique<ColdPage>(*std::move(read), host_.Store().NewSnapshot()));
+}
+
 void Reads::Scan(CallTicket ticket, const v1::Call& call, const v1::ScanArgs& args) {
   const bucket::StateMachine& state = host_.State();
-  Result<Scans::Read> read = scans_.Plan(call, args, state, host_.Store());
+  Scans::FilterOf filter_of;
+  if (state.ttl_spaces()) {
+    expiry_.SetReadTime(ticket, call);
+    filter_of = [this, time = ticket.read_time](RoutingValue value) {
+      return expiry_.FilterOf(value, time);
+    };
+  }
+  Result<Scans::Read> read = scans_.Plan(call, args, state, host_.Store(), filter_of);
   if (read.ok() && args.with_origin()) {
     v1::ScanOrigin& origin = read->origin.emplace();
     origin.set_shard(state.shard().value());

@@ -6,31 +6,42 @@
 
 #include "common/bytes.h"
 #include "engine/bucket/sharding_keys.h"
+#include "proto/format.h"
 
 namespace etalon::storage {
 
-ScanSchema::ScanSchema(const v1::Topology& topology)
-    : version(topology.version()),
-      bucket_count(topology.bucket_count()),
-      shard_by(topology.shard_by()) {
-  for (const v1::Space& space : topology.spaces()) {
+ScanSchema::ScanSchema(const bucket::StateMachine& state)
+    : version(state.topology().version()),
+      format(state.version()),
+      bucket_count(state.bucket_count()),
+      shard_by(state.topology().shard_by()),
+      ttl_spaces(state.ttl_spaces()) {
+  for (const v1::Space& space : state.topology().spaces()) {
     space_names[SpaceId(static_cast<std::uint16_t>(space.number()))] = space.name();
   }
 }
 
-bool ScanPageReader::Add(const store::DataKeyParts& parts, std::string_view value, Page* page,
-                         std::uint64_t* bytes) const {
-  const std::uint64_t size =
-      parts.prefix.size() + sizeof(std::uint16_t) + parts.key.size() + value.size();
-  const auto count = static_cast<std::uint32_t>(page->result.records_size());
-  if (count > 0 && (count >= limit_ || *bytes + size > kScanPageBytes)) return false;
-  *bytes += size;
-  v1::Record* record = page->result.add_records();
-  if (const auto name = schema_.space_names.find(parts.space); name != schema_.space_names.end()) {
-    record->set_space(name->second);
+Result<bool> ScanPageReader::Add(const store::DataKeyParts& parts, std::string_view stored,
+                                 Page* page, PageBudget* budget) const {
+  const auto name = schema_.space_names.find(parts.space);
+  // A bucket can arrive before the topology does, and only that says how a value is stored.
+  if (name == schema_.space_names.end() && schema_.format >= kMutateFormat) {
+    return Unavailable(Reason::kStaleTopology,
+                       "the bucket has records of space number " +
+                           std::to_string(parts.space.value()) +
+                           ", which is not in this replica's topology yet. Retry the call",
+                       {.number = schema_.version});
   }
+  ETALON_ASSIGN_OR_RETURN(const auto live, expiry_.Open(parts.space, stored));
+  const std::uint64_t size =
+      parts.prefix.size() + sizeof(std::uint16_t) + parts.key.size() + stored.size();
+  if (!live) return budget->SkipExpired(size);
+  if (!budget->Add(size)) return false;
+  v1::Record* record = page->result.add_records();
+  if (name != schema_.space_names.end()) record->set_space(name->second);
   record->set_key(std::string(parts.key));
-  record->set_value(std::string(value));
+  record->set_value(std::string(live->value));
+  record->set_expires_at_millis(live->expires_at_millis);
   record->set_routing_value(parts.value.value());
   if (parts.sharding_key) {
     bucket::SetShardingKey(schema_.shard_by, *parts.sharding_key, record);
@@ -41,7 +52,7 @@ bool ScanPageReader::Add(const store::DataKeyParts& parts, std::string_view valu
 Result<ScanPageReader::Page> ScanPageReader::ReadRange(std::string_view from, std::string_view end,
                                                        SpaceId space) const {
   Page page;
-  std::uint64_t bytes = 0;
+  PageBudget budget(limit_);
   std::uint32_t skips = 0;
   RoutingValue previous;
   const auto it = view_.NewIterator(from, end);
@@ -49,9 +60,12 @@ Result<ScanPageReader::Page> ScanPageReader::ReadRange(std::string_view from, st
     ETALON_ASSIGN_OR_RETURN(const store::DataKeyParts parts,
                             store::ParseDataKey(it->key(), schema_.bucket_count));
     const bool skipped = parts.space == store::kRequestSpace || (space && parts.space != space);
-    if (!skipped && !Add(parts, it->value(), &page, &bytes)) {
-      page.next = std::string(it->key());
-      return page;
+    if (!skipped) {
+      ETALON_ASSIGN_OR_RETURN(const bool fits, Add(parts, it->value(), &page, &budget));
+      if (!fits) {
+        page.next = std::string(it->key());
+        return page;
+      }
     }
     // The client sees the position and may have no grant on a skipped record. So the position never
     // holds its key, and holds its sharding key only if one routing value has very many of them.
@@ -97,7 +111,7 @@ Result<ScanPageReader::Page> ScanPageReader::ReadMerged(const std::vector<std::s
   }
   const auto suffix = [&](std::size_t i) { return runs[i]->key().substr(prefixes[i].size()); };
   Page page;
-  std::uint64_t bytes = 0;
+  PageBudget budget(limit_);
   std::string last;  // The suffix of the last record in the page.
   for (;;) {
     std::optional<std::size_t> least;
@@ -112,7 +126,8 @@ Result<ScanPageReader::Page> ScanPageReader::ReadMerged(const std::vector<std::s
     store::Iterator& run = *runs[*least];
     ETALON_ASSIGN_OR_RETURN(const store::DataKeyParts parts,
                             store::ParseDataKey(run.key(), schema_.bucket_count));
-    if (!Add(parts, run.value(), &page, &bytes)) {
+    ETALON_ASSIGN_OR_RETURN(const bool fits, Add(parts, run.value(), &page, &budget));
+    if (!fits) {
       const std::string_view tied = suffix(*least) == last ? prefixes[*least] : std::string_view();
       PutSized(&page.next, tied);
       page.next.append(suffix(*least));

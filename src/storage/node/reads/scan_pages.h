@@ -1,11 +1,14 @@
 // Reads one page of a scan from a store snapshot. Scans (scans.h) owns cursors and leases.
 //
 // A page has at most `limit` records and kScanPageBytes; a larger record is a page of its own.
+// A read fails with bucket::ExpiryUnsettled(), or with STALE_TOPOLOGY at a record of an unknown
+// space.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -13,26 +16,30 @@
 
 #include "common/ids.h"
 #include "common/status.h"
+#include "engine/bucket/record_expiry.h"
+#include "engine/bucket/state_machine.h"
 #include "engine/bucket/store_view.h"
 #include "engine/store/keys.h"
 #include "etalon/v1/call.pb.h"
 #include "etalon/v1/topology.pb.h"
+#include "storage/node/reads/page_budget.h"
 
 namespace etalon::storage {
 
-inline constexpr std::uint64_t kScanPageBytes = std::uint64_t{1} << 20;
 // How often a page skips records of other spaces. Then it ends at the next routing value, or after
 // twice as many skips, so that it does not block the loop. It may be empty.
 inline constexpr std::uint32_t kMaxScanSkips = 2048;
 
 // A copy of what a page needs of the topology.
 struct ScanSchema {
-  explicit ScanSchema(const v1::Topology& topology);
+  explicit ScanSchema(const bucket::StateMachine& state);
 
   std::uint64_t version;
+  std::uint32_t format;
   std::uint32_t bucket_count;
   v1::ShardBy shard_by;
   std::map<SpaceId, std::string> space_names;
+  std::shared_ptr<const bucket::TtlSpaces> ttl_spaces;
 };
 
 // The bounds of a page with ScanArgs.end_place. Both are the prefixes of places.
@@ -48,9 +55,13 @@ class ScanPageReader {
     std::string next;       // The `from` of the next page; empty after the last one.
   };
 
-  // `schema` outlives the reader.
-  ScanPageReader(const ScanSchema& schema, bucket::StoreView view, std::uint32_t limit)
-      : schema_(schema), view_(view), limit_(limit) {}
+  // `schema` outlives the reader. It may know more spaces than `expiry`, which gives the times.
+  ScanPageReader(const ScanSchema& schema, bucket::StoreView view, std::uint32_t limit,
+                 const bucket::ExpiryFilter& expiry)
+      : schema_(schema),
+        view_(view),
+        limit_(limit),
+        expiry_{schema.ttl_spaces, expiry.settled, expiry.current} {}
 
   // The records with store keys in [from, end), in that order. `space` 0 means all spaces.
   Result<Page> ReadRange(std::string_view from, std::string_view end, SpaceId space) const;
@@ -72,15 +83,16 @@ class ScanPageReader {
                                        const std::optional<ScanSpan>& span) const;
 
  private:
-  // False if the page is full.
-  bool Add(const store::DataKeyParts& parts, std::string_view value, Page* page,
-           std::uint64_t* bytes) const;
+  // Skips an expired record. False if the page is full.
+  Result<bool> Add(const store::DataKeyParts& parts, std::string_view stored, Page* page,
+                   PageBudget* budget) const;
   // A page within the records of one routing value: first the keyless ones, then the keyed ones.
   Result<Page> ReadWithinValue(RoutingValue value, std::string_view from, SpaceId space) const;
 
   const ScanSchema& schema_;
   const bucket::StoreView view_;
   const std::uint32_t limit_;
+  const bucket::ExpiryFilter expiry_;
 };
 
 }  // namespace etalon::storage

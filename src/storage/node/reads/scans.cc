@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/bytes.h"
+#include "engine/bucket/key_ranges.h"
 #include "engine/store/keys.h"
 #include "placement/modulus.h"
 
@@ -30,9 +31,7 @@ std::string Cursor(std::uint64_t id, std::string_view next) {
 
 // The bounds of a scan of one routing value, without the record prefix.
 store::KeyRange SuffixesOf(SpaceId space, const v1::ScanArgs& args) {
-  if (!space) {
-    return {store::RecordKey("", SpaceId(1), ""), store::RecordKey("", store::kRequestSpace, "")};
-  }
+  if (!space) return bucket::AllSuffixes();
   return {store::RecordKey("", space, args.start()),
           args.end().empty() ? PrefixEnd(store::RecordKey("", space, ""))
                              : store::RecordKey("", space, args.end())};
@@ -54,9 +53,14 @@ bool IsInSpaceOf(const Scans::Scan& scan, const v1::ScanArgs& args,
 }
 
 // The caller has checked the bucket of `value`. A shard keeps records of buckets that it does not
-// serve, so the page must end before the first of those.
-ScanSpan SpanOfPage(RoutingValue value, std::uint64_t end_place,
-                    const bucket::StateMachine& state) {
+// serve, so the page must end before the first of those. A page has one expiry filter, so it also
+// ends where the settled time changes, as at a frozen bucket.
+ScanSpan SpanOfPage(RoutingValue value, std::uint64_t end_place, const bucket::StateMachine& state,
+                    const Scans::FilterOf& filter_of) {
+  const auto settled = [&](RoutingValue of) {
+    return filter_of ? filter_of(of).settled : UnixTime();
+  };
+  const UnixTime time = settled(value);
   const std::uint32_t count = state.bucket_count();
   std::string scan_end(1, store::kDataPrefix);
   PutBe64(&scan_end, std::min(end_place, std::uint64_t{count} << 32U));
@@ -64,7 +68,8 @@ ScanSpan SpanOfPage(RoutingValue value, std::uint64_t end_place,
     const std::string end = store::BucketRange({state.level(), state.BucketAt(value)}, count).end;
     if (end >= scan_end) return {scan_end, scan_end};
     value = store::RoutingValueOf(end, count).value();
-    if (buckets == Scans::kMaxPageBuckets || !state.CheckRead(value, Epoch()).ok()) {
+    if (buckets == Scans::kMaxPageBuckets || !state.CheckRead(value, Epoch()).ok() ||
+        settled(value) != time) {
       return {end, scan_end};
     }
   }
@@ -77,8 +82,19 @@ std::uint64_t Scans::Scan::KeyBytes() const {
 }
 
 Result<ScanPageReader::Page> Scans::Read::Run(store::ReadMode mode) const {
+  ETALON_ASSIGN_OR_RETURN(ScanPageReader::Page page, ReadRecords(mode));
+  // Later pages cannot wait for the log, because their snapshot would not show what it brings. So
+  // a snapshot is kept only if its time is settled.
+  const bucket::ExpiryFilter& expiry = scan->scope.expiry;
+  if (paging == Paging::kSnapshot && !page.next.empty() && expiry.settled < expiry.current) {
+    return bucket::ExpiryUnsettled();
+  }
+  return page;
+}
+
+Result<ScanPageReader::Page> Scans::Read::ReadRecords(store::ReadMode mode) const {
   const bucket::StoreView view(*scan->snapshot, mode);
-  const ScanPageReader reader(*schema, view, limit);
+  const ScanPageReader reader(*schema, view, limit, scan->scope.expiry);
   if (paging == Paging::kResumable) {
     ETALON_ASSIGN_OR_RETURN(v1::ScanResult result,
                             reader.ReadResumable(scan->bucket, from, scan->space, span));
@@ -106,9 +122,11 @@ bool Scans::NeedsSnapshot(const v1::ScanArgs& args) {
 }
 
 Result<Scans::Read> Scans::Plan(const v1::Call& call, const v1::ScanArgs& args,
-                                const bucket::StateMachine& state, const store::Store& store) {
-  if (!schema_ || schema_->version != state.topology().version()) {
-    schema_ = std::make_shared<const ScanSchema>(state.topology());
+                                const bucket::StateMachine& state, const store::Store& store,
+                                const FilterOf& filter_of) {
+  if (!schema_ || schema_->version != state.topology().version() ||
+      schema_->format != state.version()) {
+    schema_ = std::make_shared<const ScanSchema>(state);
   }
   Read read;
   read.schema = schema_;
@@ -119,7 +137,7 @@ Result<Scans::Read> Scans::Plan(const v1::Call& call, const v1::ScanArgs& args,
   if (args.has_end_place()) {
     if (!args.has_position())
       return InvalidArgument("end_place needs a position, even an empty one");
-    read.span = SpanOfPage(RoutingValue(call.routing_value()), args.end_place(), state);
+    read.span = SpanOfPage(RoutingValue(call.routing_value()), args.end_place(), state, filter_of);
   }
   if (args.has_position()) {
     read.paging = Read::Paging::kResumable;
@@ -152,6 +170,9 @@ Result<Scans::Read> Scans::Plan(const v1::Call& call, const v1::ScanArgs& args,
     Close(leases_.begin());
   }
   ETALON_ASSIGN_OR_RETURN(Scan scan, Describe(call, args, part_level, state, store));
+  if (filter_of && (!scan.space || scan.scope.expiry.HasTtl(scan.space))) {
+    scan.scope.expiry = filter_of(scan.value);
+  }
   read.scan = std::make_shared<const Scan>(std::move(scan));
   return read;
 }

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <list>
 #include <map>
 #include <memory>
@@ -39,6 +40,9 @@ class Scans {
   // versions of the index of those writes may take twice `checkpoint_bytes`.
   static constexpr std::size_t kMaxGenerations = 4;
 
+  // The filter of a bucket for the call. Null if no space has a TTL.
+  using FilterOf = std::function<bucket::ExpiryFilter(RoutingValue)>;
+
   // What all pages of a scan have in common.
   struct Scan {
     std::unique_ptr<store::Snapshot> snapshot;
@@ -69,8 +73,12 @@ class Scans {
     std::optional<v1::ScanOrigin> origin;  // As of the snapshot, for a resumable scan.
     std::optional<ScanSpan> span;          // Likewise.
 
-    // INVALID_ARGUMENT for a cursor of another scan, AMBIGUOUS_KEY (records.h), or a store error.
+    // INVALID_ARGUMENT for a cursor of another scan, AMBIGUOUS_KEY (records.h), an error of
+    // ScanPageReader, or a store error.
     Result<ScanPageReader::Page> Run(store::ReadMode mode) const;
+
+   private:
+    Result<ScanPageReader::Page> ReadRecords(store::ReadMode mode) const;
   };
 
   Scans(Random random, std::uint64_t checkpoint_bytes)
@@ -83,7 +91,8 @@ class Scans {
   // ABORTED/SCAN_RESTARTED: the cursor is of a scan that ended here or ran on another replica.
   // INVALID_ARGUMENT: malformed cursor or arguments. NOT_FOUND/UNKNOWN_SPACE.
   Result<Read> Plan(const v1::Call& call, const v1::ScanArgs& args,
-                    const bucket::StateMachine& state, const store::Store& store);
+                    const bucket::StateMachine& state, const store::Store& store,
+                    const FilterOf& filter_of = nullptr);
   // Adds the cursor to a page, and opens, renews or ends its scan. A page may be empty before the
   // end. The same cursor returns the same page again, except that of the last one.
   v1::ScanResult Complete(const Read& read, ScanPageReader::Page page,

@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <memory>
@@ -104,6 +105,7 @@ class CallWorld : public CallHost, public ReadPool, public Clock {
       for (std::size_t i = 0; i < batch.size(); ++i) {
         calls.OnOutcome(std::move(batch[i]), std::move(outcomes[0].calls[i]));
       }
+      calls.OnApplied();
     }
   }
   // The call, decided at once.
@@ -121,6 +123,7 @@ class CallWorld : public CallHost, public ReadPool, public Clock {
     const std::map<std::uint32_t, bucket::Row> before(rows.begin(), rows.end());
     const Status s = shard.Do(control);
     ASSERT_TRUE(s.ok()) << s.ToString();
+    calls.OnApplied();
     if (shard.sm->level() != level) return calls.OnRebase();
     for (const auto& [bucket, row] : before) {
       const std::optional<bucket::Row> after = shard.sm->FindRow(bucket);
@@ -146,6 +149,12 @@ class CallWorld : public CallHost, public ReadPool, public Clock {
   void OnRefsReleased() override { ++refs_released; }
   Logger& Log() override { return log; }
   LogTime NextLogTime() const override { return LogTime(shard.now); }
+  std::optional<UnixTime> NextCollectionTime() const override {
+    return leader && shard.wall_millis != 0 ? std::optional(TtlBase()) : std::nullopt;
+  }
+  UnixTime TtlBase() const override {
+    return std::max(FromUnixMillis(shard.wall_millis), shard.sm->collection_time());
+  }
   const bucket::StateMachine& State() const override { return *shard.sm; }
   const store::Store& Store() const override { return view; }
   ReadPool& Readers() override { return *this; }

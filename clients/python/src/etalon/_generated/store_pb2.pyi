@@ -8,6 +8,9 @@ from google.protobuf import message as _message
 from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Mapping, Optional as _Optional, Union as _Union
 
 DESCRIPTOR: _descriptor.FileDescriptor
+PREVIOUS_FOUND: Previous
+PREVIOUS_NONE: Previous
+PREVIOUS_VALUE: Previous
 READ_MODE_BALANCED: ReadMode
 READ_MODE_BALANCED_FOLLOWER: ReadMode
 READ_MODE_LEADER: ReadMode
@@ -60,6 +63,30 @@ class CallResponse(_message.Message):
     result_json: str
     def __init__(self, result_json: _Optional[str] = ...) -> None: ...
 
+class Change(_message.Message):
+    __slots__ = ["delete", "delete_all", "delete_range", "expiry", "insert", "key", "previous", "put", "space", "update"]
+    DELETE_ALL_FIELD_NUMBER: _ClassVar[int]
+    DELETE_FIELD_NUMBER: _ClassVar[int]
+    DELETE_RANGE_FIELD_NUMBER: _ClassVar[int]
+    EXPIRY_FIELD_NUMBER: _ClassVar[int]
+    INSERT_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    PREVIOUS_FIELD_NUMBER: _ClassVar[int]
+    PUT_FIELD_NUMBER: _ClassVar[int]
+    SPACE_FIELD_NUMBER: _ClassVar[int]
+    UPDATE_FIELD_NUMBER: _ClassVar[int]
+    delete: bool
+    delete_all: bool
+    delete_range: KeyRange
+    expiry: Expiry
+    insert: bytes
+    key: bytes
+    previous: Previous
+    put: bytes
+    space: str
+    update: bytes
+    def __init__(self, space: _Optional[str] = ..., key: _Optional[bytes] = ..., put: _Optional[bytes] = ..., insert: _Optional[bytes] = ..., update: _Optional[bytes] = ..., delete: bool = ..., delete_range: _Optional[_Union[KeyRange, _Mapping]] = ..., delete_all: bool = ..., expiry: _Optional[_Union[Expiry, _Mapping]] = ..., previous: _Optional[_Union[Previous, str]] = ...) -> None: ...
+
 class Condition(_message.Message):
     __slots__ = ["equals", "exists", "key", "space"]
     EQUALS_FIELD_NUMBER: _ClassVar[int]
@@ -103,6 +130,18 @@ class Error(_message.Message):
     reason: str
     def __init__(self, code: _Optional[int] = ..., reason: _Optional[str] = ..., message: _Optional[str] = ..., metadata: _Optional[_Mapping[str, str]] = ...) -> None: ...
 
+class Expiry(_message.Message):
+    __slots__ = ["at_millis", "keep", "never", "ttl_millis"]
+    AT_MILLIS_FIELD_NUMBER: _ClassVar[int]
+    KEEP_FIELD_NUMBER: _ClassVar[int]
+    NEVER_FIELD_NUMBER: _ClassVar[int]
+    TTL_MILLIS_FIELD_NUMBER: _ClassVar[int]
+    at_millis: int
+    keep: bool
+    never: bool
+    ttl_millis: int
+    def __init__(self, ttl_millis: _Optional[int] = ..., at_millis: _Optional[int] = ..., never: bool = ..., keep: bool = ...) -> None: ...
+
 class GetRequest(_message.Message):
     __slots__ = ["key", "read", "sharding_key", "space"]
     KEY_FIELD_NUMBER: _ClassVar[int]
@@ -116,12 +155,24 @@ class GetRequest(_message.Message):
     def __init__(self, sharding_key: _Optional[_Union[ShardingKey, _Mapping]] = ..., space: _Optional[str] = ..., key: _Optional[bytes] = ..., read: _Optional[_Union[ReadOptions, _Mapping]] = ...) -> None: ...
 
 class GetResponse(_message.Message):
-    __slots__ = ["found", "value"]
+    __slots__ = ["expires_at_millis", "found", "value"]
+    EXPIRES_AT_MILLIS_FIELD_NUMBER: _ClassVar[int]
     FOUND_FIELD_NUMBER: _ClassVar[int]
     VALUE_FIELD_NUMBER: _ClassVar[int]
+    expires_at_millis: int
     found: bool
     value: bytes
-    def __init__(self, found: bool = ..., value: _Optional[bytes] = ...) -> None: ...
+    def __init__(self, found: bool = ..., value: _Optional[bytes] = ..., expires_at_millis: _Optional[int] = ...) -> None: ...
+
+class KeyRange(_message.Message):
+    __slots__ = ["end", "prefix", "start"]
+    END_FIELD_NUMBER: _ClassVar[int]
+    PREFIX_FIELD_NUMBER: _ClassVar[int]
+    START_FIELD_NUMBER: _ClassVar[int]
+    end: bytes
+    prefix: bytes
+    start: bytes
+    def __init__(self, start: _Optional[bytes] = ..., end: _Optional[bytes] = ..., prefix: _Optional[bytes] = ...) -> None: ...
 
 class MapCallRequest(_message.Message):
     __slots__ = ["args_json", "buckets", "function", "renewable", "request_id", "resume_token", "write"]
@@ -163,6 +214,24 @@ class MapResult(_message.Message):
     result_json: str
     def __init__(self, bucket: _Optional[int] = ..., level: _Optional[int] = ..., result_json: _Optional[str] = ..., error: _Optional[_Union[Error, _Mapping]] = ...) -> None: ...
 
+class MutateRequest(_message.Message):
+    __slots__ = ["changes", "conditions", "request_id", "sharding_key"]
+    CHANGES_FIELD_NUMBER: _ClassVar[int]
+    CONDITIONS_FIELD_NUMBER: _ClassVar[int]
+    REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
+    SHARDING_KEY_FIELD_NUMBER: _ClassVar[int]
+    changes: _containers.RepeatedCompositeFieldContainer[Change]
+    conditions: _containers.RepeatedCompositeFieldContainer[Condition]
+    request_id: RequestId
+    sharding_key: ShardingKey
+    def __init__(self, sharding_key: _Optional[_Union[ShardingKey, _Mapping]] = ..., conditions: _Optional[_Iterable[_Union[Condition, _Mapping]]] = ..., changes: _Optional[_Iterable[_Union[Change, _Mapping]]] = ..., request_id: _Optional[_Union[RequestId, _Mapping]] = ...) -> None: ...
+
+class MutateResponse(_message.Message):
+    __slots__ = ["previous"]
+    PREVIOUS_FIELD_NUMBER: _ClassVar[int]
+    previous: _containers.RepeatedCompositeFieldContainer[GetResponse]
+    def __init__(self, previous: _Optional[_Iterable[_Union[GetResponse, _Mapping]]] = ...) -> None: ...
+
 class Mutation(_message.Message):
     __slots__ = ["delete", "key", "put", "space"]
     DELETE_FIELD_NUMBER: _ClassVar[int]
@@ -175,6 +244,16 @@ class Mutation(_message.Message):
     space: str
     def __init__(self, space: _Optional[str] = ..., key: _Optional[bytes] = ..., put: _Optional[bytes] = ..., delete: bool = ...) -> None: ...
 
+class PageRecord(_message.Message):
+    __slots__ = ["expires_at_millis", "key", "value"]
+    EXPIRES_AT_MILLIS_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    VALUE_FIELD_NUMBER: _ClassVar[int]
+    expires_at_millis: int
+    key: bytes
+    value: bytes
+    def __init__(self, key: _Optional[bytes] = ..., value: _Optional[bytes] = ..., expires_at_millis: _Optional[int] = ...) -> None: ...
+
 class ReadOptions(_message.Message):
     __slots__ = ["max_staleness_millis", "mode"]
     MAX_STALENESS_MILLIS_FIELD_NUMBER: _ClassVar[int]
@@ -184,25 +263,29 @@ class ReadOptions(_message.Message):
     def __init__(self, mode: _Optional[_Union[ReadMode, str]] = ..., max_staleness_millis: _Optional[int] = ...) -> None: ...
 
 class Record(_message.Message):
-    __slots__ = ["key", "sharding_key", "space", "value"]
+    __slots__ = ["expires_at_millis", "key", "sharding_key", "space", "value"]
+    EXPIRES_AT_MILLIS_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
     SHARDING_KEY_FIELD_NUMBER: _ClassVar[int]
     SPACE_FIELD_NUMBER: _ClassVar[int]
     VALUE_FIELD_NUMBER: _ClassVar[int]
+    expires_at_millis: int
     key: bytes
     sharding_key: ShardingKey
     space: str
     value: bytes
-    def __init__(self, sharding_key: _Optional[_Union[ShardingKey, _Mapping]] = ..., space: _Optional[str] = ..., key: _Optional[bytes] = ..., value: _Optional[bytes] = ...) -> None: ...
+    def __init__(self, sharding_key: _Optional[_Union[ShardingKey, _Mapping]] = ..., space: _Optional[str] = ..., key: _Optional[bytes] = ..., value: _Optional[bytes] = ..., expires_at_millis: _Optional[int] = ...) -> None: ...
 
 class Request(_message.Message):
-    __slots__ = ["delete", "function", "get", "id", "insert", "put", "timeout_millis", "txn", "update"]
+    __slots__ = ["delete", "function", "get", "id", "insert", "mutate", "put", "scan_page", "timeout_millis", "txn", "update"]
     DELETE_FIELD_NUMBER: _ClassVar[int]
     FUNCTION_FIELD_NUMBER: _ClassVar[int]
     GET_FIELD_NUMBER: _ClassVar[int]
     ID_FIELD_NUMBER: _ClassVar[int]
     INSERT_FIELD_NUMBER: _ClassVar[int]
+    MUTATE_FIELD_NUMBER: _ClassVar[int]
     PUT_FIELD_NUMBER: _ClassVar[int]
+    SCAN_PAGE_FIELD_NUMBER: _ClassVar[int]
     TIMEOUT_MILLIS_FIELD_NUMBER: _ClassVar[int]
     TXN_FIELD_NUMBER: _ClassVar[int]
     UPDATE_FIELD_NUMBER: _ClassVar[int]
@@ -211,11 +294,13 @@ class Request(_message.Message):
     get: GetRequest
     id: int
     insert: WriteRequest
+    mutate: MutateRequest
     put: WriteRequest
+    scan_page: ScanPageRequest
     timeout_millis: int
     txn: TxnRequest
     update: WriteRequest
-    def __init__(self, id: _Optional[int] = ..., timeout_millis: _Optional[int] = ..., get: _Optional[_Union[GetRequest, _Mapping]] = ..., put: _Optional[_Union[WriteRequest, _Mapping]] = ..., insert: _Optional[_Union[WriteRequest, _Mapping]] = ..., update: _Optional[_Union[WriteRequest, _Mapping]] = ..., delete: _Optional[_Union[DeleteRequest, _Mapping]] = ..., txn: _Optional[_Union[TxnRequest, _Mapping]] = ..., function: _Optional[_Union[CallRequest, _Mapping]] = ...) -> None: ...
+    def __init__(self, id: _Optional[int] = ..., timeout_millis: _Optional[int] = ..., get: _Optional[_Union[GetRequest, _Mapping]] = ..., put: _Optional[_Union[WriteRequest, _Mapping]] = ..., insert: _Optional[_Union[WriteRequest, _Mapping]] = ..., update: _Optional[_Union[WriteRequest, _Mapping]] = ..., delete: _Optional[_Union[DeleteRequest, _Mapping]] = ..., txn: _Optional[_Union[TxnRequest, _Mapping]] = ..., function: _Optional[_Union[CallRequest, _Mapping]] = ..., mutate: _Optional[_Union[MutateRequest, _Mapping]] = ..., scan_page: _Optional[_Union[ScanPageRequest, _Mapping]] = ...) -> None: ...
 
 class RequestId(_message.Message):
     __slots__ = ["client", "expires_at_millis", "sequence", "ttl_millis"]
@@ -230,18 +315,50 @@ class RequestId(_message.Message):
     def __init__(self, client: _Optional[int] = ..., sequence: _Optional[int] = ..., ttl_millis: _Optional[int] = ..., expires_at_millis: _Optional[int] = ...) -> None: ...
 
 class Response(_message.Message):
-    __slots__ = ["error", "function", "get", "id", "write"]
+    __slots__ = ["error", "function", "get", "id", "mutate", "scan_page", "write"]
     ERROR_FIELD_NUMBER: _ClassVar[int]
     FUNCTION_FIELD_NUMBER: _ClassVar[int]
     GET_FIELD_NUMBER: _ClassVar[int]
     ID_FIELD_NUMBER: _ClassVar[int]
+    MUTATE_FIELD_NUMBER: _ClassVar[int]
+    SCAN_PAGE_FIELD_NUMBER: _ClassVar[int]
     WRITE_FIELD_NUMBER: _ClassVar[int]
     error: Error
     function: CallResponse
     get: GetResponse
     id: int
+    mutate: MutateResponse
+    scan_page: ScanPageResponse
     write: WriteResponse
-    def __init__(self, id: _Optional[int] = ..., error: _Optional[_Union[Error, _Mapping]] = ..., get: _Optional[_Union[GetResponse, _Mapping]] = ..., write: _Optional[_Union[WriteResponse, _Mapping]] = ..., function: _Optional[_Union[CallResponse, _Mapping]] = ...) -> None: ...
+    def __init__(self, id: _Optional[int] = ..., error: _Optional[_Union[Error, _Mapping]] = ..., get: _Optional[_Union[GetResponse, _Mapping]] = ..., write: _Optional[_Union[WriteResponse, _Mapping]] = ..., function: _Optional[_Union[CallResponse, _Mapping]] = ..., mutate: _Optional[_Union[MutateResponse, _Mapping]] = ..., scan_page: _Optional[_Union[ScanPageResponse, _Mapping]] = ...) -> None: ...
+
+class ScanPageRequest(_message.Message):
+    __slots__ = ["keys_only", "limit", "page_token", "range", "read", "reverse", "sharding_key", "space"]
+    KEYS_ONLY_FIELD_NUMBER: _ClassVar[int]
+    LIMIT_FIELD_NUMBER: _ClassVar[int]
+    PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    RANGE_FIELD_NUMBER: _ClassVar[int]
+    READ_FIELD_NUMBER: _ClassVar[int]
+    REVERSE_FIELD_NUMBER: _ClassVar[int]
+    SHARDING_KEY_FIELD_NUMBER: _ClassVar[int]
+    SPACE_FIELD_NUMBER: _ClassVar[int]
+    keys_only: bool
+    limit: int
+    page_token: str
+    range: KeyRange
+    read: ReadOptions
+    reverse: bool
+    sharding_key: ShardingKey
+    space: str
+    def __init__(self, sharding_key: _Optional[_Union[ShardingKey, _Mapping]] = ..., space: _Optional[str] = ..., range: _Optional[_Union[KeyRange, _Mapping]] = ..., reverse: bool = ..., keys_only: bool = ..., limit: _Optional[int] = ..., page_token: _Optional[str] = ..., read: _Optional[_Union[ReadOptions, _Mapping]] = ...) -> None: ...
+
+class ScanPageResponse(_message.Message):
+    __slots__ = ["next_page_token", "records"]
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    RECORDS_FIELD_NUMBER: _ClassVar[int]
+    next_page_token: str
+    records: _containers.RepeatedCompositeFieldContainer[PageRecord]
+    def __init__(self, records: _Optional[_Iterable[_Union[PageRecord, _Mapping]]] = ..., next_page_token: _Optional[str] = ...) -> None: ...
 
 class ScanRequest(_message.Message):
     __slots__ = ["bucket", "end", "limit", "read", "resume_token", "sharding_key", "space", "start"]
@@ -314,4 +431,7 @@ class WriteResponse(_message.Message):
     def __init__(self) -> None: ...
 
 class ReadMode(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = []
+
+class Previous(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = []

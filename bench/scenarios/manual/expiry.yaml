@@ -1,0 +1,3 @@
+# The space of an idle store after 95 % of its records have expired.
+kind: operations
+steps: [expiry]

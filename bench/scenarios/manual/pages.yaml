@@ -1,0 +1,3 @@
+# The latest 10 records of a sharding key, against gets.
+kind: operations
+steps: [pages]

@@ -1,0 +1,222 @@
+// TTLs, range deletes and previous values at apply.
+#include <google/protobuf/text_format.h>
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "common/random.h"
+#include "engine/bucket/keyed_testing.h"
+#include "engine/bucket/txn.h"
+
+namespace etalon::bucket::testing {
+namespace {
+
+class MutateTest : public ::testing::Test {
+ protected:
+  static constexpr std::uint64_t kStart = 1'800'000'000'000;
+
+  MutateTest() { a_.wall_millis = kStart; }
+
+  // The space "orders" has a default TTL of a second, and "accounts" has no TTL.
+  static v1::FormRequest Form(std::uint32_t format = kMaxFormat) {
+    v1::FormRequest form = KeyedForm(format);
+    form.mutable_topology()->mutable_spaces(0)->set_default_ttl_millis(1000);
+    return form;
+  }
+  // Each change is in text format. Its space is "orders" unless it names one.
+  static v1::Call Mutate(const std::vector<std::string>& changes,
+                         const std::string& owner = kPlumless) {
+    v1::MutateArgs args;
+    for (const std::string& text : changes) {
+      v1::Change& change = *args.add_changes();
+      EXPECT_TRUE(google::protobuf::TextFormat::ParseFromString(text, &change)) << text;
+      if (change.space().empty() && !change.delete_all()) change.set_space("orders");
+    }
+    v1::Call call;
+    call.set_function("mutate");
+    call.set_args(args.SerializeAsString());
+    return By(owner, call);
+  }
+  static v1::Call Keyless(v1::Call call) {
+    call.clear_sharding_key();
+    return call;
+  }
+  static std::string KeyOf(const std::string& key) {
+    return store::DataKey(RoutingValue(HashOf(kPlumless)), kBuckets, SpaceId(1), key, kPlumless);
+  }
+  void Write(const v1::Call& call) {
+    const Status status = a_.Do(call).status;
+    EXPECT_TRUE(status.ok()) << status.ToString();
+  }
+  void AdvanceTo(std::uint64_t millis) {
+    a_.wall_millis = kStart + millis;
+    a_.Apply({a_.Entry()});
+  }
+  // Those of the one-letter keys that have a record.
+  std::string Present(const std::string& keys, const std::string& owner = kPlumless) const {
+    std::string found;
+    for (const char key : keys) {
+      if (Lookup(a_, owner, std::string(1, key)) != "absent") found += key;
+    }
+    return found;
+  }
+
+  Shard a_{Form()};
+};
+
+TEST_F(MutateTest, RecordsExpireAtTheirTimesAndStayExpired) {
+  Write(By(kPlumless, PutCall(0, "a", "")));
+  Write(Mutate({"key: 'b' put: 'v' expiry { ttl_millis: 5 }",
+                "key: 'c' put: '' expiry { never: true }",
+                "key: 'd' put: '' expiry { at_millis: 1800000002000 }"}));
+  AdvanceTo(4);
+  Write(Mutate({"key: 'b' update: 'w' expiry { keep: true }"}));
+  EXPECT_EQ(Lookup(a_, kPlumless, "b"), "w");
+  AdvanceTo(5);
+  EXPECT_EQ(Present("abcd"), "acd");
+  AdvanceTo(1000);
+  EXPECT_EQ(Present("abcd"), "cd");
+  AdvanceTo(2000);
+  a_.Restart();
+  AdvanceTo(0);
+  EXPECT_EQ(Present("abcd"), "c");
+  EXPECT_EQ(a_.Do(Mutate({"key: 'a' update: ''"})).status.reason(), Reason::kKeyNotFound);
+  Write(Mutate({"key: 'a' insert: '' expiry { keep: true }"}));
+  EXPECT_EQ(Present("a"), "a");
+}
+
+TEST_F(MutateTest, ATtlNeedsAKnownTimeAndCountsFromTheBase) {
+  v1::LogEntry entry = a_.Entry({Mutate({"key: 'a' put: ''"})});
+  entry.set_ttl_base_micros((kStart + 60'000) * 1000);
+  a_.Apply({entry});
+  AdvanceTo(60'999);
+  EXPECT_EQ(Present("a"), "a");
+  a_.wall_millis = 0;
+  EXPECT_EQ(a_.Do(Mutate({"key: 'b' put: ''"})).status.code(), Code::kUnavailable);
+  Write(Mutate({"space: 'accounts' key: 'b' put: ''"}));
+}
+
+TEST_F(MutateTest, RemovalSparesARecordThatWasWrittenAgain) {
+  Write(Mutate({"key: 'a' put: ''", "key: 'b' put: ''"}));
+  AdvanceTo(1000);
+  v1::Control remove;
+  remove.mutable_remove_expired()->set_time_micros((kStart + 1000) * 1000);
+  for (const char* key : {"a", "b", "c"}) remove.mutable_remove_expired()->add_keys(KeyOf(key));
+  a_.Apply({a_.Entry({Mutate({"key: 'b' put: ''"})}), a_.Entry(remove)});
+  EXPECT_FALSE(a_.store.map.contains(KeyOf("a")));
+  EXPECT_EQ(Present("ab"), "b");
+}
+
+TEST_F(MutateTest, TheTimeOfAFrozenBucketStops) {
+  const RoutingValue value(HashOf(kPlumless));
+  ASSERT_TRUE(a_.Do(OpenCommand(kB, 0, {{a_.sm->BucketAt(value), 1}})).ok());
+  const TransferId id = a_.Opened();
+  ASSERT_TRUE(a_.Do(StepCommand(v1::TransferStep::SENDING, id)).ok());
+  AdvanceTo(5000);
+  EXPECT_EQ(UnixMillis(a_.sm->SettledTime(value)), kStart);
+  ASSERT_TRUE(a_.Do(StepCommand(v1::TransferStep::ABORT, id)).ok());
+  EXPECT_EQ(UnixMillis(a_.sm->SettledTime(value)), kStart + 5000);
+}
+
+TEST_F(MutateTest, ARangeDeleteActsInOrderAndOnlyOnItsOwnRecords) {
+  for (const char* owner : {kPlumless, kBuckeroo}) {
+    Write(Mutate({"key: 'a' put: ''", "key: 'b' put: ''", "key: 'e' put: ''",
+                  "key: '\\xff' put: ''", "space: 'accounts' put: ''"},
+                 owner));
+  }
+  Write(Mutate({"key: 'c' put: ''", "delete_range { start: 'b' end: 'e' }", "key: 'd' put: ''",
+                "delete_range { prefix: '\\xff' }", "delete_range { start: 'z' end: 'a' }"}));
+  EXPECT_EQ(Present("abcde\xff"), "ade");
+  const v1::Call insert = Mutate({"space: 'accounts' insert: ''"});
+  EXPECT_EQ(a_.Do(insert).status.reason(), Reason::kKeyExists);
+  EXPECT_TRUE(a_.DoAll({Mutate({"delete_all: true"}), insert})[1].status.ok());
+  EXPECT_EQ(Present("abcde"), "");
+  EXPECT_EQ(Present("abcde\xff", kBuckeroo), "abe\xff");
+}
+
+TEST_F(MutateTest, ARangeDeleteDoesNotGuessTheOwnerOfKeylessRecords) {
+  Write(Keyless(Mutate({"key: 'a' put: ''"})));
+  Write(Mutate({"key: 'b' put: ''"}));
+  const v1::Call erase = Mutate({"delete_all: true"});
+  EXPECT_EQ(a_.Do(erase).status.reason(), Reason::kAmbiguousKey);
+  EXPECT_EQ(Present("ab"), "ab");
+  Write(Keyless(erase));
+  EXPECT_EQ(Present("ab"), "b");
+  Write(Keyless(Mutate({"key: 'a' put: '' expiry { at_millis: 1 }"})));
+  Write(erase);
+  EXPECT_EQ(Present("ab"), "");
+}
+
+TEST_F(MutateTest, ARetryReturnsTheFirstPreviousValue) {
+  Write(Mutate({"key: 'a' put: 'old'"}));
+  v1::Call call = WithId(Mutate({"key: 'a' put: 'new' previous: PREVIOUS_VALUE",
+                                 "key: 'b' delete: true previous: PREVIOUS_FOUND"}),
+                         7, 1);
+  call.set_max_result_bytes(1);
+  const Status unreserved = a_.Do(call).status;
+  ASSERT_EQ(unreserved.code(), Code::kAborted);
+  call.set_max_result_bytes(static_cast<std::uint32_t>(unreserved.hint().number.value_or(0)));
+  for (int attempt = 0; attempt < 2; ++attempt, a_.Restart()) {
+    v1::MutateResult result;
+    ASSERT_TRUE(result.ParseFromString(a_.Do(call).result));
+    ASSERT_EQ(result.previous_size(), 2);
+    EXPECT_EQ(result.previous(0).value(), "old");
+    EXPECT_EQ(result.previous(0).expires_at_millis(), kStart + 1000);
+    EXPECT_FALSE(result.previous(1).found());
+  }
+}
+
+TEST_F(MutateTest, TooManyPreviousValuesChangeNothing) {
+  Write(By(kPlumless, PutCall(0, "a", std::string(kMaxValueBytes, 'v'))));
+  const std::string take = "key: 'a' delete: true previous: PREVIOUS_VALUE";
+  EXPECT_EQ(a_.Do(Mutate({take, take})).status.reason(), Reason::kTooLarge);
+  EXPECT_GT(a_.Do(Mutate({take})).result.size(), kMaxValueBytes);
+}
+
+TEST_F(MutateTest, NoOptionIsIgnored) {
+  for (const char* change :
+       {"", "delete: false", "space: 'accounts' put: '' expiry { never: true }",
+        "put: '' expiry {}", "put: '' expiry { ttl_millis: 0 }",
+        "put: '' expiry { at_millis: 1800000000000000 }", "delete: true expiry { keep: true }",
+        "key: 'a' delete_range {}", "put: '' previous: 3",
+        "delete_range {} previous: PREVIOUS_FOUND", "space: 'orders' delete_all: true"}) {
+    EXPECT_EQ(a_.sm->CheckArguments(Mutate({change})).code(), Code::kInvalidArgument) << change;
+  }
+  EXPECT_FALSE(a_.sm->CheckArguments(Mutate({"delete: true", "insert: ''"})).ok());
+  const Shard old(KeyedForm(kMutateFormat - 1));
+  EXPECT_EQ(old.sm->CheckArguments(Mutate({"put: ''"})).reason(), Reason::kFormatTooOld);
+  EXPECT_EQ(StateMachine::FormState(Form(kMutateFormat - 1)).status().reason(),
+            Reason::kFormatTooOld);
+  v1::Topology without_ttl = KeyedForm().topology();
+  without_ttl.set_version(2);
+  EXPECT_EQ(a_.Do(TopologyCommand(without_ttl)).reason(), Reason::kInvalidCfg);
+}
+
+// Replicas group entries into store writes differently.
+TEST_F(MutateTest, OutcomesDoNotDependOnWhichChangesArePending) {
+  Random random(1);
+  const auto key = [&] { return "'" + std::to_string(random.Below(6)) + "'"; };
+  Shard single(Form());
+  for (int round = 0; round < 150; ++round) {
+    std::vector<v1::LogEntry> group;
+    for (int i = 0; i < 12; ++i) {
+      std::string change = "previous: PREVIOUS_VALUE key: " + key();
+      change += random.Below(4) == 0 ? " delete: true" : " put: " + key();
+      if (random.Below(3) == 0) change = "delete_range { start: " + key() + " end: " + key() + "}";
+      const v1::Call call = Mutate({change}, random.Below(2) == 0 ? kPlumless : kBuckeroo);
+      a_.wall_millis += 40;
+      group.push_back(a_.Entry({random.Below(3) == 0 ? Keyless(call) : call}));
+    }
+    const std::vector<EntryOutcome> outcomes = a_.Apply(group);
+    for (std::size_t i = 0; i < group.size(); ++i) {
+      const CallOutcome expected = single.Apply({group[i]})[0].calls[0];
+      ASSERT_EQ(outcomes[i].calls[0].status.ToString(), expected.status.ToString());
+      ASSERT_EQ(outcomes[i].calls[0].result, expected.result);
+    }
+    ASSERT_EQ(a_.store.map, single.store.map);
+  }
+}
+
+}  // namespace
+}  // namespace etalon::bucket::testing

@@ -1,0 +1,195 @@
+#include "storage/node/expiry_sweeper.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace etalon::storage {
+namespace {
+
+// The share of one thread that searches take, from no yield to a high one.
+constexpr double kLeastSweepDuty = 0.02;
+constexpr double kMostSweepDuty = 0.8;
+// Records that expire one by one share their searches and entries for this long.
+constexpr Duration kSweepLap = std::chrono::milliseconds(500);
+// One turn of the loop checks this many base buckets, and one search gets this many ranges.
+constexpr std::uint32_t kSweepBuckets = 16384;
+constexpr std::size_t kSweepRanges = 256;
+
+// Deletes in a moving bucket would have to be forwarded, and would delay the end of its copy.
+bool IsSweepable(const std::optional<bucket::Row>& row) {
+  return row && bucket::IsWritable(row->status) && !row->transfer;
+}
+
+}  // namespace
+
+Duration ExpirySweeper::PauseAfter(Duration elapsed, double yield) {
+  const double duty = std::clamp(2 * yield, kLeastSweepDuty, kMostSweepDuty);
+  return std::min(std::chrono::round<Duration>(elapsed * (1 / duty - 1)), kMaxPause);
+}
+
+void ExpirySweeper::OnTick() {
+  const bucket::StateMachine& state = host_.State();
+  // A restore adds records without any event, but only while the collection is incomplete.
+  if (!state.ttl_spaces() || !host_.IsLeader() || !state.topology().complete()) return;
+  // A bucket may have brought records of a space before this shard learned of it.
+  if (!sweep_ || sweep_->spaces != state.ttl_spaces()->size()) {
+    sweep_ = std::make_shared<Sweep>();
+    sweep_->spaces = state.ttl_spaces()->size();
+    sweep_->earliest.resize(state.bucket_count());
+  }
+  if (sweep_->in_flight > 0 || host_.Now() < pacer_.next()) return;
+  const Status writes = host_.WritesAllowed();
+  const bool disk_full = writes.reason() == Reason::kDiskFull;
+  if (disk_full ? !host_.DeletesAllowed().ok() : !writes.ok()) return;
+  if (!sweep_->expired.empty()) return ProposeRound();
+  if (host_.Now() < next_search_) return;
+  if (sweep_->unread.empty()) TakeDueBuckets();
+  if (!sweep_->unread.empty()) Search(disk_full);
+}
+
+void ExpirySweeper::OnExpiringRecord(std::uint32_t base_bucket, UnixTime expiry) {
+  if (!sweep_) return;
+  ++sweep_->written;
+  Lower(base_bucket, expiry);
+}
+
+void ExpirySweeper::OnRow(std::uint32_t bucket, const std::optional<bucket::Row>& row) {
+  if (sweep_ && IsSweepable(row)) Lower(bucket % host_.State().bucket_count(), UnixTime());
+}
+
+void ExpirySweeper::Lower(std::uint32_t base_bucket, UnixTime expiry) {
+  sweep_->earliest[base_bucket] = std::min(sweep_->earliest[base_bucket], expiry);
+}
+
+bool ExpirySweeper::HasSweepablePart(std::uint32_t base_bucket) const {
+  const bucket::StateMachine& state = host_.State();
+  for (std::uint32_t part = base_bucket; part < state.modulus(); part += state.bucket_count()) {
+    if (IsSweepable(state.FindRow(part))) return true;
+  }
+  return false;
+}
+
+void ExpirySweeper::TakeDueBuckets() {
+  Sweep& sweep = *sweep_;
+  if (sweep.cursor == 0) {
+    if (host_.Now() < next_lap_) return;
+    next_lap_ = host_.Now() + kSweepLap;
+  }
+  const UnixTime time = host_.State().collection_time();
+  const std::uint32_t count = host_.State().bucket_count();
+  const std::uint32_t end = std::min(count, sweep.cursor + kSweepBuckets);
+  for (; sweep.cursor < end && sweep.unread.size() < kSweepRanges; ++sweep.cursor) {
+    if (sweep.earliest[sweep.cursor] > time) continue;
+    sweep.earliest[sweep.cursor] = UnixTime::max();
+    if (!HasSweepablePart(sweep.cursor)) continue;
+    store::KeyRange range = store::BucketRange({0, sweep.cursor}, count);
+    if (!sweep.unread.empty() && sweep.unread.back().end == range.begin) {
+      sweep.unread.back().end = std::move(range.end);
+    } else {
+      sweep.unread.push_back(std::move(range));
+    }
+  }
+  if (sweep.cursor == count) sweep.cursor = 0;
+}
+
+void ExpirySweeper::Search(bool disk_full) {
+  struct Outcome {
+    Result<ExpirySearch::Findings> findings{ExpirySearch::Findings()};
+    Duration elapsed{};
+  };
+  const auto outcome = std::make_shared<Outcome>();
+  const bucket::StateMachine& state = host_.State();
+  const auto search = std::make_shared<ExpirySearch>(state.ttl_spaces(), state.bucket_count(),
+                                                     state.collection_time());
+  ++sweep_->in_flight;
+  host_.Readers().Run(
+      ReadPriority::kBackground,
+      [outcome, search, snapshot = host_.Store().NewSnapshot(), ranges = sweep_->unread,
+       &clock = host_.TimeSource()] {
+        const SteadyTime start = clock.Now();
+        outcome->findings = search->Run(*snapshot, ranges);
+        outcome->elapsed = clock.Now() - start;
+      },
+      [this, outcome, disk_full, sweep = std::weak_ptr<Sweep>(sweep_)] {
+        if (sweep.expired()) return;
+        if (!outcome->findings.ok()) return OnFailure(outcome->findings.status());
+        const double yield = disk_full ? 1 : outcome->findings->yield;
+        next_search_ = host_.Now() + PauseAfter(outcome->elapsed, yield);
+        OnFindings(*std::move(outcome->findings));
+      });
+}
+
+void ExpirySweeper::OnFindings(ExpirySearch::Findings findings) {
+  for (const auto& [base_bucket, expiry] : findings.earliest) Lower(base_bucket, expiry);
+  sweep_->unread = std::move(findings.unread);
+  sweep_->expired = std::move(findings.expired);
+  sweep_->written = 0;
+  Continue();
+}
+
+// One entry at a time keeps a mass expiry from delaying calls. A round has more only if it would
+// otherwise fall behind the writers.
+void ExpirySweeper::ProposeRound() {
+  const std::weak_ptr<Sweep> sweep = sweep_;
+  const std::size_t entries = 1 + 4 * std::exchange(sweep_->written, 0) / kEntryKeys;
+  ++sweep_->in_flight;  // The round cannot end before all its entries are proposed.
+  for (std::size_t i = 0; i < entries && !sweep_->expired.empty(); ++i) {
+    v1::Control control;
+    *control.mutable_remove_expired() = TakeEntry();
+    const auto keys = static_cast<std::uint64_t>(control.remove_expired().keys_size());
+    if (keys == 0) continue;
+    pacer_.OnProposed(control.ByteSizeLong(), host_.WritePressure(), host_.Now());
+    ++sweep_->in_flight;
+    owner_.ProposeControl(std::move(control), [this, sweep, keys](const Status& status) {
+      if (sweep.expired()) return;
+      if (!status.ok()) return OnFailure(status);
+      stats_.Count("expired_records_removed", keys);
+      Continue();
+    });
+    if (sweep.expired()) return;
+  }
+  Continue();
+}
+
+v1::RemoveExpired ExpirySweeper::TakeEntry() {
+  const bucket::StateMachine& state = host_.State();
+  std::deque<ExpirySearch::Record>& expired = sweep_->expired;
+  std::vector<ExpirySearch::Record> records;
+  UnixTime time = state.collection_time();
+  std::size_t bytes = 0;
+  for (; !expired.empty() && records.size() < kEntryKeys && bytes < kEntryBytes;
+       expired.pop_front()) {
+    ExpirySearch::Record& record = expired.front();
+    // OnRow causes another search if the bucket becomes sweepable again.
+    if (!IsSweepable(state.FindRow(state.BucketAt(record.value)))) continue;
+    time = std::min(time, owner_.SettledTime(record.value));
+    bytes += record.key.size();
+    records.push_back(std::move(record));
+  }
+  v1::RemoveExpired entry;
+  entry.set_time_micros(UnixMicros(time));
+  for (ExpirySearch::Record& record : records) {
+    if (record.expiry <= time) {
+      entry.add_keys(std::move(record.key));
+    } else {
+      Lower(store::BaseBucketOf(record.key), record.expiry);
+    }
+  }
+  return entry;
+}
+
+void ExpirySweeper::OnFailure(const Status& status) {
+  if (status.code() != Code::kUnavailable) {
+    host_.Log().Warning("expiry_sweep_failed", {{"why", status.ToString()}});
+  }
+  sweep_.reset();
+  next_search_ = host_.Now() + kMaxPause;
+}
+
+void ExpirySweeper::Continue() {
+  if (--sweep_->in_flight > 0) return;
+  const SteadyTime next = sweep_->expired.empty() ? next_search_ : host_.Now();
+  host_.LaterAt(std::max({next, pacer_.next(), host_.Now()}), [this] { OnTick(); });
+}
+
+}  // namespace etalon::storage

@@ -1,0 +1,93 @@
+// Removes expired records, on a leader (docs/internals/expiry.md). It alternates between a search
+// in the read pool and rounds of RemoveExpired entries. Only disk space depends on it, and no
+// result.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "common/ids.h"
+#include "common/status.h"
+#include "common/time.h"
+#include "engine/bucket/rows.h"
+#include "engine/store/keys.h"
+#include "etalon/v1/log.pb.h"
+#include "storage/node/base/call_host.h"
+#include "storage/node/base/proposals.h"
+#include "storage/node/base/stats.h"
+#include "storage/node/calls/write_pacer.h"
+#include "storage/node/reads/expiry_search.h"
+
+namespace etalon::storage {
+
+// Core executor only.
+class ExpirySweeper {
+ public:
+  class Owner {
+   public:
+    virtual ~Owner() = default;
+    // ExpiryFilter::settled of the bucket.
+    virtual UnixTime SettledTime(RoutingValue value) = 0;
+    // Calls `done` once, possibly from within.
+    virtual void ProposeControl(v1::Control control, ControlDone done) = 0;
+  };
+
+  static constexpr std::size_t kEntryKeys = 256;
+  static constexpr std::size_t kEntryBytes = std::size_t{256} << 10;
+  // The longest pause between two searches, and the one after a failure.
+  static constexpr Duration kMaxPause = std::chrono::seconds(2);
+
+  // The references must outlive the instance.
+  ExpirySweeper(CallHost& host, Owner& owner, Stats& stats)
+      : host_(host), owner_(owner), stats_(stats) {}
+
+  // The pause after a search that took this long. See ExpirySearch::Findings::yield.
+  static Duration PauseAfter(Duration elapsed, double yield);
+
+  // Starts the next search or round, if one is due.
+  void OnTick();
+  // As in bucket::Observer.
+  void OnExpiringRecord(std::uint32_t base_bucket, UnixTime expiry);
+  void OnRow(std::uint32_t bucket, const std::optional<bucket::Row>& row);
+  void OnLeadershipLost() { sweep_.reset(); }
+
+ private:
+  // Lasts for one leadership and one set of TTL spaces. Every record that can expire in a sweepable
+  // bucket is covered by `earliest`, `unread`, `expired` or an entry in flight.
+  struct Sweep {
+    std::size_t spaces = 0;
+    std::vector<UnixTime> earliest;  // By base bucket. Zero means unknown.
+    std::uint32_t cursor = 0;
+    std::deque<store::KeyRange> unread;
+    std::deque<ExpirySearch::Record> expired;
+    std::size_t in_flight = 0;  // A search, or entries.
+    std::size_t written = 0;    // Expiring records since the last round began or search ended.
+  };
+
+  void Lower(std::uint32_t base_bucket, UnixTime expiry);
+  bool HasSweepablePart(std::uint32_t base_bucket) const;
+  void TakeDueBuckets();
+  void Search(bool disk_full);
+  void OnFindings(ExpirySearch::Findings findings);
+  void ProposeRound();
+  // Takes the records of one entry from `expired`. It has no keys if none may be removed now.
+  v1::RemoveExpired TakeEntry();
+  void OnFailure(const Status& status);
+  // Ends one part of what is in flight, and schedules the next step after the last.
+  void Continue();
+
+  CallHost& host_;
+  Owner& owner_;
+  Stats& stats_;
+  std::shared_ptr<Sweep> sweep_;  // Callbacks hold it weakly.
+  WritePacer pacer_;
+  SteadyTime next_search_;
+  SteadyTime next_lap_;
+};
+
+}  // namespace etalon::storage

@@ -1,0 +1,63 @@
+// One bounded search for expired records, as a job of the read pool.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "common/ids.h"
+#include "common/status.h"
+#include "common/time.h"
+#include "engine/bucket/record_expiry.h"
+#include "engine/store/keys.h"
+#include "engine/store/store.h"
+
+namespace etalon::storage {
+
+class ExpirySearch {
+ public:
+  // It stops at any of these limits.
+  static constexpr std::size_t kMaxFound = 8192;
+  static constexpr std::size_t kMaxSteps = 32768;
+  static constexpr std::uint64_t kMaxBytes = std::uint64_t{8} << 20;
+
+  struct Record {
+    std::string key;  // The store key.
+    RoutingValue value;
+    UnixTime expiry;
+  };
+  struct Findings {
+    std::deque<Record> expired;
+    std::map<std::uint32_t, UnixTime> earliest;  // Of the other records, by base bucket.
+    std::deque<store::KeyRange> unread;
+    double yield = 0;  // The expired share of the records or bytes read, whichever is larger.
+  };
+
+  ExpirySearch(std::shared_ptr<const bucket::TtlSpaces> spaces, std::uint32_t bucket_count,
+               UnixTime time)
+      : spaces_(std::move(spaces)), bucket_count_(bucket_count), time_(time) {}
+
+  // Finds the records that have expired by `time`. Call it once.
+  Result<Findings> Run(const store::Snapshot& snapshot, std::deque<store::KeyRange> ranges);
+
+ private:
+  bool Full() const;
+  // Examines the iterator's record, and advances to the next one that may have a TTL.
+  Status Step(store::Iterator& it);
+  void Examine(std::string_view key, RoutingValue value, std::string_view stored);
+
+  const std::shared_ptr<const bucket::TtlSpaces> spaces_;
+  const std::uint32_t bucket_count_;
+  const UnixTime time_;
+  Findings findings_;
+  std::size_t steps_ = 0;
+  std::uint64_t bytes_ = 0;
+  std::uint64_t expired_bytes_ = 0;
+};
+
+}  // namespace etalon::storage
