@@ -99,7 +99,7 @@ async def scan_options(client: Adapter) -> None:
     expect("all bounds", await client.scan("pages", "many", "scan_range", range=_range(prefix=b"0001", start=b"0", end=b"00013"), reverse=True),
            many[12:9:-1])
     expect("keys only", await client.scan("large", "large", "scan_range", keysOnly=True), [one._replace(value=b"") for one in LARGE])
-    await fails(client.scan("", "many", "scan_range", reverse=True), "InvalidArgument")
+    await fails(client.scan("nowhere", "many", "scan_range", reverse=True), "UnknownSpace")
 
 
 async def page_tokens(client: Adapter) -> None:
@@ -110,7 +110,7 @@ async def page_tokens(client: Adapter) -> None:
     expect("the token of the last page", token, "")
     for wrong in ("not a token", "\u017e"):
         await fails(client.scan_page("pages", "many", pageToken=wrong), "InvalidArgument")
-    await fails(client.scan_page("pages", "many", limit=10_001), "InvalidArgument")
+    await fails(client.scan_page("pages", "many", limit=10_001), "TooLarge")
 
 
 async def function_tracebacks(client: Adapter) -> None:
