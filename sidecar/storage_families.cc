@@ -145,6 +145,7 @@ void AddCalls(const v1::InfoResponse& info, metrics::Samples* out) {
   out->Add("etalon_write_pauses_total", CounterOf(info, "write_pauses"));
   out->Add("etalon_functions_version", info.functions_version());
   out->Add("etalon_function_reruns_total", CounterOf(info, "function_reruns"));
+  out->Add("etalon_expired_records_removed_total", CounterOf(info, "expired_records_removed"));
   out->AddHistogram("etalon_loop_lag_seconds", info.loop_lag_seconds());
 }
 

@@ -107,6 +107,7 @@ TEST(StorageFamilies, EverythingThatALeaderTells) {
   counters["function_reruns"] = 54;
   info.set_functions_version(55);
   counters["request_ids_expired"] = 56;
+  counters["expired_records_removed"] = 57;
   for (const int n : {1, 2, 3}) {
     v1::TransferInfo& transfer = *info.add_transfers();
     transfer.set_outgoing(n < 3);
@@ -199,6 +200,7 @@ etalon_apply_prefetches_total{} 52
 etalon_write_pauses_total{} 53
 etalon_functions_version{} 55
 etalon_function_reruns_total{} 54
+etalon_expired_records_removed_total{} 57
 etalon_refs{kind="ro"} 8
 etalon_refs{kind="rw"} 9
 )");

@@ -81,7 +81,9 @@ TEST_F(ScanExpiryTest, ASpanEndsWhereTheSettledTimeChanges) {
 TEST_F(ScanExpiryTest, ARecordOfAnUnknownSpaceIsReturnedOnlyWithItsTopology) {
   w_.shard.store.map[store::DataKey(RoutingValue(1), testing::buckets::kBuckets, SpaceId(3), "k")] =
       store::EncodeExpiringValue({"v", 0});
-  EXPECT_EQ(w_.Ask(testing::ScanCall(1, {})), "STALE_TOPOLOGY");
+  v1::ScanArgs args;
+  args.set_whole_bucket(true);
+  EXPECT_EQ(w_.Ask(testing::ScanCall(1, args)), "STALE_TOPOLOGY");
   v1::Topology topology = w_.State().topology();
   topology.set_version(2);
   v1::Space& space = *topology.add_spaces();
@@ -90,7 +92,7 @@ TEST_F(ScanExpiryTest, ARecordOfAnUnknownSpaceIsReturnedOnlyWithItsTopology) {
   space.set_default_ttl_millis(0);
   w_.Control(testing::buckets::TopologyCommand(topology));
   int pages = 0;
-  EXPECT_THAT(All({}, &pages), ::testing::ElementsAre("k=v@0"));
+  EXPECT_THAT(All(args, &pages), ::testing::ElementsAre("k=v@0"));
 }
 
 }  // namespace
