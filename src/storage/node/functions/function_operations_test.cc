@@ -241,7 +241,9 @@ TEST_F(FunctionOperationsTest, LogLinesAreThrottled) {
 
 class FunctionOperationsInFormatFive : public FunctionOperationsTest {
  protected:
-  FunctionOperationsInFormatFive() : FunctionOperationsTest(buckets::KeyedForm(5)) {}
+  FunctionOperationsInFormatFive() : FunctionOperationsTest(buckets::KeyedForm(5)) {
+    w_.shard.wall_millis = 0;  // This format has no collection time.
+  }
 };
 
 TEST_F(FunctionOperationsInFormatFive, NothingNewIsLogged) {
