@@ -5,10 +5,15 @@
 #include <mutex>
 #include <utility>
 
+#include "rpc/channel.h"
+
 namespace etalon::router {
 namespace {
 
-constexpr std::chrono::seconds kStuckAfter{5};
+// A client's gRPC library enlarges its receive window even if the application reads nothing, and
+// announces that with the next keepalive ping. The write in flight then completes, so a limit that
+// reaches the ping would start again each time.
+constexpr auto kStuckAfter = rpc::kKeepaliveInterval - std::chrono::seconds(1);
 
 }  // namespace
 
@@ -35,14 +40,14 @@ bool CallStream::BusyLocked() const {
          outbox_.bytes() >= limits_.reply_queue / 2;
 }
 
-bool CallStream::IsStuckLocked() const {
-  return writing_ && std::chrono::steady_clock::now() - write_began_ >= kStuckAfter;
+bool CallStream::IsStuckLocked(std::chrono::steady_clock::time_point now) const {
+  return writing_ && now - write_began_ >= kStuckAfter;
 }
 
 bool CallStream::MakeSpaceLocked(std::size_t bytes) {
   const std::size_t queued = outbox_.bytes() + bytes;
   if (outbox_.empty() || queued <= own_bytes() + borrowed_bytes_) return true;
-  return !IsStuckLocked() && BorrowForLocked(queued);
+  return !IsStuckLocked(std::chrono::steady_clock::now()) && BorrowForLocked(queued);
 }
 
 bool CallStream::BorrowForLocked(std::size_t queued_bytes) {

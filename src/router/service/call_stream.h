@@ -1,6 +1,7 @@
 // The flow control that Store.Batch and Router.Pipe share.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <memory>
 #include <string_view>
@@ -28,14 +29,15 @@ class CallStream : public rpc::ServerStream {
   // These implement router::Clients.
   virtual bool Retries() const = 0;
   std::size_t UnreadBytes();
-  virtual void OnReadsHeld(std::size_t /*expected_bytes*/) {}
+  virtual void OnReadsHeld(std::chrono::steady_clock::time_point /*now*/,
+                           std::size_t /*expected_bytes*/) {}
 
  protected:
   // Makes space for a result, from the reserve if necessary. If it returns false, the result would
   // take the space that is kept for errors and small results.
   bool MakeSpaceLocked(std::size_t bytes);
   // Whether the client has taken nothing for several seconds.
-  bool IsStuckLocked() const;
+  bool IsStuckLocked(std::chrono::steady_clock::time_point now) const;
   // Queues a response, or ends the stream: the client must not wait for a response that is lost.
   void RespondOrEndLocked(std::string_view response);
   void EndUnreadLocked();

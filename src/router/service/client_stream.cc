@@ -93,9 +93,11 @@ SendResult ClientStream::AnswerLocked(std::string_view bytes) {
   return closed_ ? SendResult::kUnknown : SendResult::kQueued;
 }
 
-void ClientStream::OnReadsHeld(std::size_t expected_bytes) {
+void ClientStream::OnReadsHeld(std::chrono::steady_clock::time_point now,
+                               std::size_t expected_bytes) {
   std::lock_guard lock(mutex_);
-  if (IsStuckLocked() && outbox_.bytes() + expected_bytes > limits_.reply_queue) EndUnreadLocked();
+  if (IsStuckLocked(now) && outbox_.bytes() + expected_bytes > limits_.reply_queue)
+    EndUnreadLocked();
 }
 
 grpc::Status ClientStream::FinalStatusLocked(const Status& why) {

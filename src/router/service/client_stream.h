@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <memory>
 #include <string_view>
@@ -18,7 +19,7 @@ class ClientStream final : public CallStream {
 
   bool Retries() const override { return false; }
   // Ends the stream if its client does not read and has asked for more than the queue can hold.
-  void OnReadsHeld(std::size_t expected_bytes) override;
+  void OnReadsHeld(std::chrono::steady_clock::time_point now, std::size_t expected_bytes) override;
 
  private:
   rpc::Frame ForNode(rpc::Frame calls) override;

@@ -1,6 +1,7 @@
 // Connects the node's flow control to the streams and calls of an endpoint.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <memory>
 #include <optional>
@@ -28,7 +29,8 @@ class EndpointClients final : public Clients {
     return stream ? std::optional(stream->UnreadBytes()) : std::nullopt;
   }
   void OnReadsHeld(const NodeName& client, std::size_t expected_bytes) override {
-    if (const auto stream = FindStream(client)) stream->OnReadsHeld(expected_bytes);
+    if (const auto stream = FindStream(client))
+      stream->OnReadsHeld(std::chrono::steady_clock::now(), expected_bytes);
   }
   void SetParked(const NodeName& client, std::size_t calls, std::size_t bytes,
                  std::string_view shard) override {

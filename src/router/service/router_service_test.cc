@@ -1,6 +1,7 @@
 #include "router/service/router_service.h"
 
 #include <gmock/gmock.h>
+#include <grpcpp/create_channel.h>
 #include <gtest/gtest.h>
 
 #include <condition_variable>
@@ -14,6 +15,7 @@
 #include "etalon/v1/peer.pb.h"
 #include "etalon/v1/services.grpc.pb.h"
 #include "proto/wire.h"
+#include "router/service/call_stream.h"
 #include "rpc/channel.h"
 #include "rpc/client/router_client.h"
 #include "rpc/client/router_pipe.h"
@@ -413,6 +415,43 @@ TEST(RouterPipe, UnansweredCallsAreBounded) {
     router.Release();
     return outcomes.Wait(0).size() == sent;
   }));
+}
+
+// A keepalive ping can enlarge the client's window, which would look as if the client had read.
+TEST(RouterPipe, AClientThatDoesNotReadIsCutBeforeTheNextKeepalivePing) {
+  using std::chrono::steady_clock;
+  FakeRouter router;
+  grpc::ChannelArguments args;
+  args.SetInt(GRPC_ARG_HTTP2_BDP_PROBE, 0);  // The window stays smaller than the reply.
+  args.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
+  v1::Router::Stub stub(
+      grpc::CreateCustomChannel(router.address, grpc::InsecureChannelCredentials(), args));
+  grpc::ClientContext context;
+  context.set_deadline(std::chrono::system_clock::now() + kLong);
+  const auto client = stub.Pipe(&context);
+  v1::ClientFrame frame;
+  frame.add_calls(Call("hold", std::string(1 << 20, 'x')).SerializeAsString());
+  ASSERT_TRUE(client->Write(frame));
+  const NodeName name = router.process.Wait(1).at(0).from;
+  const auto before_write = steady_clock::now();
+  router.Release();
+  ASSERT_TRUE(Eventually([&] { return router.process.counters().frames_sent == 1; }));
+  const auto is_cut = [&](steady_clock::time_point now, std::size_t held_bytes) {
+    router.process.OnCore([&] {
+      const auto stream =
+          std::dynamic_pointer_cast<CallStream>(router.process.endpoint()->Find(name));
+      if (stream) stream->OnReadsHeld(now, held_bytes);
+    });
+    return router.process.counters().streams_cut != 0;
+  };
+  const std::size_t queue = rpc::Limits().reply_queue;
+  EXPECT_FALSE(is_cut(before_write + std::chrono::seconds(3), queue + 1));
+  EXPECT_FALSE(is_cut(before_write + std::chrono::hours(1), queue));
+  ASSERT_TRUE(
+      is_cut(steady_clock::now() + rpc::kKeepaliveInterval - std::chrono::seconds(1), queue + 1));
+  v1::ClientReplyFrame replies;
+  EXPECT_FALSE(client->Read(&replies));
+  EXPECT_EQ(client->Finish().error_code(), grpc::StatusCode::RESOURCE_EXHAUSTED);
 }
 
 TEST(RouterPipe, MalformedCallsEndTheStream) {
