@@ -80,6 +80,19 @@ inline void AddKeylessOption(CLI::App* sub, bool* keyless) {
                 "Also delete keyless records with the hash of the sharding key");
 }
 
+// After "--start=" or "--start" without a value, CLI11 takes the next option for the value.
+inline CLI::Validator NotAnOptionOf(const CLI::App* sub) {
+  const auto check = [sub](const std::string& value) -> std::string {
+    if (!value.starts_with('-')) return "";
+    const std::string name = value.substr(0, value.starts_with("--") ? value.find('=') : 2);
+    for (const CLI::App* app = sub; app != nullptr; app = app->get_parent()) {
+      if (app->get_option_no_throw(name) != nullptr) return "has no value before " + name;
+    }
+    return "";
+  };
+  return {check, ""};
+}
+
 inline void AddDeleteRangeOptions(CLI::App* sub, DeleteRangeOptions* options) {
   AddRangeOptions(sub, &options->range);
   CLI::Option* all = sub->add_flag("--all")
@@ -87,7 +100,7 @@ inline void AddDeleteRangeOptions(CLI::App* sub, DeleteRangeOptions* options) {
                          ->disable_flag_override();
   // An unset variable in a script must not widen the range.
   for (const char* bound : {"--prefix", "--start", "--end"}) {
-    sub->get_option(bound)->check(NotEmpty())->excludes(all);
+    sub->get_option(bound)->check(NotEmpty())->check(NotAnOptionOf(sub))->excludes(all);
   }
   AddKeylessOption(sub, &options->keyless);
   sub->parse_complete_callback([options, all] {

@@ -102,8 +102,8 @@ TEST_F(CtlRecords, PagesAndDeletesStayWithinTheirShardingKey) {
   Expect("scan accounts plumless --keys-only -o json | etalonctl import -", 2, "no field 'value'");
   Expect("scan accounts bucket:1 --reverse", 2, "need a sharding key");
 
-  for (const std::string range :
-       {"", "--prefix ''", "--start a --end ''", "--start b --end a", "--all=false"}) {
+  for (const std::string range : {"", "--prefix ''", "--start a --end ''", "--start b --end a",
+                                  "--all=false", "--start= --end=b", "--start -ojson"}) {
     Expect("delete-range accounts plumless " + range, 2, "--help");
   }
   Expect("erase bucket:1", 2, "needs a sharding key");

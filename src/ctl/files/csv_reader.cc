@@ -87,6 +87,7 @@ class CsvReader : public DocumentReader {
   Status ReadHeader() {
     ETALON_ASSIGN_OR_RETURN(header_, rows_.Next());
     if (header_.cells.empty()) return OkStatus();
+    unnamed_last_column_ = header_.cells.back().empty();
     while (header_.cells.back().empty()) header_.cells.pop_back();
     return NameColumns(index_column_);
   }
@@ -140,11 +141,10 @@ class CsvReader : public DocumentReader {
   // R's write.table has no header cell for its row names. A stray delimiter also makes a row too
   // long, so only R's defaults are recognized: quoted names, and rows that count from "1".
   Status DetectRowNames(const CsvRow& first) {
-    if (!MayHaveRowName(first) || !header_.first_cell_quoted || !first.first_cell_quoted ||
-        first.cells.front() != "1") {
-      return OkStatus();
+    if (!MayHaveRowName(first) || first.cells.front() != "1") return OkStatus();
+    if (!first.cells.back().empty()) {
+      return header_.first_cell_quoted && first.first_cell_quoted ? NameColumns("") : OkStatus();
     }
-    if (!first.cells.back().empty()) return NameColumns("");
     Warn(first, fmt::format("the empty cell after the last column is ignored; if instead each row "
                             "starts with an index, {}",
                             kIndexAdvice));
@@ -152,7 +152,8 @@ class CsvReader : public DocumentReader {
   }
 
   bool MayHaveRowName(const CsvRow& row) const {
-    return !index_column_ && !names_.front().empty() && row.cells.size() == names_.size() + 1;
+    return !index_column_ && !unnamed_last_column_ && !names_.front().empty() &&
+           row.cells.size() == names_.size() + 1;
   }
 
   // Warns about a row that suggests the other meaning of quotes than the detected one.
@@ -227,6 +228,7 @@ class CsvReader : public DocumentReader {
         "that contain the delimiter, and remove rows that are not data",
         row.cells.size(), header_.cells.size(),
         names_.size() > header_.cells.size() ? " after the index" : "");
+    if (unnamed_last_column_) cause += ". If the last column has data, name it in the header";
     if (MayHaveRowName(row))
       cause += fmt::format(". If each row starts with an index, {}", kIndexAdvice);
     if (detects_quotes_ && row.any_cell_quoted) {
@@ -246,6 +248,7 @@ class CsvReader : public DocumentReader {
   CsvRows rows_;
   const bool detects_quotes_;
   CsvRow header_;
+  bool unnamed_last_column_ = false;
   bool first_row_ = true;
   std::vector<std::string> names_;    // One for each cell of a row, including an index.
   std::vector<std::string> members_;  // "name": for each column

@@ -250,9 +250,11 @@ TEST(Dumps, AShortHeaderThatIsAmbiguousNeedsAnOption) {
   EXPECT_THAT(ErrorText("id,c,t\n1,7,a,x\n"), HasSubstr("--drop-index"));
   EXPECT_THAT(Records("id,c,t\n1,7,a,\n2,7,a,x\n", drop), ElementsAre(RowWith(""), RowWith("x")));
   EXPECT_THAT(ErrorText("id,c,t\n7,a,x\n", drop), HasSubstr("3 columns after the index"));
-  const std::string trailing = "\"id\",\"c\",\"t\"\n\"1\",7,a,\n";
-  EXPECT_EQ(Records(trailing, Documents()).at(0).key, "1");
-  EXPECT_THAT(WarningsOf(trailing), ElementsAre(HasSubstr("--drop-index")));
+  EXPECT_THAT(ErrorText("\"id\",\"c\",\"\"\n\"1\",a,x\n"), HasSubstr("name it in the header"));
+  for (const char* trailing : {"\"id\",\"c\",\"t\"\n\"1\",7,a,\n", "id,c,t\n1,7,a,\n"}) {
+    EXPECT_EQ(Records(trailing, Documents()).at(0).key, "1");
+    EXPECT_THAT(WarningsOf(trailing), ElementsAre(HasSubstr("--drop-index")));
+  }
 }
 
 TEST(Dumps, QuotesThatCannotBeCsvAreData) {
