@@ -19,8 +19,6 @@ namespace {
 
 // How often held reads check whether their client has taken its responses.
 constexpr Duration kHeldReadsPoll = std::chrono::milliseconds(5);
-// On a busy machine, a sweep of more calls than this can outlast the interval between sweeps.
-constexpr std::size_t kQuickSweepCalls = 8192;
 
 // A wire ID is the call's number and the number of the try: an answer to an earlier try of the same
 // call is not taken for one to the present.
@@ -419,9 +417,6 @@ void Calls::OnAlarm(SteadyTime now, Number number) {
 
 void Calls::Flush(SteadyTime now, std::uint64_t topology_version,
                   const std::function<SendResult(const NodeName&, std::string)>& send) {
-  if (sweep_at_ == SteadyTime::max() && !windows_.accounts().empty()) {
-    sweep_at_ = now + kSweepInterval;
-  }
   // After a pause, a try can be over before it has left.
   if (now >= alarms_.next()) OnWake(now);
   ReleaseHeld(now);
@@ -496,12 +491,6 @@ void Calls::Sweep(SteadyTime now) {
   outages_.Forget(now);
   backlogs_.Forget(now);
   sweep_at_ = windows_.accounts().empty() ? SteadyTime::max() : now + kSweepInterval;
-  if (calls_.size() > kQuickSweepCalls) {
-    // Flush starts the interval with a new reading of the clock. Sweeps without a gap would keep
-    // the loop from receiving the replies that unblock the calls.
-    sweep_at_ = SteadyTime::max();
-    host_.ScheduleFlush();
-  }
 }
 
 bool Calls::IsBlocked(SteadyTime now, const Pending& pending) {

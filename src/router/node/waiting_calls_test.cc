@@ -95,14 +95,6 @@ TEST_F(WaitingCallsTest, AClientThatRetriesKeepsOnlyAShare) {
   EXPECT_EQ(stream_->parked, 0U);
 }
 
-TEST_F(WaitingCallsTest, SweepsContinueWithVeryManyCalls) {
-  Start();
-  c_->leader(0).mute_calls = true;
-  Send(9000, "get", 0);
-  EXPECT_EQ(RunFor(milliseconds(900)), Outcomes());
-  EXPECT_EQ(stream_->parked, 9000U);
-}
-
 TEST_F(WaitingCallsTest, AReturnedWriteThatWasSentHasAnUnknownOutcome) {
   stream_->retries = true;
   Start();
