@@ -28,6 +28,7 @@ RocksDbOptions Options(const std::string& root) {
   options.root = root;
   options.write_buffer_bytes = 128u << 10;  // checkpoints of its own, too
   options.reclaim_bytes = 4096;
+  options.idle_after = std::chrono::milliseconds(1);
   return options;
 }
 

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <thread>
 #include <utility>
@@ -21,6 +22,7 @@ class DeletionTest : public RocksDbStoreTest {
  protected:
   void SetUp() override {
     options_.auto_compactions = false;
+    options_.idle_after = Duration::zero();
     options_.write_buffer_bytes = 16U << 20;
     Restart();
   }
@@ -97,11 +99,11 @@ TEST_P(QueueTest, ATakeStepsOverFewDeletedJobs) {
   while (added_ < GetParam().backlog) Add();
   std::uint64_t skipped = 0;
   for (std::uint64_t job = 0; job < kJobs && !HasFailure(); ++job) {
-    Add();
     // The changes stay frozen until the executor runs.
     if (job % 2000 == 500) store_->Checkpoint([](const Status&) {});
     if (job % 2000 == 1500) Commit();
     if (job == 4000) Restart();
+    Add();
     skipped += Take(job % GetParam().queues);
   }
   EXPECT_GT(skipped, kJobs / 2) << "after the restart, each tombstone is read once";
@@ -181,6 +183,53 @@ TEST_F(DeletionTest, AnIdleStoreFreesRecordsAndRangesOfTablesWithAndWithoutSampl
     RestartWithIdleCompactions();
     ExpectShrinksTo(80'000);
   }
+}
+
+class IdleFaultTest : public DeletionTest {
+ protected:
+  void SetUp() override {
+    DeletionTest::SetUp();
+    Fill(0, 1000, 1000);
+    records_table_ = FilesWith(".sst").at(0);
+    for (std::uint64_t i = 0; i < 1000; i += 2) batch_.Delete(JobKey(i));
+    Commit();
+  }
+  void StopInTheCompaction() {
+    harness_.fs().SetStuck(FaultyFs::Stuck::kCompactions);
+    RestartWithIdleCompactions();
+    ASSERT_TRUE(BecomesTrue([this] { return FilesWith(".sst").size() > 2; }));
+  }
+
+  std::string records_table_;
+};
+
+TEST_F(IdleFaultTest, TheDiskFillsUp) {
+  ASSERT_NO_FATAL_FAILURE(StopInTheCompaction());
+  harness_.fs().SetFull(true);
+  harness_.fs().SetStuck(FaultyFs::Stuck::kNobody);
+  ASSERT_TRUE(BecomesTrue([this] { return store_->Health().reason() == Reason::kDiskFull; }));
+  harness_.fs().SetFull(false);
+  EXPECT_TRUE(BecomesTrue([this] { return Checkpoint().ok(); }));
+  ExpectShrinksTo(600'000);
+}
+
+TEST_F(IdleFaultTest, ACheckpointAndACrash) {
+  ASSERT_NO_FATAL_FAILURE(StopInTheCompaction());
+  Fill(0, 10, 10);
+  harness_.fs().SetStuck(FaultyFs::Stuck::kNobody);
+  store_.reset();
+  harness_.Crash();
+  ASSERT_TRUE(ReopenWith(options_).ok());
+  ExpectShrinksTo(600'000);
+}
+
+TEST_F(IdleFaultTest, ADamagedTableIsReportedAndKept) {
+  FlipBit(records_table_, 500'000);
+  RestartWithIdleCompactions();
+  EXPECT_TRUE(BecomesTrue([this] { return store_->Health().code() == Code::kDataLoss; }));
+  FlipBit(records_table_, 500'000);
+  ASSERT_TRUE(Reopen().ok());
+  ExpectShrinksTo(600'000);
 }
 
 // Drives the compactor step by step, to show what it leaves alone.

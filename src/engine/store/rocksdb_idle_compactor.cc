@@ -11,6 +11,8 @@ namespace {
 // A trickle of deletions must not keep a large store surveying and compacting all the time.
 constexpr int kRestPerWork = 20;
 constexpr Duration kLongestRest = std::chrono::minutes(30);
+// Earlier rest counts too, so that a purge which spans two checkpoints is not delayed.
+constexpr Duration kSavedRest = std::chrono::minutes(5);
 
 }  // namespace
 
@@ -36,7 +38,8 @@ bool IdleCompactor::Step(const TableList& tables) {
   CompactNext(tables);
   const SteadyTime now = Now();
   const Duration rest = (now - began) * kRestPerWork;
-  next_survey_at_ = std::min(std::max(next_survey_at_, began) + rest, now + kLongestRest);
+  next_survey_at_ =
+      std::min(std::max(next_survey_at_, began - kSavedRest) + rest, now + kLongestRest);
   return true;
 }
 

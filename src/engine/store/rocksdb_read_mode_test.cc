@@ -82,6 +82,9 @@ TEST_F(ReadModeTest, ACachedReadIsRightOrWouldBlockAndTouchesNoFile) {
 }
 
 TEST_F(ReadModeTest, ACachedScanDoesNotStepOverVeryManyDeletedKeys) {
+  RocksDbOptions options = harness_.SmallOptions();
+  options.idle_after = Duration::zero();  // The tombstones must stay.
+  ASSERT_TRUE(ReopenWith(options).ok());
   Fill(1, 0);
   Batch batch;
   for (std::size_t i = 0; i <= 2 * kMaxCachedSkips; ++i) batch.Delete(KeyAt(i));
@@ -90,7 +93,7 @@ TEST_F(ReadModeTest, ACachedScanDoesNotStepOverVeryManyDeletedKeys) {
   for (const char* where : {"in memory", "in a table"}) {
     SCOPED_TRACE(where);
     // The scan fills the cache. Its shortcut reaches only later snapshots.
-    const auto snapshot = store_->NewSnapshot();
+    auto snapshot = store_->NewSnapshot();
     EXPECT_TRUE(ScanFrom("", ReadMode::kBlocking));
     EXPECT_TRUE(IsWouldBlock(snapshot->Iterate("", "", ReadMode::kCached)->status()));
     EXPECT_TRUE(IsWouldBlock(
@@ -99,6 +102,7 @@ TEST_F(ReadModeTest, ACachedScanDoesNotStepOverVeryManyDeletedKeys) {
     EXPECT_TRUE(ScanFrom("", ReadMode::kCached));
     EXPECT_TRUE(ScanFrom(KeyAt(2 * kMaxCachedSkips - 10), ReadMode::kCached));
     ASSERT_TRUE(Checkpoint().ok());
+    snapshot.reset();
     ASSERT_TRUE(Reopen().ok());
   }
 }

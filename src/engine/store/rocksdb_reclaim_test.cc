@@ -27,7 +27,14 @@ class ReclaimTest : public RocksDbStoreTest {
     Commit(std::move(batch));
     store_.reset();
     ASSERT_TRUE(CompactIntoTables(dir(), 128U << 10).ok());
-    ASSERT_TRUE(Reopen().ok());
+    ASSERT_TRUE(ReopenWith(Options()).ok());
+  }
+
+  // Idle compactions would hide a failure of the mechanisms that are tested here.
+  RocksDbOptions Options() {
+    RocksDbOptions options = harness_.SmallOptions();
+    options.idle_after = Duration::zero();
+    return options;
   }
 
   // Evenly spread, like the keys of buckets.
@@ -48,7 +55,7 @@ class ReclaimTest : public RocksDbStoreTest {
   }
   // Deletes 16 % of the records. No range covers a whole table, and level 0 does not fill up.
   void DropInStepsDuringTheDelay() {
-    RocksDbOptions options = harness_.SmallOptions();
+    RocksDbOptions options = Options();
     options.reclaim_delay = std::chrono::hours(1);
     ASSERT_TRUE(ReopenWith(options).ok());
     for (int step = 1; step <= 8; ++step) {
@@ -64,7 +71,7 @@ class ReclaimTest : public RocksDbStoreTest {
   }
   // Deletes all records, which the compaction keeps for `snapshot`.
   void CompactGarbageIntoTheLastLevel(std::unique_ptr<Snapshot>& snapshot) {
-    RocksDbOptions options = harness_.SmallOptions();
+    RocksDbOptions options = Options();
     options.write_buffer_bytes /= 2;  // This shrinks the level that the puts below must overfill.
     ASSERT_TRUE(ReopenWith(options).ok());
     const auto tables = FilesWith(".sst");
@@ -135,7 +142,7 @@ TEST_F(ReclaimTest, LiveDataBytesFallsBeforeTheCheckpointAndCountsNothingTwice) 
 }
 
 TEST_F(ReclaimTest, CompactionsStartAfterTheDelayWithoutFurtherWrites) {
-  RocksDbOptions options = harness_.SmallOptions();
+  RocksDbOptions options = Options();
   options.reclaim_delay = std::chrono::milliseconds(200);
   ASSERT_TRUE(ReopenWith(options).ok());
   const auto before = static_cast<double>(TableBytes());

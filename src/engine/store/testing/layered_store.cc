@@ -76,6 +76,7 @@ LayeredStore::LayeredStore(KeyOf key_of) : key_of_(std::move(key_of)) {
   RocksDbOptions options = harness_.SmallOptions();
   options.block_cache_bytes = 0;
   options.auto_compactions = false;  // Newer releases of RocksDB would empty level 5.
+  options.idle_after = Duration::zero();
   harness_.UseFactory(NewRocksDbFactory(harness_.executor(), std::move(options)));
   const Status opened = Reopen();
   ETALON_CHECK(opened.ok(), opened.ToString());

@@ -182,7 +182,7 @@ RocksDbOptions RocksDbHarness::SmallOptions() {
   options.write_buffer_bytes = 256u << 10;
   options.block_cache_bytes = 1u << 20;
   options.reclaim_bytes = 16u << 10;
-  options.idle_after = Duration::zero();  // The tables must not depend on the speed of a test.
+  options.idle_after = std::chrono::milliseconds(1);
   options.table_bytes = 128u << 10;
   options.env = env_.get();
   return options;
