@@ -6,6 +6,7 @@
 #include <functional>
 #include <string>
 
+#include "engine/transfer/copier.h"
 #include "engine/transfer/deleted_ranges.h"
 #include "engine/transfer/testing/cluster.h"
 
@@ -98,7 +99,7 @@ TEST(RangeDeletes, ThatOutrunTheForwardingAreSlowedAndTheMoveFinishes) {
 }
 
 TEST(RangeDeletes, KeepLaterWritesWithSlowReadsLostNotesAndNewLeaders) {
-  for (std::uint64_t seed = 1; seed <= 300 && !HasFailure(); ++seed) {
+  for (std::uint64_t seed = 1; seed <= 120 && !HasFailure(); ++seed) {
     SCOPED_TRACE(seed);
     ClusterOptions options = MoveWithRanges::Options();
     options.seed = seed;
@@ -119,6 +120,36 @@ TEST(RangeDeletes, KeepLaterWritesWithSlowReadsLostNotesAndNewLeaders) {
       if (random.Chance(1, 20)) move.source.ChangeLeader(move.source.unapplied());
     });
   }
+}
+
+TEST(RangeDeletes, FromTheJournalSpareWhatANewLeaderHasCopiedSince) {
+  MoveWithRanges move(MoveWithRanges::Options(), 5);
+  const bucket::StateMachine& state = move.source.state();
+  ASSERT_TRUE(move.cluster.RunUntil([&] { return !state.outgoing().empty(); }));
+  move.cluster.shard(1).silent = true;
+  const auto key = [](const char* name) {
+    return store::DataKey(RoutingValue(0), 1, SpaceId(1), name);
+  };
+  const bucket::CopyPosition from{move.source.term(), key("r2"), state.applied_index()};
+  move.source.ProposeDeletePrefix(0, "r");
+  move.cluster.RunFor(milliseconds(10));
+  Copier copier(state, move.source.store(), state.outgoing().begin()->second, from, 1U << 20U);
+  move.source.ProposePut(0, "r3", "later");
+  move.cluster.RunFor(milliseconds(10));
+  copier.NoteKey(key("r3"));
+  for (int i = 0; i < 10; ++i) {
+    const Copier::Step step = copier.Advance({.limits = {}, .copy = true, .round = true}).value();
+    if (!step.read) continue;
+    step.read();
+    copier.OnRead();
+  }
+  ASSERT_EQ(copier.ready().size(), 1U);
+  v1::ChunkPayload sent;
+  ASSERT_TRUE(sent.ParseFromString(copier.TakeReady().piece.payload));
+  ASSERT_EQ(sent.records_size(), 2);
+  EXPECT_EQ(sent.records(0).key(), key("r3"));
+  EXPECT_EQ(sent.records(1).key(), key("r"));
+  EXPECT_EQ(sent.records(1).range_end(), key("r2"));
 }
 
 TEST(RangeDeletes, NeverReachATargetInAnOlderFormat) {

@@ -225,7 +225,8 @@ void Logins::PlainWrite(User& user, const std::string& function, const std::stri
   v1::PutArgs args;
   args.set_space(kLoginSpace);
   args.set_key(key);
-  args.set_value(NewValue());
+  // An update renews the record, so a concurrent read must not have found its value absent.
+  args.set_value(function == "update" ? user.records.ValueOf({kLoginSpace, key}) : NewValue());
   Call(user, function, args.SerializeAsString(),
        [this, &user, function, args](const v1::ClientReply& reply, const CallTime& time) {
          const ExpectedRecords::Key login(kLoginSpace, args.key());
@@ -233,7 +234,7 @@ void Logins::PlainWrite(User& user, const std::string& function, const std::stri
          if (function != "put")
            user.records.OnFound(login, written == (function == "update"), time);
          if (written) user.records.OnMutate(AsMutate(login, args.value()), {}, time);
-         Later(user);
+         Page(user, PageOfSpace(kLoginSpace), std::nullopt);
        });
 }
 
@@ -280,14 +281,14 @@ void Logins::Replace(User& user) {
 
 // A write arrives just before an expiry, and a read just after it.
 void Logins::RaceAnExpiry(User& user) {
-  const Duration margin = std::chrono::milliseconds(1 + random_.Below(8));
+  const Duration margin = std::chrono::microseconds(250U << random_.Below(5));
   const UnixTime now = WallTimeAt(world_.now());
   const auto next = user.records.NextToExpire(WallTimeAt(world_.now() + margin));
   if (!next || next->second - now > 3 * kLoginPause) return Renew(user, AnyKey(options_.key_bytes));
   const Duration left = next->second - now;
   world_.After(left - random_.Between(Duration::zero(), margin), [this, &user, key = next->first] {
     if (stopping_) return;
-    random_.Chance(3, 4) ? Renew(user, key) : PlainWrite(user, "update", key);
+    random_.Chance(1, 3) ? Renew(user, key) : PlainWrite(user, "update", key);
   });
   world_.After(left + random_.Between(Duration::zero(), margin), [this, &user] { Watch(user); });
 }
