@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -25,7 +26,7 @@ class ExportDecoder {
       : manifest_(manifest),
         selection_(selection),
         sink_(sink),
-        expiry_(BackupExpiry(manifest).FilterAt(manifest.started_millis)) {
+        expiry_(BackupExpiry(manifest).FilterAt(0)) {
     for (const v1::Space& space : manifest.spaces) spaces_[space.number()] = space.name();
   }
 
@@ -51,13 +52,18 @@ class ExportDecoder {
       record.set_value(std::string(live->value));
       record.set_expires_at_millis(live->expires_at_millis);
       ETALON_RETURN_IF_ERROR(parts.sharding_key ? Hold(std::move(record))
-                                                : sink_(std::move(record)));
+                                                : Overtake(std::move(record)));
     }
     return OkStatus();
   }
 
   Status Flush() {
-    for (v1::Record& record : held_) ETALON_RETURN_IF_ERROR(sink_(std::move(record)));
+    for (v1::Record& record : held_) {
+      if (record.expires_at_millis() != 0 && !expiring_.contains({record.space(), record.key()}))
+        continue;
+      ETALON_RETURN_IF_ERROR(sink_(std::move(record)));
+    }
+    expiring_.clear();
     held_.clear();
     held_bytes_ = 0;
     return OkStatus();
@@ -74,16 +80,28 @@ class ExportDecoder {
       ETALON_RETURN_IF_ERROR(Flush());
     }
     held_bytes_ += sizeof(record) + record.ByteSizeLong();
+    if (record.expires_at_millis() != 0) expiring_.emplace(record.space(), record.key());
     held_.push_back(std::move(record));
     return OkStatus();
+  }
+
+  // A keyed record beside a keyless one has expired, and importing it later would remove that one.
+  Status Overtake(v1::Record keyless) {
+    if (!held_.empty() && held_.back().routing_value() == keyless.routing_value()) {
+      expiring_.erase({keyless.space(), keyless.key()});
+    }
+    return sink_(std::move(keyless));
   }
 
   const Manifest& manifest_;
   const Selection& selection_;
   const RecordSink& sink_;
+  // It hides nothing. Only a collection judges expiry, because any single clock may be wrong.
   const bucket::ExpiryFilter expiry_;
   std::map<std::uint32_t, std::string> spaces_;  // The names, by number.
   std::vector<v1::Record> held_;
+  // The spaces and keys of the held records that have an expiry and no keyless successor.
+  std::set<std::pair<std::string, std::string>> expiring_;
   std::size_t held_bytes_ = 0;
 };
 

@@ -16,7 +16,7 @@ struct BackupExportOptions {
   bool skip_damaged = false;   // Otherwise a damaged file within the selection is DATA_LOSS.
 };
 
-// Passes the records to `sink` as a scan at the start of the backup would have returned them, and
+// Passes the records to `sink` as a scan would return them, but also the expired ones, and
 // returns what the selection lacks. It downloads only the files that overlap the selection's
 // ranges, and fails if `sink` does.
 Result<Gaps> ExportBackupRecords(ObjectStore& store, Runtime& runtime, const Manifest& manifest,

@@ -6,11 +6,16 @@
 #include <chrono>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
+#include <vector>
 
 #include "backup/backup_export.h"
 #include "backup/restore.h"
+#include "engine/store/expiring_value.h"
+#include "engine/store/keys.h"
 #include "repair/refill/refill.h"
 #include "sim/backup/backup_world.h"
 #include "sim/backup/lost_shard.h"
@@ -113,7 +118,7 @@ TEST_F(BackupWithTtl, ARefillKeepsThem) {
   EXPECT_TRUE(ExportLogins(source_) == written_);
 }
 
-TEST_F(BackupWithTtl, AnExportHasWhatWasAliveAtTheStartOfTheBackup) {
+TEST_F(BackupWithTtl, AnExportTrustsNoClock) {
   backup::Manifest manifest = source_.Create().value();
   source_.world.RunFor(std::chrono::seconds(30));
   const auto exported = [&] {
@@ -125,7 +130,6 @@ TEST_F(BackupWithTtl, AnExportHasWhatWasAliveAtTheStartOfTheBackup) {
   };
   EXPECT_TRUE(exported() == written_);
   manifest.started_millis += 30'000;
-  written_.erase("soon");
   EXPECT_TRUE(exported() == written_);
 }
 
@@ -140,6 +144,29 @@ TEST_F(BackupWithTtl, NoOlderProgramOrFormatGetsThem) {
   manifest.spaces.pop_back();
   EXPECT_EQ(FormatOf(manifest), 1U);
   EXPECT_THAT(EncodeManifest(manifest), ::testing::Not(HasSubstr("requires")));
+}
+
+TEST_F(BackupWithTtl, AnExportOmitsAKeyedRecordThatAKeylessOneHasReplaced) {
+  const auto key = [](std::uint64_t value, const char* name,
+                      std::optional<std::string_view> owner) {
+    return store::DataKey(RoutingValue(value), 1, SpaceId(100), name, owner);
+  };
+  const auto expiring = [](const char* value) { return store::EncodeExpiringValue({value, 1}); };
+  const backup::Records records = {{key(0, "a", "owner"), expiring("replaced")},
+                                   {key(0, "a", std::nullopt), expiring("keyless")},
+                                   {key(0, "b", "owner"), expiring("keyed")},
+                                   {key(1, "b", std::nullopt), expiring("unrelated")}};
+  backup::Manifest manifest = ManifestFor(source_.cluster);
+  manifest.bucket_count = 1;
+  manifest =
+      WriteBackup(source_.store, source_.program, manifest, records, {BucketId{0, 0}}, 1).value();
+  std::vector<std::string> values;
+  const auto sink = [&values](const v1::Record& record) {
+    values.push_back(record.value());
+    return OkStatus();
+  };
+  ASSERT_TRUE(ExportBackupRecords(source_.store, source_.program, manifest, {}, {}, sink).ok());
+  EXPECT_THAT(values, ::testing::UnorderedElementsAre("keyless", "keyed", "unrelated"));
 }
 
 }  // namespace
