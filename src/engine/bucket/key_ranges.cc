@@ -27,10 +27,11 @@ store::KeyRange UnderPrefix(const std::string& prefix, const store::KeyRange& su
 }
 
 Status KeylessInRange(RoutingValue value) {
-  return FailedPrecondition(Reason::kAmbiguousKey,
-                            "the range has keyless records, which may belong to another sharding "
-                            "key. Delete them first, by key or with the routing value " +
-                                std::to_string(value.value()) + " in place of the sharding key");
+  return FailedPrecondition(
+      Reason::kAmbiguousKey,
+      "the range has keyless records, which may belong to another sharding "
+      "key. Delete them in an earlier call, by key or with the routing value " +
+          std::to_string(value.value()) + " in place of the sharding key");
 }
 
 }  // namespace etalon::bucket

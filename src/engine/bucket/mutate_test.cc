@@ -193,6 +193,14 @@ TEST_F(MutateTest, NoOptionIsIgnored) {
   EXPECT_EQ(a_.Do(TopologyCommand(without_ttl)).reason(), Reason::kInvalidCfg);
 }
 
+TEST_F(MutateTest, ATtlThatAnOlderLeaderLoggedStopsTheReplica) {
+  Shard old(KeyedForm(kMutateFormat - 1));
+  v1::Topology topology = Form().topology();
+  topology.set_version(2);
+  const std::vector<std::string> log = {old.Entry(TopologyCommand(topology)).SerializeAsString()};
+  EXPECT_EQ(old.sm->Apply(old.Entries(log), NoMembers).status().reason(), Reason::kNewerFormat);
+}
+
 // Replicas group entries into store writes differently.
 TEST_F(MutateTest, OutcomesDoNotDependOnWhichChangesArePending) {
   Random random(1);

@@ -14,6 +14,7 @@
 #include "engine/bucket/request_ids.h"
 #include "engine/bucket/restore.h"
 #include "engine/bucket/shard_state.h"
+#include "engine/bucket/topology_rules.h"
 #include "engine/bucket/unknown_fields.h"
 #include "engine/store/keys.h"
 
@@ -121,6 +122,10 @@ Status StateMachine::Impl::Understand(const consensus::Entry& entry, bool* malfo
   if (HasUnknownFields(entry_)) return NewerFormat("an entry with an unknown field");
   if (entry_.has_control() && HasUnknownParts(entry_.control())) {
     return NewerFormat("an unknown control command");
+  }
+  // A leader of version 0.2.0 logs a TTL without understanding it, and stores no expiries.
+  if (!CheckTopologyFormat(entry_.control().topology(), state_.header().version()).ok()) {
+    return NewerFormat("a space with a TTL below data format 6");
   }
   return OkStatus();
 }

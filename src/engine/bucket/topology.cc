@@ -129,7 +129,6 @@ Status CheckTopologyChange(const v1::Topology& old, const v1::Topology& topology
 
 Status Commands::SetTopology(const v1::Topology& topology) {
   ETALON_RETURN_IF_ERROR(CheckTopologyChange(state_.topology(), topology));
-  ETALON_RETURN_IF_ERROR(CheckTopologyFormat(topology, state_.header().version()));
   // Buckets could otherwise move away before they are loaded.
   if (topology.complete() && state_.restoring()) return StillRestoring();
   if (topology.version() > state_.topology().version()) state_.SetTopology(topology);
