@@ -52,6 +52,12 @@ bool IsInSpaceOf(const Scans::Scan& scan, const v1::ScanArgs& args,
   return space.ok() && *space == scan.space;
 }
 
+std::string PrefixOfPlace(std::uint64_t place) {
+  std::string prefix(1, store::kDataPrefix);
+  PutBe64(&prefix, place);
+  return prefix;
+}
+
 // The caller has checked the bucket of `value`. A shard keeps records of buckets that it does not
 // serve, so the page must end before the first of those. A page has one expiry filter, so it also
 // ends where the settled time changes, as at a frozen bucket.
@@ -62,17 +68,19 @@ ScanSpan SpanOfPage(RoutingValue value, std::uint64_t end_place, const bucket::S
   };
   const UnixTime time = settled(value);
   const std::uint32_t count = state.bucket_count();
-  std::string scan_end(1, store::kDataPrefix);
-  PutBe64(&scan_end, std::min(end_place, std::uint64_t{count} << 32U));
-  for (std::uint32_t buckets = 1;; ++buckets) {
-    const std::string end = store::BucketRange({state.level(), state.BucketAt(value)}, count).end;
-    if (end >= scan_end) return {scan_end, scan_end};
-    value = store::RoutingValueOf(end, count).value();
-    if (buckets == Scans::kMaxPageBuckets || !state.CheckRead(value, Epoch()).ok() ||
-        settled(value) != time) {
-      return {end, scan_end};
-    }
+  const std::uint64_t scan_end = std::min(end_place, std::uint64_t{count} << 32U);
+  const std::uint64_t width = (std::uint64_t{1} << 32U) >> state.level();
+  std::uint64_t end = (store::PlaceOf(value, count) / width + 1) * width;
+  for (std::uint32_t buckets = 1; end < scan_end && buckets < Scans::kMaxPageBuckets; ++buckets) {
+    // This runs for every empty bucket too, so it avoids building a key where it can.
+    value = static_cast<std::uint32_t>(end) == 0
+                ? RoutingValue(end >> 32U)
+                : store::RoutingValueOf(PrefixOfPlace(end), count).value();
+    if (!state.CheckRead(value, Epoch()).ok()) break;
+    if (state.ttl_spaces() != nullptr && settled(value) != time) break;
+    end += width;
   }
+  return {PrefixOfPlace(std::min(end, scan_end)), PrefixOfPlace(scan_end)};
 }
 
 }  // namespace
