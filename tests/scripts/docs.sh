@@ -56,7 +56,7 @@ tutorial() (
   excerpts python $page bank.py
   excerpts lua docs/develop/functions.md functions/bank.lua
   code lua docs/develop/recipes.md | awk '/^-- [a-z]+[.]lua$/ {file = "functions/" $2} {print >file}'
-  code yaml docs/develop/recipes.md | sed -i '/{name: logins,/r /dev/stdin' bank.yaml
+  code yaml docs/develop/recipes.md | tail -n +3 | sed -i '/{name: logins,/r /dev/stdin' bank.yaml
   trap 'kill "$operator"; wait' EXIT
   step start
   step by-hand '^{"balance":30}$'
