@@ -14,7 +14,6 @@
 #include "backup/places.h"
 #include "backup/retrier.h"
 #include "backup/route_cache.h"
-#include "common/bytes.h"
 #include "engine/store/keys.h"
 
 namespace etalon::backup {
@@ -59,12 +58,6 @@ class ScanWindow {
   Duration timeout_ = longest_;
   std::size_t calls_ = 1;
 };
-
-std::string ScanPositionAt(std::uint64_t place) {
-  std::string position(1, store::kDataPrefix);
-  PutBe64(&position, place);
-  return position;
-}
 
 // Divides a selection into stripes of adjacent buckets, each of which is read by one scan. A page
 // can cover a whole stripe of small buckets, and there are enough stripes to fill a ScanWindow.
@@ -195,7 +188,7 @@ class Exporter {
     // An export that must be complete fails early, rather than after reading everything else.
     if (!deferred_.empty() && !options_.allow_partial) return false;
     const std::optional<PlaceRange> stripe = stripes_.Next();
-    if (stripe) queue_.push_back({ScanPositionAt(stripe->begin), stripe->end});
+    if (stripe) queue_.push_back({store::PlacePrefix(stripe->begin), stripe->end});
     return stripe.has_value();
   }
 
@@ -233,7 +226,7 @@ class Exporter {
   // Returns the part before `place` and queues the rest, if that divides the range.
   Range CutAt(Range range, std::uint64_t place) {
     if (range.begin() < place && place < range.end) {
-      queue_.push_front({ScanPositionAt(place), std::exchange(range.end, place)});
+      queue_.push_front({store::PlacePrefix(place), std::exchange(range.end, place)});
     }
     return range;
   }
@@ -252,7 +245,7 @@ class Exporter {
     // An export that must be complete gains nothing from trying the buckets after this one.
     if (options_.allow_partial) range = CutAtBucket(std::move(range));
     // Without joining them, the next pass would make a call for each bucket.
-    if (!deferred_.empty() && range.position == ScanPositionAt(deferred_.back().end) &&
+    if (!deferred_.empty() && range.position == store::PlacePrefix(deferred_.back().end) &&
         range.end - deferred_.back().begin() <= stripes_.width()) {
       deferred_.back().end = range.end;
     } else {
@@ -315,7 +308,7 @@ class Exporter {
     const std::uint64_t before = range.begin();
     // A storage that got no end_place, or has ignored it, is done after one bucket of level 0.
     range.position = next.done() && next.position().empty()
-                         ? ScanPositionAt(((before >> 32U) + 1) << 32U)
+                         ? store::PlacePrefix(((before >> 32U) + 1) << 32U)
                          : next.position();
     const std::uint64_t reached = std::min(range.begin(), range.end);
     progress_.fraction +=

@@ -1,14 +1,13 @@
 #include "engine/bucket/changes.h"
 
-#include <algorithm>
-
 namespace etalon::bucket {
 
 void Changes::Index() {
   const auto& ops = batch_.ops();
   for (; indexed_ < ops.size(); ++indexed_) {
     if (ops[indexed_].kind == store::Batch::Kind::kDeleteRange) {
-      AddDeletedRange(ops[indexed_].key, ops[indexed_].value);
+      const store::Batch::Op& range = ops[indexed_];
+      if (range.key < range.value) deleted_.Add(range.key, range.value);
       continue;
     }
     const auto position = static_cast<std::uint32_t>(indexed_);
@@ -17,20 +16,11 @@ void Changes::Index() {
   }
 }
 
-void Changes::AddDeletedRange(std::string begin, std::string end) {
-  for (auto it = deleted_.lower_bound(begin); it != deleted_.end() && it->second <= end;
-       it = deleted_.erase(it)) {
-    begin = std::min(begin, it->second);
-    end = std::max(end, it->first);
-  }
-  deleted_.emplace(std::move(end), std::move(begin));
-}
-
 std::optional<std::string_view> Changes::EndOfDeletedRange(std::string_view key) {
   Index();
-  const auto range = deleted_.upper_bound(key);
-  if (range == deleted_.end() || key < range->second) return std::nullopt;
-  return range->first;
+  const auto range = deleted_.Containing(key);
+  if (!range) return std::nullopt;
+  return range->end;
 }
 
 const store::Batch::Op* Changes::Find(std::string_view key) {
@@ -59,7 +49,7 @@ std::optional<std::string_view> Changes::FirstPutFrom(std::string_view key) {
 
 void Changes::Written() {
   puts_.clear();
-  deleted_.clear();
+  deleted_ = {};
   sorted_ = 0;
   index_.clear();
   batch_.clear();

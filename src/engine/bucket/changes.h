@@ -4,7 +4,6 @@
 
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -15,6 +14,7 @@
 
 #include "common/ids.h"
 #include "engine/store/batch.h"
+#include "engine/store/range_set.h"
 
 namespace etalon::bucket {
 
@@ -85,7 +85,6 @@ class Changes {
   };
 
   void Index();
-  void AddDeletedRange(std::string begin, std::string end);
 
   store::Batch batch_;
   std::vector<Event> events_;
@@ -93,7 +92,7 @@ class Changes {
   std::unordered_set<std::uint32_t, Hash, Equal> index_{0, Hash{&batch_}, Equal{&batch_}};
   std::size_t sorted_ = 0;  // The number of changes that `puts_` reflects.
   std::set<std::string, std::less<>> puts_;
-  std::map<std::string, std::string, std::less<>> deleted_;  // Disjoint ranges: end to begin.
+  store::RangeSet deleted_;
 };
 
 }  // namespace etalon::bucket

@@ -225,10 +225,7 @@ class Compiler {
           Reason::kTooLarge);
     }
     const v1::KeyRange& range = change.delete_range();
-    const std::size_t longest =
-        std::max({range.start().size(), range.end().size(), range.prefix().size()});
-    // The bound that follows a longest key has one more byte.
-    if (longest > kMaxKeyBytes + 1) return TooLarge("a range bound", longest, kMaxKeyBytes + 1);
+    ETALON_RETURN_IF_ERROR(CheckRangeBounds(range));
     // Both ends of the range hold the sharding key.
     if (owner.sharding_key) sharding_key_bytes_ += owner.sharding_key->size();
     ETALON_RETURN_IF_ERROR(
@@ -388,6 +385,14 @@ Status CheckCall(const v1::Call& call, const ShardState& state, Txn* txn) {
       return InvalidArgument("the routing value of the call is not the hash of its sharding key");
     }
   }
+  return OkStatus();
+}
+
+Status CheckRangeBounds(const v1::KeyRange& range) {
+  const std::size_t longest =
+      std::max({range.start().size(), range.end().size(), range.prefix().size()});
+  // The bound that follows a longest key has one more byte.
+  if (longest > kMaxKeyBytes + 1) return TooLarge("a range bound", longest, kMaxKeyBytes + 1);
   return OkStatus();
 }
 

@@ -75,4 +75,7 @@ Status Compile(const v1::Call& call, const ShardState& state, Txn* txn);
 // the sharding key. FAILED_PRECONDITION/FORMAT_TOO_OLD if the call needs a later format.
 Status CheckCall(const v1::Call& call, const ShardState& state, Txn* txn);
 
+// Fails with TOO_LARGE if a bound is longer than any key needs.
+Status CheckRangeBounds(const v1::KeyRange& range);
+
 }  // namespace etalon::bucket

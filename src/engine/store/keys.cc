@@ -18,12 +18,6 @@ std::uint32_t Reverse(std::uint32_t x) {
   return x << 16 | x >> 16;
 }
 
-std::string Prefixed(std::uint64_t position) {
-  std::string out(1, kDataPrefix);
-  PutBe64(&out, position);
-  return out;
-}
-
 template <class Number>
 char* WriteBigEndian(Number number, char* out) {
   for (std::size_t i = sizeof(Number); i > 0; --i) {
@@ -82,6 +76,12 @@ std::uint64_t PlaceOf(RoutingValue value, std::uint32_t bucket_count) {
   ETALON_CHECK(bucket_count > 0, "a collection has buckets");
   return (value.value() % bucket_count) << kHighBits |
          Reverse(static_cast<std::uint32_t>(value.value() / bucket_count));
+}
+
+std::string PlacePrefix(std::uint64_t place) {
+  std::string out(1, kDataPrefix);
+  PutBe64(&out, place);
+  return out;
 }
 
 std::string DataKey(RoutingValue value, std::uint32_t bucket_count, SpaceId space,
@@ -174,7 +174,7 @@ KeyRange BucketRange(BucketId bucket, std::uint32_t bucket_count) {
   const std::uint64_t begin =
       std::uint64_t{bucket.number % bucket_count} << kHighBits | Reverse(high);
   const std::uint64_t end = begin + (std::uint64_t{1} << (kHighBits - bucket.level));
-  return {Prefixed(begin), end == 0 ? DataRange().end : Prefixed(end)};
+  return {PlacePrefix(begin), end == 0 ? DataRange().end : PlacePrefix(end)};
 }
 
 Result<BucketId> BucketOfDataKey(std::string_view data_key, std::uint32_t bucket_count,

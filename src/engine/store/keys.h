@@ -53,6 +53,8 @@ std::string MetaKey(std::string_view name);
 
 // The eight bytes of a data key that the routing value decides, as a big-endian number.
 std::uint64_t PlaceOf(RoutingValue value, std::uint32_t bucket_count);
+// What all data keys at that place begin with.
+std::string PlacePrefix(std::uint64_t place);
 
 // bucket_count must not be 0, here and below.
 std::string DataKey(RoutingValue value, std::uint32_t bucket_count, SpaceId space,

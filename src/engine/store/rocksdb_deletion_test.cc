@@ -1,6 +1,7 @@
 // What applications delete costs neither time in later reads nor space.
 #include <rocksdb/sst_file_reader.h>
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <memory>
@@ -232,12 +233,20 @@ TEST_F(IdleFaultTest, ADamagedTableIsReportedAndKept) {
   ExpectShrinksTo(600'000);
 }
 
+struct ManualClockEnv : rocksdb::EnvWrapper {
+  using EnvWrapper::EnvWrapper;
+  std::uint64_t NowNanos() override { return nanos; }
+
+  std::atomic<std::uint64_t> nanos = 0;
+};
+
 // Drives the compactor step by step, to show what it leaves alone.
 TEST_F(DeletionTest, IdleCompactionsWaitForWritesSnapshotsAndSpaceAndIgnoreSmallGains) {
   Fill(0, 1000, 1000);
   store_.reset();
+  ManualClockEnv env(options_.env);
   rocksdb::Options rocks;
-  rocks.env = options_.env;
+  rocks.env = &env;
   rocks.disable_auto_compactions = true;
   const auto catalog = TableCatalog::Install(rocks);
   rocksdb::DB* opened = nullptr;
@@ -249,9 +258,9 @@ TEST_F(DeletionTest, IdleCompactionsWaitForWritesSnapshotsAndSpaceAndIgnoreSmall
     catalog->Refresh(*db);
   };
   const auto compacts = [&](std::uint64_t written) {
-    constexpr std::chrono::milliseconds kIdleAfter(1);
+    constexpr Duration kIdleAfter = std::chrono::seconds(5);
     IdleCompactor compactor(*db, *catalog, 1, kIdleAfter);
-    std::this_thread::sleep_for(2 * kIdleAfter);
+    env.nanos += kIdleAfter.count();
     compactor.OnWritten(written);
     const auto tables = catalog->tables();
     compactor.Step(*tables);

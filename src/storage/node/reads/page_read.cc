@@ -10,6 +10,7 @@
 
 #include "engine/bucket/key_ranges.h"
 #include "engine/bucket/txn.h"
+#include "engine/bucket/unknown_fields.h"
 #include "storage/node/reads/page_budget.h"
 
 namespace etalon::storage {
@@ -19,23 +20,14 @@ namespace {
 constexpr std::size_t kPageReserveBytes = 2048;
 
 Status CheckPageArgs(const v1::PageArgs& args) {
-  const v1::KeyRange& range = args.range();
-  if (!v1::PageArgs::GetReflection()->GetUnknownFields(args).empty() ||
-      !v1::KeyRange::GetReflection()->GetUnknownFields(range).empty()) {
+  if (bucket::HasUnknownFields(args) || bucket::HasUnknownFields(args.range())) {
     return InvalidArgument("the page request has a field that this storage does not know");
   }
   if (args.limit() > PageRead::kMaxLimit) {
     return InvalidArgument("the limit of a page is at most " + std::to_string(PageRead::kMaxLimit),
                            Reason::kTooLarge);
   }
-  // The bound just after the longest key has one byte more.
-  constexpr std::size_t kMost = bucket::kMaxKeyBytes + 1;
-  if (std::max({range.start().size(), range.end().size(), range.prefix().size()}) > kMost) {
-    return InvalidArgument(
-        "the start, end and prefix of a range have at most " + std::to_string(kMost) + " bytes",
-        Reason::kTooLarge);
-  }
-  return OkStatus();
+  return bucket::CheckRangeBounds(args.range());
 }
 
 // The records under one record prefix.

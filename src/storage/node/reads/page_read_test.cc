@@ -187,7 +187,7 @@ TEST_F(PageReadTest, BadArgumentsAreNamed) {
   args_.set_space("nowhere");
   EXPECT_THAT(Error(), ::testing::HasSubstr("nowhere"));
   args_.mutable_range()->set_prefix(std::string(bucket::kMaxKeyBytes + 2, 'k'));
-  EXPECT_THAT(Error(), ::testing::HasSubstr("at most 4097 bytes"));
+  EXPECT_THAT(Error(), ::testing::HasSubstr("range bound of 4098 bytes is over the limit of 4097"));
   args_.set_limit(PageRead::kMaxLimit + 1);
   EXPECT_THAT(Error(), ::testing::HasSubstr("at most 10000"));
   const std::string field_15 = "\x78\x01";

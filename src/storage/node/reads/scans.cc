@@ -52,12 +52,6 @@ bool IsInSpaceOf(const Scans::Scan& scan, const v1::ScanArgs& args,
   return space.ok() && *space == scan.space;
 }
 
-std::string PrefixOfPlace(std::uint64_t place) {
-  std::string prefix(1, store::kDataPrefix);
-  PutBe64(&prefix, place);
-  return prefix;
-}
-
 // The caller has checked the bucket of `value`. A shard keeps records of buckets that it does not
 // serve, so the page must end before the first of those. A page has one expiry filter, so it also
 // ends where the settled time changes, as at a frozen bucket.
@@ -75,12 +69,12 @@ ScanSpan SpanOfPage(RoutingValue value, std::uint64_t end_place, const bucket::S
     // This runs for every empty bucket too, so it avoids building a key where it can.
     value = static_cast<std::uint32_t>(end) == 0
                 ? RoutingValue(end >> 32U)
-                : store::RoutingValueOf(PrefixOfPlace(end), count).value();
+                : store::RoutingValueOf(store::PlacePrefix(end), count).value();
     if (!state.CheckRead(value, Epoch()).ok()) break;
     if (state.ttl_spaces() != nullptr && settled(value) != time) break;
     end += width;
   }
-  return {PrefixOfPlace(std::min(end, scan_end)), PrefixOfPlace(scan_end)};
+  return {store::PlacePrefix(std::min(end, scan_end)), store::PlacePrefix(scan_end)};
 }
 
 }  // namespace
