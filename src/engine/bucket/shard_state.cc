@@ -215,6 +215,12 @@ void ShardState::RaiseCollectionTime(UnixTime time) {
   }
 }
 
+void ShardState::RaiseSettledTime(UnixTime time) {
+  if (has_collection_time() && time > logged_settled_time()) {
+    header_.set_settled_time_micros(UnixMicros(time));
+  }
+}
+
 void ShardState::SetMembers(std::vector<v1::MemberInfo> members) { members_ = std::move(members); }
 
 void ShardState::RaiseFormat(std::uint32_t format) {

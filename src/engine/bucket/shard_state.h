@@ -48,6 +48,7 @@ class ShardState {
   LogTime log_time() const { return LogTime(header_.log_time_millis()); }
   bool has_collection_time() const { return header_.version() >= kCollectionTimeFormat; }
   UnixTime collection_time() const { return FromUnixMicros(header_.collection_time_micros()); }
+  UnixTime logged_settled_time() const { return FromUnixMicros(header_.settled_time_micros()); }
   UnixTime expiry_floor() const { return FromUnixMicros(header_.expiry_floor_micros()); }
   std::uint8_t level() const { return static_cast<std::uint8_t>(header_.level()); }
   bool retired() const { return header_.retired(); }
@@ -117,6 +118,7 @@ class ShardState {
   // Does nothing if the collection time is later already, or the format in force has none.
   void RaiseCollectionTime(UnixTime time);
   void RaiseExpiryFloor(UnixTime floor);  // Likewise.
+  void RaiseSettledTime(UnixTime time);   // Likewise.
   void SetMembers(std::vector<v1::MemberInfo> members);
   // `format` is above the one in force.
   void RaiseFormat(std::uint32_t format);

@@ -141,6 +141,7 @@ Result<bool> StateMachine::Impl::ApplyOne(const consensus::Entry& entry,
     state_.AdvanceTime(LogTime(entry_.log_time_millis()));
     state_.AddTermNonce(entry_.term_nonce());
     state_.RaiseCollectionTime(FromUnixMicros(entry_.collection_time_micros()));
+    state_.RaiseSettledTime(FromUnixMicros(entry_.settled_time_micros()));
     requests_.Expire(state_.log_time(), ExpiriesOf(entry_, state_), changes_);
     ETALON_ASSIGN_OR_RETURN(outcome.calls, calls_.Apply(entry_));
     if (entry_.has_control()) {
@@ -340,6 +341,7 @@ std::string_view StateMachine::SpaceName(SpaceId space) const {
 const std::shared_ptr<const TtlSpaces>& StateMachine::ttl_spaces() const {
   return impl_->state().ttl_spaces();
 }
+UnixTime StateMachine::logged_settled_time() const { return impl_->state().logged_settled_time(); }
 UnixTime StateMachine::SettledTime(RoutingValue v) const { return impl_->state().SettledTime(v); }
 
 std::optional<std::string_view> StateMachine::ShardingKeyOf(const v1::Call& call) const {

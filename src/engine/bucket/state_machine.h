@@ -184,6 +184,8 @@ class StateMachine {
   // The collection time that this and every later owner of the bucket has reached. It stops while
   // the bucket is frozen.
   UnixTime SettledTime(RoutingValue v) const;
+  // No function that a leader is running, or will run, sees an earlier time.
+  UnixTime logged_settled_time() const;
 
   // ---- reads of applied records ----
   // The call's sharding key, if it has one and the format in force uses it.

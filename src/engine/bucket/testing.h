@@ -308,6 +308,7 @@ inline void ExpectMirrored(const StateMachine& memory, store::Store& store) {
   EXPECT_EQ(memory.applied_term(), disk.applied_term());
   EXPECT_EQ(memory.log_time(), disk.log_time());
   EXPECT_EQ(memory.collection_time(), disk.collection_time());
+  EXPECT_EQ(memory.logged_settled_time(), disk.logged_settled_time());
   EXPECT_EQ(memory.expiry_floor(), disk.expiry_floor());
   EXPECT_EQ(memory.version(), disk.version());
   EXPECT_EQ(memory.level(), disk.level());

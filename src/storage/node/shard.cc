@@ -35,7 +35,7 @@ Shard::Shard(Env& env, const NodeOptions& options, const Identity& identity,
       recovered_commit_(log.hard_state().commit),
       feed_(env, identity_),
       link_(env, options_, identity_, peers_),
-      clock_(env.clock, link_.liveness(), identity.member),
+      clock_(env.clock, link_.liveness(), identity.member, options.tick),
       disk_(options_, link_.liveness(), env.log),
       checkpointer_(env.clock, env.log,
                     {options.checkpoint_bytes,
@@ -195,8 +195,14 @@ Result<consensus::Proposed> Shard::ProposeEntry(v1::LogEntry entry,
                                                 std::span<const CallTicket> calls) {
   entry.set_version(state().version());
   entry.set_log_time_millis(NextLogTime().value());
-  entry.set_collection_time_micros(UnixMicros(NextCollectionTime().value_or(UnixTime())));
-  if (state().ttl_spaces() && !calls.empty()) entry.set_ttl_base_micros(UnixMicros(TtlBase()));
+  const UnixTime time = NextCollectionTime().value_or(UnixTime());
+  entry.set_collection_time_micros(UnixMicros(time));
+  clock_.OnProposed(time);
+  if (state().ttl_spaces()) {
+    const UnixTime next = std::max(time, state().collection_time());
+    entry.set_settled_time_micros(UnixMicros(calls_->functions().EarliestTime(next)));
+    if (!calls.empty()) entry.set_ttl_base_micros(UnixMicros(TtlBase()));
+  }
   if (state().version() >= kRollbackFormat && Term(state().history().term()) != raft_.term) {
     entry.set_term_nonce(random_.NextId());
   }
@@ -508,6 +514,7 @@ void Shard::FlushFeed() {
 
 void Shard::Tick() {
   tick_ = env_.core.PostAt(Now() + options_.tick, [this] { Tick(); });
+  clock_.OnTick();
   if (disk_.MeasurementDue(Now())) CheckDisk();
   snapshots_.OnTick(Staleness() < PeerLiveness::kAliveFor, !disk_.CheckLocal().ok());
   tables_.OnTick(replica_->NeededAfter(), disk_.LogBudget().snapshot);

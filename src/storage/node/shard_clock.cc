@@ -8,66 +8,86 @@
 #include "proto/format.h"
 
 namespace etalon::storage {
-namespace {
 
-// The time that a reading spent in transit is ignored, which errs on the early side.
-UnixTime Extrapolate(UnixTime reading, Duration age) {
-  return reading == UnixTime() ? reading : reading + std::chrono::floor<UnixTime::duration>(age);
+SteadyTime ShardClock::CountedUntil(SteadyTime now) const {
+  return std::min(now, ticked_at_ + longest_step_);
 }
 
-}  // namespace
+void ShardClock::OnTick() {
+  const SteadyTime now = clock_.Now();
+  if (const Duration skipped = now - CountedUntil(now); skipped > Duration::zero()) {
+    leader_since_ += skipped;
+    gap_ended_at_ = now;
+  }
+  ticked_at_ = now;
+}
 
 void ShardClock::OnBecameLeader(LogTime applied) {
   log_time_base_ = applied;
-  leader_since_ = clock_.Now();
+  leader_since_ = CountedUntil(clock_.Now());
+  proposed_ = {};
 }
 
 LogTime ShardClock::NextLogTime() const {
-  const auto elapsed = std::chrono::floor<std::chrono::milliseconds>(clock_.Now() - leader_since_);
+  const auto elapsed =
+      std::chrono::floor<std::chrono::milliseconds>(CountedUntil(clock_.Now()) - leader_since_);
   return LogTime(log_time_base_.value() + static_cast<std::uint64_t>(elapsed.count()));
 }
 
 void ShardClock::OnRouterClock(UnixTime wall) {
   const SteadyTime now = clock_.Now();
   if (wall == UnixTime()) return;
-  if (wall < RouterClock(now) && now - router_read_at_ < kRouterReadingFor) return;
+  if (wall < RouterClock(now, Bound::kEarliest) && now - router_read_at_ < kRouterReadingFor) {
+    return;
+  }
   router_wall_ = wall;
   router_read_at_ = now;
 }
 
-UnixTime ShardClock::RouterClock(SteadyTime now) const {
-  return Extrapolate(router_wall_, now - router_read_at_);
+// The time that a reading spent in transit is ignored, which errs on the early side.
+UnixTime ShardClock::Extrapolate(UnixTime reading, SteadyTime read_at, SteadyTime now,
+                                 Bound bound) const {
+  const Duration most = now - read_at;
+  const Duration least =
+      std::max(CountedUntil(now) - std::max(read_at, gap_ended_at_), Duration::zero());
+  if (reading == UnixTime() || most - least > kMaxUncertainty) return {};
+  return reading + std::chrono::floor<UnixTime::duration>(bound == Bound::kLatest ? most : least);
 }
 
-UnixTime ShardClock::ClockOf(MemberId member, SteadyTime now) const {
+UnixTime ShardClock::RouterClock(SteadyTime now, Bound bound) const {
+  return Extrapolate(router_wall_, router_read_at_, now, bound);
+}
+
+UnixTime ShardClock::ClockOf(MemberId member, SteadyTime now, Bound bound) const {
   if (member == self_) return clock_.WallNow();
   const PeerLiveness::Report* report = liveness_.Find(member);
-  return report == nullptr ? UnixTime() : Extrapolate(report->wall, now - report->received_at);
+  if (report == nullptr) return {};
+  return Extrapolate(report->wall, report->received_at, now, bound);
 }
 
 std::vector<UnixTime> ShardClock::VoterClocks(const std::vector<v1::MemberInfo>& members,
-                                              SteadyTime now) const {
+                                              SteadyTime now, Bound bound) const {
   std::vector<UnixTime> clocks;
   clocks.reserve(members.size() + 1);
   for (const v1::MemberInfo& member : members) {
-    if (!member.learner()) clocks.push_back(ClockOf(MemberId(member.member()), now));
+    if (!member.learner()) clocks.push_back(ClockOf(MemberId(member.member()), now, bound));
   }
   return clocks;
 }
 
 UnixTime ShardClock::AgreedTime(const std::vector<v1::MemberInfo>& members) const {
   const SteadyTime now = clock_.Now();
-  std::vector<UnixTime> clocks = VoterClocks(members, now);
+  std::vector<UnixTime> clocks = VoterClocks(members, now, Bound::kEarliest);
   if (clocks.empty()) return {};
   std::sort(clocks.begin(), clocks.end(), std::greater<>());
   const UnixTime of_majority = clocks[clocks.size() / 2];
-  return std::min(of_majority, RouterClock(now));
+  return std::min(of_majority, RouterClock(now, Bound::kEarliest));
 }
 
 UnixTime ShardClock::SecondLatestClock(const std::vector<v1::MemberInfo>& members) const {
   const SteadyTime now = clock_.Now();
-  std::vector<UnixTime> clocks = VoterClocks(members, now);
-  clocks.push_back(RouterClock(now));
+  std::vector<UnixTime> clocks = VoterClocks(members, now, Bound::kLatest);
+  clocks.push_back(RouterClock(now, Bound::kLatest));
   std::sort(clocks.begin(), clocks.end(), std::greater<>());
   return clocks.size() < 2 ? UnixTime() : clocks[1];
 }
@@ -76,8 +96,9 @@ std::optional<UnixTime> ShardClock::NextCollectionTime(const bucket::StateMachin
   if (state.version() < kCollectionTimeFormat) return std::nullopt;
   const UnixTime agreed = AgreedTime(state.members());
   if (agreed == UnixTime()) return std::nullopt;
-  return std::max(
-      agreed, bucket::CollectionTimeAt(state.collection_time(), state.log_time(), NextLogTime()));
+  const UnixTime counted =
+      bucket::CollectionTimeAt(state.collection_time(), state.log_time(), NextLogTime());
+  return std::max({agreed, counted, proposed_});
 }
 
 // One clock that is behind can hold the collection time back. TTLs that counted from there would
@@ -100,10 +121,12 @@ std::string ShardClock::DescribeSkew(const std::vector<v1::MemberInfo>& members,
   for (const v1::MemberInfo& info : members) {
     const MemberId member(info.member());
     if (member == self_ || liveness_.IsAlive(member, now)) {
-      compare(info.name(), ClockOf(member, now));
+      compare(info.name(), ClockOf(member, now, Bound::kLatest));
     }
   }
-  if (now - router_read_at_ < 2 * kRouterReadingFor) compare("a router", RouterClock(now));
+  if (now - router_read_at_ < 2 * kRouterReadingFor) {
+    compare("a router", RouterClock(now, Bound::kLatest));
+  }
   return text;
 }
 

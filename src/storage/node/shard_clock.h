@@ -1,7 +1,9 @@
 // The times that a leader puts into log entries (docs/internals/time.md). Core executor only.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
@@ -21,14 +23,21 @@ class ShardClock {
   static constexpr std::chrono::seconds kSkewAlert{5};
   // The reading of the router that is furthest ahead counts for this long.
   static constexpr Duration kRouterReadingFor = std::chrono::seconds(2);
+  // A reading is dropped if a gap between ticks makes its age uncertain by more than this.
+  static constexpr Duration kMaxUncertainty = std::chrono::seconds(2);
 
   // The references must outlive the instance.
-  ShardClock(const Clock& clock, const PeerLiveness& liveness, MemberId self)
-      : clock_(clock), liveness_(liveness), self_(self) {}
+  ShardClock(const Clock& clock, const PeerLiveness& liveness, MemberId self, Duration tick)
+      : clock_(clock), liveness_(liveness), self_(self), longest_step_(2 * tick) {}
 
+  // Called every `tick`. A longer gap may be a pause of this process or a jump of its monotonic
+  // clock. A jump must not expire records, so a gap counts as at most two ticks.
+  void OnTick();
   void OnBecameLeader(LogTime applied);
   // Counts monotonic time from what was applied when this replica became the leader.
   LogTime NextLogTime() const;
+  // NextCollectionTime will not go back behind the time of this entry.
+  void OnProposed(UnixTime time) { proposed_ = std::max(proposed_, time); }
 
   // Ignores zero, which routers before 0.3.0 send.
   void OnRouterClock(UnixTime wall);
@@ -45,17 +54,27 @@ class ShardClock {
   std::string DescribeSkew(const std::vector<v1::MemberInfo>& members, UnixTime time) const;
 
  private:
+  // The side on which an estimate of another node's clock errs after a gap.
+  enum class Bound : std::uint8_t { kEarliest, kLatest };
+
+  // `now`, unless a gap has begun since the last tick.
+  SteadyTime CountedUntil(SteadyTime now) const;
   // What a clock shows now. Zero if that is unknown.
-  UnixTime ClockOf(MemberId member, SteadyTime now) const;
-  UnixTime RouterClock(SteadyTime now) const;
-  std::vector<UnixTime> VoterClocks(const std::vector<v1::MemberInfo>& members,
-                                    SteadyTime now) const;
+  UnixTime Extrapolate(UnixTime reading, SteadyTime read_at, SteadyTime now, Bound bound) const;
+  UnixTime ClockOf(MemberId member, SteadyTime now, Bound bound) const;
+  UnixTime RouterClock(SteadyTime now, Bound bound) const;
+  std::vector<UnixTime> VoterClocks(const std::vector<v1::MemberInfo>& members, SteadyTime now,
+                                    Bound bound) const;
 
   const Clock& clock_;
   const PeerLiveness& liveness_;
   const MemberId self_;
+  const Duration longest_step_;
+  SteadyTime ticked_at_ = clock_.Now();
+  SteadyTime gap_ended_at_ = ticked_at_;
   LogTime log_time_base_;
-  SteadyTime leader_since_;
+  SteadyTime leader_since_;  // Each gap moves it forward by the part that does not count.
+  UnixTime proposed_;
   UnixTime router_wall_;
   SteadyTime router_read_at_;
 };

@@ -27,11 +27,15 @@ class ShardClockTest : public ::testing::Test, public Clock {
     message.set_wall_time_millis(UnixMillis(wall));
     liveness_.OnMessage(message, now_);
   }
+  void Run(Duration duration) {
+    for (const SteadyTime end = now_ + duration; now_ < end; clock_.OnTick()) now_ += kTick;
+  }
 
+  static constexpr std::chrono::milliseconds kTick{50};
   SteadyTime now_{std::chrono::seconds(50)};
   std::vector<v1::MemberInfo> members_;
   PeerLiveness liveness_;
-  ShardClock clock_{*this, liveness_, MemberId(1)};
+  ShardClock clock_{*this, liveness_, MemberId(1), kTick};
 };
 
 TEST_F(ShardClockTest, ItTakesAMajorityOfVotersToAdvanceTheTime) {
@@ -40,7 +44,7 @@ TEST_F(ShardClockTest, ItTakesAMajorityOfVotersToAdvanceTheTime) {
   Report(2, At(100));
   EXPECT_EQ(clock_.AgreedTime(members_), At(100));
   Report(3, At(200));
-  now_ += std::chrono::seconds(1);
+  Run(std::chrono::seconds(1));
   EXPECT_EQ(clock_.AgreedTime(members_), At(201));
   members_[2].set_learner(true);
   EXPECT_EQ(clock_.AgreedTime(members_), At(101));
@@ -52,7 +56,7 @@ TEST_F(ShardClockTest, ASoleReplicaNeedsOneRouterToAgree) {
   clock_.OnRouterClock(At(500));
   clock_.OnRouterClock(At(100));
   EXPECT_EQ(clock_.AgreedTime(members_), At(500));
-  now_ += ShardClock::kRouterReadingFor;
+  Run(ShardClock::kRouterReadingFor);
   clock_.OnRouterClock(At(102));
   EXPECT_EQ(clock_.AgreedTime(members_), At(102));
 }
@@ -70,6 +74,38 @@ TEST_F(ShardClockTest, OneWrongClockDoesNotMoveTheBaseOfTtls) {
   }
 }
 
+TEST_F(ShardClockTest, AJumpOfTheMonotonicClockCountsAsTwoTicksOfLogTime) {
+  clock_.OnBecameLeader(LogTime(7000));
+  Run(std::chrono::seconds(1));
+  now_ += std::chrono::hours(24);
+  EXPECT_EQ(clock_.NextLogTime(), LogTime(8100));
+  clock_.OnTick();
+  Run(std::chrono::seconds(1));
+  EXPECT_EQ(clock_.NextLogTime(), LogTime(9100));
+
+  now_ += std::chrono::hours(24);
+  clock_.OnBecameLeader(LogTime(9500));
+  clock_.OnTick();
+  EXPECT_EQ(clock_.NextLogTime(), LogTime(9500));
+}
+
+TEST_F(ShardClockTest, AGapNeitherAdvancesTheAgreedTimeNorShortensATtl) {
+  Report(2, At(500));
+  clock_.OnRouterClock(At(500));
+  now_ += std::chrono::seconds(1);
+  EXPECT_EQ(clock_.AgreedTime(members_), At(500) + 2 * kTick);
+  clock_.OnTick();
+  EXPECT_EQ(clock_.AgreedTime(members_), At(500));
+  EXPECT_EQ(clock_.SecondLatestClock(members_), At(501));
+
+  now_ += std::chrono::hours(24);
+  EXPECT_EQ(clock_.AgreedTime(members_), UnixTime());
+  EXPECT_EQ(clock_.SecondLatestClock(members_), UnixTime());
+  Report(2, At(502));
+  clock_.OnRouterClock(At(502));
+  EXPECT_EQ(clock_.AgreedTime(members_), At(502));
+}
+
 TEST_F(ShardClockTest, WrongClocksAreNamed) {
   Report(2, At(1005));
   EXPECT_EQ(clock_.DescribeSkew(members_, At(1000)), "");
@@ -77,7 +113,7 @@ TEST_F(ShardClockTest, WrongClocksAreNamed) {
   clock_.OnRouterClock(At(1006));
   EXPECT_THAT(clock_.DescribeSkew(members_, At(1000)),
               ::testing::EndsWith(": s-3 60 s behind, a router 6 s ahead"));
-  now_ += std::chrono::seconds(10);
+  Run(std::chrono::seconds(10));
   EXPECT_EQ(clock_.DescribeSkew(members_, At(1000)), "") << "their readings are outdated";
 }
 

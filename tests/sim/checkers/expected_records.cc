@@ -103,7 +103,8 @@ ExpectedRecords::Record ExpectedRecords::Written(const v1::Change& change,
     return {change.put(), old->second.earliest, old->second.latest};
   }
   const std::uint64_t ttl = expiry.has_ttl_millis() ? expiry.ttl_millis() : kDefaultLoginMillis;
-  return {change.put(), UnixMillis(time.earliest_base) + ttl, UnixMillis(time.latest) + 1 + ttl};
+  return {change.put(), UnixMillis(time.earliest_base) + ttl,
+          UnixMillis(time.latest_base) + 1 + ttl};
 }
 
 void ExpectedRecords::OnMutate(const v1::MutateArgs& args, const v1::MutateResult& result,

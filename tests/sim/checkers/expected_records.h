@@ -26,7 +26,8 @@ struct CallTime {
   SteadyTime received;
   UnixTime earliest;       // Of the time by which it judged expiries.
   UnixTime earliest_base;  // Of the time from which its TTLs count.
-  UnixTime latest;         // Of both.
+  UnixTime latest;
+  UnixTime latest_base;
 };
 
 class ExpectedRecords {

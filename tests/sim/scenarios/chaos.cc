@@ -189,6 +189,7 @@ Chaos::Deed Chaos::JumpClock(Random& random) {
   return [this, name, ahead] {
     next_jump_ = world().now() + kBetweenJumps;
     jumped_ += ahead;
+    ++jumps_;
     world().JumpClock(name, ahead);
   };
 }

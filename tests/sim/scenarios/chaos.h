@@ -33,6 +33,7 @@ class Chaos {
   void Kill(const NodeName& name);
   int kills() const { return kills_; }
   Duration jumped() const { return jumped_; }  // The sum of all jumps of monotonic clocks.
+  int jumps() const { return jumps_; }
 
  private:
   // What is to be done; null: it is not possible now.
@@ -88,6 +89,7 @@ class Chaos {
   int kills_ = 0;
   SteadyTime next_jump_;
   Duration jumped_{};
+  int jumps_ = 0;
   std::set<NodeName> failing_;  // disks whose next sync fails
   std::set<NodeName> full_;     // disks without space, a moment ago at the latest
   std::set<NodeName> damaged_;  // disks with a flipped bit, until they were read

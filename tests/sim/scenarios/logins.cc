@@ -42,7 +42,9 @@ Logins::Options ClockTolerances(const Cluster& cluster, const Chaos& chaos, Wall
   options.time_lag = one_wrong ? delay + kFarBehind : options.base_lag;
   // It advances them by its monotonic clock. No wrong wall clock adds to this.
   const Duration drift = 20 * std::chrono::microseconds(cluster.options().drift_ppm);
-  options.lead = [&chaos, drift] { return drift + chaos.jumped(); };
+  const Duration per_jump = 2 * cluster.options().node.tick;
+  options.lead = [&chaos, drift, per_jump] { return drift + chaos.jumps() * per_jump; };
+  options.base_lead = [&chaos, drift] { return drift + chaos.jumped(); };
   return options;
 }
 

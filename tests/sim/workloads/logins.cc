@@ -339,7 +339,8 @@ void Logins::Attempt(User& user, const v1::ClientRequest& request, SteadyTime se
     ++(write ? acknowledged_ : reads_);
     done(response.call(),
          {sent, world_.now(), WallTimeAt(sent - options_.time_lag),
-          WallTimeAt(sent - options_.base_lag), WallTimeAt(world_.now() + options_.lead())});
+          WallTimeAt(sent - options_.base_lag), WallTimeAt(world_.now() + options_.lead()),
+          WallTimeAt(world_.now() + options_.base_lead())});
     if (!user.records.failure().empty()) Fail(user.label() + ": " + user.records.failure());
   };
   collection_.Client(collection_.AnyRouter(), request, answered);

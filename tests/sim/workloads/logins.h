@@ -27,6 +27,7 @@ class Logins final : public Workload {
     Duration time_lag{};
     Duration base_lag{};
     std::function<Duration()> lead;
+    std::function<Duration()> base_lead;
   };
 
   // Adds the space and the functions that it needs.

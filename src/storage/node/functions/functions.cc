@@ -85,10 +85,16 @@ bucket::ExpiryFilter Functions::ExpiryFilterOf(RoutingValue v, UnixTime read_tim
   const bucket::StateMachine& state = host_.State();
   if (state.ttl_spaces() == nullptr) return {};
   UnixTime settled = state.SettledTime(v);
+  if (!host_.IsLeader()) settled = std::min(settled, state.logged_settled_time());
   if (const auto found = unsettled_.find(LaneOf(v)); found != unsettled_.end()) {
     settled = std::min(settled, found->second.time);
   }
   return {state.ttl_spaces(), settled, read_time};
+}
+
+UnixTime Functions::EarliestTime(UnixTime next) const {
+  for (const auto& [lane, unsettled] : unsettled_) next = std::min(next, unsettled.time);
+  return next;
 }
 
 void Functions::BeginCycle(std::uint32_t id) {

@@ -71,6 +71,8 @@ class Functions final : public transfer::RefCounter {
   // The filter for a read of the applied state. A read-write function may still extend a record
   // that it saw alive, so the settled time does not pass its time until its effects are settled.
   bucket::ExpiryFilter ExpiryFilterOf(RoutingValue v, UnixTime read_time) const;
+  // The earliest time that such a function of any bucket sees, or `next` if that is earlier.
+  UnixTime EarliestTime(UnixTime next) const;
 
   void CloseRw(std::uint8_t level, const std::vector<std::uint32_t>& buckets) override;
   bool Drained(std::uint8_t /*level*/,
