@@ -19,7 +19,7 @@ etalon_library(
   DEPS bucket common placement proto security store
   LIBS ${ETALON_ZSTD} absl::strings absl::time nlohmann_json::nlohmann_json SQLite::SQLite3
   TESTS comparison_gate_test.cc format_test.cc index_test.cc pacer_test.cc repository_test.cc temp_table_test.cc
-        damage_test.cc history_test.cc packing_test.cc selection_test.cc
+        damage_test.cc data_files_test.cc history_test.cc packing_test.cc selection_test.cc
   TEST_DEPS backup_testing)
 
 etalon_library(

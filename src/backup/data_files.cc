@@ -59,15 +59,34 @@ Status CompressInPieces(const ByteSource& content, std::uint64_t bytes, const By
   return compress({}, ZSTD_e_end);
 }
 
-}  // namespace
-
-Result<std::string> Compress(std::string_view content) {
+Result<std::string> CompressAt(int level, std::string_view content) {
   std::string stored(ZSTD_compressBound(content.size()), '\0');
-  const std::size_t size = ZSTD_compress(stored.data(), stored.size(), content.data(),
-                                         content.size(), kCompressionLevel);
+  const std::size_t size =
+      ZSTD_compress(stored.data(), stored.size(), content.data(), content.size(), level);
   ETALON_RETURN_IF_ERROR(CheckCompression(size));
   stored.resize(size);
   return stored;
+}
+
+// Encrypted or compressed values do not shrink, but searching them takes a sixth of a backup's CPU
+// time. If evenly spread samples shrink by under 5 %, the search looks only for long repetitions.
+Result<int> ChooseLevel(std::string_view content) {
+  constexpr std::size_t kSamples = 16;
+  constexpr std::size_t kSampleBytes = 2048;
+  constexpr int kFastLevel = -16;
+  const std::size_t step = content.size() / kSamples;
+  if (step < 4 * kSampleBytes) return kCompressionLevel;
+  std::string samples;
+  for (std::size_t i = 0; i < kSamples; ++i) samples += content.substr(i * step, kSampleBytes);
+  ETALON_ASSIGN_OR_RETURN(const std::string stored, CompressAt(kCompressionLevel, samples));
+  return stored.size() > samples.size() / 20 * 19 ? kFastLevel : kCompressionLevel;
+}
+
+}  // namespace
+
+Result<std::string> Compress(std::string_view content) {
+  ETALON_ASSIGN_OR_RETURN(const int level, ChooseLevel(content));
+  return CompressAt(level, content);
 }
 
 Result<std::string> Unpack(const Layout& layout, const DataFile& file,
