@@ -3,6 +3,7 @@
 
 #include "sim/workloads/logins.h"
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <string>
@@ -43,7 +44,9 @@ Logins::Options ClockTolerances(const Cluster& cluster, const Chaos& chaos, Wall
   // It advances them by its monotonic clock. No wrong wall clock adds to this.
   const Duration drift = 20 * std::chrono::microseconds(cluster.options().drift_ppm);
   const Duration per_jump = 2 * cluster.options().node.tick;
-  options.lead = [&chaos, drift, per_jump] { return drift + chaos.jumps() * per_jump; };
+  options.lead = [&chaos, drift, per_jump] {
+    return drift + std::min(chaos.jumped(), chaos.jumps() * per_jump);
+  };
   options.base_lead = [&chaos, drift] { return drift + chaos.jumped(); };
   return options;
 }
