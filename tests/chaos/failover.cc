@@ -86,14 +86,16 @@ void Measure(Collection& collection, const Fault& fault, Times* times) {
   load.Start();
   load.AwaitProgress(20);
   const Process leader = collection.Leader(kShard);
+  const std::uint64_t term = collection.AwaitInfo(leader.name).term();
   const auto event = SteadyClock::now();
   fault.begin(collection, leader);
-  collection.Await("another replica leads", [&] {
+  collection.Await("a leader of a later term", [&] {
     const std::vector<Process> storages = collection.storages();
     return std::any_of(storages.begin(), storages.end(), [&](const Process& other) {
-      if (other.name == leader.name) return false;
+      // A killed leader is restarted before the election, and its new process may win it.
+      if (other.pid == leader.pid) return false;
       const auto info = collection.Info(other.name);
-      return info && info->lease();
+      return info && info->lease() && info->term() > term;
     });
   });
   load.AwaitProgress(20);
