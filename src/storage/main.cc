@@ -100,6 +100,7 @@ Status ApplyBudget(Flags* flags) {
                     .max_open_tables = budget.max_open_tables,
                     .compaction_threads = budget.compaction_threads,
                     .nice_compactions = true,
+                    .paced_compactions = true,
                     .pause = LimitDutyCycle};
   return OkStatus();
 }

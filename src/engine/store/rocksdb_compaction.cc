@@ -3,6 +3,9 @@
 #include <rocksdb/snapshot.h>
 
 #include <algorithm>
+#include <cstddef>
+#include <string>
+#include <vector>
 
 namespace etalon::store {
 
@@ -28,6 +31,23 @@ bool CompactRangeOf(rocksdb::DB& db, const TableInfo& table) {
   const rocksdb::Slice begin(table.bounds.smallest);
   const rocksdb::Slice end(table.bounds.largest);
   return db.CompactRange(options, &begin, &end).ok();
+}
+
+bool MergeSmallLevel0Tables(rocksdb::DB& db, std::uint64_t max_bytes) {
+  constexpr std::size_t kMinTables = 6;
+  rocksdb::ColumnFamilyMetaData family;
+  db.GetColumnFamilyMetaData(&family);
+  std::vector<std::string> names;
+  std::uint64_t bytes = 0;
+  // They are listed newest first, and only neighbors in that order can be merged.
+  for (const rocksdb::SstFileMetaData& file : family.levels.front().files) {
+    if (file.being_compacted) return false;
+    bytes += file.size;
+    if (bytes <= max_bytes && file.largest_seqno > 0) names.push_back(file.name);
+  }
+  rocksdb::CompactionOptions options;
+  options.compression = db.GetOptions().compression;
+  return names.size() >= kMinTables && db.CompactFiles(options, names, /*output_level=*/0).ok();
 }
 
 }  // namespace etalon::store

@@ -19,4 +19,8 @@ bool HasSpaceToCompact(rocksdb::DB& db, std::uint64_t bytes);
 // Compacts the table's key range through all levels. Waits, and returns whether it succeeded.
 bool CompactRangeOf(rocksdb::DB& db, const TableInfo& table);
 
+// Merges the newest tables of level 0 into one, if many of them take at most `max_bytes` together.
+// Waits for that compaction, and returns whether it succeeded.
+bool MergeSmallLevel0Tables(rocksdb::DB& db, std::uint64_t max_bytes);
+
 }  // namespace etalon::store

@@ -68,6 +68,8 @@ rocksdb::BlockBasedTableOptions TableOptions(std::shared_ptr<rocksdb::Cache> cac
 void SetCompactionOptions(const RocksDbOptions& options, rocksdb::Options& out) {
   if (options.nice_compactions) out.listeners.push_back(std::make_shared<NiceCompactions>());
   out.disable_auto_compactions = !options.auto_compactions;
+  // The pacer's filter would otherwise make RocksDB rewrite every table once a month.
+  out.periodic_compaction_seconds = 0;
   out.max_background_flushes = 1;
   out.max_background_compactions = options.compaction_threads;
   // Only one compaction at a time can take files out of level 0, so it is divided.

@@ -38,6 +38,7 @@ Reclaimer::Reclaimer(rocksdb::DB& db, TableCatalog& catalog, const RocksDbOption
     : db_(db),
       catalog_(catalog),
       min_bytes_(options.reclaim_bytes),
+      max_merge_bytes_(options.write_buffer_bytes / 4),
       delay_(options.reclaim_delay),
       idle_(db, catalog, min_bytes_ / kIdleGarbageDivisor, options.idle_after),
       thread_([this] { Run(); }) {}
@@ -51,6 +52,10 @@ void Reclaimer::Run() {
   std::shared_ptr<const TableList> tables;
   std::optional<std::chrono::milliseconds> retry;
   while (catalog_.AwaitChange(tables, retry)) {
+    // RocksDB does not report the end of such a compaction.
+    if (merges_level0_.exchange(false) && MergeSmallLevel0Tables(db_, max_merge_bytes_)) {
+      catalog_.Refresh(db_);
+    }
     tables = catalog_.tables();
     if (Step(*tables)) {
       retry = retry ? std::min(*retry * 2, kLastReclaimRetry) : kFirstReclaimRetry;

@@ -44,6 +44,9 @@ class Reclaimer {
   void SkipDelay() { skips_delay_ = true; }
   // As IdleCompactor::OnWritten.
   void OnWritten(std::uint64_t bytes) { idle_.OnWritten(bytes); }
+  // Each transfer that arrives takes a checkpoint. A dozen of these small tables would make RocksDB
+  // rewrite the whole next level, so this has them merged with each other. Thread-safe.
+  void OnTableAdded() { merges_level0_ = true; }
 
  private:
   void Run();
@@ -58,9 +61,11 @@ class Reclaimer {
   rocksdb::DB& db_;
   TableCatalog& catalog_;
   const std::uint64_t min_bytes_;
+  const std::uint64_t max_merge_bytes_;
   ReclaimDelay delay_;
   IdleCompactor idle_;
   std::atomic<bool> skips_delay_ = false;
+  std::atomic<bool> merges_level0_ = false;
   std::set<std::pair<std::string, int>> marked_;  // Names and levels of the latest round.
   std::thread thread_;                            // Last, because it uses the other members.
 };

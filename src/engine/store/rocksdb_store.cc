@@ -25,6 +25,7 @@
 #include "engine/store/rocksdb_files.h"
 #include "engine/store/rocksdb_manifest.h"
 #include "engine/store/rocksdb_options.h"
+#include "engine/store/rocksdb_pacer.h"
 #include "engine/store/rocksdb_read_guard.h"
 #include "engine/store/rocksdb_reclaimer.h"
 #include "engine/store/rocksdb_writer.h"
@@ -91,6 +92,7 @@ struct Monitors {
   std::shared_ptr<const CacheCounters> lookups;
   std::shared_ptr<const rocksdb::Cache> cache;
   std::shared_ptr<Frontiers> frontiers = std::make_shared<Frontiers>();
+  std::shared_ptr<CompactionPacer> pacer = nullptr;
 };
 
 class RocksDbStore final : public Store {
@@ -129,6 +131,7 @@ class RocksDbStore final : public Store {
     }
     for (const TableRef& table : batch.tables()) AddTable(table);
     reclaimer_->OnWritten(moves_buckets ? IdleCompactor::kBusyBytes : batch.bytes());
+    monitors_.pacer->OnWrite(batch.bytes(), moves_buckets);
     changes_.Apply(batch);
     batch.clear();
     if (failed.ok() && !writing_) CheckpointIfDue();
@@ -140,6 +143,7 @@ class RocksDbStore final : public Store {
   }
 
   Result<std::optional<std::string>> Read(std::string_view key, ReadMode mode) const override {
+    monitors_.pacer->OnRead();
     if (std::optional<std::string> value; changes_.view().Get(key, &value)) return value;
     if (const auto cached = records_.Get(key)) {
       ++record_hits_;
@@ -151,6 +155,7 @@ class RocksDbStore final : public Store {
   }
 
   std::unique_ptr<Snapshot> NewSnapshot() const override {
+    monitors_.pacer->OnRead();
     return std::make_unique<RocksSnapshot>(changes_.Share(), database_);
   }
 
@@ -278,6 +283,7 @@ class RocksDbStore final : public Store {
     // A replica that catches up adds many tables at once, and its checkpoints wait behind them.
     const bool yields = table.yields && waiters_.pending() < 2;
     waiters_.OnAdded();
+    if (options_.auto_compactions) reclaimer_->OnTableAdded();
     OnFlusher(
         [this, file = TableRef{options_.root + '/' + table.path, table.last_key, yields},
          older_snapshots = changes_.HasOlderViews()] {
@@ -355,8 +361,7 @@ class RocksDbFactory final : public StoreFactory {
   RocksDbFactory(Executor& core, RocksDbOptions options)
       : core_(core),
         options_(std::move(options)),
-        env_(NewTableEnv(options_.env != nullptr ? *options_.env : *rocksdb::Env::Default(),
-                         options_.max_open_tables)),
+        env_(NewTableEnv(BaseEnv(), options_.max_open_tables)),
         cache_(NewBlockCache(options_.block_cache_bytes - RecordCacheBytes(options_))) {}
 
   Result<std::unique_ptr<Store>> Open(std::string_view dir, OpenMode mode) override {
@@ -370,6 +375,9 @@ class RocksDbFactory final : public StoreFactory {
                       ReadGuard::Install(rocks), cache_};
     rocks.listeners.push_back(monitors.background);
     rocks.sst_partitioner_factory = monitors.frontiers;
+    monitors.pacer = std::make_shared<CompactionPacer>(BaseEnv(), database->dir, monitors.catalog,
+                                                       options_.write_buffer_bytes);
+    if (options_.paced_compactions) rocks.compaction_filter_factory = monitors.pacer;
     rocksdb::DB* db = nullptr;
     rocksdb::Status opened = TableWriter::RemoveLeftovers(*env_, database->dir);
     if (opened.ok()) opened = rocksdb::DB::Open(rocks, database->dir, &db);
@@ -385,6 +393,10 @@ class RocksDbFactory final : public StoreFactory {
   }
 
  private:
+  rocksdb::Env& BaseEnv() const {
+    return options_.env != nullptr ? *options_.env : *rocksdb::Env::Default();
+  }
+
   Executor& core_;
   const RocksDbOptions options_;
   const std::shared_ptr<rocksdb::Env> env_;

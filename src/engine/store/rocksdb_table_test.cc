@@ -107,9 +107,12 @@ TEST_F(RocksDbTableTest, ItIsLinkedIntoTheDeepestLevelWithASummary) {
 
 TEST_F(RocksDbTableTest, ACompactionOpensTheGapInATableThatSpansIt) {
   const auto level0 = [this] { return owner_.store().Gauges().at("level0_files"); };
-  const auto checkpoint_around_the_gap = [this] {
+  // These checkpoints are too large to be merged with each other.
+  std::string value;
+  for (Random random(1); value.size() < 20'000;) value += static_cast<char>(random.Below(256));
+  const auto checkpoint_around_the_gap = [&] {
     owner_.Put(kIndexKey, EncodeIndex(1));
-    owner_.Put("z", "the record of another bucket");
+    owner_.Put("z", value);
     return owner_.Checkpoint().ok();
   };
   harness_.fs().SetStuck(FaultyFs::Stuck::kCompactions);
@@ -124,6 +127,39 @@ TEST_F(RocksDbTableTest, ACompactionOpensTheGapInATableThatSpansIt) {
   owner_.AwaitTables();
   owner_.ExpectModel();
   EXPECT_EQ(FileEndingAt(table.last_key).level, 6);
+}
+
+TEST_F(RocksDbTableTest, TheCheckpointsOfManyTransfersDoNotCauseARewriteOfTheirTables) {
+  std::vector<TableRef> tables;
+  for (int i = 1; i <= 40; ++i) {
+    owner_.Put(kIndexKey, EncodeIndex(i));
+    owner_.Put(TableOwner::Key('z', i % 7), std::to_string(i));
+    ASSERT_TRUE(owner_.Checkpoint().ok());
+    tables.push_back(owner_.Add(TableOwner::Records('b', 10 * i, 10 * i + 10)));
+    owner_.AwaitTables();
+    ASSERT_TRUE(BecomesTrue([this] { return owner_.store().Gauges().at("level0_files") < 6; }));
+    owner_.Put(TableOwner::Key('b', 10 * i), "forwarded");
+  }
+  // The store still has its hard link to each file.
+  for (const TableRef& table : tables) {
+    EXPECT_EQ(std::filesystem::hard_link_count(PathOf(table.path)), 2U) << table.path;
+  }
+  owner_.ExpectModelAfterCheckpointAndCrash();
+}
+
+TEST_F(RocksDbTableTest, MergesOfCheckpointsKeepTheOrderOfTablesWritesAndDeletions) {
+  Random random(1);
+  for (int i = 1; i <= 120; ++i) {
+    const int first = 10 * static_cast<int>(random.Below(12));
+    owner_.DeleteRange(TableOwner::Key('b', first), TableOwner::Key('b', first + 10));
+    owner_.Put(kIndexKey, EncodeIndex(i));
+    ASSERT_TRUE(owner_.Checkpoint().ok());
+    owner_.Add(TableOwner::Records('b', first + i % 5, first + 10, std::to_string(i)));
+    owner_.Put(TableOwner::Key('b', static_cast<int>(random.Below(120))), "written");
+    owner_.AwaitTables();
+    ASSERT_NO_FATAL_FAILURE(i % 17 == 0 ? owner_.ExpectModelAfterCheckpointAndCrash()
+                                        : owner_.ExpectModel());
+  }
 }
 
 // Other replicas copy the file later and compare its CRC.
