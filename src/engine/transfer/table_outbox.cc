@@ -29,7 +29,7 @@ std::uint64_t TableOutbox::SmallestSize() const {
 }
 
 void TableOutbox::SetReplicas(std::size_t replicas) {
-  unlimited_min_rate_ = kMinRate * 3 / std::clamp<std::size_t>(replicas, 1, 3);
+  unlimited_min_rate_ = kMinRates.at(std::clamp<std::size_t>(replicas, 1, kMinRates.size()) - 1);
 }
 
 TableOutbox::Grant TableOutbox::Ask(ShardUid target, bool busy, std::uint64_t rate_limit,

@@ -3,6 +3,7 @@
 // passes the time.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -40,8 +41,8 @@ class TableOutbox {
  public:
   static constexpr std::size_t kMaxTables = 3;
   // A shard whose tables fall behind this many bytes per second yields less, and then not at all.
-  // Fewer than three replicas make fewer copies, so their minimum is higher in proportion.
-  static constexpr std::uint64_t kMinRate = 7U << 20U;
+  // The rates are for one, two, and three or more replicas, because each of them makes a copy.
+  static constexpr std::array<std::uint64_t, 3> kMinRates = {21U << 20U, 10U << 20U, 4U << 20U};
 
   // What the next read of a copy may do.
   struct Grant {
@@ -76,9 +77,9 @@ class TableOutbox {
   const TableOptions options_;
   std::map<std::uint64_t, Slot> slots_;  // By the ID of the table.
   std::uint64_t size_ = SmallestSize();
-  std::uint64_t unlimited_min_rate_ = kMinRate;
-  std::uint64_t min_rate_ = kMinRate;  // It is lower under a low rate limit.
-  Duration behind_{};                  // Relative to min_rate_. It is negative when ahead.
+  std::uint64_t unlimited_min_rate_ = kMinRates.back();
+  std::uint64_t min_rate_ = unlimited_min_rate_;  // It is lower under a low rate limit.
+  Duration behind_{};  // Relative to min_rate_. It is negative when ahead.
   SteadyTime acknowledged_at_ = SteadyTime::min();
 };
 

@@ -72,31 +72,31 @@ TEST_F(TableOutboxTest, YieldsOnlyAsFarAsTheMinimumRateAllows) {
   std::uint64_t bytes = 0;
   while (now_ < SteadyTime() + std::chrono::seconds(1000))
     bytes += SendAt((Ask(true).yields ? 3 : 50) * kMebibyte);
-  EXPECT_NEAR(static_cast<double>(bytes) / 1000 / TableOutbox::kMinRate, 1, 0.1);
+  EXPECT_NEAR(static_cast<double>(bytes) / 1000 / TableOutbox::kMinRates.back(), 1, 0.1);
 }
 
-TEST_F(TableOutboxTest, OneReplicaHasThreeTimesTheMinimumRate) {
+TEST_F(TableOutboxTest, OneReplicaHasAHigherMinimumRate) {
   outbox_.SetReplicas(1);
   std::uint64_t bytes = 0;
   while (now_ < SteadyTime() + std::chrono::seconds(1000))
     bytes += SendAt((Ask(true).yields ? 3 : 50) * kMebibyte);
-  EXPECT_NEAR(static_cast<double>(bytes) / 1000 / TableOutbox::kMinRate, 3, 0.3);
+  EXPECT_NEAR(static_cast<double>(bytes) / 1000 / (21 * kMebibyte), 1, 0.1);
 }
 
 TEST_F(TableOutboxTest, ItKeepsYieldingIfTablesWithoutPausesReachTheMinimumRate) {
   std::uint64_t bytes = 0;
   while (now_ < SteadyTime() + std::chrono::seconds(1000)) {
     ASSERT_TRUE(Ask(true).yields);
-    bytes += SendAt((Ask(true).pauses ? 4 : 8) * kMebibyte);
+    bytes += SendAt((Ask(true).pauses ? 2 : 5) * kMebibyte);
   }
-  EXPECT_NEAR(static_cast<double>(bytes) / 1000 / TableOutbox::kMinRate, 1, 0.1);
+  EXPECT_NEAR(static_cast<double>(bytes) / 1000 / TableOutbox::kMinRates.back(), 1, 0.1);
 }
 
 TEST_F(TableOutboxTest, TheTimeBetweenTablesCountsAgainstTheMinimumRate) {
   std::uint64_t bytes = 0;
   for (; now_ < SteadyTime() + std::chrono::seconds(1000); now_ += std::chrono::seconds(1))
-    bytes += SendAt((Ask(true).yields ? 6 : 50) * kMebibyte);
-  EXPECT_NEAR(static_cast<double>(bytes) / 1000 / TableOutbox::kMinRate, 1, 0.1);
+    bytes += SendAt((Ask(true).yields ? 5 : 50) * kMebibyte);
+  EXPECT_NEAR(static_cast<double>(bytes) / 1000 / TableOutbox::kMinRates.back(), 1, 0.1);
 }
 
 TEST_F(TableOutboxTest, ASmallLagAddsATableAndKeepsThePauses) {

@@ -15,7 +15,7 @@ constexpr Duration kLongestDutySlice = std::chrono::microseconds(600);
 
 Duration DutyCycle::Pause(SteadyTime now) const {
   const Duration ran = std::min<Duration>(now - resumed_, kLongestDutySlice);
-  return ran < kDutySlice ? Duration::zero() : 5 * ran;
+  return ran < kDutySlice ? Duration::zero() : 7 * ran;
 }
 
 void LimitDutyCycle() {

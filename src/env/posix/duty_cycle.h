@@ -6,7 +6,7 @@
 
 namespace etalon {
 
-// Decides the pauses of one thread, which runs in short slices for a sixth of the time.
+// Decides the pauses of one thread, which runs in short slices for an eighth of the time.
 class DutyCycle {
  public:
   // Returns the pause that is due, or zero if the slice continues.

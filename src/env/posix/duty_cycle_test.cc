@@ -7,7 +7,7 @@
 namespace etalon {
 namespace {
 
-TEST(DutyCycleTest, AThreadRunsForASixthOfTheTime) {
+TEST(DutyCycleTest, AThreadRunsForAnEighthOfTheTime) {
   constexpr Duration kStep = std::chrono::microseconds(50);
   DutyCycle cycle;
   SteadyTime now;
@@ -17,11 +17,12 @@ TEST(DutyCycleTest, AThreadRunsForASixthOfTheTime) {
     now += pause;
     if (pause > Duration::zero()) cycle.Resume(now);
   }
-  EXPECT_EQ(now - SteadyTime(), std::chrono::seconds(6));
+  EXPECT_EQ(now - SteadyTime(), std::chrono::seconds(8));
 }
 
 TEST(DutyCycleTest, IdleTimeCausesNoLongPause) {
-  EXPECT_EQ(DutyCycle().Pause(SteadyTime() + std::chrono::hours(1)), std::chrono::milliseconds(3));
+  EXPECT_EQ(DutyCycle().Pause(SteadyTime() + std::chrono::hours(1)),
+            std::chrono::microseconds(4200));
 }
 
 }  // namespace
