@@ -73,3 +73,13 @@ add_custom_target(own_libraries DEPENDS ${libraries})
 get_property(threaded GLOBAL PROPERTY ETALON_THREADED)
 add_custom_target(tsan_tests DEPENDS ${threaded})
 add_custom_target(asan_tests DEPENDS ${quick} ${threaded} etalon-sim)
+
+# GCC reaches its limit of inlining early in large units, and then calls even trivial accessors. Every call passes through these.
+if(CMAKE_BUILD_TYPE STREQUAL Release AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+  set(inlining --param=inline-unit-growth=150)
+  foreach(library bucket router storage_node store)
+    target_compile_options(etalon_${library} PRIVATE ${inlining})
+  endforeach()
+  set_property(SOURCE ${CMAKE_BINARY_DIR}/generated/etalon/v1/call.pb.cc TARGET_DIRECTORY etalon_proto
+               APPEND PROPERTY COMPILE_OPTIONS ${inlining})
+endif()

@@ -1,3 +1,5 @@
+find_package(absl REQUIRED)
+
 # The router without gRPC; service/ adapts it.
 etalon_library(
   NAME router
@@ -20,6 +22,7 @@ etalon_library(
           table/bucket_table.h table/claims.h table/describe.h table/directory.h table/ownership.h
           table/unclaimed.h
   DEPS common env placement proto wire
+  LIBS absl::flat_hash_map
   TESTS call/call_test.cc call/choose_test.cc call/outbox_test.cc call/target_test.cc
         feed/feed_test.cc
         node/alarms_test.cc node/alerts_test.cc node/calls_bulk_test.cc node/calls_test.cc node/feeds_test.cc

@@ -13,8 +13,8 @@ namespace etalon::bucket {
 namespace {
 
 // False for a write without conditions that needs no search for a sharding key, and for a malformed
-// call.
-bool MayReadAtApply(std::string_view call, const ShardState& state) {
+// call. Every write passes here, so the reader is inlined.
+[[gnu::flatten]] bool MayReadAtApply(std::string_view call, const ShardState& state) {
   using protozero::pbf_wire_type;
   using protozero::tag_and_type;
   RoutingValue value;

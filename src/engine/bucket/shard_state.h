@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/division.h"
 #include "common/status.h"
 #include "common/time.h"
 #include "engine/bucket/bucket_table.h"
@@ -57,11 +58,11 @@ class ShardState {
   std::uint32_t bucket_count() const { return topology_.bucket_count(); }
   std::uint64_t modulus() const { return std::uint64_t{bucket_count()} << level(); }
   std::uint32_t BucketAt(RoutingValue v) const {
-    return static_cast<std::uint32_t>(v.value() % modulus());
+    return static_cast<std::uint32_t>(Divide(v.value(), modulus()).remainder);
   }
   // The bucket of level 0.
   std::uint32_t BaseBucketAt(RoutingValue v) const {
-    return static_cast<std::uint32_t>(v.value() % bucket_count());
+    return static_cast<std::uint32_t>(Divide(v.value(), bucket_count()).remainder);
   }
   // Whether the format in force makes the sharding key part of a record's identity.
   bool stores_sharding_keys() const { return header_.version() >= kShardingKeyFormat; }

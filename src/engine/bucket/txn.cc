@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/bucket/key_ranges.h"
+#include "engine/bucket/put_view.h"
 #include "engine/bucket/record_expiry.h"
 #include "engine/bucket/sharding_keys.h"
 #include "engine/bucket/unknown_fields.h"
@@ -114,11 +115,18 @@ class Compiler {
   }
 
   Status Put(std::optional<Txn::Test> test = std::nullopt) {
-    v1::PutArgs& args = txn_.put_args;
-    ETALON_RETURN_IF_ERROR(Parse(&args));
+    std::optional<PutView> put = ViewPut(call_.args());
+    if (!put) {
+      v1::PutArgs& args = txn_.put_args;
+      ETALON_RETURN_IF_ERROR(Parse(&args));
+      put = {args.space(), args.key(), args.value()};
+    }
     const Owner owner = OwnerOfCall();
-    if (test) ETALON_RETURN_IF_ERROR(AddCondition(args.space(), args.key(), owner, *test, {}));
-    return AddMutation(args.space(), args.key(), owner, args.mutable_value());
+    if (test) ETALON_RETURN_IF_ERROR(AddCondition(put->space, put->key, owner, *test, {}));
+    if (goal_ == Goal::kCheck)
+      return CheckRecord(put->space, put->key, owner, put->value.size()).status();
+    std::string value(put->value);
+    return AddMutation(put->space, put->key, owner, &value);
   }
 
   Status Delete() {
@@ -310,7 +318,7 @@ class Compiler {
   }
 
   // Makes all checks of one condition or mutation, and returns the number of its space.
-  Result<SpaceId> CheckRecord(const std::string& space, const std::string& key, const Owner& owner,
+  Result<SpaceId> CheckRecord(std::string_view space, std::string_view key, const Owner& owner,
                               std::size_t value_bytes) {
     if (key.size() > kMaxKeyBytes) return TooLarge("a key", key.size(), kMaxKeyBytes);
     if (value_bytes > kMaxValueBytes) return TooLarge("a value", value_bytes, kMaxValueBytes);
@@ -323,12 +331,12 @@ class Compiler {
   }
 
   // The store key of a condition or mutation.
-  std::string Place(SpaceId number, const std::string& key, const Owner& owner) {
+  std::string Place(SpaceId number, std::string_view key, const Owner& owner) {
     txn_.uses_ttl_space = txn_.uses_ttl_space || HasTtl(number);
     return store::DataKey(owner.value, state_.bucket_count(), number, key, owner.sharding_key);
   }
 
-  Status AddCondition(const std::string& space, const std::string& key, const Owner& owner,
+  Status AddCondition(std::string_view space, std::string_view key, const Owner& owner,
                       Txn::Test test, std::string value) {
     ETALON_ASSIGN_OR_RETURN(const SpaceId number, CheckRecord(space, key, owner, value.size()));
     if (goal_ == Goal::kCheck) return OkStatus();
@@ -337,7 +345,7 @@ class Compiler {
   }
 
   // Takes the value from `put`. Null means a delete.
-  Status AddMutation(const std::string& space, const std::string& key, const Owner& owner,
+  Status AddMutation(std::string_view space, std::string_view key, const Owner& owner,
                      std::string* put, const v1::Expiry* expiry = nullptr) {
     ETALON_ASSIGN_OR_RETURN(const SpaceId number,
                             CheckRecord(space, key, owner, put ? put->size() : 0));

@@ -2,6 +2,7 @@
 
 #include "common/bytes.h"
 #include "common/check.h"
+#include "common/division.h"
 
 namespace etalon::store {
 namespace {
@@ -74,8 +75,8 @@ std::string MetaKey(std::string_view name) {
 
 std::uint64_t PlaceOf(RoutingValue value, std::uint32_t bucket_count) {
   ETALON_CHECK(bucket_count > 0, "a collection has buckets");
-  return (value.value() % bucket_count) << kHighBits |
-         Reverse(static_cast<std::uint32_t>(value.value() / bucket_count));
+  const auto [high, low] = Divide(value.value(), bucket_count);
+  return low << kHighBits | Reverse(static_cast<std::uint32_t>(high));
 }
 
 std::string PlacePrefix(std::uint64_t place) {

@@ -93,8 +93,14 @@ int PersistentMap::Compare(const Slot& slot, const Key& key) {
 // The slots that only their records tell from `key`; without any, the place for it. They are
 // counted: a processor guesses half of the steps of a binary search wrong.
 std::span<const PersistentMap::Slot> PersistentMap::WithPrefix(const Node& node, const Key& key) {
-  std::size_t from = 0;
-  for (std::size_t i = 0; i < node.size; ++i) from += node.slots[i].prefix < key.prefix;
+  constexpr std::size_t kGroup = 4;
+  std::size_t groups = 0;
+  for (std::size_t i = kGroup - 1; i < node.size; i += kGroup) {
+    groups += node.slots[i].prefix < key.prefix;
+  }
+  std::size_t from = groups * kGroup;
+  const std::size_t end = std::min<std::size_t>(from + kGroup - 1, node.size);
+  for (std::size_t i = from; i < end; ++i) from += node.slots[i].prefix < key.prefix;
   std::size_t to = from;
   while (to < node.size && node.slots[to].prefix == key.prefix) ++to;
   return {node.slots + from, node.slots + to};

@@ -1,10 +1,11 @@
 // Many alarms behind one timer: at most one for each key.
 #pragma once
 
+#include <absl/container/flat_hash_map.h>
+
 #include <cstddef>
 #include <functional>
 #include <queue>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -58,7 +59,7 @@ class Alarms {
     order_ = Order(std::greater<Place>(), std::move(stand));
   }
 
-  std::unordered_map<Key, SteadyTime> when_;
+  absl::flat_hash_map<Key, SteadyTime> when_;
   Order order_;
 };
 

@@ -6,6 +6,7 @@
 #include <protozero/pbf_writer.hpp>
 #include <utility>
 
+#include "common/division.h"
 #include "placement/modulus.h"
 #include "proto/change_view.h"
 #include "proto/elements.h"
@@ -168,7 +169,7 @@ void Calls::Admit(SteadyTime now, Caller caller, const v1::ClientCall& call, Rou
   pending.function = function;
   pending.fields = FieldsOfAllTries(call, value);
   pending.started = now;
-  pending.base_bucket = static_cast<std::uint32_t>(value.value() % bucket_count);
+  pending.base_bucket = static_cast<std::uint32_t>(Divide(value.value(), bucket_count).remainder);
   Perform(now, it->first, pending, std::move(output));
 }
 

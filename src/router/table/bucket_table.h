@@ -17,6 +17,7 @@
 #include <optional>
 #include <vector>
 
+#include "common/division.h"
 #include "common/ids.h"
 #include "common/status.h"
 #include "placement/modulus.h"
@@ -53,7 +54,7 @@ class BucketTable {
   std::uint64_t epoch_sum() const { return epoch_sum_; }
 
   std::uint32_t NumberOf(RoutingValue value) const {
-    return static_cast<std::uint32_t>(value.value() % slots_.size());
+    return static_cast<std::uint32_t>(Divide(value.value(), slots_.size()).remainder);
   }
   std::optional<Owner> At(std::uint32_t number) const;
   std::optional<Owner> Find(RoutingValue value) const { return At(NumberOf(value)); }

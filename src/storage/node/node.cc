@@ -1,5 +1,7 @@
 #include "storage/node/node.h"
 
+#include <google/protobuf/arena.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -199,13 +201,14 @@ Status Node::Unformed() const {
 }
 
 void Node::OnCalls(const NodeName& from, std::string_view bytes) {
-  v1::CallFrame frame;
+  google::protobuf::Arena arena;
+  v1::CallFrame& frame = *google::protobuf::Arena::CreateMessage<v1::CallFrame>(&arena);
   if (!frame.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
     stats_.Count("malformed_messages");
     return;
   }
   const bool formed = shard_ && shard_->formed();
-  if (formed && !shard_->Diverged()) return shard_->calls().Handle(from, std::move(frame));
+  if (formed && !shard_->Diverged()) return shard_->calls().Handle(from, frame);
   const Status disabled =
       Unavailable(Reason::kStorageIsDisabled,
                   "replica " + identity_.replica +

@@ -88,7 +88,7 @@ void Calls::Handle(const NodeName& from, std::string bytes, TopologyVersion topo
   Admit(std::move(ticket), std::move(bytes), &call);
 }
 
-void Calls::Handle(const NodeName& from, v1::CallFrame frame) {
+void Calls::Handle(const NodeName& from, v1::CallFrame& frame) {
   CallTicket ticket;
   ticket.from = from;
   ticket.topology = TopologyVersion(frame.topology_version());
@@ -181,7 +181,7 @@ bool Calls::IsFirstAttempt(const CallTicket& ticket, const v1::Call& call) {
   return false;
 }
 
-void Calls::HandleWrite(CallTicket ticket, const v1::Call& call) {
+void Calls::HandleWrite(CallTicket&& ticket, const v1::Call& call) {
   if (!MayWrite(ticket, call)) return;
   if (ticket.function == Function::kStoredWrite) return functions_.Call(std::move(ticket), call);
   if (ticket.function == Function::kMutate && !ReserveResult(ticket, call)) return;
@@ -269,7 +269,7 @@ Status Calls::CheckFunctionWrite(const v1::Call& call) const {
   return CheckLevel(call);
 }
 
-void Calls::Enqueue(CallTicket ticket) {
+void Calls::Enqueue(CallTicket&& ticket) {
   effects_bytes_ += ticket.effects.size();
   writes_.push_back(std::move(ticket));
   if (!flush_scheduled_) {
@@ -445,7 +445,7 @@ void Calls::Read(CallTicket ticket, const v1::Call& call) {
   next_page ? reads_.Scan(std::move(ticket), call, scan) : reads_.Get(std::move(ticket), call);
 }
 
-void Calls::OnOutcome(CallTicket ticket, bucket::CallOutcome outcome) {
+void Calls::OnOutcome(CallTicket&& ticket, bucket::CallOutcome outcome) {
   Settle(&ticket);
   if ((ticket.function == Function::kStoredWrite && MustRunAgain(outcome.status)) ||
       MutateResults::NeedMore(outcome.status, ticket)) {

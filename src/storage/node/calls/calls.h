@@ -64,7 +64,8 @@ class Calls : private ColdReads::Owner, private Functions::Owner {
   void Handle(const NodeName& from, std::string bytes, TopologyVersion topology,
               CallTicket::Sink sink = nullptr);
   // The same for all calls of a frame, in order.
-  void Handle(const NodeName& from, v1::CallFrame frame);
+  // Takes the calls out of `frame`.
+  void Handle(const NodeName& from, v1::CallFrame& frame);
 
   // What Call.timeout_millis means.
   static Duration TimeoutOf(std::uint32_t millis);
@@ -78,7 +79,7 @@ class Calls : private ColdReads::Owner, private Functions::Owner {
   bool ReadyToApply(std::span<const consensus::Entry> entries, UniqueFunction<void()> resume) {
     return prefetcher_.Ready(entries, std::move(resume));
   }
-  void OnOutcome(CallTicket ticket, bucket::CallOutcome outcome);
+  void OnOutcome(CallTicket&& ticket, bucket::CallOutcome outcome);
   // It will never be applied (NON_MASTER), or nobody here can tell (OUTCOME_UNKNOWN).
   void OnLost(CallTicket ticket, const Status& status);
   // A group of entries was applied, and its outcomes are reported.
@@ -112,13 +113,13 @@ class Calls : private ColdReads::Owner, private Functions::Owner {
  private:
   void Admit(CallTicket ticket, std::string bytes, v1::Call* parsed);
   void HandleStored(CallTicket ticket, const v1::Call& call);
-  void HandleWrite(CallTicket ticket, const v1::Call& call);
+  void HandleWrite(CallTicket&& ticket, const v1::Call& call);
   // These four return false if they have answered the call or keep it for later.
   bool MayWrite(CallTicket& ticket, const v1::Call& call);
   bool MayRun(CallTicket& ticket, const v1::Call& call) override;
   bool IsFirstAttempt(const CallTicket& ticket, const v1::Call& call);
   bool ReserveResult(CallTicket& ticket, const v1::Call& call);
-  void Enqueue(CallTicket ticket) override;
+  void Enqueue(CallTicket&& ticket) override;
   // Takes back an enqueued write that is applied or never will be.
   void Settle(CallTicket* ticket);
   void HandleRead(CallTicket ticket, const v1::Call& call);

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "common/division.h"
 #include "placement/modulus.h"
 #include "proto/format.h"
 
@@ -43,7 +44,7 @@ Result<Function> Functions::Classify(std::string_view name) {
 }
 
 std::uint32_t Functions::LaneOf(RoutingValue value) const {
-  return static_cast<std::uint32_t>(value.value() % host_.State().bucket_count());
+  return static_cast<std::uint32_t>(Divide(value.value(), host_.State().bucket_count()).remainder);
 }
 
 void Functions::Call(CallTicket ticket, const v1::Call& call) {
@@ -61,7 +62,7 @@ void Functions::Add(FunctionCall call) {
   if (is_new) BeginCycle(lane->first);
 }
 
-void Functions::Write(CallTicket ticket) {
+void Functions::Write(CallTicket&& ticket) {
   const auto lane = lanes_.empty() ? lanes_.end() : lanes_.find(LaneOf(ticket.value));
   if (lane == lanes_.end() || lane->second.state == Lane::State::kWaiting) {
     return Enqueue(std::move(ticket));
@@ -69,7 +70,7 @@ void Functions::Write(CallTicket ticket) {
   lane->second.writes.push_back(std::move(ticket));
 }
 
-void Functions::Enqueue(CallTicket ticket) {
+void Functions::Enqueue(CallTicket&& ticket) {
   in_flight_.resize(host_.State().bucket_count());
   ++in_flight_[LaneOf(ticket.value)];
   owner_.Enqueue(std::move(ticket));

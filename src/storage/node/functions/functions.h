@@ -47,7 +47,7 @@ class Functions final : public transfer::RefCounter {
     // ticket and returns false.
     virtual bool MayRun(CallTicket& ticket, const v1::Call& call) = 0;
     // Queues a write for the log. Settle must follow when it is applied or lost.
-    virtual void Enqueue(CallTicket ticket) = 0;
+    virtual void Enqueue(CallTicket&& ticket) = 0;
   };
 
   // The jobs that may run at a time, by FunctionTier.
@@ -65,7 +65,7 @@ class Functions final : public transfer::RefCounter {
   // The owner has checked that this replica may serve the call.
   void Call(CallTicket ticket, const v1::Call& call);
   // Enqueues a plain write, now or when the functions of its bucket allow it.
-  void Write(CallTicket ticket);
+  void Write(CallTicket&& ticket);
   // An enqueued write has been applied or will not be.
   void Settle(const CallTicket& ticket);
   // The filter for a read of the applied state. A read-write function may still extend a record
@@ -119,7 +119,7 @@ class Functions final : public transfer::RefCounter {
   std::uint32_t LaneOf(RoutingValue value) const;
   const std::shared_ptr<const FunctionCode>& CurrentCode();
   void Add(FunctionCall call);
-  void Enqueue(CallTicket ticket);
+  void Enqueue(CallTicket&& ticket);
   // Lets the lane's plain writes go, and begins its next cycle or removes it.
   void BeginCycle(std::uint32_t id);
   void CheckDrained(std::uint32_t id);
