@@ -133,10 +133,13 @@ TEST(Formats, ALogWithATableChunkOrARestoredTableIsReplayed) {
 }
 
 TEST(Formats, ExpiriesRangeDeletesAndARefillOpenFromTheStoreAndTheLog) {
-  Collection collection({.shards = 1, .replicas = 1, .routers = 1, .buckets = 2});
-  ASSERT_NO_FATAL_FAILURE(StartFromFixture(collection, kMutateFormat, "ttl"));
-  for (const char* customer : {"stored", "logged", "refilled"})
-    ExpectFixtureLogins(collection, customer);
+  // Only the second has the settled time in its entries and its state header.
+  for (const char* kind : {"ttl", "ttl-settled"}) {
+    Collection collection({.shards = 1, .replicas = 1, .routers = 1, .buckets = 2});
+    ASSERT_NO_FATAL_FAILURE(StartFromFixture(collection, kMutateFormat, kind));
+    for (const char* customer : {"stored", "logged", "refilled"})
+      ExpectFixtureLogins(collection, customer);
+  }
 }
 
 TEST(Formats, ShardingKeysWithOneHashKeepTheirRecordsThroughASplit) {
