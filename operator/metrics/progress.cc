@@ -25,6 +25,9 @@ void Progress::Follow(const Report& report, double unix_seconds) {
 std::optional<std::uint64_t> RemainingBuckets(const Report& report) {
   if (!IsResharding(report)) return 0;
   if (!report.moves) return std::nullopt;
+  // This reason outlasts the planned moves only while the rebalancer cannot count the rest.
+  if (report.moves->remaining == 0 && report.Find("Resharding")->reason == "BucketsMove")
+    return std::nullopt;
   return report.moves->remaining;
 }
 

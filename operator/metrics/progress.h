@@ -39,7 +39,7 @@ class Progress {
 };
 
 // Moves that the rebalancer has planned and not done, as the collection's status tells them; 0
-// while it is not resharding. Absent: the rebalancer does not answer.
+// while it is not resharding. Absent: the rebalancer does not answer or cannot count them.
 std::optional<std::uint64_t> RemainingBuckets(const Report& report);
 
 }  // namespace etalon::controller

@@ -38,5 +38,12 @@ TEST(Progress, WhatRemainsIsKnownWhileTheRebalancerAnswers) {
   EXPECT_EQ(RemainingBuckets(report), 6u);
 }
 
+TEST(Progress, MovesThatCannotBeCountedAreNotReportedAsZero) {
+  Report report = Resharding(ConditionStatus::kTrue, 16);
+  report.conditions[0].reason = "BucketsMove";
+  report.moves.emplace();
+  EXPECT_EQ(RemainingBuckets(report), std::nullopt);
+}
+
 }  // namespace
 }  // namespace etalon::controller

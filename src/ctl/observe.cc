@@ -393,10 +393,10 @@ Status ShowRebalancer(Target& target, Format format) {
     if (!storage.ok()) continue;
     auto state = (*storage)->RebalancerState(target.timeout());
     if (!state.ok() || !state->runs_here()) continue;
+    const bool unknown = state->state() == "WAITING" && state->remaining() == 0;
     if (format == Format::kTable) {
       std::printf("%s on %s: %s\n", state->state().c_str(), shard.c_str(),
                   state->explanation().c_str());
-      const bool unknown = state->state() == "WAITING" && state->remaining() == 0;
       std::printf("planned %llu, moved %llu, remaining %s, %s",
                   static_cast<unsigned long long>(state->planned()),
                   static_cast<unsigned long long>(state->moved()),
@@ -433,6 +433,7 @@ Status ShowRebalancer(Target& target, Format format) {
                           {"planned", state->planned()},
                           {"moved", state->moved()},
                           {"remaining", state->remaining()},
+                          {"remainingKnown", !unknown},
                           {"bytes", state->bytes()},
                           {"etaMillis", state->eta_millis()},
                           {"failed", nlohmann::json::object()},

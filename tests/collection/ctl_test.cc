@@ -205,6 +205,7 @@ TEST_F(Ctl, WhatTheCollectionIsAndWouldBe) {
   const json rebalancer = Json({"rebalancer"});
   EXPECT_EQ(rebalancer.value("state", ""), "BALANCED");
   EXPECT_EQ(rebalancer.value("remaining", -1), 0);
+  EXPECT_TRUE(rebalancer.value("remainingKnown", false));
   ASSERT_EQ(rebalancer.value("shards", json::array()).size(), 2u);
   EXPECT_EQ(rebalancer["shards"][0].at("etalon"), 4);
 
