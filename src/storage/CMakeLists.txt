@@ -44,7 +44,7 @@ etalon_library(
           node/snapshots/snapshot_io.h
           node/tables/ingest_order.h node/tables/shard_tables.h node/tables/table_download.h
           node/tables/table_fetcher.h node/tables/table_files.h node/tables/table_intake.h
-          node/tables/table_context.h node/config_conflicts.h
+          node/tables/part_pacer.h node/tables/table_context.h node/config_conflicts.h
   DEPS common env wire placement log consensus replica store bucket transfer balance function text
   LIBS absl::strings
   TESTS node/alerts_test.cc node/checkpointer_test.cc node/disk_policy_test.cc node/feed_publisher_test.cc
@@ -57,7 +57,7 @@ etalon_library(
         node/functions/function_txn_test.cc node/functions/functions_test.cc node/functions/overlay_test.cc
         node/calls/calls_test.cc node/calls/map_runs_test.cc node/calls/replies_test.cc node/calls/request_bound_test.cc
         node/calls/mutate_results_test.cc node/calls/write_pacer_test.cc
-        node/snapshots/snapshot_io_test.cc node/tables/ingest_order_test.cc
+        node/snapshots/snapshot_io_test.cc node/tables/ingest_order_test.cc node/tables/part_pacer_test.cc
         ${rocksdb_tests}
   TEST_DEPS sim_world ${rocksdb_test_deps})
 target_compile_definitions(etalon_storage_node PRIVATE ETALON_VERSION="${PROJECT_VERSION}")

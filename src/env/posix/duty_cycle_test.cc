@@ -25,5 +25,15 @@ TEST(DutyCycleTest, IdleTimeCausesNoLongPause) {
             std::chrono::microseconds(4200));
 }
 
+TEST(DutyCycleTest, OnlyAnUnusualWaitForACoreExtendsThePause) {
+  using std::chrono::milliseconds;
+  DutyCycle cycle;
+  EXPECT_EQ(cycle.Extension(std::chrono::microseconds(60)), Duration::zero());
+  EXPECT_EQ(std::chrono::round<milliseconds>(cycle.Extension(milliseconds(3))), milliseconds(6));
+  for (int i = 0; i < 1000; ++i) cycle.Extension(milliseconds(3));
+  EXPECT_EQ(cycle.Extension(milliseconds(3)), Duration::zero());
+  EXPECT_EQ(cycle.Extension(std::chrono::hours(1)), milliseconds(50));
+}
+
 }  // namespace
 }  // namespace etalon

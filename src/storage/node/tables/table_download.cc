@@ -14,15 +14,15 @@ namespace {
 constexpr std::size_t kTablePartsInFlight = 8;
 constexpr Duration kFirstPartRetry = std::chrono::milliseconds(300);
 constexpr Duration kLongestPartRetry = std::chrono::seconds(2);
-constexpr Duration kLongestPartPause = std::chrono::milliseconds(10);
 // A source holds two tables, so a few are waiting even if this replica keeps up.
 constexpr std::ptrdiff_t kUsualBacklog = 2;
 
 }  // namespace
 
-TableDownload::TableDownload(const TableContext& context, v1::TableFile table, NodeName from,
-                             Done done)
+TableDownload::TableDownload(const TableContext& context, PartPacer& pacer, v1::TableFile table,
+                             NodeName from, Done done)
     : context_(context),
+      pacer_(pacer),
       table_(std::move(table)),
       from_(std::move(from)),
       done_(std::move(done)),
@@ -48,11 +48,10 @@ void TableDownload::RequestMore() {
   }
 }
 
-// The pause is twice as long as the last part took, so it grows with the load on both ends.
 void TableDownload::RequestAfterPause() {
   const SteadyTime now = context_.Now();
   const std::ptrdiff_t excess = std::max<std::ptrdiff_t>(backlog_ - kUsualBacklog, 0);
-  const Duration pause = std::min(2 * (now - requested_at_), kLongestPartPause) / (1 + excess);
+  const Duration pause = pacer_.PauseAfter(now - requested_at_) / (1 + excess);
   context_.env.core.PostAt(now + pause, [this, running = std::weak_ptr<bool>(running_)] {
     if (!running.expired()) RequestMore();
   });

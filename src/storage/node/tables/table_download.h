@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 
+#include "storage/node/tables/part_pacer.h"
 #include "storage/node/tables/table_context.h"
 
 namespace etalon::storage {
@@ -20,7 +21,9 @@ class TableDownload {
   // has failed.
   using Done = std::function<void(const Status&)>;
 
-  TableDownload(const TableContext& context, v1::TableFile table, NodeName from, Done done);
+  // `pacer` must outlive the download.
+  TableDownload(const TableContext& context, PartPacer& pacer, v1::TableFile table, NodeName from,
+                Done done);
 
   void OnPart(v1::TablePart part);
   // Requests the missing parts again if none has arrived for a while.
@@ -44,6 +47,7 @@ class TableDownload {
   void End(const Status& status);
 
   const TableContext context_;
+  PartPacer& pacer_;
   const v1::TableFile table_;
   const NodeName from_;
   Done done_;

@@ -61,7 +61,7 @@ void TableFetcher::StartDownloads() {
       continue;
     }
     ++running;
-    it->download = std::make_unique<TableDownload>(context_, it->wanted.table(), it->from,
+    it->download = std::make_unique<TableDownload>(context_, pacer_, it->wanted.table(), it->from,
                                                    [this, it](const Status& status) {
                                                      Finish(it, status);
                                                      StartDownloads();

@@ -46,6 +46,7 @@ class TableFetcher {
 
   const TableContext context_;
   const Outcome outcome_;
+  PartPacer pacer_;
   Requests requests_;
 };
 
