@@ -78,7 +78,6 @@ Replica::Replica(const Options& options, Env& env, log::SegmentedLog& log, Owner
 
 Replica::~Replica() {
   if (tick_timer_ != 0) env_.core.Cancel(tick_timer_);
-  if (notice_timer_ != 0) env_.core.Cancel(notice_timer_);
 }
 
 void Replica::Start() {
@@ -100,6 +99,9 @@ void Replica::Start() {
   o.max_committed_bytes = options_.apply_bytes;
   o.max_uncommitted_bytes = options_.uncommitted_bytes;
   consensus_.emplace(o, log_);
+  sender_.emplace(env_, *consensus_, [this](MemberId to, std::string payload) {
+    return owner_.SendToMember(to, Lane::kControl, std::move(payload));
+  });
   progress_at_ = env_.clock.Now();
   // Nobody else could lead: no need to wait for the timeout. Ignored if the log knows of other
   // voters.
@@ -210,38 +212,12 @@ void Replica::Send(const Message& message) {
     (void)owner_.SendToMember(message.to, Lane::kControl, std::string(1, kNeedsPayload));
     return;
   }
-  std::string payload;
-  payload.reserve(message.bytes.size() + 1);
-  payload += kRaftPayload;
-  payload += message.bytes;
-  if (HoldsBack(message.to, payload)) return ScheduleNotices();
-  if (owner_.SendToMember(message.to, Lane::kControl, std::move(payload)) == SendResult::kQueued)
-    return;
-  consensus_->Unreachable(message.to);
-  if (message.kind == Consensus::kSnapshotMessage) EndOutgoing(message.to, false);
+  if (!sender_->Send(message) && message.kind == Consensus::kSnapshotMessage)
+    EndOutgoing(message.to, false);
 }
 
-bool Replica::HoldsBack(MemberId to, const std::string& payload) {
-  if (!PeekPayload(payload).append) return false;
-  bool has_entries = false;
-  ForEachAppended(payload, [&has_entries](const Entry& /*entry*/) { has_entries = true; });
-  // A promoted learner must learn of its vote before it is asked to lead.
-  if (!has_entries)
-    return !status().members_pending && notices_.Hold(to, payload, env_.clock.Now());
-  notices_.OnEntries(to, env_.clock.Now());
-  return false;
-}
-
-void Replica::ScheduleNotices() {
-  const std::optional<SteadyTime> due = notices_.NextDue();
-  if (!due || notice_timer_ != 0) return;
-  notice_timer_ = env_.core.PostAt(*due, [this] {
-    notice_timer_ = 0;
-    // If a notice is lost, the next heartbeat carries the commit index.
-    for (auto& [to, notice] : notices_.TakeDue(env_.clock.Now()))
-      (void)owner_.SendToMember(to, Lane::kControl, std::move(notice));
-    ScheduleNotices();
-  });
+void Replica::BatchAppends(bool enabled) {
+  if (sender_) sender_->BatchAppends(enabled);
 }
 
 bool Replica::ApplyTaken() {
@@ -294,7 +270,7 @@ void Replica::OnMembers(Members members) {
   const auto left = [this](const auto& about) { return !IsMember(about.first); };
   std::erase_if(heard_, left);
   std::erase_if(applied_by_, left);
-  notices_.Prune();
+  if (sender_) sender_->OnMembersChanged();
   retention_.SetMembers(members_, env_.clock.Now());
 }
 
@@ -314,6 +290,7 @@ void Replica::Observe() {
     retry_at_.clear();
     reads_.FailAll(NotLeader());
   }
+  sender_->Observe(now, members_, log_.Last());
   WatchHandover(env_.clock.Now());
   if (now.role != before.role || now.leader != before.leader || now.term != before.term)
     owner_.OnRole(now);

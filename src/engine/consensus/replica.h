@@ -24,10 +24,10 @@
 #include "common/status.h"
 #include "common/unique_function.h"
 #include "engine/consensus/apply_queue.h"
-#include "engine/consensus/commit_notices.h"
 #include "engine/consensus/consensus.h"
 #include "engine/consensus/lease.h"
 #include "engine/consensus/log_retention.h"
+#include "engine/consensus/message_sender.h"
 #include "engine/consensus/payload.h"
 #include "engine/consensus/read_queue.h"
 #include "engine/consensus/snapshot_stream.h"
@@ -158,6 +158,8 @@ class Replica {
   // member in `text` (the owner turns it into a name). RESOURCE_EXHAUSTED: over a bound, or the
   // disk is full.
   Result<Proposed> Propose(std::string_view data);
+  // While this is enabled, a leader saves CPU with AppendBatches. Ignored until the log is ready.
+  void BatchAppends(bool enabled);
 
   // One change at a time, none by a leader to itself. ALREADY_EXISTS and NOT_FOUND: nothing to do.
   // UNAVAILABLE: try again later (another change is under way; a learner that lacks more than
@@ -216,8 +218,6 @@ class Replica {
   void Schedule();  // a pump
   void Pump();
   void Send(const Message& message);
-  bool HoldsBack(MemberId to, const std::string& payload);
-  void ScheduleNotices();
   bool ApplyTaken();  // false: the owner refused, and nothing goes on until it no longer does
   bool WaitsFor(std::span<const Entry> group);
   void OnMembers(Members members);
@@ -277,13 +277,12 @@ class Replica {
   RaftStatus seen_;                     // as last told to the owner
   Lease lease_;
   LogRetention retention_;
-  CommitNotices notices_;
+  std::optional<MessageSender> sender_;  // Set together with consensus_.
   double log_pressure_ = 0;
   std::uint64_t max_unapplied_bytes_ = UINT64_MAX;  // Known from the first tick on.
 
   bool pump_scheduled_ = false;
   Executor::TimerId tick_timer_ = 0;
-  Executor::TimerId notice_timer_ = 0;
   std::uint64_t ticks_ = 0;
   bool stalled_ = false;
   std::uint64_t appended_ = 0;  // numbers of Persists

@@ -60,6 +60,7 @@ class Chaos {
   void Work() {
     for (auto& [id, node] : shard_.nodes) {
       if (!node->up() || !random_.Chance(1, 3)) continue;
+      node->replica().BatchAppends(id % 2 == 0);
       if (random_.Chance(1, 2)) node->Write(random_.Chance(1, 20) ? 3000 : 40);
       node->Read(milliseconds(random_.Below(300)));
     }

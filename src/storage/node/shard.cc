@@ -518,6 +518,7 @@ void Shard::Tick() {
   if (disk_.MeasurementDue(Now())) CheckDisk();
   snapshots_.OnTick(Staleness() < PeerLiveness::kAliveFor, !disk_.CheckLocal().ok());
   tables_.OnTick(replica_->NeededAfter(), disk_.LogBudget().snapshot);
+  replica_->BatchAppends(tables_.MovesUnderLoad());
   if (!formed()) return;
   if (Status health = engine_->store->Health(); health.code() == Code::kDataLoss)
     return host_.Fatal(health);
@@ -600,9 +601,8 @@ AlertFacts Shard::Facts() const {
   resharding().AddAlerts(&f);
   f.disk_full = disk_.AlertText();
   f.write_limits = calls_->RejectingLimits();
-  if (const std::optional<UnixTime> time = NextCollectionTime()) {
+  if (const std::optional<UnixTime> time = NextCollectionTime())
     f.clock_skew = clock_.DescribeSkew(state().members(), *time);
-  }
   f.snapshot_blocked = snapshots_.Blocked();
   for (const Status& s : {log_.Health(), engine_->store->Health()}) {
     if (s.reason() == Reason::kOverloaded) {

@@ -11,6 +11,8 @@ namespace etalon::storage {
 namespace {
 
 constexpr Duration kBusyAfterCall = std::chrono::seconds(1);
+// This covers the build of the next table.
+constexpr Duration kYieldingAfterTable = std::chrono::seconds(5);
 
 }  // namespace
 
@@ -65,6 +67,7 @@ void ShardTables::Stage(const NodeName& from, v1::TransferMessage message) {
   }
   const std::optional<v1::TableFile> table = bucket::TableOf(chunk);
   if (!table) return;
+  if (table->yields()) yielding_until_ = context_.Now() + kYieldingAfterTable;
   intake_.Add(incoming->first, *table, from,
               [this, message = std::move(message)](bool ready) mutable {
                 if (ready) host_.OnTableStaged(std::move(message));
@@ -152,6 +155,7 @@ void ShardTables::OnRead(const NodeName& from, std::uint64_t id, const v1::Table
   const auto table = state_ == nullptr ? nullptr : host_.Outbox().Find(id);
   if (!table) return files_.Serve(from, id, range);
   if (range.offset() >= table->contents.size()) return;
+  if (table->file.yields()) yielding_until_ = context_.Now() + kYieldingAfterTable;
   if (range.offset() + range.size() == table->contents.size()) {
     stats_.Count("transfers_out_tables");
     stats_.Count("transfers_out_bytes", table->file.bytes());

@@ -59,6 +59,8 @@ class ShardTables {
   // neither outruns the store nor freezes while the last chunk would have to wait.
   void SendProgress(const NodeName& to, v1::TransferMessage message);
   bool ServesCalls() const { return context_.Now() < busy_until_; }
+  // Whether this replica has lately sent or received a table that yields to calls.
+  bool MovesUnderLoad() const { return context_.Now() < yielding_until_; }
 
   // ---- Restores, on the leader. ----
   const transfer::TableOptions& options() const { return context_.options; }
@@ -96,6 +98,7 @@ class ShardTables {
   std::set<MemberId> table_voters_;
   std::uint64_t calls_ = 0;
   SteadyTime busy_until_ = SteadyTime::min();
+  SteadyTime yielding_until_ = SteadyTime::min();
 };
 
 }  // namespace etalon::storage

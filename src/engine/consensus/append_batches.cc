@@ -1,0 +1,62 @@
+#include "engine/consensus/append_batches.h"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+namespace etalon::consensus {
+
+void AppendBatches::Rank(const std::map<MemberId, LogIndex>& matched) {
+  if (matched.empty()) timed_.reset();
+  // In a tie the roles stay, because a change sends a batch early.
+  std::vector<std::tuple<LogIndex, bool, MemberId>> slowest_first;
+  slowest_first.reserve(matched.size());
+  for (const auto& [member, index] : matched)
+    slowest_first.emplace_back(index, !IsSpare(member), member);
+  std::sort(slowest_first.begin(), slowest_first.end());
+  slowest_first.resize(matched.size() / 2);
+  spare_.clear();
+  for (const auto& follower : slowest_first) spare_.push_back(std::get<MemberId>(follower));
+}
+
+bool AppendBatches::IsSpare(MemberId member) const {
+  return std::find(spare_.begin(), spare_.end(), member) != spare_.end();
+}
+
+void AppendBatches::TimeCommits(LogIndex last, LogIndex commit, SteadyTime now) {
+  if (timed_ && commit >= timed_->index) {
+    const Duration sample = std::min<Duration>(now - timed_->appended_at, kLongestDelay);
+    commit_time_ += (sample - commit_time_) / 8;
+    timed_.reset();
+  }
+  if (!timed_ && last > commit) timed_ = {last, now};
+}
+
+Duration AppendBatches::Delay() const {
+  constexpr int kCommitsPerBatch = 10;
+  return std::min(kCommitsPerBatch * commit_time_, kLongestDelay);
+}
+
+bool AppendBatches::Hold(MemberId to, const std::string& append) {
+  if (!IsSpare(to) || append.size() > kMaxBytes) return false;
+  Batch& batch = batches_[to];
+  if (batch.appends.size() == kMaxMessages || batch.bytes + append.size() > kMaxBytes) return false;
+  batch.appends.push_back(append);
+  batch.bytes += append.size();
+  return true;
+}
+
+std::vector<std::string> AppendBatches::Take(MemberId to) {
+  auto batch = batches_.extract(to);
+  if (!batch) return {};
+  return std::move(batch.mapped().appends);
+}
+
+std::vector<MemberId> AppendBatches::Waiting() const {
+  std::vector<MemberId> members;
+  members.reserve(batches_.size());
+  for (const auto& [member, batch] : batches_) members.push_back(member);
+  return members;
+}
+
+}  // namespace etalon::consensus
