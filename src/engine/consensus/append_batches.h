@@ -40,6 +40,8 @@ class AppendBatches {
   std::vector<std::string> Take(MemberId to);
   // The followers that have a batch.
   std::vector<MemberId> Waiting() const;
+  // True if no follower is spare, no append is held and no commit is being timed.
+  bool idle() const { return spare_.empty() && batches_.empty() && !timed_; }
 
  private:
   struct Batch {

@@ -35,6 +35,7 @@ void MessageSender::Observe(const RaftStatus& status, const Members& members, Lo
     }
     batches_.TimeCommits(last, status.commit, env_.clock.Now());
   }
+  if (matched.empty() && batches_.idle()) return;
   batches_.Rank(matched);
   for (const MemberId member : batches_.Waiting()) {
     if (!batches_.IsSpare(member)) SendBatch(member);

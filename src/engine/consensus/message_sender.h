@@ -1,5 +1,5 @@
-// Sends a replica's Raft messages, in order for each member. It drives the two reasons to delay
-// one: CommitNotices and AppendBatches. Core executor only.
+// Sends a replica's Raft messages. It drives the two reasons to delay one: CommitNotices and
+// AppendBatches. Only a commit notice can be overtaken by a later message. Core executor only.
 #pragma once
 
 #include <functional>
