@@ -42,6 +42,7 @@ void TableFetcher::Want(const v1::LoggedTable& table, const NodeName& from) {
   if (std::exchange(request->from, from) != from) request->Discard();
   request->wanted = table;
   request->expires = context_.Now() + kTableWantedFor;
+  senders_[from].expires = request->expires;
   StartDownloads();
 }
 
@@ -61,7 +62,8 @@ void TableFetcher::StartDownloads() {
       continue;
     }
     ++running;
-    it->download = std::make_unique<TableDownload>(context_, pacer_, it->wanted.table(), it->from,
+    PartPacer& pacer = senders_.at(it->from).pacer;
+    it->download = std::make_unique<TableDownload>(context_, pacer, it->wanted.table(), it->from,
                                                    [this, it](const Status& status) {
                                                      Finish(it, status);
                                                      StartDownloads();
@@ -105,6 +107,7 @@ void TableFetcher::OnTick() {
     if (request.download) request.download->OnTick();
   }
   requests_.remove_if([now](const Request& request) { return now >= request.expires; });
+  std::erase_if(senders_, [now](const auto& sender) { return now >= sender.second.expires; });
   StartDownloads();
 }
 

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <list>
+#include <map>
 #include <memory>
 #include <utility>
 
@@ -38,6 +39,11 @@ class TableFetcher {
 
     void Discard();
   };
+  // Senders are at different distances, so each has its own usual time for a part.
+  struct Sender {
+    PartPacer pacer;
+    SteadyTime expires;  // Never before one of its requests, whose downloads use the pacer.
+  };
   using Requests = std::list<Request>;
 
   Requests::iterator Find(std::uint64_t id);
@@ -46,7 +52,7 @@ class TableFetcher {
 
   const TableContext context_;
   const Outcome outcome_;
-  PartPacer pacer_;
+  std::map<NodeName, Sender> senders_;
   Requests requests_;
 };
 
