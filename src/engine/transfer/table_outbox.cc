@@ -9,8 +9,9 @@ namespace {
 // Forwarded writes wait behind a table, and a transfer that sees no acknowledgement times out.
 constexpr Duration kQuickTable = std::chrono::seconds(1);
 constexpr Duration kSlowTable = std::chrono::seconds(3);
-// The minimum rate holds over a few seconds: neither a lead nor a stall counts for longer.
-constexpr Duration kMaxLead = std::chrono::seconds(2);
+// The minimum rate is an average. A lead lets a move keep yielding while a host is briefly
+// overloaded, which is when calls would suffer most from catching up.
+constexpr Duration kMaxLead = std::chrono::seconds(15);
 constexpr Duration kMaxLag = std::chrono::seconds(10);
 // Two yielding tables take a steady share of the CPU, so their rate follows the speed of the host.
 constexpr std::size_t kYieldingTables = 2;

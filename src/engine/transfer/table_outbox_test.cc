@@ -108,6 +108,14 @@ TEST_F(TableOutboxTest, ASmallLagAddsATableAndKeepsThePauses) {
   EXPECT_TRUE(Ask(true).pauses);
 }
 
+TEST_F(TableOutboxTest, ALeadCoversABriefOverloadButNotALastingOne) {
+  for (int i = 0; i < 1000; ++i) SendAt(8 * kMebibyte);
+  const SteadyTime overloaded = now_;
+  while (Ask(true).pauses) SendAt(2 * kMebibyte);
+  EXPECT_GT(now_ - overloaded, std::chrono::seconds(30));
+  EXPECT_LT(now_ - overloaded, std::chrono::seconds(45));
+}
+
 TEST_F(TableOutboxTest, ALaterMoveDoesNotInheritALag) {
   while (Ask(true).yields) SendAt(kMebibyte);
   now_ += std::chrono::minutes(1);

@@ -16,7 +16,7 @@ constexpr Duration kLongestExtension = std::chrono::milliseconds(50);
 
 Duration DutyCycle::Pause(SteadyTime now) const {
   const Duration ran = std::min<Duration>(now - resumed_, kLongestDutySlice);
-  return ran < kDutySlice ? Duration::zero() : 7 * ran;
+  return ran < kDutySlice ? Duration::zero() : 5 * ran;
 }
 
 Duration DutyCycle::Extension(Duration late) {
@@ -24,7 +24,7 @@ Duration DutyCycle::Extension(Duration late) {
   late = std::min(late, kLongestExtension);
   usual_lateness_ += (late - usual_lateness_) / kAveragedPauses;
   const Duration excess = late - usual_lateness_;
-  return excess < kDutySlice ? Duration::zero() : std::min(2 * excess, kLongestExtension);
+  return excess < kDutySlice ? Duration::zero() : std::min(6 * excess, kLongestExtension);
 }
 
 void LimitDutyCycle() {

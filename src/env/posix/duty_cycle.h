@@ -6,7 +6,7 @@
 
 namespace etalon {
 
-// Decides the pauses of one thread, which runs in short slices for at most an eighth of the time.
+// Decides the pauses of one thread, which runs in short slices for at most a sixth of the time.
 class DutyCycle {
  public:
   // Returns the pause that is due, or zero if the slice continues.

@@ -7,7 +7,7 @@
 namespace etalon {
 namespace {
 
-TEST(DutyCycleTest, AThreadRunsForAnEighthOfTheTime) {
+TEST(DutyCycleTest, AThreadRunsForASixthOfTheTime) {
   constexpr Duration kStep = std::chrono::microseconds(50);
   DutyCycle cycle;
   SteadyTime now;
@@ -17,19 +17,19 @@ TEST(DutyCycleTest, AThreadRunsForAnEighthOfTheTime) {
     now += pause;
     if (pause > Duration::zero()) cycle.Resume(now);
   }
-  EXPECT_EQ(now - SteadyTime(), std::chrono::seconds(8));
+  EXPECT_EQ(now - SteadyTime(), std::chrono::seconds(6));
 }
 
 TEST(DutyCycleTest, IdleTimeCausesNoLongPause) {
   EXPECT_EQ(DutyCycle().Pause(SteadyTime() + std::chrono::hours(1)),
-            std::chrono::microseconds(4200));
+            std::chrono::microseconds(3000));
 }
 
 TEST(DutyCycleTest, OnlyAnUnusualWaitForACoreExtendsThePause) {
   using std::chrono::milliseconds;
   DutyCycle cycle;
   EXPECT_EQ(cycle.Extension(std::chrono::microseconds(60)), Duration::zero());
-  EXPECT_EQ(std::chrono::round<milliseconds>(cycle.Extension(milliseconds(3))), milliseconds(6));
+  EXPECT_EQ(std::chrono::round<milliseconds>(cycle.Extension(milliseconds(3))), milliseconds(18));
   for (int i = 0; i < 1000; ++i) cycle.Extension(milliseconds(3));
   EXPECT_EQ(cycle.Extension(milliseconds(3)), Duration::zero());
   EXPECT_EQ(cycle.Extension(std::chrono::hours(1)), milliseconds(50));
