@@ -29,6 +29,7 @@ FORBIDDEN = {
 }
 
 NODE_BASE = ["common", "env", "placement", "proto", "engine", "storage/node/base"]
+SIM_BASE = [*NODE_BASE, "storage/node", "sim/checkers", "sim/collection.h", "sim/scenarios/run.h"]
 # Who may include whom: directory -> what it may include besides itself.
 ARROWS = {
     "common": [],
@@ -76,6 +77,9 @@ ARROWS = {
     "sidecar": ["common", "env", "proto", "rpc", "security"],
     "ctl/files": ["common", "env", "placement"],
     "ctl/kubernetes": ["common", "env", "operator/plan/names.h", "operator/resources/labels.h"],
+    # Checkers and workloads also serve the simulated operator, which is linked without sim/cluster.
+    "sim/checkers": SIM_BASE,
+    "sim/workloads": SIM_BASE,
     # Applications build a client without the rest of the repository.
     "clients": [],
     "examples": [],

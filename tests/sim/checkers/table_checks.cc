@@ -9,17 +9,17 @@
 
 namespace etalon::sim {
 
-std::string CheckTables(Cluster& cluster, int shard) {
+std::string CheckTables(Collection& collection, int shard) {
   std::string why;
   std::map<LogIndex, std::uint64_t> checksums;
-  for (const NodeName& name : cluster.StoragesOf(shard)) {
-    const storage::Node* node = cluster.storage(name);
+  for (const NodeName& name : collection.StoragesOf(shard)) {
+    const storage::Node* node = collection.storage(name);
     if (node == nullptr || !node->Serving() || !node->shard()->formed()) continue;
     const storage::Shard& replica = *node->shard();
     const LogIndex applied = replica.state().applied_index();
     ForEachControl(replica, applied.Next(), [&](LogIndex, const v1::Control& control) {
       const std::optional<v1::TableFile> table = bucket::TableOf(control);
-      if (table && !cluster.world().disk(name).Size(bucket::TablePath(table->id())).ok()) {
+      if (table && !collection.world().disk(name).Size(bucket::TablePath(table->id())).ok()) {
         why = name + " has logged a table without its file";
       }
     });
