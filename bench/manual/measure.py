@@ -36,6 +36,7 @@ QUESTIONS = {
     "go": Question(lambda runner: runner.go_client("speed")),
     "ycsb": Question(lambda runner: runner.go_client("ycsb")),
     "functions": Question(lambda runner: runner.scenario("functions")),
+    "operations": Question(lambda runner: runner.scenario("pages", "queue", "deletes", "expiry")),
     "failover": Question(Runner.failover, rounds=5, dev_targets=("programs", "failover")),
     "backup": Question(lambda runner: runner.scenario("backup", "backup-buckets")),
     "large": Question(lambda runner: runner.scenario("large")),

@@ -150,6 +150,18 @@ def failover(result: Result) -> Rows:
         yield label + fill(result, run, " | {seconds} ({seconds:range})")
 
 
+def operations(result: Result) -> Rows:
+    yield "operation | result"
+    for run, row in (
+        ("pages", "the latest 10 records | {pagesPerSecond} pages/s: {pageRatePercent:%} of {getsPerSecond} gets/s"),
+        ("queue", "taking a job from a new queue | {newQueueCpuMicros} µs of storage CPU"),
+        ("queue", "after {jobs} jobs; after a restart | {usedQueueRatio}; {restartedQueueRatio} times that"),
+        ("deletes", "95% of {writtenBytes:MiB} MiB are deleted | {deletesTableBytes:MiB} MiB of tables after {deletesSeconds} s"),
+        ("expiry", "the same, with a TTL of 10 s | {expiryTableBytes:MiB} MiB after {expirySeconds} s"),
+    ):
+        yield fill(result, f"{run}/etalon", row)
+
+
 def backup(result: Result) -> Rows:
     yield "step | result"
     for row in (
@@ -213,6 +225,7 @@ BY_QUESTION: dict[str, Callable[[Result], Rows]] = {
     "go": go,
     "ycsb": ycsb,
     "functions": functions,
+    "operations": operations,
     "failover": failover,
     "backup": backup,
     "large": large,
