@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdint>
 #include <string>
 
 #include "sim/checkers/invariants.h"
@@ -103,6 +104,35 @@ TEST_F(TableMoves, WritersAreNotThrottledWhileTheLastTablesAreCopied) {
   }
   EXPECT_TRUE(world_.RunUntil([&] { return !cluster_->LeaderState(0)->FindRow(0); }, kPatience));
   EXPECT_LT(longest / std::chrono::milliseconds(1), 100);
+}
+
+TEST_F(TableMoves, ABusySourceBatchesAppendsOnlyDuringTheMove) {
+  using std::chrono::milliseconds;
+  cluster_->Restart(away_);
+  MoveTo(0);
+  // This makes the move outlast the writes.
+  ASSERT_TRUE(Put("last", 200'000).ok());
+  world_.net().options() = {.latency_min = milliseconds(1), .slow_permille = 0, .reorder = false};
+  for (const NodeName& name : cluster_->storages())
+    world_.disk(name).SetLatency(milliseconds(1) / 4, milliseconds(1) / 4);
+  world_.RunFor(kPatience);
+  const auto largest_lag = [&] {
+    std::uint64_t lag = 0;
+    for (int i = 0; i < 100; ++i) {
+      EXPECT_TRUE(Put("key", 10).ok());
+      const LogIndex applied = ShardOf(Leader()).state().applied_index();
+      for (const NodeName& name : cluster_->StoragesOf(0))
+        lag = std::max(lag, applied.value() - ShardOf(name).state().applied_index().value());
+    }
+    return lag;
+  };
+  const std::uint64_t usual = largest_lag();
+  Order(*cluster_, PickMove(*cluster_, 0, 1).value());
+  EXPECT_GT(largest_lag(), usual + 1);
+  ASSERT_TRUE(world_.RunUntil([&] { return !cluster_->LeaderState(0)->FindRow(0); }, kPatience));
+  world_.RunFor(kPatience);
+  MoveTo(0);
+  EXPECT_LE(largest_lag(), usual);
 }
 
 TEST_F(TableMoves, AFollowerGetsASnapshotOnceTheFilesAreGone) {

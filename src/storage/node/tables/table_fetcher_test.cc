@@ -15,13 +15,20 @@ namespace {
 // Downloads an endless table that yields from each sender, and counts the requested parts.
 class PacedDownloads {
  public:
+  // Further tables of a sender wait behind its first one.
+  void AddTables(const NodeName& sender, int count) {
+    for (int i = 0; i < count; ++i) {
+      v1::TableFile& table = *tables_.emplace(sender, v1::LoggedTable())->second.mutable_table();
+      table.set_id(tables_.size());
+      table.set_format(options_.format_id());
+      table.set_size(1U << 20U);
+      table.set_yields(true);
+    }
+  }
+
   void AddSender(const NodeName& name, Duration delay) {
     world_.AddNode(name);
-    v1::TableFile& table = *tables_[name].mutable_table();
-    table.set_id(tables_.size());
-    table.set_format(options_.format_id());
-    table.set_size(1U << 20U);
-    table.set_yields(true);
+    AddTables(name, 1);
     world_.SetReceiver(name, [this, name, delay](const NodeName&, Lane, const std::string& bytes) {
       v1::NodeMessage request;
       ASSERT_TRUE(request.ParseFromString(bytes));
@@ -59,7 +66,7 @@ class PacedDownloads {
   sim::SimWorld world_{1};
   Env env_ = world_.AddNode("target");
   const transfer::TableOptions options_{.format = store::NewMemoryTableFormat(), .part_bytes = 2};
-  std::map<NodeName, v1::LoggedTable> tables_;
+  std::multimap<NodeName, v1::LoggedTable> tables_;
   std::map<NodeName, int> parts_;
   TableFetcher fetcher_{{env_, options_, CollectionId(1)},
                         [](const v1::LoggedTable&, const NodeName&, const Status& status) {
@@ -81,6 +88,19 @@ TEST(TableFetcherTest, ASenderIsUsedAgainAfterItsRequestsExpired) {
   const int before = downloads.CountParts("source");
   downloads.LetRequestsExpire();
   EXPECT_GT(downloads.CountParts("source"), before * 9 / 10);
+}
+
+TEST(TableFetcherTest, ABacklogShortensThePausesAndThenAddsAPart) {
+  PacedDownloads downloads;
+  downloads.AddSender("source", std::chrono::milliseconds(4));
+  const int alone = downloads.CountParts("source");
+  downloads.AddTables("source", 2);
+  EXPECT_LT(downloads.CountParts("source"), alone * 11 / 10);
+  downloads.AddTables("source", 2);
+  const int with_four = downloads.CountParts("source");
+  EXPECT_GT(with_four, alone * 13 / 10);
+  downloads.AddTables("source", 1);
+  EXPECT_GT(downloads.CountParts("source"), with_four * 3 / 2);
 }
 
 }  // namespace
