@@ -12,8 +12,8 @@
 #include <utility>
 
 #include "common/check.h"
-#include "engine/store/memory_store.h"
-#include "engine/store/rocksdb_store.h"
+#include "engine/store/memory/memory_store.h"
+#include "engine/store/rocksdb/rocksdb_store.h"
 
 namespace etalon::store {
 

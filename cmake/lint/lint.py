@@ -18,7 +18,7 @@ DETERMINISTIC = ("common/", "env/", "placement/", "engine/", "storage/node/", "r
                  "operator/platform/kubernetes/", "operator/resources/", "sim/",
                  "kube/api/", "kube/objects/", "kube/informer/", "kube/lease/", "backup/", "repair/")
 EXCEPT = ("env/posix/", "sim/main.cc", "sim/runner/", "sim/operator/bench_support.h",
-          "engine/store/rocksdb", "engine/store/worker.h", "common/metrics/", "backup/stores/")
+          "engine/store/rocksdb/", "common/metrics/", "backup/stores/")
 FORBIDDEN = {
     "a clock": r"\b(system_clock|steady_clock|high_resolution_clock|clock_gettime|gettimeofday)\b",
     "sleeping": r"\b(sleep_for|sleep_until|usleep|nanosleep)\b",
@@ -28,9 +28,10 @@ FORBIDDEN = {
     "files behind the Disk seam": r"\b(ifstream|ofstream|fstream|fopen)\b|#include <(?:fcntl|unistd)\.h>",
 }
 
+STORE_BASE = ["common", "env", "engine/store/*"]
 NODE_BASE = ["common", "env", "placement", "proto", "engine", "storage/node/base"]
 SIM_BASE = [*NODE_BASE, "storage/node", "sim/checkers", "sim/collection.h", "sim/scenarios/run.h"]
-# Who may include whom: directory -> what it may include besides itself.
+# Who may include whom: directory -> what it may include besides itself. "a/*" is the directory a without its subdirectories.
 ARROWS = {
     "common": [],
     "proto": ["common"],
@@ -39,7 +40,11 @@ ARROWS = {
     "security": ["common", "proto"],
     "engine/consensus": ["common", "env", "engine/log", "proto/elements.h"],
     "engine/log": ["common", "env", "engine/consensus/types.h"],
-    "engine/store": ["common", "env"],
+    "engine/store/*": ["common", "env"],
+    "engine/store/compaction": [*STORE_BASE, "engine/store/delta"],
+    "engine/store/delta": STORE_BASE,
+    "engine/store/memory": STORE_BASE,
+    "engine/store/rocksdb": [*STORE_BASE, "engine/store/compaction", "engine/store/delta"],
     "engine/bucket": ["common", "env", "placement", "proto", "engine/store", "engine/consensus/types.h"],
     "engine/function": ["common", "env"],
     "engine/transfer": ["common", "env", "placement", "proto", "engine/store", "engine/bucket"],
@@ -92,7 +97,7 @@ OWN = ("common/", "env/", "placement/", "proto/", "engine/", "storage/", "router
 GRPC_OK = ("rpc/", "storage/service/", "storage/main.cc", "router/service/", "router/main.cc", "ctl/", "bench/",
            "demo/", "launcher/", "clients/cpp/src/", "clients/cpp/test/",
            "operator/admin/", "operator/main.cc", "sidecar/", "tests/access/", "tests/collection/")
-ROCKSDB_OK = ("engine/store/", "bench/")
+ROCKSDB_OK = ("engine/store/rocksdb/", "engine/store/testing/", "bench/")
 CPPREST_OK = ("kube/http/",)
 SIMULATOR_OK = ("sim/", "fuzz/", "tests/")
 SIMULATED_ENV = "env/sim/"
@@ -122,6 +127,13 @@ MAX_LINES = 620  # about 600
 def include_name(path: str) -> str:
     """The name of a file of the repository in an #include."""
     return re.sub(r"^src/|^tests/(?=sim/|fuzz/)", "", path)
+
+
+def is_within(path: str, place: str) -> bool:
+    """Whether a name in ARROWS covers the file."""
+    if place.endswith("/*"):
+        return path.rpartition("/")[0] == place.removesuffix("/*")
+    return path == place or path.startswith(place + "/")
 
 
 def is_test(path):
@@ -197,7 +209,7 @@ def check(path, text, headers=""):
             if name.startswith(("grpc", "grpcpp")) and not path.startswith(GRPC_OK):
                 problems.append((line, "gRPC belongs to rpc/, services and programs"))
             if name.startswith("rocksdb/") and not path.startswith(ROCKSDB_OK):
-                problems.append((line, "RocksDB belongs to engine/store/"))
+                problems.append((line, "RocksDB belongs to engine/store/rocksdb/"))
             if name.startswith("cpprest/") and not path.startswith(CPPREST_OK):
                 problems.append((line, "cpprestsdk belongs to kube/http/"))
             continue
@@ -209,17 +221,16 @@ def check(path, text, headers=""):
             continue
         if name.startswith(SIMULATED_ENV) and not path.startswith((SIMULATED_ENV, *SIMULATOR_OK)):
             problems.append((line, "env/sim/ is for tests only"))
-        home = max((d for d in ARROWS if path.startswith(d + "/")), key=len, default=None)
-        if home and not name.startswith(home + "/"):
-            allowed = [d for d in ARROWS[home] if name.startswith(d if d.endswith(".h") else d + "/")]
-            if not allowed:
-                problems.append((line, f"{home}/ may not include {name}"))
+        home = max((d for d in ARROWS if is_within(path, d)), key=len, default=None)
+        if home and not any(is_within(name, d) for d in (home, *ARROWS[home])):
+            problems.append((line, f"{home.removesuffix('/*')}/ may not include {name}"))
     return problems
 
 
 def unmatched_paths(paths: list[str]) -> list[str]:
     """The paths in the rules that match none of `paths`. After a move, such a rule would silently stop applying."""
-    arrows = {name if name.endswith(".h") else name + "/" for home, names in ARROWS.items() for name in (home, *names)}
+    arrows = {name if name.endswith(".h") else name.removesuffix("/*") + "/"
+              for home, names in ARROWS.items() for name in (home, *names)}
     named = {*DETERMINISTIC, *EXCEPT, *OWN, *GRPC_OK, *ROCKSDB_OK, *CPPREST_OK, *SIMULATOR_OK, SIMULATED_ENV, *arrows}
     return sorted(name for name in named if not any(path.startswith(name) for path in paths))
 
@@ -233,6 +244,8 @@ def self_test():
         "storage/node/e.cc": 'auto x = getenv("X");\n',
         "common/f.cc": "#include <fstream>\nstd::ifstream in;\n",
         "engine/store/g.h": '#include "engine/bucket/rows.h"\n',
+        "engine/store/top.h": '#include "engine/store/delta/delta.h"\n',
+        "engine/store/memory/sibling.h": '#include "engine/store/delta/delta.h"\n',
         "storage/node/h.h": "#include <grpcpp/grpcpp.h>\n",
         "engine/bucket/i.h": "#include <rocksdb/db.h>\n",
         "router/node/j.cc": '#include "env/sim/world.h"\n',

@@ -9,7 +9,7 @@
 #include <string>
 #include <thread>
 
-#include "engine/store/rocksdb_store.h"
+#include "engine/store/rocksdb/rocksdb_store.h"
 #include "env/posix/clock.h"
 #include "env/posix/disk.h"
 #include "env/posix/logger.h"

@@ -3,7 +3,7 @@
 #include <cstddef>
 #include <utility>
 
-#include "engine/store/memory_store.h"
+#include "engine/store/memory/memory_store.h"
 #include "engine/store/testing/cold_store.h"
 
 namespace etalon::sim {

@@ -14,7 +14,7 @@
 
 #include "common/ids.h"
 #include "engine/store/batch.h"
-#include "engine/store/range_set.h"
+#include "engine/store/delta/range_set.h"
 
 namespace etalon::bucket {
 

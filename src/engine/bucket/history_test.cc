@@ -8,7 +8,7 @@
 #include "engine/bucket/history_model.h"
 #include "engine/bucket/testing.h"
 #ifdef ETALON_ROCKSDB
-#include "engine/store/rocksdb_store.h"
+#include "engine/store/rocksdb/rocksdb_store.h"
 #include "env/posix/temp_dir.h"
 #endif
 

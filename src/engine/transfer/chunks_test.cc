@@ -6,7 +6,7 @@
 #include <string>
 
 #include "engine/bucket/request_ids.h"
-#include "engine/store/memory_store.h"
+#include "engine/store/memory/memory_store.h"
 #include "env/sim/disk.h"
 #include "env/sim/events.h"
 #include "etalon/v1/log.pb.h"

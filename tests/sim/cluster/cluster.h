@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "engine/store/memory_store.h"
+#include "engine/store/memory/memory_store.h"
 #include "etalon/v1/topology.pb.h"
 #include "router/node/node.h"
 #include "sim/client_node.h"

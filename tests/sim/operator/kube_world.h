@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "engine/store/memory_store.h"
+#include "engine/store/memory/memory_store.h"
 #include "operator/platform/kubernetes/candidate.h"
 #include "router/node/node.h"
 #include "sim/collection.h"

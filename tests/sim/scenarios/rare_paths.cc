@@ -1,6 +1,6 @@
 #include "sim/scenarios/rare_paths.h"
 
-#include "engine/store/memory_table_format.h"
+#include "engine/store/memory/memory_table_format.h"
 
 namespace etalon::sim {
 

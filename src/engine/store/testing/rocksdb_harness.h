@@ -9,8 +9,8 @@
 #include <mutex>
 #include <string>
 
-#include "engine/store/rocksdb_store.h"
-#include "engine/store/rocksdb_table_format.h"
+#include "engine/store/rocksdb/rocksdb_store.h"
+#include "engine/store/rocksdb/rocksdb_table_format.h"
 #include "engine/store/testing/faulty_fs.h"
 #include "engine/store/testing/harness.h"
 

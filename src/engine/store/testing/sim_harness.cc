@@ -1,7 +1,7 @@
 // The memory store on a simulated disk.
 #include "common/check.h"
-#include "engine/store/memory_store.h"
-#include "engine/store/memory_table_format.h"
+#include "engine/store/memory/memory_store.h"
+#include "engine/store/memory/memory_table_format.h"
 #include "engine/store/testing/harness.h"
 #include "env/sim/world.h"
 

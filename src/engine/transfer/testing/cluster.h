@@ -18,7 +18,7 @@
 
 #include "common/random.h"
 #include "engine/bucket/state_machine.h"
-#include "engine/store/memory_store.h"
+#include "engine/store/memory/memory_store.h"
 #include "engine/transfer/driver.h"
 #include "env/sim/disk.h"
 #include "env/sim/events.h"

@@ -9,8 +9,8 @@
 #include "engine/bucket/collection_time.h"
 #include "engine/bucket/key_ranges.h"
 #include "engine/bucket/sharding_keys.h"
+#include "engine/store/delta/range_set.h"
 #include "engine/store/keys.h"
-#include "engine/store/range_set.h"
 #include "proto/elements.h"
 #include "proto/functions.h"
 

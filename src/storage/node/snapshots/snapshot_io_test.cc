@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "engine/store/memory_store.h"
+#include "engine/store/memory/memory_store.h"
 #include "engine/store/testing/wrapped_store.h"
 #include "env/sim/world.h"
 

@@ -6,7 +6,7 @@
 #include <map>
 #include <string>
 
-#include "engine/store/memory_table_format.h"
+#include "engine/store/memory/memory_table_format.h"
 #include "env/sim/world.h"
 
 namespace etalon::storage {

@@ -9,7 +9,7 @@
 
 #include "engine/bucket/meta_codec.h"
 #include "engine/bucket/testing.h"
-#include "engine/store/memory_store.h"
+#include "engine/store/memory/memory_store.h"
 #include "env/sim/world.h"
 #include "storage/node/membership/bootstrap.h"
 #include "storage/node/membership/forced_recovery.h"

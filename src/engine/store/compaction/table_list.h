@@ -1,0 +1,60 @@
+// The table files of a store at one moment, and how the space of deleted ranges is freed in them.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "engine/store/compaction/table_summary.h"
+
+namespace etalon::store {
+
+struct TableInfo {
+  std::string name;
+  int level = 0;
+  std::uint64_t bytes = 0;
+  TableBounds bounds;
+  std::shared_ptr<const TableSummary> summary;
+  std::uint64_t records = 0;
+  std::uint64_t deletions = 0;                                // Of single records and of ranges.
+  std::shared_ptr<const std::string> sampled_keys = nullptr;  // See KeySampler. May be null.
+
+  // An empty `end` means no end.
+  std::uint64_t BytesIn(std::string_view begin, std::string_view end) const;
+};
+
+// Ordered by level, and from new to old within level 0.
+using TableList = std::vector<TableInfo>;
+
+// Those of a summary's deleted ranges that overlap `bounds`.
+std::span<const DeletedRange> RangesOver(const std::vector<DeletedRange>& ranges,
+                                         const TableBounds& bounds);
+
+// Estimates the bytes in [begin, end) that no range deletion in these tables hides.
+std::uint64_t LiveBytesIn(const TableList& tables, std::string_view begin, std::string_view end);
+
+struct ReclaimPlan {
+  // A table with range deletions that hide records in older tables, or in itself if it belongs to
+  // the last level.
+  struct Source {
+    const TableInfo* table = nullptr;
+    std::uint64_t garbage_bytes = 0;
+  };
+
+  std::vector<Source> sources;
+  // Tables of the last level in which every record is deleted. They can simply be removed.
+  std::vector<const TableInfo*> dead;
+  // Counts each record once, even if several `sources` hide it.
+  std::uint64_t garbage_bytes = 0;
+  std::uint64_t held_bytes = 0;  // Deleted, but still visible to a snapshot.
+};
+
+// Finds the records that range deletions hide from every snapshot. Records that were written to a
+// range after its deletion do not count: they never lie in a deeper level than the deletion. The
+// plan points into `tables`.
+ReclaimPlan PlanReclaim(const TableList& tables, std::uint64_t oldest_snapshot);
+
+}  // namespace etalon::store

@@ -1,0 +1,423 @@
+#include "engine/store/rocksdb/rocksdb_store.h"
+
+#include <rocksdb/convenience.h>
+#include <rocksdb/db.h>
+#include <rocksdb/sst_file_reader.h>
+
+// Newer releases of RocksDB define Cache here.
+#if __has_include(<rocksdb/advanced_cache.h>)
+#include <rocksdb/advanced_cache.h>
+#endif
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <utility>
+
+#include "engine/store/checkpoint_queue.h"
+#include "engine/store/compaction/pending_garbage.h"
+#include "engine/store/delta/pending_changes.h"
+#include "engine/store/delta/record_ranges.h"
+#include "engine/store/rocksdb/record_cache.h"
+#include "engine/store/rocksdb/rocksdb_block_cache.h"
+#include "engine/store/rocksdb/rocksdb_catalog.h"
+#include "engine/store/rocksdb/rocksdb_database.h"
+#include "engine/store/rocksdb/rocksdb_files.h"
+#include "engine/store/rocksdb/rocksdb_manifest.h"
+#include "engine/store/rocksdb/rocksdb_options.h"
+#include "engine/store/rocksdb/rocksdb_pacer.h"
+#include "engine/store/rocksdb/rocksdb_read_guard.h"
+#include "engine/store/rocksdb/rocksdb_reclaimer.h"
+#include "engine/store/rocksdb/rocksdb_writer.h"
+#include "engine/store/rocksdb/worker.h"
+#include "engine/store/table_waiters.h"
+#include "engine/store/write_pressure.h"
+
+namespace etalon::store {
+namespace {
+
+// A checkpoint may put the frozen changes into the database before they are let go: then both say
+// the same.
+class RocksSnapshot final : public Snapshot {
+ public:
+  RocksSnapshot(std::shared_ptr<const PendingChanges::View> changes,
+                std::shared_ptr<const Database> database)
+      : changes_(std::move(changes)),
+        database_(std::move(database)),
+        snapshot_(database_->db->GetSnapshot(), [owner = database_](const rocksdb::Snapshot* last) {
+          owner->db->ReleaseSnapshot(last);
+        }) {}
+
+  Result<std::optional<std::string>> Get(std::string_view key) const override {
+    return Read(key, ReadMode::kBlocking);
+  }
+  std::unique_ptr<Iterator> NewIterator(std::string_view begin,
+                                        std::string_view end) const override {
+    return Iterate(begin, end, ReadMode::kBlocking);
+  }
+
+  Result<std::optional<std::string>> Read(std::string_view key, ReadMode mode) const override {
+    if (std::optional<std::string> value; changes_->Get(key, &value)) return value;
+    return database_->Get(snapshot_.get(), key, mode);
+  }
+  std::unique_ptr<Iterator> Iterate(std::string_view begin, std::string_view end,
+                                    ReadMode mode) const override {
+    return Start({std::string(begin), std::string(end), mode});
+  }
+  std::unique_ptr<Iterator> IterateReverse(std::string_view begin, std::string_view end,
+                                           ReadMode mode) const override {
+    return Start({std::string(begin), std::string(end), mode, /*reverse=*/true});
+  }
+
+ private:
+  std::unique_ptr<Iterator> Start(Walk walk) const {
+    const auto shared = std::make_shared<const Walk>(std::move(walk));
+    return IterateChanges(changes_, NewDatabaseIterator(database_, snapshot_, shared), shared);
+  }
+
+  const std::shared_ptr<const PendingChanges::View> changes_;
+  const std::shared_ptr<const Database> database_;
+  const std::shared_ptr<const rocksdb::Snapshot> snapshot_;  // Iterators share it.
+};
+
+// The part of the cache's memory that holds single records instead of blocks.
+std::size_t RecordCacheBytes(const RocksDbOptions& options) {
+  return std::min(options.block_cache_bytes / 8, std::size_t{64} << 20);
+}
+
+// What an open database reports to.
+struct Monitors {
+  std::shared_ptr<BackgroundState> background;
+  std::shared_ptr<TableCatalog> catalog;
+  std::shared_ptr<const CacheCounters> lookups;
+  std::shared_ptr<const rocksdb::Cache> cache;
+  std::shared_ptr<Frontiers> frontiers = std::make_shared<Frontiers>();
+  std::shared_ptr<CompactionPacer> pacer = nullptr;
+};
+
+class RocksDbStore final : public Store {
+ public:
+  RocksDbStore(Executor& core, RocksDbOptions options, std::shared_ptr<Database> database,
+               Monitors monitors)
+      : core_(core),
+        options_(std::move(options)),
+        database_(std::move(database)),
+        monitors_(std::move(monitors)),
+        checkpoints_([this] { BeginCheckpoint(); }),
+        writer_(std::in_place, database_, *monitors_.background, *monitors_.frontiers,
+                options_.pause),
+        reclaimer_(std::in_place, *database_->db, *monitors_.catalog, options_) {}
+
+  ~RocksDbStore() override { CloseDatabase(); }
+
+  UniqueFunction<void()> Close() override {
+    alive_.reset();
+    return [this] { CloseDatabase(); };
+  }
+
+  Status Write(Batch&& batch) override {
+    const Status failed = BackgroundError();
+    if (changes_.bytes() >= kWriteBuffers * options_.write_buffer_bytes) {
+      return failed.ok() ? TooMuchWaits() : failed;
+    }
+    // A full disk is healed by a later checkpoint, and that writes what comes until then as well.
+    if (!failed.ok() && failed.code() != Code::kResourceExhausted) return failed;
+    bool moves_buckets = !batch.tables().empty();
+    for (const Batch::Op& op : batch.ops()) {
+      // The summaries cannot resolve a record range, and searching them all would delay the loop.
+      if (op.kind != Batch::Kind::kDeleteRange || IsRecordRange(op.key, op.value)) continue;
+      moves_buckets = true;
+      garbage_.OnDeleteRange({op.key, op.value}, changes_.view(), *monitors_.catalog->tables());
+    }
+    for (const TableRef& table : batch.tables()) AddTable(table);
+    reclaimer_->OnWritten(moves_buckets ? IdleCompactor::kBusyBytes : batch.bytes());
+    monitors_.pacer->OnWrite(batch.bytes(), moves_buckets);
+    changes_.Apply(batch);
+    batch.clear();
+    if (failed.ok() && !writing_) CheckpointIfDue();
+    return OkStatus();
+  }
+
+  Result<std::optional<std::string>> Get(std::string_view key) const override {
+    return Read(key, ReadMode::kBlocking);
+  }
+
+  Result<std::optional<std::string>> Read(std::string_view key, ReadMode mode) const override {
+    monitors_.pacer->OnRead();
+    if (std::optional<std::string> value; changes_.view().Get(key, &value)) return value;
+    if (const auto cached = records_.Get(key)) {
+      ++record_hits_;
+      return std::optional<std::string>(*cached);
+    }
+    ETALON_ASSIGN_OR_RETURN(std::optional<std::string> value, database_->Get(nullptr, key, mode));
+    if (value) records_.Put(key, *value);
+    return value;
+  }
+
+  std::unique_ptr<Snapshot> NewSnapshot() const override {
+    monitors_.pacer->OnRead();
+    return std::make_unique<RocksSnapshot>(changes_.Share(), database_);
+  }
+
+  void Checkpoint(Done done) override { checkpoints_.Add(std::move(done)); }
+
+  void AwaitTables(UniqueFunction<void()> done) override { waiters_.Await(std::move(done)); }
+
+  void Export(std::string_view dir, Done done) override {
+    Checkpoint([this, alive = std::weak_ptr<void>(alive_),
+                path = options_.root + '/' + std::string(dir),
+                done = std::move(done)](const Status& status) mutable {
+      if (alive.expired()) return;  // An earlier callback of the same checkpoint ended the store.
+      if (!status.ok()) return done(status);
+      OnFlusher([this, path] { return writer_->Export(path); },
+                [path, done = std::move(done)](const rocksdb::Status& exported) mutable {
+                  done(ExportStatus(path, exported));
+                });
+    });
+  }
+
+  std::uint64_t ApproximateBytes(std::string_view begin, std::string_view end) const override {
+    if (!end.empty() && end <= begin) return 0;
+    std::uint64_t bytes =
+        changes_.view().recent.Bytes(begin, end) + changes_.view().frozen.Bytes(begin, end);
+    const std::shared_ptr<const TableList> tables = monitors_.catalog->tables();
+    for (const TableInfo& table : *tables) bytes += table.BytesIn(begin, end);
+    return bytes;
+  }
+
+  std::uint64_t GarbageBytes() const override {
+    return monitors_.catalog->garbage_bytes() + garbage_.bytes();
+  }
+
+  Status Health() const override {
+    if (Status damage = database_->Damage(); !damage.ok()) return damage;
+    if (Status failed = BackgroundError(); !failed.ok()) return failed;
+    const bool behind = changes_.bytes() >= kOverloadedBuffers * options_.write_buffer_bytes;
+    return behind ? TooMuchWaits() : OkStatus();
+  }
+
+  double Pressure() const override {
+    const TableCatalog& catalog = *monitors_.catalog;
+    return WritePressure({.write_buffer_bytes = options_.write_buffer_bytes,
+                          .change_bytes = changes_.bytes(),
+                          .level0_files = catalog.level0_files(),
+                          .debt_bytes = catalog.debt_bytes(),
+                          .table_bytes = catalog.table_bytes()});
+  }
+
+  void CompactDeletions() override {
+    reclaimer_->SkipDelay();
+    if (std::exchange(marking_, true)) return;
+    OnFlusher([this] { return MarkTombstones(*database_->db); },
+              [this](const rocksdb::Status&) { marking_ = false; });
+  }
+
+  std::uint64_t SnapshotIndexBytes() const override { return changes_.RetainedBytes(); }
+
+  std::map<std::string, double> Gauges() const override {
+    const TableCatalog& catalog = *monitors_.catalog;
+    const std::map<std::string, std::uint64_t> counts = {
+        {"tables", catalog.tables()->size()},
+        {"table_bytes", catalog.table_bytes()},
+        {"level0_files", catalog.level0_files()},
+        {"compaction_debt_bytes", catalog.debt_bytes()},
+        {"garbage_bytes", GarbageBytes()},
+        {"cache_hits", monitors_.lookups->hits.load() + record_hits_},
+        {"cache_misses", monitors_.lookups->misses.load()},
+        {"cache_bytes", monitors_.cache->GetUsage() + records_.bytes()},
+        {"cache_limit_bytes", monitors_.cache->GetCapacity() + records_.max_bytes()},
+        {"change_bytes", changes_.bytes()},
+        {"change_limit_bytes", kWriteBuffers * options_.write_buffer_bytes},
+        {"pinned_change_bytes", changes_.PinnedBytes() + changes_.RetainedBytes()}};
+    std::map<std::string, double> gauges = {{"pressure", Pressure()}};
+    for (const auto& [name, count] : counts) gauges[name] = static_cast<double>(count);
+    return gauges;
+  }
+
+ private:
+  void CloseDatabase() {
+    if (!database_) return;
+    database_->abandoned = true;
+    monitors_.background->Stop();
+    monitors_.catalog->Close();
+    // Waits for RocksDB's own threads: no file is made any more, though snapshots may keep the
+    // database open.
+    rocksdb::CancelAllBackgroundWork(database_->db.get(), /*wait=*/true);
+    flusher_.Stop();
+    reclaimer_.reset();
+    writer_.reset();
+    database_.reset();
+  }
+
+  // A failed export says nothing about the store's own files.
+  static Status ExportStatus(const std::string& path, const rocksdb::Status& status) {
+    if (status.ok()) return OkStatus();
+    const std::string message = "cannot export the store to " + path + ": " + status.ToString();
+    return status.IsNoSpace() ? ResourceExhausted(message, Reason::kDiskFull) : Internal(message);
+  }
+
+  Status BackgroundError() const {
+    const BackgroundState& state = *monitors_.background;
+    return state.failed() ? database_->Convert(state.error()) : OkStatus();
+  }
+  Status TooMuchWaits() const { return database_->Behind("too many writes are pending"); }
+
+  // Runs `job` on the flusher and then `done` on the core, unless the store has ended.
+  void OnFlusher(UniqueFunction<rocksdb::Status()> job,
+                 UniqueFunction<void(const rocksdb::Status&)> done) {
+    flusher_.Post([this, alive = std::weak_ptr<void>(alive_), job = std::move(job),
+                   done = std::move(done)]() mutable {
+      const rocksdb::Status status = job();
+      core_.Post([this, alive, status, ingested = writer_->tables_ingested(),
+                  done = std::move(done)]() mutable {
+        if (alive.expired()) return;
+        if (ingested != waiters_.ingested()) changes_.ForgetShortcuts();
+        waiters_.OnIngested(ingested);
+        done(status);
+      });
+    });
+  }
+
+  // The flusher runs its jobs in order, so the table precedes every later checkpoint.
+  void AddTable(const TableRef& table) {
+    // A replica that catches up adds many tables at once, and its checkpoints wait behind them.
+    const bool yields = table.yields && waiters_.pending() < 2;
+    waiters_.OnAdded();
+    if (options_.auto_compactions) reclaimer_->OnTableAdded();
+    OnFlusher(
+        [this, file = TableRef{options_.root + '/' + table.path, table.last_key, yields},
+         older_snapshots = changes_.HasOlderViews()] {
+          rocksdb::Status status = writer_->AddTable(file, older_snapshots);
+          if (status.ok()) monitors_.catalog->Refresh(*database_->db);
+          return status;
+        },
+        [](const rocksdb::Status&) {});
+  }
+
+  void CheckpointIfDue() {
+    if (changes_.recent_bytes() >= options_.write_buffer_bytes) Checkpoint([](const Status&) {});
+  }
+
+  void BeginCheckpoint() {
+    writing_ = true;
+    // What an earlier one failed to write comes first, in a file of its own.
+    const bool left_over = !changes_.view().frozen.empty();
+    if (!left_over) Freeze();
+    WriteFrozen(/*last=*/!left_over);
+  }
+
+  void Freeze() {
+    changes_.Freeze();
+    garbage_.OnFreeze();
+  }
+
+  // The flusher reads the frozen changes; they stay as they are until it has answered.
+  void WriteFrozen(bool last) {
+    OnFlusher(
+        [this] {
+          rocksdb::Status status = writer_->Write(changes_.view().frozen);
+          if (!status.ok()) return status;
+          monitors_.catalog->Refresh(*database_->db);
+          garbage_.OnFrozenWritten();
+          return status;
+        },
+        [this, last](const rocksdb::Status& status) { Written(last, status); });
+  }
+
+  void Written(bool last, const rocksdb::Status& status) {
+    if (status.ok()) {
+      changes_.ReleaseFrozen(core_);
+      records_.Clear();  // Until now, the frozen changes hid the records that they outdate.
+      if (!last) {
+        Freeze();
+        return WriteFrozen(/*last=*/true);
+      }
+      CheckpointIfDue();  // an owner that waits for room writes nothing meanwhile
+    }
+    writing_ = false;
+    checkpoints_.Finish(database_->Convert(status));
+  }
+
+  Executor& core_;
+  const RocksDbOptions options_;
+  std::shared_ptr<Database> database_;
+  const Monitors monitors_;
+  CheckpointQueue checkpoints_;
+  PendingChanges changes_;
+  PendingGarbage garbage_;
+  TableWaiters waiters_;
+  mutable RecordCache records_{RecordCacheBytes(options_)};
+  mutable std::uint64_t record_hits_ = 0;
+  bool writing_ = false;  // a checkpoint goes on
+  bool marking_ = false;  // The flusher has yet to run MarkTombstones.
+  std::shared_ptr<void> alive_ = std::make_shared<char>();
+  std::optional<TableWriter> writer_;  // Only the flusher uses it.
+  Worker flusher_;
+  std::optional<Reclaimer> reclaimer_;
+};
+
+class RocksDbFactory final : public StoreFactory {
+ public:
+  RocksDbFactory(Executor& core, RocksDbOptions options)
+      : core_(core),
+        options_(std::move(options)),
+        env_(NewTableEnv(BaseEnv(), options_.max_open_tables)),
+        cache_(NewBlockCache(options_.block_cache_bytes - RecordCacheBytes(options_))) {}
+
+  Result<std::unique_ptr<Store>> Open(std::string_view dir, OpenMode mode) override {
+    ETALON_RETURN_IF_ERROR(CheckRocksDbLibrary());
+    auto database = std::make_shared<Database>();
+    database->dir = options_.root + '/' + std::string(dir);
+    database->env = env_;
+    rocksdb::Options rocks = ToRocksOptions(options_, cache_, mode);
+    rocks.env = env_.get();
+    Monitors monitors{std::make_shared<BackgroundState>(), TableCatalog::Install(rocks),
+                      ReadGuard::Install(rocks), cache_};
+    rocks.listeners.push_back(monitors.background);
+    rocks.sst_partitioner_factory = monitors.frontiers;
+    monitors.pacer = std::make_shared<CompactionPacer>(BaseEnv(), database->dir, monitors.catalog,
+                                                       options_.write_buffer_bytes);
+    if (options_.paced_compactions) rocks.compaction_filter_factory = monitors.pacer;
+    rocksdb::DB* db = nullptr;
+    rocksdb::Status opened = TableWriter::RemoveLeftovers(*env_, database->dir);
+    if (opened.ok()) opened = rocksdb::DB::Open(rocks, database->dir, &db);
+    if (opened.IsCorruption() && CutTornManifest(*env_, database->dir)) {
+      opened = rocksdb::DB::Open(rocks, database->dir, &db);
+    }
+    database->db.reset(db);
+    if (!opened.ok()) return database->Convert(opened);
+    monitors.catalog->Refresh(*db);
+    std::unique_ptr<Store> store =
+        std::make_unique<RocksDbStore>(core_, options_, std::move(database), std::move(monitors));
+    return store;
+  }
+
+ private:
+  rocksdb::Env& BaseEnv() const {
+    return options_.env != nullptr ? *options_.env : *rocksdb::Env::Default();
+  }
+
+  Executor& core_;
+  const RocksDbOptions options_;
+  const std::shared_ptr<rocksdb::Env> env_;
+  const std::shared_ptr<rocksdb::Cache> cache_;
+};
+
+}  // namespace
+
+std::unique_ptr<StoreFactory> NewRocksDbFactory(Executor& core, RocksDbOptions options) {
+  return std::make_unique<RocksDbFactory>(core, std::move(options));
+}
+
+Status VerifyRocksDbFile(const std::string& path) {
+  if (!path.ends_with(".sst")) return OkStatus();
+  // With the store's filter policy, the filters are verified too.
+  rocksdb::SstFileReader reader(ToRocksOptions({}, NewBlockCache(0), OpenMode::kExisting));
+  rocksdb::Status status = reader.Open(path);
+  if (status.ok()) status = reader.VerifyChecksum();
+  if (status.ok()) return OkStatus();
+  const std::string message = "the table " + path + " failed verification: " + status.ToString();
+  return status.IsIOError() ? Internal(message) : DataLoss(message);
+}
+
+}  // namespace etalon::store
