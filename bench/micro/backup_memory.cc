@@ -11,11 +11,11 @@
 #include <cstdlib>
 #include <string>
 
-#include "backup/backup_writer.h"
-#include "backup/retention.h"
+#include "backup/create/backup_writer.h"
+#include "backup/repository/retention.h"
+#include "backup/repository/verify.h"
 #include "backup/stores/directory_store.h"
 #include "backup/testing/fake_runtime.h"
-#include "backup/verify.h"
 #include "engine/bucket/chunk_records.h"
 #include "engine/store/keys.h"
 

@@ -29,6 +29,8 @@ FORBIDDEN = {
 }
 
 STORE_BASE = ["common", "env", "engine/store/*"]
+BACKUP_BASE = ["common", "env", "placement", "proto", "backup/*", "engine/store/keys.h", "engine/bucket/chunk_records.h",
+               "engine/bucket/record_expiry.h", "engine/bucket/sharding_keys.h", "security/crypto.h", "security/sha256_stream.h"]
 NODE_BASE = ["common", "env", "placement", "proto", "engine", "storage/node/base"]
 SIM_BASE = [*NODE_BASE, "storage/node", "sim/checkers", "sim/collection.h", "sim/scenarios/run.h"]
 # Who may include whom: directory -> what it may include besides itself. "a/*" is the directory a without its subdirectories.
@@ -73,9 +75,12 @@ ARROWS = {
     "kube/objects": ["common", "kube/api/resource.h"],
     "kube/informer": ["common", "env", "kube/api", "kube/objects", "kube/http/transport.h"],
     "kube/lease": ["common", "env", "kube/api", "kube/objects", "kube/http/transport.h"],
-    "backup": ["common", "env", "proto", "engine/store/keys.h", "engine/bucket/chunk_records.h", "security/crypto.h",
-               "security/sha256_stream.h", "engine/bucket/sharding_keys.h", "engine/bucket/record_expiry.h",
-               "placement"],
+    "backup/*": BACKUP_BASE,
+    "backup/format": BACKUP_BASE,
+    "backup/repository": [*BACKUP_BASE, "backup/format"],
+    "backup/create": [*BACKUP_BASE, "backup/format", "backup/repository"],
+    "backup/export": [*BACKUP_BASE, "backup/format", "backup/repository"],
+    "backup/restore": [*BACKUP_BASE, "backup/format", "backup/repository"],
     "backup/stores": ["common", "env", "security", "backup/byte_stream.h", "backup/object_store.h"],
     "repair": ["common", "placement", "proto"],
     "repair/refill": ["common", "proto", "repair", "backup", "engine/bucket/chunk_records.h"],

@@ -4,24 +4,29 @@ find_library(ETALON_ZSTD zstd REQUIRED)
 
 etalon_library(
   NAME backup
-  SOURCES catalog.cc claims.cc coverage.cc data_files.cc manifest.cc retention.cc space_map.cc verify.cc
-          backup_writer.cc bucket_copier.cc collector.cc create.cc restore.cc retrier.cc shard_finder.cc shard_loader.cc
-          call_counter.cc duty_cycle.cc pacer.cc file_lists.cc index.cc stored_files.cc temp_table.cc
-          comparison_gate.cc export.cc gaps.cc route_cache.cc shard_survey.cc
-          backup_reader.cc compatibility.cc damage.cc file_uploader.cc holds.cc packing.cc places.cc
-          restore_plan.cc states.cc tags.cc backup_export.cc selection.cc backup_expiry.cc stripe_reader.cc
-          damage_check.cc dates.cc storage_clock.cc
-  HEADERS catalog.h claims.h coverage.h data_files.h layout.h manifest.h object_store.h retention.h space_map.h verify.h
-          backup_writer.h bucket_copier.h collector.h create.h restore.h retrier.h runtime.h shard_finder.h shard_loader.h
-          storages.h call_counter.h duty_cycle.h pacer.h byte_stream.h file_lists.h index.h stored_files.h
-          temp_table.h comparison_gate.h export.h gaps.h route_cache.h routers.h shard_survey.h
-          backup_reader.h compatibility.h damage.h file_uploader.h holds.h packing.h places.h
-          restore_plan.h states.h tags.h backup_export.h selection.h backup_expiry.h stripe_reader.h
-          damage_check.h dates.h storage_clock.h
+  SOURCES repository/catalog.cc repository/claims.cc format/coverage.cc format/data_files.cc format/manifest.cc
+          repository/retention.cc restore/space_map.cc repository/verify.cc create/backup_writer.cc create/bucket_copier.cc
+          create/collector.cc create/create.cc restore/restore.cc retrier.cc shard_finder.cc restore/shard_loader.cc
+          create/call_counter.cc create/duty_cycle.cc create/pacer.cc repository/file_lists.cc format/index.cc
+          repository/stored_files.cc temp_table.cc comparison_gate.cc export/export.cc format/gaps.cc export/route_cache.cc
+          create/shard_survey.cc export/backup_reader.cc format/compatibility.cc repository/damage.cc create/file_uploader.cc
+          repository/holds.cc create/packing.cc format/places.cc restore/restore_plan.cc repository/states.cc repository/tags.cc
+          export/backup_export.cc export/selection.cc format/backup_expiry.cc create/stripe_reader.cc repository/damage_check.cc
+          repository/dates.cc repository/storage_clock.cc
+  HEADERS repository/catalog.h repository/claims.h format/coverage.h format/data_files.h format/layout.h format/manifest.h
+          object_store.h repository/retention.h restore/space_map.h repository/verify.h create/backup_writer.h
+          create/bucket_copier.h create/collector.h create/create.h restore/restore.h retrier.h runtime.h shard_finder.h
+          restore/shard_loader.h storages.h create/call_counter.h create/duty_cycle.h create/pacer.h byte_stream.h
+          repository/file_lists.h format/index.h repository/stored_files.h temp_table.h comparison_gate.h export/export.h
+          format/gaps.h export/route_cache.h routers.h create/shard_survey.h export/backup_reader.h format/compatibility.h
+          repository/damage.h create/file_uploader.h repository/holds.h create/packing.h format/places.h restore/restore_plan.h
+          repository/states.h repository/tags.h export/backup_export.h export/selection.h format/backup_expiry.h
+          create/stripe_reader.h repository/damage_check.h repository/dates.h repository/storage_clock.h
   DEPS bucket common placement proto security store
   LIBS ${ETALON_ZSTD} absl::strings absl::time nlohmann_json::nlohmann_json SQLite::SQLite3
-  TESTS comparison_gate_test.cc format_test.cc index_test.cc pacer_test.cc repository_test.cc temp_table_test.cc
-        damage_test.cc data_files_test.cc history_test.cc packing_test.cc selection_test.cc dates_test.cc
+  TESTS comparison_gate_test.cc format/format_test.cc format/index_test.cc create/pacer_test.cc repository/repository_test.cc
+        temp_table_test.cc repository/damage_test.cc format/data_files_test.cc repository/history_test.cc create/packing_test.cc
+        export/selection_test.cc repository/dates_test.cc
   TEST_DEPS backup_testing)
 
 etalon_library(

@@ -15,8 +15,8 @@
 #include <thread>
 #include <utility>
 
-#include "backup/backup_export.h"
-#include "backup/damage_check.h"
+#include "backup/export/backup_export.h"
+#include "backup/repository/damage_check.h"
 #include "backup/stores/open_store.h"
 #include "common/text/utf8.h"
 #include "ctl/backup/listing.h"

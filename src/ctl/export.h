@@ -3,9 +3,9 @@
 
 #include <string>
 
-#include "backup/catalog.h"
-#include "backup/export.h"
-#include "backup/selection.h"
+#include "backup/export/export.h"
+#include "backup/export/selection.h"
+#include "backup/repository/catalog.h"
 #include "backup/stores/s3_options.h"
 #include "common/status.h"
 #include "ctl/output.h"

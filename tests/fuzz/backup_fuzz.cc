@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
-#include "backup/index.h"
-#include "backup/manifest.h"
+#include "backup/format/index.h"
+#include "backup/format/manifest.h"
 #include "common/check.h"
 #include "security/crypto.h"
 

@@ -4,10 +4,10 @@
 #include <string_view>
 #include <utility>
 
-#include "backup/catalog.h"
-#include "backup/data_files.h"
-#include "backup/layout.h"
-#include "backup/packing.h"
+#include "backup/create/packing.h"
+#include "backup/format/data_files.h"
+#include "backup/format/layout.h"
+#include "backup/repository/catalog.h"
 #include "common/check.h"
 #include "engine/bucket/chunk_records.h"
 #include "engine/store/keys.h"

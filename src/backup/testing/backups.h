@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "backup/backup_writer.h"
-#include "backup/index.h"
-#include "backup/manifest.h"
+#include "backup/create/backup_writer.h"
+#include "backup/format/index.h"
+#include "backup/format/manifest.h"
 #include "backup/object_store.h"
 #include "backup/runtime.h"
 #include "common/ids.h"

@@ -14,14 +14,14 @@
 #include <utility>
 #include <vector>
 
-#include "backup/catalog.h"
-#include "backup/layout.h"
-#include "backup/retention.h"
-#include "backup/states.h"
+#include "backup/format/layout.h"
+#include "backup/repository/catalog.h"
+#include "backup/repository/retention.h"
+#include "backup/repository/states.h"
+#include "backup/repository/verify.h"
 #include "backup/testing/backups.h"
 #include "backup/testing/fake_runtime.h"
 #include "backup/testing/memory_object_store.h"
-#include "backup/verify.h"
 #include "engine/store/keys.h"
 
 namespace etalon::backup {

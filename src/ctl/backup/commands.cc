@@ -11,14 +11,14 @@
 #include <system_error>
 #include <utility>
 
-#include "backup/damage_check.h"
-#include "backup/dates.h"
-#include "backup/holds.h"
-#include "backup/restore.h"
-#include "backup/states.h"
+#include "backup/repository/damage_check.h"
+#include "backup/repository/dates.h"
+#include "backup/repository/holds.h"
+#include "backup/repository/states.h"
+#include "backup/repository/verify.h"
+#include "backup/restore/restore.h"
 #include "backup/stores/open_store.h"
 #include "backup/stores/s3_store.h"
-#include "backup/verify.h"
 #include "common/text/utf8.h"
 #include "ctl/backup/listing.h"
 #include "ctl/backup/result_file.h"

@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "backup/catalog.h"
-#include "backup/create.h"
-#include "backup/retention.h"
+#include "backup/create/create.h"
+#include "backup/repository/catalog.h"
+#include "backup/repository/retention.h"
 #include "backup/stores/s3_options.h"
 #include "common/time.h"
 #include "ctl/open_target.h"

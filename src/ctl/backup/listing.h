@@ -4,8 +4,8 @@
 #include <nlohmann/json_fwd.hpp>
 #include <vector>
 
-#include "backup/catalog.h"
-#include "backup/manifest.h"
+#include "backup/format/manifest.h"
+#include "backup/repository/catalog.h"
 #include "ctl/output.h"
 
 namespace etalon::ctl {

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "backup/places.h"
+#include "backup/format/places.h"
 #include "common/ids.h"
 #include "common/status.h"
 #include "etalon/v1/log.pb.h"

@@ -6,14 +6,14 @@
 #include <utility>
 #include <vector>
 
-#include "backup/backup_reader.h"
-#include "backup/compatibility.h"
-#include "backup/damage.h"
-#include "backup/damage_check.h"
-#include "backup/dates.h"
+#include "backup/export/backup_reader.h"
+#include "backup/format/compatibility.h"
+#include "backup/repository/damage.h"
+#include "backup/repository/damage_check.h"
+#include "backup/repository/dates.h"
+#include "backup/repository/storage_clock.h"
+#include "backup/restore/space_map.h"
 #include "backup/retrier.h"
-#include "backup/space_map.h"
-#include "backup/storage_clock.h"
 #include "proto/format.h"
 #include "proto/wire.h"
 #include "repair/fence.h"

@@ -6,9 +6,9 @@
 #include <cstdint>
 #include <string>
 
-#include "backup/catalog.h"
-#include "backup/gaps.h"
+#include "backup/format/gaps.h"
 #include "backup/object_store.h"
+#include "backup/repository/catalog.h"
 #include "backup/runtime.h"
 #include "repair/cluster.h"
 

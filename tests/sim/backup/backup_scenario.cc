@@ -7,7 +7,7 @@
 #include <map>
 #include <string>
 
-#include "backup/create.h"
+#include "backup/create/create.h"
 #include "backup/testing/backups.h"
 #include "backup/testing/memory_object_store.h"
 #include "engine/store/keys.h"

@@ -9,10 +9,10 @@
 #include <set>
 #include <string>
 
-#include "backup/call_counter.h"
-#include "backup/create.h"
-#include "backup/restore.h"
-#include "backup/retention.h"
+#include "backup/create/call_counter.h"
+#include "backup/create/create.h"
+#include "backup/repository/retention.h"
+#include "backup/restore/restore.h"
 #include "backup/testing/backups.h"
 #include "sim/backup/backup_world.h"
 #include "storage/node/reads/bucket_reads.h"

@@ -12,8 +12,8 @@
 #include <utility>
 #include <vector>
 
-#include "backup/backup_export.h"
-#include "backup/restore.h"
+#include "backup/export/backup_export.h"
+#include "backup/restore/restore.h"
 #include "engine/store/expiring_value.h"
 #include "engine/store/keys.h"
 #include "repair/refill/refill.h"

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "backup/create.h"
+#include "backup/create/create.h"
 #include "backup/testing/memory_object_store.h"
 #include "sim/backup/program.h"
 

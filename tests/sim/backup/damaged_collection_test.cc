@@ -11,11 +11,11 @@
 #include <utility>
 #include <vector>
 
-#include "backup/backup_export.h"
-#include "backup/catalog.h"
-#include "backup/export.h"
-#include "backup/layout.h"
-#include "backup/restore.h"
+#include "backup/export/backup_export.h"
+#include "backup/export/export.h"
+#include "backup/format/layout.h"
+#include "backup/repository/catalog.h"
+#include "backup/restore/restore.h"
 #include "backup/testing/backups.h"
 #include "engine/store/keys.h"
 #include "sim/backup/backup_world.h"

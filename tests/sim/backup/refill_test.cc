@@ -10,8 +10,8 @@
 #include <utility>
 #include <vector>
 
-#include "backup/layout.h"
-#include "backup/verify.h"
+#include "backup/format/layout.h"
+#include "backup/repository/verify.h"
 #include "engine/store/keys.h"
 #include "repair/repair.h"
 #include "sim/backup/backup_world.h"

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "backup/restore.h"
+#include "backup/restore/restore.h"
 #include "backup/testing/backups.h"
 #include "backup/testing/memory_object_store.h"
 #include "engine/store/keys.h"

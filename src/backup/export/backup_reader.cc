@@ -1,0 +1,69 @@
+#include "backup/export/backup_reader.h"
+
+#include <algorithm>
+#include <cstdint>
+
+#include "backup/format/compatibility.h"
+#include "backup/format/layout.h"
+#include "backup/repository/catalog.h"
+#include "backup/repository/damage.h"
+#include "backup/repository/file_lists.h"
+
+namespace etalon::backup {
+
+Gaps GapsWithin(const Manifest& manifest, const PlaceSet& places) {
+  Gaps gaps = manifest.gaps;
+  std::erase_if(gaps.missing, [&](std::uint32_t number) {
+    return !places.Overlaps(PlacesOf(BucketId{gaps.level, number}, manifest.bucket_count));
+  });
+  return gaps;
+}
+
+BackupReader::~BackupReader() {
+  if (use_) use_->End();
+}
+
+Status BackupReader::Open() {
+  if (index_) return OkStatus();
+  ETALON_RETURN_IF_ERROR(CheckDataFormat(manifest_));
+  if (!use_) use_.emplace(store_, runtime_, manifest_, runtime_.RandomId());
+  ETALON_RETURN_IF_ERROR(use_->Begin());
+  DamageLog damage(store_, runtime_, Layout(manifest_.collection), manifest_.id);
+  ETALON_ASSIGN_OR_RETURN(Index index, damage.ReadIndex(manifest_));
+  index_.emplace(std::move(index));
+  return OkStatus();
+}
+
+Result<KnownDamage> BackupReader::FindDamage(const PlaceSet& places, DamageSearch search) {
+  ETALON_RETURN_IF_ERROR(Open());
+  return FindKnownDamage(store_, manifest_, *index_, places, search);
+}
+
+Result<Gaps> BackupReader::Read(const PlaceSet& places, bool skip_damaged, const Sink& sink) {
+  ETALON_RETURN_IF_ERROR(Open());
+  FileLists files(1);
+  ETALON_RETURN_IF_ERROR(index_->ForEachFile([&](const DataFile& file) {
+    return places.Overlaps(file.places) ? files.Append(0, file) : OkStatus();
+  }));
+  const Layout layout(manifest_.collection);
+  DamageLog damage(store_, runtime_, layout, manifest_.id);
+  FileReader reader(store_, damage, layout, files, /*list=*/0, /*first=*/0);
+  Gaps gaps = GapsWithin(manifest_, places);
+  for (Progress progress; reader.position() < files.totals(0).files;) {
+    ETALON_RETURN_IF_ERROR(runtime_.Interrupted());
+    use_->Renew();
+    ETALON_ASSIGN_OR_RETURN(const DataFile file, files.At(0, reader.position()));
+    Result<std::string> content = reader.Next(places);
+    if (!content.ok()) {
+      ETALON_RETURN_IF_ERROR(SkipOrStop(file, content.status(), skip_damaged, runtime_));
+      gaps.damaged.merge(BucketsWithin(file, places, manifest_.bucket_count));
+    } else if (!content->empty()) {
+      ETALON_RETURN_IF_ERROR(sink(*std::move(content)));
+    }
+    files.totals(0).Advance(file, &progress);
+    runtime_.OnProgress(progress);
+  }
+  return gaps;
+}
+
+}  // namespace etalon::backup

@@ -1,0 +1,19 @@
+// Whether the records of a backup can be used. All failures are FAILED_PRECONDITION.
+#pragma once
+
+#include "backup/format/manifest.h"
+#include "common/status.h"
+#include "etalon/v1/topology.pb.h"
+
+namespace etalon::backup {
+
+// Whether this program knows how its records are encoded.
+Status CheckDataFormat(const Manifest& backup);
+// Whether `target` routes each sharding key to the same bucket. The field's name has no part in
+// that.
+Status CheckSameRouting(const Manifest& backup, const v1::Topology& target);
+
+// Whether each space that both have has a TTL in both or in neither. The defaults may differ.
+Status CheckSameTtl(const Manifest& backup, const v1::Topology& target);
+
+}  // namespace etalon::backup
