@@ -43,12 +43,12 @@ func readCredentialFiles(directory string) (secretFiles, error) {
 }
 
 func readSecretAddresses(directory string) ([]string, error) {
-	files, err := readSecretFiles(directory, "address")
+	files, err := readSecretFiles(directory, "address", "service-address")
 	if err != nil {
 		return nil, err
 	}
 	text, err := files.text("address")
-	return strings.FieldsFunc(text, func(r rune) bool { return r == ',' || unicode.IsSpace(r) }), err
+	return strings.FieldsFunc(text+","+files["service-address"], func(r rune) bool { return r == ',' || unicode.IsSpace(r) }), err
 }
 
 func readSecretFiles(directory string, names ...string) (secretFiles, error) {

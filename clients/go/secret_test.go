@@ -131,6 +131,12 @@ func acceptNext(t *testing.T, streams chan manualStream) manualStream {
 	return stream
 }
 
+func TestServiceAddressServesWhileTheOthersAreStale(t *testing.T) {
+	s := serveSecured(t, &fakeRouter{})
+	s.write(secretFiles{"address": "127.0.0.1:1", "service-address": s.files["address"] + "\r\n"})
+	must(t, s.connect().Put(t.Context(), alice, "s", "k", nil))
+}
+
 func TestSecretAsEditorsSaveIt(t *testing.T) {
 	forms := map[string]func(string) string{
 		"newline":      func(text string) string { return text + "\n" },

@@ -129,12 +129,13 @@ Result<Secret> ReadSecret(const SecretSource& source, bool after_failure) {
 }
 
 Result<std::vector<std::string>> ReadSecretAddresses(const std::string& directory) {
-  Result<SecretFiles> files = ReadExisting(directory, {"address"});
+  Result<SecretFiles> files = ReadExisting(directory, {"address", "service-address"});
   if (!files.ok()) return files.error();
   for (auto& [name, content] : *files) content = PlainText(content);
   if (auto error = CheckPresent(*files, "address")) return *error;
-  std::ranges::replace(files->at("address"), ',', ' ');
-  std::istringstream list(files->at("address"));
+  std::string text = files->at("address") + " " + (*files)["service-address"];
+  std::ranges::replace(text, ',', ' ');
+  std::istringstream list(text);
   std::vector<std::string> addresses;
   for (std::string address; list >> address;) addresses.push_back(address);
   return addresses;

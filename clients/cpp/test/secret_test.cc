@@ -115,6 +115,11 @@ class Secrets : public ::testing::Test {
   FakeRouter router_;
 };
 
+TEST_F(Secrets, TheServiceAddressServesWhileTheOthersAreStale) {
+  Write({{"address", "127.0.0.1:1"}, {"service-address", router_.address() + "\r\n"}});
+  EXPECT_TRUE(Put(*Connect()).ok());
+}
+
 TEST_F(Secrets, WrongPasswordFailsUntilItIsCorrected) {
   Write({{"password", "hunter2"}});
   const auto client = Connect();

@@ -126,6 +126,11 @@ class Files(WithSecret):
                 self.assertEqual(_secret.read_addresses(self.directory), ["a:1", "b:2"])
             self.publish(plain)
 
+    def test_the_service_address_serves_while_the_others_are_stale(self) -> None:
+        router = self.start_router()
+        self.publish({"address": b"127.0.0.1:1", "service-address": f"{router.address}\r\n".encode()})
+        self.assertEqual(self.connect().get("a", "s", "k"), b"k")
+
     def test_other_credentials_are_not_ignored_in_silence(self) -> None:
         with self.assertWarnsRegex(RuntimeWarning, "credentials has no effect"):
             self.publish({"address": b"127.0.0.1:1"})

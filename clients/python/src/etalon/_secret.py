@@ -31,7 +31,8 @@ class Secret:
 
 
 def read_addresses(directory: Path) -> list[str]:
-    return re.findall(r"[^,\s]+", _text(_read(directory, "address"), "address"))
+    files = _read(directory, "address", "service-address")
+    return re.findall(r"[^,\s]+", _text(files, "address") + "," + files.get("service-address", ""))
 
 
 def read_secret(directory: Path, previous: Secret | None = None) -> Secret:
