@@ -43,7 +43,7 @@ func (o *orders) startApplication(user string) *application {
 	o.t.Helper()
 	connection := "-secret=/secret"
 	if user == "plaintext" {
-		connection = "-address=orders-router-headless:7100"
+		connection = "-address=orders-router-headless:7100,orders:7100"
 	}
 	pod := fmt.Sprintf(applicationPod, user, user == "plaintext", marker, connection)
 	if _, err := cluster.Kubectl(o.ctx, kube, pod, "-n", o.ns, "create", "-f", "-"); err != nil {

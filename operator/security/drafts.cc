@@ -91,6 +91,7 @@ class Drafter {
         {security::kServerNameFile, security::ServerNameOf(wish.realm, security::Role::kRouter)},
         {security::kUsernameFile, name}};
     if (!wish.address.empty()) files[security::kAddressFile] = wish.address;
+    if (!wish.service_address.empty()) files[security::kServiceAddressFile] = wish.service_address;
     Leaves leaves;
     if (credential.kind == Authentication::kPassword) {
       files[security::kPasswordFile] = credential.secret;

@@ -23,6 +23,7 @@ struct SecurityWish {
   std::vector<UserSpec> users = {};
   bool paused = false;
   std::string address = {};  // For the users' Secrets. Empty: there is no router yet.
+  std::string service_address = {};
   std::vector<std::string> router_dns_names = {};
   bool needs_root_ca = false;  // The selected programs reject a chain that ends at an intermediate.
 

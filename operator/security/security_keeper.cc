@@ -46,8 +46,8 @@ SecurityKeeper::~SecurityKeeper() {
 SecurityKeeper::Input SecurityKeeper::InputOf(const CollectionSpec& spec,
                                               const Observed& seen) const {
   Input input{{spec.name, security::RealmOf(spec.name, options_.kubernetes_namespace),
-               spec.security, spec.users, spec.paused, options_.address, options_.router_dns_names,
-               NeedsRootCa(spec, seen)},
+               spec.security, spec.users, spec.paused, options_.address, options_.service_address,
+               options_.router_dns_names, NeedsRootCa(spec, seen)},
               seen.storages.known() && seen.routers.known(),
               seen.fleet_changes || !seen.stopping_routers.empty(),
               {}};

@@ -42,6 +42,8 @@ struct KeeperOptions {
   std::string kubernetes_namespace = {};  // Empty on the local platform.
   // The `address` file of the users' Secrets. Empty lists the address of each router.
   std::string address = {};
+  // Their `service-address` file, which stays valid when all routers are replaced. Empty omits it.
+  std::string service_address = {};
   // Names in the routers' certificate beside the server name, such as those of their Service.
   std::vector<std::string> router_dns_names = {};
   Duration while_waiting = std::chrono::milliseconds(500);  // Between passes.

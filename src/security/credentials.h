@@ -22,6 +22,7 @@ inline constexpr char kKeyFile[] = "tls.key";
 inline constexpr char kPolicyFile[] = "security.json";  // Storages and routers only.
 // A user's Secret has these, kTrustFile, and either a password or a certificate and its key.
 inline constexpr char kAddressFile[] = "address";  // Comma-separated host:port of the routers.
+inline constexpr char kServiceAddressFile[] = "service-address";  // On Kubernetes only.
 inline constexpr char kServerNameFile[] = "server-name";
 inline constexpr char kUsernameFile[] = "username";
 inline constexpr char kPasswordFile[] = "password";

@@ -31,7 +31,7 @@ const (
 var (
 	name    = flag.String("name", "", "distinguishes this load's records from those of others")
 	marker  = flag.String("marker", "", "is part of every value")
-	address = flag.String("address", "", "of the routers, for plaintext")
+	address = flag.String("address", "", "of the routers, comma-separated, for plaintext")
 	secret  = flag.String("secret", "", "the directory of a mounted user Secret")
 )
 
@@ -39,7 +39,7 @@ func connect() (*etalon.Client, error) {
 	if *secret != "" {
 		return etalon.Connect(nil, etalon.WithSecret(*secret), etalon.WithDefaultTimeout(timeout))
 	}
-	return etalon.Connect([]string{*address}, etalon.WithDefaultTimeout(timeout))
+	return etalon.Connect(strings.Split(*address, ","), etalon.WithDefaultTimeout(timeout))
 }
 
 func customer(n int64) etalon.ShardingKey {

@@ -19,6 +19,9 @@ KeeperOptions KeeperOptionsOf(const OwnerRef& owner) {
   KeeperOptions out;
   out.kubernetes_namespace = owner.ns;
   out.address = fmt::format("{}.{}.svc.{}:{}", headless, owner.ns, domain, kGrpcPort);
+  // A rollout can replace every router while DNS servers still cache the headless Service.
+  out.service_address =
+      fmt::format("{}.{}.svc.{}:{}", RouterServiceName(owner.name), owner.ns, domain, kGrpcPort);
   for (const std::string& service : {RouterServiceName(owner.name), headless}) {
     const std::string name = service + "." + owner.ns;
     out.router_dns_names.insert(
