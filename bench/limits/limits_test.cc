@@ -8,7 +8,7 @@
 
 #include "bench/limits/cgroup.h"
 #include "bench/limits/confinement.h"
-#include "env/posix/temp_dir.h"
+#include "env/posix/testing/temp_dir.h"
 
 namespace etalon::bench {
 namespace {

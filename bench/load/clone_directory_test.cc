@@ -5,7 +5,7 @@
 #include <filesystem>
 #include <fstream>
 
-#include "env/posix/temp_dir.h"
+#include "env/posix/testing/temp_dir.h"
 
 namespace etalon::bench {
 namespace {

@@ -6,8 +6,8 @@
 
 #include "bench/micro/stores.h"
 #include "common/random.h"
-#include "engine/bucket/nobody.h"
 #include "engine/bucket/state_machine.h"
+#include "engine/bucket/testing/nobody.h"
 
 namespace etalon::bucket {
 namespace {

@@ -7,7 +7,7 @@
 #include "bench/report/page.h"
 #include "bench/report/results.h"
 #include "bench/report/svg.h"
-#include "env/posix/temp_dir.h"
+#include "env/posix/testing/temp_dir.h"
 
 namespace etalon::bench {
 namespace {

@@ -105,6 +105,7 @@ GRPC_OK = ("rpc/", "storage/service/", "storage/main.cc", "router/service/", "ro
 ROCKSDB_OK = ("engine/store/rocksdb/", "engine/store/testing/", "bench/")
 CPPREST_OK = ("kube/http/",)
 SIMULATOR_OK = ("sim/", "fuzz/", "tests/")
+TEST_CODE_OK = (*SIMULATOR_OK, "bench/")
 SIMULATED_ENV = "env/sim/"
 UNORDERED = r"(?:unordered|flat_hash|node_hash)_(?:map|set)<[^;{}]*>\s+(\w+)\s*[;={]"
 ANY_ORDER = "// In any order: "  # and why, in the line above a walk whose order cannot show
@@ -142,7 +143,7 @@ def is_within(path: str, place: str) -> bool:
 
 
 def is_test(path):
-    return path.endswith("_test.cc") or "/testing/" in path or path.endswith("testing.h") or "_sim." in path
+    return path.endswith("_test.cc") or "/testing/" in path
 
 
 def code_of(text):
@@ -224,6 +225,8 @@ def check(path, text, headers=""):
             problems.append((line, "sim/ depends on this code, so not even its tests may include sim/"))
         if not name.startswith(OWN) or is_test(path):
             continue
+        if is_test(name) and not path.startswith(TEST_CODE_OK):
+            problems.append((line, "testing/ is for tests and benchmarks only"))
         if name.startswith(SIMULATED_ENV) and not path.startswith((SIMULATED_ENV, *SIMULATOR_OK)):
             problems.append((line, "env/sim/ is for tests only"))
         home = max((d for d in ARROWS if is_within(path, d)), key=len, default=None)
@@ -236,7 +239,7 @@ def unmatched_paths(paths: list[str]) -> list[str]:
     """The paths in the rules that match none of `paths`. After a move, such a rule would silently stop applying."""
     arrows = {name if name.endswith(".h") else name.removesuffix("/*") + "/"
               for home, names in ARROWS.items() for name in (home, *names)}
-    named = {*DETERMINISTIC, *EXCEPT, *OWN, *GRPC_OK, *ROCKSDB_OK, *CPPREST_OK, *SIMULATOR_OK, SIMULATED_ENV, *arrows}
+    named = {*DETERMINISTIC, *EXCEPT, *OWN, *GRPC_OK, *ROCKSDB_OK, *CPPREST_OK, *TEST_CODE_OK, SIMULATED_ENV, *arrows}
     return sorted(name for name in named if not any(path.startswith(name) for path in paths))
 
 
@@ -254,6 +257,7 @@ def self_test():
         "storage/node/h.h": "#include <grpcpp/grpcpp.h>\n",
         "engine/bucket/i.h": "#include <rocksdb/db.h>\n",
         "router/node/j.cc": '#include "env/sim/world.h"\n',
+        "router/node/product.cc": '#include "env/posix/testing/temp_dir.h"\n',
         "router/node/j_test.cc": '#include "sim/cluster/cluster.h"\n',
         "engine/bucket/k.cc": "#include <unordered_map>\nstd::unordered_map<int, int> seen_;\nfor (auto& x : seen_) {}\n",
         "engine/bucket/u.cc": "absl::flat_hash_map<int, int> seen_;\nfor (auto& x : seen_) {}\n",

@@ -9,7 +9,7 @@
 
 #include "ctl/kubernetes/testing/fake_kubectl.h"
 #include "ctl/platform.h"
-#include "env/posix/temp_dir.h"
+#include "env/posix/testing/temp_dir.h"
 #include "operator/manifest/abandon.h"
 
 namespace etalon::ctl {

@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-#include "env/posix/temp_dir.h"
+#include "env/posix/testing/temp_dir.h"
 #include "rpc/listen_address.h"
 #include "rpc/listen_sockets.h"
 #include "rpc/server.h"

@@ -15,7 +15,7 @@
 
 #include "common/metrics/listener.h"
 #include "env/posix/fd.h"
-#include "env/posix/temp_dir.h"
+#include "env/posix/testing/temp_dir.h"
 #include "rpc/access_control.h"
 #include "rpc/security_service.h"
 #include "rpc/server.h"

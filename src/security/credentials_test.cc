@@ -6,7 +6,7 @@
 #include <filesystem>
 #include <string>
 
-#include "env/posix/temp_dir.h"
+#include "env/posix/testing/temp_dir.h"
 #include "security/testing/test_realm.h"
 
 namespace etalon::security {

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "env/posix/becomes_true.h"
+#include "env/posix/testing/becomes_true.h"
 #include "etalon/v1/peer.pb.h"
 #include "etalon/v1/services.pb.h"
 #include "proto/elements.h"

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "common/ids.h"
-#include "env/posix/becomes_true.h"
+#include "env/posix/testing/becomes_true.h"
 #include "proto/format.h"
 #include "rpc/channel.h"
 #include "rpc/client/router_client.h"

@@ -13,7 +13,7 @@
 #include <string>
 
 #include "common/status.h"
-#include "env/posix/temp_dir.h"
+#include "env/posix/testing/temp_dir.h"
 #include "etalon/v1/admin.pb.h"
 #include "etalon/v1/topology.pb.h"
 #include "operator/platform/local/child_process.h"

@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "common/status.h"
-#include "env/posix/temp_dir.h"
+#include "env/posix/testing/temp_dir.h"
 #include "etalon/v1/admin.pb.h"
 #include "launcher/operator_process.h"
 #include "operator/platform/local/child_process.h"

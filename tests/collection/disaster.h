@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "env/posix/temp_dir.h"
+#include "env/posix/testing/temp_dir.h"
 #include "tests/collection/collection.h"
 #include "tests/collection/machines.h"
 

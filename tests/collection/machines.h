@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "env/posix/temp_dir.h"
+#include "env/posix/testing/temp_dir.h"
 #include "tests/collection/collection.h"
 
 namespace etalon::e2e {

@@ -6,9 +6,9 @@
 
 #include "common/bytes.h"
 #include "common/check.h"
-#include "engine/bucket/map_store.h"
-#include "engine/bucket/nobody.h"
 #include "engine/bucket/state_machine.h"
+#include "engine/bucket/testing/map_store.h"
+#include "engine/bucket/testing/nobody.h"
 
 namespace etalon::bucket {
 namespace {

@@ -8,7 +8,7 @@
 #include <map>
 #include <string>
 
-#include "env/posix/temp_dir.h"
+#include "env/posix/testing/temp_dir.h"
 #include "tests/powercut/story.h"
 
 namespace etalon::powercut {

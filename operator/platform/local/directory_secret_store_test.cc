@@ -7,7 +7,7 @@
 #include <filesystem>
 #include <thread>
 
-#include "env/posix/temp_dir.h"
+#include "env/posix/testing/temp_dir.h"
 #include "operator/platform/local/files.h"
 
 namespace etalon::controller {

@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "env/posix/temp_dir.h"
+#include "env/posix/testing/temp_dir.h"
 #include "etalon/v1/topology.pb.h"
 #include "operator/platform/local/ports.h"
 #include "proto/json.h"

@@ -8,7 +8,7 @@
 #include <fstream>
 #include <string>
 
-#include "env/posix/temp_dir.h"
+#include "env/posix/testing/temp_dir.h"
 #include "operator/platform/local/records.h"
 #include "operator/platform/local/status_file.h"
 

@@ -13,7 +13,7 @@
 #include <algorithm>
 #include <filesystem>
 
-#include "env/posix/temp_dir.h"
+#include "env/posix/testing/temp_dir.h"
 #include "operator/platform/local/files.h"
 
 namespace etalon::controller {

@@ -5,7 +5,7 @@
 
 #include <filesystem>
 
-#include "env/posix/temp_dir.h"
+#include "env/posix/testing/temp_dir.h"
 #include "operator/platform/local/files.h"
 #include "operator/platform/local/records.h"
 

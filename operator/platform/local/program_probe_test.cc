@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "env/posix/temp_dir.h"
+#include "env/posix/testing/temp_dir.h"
 #include "operator/platform/local/files.h"
 
 namespace etalon::controller {

@@ -16,7 +16,7 @@
 
 #include "backup/stores/files.h"
 #include "backup/stores/open_store.h"
-#include "env/posix/temp_dir.h"
+#include "env/posix/testing/temp_dir.h"
 
 namespace etalon::backup {
 namespace {

@@ -17,7 +17,7 @@
 #include "backup/stores/directory_store.h"
 #include "backup/stores/encryption_key.h"
 #include "backup/stores/open_store.h"
-#include "env/posix/temp_dir.h"
+#include "env/posix/testing/temp_dir.h"
 #include "security/crypto.h"
 
 namespace etalon::backup {

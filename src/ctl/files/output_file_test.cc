@@ -8,7 +8,7 @@
 
 #include "common/text/text_reader.h"
 #include "ctl/files/input_file.h"
-#include "env/posix/temp_dir.h"
+#include "env/posix/testing/temp_dir.h"
 
 namespace etalon::ctl {
 namespace {

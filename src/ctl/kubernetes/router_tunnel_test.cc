@@ -7,7 +7,7 @@
 #include <string>
 
 #include "ctl/kubernetes/testing/fake_kubectl.h"
-#include "env/posix/becomes_true.h"
+#include "env/posix/testing/becomes_true.h"
 
 namespace etalon::ctl {
 namespace {

@@ -8,7 +8,7 @@
 #include <string>
 
 #include "common/random.h"
-#include "engine/bucket/map_store.h"
+#include "engine/bucket/testing/map_store.h"
 
 namespace etalon::bucket::testing {
 namespace {

@@ -1,6 +1,6 @@
 #include "engine/bucket/calls.h"
 
-#include "engine/bucket/testing.h"
+#include "engine/bucket/testing/shard.h"
 
 namespace etalon::bucket::testing {
 namespace {

@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <limits>
 
-#include "engine/bucket/keyed_testing.h"
+#include "engine/bucket/testing/keyed.h"
 
 namespace etalon::bucket::testing {
 namespace {

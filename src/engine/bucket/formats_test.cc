@@ -2,7 +2,7 @@
 #include <string>
 #include <vector>
 
-#include "engine/bucket/keyed_testing.h"
+#include "engine/bucket/testing/keyed.h"
 
 namespace etalon::bucket::testing {
 namespace {

@@ -5,11 +5,11 @@
 #include <mutex>
 
 #include "common/random.h"
-#include "engine/bucket/history_model.h"
-#include "engine/bucket/testing.h"
+#include "engine/bucket/testing/history_model.h"
+#include "engine/bucket/testing/shard.h"
 #ifdef ETALON_ROCKSDB
 #include "engine/store/rocksdb/rocksdb_store.h"
-#include "env/posix/temp_dir.h"
+#include "env/posix/testing/temp_dir.h"
 #endif
 
 namespace etalon::bucket::testing {

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "common/random.h"
-#include "engine/bucket/keyed_testing.h"
+#include "engine/bucket/testing/keyed.h"
 #include "engine/bucket/txn.h"
 
 namespace etalon::bucket::testing {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "common/random.h"
-#include "engine/bucket/keyed_testing.h"
+#include "engine/bucket/testing/keyed.h"
 #include "proto/functions.h"
 
 namespace etalon::bucket::testing {

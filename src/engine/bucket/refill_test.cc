@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "engine/bucket/chunk_records.h"
-#include "engine/bucket/testing.h"
+#include "engine/bucket/testing/shard.h"
 
 namespace etalon::bucket::testing {
 namespace {

@@ -1,6 +1,6 @@
 // What a person decides for buckets that no rule settles any more.
 #include "engine/bucket/shard_state.h"
-#include "engine/bucket/testing.h"
+#include "engine/bucket/testing/shard.h"
 
 namespace etalon::bucket::testing {
 namespace {

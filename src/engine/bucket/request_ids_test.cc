@@ -2,7 +2,7 @@
 
 #include "common/bytes.h"
 #include "common/random.h"
-#include "engine/bucket/testing.h"
+#include "engine/bucket/testing/shard.h"
 #include "proto/request_ttl.h"
 
 namespace etalon::bucket::testing {

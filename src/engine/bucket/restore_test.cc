@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "engine/bucket/chunk_records.h"
-#include "engine/bucket/keyed_testing.h"
+#include "engine/bucket/testing/keyed.h"
 
 namespace etalon::bucket::testing {
 namespace {

@@ -2,7 +2,7 @@
 // machine of the shard. placement/routing_table_test.cc checks single tables.
 #include <gtest/gtest.h>
 
-#include "engine/bucket/testing.h"
+#include "engine/bucket/testing/shard.h"
 
 namespace etalon::bucket::testing {
 namespace {

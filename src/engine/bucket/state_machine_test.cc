@@ -1,6 +1,6 @@
 #include "engine/bucket/state_machine.h"
 
-#include "engine/bucket/testing.h"
+#include "engine/bucket/testing/shard.h"
 
 namespace etalon::bucket::testing {
 namespace {

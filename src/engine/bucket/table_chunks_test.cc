@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "engine/bucket/keyed_testing.h"
 #include "engine/bucket/record_kinds.h"
+#include "engine/bucket/testing/keyed.h"
 
 namespace etalon::bucket::testing {
 namespace {

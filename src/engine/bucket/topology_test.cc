@@ -1,5 +1,5 @@
 #include "engine/bucket/commands.h"
-#include "engine/bucket/testing.h"
+#include "engine/bucket/testing/shard.h"
 
 namespace etalon::bucket::testing {
 namespace {

@@ -1,6 +1,6 @@
 #include "engine/bucket/commands.h"
-#include "engine/bucket/keyed_testing.h"
-#include "engine/bucket/testing.h"
+#include "engine/bucket/testing/keyed.h"
+#include "engine/bucket/testing/shard.h"
 
 namespace etalon::bucket::testing {
 namespace {

@@ -1,7 +1,7 @@
 // The table of bucket states, and every ordered pair of it through apply.
 #include "engine/bucket/transitions.h"
 
-#include "engine/bucket/testing.h"
+#include "engine/bucket/testing/shard.h"
 
 namespace etalon::bucket::testing {
 namespace {

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "engine/consensus/replica_sim.h"
+#include "engine/consensus/testing/replica_sim.h"
 
 namespace etalon::consensus {
 namespace {

@@ -4,7 +4,7 @@
 
 #include <chrono>
 
-#include "engine/consensus/replica_sim.h"
+#include "engine/consensus/testing/replica_sim.h"
 
 namespace etalon::consensus {
 namespace {

@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/consensus/testing_peers.h"
+#include "engine/consensus/testing/peers.h"
 
 namespace etalon::consensus {
 namespace {

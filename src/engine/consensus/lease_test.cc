@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "engine/consensus/testing_time.h"
+#include "engine/consensus/testing/times.h"
 
 namespace etalon::consensus {
 namespace {

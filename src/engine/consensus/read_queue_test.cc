@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "engine/consensus/testing_time.h"
+#include "engine/consensus/testing/times.h"
 
 namespace etalon::consensus {
 namespace {

@@ -1,7 +1,7 @@
 // Replicas that wait to apply, members that are absent for long, and unequal election timeouts.
 #include <gtest/gtest.h>
 
-#include "engine/consensus/replica_sim.h"
+#include "engine/consensus/testing/replica_sim.h"
 
 namespace etalon::consensus {
 namespace {

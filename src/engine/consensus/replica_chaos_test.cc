@@ -4,7 +4,7 @@
 // seeds: --gtest_random_seed=N begins with another one, --gtest_repeat.
 #include <gtest/gtest.h>
 
-#include "engine/consensus/replica_sim.h"
+#include "engine/consensus/testing/replica_sim.h"
 
 namespace etalon::consensus {
 namespace {

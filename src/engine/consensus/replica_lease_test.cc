@@ -3,7 +3,7 @@
 // taken out of lease.cc, replica.cc or raft_glue.
 #include <gtest/gtest.h>
 
-#include "engine/consensus/replica_sim.h"
+#include "engine/consensus/testing/replica_sim.h"
 
 namespace etalon::consensus {
 namespace {

@@ -1,7 +1,7 @@
 // Followers that fell behind the log: snapshots, and how long the log is kept.
 #include <gtest/gtest.h>
 
-#include "engine/consensus/replica_sim.h"
+#include "engine/consensus/testing/replica_sim.h"
 
 namespace etalon::consensus {
 namespace {

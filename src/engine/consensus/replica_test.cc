@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "engine/consensus/replica_sim.h"
+#include "engine/consensus/testing/replica_sim.h"
 
 namespace etalon::consensus {
 namespace {

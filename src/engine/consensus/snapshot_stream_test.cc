@@ -5,7 +5,7 @@
 #include <functional>
 
 #include "common/random.h"
-#include "engine/consensus/testing_time.h"
+#include "engine/consensus/testing/times.h"
 
 namespace etalon::consensus {
 namespace {

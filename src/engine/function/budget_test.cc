@@ -5,7 +5,7 @@
 #include <string>
 #include <thread>
 
-#include "engine/function/testing.h"
+#include "engine/function/testing/fixture.h"
 
 namespace etalon::function {
 namespace {

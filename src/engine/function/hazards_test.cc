@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "engine/function/testing.h"
+#include "engine/function/testing/fixture.h"
 
 namespace etalon::function {
 namespace {

@@ -10,7 +10,7 @@
 
 #include "common/text/encoding.h"
 #include "common/text/utf8.h"
-#include "engine/function/testing.h"
+#include "engine/function/testing/fixture.h"
 
 namespace etalon::function {
 namespace {

@@ -1,6 +1,6 @@
 #include <string>
 
-#include "engine/function/testing.h"
+#include "engine/function/testing/fixture.h"
 
 namespace etalon::function {
 namespace {

@@ -4,7 +4,7 @@
 #include "engine/function/budget.h"
 #include "engine/function/string_library.h"
 #include "engine/function/table_library.h"
-#include "engine/function/testing.h"
+#include "engine/function/testing/fixture.h"
 
 namespace etalon::function {
 namespace {

@@ -3,7 +3,7 @@
 
 #include "common/bytes.h"
 #include "common/crc32c.h"
-#include "engine/log/testing.h"
+#include "engine/log/testing/log_node.h"
 
 namespace etalon::log {
 namespace {

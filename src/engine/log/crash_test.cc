@@ -6,7 +6,7 @@
 #include <optional>
 #include <set>
 
-#include "engine/log/testing.h"
+#include "engine/log/testing/log_node.h"
 
 namespace etalon::log {
 namespace {

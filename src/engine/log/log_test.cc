@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "engine/log/testing.h"
+#include "engine/log/testing/log_node.h"
 
 namespace etalon::log {
 namespace {

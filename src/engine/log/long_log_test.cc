@@ -1,7 +1,7 @@
 // A log that is much longer than its cache: what Open reads, and how old entries are found.
 #include <gtest/gtest.h>
 
-#include "engine/log/testing.h"
+#include "engine/log/testing/log_node.h"
 
 namespace etalon::log {
 namespace {

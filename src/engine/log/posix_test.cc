@@ -5,11 +5,11 @@
 #include <memory>
 
 #include "engine/log/log.h"
-#include "engine/log/testing.h"
+#include "engine/log/testing/log_node.h"
 #include "env/posix/clock.h"
 #include "env/posix/disk.h"
 #include "env/posix/loop_executor.h"
-#include "env/posix/temp_dir.h"
+#include "env/posix/testing/temp_dir.h"
 
 namespace etalon::log {
 namespace {

@@ -1,7 +1,7 @@
 // A full disk, a slow one, and a sync that fails.
 #include <gtest/gtest.h>
 
-#include "engine/log/testing.h"
+#include "engine/log/testing/log_node.h"
 
 namespace etalon::log {
 namespace {

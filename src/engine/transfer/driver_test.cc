@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "engine/bucket/testing.h"
+#include "engine/bucket/testing/shard.h"
 #include "env/sim/world.h"
 
 namespace etalon::transfer {

@@ -9,8 +9,8 @@
 #include <string>
 #include <thread>
 
-#include "env/posix/becomes_true.h"
-#include "env/posix/temp_dir.h"
+#include "env/posix/testing/becomes_true.h"
+#include "env/posix/testing/temp_dir.h"
 
 namespace etalon {
 namespace {

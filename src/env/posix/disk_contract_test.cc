@@ -7,7 +7,7 @@
 #include "env/posix/clock.h"
 #include "env/posix/disk.h"
 #include "env/posix/loop_executor.h"
-#include "env/posix/temp_dir.h"
+#include "env/posix/testing/temp_dir.h"
 #include "env/sim/world.h"
 
 namespace etalon {

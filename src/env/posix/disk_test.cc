@@ -15,7 +15,7 @@
 #include "env/posix/errno_status.h"
 #include "env/posix/loop_executor.h"
 #include "env/posix/private_directory.h"
-#include "env/posix/temp_dir.h"
+#include "env/posix/testing/temp_dir.h"
 
 namespace etalon {
 namespace {

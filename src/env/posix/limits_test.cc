@@ -7,7 +7,7 @@
 #include <fstream>
 #include <map>
 
-#include "env/posix/temp_dir.h"
+#include "env/posix/testing/temp_dir.h"
 
 namespace etalon {
 namespace {

@@ -6,7 +6,7 @@
 
 #include <optional>
 
-#include "env/posix/temp_dir.h"
+#include "env/posix/testing/temp_dir.h"
 
 namespace etalon {
 namespace {

@@ -5,7 +5,7 @@
 
 #include <fstream>
 
-#include "env/posix/temp_dir.h"
+#include "env/posix/testing/temp_dir.h"
 #include "kube/http/kubeconfig.h"
 
 namespace etalon::kube {

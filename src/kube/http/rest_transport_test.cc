@@ -11,7 +11,7 @@
 #include <fstream>
 #include <future>
 
-#include "env/posix/temp_dir.h"
+#include "env/posix/testing/temp_dir.h"
 #include "kube/http/testing/hostile_server.h"
 #include "kube/http/testing/http_test.h"
 

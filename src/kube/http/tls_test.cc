@@ -3,7 +3,7 @@
 
 #include <fstream>
 
-#include "env/posix/temp_dir.h"
+#include "env/posix/testing/temp_dir.h"
 #include "kube/http/testing/hostile_server.h"
 #include "kube/http/testing/http_test.h"
 

@@ -20,7 +20,7 @@ etalon_library(
   SOURCES batch_get_pager.cc map_pager.cc pager.cc resume_token.cc scan_pager.cc
   HEADERS batch_get_pager.h map_pager.h pager.h resume_token.h scan_pager.h
   DEPS api_mapping common wire
-  TESTS batch_get_pager_test.cc map_pager_test.cc pager_testing.h scan_pager_test.cc)
+  TESTS batch_get_pager_test.cc map_pager_test.cc testing/pagers.h scan_pager_test.cc)
 
 etalon_library(
   NAME store_service

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "proto/wire.h"
-#include "router/service/pager_testing.h"
+#include "router/service/testing/pagers.h"
 
 namespace etalon::router {
 namespace {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "proto/wire.h"
-#include "router/service/pager_testing.h"
+#include "router/service/testing/pagers.h"
 
 namespace etalon::router {
 namespace {

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "common/check.h"
-#include "env/posix/becomes_true.h"
+#include "env/posix/testing/becomes_true.h"
 #include "rpc/channel.h"
 
 namespace etalon::rpc::testing {

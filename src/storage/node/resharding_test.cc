@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "engine/bucket/testing.h"
+#include "engine/bucket/testing/shard.h"
 #include "env/sim/world.h"
 #include "proto/wire.h"
 

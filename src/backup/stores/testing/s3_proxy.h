@@ -10,7 +10,7 @@
 
 #include "backup/stores/testing/s3_server.h"
 #include "env/posix/child_process.h"
-#include "env/posix/temp_dir.h"
+#include "env/posix/testing/temp_dir.h"
 
 namespace etalon::backup {
 

@@ -16,11 +16,11 @@
 #include <vector>
 
 #include "backup/stores/s3_options.h"
-#include "env/posix/becomes_true.h"
 #include "env/posix/child_process.h"
 #include "env/posix/fd.h"
 #include "env/posix/os.h"
-#include "env/posix/temp_dir.h"
+#include "env/posix/testing/becomes_true.h"
+#include "env/posix/testing/temp_dir.h"
 
 namespace etalon::backup {
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "ctl/kubernetes/kubectl.h"
-#include "env/posix/temp_dir.h"
+#include "env/posix/testing/temp_dir.h"
 
 namespace etalon::ctl {
 

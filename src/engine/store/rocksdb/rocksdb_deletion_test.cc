@@ -14,7 +14,7 @@
 #include "engine/store/rocksdb/rocksdb_idle_compactor.h"
 #include "engine/store/testing/rocksdb_fixture.h"
 #include "engine/store/testing/tables.h"
-#include "env/posix/becomes_true.h"
+#include "env/posix/testing/becomes_true.h"
 
 namespace etalon::store {
 namespace {

@@ -14,7 +14,7 @@
 #include "engine/store/rocksdb/rocksdb_options.h"
 #include "engine/store/rocksdb/rocksdb_writer.h"
 #include "engine/store/testing/rocksdb_fixture.h"
-#include "env/posix/becomes_true.h"
+#include "env/posix/testing/becomes_true.h"
 #include "gtest/gtest.h"
 
 namespace etalon::store {

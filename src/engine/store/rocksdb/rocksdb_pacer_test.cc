@@ -9,7 +9,7 @@
 #include "engine/store/compaction/compaction_pace.h"
 #include "engine/store/testing/rocksdb_harness.h"
 #include "engine/store/testing/table_owner.h"
-#include "env/posix/becomes_true.h"
+#include "env/posix/testing/becomes_true.h"
 
 namespace etalon::store {
 namespace {

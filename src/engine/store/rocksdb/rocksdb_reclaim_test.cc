@@ -10,7 +10,7 @@
 #include "engine/store/rocksdb/rocksdb_reclaimer.h"
 #include "engine/store/testing/rocksdb_fixture.h"
 #include "engine/store/testing/tables.h"
-#include "env/posix/becomes_true.h"
+#include "env/posix/testing/becomes_true.h"
 
 namespace etalon::store {
 namespace {

@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "common/random.h"
-#include "engine/bucket/map_store.h"
+#include "engine/bucket/testing/map_store.h"
 
 namespace etalon::storage {
 namespace {

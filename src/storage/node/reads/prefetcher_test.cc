@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "engine/bucket/keyed_testing.h"
+#include "engine/bucket/testing/keyed.h"
 #include "storage/node/testing/call_world.h"
 
 namespace etalon::storage {

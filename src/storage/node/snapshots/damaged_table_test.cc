@@ -7,7 +7,7 @@
 #include "engine/bucket/checksum.h"
 #include "engine/bucket/forward_journal.h"
 #include "engine/bucket/meta_codec.h"
-#include "engine/bucket/testing.h"
+#include "engine/bucket/testing/shard.h"
 #include "engine/store/keys.h"
 #include "engine/store/testing/layered_store.h"
 #include "engine/transfer/chunks.h"

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "engine/bucket/testing.h"
+#include "engine/bucket/testing/shard.h"
 #include "engine/store/testing/wrapped_store.h"
 
 namespace etalon::storage {

@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-#include "engine/bucket/testing.h"
+#include "engine/bucket/testing/shard.h"
 #include "engine/store/testing/cold_store.h"
 #include "storage/node/calls/calls.h"
 #include "storage/node/testing/log_events.h"

@@ -8,7 +8,7 @@
 #include <optional>
 
 #include "engine/bucket/meta_codec.h"
-#include "engine/bucket/testing.h"
+#include "engine/bucket/testing/shard.h"
 #include "engine/store/memory/memory_store.h"
 #include "env/sim/world.h"
 #include "storage/node/membership/bootstrap.h"

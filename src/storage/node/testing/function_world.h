@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "engine/bucket/keyed_testing.h"
+#include "engine/bucket/testing/keyed.h"
 #include "storage/node/functions/function_checks.h"
 #include "storage/node/testing/call_world.h"
 

@@ -1,4 +1,4 @@
-#include "engine/consensus/replica_sim.h"
+#include "engine/consensus/testing/replica_sim.h"
 
 #include <gtest/gtest.h>
 

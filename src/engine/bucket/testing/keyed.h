@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "engine/bucket/testing.h"
+#include "engine/bucket/testing/shard.h"
 #include "placement/hash.h"
 #include "proto/format.h"
 

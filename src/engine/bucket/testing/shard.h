@@ -16,9 +16,9 @@
 #include <vector>
 
 #include "common/crc32c.h"
-#include "engine/bucket/map_store.h"
 #include "engine/bucket/request_ids.h"
 #include "engine/bucket/state_machine.h"
+#include "engine/bucket/testing/map_store.h"
 #include "engine/store/keys.h"
 #include "proto/wire.h"
 
