@@ -1,6 +1,6 @@
 #include "proto/functions.h"
 
-#include <array>
+#include <algorithm>
 #include <cstddef>
 
 #include "common/bytes.h"
@@ -8,23 +8,67 @@
 namespace etalon {
 namespace {
 
-// In the order of the enum.
-constexpr std::array<std::string_view, 9> kFunctionNames = {
-    "delete", "get", "insert", "mutate", "page", "put", "scan", "txn", "update"};
-static_assert(kFunctionNames.size() == static_cast<std::size_t>(Function::kStored));
+constexpr bool RowsAreInOrder() {
+  for (std::size_t i = 0; i < std::size(kFunctionTable); ++i) {
+    if (kFunctionTable[i].function != static_cast<Function>(i)) return false;
+  }
+  return true;
+}
+static_assert(RowsAreInOrder(), "the rows of kFunctionTable must be in the order of the enum");
+
+static_assert(std::all_of(std::begin(kFunctionTable), std::end(kFunctionTable),
+                          [](const FunctionTraits& row) {
+                            return row.min_format == kFirstFormat || !row.features.empty();
+                          }),
+              "a row with a later format needs `features` for its error message");
+
+static_assert(std::all_of(kBuiltInFunctions.begin(), kBuiltInFunctions.end(),
+                          [](const FunctionTraits& row) {
+                            return IsWrite(row.function) || row.min_format == kFirstFormat;
+                          }),
+              "only writes are checked against min_format");
 
 }  // namespace
 
-Function FunctionNamed(std::string_view name) {
-  for (std::size_t i = 0; i < kFunctionNames.size(); ++i) {
-    if (name == kFunctionNames[i]) return static_cast<Function>(i);
-  }
-  return name.find('.') == std::string_view::npos ? Function::kOther : Function::kStored;
+bool IsTxnOfDeletes(std::string_view args) {
+  v1::TxnArgs txn;
+  return txn.ParseFromArray(args.data(), static_cast<int>(args.size())) &&
+         !txn.mutations().empty() &&
+         std::all_of(txn.mutations().begin(), txn.mutations().end(),
+                     [](const v1::Mutation& mutation) { return mutation.delete_(); });
 }
 
-std::string_view FunctionName(Function function) {
-  if (function < Function::kStored) return kFunctionNames[static_cast<std::size_t>(function)];
-  return function == Function::kOther ? "other" : "stored";
+bool IsMutateOfDeletes(std::string_view args) {
+  v1::MutateArgs mutate;
+  return mutate.ParseFromArray(args.data(), static_cast<int>(args.size())) &&
+         !mutate.changes().empty() &&
+         std::all_of(mutate.changes().begin(), mutate.changes().end(),
+                     [](const v1::Change& change) {
+                       return change.delete_() || change.has_delete_range() || change.delete_all();
+                     });
+}
+
+Status NotInFormat(Function function, std::uint32_t format) {
+  const FunctionTraits& traits = TraitsOf(function);
+  return FailedPrecondition(Reason::kFormatTooOld,
+                            std::string(traits.features) + " need data format " +
+                                std::to_string(traits.min_format) + ", and format " +
+                                std::to_string(format) + " is in force. Finish the upgrade",
+                            {.number = format});
+}
+
+std::string BuiltInNames(bool (*selected)(Function)) {
+  std::string names;
+  for (const FunctionTraits& row : kBuiltInFunctions) {
+    if (selected(row.function)) names.append(names.empty() ? "" : ", ").append(row.name);
+  }
+  return names;
+}
+
+Status UnknownFunction(std::string_view function) {
+  return Status(Code::kUnimplemented, Reason::kUnknownFunction,
+                "there is no function '" + std::string(function.substr(0, 64)) + "': use " +
+                    BuiltInNames([](Function) { return true; }) + " or module.function");
 }
 
 bool IsRepeatable(const v1::ClientCall& call) {

@@ -4,7 +4,10 @@
 
 #include <fstream>
 #include <iterator>
+#include <map>
 #include <string>
+
+#include "proto/functions.h"
 
 namespace etalon {
 namespace {
@@ -91,6 +94,32 @@ TEST(Wire, ReasonsAgreeInNumberAndName) {
     EXPECT_NE(reasons->FindValueByNumber(number), nullptr)
         << number << " is in common/reason.h only";
   }
+}
+
+TEST(Wire, TheDocsListExactlyTheOperationsOfTheTable) {
+  std::ifstream file(ETALON_SOURCE_DIR "/docs/reference/router-service.md");
+  std::string line;
+  while (std::getline(file, line) && line != "| `function` | `args` | `result` |") continue;
+  // By name, the rest of its row. A row can have several names.
+  std::map<std::string, std::string> documented;
+  while (std::getline(file, line) && line.starts_with('|')) {
+    if (!line.starts_with("| `")) continue;
+    const std::size_t cell_end = line.find('|', 1);
+    for (std::size_t open = line.find('`'); open < cell_end;) {
+      const std::size_t close = line.find('`', open + 1);
+      ASSERT_LT(close, cell_end) << line;
+      documented[line.substr(open + 1, close - open - 1)] = line.substr(cell_end);
+      open = line.find('`', close + 1);
+    }
+  }
+  std::map<std::string, std::string> expected;
+  for (const FunctionTraits& row : kBuiltInFunctions) {
+    EXPECT_EQ(FunctionNamed(row.name), row.function) << row.name;
+    ASSERT_TRUE(row.args != nullptr && row.result != nullptr) << row.name;
+    expected[std::string(row.name)] =
+        "| `" + row.args()->name() + "` | `" + row.result()->name() + "` |";
+  }
+  EXPECT_EQ(documented, expected);
 }
 
 TEST(Wire, EveryReasonIsInTheDocs) {

@@ -8,7 +8,6 @@
 
 #include "common/division.h"
 #include "placement/modulus.h"
-#include "proto/change_view.h"
 #include "proto/elements.h"
 #include "proto/functions.h"
 #include "proto/request_ttl.h"
@@ -86,14 +85,12 @@ Flow::Kind FlowKindOf(const CallMachine::Traits& traits) {
 
 Status StatusOfReply(const v1::CallReply& reply, Function function, const NodeName& from) {
   Status status = FromProto(reply.status());
-  if (status.reason() != Reason::kUnknownFunction ||
-      (function != Function::kMutate && function != Function::kPage)) {
-    return status;
-  }
+  const FunctionTraits& traits = TraitsOf(function);
+  if (status.reason() != Reason::kUnknownFunction || traits.since.empty()) return status;
   return FailedPrecondition(
       Reason::kFormatTooOld,
-      fmt::format("{} needs version 0.3.0, and the storage {} is older: finish the upgrade",
-                  FunctionName(function), from));
+      fmt::format("{} needs version {}, and the storage {} is older: finish the upgrade",
+                  traits.name, traits.since, from));
 }
 
 Status Unreachable(const NodeName& peer) {
@@ -139,7 +136,7 @@ void Calls::Admit(SteadyTime now, Caller caller, const v1::ClientCall& call, Rou
   traits.read = IsRead(function) || call.mode() != v1::MODE_RW;
   traits.safe = traits.read || call.request().client() != 0;
   traits.stored = function == Function::kStored;
-  if (function == Function::kScan) traits.turn = value.value();  // its pages are at one replica
+  if (TraitsOf(function).keeps_snapshot) traits.turn = value.value();
   traits.deadline =
       now + (call.timeout_millis() == 0 ? options_.default_timeout
                                         : std::chrono::milliseconds(call.timeout_millis()));
@@ -166,9 +163,8 @@ void Calls::Admit(SteadyTime now, Caller caller, const v1::ClientCall& call, Rou
   pending.client = client;
   pending.flow.kind = FlowKindOf(traits);
   // Only a storage knows whether a stored function reads.
-  pending.paced =
-      !caller.request && (pending.flow.kind != Flow::Kind::kWrite ||
-                          (function == Function::kMutate && ReturnsValues(call.args())));
+  pending.paced = !caller.request && (pending.flow.kind != Flow::Kind::kWrite ||
+                                      MayReturnValues(function, call.args()));
   pending.caller = std::move(caller);
   pending.function = function;
   pending.fields = FieldsOfAllTries(call, value);

@@ -37,8 +37,7 @@ Status RequestBudget::CheckId(const v1::Call& call, std::uint64_t others) {
   if (!id || ids.Find(*id, now)) return OkStatus();
   if (ids.MoreExpiredThan(others, now)) {
     // The result of a function or a mutate may be larger than the one that it replaces.
-    const Function function = FunctionNamed(call.function());
-    const bool may_grow = function == Function::kStored || function == Function::kMutate;
+    const bool may_grow = TraitsOf(FunctionNamed(call.function())).may_return_values;
     if (!may_grow || weight < max_ids_ + max_ids_ / 16) return OkStatus();
     RemoveExpired();
   }
@@ -61,7 +60,7 @@ Result<std::uint64_t> RequestBudget::ReserveResult(const v1::Call& call,
     return bytes;
   }
   RemoveExpired();
-  if (FunctionNamed(call.function()) == Function::kMutate) {
+  if (FunctionNamed(call.function()) != Function::kStored) {
     return ResourceExhausted(
         "this shard's memory for previous values is full until their request IDs expire. Back off, "
         "use shorter timeouts, or raise --max-request-ids");

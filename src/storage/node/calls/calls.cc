@@ -36,33 +36,13 @@ bool MustRunAgain(const Status& status) {
   return status.code() == Code::kAborted || status.reason() == Reason::kTransferIsInProgress;
 }
 
-bool IsTxnOfDeletes(const CallTicket& ticket) {
+bool FreesSpace(const CallTicket& ticket) {
+  const auto frees_space = TraitsOf(ticket.function).frees_space;
   v1::Call call;
-  v1::TxnArgs args;
-  return ticket.function == Function::kTxn && call.ParseFromString(ticket.bytes) &&
-         args.ParseFromString(call.args()) && !args.mutations().empty() &&
-         std::all_of(args.mutations().begin(), args.mutations().end(),
-                     [](const v1::Mutation& mutation) { return mutation.delete_(); });
-}
-
-bool IsMutateOfDeletes(const CallTicket& ticket) {
-  v1::Call call;
-  v1::MutateArgs args;
-  return ticket.function == Function::kMutate && call.ParseFromString(ticket.bytes) &&
-         args.ParseFromString(call.args()) && !args.changes().empty() &&
-         std::all_of(args.changes().begin(), args.changes().end(), [](const v1::Change& change) {
-           return change.delete_() || change.has_delete_range() || change.delete_all();
-         });
+  return frees_space != nullptr && call.ParseFromString(ticket.bytes) && frees_space(call.args());
 }
 
 }  // namespace
-
-Status UnknownFunction(std::string_view function) {
-  return Status(
-      Code::kUnimplemented, Reason::kUnknownFunction,
-      "there is no function '" + std::string(function.substr(0, 64)) +
-          "': use get, put, insert, update, delete, scan, txn, mutate, page or module.function");
-}
 
 Calls::Calls(CallHost& host, Stats& stats, Random random, std::uint64_t max_request_ids,
              CallLimits limits)
@@ -311,9 +291,7 @@ void Calls::Settle(CallTicket* ticket) {
 Status Calls::CheckAllowed(const CallTicket& ticket) const {
   Status status = host_.WritesAllowed();
   if (status.reason() != Reason::kDiskFull) return status;
-  const bool frees_space =
-      ticket.function == Function::kDelete || IsTxnOfDeletes(ticket) || IsMutateOfDeletes(ticket);
-  return frees_space ? host_.DeletesAllowed() : status;
+  return FreesSpace(ticket) ? host_.DeletesAllowed() : status;
 }
 
 Status Calls::CheckLevel(const v1::Call& call) const {
@@ -462,8 +440,25 @@ void Calls::Read(CallTicket ticket, const v1::Call& call) {
     }
     return Finish(ticket, s);
   }
-  if (ticket.function == Function::kPage) return reads_.Page(std::move(ticket), call);
-  next_page ? reads_.Scan(std::move(ticket), call, scan) : reads_.Get(std::move(ticket), call);
+  switch (ticket.function) {
+    case Function::kGet:
+      return reads_.Get(std::move(ticket), call);
+    case Function::kPage:
+      return reads_.Page(std::move(ticket), call);
+    case Function::kScan:
+      return reads_.Scan(std::move(ticket), call, scan);
+    case Function::kDelete:
+    case Function::kInsert:
+    case Function::kMutate:
+    case Function::kPut:
+    case Function::kTxn:
+    case Function::kUpdate:
+    case Function::kStored:
+    case Function::kStoredRead:
+    case Function::kStoredWrite:
+    case Function::kOther:
+      ETALON_CHECK(false, "only built-in reads get here");
+  }
 }
 
 void Calls::OnOutcome(CallTicket&& ticket, bucket::CallOutcome outcome) {

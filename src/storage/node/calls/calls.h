@@ -37,9 +37,6 @@
 
 namespace etalon::storage {
 
-// What a function is answered with that is not built in.
-Status UnknownFunction(std::string_view function);
-
 struct CallLimits {
   std::uint64_t queued_bytes = 64u << 20;      // Of calls that are admitted and not answered.
   std::uint64_t checkpoint_bytes = 32u << 20;  // As in NodeOptions.

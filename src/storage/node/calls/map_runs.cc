@@ -145,12 +145,12 @@ Status Check(const v1::MapRun& request, std::uint8_t level, std::uint32_t bucket
   }
   const Function function = FunctionNamed(request.function());
   if (function == Function::kOther) return UnknownFunction(request.function());
-  if (function == Function::kPage || function == Function::kMutate) {
+  if (!TraitsOf(function).in_map_calls) {
     return InvalidArgument(
         request.function() +
         " works on one sharding key, not on whole buckets. Use scan or a stored function");
   }
-  if (IsWrite(request.function()) && !request.write()) {
+  if (IsWrite(function) && !request.write()) {
     return InvalidArgument(request.function() + " modifies records: set `write` in the request");
   }
   ETALON_RETURN_IF_ERROR(placement::CheckLevel(bucket_count, level));

@@ -5,8 +5,16 @@
 
 #include "engine/bucket/request_ids.h"
 #include "proto/elements.h"
+#include "proto/functions.h"
 
 namespace etalon::storage {
+
+static_assert(std::none_of(kBuiltInFunctions.begin(), kBuiltInFunctions.end(),
+                           [](const FunctionTraits& row) {
+                             return IsWrite(row.function) && row.may_return_values &&
+                                    row.function != Function::kMutate;
+                           }),
+              "a write that returns values must reserve their memory, as mutate does here");
 
 bool MutateResults::AreRequested(const v1::Call& call) {
   bool requested = false;

@@ -28,12 +28,7 @@ const std::shared_ptr<const FunctionCode>& Functions::CurrentCode() {
 
 Result<Function> Functions::Classify(std::string_view name) {
   const std::uint32_t format = host_.State().version();
-  if (format < kFunctionsFormat) {
-    return FailedPrecondition(Reason::kFormatTooOld,
-                              "stored functions need data format 4, and format " +
-                                  std::to_string(format) + " is in force. Finish the upgrade",
-                              {.number = format});
-  }
+  if (!IsInFormat(Function::kStored, format)) return NotInFormat(Function::kStored, format);
   const auto& declared = CurrentCode()->read_only;
   if (const auto found = declared.find(name); found != declared.end()) {
     return found->second ? Function::kStoredRead : Function::kStoredWrite;
