@@ -8,6 +8,7 @@
 #include "engine/store/keys.h"
 #include "etalon/v1/log.pb.h"
 #include "proto/elements.h"
+#include "proto/functions.h"
 
 namespace etalon::bucket {
 namespace {
@@ -29,7 +30,7 @@ namespace {
           const protozero::data_view name = fields.get_view();
           const std::string_view function(name.data(), name.size());
           if (function == kEffectsFunction) return false;  // Its mutations have sharding keys.
-          if (function != "put" && function != "delete") return true;
+          if (!TraitsOf(FunctionNamed(function)).blind) return true;
           break;
         }
         default:

@@ -168,6 +168,9 @@ TEST(CallsTest, BadArguments) {
     call = PutCall(1, "k", "v", function);
     EXPECT_EQ(s.sm->CheckArguments(call).reason(), Reason::kUnknownFunction) << function;
   }
+  EXPECT_EQ(
+      s.sm->CheckArguments(call).message(),
+      "\"frob\" is not a write function. Use one of delete, insert, mutate, put, txn, update");
   v1::PutArgs args;
   args.set_space("nowhere");
   call = PutCall(1, "k", "v");

@@ -80,30 +80,43 @@ class Compiler {
     txn_.unknown = false;
     txn_.names_sharding_key = false;
     txn_.effects.reset();
-    const std::string_view function = call_.function();
-    if (function == "put") {
-      ETALON_RETURN_IF_ERROR(Put());
-    } else if (function == "insert") {
-      txn_.failure = Reason::kKeyExists;
-      ETALON_RETURN_IF_ERROR(Put(Txn::Test::kAbsent));
-    } else if (function == "update") {
-      txn_.failure = Reason::kKeyNotFound;
-      ETALON_RETURN_IF_ERROR(Put(Txn::Test::kExists));
-    } else if (function == "delete") {
-      ETALON_RETURN_IF_ERROR(Delete());
-    } else if (function == "txn") {
-      ETALON_RETURN_IF_ERROR(Transaction());
-    } else if (function == "mutate") {
-      ETALON_RETURN_IF_ERROR(Mutate());
-    } else if (function == kEffectsFunction && state_.header().version() >= kFunctionsFormat) {
-      ETALON_RETURN_IF_ERROR(Effects());
-    } else {
+    const Function function = FunctionNamed(call_.function());
+    const std::uint32_t format = state_.header().version();
+    if (!IsInFormat(function, format)) {
       txn_.unknown = true;
-      return Status(Code::kUnimplemented, Reason::kUnknownFunction,
-                    "\"" + call_.function().substr(0, 64) +
-                        "\" is not a write function. Use put, insert, update, delete or txn");
+      return NotInFormat(function, format);
     }
-    return OkStatus();
+    switch (function) {
+      case Function::kPut:
+        return Put();
+      case Function::kInsert:
+        txn_.failure = Reason::kKeyExists;
+        return Put(Txn::Test::kAbsent);
+      case Function::kUpdate:
+        txn_.failure = Reason::kKeyNotFound;
+        return Put(Txn::Test::kExists);
+      case Function::kDelete:
+        return Delete();
+      case Function::kTxn:
+        return Transaction();
+      case Function::kMutate:
+        return Mutate();
+      case Function::kOther:
+        // The table has no row for effects, so that no client can send them.
+        if (call_.function() == kEffectsFunction && format >= kFunctionsFormat) return Effects();
+        break;
+      case Function::kGet:
+      case Function::kPage:
+      case Function::kScan:
+      case Function::kStored:
+      case Function::kStoredRead:
+      case Function::kStoredWrite:
+        break;
+    }
+    txn_.unknown = true;
+    return Status(Code::kUnimplemented, Reason::kUnknownFunction,
+                  "\"" + call_.function().substr(0, 64) +
+                      "\" is not a write function. Use one of " + BuiltInNames(IsWrite));
   }
 
  private:
@@ -159,14 +172,6 @@ class Compiler {
   }
 
   Status Mutate() {
-    if (const std::uint32_t format = state_.header().version(); format < kMutateFormat) {
-      txn_.unknown = true;
-      return FailedPrecondition(
-          Reason::kFormatTooOld,
-          "TTLs, range deletes and previous values need data format 6, and format " +
-              std::to_string(format) + " is in force. Finish the upgrade",
-          {.number = format});
-    }
     v1::MutateArgs args;
     ETALON_RETURN_IF_ERROR(Parse(&args));
     if (HasUnknownFields(args)) return UnknownOption();
