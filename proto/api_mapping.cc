@@ -261,19 +261,26 @@ Status CheckJsonResult(std::string_view result) {
 
 // Writes the outcome of a successful call into an api::v1::Response, or nothing if it fails.
 Status WriteOutcome(ApiRequest::CallCase kind, std::string_view result, pbf_writer& response) {
-  if (kind == ApiRequest::kGet) return PassResult(ApiResponse::kGetFieldNumber, result, response);
-  if (kind == ApiRequest::kMutate) {
-    return PassResult(ApiResponse::kMutateFieldNumber, result, response);
-  }
-  if (kind == ApiRequest::kScanPage) {
-    return PassResult(ApiResponse::kScanPageFieldNumber, result, response);
-  }
-  if (kind == ApiRequest::kFunction) {
-    ETALON_RETURN_IF_ERROR(CheckJsonResult(result));
-    pbf_writer(response, ApiResponse::kFunctionFieldNumber)
-        .add_string(api::v1::CallResponse::kResultJsonFieldNumber, result.data(), result.size());
-  } else {
-    response.add_message(ApiResponse::kWriteFieldNumber, "", 0);
+  switch (kind) {
+    case ApiRequest::kGet:
+      return PassResult(ApiResponse::kGetFieldNumber, result, response);
+    case ApiRequest::kMutate:
+      return PassResult(ApiResponse::kMutateFieldNumber, result, response);
+    case ApiRequest::kScanPage:
+      return PassResult(ApiResponse::kScanPageFieldNumber, result, response);
+    case ApiRequest::kFunction:
+      ETALON_RETURN_IF_ERROR(CheckJsonResult(result));
+      pbf_writer(response, ApiResponse::kFunctionFieldNumber)
+          .add_string(api::v1::CallResponse::kResultJsonFieldNumber, result.data(), result.size());
+      break;
+    case ApiRequest::kPut:
+    case ApiRequest::kInsert:
+    case ApiRequest::kUpdate:
+    case ApiRequest::kDelete:
+    case ApiRequest::kTxn:
+    case ApiRequest::CALL_NOT_SET:
+      response.add_message(ApiResponse::kWriteFieldNumber, "", 0);
+      break;
   }
   return OkStatus();
 }
@@ -306,9 +313,22 @@ Result<v1::ClientCall> ToClientCall(const ApiRequest& request) {
 }
 
 bool MayWrite(const ApiRequest& request) {
-  if (request.has_function()) return request.function().read().mode() == api::v1::READ_MODE_LEADER;
-  return !request.has_get() && !request.has_scan_page() &&
-         request.call_case() != ApiRequest::CALL_NOT_SET;
+  switch (request.call_case()) {
+    case ApiRequest::kPut:
+    case ApiRequest::kInsert:
+    case ApiRequest::kUpdate:
+    case ApiRequest::kDelete:
+    case ApiRequest::kTxn:
+    case ApiRequest::kMutate:
+      return true;
+    case ApiRequest::kFunction:
+      return request.function().read().mode() == api::v1::READ_MODE_LEADER;
+    case ApiRequest::kGet:
+    case ApiRequest::kScanPage:
+    case ApiRequest::CALL_NOT_SET:
+      break;
+  }
+  return false;
 }
 
 Result<v1::Target> ToTarget(const api::v1::ShardingKey& key) {
