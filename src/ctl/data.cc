@@ -2,7 +2,7 @@
 
 #include <charconv>
 #include <cstdio>
-#include <map>
+#include <memory>
 
 #include "common/random.h"
 #include "common/text/text_reader.h"
@@ -28,6 +28,13 @@ v1::ClientCall MakeCall(const v1::Target& key, v1::Mode mode, const std::string&
   call.set_function(function);
   call.set_args(std::move(args));
   return call;
+}
+
+// Null if `type` is.
+std::unique_ptr<google::protobuf::Message> NewMessage(FunctionTraits::MessageType type) {
+  if (type == nullptr) return nullptr;
+  return std::unique_ptr<google::protobuf::Message>(
+      google::protobuf::MessageFactory::generated_factory()->GetPrototype(type())->New());
 }
 
 Result<std::string> Run(Target& target, v1::ClientCall call) {
@@ -164,40 +171,21 @@ Status Delete(Target& target, Format format, const v1::Target& key, const std::s
 
 Status Call(Target& target, const v1::Target& key, const std::string& function,
             const std::string& args, v1::Mode mode) {
-  if (FunctionNamed(function) == Function::kStored)
-    return CallStored(target, key, function, args, mode);
-  const auto parse = [&](google::protobuf::Message* message) -> Result<std::string> {
+  const FunctionTraits& traits = TraitsOf(FunctionNamed(function));
+  if (traits.function == Function::kStored) return CallStored(target, key, function, args, mode);
+  // What this program does not know the router may; the arguments are its own affair.
+  std::string bytes = args;
+  if (const auto message = NewMessage(traits.args)) {
     const auto status =
-        google::protobuf::util::JsonStringToMessage(args.empty() ? "{}" : args, message);
+        google::protobuf::util::JsonStringToMessage(args.empty() ? "{}" : args, message.get());
     if (!status.ok())
       return InvalidArgument("the arguments of '" + function +
                              "' are invalid: " + std::string(status.message()));
-    return message->SerializeAsString();
-  };
-  v1::GetArgs get;
-  v1::PutArgs put;
-  v1::DeleteArgs del;
-  v1::ScanArgs scan;
-  v1::TxnArgs txn;
-  v1::MutateArgs mutate;
-  v1::PageArgs page;
-  const std::map<std::string, google::protobuf::Message*> messages = {
-      {"get", &get},   {"put", &put}, {"insert", &put},    {"update", &put}, {"delete", &del},
-      {"scan", &scan}, {"txn", &txn}, {"mutate", &mutate}, {"page", &page}};
-  // What this program does not know the router may; the arguments are its own affair.
-  std::string bytes = args;
-  if (const auto known = messages.find(function); known != messages.end()) {
-    ETALON_ASSIGN_OR_RETURN(bytes, parse(known->second));
+    bytes = message->SerializeAsString();
   }
   ETALON_ASSIGN_OR_RETURN(const std::string answer,
                           Run(target, MakeCall(key, mode, function, std::move(bytes))));
-  v1::GetResult got;
-  v1::ScanResult scanned;
-  v1::MutateResult mutated;
-  v1::PageResult paged;
-  const std::map<std::string, google::protobuf::Message*> results = {
-      {"get", &got}, {"scan", &scanned}, {"mutate", &mutated}, {"page", &paged}};
-  google::protobuf::Message* result = results.contains(function) ? results.at(function) : nullptr;
+  const auto result = NewMessage(traits.result);
   std::string json;  // what is made is added to what is there
   if (result != nullptr && result->ParseFromString(answer)) {
     (void)google::protobuf::util::MessageToJsonString(*result, &json);

@@ -24,8 +24,10 @@ bool LacksTypedApi(const client::Error& error) {
          (error.reason.empty() || error.type == client::ErrorType::kOutcomeUnknown);
 }
 
+// The calls that are older than the typed API. A new operation does not belong here.
 bool HasFallback(const api::v1::Request& request) {
-  return !request.has_mutate() && !request.has_scan_page();
+  return request.has_get() || request.has_put() || request.has_insert() || request.has_update() ||
+         request.has_delete_() || request.has_txn() || request.has_function();
 }
 
 // `login` outlives the result. A client cannot change to plaintext, so it keeps the last
