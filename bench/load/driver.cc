@@ -45,6 +45,7 @@ struct Caller {
   std::array<Samples, kKinds.size()> by_kind;
   std::map<std::string, std::uint64_t> errors;
   std::vector<Duration> longest;
+  std::vector<std::uint64_t> succeeded;  // As long as `longest`.
 };
 
 class Run {
@@ -104,7 +105,11 @@ class Run {
       ++caller.errors[NameOf(status)];
     }
     const auto slice = static_cast<std::size_t>((now - measure_from_) / Measured::kSlice);
-    if (caller.longest.size() <= slice) caller.longest.resize(slice + 1);
+    if (caller.longest.size() <= slice) {
+      caller.longest.resize(slice + 1);
+      caller.succeeded.resize(slice + 1);
+    }
+    if (status.ok()) ++caller.succeeded[slice];
     caller.longest[slice] = std::max<Duration>(caller.longest[slice], now - from);
   }
 
@@ -221,8 +226,10 @@ class Run {
       out.warm_up_calls += caller->warm_up_calls;
       out.warm_up_failures += caller->warm_up_failures;
       out.longest.resize(std::max(out.longest.size(), caller->longest.size()));
+      out.succeeded.resize(out.longest.size());
       for (std::size_t i = 0; i < caller->longest.size(); ++i) {
         out.longest[i] = std::max(out.longest[i], caller->longest[i]);
+        out.succeeded[i] += caller->succeeded[i];
       }
     }
     return out;

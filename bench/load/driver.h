@@ -74,6 +74,8 @@ struct Measured {
   // time.
   static constexpr Duration kSlice = std::chrono::milliseconds(50);
   std::vector<Duration> longest;
+  // The number of calls that ended without an error in each of those slices.
+  std::vector<std::uint64_t> succeeded;
 
   std::uint64_t calls() const;
   std::uint64_t failures() const;

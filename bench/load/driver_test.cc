@@ -6,9 +6,11 @@
 #include <chrono>
 #include <condition_variable>
 #include <cstddef>
+#include <cstdint>
 #include <deque>
 #include <memory>
 #include <mutex>
+#include <numeric>
 #include <thread>
 #include <utility>
 
@@ -113,6 +115,17 @@ TEST(OpenLoop, ARefusedCallCountsAsFailedAndFreesItsCaller) {
   const Measured measured = DriveOpenLoop(&counts, kLength, 10);
   EXPECT_EQ(measured.failures(), kScheduledCalls / 10);
   EXPECT_EQ(measured.calls() + measured.failures(), kScheduledCalls);
+}
+
+// The first reply comes after the first slice.
+TEST(OpenLoop, CountsEachSuccessfulCallInTheSliceInWhichItEnds) {
+  CallCounts counts;
+  const Measured measured = DriveOpenLoop(&counts, Measured::kSlice, 10);
+  ASSERT_GE(measured.succeeded.size(), 2);
+  EXPECT_EQ(measured.succeeded.size(), measured.longest.size());
+  EXPECT_EQ(measured.succeeded.front(), 0);
+  EXPECT_EQ(std::accumulate(measured.succeeded.begin(), measured.succeeded.end(), std::uint64_t{0}),
+            measured.calls());
 }
 
 }  // namespace

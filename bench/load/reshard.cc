@@ -142,7 +142,10 @@ Json ToJson(const ReshardReport& r) {
               {"retries", r.meanwhile.retries},
               {"errors", r.meanwhile.errors},
               {"timelineBefore", Timeline(r.undisturbed)},
-              {"timeline", Timeline(r.meanwhile)}};
+              {"timeline", Timeline(r.meanwhile)},
+              {"callsTimelineBefore", r.undisturbed.succeeded},
+              {"callsTimeline", r.meanwhile.succeeded},
+              {"sliceSeconds", std::chrono::duration<double>(Measured::kSlice).count()}};
   if (r.p99_millis_after) out["p99WriteMillisAfter"] = *r.p99_millis_after;
   if (r.cpu_seconds_per_gb) out["storageCpuSecondsPerGb"] = *r.cpu_seconds_per_gb;
   if (const auto& still = r.moves.unwritable) {
