@@ -2,6 +2,7 @@
 
 import contextlib
 import io
+import re
 import shutil
 import tempfile
 import unittest
@@ -10,7 +11,7 @@ from pathlib import Path
 import measure
 import render
 import tables
-from results import RESULTS, ROOT, BenchmarkError, load
+from results import RESULTS, ROOT, BenchmarkError, Result, load
 from runners import figures_in, figures_of
 
 
@@ -38,14 +39,28 @@ class RenderTest(unittest.TestCase):
         self.assertIn(message, errors.getvalue())
         self.assertEqual(self.pages(), before)
 
-    def test_a_new_median_reaches_both_pages(self):
+    def test_a_new_median_reaches_all_pages(self):
         with self.editing("resharding") as result:
             result.runs[tables.MOVE]["mebibytesPerSecond"] = [99999, 1, 12345]
         self.assert_check_fails("out of date")
         self.assertEqual(render.main([], self.root), 0)
         for text in self.pages():
-            self.assertIn("12,300 MiB/s", text)
+            self.assertIn("| 12,300 ", text)
         self.assertEqual(render.main(["--check"], self.root), 0)
+
+    def test_a_cell_holds_one_value(self):
+        for question, result in load(self.root / RESULTS).items():
+            header, *rows = tables.BY_QUESTION[question](result)
+            for row in rows:
+                self.assertEqual(row.count("|"), header.count("|"), row)
+                for cell in row.split("|")[1:]:
+                    self.assertLessEqual(len(re.findall(r"\d[\d,.]*", cell)), 1, row)
+
+    def test_the_spread_is_that_of_the_least_steady_run(self):
+        result = Result("", "", {"a": {"rate": [90, 100, 110]}, "b": {"rate": [10, 14, 9]}, "once": {"rate": [5]}})
+        self.assertEqual(tables.spread(result, "rate", "a"), "20%")
+        self.assertEqual(tables.spread(result, "rate", "a", "b"), "50%")
+        self.assertEqual(tables.spread(result, "rate", "a", "once"), "unknown")
 
     def test_versions_cannot_be_mixed(self):
         with self.editing("backup") as result:
@@ -62,7 +77,38 @@ class RenderTest(unittest.TestCase):
         self.assert_check_fails("headline")
 
 
+class ClaimsTest(unittest.TestCase):
+    """Checks what pages say about the results in words. If a test fails, rewrite the pages that it names."""
+
+    def median(self, question, run, figure):
+        return load(ROOT / RESULTS)[question].medians(run)[figure]
+
+    def test_redis_and_valkey_serve_calls_faster(self):
+        for call in ("put", "get"):
+            ours, *peers = (
+                self.median("calls-peers", f"calls-1/{system}/{call}, 64 outstanding", "callsPerSecond")
+                for system in ("etalon", "redis", "valkey")
+            )
+            self.assertLess(ours, min(peers), "README.md, docs/start/why-etalon.md")
+
+    def test_a_failover_takes_about_a_second(self):
+        self.assertAlmostEqual(self.median("failover", tables.KILLED, "seconds"), 1, delta=0.5, msg="docs/concepts/guarantees.md")
+
+    def test_a_freeze_takes_tens_of_milliseconds(self):
+        self.assertTrue(10 <= self.median("resharding", tables.MOVE, "unwritableMillisP50") < 100, "docs/concepts/sharding.md")
+
+    def test_a_backup_costs_clients_about_a_tenth(self):
+        self.assertAlmostEqual(self.median("backup", "backup/etalon", "rateKeptPercent"), 90, delta=5, msg="docs/operate/backup.md")
+
+
 class MeasureTest(unittest.TestCase):
+    def test_exactly_the_tables_with_other_systems_are_comparisons(self):
+        for question, result in load(ROOT / RESULTS).items():
+            compares = bool(re.search("vshard|redis|valkey|etcd|kvrocks", " ".join(result.runs), re.IGNORECASE))
+            self.assertEqual(question in tables.COMPARISONS, compares, question)
+            if compares:
+                self.assertEqual(measure.default_rounds(question), 3)
+
     def test_every_table_can_be_measured(self):
         self.assertEqual(measure.QUESTIONS.keys(), tables.BY_QUESTION.keys())
 

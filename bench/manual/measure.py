@@ -15,6 +15,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import render
+import tables
 from results import RESULTS, ROOT, BenchmarkError, Result
 from runners import Runner, Runs
 
@@ -29,9 +30,8 @@ class Question:
 QUESTIONS = {
     "resharding": Question(lambda runner: runner.scenario("reshard-3"), rounds=3),
     "calls": Question(lambda runner: runner.scenario("sustained-3"), rounds=3),
-    "resharding-peers": Question(
-        lambda runner: runner.scenario("reshard-1kib", "reshard-100b", "reshard-paced", "reshard-replicated")
-    ),
+    "resharding-peers": Question(lambda runner: runner.scenario("reshard-1kib", "reshard-replicated")),
+    "resharding-settings": Question(lambda runner: runner.scenario("reshard-secure", "reshard-100b", "reshard-paced")),
     "calls-peers": Question(lambda runner: runner.scenario("calls-1", "calls-3")),
     "go": Question(lambda runner: runner.go_client("speed")),
     "ycsb": Question(lambda runner: runner.go_client("ycsb")),
@@ -43,6 +43,10 @@ QUESTIONS = {
     "buckets": Question(lambda runner: runner.scenario("buckets")),
     "shards": Question(Runner.shards, dev_targets=("shards_bench",)),
 }
+
+
+def default_rounds(name: str) -> int:
+    return tables.COMPARISON_ROUNDS if name in tables.COMPARISONS else QUESTIONS[name].rounds
 
 
 def build(preset: str, targets: Sequence[str]) -> None:
@@ -69,7 +73,7 @@ def main(arguments: Sequence[str]) -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("questions", nargs="*", metavar="QUESTION", help=f"any of {', '.join(QUESTIONS)} (default: all)")
     parser.add_argument(
-        "--rounds", type=int, choices=range(1, 100), metavar="N", help="default: 1 to 5, depending on the question"
+        "--rounds", type=int, choices=range(1, 100), metavar="N", help="default: 3 for a comparison, otherwise 1 to 5"
     )
     parser.add_argument("--no-build", action="store_true", help="use build/release and build/dev as they are")
     options = parser.parse_args(arguments)
@@ -85,7 +89,7 @@ def main(arguments: Sequence[str]) -> int:
     failed = False
     for name in names:
         try:
-            result = measure(runner, name, options.rounds or QUESTIONS[name].rounds)
+            result = measure(runner, name, options.rounds or default_rounds(name))
             render.table_of(name, result)  # This rejects a result that lacks a peer.
             result.save(ROOT / RESULTS / f"{name}.json")
         except BenchmarkError as error:

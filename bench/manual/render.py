@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Writes the tables of docs/reference/benchmarks.md and README.md from bench/results.
+"""Writes the tables of docs/reference/benchmarks.md and other pages from bench/results.
 
 It replaces the text between <!--bench:NAME--> and <!--/bench-->, and leaves the rest of each page alone.
 """
@@ -13,7 +13,7 @@ from pathlib import Path
 import tables
 from results import RESULTS, ROOT, BenchmarkError, Result, load
 
-PAGES = ("README.md", "docs/reference/benchmarks.md")
+PAGES = ("README.md", "docs/reference/benchmarks.md", "docs/operate/scaling.md")
 BLOCK = re.compile(r"<!--bench:([\w-]+)-->\n.*?<!--/bench-->", re.DOTALL)
 
 
@@ -29,7 +29,7 @@ def table_of(question: str, result: Result) -> str:
     except KeyError as missing:
         raise BenchmarkError(f"the result of '{question}' lacks {missing}") from None
     rounds = min(map(result.rounds, result.runs))
-    return f"    bench/manual/measure.py {question} --rounds={rounds}\n\n{table}"
+    return f"    bench/manual/measure.py {question} --rounds={rounds}    # version {result.version}\n\n{table}"
 
 
 def rendered_pages(root: Path) -> dict[Path, str]:
@@ -39,6 +39,7 @@ def rendered_pages(root: Path) -> dict[Path, str]:
     blocks = {question: table_of(question, results[question]) for question in tables.BY_QUESTION}
     blocks["setup"] = tables.setup(results)
     blocks["headline"] = markdown(tables.headline(results))
+    blocks["paces"] = markdown(tables.paces(results))
     pages = {root / page: (root / page).read_text(encoding="utf-8") for page in PAGES}
     if unmatched := blocks.keys() ^ {name for text in pages.values() for name in BLOCK.findall(text)}:
         raise BenchmarkError(f"these blocks are unknown or on no page: {' '.join(sorted(unmatched))}")

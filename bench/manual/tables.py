@@ -1,4 +1,7 @@
-"""The contents of each table. A function yields the header and then the rows, with " | " between cells."""
+"""The contents of each table. A function yields the header and then the rows, with " | " between cells.
+
+A cell holds one value, so a range or a second percentile gets its own column or row.
+"""
 
 import statistics
 from collections.abc import Callable, Iterator, Mapping
@@ -9,9 +12,13 @@ from results import Result
 Rows = Iterator[str]
 
 DIVISORS = {"": 1, "ms": 1000, "MiB": 1 << 20, "GB": 10**9}
+EXTREMES = {"lowest": min, "highest": max}
 MOVE = "reshard-3/etalon"
+FULL_MOVE = "reshard-replicated/etalon"
 SUSTAINED = "sustained-3/etalon/{}, 512 outstanding"
 KILLED = "the process is killed"
+MOVE_HEADER = " | writes/s before | writes/s during | longest write, ms | idle CPU"
+MOVE_CELLS = " | {writesPerSecondBefore} | {writesPerSecondMeanwhile} | {longestWriteMillis} | {idleCpuPercent:%}"
 
 
 def number(value: float) -> str:
@@ -21,7 +28,7 @@ def number(value: float) -> str:
 
 
 def fill(result: Result, run: str, template: str) -> str:
-    """Replaces {figure} with its median. The formats are %, range (of the rounds), and a unit for microseconds or bytes."""
+    """Replaces {figure} with its median. The formats are %, lowest and highest (round), and a unit for microseconds or bytes."""
     medians = result.medians(run)
     text = ""
     for literal, name, unit, _ in Formatter().parse(template):
@@ -30,189 +37,212 @@ def fill(result: Result, run: str, template: str) -> str:
             continue
         if unit == "%":
             text += f"{medians[name]:.0f}%"
-        elif unit == "range":
-            text += f"{number(min(result.runs[run][name]))}–{number(max(result.runs[run][name]))}"
+        elif unit in EXTREMES:
+            text += number(EXTREMES[unit](result.runs[run][name]))
         else:
             text += number(medians[name] / DIVISORS[unit or ""])
     return text
 
 
+def with_range(figure: str) -> str:
+    """Returns the template of three cells: the median, the lowest round and the highest round."""
+    return f" | {{{figure}}} | {{{figure}:lowest}} | {{{figure}:highest}}"
+
+
+def spread(result: Result, figure: str, *runs: str) -> str:
+    """Returns the distance between the lowest and the highest round as a share of the median, for the run where it is largest."""
+    series = [result.runs[run][figure] for run in runs]
+    if min(map(len, series)) == 1:
+        return "unknown"
+    return f"{max((max(values) - min(values)) / statistics.median(values) for values in series):.0%}"
+
+
 def setup(results: Mapping[str, Result]) -> str:
     syncs = [value for result in results.values() for run in result.runs.values() for value in run.get("fdatasyncP50Micros", [])]
     return (
-        f"Version {results['calls'].version}. All processes, including the load generator, share {results['calls'].machine}.\n"
+        f"All tables are from one kind of machine. All processes, including the load generator, share {results['calls'].machine}.\n"
         f"Every write is synced to a majority, and `fdatasync` takes {number(statistics.median(syncs) / 1000)} ms.\n"
     )
 
 
 def headline(results: Mapping[str, Result]) -> Rows:
     yield "with three replicas per shard | median"
-    yield fill(
-        results["resharding"],
-        MOVE,
-        "resharding under 16 writers, moving {mebibytes} MiB | {mebibytesPerSecond} MiB/s; writers keep {rateKeptPercent:%} of their rate",
-    )
-    yield fill(results["calls"], SUSTAINED.format("put"), "sustained puts, C++ client, 512 in flight | {callsPerSecond}/s")
-    yield fill(results["calls"], SUSTAINED.format("get"), "cached gets after those puts | {callsPerSecond}/s")
-    yield fill(results["failover"], KILLED, "failover after a leader is killed | {seconds} s")
+    for question, run, row in (
+        ("resharding", MOVE, "resharding under 16 writers, moving {mebibytes} MiB | {mebibytesPerSecond} MiB/s"),
+        ("resharding", MOVE, "write rate that the writers keep meanwhile | {rateKeptPercent:%}"),
+        ("calls", SUSTAINED.format("put"), "sustained puts, C++ client, 512 in flight | {callsPerSecond}/s"),
+        ("calls", SUSTAINED.format("get"), "cached gets after those puts | {callsPerSecond}/s"),
+        ("failover", KILLED, "failover after a leader is killed | {seconds} s"),
+    ):
+        yield fill(results[question], run, row)
+
+
+def paces(results: Mapping[str, Result]) -> Rows:
+    yield "pace | MiB moved | MiB/s | write rate kept | hours for 100 GiB"
+    for pace, result, run in (("Adaptive", results["resharding"], MOVE), ("Full", results["resharding-peers"], FULL_MOVE)):
+        hours = number(100 * 1024 / result.medians(run)["mebibytesPerSecond"] / 3600)
+        yield f"`{pace}` | {fill(result, run, '{mebibytes} | {mebibytesPerSecond} | {rateKeptPercent:%}')} | {hours}"
 
 
 def resharding(result: Result) -> Rows:
-    yield "measure | result"
-    for row in (
-        "moving {mebibytes} MiB | {mebibytesPerSecond} MiB/s ({mebibytesPerSecond:range})",
-        "write rate kept | {rateKeptPercent:%} ({rateKeptPercent:range}) of {writesPerSecondBefore}/s",
-        "a bucket's write pause: p50, p99 | {unwritableMillisP50}, {unwritableMillisP99} ms",
-        "longest write | {longestWriteMillis} ms",
-        "idle CPU | {idleCpuPercent:%}",
-    ):
-        yield fill(result, MOVE, row)
+    yield "measure | median | lowest | highest"
+    for label, figure in {
+        "moving {mebibytes} MiB, MiB/s": "mebibytesPerSecond",
+        "writes/s before the move": "writesPerSecondBefore",
+        "writes/s during the move": "writesPerSecondMeanwhile",
+        "write rate kept, %": "rateKeptPercent",
+        "a bucket's write pause, p50, ms": "unwritableMillisP50",
+        "a bucket's write pause, p99, ms": "unwritableMillisP99",
+        "longest write, ms": "longestWriteMillis",
+        "idle CPU, %": "idleCpuPercent",
+    }.items():
+        yield fill(result, MOVE, label + with_range(figure))
 
 
 def resharding_peers(result: Result) -> Rows:
-    yield "system | record bytes | MiB/s | writes/s: before, during | longest write, ms | idle CPU"
-    cells = " | {mebibytesPerSecond} | {writesPerSecondBefore}, {writesPerSecondMeanwhile} | {longestWriteMillis} | {idleCpuPercent:%}"
+    yield "system | replicas | MiB moved | MiB/s | spread" + MOVE_HEADER
+    for scenario, replicas in (("reshard-1kib", 1), ("reshard-replicated", 3)):
+        for system, label in {"etalon": "Etalon", "vshard-15": "VShard", "valkey": "Valkey"}.items():
+            run = f"{scenario}/{system}"
+            rate = f"{{mebibytes}} | {{mebibytesPerSecond}} | {spread(result, 'mebibytesPerSecond', run)}"
+            yield fill(result, run, f"{label} | {replicas} | {rate}{MOVE_CELLS}")
+
+
+def resharding_settings(result: Result) -> Rows:
+    yield "setting | MiB moved | MiB/s" + MOVE_HEADER
     for run, label in {
-        "reshard-1kib/etalon": "Etalon | 1,024",
-        "reshard-1kib/etalon-secure": "Etalon, secured | 1,024",
-        "reshard-paced/etalon": "Etalon, paced | 1,024",
-        "reshard-1kib/vshard-15": "VShard, 15 workers | 1,024",
-        "reshard-1kib/valkey": "Valkey | 1,024",
-        "reshard-100b/etalon": "Etalon | 100",
-        "reshard-100b/valkey": "Valkey | 100",
-        "reshard-replicated/etalon": "Etalon, 3 replicas | 1,024",
-        "reshard-replicated/vshard-15": "VShard, 3 replicas | 1,024",
-        "reshard-replicated/valkey": "Valkey, 3 replicas | 1,024",
+        "reshard-secure/etalon": "`pace: Full`",
+        "reshard-secure/etalon-secure": "the same with `security: {}`",
+        "reshard-100b/etalon": "`pace: Full` with 100-byte records",
+        "reshard-paced/etalon": "the default pace, limited to 8 MiB/s per source",
     }.items():
-        yield label + fill(result, run, cells)
+        yield label + fill(result, run, " | {mebibytes} | {mebibytesPerSecond}" + MOVE_CELLS)
 
 
 def calls(result: Result) -> Rows:
-    yield "call | per second | p50, p99, ms | CPU per call: router, all storages, µs | idle CPU"
-    cells = (
-        " | {callsPerSecond} ({callsPerSecond:range}) | {p50Micros:ms}, {p99Micros:ms}"
-        " | {routerCpuMicros}, {storagesCpuMicros} | {idleCpuPercent:%}"
-    )
+    yield "call | per second | lowest | highest | p50, ms | p99, ms | router CPU, µs | storage CPU, µs | idle CPU"
+    cells = " | {p50Micros:ms} | {p99Micros:ms} | {routerCpuMicros} | {storagesCpuMicros} | {idleCpuPercent:%}"
     for call in ("put", "get"):
-        yield call + fill(result, SUSTAINED.format(call), cells)
+        yield call + fill(result, SUSTAINED.format(call), with_range("callsPerSecond") + cells)
 
 
 def calls_peers(result: Result) -> Rows:
-    yield "system | single put, p50, ms | puts/s | gets/s | idle CPU during puts"
+    yield "system | replicas | single put, p50, ms | puts/s | gets/s | spread | idle CPU during puts"
     for run, label in {
-        "calls-1/etalon": "Etalon",
-        "calls-1/etalon-secure": "Etalon, secured",
-        "calls-1/vshard": "VShard",
-        "calls-1/redis": "Redis",
-        "calls-1/valkey": "Valkey",
-        "calls-3/etalon": "Etalon, 3 replicas",
-        "calls-3/etcd": "etcd, 3 members",
+        "calls-1/etalon": "Etalon | 1",
+        "calls-1/etalon-secure": "Etalon, secured | 1",
+        "calls-1/vshard": "VShard | 1",
+        "calls-1/redis": "Redis | 1",
+        "calls-1/valkey": "Valkey | 1",
+        "calls-3/etalon": "Etalon | 3",
+        "calls-3/etcd": "etcd | 3",
     }.items():
-        columns = (
-            ("put, 1", "{p50Micros:ms}"),
-            ("put, 64", "{callsPerSecond}"),
-            ("get, 64", "{callsPerSecond}"),
-            ("put, 64", "{idleCpuPercent:%}"),
-        )
-        yield " | ".join([label, *(fill(result, f"{run}/{load} outstanding", cell) for load, cell in columns)])
+        single, puts, gets = (f"{run}/{load} outstanding" for load in ("put, 1", "put, 64", "get, 64"))
+        cells = [fill(result, single, "{p50Micros:ms}"), *(fill(result, load, "{callsPerSecond}") for load in (puts, gets))]
+        yield " | ".join([label, *cells, spread(result, "callsPerSecond", puts, gets), fill(result, puts, "{idleCpuPercent:%}")])
 
 
 def go(result: Result) -> Rows:
-    yield "through | puts/s | p50, p99, ms | idle CPU"
+    yield "through | puts/s | spread | p50, ms | p99, ms | idle CPU"
     for run in ("Go client", "unary `Store.Put`", "VShard"):
-        yield run + fill(result, run, " | {callsPerSecond} | {p50Micros:ms}, {p99Micros:ms} | {idleCpuPercent:%}")
+        rate = f" | {{callsPerSecond}} | {spread(result, 'callsPerSecond', run)}"
+        yield run + fill(result, run, rate + " | {p50Micros:ms} | {p99Micros:ms} | {idleCpuPercent:%}")
 
 
 def ycsb(result: Result) -> Rows:
-    yield "workload | Etalon | etcd | Valkey | Etalon's idle CPU"
+    yield "workload | Etalon | etcd | Valkey | spread | Etalon's idle CPU"
     for workload in ("A: 50% updates", "B: 5% updates", "C: reads", "E: 95% scans", "F: 50% read-modify-writes"):
         runs = [f"{workload[0]} on {system}" for system in ("Etalon", "etcd", "Valkey")]
-        rates = ["unsupported" if run == "E on Valkey" else fill(result, run, "{callsPerSecond}") for run in runs]
-        yield " | ".join([workload, *rates, fill(result, runs[0], "{idleCpuPercent:%}")])
+        supported = [run for run in runs if run != "E on Valkey"]
+        rates = [fill(result, run, "{callsPerSecond}") if run in supported else "unsupported" for run in runs]
+        yield " | ".join([workload, *rates, spread(result, "callsPerSecond", *supported), fill(result, runs[0], "{idleCpuPercent:%}")])
 
 
 def functions(result: Result) -> Rows:
-    yield "load | Etalon | VShard | Etalon's idle CPU"
+    yield "load | Etalon, calls/s | VShard, calls/s | spread | Etalon's idle CPU"
     for keys in ("hot key", "uniform keys"):
         runs = [f"functions/{system}/increment, 64 outstanding, {keys}" for system in ("etalon", "vshard")]
-        yield " | ".join(
-            [keys, *(fill(result, run, "{callsPerSecond}/s") for run in runs), fill(result, runs[0], "{idleCpuPercent:%}")]
-        )
+        rates = [fill(result, run, "{callsPerSecond}") for run in runs]
+        yield " | ".join([keys, *rates, spread(result, "callsPerSecond", *runs), fill(result, runs[0], "{idleCpuPercent:%}")])
 
 
 def failover(result: Result) -> Rows:
-    yield "fault at the leader | seconds without writes"
+    yield "fault at the leader | seconds without writes | lowest | highest"
     for run, label in {
         KILLED: "process killed",
         "the machine is cut off": "network partition",
         "the disk hangs": "disk hangs",
     }.items():
-        yield label + fill(result, run, " | {seconds} ({seconds:range})")
+        yield label + fill(result, run, with_range("seconds"))
 
 
 def operations(result: Result) -> Rows:
-    yield "operation | result"
+    yield "measure | result"
     for run, row in (
-        ("pages", "the latest 10 records | {pagesPerSecond} pages/s: {pageRatePercent:%} of {getsPerSecond} gets/s"),
-        ("queue", "taking a job from a new queue | {newQueueCpuMicros} µs of storage CPU"),
-        ("queue", "after {jobs} jobs; after a restart | {usedQueueRatio}; {restartedQueueRatio} times that"),
-        ("deletes", "95% of {writtenBytes:MiB} MiB are deleted | {deletesTableBytes:MiB} MiB of tables after {deletesSeconds} s"),
-        ("expiry", "the same, with a TTL of 10 s | {expiryTableBytes:MiB} MiB after {expirySeconds} s"),
+        ("pages", "pages of the latest 10 records | {pagesPerSecond}/s"),
+        ("pages", "gets of one record | {getsPerSecond}/s"),
+        ("queue", "storage CPU for taking a job from a new queue | {newQueueCpuMicros} µs"),
+        ("queue", "after {jobs} jobs, relative to a new queue | {usedQueueRatio} times"),
+        ("queue", "after those jobs and a restart, relative to a new queue | {restartedQueueRatio} times"),
+        ("deletes", "table files left after deleting 95% of {writtenBytes:MiB} MiB | {deletesTableBytes:MiB} MiB"),
+        ("deletes", "time until that space is free | {deletesSeconds} s"),
+        ("expiry", "table files left if those records expire instead, with a TTL of 10 s | {expiryTableBytes:MiB} MiB"),
+        ("expiry", "time until that space is free | {expirySeconds} s"),
     ):
         yield fill(result, f"{run}/etalon", row)
 
 
 def backup(result: Result) -> Rows:
-    yield "step | result"
-    for row in (
-        "`tar` and `zstd` | {tarMebibytesPerSecond} MiB/s",
-        "unlimited backup | {backupMebibytesPerSecond} MiB/s; {backupIdleCpuPercent:%} idle CPU",
-        "restore | {restoreMebibytesPerSecond} MiB/s; {restoreIdleCpuPercent:%} idle CPU",
-        "backup, restore with S3 | {s3BackupMebibytesPerSecond}, {s3RestoreMebibytesPerSecond} MiB/s",
-        "uploaded after ten inserts | {tenInsertsBytes:MiB} of {backupBytes:MiB} MiB",
-        "uploaded after 1% of the records changed at random | {changedRecordsPercent}%",
-        "default backup under 16 writers | {limitedMebibytesPerSecond} MiB/s; writers keep {rateKeptPercent:%}",
+    yield "step | result | idle CPU"
+    for label, step in {
+        "backup to a directory, without a rate limit": "backup",
+        "restore from a directory": "restore",
+        "backup to S3, without a rate limit": "s3Backup",
+        "restore from S3": "s3Restore",
+    }.items():
+        yield fill(result, "backup/etalon", f"{label} | {{{step}MebibytesPerSecond}} MiB/s | {{{step}IdleCpuPercent:%}}")
+    for run, row in (
+        ("backup", "default backup under 16 writers | {limitedMebibytesPerSecond} MiB/s"),
+        ("backup", "write rate kept meanwhile | {rateKeptPercent:%}"),
+        ("backup", "share uploaded again after ten inserts | {tenInsertsPercent}%"),
+        ("backup", "share uploaded again after 1% of the records changed at random | {changedRecordsPercent}%"),
+        ("backup-buckets", "backup of {records} small records in {fewBuckets} buckets | {backupFewSeconds} s"),
+        ("backup-buckets", "the same in {manyBuckets} buckets | {backupManySeconds} s"),
+        ("backup-buckets", "export of those records in {fewBuckets} buckets | {exportFewSeconds} s"),
+        ("backup-buckets", "the same in {manyBuckets} buckets | {exportManySeconds} s"),
     ):
-        yield fill(result, "backup/etalon", row)
-    for row in (
-        (
-            "backup of {records} small records in {fewBuckets}, {manyBuckets} buckets | "
-            "{backupFewSeconds}, {backupManySeconds} s: {backupTimeRatio} times"
-        ),
-        "export of the same | {exportFewSeconds}, {exportManySeconds} s: {exportTimeRatio} times",
-    ):
-        yield fill(result, "backup-buckets/etalon", row)
+        yield fill(result, f"{run}/etalon", row + " |")
 
 
 def large(result: Result) -> Rows:
-    yield fill(result, "large/etalon", "{storeBytes:GB} GB in {memoryLimitBytes:MiB} MiB | result")
+    yield fill(result, "large/etalon", "{storeBytes:GB} GB in {memoryLimitBytes:MiB} MiB | result | write rate kept | idle CPU")
     for row in (
-        "gets/s: 1, 64 in flight | {coldGetsPerSecondAlone}, {coldGetsPerSecond}; {coldIdleCpuPercent:%} idle CPU",
-        "put, p50: alone, beside those gets | {idlePutP50Micros:ms}, {busyPutP50Micros:ms} ms",
-        "puts/s, 512 in flight | {maximumWritesPerSecond}",
-        "split, under half that rate | {splitSeconds} s; writers keep {splitRateKeptPercent:%}; {splitIdleCpuPercent:%} idle CPU",
-        (
-            "new replica, likewise | {replicaMebibytesPerSecond} MiB/s (`cp`: {copyMebibytesPerSecond}); "
-            "writers keep {replicaRateKeptPercent:%}; {replicaIdleCpuPercent:%} idle CPU"
-        ),
-        "peaks: resident memory, total disk | {peakResidentBytes:MiB} MiB, {peakDiskBytes:GB} GB",
+        "gets, one at a time | {coldGetsPerSecondAlone}/s | |",
+        "gets, 64 in flight | {coldGetsPerSecond}/s | | {coldIdleCpuPercent:%}",
+        "a single put, p50 | {idlePutP50Micros:ms} ms | |",
+        "a single put beside those 64 gets, p50 | {busyPutP50Micros:ms} ms | |",
+        "puts, 512 in flight | {maximumWritesPerSecond}/s | |",
+        "a split under half that rate | {splitSeconds} s | {splitRateKeptPercent:%} | {splitIdleCpuPercent:%}",
+        "a new replica under half that rate | {replicaMebibytesPerSecond} MiB/s | {replicaRateKeptPercent:%} | {replicaIdleCpuPercent:%}",
+        "peak resident memory | {peakResidentBytes:MiB} MiB | |",
+        "peak disk space of all storages | {peakDiskBytes:GB} GB | |",
     ):
         yield fill(result, "large/etalon", row)
 
 
 def buckets(result: Result) -> Rows:
-    yield "buckets | a new router learns all owners | router, storage, MiB | CPU per put"
+    yield "buckets | a new router learns all owners | router memory | storage memory | CPU per put"
     for count in (3000, 1000000):
         yield fill(
             result,
             f"buckets/etalon/{count}",
-            "{buckets} | {seconds} s | {routerBytes:MiB}, {storageBytes:MiB} | {cpuMicrosPerPut} µs",
+            "{buckets} | {seconds} s | {routerBytes:MiB} MiB | {storageBytes:MiB} MiB | {cpuMicrosPerPut} µs",
         )
 
 
 def shards(result: Result) -> Rows:
-    yield "shards of 5 replicas | time to create | CPU: create, restart | peak heap | largest object"
-    cells = " | {createSeconds} s | {createCpuSeconds}, {restartCpuSeconds} s | {heapMebibytes} MiB | {objectKibibytes} KiB"
+    yield "shards of 5 replicas | time to create | CPU to create | CPU to restart | peak heap | largest object"
+    cells = " | {createSeconds} s | {createCpuSeconds} s | {restartCpuSeconds} s | {heapMebibytes} MiB | {objectKibibytes} KiB"
     for count in result.runs:
         yield count + fill(result, count, cells)
 
@@ -220,6 +250,7 @@ def shards(result: Result) -> Rows:
 BY_QUESTION: dict[str, Callable[[Result], Rows]] = {
     "resharding": resharding,
     "resharding-peers": resharding_peers,
+    "resharding-settings": resharding_settings,
     "calls": calls,
     "calls-peers": calls_peers,
     "go": go,
@@ -232,3 +263,7 @@ BY_QUESTION: dict[str, Callable[[Result], Rows]] = {
     "buckets": buckets,
     "shards": shards,
 }
+
+# The questions whose tables compare Etalon with other systems. One round varies too much for that.
+COMPARISONS = ("resharding-peers", "calls-peers", "go", "ycsb", "functions")
+COMPARISON_ROUNDS = 3

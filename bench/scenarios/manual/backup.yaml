@@ -4,6 +4,6 @@ system: {shards: 2, useClient: true}
 to: 3
 dataBytes: 1G
 recordBytes: 1024
-steps: [tar, s3, s3-verify, restore, verify, inserts, changes, writers]
+steps: [s3, s3-verify, restore, verify, inserts, changes, writers]
 writers: 16
 seconds: 4

@@ -1,6 +1,6 @@
 # Small records, where the cost per record dominates.
 kind: reshard
-peers: [valkey]
+peers: false
 system: {shards: 2, useClient: true, pace: Full}
 to: 3
 bucketBytes: 100Ki

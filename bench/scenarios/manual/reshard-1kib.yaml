@@ -1,6 +1,6 @@
 # As reshard-3 at full speed and without replicas.
 kind: reshard
-peers: [etalon-secure, vshard-15, valkey]
+peers: [vshard-15, valkey]
 system: {shards: 2, useClient: true, pace: Full}
 to: 3
 bucketBytes: 200Ki
