@@ -7,12 +7,15 @@ import shutil
 import tempfile
 import unittest
 from pathlib import Path
+from unittest import mock
+from xml.etree import ElementTree
 
 import measure
+import plot
 import render
 import tables
-from results import RESULTS, ROOT, BenchmarkError, Result, load
-from runners import figures_in, figures_of
+from results import RESULTS, ROOT, BenchmarkError, Result, Timeline, load
+from runners import Run, figures_in, figures_of, timeline_of
 
 
 class RenderTest(unittest.TestCase):
@@ -77,6 +80,25 @@ class RenderTest(unittest.TestCase):
         self.assert_check_fails("headline")
 
 
+class PlotTest(unittest.TestCase):
+    def setUp(self):
+        self.picture = ElementTree.fromstring(plot.svg(Timeline(9, [-1, 0, 9], [4000, 2000, 0], [0, 30, 140])))
+
+    def points(self, style):
+        points = self.picture.find(f"{{*}}polyline[@class='{style}']").get("points")
+        return [tuple(map(float, point.split(","))) for point in points.split()]
+
+    def test_the_axes_start_at_zero_and_end_at_a_round_value(self):
+        self.assertEqual(self.points("rate"), [(64, 36), (131.2, 116), (736, 196)])
+        self.assertEqual(self.points("latency"), [(64, 330), (131.2, 312), (736, 246)])
+        labels = [label.text for label in self.picture.findall("{*}text[@text-anchor='end']")]
+        self.assertEqual(labels[:9], ["0", "1,000", "2,000", "3,000", "4,000", "0", "50", "100", "150"])
+
+    def test_the_move_is_shaded(self):
+        shades = self.picture.findall("{*}rect[@class='move']")
+        self.assertEqual([(shade.get("x"), shade.get("width")) for shade in shades], [("131.2", "604.8")] * 2)
+
+
 class ClaimsTest(unittest.TestCase):
     """Checks what pages say about the results in words. If a test fails, rewrite the pages that it names."""
 
@@ -111,6 +133,35 @@ class MeasureTest(unittest.TestCase):
 
     def test_every_table_can_be_measured(self):
         self.assertEqual(measure.QUESTIONS.keys(), tables.BY_QUESTION.keys())
+
+    def measured(self, question, timelines):
+        runner = mock.Mock()
+        runner.version.return_value = "1.0.0"
+        runner.scenario.side_effect = [[Run(tables.MOVE, {"rate": 1}, timeline)] for timeline in timelines]
+        with contextlib.redirect_stdout(io.StringIO()):
+            return measure.measure(runner, question, len(timelines))
+
+    def test_the_timeline_of_the_median_round_is_stored(self):
+        timelines = [Timeline(seconds, [0.25], [100 * seconds], [7.5]) for seconds in (20, 30, 10)]
+        with tempfile.TemporaryDirectory() as directory:
+            self.measured("resharding", timelines).save(Path(directory, "resharding.json"))
+            self.assertEqual(load(Path(directory))["resharding"].timeline, timelines[0])
+        self.assertIsNone(self.measured("resharding-peers", timelines).timeline)
+
+    def test_a_plotted_question_needs_a_timeline(self):
+        with self.assertRaisesRegex(BenchmarkError, "no write rate"):
+            self.measured("resharding", [timeline_of({"seconds": 1})])
+
+    def test_slices_are_merged_into_intervals(self):
+        report = {
+            "seconds": 1.3,
+            "sliceSeconds": 0.25,
+            "callsTimelineBefore": [10, 10, 20, 20, 1],
+            "timelineBefore": [1, 2, 4, 3, 1],
+            "callsTimeline": [5, 0, 6, 6, 6, 1],
+            "timeline": [9, 0, 8, 7, 6, 50],
+        }
+        self.assertEqual(timeline_of(report), Timeline(1.3, [-0.75, -0.25, 0.25, 0.875], [40, 80, 10, 24], [2, 4, 9, 50]))
 
     def test_failed_calls_invalidate_a_run(self):
         with self.assertRaisesRegex(BenchmarkError, "UNAVAILABLE"):

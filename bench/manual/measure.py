@@ -25,10 +25,12 @@ class Question:
     run: Callable[[Runner], Runs]
     rounds: int = 1
     dev_targets: tuple[str, ...] = ()
+    # Whether the result keeps a timeline. The question must then have a single run, which is a move.
+    plotted: bool = False
 
 
 QUESTIONS = {
-    "resharding": Question(lambda runner: runner.scenario("reshard-3"), rounds=3),
+    "resharding": Question(lambda runner: runner.scenario("reshard-3"), rounds=3, plotted=True),
     "calls": Question(lambda runner: runner.scenario("sustained-3"), rounds=3),
     "resharding-peers": Question(lambda runner: runner.scenario("reshard-1kib", "reshard-replicated")),
     "resharding-settings": Question(lambda runner: runner.scenario("reshard-secure", "reshard-100b", "reshard-paced")),
@@ -62,10 +64,17 @@ def describe_machine() -> str:
 
 def measure(runner: Runner, name: str, rounds: int) -> Result:
     result = Result(runner.version(), describe_machine())
+    timelines = []
     for number in range(1, rounds + 1):
         print(f"measure: {name}, round {number} of {rounds}", flush=True)
-        for run, figures in QUESTIONS[name].run(runner):
-            result.add_round(run, figures)
+        for run in QUESTIONS[name].run(runner):
+            result.add_round(run.name, run.figures)
+            if QUESTIONS[name].plotted:
+                if run.timeline is None:
+                    raise BenchmarkError("etalon-bench reported no write rate over time: build it again")
+                timelines.append(run.timeline)
+    if timelines:
+        result.timeline = sorted(timelines, key=lambda timeline: timeline.move_seconds)[len(timelines) // 2]
     return result
 
 

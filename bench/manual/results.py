@@ -17,11 +17,24 @@ class BenchmarkError(Exception):
 
 
 @dataclass
+class Timeline:
+    """What the writers saw in one round of a move. The lists have an entry for each interval."""
+
+    move_seconds: float
+    # The middle of each interval. The move starts at 0.
+    seconds: list[float] = field(default_factory=list)
+    writes_per_second: list[float] = field(default_factory=list)
+    longest_write_millis: list[float] = field(default_factory=list)
+
+
+@dataclass
 class Result:
     version: str
     machine: str
     # Maps a run's name and a figure's name to the value of each round.
     runs: dict[str, dict[str, list[float]]] = field(default_factory=dict)
+    # That of the median round, if the question has a plot.
+    timeline: Timeline | None = None
 
     def add_round(self, run: str, figures: Figures) -> None:
         for name, value in figures.items():
@@ -34,15 +47,23 @@ class Result:
         return {name: statistics.median(values) for name, values in self.runs[run].items()}
 
     def save(self, path: Path) -> None:
+        fields = {name: value for name, value in asdict(self).items() if value is not None}
         # With one line for each figure, a diff shows what a new measurement changed.
-        text = re.sub(r"\[[^\]]*\]", lambda values: json.dumps(json.loads(values[0])), json.dumps(asdict(self), indent=1))
+        text = re.sub(r"\[[^\]]*\]", lambda values: json.dumps(json.loads(values[0])), json.dumps(fields, indent=1))
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(text + "\n", encoding="utf-8")
 
 
+def read(path: Path) -> Result:
+    fields = json.loads(path.read_text(encoding="utf-8"))
+    if "timeline" in fields:
+        fields["timeline"] = Timeline(**fields["timeline"])
+    return Result(**fields)
+
+
 def load(directory: Path) -> dict[str, Result]:
     """Returns the results by question. They must all be of one version and one kind of machine."""
-    results = {path.stem: Result(**json.loads(path.read_text(encoding="utf-8"))) for path in sorted(directory.glob("*.json"))}
+    results = {path.stem: read(path) for path in sorted(directory.glob("*.json"))}
     setups = {f"{result.version} on {result.machine}" for result in results.values()}
     if len(setups) != 1:
         raise BenchmarkError(

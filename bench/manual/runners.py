@@ -8,15 +8,23 @@ import tempfile
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
-from results import ROOT, BenchmarkError, Figures
+from results import ROOT, BenchmarkError, Figures, Timeline
 
 TIMEOUT_SECONDS = 900
 STOP_SECONDS = 30
+INTERVAL_SECONDS = 0.5
 
-# One round of one or more runs, each with its name.
-Runs = Iterator[tuple[str, Figures]]
+
+class Run(NamedTuple):
+    name: str
+    figures: Figures
+    timeline: Timeline | None = None
+
+
+# One round of one or more runs.
+Runs = Iterator[Run]
 
 
 def output_of(*command: str | Path) -> str:
@@ -43,6 +51,29 @@ def figures_of(report: dict[str, Any]) -> Figures:
             f"{part.split()[-1]}CpuMicros": cost for part, cost in report["cpuMicrosPerCall"].items() if part != "operator"
         }
     return figures
+
+
+def timeline_of(report: dict[str, Any]) -> Timeline | None:
+    """Merges the time slices in a move's result into intervals. Other results have no timeline."""
+    if "callsTimeline" not in report:
+        return None
+    timeline = Timeline(round(report["seconds"], 3))
+    length = report["sliceSeconds"]
+    size = round(INTERVAL_SECONDS / length)
+    for phase in ("Before", ""):
+        calls, longest = report[f"callsTimeline{phase}"], report[f"timeline{phase}"]
+        # The load ends within its last slice, so that slice would lower the rate.
+        whole = len(calls) - 1
+        origin = whole if phase == "Before" else 0
+        # The last interval also takes the slices that do not fill another.
+        starts = range(0, whole - size + 1, size)
+        for start in starts:
+            last = start == starts[-1]
+            end = whole if last else start + size
+            timeline.seconds.append(round(((start + end) / 2 - origin) * length, 3))
+            timeline.writes_per_second.append(round(sum(calls[start:end]) / ((end - start) * length)))
+            timeline.longest_write_millis.append(round(max(longest[start : None if last else end]), 1))
+    return timeline
 
 
 def figures_in(text: str, *patterns: str) -> Figures:
@@ -73,23 +104,23 @@ class Runner:
             for system in output_of(bench, "systems", path).split():
                 report = json.loads(output_of(bench, "run", path, "--system", system, "--bin-dir", self.programs))
                 machine = {figure: report["machine"][figure] for figure in ("fdatasyncP50Micros", "standstillMillis")}
-                yield f"{name}/{system}", figures_of(report["result"]) | machine
+                yield Run(f"{name}/{system}", figures_of(report["result"]) | machine, timeline_of(report["result"]))
                 for point in report["result"].get("points", []):
-                    yield f"{name}/{system}/{point.get('name') or point['buckets']}", figures_of(point)
+                    yield Run(f"{name}/{system}/{point.get('name') or point['buckets']}", figures_of(point))
 
     def go_client(self, part: str) -> Runs:
         output = output_of(ROOT / "bench/clients", "--bin", self.programs, "--only", part, "--rounds=1", "--seconds=2", "--json")
         for load in map(json.loads, output.splitlines()):
-            yield load["name"], figures_of(load)
+            yield Run(load["name"], figures_of(load))
 
     def failover(self) -> Runs:
         output = output_of(self.dev_build / "tests/chaos/failover", "--times=1").replace("|", "")
         for fault in ("the process is killed", "the machine is cut off", "the disk hangs"):
-            yield fault, figures_in(output, f"{fault} +1 +<seconds>")
+            yield Run(fault, figures_in(output, f"{fault} +1 +<seconds>"))
 
     def shards(self) -> Runs:
         for count in ("128", "256"):
-            yield (
+            yield Run(
                 count,
                 figures_in(
                     output_of(self.dev_build / "sim/operator/shards_bench", count),
