@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "operator/plan/conditions.h"
+
 namespace etalon::controller {
 namespace {
 
@@ -33,7 +35,7 @@ struct KeyOf {
   }
   std::string operator()(const StopRouter& a) const { return "stop router " + a.name; }
   std::string operator()(const SetRouters& a) const {
-    return fmt::format("run {} routers with topology {}", a.replicas, a.version);
+    return fmt::format("run {} with topology {}", Counted(a.replicas, "router"), a.version);
   }
   std::string operator()(const RestartStorage& a) const { return "restart storage " + a.name; }
   std::string operator()(const Declare& a) const { return "declare " + a.object; }

@@ -5,6 +5,14 @@
 
 namespace etalon::controller {
 
+std::string Counted(std::uint64_t count, std::string_view noun) {
+  return Counted(count, noun, std::string(noun) + "s");
+}
+
+std::string Counted(std::uint64_t count, std::string_view singular, std::string_view plural) {
+  return std::to_string(count).append(" ").append(count == 1 ? singular : plural);
+}
+
 const Condition* Report::Find(std::string_view type) const {
   const auto it = std::find_if(conditions.begin(), conditions.end(),
                                [&](const Condition& c) { return c.type == type; });

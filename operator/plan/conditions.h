@@ -28,6 +28,11 @@ struct Condition {
   bool operator==(const Condition&) const = default;
 };
 
+// "1 shard" or "2 shards".
+std::string Counted(std::uint64_t count, std::string_view noun);
+// For irregular plurals and for verbs: "1 shard does" or "2 shards do".
+std::string Counted(std::uint64_t count, std::string_view singular, std::string_view plural);
+
 // One thing that is waited for.
 struct Wait {
   std::string key;   // the same as long as it is the same wait

@@ -66,10 +66,6 @@ FunctionsSpread SurveyFunctions(const View& view, std::uint64_t wanted) {
   return out;
 }
 
-std::string Counted(int count, const char* noun) {
-  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
-}
-
 class FunctionsPlanner {
  public:
   FunctionsPlanner(const CollectionSpec& spec, const Observed& seen, const View& view,
@@ -170,7 +166,7 @@ class FunctionsPlanner {
     const FunctionsSpread spread = SurveyFunctions(view_, version);
     if (spread.behind > 0) {
       return Await(fmt::format("waiting for {} to apply version {} of the stored functions",
-                               Counted(static_cast<int>(spread.behind), "shard"), version),
+                               Counted(spread.behind, "shard"), version),
                    "");
     }
     plan_.holds_restore = false;

@@ -59,13 +59,13 @@ bool PlanMember(const CollectionSpec& spec, const View& view, const ShardView& s
     if (CaughtUp(leader, member)) {
       return change(v1::ChangeMembersRequest::PROMOTE, member.member(), member.name());
     }
-    steps->WaitFor("learner " + member.name(),
-                   fmt::format("waiting for {} to catch up with its leader", member.name()),
-                   fmt::format("{} log entries",
-                               leader.last_index() -
-                                   std::min(leader.last_index(),
-                                            progress == nullptr ? 0 : progress->match_index())),
-                   "next: promote it to voter");
+    steps->WaitFor(
+        "learner " + member.name(),
+        fmt::format("waiting for {} to catch up with its leader", member.name()),
+        Counted(leader.last_index() - std::min(leader.last_index(),
+                                               progress == nullptr ? 0 : progress->match_index()),
+                "log entry", "log entries"),
+        "next: promote it to voter");
     return true;
   }
   // Disks that are to join. Their leader must know where they are.

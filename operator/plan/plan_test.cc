@@ -259,6 +259,8 @@ TEST(Plan, ConditionsExplain) {
   EXPECT_EQ(report.Find("Balanced")->status, ConditionStatus::kTrue);
   EXPECT_EQ(report.Find("FewBuckets")->status, ConditionStatus::kFalse);
 
+  f.seen.rebalancer.get()->set_remaining(1);
+  EXPECT_EQ(f.Plan().report.Find("Ready")->message, "1 bucket remains to be moved");
   f.seen.rebalancer.get()->set_remaining(7);
   report = f.Plan().report;
   EXPECT_EQ(report.Find("Ready")->message, "7 buckets remain to be moved");

@@ -68,9 +68,9 @@ Steps RetireVictims(const CollectionSpec& spec, const View& view, const Splits& 
       continue;
     }
     std::string how;
-    if (shard.leader->buckets().pinned() > 0) {
-      how = fmt::format("; {} of its buckets are pinned: unpin them",
-                        shard.leader->buckets().pinned());
+    if (const std::uint64_t pinned = shard.leader->buckets().pinned(); pinned > 0) {
+      how = "; " + Counted(pinned, "of its buckets is pinned: unpin it",
+                           "of its buckets are pinned: unpin them");
     } else if (!Rebalances(spec, view)) {
       how = spec.rebalancing.mode == RebalancingMode::kDisabled
                 ? "; rebalancing.mode is Disabled, so nothing moves: enable it"
@@ -78,7 +78,7 @@ Steps RetireVictims(const CollectionSpec& spec, const View& view, const Splits& 
     }
     steps.WaitFor(
         "drain " + shard.name, fmt::format("waiting for {} to be drained{}", shard.name, how),
-        fmt::format("{} buckets", rows),
+        Counted(rows, "bucket"),
         "next: retire it, remove it from the topology and stop its processes; its volumes are "
         "kept");
   }
@@ -139,7 +139,7 @@ Steps DeleteRemoved(const CollectionSpec& spec, const Observed& seen, const View
           fmt::format(
               "{} was removed from the topology but still holds buckets, so it will not be deleted",
               shard.name),
-          fmt::format("{} buckets", RowsOf(*shard.leader)), "inspect it manually");
+          Counted(RowsOf(*shard.leader), "bucket"), "inspect it manually");
     }
   }
   return steps;

@@ -50,8 +50,8 @@ std::string First(const std::vector<Wait>& waits) {
 
 // The remaining buckets are assumed to be as large as those that have moved.
 std::string DescribeMoves(const v1::RebalancerStateResponse& state) {
-  std::string text = fmt::format("{} of {} planned moves are done, {} remain", state.moved(),
-                                 state.planned(), state.remaining());
+  std::string text = fmt::format("{} of {} planned moves are done, {}", state.moved(),
+                                 state.planned(), Counted(state.remaining(), "remains", "remain"));
   if (state.moved() == 0 || state.eta_millis() == 0) return text;
   return fmt::format("{} ({} MiB, about {} s; {} MiB copied)", text,
                      (state.bytes() / state.moved() * state.remaining()) >> 20,
@@ -172,13 +172,14 @@ Condition Ready(const CollectionSpec& spec, const Observed& seen, const Decision
   const std::string notices = Summary(decided.problems, IsNotice);
   if (const auto* state = seen.rebalancer.get(); state != nullptr && state->remaining() > 0) {
     return Make("Ready", false, "BucketsMove",
-                fmt::format("{} buckets remain to be moved{}", state->remaining(),
+                fmt::format("{} to be moved{}",
+                            Counted(state->remaining(), "bucket remains", "buckets remain"),
                             notices.empty() ? "" : "; " + notices));
   }
   return Make(
       "Ready", true, "AsSpecified",
-      fmt::format("{} shards and {} routers are ready{}{}", report.shards.size(),
-                  WantedRouters(spec, seen),
+      fmt::format("{} and {} are ready{}{}", Counted(report.shards.size(), "shard"),
+                  Counted(WantedRouters(spec, seen), "router"),
                   decided.functions.blocked ? "; stored functions are not: see FunctionsReady" : "",
                   notices.empty() ? "" : "; " + notices));
 }
@@ -362,11 +363,12 @@ Condition Balanced(const CollectionSpec& spec, const Observed& seen, const View&
 Condition FewBuckets(const CollectionSpec& spec, const Report& report) {
   const std::uint64_t modulus = std::max<std::uint64_t>(report.modulus, spec.bucket_count);
   const bool few = HasFewBuckets(spec, modulus);
-  return Make("FewBuckets", few, few ? "CoarseSpread" : "Enough",
-              few ? fmt::format("{} buckets over {} shards is fewer than {} per shard, so the load "
-                                "cannot be spread evenly",
-                                modulus, spec.shard_num, kFewBuckets)
-                  : "");
+  return Make(
+      "FewBuckets", few, few ? "CoarseSpread" : "Enough",
+      few ? fmt::format(
+                "{} over {} is fewer than {} per shard, so the load cannot be spread evenly",
+                Counted(modulus, "bucket"), Counted(spec.shard_num, "shard"), kFewBuckets)
+          : "");
 }
 
 Condition TopologyConverged(const View& view) {
@@ -384,8 +386,9 @@ Condition TopologyConverged(const View& view) {
               converged  ? fmt::format("topology {} and settings {} are applied everywhere",
                                        view.topology_version(), view.settings_version())
               : !routers ? "waiting for " + who
-                         : fmt::format("{} shards do not have topology {} and settings {} yet",
-                                       behind, view.topology_version(), view.settings_version()));
+                         : fmt::format("{} not have topology {} and settings {} yet",
+                                       Counted(behind, "shard does", "shards do"),
+                                       view.topology_version(), view.settings_version()));
 }
 
 }  // namespace

@@ -79,7 +79,7 @@ Steps RollStorages(const Observed& seen, const View& view) {
         std::count_if(shard.replicas.begin(), shard.replicas.end(), IsOutdated));
   }
   if (outdated == 0) return steps;
-  const std::string left = fmt::format("{} storages", outdated);
+  const std::string left = Counted(outdated, "storage");
   for (const auto& [name, router] : seen.routers.value()) {
     if (seen.security == nullptr || router.process.state != ProcessState::kUp ||
         router.process.secured == seen.security->mounted)

@@ -67,7 +67,7 @@ Steps PlanFleet(const CollectionSpec& spec, const Observed& seen, const View& vi
                 !unready.empty() ? fmt::format("waiting for router {} to be ready", unready)
                 : behind > 0 ? fmt::format("waiting for every router to have topology {}", version)
                              : "waiting for the last routers to be replaced",
-                behind == 0 ? "" : fmt::format("{} routers", behind),
+                behind == 0 ? "" : Counted(behind, "router"),
                 "storages receive a topology once every router has it");
   return steps;
 }

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "operator/plan/conditions.h"
 #include "operator/plan/facts.h"
 #include "operator/plan/names.h"
 
@@ -50,9 +51,10 @@ std::string WhyNoRoom(const View& view, const std::vector<const ShardView*>& vic
       static_cast<double>(bytes) / static_cast<double>(remaining) * kCapacityFactor;
   if (needed <= static_cast<double>(smallest)) return "";
   return fmt::format(
-      "{} shards would have to hold {:.0f} MiB each, and the smallest volume has {:.0f} MiB: "
+      "{} would have to hold {:.0f} MiB{}, and the smallest volume has {:.0f} MiB: "
       "expand it, or revert shardNum",
-      remaining, needed / (1 << 20), static_cast<double>(smallest) / (1 << 20));
+      Counted(remaining, "shard"), needed / (1 << 20), remaining == 1 ? "" : " each",
+      static_cast<double>(smallest) / (1 << 20));
 }
 
 std::string WhyNotDown(const CollectionSpec& spec, const View& view,

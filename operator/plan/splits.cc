@@ -207,7 +207,7 @@ Steps PlanSplits(const CollectionSpec& spec, const View& view, const Splits& spl
   std::erase_if(sources, [](const ShardView* shard) { return !HasWhatMayGo(*shard); });
   if (sources.empty()) {
     steps.WaitFor("split source", "waiting for a shard that can be split",
-                  fmt::format("{} new shards", targets.size()),
+                  Counted(targets.size(), "new shard"),
                   "next: move half of it to a new shard; unpin buckets if all are pinned");
     return steps;
   }

@@ -310,7 +310,7 @@ Steps SpreadTopology(const View& view) {
     steps.WaitFor(
         "routers",
         fmt::format("waiting for {} before applying topology {} to the storages", who, version),
-        fmt::format("{} shards with an older topology", apply.shards.size()),
+        Counted(apply.shards.size(), "shard") + " with an older topology",
         "routers are updated before storages");
     return steps;
   }

@@ -315,7 +315,7 @@ TEST_F(Ctl, StatusTellsWhatIsWaitedForAndWhatIsRefused) {
   collection_.Change([](Settings* s) { s->shards = 1; });
   collection_.Await("the wait is told", [&] {
     return says(
-        "* waiting for shard-1 to be drained; 1 of its buckets are pinned: unpin them "
+        "* waiting for shard-1 to be drained; 1 of its buckets is pinned: unpin it "
         "(remaining: ");
   });
   const json waits = Json({"status"}).at("waits");

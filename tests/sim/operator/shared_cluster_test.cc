@@ -305,7 +305,7 @@ TEST_F(SharedClusterTest, EvictedPodsDoNotKeepReadyFalse) {
   kube.kubelets().Evict({"shop", router});
   kube.kubelets().Evict({"shop", "orders-shard-0-1"});
   world.RunFor(seconds(30));
-  EXPECT_THAT(kube.Condition("orders", "Ready"), HasSubstr("True: 1 shards and 2 routers"));
+  EXPECT_THAT(kube.Condition("orders", "Ready"), HasSubstr("True: 1 shard and 2 routers"));
   EXPECT_TRUE(IsFailed(Get(kube::kPods, router)));
 }
 
@@ -317,7 +317,7 @@ TEST_F(SharedClusterTest, AnAutoscalerKeepsItsNumberOfRouters) {
   const std::uint64_t deeds = kube.Deeds();
   (void)kube.server.Patch(kube::kDeployments, {"shop", "orders-router"},
                           {{"spec", {{"replicas", 4}}}});
-  EXPECT_TRUE(Says("Ready", "True: 1 shards and 4 routers"));
+  EXPECT_TRUE(Says("Ready", "True: 1 shard and 4 routers"));
   EXPECT_EQ(kube.Deeds(), deeds);
   Set("/shardNum", 2);
   ASSERT_TRUE(BecomesReady());
