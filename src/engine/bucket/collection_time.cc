@@ -13,8 +13,6 @@ namespace {
 constexpr std::uint64_t kMicrosPerLogMilli = 940;
 // The journal has one list for each entry and retention, so retentions are rounded up to this.
 constexpr std::uint64_t kRetentionStepMillis = 256;
-// The CLOCK_SKEW alert has the same threshold.
-constexpr std::chrono::seconds kToleratedLead{5};
 
 std::string SecondsText(UnixTime::duration duration) {
   return std::to_string(std::chrono::ceil<std::chrono::seconds>(duration).count()) + " s";
@@ -62,7 +60,7 @@ Status CheckExpiry(const v1::RequestId& id, UnixTime now, UnixTime floor, bool c
 }
 
 bool IsAheadOfClocks(UnixTime now, UnixTime wall) {
-  return wall != UnixTime() && now - wall > kToleratedLead;
+  return wall != UnixTime() && now - wall > kToleratedSkew;
 }
 
 Status CheckAbsoluteExpiry(UnixTime expiry, UnixTime wall, UnixTime now) {

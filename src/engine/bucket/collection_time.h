@@ -17,6 +17,8 @@ namespace etalon::bucket {
 
 // How far ahead an expiry may be: the longest TTL, and as much again for wrong clocks.
 inline constexpr std::chrono::minutes kMaxExpiryAhead{20};
+// A wall clock that differs from the collection time by more than this raises CLOCK_SKEW.
+inline constexpr std::chrono::seconds kToleratedSkew{5};
 
 // The lowest collection time at log time `to`, if it was `time` at log time `from`.
 UnixTime CollectionTimeAt(UnixTime time, LogTime from, LogTime to);
@@ -30,7 +32,8 @@ Status CheckExpiry(const v1::RequestId& id, UnixTime now, UnixTime floor, bool c
 // The log time after which both the TTL and the expiry of the ID have passed.
 std::uint64_t RetentionMillis(const v1::RequestId& id, UnixTime now);
 
-// Whether the collection time `now` is over 5 s ahead of the wall clocks. A zero `wall` is unknown.
+// Whether the collection time `now` is more than kToleratedSkew ahead of the wall clocks. A zero
+// `wall` is unknown.
 bool IsAheadOfClocks(UnixTime now, UnixTime wall);
 
 // Fails with CLOCK_SKEW if a record with this expiry would be absent at once, only because `now` is

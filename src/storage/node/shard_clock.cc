@@ -114,7 +114,7 @@ std::string ShardClock::DescribeSkew(const std::vector<v1::MemberInfo>& members,
   std::string text;
   const auto compare = [&](const std::string& whose, UnixTime wall) {
     const auto skew = std::chrono::round<std::chrono::seconds>(std::chrono::abs(wall - time));
-    if (wall == UnixTime() || skew <= kSkewAlert) return;
+    if (wall == UnixTime() || skew <= bucket::kToleratedSkew) return;
     text += text.empty() ? "wall clocks differ from the shard's collection time: " : ", ";
     text += whose + " " + std::to_string(skew.count()) + (wall > time ? " s ahead" : " s behind");
   };

@@ -19,8 +19,6 @@ namespace etalon::storage {
 
 class ShardClock {
  public:
-  // A wall clock that differs from the collection time by more than this raises an alert.
-  static constexpr std::chrono::seconds kSkewAlert{5};
   // The reading of the router that is furthest ahead counts for this long.
   static constexpr Duration kRouterReadingFor = std::chrono::seconds(2);
   // A reading is dropped if a gap between ticks makes its age uncertain by more than this.
