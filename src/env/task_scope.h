@@ -41,8 +41,13 @@ class TaskScope {
 
   Token token() const { return Token(alive_); }
 
-  // Cancels every callback and token so far. The scope remains usable for new ones.
-  void CancelAll() { alive_ = std::make_shared<char>(); }
+  // Cancels every callback and token so far. New ones are not affected.
+  void CancelAll() {
+    if (alive_ != nullptr) alive_ = std::make_shared<char>();
+  }
+
+  // Cancels every callback and token, including future ones.
+  void Close() { alive_.reset(); }
 
  private:
   std::shared_ptr<const void> alive_ = std::make_shared<char>();

@@ -43,6 +43,18 @@ TEST(TaskScope, CancelAllAffectsOnlyEarlierCallbacks) {
   EXPECT_EQ(later, 1);
 }
 
+TEST(TaskScope, CloseAlsoAffectsLaterCallbacks) {
+  TaskScope scope;
+  int runs = 0;
+  Task earlier = scope.Bind([&runs] { ++runs; });
+  scope.Close();
+  scope.CancelAll();
+  Task later = scope.Bind([&runs] { ++runs; });
+  earlier();
+  later();
+  EXPECT_EQ(runs, 0);
+}
+
 TEST(TaskScope, ARunningCallbackSeesThatItDestroyedItsScope) {
   std::optional<TaskScope> scope(std::in_place);
   const TaskScope::Token token = scope->token();
