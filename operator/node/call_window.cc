@@ -4,14 +4,12 @@ namespace etalon::controller {
 
 template <class Outcome, class Send>
 void CallWindow::Enqueue(std::size_t bytes, UniqueFunction<void(Outcome)> done, Send send) {
-  auto finish = [this, bytes, done = std::move(done),
-                 alive = std::weak_ptr<bool>(alive_)](Outcome outcome) mutable {
-    if (alive.expired()) return;
+  auto finish = tasks_.Bind([this, bytes, done = std::move(done)](Outcome outcome) mutable {
     --calls_in_flight_;
     bytes_in_flight_ -= bytes;
     SendWhatFits();
     done(std::move(outcome));
-  };
+  });
   waiting_.push_back({bytes, [send = std::move(send), finish = std::move(finish)]() mutable {
                         send(UniqueFunction<void(Outcome)>(std::move(finish)));
                       }});

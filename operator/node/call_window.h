@@ -10,6 +10,7 @@
 #include <string>
 #include <utility>
 
+#include "env/task_scope.h"
 #include "operator/node/admin_port.h"
 
 namespace etalon::controller {
@@ -75,7 +76,7 @@ class CallWindow {
   std::list<Waiting> waiting_;  // Unlike a deque, it takes no memory in an idle collection.
   std::size_t calls_in_flight_ = 0;
   std::size_t bytes_in_flight_ = 0;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope tasks_;
 };
 
 }  // namespace etalon::controller

@@ -118,9 +118,7 @@ void Node::Carry(const Action& action) {
 
 void Node::CarryOnPlatform(const Action& action, const std::string& key) {
   platform_.Carry(clock_.Now(), action,
-                  [this, key, alive = std::weak_ptr<bool>(alive_)](const Status& status) {
-                    if (!alive.expired()) Finish(key, status);
-                  });
+                  tasks_.Bind([this, key](const Status& status) { Finish(key, status); }));
 }
 
 Callee Node::StorageNamed(const std::string& name) const {

@@ -79,12 +79,6 @@ Duration Node::PollInterval() const {
                   std::min(kPeriodPerPollingNode * options_.counters->polling, options_.at_rest));
 }
 
-UniqueFunction<void()> Node::Guarded(UniqueFunction<void()> task) {
-  return [alive = std::weak_ptr<bool>(alive_), task = std::move(task)]() mutable {
-    if (!alive.expired()) task();
-  };
-}
-
 void Node::SetSpec(CollectionSpec spec) {
   if (spec_ == spec) return;
   spec_ = std::move(spec);
@@ -106,11 +100,11 @@ void Node::WakeAt(SteadyTime when) {
   if (when >= armed_) return;
   if (timer_ != 0) executor_.Cancel(timer_);
   armed_ = when;
-  timer_ = executor_.PostAt(when, Guarded([this] {
-                              timer_ = 0;
-                              armed_ = SteadyTime::max();
-                              BeginRound();
-                            }));
+  timer_ = executor_.PostAt(when, tasks_.Bind([this] {
+    timer_ = 0;
+    armed_ = SteadyTime::max();
+    BeginRound();
+  }));
 }
 
 void Node::BeginRound() {

@@ -17,6 +17,7 @@
 #include "common/random.h"
 #include "env/clock.h"
 #include "env/executor.h"
+#include "env/task_scope.h"
 #include "operator/node/admin_port.h"
 #include "operator/node/call_window.h"
 #include "operator/node/platform.h"
@@ -80,7 +81,6 @@ class Node {
     SteadyTime until;
   };
 
-  UniqueFunction<void()> Guarded(UniqueFunction<void()> task);
   void WakeAt(SteadyTime when);
   void BeginRound();
   void AskEverybody();
@@ -167,7 +167,7 @@ class Node {
   bool news_ = false;
   Executor::TimerId timer_ = 0;
   SteadyTime armed_ = SteadyTime::max();
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  // tasks hold it weakly
+  TaskScope tasks_;
 };
 
 }  // namespace etalon::controller
