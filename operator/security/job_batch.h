@@ -1,4 +1,3 @@
-// Helpers for chains of asynchronous calls on one executor.
 #pragma once
 
 #include <cstddef>
@@ -10,21 +9,6 @@
 #include "env/executor.h"
 
 namespace etalon::controller {
-
-// A member that makes its owner's callbacks do nothing once the owner is gone.
-class CallbackGuard {
- public:
-  template <class Callback>
-  auto operator()(Callback callback) const {
-    return [alive = std::weak_ptr(alive_),
-            callback = std::move(callback)](auto&&... arguments) mutable {
-      if (!alive.expired()) callback(std::forward<decltype(arguments)>(arguments)...);
-    };
-  }
-
- private:
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
-};
 
 // Runs jobs, a few at a time, and then `done`. If a job drops its `finished`, `done` never runs.
 class JobBatch : public std::enable_shared_from_this<JobBatch> {

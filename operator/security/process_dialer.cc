@@ -3,6 +3,8 @@
 #include <memory>
 #include <utility>
 
+#include "operator/security/job_batch.h"
+
 namespace etalon::controller {
 
 void ProcessDialer::SetProcesses(DeploymentId deployment,
@@ -41,11 +43,11 @@ void ProcessDialer::Ask(Task done) {
   std::deque<JobBatch::Job> jobs;
   for (const auto& [name, process] : processes_) {
     if (!process.running || !process.secured) continue;
-    jobs.emplace_back(guard_([this, name = name, process = process](Task next) {
+    jobs.emplace_back(tasks_.Bind([this, name = name, process = process](Task next) {
       AskOne(name, process, std::move(next));
     }));
   }
-  JobBatch::Run(std::move(jobs), guard_(std::move(done)));
+  JobBatch::Run(std::move(jobs), tasks_.Bind(std::move(done)));
 }
 
 void ProcessDialer::AskOne(const std::string& name, const DialedProcess& process, Task done) {
@@ -76,7 +78,7 @@ void ProcessDialer::Send(const std::string& name, const DialedProcess& process,
   if (process.address.empty()) return reply(Unavailable(Reason::kNone, "it has no address"));
   port_.AskSecurity(process.address, {{}, deployment_, name},
                     process.shard.empty() ? security::Role::kRouter : security::Role::kStorage,
-                    std::move(credentials), timeout_, guard_(std::move(reply)));
+                    std::move(credentials), timeout_, tasks_.Bind(std::move(reply)));
 }
 
 ProcessFacts* ProcessDialer::FactsOf(const std::string& name, const DialedProcess& process) {

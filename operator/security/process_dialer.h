@@ -7,8 +7,9 @@
 #include <map>
 #include <string>
 
+#include "env/executor.h"
+#include "env/task_scope.h"
 #include "operator/security/facts.h"
-#include "operator/security/job_batch.h"
 #include "operator/security/security_port.h"
 
 namespace etalon::controller {
@@ -59,7 +60,7 @@ class ProcessDialer {
   security::SharedCredentials credentials_;  // Null is plaintext.
   std::string credentials_version_;
   std::map<std::string, security::SharedCredentials> in_port_;
-  CallbackGuard guard_;
+  TaskScope tasks_;
 };
 
 }  // namespace etalon::controller

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "operator/security/job_batch.h"
+
 namespace etalon::controller {
 namespace {
 
@@ -32,14 +34,17 @@ void SecretCache::Read(const std::map<std::string, Duration>& max_age, Done done
   for (const auto& [at, name] : due) {
     if (IsCertain(name) && read_in_pass_.size() >= kMaxRereads) break;
     read_in_pass_.insert(name);
-    jobs.emplace_back(guard_([this, name = name](Task next) { ReadOne(name, std::move(next)); }));
+    jobs.emplace_back(
+        tasks_.Bind([this, name = name](Task next) { ReadOne(name, std::move(next)); }));
   }
   const bool any = !jobs.empty();
-  JobBatch::Run(std::move(jobs), guard_([any, done = std::move(done)]() mutable { done(any); }));
+  JobBatch::Run(std::move(jobs),
+                tasks_.Bind([any, done = std::move(done)]() mutable { done(any); }));
 }
 
 void SecretCache::ReadOne(const std::string& name, Task done) {
-  store_.Get(name, guard_([this, name, done = std::move(done)](Result<StoredSecret> got) mutable {
+  store_.Get(name,
+             tasks_.Bind([this, name, done = std::move(done)](Result<StoredSecret> got) mutable {
                Seen<StoredSecret>& secret = secrets_[name];
                if (got.ok()) {
                  secret = *std::move(got);
@@ -57,17 +62,17 @@ void SecretCache::Write(const std::string& collection, std::vector<SecretWrite> 
   wrote_ = false;
   std::deque<JobBatch::Job> jobs;
   for (SecretWrite& write : writes) {
-    jobs.emplace_back(guard_([this, collection, write = std::move(write)](Task next) mutable {
+    jobs.emplace_back(tasks_.Bind([this, collection, write = std::move(write)](Task next) mutable {
       WriteOne(collection, std::move(write), std::move(next));
     }));
   }
   JobBatch::Run(std::move(jobs),
-                guard_([this, done = std::move(done)]() mutable { done(wrote_); }));
+                tasks_.Bind([this, done = std::move(done)]() mutable { done(wrote_); }));
 }
 
 void SecretCache::WriteOne(const std::string& collection, SecretWrite write, Task done) {
-  auto finish = guard_([this, collection, write,
-                        done = std::move(done)](const Result<std::string>& version) mutable {
+  auto finish = tasks_.Bind([this, collection, write,
+                             done = std::move(done)](const Result<std::string>& version) mutable {
     if (version.ok()) {
       secrets_[write.name] =
           write.files ? StoredSecret{StoredSecret::kOurs, *write.files, *version} : StoredSecret();

@@ -11,8 +11,9 @@
 
 #include "common/logger.h"
 #include "env/clock.h"
+#include "env/executor.h"
+#include "env/task_scope.h"
 #include "operator/plan/observed.h"
-#include "operator/security/job_batch.h"
 #include "operator/security/secret_store.h"
 
 namespace etalon::controller {
@@ -53,7 +54,7 @@ class SecretCache {
   std::set<std::string> read_in_pass_;
   std::string failure_;
   bool wrote_ = false;
-  CallbackGuard guard_;
+  TaskScope tasks_;
 };
 
 }  // namespace etalon::controller

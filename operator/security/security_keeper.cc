@@ -112,13 +112,13 @@ void SecurityKeeper::PassAt(SteadyTime when) {
 
 void SecurityKeeper::Arm() {
   if (timer_ != 0) executor_.Cancel(timer_);
-  timer_ = executor_.PostAt(next_pass_, guard_([this] {
-                              timer_ = 0;
-                              next_pass_ = SteadyTime::max();
-                              in_pass_ = true;
-                              cache_.BeginPass();
-                              Read();
-                            }));
+  timer_ = executor_.PostAt(next_pass_, tasks_.Bind([this] {
+    timer_ = 0;
+    next_pass_ = SteadyTime::max();
+    in_pass_ = true;
+    cache_.BeginPass();
+    Read();
+  }));
 }
 
 SecurityFacts SecurityKeeper::Facts() const {
@@ -193,7 +193,7 @@ void SecurityKeeper::GoIdle() {
   dialer_.UsePlaintext();
   replicas_.reset();
   status_ = nullptr;
-  if (!std::exchange(idle_, true)) executor_.Post(guard_([this] { on_change_(); }));
+  if (!std::exchange(idle_, true)) executor_.Post(tasks_.Bind([this] { on_change_(); }));
 }
 
 void SecurityKeeper::Publish(const SecurityWish& wish, SecurityDecision decision) {
@@ -215,7 +215,7 @@ void SecurityKeeper::Publish(const SecurityWish& wish, SecurityDecision decision
   }
   status_ = std::make_shared<const SecurityStatus>(std::move(decision.status));
   status_wish_ = wish;
-  executor_.Post(guard_([this] { on_change_(); }));
+  executor_.Post(tasks_.Bind([this] { on_change_(); }));
 }
 
 }  // namespace etalon::controller

@@ -31,6 +31,7 @@
 #include "common/logger.h"
 #include "env/clock.h"
 #include "env/executor.h"
+#include "env/task_scope.h"
 #include "operator/node/security_driver.h"
 #include "operator/security/process_dialer.h"
 #include "operator/security/reconcile.h"
@@ -118,7 +119,7 @@ class SecurityKeeper final : public SecurityDriver {
   SteadyTime retry_at_;
   SteadyTime next_pass_ = SteadyTime::max();
   Executor::TimerId timer_ = 0;
-  CallbackGuard guard_;
+  TaskScope tasks_;
 };
 
 }  // namespace etalon::controller
