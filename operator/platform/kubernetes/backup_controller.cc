@@ -77,13 +77,12 @@ void BackupController::LookAfter(const std::string& key, Duration pause) {
   const SteadyTime due = std::max(clock_.Now() + pause, work.not_before);
   if (work.calling || work.due <= due) return;
   work.due = due;
-  executor_.PostAt(due, [this, key, due, alive = std::weak_ptr<bool>(alive_)] {
-    if (alive.expired()) return;
+  executor_.PostAt(due, tasks_.Bind([this, key, due] {
     const auto found = work_.find(key);
     if (found == work_.end() || found->second.due != due) return;
     found->second.due = SteadyTime::max();
     Look(key);
-  });
+  }));
 }
 
 void BackupController::Look(const std::string& key) {
@@ -285,8 +284,7 @@ void BackupController::ReportLostJob(const std::string& key, const kube::Meta& m
                                      const Json& patch) {
   cluster_.client.Get(
       kube::kJobs, {meta.ns, BackupJobName(meta)},
-      [this, key, meta, patch, alive = std::weak_ptr<bool>(alive_)](const Result<Json>& live) {
-        if (alive.expired()) return;
+      tasks_.Bind([this, key, meta, patch](const Result<Json>& live) {
         const Result<kube::Job> job =
             live.ok() ? kube::Decode<kube::Job>(*live) : Result<kube::Job>(live.status());
         if (job.ok() ? !IsJobOf(meta, job->meta) : job.status().code() == Code::kNotFound)
@@ -299,7 +297,7 @@ void BackupController::ReportLostJob(const std::string& key, const kube::Meta& m
                                         kube::Client::Dependents::kBackground, Finishing(key));
         }
         Finishing(key)(Aborted(Reason::kNone, "the Job may still exist"));
-      });
+      }));
 }
 
 void BackupController::PatchMetadata(const std::string& key, const kube::Meta& meta,
@@ -317,8 +315,7 @@ void BackupController::PatchMetadata(const std::string& key, const kube::Meta& m
 }
 
 kube::Client::Done BackupController::Finishing(const std::string& key, bool creates) {
-  return [this, key, creates, alive = std::weak_ptr<bool>(alive_)](const Result<Json>& result) {
-    if (alive.expired()) return;
+  return tasks_.Bind([this, key, creates](const Result<Json>& result) {
     Work& work = work_.at(key);
     work.calling = false;
     if (creates) work.create_failure = result.status();
@@ -334,7 +331,7 @@ kube::Client::Done BackupController::Finishing(const std::string& key, bool crea
         log_.Warning("backup_step_failed", {{"resource", key}, {"why", result.status().message()}});
     }
     LookAfter(key, kBackupDelay);
-  };
+  });
 }
 
 }  // namespace etalon::controller

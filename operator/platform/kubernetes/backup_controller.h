@@ -5,12 +5,12 @@
 #pragma once
 
 #include <map>
-#include <memory>
 #include <optional>
 #include <string>
 
 #include "common/logger.h"
 #include "common/random.h"
+#include "env/task_scope.h"
 #include "kube/api/wall_time.h"
 #include "operator/platform/kubernetes/backup_plan.h"
 #include "operator/platform/kubernetes/cluster.h"
@@ -70,7 +70,7 @@ class BackupController {
   const ResourceOptions options_;
   kube::Informer<kube::Backup> backups_;
   std::map<std::string, Work> work_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope tasks_;
 };
 
 }  // namespace etalon::controller

@@ -95,9 +95,7 @@ bool BackupSchedule::IsScheduled() const {
 
 void BackupSchedule::LookAfter(Duration pause) {
   busy_ = true;
-  executor_.PostAt(clock_.Now() + pause, [this, alive = std::weak_ptr<bool>(alive_)] {
-    if (!alive.expired()) Look();
-  });
+  executor_.PostAt(clock_.Now() + pause, tasks_.Bind([this] { Look(); }));
 }
 
 void BackupSchedule::Look() {
@@ -222,19 +220,17 @@ void BackupSchedule::WriteStatus(const Status& change, bool changed) {
   }
   if (wanted == written_) return Finish(failed, changed);
   const Json patch = wanted.empty() ? Json() : MergePatchBetween(written_, wanted);
-  cluster_.client.Patch(
-      kube::kCollections, object->meta.key(), {{"status", {{"backup", patch}}}},
-      {owner_.uid, object->meta.resource_version}, "status",
-      [this, failed, alive = std::weak_ptr<bool>(alive_)](const Result<Json>& result) {
-        if (alive.expired()) return;
-        if (result.ok()) {
-          cluster_.TakeOver(*result);
-        } else if (result.status().code() != Code::kAborted) {
-          log_.Warning("status_failed",
-                       {{"collection", inventory_.group()}, {"why", result.status().message()}});
-        }
-        Finish(failed || !result.ok(), true);
-      });
+  cluster_.client.Patch(kube::kCollections, object->meta.key(), {{"status", {{"backup", patch}}}},
+                        {owner_.uid, object->meta.resource_version}, "status",
+                        tasks_.Bind([this, failed](const Result<Json>& result) {
+                          if (result.ok()) {
+                            cluster_.TakeOver(*result);
+                          } else if (result.status().code() != Code::kAborted) {
+                            log_.Warning("status_failed", {{"collection", inventory_.group()},
+                                                           {"why", result.status().message()}});
+                          }
+                          Finish(failed || !result.ok(), true);
+                        }));
 }
 
 void BackupSchedule::Finish(bool failed, bool changed) {

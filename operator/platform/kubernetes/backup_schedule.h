@@ -4,12 +4,12 @@
 // Threads: everything on the executor.
 #pragma once
 
-#include <memory>
 #include <optional>
 #include <string>
 
 #include "common/logger.h"
 #include "common/random.h"
+#include "env/task_scope.h"
 #include "kube/api/wall_time.h"
 #include "operator/metrics/operator_families.h"
 #include "operator/platform/kubernetes/children.h"
@@ -64,7 +64,7 @@ class BackupSchedule {
   bool busy_ = false;   // A look is scheduled or in progress.
   bool again_ = false;  // Something has changed since it began.
   bool polls_ = false;  // No watch will announce the next change.
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope tasks_;
 };
 
 }  // namespace etalon::controller

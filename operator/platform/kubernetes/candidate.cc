@@ -37,9 +37,7 @@ void Candidate::Lead() {
 void Candidate::OnLost() {
   log_.Warning("leadership_lost");
   controller_.reset();
-  executor_.Post([this, alive = std::weak_ptr<bool>(alive_)] {
-    if (!alive.expired()) Campaign();
-  });
+  executor_.Post(tasks_.Bind([this] { Campaign(); }));
 }
 
 std::string Candidate::WhyNotReady() const {

@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 
+#include "env/task_scope.h"
 #include "kube/lease/lease.h"
 #include "operator/platform/kubernetes/controller.h"
 
@@ -42,7 +43,7 @@ class Candidate {
   const ControllerOptions options_;
   std::unique_ptr<Controller> controller_;
   std::unique_ptr<kube::Lease> lease_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope tasks_;
 };
 
 }  // namespace etalon::controller

@@ -66,16 +66,9 @@ void Children::InTurn(std::vector<Step> steps, Done done) {
   TakeTurn(std::make_shared<Turns>(Turns{std::move(steps), 0, std::move(done)}));
 }
 
-kube::Client::Done Children::Guarded(kube::Client::Done done) {
-  return
-      [alive = std::weak_ptr<bool>(alive_), done = std::move(done)](Result<Json> result) mutable {
-        if (!alive.expired()) done(std::move(result));
-      };
-}
-
 // The cache gets the result at once, so that the next round sees the write.
 kube::Client::Done Children::Noting(Done done) {
-  return Guarded([this, done = std::move(done)](const Result<Json>& result) mutable {
+  return tasks_.Bind([this, done = std::move(done)](const Result<Json>& result) mutable {
     if (result.ok()) cluster_.TakeOver(*result);
     done(result.status());
   });
@@ -84,7 +77,7 @@ kube::Client::Done Children::Noting(Done done) {
 void Children::Read(const kube::Resource& resource, const std::string& name,
                     kube::Client::Done done) {
   cluster_.client.Get(resource, {owner_.ns, name},
-                      Guarded([done = std::move(done)](Result<Json> result) mutable {
+                      tasks_.Bind([done = std::move(done)](Result<Json> result) mutable {
                         if (result.status().code() == Code::kNotFound) return done(Json());
                         done(std::move(result));
                       }));
@@ -123,7 +116,7 @@ void Children::Attempt(const std::shared_ptr<Writing>& writing) {
     if (!live->is_null()) return OnRead(writing, *live);
     cluster_.client.Create(
         writing->resource, writing->wanted,
-        Guarded([this, writing](const Result<Json>& result) { OnWritten(writing, result); }));
+        tasks_.Bind([this, writing](const Result<Json>& result) { OnWritten(writing, result); }));
   });
 }
 
@@ -160,7 +153,7 @@ void Children::OnRead(const std::shared_ptr<Writing>& writing, const Json& live)
   auto patch = [this, writing, meta, change = std::move(change)] {
     cluster_.client.Patch(
         writing->resource, meta.key(), change, {meta.uid, meta.resource_version}, "",
-        Guarded([this, writing](const Result<Json>& result) { OnWritten(writing, result); }));
+        tasks_.Bind([this, writing](const Result<Json>& result) { OnWritten(writing, result); }));
   };
   if (meta.owner_uid == owner_.uid) return patch();
   // `kubectl delete --cascade=orphan` removes owner references on purpose.

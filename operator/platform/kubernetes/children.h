@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "env/task_scope.h"
 #include "operator/platform/kubernetes/cluster.h"
 #include "operator/platform/kubernetes/repair.h"
 
@@ -48,12 +49,11 @@ class Children {
   void Attempt(const std::shared_ptr<Writing>& writing);
   void OnRead(const std::shared_ptr<Writing>& writing, const Json& live);
   void OnWritten(const std::shared_ptr<Writing>& writing, const Result<Json>& result);
-  kube::Client::Done Guarded(kube::Client::Done done);
   kube::Client::Done Noting(Done done);
 
   Cluster& cluster_;
   const OwnerRef& owner_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope tasks_;
 };
 
 // ALREADY_EXISTS, with a message that names the object and its apparent owner.

@@ -96,9 +96,7 @@ void Controller::OnChange(const std::string& group) {
 
 void Controller::LookSoon(Duration pause) {
   look_scheduled_ = true;
-  executor_.PostAt(clock_.Now() + pause, [this, alive = std::weak_ptr<bool>(alive_)] {
-    if (!alive.expired()) LookAtChanged();
-  });
+  executor_.PostAt(clock_.Now() + pause, tasks_.Bind([this] { LookAtChanged(); }));
 }
 
 void Controller::LookAtChanged() {
@@ -185,11 +183,11 @@ void Controller::MakeIdentity(const std::string& group) {
           WriteStatus(group);
         }
         executor_.PostAt(clock_.Now() + managed.identity_backoff.Next(random_),
-                         [this, group, alive = std::weak_ptr<bool>(alive_)] {
-                           if (alive.expired() || !managed_.contains(group)) return;
+                         tasks_.Bind([this, group] {
+                           if (!managed_.contains(group)) return;
                            managed_.at(group)->making_identity = false;
                            OnChange(group);
-                         });
+                         }));
       });
 }
 
@@ -312,22 +310,21 @@ void Controller::WriteStatus(const std::string& group) {
   managed.next_write = now + options_.status_pause;
   // Over what was read alone: an operator that has lost the Lease would take back what the next one
   // has told.
-  cluster_.client.Patch(kube::kCollections, managed.meta.key(), {{"status", status}},
-                        {managed.meta.uid, objects.begin()->second.meta.resource_version}, "status",
-                        [this, group, uid = managed.meta.uid,
-                         alive = std::weak_ptr<bool>(alive_)](const Result<Json>& result) {
-                          if (alive.expired()) return;
-                          const auto found = managed_.find(group);
-                          if (found == managed_.end() || found->second->meta.uid != uid) return;
-                          found->second->writing = false;
-                          if (result.ok()) {
-                            cluster_.TakeOver(*result);
-                          } else if (result.status().code() != Code::kAborted) {
-                            log_.Warning("status_failed", {{"collection", group},
-                                                           {"why", result.status().message()}});
-                          }
-                          WriteStatus(group);
-                        });
+  cluster_.client.Patch(
+      kube::kCollections, managed.meta.key(), {{"status", status}},
+      {managed.meta.uid, objects.begin()->second.meta.resource_version}, "status",
+      tasks_.Bind([this, group, uid = managed.meta.uid](const Result<Json>& result) {
+        const auto found = managed_.find(group);
+        if (found == managed_.end() || found->second->meta.uid != uid) return;
+        found->second->writing = false;
+        if (result.ok()) {
+          cluster_.TakeOver(*result);
+        } else if (result.status().code() != Code::kAborted) {
+          log_.Warning("status_failed",
+                       {{"collection", group}, {"why", result.status().message()}});
+        }
+        WriteStatus(group);
+      }));
 }
 
 }  // namespace etalon::controller

@@ -10,6 +10,7 @@
 #include <string>
 
 #include "common/logger.h"
+#include "env/task_scope.h"
 #include "kube/api/wall_time.h"
 #include "operator/metrics/operator_families.h"
 #include "operator/node/node.h"
@@ -87,7 +88,7 @@ class Controller {
   std::map<std::string, std::unique_ptr<Managed>> managed_;       // by group
   std::map<std::string, std::unique_ptr<Retention>> retentions_;  // also while being deleted
   std::map<std::string, WatchedFunctions> functions_;             // by group
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope tasks_;
 };
 
 }  // namespace etalon::controller

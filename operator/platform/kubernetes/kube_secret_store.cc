@@ -71,12 +71,10 @@ KubeSecretStore::KubeSecretStore(kube::Client& client, const OwnerRef& owner, On
     : client_(client), owner_(owner), on_changed_(std::move(on_changed)) {}
 
 kube::Client::Done KubeSecretStore::Guarded(kube::Client::Done done) {
-  return
-      [alive = std::weak_ptr<bool>(alive_), done = std::move(done)](Result<Json> result) mutable {
-        if (alive.expired()) return;
-        if (!result.ok()) return done(WithoutContent(result.status()));
-        done(std::move(result));
-      };
+  return tasks_.Bind([done = std::move(done)](Result<Json> result) mutable {
+    if (!result.ok()) return done(WithoutContent(result.status()));
+    done(std::move(result));
+  });
 }
 
 void KubeSecretStore::Read(const std::string& name, kube::Client::Done done) {

@@ -6,9 +6,9 @@
 #pragma once
 
 #include <functional>
-#include <memory>
 #include <string>
 
+#include "env/task_scope.h"
 #include "kube/api/client.h"
 #include "operator/resources/resources.h"
 #include "operator/security/secret_store.h"
@@ -49,7 +49,7 @@ class KubeSecretStore final : public SecretStore {
   const OwnerRef& owner_;
   const OnChanged on_changed_;
   bool open_ = false;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope tasks_;
 };
 
 }  // namespace etalon::controller

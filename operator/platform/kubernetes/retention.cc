@@ -79,11 +79,10 @@ void Retention::Finish(const Status& status) {
                  {{"collection", inventory_.group()}, {"why", status.message()}});
   }
   const Duration pause = status.ok() ? std::chrono::milliseconds(20) : backoff_.Next(random_);
-  executor_.PostAt(clock_.Now() + pause, [this, alive = std::weak_ptr<bool>(alive_)] {
-    if (alive.expired()) return;
+  executor_.PostAt(clock_.Now() + pause, tasks_.Bind([this] {
     busy_ = false;
     Step();
-  });
+  }));
 }
 
 // A merge patch replaces a list as a whole, so it must name the version that it is based on.

@@ -8,12 +8,12 @@
 // Threads: everything on the executor.
 #pragma once
 
-#include <memory>
 #include <string>
 #include <vector>
 
 #include "common/logger.h"
 #include "common/random.h"
+#include "env/task_scope.h"
 #include "operator/platform/kubernetes/children.h"
 #include "operator/platform/kubernetes/inventory.h"
 
@@ -46,7 +46,7 @@ class Retention {
   Children children_{cluster_, owner_};
   Backoff backoff_{std::chrono::milliseconds(200), std::chrono::seconds(10)};
   bool busy_ = false;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope tasks_;
 };
 
 // Whether Retention has nothing left to do for a collection that is not being deleted.

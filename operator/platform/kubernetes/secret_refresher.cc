@@ -23,9 +23,7 @@ SecretRefresher::SecretRefresher(Cluster& cluster, const OwnerRef& owner, const 
 
 void SecretRefresher::OnChanged(const std::string& secret) {
   executor_.PostAt(clock_.Now() + kUntilKubeletHasSecret,
-                   [this, secret, alive = std::weak_ptr<bool>(alive_)] {
-                     if (!alive.expired()) FindPods(secret);
-                   });
+                   tasks_.Bind([this, secret] { FindPods(secret); }));
 }
 
 void SecretRefresher::FindPods(const std::string& secret) {
@@ -40,11 +38,10 @@ void SecretRefresher::RunQueued() {
     ++running_;
     Refresh(queued_.extract(queued_.begin()).value(), [this](const Status& status) {
       if (status.code() == Code::kPermissionDenied) queued_.clear();
-      executor_.Post([this, alive = std::weak_ptr<bool>(alive_)] {
-        if (alive.expired()) return;
+      executor_.Post(tasks_.Bind([this] {
         --running_;
         RunQueued();
-      });
+      }));
     });
   }
 }

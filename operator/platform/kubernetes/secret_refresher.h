@@ -6,10 +6,10 @@
 #pragma once
 
 #include <cstddef>
-#include <memory>
 #include <set>
 #include <string>
 
+#include "env/task_scope.h"
 #include "kube/api/wall_time.h"
 #include "operator/platform/kubernetes/children.h"
 #include "operator/platform/kubernetes/inventory.h"
@@ -38,7 +38,7 @@ class SecretRefresher {
   Children children_;
   std::set<std::string> queued_;  // Names of pods.
   std::size_t running_ = 0;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope tasks_;
 };
 
 }  // namespace etalon::controller
