@@ -1,10 +1,10 @@
 #pragma once
 
-#include <memory>
 #include <utility>
 
 #include "env/clock.h"
 #include "env/executor.h"
+#include "env/task_scope.h"
 
 namespace etalon::sim {
 
@@ -16,20 +16,16 @@ class Later {
   Later& operator=(const Later&) = delete;
 
   SteadyTime now() const { return clock_.Now(); }
-  void At(SteadyTime when, Task task) {
-    executor_.PostAt(when, [alive = alive(), task = std::move(task)]() mutable {
-      if (!alive.expired()) task();
-    });
-  }
+  void At(SteadyTime when, Task task) { executor_.PostAt(when, tasks_.Bind(std::move(task))); }
   void In(Duration delay, Task task) { At(now() + delay, std::move(task)); }
 
-  // Expires with this: for whoever calls something that may destroy it.
-  std::weak_ptr<const void> alive() const { return alive_; }
+  // Canceled with this: for whoever calls something that may destroy it.
+  TaskScope::Token token() const { return tasks_.token(); }
 
  private:
   const Clock& clock_;
   Executor& executor_;
-  const std::shared_ptr<const void> alive_ = std::make_shared<char>();
+  TaskScope tasks_;
 };
 
 }  // namespace etalon::sim

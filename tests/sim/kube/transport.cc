@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "env/task_scope.h"
 #include "sim/kube/watch_feed.h"
 
 namespace etalon::sim {
@@ -167,9 +168,9 @@ class ApiTransport::Watcher final : public kube::WatchHandle, private ApiServer:
           return End(Failed(HttpFailure::Kind::kProtocol, true, "a line is longer than allowed"));
         }
         heard_ = now;
-        const auto alive = later_->alive();
+        const TaskScope::Token token = later_->token();
         sink_.OnLine(line);
-        if (alive.expired()) return;
+        if (token.canceled()) return;
       }
       if (feed_->over() || now >= ends_) return End({{200, {}, {}}, {}});
     }
