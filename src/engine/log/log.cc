@@ -311,17 +311,14 @@ void SegmentedLog::ReadInPool(const ReadRef& read, ReadPriority priority,
                               UniqueFunction<void()> then) {
   disk_.readers().Run(
       priority, [read, &disk = disk_] { read->Run(disk); },
-      [this, alive = std::weak_ptr<bool>(alive_), read, then = std::move(then)]() mutable {
-        if (alive.expired()) return;
+      tasks_.Bind([this, read, then = std::move(then)]() mutable {
         if (const Status status = Accept(read); !status.ok()) return writer_->Fail(status);
         then();
-      });
+      }));
 }
 
 void SegmentedLog::FailLater(Status status) {
-  executor_.Post([this, alive = std::weak_ptr<bool>(alive_), status = std::move(status)] {
-    if (!alive.expired()) writer_->Fail(status);
-  });
+  executor_.Post(tasks_.Bind([this, status = std::move(status)] { writer_->Fail(status); }));
 }
 
 std::optional<Snapshot> SegmentedLog::SnapshotFor(MemberId to, LogIndex at_least) {

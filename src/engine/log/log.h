@@ -45,6 +45,7 @@
 #include "env/clock.h"
 #include "env/disk.h"
 #include "env/executor.h"
+#include "env/task_scope.h"
 
 namespace etalon::log {
 
@@ -194,7 +195,7 @@ class SegmentedLog final : public consensus::Log {
   std::vector<ReadRef> lent_;    // Keeps the views of the last Read alive.
 
   std::unique_ptr<SegmentWriter> writer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  // tasks hold it weakly
+  TaskScope tasks_;
 };
 
 }  // namespace etalon::log

@@ -69,12 +69,10 @@ DiskJob SegmentWriter::BuildStart() const {
 void SegmentWriter::Run(Activity& activity, UniqueFunction<DiskJob()> build,
                         UniqueFunction<void()> done) {
   DiskJob job = build();
-  disk_.Submit(std::move(job),
-               [this, alive = std::weak_ptr<bool>(alive_), &activity, build = std::move(build),
-                done = std::move(done)](Status status) mutable {
-                 if (alive.expired()) return;
-                 Completed(activity, std::move(build), std::move(done), status);
-               });
+  disk_.Submit(std::move(job), tasks_.Bind([this, &activity, build = std::move(build),
+                                            done = std::move(done)](Status status) mutable {
+    Completed(activity, std::move(build), std::move(done), status);
+  }));
 }
 
 void SegmentWriter::Completed(Activity& activity, UniqueFunction<DiskJob()> build,
@@ -91,12 +89,12 @@ void SegmentWriter::Completed(Activity& activity, UniqueFunction<DiskJob()> buil
   if (activity.status.ok())
     logger_.Warning("log_disk_full", {{"dir", dir_}, {"status", status.ToString()}});
   activity.status = status;
-  executor_.PostAt(clock_.Now() + activity.backoff.Next(random_),
-                   [this, alive = std::weak_ptr<bool>(alive_), &activity, build = std::move(build),
-                    done = std::move(done)]() mutable {
-                     if (alive.expired() || !failure_.ok()) return;
-                     Run(activity, std::move(build), std::move(done));
-                   });
+  executor_.PostAt(
+      clock_.Now() + activity.backoff.Next(random_),
+      tasks_.Bind([this, &activity, build = std::move(build), done = std::move(done)]() mutable {
+        if (!failure_.ok()) return;
+        Run(activity, std::move(build), std::move(done));
+      }));
 }
 
 void SegmentWriter::Fail(const Status& status) {

@@ -5,7 +5,6 @@
 #include <cstdint>
 #include <deque>
 #include <map>
-#include <memory>
 #include <string>
 #include <vector>
 
@@ -17,6 +16,7 @@
 #include "env/clock.h"
 #include "env/disk.h"
 #include "env/executor.h"
+#include "env/task_scope.h"
 
 namespace etalon::log {
 
@@ -148,8 +148,7 @@ class SegmentWriter {
   SteadyTime group_at_;  // when the disk was given the group in flight
   bool removing_ = false;
   Status failure_;
-  // Completions and timers hold it weakly: they may outlive the writer.
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope tasks_;
 };
 
 }  // namespace etalon::log
