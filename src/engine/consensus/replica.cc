@@ -170,9 +170,7 @@ void Replica::OnDurable(std::uint64_t number) {
 
 void Replica::Schedule() {
   if (std::exchange(pump_scheduled_, true)) return;
-  env_.core.Post([this, alive = std::weak_ptr<bool>(alive_)] {
-    if (!alive.expired()) Pump();
-  });
+  env_.core.Post(tasks_.Bind([this] { Pump(); }));
 }
 
 void Replica::Pump() {
@@ -252,11 +250,10 @@ bool Replica::ApplyTaken() {
 bool Replica::WaitsFor(std::span<const Entry> group) {
   if (to_apply_.ready()) return false;
   const std::uint64_t wait = to_apply_.BeginWait(env_.clock.Now());
-  if (owner_.ReadyToApply(group, [this, wait, alive = std::weak_ptr<bool>(alive_)] {
-        if (alive.expired()) return;
+  if (owner_.ReadyToApply(group, tasks_.Bind([this, wait] {
         to_apply_.EndWait(wait);
         Schedule();
-      })) {
+      }))) {
     to_apply_.EndWait(wait);
     return false;
   }

@@ -33,6 +33,7 @@
 #include "engine/consensus/snapshot_stream.h"
 #include "engine/log/log.h"
 #include "env/env.h"
+#include "env/task_scope.h"
 
 namespace etalon::consensus {
 
@@ -308,7 +309,7 @@ class Replica {
   std::vector<MemberId> stale_;  // of outgoing_: to be ended, their receivers ask for another one
   std::unique_ptr<Incoming> incoming_;
 
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  // tasks hold it weakly
+  TaskScope tasks_;
 };
 
 }  // namespace etalon::consensus

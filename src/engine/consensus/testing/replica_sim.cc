@@ -6,6 +6,7 @@
 
 #include "common/bytes.h"
 #include "common/check.h"
+#include "env/task_scope.h"
 
 namespace etalon::consensus {
 namespace {
@@ -94,9 +95,8 @@ class SimNode::Sink final : public SnapshotSink {
     DiskJob job = ReplaceFile(path_, bytes_);
     job.insert(job.begin(), DiskOp::MakeDir("gen"));
     job.push_back(DiskOp::SyncDir(""));
-    disk_.Submit(std::move(job), [shared, alive = std::weak_ptr<bool>(alive_)](Status status) {
-      if (!alive.expired()) (*shared)(std::move(status));
-    });
+    disk_.Submit(std::move(job),
+                 tasks_.Bind([shared](Status status) { (*shared)(std::move(status)); }));
   }
   const std::string& bytes() const { return bytes_; }
 
@@ -105,7 +105,7 @@ class SimNode::Sink final : public SnapshotSink {
   Disk& disk_;
   const std::string path_;
   std::string bytes_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope tasks_;
 };
 
 SimNode::SimNode(sim::SimWorld& world, Truth& truth, MemberId id, Replica::Options options)
