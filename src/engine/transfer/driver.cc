@@ -40,10 +40,9 @@ void Driver::OnMessage(v1::TransferMessage message) {
   const bool lease = host_.HasLease();
   if (lease || !NeedsConfirmation(message)) return Deliver(std::move(message), lease);
   host_.ReadBarrier(ConfirmationDeadline(),
-                    [this, alive = std::weak_ptr<bool>(alive_),
-                     waiting = std::move(message)](const Status& status) mutable {
-                      if (!alive.expired() && status.ok()) Deliver(std::move(waiting), true);
-                    });
+                    tasks_.Bind([this, waiting = std::move(message)](const Status& status) mutable {
+                      if (status.ok()) Deliver(std::move(waiting), true);
+                    }));
 }
 
 void Driver::Deliver(v1::TransferMessage message, bool confirmed) {
@@ -69,13 +68,12 @@ std::vector<v1::TransferInfo> Driver::Describe() const {
 
 void Driver::Submit(Propose propose, UniqueFunction<void(Proposed)> done) {
   if (!host_.IsLeader()) return;
-  host_.ProposeControl(std::move(propose.control),
-                       [alive = std::weak_ptr<bool>(alive_), token = propose.token,
-                        done = std::move(done)](Proposed outcome) mutable {
-                         if (alive.expired()) return;
-                         outcome.token = token;
-                         done(std::move(outcome));
-                       });
+  host_.ProposeControl(
+      std::move(propose.control),
+      tasks_.Bind([token = propose.token, done = std::move(done)](Proposed outcome) mutable {
+        outcome.token = token;
+        done(std::move(outcome));
+      }));
 }
 
 void Driver::Step(Slot& slot, Input input) {
@@ -106,9 +104,7 @@ void Driver::Execute(Slot& slot, Action action) {
   } else if (auto* read = std::get_if<StartRead>(&action)) {
     const ReadPriority bulk = read->yields ? ReadPriority::kLow : ReadPriority::kBackground;
     context_.readers.Run(read->urgent ? ReadPriority::kForeground : bulk, std::move(read->job),
-                         [this, alive = std::weak_ptr<bool>(alive_), token = read->token] {
-                           if (!alive.expired()) ToSource(ReadDone{token});
-                         });
+                         tasks_.Bind([this, token = read->token] { ToSource(ReadDone{token}); }));
   } else if (const auto* opened = std::get_if<OrderOpened>(&action)) {
     host_.OnOrderOpened(*opened);
   } else if (const auto* finished = std::get_if<OrderFinished>(&action)) {
@@ -122,17 +118,14 @@ void Driver::Execute(Slot& slot, Action action) {
 
 void Driver::Confirm(Slot& slot) {
   if (std::exchange(slot.confirming, true)) return;
-  host_.ReadBarrier(ConfirmationDeadline(),
-                    [this, alive = std::weak_ptr<bool>(alive_), &slot](const Status& status) {
-                      if (alive.expired()) return;
-                      // The barrier may fail immediately, and the machine then asks again. Posting
-                      // the step keeps that from becoming a loop within one task.
-                      context_.executor.Post([this, alive, &slot, ok = status.ok()] {
-                        if (alive.expired()) return;
-                        slot.confirming = false;
-                        Step(slot, {ok && host_.IsLeader(), Wake{}});
-                      });
-                    });
+  host_.ReadBarrier(ConfirmationDeadline(), tasks_.Bind([this, &slot](const Status& status) {
+    // The barrier may fail immediately, and the machine then asks again. Posting
+    // the step keeps that from becoming a loop within one task.
+    context_.executor.Post(tasks_.Bind([this, &slot, ok = status.ok()] {
+      slot.confirming = false;
+      Step(slot, {ok && host_.IsLeader(), Wake{}});
+    }));
+  }));
 }
 
 // After this deadline the input is dropped, and its sender retries.

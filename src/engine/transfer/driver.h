@@ -7,7 +7,6 @@
 #pragma once
 
 #include <cstdint>
-#include <memory>
 #include <vector>
 
 #include "common/random.h"
@@ -20,6 +19,7 @@
 #include "env/clock.h"
 #include "env/executor.h"
 #include "env/read_pool.h"
+#include "env/task_scope.h"
 
 namespace etalon::transfer {
 
@@ -114,8 +114,7 @@ class Driver {
   Slot comparison_slot_{*this};
   Slot source_slot_{*this};
   Slot target_slot_{*this};
-  // Callbacks that may outlive the driver hold this weakly.
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope tasks_;
 };
 
 }  // namespace etalon::transfer
