@@ -33,12 +33,11 @@ void Checkpointer::Begin(LogIndex applied, store::Store::Done done) {
   in_progress_ = true;
   applied_bytes_ = 0;
   began_at_ = clock_.Now();
-  store_->Checkpoint([this, alive = std::weak_ptr<bool>(alive_), store = store_, applied,
-                      done = std::move(done)](Status status) mutable {
-    if (alive.expired()) return;
-    OnFinished(store, applied, status);
-    if (done) done(std::move(status));
-  });
+  store_->Checkpoint(
+      tasks_.Bind([this, store = store_, applied, done = std::move(done)](Status status) mutable {
+        OnFinished(store, applied, status);
+        if (done) done(std::move(status));
+      }));
 }
 
 void Checkpointer::OnFinished(const store::Store* store, LogIndex applied, const Status& status) {

@@ -4,7 +4,6 @@
 
 #include <chrono>
 #include <cstdint>
-#include <memory>
 #include <string>
 
 #include "common/ids.h"
@@ -13,6 +12,7 @@
 #include "common/unique_function.h"
 #include "engine/store/store.h"
 #include "env/clock.h"
+#include "env/task_scope.h"
 
 namespace etalon::storage {
 
@@ -62,7 +62,7 @@ class Checkpointer {
   SteadyTime began_at_;
   std::uint64_t applied_bytes_ = 0;  // Since `began_at_`.
   std::string last_error_;           // Empty if the last checkpoint succeeded.
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope tasks_;
 };
 
 }  // namespace etalon::storage

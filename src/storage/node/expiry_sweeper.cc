@@ -33,7 +33,7 @@ void ExpirySweeper::OnTick() {
   if (!state.ttl_spaces() || !host_.IsLeader() || !state.topology().complete()) return;
   // A bucket may have brought records of a space before this shard learned of it.
   if (!sweep_ || sweep_->spaces != state.ttl_spaces()->size()) {
-    sweep_ = std::make_shared<Sweep>();
+    sweep_ = std::make_unique<Sweep>();
     sweep_->spaces = state.ttl_spaces()->size();
     sweep_->earliest.resize(state.bucket_count());
   }
@@ -110,13 +110,12 @@ void ExpirySweeper::Search(bool disk_full) {
         outcome->findings = search->Run(*snapshot, ranges);
         outcome->elapsed = clock.Now() - start;
       },
-      [this, outcome, disk_full, sweep = std::weak_ptr<Sweep>(sweep_)] {
-        if (sweep.expired()) return;
+      sweep_->tasks.Bind([this, outcome, disk_full] {
         if (!outcome->findings.ok()) return OnFailure(outcome->findings.status());
         const double yield = disk_full ? 1 : outcome->findings->yield;
         next_search_ = host_.Now() + PauseAfter(outcome->elapsed, yield);
         OnFindings(*std::move(outcome->findings));
-      });
+      }));
 }
 
 void ExpirySweeper::OnFindings(ExpirySearch::Findings findings) {
@@ -130,7 +129,7 @@ void ExpirySweeper::OnFindings(ExpirySearch::Findings findings) {
 // One entry at a time keeps a mass expiry from delaying calls. A round has more only if it would
 // otherwise fall behind the writers.
 void ExpirySweeper::ProposeRound() {
-  const std::weak_ptr<Sweep> sweep = sweep_;
+  const TaskScope::Token token = sweep_->tasks.token();
   const std::size_t entries = 1 + 4 * std::exchange(sweep_->written, 0) / kEntryKeys;
   ++sweep_->in_flight;  // The round cannot end before all its entries are proposed.
   for (std::size_t i = 0; i < entries && !sweep_->expired.empty(); ++i) {
@@ -140,13 +139,13 @@ void ExpirySweeper::ProposeRound() {
     if (keys == 0) continue;
     pacer_.OnProposed(control.ByteSizeLong(), host_.WritePressure(), host_.Now());
     ++sweep_->in_flight;
-    owner_.ProposeControl(std::move(control), [this, sweep, keys](const Status& status) {
-      if (sweep.expired()) return;
-      if (!status.ok()) return OnFailure(status);
-      stats_.Count("expired_records_removed", keys);
-      Continue();
-    });
-    if (sweep.expired()) return;
+    owner_.ProposeControl(std::move(control),
+                          sweep_->tasks.Bind([this, keys](const Status& status) {
+                            if (!status.ok()) return OnFailure(status);
+                            stats_.Count("expired_records_removed", keys);
+                            Continue();
+                          }));
+    if (token.canceled()) return;
   }
   Continue();
 }

@@ -16,6 +16,7 @@
 #include "common/time.h"
 #include "engine/bucket/rows.h"
 #include "engine/store/keys.h"
+#include "env/task_scope.h"
 #include "etalon/v1/log.pb.h"
 #include "storage/node/base/call_host.h"
 #include "storage/node/base/proposals.h"
@@ -67,6 +68,7 @@ class ExpirySweeper {
     std::deque<ExpirySearch::Record> expired;
     std::size_t in_flight = 0;  // A search, or entries.
     std::size_t written = 0;    // Expiring records since the last round began or search ended.
+    TaskScope tasks;
   };
 
   void Lower(std::uint32_t base_bucket, UnixTime expiry);
@@ -84,7 +86,7 @@ class ExpirySweeper {
   CallHost& host_;
   Owner& owner_;
   Stats& stats_;
-  std::shared_ptr<Sweep> sweep_;  // Callbacks hold it weakly.
+  std::unique_ptr<Sweep> sweep_;
   WritePacer pacer_;
   SteadyTime next_search_;
   SteadyTime next_lap_;

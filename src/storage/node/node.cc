@@ -29,20 +29,13 @@ Node::Node(Env env, NodeOptions options, store::StoreFactory& stores,
 
 Node::~Node() { StopShard(); }
 
-UniqueFunction<void()> Node::Guarded(UniqueFunction<void()> task) {
-  return [alive = std::weak_ptr<bool>(alive_), task = std::move(task)]() mutable {
-    if (!alive.expired()) task();
-  };
-}
-
 void Node::Tick() {
   if (shard_) shard_->peers().ConnectMembers(&env_.net, env_.clock.Now());
   const SteadyTime due = env_.clock.Now() + kTickInterval;
-  env_.core.PostAt(
-      due, Guarded([this, due] {
-        stats_.loop_lag_seconds.Add(std::max(env_.clock.Now() - due, Duration::zero()));
-        Tick();
-      }));
+  env_.core.PostAt(due, tasks_.Bind([this, due] {
+    stats_.loop_lag_seconds.Add(std::max(env_.clock.Now() - due, Duration::zero()));
+    Tick();
+  }));
 }
 
 Status Node::Start() {
@@ -70,12 +63,10 @@ Status Node::Start() {
   identity_ = wanted;
   identity_.member = MemberId(env_.random.NextId());
   // Nothing of this disk may be known to anybody before its incarnation is durable.
-  env_.disk.Submit(WriteIdentity(identity_),
-                   [this, alive = std::weak_ptr<bool>(alive_)](Status status) {
-                     if (alive.expired()) return;
-                     if (status.ok()) status = StartShard();
-                     if (!status.ok()) Fatal(status.Annotate("initializing a new data directory"));
-                   });
+  env_.disk.Submit(WriteIdentity(identity_), tasks_.Bind([this](Status status) {
+    if (status.ok()) status = StartShard();
+    if (!status.ok()) Fatal(status.Annotate("initializing a new data directory"));
+  }));
   return OkStatus();
 }
 
@@ -221,9 +212,7 @@ void Node::OnCalls(const NodeName& from, std::string_view bytes) {
 }
 
 void Node::OnAdmin(const NodeName& from, const v1::AdminCall& call) {
-  auto answer = [this, alive = std::weak_ptr<bool>(alive_), from,
-                 id = call.id()](v1::AdminResponse response) {
-    if (alive.expired()) return;
+  auto answer = tasks_.Bind([this, from, id = call.id()](v1::AdminResponse response) {
     if (response.has_info()) {
       response.mutable_info()->set_deployment(options_.deployment.value());
       if (shard_)
@@ -233,8 +222,8 @@ void Node::OnAdmin(const NodeName& from, const v1::AdminCall& call) {
     out.mutable_admin_reply()->set_id(id);
     *out.mutable_admin_reply()->mutable_response() = std::move(response);
     Send(from, Lane::kControl, std::move(out));
-  };
-  const auto finish = [answer](const Status& status) {
+  });
+  auto finish = [answer](const Status& status) mutable {
     answer(status.ok() ? AdminDone() : AdminFailure(status));
   };
   const auto& request = call.request();
@@ -288,12 +277,11 @@ void Node::OnFetchTopology(const NodeName& from, const v1::FetchTopology& reques
 }
 
 void Node::OnMapRun(const NodeName& from, const v1::MapRun& request) {
-  const auto answer = [this, alive = std::weak_ptr<bool>(alive_), from](v1::MapRunReply reply) {
-    if (alive.expired()) return;
+  auto answer = tasks_.Bind([this, from](v1::MapRunReply reply) {
     v1::NodeMessage out;
     *out.mutable_map_run_reply() = std::move(reply);
     Send(from, Lane::kControl, std::move(out));
-  };
+  });
   Status status;
   if (!shard_ || !shard_->formed()) {
     status = Unformed();
@@ -318,7 +306,7 @@ void Node::Send(const NodeName& to, Lane lane, v1::NodeMessage message) {
 void Node::SendReply(const NodeName& to, std::string reply) {
   replies_.Add(to, std::move(reply));
   if (std::exchange(flush_scheduled_, true)) return;
-  env_.core.Post(Guarded([this] { FlushReplies(); }));
+  env_.core.Post(tasks_.Bind([this] { FlushReplies(); }));
 }
 
 void Node::FlushReplies() {
@@ -334,7 +322,7 @@ void Node::FlushReplies() {
     for (const NodeName& peer : flushed.ready) shard_->calls().Resume(peer);
   }
   if (replies_.empty() || std::exchange(flush_scheduled_, true)) return;
-  env_.core.PostAt(env_.clock.Now() + kReplyRetry, Guarded([this] { FlushReplies(); }));
+  env_.core.PostAt(env_.clock.Now() + kReplyRetry, tasks_.Bind([this] { FlushReplies(); }));
 }
 
 void Node::OnChecksumMarker(std::uint64_t id) {
@@ -345,7 +333,7 @@ void Node::Fatal(const Status& status) {
   if (std::exchange(ended_, true)) return;
   env_.log.Error("fatal", {{"why", status.ToString()}});
   // Later: whoever found it out may still be in the middle of something.
-  env_.core.Post(Guarded([this, status] { fatal_(status); }));
+  env_.core.Post(tasks_.Bind([this, status] { fatal_(status); }));
 }
 
 void Node::Shutdown(Deadline deadline, UniqueFunction<void()> done) {
@@ -362,7 +350,7 @@ void Node::WaitQuiet(Deadline deadline, std::shared_ptr<UniqueFunction<void()>> 
   const bool quiet = (!shard_ || shard_->Quiet()) && replies_.empty();
   if (quiet || deadline.Passed(env_.clock.Now())) return (*done)();
   env_.core.PostAt(env_.clock.Now() + std::chrono::milliseconds(10),
-                   Guarded([this, deadline, done] { WaitQuiet(deadline, done); }));
+                   tasks_.Bind([this, deadline, done] { WaitQuiet(deadline, done); }));
 }
 
 }  // namespace etalon::storage

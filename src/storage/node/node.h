@@ -13,6 +13,7 @@
 #include "engine/log/log.h"
 #include "engine/store/store_set.h"
 #include "env/env.h"
+#include "env/task_scope.h"
 #include "etalon/v1/peer.pb.h"
 #include "storage/node/admin.h"
 #include "storage/node/base/options.h"
@@ -77,7 +78,6 @@ class Node final : private Shard::Host, private ReplicaFiles::User {
   void Tick();
   void WaitQuiet(Deadline deadline, std::shared_ptr<UniqueFunction<void()>> done);
   Status Unformed() const;
-  UniqueFunction<void()> Guarded(UniqueFunction<void()> task);
 
   Env env_;
   const NodeOptions options_;
@@ -96,7 +96,7 @@ class Node final : private Shard::Host, private ReplicaFiles::User {
 
   Replies replies_;
   bool flush_scheduled_ = false;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  // tasks hold it weakly
+  TaskScope tasks_;
 };
 
 }  // namespace etalon::storage

@@ -1,6 +1,7 @@
 #include "storage/node/restore_steps.h"
 
 #include <algorithm>
+#include <memory>
 #include <string>
 #include <utility>
 
@@ -67,38 +68,33 @@ void RestoreSteps::BuildTable(v1::RestoreStep step, Done done) {
   if (std::exchange(preparing_, true)) {
     return done(ResourceExhausted("another restore step is in progress. Back off and retry"));
   }
-  const std::weak_ptr<bool> alive = alive_;
   auto built = std::make_shared<RestoredTable>();
   built->table.file.set_id(env_.random.NextId());
-  auto propose = [this, alive, built, done = std::move(done)](const Status& status) mutable {
-    if (alive.expired()) return;
+  auto propose = tasks_.Bind([this, built, done = std::move(done)](const Status& status) mutable {
     preparing_ = false;
     if (!status.ok()) return done(status);
     ProposeTable(built->command, std::move(done));
-  };
+  });
   env_.disk.readers().Run(
       ReadPriority::kBackground,
       [step = std::move(step), count = shard_.state().bucket_count(),
        ttl = shard_.state().ttl_spaces(), format = shard_.tables().options().format,
        built] { built->status = BuildRestoredTable(step, count, ttl.get(), *format, built.get()); },
-      [this, alive, built, propose = std::move(propose)]() mutable {
-        if (alive.expired()) return;
+      tasks_.Bind([this, built, propose = std::move(propose)]() mutable {
         if (!built->status.ok()) return propose(built->status);
         shard_.tables().StageRestored(std::move(built->table), std::move(propose));
-      });
+      }));
 }
 
 void RestoreSteps::ProposeTable(const v1::RestoreTable& command, Done done) {
   v1::Control control;
   *control.mutable_restore_table() = command;
-  auto finish = [this, alive = std::weak_ptr<bool>(alive_), control,
-                 done = std::move(done)](const Status& status) mutable {
-    if (alive.expired()) return;
+  auto finish = tasks_.Bind([this, control, done = std::move(done)](const Status& status) mutable {
     if (!status.ok() || !IsNext(control.restore_table().first_file())) return done(status);
     // This was the last table. Each replica applies the next entry once it has ingested them all.
     control.mutable_restore_table()->clear_table();
     shard_.ProposeControl(std::move(control), std::move(done));
-  };
+  });
   shard_.ProposeControl(std::move(control), std::move(finish));
 }
 

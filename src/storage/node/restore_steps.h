@@ -3,9 +3,9 @@
 #pragma once
 
 #include <cstdint>
-#include <memory>
 
 #include "env/env.h"
+#include "env/task_scope.h"
 #include "etalon/v1/log.pb.h"
 #include "storage/node/shard.h"
 
@@ -29,7 +29,7 @@ class RestoreSteps {
   Env& env_;
   Shard& shard_;
   bool preparing_ = false;  // A table is being built or staged.
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope tasks_;
 };
 
 }  // namespace etalon::storage

@@ -1,5 +1,6 @@
 #include "storage/node/functions/function_checks.h"
 
+#include <memory>
 #include <utility>
 
 #include "engine/function/interpreter.h"
@@ -24,18 +25,17 @@ Result<v1::FunctionSet> WithDeclarations(v1::FunctionSet set, const Clock& clock
 }  // namespace
 
 void FunctionChecks::Check(v1::FunctionSet set, Done done) {
-  if (std::exchange(*running_, true)) {
+  if (std::exchange(running_, true)) {
     return done(Unavailable(Reason::kNone, "this replica is checking other modules. Retry later"));
   }
   const auto result = std::make_shared<Result<v1::FunctionSet>>(std::move(set));
   pool_.Run(
       ReadPriority::kBackground,
       [result, &clock = clock_] { *result = WithDeclarations(std::move(**result), clock); },
-      [result, done = std::move(done), running = std::weak_ptr<bool>(running_)]() mutable {
-        if (running.expired()) return;
-        *running.lock() = false;
+      tasks_.Bind([this, result, done = std::move(done)]() mutable {
+        running_ = false;
         done(std::move(*result));
-      });
+      }));
 }
 
 }  // namespace etalon::storage

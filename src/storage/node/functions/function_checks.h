@@ -1,12 +1,11 @@
 // Admin.Functions with modules to check: loads them in the read pool, one set at a time.
 #pragma once
 
-#include <memory>
-
 #include "common/status.h"
 #include "common/unique_function.h"
 #include "env/clock.h"
 #include "env/read_pool.h"
+#include "env/task_scope.h"
 #include "etalon/v1/topology.pb.h"
 
 namespace etalon::storage {
@@ -25,7 +24,8 @@ class FunctionChecks {
  private:
   const Clock& clock_;
   ReadPool& pool_;
-  const std::shared_ptr<bool> running_ = std::make_shared<bool>(false);  // Jobs hold it weakly.
+  bool running_ = false;
+  TaskScope tasks_;
 };
 
 }  // namespace etalon::storage

@@ -274,8 +274,7 @@ void Functions::Start(FunctionTier tier, std::vector<FunctionBatch> batches) {
   job->batches = std::move(batches);
   host_.Readers().Run(
       ReadPriority::kForeground, [job, &clock = host_.TimeSource()] { job->Run(clock); },
-      [this, job, terms_lost = terms_lost_, alive = std::weak_ptr<bool>(alive_)] {
-        if (alive.expired()) return;
+      tasks_.Bind([this, job, terms_lost = terms_lost_] {
         --TierOf(job->tier).used;
         cache_.Return(*job->code, std::move(job->interpreter));
         for (FunctionBatch& batch : job->batches) {
@@ -286,7 +285,7 @@ void Functions::Start(FunctionTier tier, std::vector<FunctionBatch> batches) {
           }
         }
         Schedule();
-      });
+      }));
 }
 
 void Functions::OnRead(FunctionCall call) {

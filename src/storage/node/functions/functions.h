@@ -24,6 +24,7 @@
 #include "common/time.h"
 #include "engine/bucket/record_expiry.h"
 #include "engine/transfer/source.h"
+#include "env/task_scope.h"
 #include "etalon/v1/call.pb.h"
 #include "proto/functions.h"
 #include "storage/node/base/call_host.h"
@@ -156,7 +157,7 @@ class Functions final : public transfer::RefCounter {
   std::deque<FunctionCall> parked_;     // Their buckets are closed.
   std::uint64_t terms_lost_ = 0;
   bool scheduled_ = false;
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  // Callbacks hold it weakly.
+  TaskScope tasks_;
 };
 
 }  // namespace etalon::storage

@@ -31,9 +31,7 @@ void Bootstrap::Start(v1::FormRequest request, bool awaits_state, Done done) {
   request_ = std::move(request);
   done_ = std::move(done);
   env_.disk.Submit(ReplaceFile(kFormFile, request_.SerializeAsString()),
-                   [this, alive = std::weak_ptr<bool>(alive_)](const Status& status) {
-                     if (!alive.expired()) OnRequestStored(status);
-                   });
+                   tasks_.Bind([this](const Status& status) { OnRequestStored(status); }));
 }
 
 Status Bootstrap::CheckNew(const v1::FormRequest& request, bool awaits_state) const {
@@ -100,11 +98,10 @@ void Bootstrap::WriteLogBase() {
       consensus::WriteBase(files_.log(), base, base.term, [this](const Status& status) {
         if (!status.ok()) return user_.Fatal(status);
         // The log cannot be reopened from within its own callback.
-        env_.core.Post([this, alive = std::weak_ptr<bool>(alive_)] {
-          if (alive.expired()) return;
+        env_.core.Post(tasks_.Bind([this] {
           if (const Status opened = files_.ReopenLog(); !opened.ok()) return user_.Fatal(opened);
           CreateStore();
-        });
+        }));
       });
   ETALON_CHECK(begun.ok(), "a blank log accepts any base");
 }

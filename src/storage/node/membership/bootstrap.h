@@ -5,11 +5,10 @@
 // missing one. Core executor only.
 #pragma once
 
-#include <memory>
-
 #include "common/status.h"
 #include "common/unique_function.h"
 #include "env/env.h"
+#include "env/task_scope.h"
 #include "etalon/v1/admin.pb.h"
 #include "storage/node/base/replica_files.h"
 #include "storage/node/membership/identity.h"
@@ -52,7 +51,7 @@ class Bootstrap {
   bool running_ = false;
   v1::FormRequest request_;
   Done done_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope tasks_;
 };
 
 }  // namespace etalon::storage

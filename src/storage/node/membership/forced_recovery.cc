@@ -56,9 +56,7 @@ void ForcedRecovery::TakeOverLog() {
   callbacks.snapshot_provider = [](MemberId, LogIndex) { return std::nullopt; };
   callbacks.failed = [this](const Status& status) { user_.Fatal(status); };
   callbacks.durable = [this](std::uint64_t) {
-    env_.core.Post([this, alive = std::weak_ptr<bool>(alive_)] {
-      if (!alive.expired()) Finish(user_.StartShard());
-    });
+    env_.core.Post(tasks_.Bind([this] { Finish(user_.StartShard()); }));
   };
   files_.log().SetCallbacks(std::move(callbacks));
 }
@@ -85,11 +83,10 @@ void ForcedRecovery::ReplaceMembers(const consensus::HardState& hard_state) {
   store::Batch batch;
   batch.Put(bucket::HeaderKey(), header.SerializeAsString());
   if (const Status written = store.Write(std::move(batch)); !written.ok()) return Finish(written);
-  store.Checkpoint([this, hard_state, alive = std::weak_ptr<bool>(alive_)](const Status& status) {
-    if (alive.expired()) return;
+  store.Checkpoint(tasks_.Bind([this, hard_state](const Status& status) {
     if (!status.ok()) return Finish(status);
     WriteHardState(hard_state);
-  });
+  }));
 }
 
 void ForcedRecovery::Finish(const Status& status) {

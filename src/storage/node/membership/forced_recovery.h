@@ -7,13 +7,13 @@
 #pragma once
 
 #include <cstdint>
-#include <memory>
 
 #include "common/ids.h"
 #include "common/recovery_terms.h"
 #include "common/status.h"
 #include "common/unique_function.h"
 #include "env/env.h"
+#include "env/task_scope.h"
 #include "etalon/v1/admin.pb.h"
 #include "storage/node/base/replica_files.h"
 #include "storage/node/membership/identity.h"
@@ -59,7 +59,7 @@ class ForcedRecovery {
   ReplicaFiles& files_;
   ReplicaFiles::User& user_;
   Done done_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope tasks_;
 };
 
 }  // namespace etalon::storage

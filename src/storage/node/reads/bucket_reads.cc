@@ -72,9 +72,8 @@ void BucketReads::Continue(const v1::ReadBucketRequest& request, Done done) {
   const auto page = std::make_shared<Result<v1::ReadBucketResponse>>(BucketReadEnded());
   readers_.Run(
       ReadPriority::kBackground, [read, page, bytes] { *page = read->NextPage(bytes); },
-      [this, alive = std::weak_ptr<bool>(alive_), id = request.read(), page,
-       done = std::move(done)]() mutable {
-        if (alive.expired()) return done(BucketReadEnded());
+      [this, token = tasks_.token(), id = request.read(), page, done = std::move(done)]() mutable {
+        if (token.canceled()) return done(BucketReadEnded());
         OnPage(id, std::move(*page), std::move(done));
       });
 }

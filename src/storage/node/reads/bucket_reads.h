@@ -17,6 +17,7 @@
 #include "env/clock.h"
 #include "env/executor.h"
 #include "env/read_pool.h"
+#include "env/task_scope.h"
 #include "etalon/v1/admin.pb.h"
 
 namespace etalon::storage {
@@ -70,7 +71,7 @@ class BucketReads {
   Executor& core_;
   ReadPool& readers_;
   std::map<std::uint64_t, std::shared_ptr<Read>> reads_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope tasks_;
 };
 
 }  // namespace etalon::storage

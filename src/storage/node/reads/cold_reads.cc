@@ -18,9 +18,7 @@ void ColdReads::Start(CallTicket ticket, std::unique_ptr<Job> job) {
   const std::shared_ptr<Job> shared = std::move(job);
   host_.Readers().Run(
       ReadPriority::kForeground, [shared] { shared->Run(); },
-      [this, id, shared, alive = std::weak_ptr<bool>(alive_)] {
-        if (!alive.expired()) OnDone(id, *shared);
-      });
+      tasks_.Bind([this, id, shared] { OnDone(id, *shared); }));
 }
 
 void ColdReads::Wait(CallTicket ticket) {

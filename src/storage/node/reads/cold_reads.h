@@ -16,6 +16,7 @@
 #include "common/time.h"
 #include "common/unique_function.h"
 #include "engine/bucket/record_expiry.h"
+#include "env/task_scope.h"
 #include "storage/node/base/call_host.h"
 #include "storage/node/base/proposals.h"
 
@@ -75,7 +76,7 @@ class ColdReads {
   std::size_t running_ = 0;
   std::uint64_t last_id_ = 0;
   std::uint64_t recent_bytes_ = 0;  // A decaying maximum of the sizes of results.
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  // Callbacks hold it weakly.
+  TaskScope tasks_;
 };
 
 }  // namespace etalon::storage

@@ -1,6 +1,7 @@
 #include "storage/node/reads/prefetcher.h"
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 namespace etalon::storage {
@@ -17,10 +18,10 @@ bool Prefetcher::Ready(std::span<const consensus::Entry> entries, UniqueFunction
   std::vector<Share> shares = FindCold(calls);
   if (shares.empty()) return true;
   stats_.Count("apply_prefetches");
-  round_ = std::make_shared<Round>(Round{.last = entries.back().index,
-                                         .deadline = Deadline::After(host_.Now(), kMaxWait),
-                                         .calls = std::move(calls),
-                                         .resume = std::move(resume)});
+  round_.emplace(Round{.last = entries.back().index,
+                       .deadline = Deadline::After(host_.Now(), kMaxWait),
+                       .calls = std::move(calls),
+                       .resume = std::move(resume)});
   BeginPass(std::move(shares));
   return false;
 }
@@ -35,9 +36,9 @@ void Prefetcher::BeginPass(std::vector<Share> shares) {
         [snapshot, share = std::move(share)] {
           for (const auto& reads : share) reads.Touch({*snapshot, store::ReadMode::kBlocking});
         },
-        [this, round = std::weak_ptr<Round>(round_)] {
-          if (!round.expired() && --round_->jobs_left == 0) EndPass();
-        });
+        round_tasks_.Bind([this] {
+          if (--round_->jobs_left == 0) EndPass();
+        }));
   }
 }
 
@@ -73,6 +74,7 @@ void Prefetcher::EndRound() {
   ready_ = round_->last;
   UniqueFunction<void()> resume = std::move(round_->resume);
   round_.reset();
+  round_tasks_.CancelAll();
   resume();
 }
 

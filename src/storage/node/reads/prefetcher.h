@@ -3,7 +3,7 @@
 #pragma once
 
 #include <cstddef>
-#include <memory>
+#include <optional>
 #include <span>
 #include <vector>
 
@@ -12,6 +12,7 @@
 #include "common/unique_function.h"
 #include "engine/bucket/call_reads.h"
 #include "engine/consensus/types.h"
+#include "env/task_scope.h"
 #include "storage/node/base/call_host.h"
 #include "storage/node/base/stats.h"
 
@@ -53,8 +54,9 @@ class Prefetcher {
 
   CallHost& host_;
   Stats& stats_;
-  LogIndex ready_;                // Entries up to this one have had their turn.
-  std::shared_ptr<Round> round_;  // Callbacks hold it weakly.
+  LogIndex ready_;  // Entries up to this one have had their turn.
+  std::optional<Round> round_;
+  TaskScope round_tasks_;
 };
 
 }  // namespace etalon::storage

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "env/task_scope.h"
 #include "proto/format.h"
 #include "storage/node/snapshots/snapshot_io.h"
 
@@ -57,19 +58,19 @@ class LoadingSink final : public consensus::SnapshotSink {
         ReadPriority::kBackground,
         [&store, snapshot = store.NewSnapshot(), &observer = context_.host.StateObserver(),
          loaded] { *loaded = bucket::StateMachine::Load(store, *snapshot, observer); },
-        [this, alive = std::weak_ptr(state_), loaded, done = std::move(done)]() mutable {
-          if (alive.expired()) return;
+        tasks_.Bind([this, loaded, done = std::move(done)]() mutable {
           if (!loaded->ok()) {
             return context_.host.Fatal(loaded->status().Annotate("loading a received snapshot"));
           }
           *state_ = std::move(*loaded).value();
           done(OkStatus());
-        });
+        }));
   }
 
   const SnapshotContext context_;
   const std::unique_ptr<SnapshotSink> sink_;
   const std::shared_ptr<State> state_;
+  TaskScope tasks_;
 };
 
 }  // namespace

@@ -42,7 +42,7 @@ SnapshotExporter::SnapshotExporter(const SnapshotContext& context)
 }
 
 SnapshotExporter::Export& SnapshotExporter::AddExport(const ExportId& id) {
-  Export& files = *(members_[id.receiver].files = std::make_shared<Export>());
+  Export& files = *(members_[id.receiver].files = std::make_unique<Export>());
   files.name = std::string(kFileSnapshotPrefix) + ToHex(id.number);
   files.generation = id.Directory();
   return files;
@@ -151,28 +151,24 @@ void SnapshotExporter::StartExport(MemberId to) {
   files.manifest.set_min_index(applied.value());
   files.used_at = context_.Now();
   context_.host.KeepLogFor(to, applied);
-  store->Export(context_.stores.PathOf(generation),
-                [this, alive = std::weak_ptr<bool>(alive_), current = std::weak_ptr(member.files),
-                 to, generation](const Status& status) {
-                  if (alive.expired()) return;
-                  if (current.expired()) {
-                    return context_.stores.Remove(generation);
-                  }
-                  if (!status.ok()) return Fail(to, status);
-                  ListExport(to);
-                });
+  store->Export(
+      context_.stores.PathOf(generation),
+      tasks_.Bind([this, token = files.tasks.token(), to, generation](const Status& status) {
+        if (token.canceled()) return context_.stores.Remove(generation);
+        if (!status.ok()) return Fail(to, status);
+        ListExport(to);
+      }));
 }
 
 void SnapshotExporter::ListExport(MemberId to) {
-  const std::shared_ptr<Export>& files = members_.at(to).files;
+  const std::unique_ptr<Export>& files = members_.at(to).files;
   auto listed = std::make_shared<std::pair<Status, v1::FileManifest>>(OkStatus(), files->manifest);
   context_.env.disk.readers().Run(
       ReadPriority::kBackground,
       [&disk = context_.env.disk, dir = context_.stores.PathOf(files->generation), listed] {
         listed->first = ListExportedFiles(disk, dir, &listed->second);
       },
-      [this, current = std::weak_ptr(files), to, listed] {
-        if (current.expired()) return;
+      files->tasks.Bind([this, to, listed] {
         if (!listed->first.ok()) return Fail(to, listed->first);
         Export& exported = *members_.at(to).files;
         exported.manifest = std::move(listed->second);
@@ -185,7 +181,7 @@ void SnapshotExporter::ListExport(MemberId to) {
                                                     {"name", exported.name},
                                                     {"index", exported.manifest.min_index()}});
         OnWanted(to);
-      });
+      }));
 }
 
 void SnapshotExporter::OnRead(MemberId from, const std::string& name, const v1::FileRange& range) {
@@ -208,12 +204,11 @@ void SnapshotExporter::OnRead(MemberId from, const std::string& name, const v1::
       [&disk = context_.env.disk, path = std::move(path), name, range, payload] {
         *payload = ReadFileChunk(disk, path, name, range);
       },
-      [this, current = std::weak_ptr(it->second.files), from, payload] {
-        if (current.expired()) return;
-        --current.lock()->reads;
+      files.tasks.Bind([this, &files, from, payload] {
+        --files.reads;
         if (!payload->ok()) return Fail(from, payload->status());
         (void)context_.host.SendToMember(from, Lane::kBulk, std::move(*payload).value());
-      });
+      }));
 }
 
 // The record stream needs neither free space nor hard links, and it reports a corrupt store.

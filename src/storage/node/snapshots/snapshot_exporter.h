@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 
+#include "env/task_scope.h"
 #include "storage/node/snapshots/saved_export.h"
 #include "storage/node/snapshots/snapshot_host.h"
 
@@ -45,9 +46,10 @@ class SnapshotExporter {
     bool listed = false;  // The manifest has its files.
     std::size_t reads = 0;
     std::optional<SteadyTime> used_at;  // Empty until an export of an earlier run is used.
+    TaskScope tasks;
   };
   struct Member {
-    std::shared_ptr<Export> files;  // Completions hold it weakly.
+    std::unique_ptr<Export> files;
     std::optional<consensus::Snapshot> copied;
     bool needs_records = false;
     std::string blocked;
@@ -72,7 +74,7 @@ class SnapshotExporter {
   Random random_;
   const SteadyTime started_at_;
   std::map<MemberId, Member> members_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope tasks_;
 };
 
 }  // namespace etalon::storage

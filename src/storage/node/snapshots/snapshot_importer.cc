@@ -97,7 +97,7 @@ void SnapshotImporter::OnManifest(MemberId from, const std::string& name,
   downloads_ = {name};
   name_ = name;
   source_ = from;
-  copy_ = std::make_shared<bool>();
+  copy_tasks_.CancelAll();
   report_.set_state(v1::FileReport::COPYING);
   report_.set_index(manifest.min_index());
   download_ = std::make_unique<FileDownload>(
@@ -114,9 +114,8 @@ void SnapshotImporter::OnManifest(MemberId from, const std::string& name,
 void SnapshotImporter::OnDownloaded() {
   const std::string dir = std::exchange(download_, nullptr)->CompleteDir();
   context_.stores.AdoptFresh(
-      name_, dir, [this, copy = std::weak_ptr<bool>(copy_)](const Result<store::Store*>& fresh) {
-        if (!copy.expired()) OnOpened(fresh);
-      });
+      name_, dir,
+      copy_tasks_.Bind([this](const Result<store::Store*>& fresh) { OnOpened(fresh); }));
 }
 
 void SnapshotImporter::OnOpened(const Result<store::Store*>& fresh) {
@@ -125,9 +124,7 @@ void SnapshotImporter::OnOpened(const Result<store::Store*>& fresh) {
   context_.env.disk.readers().Run(
       ReadPriority::kBackground,
       [snapshot = (*fresh)->NewSnapshot(), header] { *header = ReadStateHeader(*snapshot); },
-      [this, copy = std::weak_ptr<bool>(copy_), header] {
-        if (!copy.expired()) OnHeader(*header);
-      });
+      copy_tasks_.Bind([this, header] { OnHeader(*header); }));
 }
 
 void SnapshotImporter::OnHeader(const Result<v1::StateHeader>& header) {
@@ -192,7 +189,7 @@ void SnapshotImporter::Reset() {
   if (!name_.empty()) SendRelease(source_, name_);
   name_.clear();
   download_.reset();
-  copy_.reset();
+  copy_tasks_.CancelAll();
   report_.Clear();
 }
 

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "engine/store/tree_remover.h"
+#include "env/task_scope.h"
 #include "storage/node/snapshots/file_download.h"
 #include "storage/node/snapshots/snapshot_host.h"
 
@@ -57,7 +58,7 @@ class SnapshotImporter {
   SteadyTime inquired_at_;
   std::uint64_t needed_bytes_ = 0;  // These two are for NO_SPACE.
   SteadyTime retry_at_;
-  std::shared_ptr<bool> copy_;  // Completions hold it weakly. It is replaced for each copy.
+  TaskScope copy_tasks_;  // The completions of the current copy.
 };
 
 }  // namespace etalon::storage

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "common/bytes.h"
+#include "env/task_scope.h"
 
 namespace etalon::storage {
 
@@ -72,13 +73,12 @@ class PooledSource final : public SnapshotSource {
             read->push_back(source->NextChunk(max_bytes));
           } while (read->size() < kChunksPerJob && !IsLast(read->back()));
         },
-        [this, alive = std::weak_ptr<bool>(alive_), read] {
-          if (alive.expired()) return;
+        tasks_.Bind([this, read] {
           reading_ = false;
           ended_ = IsLast(read->back());
           for (Chunk& chunk : *read) chunks_.push_back(std::move(chunk));
           if (const auto wake = wake_) wake();  // A copy, because it may destroy this source.
-        });
+        }));
   }
 
   const std::shared_ptr<SnapshotSource> source_;
@@ -87,7 +87,7 @@ class PooledSource final : public SnapshotSource {
   std::deque<Chunk> chunks_;
   bool reading_ = false;
   bool ended_ = false;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope tasks_;
 };
 
 class StoreSink final : public SnapshotSink {
@@ -95,14 +95,11 @@ class StoreSink final : public SnapshotSink {
   StoreSink(store::StoreSet& stores, std::string generation,
             std::function<void(const Status&)> disk_failed)
       : stores_(stores), generation_(std::move(generation)), disk_failed_(std::move(disk_failed)) {
-    stores_.CreateFresh(generation_,
-                        [this, alive = std::weak_ptr<bool>(alive_)](Result<store::Store*> fresh) {
-                          if (alive.expired()) return;
-                          fresh_ = std::move(fresh);
-                          if (finish_) Complete();
-                          if (fresh_->status().code() == Code::kDataLoss)
-                            disk_failed_(fresh_->status());
-                        });
+    stores_.CreateFresh(generation_, tasks_.Bind([this](Result<store::Store*> fresh) {
+      fresh_ = std::move(fresh);
+      if (finish_) Complete();
+      if (fresh_->status().code() == Code::kDataLoss) disk_failed_(fresh_->status());
+    }));
   }
 
   Status Add(std::string_view in) override {
@@ -130,12 +127,11 @@ class StoreSink final : public SnapshotSink {
  private:
   void Complete() {
     if (!fresh_->ok()) return;  // every chunk was refused, so nobody waits
-    (**fresh_)->Checkpoint([this, alive = std::weak_ptr<bool>(alive_)](Status status) {
-      if (alive.expired()) return;
+    (**fresh_)->Checkpoint(tasks_.Bind([this](Status status) {
       auto done = std::exchange(finish_, nullptr);
       if (status.code() == Code::kDataLoss) return disk_failed_(status);
       done(std::move(status));
-    });
+    }));
   }
 
   store::StoreSet& stores_;
@@ -143,7 +139,7 @@ class StoreSink final : public SnapshotSink {
   const std::function<void(const Status&)> disk_failed_;
   std::optional<Result<store::Store*>> fresh_;  // nullopt: still being made
   UniqueFunction<void(Status)> finish_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope tasks_;
 };
 
 }  // namespace

@@ -65,15 +65,13 @@ bool IngestOrder::PrepareForTable(const TransferId& id) {
   if (transfer->second.started_by <= durable_) return queued_ < kMaxQueuedTables;
   // The replica's own checkpoints heal the store, at their pace, and report its failures.
   if (!store_.Health().ok() || std::exchange(checkpointing_, true)) return false;
-  store_.Checkpoint([this, alive = std::weak_ptr<bool>(alive_),
-                     index = state_.applied_index()](const Status& status) {
-    if (alive.expired()) return;
+  store_.Checkpoint(tasks_.Bind([this, index = state_.applied_index()](const Status& status) {
     checkpointing_ = false;
     if (!status.ok()) return;
     durable_ = index;
     Resume();
     changed_();
-  });
+  }));
   return false;
 }
 
@@ -92,13 +90,12 @@ std::uint64_t IngestOrder::OnApplied(std::span<const consensus::Entry> group) {
   if (!chunk->table) return 0;
   const LogIndex index = transfers_.at(chunk->transfer).last_table = group.front().index;
   ++queued_;
-  store_.AwaitTables([this, alive = std::weak_ptr<bool>(alive_), index] {
-    if (alive.expired()) return;
+  store_.AwaitTables(tasks_.Bind([this, index] {
     --queued_;
     visible_ = index;
     Resume();
     changed_();
-  });
+  }));
   return chunk->table->size();
 }
 

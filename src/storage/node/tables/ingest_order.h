@@ -7,12 +7,12 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <memory>
 #include <span>
 
 #include "engine/bucket/state_machine.h"
 #include "engine/bucket/table_chunks.h"
 #include "engine/store/store.h"
+#include "env/task_scope.h"
 
 namespace etalon::storage {
 
@@ -60,7 +60,7 @@ class IngestOrder {
   bool checkpointing_ = false;
   bucket::LoggedChunk waiting_;
   UniqueFunction<void()> resume_;  // Null if nothing waits.
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope tasks_;
 };
 
 }  // namespace etalon::storage

@@ -1,6 +1,7 @@
 #include "storage/node/tables/table_files.h"
 
 #include <algorithm>
+#include <memory>
 #include <string>
 #include <utility>
 
@@ -46,16 +47,15 @@ void TableFiles::Write(transfer::OutgoingTable table, Disk::Done done) {
   DiskJob job = ReplaceFile(path, std::move(table.contents));
   job.insert(job.begin(), {DiskOp::MakeDir(std::string(bucket::kTablesDir)), DiskOp::SyncDir("")});
   context_.env.disk.bulk().Submit(
-      std::move(job), [this, alive = std::weak_ptr<bool>(alive_), file = std::move(table.file),
-                       done = std::move(done)](const Status& status) mutable {
-        if (alive.expired()) return;
+      std::move(job), tasks_.Bind([this, file = std::move(table.file),
+                                   done = std::move(done)](const Status& status) mutable {
         if (status.ok()) {
           Add(file);
         } else {
           context_.Discard(file.id());
         }
         done(status);
-      });
+      }));
 }
 
 bool TableFiles::Keep(std::uint64_t id, LogIndex index) {
@@ -115,11 +115,10 @@ void TableFiles::Serve(const NodeName& to, std::uint64_t id, const v1::TableRang
         }
         *response = context.Encode(id, std::move(message));
       },
-      [this, alive = std::weak_ptr<bool>(alive_), to, response] {
-        if (alive.expired()) return;
+      tasks_.Bind([this, to, response] {
         --reads_;
         (void)context_.env.net.Send(to, Lane::kBulk, std::move(*response));
-      });
+      }));
 }
 
 void TableFiles::Verify(const v1::TableFile& table, std::function<void()> damaged) {
@@ -128,11 +127,10 @@ void TableFiles::Verify(const v1::TableFile& table, std::function<void()> damage
   context_.env.disk.readers().Run(
       ReadPriority::kBackground,
       [&disk = context_.env.disk, table, verdict] { *verdict = IsDamaged(disk, table); },
-      [this, alive = std::weak_ptr<bool>(alive_), verdict, damaged = std::move(damaged)] {
-        if (alive.expired()) return;
+      tasks_.Bind([this, verdict, damaged = std::move(damaged)] {
         verifying_ = false;
         if (*verdict) damaged();
-      });
+      }));
 }
 
 }  // namespace etalon::storage

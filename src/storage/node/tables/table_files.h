@@ -6,8 +6,8 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <memory>
 
+#include "env/task_scope.h"
 #include "storage/node/tables/table_context.h"
 
 namespace etalon::storage {
@@ -58,7 +58,7 @@ class TableFiles {
   std::map<std::uint64_t, File> files_;
   std::size_t reads_ = 0;
   bool verifying_ = false;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope tasks_;
 };
 
 }  // namespace etalon::storage
