@@ -47,11 +47,7 @@ void SyncParents(std::string_view path, DiskJob* job) {
 }  // namespace
 
 StoreSet::StoreSet(Disk& disk, StoreFactory& factory, std::string dir)
-    : disk_(disk),
-      factory_(factory),
-      dir_(std::move(dir)),
-      remover_(disk),
-      alive_(std::make_shared<char>()) {}
+    : disk_(disk), factory_(factory), dir_(std::move(dir)), remover_(disk) {}
 
 std::string StoreSet::PathOf(std::string_view name) const { return dir_ + '/' + std::string(name); }
 
@@ -85,17 +81,17 @@ Status StoreSet::Open(std::string_view wanted) {
   // The pointer may still name an older one, which stays until the pointer is durable.
   if (name == wanted) job = ReplaceFile(PathOf(kPointer), EncodePointer(name));
   // Failure is harmless: the next Open tries again.
-  disk_.Submit(std::move(job), [this, alive = std::weak_ptr<void>(alive_),
-                                entries = *std::move(entries), name](const Status& status) {
-    if (alive.expired() || !status.ok()) return;
-    for (std::string entry : entries) {
-      if (entry.back() != '/') continue;
-      entry.pop_back();
-      if (entry.starts_with(kExportPrefix)) continue;
-      // A generation may have been made under one of these names meanwhile.
-      if (IsName(entry) && entry != name && entry != fresh_name_) Remove(entry);
-    }
-  });
+  disk_.Submit(std::move(job),
+               tasks_.Bind([this, entries = *std::move(entries), name](const Status& status) {
+                 if (!status.ok()) return;
+                 for (std::string entry : entries) {
+                   if (entry.back() != '/') continue;
+                   entry.pop_back();
+                   if (entry.starts_with(kExportPrefix)) continue;
+                   // A generation may have been made under one of these names meanwhile.
+                   if (IsName(entry) && entry != name && entry != fresh_name_) Remove(entry);
+                 }
+               }));
   return OkStatus();
 }
 
@@ -117,10 +113,9 @@ void StoreSet::BeginFresh(std::string name, std::string from, FreshDone done) {
                                                       : name + " is the current generation");
   }
   if (!refusal.ok()) {
-    return disk_.Submit({}, [alive = std::weak_ptr<void>(alive_), refusal,
-                             done = std::move(done)](const Status&) mutable {
-      if (!alive.expired()) done(refusal);
-    });
+    return disk_.Submit({}, tasks_.Bind([refusal, done = std::move(done)](const Status&) mutable {
+      done(refusal);
+    }));
   }
   busy_ = true;
   if (!fresh_name_.empty()) Retire(std::move(fresh_), fresh_name_);
@@ -144,10 +139,10 @@ void StoreSet::PrepareFresh(std::string from, FreshDone done) {
   job.push_back(DiskOp::MakeDir(from.empty() ? path : dir_));
   if (!from.empty()) job.push_back(DiskOp::Rename(std::move(from), path));
   SyncParents(path, &job);
-  disk_.Submit(std::move(job), [this, alive = std::weak_ptr<void>(alive_), mode,
-                                done = std::move(done)](const Status& status) mutable {
-    if (!alive.expired()) OpenFresh(status, mode, std::move(done));
-  });
+  disk_.Submit(std::move(job),
+               tasks_.Bind([this, mode, done = std::move(done)](const Status& status) mutable {
+                 OpenFresh(status, mode, std::move(done));
+               }));
 }
 
 void StoreSet::OpenFresh(const Status& prepared, OpenMode mode, FreshDone done) {
@@ -166,11 +161,10 @@ void StoreSet::OpenFresh(const Status& prepared, OpenMode mode, FreshDone done) 
     open();
     return OnFreshOpened(std::move(*opened), std::move(done));
   }
-  disk_.readers().Run(
-      ReadPriority::kBackground, std::move(open),
-      [this, alive = std::weak_ptr<void>(alive_), opened, done = std::move(done)]() mutable {
-        if (!alive.expired()) OnFreshOpened(std::move(*opened), std::move(done));
-      });
+  disk_.readers().Run(ReadPriority::kBackground, std::move(open),
+                      tasks_.Bind([this, opened, done = std::move(done)]() mutable {
+                        OnFreshOpened(std::move(*opened), std::move(done));
+                      }));
 }
 
 void StoreSet::OnFreshOpened(Result<std::unique_ptr<Store>> opened, FreshDone done) {
@@ -194,31 +188,28 @@ void StoreSet::DropFresh(std::string_view name) {
 }
 
 void StoreSet::Activate(std::string_view name, Done done) {
-  const std::weak_ptr<void> alive = alive_;
   if (busy_ || fresh_ == nullptr || name != fresh_name_) {
     Status refusal = FailedPrecondition(Reason::kNone,
                                         busy_ ? "another generation change is in progress"
                                               : std::string(name) + " is not the fresh generation");
-    disk_.Submit({}, [alive, refusal, done = std::move(done)](const Status&) mutable {
-      if (!alive.expired()) done(refusal);
-    });
+    disk_.Submit({}, tasks_.Bind([refusal, done = std::move(done)](const Status&) mutable {
+      done(refusal);
+    }));
     return;
   }
   busy_ = true;
-  fresh_->Checkpoint([this, alive, done = std::move(done)](Status status) mutable {
-    if (alive.expired()) return;
+  fresh_->Checkpoint(tasks_.Bind([this, done = std::move(done)](Status status) mutable {
     if (!status.ok()) {
       busy_ = false;
       return done(std::move(status));
     }
     disk_.Submit(ReplaceFile(PathOf(kPointer), EncodePointer(fresh_name_)),
-                 [this, alive, done = std::move(done)](Status replaced) mutable {
-                   if (alive.expired()) return;
+                 tasks_.Bind([this, done = std::move(done)](Status replaced) mutable {
                    busy_ = false;
                    if (!replaced.ok()) return done(std::move(replaced));
                    Swap(std::move(done));
-                 });
-  });
+                 }));
+  }));
 }
 
 // Its files are removed only once nothing writes to them.
@@ -229,12 +220,11 @@ void StoreSet::Retire(std::shared_ptr<Store> store, const std::string& name) {
     return Remove(name);
   }
   closing_[name] = [this, name] { Remove(name); };
-  disk_.readers().Run(
-      ReadPriority::kBackground, std::move(close),
-      [this, alive = std::weak_ptr<void>(alive_), store = std::move(store), name]() mutable {
-        store.reset();
-        if (!alive.expired()) closing_.extract(name).mapped()();
-      });
+  disk_.readers().Run(ReadPriority::kBackground, std::move(close),
+                      [this, token = tasks_.token(), store = std::move(store), name]() mutable {
+                        store.reset();
+                        if (!token.canceled()) closing_.extract(name).mapped()();
+                      });
 }
 
 void StoreSet::Swap(Done done) {

@@ -17,6 +17,7 @@
 #include "engine/store/store.h"
 #include "engine/store/tree_remover.h"
 #include "env/disk.h"
+#include "env/task_scope.h"
 
 namespace etalon::store {
 
@@ -105,9 +106,9 @@ class StoreSet {
   std::unique_ptr<Store> fresh_;
   // The generations that are being closed, and what happens to each directory afterwards.
   std::map<std::string, Task> closing_;
-  bool busy_ = false;            // a CreateFresh or Activate runs
-  bool fresh_dropped_ = false;   // DropFresh came while the generation was being made.
-  std::shared_ptr<void> alive_;  // completions hold it weakly
+  bool busy_ = false;           // a CreateFresh or Activate runs
+  bool fresh_dropped_ = false;  // DropFresh came while the generation was being made.
+  TaskScope tasks_;
 };
 
 }  // namespace etalon::store

@@ -1,6 +1,7 @@
 #include "engine/store/tree_remover.h"
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 namespace etalon::store {
@@ -35,15 +36,13 @@ void TreeRemover::Cancel(const std::string& dir) {
 }
 
 void TreeRemover::Start() {
-  run_ = std::make_shared<bool>();
+  tasks_.CancelAll();
   if (dirs_.empty()) return;
   auto files = std::make_shared<std::vector<std::string>>();
   disk_.readers().Run(
       ReadPriority::kBackground,
       [&disk = disk_, dir = dirs_.front(), files] { ListFilesBelow(disk, dir, files.get()); },
-      [this, run = std::weak_ptr<bool>(run_), files] {
-        if (!run.expired()) RemoveNext(std::move(*files));
-      });
+      tasks_.Bind([this, files] { RemoveNext(std::move(*files)); }));
 }
 
 void TreeRemover::RemoveNext(std::vector<std::string> files) {
@@ -54,10 +53,9 @@ void TreeRemover::RemoveNext(std::vector<std::string> files) {
   }
   DiskJob job{DiskOp::Remove(std::move(files.back()))};
   files.pop_back();
-  disk_.Submit(std::move(job), [this, run = std::weak_ptr<bool>(run_),
-                                files = std::move(files)](const Status&) mutable {
-    if (!run.expired()) RemoveNext(std::move(files));
-  });
+  disk_.Submit(std::move(job), tasks_.Bind([this, files = std::move(files)](const Status&) mutable {
+    RemoveNext(std::move(files));
+  }));
 }
 
 }  // namespace etalon::store

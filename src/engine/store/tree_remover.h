@@ -3,11 +3,11 @@
 #pragma once
 
 #include <deque>
-#include <memory>
 #include <string>
 #include <vector>
 
 #include "env/disk.h"
+#include "env/task_scope.h"
 
 namespace etalon::store {
 
@@ -26,8 +26,7 @@ class TreeRemover {
 
   Disk& disk_;
   std::deque<std::string> dirs_;  // The first is being removed.
-  // Completions hold it weakly. It is replaced for each directory.
-  std::shared_ptr<bool> run_;
+  TaskScope tasks_;               // The completions for the first directory.
 };
 
 }  // namespace etalon::store

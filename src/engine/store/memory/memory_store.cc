@@ -11,6 +11,7 @@
 #include "engine/store/persistent_map.h"
 #include "engine/store/table_waiters.h"
 #include "engine/store/walk.h"
+#include "env/task_scope.h"
 
 namespace etalon::store {
 namespace {
@@ -109,9 +110,8 @@ class CheckpointWriter {
   }
 
   void Submit(DiskJob job) {
-    disk_.Submit(std::move(job), [this, alive = std::weak_ptr<void>(alive_)](Status status) {
-      if (!alive.expired()) JobDone(std::move(status));
-    });
+    disk_.Submit(std::move(job),
+                 tasks_.Bind([this](Status status) { JobDone(std::move(status)); }));
   }
 
   void JobDone(Status status) {
@@ -130,7 +130,7 @@ class CheckpointWriter {
   std::optional<CheckpointEncoder> encoder_;  // of the running checkpoint, until its last job
   std::uint64_t offset_ = 0;
   Store::Done done_;
-  std::shared_ptr<void> alive_ = std::make_shared<char>();
+  TaskScope tasks_;
 };
 
 class MemoryStore final : public Store {
@@ -170,19 +170,19 @@ class MemoryStore final : public Store {
 
   // A Disk has no hard links, so the file is written a second time.
   void Export(std::string_view dir, Done done) override {
-    Checkpoint([this, alive = std::weak_ptr<void>(alive_), path = std::string(dir),
-                done = std::move(done)](const Status& status) mutable {
-      if (alive.expired()) return;  // An earlier callback of the same checkpoint ended the store.
-      if (!status.ok()) return done(status);
-      const auto writer = exports_.emplace(exports_.end(), disk_, path);
-      auto finish = [this, writer, done = std::move(done)](const Status& written) mutable {
-        exports_.erase(writer);
-        done(written);
-      };
-      WhenComplete([this, writer, path, finish = std::move(finish)]() mutable {
-        writer->Write(map_, std::move(finish), {DiskOp::MakeDir(path)});
-      });
-    });
+    // An earlier callback of the same checkpoint may end the store.
+    Checkpoint(tasks_.Bind(
+        [this, path = std::string(dir), done = std::move(done)](const Status& status) mutable {
+          if (!status.ok()) return done(status);
+          const auto writer = exports_.emplace(exports_.end(), disk_, path);
+          auto finish = [this, writer, done = std::move(done)](const Status& written) mutable {
+            exports_.erase(writer);
+            done(written);
+          };
+          WhenComplete([this, writer, path, finish = std::move(finish)]() mutable {
+            writer->Write(map_, std::move(finish), {DiskOp::MakeDir(path)});
+          });
+        }));
   }
 
   std::uint64_t ApproximateBytes(std::string_view begin, std::string_view end) const override {
@@ -216,15 +216,14 @@ class MemoryStore final : public Store {
     disk_.readers().Run(
         ReadPriority::kBackground,
         [&disk = disk_, path = tables_.front().path, read] { *read = ReadCheckpoint(disk, path); },
-        [this, alive = std::weak_ptr<void>(alive_), read] {
-          if (alive.expired()) return;
+        tasks_.Bind([this, read] {
           if (read->ok()) return Ingest(read->value());
           const Status& why = read->status();
           const bool corrupt = why.code() == Code::kNotFound || why.code() == Code::kDataLoss;
           unreadable_ = DataLoss("cannot ingest a table: " + why.message(),
                                  corrupt ? Reason::kCorrupt : Reason::kNone);
           if (std::exchange(checkpoint_waits_, false)) FailCheckpoint();
-        });
+        }));
   }
 
   void Ingest(const PersistentMap& records) {
@@ -251,10 +250,7 @@ class MemoryStore final : public Store {
     if (!unreadable_.ok()) {
       // The empty job defers the failure, which must not be reported from within.
       return disk_.readers().Run(
-          ReadPriority::kBackground, [] {},
-          [this, alive = std::weak_ptr<void>(alive_)] {
-            if (!alive.expired()) FailCheckpoint();
-          });
+          ReadPriority::kBackground, [] {}, tasks_.Bind([this] { FailCheckpoint(); }));
     }
     checkpoint_waits_ = true;
     WhenComplete([this] {
@@ -276,7 +272,7 @@ class MemoryStore final : public Store {
   CheckpointWriter writer_;
   std::list<CheckpointWriter> exports_;
   CheckpointQueue checkpoints_;
-  std::shared_ptr<void> alive_ = std::make_shared<char>();
+  TaskScope tasks_;
 };
 
 }  // namespace

@@ -32,6 +32,7 @@
 #include "engine/store/rocksdb/worker.h"
 #include "engine/store/table_waiters.h"
 #include "engine/store/write_pressure.h"
+#include "env/task_scope.h"
 
 namespace etalon::store {
 namespace {
@@ -111,7 +112,7 @@ class RocksDbStore final : public Store {
   ~RocksDbStore() override { CloseDatabase(); }
 
   UniqueFunction<void()> Close() override {
-    alive_.reset();
+    tasks_.Close();
     return [this] { CloseDatabase(); };
   }
 
@@ -164,16 +165,15 @@ class RocksDbStore final : public Store {
   void AwaitTables(UniqueFunction<void()> done) override { waiters_.Await(std::move(done)); }
 
   void Export(std::string_view dir, Done done) override {
-    Checkpoint([this, alive = std::weak_ptr<void>(alive_),
-                path = options_.root + '/' + std::string(dir),
-                done = std::move(done)](const Status& status) mutable {
-      if (alive.expired()) return;  // An earlier callback of the same checkpoint ended the store.
+    // An earlier callback of the same checkpoint may end the store.
+    Checkpoint(tasks_.Bind([this, path = options_.root + '/' + std::string(dir),
+                            done = std::move(done)](const Status& status) mutable {
       if (!status.ok()) return done(status);
       OnFlusher([this, path] { return writer_->Export(path); },
                 [path, done = std::move(done)](const rocksdb::Status& exported) mutable {
                   done(ExportStatus(path, exported));
                 });
-    });
+    }));
   }
 
   std::uint64_t ApproximateBytes(std::string_view begin, std::string_view end) const override {
@@ -265,17 +265,17 @@ class RocksDbStore final : public Store {
   // Runs `job` on the flusher and then `done` on the core, unless the store has ended.
   void OnFlusher(UniqueFunction<rocksdb::Status()> job,
                  UniqueFunction<void(const rocksdb::Status&)> done) {
-    flusher_.Post([this, alive = std::weak_ptr<void>(alive_), job = std::move(job),
-                   done = std::move(done)]() mutable {
-      const rocksdb::Status status = job();
-      core_.Post([this, alive, status, ingested = writer_->tables_ingested(),
-                  done = std::move(done)]() mutable {
-        if (alive.expired()) return;
-        if (ingested != waiters_.ingested()) changes_.ForgetShortcuts();
-        waiters_.OnIngested(ingested);
-        done(status);
-      });
-    });
+    flusher_.Post(
+        [this, token = tasks_.token(), job = std::move(job), done = std::move(done)]() mutable {
+          const rocksdb::Status status = job();
+          core_.Post([this, token, status, ingested = writer_->tables_ingested(),
+                      done = std::move(done)]() mutable {
+            if (token.canceled()) return;
+            if (ingested != waiters_.ingested()) changes_.ForgetShortcuts();
+            waiters_.OnIngested(ingested);
+            done(status);
+          });
+        });
   }
 
   // The flusher runs its jobs in order, so the table precedes every later checkpoint.
@@ -350,7 +350,7 @@ class RocksDbStore final : public Store {
   mutable std::uint64_t record_hits_ = 0;
   bool writing_ = false;  // a checkpoint goes on
   bool marking_ = false;  // The flusher has yet to run MarkTombstones.
-  std::shared_ptr<void> alive_ = std::make_shared<char>();
+  TaskScope tasks_;
   std::optional<TableWriter> writer_;  // Only the flusher uses it.
   Worker flusher_;
   std::optional<Reclaimer> reclaimer_;
