@@ -10,7 +10,7 @@ etalon_library(
   SOURCES node/admin.cc node/alerts.cc node/backup_requests.cc node/restore_steps.cc node/bucket_requests.cc
           node/checkpointer.cc node/disk_policy.cc node/expiry_sweeper.cc node/feed_driver.cc node/feed_publisher.cc
           node/node.cc node/resharding.cc node/shard.cc node/shard_clock.cc
-          node/base/replica_files.cc node/base/request_budget.cc
+          node/base/downloader.cc node/base/replica_files.cc node/base/request_budget.cc
           node/membership/bootstrap.cc node/membership/forced_recovery.cc node/membership/history_fence.cc node/membership/identity.cc
           node/membership/member_link.cc node/membership/peer_liveness.cc node/membership/peers.cc
           node/reads/bucket_reads.cc node/reads/checksums.cc node/reads/cold_reads.cc node/reads/prefetcher.cc
@@ -29,7 +29,7 @@ etalon_library(
           node/checkpointer.h node/disk_policy.h node/expiry_sweeper.h node/feed_driver.h node/feed_publisher.h
           node/node.h node/resharding.h node/shard.h node/shard_clock.h
           node/base/call_host.h node/base/options.h node/base/proposals.h node/base/replica_files.h
-          node/base/request_budget.h node/base/stats.h
+          node/base/downloader.h node/base/request_budget.h node/base/stats.h
           node/membership/bootstrap.h node/membership/forced_recovery.h node/membership/freshness.h node/membership/identity.h
           node/membership/member_link.h node/membership/member_names.h node/membership/peer_liveness.h node/membership/peers.h
           node/membership/history_fence.h node/membership/term_watch.h
@@ -60,7 +60,7 @@ etalon_library(
         node/calls/calls_test.cc node/calls/map_runs_test.cc node/calls/replies_test.cc node/calls/request_bound_test.cc
         node/calls/change_expiries_test.cc node/calls/mutate_results_test.cc node/calls/write_pacer_test.cc
         node/snapshots/snapshot_io_test.cc node/tables/ingest_order_test.cc node/tables/part_pacer_test.cc
-        node/tables/table_fetcher_test.cc ${rocksdb_tests}
+        node/tables/table_fetcher_test.cc node/base/downloader_test.cc ${rocksdb_tests}
   TEST_DEPS sim_world ${rocksdb_test_deps})
 target_compile_definitions(etalon_storage_node PRIVATE ETALON_VERSION="${PROJECT_VERSION}")
 

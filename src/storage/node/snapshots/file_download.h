@@ -4,12 +4,11 @@
 
 #include <cstdint>
 #include <functional>
-#include <map>
-#include <memory>
 #include <set>
 #include <string>
-#include <utility>
 
+#include "env/task_scope.h"
+#include "storage/node/base/downloader.h"
 #include "storage/node/snapshots/snapshot_host.h"
 
 namespace etalon::storage {
@@ -40,27 +39,11 @@ class FileDownload {
   bool Stalled() const;
 
  private:
-  // A position in the manifest and an offset in that file.
-  using ChunkId = std::pair<std::uint32_t, std::uint64_t>;
-
-  // Guards a completion: it is dropped once the download has ended, and handles failures.
-  template <typename Then>
-  auto Step(Then then);
   void Begin(const std::set<std::string>& present);
   void OnSourceResponsive();
   void RequestMore();
-  void Request(ChunkId chunk, std::uint32_t size);
-  void Verify(std::uint32_t file);
-  void OnFileComplete();
-  void OnDiskError(const Status& status);
-  template <typename Callback, typename... Args>
-  void End(Callback& callback, const Args&... args);
-  const v1::FileManifest::File& File(std::uint32_t file) const {
-    return manifest_.files(static_cast<int>(file));
-  }
-  std::string PartialPath(std::uint32_t file) const {
-    return dir_ + "/partial/" + File(file).name();
-  }
+  void Request(std::uint32_t file, std::uint64_t offset, std::uint32_t size);
+  void OnDone(const Status& status);
   std::uint64_t SpaceFor(std::uint64_t bytes) const;
 
   const SnapshotContext context_;
@@ -71,18 +54,10 @@ class FileDownload {
   Outcome outcome_;
 
   std::uint64_t total_bytes_ = 0;
-  std::map<std::uint32_t, std::uint64_t> missing_;  // Bytes, for the files that lack any.
-  std::size_t incomplete_files_ = 0;
-  ChunkId next_;  // All chunks before it were requested.
-  std::map<ChunkId, std::uint32_t> requested_;
-  std::size_t writing_ = 0;  // Chunks.
-  std::uint64_t unsynced_bytes_ = 0;
-
   SteadyTime heard_at_;
   Duration invested_{};  // The time that the source has spent sending.
-  SteadyTime retry_at_;
-  Duration retry_after_;
-  std::shared_ptr<bool> running_ = std::make_shared<bool>(true);
+  Downloader downloader_;
+  TaskScope tasks_;
 };
 
 }  // namespace etalon::storage

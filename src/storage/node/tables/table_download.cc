@@ -2,9 +2,9 @@
 
 #include <algorithm>
 #include <chrono>
+#include <string>
 #include <utility>
 
-#include "common/crc32c.h"
 #include "engine/bucket/table_chunks.h"
 
 namespace etalon::storage {
@@ -17,116 +17,67 @@ constexpr Duration kLongestPartRetry = std::chrono::seconds(2);
 // A source holds two tables, so a few are waiting even if this replica keeps up.
 constexpr std::ptrdiff_t kUsualBacklog = 2;
 
-}  // namespace
-
-TableDownload::TableDownload(const TableContext& context, PartPacer& pacer, v1::TableFile table,
-                             NodeName from, Done done)
-    : context_(context),
-      pacer_(pacer),
-      table_(std::move(table)),
-      from_(std::move(from)),
-      done_(std::move(done)),
-      retry_after_(kFirstPartRetry) {
-  Submit({DiskOp::MakeDir(std::string(bucket::kTablesDir)), DiskOp::SyncDir("")}, [] {});
-  RequestMore();
+Downloader::Options TableDownloadOptions(const TableContext& context, const v1::TableFile& table) {
+  return {.part_bytes = context.options.part_bytes / (table.yields() ? 2U : 1U),
+          .first_retry = kFirstPartRetry,
+          .longest_retry = kLongestPartRetry,
+          .requests_postpone_retry = true,
+          .check =
+              [&disk = context.env.disk, format = context.options.format,
+               table](const std::string& path) {
+                return format->Check(disk, path, table.first_key(), table.last_key());
+              },
+          .check_priority = ReadPriority::kForeground};
 }
 
-std::string TableDownload::PartialPath() const { return bucket::TablePath(table_.id()) + ".new"; }
+}  // namespace
 
-std::uint32_t TableDownload::SizeAt(std::uint64_t offset) const {
-  const std::uint64_t part = context_.options.part_bytes / (table_.yields() ? 2 : 1);
-  return static_cast<std::uint32_t>(std::min(part, table_.size() - offset));
+TableDownload::TableDownload(const TableContext& context, PartPacer& pacer,
+                             const v1::TableFile& table, NodeName from, const Done& done)
+    : context_(context),
+      pacer_(pacer),
+      id_(table.id()),
+      yields_(table.yields()),
+      from_(std::move(from)),
+      downloader_(
+          context.env, context.env.disk.bulk(), TableDownloadOptions(context, table),
+          {.request = [this](std::uint32_t, std::uint64_t offset,
+                             std::uint32_t size) { Request(offset, size); },
+           .written = [this] { yields_ ? RequestAfterPause() : RequestMore(); },
+           .damaged = [done](const Status& why) { done(Aborted(Reason::kNone, why.message())); },
+           .done = done}) {
+  downloader_.Submit({DiskOp::MakeDir(std::string(bucket::kTablesDir)), DiskOp::SyncDir("")},
+                     [] {});
+  const std::string path = bucket::TablePath(id_);
+  // The source computed the checksum in memory, so it covers every disk and link on the way.
+  downloader_.Add(
+      0, {.partial_path = path + ".new", .path = path, .size = table.size(), .crc = table.crc()});
+  RequestMore();
 }
 
 void TableDownload::RequestMore() {
   const std::size_t yielding_window = backlog_ <= 2 * kUsualBacklog ? 1 : 2;
-  const std::size_t window = table_.yields() ? yielding_window : kTablePartsInFlight;
-  while (requested_ < table_.size() && parts_.size() + writing_ < window) {
-    parts_[requested_] = std::nullopt;
-    Request(requested_);
-    requested_ += SizeAt(requested_);
-  }
+  const std::size_t window = yields_ ? yielding_window : kTablePartsInFlight;
+  downloader_.RequestMore(window, window);
 }
 
 void TableDownload::RequestAfterPause() {
   const SteadyTime now = context_.Now();
   const std::ptrdiff_t excess = std::max<std::ptrdiff_t>(backlog_ - kUsualBacklog, 0);
   const Duration pause = pacer_.PauseAfter(now - requested_at_) / (1 + excess);
-  context_.env.core.PostAt(now + pause, [this, running = std::weak_ptr<bool>(running_)] {
-    if (!running.expired()) RequestMore();
-  });
+  context_.env.core.PostAt(now + pause, tasks_.Bind([this] { RequestMore(); }));
 }
 
-void TableDownload::Request(std::uint64_t offset) {
+void TableDownload::Request(std::uint64_t offset, std::uint32_t size) {
   requested_at_ = context_.Now();
-  retry_at_ = context_.Now() + retry_after_;
   v1::TableMessage message;
   message.mutable_read()->set_offset(offset);
-  message.mutable_read()->set_size(SizeAt(offset));
-  context_.Send(from_, table_.id(), std::move(message));
+  message.mutable_read()->set_size(size);
+  context_.Send(from_, id_, std::move(message));
 }
 
 void TableDownload::OnPart(v1::TablePart part) {
-  const auto requested = parts_.find(part.offset());
-  if (requested == parts_.end() || part.data().size() != SizeAt(part.offset())) return;
-  requested->second = std::move(*part.mutable_data());
-  retry_after_ = kFirstPartRetry;
-  retry_at_ = context_.Now() + retry_after_;
-  while (!parts_.empty() && parts_.begin()->second) {
-    std::string data = std::move(parts_.extract(parts_.begin()).mapped()).value_or("");
-    crc_ = Crc32cExtend(crc_, data);
-    const std::uint64_t offset = std::exchange(written_, written_ + data.size());
-    DiskJob job;
-    job.push_back(DiskOp::Write(PartialPath(), offset, std::move(data)));
-    if (!receiving()) job.push_back(DiskOp::Sync(PartialPath()));
-    ++writing_;
-    Submit(std::move(job), [this] {
-      if (--writing_ == 0 && !receiving()) return Verify();
-      if (table_.yields()) return RequestAfterPause();
-      RequestMore();
-    });
-  }
-}
-
-void TableDownload::OnTick() {
-  if (context_.Now() < retry_at_) return;
-  retry_after_ = std::min(2 * retry_after_, kLongestPartRetry);
-  for (const auto& [offset, data] : parts_) {
-    if (!data) Request(offset);
-  }
-}
-
-// The source computed the checksum in memory, so it covers every disk and link on the way.
-void TableDownload::Verify() {
-  if (crc_ != table_.crc()) return End(Aborted(Reason::kNone, "the checksum of the file is wrong"));
-  auto verdict = std::make_shared<Status>();
-  context_.env.disk.readers().Run(
-      ReadPriority::kForeground,
-      [&disk = context_.env.disk, format = context_.options.format, path = PartialPath(),
-       table = table_,
-       verdict] { *verdict = format->Check(disk, path, table.first_key(), table.last_key()); },
-      [this, running = std::weak_ptr<bool>(running_), verdict] {
-        if (running.expired()) return;
-        if (!verdict->ok()) return End(Aborted(Reason::kNone, verdict->message()));
-        DiskJob job = {DiskOp::Rename(PartialPath(), bucket::TablePath(table_.id()))};
-        job.push_back(DiskOp::SyncDir(std::string(bucket::kTablesDir)));
-        Submit(std::move(job), [this] { End(OkStatus()); });
-      });
-}
-
-void TableDownload::Submit(DiskJob job, std::function<void()> then) {
-  context_.env.disk.bulk().Submit(std::move(job), [this, running = std::weak_ptr<bool>(running_),
-                                                   then = std::move(then)](const Status& status) {
-    if (running.expired()) return;
-    if (!status.ok()) return End(status);
-    then();
-  });
-}
-
-void TableDownload::End(const Status& status) {
-  running_.reset();
-  parts_.clear();
-  std::exchange(done_, nullptr)(status);
+  downloader_.OnPart(0, part.offset(), std::move(*part.mutable_data()));
 }
 
 }  // namespace etalon::storage
