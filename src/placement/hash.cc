@@ -59,30 +59,6 @@ std::string_view HashFunctionName(HashFunction function) {
   CheckFailed(__FILE__, __LINE__, "unknown hash function");
 }
 
-std::optional<HashFunction> ParseHashFunction(std::string_view name) {
-  for (auto f : {HashFunction::kMurmur3, HashFunction::kCrc32, HashFunction::kVshardCrc32c}) {
-    if (HashFunctionName(f) == name) return f;
-  }
-  return std::nullopt;
-}
-
-std::string_view KeyTypeName(KeyType type) {
-  switch (type) {
-    case KeyType::kInt64:
-      return "Int64";
-    case KeyType::kString:
-      return "String";
-  }
-  CheckFailed(__FILE__, __LINE__, "unknown key type");
-}
-
-std::optional<KeyType> ParseKeyType(std::string_view name) {
-  for (auto t : {KeyType::kInt64, KeyType::kString}) {
-    if (KeyTypeName(t) == name) return t;
-  }
-  return std::nullopt;
-}
-
 Status CheckHash(KeyType type, HashFunction function) {
   if (type == KeyType::kInt64 && function == HashFunction::kVshardCrc32c) {
     return InvalidArgument(

@@ -17,7 +17,6 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string_view>
 
 #include "common/ids.h"
@@ -28,11 +27,8 @@ namespace etalon::placement {
 enum class HashFunction : std::uint8_t { kMurmur3, kCrc32, kVshardCrc32c };
 enum class KeyType : std::uint8_t { kInt64, kString };
 
-// As written in spec.shardBy: "Murmur3", "Crc32", "VshardCrc32c"; "Int64", "String". Case matters.
+// As written in spec.shardBy: "Murmur3", "Crc32", "VshardCrc32c".
 std::string_view HashFunctionName(HashFunction function);
-std::optional<HashFunction> ParseHashFunction(std::string_view name);
-std::string_view KeyTypeName(KeyType type);
-std::optional<KeyType> ParseKeyType(std::string_view name);
 
 // Int64 goes with Murmur3 and Crc32, String with all three.
 Status CheckHash(KeyType type, HashFunction function);

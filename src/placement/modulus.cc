@@ -1,7 +1,6 @@
 #include "placement/modulus.h"
 
 #include <algorithm>
-#include <set>
 #include <string>
 
 #include "common/check.h"
@@ -74,37 +73,6 @@ bool Contains(BucketId coarse, BucketId fine, std::uint32_t bucket_count) {
   RequireValid(coarse, bucket_count);
   RequireValid(fine, bucket_count);
   return coarse.level <= fine.level && Ancestor(fine, coarse.level, bucket_count) == coarse;
-}
-
-std::vector<BucketId> Collapse(const std::vector<BucketId>& buckets, std::uint32_t bucket_count) {
-  // Ordered by level, so every possible container of an entry stands before it.
-  std::set<BucketId> kept;
-  for (const BucketId& bucket : std::set<BucketId>(buckets.begin(), buckets.end())) {
-    RequireValid(bucket, bucket_count);
-    bool contained = false;
-    for (std::uint8_t level = 0; level < bucket.level && !contained; ++level) {
-      contained = kept.contains(Ancestor(bucket, level, bucket_count));
-    }
-    if (!contained) kept.insert(bucket);
-  }
-  // From the finest level down: a parent made here may be a half of the next round.
-  const std::uint8_t finest = kept.empty() ? std::uint8_t{0} : kept.rbegin()->level;
-  for (std::uint8_t level = finest; level > 0; --level) {
-    const auto half = static_cast<std::uint32_t>(Modulus(bucket_count, level) / 2);
-    const auto parent_level = static_cast<std::uint8_t>(level - 1);
-    for (auto it = kept.lower_bound({level, 0});
-         it != kept.end() && it->level == level && it->number < half;) {
-      const auto sibling = kept.find({level, it->number + half});
-      if (sibling == kept.end()) {
-        ++it;
-        continue;
-      }
-      kept.insert({parent_level, it->number});
-      kept.erase(sibling);
-      it = kept.erase(it);
-    }
-  }
-  return {kept.begin(), kept.end()};
 }
 
 Result<Residues> RebaseResidues(const Residues& residues, std::uint64_t from, std::uint64_t to,

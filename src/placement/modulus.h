@@ -47,10 +47,6 @@ std::vector<std::uint32_t> ExpandBucket(BucketId bucket, std::uint8_t to_level,
 // Every key of `fine` is a key of `coarse`. A bucket contains itself.
 bool Contains(BucketId coarse, BucketId fine, std::uint32_t bucket_count);
 
-// The shortest list that holds the same keys: what another entry contains is dropped, two halves
-// become their parent, as often as possible. Sorted by (level, number).
-std::vector<BucketId> Collapse(const std::vector<BucketId>& buckets, std::uint32_t bucket_count);
-
 // The same keys, listed modulo `to` instead of `from`: r, r + from, r + 2 * from, ... below `to`.
 // Sorted. INVALID_ARGUMENT when `from` is 0, `to` is not a multiple of it, or a residue is not
 // below `from`; MODULUS_CAP when `to` is over the cap.

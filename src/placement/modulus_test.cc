@@ -4,7 +4,6 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <set>
 #include <vector>
 
 #include "common/random.h"
@@ -58,49 +57,6 @@ TEST(Modulus, ContainsGoesDownwardsOnly) {
   EXPECT_FALSE(Contains(B(11, 2), B(2, 0), 3));
   EXPECT_FALSE(Contains(B(1, 1), B(1, 0), 3));
   EXPECT_FALSE(Contains(B(1, 0), B(2, 0), 3));
-}
-
-TEST(Modulus, CollapseJoinsHalvesAsOftenAsPossible) {
-  EXPECT_TRUE(Collapse({}, 3).empty());
-  EXPECT_THAT(Collapse({B(2, 1), B(5, 1)}, 3), ElementsAre(B(2, 0)));
-  EXPECT_THAT(Collapse({B(5, 1)}, 3), ElementsAre(B(5, 1)));
-  EXPECT_THAT(Collapse({B(2, 2), B(8, 2), B(5, 1)}, 3), ElementsAre(B(2, 0)));
-  // A contained bucket says nothing new; without its container it stays.
-  EXPECT_THAT(Collapse({B(11, 2), B(2, 0), B(1, 1)}, 3), ElementsAre(B(2, 0), B(1, 1)));
-  EXPECT_THAT(Collapse({B(1, 0), B(1, 0)}, 3), ElementsAre(B(1, 0)));
-}
-
-TEST(Modulus, CollapseKeepsExactlyTheKeys) {
-  Random random(20240611);
-  for (int round = 0; round < 300; ++round) {
-    const auto bucket_count = static_cast<std::uint32_t>(random.Between(1, 6));
-    std::vector<BucketId> buckets;
-    for (std::uint64_t n = random.Below(12); n > 0; --n) {
-      const auto level = static_cast<std::uint8_t>(random.Below(4));
-      buckets.push_back(
-          B(static_cast<std::uint32_t>(random.Below(Modulus(bucket_count, level))), level));
-    }
-    const auto at_finest = [&](const std::vector<BucketId>& list) {
-      std::set<std::uint32_t> numbers;
-      for (const BucketId& bucket : list) {
-        for (const std::uint32_t number : ExpandBucket(bucket, 3, bucket_count))
-          numbers.insert(number);
-      }
-      return numbers;
-    };
-    const auto collapsed = Collapse(buckets, bucket_count);
-    EXPECT_EQ(at_finest(collapsed), at_finest(buckets));
-    EXPECT_EQ(Collapse(collapsed, bucket_count), collapsed);
-    std::size_t total = 0;
-    for (const BucketId& bucket : collapsed) total += ExpandBucket(bucket, 3, bucket_count).size();
-    EXPECT_EQ(total, at_finest(collapsed).size()) << "two entries share a key";
-    for (const BucketId& bucket : collapsed) {
-      if (bucket.level == 0) continue;
-      const auto modulus = Modulus(bucket_count, bucket.level);
-      const auto sibling = static_cast<std::uint32_t>((bucket.number + modulus / 2) % modulus);
-      EXPECT_EQ(std::count(collapsed.begin(), collapsed.end(), B(sibling, bucket.level)), 0);
-    }
-  }
 }
 
 TEST(Modulus, DoublingMovesNoKey) {

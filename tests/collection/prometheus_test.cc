@@ -13,7 +13,7 @@
 #include <limits>
 #include <nlohmann/json.hpp>
 
-#include "common/metrics/reference.h"
+#include "common/metrics/samples.h"
 #include "tests/collection/bulk_records.h"
 #include "tests/collection/calls.h"
 #include "tests/collection/collection.h"
@@ -34,10 +34,22 @@ using ::testing::ElementsAre;
 using ::testing::Pair;
 using Values = std::map<std::string, double>;
 
+// One sample of every metric there is, for tools that check names and help.
+metrics::Families OneOfEach() {
+  metrics::Families out;
+  for (const metrics::Family& family : metrics::kFamilies) {
+    prometheus::ClientMetric metric;
+    for (std::size_t i = 0; i < family.label_count(); ++i)
+      metric.label.push_back({std::string(family.labels[i]), "x"});
+    if (family.type == prometheus::MetricType::Histogram) metric.histogram.bucket.push_back({0, 1});
+    out.push_back({std::string(family.name), std::string(family.help), family.type, {metric}});
+  }
+  return out;
+}
+
 TEST(Prometheus, FindsNoFaultInNamesAndHelp) {
   TempDir dir;
-  std::ofstream(dir.path() + "/all")
-      << prometheus::TextSerializer().Serialize(metrics::OneOfEach());
+  std::ofstream(dir.path() + "/all") << prometheus::TextSerializer().Serialize(OneOfEach());
   const Collection::Output said = RunShell("promtool check metrics <" + dir.path() + "/all 2>&1");
   EXPECT_EQ(said.code, 0) << "promtool comes with Debian's package prometheus";
   EXPECT_EQ(said.text, "");

@@ -93,16 +93,4 @@ std::string ReferencePage() {
   return out;
 }
 
-Families OneOfEach() {
-  Families out;
-  for (const Family& family : kFamilies) {
-    prometheus::ClientMetric metric;
-    for (std::size_t i = 0; i < family.label_count(); ++i)
-      metric.label.push_back({std::string(family.labels[i]), "x"});
-    if (family.type == prometheus::MetricType::Histogram) metric.histogram.bucket.push_back({0, 1});
-    out.push_back({std::string(family.name), std::string(family.help), family.type, {metric}});
-  }
-  return out;
-}
-
 }  // namespace etalon::metrics

@@ -130,10 +130,4 @@ Term Peers::TermOf(ShardUid shard) const {
   return it == shards_.end() ? Term() : it->second.term;
 }
 
-const std::vector<NodeName>& Peers::ReplicasOf(ShardUid shard) const {
-  static const std::vector<NodeName> kNone;
-  auto it = shards_.find(shard);
-  return it == shards_.end() ? kNone : it->second.replicas;
-}
-
 }  // namespace etalon::storage

@@ -69,7 +69,6 @@ class Peers {
   }
 
   Term TermOf(ShardUid shard) const;  // The highest that was seen, or 0.
-  const std::vector<NodeName>& ReplicasOf(ShardUid shard) const;
 
  private:
   struct Known {

@@ -78,7 +78,8 @@ TEST_F(PeersTest, AnImpostorClaimsWhatIsKnownToBeAnothers) {
 TEST_F(PeersTest, AddressesGoToTheTransport) {
   Apply({"b-0", "b-nowhere"});
   EXPECT_EQ(net.addresses, (std::map<NodeName, std::string>{{"b-0", "b-0:7000"}}));
-  EXPECT_EQ(peers.ReplicasOf(kShardB), (std::vector<NodeName>{"b-0", "b-nowhere"}));
+  EXPECT_EQ(Tell(kShardB), "b-0");
+  EXPECT_EQ(Tell(kShardB), "b-nowhere");
 }
 
 TEST_F(PeersTest, TheNewestAddressOfEachReplicaStays) {
@@ -111,7 +112,7 @@ TEST(IsForCollection, OnlyRequestsOfClientsMayOmitTheCollection) {
 TEST_F(PeersTest, AShardThatTheTopologyDoesNotNameIsUnknown) {
   Apply({"b-0"});
   EXPECT_EQ(Ask(kShardA), std::nullopt);
-  EXPECT_TRUE(peers.ReplicasOf(kShardA).empty());
+  EXPECT_EQ(Tell(kShardA), std::nullopt);
   peers.LeaderHint(kShardA, "a-0", Term(5));  // does not make it known
   EXPECT_EQ(Ask(kShardA), std::nullopt);
 }
