@@ -2,6 +2,8 @@
 
 #include <string_view>
 
+#include "common/metrics/catalogue.h"
+
 namespace etalon::metrics {
 
 namespace {

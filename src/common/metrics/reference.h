@@ -2,8 +2,6 @@
 
 #include <string>
 
-#include "common/metrics/samples.h"
-
 namespace etalon::metrics {
 
 // docs/reference/metrics.md.
