@@ -1,5 +1,4 @@
 // The rebalancer's plan: from reports to etalons to orders.
-#include <cmath>
 #include <set>
 #include <utility>
 
@@ -215,19 +214,8 @@ void Rebalancer::Execute(std::uint8_t level, const ByteSteps::Decision& decision
     NewOrder(shards_.at(uid), order.level());
     shards_.at(uid).order.MergeFrom(order);
   }
-  for (const auto& [uid, etalon] : decision.etalons) {
-    shards_.at(uid).planned = etalon;
-    shards_.at(uid).by_bytes = Standing{.etalon = std::ldexp(static_cast<double>(etalon), -level)};
-  }
-  for (const auto& [uid, percent] : decision.disbalance_percents) {
-    if (auto& standing = shards_.at(uid).by_bytes) standing->disbalance = percent / 100;
-  }
-  // A plan that leaves out new or splitting shards says nothing about the specified shares.
-  if (std::ranges::any_of(shards_, [](const auto& entry) {
-        return entry.second.joining() || entry.second.splitting();
-      })) {
-    for (auto& [uid, shard] : shards_) shard.by_bytes.reset();
-  }
+  for (const auto& [uid, etalon] : decision.etalons) shards_.at(uid).planned = etalon;
+  standings_.OnBytePlan(ShardViews(), level, decision);
   if (!decision.state.empty()) Show(decision.state, decision.explanation);
   if (decision.retry_at) PlanBy(*decision.retry_at);
   if (decision.is_verdict) {

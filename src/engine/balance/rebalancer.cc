@@ -59,6 +59,7 @@ void Rebalancer::Stop() {
   outliers_.clear();
   byte_steps_ = ByteSteps(options_.byte_patience);
   shards_.clear();
+  standings_.Clear();
   peers_.Clear();
   collecting_ = false;
   moving_ = false;
@@ -82,7 +83,7 @@ void Rebalancer::Handle(const Message& input) {
   if (m.has_report()) OnReport(it->second, m.report());
   if (m.has_result()) OnResult(it->second, term, m.result());
   // A new leader has no etalon, and would otherwise wait for the next round.
-  if (new_leader && it->second.told && !collecting_) SendQuery(it->first, it->second);
+  if (new_leader && standings_.Of(it->first) && !collecting_) SendQuery(it->first, it->second);
 }
 
 void Rebalancer::OnReport(Shard& shard, const v1::BalanceReport& report) {
@@ -163,29 +164,29 @@ void Rebalancer::LoadConfiguration() {
     auto node = entries.extract(uid);
     return node ? std::move(node.mapped()) : v1::ShardSettings();
   };
-  settings_match_topology_ = true;
+  bool settings_match_topology = true;
   Shards shards;
   for (const v1::ShardInfo& info : state_.topology().shards()) {
     const ShardUid uid(info.uid());
     const auto old = shards_.find(uid);
     Shard shard = old != shards_.end() ? std::move(old->second) : Shard(options_);
-    settings_match_topology_ &= entries.contains(uid);
+    settings_match_topology &= entries.contains(uid);
     const v1::ShardSettings entry = take(uid);
     shard.name = info.name();
     shard.weight = entry.weight();
     shard.locked = entry.locked();
     shard.announced_weight = take(placement::AnnouncementUid(uid)).weight();
-    shard.by_bytes.reset();
     shards.emplace(uid, std::move(shard));
   }
   for (const std::uint64_t removed : state_.topology().removed_shards()) take(ShardUid(removed));
-  for (const auto& [uid, entry] : entries) settings_match_topology_ &= entry.weight() == 0;
+  for (const auto& [uid, entry] : entries) settings_match_topology &= entry.weight() == 0;
   transfer::Output cleared;
   for (const auto& [uid, shard] : shards_) {
     if (shards.count(uid) == 0) alerts_.ClearAll(shard.name, &cleared);
   }
   Tell(std::move(cleared));
   shards_ = std::move(shards);
+  standings_.OnReconfigured(settings_match_topology);
   UpdateStandings();  // The queries of the next round deliver them.
   PlanBy(now_);
 }
@@ -287,6 +288,27 @@ std::vector<ShardFacts> Rebalancer::Facts() const {
   return facts;
 }
 
+std::vector<Standings::Shard> Rebalancer::ShardViews() const {
+  std::vector<Standings::Shard> views;
+  views.reserve(shards_.size());
+  for (const auto& [uid, shard] : shards_) {
+    views.push_back({.uid = uid,
+                     .name = shard.name,
+                     .specified_weight = shard.specified_weight(),
+                     .locked = shard.locked,
+                     .joining = shard.joining(),
+                     .splitting = shard.splitting(),
+                     .silent = Silent(shard),
+                     .report = shard.report ? &*shard.report : nullptr});
+  }
+  return views;
+}
+
+std::vector<ShardUid> Rebalancer::UpdateStandings() {
+  return standings_.Update(ShardViews(), HighestLevel(),
+                           BalancesByBytes(state_.settings(), Facts()));
+}
+
 void Rebalancer::AlertOnOutliers() {
   const Outliers found = FindOutliers(Facts());
   with_calls_ = found.needs_calls;
@@ -312,9 +334,9 @@ void Rebalancer::SendQuery(ShardUid uid, Shard& shard) {
   query.set_number(shard.asked);
   query.set_with_calls(with_calls_);
   query.set_settings_version(state_.settings().version());
-  if (shard.told) {
-    query.set_etalon(shard.told->etalon);
-    query.set_disbalance(shard.told->disbalance);
+  if (const std::optional<Standing> told = standings_.Of(uid)) {
+    query.set_etalon(told->etalon);
+    query.set_disbalance(told->disbalance);
   }
   Emit(uid, std::move(message));
 }
@@ -369,12 +391,12 @@ v1::RebalancerStateResponse Rebalancer::State() const {
           acknowledged ? shard.totals.remaining() : std::max(ordered, shard.totals.remaining());
       in_new_orders += acknowledged ? shard.totals.remaining() : ordered;
     }
-    v1::ShardBalance& balance = *state.add_shards();
-    balance.set_uid(uid.value());
-    Describe(shard, &balance);
-    if (shard.joining() && state.state() == "BALANCED") {
+  }
+  for (const Standings::Shard& shard : ShardViews()) {
+    standings_.Describe(shard, state.add_shards());
+    if (shard.joining && state.state() == "BALANCED") {
       state.set_state("WAITING");
-      state.set_explanation(shard.name + " is being added");
+      state.set_explanation(std::string(shard.name) + " is being added");
     }
   }
   // A replaced order may include the blocked moves, which must not count twice.

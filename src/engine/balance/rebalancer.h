@@ -19,6 +19,7 @@
 #include "engine/balance/byte_steps.h"
 #include "engine/balance/io.h"
 #include "engine/balance/shard_facts.h"
+#include "engine/balance/standings.h"
 #include "engine/bucket/state_machine.h"
 #include "engine/transfer/peers.h"
 #include "etalon/v1/admin.pb.h"
@@ -51,13 +52,6 @@ class Rebalancer {
   v1::RebalancerStateResponse State() const;
 
  private:
-  // What is reported about a shard. The plan may differ, because it treats the shards of a split as
-  // locked and buckets in flight as arrived.
-  struct Standing {
-    double etalon = 0;
-    double disbalance = 0;  // A ratio.
-    bool operator==(const Standing&) const = default;
-  };
   struct Shard {
     explicit Shard(const RebalancerOptions& options);
 
@@ -87,8 +81,6 @@ class Rebalancer {
     v1::BalanceResult totals;  // as last heard
 
     std::optional<std::uint64_t> planned;  // Its buckets after the last plan, at the highest level.
-    std::optional<Standing> by_bytes;      // At level 0. Absent until these settings have a plan.
-    std::optional<Standing> told;          // At the shard's level. Absent if unknown.
   };
   using Shards = std::map<ShardUid, Shard>;
   // Etalons that hold whatever the shards hold that nobody has heard of.
@@ -118,6 +110,9 @@ class Rebalancer {
   bool OrdersOut() const;
   std::uint8_t HighestLevel() const;
   std::vector<ShardFacts> Facts() const;
+  std::vector<Standings::Shard> ShardViews() const;
+  // Returns the shards whose standing has changed.
+  std::vector<ShardUid> UpdateStandings();
   void AlertOnOutliers();
 
   // plan.cc
@@ -130,15 +125,6 @@ class Rebalancer {
   void BeginCampaign();
   // Replaces the shard's order with one that has no routes yet.
   void NewOrder(Shard& shard, std::uint32_t level);
-
-  // standings.cc
-  bool KnowsAllShares() const;
-  // At level 0. Shards whose standing is unknown are missing.
-  std::map<ShardUid, Standing> StandingsByCount() const;
-  std::map<ShardUid, Standing> StandingsByBytes() const;
-  // Updates `Shard::told`, and returns the shards for which it has changed.
-  std::vector<ShardUid> UpdateStandings();
-  void Describe(const Shard& shard, v1::ShardBalance* balance) const;
 
   void SendQuery(ShardUid uid, Shard& shard);
   void SendOrder(ShardUid uid, Shard& shard);
@@ -161,7 +147,7 @@ class Rebalancer {
   Shards shards_;              // of the topology
   transfer::PeerTerms peers_;
   transfer::AlertBook alerts_;
-  bool settings_match_topology_ = false;  // Both name the same shards, apart from removed ones.
+  Standings standings_{state_};
   bool standings_outdated_ = false;
   bool collecting_ = false;
   SteadyTime collect_until_;

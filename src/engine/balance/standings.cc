@@ -1,35 +1,61 @@
-// The etalons and disbalances that the rebalancer reports. They follow from the owned buckets and
-// the specified weights, whatever can be moved at the moment.
+#include "engine/balance/standings.h"
+
+#include <algorithm>
 #include <cmath>
 #include <limits>
+#include <string>
 #include <utility>
 
-#include "engine/balance/rebalancer.h"
+#include "placement/etalon.h"
 #include "placement/modulus.h"
 
 namespace etalon::balance {
 
-// The pins of any shard can change every etalon. A shard that is being added has none yet.
-bool Rebalancer::KnowsAllShares() const {
-  const auto is_known = [this](const auto& entry) {
-    const Shard& shard = entry.second;
-    return shard.joining() || (shard.report && !Silent(shard));
-  };
-  const auto takes_buckets = [](const auto& entry) {
-    return !entry.second.locked && entry.second.specified_weight() > 0;
-  };
-  return settings_match_topology_ && std::ranges::all_of(shards_, is_known) &&
-         std::ranges::any_of(shards_, takes_buckets);
+void Standings::Clear() {
+  by_bytes_.clear();
+  told_.clear();
 }
 
-std::map<ShardUid, Rebalancer::Standing> Rebalancer::StandingsByCount() const {
-  const std::uint8_t level = HighestLevel();
+void Standings::OnReconfigured(bool settings_match_topology) {
+  settings_match_topology_ = settings_match_topology;
+  by_bytes_.clear();
+}
+
+void Standings::OnBytePlan(std::span<const Shard> shards, std::uint8_t level,
+                           const ByteSteps::Decision& decision) {
+  for (const auto& [uid, etalon] : decision.etalons) {
+    by_bytes_[uid] = Standing{.etalon = std::ldexp(static_cast<double>(etalon), -level)};
+  }
+  for (const auto& [uid, percent] : decision.disbalance_percents) {
+    if (const auto it = by_bytes_.find(uid); it != by_bytes_.end()) {
+      it->second.disbalance = percent / 100;
+    }
+  }
+  // A plan that leaves out new or splitting shards says nothing about the specified shares.
+  const auto is_left_out = [](const Shard& shard) { return shard.joining || shard.splitting; };
+  if (std::ranges::any_of(shards, is_left_out)) by_bytes_.clear();
+}
+
+// The pins of any shard can change every etalon. A shard that is being added has none yet.
+bool Standings::KnowsAllShares(std::span<const Shard> shards) const {
+  const auto is_known = [](const Shard& shard) {
+    return shard.joining || (shard.report && !shard.silent);
+  };
+  const auto takes_buckets = [](const Shard& shard) {
+    return !shard.locked && shard.specified_weight > 0;
+  };
+  return settings_match_topology_ && std::ranges::all_of(shards, is_known) &&
+         std::ranges::any_of(shards, takes_buckets);
+}
+
+std::map<ShardUid, Standing> Standings::StandingsByCount(std::span<const Shard> shards,
+                                                         std::uint8_t level) const {
   std::vector<placement::ShardLoad> loads;
-  for (const auto& [uid, shard] : shards_) {
+  for (const Shard& shard : shards) {
     placement::ShardLoad& load = loads.emplace_back();
     load.name = shard.name;
-    load.uid = uid;
-    load.weight = shard.specified_weight();
+    load.uid = shard.uid;
+    load.weight = shard.specified_weight;
     load.locked = shard.locked;
     if (!shard.report) continue;
     load.pinned = shard.report->pinned() << (level - shard.report->level());
@@ -45,48 +71,48 @@ std::map<ShardUid, Rebalancer::Standing> Rebalancer::StandingsByCount() const {
   return standings;
 }
 
-std::map<ShardUid, Rebalancer::Standing> Rebalancer::StandingsByBytes() const {
+std::vector<ShardUid> Standings::Update(std::span<const Shard> shards, std::uint8_t level,
+                                        bool by_bytes) {
   std::map<ShardUid, Standing> standings;
-  for (const auto& [uid, shard] : shards_) {
-    if (shard.by_bytes) standings[uid] = *shard.by_bytes;
-  }
-  return standings;
-}
-
-std::vector<ShardUid> Rebalancer::UpdateStandings() {
-  std::map<ShardUid, Standing> standings;
-  if (KnowsAllShares()) {
-    standings =
-        BalancesByBytes(state_.settings(), Facts()) ? StandingsByBytes() : StandingsByCount();
-  }
+  if (KnowsAllShares(shards)) standings = by_bytes ? by_bytes_ : StandingsByCount(shards, level);
+  std::map<ShardUid, Standing> told;
   std::vector<ShardUid> changed;
-  for (auto& [uid, shard] : shards_) {
+  for (const Shard& shard : shards) {
     std::optional<Standing> standing;
-    if (const auto it = standings.find(uid); it != standings.end() && shard.report) {
+    if (const auto it = standings.find(shard.uid); it != standings.end() && shard.report) {
       standing = it->second;
       standing->etalon = std::ldexp(standing->etalon, static_cast<int>(shard.report->level()));
+      told[shard.uid] = *standing;
     }
-    if (std::exchange(shard.told, standing) != standing) changed.push_back(uid);
+    if (Of(shard.uid) != standing) changed.push_back(shard.uid);
   }
+  told_ = std::move(told);
   return changed;
 }
 
-void Rebalancer::Describe(const Shard& shard, v1::ShardBalance* balance) const {
+std::optional<Standing> Standings::Of(ShardUid uid) const {
+  const auto it = told_.find(uid);
+  return it != told_.end() ? std::optional(it->second) : std::nullopt;
+}
+
+void Standings::Describe(const Shard& shard, v1::ShardBalance* balance) const {
   constexpr double kUnknown = std::numeric_limits<double>::quiet_NaN();
-  balance->set_name(shard.name);
-  balance->set_known(shard.report.has_value());
-  balance->set_weight(shard.specified_weight());
-  balance->set_locked(shard.locked || shard.splitting());
+  balance->set_uid(shard.uid.value());
+  balance->set_name(std::string(shard.name));
+  balance->set_known(shard.report != nullptr);
+  balance->set_weight(shard.specified_weight);
+  balance->set_locked(shard.locked || shard.splitting);
   if (shard.report) {
     balance->set_buckets(shard.report->buckets());
     balance->set_pinned(shard.report->pinned());
   }
-  const bool known = shard.told && !Silent(shard);
-  balance->set_etalon(known ? shard.told->etalon : kUnknown);
-  balance->set_disbalance(known ? shard.told->disbalance : kUnknown);
+  const std::optional<Standing> told = Of(shard.uid);
+  const bool known = told && !shard.silent;
+  balance->set_etalon(known ? told->etalon : kUnknown);
+  balance->set_disbalance(known ? told->disbalance : kUnknown);
   // The count may be newer than the last round.
   if (known && !state_.settings().balance_by_bytes()) {
-    balance->set_disbalance(placement::DisbalanceRatio(balance->buckets(), shard.told->etalon));
+    balance->set_disbalance(placement::DisbalanceRatio(balance->buckets(), told->etalon));
   }
 }
 
