@@ -29,6 +29,7 @@ etalon_library(
           node/checkpointer.h node/disk_policy.h node/expiry_sweeper.h node/feed_driver.h node/feed_publisher.h
           node/node.h node/resharding.h node/shard.h node/shard_clock.h
           node/base/call_host.h node/base/options.h node/base/proposals.h node/base/replica_files.h
+          node/base/replica_context.h node/base/replica_parts.h
           node/base/downloader.h node/base/request_budget.h node/base/stats.h
           node/membership/bootstrap.h node/membership/forced_recovery.h node/membership/freshness.h node/membership/identity.h
           node/membership/member_link.h node/membership/member_names.h node/membership/peer_liveness.h node/membership/peers.h

@@ -28,21 +28,21 @@ Duration ExpirySweeper::PauseAfter(Duration elapsed, double yield) {
 }
 
 void ExpirySweeper::OnTick() {
-  const bucket::StateMachine& state = host_.State();
+  const bucket::StateMachine& state = replica_.State();
   // A restore adds records without any event, but only while the collection is incomplete.
-  if (!state.ttl_spaces() || !host_.IsLeader() || !state.topology().complete()) return;
+  if (!state.ttl_spaces() || !replica_.IsLeader() || !state.topology().complete()) return;
   // A bucket may have brought records of a space before this shard learned of it.
   if (!sweep_ || sweep_->spaces != state.ttl_spaces()->size()) {
     sweep_ = std::make_unique<Sweep>();
     sweep_->spaces = state.ttl_spaces()->size();
     sweep_->earliest.resize(state.bucket_count());
   }
-  if (sweep_->in_flight > 0 || host_.Now() < pacer_.next()) return;
-  const Status writes = host_.WritesAllowed();
+  if (sweep_->in_flight > 0 || context_.Now() < pacer_.next()) return;
+  const Status writes = admission_.WritesAllowed();
   const bool disk_full = writes.reason() == Reason::kDiskFull;
-  if (disk_full ? !host_.DeletesAllowed().ok() : !writes.ok()) return;
+  if (disk_full ? !admission_.DeletesAllowed().ok() : !writes.ok()) return;
   if (!sweep_->expired.empty()) return ProposeRound();
-  if (host_.Now() < next_search_) return;
+  if (context_.Now() < next_search_) return;
   if (sweep_->unread.empty()) TakeDueBuckets();
   if (!sweep_->unread.empty()) Search(disk_full);
 }
@@ -54,7 +54,7 @@ void ExpirySweeper::OnExpiringRecord(std::uint32_t base_bucket, UnixTime expiry)
 }
 
 void ExpirySweeper::OnRow(std::uint32_t bucket, const std::optional<bucket::Row>& row) {
-  if (sweep_ && IsSweepable(row)) Lower(bucket % host_.State().bucket_count(), UnixTime());
+  if (sweep_ && IsSweepable(row)) Lower(bucket % replica_.State().bucket_count(), UnixTime());
 }
 
 void ExpirySweeper::Lower(std::uint32_t base_bucket, UnixTime expiry) {
@@ -62,7 +62,7 @@ void ExpirySweeper::Lower(std::uint32_t base_bucket, UnixTime expiry) {
 }
 
 bool ExpirySweeper::HasSweepablePart(std::uint32_t base_bucket) const {
-  const bucket::StateMachine& state = host_.State();
+  const bucket::StateMachine& state = replica_.State();
   for (std::uint32_t part = base_bucket; part < state.modulus(); part += state.bucket_count()) {
     if (IsSweepable(state.FindRow(part))) return true;
   }
@@ -72,11 +72,11 @@ bool ExpirySweeper::HasSweepablePart(std::uint32_t base_bucket) const {
 void ExpirySweeper::TakeDueBuckets() {
   Sweep& sweep = *sweep_;
   if (sweep.cursor == 0) {
-    if (host_.Now() < next_lap_) return;
-    next_lap_ = host_.Now() + kSweepLap;
+    if (context_.Now() < next_lap_) return;
+    next_lap_ = context_.Now() + kSweepLap;
   }
-  const UnixTime time = host_.State().collection_time();
-  const std::uint32_t count = host_.State().bucket_count();
+  const UnixTime time = replica_.State().collection_time();
+  const std::uint32_t count = replica_.State().bucket_count();
   const std::uint32_t end = std::min(count, sweep.cursor + kSweepBuckets);
   for (; sweep.cursor < end && sweep.unread.size() < kSweepRanges; ++sweep.cursor) {
     if (sweep.earliest[sweep.cursor] > time) continue;
@@ -98,14 +98,14 @@ void ExpirySweeper::Search(bool disk_full) {
     Duration elapsed{};
   };
   const auto outcome = std::make_shared<Outcome>();
-  const bucket::StateMachine& state = host_.State();
+  const bucket::StateMachine& state = replica_.State();
   const auto search = std::make_shared<ExpirySearch>(state.ttl_spaces(), state.bucket_count(),
                                                      state.collection_time());
   ++sweep_->in_flight;
-  host_.Readers().Run(
+  context_.Readers().Run(
       ReadPriority::kBackground,
-      [outcome, search, snapshot = host_.Store().NewSnapshot(), ranges = sweep_->unread,
-       &clock = host_.TimeSource()] {
+      [outcome, search, snapshot = replica_.Store().NewSnapshot(), ranges = sweep_->unread,
+       &clock = context_.TimeSource()] {
         const SteadyTime start = clock.Now();
         outcome->findings = search->Run(*snapshot, ranges);
         outcome->elapsed = clock.Now() - start;
@@ -113,7 +113,7 @@ void ExpirySweeper::Search(bool disk_full) {
       sweep_->tasks.Bind([this, outcome, disk_full] {
         if (!outcome->findings.ok()) return OnFailure(outcome->findings.status());
         const double yield = disk_full ? 1 : outcome->findings->yield;
-        next_search_ = host_.Now() + PauseAfter(outcome->elapsed, yield);
+        next_search_ = context_.Now() + PauseAfter(outcome->elapsed, yield);
         OnFindings(*std::move(outcome->findings));
       }));
 }
@@ -137,21 +137,21 @@ void ExpirySweeper::ProposeRound() {
     *control.mutable_remove_expired() = TakeEntry();
     const auto keys = static_cast<std::uint64_t>(control.remove_expired().keys_size());
     if (keys == 0) continue;
-    pacer_.OnProposed(control.ByteSizeLong(), host_.WritePressure(), host_.Now());
+    pacer_.OnProposed(control.ByteSizeLong(), admission_.WritePressure(), context_.Now());
     ++sweep_->in_flight;
-    owner_.ProposeControl(std::move(control),
-                          sweep_->tasks.Bind([this, keys](const Status& status) {
-                            if (!status.ok()) return OnFailure(status);
-                            stats_.Count("expired_records_removed", keys);
-                            Continue();
-                          }));
+    proposer_.ProposeControl(std::move(control),
+                             sweep_->tasks.Bind([this, keys](const Status& status) {
+                               if (!status.ok()) return OnFailure(status);
+                               stats_.Count("expired_records_removed", keys);
+                               Continue();
+                             }));
     if (token.canceled()) return;
   }
   Continue();
 }
 
 v1::RemoveExpired ExpirySweeper::TakeEntry() {
-  const bucket::StateMachine& state = host_.State();
+  const bucket::StateMachine& state = replica_.State();
   std::deque<ExpirySearch::Record>& expired = sweep_->expired;
   std::vector<ExpirySearch::Record> records;
   UnixTime time = state.collection_time();
@@ -161,7 +161,7 @@ v1::RemoveExpired ExpirySweeper::TakeEntry() {
     ExpirySearch::Record& record = expired.front();
     // OnRow causes another search if the bucket becomes sweepable again.
     if (!IsSweepable(state.FindRow(state.BucketAt(record.value)))) continue;
-    time = std::min(time, owner_.SettledTime(record.value));
+    time = std::min(time, settled_time_(record.value));
     bytes += record.key.size();
     records.push_back(std::move(record));
   }
@@ -179,16 +179,16 @@ v1::RemoveExpired ExpirySweeper::TakeEntry() {
 
 void ExpirySweeper::OnFailure(const Status& status) {
   if (status.code() != Code::kUnavailable) {
-    host_.Log().Warning("expiry_sweep_failed", {{"why", status.ToString()}});
+    context_.Log().Warning("expiry_sweep_failed", {{"why", status.ToString()}});
   }
   sweep_.reset();
-  next_search_ = host_.Now() + kMaxPause;
+  next_search_ = context_.Now() + kMaxPause;
 }
 
 void ExpirySweeper::Continue() {
   if (--sweep_->in_flight > 0) return;
-  const SteadyTime next = sweep_->expired.empty() ? next_search_ : host_.Now();
-  host_.LaterAt(std::max({next, pacer_.next(), host_.Now()}), [this] { OnTick(); });
+  const SteadyTime next = sweep_->expired.empty() ? next_search_ : context_.Now();
+  context_.LaterAt(std::max({next, pacer_.next(), context_.Now()}), [this] { OnTick(); });
 }
 
 }  // namespace etalon::storage

@@ -9,17 +9,19 @@
 #include <deque>
 #include <memory>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "common/ids.h"
 #include "common/status.h"
 #include "common/time.h"
+#include "common/unique_function.h"
 #include "engine/bucket/rows.h"
 #include "engine/store/keys.h"
 #include "env/task_scope.h"
 #include "etalon/v1/log.pb.h"
-#include "storage/node/base/call_host.h"
 #include "storage/node/base/proposals.h"
+#include "storage/node/base/replica_parts.h"
 #include "storage/node/base/stats.h"
 #include "storage/node/calls/write_pacer.h"
 #include "storage/node/reads/expiry_search.h"
@@ -29,14 +31,8 @@ namespace etalon::storage {
 // Core executor only.
 class ExpirySweeper {
  public:
-  class Owner {
-   public:
-    virtual ~Owner() = default;
-    // ExpiryFilter::settled of the bucket.
-    virtual UnixTime SettledTime(RoutingValue value) = 0;
-    // Calls `done` once, possibly from within.
-    virtual void ProposeControl(v1::Control control, ControlDone done) = 0;
-  };
+  // Returns ExpiryFilter::settled of the bucket.
+  using SettledTime = UniqueFunction<UnixTime(RoutingValue)>;
 
   static constexpr std::size_t kEntryKeys = 256;
   static constexpr std::size_t kEntryBytes = std::size_t{256} << 10;
@@ -44,8 +40,13 @@ class ExpirySweeper {
   static constexpr Duration kMaxPause = std::chrono::seconds(2);
 
   // The references must outlive the instance.
-  ExpirySweeper(CallHost& host, Owner& owner, Stats& stats)
-      : host_(host), owner_(owner), stats_(stats) {}
+  ExpirySweeper(const ReplicaParts& parts, SettledTime settled_time, Stats& stats)
+      : context_(parts.context),
+        replica_(parts.replica),
+        admission_(parts.admission),
+        proposer_(parts.proposer),
+        settled_time_(std::move(settled_time)),
+        stats_(stats) {}
 
   // The pause after a search that took this long. See ExpirySearch::Findings::yield.
   static Duration PauseAfter(Duration elapsed, double yield);
@@ -83,8 +84,11 @@ class ExpirySweeper {
   // Ends one part of what is in flight, and schedules the next step after the last.
   void Continue();
 
-  CallHost& host_;
-  Owner& owner_;
+  ReplicaContext& context_;
+  const ReplicaView& replica_;
+  const WriteAdmission& admission_;
+  Proposer& proposer_;
+  SettledTime settled_time_;
   Stats& stats_;
   std::unique_ptr<Sweep> sweep_;
   WritePacer pacer_;

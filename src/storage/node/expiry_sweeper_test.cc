@@ -13,26 +13,20 @@
 namespace etalon::storage {
 namespace {
 
-class ExpirySweeperTest : public ::testing::Test, public ExpirySweeper::Owner {
+class ExpirySweeperTest : public ::testing::Test {
  protected:
-  UnixTime SettledTime(RoutingValue value) override {
-    return std::min(w_.State().SettledTime(value), function_time_);
-  }
-  void ProposeControl(v1::Control control, ControlDone done) override {
-    if (!w_.propose.ok()) return done(w_.propose);
-    EXPECT_LE(static_cast<std::size_t>(control.remove_expired().keys_size()),
-              ExpirySweeper::kEntryKeys);
-    entries_.emplace_back(std::move(control), std::move(done));
-  }
-
   // Runs one search or round, and returns the number of its entries.
   std::size_t Step(Duration after = ExpirySweeper::kMaxPause) {
     w_.now += after;
     sweeper_.OnTick();
     searches_ += w_.pending_tasks() / 2;
     w_.Settle();
-    const std::size_t count = entries_.size();
-    for (auto& [control, done] : std::exchange(entries_, {})) done(w_.shard.Do(control));
+    const std::size_t count = w_.controls.size();
+    for (auto& [control, done] : std::exchange(w_.controls, {})) {
+      EXPECT_LE(static_cast<std::size_t>(control.remove_expired().keys_size()),
+                ExpirySweeper::kEntryKeys);
+      done(w_.shard.Do(control));
+    }
     return count;
   }
   // Sweeps for a long time, and returns the number of records that are still stored.
@@ -54,9 +48,12 @@ class ExpirySweeperTest : public ::testing::Test, public ExpirySweeper::Owner {
   }
 
   testing::ExpiryWorld w_;
-  ExpirySweeper sweeper_{w_, *this, w_.stats};
+  ExpirySweeper sweeper_{w_.parts(),
+                         [this](RoutingValue value) {
+                           return std::min(w_.State().SettledTime(value), function_time_);
+                         },
+                         w_.stats};
   UnixTime function_time_ = UnixTime::max();
-  std::vector<std::pair<v1::Control, ControlDone>> entries_;
   std::size_t searches_ = 0;
 };
 
@@ -168,7 +165,9 @@ TEST_F(ExpirySweeperTest, ThePauseShrinksAsTheYieldRises) {
 
 TEST_F(ExpirySweeperTest, WithoutTtlSpacesItReadsNothing) {
   testing::ExpiryWorld plain(testing::buckets::KeyedForm());
-  ExpirySweeper sweeper(plain, *this, plain.stats);
+  ExpirySweeper sweeper(
+      plain.parts(), [&](RoutingValue value) { return plain.State().SettledTime(value); },
+      plain.stats);
   sweeper.OnTick();
   EXPECT_EQ(plain.pending_tasks(), 0U);
 }

@@ -56,16 +56,19 @@ v1::NodeMessage Envelope(v1::BalanceMessage message) {
 
 }  // namespace
 
-Resharding::Resharding(const transfer::Driver::Context& context, Replica& replica,
-                       transfer::RefCounter& refs, Peers& peers, Stats& stats, Logger& log,
+Resharding::Resharding(const transfer::Driver::Context& context, const ReplicaParts& parts,
+                       Owner& owner, transfer::RefCounter& refs, Peers& peers, Stats& stats,
                        Random& random, const transfer::SourceOptions& options, ShardTables* tables)
     : clock_(context.clock),
       state_(context.state),
       store_(context.store),
-      replica_(replica),
+      replica_(parts.replica),
+      admission_(parts.admission),
+      proposer_(parts.proposer),
+      owner_(owner),
       peers_(peers),
       stats_(stats),
-      log_(log),
+      log_(parts.context.Log()),
       tables_(tables),
       transfers_(context, *this, refs, random, options),
       balance_(transfers_, *this, random) {}
@@ -99,18 +102,18 @@ bool Resharding::Admit(const NodeName& from, const Message& message) {
     v1::TransferMessage notice =
         transfer::Addressed(state_, state_.applied_term(), peer, {}).message;
     notice.set_to_term(known.value());
-    replica_.Send(from, Lane::kControl, Envelope(std::move(notice)));
+    owner_.Send(from, Lane::kControl, Envelope(std::move(notice)));
   }
   return true;
 }
 
 void Resharding::OnTransfer(const NodeName& from, v1::TransferMessage message) {
   if (!Admit(from, message)) return;
-  if (message.to_term() != 0) return replica_.OnTermSeen(Term(message.to_term()));
+  if (message.to_term() != 0) return owner_.OnTermSeen(Term(message.to_term()));
   if (!IsLeader()) {
     if (message.body_case() == v1::TransferMessage::kNotLeader) return;
-    return replica_.Send(from, Lane::kControl,
-                         Envelope(NotLeaderResponse(message, replica_.NotLeader().hint())));
+    return owner_.Send(from, Lane::kControl,
+                       Envelope(NotLeaderResponse(message, replica_.NotLeader().hint())));
   }
   // The replicas that a forced recovery left behind can still confirm a leader among themselves.
   if (message.has_answer() &&
@@ -121,7 +124,7 @@ void Resharding::OnTransfer(const NodeName& from, v1::TransferMessage message) {
     // Chunks are subject to backpressure like client writes. The source sends a dropped one again.
     // The last one may use the disk reserve, because all the others would be lost without it.
     const Status status =
-        message.chunk().chunk().last() ? store_.Health() : replica_.WritesAllowed();
+        message.chunk().chunk().last() ? store_.Health() : admission_.WritesAllowed();
     if (status.code() == Code::kResourceExhausted) return;
     stats_.Count("transfers_in_bytes", message.chunk().chunk().payload().size());
   }
@@ -136,8 +139,8 @@ void Resharding::OnBalance(const NodeName& from, const v1::BalanceMessage& messa
   if (!Admit(from, message)) return;
   if (message.has_not_leader()) return;
   if (IsLeader()) return balance_.OnMessage(message);
-  replica_.Send(from, Lane::kControl,
-                Envelope(NotLeaderResponse(message, replica_.NotLeader().hint())));
+  owner_.Send(from, Lane::kControl,
+              Envelope(NotLeaderResponse(message, replica_.NotLeader().hint())));
 }
 
 void Resharding::OnSuspicion(const v1::Suspicion& suspicion) {
@@ -182,14 +185,14 @@ void Resharding::ProposeControl(v1::Control control,
                                 UniqueFunction<void(transfer::Proposed)> done) {
   struct Proposal {
     UniqueFunction<void(transfer::Proposed)> done;
-    Position position;
+    Proposer::Position position;
   };
   const auto proposal = std::make_shared<Proposal>(Proposal{std::move(done), {}});
   const v1::TransferStep::Kind step = control.step().kind();
   const std::uint64_t removed_bytes =
       step == v1::TransferStep::REMOVE ? StoredBytesOf(FromProto(control.step().id())) : 0;
   const auto position =
-      replica_.Append(std::move(control), [this, proposal, step, removed_bytes](Status status) {
+      proposer_.Append(std::move(control), [this, proposal, step, removed_bytes](Status status) {
         if (status.reason() == Reason::kOutcomeUnknown) return;
         if (status.ok()) CountStep(step, removed_bytes);
         const bool applied = status.reason() != Reason::kNonMaster;
@@ -233,16 +236,16 @@ void Resharding::OnSend(transfer::Send send) {
   }
   if (send.message.has_chunk())
     stats_.Count("transfers_out_bytes", send.message.chunk().chunk().payload().size());
-  replica_.Send(*name, send.lane, Envelope(std::move(send.message)));
+  owner_.Send(*name, send.lane, Envelope(std::move(send.message)));
 }
 
 void Resharding::OnBalanceSend(const balance::Send& send) {
   const auto name = peers_.LeaderOf(send.to, clock_.Now(), ExpectsResponse(send.message));
-  if (name) replica_.Send(*name, Lane::kControl, Envelope(send.message));
+  if (name) owner_.Send(*name, Lane::kControl, Envelope(send.message));
 }
 
 void Resharding::OnHoldWrites(const transfer::HoldWrites& hold) {
-  for (const std::uint32_t bucket : hold.buckets) replica_.StartHold(bucket);
+  for (const std::uint32_t bucket : hold.buckets) owner_.StartHold(bucket);
   freezes_[hold.id] = {hold.buckets, clock_.Now()};
 }
 
@@ -250,13 +253,13 @@ void Resharding::OnReleaseWrites(const transfer::ReleaseWrites& release) {
   const auto freeze = freezes_.extract(release.id);
   if (!freeze) return;
   stats_.freeze_seconds.Add(clock_.Now() - freeze.mapped().since);
-  for (const std::uint32_t bucket : freeze.mapped().buckets) replica_.EndHold(bucket);
+  for (const std::uint32_t bucket : freeze.mapped().buckets) owner_.EndHold(bucket);
 }
 
 void Resharding::OnPauseWrites(const transfer::PauseWrites& pause) {
   if (freezes_.contains(pause.id)) return;
   for (const std::uint32_t bucket : pause.buckets) {
-    pause.paused ? replica_.StartHold(bucket) : replica_.EndHold(bucket);
+    pause.paused ? owner_.StartHold(bucket) : owner_.EndHold(bucket);
   }
 }
 

@@ -19,6 +19,7 @@
 #include "etalon/v1/admin.pb.h"
 #include "etalon/v1/peer.pb.h"
 #include "storage/node/alerts.h"
+#include "storage/node/base/replica_parts.h"
 #include "storage/node/base/stats.h"
 #include "storage/node/membership/peers.h"
 #include "storage/node/tables/shard_tables.h"
@@ -27,28 +28,9 @@ namespace etalon::storage {
 
 class Resharding final : private transfer::Driver::Host, private balance::Driver::Host {
  public:
-  // The position of a proposed entry in the log.
-  struct Position {
-    LogIndex index;
-    Term term;
-  };
-
-  class Replica {
+  class Owner {
    public:
-    virtual ~Replica() = default;
-    // These four are as in transfer::Driver::Host.
-    virtual bool IsLeader() const = 0;
-    virtual bool HasLease() const = 0;
-    virtual void ReadBarrier(Deadline deadline, UniqueFunction<void(Status)> done) = 0;
-    virtual std::uint64_t SpareBytes() const = 0;
-
-    // As in CallHost.
-    virtual Status WritesAllowed() const = 0;
-    // NON_MASTER, with the current term and the leader (if known) as its hint.
-    virtual Status NotLeader() const = 0;
-    // Appends `control` to the log. If that succeeds, `done` is called later with the command's
-    // outcome, with NON_MASTER if another entry replaced it, or with OUTCOME_UNKNOWN.
-    virtual Result<Position> Append(v1::Control control, UniqueFunction<void(Status)> done) = 0;
+    virtual ~Owner() = default;
     virtual void Send(const NodeName& to, Lane lane, v1::NodeMessage message) = 0;
     // Another shard has seen this one in that term.
     virtual void OnTermSeen(Term term) = 0;
@@ -60,8 +42,8 @@ class Resharding final : private transfer::Driver::Host, private balance::Driver
 
   // Everything but `random` and `options` must outlive the instance. Without `tables` it accepts
   // only records.
-  Resharding(const transfer::Driver::Context& context, Replica& replica, transfer::RefCounter& refs,
-             Peers& peers, Stats& stats, Logger& log, Random& random,
+  Resharding(const transfer::Driver::Context& context, const ReplicaParts& parts, Owner& owner,
+             transfer::RefCounter& refs, Peers& peers, Stats& stats, Random& random,
              const transfer::SourceOptions& options, ShardTables* tables = nullptr);
 
   // ---- Events of the replica. ----
@@ -115,7 +97,7 @@ class Resharding final : private transfer::Driver::Host, private balance::Driver
     replica_.ReadBarrier(deadline, std::move(done));
   }
   void ProposeControl(v1::Control control, UniqueFunction<void(transfer::Proposed)> done) override;
-  std::uint64_t SpareBytes() const override { return replica_.SpareBytes(); }
+  std::uint64_t SpareBytes() const override { return admission_.SpareBytes(); }
   void OnSend(transfer::Send send) override;
   void OnHoldWrites(const transfer::HoldWrites& hold) override;
   void OnReleaseWrites(const transfer::ReleaseWrites& release) override;
@@ -139,7 +121,10 @@ class Resharding final : private transfer::Driver::Host, private balance::Driver
   const Clock& clock_;
   const bucket::StateMachine& state_;
   const store::Store& store_;
-  Replica& replica_;
+  ReplicaView& replica_;
+  const WriteAdmission& admission_;
+  Proposer& proposer_;
+  Owner& owner_;
   Peers& peers_;
   Stats& stats_;
   Logger& log_;

@@ -9,13 +9,14 @@
 #include "engine/bucket/testing/shard.h"
 #include "env/sim/world.h"
 #include "proto/wire.h"
+#include "storage/node/testing/call_world.h"
 
 namespace etalon::storage::testing {
 namespace {
 
 // Shard A, which owns all buckets. The test plays its log and shard B.
 class ReshardingTest : public ::testing::Test,
-                       public Resharding::Replica,
+                       public Resharding::Owner,
                        public transfer::RefCounter {
  protected:
   ReshardingTest() {
@@ -24,13 +25,15 @@ class ReshardingTest : public ::testing::Test,
     topology.mutable_shards(1)->add_replicas()->set_name("b-1");
     shard_.term = shard_.sm->applied_term();
     shard_.observer.on_opened = [this](const auto& outgoing) { resharding_.OnOpened(outgoing); };
+    replica_.not_leader =
+        Unavailable(Reason::kNonMaster, "not the leader", {.leader = "a-2", .term = Term(8)});
     SetLeader(true);
     // The comparison's first questions were dropped, because no replica was known.
     peers_.SetTopology(topology, &env_.net);
   }
 
   void SetLeader(bool leader) {
-    leader_ = leader;
+    replica_.leader = replica_.barriers_open = leader;
     resharding_.OnRole({leader, shard_.term, transfer::DigestOfShards(shard_.sm->topology())});
   }
   template <class Message>
@@ -58,27 +61,9 @@ class ReshardingTest : public ::testing::Test,
     resharding_.OnTransfer("b-1", reply);
   }
 
-  bool IsLeader() const override { return leader_; }
-  bool HasLease() const override { return leader_; }
-  void ReadBarrier(Deadline, UniqueFunction<void(Status)> done) override { done(NotLeader()); }
   void CloseRw(std::uint8_t, const std::vector<std::uint32_t>&) override {}
   bool Drained(std::uint8_t, const std::vector<std::uint32_t>&) const override { return true; }
   void OpenRw(std::uint8_t, const std::vector<std::uint32_t>&) override {}
-  std::uint64_t SpareBytes() const override { return 0; }
-  Status WritesAllowed() const override { return writes_; }
-  Status NotLeader() const override {
-    Hint hint;
-    hint.leader = "a-2";
-    hint.term = Term(8);
-    return Unavailable(Reason::kNonMaster, "not the leader", hint);
-  }
-  Result<Resharding::Position> Append(v1::Control control,
-                                      UniqueFunction<void(Status)> done) override {
-    if (log_full_) return ResourceExhausted("full", Reason::kDiskFull);
-    appended_ = std::move(control);
-    on_applied_ = std::move(done);
-    return Resharding::Position{shard_.sm->applied_index().Next(), shard_.term};
-  }
   void Send(const NodeName& to, Lane, v1::NodeMessage message) override {
     sent_.emplace_back(to, std::move(message));
   }
@@ -88,22 +73,18 @@ class ReshardingTest : public ::testing::Test,
 
   sim::SimWorld world_{1};
   Env env_ = world_.AddNode("n");
-  bucket::testing::Shard shard_;
+  CallWorld replica_;
+  bucket::testing::Shard& shard_ = replica_.shard;
   Peers peers_;
   Stats stats_;
-  bool leader_ = false;
-  bool log_full_ = false;
-  Status writes_;
-  v1::Control appended_;
-  UniqueFunction<void(Status)> on_applied_;
   std::vector<std::pair<NodeName, v1::NodeMessage>> sent_;
   std::optional<Result<TransferId>> moved_;
   Resharding resharding_{{env_.clock, env_.core, *shard_.sm, shard_.store, env_.disk.readers()},
+                         replica_.parts(),
                          *this,
                          *this,
                          peers_,
                          stats_,
-                         env_.log,
                          env_.random,
                          {}};
 };
@@ -152,9 +133,11 @@ TEST_F(ReshardingTest, AManualMoveIsAnsweredWhenOpenIsAppliedAndFollowsTheTarget
   MoveToB();
   GrantReservation();
   EXPECT_EQ(sent_.front().first, "b-0");
-  ASSERT_TRUE(appended_.has_open());
+  ASSERT_EQ(replica_.controls.size(), 1U);
+  auto [appended, on_applied] = std::move(replica_.controls.front());
+  ASSERT_TRUE(appended.has_open());
   EXPECT_FALSE(moved_);
-  std::exchange(on_applied_, nullptr)(shard_.Do(appended_));
+  on_applied(shard_.Do(appended));
   resharding_.OnApplied();
   ASSERT_TRUE(moved_ && moved_->ok());
   EXPECT_EQ(shard_.sm->outgoing().count(**moved_), 1u);
@@ -164,7 +147,7 @@ TEST_F(ReshardingTest, AManualMoveIsAnsweredWhenOpenIsAppliedAndFollowsTheTarget
 }
 
 TEST_F(ReshardingTest, AManualMoveFailsIfTheLogRejectsIt) {
-  log_full_ = true;
+  replica_.propose = ResourceExhausted("full", Reason::kDiskFull);
   MoveToB();
   GrantReservation();
   ASSERT_TRUE(moved_);
@@ -186,7 +169,7 @@ TEST_F(ReshardingTest, AManualMoveAtAnotherLevelIsRejected) {
 }
 
 TEST_F(ReshardingTest, OnlyTheLastChunkMayUseTheDiskReserve) {
-  writes_ = ResourceExhausted("full", Reason::kDiskFull);
+  replica_.writes = ResourceExhausted("full", Reason::kDiskFull);
   auto message = FromB<v1::TransferMessage>();
   v1::Chunk& chunk = *message.mutable_chunk()->mutable_chunk();
   *chunk.mutable_id() = ToProto(TransferId{bucket::testing::kB, Term(1), LogIndex(5)});

@@ -49,7 +49,7 @@ Result<std::unique_ptr<Shard>> Shard::Open(Env& env, const NodeOptions& options,
                                            const Identity& identity, store::StoreSet& stores,
                                            log::SegmentedLog& log, Stats& stats, Host& host) {
   std::unique_ptr<Shard> shard(new Shard(env, options, identity, stores, log, stats, host));
-  shard->calls_ = std::make_unique<Calls>(static_cast<CallHost&>(*shard), stats,
+  shard->calls_ = std::make_unique<Calls>(shard->parts_, static_cast<CallHost&>(*shard), stats,
                                           shard->random_.Fork(), options.max_request_ids,
                                           CallLimits{.queued_bytes = options.max_queued_bytes,
                                                      .checkpoint_bytes = options.checkpoint_bytes});
@@ -82,19 +82,13 @@ Status Shard::StartEngine(store::Store& store, std::unique_ptr<bucket::StateMach
   }
   engine->resharding = std::make_unique<Resharding>(
       transfer::Driver::Context{env_.clock, env_.core, *engine->state, store, env_.disk.readers()},
-      static_cast<Resharding::Replica&>(*this), calls_->functions(), peers_, stats_, env_.log,
-      random_, options_.transfers, &tables_);
+      parts_, static_cast<Resharding::Owner&>(*this), calls_->functions(), peers_, stats_, random_,
+      options_.transfers, &tables_);
   engine_ = std::move(engine);
   checkpointer_.SetStore(store, state().applied_index());
   peers_.SetMembers(state().members());
   if (state().topology().version() != 0) peers_.SetTopology(state().topology(), &env_.net);
   return tables_.SetStore(state(), store);
-}
-
-void Shard::Post(UniqueFunction<void()> task) {
-  env_.core.Post([alive = std::weak_ptr<bool>(alive_), task = std::move(task)]() mutable {
-    if (!alive.expired()) task();
-  });
 }
 
 bool Shard::is_leader() const {
@@ -243,10 +237,10 @@ void Shard::ProposeControl(v1::Control control, ControlDone done) {
   proposals_.Add(proposed->index, {proposed->term, {}, std::move(done)});
 }
 
-Result<Resharding::Position> Shard::Append(v1::Control control, ControlDone done) {
+Result<Proposer::Position> Shard::Append(v1::Control control, ControlDone done) {
   ETALON_ASSIGN_OR_RETURN(const consensus::Proposed proposed, ProposeCommand(std::move(control)));
   proposals_.Add(proposed.index, {proposed.term, {}, std::move(done)});
-  return Resharding::Position{proposed.index, proposed.term};
+  return Position{proposed.index, proposed.term};
 }
 
 void Shard::ChangeMembers(MemberChange change, MemberId member, const std::string& name,
@@ -450,10 +444,9 @@ void Shard::OnRestored(const consensus::Snapshot& meta,
     return host_.Fatal(s.Annotate("loading a received snapshot"));
   ETALON_CHECK(state().applied_index() == meta.index,
                "a snapshot holds the state it was named for");
-  stores_.Activate(meta.name, [this, alive = std::weak_ptr<bool>(alive_)](Status status) {
-    if (!alive.expired() && !status.ok())
-      host_.Fatal(status.Annotate("activating a received snapshot"));
-  });
+  stores_.Activate(meta.name, tasks_.Bind([this](const Status& status) {
+    if (!status.ok()) host_.Fatal(status.Annotate("activating a received snapshot"));
+  }));
 }
 
 // ---- bucket::Observer ---------------------------------------------------------------------------

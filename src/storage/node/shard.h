@@ -16,10 +16,12 @@
 #include "engine/log/log.h"
 #include "engine/store/store_set.h"
 #include "env/env.h"
+#include "env/task_scope.h"
 #include "etalon/v1/peer.pb.h"
 #include "storage/node/alerts.h"
 #include "storage/node/base/options.h"
 #include "storage/node/base/proposals.h"
+#include "storage/node/base/replica_parts.h"
 #include "storage/node/base/stats.h"
 #include "storage/node/calls/calls.h"
 #include "storage/node/checkpointer.h"
@@ -42,10 +44,12 @@ namespace etalon::storage {
 class Shard final : private consensus::Replica::Owner,
                     private bucket::Observer,
                     private CallHost,
-                    private ExpirySweeper::Owner,
+                    private ReplicaView,
+                    private WriteAdmission,
+                    private Proposer,
                     private SnapshotHost,
                     private ShardTables::Host,
-                    private Resharding::Replica {
+                    private Resharding::Owner {
  public:
   // What the node does for its shard.
   class Host {
@@ -203,9 +207,7 @@ class Shard final : private consensus::Replica::Owner,
   void OnChecksumMarker(std::uint64_t id) override { host_.OnChecksumMarker(id); }
 
   // CallHost
-  SteadyTime Now() const override { return env_.clock.Now(); }
-  const Clock& TimeSource() const override { return env_.clock; }
-  Logger& Log() override { return env_.log; }
+  SteadyTime Now() const { return context_.Now(); }
   LogTime NextLogTime() const override { return clock_.NextLogTime(); }
   UnixTime TtlBase() const override {
     return is_leader() ? clock_.TtlBase(state()) : state().collection_time();
@@ -213,7 +215,6 @@ class Shard final : private consensus::Replica::Owner,
   UnixTime WallTime() const override { return clock_.SecondLatestClock(state().members()); }
   const bucket::StateMachine& State() const override { return *engine_->state; }
   const store::Store& Store() const override { return *engine_->store; }
-  ReadPool& Readers() override { return env_.disk.readers(); }
   bool IsLeader() const override { return is_leader(); }
   std::vector<ShardUid> ComparedShards() const override {
     return resharding().comparison().Compared();
@@ -224,28 +225,16 @@ class Shard final : private consensus::Replica::Owner,
   void Reply(const CallTicket& ticket, const Status& status, std::string result) override;
   bool MayReply(const NodeName& to) const override { return host_.MayReply(to); }
   void OnRefsReleased() override {
-    Post([this] { resharding().OnRefsReleased(); });
-  }
-  void Later(UniqueFunction<void()> task) override { Post(std::move(task)); }
-  void LaterAt(SteadyTime when, UniqueFunction<void()> task) override {
-    env_.core.PostAt(when, [alive = std::weak_ptr<bool>(alive_), task = std::move(task)]() mutable {
-      if (!alive.expired()) task();
-    });
+    context_.Later([this] { resharding().OnRefsReleased(); });
   }
 
-  // ExpirySweeper::Owner, besides ProposeControl
-  UnixTime SettledTime(RoutingValue value) override {
-    return calls_->functions().ExpiryFilterOf(value, UnixTime()).settled;
-  }
-
-  // Resharding::Replica, besides the methods that it shares with CallHost
+  // Resharding::Owner
   std::uint64_t SpareBytes() const override { return disk_.SpareBytes(); }
-  Result<Resharding::Position> Append(v1::Control control, ControlDone done) override;
+  Result<Position> Append(v1::Control control, ControlDone done) override;
   void Send(const NodeName& to, Lane lane, v1::NodeMessage message) override;
   void StartHold(std::uint32_t bucket) override { calls_->StartHold(bucket); }
   void EndHold(std::uint32_t bucket) override { calls_->EndHold(bucket); }
 
-  void Post(UniqueFunction<void()> task);
   void Tick();
   void FlushFeed();
   void ObserveMembers();
@@ -270,6 +259,8 @@ class Shard final : private consensus::Replica::Owner,
   Stats& stats_;
   Host& host_;
   Random random_;
+  ReplicaContext context_{env_.clock, env_.core, env_.disk.readers(), env_.log};
+  const ReplicaParts parts_{context_, *this, *this, *this};
   const LogIndex recovered_commit_;
 
   std::unique_ptr<Engine> engine_;
@@ -289,7 +280,11 @@ class Shard final : private consensus::Replica::Owner,
   ShardClock clock_;
   DiskPolicy disk_;
   Checkpointer checkpointer_;
-  ExpirySweeper sweeper_{*this, *this, stats_};
+  ExpirySweeper sweeper_{parts_,
+                         [this](RoutingValue value) {
+                           return calls_->functions().ExpiryFilterOf(value, UnixTime()).settled;
+                         },
+                         stats_};
   ShardSnapshots snapshots_;
   ShardTables tables_{{env_, options_.transfers.tables, identity_.collection},
                       identity_.member,
@@ -299,7 +294,7 @@ class Shard final : private consensus::Replica::Owner,
                       *this};
 
   Executor::TimerId tick_ = 0;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  // tasks hold it weakly
+  TaskScope tasks_;
 };
 
 }  // namespace etalon::storage

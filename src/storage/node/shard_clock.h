@@ -45,7 +45,7 @@ class ShardClock {
   // Of the voters and the router that is furthest ahead. With three or more clocks, one that is
   // wrong moves it in neither direction. Zero while fewer than two are known.
   UnixTime SecondLatestClock(const std::vector<v1::MemberInfo>& members) const;
-  // As in CallHost, on a leader.
+  // As in Proposer, on a leader.
   std::optional<UnixTime> NextCollectionTime(const bucket::StateMachine& state) const;
   UnixTime TtlBase(const bucket::StateMachine& state) const;
   // Names the wall clocks that differ too much from `time`. Empty if there are none.

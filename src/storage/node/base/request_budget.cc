@@ -13,7 +13,7 @@ namespace etalon::storage {
 using bucket::RequestIds;
 
 std::uint64_t RequestBudget::IdWeight() const {
-  const RequestIds& ids = host_.State().requests();
+  const RequestIds& ids = replica_.State().requests();
   return ids.weight() - ids.large_result_bytes() / RequestIds::kBytesOfId;
 }
 
@@ -26,14 +26,14 @@ std::uint64_t RequestBudget::FreeBytes() const {
 // Results expire only when an entry is applied. So at the bound a write is still admitted if an
 // expired result can make room for it; otherwise nothing would ever expire.
 Status RequestBudget::CheckId(const v1::Call& call, std::uint64_t others) {
-  const bucket::StateMachine& state = host_.State();
+  const bucket::StateMachine& state = replica_.State();
   const RequestIds& ids = state.requests();
   if (ids.weight() + others < max_ids_) return OkStatus();
   // Bucket moves can bring more large results than their budget allows.
   const std::uint64_t weight = std::min(ids.weight(), IdWeight() + max_ids_ / 4 * 3);
   if (weight + others < max_ids_) return OkStatus();
   const auto id = bucket::KeyOfRequest(call, state.bucket_count());
-  const LogTime now = host_.NextLogTime();
+  const LogTime now = proposer_.NextLogTime();
   if (!id || ids.Find(*id, now)) return OkStatus();
   if (ids.MoreExpiredThan(others, now)) {
     // The result of a function or a mutate may be larger than the one that it replaces.
@@ -53,7 +53,7 @@ Result<std::uint64_t> RequestBudget::ReserveResult(const v1::Call& call,
     return std::uint64_t{0};
   }
   const std::uint64_t bytes = RequestIds::kBytesOfId + result_bytes;
-  const std::uint64_t used = host_.State().requests().large_result_bytes() + reserved_bytes_;
+  const std::uint64_t used = replica_.State().requests().large_result_bytes() + reserved_bytes_;
   // A result that is alone is admitted, or one above the budget could never be returned.
   if (used == 0 || used + bytes <= (call.has_level() ? FreeBytes() / 2 : ResultLimitBytes())) {
     reserved_bytes_ += bytes;
@@ -73,7 +73,7 @@ Result<std::uint64_t> RequestBudget::ReserveResult(const v1::Call& call,
 }
 
 bool RequestBudget::HasSpare(std::uint64_t result_bytes) const {
-  const std::uint64_t used = host_.State().requests().large_result_bytes() + reserved_bytes_;
+  const std::uint64_t used = replica_.State().requests().large_result_bytes() + reserved_bytes_;
   return used + RequestIds::kBytesOfId + result_bytes <= ResultLimitBytes() / 2;
 }
 
@@ -83,9 +83,10 @@ void RequestBudget::OnTick() {
 
 // An empty entry removes expired results without adding one.
 void RequestBudget::RemoveExpired() {
-  removing_ = host_.IsLeader() && host_.State().requests().MoreExpiredThan(0, host_.NextLogTime());
+  removing_ = replica_.IsLeader() &&
+              replica_.State().requests().MoreExpiredThan(0, proposer_.NextLogTime());
   std::vector<CallTicket> none;
-  if (removing_) (void)host_.ProposeCalls(none);
+  if (removing_) (void)proposer_.ProposeCalls(none);
 }
 
 }  // namespace etalon::storage

@@ -8,7 +8,7 @@
 
 #include "common/status.h"
 #include "etalon/v1/call.pb.h"
-#include "storage/node/base/call_host.h"
+#include "storage/node/base/replica_parts.h"
 #include "storage/node/base/stats.h"
 
 namespace etalon::storage {
@@ -16,8 +16,8 @@ namespace etalon::storage {
 class RequestBudget {
  public:
   // The references must outlive the instance.
-  RequestBudget(CallHost& host, Stats& stats, std::uint64_t max_ids)
-      : host_(host), stats_(stats), max_ids_(max_ids) {}
+  RequestBudget(const ReplicaParts& parts, Stats& stats, std::uint64_t max_ids)
+      : replica_(parts.replica), proposer_(parts.proposer), stats_(stats), max_ids_(max_ids) {}
 
   // OVERLOADED if the call's ID is new and does not fit beside `others` writes in progress.
   Status CheckId(const v1::Call& call, std::uint64_t others);
@@ -39,7 +39,8 @@ class RequestBudget {
   std::uint64_t FreeBytes() const;
   void RemoveExpired();
 
-  CallHost& host_;
+  const ReplicaView& replica_;
+  Proposer& proposer_;
   Stats& stats_;
   const std::uint64_t max_ids_;
   std::uint64_t reserved_bytes_ = 0;

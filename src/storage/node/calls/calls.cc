@@ -44,26 +44,30 @@ bool FreesSpace(const CallTicket& ticket) {
 
 }  // namespace
 
-Calls::Calls(CallHost& host, Stats& stats, Random random, std::uint64_t max_request_ids,
-             CallLimits limits)
-    : host_(host),
+Calls::Calls(const ReplicaParts& parts, CallHost& host, Stats& stats, Random random,
+             std::uint64_t max_request_ids, CallLimits limits)
+    : context_(parts.context),
+      replica_(parts.replica),
+      admission_(parts.admission),
+      proposer_(parts.proposer),
+      host_(host),
       stats_(stats),
-      budget_(host, stats, max_request_ids),
+      budget_(parts, stats, max_request_ids),
       max_queued_bytes_(limits.queued_bytes),
-      expiry_(host, *this,
+      expiry_(parts, *this,
               [this](RoutingValue value, UnixTime time) {
                 return functions_.ExpiryFilterOf(value, time);
               }),
-      reads_(host, *this, expiry_, stats, random, limits.checkpoint_bytes),
-      functions_(host, *this, budget_, stats, random.Fork()),
-      prefetcher_(host, stats) {}
+      reads_(parts, host, *this, expiry_, stats, random, limits.checkpoint_bytes),
+      functions_(parts, host, *this, budget_, stats, random.Fork()),
+      prefetcher_(parts, stats) {}
 
 void Calls::Handle(const NodeName& from, std::string bytes, TopologyVersion topology,
                    CallTicket::Sink sink) {
   CallTicket ticket;
   ticket.from = from;
   ticket.topology = topology;
-  ticket.arrived = host_.Now();
+  ticket.arrived = context_.Now();
   if (sink) ticket.sink = std::make_shared<CallTicket::Sink>(std::move(sink));
   v1::Call call;
   Admit(std::move(ticket), std::move(bytes), &call);
@@ -73,7 +77,7 @@ void Calls::Handle(const NodeName& from, v1::CallFrame& frame) {
   CallTicket ticket;
   ticket.from = from;
   ticket.topology = TopologyVersion(frame.topology_version());
-  ticket.arrived = host_.Now();
+  ticket.arrived = context_.Now();
   v1::Call call;  // one for all, which keeps its memory
   for (std::string& bytes : *frame.mutable_calls()) Admit(ticket, std::move(bytes), &call);
 }
@@ -85,7 +89,7 @@ Duration Calls::TimeoutOf(std::uint32_t millis) {
 
 void Calls::Later(UniqueFunction<void()> task) {
   ++later_;
-  host_.Later([this, task = std::move(task)]() mutable {
+  context_.Later([this, task = std::move(task)]() mutable {
     --later_;
     task();
   });
@@ -132,8 +136,9 @@ void Calls::HandleStored(CallTicket ticket, const v1::Call& call) {
     // The function of the first attempt may have been removed since.
     if (!IsFirstAttempt(ticket, call)) return;
     // A replica that is behind may lack the function.
-    if (call.mode() == v1::MODE_RW && !host_.IsLeader()) return Finish(ticket, host_.NotLeader());
-    if (call.mode() != v1::MODE_RW && host_.Replaying()) return Finish(ticket, StillReplaying());
+    if (call.mode() == v1::MODE_RW && !replica_.IsLeader())
+      return Finish(ticket, replica_.NotLeader());
+    if (call.mode() != v1::MODE_RW && replica_.Replaying()) return Finish(ticket, StillReplaying());
     return Finish(ticket, declared.status());
   }
   if (call.args().size() > kMaxFunctionArgsBytes) {
@@ -148,10 +153,10 @@ void Calls::HandleStored(CallTicket ticket, const v1::Call& call) {
 }
 
 bool Calls::IsFirstAttempt(const CallTicket& ticket, const v1::Call& call) {
-  if (!host_.IsLeader()) return true;
-  const bucket::StateMachine& state = host_.State();
+  if (!replica_.IsLeader()) return true;
+  const bucket::StateMachine& state = replica_.State();
   auto first =
-      bucket::FirstOutcome(call, state.bucket_count(), state.requests(), host_.NextLogTime());
+      bucket::FirstOutcome(call, state.bucket_count(), state.requests(), proposer_.NextLogTime());
   if (!first.ok()) {
     Finish(ticket, first.status());
   } else if (std::optional<bucket::CallOutcome>& outcome = *first; outcome) {
@@ -171,11 +176,11 @@ void Calls::HandleWrite(CallTicket&& ticket, const v1::Call& call) {
 }
 
 bool Calls::PrepareExpiries(CallTicket& ticket, const v1::Call& call) {
-  if (host_.State().ttl_spaces() == nullptr) return true;
-  const UnixTime now = host_.NextCollectionTime().value_or(host_.State().collection_time());
-  const auto args = ResolveKeptExpiries(call, host_.State(), now);
+  if (replica_.State().ttl_spaces() == nullptr) return true;
+  const UnixTime now = proposer_.NextCollectionTime().value_or(replica_.State().collection_time());
+  const auto args = ResolveKeptExpiries(call, replica_.State(), now);
   const Status status =
-      args.ok() ? CheckAbsoluteExpiries(call, host_.WallTime(), now) : args.status();
+      args.ok() ? CheckAbsoluteExpiries(call, proposer_.WallTime(), now) : args.status();
   if (!status.ok()) {
     if (IsFirstAttempt(ticket, call)) Finish(ticket, status);
     return false;
@@ -209,19 +214,19 @@ bool Calls::MayWrite(CallTicket& ticket, const v1::Call& call) {
     return fail(
         InvalidArgument("'" + call.function() + "' is a write function: call it with mode rw"));
   }
-  if (!host_.IsLeader()) return fail(host_.NotLeader());
+  if (!replica_.IsLeader()) return fail(replica_.NotLeader());
   if (ticket.function == Function::kStoredWrite) {
     if (!IsFirstAttempt(ticket, call)) return false;
     if (Status s = CheckFunctionWrite(call); !s.ok()) return fail(s);
   } else {
     if (Status s = CheckLevel(call); !s.ok()) return fail(s);
-    if (Status s = host_.State().CheckArguments(call); !s.ok()) return fail(s);
+    if (Status s = replica_.State().CheckArguments(call); !s.ok()) return fail(s);
   }
   if (Status s = CheckAllowed(ticket); !s.ok()) return fail(s);
-  if (Status s = host_.State().CheckWrite(ticket.value, Epoch(call.epoch())); !s.ok()) {
+  if (Status s = replica_.State().CheckWrite(ticket.value, Epoch(call.epoch())); !s.ok()) {
     return !Hold(ticket) && fail(s);
   }
-  if (!held_.empty() && held_.contains(host_.State().BucketAt(ticket.value))) {
+  if (!held_.empty() && held_.contains(replica_.State().BucketAt(ticket.value))) {
     return !Hold(ticket) &&
            fail(ResourceExhausted("this bucket is written faster than it can be copied to its new "
                                   "shard. Back off and retry"));
@@ -235,7 +240,7 @@ bool Calls::MayRun(CallTicket& ticket, const v1::Call& call) {
   if (IsRead(ticket.function)) {
     if (PutOff(ticket)) return false;
     status = CheckLevel(call);
-    if (status.ok()) status = host_.State().CheckRead(ticket.value, Epoch(call.epoch()));
+    if (status.ok()) status = replica_.State().CheckRead(ticket.value, Epoch(call.epoch()));
   } else if (effects_bytes_ > max_queued_bytes_) {
     status = ResourceExhausted("too many writes of stored functions are queued. Back off");
   } else {
@@ -251,7 +256,7 @@ Status Calls::CheckFunctionWrite(const v1::Call& call) const {
   if (call.read_only()) {
     return InvalidArgument(call.function() + " modifies records: set `write` in the request");
   }
-  const bucket::StateMachine& state = host_.State();
+  const bucket::StateMachine& state = replica_.State();
   const RoutingValue value(call.routing_value());
   ETALON_RETURN_IF_ERROR(state.CheckRead(value, Epoch(call.epoch())));
   if (call.has_sharding_key()) {
@@ -264,7 +269,7 @@ Status Calls::CheckFunctionWrite(const v1::Call& call) const {
     }
   }
   const auto id = bucket::KeyOfRequest(call, state.bucket_count());
-  if (call.has_level() && id && state.requests().Find(*id, host_.NextLogTime())) {
+  if (call.has_level() && id && state.requests().Find(*id, proposer_.NextLogTime())) {
     return Aborted(Reason::kBucketOutOfRange, "this request has run on a part of the bucket");
   }
   return CheckLevel(call);
@@ -275,7 +280,7 @@ void Calls::Enqueue(CallTicket&& ticket) {
   writes_.push_back(std::move(ticket));
   if (!flush_scheduled_) {
     flush_scheduled_ = true;
-    host_.Later([this] { Flush(/*paused=*/false); });
+    context_.Later([this] { Flush(/*paused=*/false); });
   }
 }
 
@@ -289,13 +294,13 @@ void Calls::Settle(CallTicket* ticket) {
 }
 
 Status Calls::CheckAllowed(const CallTicket& ticket) const {
-  Status status = host_.WritesAllowed();
+  Status status = admission_.WritesAllowed();
   if (status.reason() != Reason::kDiskFull) return status;
-  return FreesSpace(ticket) ? host_.DeletesAllowed() : status;
+  return FreesSpace(ticket) ? admission_.DeletesAllowed() : status;
 }
 
 Status Calls::CheckLevel(const v1::Call& call) const {
-  const bucket::StateMachine& state = host_.State();
+  const bucket::StateMachine& state = replica_.State();
   if (call.has_level()) {
     const auto level = static_cast<std::uint8_t>(std::min<std::uint32_t>(call.level(), 255));
     ETALON_RETURN_IF_ERROR(placement::CheckLevel(state.bucket_count(), level));
@@ -305,7 +310,7 @@ Status Calls::CheckLevel(const v1::Call& call) const {
 
 // A write of a bucket that is about to be given up waits: it is decided within milliseconds.
 bool Calls::Hold(CallTicket& ticket) {
-  auto it = held_.find(host_.State().BucketAt(ticket.value));
+  auto it = held_.find(replica_.State().BucketAt(ticket.value));
   // The other half of the queue stays free for the calls of other buckets.
   const std::uint64_t most = std::min(kMaxHeldBytes, max_queued_bytes_ / 2);
   if (it == held_.end() || (held_bytes_ > 0 && held_bytes_ + ticket.bytes.size() > most)) {
@@ -319,11 +324,11 @@ bool Calls::Hold(CallTicket& ticket) {
 void Calls::Flush(bool paused) {
   flush_scheduled_ = false;
   while (!writes_.empty()) {
-    const SteadyTime now = host_.Now();
+    const SteadyTime now = context_.Now();
     if (now < pacer_.next()) {
       flush_scheduled_ = true;
       stats_.Count("write_pauses");
-      return host_.LaterAt(pacer_.next(), [this] { Flush(/*paused=*/true); });
+      return context_.LaterAt(pacer_.next(), [this] { Flush(/*paused=*/true); });
     }
     std::vector<CallTicket> batch;
     batch.reserve(std::min(writes_.size(), kMaxEntryCalls));
@@ -346,8 +351,8 @@ void Calls::Flush(bool paused) {
       writes_.pop_front();
     }
     if (batch.empty()) return;
-    pacer_.OnProposed(bytes, host_.WritePressure(), now);
-    if (Status s = host_.ProposeCalls(batch); !s.ok()) {
+    pacer_.OnProposed(bytes, admission_.WritePressure(), now);
+    if (Status s = proposer_.ProposeCalls(batch); !s.ok()) {
       for (CallTicket& ticket : batch) OnLost(std::move(ticket), s);
     }
   }
@@ -378,7 +383,7 @@ void Calls::Resume(const NodeName& peer) {
 }
 
 void Calls::Retry(CallTicket ticket) {
-  if (ticket.deadline.Passed(host_.Now())) return Finish(ticket, ReadTooLate());
+  if (ticket.deadline.Passed(context_.Now())) return Finish(ticket, ReadTooLate());
   v1::Call call;
   ETALON_CHECK(call.ParseFromString(ticket.bytes), "the call was parsed when it arrived");
   HandleRead(std::move(ticket), call);
@@ -396,17 +401,17 @@ void Calls::Forget(const NodeName& peer) {
 void Calls::HandleRead(CallTicket ticket, const v1::Call& call) {
   if (PutOff(ticket)) return;
   if (call.mode() == v1::MODE_RW) {
-    if (!host_.IsLeader()) return Finish(ticket, host_.NotLeader());
-    if (host_.HasLease()) return Read(std::move(ticket), call);
+    if (!replica_.IsLeader()) return Finish(ticket, replica_.NotLeader());
+    if (replica_.HasLease()) return Read(std::move(ticket), call);
     const Deadline deadline = ticket.deadline;
-    host_.ReadBarrier(deadline, [this, ticket = std::move(ticket), call](Status status) mutable {
+    replica_.ReadBarrier(deadline, [this, ticket = std::move(ticket), call](Status status) mutable {
       if (!status.ok()) return Finish(ticket, status);
       Read(std::move(ticket), call);
     });
     return;
   }
   // The last checkpoint can be far older than what this replica served before its restart.
-  if (host_.Replaying()) {
+  if (replica_.Replaying()) {
     stats_.Count("reads_during_replay");
     return Finish(ticket, StillReplaying());
   }
@@ -421,7 +426,7 @@ void Calls::HandleRead(CallTicket ticket, const v1::Call& call) {
 
 void Calls::Read(CallTicket ticket, const v1::Call& call) {
   if (PutOff(ticket)) return;
-  const SteadyTime now = host_.Now();
+  const SteadyTime now = context_.Now();
   if (ticket.deadline.Passed(now)) return Finish(ticket, ReadTooLate());
   if (ticket.function == Function::kStoredRead) {
     expiry_.SetReadTime(ticket, call);
@@ -433,7 +438,7 @@ void Calls::Read(CallTicket ticket, const v1::Call& call) {
     return Finish(ticket, InvalidArgument("the arguments of 'scan' cannot be parsed"));
   }
   if (Status s = CheckLevel(call); !s.ok()) return Finish(ticket, s);
-  if (Status s = host_.State().CheckRead(ticket.value, Epoch(call.epoch())); !s.ok()) {
+  if (Status s = replica_.State().CheckRead(ticket.value, Epoch(call.epoch())); !s.ok()) {
     if (next_page && Scans::NeedsSnapshot(scan)) {
       s = Status(Code::kAborted, Reason::kScanRestarted, "the bucket moved. Restart its scan",
                  s.hint());
@@ -471,7 +476,8 @@ void Calls::OnOutcome(CallTicket&& ticket, bucket::CallOutcome outcome) {
   }
   // Ordered after the SENDING of its bucket: refused on every replica alike, so it can wait and be
   // proposed again.
-  if (outcome.status.reason() == Reason::kTransferIsInProgress && host_.IsLeader() && Hold(ticket))
+  if (outcome.status.reason() == Reason::kTransferIsInProgress && replica_.IsLeader() &&
+      Hold(ticket))
     return;
   Finish(ticket, outcome.status, std::move(outcome.result));
 }
@@ -497,7 +503,7 @@ void Calls::EndHold(std::uint32_t bucket) {
     v1::Call call;
     if (!call.ParseFromString(ticket.bytes)) continue;  // it was parsed when it came
     call.set_epoch(0);  // what the caller knew may be older than the move that was given up
-    if (ticket.deadline.Passed(host_.Now())) {
+    if (ticket.deadline.Passed(context_.Now())) {
       Finish(ticket, HeldTooLong());
     } else {
       HandleWrite(std::move(ticket), call);
@@ -514,11 +520,11 @@ void Calls::OnLeadershipLost() {
     for (auto& ticket : tickets) out.push_back(std::move(ticket));
   }
   held_bytes_ = 0;
-  for (const auto& ticket : out) Finish(ticket, host_.NotLeader());
+  for (const auto& ticket : out) Finish(ticket, replica_.NotLeader());
 }
 
 void Calls::OnTick() {
-  const SteadyTime now = host_.Now();
+  const SteadyTime now = context_.Now();
   reads_.Expire(now);
   prefetcher_.Expire(now);
   budget_.OnTick();
@@ -564,7 +570,7 @@ void Calls::Finish(const CallTicket& ticket, const Status& status, std::string r
     results_.Release(ticket.reply_bytes);
   }
   queued_bytes_ -= ticket.bytes.size();
-  stats_.call_seconds.Add(host_.Now() - ticket.arrived);
+  stats_.call_seconds.Add(context_.Now() - ticket.arrived);
   if (IsWrite(ticket.function)) {
     --open_writes_;
     if (!status.ok()) NoteRejectedWrite(status);
@@ -575,19 +581,19 @@ void Calls::Finish(const CallTicket& ticket, const Status& status, std::string r
 
 void Calls::NoteRejectedWrite(const Status& why) {
   // An overloaded store has an alert of its own.
-  if (why.reason() == Reason::kOverloaded && why.message() != host_.Store().Health().message()) {
-    rejections_.Add(why.message(), host_.Now());
+  if (why.reason() == Reason::kOverloaded && why.message() != replica_.Store().Health().message()) {
+    rejections_.Add(why.message(), context_.Now());
   }
   // If all servers have the same wrong time, only these rejections show it.
   if (why.reason() == Reason::kClockSkew) {
-    rejections_.Add("expiries conflict with the shard's time. Check the clocks", host_.Now());
+    rejections_.Add("expiries conflict with the shard's time. Check the clocks", context_.Now());
   }
   if (why.reason() == Reason::kRequestExpired) {
     stats_.Count("request_ids_expired");
     // Just after a restore, these rejections say nothing about clocks.
-    if (host_.State().expiry_floor() > host_.State().collection_time()) return;
+    if (replica_.State().expiry_floor() > replica_.State().collection_time()) return;
     rejections_.Add("request IDs arrive expired by the shard's time. Check the clocks",
-                    host_.Now());
+                    context_.Now());
   }
 }
 
@@ -595,7 +601,7 @@ void Calls::NoteRejectedWrite(const Status& why) {
 // to whoever knows more it is no unknown one.
 Status Calls::WithTopology(const CallTicket& ticket, const Status& status) const {
   if (status.reason() != Reason::kUnknownSpace) return status;
-  const std::uint64_t here = host_.State().topology().version();
+  const std::uint64_t here = replica_.State().topology().version();
   if (ticket.topology.value() <= here) return status;
   return Unavailable(Reason::kStaleTopology,
                      status.message() + " in topology " + std::to_string(here) +

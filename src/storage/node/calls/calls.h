@@ -26,6 +26,7 @@
 #include "etalon/v1/call.pb.h"
 #include "storage/node/base/call_host.h"
 #include "storage/node/base/proposals.h"
+#include "storage/node/base/replica_parts.h"
 #include "storage/node/base/request_budget.h"
 #include "storage/node/base/stats.h"
 #include "storage/node/calls/mutate_results.h"
@@ -53,8 +54,8 @@ class Calls : private ColdReads::Owner, private Functions::Owner {
   static constexpr Duration kMaxTimeout = std::chrono::minutes(10);
   static constexpr Duration kRejectionAlertFor = std::chrono::seconds(30);
 
-  Calls(CallHost& host, Stats& stats, Random random, std::uint64_t max_request_ids,
-        CallLimits limits = {});
+  Calls(const ReplicaParts& parts, CallHost& host, Stats& stats, Random random,
+        std::uint64_t max_request_ids, CallLimits limits = {});
 
   // A serialized v1::Call from `from`, whose topology has that version. `sink`, if set, gets the
   // answer instead of Host::Reply.
@@ -66,7 +67,7 @@ class Calls : private ColdReads::Owner, private Functions::Owner {
 
   // What Call.timeout_millis means.
   static Duration TimeoutOf(std::uint32_t millis);
-  SteadyTime Now() const { return host_.Now(); }
+  SteadyTime Now() const { return context_.Now(); }
   // Runs `task` in a later turn of the loop, unless this object has ended. Until then it is not
   // idle.
   void Later(UniqueFunction<void()> task);
@@ -105,7 +106,7 @@ class Calls : private ColdReads::Owner, private Functions::Owner {
   Functions& functions() { return functions_; }
   const RequestBudget& budget() const { return budget_; }
   // The error messages of the limits that have rejected a write within kRejectionAlertFor.
-  std::vector<std::string> RejectingLimits() const { return rejections_.All(host_.Now()); }
+  std::vector<std::string> RejectingLimits() const { return rejections_.All(context_.Now()); }
 
  private:
   void Admit(CallTicket ticket, std::string bytes, v1::Call* parsed);
@@ -134,6 +135,10 @@ class Calls : private ColdReads::Owner, private Functions::Owner {
   void Finish(const CallTicket& ticket, const Status& status, std::string result = {}) override;
   void Retry(CallTicket ticket) override;
 
+  ReplicaContext& context_;
+  ReplicaView& replica_;
+  const WriteAdmission& admission_;
+  Proposer& proposer_;
   CallHost& host_;
   Stats& stats_;
   RequestBudget budget_;

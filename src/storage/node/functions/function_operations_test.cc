@@ -107,7 +107,7 @@ TEST_F(FunctionOperationsTest, ManyExpiredRecordsCostTheSlowTierAndThenARetryabl
   scope.expiry = w_.calls.functions().ExpiryFilterOf(Value(), {});
   Overlay overlay({w_.shard.store, store::ReadMode::kBlocking});
   FunctionReader reader(buckets::kBuckets, scope, overlay,
-                        {.expired_records = 2499, .deadline = Deadline::Never()}, w_);
+                        {.expired_records = 2499, .deadline = Deadline::Never()}, w_.clock());
   EXPECT_EQ(reader.AnyIn(store::DataRange()).status().reason(), Reason::kOverloaded);
 }
 

@@ -19,7 +19,7 @@ struct FunctionScope {
   bucket::ExpiryFilter expiry = {};
   std::optional<UnixTime> now = {};  // Absent below format 6, and while the time is unknown.
   UnixTime ttl_base = {};            // The TTLs of its writes count from this time.
-  UnixTime wall = {};                // CallHost::WallTime, if it may write records that expire.
+  UnixTime wall = {};                // Proposer::WallTime, if it may write records that expire.
 };
 
 // The limits that the interpreter cannot enforce.

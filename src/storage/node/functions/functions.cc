@@ -23,11 +23,11 @@ bool IsRetryOf(const v1::Call& call, const v1::Call& other) {
 }  // namespace
 
 const std::shared_ptr<const FunctionCode>& Functions::CurrentCode() {
-  return cache_.Current(host_.State().topology(), host_.State().settings());
+  return cache_.Current(replica_.State().topology(), replica_.State().settings());
 }
 
 Result<Function> Functions::Classify(std::string_view name) {
-  const std::uint32_t format = host_.State().version();
+  const std::uint32_t format = replica_.State().version();
   if (!IsInFormat(Function::kStored, format)) return NotInFormat(Function::kStored, format);
   const auto& declared = CurrentCode()->read_only;
   if (const auto found = declared.find(name); found != declared.end()) {
@@ -39,7 +39,8 @@ Result<Function> Functions::Classify(std::string_view name) {
 }
 
 std::uint32_t Functions::LaneOf(RoutingValue value) const {
-  return static_cast<std::uint32_t>(Divide(value.value(), host_.State().bucket_count()).remainder);
+  return static_cast<std::uint32_t>(
+      Divide(value.value(), replica_.State().bucket_count()).remainder);
 }
 
 void Functions::Call(CallTicket ticket, const v1::Call& call) {
@@ -66,7 +67,7 @@ void Functions::Write(CallTicket&& ticket) {
 }
 
 void Functions::Enqueue(CallTicket&& ticket) {
-  in_flight_.resize(host_.State().bucket_count());
+  in_flight_.resize(replica_.State().bucket_count());
   ++in_flight_[LaneOf(ticket.value)];
   owner_.Enqueue(std::move(ticket));
 }
@@ -78,10 +79,10 @@ void Functions::Settle(const CallTicket& ticket) {
 }
 
 bucket::ExpiryFilter Functions::ExpiryFilterOf(RoutingValue v, UnixTime read_time) const {
-  const bucket::StateMachine& state = host_.State();
+  const bucket::StateMachine& state = replica_.State();
   if (state.ttl_spaces() == nullptr) return {};
   UnixTime settled = state.SettledTime(v);
-  if (!host_.IsLeader()) settled = std::min(settled, state.logged_settled_time());
+  if (!replica_.IsLeader()) settled = std::min(settled, state.logged_settled_time());
   if (const auto found = unsettled_.find(LaneOf(v)); found != unsettled_.end()) {
     settled = std::min(settled, found->second.time);
   }
@@ -127,7 +128,7 @@ void Functions::CheckDrained(std::uint32_t id) {
 // Jobs start at the end of the turn, so that the calls of one frame share a job and a snapshot.
 void Functions::Schedule() {
   if (std::exchange(scheduled_, true)) return;
-  host_.Later([this] {
+  context_.Later([this] {
     scheduled_ = false;
     StartJobs();
   });
@@ -207,12 +208,12 @@ FunctionBatch Functions::TakeBatch(Turn turn) {
 }
 
 bool Functions::Prepare(FunctionCall& call) {
-  if (call.ticket.deadline.Passed(host_.Now())) {
+  if (call.ticket.deadline.Passed(context_.Now())) {
     owner_.Finish(call.ticket, FunctionTooLate(), {});
     return false;
   }
   if (!owner_.MayRun(call.ticket, call.call)) return false;
-  const bucket::StateMachine& state = host_.State();
+  const bucket::StateMachine& state = replica_.State();
   const RoutingValue value = call.ticket.value;
   const auto level =
       call.call.has_level() ? static_cast<std::uint8_t>(call.call.level()) : state.level();
@@ -236,19 +237,20 @@ void Functions::SetTimeOfRead(FunctionCall& call) const {
     scope.now = std::max(read_time, scope.expiry.settled);
     return;
   }
-  scope.now = host_.NextCollectionTime();
+  scope.now = proposer_.NextCollectionTime();
   if (scope.now || call.call.mode() == v1::MODE_RW) return;
   // An idle shard logs nothing, so a follower's collection time can be days old.
-  const UnixTime local = std::max(host_.State().collection_time(), host_.TimeSource().WallNow());
+  const UnixTime local =
+      std::max(replica_.State().collection_time(), context_.TimeSource().WallNow());
   if (local != UnixTime()) scope.now = local;
 }
 
 void Functions::SetTimeOfWrites(std::uint32_t lane, FunctionBatch& batch) {
-  const std::optional<UnixTime> now = host_.NextCollectionTime();
+  const std::optional<UnixTime> now = proposer_.NextCollectionTime();
   const UnixTime time = now.value_or(UnixTime());
-  const bucket::ExpiryFilter expiry{host_.State().ttl_spaces(), time, time};
-  const UnixTime ttl_base = expiry.spaces != nullptr ? std::max(time, host_.TtlBase()) : time;
-  const UnixTime wall = expiry.spaces != nullptr ? host_.WallTime() : UnixTime();
+  const bucket::ExpiryFilter expiry{replica_.State().ttl_spaces(), time, time};
+  const UnixTime ttl_base = expiry.spaces != nullptr ? std::max(time, proposer_.TtlBase()) : time;
+  const UnixTime wall = expiry.spaces != nullptr ? proposer_.WallTime() : UnixTime();
   for (FunctionCall& call : batch) {
     call.scope.now = now;
     call.scope.expiry = expiry;
@@ -267,13 +269,13 @@ void Functions::Start(FunctionTier tier, std::vector<FunctionBatch> batches) {
   }
   const auto job = std::make_shared<FunctionJob>();
   job->tier = tier;
-  job->shard_level = host_.State().level();
+  job->shard_level = replica_.State().level();
   job->code = CurrentCode();
   job->interpreter = cache_.Take();
-  job->snapshot = host_.Store().NewSnapshot();
+  job->snapshot = replica_.Store().NewSnapshot();
   job->batches = std::move(batches);
-  host_.Readers().Run(
-      ReadPriority::kForeground, [job, &clock = host_.TimeSource()] { job->Run(clock); },
+  context_.Readers().Run(
+      ReadPriority::kForeground, [job, &clock = context_.TimeSource()] { job->Run(clock); },
       tasks_.Bind([this, job, terms_lost = terms_lost_] {
         --TierOf(job->tier).used;
         cache_.Return(*job->code, std::move(job->interpreter));
@@ -314,7 +316,7 @@ void Functions::OnWrites(FunctionBatch batch, bool same_term) {
     }
     ReleaseWriteRef(call.ticket.value);
     if (!same_term) {
-      owner_.Finish(call.ticket, host_.NotLeader(), {});
+      owner_.Finish(call.ticket, replica_.NotLeader(), {});
     } else if (call.outcome) {
       owner_.Finish(call.ticket, call.outcome->status(), {});
     } else {
@@ -348,22 +350,22 @@ void Functions::ReserveResults(FunctionBatch& batch) {
 
 void Functions::LogOutput(const FunctionCall& call) {
   if (call.output.lines.empty() && call.output.warnings.empty()) return;
-  log_.Write(call.call.function(), call.output, host_.Now(), host_.Log());
+  log_.Write(call.call.function(), call.output, context_.Now(), context_.Log());
 }
 
 void Functions::ReleaseWriteRef(RoutingValue value) {
   const std::uint32_t lane = LaneOf(value);
   if (--unsettled_.at(lane).calls == 0) unsettled_.erase(lane);
   refs_.Release(value, /*read_only=*/false);
-  if (refs_.IsClosed(value) && refs_.Drained(host_.Now())) host_.OnRefsReleased();
+  if (refs_.IsClosed(value) && refs_.Drained(context_.Now())) host_.OnRefsReleased();
 }
 
 void Functions::CloseRw(std::uint8_t level, const std::vector<std::uint32_t>& buckets) {
-  refs_.Close(placement::Modulus(host_.State().bucket_count(), level), buckets, host_.Now());
+  refs_.Close(placement::Modulus(replica_.State().bucket_count(), level), buckets, context_.Now());
 }
 
 void Functions::OpenRw(std::uint8_t level, const std::vector<std::uint32_t>& buckets) {
-  refs_.Open(placement::Modulus(host_.State().bucket_count(), level), buckets);
+  refs_.Open(placement::Modulus(replica_.State().bucket_count(), level), buckets);
   for (FunctionCall& call : std::exchange(parked_, {})) Add(std::move(call));
 }
 
@@ -371,7 +373,7 @@ void Functions::OnLeadershipLost() {
   ++terms_lost_;
   drained_.clear();
   for (Tier& tier : tiers_) std::erase_if(tier.turns, [](const Turn& turn) { return !turn.read; });
-  const Status why = host_.NotLeader();
+  const Status why = replica_.NotLeader();
   for (const auto& [id, lane] : std::exchange(lanes_, {})) {
     const bool about_to_run =
         lane.state == Lane::State::kDraining || lane.state == Lane::State::kReady;
@@ -399,7 +401,7 @@ void Functions::Expire(SteadyTime now) {
                   [&](const Turn& turn) { return turn.read && expire_call(*turn.read); });
   }
   std::erase_if(parked_, expire_call);
-  log_.ReportDropped(now, host_.Log());
+  log_.ReportDropped(now, context_.Log());
   if (refs_.any_closed() && refs_.Drained(now)) host_.OnRefsReleased();
 }
 

@@ -29,6 +29,7 @@
 #include "proto/functions.h"
 #include "storage/node/base/call_host.h"
 #include "storage/node/base/proposals.h"
+#include "storage/node/base/replica_parts.h"
 #include "storage/node/base/request_budget.h"
 #include "storage/node/base/stats.h"
 #include "storage/node/functions/function_code.h"
@@ -58,8 +59,16 @@ class Functions final : public transfer::RefCounter {
   static constexpr std::size_t kJobCalls = 32;
 
   // The references must outlive the instance.
-  Functions(CallHost& host, Owner& owner, RequestBudget& budget, Stats& stats, Random random)
-      : host_(host), owner_(owner), budget_(budget), stats_(stats), random_(random) {}
+  Functions(const ReplicaParts& parts, CallHost& host, Owner& owner, RequestBudget& budget,
+            Stats& stats, Random random)
+      : context_(parts.context),
+        replica_(parts.replica),
+        proposer_(parts.proposer),
+        host_(host),
+        owner_(owner),
+        budget_(budget),
+        stats_(stats),
+        random_(random) {}
 
   // kStoredRead or kStoredWrite. UNIMPLEMENTED/UNKNOWN_FUNCTION, or FORMAT_TOO_OLD.
   Result<Function> Classify(std::string_view name);
@@ -78,7 +87,7 @@ class Functions final : public transfer::RefCounter {
   void CloseRw(std::uint8_t level, const std::vector<std::uint32_t>& buckets) override;
   bool Drained(std::uint8_t /*level*/,
                const std::vector<std::uint32_t>& /*buckets*/) const override {
-    return refs_.Drained(host_.Now());
+    return refs_.Drained(context_.Now());
   }
   void OpenRw(std::uint8_t level, const std::vector<std::uint32_t>& buckets) override;
   const FunctionRefs& refs() const { return refs_; }
@@ -141,6 +150,9 @@ class Functions final : public transfer::RefCounter {
   void LogOutput(const FunctionCall& call);
   void ReleaseWriteRef(RoutingValue value);
 
+  ReplicaContext& context_;
+  const ReplicaView& replica_;
+  Proposer& proposer_;
   CallHost& host_;
   Owner& owner_;
   RequestBudget& budget_;

@@ -23,7 +23,7 @@ class ChecksumsTest : public ::testing::Test, public Clock {
   v1::ChecksumResponse Poll(std::uint64_t marker) { return sums_->Poll(marker).value().value(); }
 
   testing::CallWorld world_;
-  std::optional<Checksums> sums_{std::in_place, *this, world_.Readers()};
+  std::optional<Checksums> sums_{std::in_place, *this, world_.readers()};
 };
 
 TEST_F(ChecksumsTest, AMarkedRunShowsProgressAndIgnoresLaterWrites) {

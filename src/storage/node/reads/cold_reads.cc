@@ -16,7 +16,7 @@ void ColdReads::Start(CallTicket ticket, std::unique_ptr<Job> job) {
   ++running_;
   unanswered_.emplace(id, std::move(ticket));
   const std::shared_ptr<Job> shared = std::move(job);
-  host_.Readers().Run(
+  context_.Readers().Run(
       ReadPriority::kForeground, [shared] { shared->Run(); },
       tasks_.Bind([this, id, shared] { OnDone(id, *shared); }));
 }

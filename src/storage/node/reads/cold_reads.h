@@ -19,6 +19,7 @@
 #include "env/task_scope.h"
 #include "storage/node/base/call_host.h"
 #include "storage/node/base/proposals.h"
+#include "storage/node/base/replica_parts.h"
 
 namespace etalon::storage {
 
@@ -55,7 +56,8 @@ class ColdReads {
   static constexpr std::uint64_t kResultBytes = std::uint64_t{8} << 20;
 
   // Both must outlive the instance.
-  ColdReads(CallHost& host, Owner& owner) : host_(host), owner_(owner) {}
+  ColdReads(const ReplicaParts& parts, CallHost& host, Owner& owner)
+      : context_(parts.context), host_(host), owner_(owner) {}
 
   bool HasSlot() const;
   // Requires HasSlot().
@@ -69,6 +71,7 @@ class ColdReads {
   void OnDone(std::uint64_t id, Job& job);
   void Deliver(CallTicket ticket, Job& job);
 
+  ReplicaContext& context_;
   CallHost& host_;
   Owner& owner_;
   std::deque<CallTicket> waiting_;

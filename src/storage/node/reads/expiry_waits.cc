@@ -8,11 +8,11 @@ namespace etalon::storage {
 
 void ExpiryWaits::SetReadTime(CallTicket& ticket, const v1::Call& call) const {
   if (call.mode() != v1::MODE_RW || ticket.read_time != UnixTime()) return;
-  ticket.read_time = host_.NextCollectionTime().value_or(UnixTime::max());
+  ticket.read_time = proposer_.NextCollectionTime().value_or(UnixTime::max());
 }
 
 void ExpiryWaits::Wait(CallTicket ticket) {
-  std::deque<CallTicket>& tickets = waiting_[host_.State().BucketAt(ticket.value)];
+  std::deque<CallTicket>& tickets = waiting_[replica_.State().BucketAt(ticket.value)];
   OnChange();
   if (count_ == kMaxWaiting || tickets.size() == kMaxWaiting / 2) {
     return owner_.Finish(
@@ -25,15 +25,15 @@ void ExpiryWaits::Wait(CallTicket ticket) {
 
 void ExpiryWaits::OnChange() {
   if (waiting_.empty() || std::exchange(scheduled_, true)) return;
-  host_.Later([this] {
+  context_.Later([this] {
     scheduled_ = false;
     Resume();
   });
 }
 
 void ExpiryWaits::Resume() {
-  const bucket::StateMachine& state = host_.State();
-  const std::optional<UnixTime> now = host_.NextCollectionTime();
+  const bucket::StateMachine& state = replica_.State();
+  const std::optional<UnixTime> now = proposer_.NextCollectionTime();
   std::vector<CallTicket> ready;
   bool needs_entry = false;
   for (auto& [number, tickets] : waiting_) {
@@ -43,7 +43,7 @@ void ExpiryWaits::Resume() {
         for (CallTicket& each : tickets) each.read_time = std::min(each.read_time, *now);
       }
       CallTicket& ticket = tickets.front();
-      const bool served = host_.IsLeader() && state.CheckRead(ticket.value, Epoch()).ok();
+      const bool served = replica_.IsLeader() && state.CheckRead(ticket.value, Epoch()).ok();
       if (served && FilterOf(ticket.value, ticket.read_time).settled < ticket.read_time) {
         needs_entry = needs_entry || state.collection_time() < ticket.read_time;
         break;
@@ -59,16 +59,16 @@ void ExpiryWaits::Resume() {
 
 // An empty entry takes a few bytes of the disk's reserve, so reads go on while writes are rejected.
 void ExpiryWaits::LogTheTime() {
-  if (host_.State().collection_time() < proposed_ && host_.Now() < propose_again_) return;
-  const UnixTime time = host_.NextCollectionTime().value_or(UnixTime());
+  if (replica_.State().collection_time() < proposed_ && context_.Now() < propose_again_) return;
+  const UnixTime time = proposer_.NextCollectionTime().value_or(UnixTime());
   std::vector<CallTicket> none;
-  if (!host_.ProposeCalls(none).ok()) return;
+  if (!proposer_.ProposeCalls(none).ok()) return;
   proposed_ = time;
-  propose_again_ = host_.Now() + kIdleInterval;
+  propose_again_ = context_.Now() + kIdleInterval;
 }
 
 Status ExpiryWaits::TooLate() const {
-  if (host_.NextCollectionTime()) {
+  if (proposer_.NextCollectionTime()) {
     return DeadlineExceeded("the deadline passed before the shard could log a record's expiry");
   }
   return DeadlineExceeded(
@@ -77,9 +77,9 @@ Status ExpiryWaits::TooLate() const {
 }
 
 void ExpiryWaits::OnTick() {
-  const bucket::StateMachine& state = host_.State();
+  const bucket::StateMachine& state = replica_.State();
   if (!state.ttl_spaces()) return;
-  const SteadyTime now = host_.Now();
+  const SteadyTime now = context_.Now();
   for (auto& [number, tickets] : waiting_) {
     count_ -= std::erase_if(tickets, [this, now](const CallTicket& ticket) {
       if (!ticket.deadline.Passed(now)) return false;
@@ -88,9 +88,9 @@ void ExpiryWaits::OnTick() {
     });
   }
   OnChange();
-  if (!host_.IsLeader() || now < propose_again_ || !host_.DeletesAllowed().ok()) return;
+  if (!replica_.IsLeader() || now < propose_again_ || !admission_.DeletesAllowed().ok()) return;
   const LogTime idle(state.log_time().value() + static_cast<std::uint64_t>(kIdleInterval.count()));
-  if (host_.NextLogTime() >= idle) LogTheTime();
+  if (proposer_.NextLogTime() >= idle) LogTheTime();
 }
 
 }  // namespace etalon::storage

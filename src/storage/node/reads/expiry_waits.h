@@ -14,8 +14,8 @@
 #include "common/time.h"
 #include "engine/bucket/record_expiry.h"
 #include "etalon/v1/call.pb.h"
-#include "storage/node/base/call_host.h"
 #include "storage/node/base/proposals.h"
+#include "storage/node/base/replica_parts.h"
 #include "storage/node/reads/cold_reads.h"
 
 namespace etalon::storage {
@@ -31,8 +31,13 @@ class ExpiryWaits {
   static constexpr std::chrono::milliseconds kIdleInterval{1000};
 
   // The references must outlive the instance.
-  ExpiryWaits(CallHost& host, ColdReads::Owner& owner, FilterSource source)
-      : host_(host), owner_(owner), source_(std::move(source)) {}
+  ExpiryWaits(const ReplicaParts& parts, ColdReads::Owner& owner, FilterSource source)
+      : context_(parts.context),
+        replica_(parts.replica),
+        admission_(parts.admission),
+        proposer_(parts.proposer),
+        owner_(owner),
+        source_(std::move(source)) {}
 
   // Sets CallTicket::read_time of a leader read, unless an earlier attempt has.
   void SetReadTime(CallTicket& ticket, const v1::Call& call) const;
@@ -51,7 +56,10 @@ class ExpiryWaits {
   void LogTheTime();
   Status TooLate() const;
 
-  CallHost& host_;
+  ReplicaContext& context_;
+  const ReplicaView& replica_;
+  const WriteAdmission& admission_;
+  Proposer& proposer_;
   ColdReads::Owner& owner_;
   const FilterSource source_;
   std::map<std::uint32_t, std::deque<CallTicket>> waiting_;  // By bucket, in order of arrival.

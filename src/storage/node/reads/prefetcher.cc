@@ -13,13 +13,13 @@ bool Prefetcher::Ready(std::span<const consensus::Entry> entries, UniqueFunction
   }
   std::vector<bucket::ApplyReads> calls;
   for (const consensus::Entry& entry : entries) {
-    if (entry.index > ready_) host_.State().PredictReads(entry, &calls);
+    if (entry.index > ready_) replica_.State().PredictReads(entry, &calls);
   }
   std::vector<Share> shares = FindCold(calls);
   if (shares.empty()) return true;
   stats_.Count("apply_prefetches");
   round_.emplace(Round{.last = entries.back().index,
-                       .deadline = Deadline::After(host_.Now(), kMaxWait),
+                       .deadline = Deadline::After(context_.Now(), kMaxWait),
                        .calls = std::move(calls),
                        .resume = std::move(resume)});
   BeginPass(std::move(shares));
@@ -29,9 +29,9 @@ bool Prefetcher::Ready(std::span<const consensus::Entry> entries, UniqueFunction
 void Prefetcher::BeginPass(std::vector<Share> shares) {
   ++round_->passes;
   round_->jobs_left = shares.size();
-  const std::shared_ptr<const store::Snapshot> snapshot = host_.Store().NewSnapshot();
+  const std::shared_ptr<const store::Snapshot> snapshot = replica_.Store().NewSnapshot();
   for (Share& share : shares) {
-    host_.Readers().Run(
+    context_.Readers().Run(
         ReadPriority::kForeground,
         [snapshot, share = std::move(share)] {
           for (const auto& reads : share) reads.Touch({*snapshot, store::ReadMode::kBlocking});
@@ -55,7 +55,7 @@ std::vector<Prefetcher::Share> Prefetcher::FindCold(
   std::size_t dealt = 0;
   for (const bucket::ApplyReads& call : calls) {
     std::vector<bucket::ApplyReads::Key> cold =
-        call.Touch({host_.Store(), store::ReadMode::kCached});
+        call.Touch({replica_.Store(), store::ReadMode::kCached});
     shares.resize(std::min(dealt + cold.size(), kMaxJobs));
     for (std::size_t i = 0; i < cold.size(); ++i) {
       Share& share = shares[dealt++ % kMaxJobs];

@@ -13,7 +13,7 @@
 #include "engine/bucket/call_reads.h"
 #include "engine/consensus/types.h"
 #include "env/task_scope.h"
-#include "storage/node/base/call_host.h"
+#include "storage/node/base/replica_parts.h"
 #include "storage/node/base/stats.h"
 
 namespace etalon::storage {
@@ -28,7 +28,8 @@ class Prefetcher {
   static constexpr Duration kMaxWait = std::chrono::seconds(10);
 
   // Both must outlive the instance.
-  Prefetcher(CallHost& host, Stats& stats) : host_(host), stats_(stats) {}
+  Prefetcher(const ReplicaParts& parts, Stats& stats)
+      : context_(parts.context), replica_(parts.replica), stats_(stats) {}
 
   // True if the entries read nothing that is known to be cold. Otherwise `resume` is called once,
   // later, and the same entries are ready from then on. A call during that wait returns false and
@@ -52,7 +53,8 @@ class Prefetcher {
   void EndPass();
   void EndRound();
 
-  CallHost& host_;
+  ReplicaContext& context_;
+  const ReplicaView& replica_;
   Stats& stats_;
   LogIndex ready_;  // Entries up to this one have had their turn.
   std::optional<Round> round_;

@@ -43,9 +43,10 @@ class ColdPage final : public ColdReads::Job {
 
 class ColdScan final : public ColdReads::Job {
  public:
-  // Only TakeResult uses `scans` and `host`.
-  ColdScan(Scans::Read read, Scans& scans, const CallHost& host)
-      : read_(std::move(read)), scans_(scans), host_(host) {}
+  // Only TakeResult uses `scans`, `context` and `replica`.
+  ColdScan(Scans::Read read, Scans& scans, const ReplicaContext& context,
+           const ReplicaView& replica)
+      : read_(std::move(read)), scans_(scans), context_(context), replica_(replica) {}
 
   void Run() override { page_ = read_.Run(store::ReadMode::kBlocking); }
   Result<std::string> TakeResult() override {
@@ -53,14 +54,15 @@ class ColdScan final : public ColdReads::Job {
       return Aborted(Reason::kScanRestarted, "the replica's store was replaced. Restart the scan");
     }
     ETALON_RETURN_IF_ERROR(page_.status());
-    return scans_.Complete(read_, *std::move(page_), host_.State(), host_.Now())
+    return scans_.Complete(read_, *std::move(page_), replica_.State(), context_.Now())
         .SerializeAsString();
   }
 
  private:
   const Scans::Read read_;
   Scans& scans_;
-  const CallHost& host_;
+  const ReplicaContext& context_;
+  const ReplicaView& replica_;
   Result<ScanPageReader::Page> page_{ScanPageReader::Page()};
 };
 
@@ -78,13 +80,13 @@ void Reads::Get(CallTicket ticket, const v1::Call& call) {
   if (!args.ParseFromString(call.args())) {
     return owner_.Finish(ticket, InvalidArgument("the arguments of 'get' cannot be parsed"), {});
   }
-  const bucket::StateMachine& state = host_.State();
+  const bucket::StateMachine& state = replica_.State();
   Result<bucket::GetRead> read = state.PlanGet(ticket.value, args, state.ShardingKeyOf(call));
   if (!read.ok()) return owner_.Finish(ticket, read.status(), {});
   if (state.ttl_spaces()) SetExpiry(ticket, call, *state.FindSpace(args.space()), &read->scope);
   // A get that the cache can answer must never wait for a slot.
   if (!cold_.HasSlot() || !misses_.NextSkips()) {
-    const Result<v1::GetResult> result = read->Run({host_.Store(), store::ReadMode::kCached});
+    const Result<v1::GetResult> result = read->Run({replica_.Store(), store::ReadMode::kCached});
     if (result.ok()) {
       misses_.RecordHit();
       return owner_.Finish(ticket, OkStatus(), result->SerializeAsString());
@@ -95,24 +97,24 @@ void Reads::Get(CallTicket ticket, const v1::Call& call) {
   if (!cold_.HasSlot()) return cold_.Wait(std::move(ticket));
   stats_.Count("cold_reads");
   cold_.Start(std::move(ticket),
-              std::make_unique<ColdGet>(*std::move(read), host_.Store().NewSnapshot()));
+              std::make_unique<ColdGet>(*std::move(read), replica_.Store().NewSnapshot()));
 }
 
 void Reads::Page(CallTicket ticket, const v1::Call& call) {
-  Result<PageRead> read = PageRead::Plan(call, host_.State());
+  Result<PageRead> read = PageRead::Plan(call, replica_.State());
   if (!read.ok()) return owner_.Finish(ticket, read.status(), {});
   SetExpiry(ticket, call, read->space, &read->scope);
-  Result<std::string> page = read->Run({host_.Store(), store::ReadMode::kCached});
+  Result<std::string> page = read->Run({replica_.Store(), store::ReadMode::kCached});
   if (page.ok()) return owner_.Finish(ticket, OkStatus(), *std::move(page));
   if (!store::IsWouldBlock(page.status())) return owner_.Finish(ticket, page.status(), {});
   if (!cold_.HasSlot()) return cold_.Wait(std::move(ticket));
   stats_.Count("cold_reads");
   cold_.Start(std::move(ticket),
-              std::make_unique<ColdPage>(*std::move(read), host_.Store().NewSnapshot()));
+              std::make_unique<ColdPage>(*std::move(read), replica_.Store().NewSnapshot()));
 }
 
 void Reads::Scan(CallTicket ticket, const v1::Call& call, const v1::ScanArgs& args) {
-  const bucket::StateMachine& state = host_.State();
+  const bucket::StateMachine& state = replica_.State();
   Scans::FilterOf filter_of;
   if (state.ttl_spaces()) {
     expiry_.SetReadTime(ticket, call);
@@ -120,7 +122,7 @@ void Reads::Scan(CallTicket ticket, const v1::Call& call, const v1::ScanArgs& ar
       return expiry_.FilterOf(value, time);
     };
   }
-  Result<Scans::Read> read = scans_.Plan(call, args, state, host_.Store(), filter_of);
+  Result<Scans::Read> read = scans_.Plan(call, args, state, replica_.Store(), filter_of);
   if (read.ok() && args.with_origin()) {
     v1::ScanOrigin& origin = read->origin.emplace();
     origin.set_shard(state.shard().value());
@@ -129,13 +131,14 @@ void Reads::Scan(CallTicket ticket, const v1::Call& call, const v1::ScanArgs& ar
   if (!read.ok()) return owner_.Finish(ticket, read.status(), {});
   Result<ScanPageReader::Page> page = read->Run(store::ReadMode::kCached);
   if (page.ok()) {
-    const v1::ScanResult result = scans_.Complete(*read, *std::move(page), state, host_.Now());
+    const v1::ScanResult result = scans_.Complete(*read, *std::move(page), state, context_.Now());
     return owner_.Finish(ticket, OkStatus(), result.SerializeAsString());
   }
   if (!store::IsWouldBlock(page.status())) return owner_.Finish(ticket, page.status(), {});
   if (!cold_.HasSlot()) return cold_.Wait(std::move(ticket));
   stats_.Count("cold_reads");
-  cold_.Start(std::move(ticket), std::make_unique<ColdScan>(*std::move(read), scans_, host_));
+  cold_.Start(std::move(ticket),
+              std::make_unique<ColdScan>(*std::move(read), scans_, context_, replica_));
 }
 
 void Reads::Expire(SteadyTime now) {

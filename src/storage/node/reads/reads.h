@@ -13,6 +13,7 @@
 #include "etalon/v1/call.pb.h"
 #include "storage/node/base/call_host.h"
 #include "storage/node/base/proposals.h"
+#include "storage/node/base/replica_parts.h"
 #include "storage/node/base/stats.h"
 #include "storage/node/reads/cold_reads.h"
 #include "storage/node/reads/expiry_waits.h"
@@ -24,14 +25,16 @@ namespace etalon::storage {
 class Reads {
  public:
   // The references must outlive the instance. For `checkpoint_bytes`, see Scans.
-  Reads(CallHost& host, ColdReads::Owner& owner, const ExpiryWaits& expiry, Stats& stats,
-        Random random, std::uint64_t checkpoint_bytes)
-      : host_(host),
+  Reads(const ReplicaParts& parts, CallHost& host, ColdReads::Owner& owner,
+        const ExpiryWaits& expiry, Stats& stats, Random random, std::uint64_t checkpoint_bytes)
+      : context_(parts.context),
+        replica_(parts.replica),
+        host_(host),
         owner_(owner),
         expiry_(expiry),
         stats_(stats),
         scans_(random, checkpoint_bytes),
-        cold_(host, owner) {}
+        cold_(parts, host, owner) {}
 
   // The owner has just checked that this replica may serve the call.
   void Get(CallTicket ticket, const v1::Call& call);
@@ -48,6 +51,8 @@ class Reads {
   void SetExpiry(CallTicket& ticket, const v1::Call& call, SpaceId space,
                  bucket::RecordScope* scope) const;
 
+  ReplicaContext& context_;
+  const ReplicaView& replica_;
   CallHost& host_;
   ColdReads::Owner& owner_;
   const ExpiryWaits& expiry_;

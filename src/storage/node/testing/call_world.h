@@ -61,13 +61,17 @@ class StoreOfCalls final : public store::Store {
   const store::Store& below_;
 };
 
-class CallWorld : public CallHost, public ReadPool, public Clock {
+class CallWorld : public ReplicaView, public CallHost {
  public:
   explicit CallWorld(std::uint32_t bucket_count = buckets::kBuckets)
       : CallWorld(buckets::TestForm(buckets::kA, bucket_count)) {}
   explicit CallWorld(const v1::FormRequest& form, std::uint64_t max_request_ids = 1'000'000,
                      CallLimits limits = {})
-      : shard(form), calls(*this, stats, Random(1), max_request_ids, limits) {}
+      : shard(form), calls(parts(), *this, stats, Random(1), max_request_ids, limits) {}
+
+  ReplicaParts parts() { return {context_, *this, writer_, writer_}; }
+  const Clock& clock() const { return clock_; }
+  ReadPool& readers() { return loop_; }
 
   // ---- the test's side ----
   // Sends the call and returns its ID.
@@ -143,65 +147,34 @@ class CallWorld : public CallHost, public ReadPool, public Clock {
     Control(buckets::StepCommand(v1::TransferStep::SENT, id));
   }
 
-  // ---- CallHost ----
-  SteadyTime Now() const override { return now; }
-  const Clock& TimeSource() const override { return *this; }
-  void OnRefsReleased() override { ++refs_released; }
-  Logger& Log() override { return log; }
-  LogTime NextLogTime() const override { return LogTime(shard.now); }
-  std::optional<UnixTime> NextCollectionTime() const override {
-    return leader && shard.wall_millis != 0 ? std::optional(TtlBase()) : std::nullopt;
-  }
-  UnixTime TtlBase() const override {
-    return std::max(FromUnixMillis(shard.wall_millis), shard.sm->collection_time());
-  }
-  UnixTime WallTime() const override { return FromUnixMillis(shard.wall_millis); }
+  // ---- ReplicaView ----
   const bucket::StateMachine& State() const override { return *shard.sm; }
   const store::Store& Store() const override { return view; }
-  ReadPool& Readers() override { return *this; }
   bool IsLeader() const override { return leader; }
-  Status NotLeader() const override {
-    return Unavailable(Reason::kNonMaster, "not the leader", {.leader = "s-1", .term = Term(7)});
-  }
-  Status WritesAllowed() const override { return writes; }
-  Status DeletesAllowed() const override { return deletes.value_or(writes); }
-  Duration Staleness() const override { return staleness; }
+  Status NotLeader() const override { return not_leader; }
   bool Replaying() const override { return false; }
   bool HasLease() const override { return barriers_open; }
   void ReadBarrier(Deadline, UniqueFunction<void(Status)> done) override {
     if (!barriers_open) return barriers.push_back(std::move(done));
     done(OkStatus());
   }
-  Status ProposeCalls(std::vector<CallTicket>& tickets) override {
-    if (!propose.ok()) return propose;
-    proposed.push_back(std::move(tickets));
-    return OkStatus();
-  }
+  // ---- CallHost ----
+  Duration Staleness() const override { return staleness; }
+  void OnRefsReleased() override { ++refs_released; }
   void Reply(const CallTicket& ticket, const Status& status, std::string result) override {
     if (ticket.sink) return (*ticket.sink)(status, std::move(result));
     EXPECT_TRUE(answers.emplace(ticket.id, Answer{status, std::move(result)}).second)
         << "a second answer to call " << ticket.id;
   }
   bool MayReply(const NodeName&) const override { return replies_fit; }
-  void Later(UniqueFunction<void()> task) override { later_.push_back(std::move(task)); }
-  void LaterAt(SteadyTime when, UniqueFunction<void()> task) override {
-    timers.emplace(when, std::move(task));
-  }
-  // ---- ReadPool ----
-  void Run(ReadPriority, Task job, Task done) override {
-    Later([this, job = std::move(job)]() mutable {
-      in_job_ = true;
-      job();
-      in_job_ = false;
-    });
-    Later(std::move(done));
-  }
 
   buckets::Shard shard;
   StoreOfCalls view{shard.store};
   TopologyVersion callers_topology;
   SteadyTime now{std::chrono::seconds(1000)};
   bool leader = true;
+  Status not_leader =
+      Unavailable(Reason::kNonMaster, "not the leader", {.leader = "s-1", .term = Term(7)});
   Status writes;
   std::optional<Status> deletes;
   Status propose;
@@ -211,16 +184,89 @@ class CallWorld : public CallHost, public ReadPool, public Clock {
   int refs_released = 0;
   std::vector<UniqueFunction<void(Status)>> barriers;
   std::vector<std::vector<CallTicket>> proposed;
+  std::vector<std::pair<v1::Control, ControlDone>> controls;  // The test applies them.
   std::map<std::uint64_t, Answer> answers;
   std::multimap<SteadyTime, UniqueFunction<void()>> timers;
   Stats stats;
   LogEvents log;
-  Calls calls;
 
  private:
+  class FakeClock final : public Clock {
+   public:
+    explicit FakeClock(const SteadyTime& now) : now_(now) {}
+    SteadyTime Now() const override { return now_; }
+
+   private:
+    const SteadyTime& now_;
+  };
+
+  // Collects tasks for EndTurn, and timers for the test.
+  class FakeLoop final : public Executor, public ReadPool {
+   public:
+    explicit FakeLoop(CallWorld& world) : w_(world) {}
+    void Post(Task task) override { w_.later_.push_back(std::move(task)); }
+    TimerId PostAt(SteadyTime when, Task task) override {
+      w_.timers.emplace(when, std::move(task));
+      return 1;
+    }
+    void Cancel(TimerId) override { ADD_FAILURE() << "a ReplicaContext cancels no timers"; }
+    void Run(ReadPriority, Task job, Task done) override {
+      Post([this, job = std::move(job)]() mutable {
+        w_.in_job_ = true;
+        job();
+        w_.in_job_ = false;
+      });
+      Post(std::move(done));
+    }
+
+   private:
+    CallWorld& w_;
+  };
+
+  // Collects proposals in `proposed` and `controls`.
+  class FakeWriter final : public WriteAdmission, public Proposer {
+   public:
+    explicit FakeWriter(CallWorld& world) : w_(world) {}
+    Status WritesAllowed() const override { return w_.writes; }
+    Status DeletesAllowed() const override { return w_.deletes.value_or(w_.writes); }
+    double WritePressure() const override { return w_.view.Pressure(); }
+    std::uint64_t SpareBytes() const override { return 0; }
+
+    LogTime NextLogTime() const override { return LogTime(w_.shard.now); }
+    std::optional<UnixTime> NextCollectionTime() const override {
+      return w_.leader && w_.shard.wall_millis != 0 ? std::optional(TtlBase()) : std::nullopt;
+    }
+    UnixTime TtlBase() const override { return std::max(WallTime(), w_.State().collection_time()); }
+    UnixTime WallTime() const override { return FromUnixMillis(w_.shard.wall_millis); }
+    Status ProposeCalls(std::vector<CallTicket>& tickets) override {
+      if (!w_.propose.ok()) return w_.propose;
+      w_.proposed.push_back(std::move(tickets));
+      return OkStatus();
+    }
+    Result<Position> Append(v1::Control control, ControlDone done) override {
+      if (!w_.propose.ok()) return w_.propose;
+      w_.controls.emplace_back(std::move(control), std::move(done));
+      return Position{w_.State().applied_index().Next(), w_.shard.term};
+    }
+    void ProposeControl(v1::Control control, ControlDone done) override {
+      if (!w_.propose.ok()) return done(w_.propose);
+      w_.controls.emplace_back(std::move(control), std::move(done));
+    }
+
+   private:
+    CallWorld& w_;
+  };
+
   std::vector<UniqueFunction<void()>> later_;
   std::uint64_t last_id_ = 0;
   bool in_job_ = false;
+  FakeClock clock_{now};
+  FakeLoop loop_{*this};
+  FakeWriter writer_{*this};
+  ReplicaContext context_{clock_, loop_, loop_, log};
+
+ public:
+  Calls calls;  // It is constructed from the members above.
 };
 
 inline v1::Call GetCall(std::uint64_t value, std::string key, v1::Mode mode = v1::MODE_RW) {

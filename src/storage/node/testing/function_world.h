@@ -89,7 +89,7 @@ class FunctionWorld : public CallWorld {
   }
 
  private:
-  FunctionChecks checks_{*this, *this};
+  FunctionChecks checks_{clock(), readers()};
 };
 
 // A call of a function of the module for a sharding key.
