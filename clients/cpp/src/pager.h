@@ -1,0 +1,24 @@
+// Cursors over the streaming calls Scan and MapCall. Nothing is sent before the first item is read.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "dispatcher.h"
+#include "etalon/client.h"
+
+namespace etalon::client::internal {
+
+Cursor<api::v1::Record> OpenScan(const std::shared_ptr<Dispatcher>& dispatcher,
+                                 api::v1::ScanRequest request, const CallOptions& options);
+
+// A request without buckets runs on all of them.
+Cursor<api::v1::MapResult> OpenMapCall(const std::shared_ptr<Dispatcher>& dispatcher,
+                                       api::v1::MapCallRequest request, const CallOptions& options);
+// An empty selection gives an empty cursor.
+Cursor<api::v1::MapResult> OpenMapCall(const std::shared_ptr<Dispatcher>& dispatcher,
+                                       const Buckets& buckets, std::string function,
+                                       std::string args_json, bool write,
+                                       const CallOptions& options);
+
+}  // namespace etalon::client::internal
