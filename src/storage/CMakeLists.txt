@@ -8,10 +8,10 @@ endif()
 etalon_library(
   NAME storage_node
   SOURCES node/admin.cc node/alerts.cc node/backup_requests.cc node/restore_steps.cc node/bucket_requests.cc
-          node/checkpointer.cc node/disk_policy.cc node/expiry_sweeper.cc node/feed_driver.cc node/feed_publisher.cc
+          node/base/checkpointer.cc node/disk_policy.cc node/expiry_sweeper.cc node/feed_driver.cc node/feed_publisher.cc
           node/node.cc node/resharding.cc node/shard.cc node/shard_clock.cc
           node/base/downloader.cc node/base/replica_files.cc node/base/request_budget.cc
-          node/membership/bootstrap.cc node/membership/forced_recovery.cc node/membership/history_fence.cc node/membership/identity.cc
+          node/membership/bootstrap.cc node/membership/forced_recovery.cc node/membership/history_fence.cc node/base/identity.cc
           node/membership/member_link.cc node/membership/peer_liveness.cc node/membership/peers.cc
           node/reads/bucket_reads.cc node/reads/checksums.cc node/reads/cold_reads.cc node/reads/prefetcher.cc
           node/reads/expiry_search.cc node/reads/expiry_waits.cc node/reads/page_read.cc node/reads/page_token.cc
@@ -26,12 +26,12 @@ etalon_library(
           node/tables/ingest_order.cc node/tables/shard_tables.cc node/tables/table_download.cc
           node/tables/table_fetcher.cc node/tables/table_files.cc node/tables/table_intake.cc
   HEADERS node/admin.h node/alerts.h node/backup_requests.h node/restore_steps.h node/bucket_requests.h
-          node/checkpointer.h node/disk_policy.h node/expiry_sweeper.h node/feed_driver.h node/feed_publisher.h
+          node/base/checkpointer.h node/disk_policy.h node/expiry_sweeper.h node/feed_driver.h node/feed_publisher.h
           node/node.h node/resharding.h node/shard.h node/shard_clock.h
           node/base/call_host.h node/base/options.h node/base/proposals.h node/base/replica_files.h
           node/base/replica_context.h node/base/replica_parts.h
           node/base/downloader.h node/base/request_budget.h node/base/stats.h
-          node/membership/bootstrap.h node/membership/forced_recovery.h node/membership/freshness.h node/membership/identity.h
+          node/membership/bootstrap.h node/membership/forced_recovery.h node/membership/freshness.h node/base/identity.h
           node/membership/member_link.h node/membership/member_names.h node/membership/peer_liveness.h node/membership/peers.h
           node/membership/history_fence.h node/membership/term_watch.h
           node/reads/bucket_reads.h node/reads/checksums.h node/reads/cold_reads.h node/reads/miss_predictor.h
@@ -50,10 +50,10 @@ etalon_library(
           node/tables/part_pacer.h node/tables/table_context.h node/config_conflicts.h
   DEPS common env wire placement log consensus replica store bucket transfer balance function text
   LIBS absl::strings
-  TESTS node/alerts_test.cc node/checkpointer_test.cc node/disk_policy_test.cc node/feed_publisher_test.cc
+  TESTS node/alerts_test.cc node/base/checkpointer_test.cc node/disk_policy_test.cc node/feed_publisher_test.cc
         node/expiry_sweeper_test.cc node/resharding_test.cc node/shard_clock_test.cc node/base/replica_files_test.cc
         node/membership/bootstrap_test.cc node/membership/forced_recovery_test.cc node/membership/freshness_test.cc
-        node/membership/identity_test.cc node/membership/peer_liveness_test.cc node/membership/peers_test.cc
+        node/base/identity_test.cc node/membership/peer_liveness_test.cc node/membership/peers_test.cc
         node/reads/checksums_test.cc node/reads/cold_reads_test.cc node/reads/prefetcher_test.cc node/reads/scan_pages_test.cc
         node/reads/scans_test.cc node/reads/expiry_waits_test.cc node/reads/page_read_test.cc node/reads/scan_expiry_test.cc
         node/functions/function_operations_test.cc

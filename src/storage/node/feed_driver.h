@@ -4,8 +4,8 @@
 #include "common/status.h"
 #include "env/env.h"
 #include "etalon/v1/peer.pb.h"
+#include "storage/node/base/identity.h"
 #include "storage/node/feed_publisher.h"
-#include "storage/node/membership/identity.h"
 
 namespace etalon::storage {
 

@@ -16,13 +16,13 @@
 #include "env/task_scope.h"
 #include "etalon/v1/peer.pb.h"
 #include "storage/node/admin.h"
+#include "storage/node/base/identity.h"
 #include "storage/node/base/options.h"
 #include "storage/node/base/replica_files.h"
 #include "storage/node/base/stats.h"
 #include "storage/node/calls/replies.h"
 #include "storage/node/membership/bootstrap.h"
 #include "storage/node/membership/forced_recovery.h"
-#include "storage/node/membership/identity.h"
 #include "storage/node/shard.h"
 
 namespace etalon::storage {

@@ -15,8 +15,8 @@
 #include "env/env.h"
 #include "env/task_scope.h"
 #include "etalon/v1/admin.pb.h"
+#include "storage/node/base/identity.h"
 #include "storage/node/base/replica_files.h"
-#include "storage/node/membership/identity.h"
 
 namespace etalon::storage {
 

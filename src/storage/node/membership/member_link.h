@@ -11,9 +11,9 @@
 #include "engine/bucket/state_machine.h"
 #include "env/env.h"
 #include "etalon/v1/peer.pb.h"
+#include "storage/node/base/identity.h"
 #include "storage/node/base/options.h"
 #include "storage/node/membership/freshness.h"
-#include "storage/node/membership/identity.h"
 #include "storage/node/membership/peer_liveness.h"
 #include "storage/node/membership/peers.h"
 

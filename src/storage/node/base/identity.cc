@@ -1,4 +1,4 @@
-#include "storage/node/membership/identity.h"
+#include "storage/node/base/identity.h"
 
 #include "common/bytes.h"
 #include "common/crc32c.h"

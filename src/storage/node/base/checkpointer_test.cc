@@ -1,4 +1,4 @@
-#include "storage/node/checkpointer.h"
+#include "storage/node/base/checkpointer.h"
 
 #include <gtest/gtest.h>
 
