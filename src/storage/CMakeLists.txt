@@ -12,7 +12,7 @@ etalon_library(
           node/node.cc node/resharding.cc node/shard.cc node/shard_clock.cc
           node/base/downloader.cc node/base/replica_files.cc node/base/request_budget.cc
           node/membership/bootstrap.cc node/membership/forced_recovery.cc node/membership/history_fence.cc node/base/identity.cc
-          node/membership/member_link.cc node/membership/peer_liveness.cc node/membership/peers.cc
+          node/membership/member_link.cc node/membership/peer_liveness.cc node/membership/peers.cc node/membership/replica_state.cc
           node/reads/bucket_reads.cc node/reads/checksums.cc node/reads/cold_reads.cc node/reads/prefetcher.cc
           node/reads/expiry_search.cc node/reads/expiry_waits.cc node/reads/page_read.cc node/reads/page_token.cc
           node/reads/reads.cc node/reads/scan_pages.cc node/reads/scans.cc
@@ -29,11 +29,11 @@ etalon_library(
           node/base/checkpointer.h node/disk_policy.h node/expiry_sweeper.h node/feed_driver.h node/feed_publisher.h
           node/node.h node/resharding.h node/shard.h node/shard_clock.h
           node/base/call_host.h node/base/options.h node/base/proposals.h node/base/replica_files.h
-          node/base/replica_context.h node/base/replica_parts.h
+          node/base/replica_context.h node/base/replica_parts.h node/base/node_resources.h
           node/base/downloader.h node/base/request_budget.h node/base/stats.h
           node/membership/bootstrap.h node/membership/forced_recovery.h node/membership/freshness.h node/base/identity.h
           node/membership/member_link.h node/membership/member_names.h node/membership/peer_liveness.h node/membership/peers.h
-          node/membership/history_fence.h node/membership/term_watch.h
+          node/membership/history_fence.h node/membership/term_watch.h node/membership/replica_state.h
           node/reads/bucket_reads.h node/reads/checksums.h node/reads/cold_reads.h node/reads/miss_predictor.h
           node/reads/expiry_search.h node/reads/expiry_waits.h node/reads/page_budget.h node/reads/page_read.h node/reads/page_token.h
           node/reads/prefetcher.h node/reads/reads.h node/reads/scan_pages.h node/reads/scans.h

@@ -86,8 +86,8 @@ Status Node::StartShard() {
         "the store exists but the log is missing. The replica must be rebuilt from its peers");
   }
   if (recovery_.ResumeIfInterrupted()) return OkStatus();
-  ETALON_ASSIGN_OR_RETURN(
-      shard_, Shard::Open(env_, options_, identity_, files_.stores(), files_.log(), stats_, *this));
+  ETALON_ASSIGN_OR_RETURN(shard_, Shard::Open({env_, options_, identity_, files_.stores(),
+                                               files_.log(), stats_, *this}));
   admin_ = std::make_unique<Admin>(env_, *shard_, identity_, stats_, files_.log(), started_);
   if (!std::exchange(ticking_, true)) Tick();
   return OkStatus();

@@ -27,7 +27,7 @@
 
 namespace etalon::storage {
 
-class Node final : private Shard::Host, private ReplicaFiles::User {
+class Node final : private ShardHost, private ReplicaFiles::User {
  public:
   // `stores` is not opened yet: the node does that. `fatal` is called once when the node cannot go
   // on; the process must end then, and start again only if the status says so.
@@ -53,7 +53,7 @@ class Node final : private Shard::Host, private ReplicaFiles::User {
   const Shard* shard() const { return shard_.get(); }
 
  private:
-  // Shard::Host
+  // ShardHost
   void Send(const NodeName& to, Lane lane, v1::NodeMessage message) override;
   void SendReply(const NodeName& to, std::string reply) override;
   bool MayReply(const NodeName& to) const override { return !replies_.Enough(to); }

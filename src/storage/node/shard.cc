@@ -8,7 +8,6 @@
 #include "proto/elements.h"
 #include "proto/replies.h"
 #include "proto/wire.h"
-#include "storage/node/membership/member_names.h"
 
 namespace etalon::storage {
 
@@ -22,131 +21,80 @@ Status OutcomeUnknown() {
 
 }  // namespace
 
-Shard::Shard(Env& env, const NodeOptions& options, const Identity& identity,
-             store::StoreSet& stores, log::SegmentedLog& log, Stats& stats, Host& host)
-    : env_(env),
-      options_(options),
-      identity_(identity),
-      stores_(stores),
-      log_(log),
-      stats_(stats),
-      host_(host),
-      random_(env.random.Fork()),
-      recovered_commit_(log.hard_state().commit),
-      feed_(env, identity_),
-      link_(env, options_, identity_, peers_),
-      clock_(env.clock, link_.liveness(), identity.member, options.tick),
-      disk_(options_, link_.liveness(), env.log),
-      checkpointer_(env.clock, env.log,
-                    {options.checkpoint_bytes,
-                     Checkpointer::StaggeredInterval(options.checkpoint_every, identity.member)},
-                    [&host](const Status& status) { host.Fatal(status); }),
-      snapshots_({env, options_, stores, log, *this}) {}
+Shard::Shard(const NodeResources& node)
+    : node_(node),
+      random_(node.env.random.Fork()),
+      feed_(node.env, node.identity),
+      link_(node.env, node.options, node.identity, replica_.peers()),
+      clock_(node.env.clock, link_.liveness(), node.identity.member, node.options.tick),
+      disk_(node.options, link_.liveness(), node.env.log),
+      checkpointer_(
+          node.env.clock, node.env.log,
+          {node.options.checkpoint_bytes,
+           Checkpointer::StaggeredInterval(node.options.checkpoint_every, node.identity.member)},
+          [&host = node.host](const Status& status) { host.Fatal(status); }),
+      snapshots_({node.env, node.options, node.stores, node.log, *this}) {}
 
-Shard::~Shard() { env_.core.Cancel(tick_); }
+Shard::~Shard() { node_.env.core.Cancel(tick_); }
 
-Result<std::unique_ptr<Shard>> Shard::Open(Env& env, const NodeOptions& options,
-                                           const Identity& identity, store::StoreSet& stores,
-                                           log::SegmentedLog& log, Stats& stats, Host& host) {
-  std::unique_ptr<Shard> shard(new Shard(env, options, identity, stores, log, stats, host));
-  shard->calls_ = std::make_unique<Calls>(shard->parts_, static_cast<CallHost&>(*shard), stats,
+Result<std::unique_ptr<Shard>> Shard::Open(const NodeResources& node) {
+  std::unique_ptr<Shard> shard(new Shard(node));
+  const NodeOptions& options = node.options;
+  shard->calls_ = std::make_unique<Calls>(shard->parts_, static_cast<CallHost&>(*shard), node.stats,
                                           shard->random_.Fork(), options.max_request_ids,
                                           CallLimits{.queued_bytes = options.max_queued_bytes,
                                                      .checkpoint_bytes = options.checkpoint_bytes});
   if (options.seed_topology.version() != 0)
-    shard->peers_.SetTopology(options.seed_topology, &env.net);
-  if (store::Store* store = stores.Current()) {
+    shard->replica_.peers().SetTopology(options.seed_topology, &node.env.net);
+  if (store::Store* store = node.stores.Current()) {
     ETALON_ASSIGN_OR_RETURN(auto state, bucket::StateMachine::Load(*store, *shard));
-    ETALON_RETURN_IF_ERROR(shard->fence_.Load(*state, log));
+    ETALON_RETURN_IF_ERROR(shard->fence_.Load(*state, node.log));
     ETALON_RETURN_IF_ERROR(shard->StartEngine(*store, std::move(state)));
   }
   ETALON_RETURN_IF_ERROR(shard->tables_.Open());
   shard->CheckDisk();
-  consensus::Replica::Options raft = RaftOptionsOf(options, identity.member);
-  ETALON_ASSIGN_OR_RETURN(shard->replica_, consensus::Replica::Open(raft, env, log, *shard));
+  ETALON_RETURN_IF_ERROR(shard->replica_.OpenRaft(*shard));
   shard->Tick();
   return shard;
 }
 
 Status Shard::StartEngine(store::Store& store, std::unique_ptr<bucket::StateMachine> loaded) {
-  auto engine = std::make_unique<Engine>();
-  engine->store = &store;
-  engine->state = std::move(loaded);
-  if (engine->state->collection() != identity_.collection ||
-      engine->state->shard() != identity_.shard) {
-    return FailedPrecondition(Reason::kForeignDisk, "the data on this disk belongs to shard " +
-                                                        ToHex(engine->state->shard().value()) +
-                                                        " of collection " +
-                                                        ToHex(engine->state->collection().value()) +
-                                                        ". Nothing was modified");
-  }
-  engine->resharding = std::make_unique<Resharding>(
-      transfer::Driver::Context{env_.clock, env_.core, *engine->state, store, env_.disk.readers()},
-      parts_, static_cast<Resharding::Owner&>(*this), calls_->functions(), peers_, stats_, random_,
-      options_.transfers, &tables_);
-  engine_ = std::move(engine);
+  ETALON_RETURN_IF_ERROR(replica_.CheckIsOurs(*loaded));
+  resharding_ = std::make_unique<Resharding>(
+      transfer::Driver::Context{node_.env.clock, node_.env.core, *loaded, store,
+                                node_.env.disk.readers()},
+      parts_, static_cast<Resharding::Owner&>(*this), calls_->functions(), replica_.peers(),
+      node_.stats, random_, node_.options.transfers, &tables_);
+  replica_.SetState(store, std::move(loaded));
   checkpointer_.SetStore(store, state().applied_index());
-  peers_.SetMembers(state().members());
-  if (state().topology().version() != 0) peers_.SetTopology(state().topology(), &env_.net);
   return tables_.SetStore(state(), store);
 }
 
-bool Shard::is_leader() const {
-  return formed() && !apply_failed_ && raft_.role == consensus::Role::kLeader &&
-         state().applied_term() == raft_.term;
-}
-
-NodeName Shard::leader_name() const { return peers_.NameOf(raft_.leader).value_or(""); }
-
 Duration Shard::since_leader() const {
-  return raft_.role == consensus::Role::kLeader ? Duration::zero() : link_.SinceLeader();
+  return replica_.elected() ? Duration::zero() : link_.SinceLeader();
 }
-Duration Shard::lag() const {
-  return raft_.role == consensus::Role::kLeader ? Duration::zero() : link_.Lag();
-}
+Duration Shard::lag() const { return replica_.elected() ? Duration::zero() : link_.Lag(); }
 std::uint64_t Shard::lag_entries() const { return link_.LagEntries(state().applied_index()); }
 Duration Shard::Staleness() const {
-  return is_leader() && replica_->HasLease() ? Duration::zero() : link_.Staleness();
-}
-
-Status Shard::NotLeader() const {
-  Hint hint;
-  hint.term = raft_.term;
-  if (!handing_over_ && raft_.role != consensus::Role::kLeader) hint.leader = leader_name();
-  return Unavailable(Reason::kNonMaster,
-                     hint.leader.empty()
-                         ? "this replica is not the leader, and no leader is known"
-                         : "this replica is not the leader; the leader is " + hint.leader,
-                     std::move(hint));
+  return is_leader() && replica_.HasLease() ? Duration::zero() : link_.Staleness();
 }
 
 Status Shard::MajorityIsLost() const {
-  if (raft_.leader) {
+  if (replica_.leader()) {
     const NodeName leader = leader_name();
     return FailedPrecondition(Reason::kNone, "this shard has a leader (" +
                                                  (leader.empty() ? "name unknown" : leader) +
                                                  "): there is nothing to recover");
   }
-  return liveness().CheckMajorityLost(state().members(), identity_.member, Now());
+  return liveness().CheckMajorityLost(state().members(), node_.identity.member, Now());
 }
 
 Status Shard::CheckMembersSupport(std::uint32_t format) const {
   return link_.CheckSupport(state().members(), format);
 }
 
-bool Shard::IsMember(MemberId member) const {
-  const auto& members = state().members();
-  return std::any_of(members.begin(), members.end(),
-                     [&](const v1::MemberInfo& m) { return m.member() == member.value(); });
-}
-
-// Consensus knows members by their disks; people and routers by their names.
-void Shard::WithLeader(Status* status) const {
-  if (status->reason() == Reason::kNonMaster) *status = NotLeader();
-}
-
 Status Shard::AdmitsWrites() const {
-  if (handing_over_) return NotLeader();
+  if (replica_.handing_over()) return NotLeader();
   if (state().retired()) return FailedPrecondition(Reason::kShardRetired, "this shard is retired");
   return OkStatus();
 }
@@ -160,27 +108,17 @@ Status Shard::WritesAllowed() const {
 Status Shard::DeletesAllowed() const {
   ETALON_RETURN_IF_ERROR(AdmitsWrites());
   ETALON_RETURN_IF_ERROR(disk_.CheckDeletes());
-  return engine_->store->Health();
+  return store().Health();
 }
 
 double Shard::WritePressure() const {
-  return std::max(engine_->store->Pressure(), replica_->log_pressure());
+  return std::max(store().Pressure(), replica_.raft().log_pressure());
 }
 
 Status Shard::DiskTakesWrites() const {
   ETALON_RETURN_IF_ERROR(disk_.CheckLocal());
-  ETALON_RETURN_IF_ERROR(log_.Health());
-  return engine_->store->Health();
-}
-
-void Shard::ReadBarrier(Deadline deadline, UniqueFunction<void(Status)> done) {
-  if (apply_failed_)
-    return done(Unavailable(Reason::kStorageIsDisabled,
-                            "the store of this replica is rejecting operations"));
-  replica_->ReadBarrier(deadline, [this, done = std::move(done)](Status status) mutable {
-    WithLeader(&status);
-    done(std::move(status));
-  });
+  ETALON_RETURN_IF_ERROR(node_.log.Health());
+  return store().Health();
 }
 
 // ---- proposing ----------------------------------------------------------------------------------
@@ -197,7 +135,7 @@ Result<consensus::Proposed> Shard::ProposeEntry(v1::LogEntry entry,
     entry.set_settled_time_micros(UnixMicros(calls_->functions().EarliestTime(next)));
     if (!calls.empty()) entry.set_ttl_base_micros(UnixMicros(TtlBase()));
   }
-  if (state().version() >= kRollbackFormat && Term(state().history().term()) != raft_.term) {
+  if (state().version() >= kRollbackFormat && Term(state().history().term()) != replica_.term()) {
     entry.set_term_nonce(random_.NextId());
   }
   std::size_t size = entry.ByteSizeLong();
@@ -207,10 +145,10 @@ Result<consensus::Proposed> Shard::ProposeEntry(v1::LogEntry entry,
   entry.AppendToString(&bytes);
   for (const CallTicket& call : calls)
     AddElement(&bytes, v1::LogEntry::kCallsFieldNumber, call.logged());
-  auto proposed = replica_->Propose(bytes);
+  auto proposed = replica_.raft().Propose(bytes);
   if (proposed.ok()) return proposed;
   Status status = proposed.status();
-  WithLeader(&status);
+  replica_.WithLeader(&status);
   return status;
 }
 
@@ -245,12 +183,12 @@ Result<Proposer::Position> Shard::Append(v1::Control control, ControlDone done) 
 
 void Shard::ChangeMembers(MemberChange change, MemberId member, const std::string& name,
                           ControlDone done) {
-  auto proposed = change == MemberChange::kAddLearner ? replica_->AddLearner(member, name)
-                  : change == MemberChange::kPromote  ? replica_->AddVoter(member, name)
-                                                      : replica_->Remove(member, name);
+  auto proposed = change == MemberChange::kAddLearner ? replica_.raft().AddLearner(member, name)
+                  : change == MemberChange::kPromote  ? replica_.raft().AddVoter(member, name)
+                                                      : replica_.raft().Remove(member, name);
   if (!proposed.ok()) {
     Status status = proposed.status();
-    WithLeader(&status);
+    replica_.WithLeader(&status);
     // What is so already is what was asked for.
     if (status.code() == Code::kAlreadyExists) status = OkStatus();
     if (status.code() == Code::kNotFound && change == MemberChange::kRemove) status = OkStatus();
@@ -260,56 +198,44 @@ void Shard::ChangeMembers(MemberChange change, MemberId member, const std::strin
 }
 
 void Shard::HandOver(std::optional<MemberId> to, Deadline deadline, ControlDone done) {
-  if (handing_over_)
+  if (replica_.handing_over())
     return done(Unavailable(Reason::kNone, "another leadership transfer is in progress"));
   if (to && !disk_.MayLead(*to)) {
     return done(FailedPrecondition(
-        Reason::kDiskFull, "replica " + peers_.NameOf(*to).value_or(ToHex(to->value())) +
+        Reason::kDiskFull, "replica " + replica_.peers().NameOf(*to).value_or(ToHex(to->value())) +
                                " cannot accept writes because its disk is full or overloaded. Free "
                                "space on it, or transfer leadership to another replica"));
   }
-  if (!to) to = replica_->BestSuccessor([this](MemberId m) { return disk_.MayLead(m); });
-  if (!to) to = replica_->BestSuccessor();  // reads go on with any of them
+  if (!to) to = replica_.raft().BestSuccessor([this](MemberId m) { return disk_.MayLead(m); });
+  if (!to) to = replica_.raft().BestSuccessor();  // reads go on with any of them
   if (!to) {
     return done(FailedPrecondition(Reason::kNoQuorum,
                                    "there is no other voter that could lead this shard now"));
   }
-  handing_over_ = true;
-  replica_->TransferLeadership(*to, deadline,
-                               [this, done = std::move(done)](Status status) mutable {
-                                 handing_over_ = false;
-                                 WithLeader(&status);
-                                 done(std::move(status));
-                               });
+  replica_.TransferLeadership(*to, deadline, std::move(done));
 }
 
 // ---- consensus::Replica::Owner ------------------------------------------------------------------
 
 Status Shard::Apply(std::span<const consensus::Entry> entries,
                     const consensus::MembersChange* change) {
-  ETALON_CHECK(formed(), "entries for a replica without state: its log must begin with a snapshot");
-  auto outcomes = engine_->state->Apply(
-      entries, [&](const consensus::Entry&) { return NamedMembers(*change, state().members()); });
+  auto outcomes = replica_.Apply(entries, change);
   if (!outcomes.ok()) {
     const Status& why = outcomes.status();
     if (why.code() == Code::kResourceExhausted) {
-      if (!std::exchange(apply_failed_, true))
-        env_.log.Error("apply_waits", {{"why", why.ToString()}});
       CheckDisk();
       return why;
     }
-    host_.Fatal(why.Annotate("applying the log"));
+    node_.host.Fatal(why.Annotate("applying the log"));
     return why;
   }
-  apply_failed_ = false;
   for (const consensus::Entry& entry : entries) checkpointer_.OnApplied(entry.data.size());
   // A table is much cheaper to replay than entries of its size.
   checkpointer_.OnApplied(tables_.order().OnApplied(entries) / 16);
-  if (change != nullptr) peers_.SetMembers(state().members());
   for (bucket::EntryOutcome& outcome : *outcomes) Complete(std::move(outcome));
   calls_->OnApplied();
   link_.OnApplied(state().applied_index());
-  if (raft_.role == consensus::Role::kLeader) resharding().OnApplied();
+  if (replica_.elected()) resharding().OnApplied();
   FlushFeed();
   checkpointer_.BeginIfDue(state().applied_index());
   return OkStatus();
@@ -330,28 +256,23 @@ void Shard::Lose(Proposals::Pending pending, const Status& status) {
   if (pending.control) pending.control(status);
 }
 
-consensus::AppliedState Shard::Applied() {
-  if (!formed()) return {};
-  return {state().applied_index(), state().applied_term(), MembersOf(state().members())};
-}
-
 bool Shard::ReadyToApply(std::span<const consensus::Entry> entries, UniqueFunction<void()> resume) {
   if (tables_.order().Delay(entries, resume)) return false;
   return calls_->ReadyToApply(entries, std::move(resume));
 }
 
 void Shard::OnRole(const consensus::RaftStatus& status) {
-  const bool led = raft_.role == consensus::Role::kLeader;
+  const bool led = replica_.elected();
   const bool leads = status.role == consensus::Role::kLeader;
-  const bool new_reign = leads && (!led || status.term != raft_.term);
-  const bool lost = led && (!leads || status.term != raft_.term);
-  if (status.leader != raft_.leader || status.term != raft_.term) {
+  const bool new_reign = leads && (!led || status.term != replica_.term());
+  const bool lost = led && (!leads || status.term != replica_.term());
+  if (status.leader != replica_.leader() || status.term != replica_.term()) {
     link_.OnLeaderContact();
-    env_.log.Info("role", {{"leads", leads ? 1 : 0},
-                           {"term", status.term.value()},
-                           {"leader", ToHex(status.leader.value())}});
+    node_.env.log.Info("role", {{"leads", leads ? 1 : 0},
+                                {"term", status.term.value()},
+                                {"leader", ToHex(status.leader.value())}});
   }
-  raft_ = status;
+  replica_.OnRole(status);
   if (lost) {
     calls_->OnLeadershipLost();
     sweeper_.OnLeadershipLost();
@@ -368,7 +289,7 @@ void Shard::OnRole(const consensus::RaftStatus& status) {
 }
 
 void Shard::Send(const NodeName& to, Lane lane, v1::NodeMessage message) {
-  host_.Send(to, lane, std::move(message));
+  node_.host.Send(to, lane, std::move(message));
 }
 
 SendResult Shard::SendToMember(MemberId to, Lane lane, std::string bytes) {
@@ -379,36 +300,36 @@ SendResult Shard::SendToMember(MemberId to, Lane lane, std::string bytes) {
     local.state = &state();
     local.disk = DiskTakesWrites();
   }
-  if (is_leader() && replica_->HasLease()) local.commit = replica_->status().commit;
+  if (is_leader() && replica_.HasLease()) local.commit = replica_.raft().status().commit;
   return link_.Send(to, lane, std::move(bytes), local);
 }
 
 void Shard::OnRaft(const NodeName& from, const v1::RaftMessage& message) {
-  if (message.to() != identity_.member.value()) return;
+  if (message.to() != node_.identity.member.value()) return;
   const MemberId sender(message.from());
-  if (peers_.IsImpostor(from, sender)) return stats_.Count("stranger_messages");
+  if (replica_.peers().IsImpostor(from, sender)) return node_.stats.Count("stranger_messages");
   const HistoryFence::Verdict verdict =
-      formed() ? fence_.Judge(message, state(), replica_->status(), Now())
+      formed() ? fence_.Judge(message, state(), replica_.raft().status(), Now())
                : HistoryFence::Verdict::kAccept;
-  if (verdict == HistoryFence::Verdict::kDrop) return stats_.Count("stranger_messages");
+  if (verdict == HistoryFence::Verdict::kDrop) return node_.stats.Count("stranger_messages");
   if (verdict == HistoryFence::Verdict::kDefer) return;
   if (verdict == HistoryFence::Verdict::kMissedRecovery) {
-    return host_.Fatal(
+    return node_.host.Fatal(
         DataLoss("this replica has diverged from its shard, which was recovered without it. The "
                  "replica must be rebuilt from its peers"));
   }
   // A leader knows all members. One that was removed, or given up by Recover, must not make it
   // follow, nor learn its term, with which it would win over this leader everywhere.
-  if (raft_.role == consensus::Role::kLeader && formed() && !IsMember(sender)) {
-    return stats_.Count("stranger_messages");
+  if (replica_.elected() && formed() && !replica_.IsMember(sender)) {
+    return node_.stats.Count("stranger_messages");
   }
   link_.OnMessage(from, message, formed() ? std::optional(state().applied_index()) : std::nullopt);
-  replica_->NoteApplied(sender, message.has_applied_index()
-                                    ? std::optional(LogIndex(message.applied_index()))
-                                    : std::nullopt);
-  if (!tables_.MayStep(from, message.payload(), replica_->status())) return;
-  replica_->Step(sender, message.payload());
-  const bool from_leader = sender == replica_->status().leader;
+  replica_.raft().NoteApplied(sender, message.has_applied_index()
+                                          ? std::optional(LogIndex(message.applied_index()))
+                                          : std::nullopt);
+  if (!tables_.MayStep(from, message.payload(), replica_.raft().status())) return;
+  replica_.raft().Step(sender, message.payload());
+  const bool from_leader = sender == replica_.raft().status().leader;
   if (from_leader) OnLeaderMessage(message);
   snapshots_.OnMemberApplied(sender, LogIndex(message.applied_index()));
   snapshots_.OnPayload(sender, from_leader, message.payload());
@@ -422,9 +343,11 @@ void Shard::OnLeaderMessage(const v1::RaftMessage& message) {
 }
 
 void Shard::OnTermSeen(Term term) {
-  if (!is_leader() || !HasLease() || !terms_.OnTermSeen(raft_.term, term, Now())) return;
-  env_.log.Warning("term_went_back", {{"term", raft_.term.value()}, {"seen", term.value()}});
-  replica_->RaiseTerm(term);
+  if (!is_leader() || !replica_.HasLease() || !terms_.OnTermSeen(replica_.term(), term, Now()))
+    return;
+  node_.env.log.Warning("term_went_back",
+                        {{"term", replica_.term().value()}, {"seen", term.value()}});
+  replica_.raft().RaiseTerm(term);
 }
 
 std::unique_ptr<consensus::SnapshotSource> Shard::StartSnapshot(MemberId to,
@@ -435,17 +358,17 @@ std::unique_ptr<consensus::SnapshotSource> Shard::StartSnapshot(MemberId to,
 
 void Shard::OnRestored(const consensus::Snapshot& meta,
                        std::unique_ptr<consensus::SnapshotSink> sink) {
-  store::Store* fresh = stores_.Fresh();
+  store::Store* fresh = node_.stores.Fresh();
   ETALON_CHECK(fresh != nullptr, "a finished snapshot has its generation");
   std::unique_ptr<bucket::StateMachine> loaded = snapshots_.OnRestored();
   sink.reset();
-  if (formed()) resharding().OnRole({false, raft_.term});
+  if (formed()) resharding().OnRole({false, replica_.term()});
   if (Status s = StartEngine(*fresh, std::move(loaded)); !s.ok())
-    return host_.Fatal(s.Annotate("loading a received snapshot"));
+    return node_.host.Fatal(s.Annotate("loading a received snapshot"));
   ETALON_CHECK(state().applied_index() == meta.index,
                "a snapshot holds the state it was named for");
-  stores_.Activate(meta.name, tasks_.Bind([this](const Status& status) {
-    if (!status.ok()) host_.Fatal(status.Annotate("activating a received snapshot"));
+  node_.stores.Activate(meta.name, tasks_.Bind([this](const Status& status) {
+    if (!status.ok()) node_.host.Fatal(status.Annotate("activating a received snapshot"));
   }));
 }
 
@@ -461,15 +384,15 @@ void Shard::OnRebase(std::uint8_t) {
   calls_->OnRebase();
 }
 void Shard::OnOpened(const bucket::Outgoing& transfer) {
-  if (raft_.role == consensus::Role::kLeader) resharding().OnOpened(transfer);
+  if (replica_.elected()) resharding().OnOpened(transfer);
 }
 void Shard::OnDataKey(std::uint32_t bucket, std::string_view store_key) {
-  if (raft_.role == consensus::Role::kLeader) resharding().OnDataKey(bucket, store_key);
+  if (replica_.elected()) resharding().OnDataKey(bucket, store_key);
 }
 void Shard::OnDataRange(std::uint32_t bucket, const store::KeyRange& range) {
-  if (raft_.role == consensus::Role::kLeader) resharding().OnDataRange(bucket, range);
+  if (replica_.elected()) resharding().OnDataRange(bucket, range);
 }
-void Shard::OnTopology() { peers_.SetTopology(state().topology(), &env_.net); }
+void Shard::OnTopology() { replica_.peers().SetTopology(state().topology(), &node_.env.net); }
 
 // ---- calls, feed, ticks -------------------------------------------------------------------------
 
@@ -478,13 +401,13 @@ void Shard::Reply(const CallTicket& ticket, const Status& outcome, std::string r
   const Status status =
       outcome.code() == Code::kDataLoss
           ? Unavailable(Reason::kStorageIsDisabled,
-                        "replica " + identity_.replica + " can no longer read its disk")
+                        "replica " + node_.identity.replica + " can no longer read its disk")
           : outcome;
   if (ticket.sink) {
     if (auto& sink = *ticket.sink) std::exchange(sink, nullptr)(status, std::move(result));
     return;
   }
-  host_.SendReply(ticket.from, EncodeReply(ticket.id, status, result));
+  node_.host.SendReply(ticket.from, EncodeReply(ticket.id, status, result));
 }
 
 void Shard::OnSubscribe(const NodeName& from, const v1::FeedSubscribe& request) {
@@ -496,25 +419,25 @@ void Shard::OnSubscribe(const NodeName& from, const v1::FeedSubscribe& request) 
                 if (!status.ok()) return feed_.Reject(from, request, status);
                 FlushFeed();  // older subscribers first: the new one's list already has what they
                               // are about to be told
-                feed_.Subscribe(from, request, FeedPublisher::ViewOf(state(), raft_.term));
+                feed_.Subscribe(from, request, FeedPublisher::ViewOf(state(), replica_.term()));
               });
 }
 
 void Shard::FlushFeed() {
-  if (!is_leader() || !replica_->HasLease()) return;
-  feed_.Flush(FeedPublisher::ViewOf(state(), raft_.term));
+  if (!is_leader() || !replica_.HasLease()) return;
+  feed_.Flush(FeedPublisher::ViewOf(state(), replica_.term()));
 }
 
 void Shard::Tick() {
-  tick_ = env_.core.PostAt(Now() + options_.tick, [this] { Tick(); });
+  tick_ = node_.env.core.PostAt(Now() + node_.options.tick, [this] { Tick(); });
   clock_.OnTick();
   if (disk_.MeasurementDue(Now())) CheckDisk();
   snapshots_.OnTick(Staleness() < PeerLiveness::kAliveFor, !disk_.CheckLocal().ok());
-  tables_.OnTick(replica_->NeededAfter(), disk_.LogBudget().snapshot);
-  replica_->BatchAppends(tables_.MovesUnderLoad());
+  tables_.OnTick(replica_.raft().NeededAfter(), disk_.LogBudget().snapshot);
+  replica_.raft().BatchAppends(tables_.MovesUnderLoad());
   if (!formed()) return;
-  if (Status health = engine_->store->Health(); health.code() == Code::kDataLoss)
-    return host_.Fatal(health);
+  if (Status health = store().Health(); health.code() == Code::kDataLoss)
+    return node_.host.Fatal(health);
   calls_->OnTick();
   sweeper_.OnTick();
   resharding().MeasureBuckets();
@@ -529,19 +452,19 @@ void Shard::ObserveMembers() {
   const bool compared = resharding().comparison().Settled().ok();
   link_.SetComparedShards(compared ? transfer::DigestOfShards(state().topology()) : 0);
   for (const auto& [member, report] : liveness().reports()) {
-    const auto progress = replica_->GetProgress(member);
+    const auto progress = replica_.raft().GetProgress(member);
     if (!progress) continue;
-    const LogIndex applied = replica_->AppliedBy(member).value_or(progress->matched);
-    link_.liveness().OnProgress(member, applied, replica_->status().commit);
+    const LogIndex applied = replica_.raft().AppliedBy(member).value_or(progress->matched);
+    link_.liveness().OnProgress(member, applied, replica_.raft().status().commit);
   }
 }
 
 void Shard::CheckDisk() {
   const auto all = store::DataRange();
   const std::uint64_t store_bytes = formed() ? store().ApproximateBytes(all.begin, all.end) : 0;
-  disk_.OnMeasured(env_.disk.FreeBytes(), Now(), {log_.SizeBytes(), store_bytes});
+  disk_.OnMeasured(node_.env.disk.FreeBytes(), Now(), {node_.log.SizeBytes(), store_bytes});
   checkpointer_.SetAppliedBytesLimit(disk_.CheckpointBytes());
-  if (formed() && !disk_.CheckLocal().ok()) engine_->store->CompactDeletions();
+  if (formed() && !disk_.CheckLocal().ok()) replica_.mutable_store().CompactDeletions();
 }
 
 // A leader whose disk is full transfers leadership to a replica that can take writes.
@@ -549,13 +472,14 @@ void Shard::ApplyDiskPolicy() {
   if (!is_leader()) return disk_.ResetMajority();
   const Status local = DiskTakesWrites();
   const bool full = local.reason() == Reason::kDiskFull;
-  disk_.UpdateMajority(replica_->members().voters, identity_.member, full, Now());
-  if (!full || handing_over_ || !disk_.MayStepDown(Now())) return;
-  const auto to = replica_->BestSuccessor([this](MemberId m) { return disk_.MayLead(m); });
+  disk_.UpdateMajority(replica_.raft().members().voters, node_.identity.member, full, Now());
+  if (!full || replica_.handing_over() || !disk_.MayStepDown(Now())) return;
+  const auto to = replica_.raft().BestSuccessor([this](MemberId m) { return disk_.MayLead(m); });
   if (!to) return;
   disk_.OnStepDownStarted(Now());
-  env_.log.Warning("leader_gives_way", {{"to", peers_.NameOf(*to).value_or(ToHex(to->value()))},
-                                        {"why", local.message()}});
+  node_.env.log.Warning("leader_gives_way",
+                        {{"to", replica_.peers().NameOf(*to).value_or(ToHex(to->value()))},
+                         {"why", local.message()}});
   HandOver(*to, Deadline::After(Now(), std::chrono::seconds(1)), [this](const Status& status) {
     if (!status.ok()) disk_.OnStepDownFailed(Now());
   });
@@ -569,19 +493,21 @@ void Shard::Checkpoint(ControlDone done) {
 
 // ---- observation --------------------------------------------------------------------------------
 
-bool Shard::Quiet() const { return calls_->idle() && proposals_.size() == 0 && !handing_over_; }
+bool Shard::Quiet() const {
+  return calls_->idle() && proposals_.size() == 0 && !replica_.handing_over();
+}
 
 AlertFacts Shard::Facts() const {
   AlertFacts f;
   f.formed = formed();
   if (!f.formed) return f;
-  f.leader = raft_.role == consensus::Role::kLeader;
-  f.leader_known = static_cast<bool>(raft_.leader);
+  f.leader = replica_.elected();
+  f.leader_known = static_cast<bool>(replica_.leader());
   f.since_leader = since_leader();
   f.lag = lag();
   if (f.leader) {
     for (const auto& member : state().members()) {
-      if (member.member() == identity_.member.value()) continue;
+      if (member.member() == node_.identity.member.value()) continue;
       const bool responds = liveness().Responds(MemberId(member.member()), Now());
       f.others.push_back({member.name(), member.learner(), responds});
     }
@@ -597,7 +523,7 @@ AlertFacts Shard::Facts() const {
   if (const std::optional<UnixTime> time = NextCollectionTime())
     f.clock_skew = clock_.DescribeSkew(state().members(), *time);
   f.snapshot_blocked = snapshots_.Blocked();
-  for (const Status& s : {log_.Health(), engine_->store->Health()}) {
+  for (const Status& s : {node_.log.Health(), store().Health()}) {
     if (s.reason() == Reason::kOverloaded) {
       f.store_behind = true;
       continue;

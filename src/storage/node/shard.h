@@ -1,9 +1,6 @@
 // One replica of one shard: the state machine under consensus, the machines that move buckets,
 // calls, feed and scans, wired together. Resharding, DiskPolicy, Checkpointer and MemberLink make
 // the decisions in their areas; this class gives them events and acts on their answers.
-//
-// A replica on a blank disk that is to join has no state machine until its first snapshot has
-// arrived: formed() is false until then, and it serves nothing.
 #pragma once
 
 #include <memory>
@@ -13,18 +10,13 @@
 
 #include "engine/bucket/state_machine.h"
 #include "engine/consensus/replica.h"
-#include "engine/log/log.h"
-#include "engine/store/store_set.h"
-#include "env/env.h"
 #include "env/task_scope.h"
 #include "etalon/v1/peer.pb.h"
 #include "storage/node/alerts.h"
 #include "storage/node/base/checkpointer.h"
-#include "storage/node/base/identity.h"
-#include "storage/node/base/options.h"
+#include "storage/node/base/node_resources.h"
 #include "storage/node/base/proposals.h"
 #include "storage/node/base/replica_parts.h"
-#include "storage/node/base/stats.h"
 #include "storage/node/calls/calls.h"
 #include "storage/node/config_conflicts.h"
 #include "storage/node/disk_policy.h"
@@ -32,7 +24,7 @@
 #include "storage/node/feed_driver.h"
 #include "storage/node/membership/history_fence.h"
 #include "storage/node/membership/member_link.h"
-#include "storage/node/membership/peers.h"
+#include "storage/node/membership/replica_state.h"
 #include "storage/node/membership/term_watch.h"
 #include "storage/node/resharding.h"
 #include "storage/node/shard_clock.h"
@@ -44,45 +36,29 @@ namespace etalon::storage {
 class Shard final : private consensus::Replica::Owner,
                     private bucket::Observer,
                     private CallHost,
-                    private ReplicaView,
+
                     private WriteAdmission,
                     private Proposer,
                     private SnapshotHost,
                     private ShardTables::Host,
                     private Resharding::Owner {
  public:
-  // What the node does for its shard.
-  class Host {
-   public:
-    virtual ~Host() = default;
-    virtual void Send(const NodeName& to, Lane lane, v1::NodeMessage message) = 0;
-    // Queues an answer to a call; answers of one turn to one peer leave in one frame.
-    virtual void SendReply(const NodeName& to, std::string reply) = 0;  // a serialized CallReply
-    virtual bool MayReply(const NodeName& to) const = 0;                // as in CallHost
-    // This replica cannot go on: the process must end.
-    virtual void Fatal(const Status& status) = 0;
-    // As in bucket::Observer.
-    virtual void OnChecksumMarker(std::uint64_t /*id*/) {}
-  };
-
-  // `stores` has its current generation open, if it has one, and `log` is as recovered; they must
-  // fit to each other.
-  static Result<std::unique_ptr<Shard>> Open(Env& env, const NodeOptions& options,
-                                             const Identity& identity, store::StoreSet& stores,
-                                             log::SegmentedLog& log, Stats& stats, Host& host);
+  // The stores have their current generation open, if they have one, and the log is as recovered;
+  // they must fit to each other.
+  static Result<std::unique_ptr<Shard>> Open(const NodeResources& node);
   ~Shard() override;
 
-  bool formed() const { return engine_ != nullptr; }
+  bool formed() const { return replica_.formed(); }
   // Only while formed().
-  const bucket::StateMachine& state() const { return *engine_->state; }
-  const store::Store& store() const { return *engine_->store; }
-  Resharding& resharding() { return *engine_->resharding; }
-  const Resharding& resharding() const { return *engine_->resharding; }
-  consensus::Replica& replica() { return *replica_; }
-  const consensus::Replica& replica() const { return *replica_; }
+  const bucket::StateMachine& state() const { return replica_.State(); }
+  const store::Store& store() const { return replica_.Store(); }
+  Resharding& resharding() { return *resharding_; }
+  const Resharding& resharding() const { return *resharding_; }
+  consensus::Replica& replica() { return replica_.raft(); }
+  const consensus::Replica& replica() const { return replica_.raft(); }
   // For tests that look at what is proposed.
-  log::SegmentedLog& log() const { return log_; }
-  const NodeOptions& options() const { return options_; }
+  log::SegmentedLog& log() const { return node_.log; }
+  const NodeOptions& options() const { return node_.options; }
   Calls& calls() { return *calls_; }
   ShardTables& tables() { return tables_; }
   ShardClock& clock() { return clock_; }
@@ -91,20 +67,22 @@ class Shard final : private consensus::Replica::Owner,
   std::optional<UnixTime> NextCollectionTime() const override {
     return is_leader() ? clock_.NextCollectionTime(state()) : std::nullopt;
   }
-  Peers& peers() { return peers_; }
+  Peers& peers() { return replica_.peers(); }
   const PeerLiveness& liveness() const { return link_.liveness(); }
-  bool is_leader() const;                 // leads and has applied an entry of its term
-  NodeName leader_name() const override;  // empty: unknown
+  bool is_leader() const {
+    return replica_.IsLeader();
+  }  // leads and has applied an entry of its term
+  NodeName leader_name() const override { return replica_.leader_name(); }  // empty: unknown
   LogIndex checkpoint_index() const { return checkpointer_.index(); }
   Duration lag() const;                 // followers: since level with the leader
   std::uint64_t lag_entries() const;    // committed, as far as was heard, and not applied
   Duration since_leader() const;        // followers: since they heard from it
   Duration Staleness() const override;  // how old its state may be; max: unknown
-  Status NotLeader() const override;    // NON_MASTER with what is known of the leader
+  Status NotLeader() const { return replica_.NotLeader(); }
   Status WritesAllowed() const override;
   double WritePressure() const override;
   // False while a failed store write leaves the state ahead of the store.
-  bool store_is_current() const { return !apply_failed_; }
+  bool store_is_current() const { return replica_.store_is_current(); }
 
   // ---- messages ----
   void OnRaft(const NodeName& from, const v1::RaftMessage& message);
@@ -132,8 +110,9 @@ class Shard final : private consensus::Replica::Owner,
   // Stops admitting writes, hands leadership to `to` (or to the best voter), admits again.
   void HandOver(std::optional<MemberId> to, Deadline deadline, ControlDone done);
   void Checkpoint(ControlDone done);
-  bool HasLease() const override { return replica_->HasLease(); }
-  void ReadBarrier(Deadline deadline, UniqueFunction<void(Status)> done) override;
+  void ReadBarrier(Deadline deadline, UniqueFunction<void(Status)> done) {
+    replica_.ReadBarrier(deadline, std::move(done));
+  }
 
   // Another content of this version was seen: an alert until a newer one is applied.
   void NoteConflict(TopologyVersion version) { conflicts_.Note(version); }
@@ -144,15 +123,7 @@ class Shard final : private consensus::Replica::Owner,
   bool Quiet() const;  // nothing admitted is unanswered
 
  private:
-  // Everything that belongs to one state machine; a snapshot from another replica brings a new one.
-  struct Engine {
-    store::Store* store = nullptr;
-    std::unique_ptr<bucket::StateMachine> state;
-    std::unique_ptr<Resharding> resharding;
-  };
-
-  Shard(Env& env, const NodeOptions& options, const Identity& identity, store::StoreSet& stores,
-        log::SegmentedLog& log, Stats& stats, Host& host);
+  explicit Shard(const NodeResources& node);
   Status StartEngine(store::Store& store, std::unique_ptr<bucket::StateMachine> loaded);
 
   // consensus::Replica::Owner
@@ -163,7 +134,7 @@ class Shard final : private consensus::Replica::Owner,
   std::size_t GroupSize(std::span<const consensus::Entry> entries) override {
     return IngestOrder::GroupSize(entries);
   }
-  consensus::AppliedState Applied() override;
+  consensus::AppliedState Applied() override { return replica_.Applied(); }
   LogIndex CheckpointIndex() override { return checkpointer_.index(); }
   consensus::LogBudget BudgetForLog() override { return disk_.LogBudget(); }
   void OnRole(const consensus::RaftStatus& status) override;
@@ -175,20 +146,20 @@ class Shard final : private consensus::Replica::Owner,
   }
   void OnRestored(const consensus::Snapshot& meta,
                   std::unique_ptr<consensus::SnapshotSink> sink) override;
-  void OnLogFailed(const Status& status) override { host_.Fatal(status); }
+  void OnLogFailed(const Status& status) override { node_.host.Fatal(status); }
   void OnDiverged() override { fence_.Close(state()); }
 
   // SnapshotHost, besides the methods that it shares with consensus::Replica::Owner
-  store::Store* UsableStore() override {
-    return formed() && !apply_failed_ ? engine_->store : nullptr;
-  }
+  store::Store* UsableStore() override { return replica_.UsableStore(); }
   bool TablesAreVisible() override { return tables_.order().AllVisible(); }
   bucket::Observer& StateObserver() override { return *this; }
-  void KeepLogFor(MemberId member, LogIndex index) override { replica_->KeepLogFor(member, index); }
-  void Fatal(const Status& status) override { host_.Fatal(status); }
+  void KeepLogFor(MemberId member, LogIndex index) override {
+    replica_.raft().KeepLogFor(member, index);
+  }
+  void Fatal(const Status& status) override { node_.host.Fatal(status); }
 
   // ShardTables::Host, besides the methods that it shares with the others
-  void CheckpointSoon() override { checkpointer_.OnApplied(options_.checkpoint_bytes); }
+  void CheckpointSoon() override { checkpointer_.OnApplied(node_.options.checkpoint_bytes); }
   const transfer::TableOutbox& Outbox() const override { return resharding().outbox(); }
   void OnTableStaged(v1::TransferMessage message) override {
     resharding().OnTableStaged(std::move(message));
@@ -204,7 +175,7 @@ class Shard final : private consensus::Replica::Owner,
     sweeper_.OnExpiringRecord(base_bucket, expiry);
   }
   void OnTopology() override;
-  void OnChecksumMarker(std::uint64_t id) override { host_.OnChecksumMarker(id); }
+  void OnChecksumMarker(std::uint64_t id) override { node_.host.OnChecksumMarker(id); }
 
   // CallHost
   SteadyTime Now() const { return context_.Now(); }
@@ -213,17 +184,14 @@ class Shard final : private consensus::Replica::Owner,
     return is_leader() ? clock_.TtlBase(state()) : state().collection_time();
   }
   UnixTime WallTime() const override { return clock_.SecondLatestClock(state().members()); }
-  const bucket::StateMachine& State() const override { return *engine_->state; }
-  const store::Store& Store() const override { return *engine_->store; }
   bool IsLeader() const override { return is_leader(); }
   std::vector<ShardUid> ComparedShards() const override {
     return resharding().comparison().Compared();
   }
-  bool Replaying() const override { return state().applied_index() < recovered_commit_; }
   Status DeletesAllowed() const override;
   Status ProposeCalls(std::vector<CallTicket>& tickets) override;
   void Reply(const CallTicket& ticket, const Status& status, std::string result) override;
-  bool MayReply(const NodeName& to) const override { return host_.MayReply(to); }
+  bool MayReply(const NodeName& to) const override { return node_.host.MayReply(to); }
   void OnRefsReleased() override {
     context_.Later([this] { resharding().OnRefsReleased(); });
   }
@@ -248,35 +216,22 @@ class Shard final : private consensus::Replica::Owner,
   Result<consensus::Proposed> ProposeCommand(v1::Control control);
   void Complete(bucket::EntryOutcome outcome);
   void Lose(Proposals::Pending pending, const Status& status);
-  void WithLeader(Status* status) const;
-  bool IsMember(MemberId member) const;
 
-  Env& env_;
-  const NodeOptions options_;
-  const Identity identity_;
-  store::StoreSet& stores_;
-  log::SegmentedLog& log_;
-  Stats& stats_;
-  Host& host_;
+  const NodeResources node_;
   Random random_;
-  ReplicaContext context_{env_.clock, env_.core, env_.disk.readers(), env_.log};
-  const ReplicaParts parts_{context_, *this, *this, *this};
-  const LogIndex recovered_commit_;
+  ReplicaContext context_{node_.env.clock, node_.env.core, node_.env.disk.readers(), node_.env.log};
+  ReplicaState replica_{node_};
+  const ReplicaParts parts_{context_, replica_, *this, *this};
 
-  std::unique_ptr<Engine> engine_;
-  std::unique_ptr<consensus::Replica> replica_;
+  std::unique_ptr<Resharding> resharding_;  // It belongs to one state machine.
   std::unique_ptr<Calls> calls_;
   FeedDriver feed_;
-  Peers peers_;
   Proposals proposals_;
-  consensus::RaftStatus raft_;
-  bool handing_over_ = false;
-  bool apply_failed_ = false;
 
   ConfigConflicts conflicts_;
   MemberLink link_;
   TermWatch terms_;
-  HistoryFence fence_{env_.disk, env_.log};
+  HistoryFence fence_{node_.env.disk, node_.env.log};
   ShardClock clock_;
   DiskPolicy disk_;
   Checkpointer checkpointer_;
@@ -284,13 +239,13 @@ class Shard final : private consensus::Replica::Owner,
                          [this](RoutingValue value) {
                            return calls_->functions().ExpiryFilterOf(value, UnixTime()).settled;
                          },
-                         stats_};
+                         node_.stats};
   ShardSnapshots snapshots_;
-  ShardTables tables_{{env_, options_.transfers.tables, identity_.collection},
-                      identity_.member,
-                      log_,
+  ShardTables tables_{{node_.env, node_.options.transfers.tables, node_.identity.collection},
+                      node_.identity.member,
+                      node_.log,
                       link_.liveness(),
-                      stats_,
+                      node_.stats,
                       *this};
 
   Executor::TimerId tick_ = 0;
