@@ -13,6 +13,7 @@ etalon_library(
           node/base/downloader.cc node/base/replica_files.cc node/base/request_budget.cc
           node/membership/bootstrap.cc node/membership/forced_recovery.cc node/membership/history_fence.cc node/base/identity.cc
           node/membership/member_link.cc node/membership/peer_liveness.cc node/membership/peers.cc node/membership/replica_state.cc
+          node/membership/raft_gate.cc
           node/reads/bucket_reads.cc node/reads/checksums.cc node/reads/cold_reads.cc node/reads/prefetcher.cc
           node/reads/expiry_search.cc node/reads/expiry_waits.cc node/reads/page_read.cc node/reads/page_token.cc
           node/reads/reads.cc node/reads/scan_pages.cc node/reads/scans.cc
@@ -33,7 +34,7 @@ etalon_library(
           node/base/downloader.h node/base/request_budget.h node/base/stats.h
           node/membership/bootstrap.h node/membership/forced_recovery.h node/membership/freshness.h node/base/identity.h
           node/membership/member_link.h node/membership/member_names.h node/membership/peer_liveness.h node/membership/peers.h
-          node/membership/history_fence.h node/membership/term_watch.h node/membership/replica_state.h
+          node/membership/history_fence.h node/membership/term_watch.h node/membership/replica_state.h node/membership/raft_gate.h
           node/reads/bucket_reads.h node/reads/checksums.h node/reads/cold_reads.h node/reads/miss_predictor.h
           node/reads/expiry_search.h node/reads/expiry_waits.h node/reads/page_budget.h node/reads/page_read.h node/reads/page_token.h
           node/reads/prefetcher.h node/reads/reads.h node/reads/scan_pages.h node/reads/scans.h
@@ -43,7 +44,7 @@ etalon_library(
           node/calls/change_expiries.h
           node/calls/calls.h node/calls/map_runs.h node/calls/mutate_results.h node/calls/replies.h node/calls/write_pacer.h
           node/snapshots/file_download.h node/snapshots/saved_export.h node/snapshots/shard_snapshots.h
-          node/snapshots/snapshot_exporter.h node/snapshots/snapshot_host.h node/snapshots/snapshot_importer.h
+          node/snapshots/snapshot_exporter.h node/snapshots/snapshot_context.h node/snapshots/snapshot_importer.h
           node/snapshots/snapshot_io.h
           node/tables/ingest_order.h node/tables/shard_tables.h node/tables/table_download.h
           node/tables/table_fetcher.h node/tables/table_files.h node/tables/table_intake.h

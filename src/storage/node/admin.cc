@@ -280,7 +280,7 @@ void Admin::RaiseFormat(std::uint32_t format, Done done) {
   if (!shard_.is_leader()) return done(AdminFailure(shard_.NotLeader()));
   if (format <= shard_.state().version()) return done(AdminDone());
   // A member that cannot apply the entry would stop, and could take the quorum with it.
-  if (Status s = shard_.CheckMembersSupport(format); !s.ok()) return done(AdminFailure(s));
+  if (Status s = shard_.gate().CheckMembersSupport(format); !s.ok()) return done(AdminFailure(s));
   v1::Control control;
   control.mutable_bump()->set_version(format);
   Change(std::move(control), std::move(done));
@@ -382,9 +382,9 @@ v1::InfoResponse Admin::Info() const {
       p.set_recent(true);
     } else if (auto progress = shard_.replica().GetProgress(MemberId(member.member()))) {
       p.set_match_index(progress->matched.value());
-      p.set_recent(shard_.liveness().Responds(MemberId(member.member()), env_.clock.Now()));
+      p.set_recent(shard_.gate().liveness().Responds(MemberId(member.member()), env_.clock.Now()));
       p.set_lag_millis(
-          Millis(shard_.liveness().LagOf(MemberId(member.member()), env_.clock.Now())));
+          Millis(shard_.gate().liveness().LagOf(MemberId(member.member()), env_.clock.Now())));
     }
   }
   for (auto& transfer : shard_.resharding().Transfers()) *out.add_transfers() = std::move(transfer);
@@ -394,8 +394,8 @@ v1::InfoResponse Admin::Info() const {
   out.set_refs_ro(shard_.calls().scans().refs() +
                   shard_.calls().functions().refs().Count(/*read_only=*/true));
   out.set_refs_rw(shard_.calls().open_writes());
-  out.set_lag_millis(Millis(shard_.lag()));
-  out.set_lag_entries(shard_.lag_entries());
+  out.set_lag_millis(Millis(shard_.gate().lag()));
+  out.set_lag_entries(shard_.gate().lag_entries());
   for (const auto& [key, count] : stats_.calls) {
     v1::CallCounter& c = *out.add_calls();
     const auto& [function, code] = key;

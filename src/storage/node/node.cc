@@ -103,8 +103,9 @@ void Node::Form(const v1::FormRequest& request, Bootstrap::Done done) {
 void Node::Recover(const v1::RecoverRequest& request, ForcedRecovery::Done done) {
   if (Busy() || shard_ == nullptr || !shard_->formed()) return done(Unformed());
   const auto raft = shard_->replica().status();
-  const Term missed = shard_->MissedRecovery();
-  const Status allowed = missed || shard_->Diverged() ? OkStatus() : shard_->MajorityIsLost();
+  const Term missed = shard_->gate().MissedRecovery();
+  const Status allowed =
+      missed || shard_->Diverged() ? OkStatus() : shard_->gate().MajorityIsLost();
   recovery_.Start(request, {std::max(raft.term, missed), raft.commit, allowed}, std::move(done));
 }
 
@@ -180,7 +181,7 @@ void Node::OnMessage(const NodeName& from, Lane, std::string_view bytes) {
 bool Node::IsCaughtUpVoter() const {
   // Longer than an election, so that a change of leader does not make the whole shard unready.
   const Duration tolerance = std::chrono::seconds(2) + 2 * options_.election_timeout;
-  if (!Serving() || !shard_->formed() || shard_->Staleness() > tolerance) return false;
+  if (!Serving() || !shard_->formed() || shard_->gate().Staleness() > tolerance) return false;
   const auto& voters = shard_->replica().members().voters;
   return std::find(voters.begin(), voters.end(), identity_.member) != voters.end();
 }
@@ -253,16 +254,16 @@ void Node::OnPing(const NodeName& from, const v1::Ping& ping) {
   pong.set_replica(identity_.replica);
   pong.set_shard(identity_.shard.value());
   if (shard_ && shard_->formed()) {
-    shard_->OnTermSeen(Term(ping.term()));
+    shard_->gate().OnTermSeen(Term(ping.term()));
     pong.set_ready(!shard_->Diverged());
     pong.set_leader(shard_->is_leader() && shard_->replica().HasLease());
     pong.set_leader_name(shard_->leader_name());
     pong.set_term(shard_->replica().status().term.value());
     pong.set_applied_index(shard_->state().applied_index().value());
-    pong.set_lag_millis(
-        static_cast<std::uint64_t>(std::chrono::duration_cast<std::chrono::milliseconds>(
-                                       std::max(shard_->lag(), shard_->since_leader()))
-                                       .count()));
+    pong.set_lag_millis(static_cast<std::uint64_t>(
+        std::chrono::duration_cast<std::chrono::milliseconds>(
+            std::max(shard_->gate().lag(), shard_->gate().since_leader()))
+            .count()));
     pong.set_topology_version(shard_->state().topology().version());
   }
   Send(from, Lane::kControl, std::move(out));

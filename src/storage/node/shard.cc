@@ -25,15 +25,16 @@ Shard::Shard(const NodeResources& node)
     : node_(node),
       random_(node.env.random.Fork()),
       feed_(node.env, node.identity),
-      link_(node.env, node.options, node.identity, replica_.peers()),
-      clock_(node.env.clock, link_.liveness(), node.identity.member, node.options.tick),
-      disk_(node.options, link_.liveness(), node.env.log),
+
+      clock_(node.env.clock, gate_.liveness(), node.identity.member, node.options.tick),
+      disk_(node.options, gate_.liveness(), node.env.log),
       checkpointer_(
           node.env.clock, node.env.log,
           {node.options.checkpoint_bytes,
            Checkpointer::StaggeredInterval(node.options.checkpoint_every, node.identity.member)},
           [&host = node.host](const Status& status) { host.Fatal(status); }),
-      snapshots_({node.env, node.options, node.stores, node.log, *this}) {}
+      snapshots_(
+          {node.env, node.options, node.stores, node.log, node.host, replica_, gate_, *this}) {}
 
 Shard::~Shard() { node_.env.core.Cancel(tick_); }
 
@@ -48,7 +49,7 @@ Result<std::unique_ptr<Shard>> Shard::Open(const NodeResources& node) {
     shard->replica_.peers().SetTopology(options.seed_topology, &node.env.net);
   if (store::Store* store = node.stores.Current()) {
     ETALON_ASSIGN_OR_RETURN(auto state, bucket::StateMachine::Load(*store, *shard));
-    ETALON_RETURN_IF_ERROR(shard->fence_.Load(*state, node.log));
+    ETALON_RETURN_IF_ERROR(shard->gate_.LoadFence(*state));
     ETALON_RETURN_IF_ERROR(shard->StartEngine(*store, std::move(state)));
   }
   ETALON_RETURN_IF_ERROR(shard->tables_.Open());
@@ -68,29 +69,6 @@ Status Shard::StartEngine(store::Store& store, std::unique_ptr<bucket::StateMach
   replica_.SetState(store, std::move(loaded));
   checkpointer_.SetStore(store, state().applied_index());
   return tables_.SetStore(state(), store);
-}
-
-Duration Shard::since_leader() const {
-  return replica_.elected() ? Duration::zero() : link_.SinceLeader();
-}
-Duration Shard::lag() const { return replica_.elected() ? Duration::zero() : link_.Lag(); }
-std::uint64_t Shard::lag_entries() const { return link_.LagEntries(state().applied_index()); }
-Duration Shard::Staleness() const {
-  return is_leader() && replica_.HasLease() ? Duration::zero() : link_.Staleness();
-}
-
-Status Shard::MajorityIsLost() const {
-  if (replica_.leader()) {
-    const NodeName leader = leader_name();
-    return FailedPrecondition(Reason::kNone, "this shard has a leader (" +
-                                                 (leader.empty() ? "name unknown" : leader) +
-                                                 "): there is nothing to recover");
-  }
-  return liveness().CheckMajorityLost(state().members(), node_.identity.member, Now());
-}
-
-Status Shard::CheckMembersSupport(std::uint32_t format) const {
-  return link_.CheckSupport(state().members(), format);
 }
 
 Status Shard::AdmitsWrites() const {
@@ -234,7 +212,7 @@ Status Shard::Apply(std::span<const consensus::Entry> entries,
   checkpointer_.OnApplied(tables_.order().OnApplied(entries) / 16);
   for (bucket::EntryOutcome& outcome : *outcomes) Complete(std::move(outcome));
   calls_->OnApplied();
-  link_.OnApplied(state().applied_index());
+  gate_.link().OnApplied(state().applied_index());
   if (replica_.elected()) resharding().OnApplied();
   FlushFeed();
   checkpointer_.BeginIfDue(state().applied_index());
@@ -267,7 +245,7 @@ void Shard::OnRole(const consensus::RaftStatus& status) {
   const bool new_reign = leads && (!led || status.term != replica_.term());
   const bool lost = led && (!leads || status.term != replica_.term());
   if (status.leader != replica_.leader() || status.term != replica_.term()) {
-    link_.OnLeaderContact();
+    gate_.link().OnLeaderContact();
     node_.env.log.Info("role", {{"leads", leads ? 1 : 0},
                                 {"term", status.term.value()},
                                 {"leader", ToHex(status.leader.value())}});
@@ -281,10 +259,10 @@ void Shard::OnRole(const consensus::RaftStatus& status) {
   }
   if (new_reign && formed()) {
     clock_.OnBecameLeader(state().log_time());
-    link_.liveness().OnBecameLeader(Now());
+    gate_.link().liveness().OnBecameLeader(Now());
   }
   if ((new_reign || lost) && formed()) {
-    resharding().OnRole({leads, status.term, leads ? link_.InheritComparedShards() : 0});
+    resharding().OnRole({leads, status.term, leads ? gate_.link().InheritComparedShards() : 0});
   }
 }
 
@@ -292,68 +270,18 @@ void Shard::Send(const NodeName& to, Lane lane, v1::NodeMessage message) {
   node_.host.Send(to, lane, std::move(message));
 }
 
-SendResult Shard::SendToMember(MemberId to, Lane lane, std::string bytes) {
-  if (fence_.closed()) return SendResult::kUnknown;
-  MemberLink::Local local;
-  if (formed()) {
-    local.applied = state().applied_index();
-    local.state = &state();
-    local.disk = DiskTakesWrites();
-  }
-  if (is_leader() && replica_.HasLease()) local.commit = replica_.raft().status().commit;
-  return link_.Send(to, lane, std::move(bytes), local);
-}
-
 void Shard::OnRaft(const NodeName& from, const v1::RaftMessage& message) {
-  if (message.to() != node_.identity.member.value()) return;
-  const MemberId sender(message.from());
-  if (replica_.peers().IsImpostor(from, sender)) return node_.stats.Count("stranger_messages");
-  const HistoryFence::Verdict verdict =
-      formed() ? fence_.Judge(message, state(), replica_.raft().status(), Now())
-               : HistoryFence::Verdict::kAccept;
-  if (verdict == HistoryFence::Verdict::kDrop) return node_.stats.Count("stranger_messages");
-  if (verdict == HistoryFence::Verdict::kDefer) return;
-  if (verdict == HistoryFence::Verdict::kMissedRecovery) {
-    return node_.host.Fatal(
-        DataLoss("this replica has diverged from its shard, which was recovered without it. The "
-                 "replica must be rebuilt from its peers"));
-  }
-  // A leader knows all members. One that was removed, or given up by Recover, must not make it
-  // follow, nor learn its term, with which it would win over this leader everywhere.
-  if (replica_.elected() && formed() && !replica_.IsMember(sender)) {
-    return node_.stats.Count("stranger_messages");
-  }
-  link_.OnMessage(from, message, formed() ? std::optional(state().applied_index()) : std::nullopt);
-  replica_.raft().NoteApplied(sender, message.has_applied_index()
-                                          ? std::optional(LogIndex(message.applied_index()))
-                                          : std::nullopt);
+  if (!gate_.Admit(from, message)) return;
   if (!tables_.MayStep(from, message.payload(), replica_.raft().status())) return;
-  replica_.raft().Step(sender, message.payload());
-  const bool from_leader = sender == replica_.raft().status().leader;
-  if (from_leader) OnLeaderMessage(message);
+  const bool from_leader = gate_.Step(message);
+  const MemberId sender(message.from());
   snapshots_.OnMemberApplied(sender, LogIndex(message.applied_index()));
   snapshots_.OnPayload(sender, from_leader, message.payload());
 }
 
-void Shard::OnLeaderMessage(const v1::RaftMessage& message) {
-  link_.OnLeaderContact();
-  if (!formed()) return;
-  // Until it has caught up once, this disk may lack entries that the comparison relied on.
-  if (link_.Staleness() != Duration::max()) link_.SetComparedShards(message.compared_shards());
-}
-
-void Shard::OnTermSeen(Term term) {
-  if (!is_leader() || !replica_.HasLease() || !terms_.OnTermSeen(replica_.term(), term, Now()))
-    return;
-  node_.env.log.Warning("term_went_back",
-                        {{"term", replica_.term().value()}, {"seen", term.value()}});
-  replica_.raft().RaiseTerm(term);
-}
-
 std::unique_ptr<consensus::SnapshotSource> Shard::StartSnapshot(MemberId to,
                                                                 consensus::Snapshot* meta) {
-  const PeerLiveness::Report* report = liveness().Find(to);
-  return snapshots_.StartSnapshot(to, report == nullptr ? kFirstFormat : report->max_format, meta);
+  return snapshots_.StartSnapshot(to, formed() && tables_.order().AllVisible(), meta);
 }
 
 void Shard::OnRestored(const consensus::Snapshot& meta,
@@ -450,13 +378,8 @@ void Shard::Tick() {
 void Shard::ObserveMembers() {
   if (!is_leader()) return;
   const bool compared = resharding().comparison().Settled().ok();
-  link_.SetComparedShards(compared ? transfer::DigestOfShards(state().topology()) : 0);
-  for (const auto& [member, report] : liveness().reports()) {
-    const auto progress = replica_.raft().GetProgress(member);
-    if (!progress) continue;
-    const LogIndex applied = replica_.raft().AppliedBy(member).value_or(progress->matched);
-    link_.liveness().OnProgress(member, applied, replica_.raft().status().commit);
-  }
+  gate_.link().SetComparedShards(compared ? transfer::DigestOfShards(state().topology()) : 0);
+  gate_.ObserveMembers();
 }
 
 void Shard::CheckDisk() {
@@ -503,19 +426,19 @@ AlertFacts Shard::Facts() const {
   if (!f.formed) return f;
   f.leader = replica_.elected();
   f.leader_known = static_cast<bool>(replica_.leader());
-  f.since_leader = since_leader();
-  f.lag = lag();
+  f.since_leader = gate_.since_leader();
+  f.lag = gate_.lag();
   if (f.leader) {
     for (const auto& member : state().members()) {
       if (member.member() == node_.identity.member.value()) continue;
-      const bool responds = liveness().Responds(MemberId(member.member()), Now());
+      const bool responds = gate_.liveness().Responds(MemberId(member.member()), Now());
       f.others.push_back({member.name(), member.learner(), responds});
     }
   }
   f.sending = !state().outgoing().empty();
   f.receiving = !state().incoming().empty();
   f.quarantined = state().counts().quarantined();
-  f.stale_term = static_cast<bool>(MissedRecovery());
+  f.stale_term = static_cast<bool>(gate_.MissedRecovery());
   f.diverged = Diverged();
   resharding().AddAlerts(&f);
   f.disk_full = disk_.AlertText();

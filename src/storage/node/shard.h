@@ -22,10 +22,8 @@
 #include "storage/node/disk_policy.h"
 #include "storage/node/expiry_sweeper.h"
 #include "storage/node/feed_driver.h"
-#include "storage/node/membership/history_fence.h"
-#include "storage/node/membership/member_link.h"
+#include "storage/node/membership/raft_gate.h"
 #include "storage/node/membership/replica_state.h"
-#include "storage/node/membership/term_watch.h"
 #include "storage/node/resharding.h"
 #include "storage/node/shard_clock.h"
 #include "storage/node/snapshots/shard_snapshots.h"
@@ -39,7 +37,7 @@ class Shard final : private consensus::Replica::Owner,
 
                     private WriteAdmission,
                     private Proposer,
-                    private SnapshotHost,
+
                     private ShardTables::Host,
                     private Resharding::Owner {
  public:
@@ -60,6 +58,7 @@ class Shard final : private consensus::Replica::Owner,
   log::SegmentedLog& log() const { return node_.log; }
   const NodeOptions& options() const { return node_.options; }
   Calls& calls() { return *calls_; }
+  RaftGate& gate() { return gate_; }
   ShardTables& tables() { return tables_; }
   ShardClock& clock() { return clock_; }
   // The collection time that an entry proposed now would set. Only a leader that knows enough wall
@@ -68,16 +67,14 @@ class Shard final : private consensus::Replica::Owner,
     return is_leader() ? clock_.NextCollectionTime(state()) : std::nullopt;
   }
   Peers& peers() { return replica_.peers(); }
-  const PeerLiveness& liveness() const { return link_.liveness(); }
   bool is_leader() const {
     return replica_.IsLeader();
   }  // leads and has applied an entry of its term
   NodeName leader_name() const override { return replica_.leader_name(); }  // empty: unknown
   LogIndex checkpoint_index() const { return checkpointer_.index(); }
-  Duration lag() const;                 // followers: since level with the leader
-  std::uint64_t lag_entries() const;    // committed, as far as was heard, and not applied
-  Duration since_leader() const;        // followers: since they heard from it
-  Duration Staleness() const override;  // how old its state may be; max: unknown
+  Duration Staleness() const override {
+    return gate_.Staleness();
+  }  // how old its state may be; max: unknown
   Status NotLeader() const { return replica_.NotLeader(); }
   Status WritesAllowed() const override;
   double WritePressure() const override;
@@ -88,18 +85,10 @@ class Shard final : private consensus::Replica::Owner,
   void OnRaft(const NodeName& from, const v1::RaftMessage& message);
   void OnSubscribe(const NodeName& from, const v1::FeedSubscribe& request);
   // A router or another shard has seen this shard in that term.
-  void OnTermSeen(Term term) override;
+  void OnTermSeen(Term term) override { gate_.OnTermSeen(term); }
 
-  // Ok: no majority of the voters was heard of for a while, and none leads. Only then may a replica
-  // go on alone.
-  Status MajorityIsLost() const;
-  // As in TermWatch. If it is set, a recovery is allowed although there is a leader.
-  Term MissedRecovery() const { return terms_.MissedRecovery(Now()); }
   // As in HistoryFence. Such a replica serves no calls, and may be recovered too.
-  bool Diverged() const { return fence_.HasDiverged(since_leader(), Now()); }
-
-  // On a leader: ok if every member has recently reported that it supports this data format.
-  Status CheckMembersSupport(std::uint32_t format) const;
+  bool Diverged() const { return gate_.Diverged(); }
 
   // ---- changes; each `done` is called once ----
   // OUTCOME_UNKNOWN when leadership is lost meanwhile. All commands are idempotent.
@@ -138,7 +127,9 @@ class Shard final : private consensus::Replica::Owner,
   LogIndex CheckpointIndex() override { return checkpointer_.index(); }
   consensus::LogBudget BudgetForLog() override { return disk_.LogBudget(); }
   void OnRole(const consensus::RaftStatus& status) override;
-  SendResult SendToMember(MemberId to, Lane lane, std::string bytes) override;
+  SendResult SendToMember(MemberId to, Lane lane, std::string bytes) override {
+    return gate_.SendToMember(to, lane, std::move(bytes));
+  }
   std::unique_ptr<consensus::SnapshotSource> StartSnapshot(MemberId to,
                                                            consensus::Snapshot* meta) override;
   std::unique_ptr<consensus::SnapshotSink> StartRestore(const consensus::Snapshot& meta) override {
@@ -147,18 +138,10 @@ class Shard final : private consensus::Replica::Owner,
   void OnRestored(const consensus::Snapshot& meta,
                   std::unique_ptr<consensus::SnapshotSink> sink) override;
   void OnLogFailed(const Status& status) override { node_.host.Fatal(status); }
-  void OnDiverged() override { fence_.Close(state()); }
-
-  // SnapshotHost, besides the methods that it shares with consensus::Replica::Owner
-  store::Store* UsableStore() override { return replica_.UsableStore(); }
-  bool TablesAreVisible() override { return tables_.order().AllVisible(); }
-  bucket::Observer& StateObserver() override { return *this; }
-  void KeepLogFor(MemberId member, LogIndex index) override {
-    replica_.raft().KeepLogFor(member, index);
-  }
-  void Fatal(const Status& status) override { node_.host.Fatal(status); }
+  void OnDiverged() override { gate_.OnDiverged(); }
 
   // ShardTables::Host, besides the methods that it shares with the others
+  void Fatal(const Status& status) override { node_.host.Fatal(status); }
   void CheckpointSoon() override { checkpointer_.OnApplied(node_.options.checkpoint_bytes); }
   const transfer::TableOutbox& Outbox() const override { return resharding().outbox(); }
   void OnTableStaged(v1::TransferMessage message) override {
@@ -206,7 +189,6 @@ class Shard final : private consensus::Replica::Owner,
   void Tick();
   void FlushFeed();
   void ObserveMembers();
-  void OnLeaderMessage(const v1::RaftMessage& message);
   void CheckDisk();
   Status AdmitsWrites() const;
   Status DiskTakesWrites() const;
@@ -221,6 +203,7 @@ class Shard final : private consensus::Replica::Owner,
   Random random_;
   ReplicaContext context_{node_.env.clock, node_.env.core, node_.env.disk.readers(), node_.env.log};
   ReplicaState replica_{node_};
+  RaftGate gate_{node_, replica_, [this] { return DiskTakesWrites(); }};
   const ReplicaParts parts_{context_, replica_, *this, *this};
 
   std::unique_ptr<Resharding> resharding_;  // It belongs to one state machine.
@@ -229,9 +212,6 @@ class Shard final : private consensus::Replica::Owner,
   Proposals proposals_;
 
   ConfigConflicts conflicts_;
-  MemberLink link_;
-  TermWatch terms_;
-  HistoryFence fence_{node_.env.disk, node_.env.log};
   ShardClock clock_;
   DiskPolicy disk_;
   Checkpointer checkpointer_;
@@ -244,7 +224,7 @@ class Shard final : private consensus::Replica::Owner,
   ShardTables tables_{{node_.env, node_.options.transfers.tables, node_.identity.collection},
                       node_.identity.member,
                       node_.log,
-                      link_.liveness(),
+                      gate_.liveness(),
                       node_.stats,
                       *this};
 

@@ -32,7 +32,7 @@ class ForcedRecovery {
   struct Consensus {
     Term term;
     LogIndex commit;
-    Status majority_lost;  // The result of Shard::MajorityIsLost.
+    Status majority_lost;  // The result of RaftGate::MajorityIsLost.
   };
 
   // All arguments must outlive the instance.

@@ -9,7 +9,7 @@
 
 #include "env/task_scope.h"
 #include "storage/node/base/downloader.h"
-#include "storage/node/snapshots/snapshot_host.h"
+#include "storage/node/snapshots/snapshot_context.h"
 
 namespace etalon::storage {
 

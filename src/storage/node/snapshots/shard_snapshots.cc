@@ -56,8 +56,9 @@ class LoadingSink final : public consensus::SnapshotSink {
     auto loaded = std::make_shared<Result<State>>(State());
     context_.env.disk.readers().Run(
         ReadPriority::kBackground,
-        [&store, snapshot = store.NewSnapshot(), &observer = context_.host.StateObserver(),
-         loaded] { *loaded = bucket::StateMachine::Load(store, *snapshot, observer); },
+        [&store, snapshot = store.NewSnapshot(), &observer = context_.observer, loaded] {
+          *loaded = bucket::StateMachine::Load(store, *snapshot, observer);
+        },
         tasks_.Bind([this, loaded, done = std::move(done)]() mutable {
           if (!loaded->ok()) {
             return context_.host.Fatal(loaded->status().Annotate("loading a received snapshot"));
@@ -76,17 +77,19 @@ class LoadingSink final : public consensus::SnapshotSink {
 }  // namespace
 
 std::unique_ptr<consensus::SnapshotSource> ShardSnapshots::StartSnapshot(
-    MemberId to, std::uint32_t peer_max_format, consensus::Snapshot* meta) {
-  const store::Store* store = context_.host.UsableStore();
+    MemberId to, bool tables_visible, consensus::Snapshot* meta) {
+  const store::Store* store = context_.replica.UsableStore();
   if (store == nullptr) return nullptr;
+  const PeerLiveness::Report* report = context_.gate.liveness().Find(to);
+  const std::uint32_t peer_max_format = report == nullptr ? kFirstFormat : report->max_format;
   // File snapshots came with the programs that support this format, but do not depend on it.
   if (std::min(peer_max_format, context_.options.max_format) >= kResumableFormat) {
     const SnapshotExporter::Progress progress = exporter_.Poll(to, meta);
     if (progress == SnapshotExporter::Progress::kPending) return nullptr;
     if (progress == SnapshotExporter::Progress::kCopied) return std::make_unique<CopiedSource>();
   }
-  if (!context_.host.TablesAreVisible()) return nullptr;
-  consensus::AppliedState applied = context_.host.Applied();
+  if (!tables_visible) return nullptr;
+  consensus::AppliedState applied = context_.replica.Applied();
   meta->index = applied.index;
   meta->term = applied.term;
   meta->members = std::move(applied.members);

@@ -2,13 +2,12 @@
 // sources and sinks of either kind. Core executor only.
 #pragma once
 
-#include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
 
+#include "storage/node/snapshots/snapshot_context.h"
 #include "storage/node/snapshots/snapshot_exporter.h"
-#include "storage/node/snapshots/snapshot_host.h"
 #include "storage/node/snapshots/snapshot_importer.h"
 
 namespace etalon::storage {
@@ -18,9 +17,9 @@ class ShardSnapshots {
   explicit ShardSnapshots(const SnapshotContext& context)
       : context_(context), exporter_(context), importer_(context) {}
 
-  // These two are as in consensus::Replica::Owner. `peer_max_format` tells the member's version.
-  std::unique_ptr<consensus::SnapshotSource> StartSnapshot(MemberId to,
-                                                           std::uint32_t peer_max_format,
+  // These two are as in consensus::Replica::Owner. `tables_visible` tells whether a read of the
+  // store sees the tables of all applied entries.
+  std::unique_ptr<consensus::SnapshotSource> StartSnapshot(MemberId to, bool tables_visible,
                                                            consensus::Snapshot* meta);
   std::unique_ptr<consensus::SnapshotSink> StartRestore(const consensus::Snapshot& meta);
   // Returns the state machine of the fresh generation, which was loaded while the sink finished.

@@ -117,7 +117,7 @@ void SnapshotExporter::OnCopy(MemberId from, const std::string& name,
   const LogIndex index(report.index());
   if (member.files && member.files->name != name) Drop(member);
   if (!LogContinues(index)) return SendDiscard(from, name);
-  context_.host.KeepLogFor(from, index);
+  context_.replica.raft().KeepLogFor(from, index);
   if (report.state() != v1::FileReport::READY) return;
 
   consensus::Snapshot copied{
@@ -127,14 +127,14 @@ void SnapshotExporter::OnCopy(MemberId from, const std::string& name,
   const bool is_member = std::ranges::count(copied.members.voters, from) != 0 ||
                          std::ranges::count(copied.members.learners, from) != 0;
   if (context_.log.TermAt(index) != copied.term || !is_member) return SendDiscard(from, name);
-  if (index <= context_.host.Applied().index) member.copied = std::move(copied);
+  if (index <= context_.replica.Applied().index) member.copied = std::move(copied);
 }
 
 void SnapshotExporter::OnWanted(MemberId from) {
   Member& member = members_.at(from);
   if (!member.files) return StartExport(from);
   member.files->used_at = context_.Now();
-  context_.host.KeepLogFor(from, LogIndex(member.files->manifest.min_index()));
+  context_.replica.raft().KeepLogFor(from, LogIndex(member.files->manifest.min_index()));
   if (!member.files->listed) return;
   v1::FileSnapshotMessage message;
   *message.mutable_manifest() = member.files->manifest;
@@ -143,14 +143,14 @@ void SnapshotExporter::OnWanted(MemberId from) {
 
 void SnapshotExporter::StartExport(MemberId to) {
   Member& member = members_.at(to);
-  store::Store* store = context_.host.UsableStore();
+  store::Store* store = context_.replica.UsableStore();
   if (store == nullptr || context_.Now() < member.retry_at) return;
-  const LogIndex applied = context_.host.Applied().index;
+  const LogIndex applied = context_.replica.Applied().index;
   Export& files = AddExport({random_.NextId(), to});
   const std::string generation = files.generation;
   files.manifest.set_min_index(applied.value());
   files.used_at = context_.Now();
-  context_.host.KeepLogFor(to, applied);
+  context_.replica.raft().KeepLogFor(to, applied);
   store->Export(
       context_.stores.PathOf(generation),
       tasks_.Bind([this, token = files.tasks.token(), to, generation](const Status& status) {
@@ -207,7 +207,7 @@ void SnapshotExporter::OnRead(MemberId from, const std::string& name, const v1::
       files.tasks.Bind([this, &files, from, payload] {
         --files.reads;
         if (!payload->ok()) return Fail(from, payload->status());
-        (void)context_.host.SendToMember(from, Lane::kBulk, std::move(*payload).value());
+        (void)context_.gate.SendToMember(from, Lane::kBulk, std::move(*payload).value());
       }));
 }
 

@@ -11,7 +11,7 @@
 
 #include "env/task_scope.h"
 #include "storage/node/snapshots/saved_export.h"
-#include "storage/node/snapshots/snapshot_host.h"
+#include "storage/node/snapshots/snapshot_context.h"
 
 namespace etalon::storage {
 

@@ -10,7 +10,7 @@
 #include "engine/store/tree_remover.h"
 #include "env/task_scope.h"
 #include "storage/node/snapshots/file_download.h"
-#include "storage/node/snapshots/snapshot_host.h"
+#include "storage/node/snapshots/snapshot_context.h"
 
 namespace etalon::storage {
 

@@ -10,7 +10,10 @@
 #include "engine/store/store_set.h"
 #include "env/env.h"
 #include "etalon/v1/replication.pb.h"
+#include "storage/node/base/node_resources.h"
 #include "storage/node/base/options.h"
+#include "storage/node/membership/raft_gate.h"
+#include "storage/node/membership/replica_state.h"
 
 namespace etalon::storage {
 
@@ -21,28 +24,16 @@ inline constexpr std::size_t kFileChunksInFlight = 16;
 // The size of the largest chunk that a sender serves.
 inline constexpr std::uint32_t kMaxFileChunkBytes = 1U << 20U;
 
-class SnapshotHost {
- public:
-  virtual ~SnapshotHost() = default;
-  // Null if the replica is uninitialized or cannot apply.
-  virtual store::Store* UsableStore() = 0;
-  // Whether a read of that store sees the tables of all applied entries.
-  virtual bool TablesAreVisible() { return true; }
-  virtual consensus::AppliedState Applied() = 0;
-  // Of the state machine that a snapshot brings.
-  virtual bucket::Observer& StateObserver() = 0;
-  virtual void KeepLogFor(MemberId member, LogIndex index) = 0;
-  virtual SendResult SendToMember(MemberId to, Lane lane, std::string payload) = 0;
-  virtual void Fatal(const Status& status) = 0;
-};
-
 // Everything must outlive the objects that are given a copy.
 struct SnapshotContext {
   Env& env;
   const NodeOptions& options;
   store::StoreSet& stores;
   const log::SegmentedLog& log;
-  SnapshotHost& host;
+  ShardHost& host;
+  ReplicaState& replica;
+  RaftGate& gate;
+  bucket::Observer& observer;  // Of the state machine that a snapshot brings.
 
   static std::string PayloadOf(const v1::FileSnapshotMessage& message) {
     std::string payload(1, consensus::Replica::kOwnerPayload);
@@ -52,7 +43,7 @@ struct SnapshotContext {
   // The message may be lost. Both ends repeat their requests.
   void Send(MemberId to, const std::string& name, v1::FileSnapshotMessage message) const {
     message.set_name(name);
-    (void)host.SendToMember(to, Lane::kControl, PayloadOf(message));
+    (void)gate.SendToMember(to, Lane::kControl, PayloadOf(message));
   }
   const consensus::SnapshotStreamOptions& stream() const { return options.raft.snapshot; }
   SteadyTime Now() const { return env.clock.Now(); }
