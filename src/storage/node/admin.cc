@@ -255,7 +255,7 @@ void Admin::ApplyTopology(const v1::ApplyTopologyRequest& request, Done done) {
   Status check = bucket::CheckTopologyChange(shard_.state().topology(), request.topology());
   if (check.ok()) check = bucket::CheckTopologyFormat(request.topology(), shard_.state().version());
   if (check.reason() == Reason::kTopologyConflict)
-    shard_.NoteConflict(TopologyVersion(request.topology().version()));
+    shard_.health().NoteConflict(TopologyVersion(request.topology().version()));
   if (!check.ok() || request.dry_run()) return done(check.ok() ? AdminDone() : AdminFailure(check));
   if (request.topology().version() == shard_.state().topology().version()) return done(AdminDone());
   v1::Control control;
@@ -271,7 +271,7 @@ void Admin::ApplySettings(const v1::ApplySettingsRequest& request, Done done) {
   shard_.ProposeControl(std::move(control),
                         [this, version, done = std::move(done)](const Status& status) mutable {
                           if (status.reason() == Reason::kTopologyConflict)
-                            shard_.NoteConflict(version);
+                            shard_.health().NoteConflict(version);
                           done(status.ok() ? AdminDone() : AdminFailure(status));
                         });
 }
@@ -294,7 +294,7 @@ void Admin::TransferLeader(const v1::TransferLeaderRequest& request, Deadline de
     if (!to) return done(AdminFailure(NotFound("this shard has no member '" + request.to() + "'")));
     if (*to == identity_.member) return done(AdminDone());
   }
-  shard_.HandOver(to, deadline, [done = std::move(done)](const Status& status) mutable {
+  shard_.health().HandOver(to, deadline, [done = std::move(done)](const Status& status) mutable {
     done(status.ok() ? AdminDone() : AdminFailure(status));
   });
 }

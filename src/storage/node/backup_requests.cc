@@ -158,8 +158,8 @@ Status BackupRequests::CheckRefillable(const v1::RestoreRequest& request) const 
 
 Status BackupRequests::CheckTakesLoad() const {
   if (!shard_.is_leader()) return shard_.NotLeader();
-  ETALON_RETURN_IF_ERROR(shard_.WritesAllowed());
-  if (shard_.WritePressure() > kMaxRestorePressure) {
+  ETALON_RETURN_IF_ERROR(shard_.health().WritesAllowed());
+  if (shard_.health().WritePressure() > kMaxRestorePressure) {
     return ResourceExhausted("the store or a follower is behind. Back off and retry");
   }
   return OkStatus();

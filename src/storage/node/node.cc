@@ -341,7 +341,7 @@ void Node::Shutdown(Deadline deadline, UniqueFunction<void()> done) {
   auto shared = std::make_shared<UniqueFunction<void()>>(std::move(done));
   if (!shard_ || !shard_->is_leader() || !shard_->replica().BestSuccessor())
     return WaitQuiet(deadline, shared);
-  shard_->HandOver(std::nullopt, deadline, [this, deadline, shared](const Status& status) {
+  shard_->health().HandOver(std::nullopt, deadline, [this, deadline, shared](const Status& status) {
     if (!status.ok()) env_.log.Warning("hand_over_failed", {{"why", status.ToString()}});
     WaitQuiet(deadline, shared);
   });

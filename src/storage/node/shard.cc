@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "common/check.h"
-#include "engine/store/keys.h"
 #include "proto/elements.h"
 #include "proto/replies.h"
 #include "proto/wire.h"
@@ -24,15 +23,14 @@ Status OutcomeUnknown() {
 Shard::Shard(const NodeResources& node)
     : node_(node),
       random_(node.env.random.Fork()),
-      feed_(node.env, node.identity),
-
-      clock_(node.env.clock, gate_.liveness(), node.identity.member, node.options.tick),
-      disk_(node.options, gate_.liveness(), node.env.log),
       checkpointer_(
           node.env.clock, node.env.log,
           {node.options.checkpoint_bytes,
            Checkpointer::StaggeredInterval(node.options.checkpoint_every, node.identity.member)},
           [&host = node.host](const Status& status) { host.Fatal(status); }),
+      feed_(node.env, node.identity),
+
+      clock_(node.env.clock, gate_.liveness(), node.identity.member, node.options.tick),
       snapshots_(
           {node.env, node.options, node.stores, node.log, node.host, replica_, gate_, *this}) {}
 
@@ -53,7 +51,7 @@ Result<std::unique_ptr<Shard>> Shard::Open(const NodeResources& node) {
     ETALON_RETURN_IF_ERROR(shard->StartEngine(*store, std::move(state)));
   }
   ETALON_RETURN_IF_ERROR(shard->tables_.Open());
-  shard->CheckDisk();
+  shard->health_.CheckDisk();
   ETALON_RETURN_IF_ERROR(shard->replica_.OpenRaft(*shard));
   shard->Tick();
   return shard;
@@ -69,34 +67,6 @@ Status Shard::StartEngine(store::Store& store, std::unique_ptr<bucket::StateMach
   replica_.SetState(store, std::move(loaded));
   checkpointer_.SetStore(store, state().applied_index());
   return tables_.SetStore(state(), store);
-}
-
-Status Shard::AdmitsWrites() const {
-  if (replica_.handing_over()) return NotLeader();
-  if (state().retired()) return FailedPrecondition(Reason::kShardRetired, "this shard is retired");
-  return OkStatus();
-}
-
-Status Shard::WritesAllowed() const {
-  ETALON_RETURN_IF_ERROR(AdmitsWrites());
-  ETALON_RETURN_IF_ERROR(DiskTakesWrites());
-  return disk_.CheckMajority();
-}
-
-Status Shard::DeletesAllowed() const {
-  ETALON_RETURN_IF_ERROR(AdmitsWrites());
-  ETALON_RETURN_IF_ERROR(disk_.CheckDeletes());
-  return store().Health();
-}
-
-double Shard::WritePressure() const {
-  return std::max(store().Pressure(), replica_.raft().log_pressure());
-}
-
-Status Shard::DiskTakesWrites() const {
-  ETALON_RETURN_IF_ERROR(disk_.CheckLocal());
-  ETALON_RETURN_IF_ERROR(node_.log.Health());
-  return store().Health();
 }
 
 // ---- proposing ----------------------------------------------------------------------------------
@@ -175,24 +145,6 @@ void Shard::ChangeMembers(MemberChange change, MemberId member, const std::strin
   proposals_.Add(proposed->index, {proposed->term, {}, std::move(done)});
 }
 
-void Shard::HandOver(std::optional<MemberId> to, Deadline deadline, ControlDone done) {
-  if (replica_.handing_over())
-    return done(Unavailable(Reason::kNone, "another leadership transfer is in progress"));
-  if (to && !disk_.MayLead(*to)) {
-    return done(FailedPrecondition(
-        Reason::kDiskFull, "replica " + replica_.peers().NameOf(*to).value_or(ToHex(to->value())) +
-                               " cannot accept writes because its disk is full or overloaded. Free "
-                               "space on it, or transfer leadership to another replica"));
-  }
-  if (!to) to = replica_.raft().BestSuccessor([this](MemberId m) { return disk_.MayLead(m); });
-  if (!to) to = replica_.raft().BestSuccessor();  // reads go on with any of them
-  if (!to) {
-    return done(FailedPrecondition(Reason::kNoQuorum,
-                                   "there is no other voter that could lead this shard now"));
-  }
-  replica_.TransferLeadership(*to, deadline, std::move(done));
-}
-
 // ---- consensus::Replica::Owner ------------------------------------------------------------------
 
 Status Shard::Apply(std::span<const consensus::Entry> entries,
@@ -201,7 +153,7 @@ Status Shard::Apply(std::span<const consensus::Entry> entries,
   if (!outcomes.ok()) {
     const Status& why = outcomes.status();
     if (why.code() == Code::kResourceExhausted) {
-      CheckDisk();
+      health_.CheckDisk();
       return why;
     }
     node_.host.Fatal(why.Annotate("applying the log"));
@@ -359,9 +311,9 @@ void Shard::FlushFeed() {
 void Shard::Tick() {
   tick_ = node_.env.core.PostAt(Now() + node_.options.tick, [this] { Tick(); });
   clock_.OnTick();
-  if (disk_.MeasurementDue(Now())) CheckDisk();
-  snapshots_.OnTick(Staleness() < PeerLiveness::kAliveFor, !disk_.CheckLocal().ok());
-  tables_.OnTick(replica_.raft().NeededAfter(), disk_.LogBudget().snapshot);
+  if (health_.disk().MeasurementDue(Now())) health_.CheckDisk();
+  snapshots_.OnTick(Staleness() < PeerLiveness::kAliveFor, !health_.disk().CheckLocal().ok());
+  tables_.OnTick(replica_.raft().NeededAfter(), health_.disk().LogBudget().snapshot);
   replica_.raft().BatchAppends(tables_.MovesUnderLoad());
   if (!formed()) return;
   if (Status health = store().Health(); health.code() == Code::kDataLoss)
@@ -371,7 +323,7 @@ void Shard::Tick() {
   resharding().MeasureBuckets();
   FlushFeed();
   ObserveMembers();
-  ApplyDiskPolicy();
+  health_.ApplyDiskPolicy();
   checkpointer_.BeginIfDue(state().applied_index());
 }
 
@@ -380,32 +332,6 @@ void Shard::ObserveMembers() {
   const bool compared = resharding().comparison().Settled().ok();
   gate_.link().SetComparedShards(compared ? transfer::DigestOfShards(state().topology()) : 0);
   gate_.ObserveMembers();
-}
-
-void Shard::CheckDisk() {
-  const auto all = store::DataRange();
-  const std::uint64_t store_bytes = formed() ? store().ApproximateBytes(all.begin, all.end) : 0;
-  disk_.OnMeasured(node_.env.disk.FreeBytes(), Now(), {node_.log.SizeBytes(), store_bytes});
-  checkpointer_.SetAppliedBytesLimit(disk_.CheckpointBytes());
-  if (formed() && !disk_.CheckLocal().ok()) replica_.mutable_store().CompactDeletions();
-}
-
-// A leader whose disk is full transfers leadership to a replica that can take writes.
-void Shard::ApplyDiskPolicy() {
-  if (!is_leader()) return disk_.ResetMajority();
-  const Status local = DiskTakesWrites();
-  const bool full = local.reason() == Reason::kDiskFull;
-  disk_.UpdateMajority(replica_.raft().members().voters, node_.identity.member, full, Now());
-  if (!full || replica_.handing_over() || !disk_.MayStepDown(Now())) return;
-  const auto to = replica_.raft().BestSuccessor([this](MemberId m) { return disk_.MayLead(m); });
-  if (!to) return;
-  disk_.OnStepDownStarted(Now());
-  node_.env.log.Warning("leader_gives_way",
-                        {{"to", replica_.peers().NameOf(*to).value_or(ToHex(to->value()))},
-                         {"why", local.message()}});
-  HandOver(*to, Deadline::After(Now(), std::chrono::seconds(1)), [this](const Status& status) {
-    if (!status.ok()) disk_.OnStepDownFailed(Now());
-  });
 }
 
 void Shard::Checkpoint(ControlDone done) {
@@ -421,41 +347,13 @@ bool Shard::Quiet() const {
 }
 
 AlertFacts Shard::Facts() const {
-  AlertFacts f;
-  f.formed = formed();
+  AlertFacts f = health_.Facts();
   if (!f.formed) return f;
-  f.leader = replica_.elected();
-  f.leader_known = static_cast<bool>(replica_.leader());
-  f.since_leader = gate_.since_leader();
-  f.lag = gate_.lag();
-  if (f.leader) {
-    for (const auto& member : state().members()) {
-      if (member.member() == node_.identity.member.value()) continue;
-      const bool responds = gate_.liveness().Responds(MemberId(member.member()), Now());
-      f.others.push_back({member.name(), member.learner(), responds});
-    }
-  }
-  f.sending = !state().outgoing().empty();
-  f.receiving = !state().incoming().empty();
-  f.quarantined = state().counts().quarantined();
-  f.stale_term = static_cast<bool>(gate_.MissedRecovery());
-  f.diverged = Diverged();
   resharding().AddAlerts(&f);
-  f.disk_full = disk_.AlertText();
   f.write_limits = calls_->RejectingLimits();
   if (const std::optional<UnixTime> time = NextCollectionTime())
     f.clock_skew = clock_.DescribeSkew(state().members(), *time);
   f.snapshot_blocked = snapshots_.Blocked();
-  for (const Status& s : {node_.log.Health(), store().Health()}) {
-    if (s.reason() == Reason::kOverloaded) {
-      f.store_behind = true;
-      continue;
-    }
-    if (s.ok() || s.message() == f.store_failure) continue;
-    f.store_failure += (f.store_failure.empty() ? "" : "; ") + s.message();
-  }
-  f.config_conflict = conflicts_.Describe(state());
-  f.collection_incomplete = !state().topology().complete();
   return f;
 }
 

@@ -18,12 +18,11 @@
 #include "storage/node/base/proposals.h"
 #include "storage/node/base/replica_parts.h"
 #include "storage/node/calls/calls.h"
-#include "storage/node/config_conflicts.h"
-#include "storage/node/disk_policy.h"
 #include "storage/node/expiry_sweeper.h"
 #include "storage/node/feed_driver.h"
 #include "storage/node/membership/raft_gate.h"
 #include "storage/node/membership/replica_state.h"
+#include "storage/node/replica_health.h"
 #include "storage/node/resharding.h"
 #include "storage/node/shard_clock.h"
 #include "storage/node/snapshots/shard_snapshots.h"
@@ -35,7 +34,6 @@ class Shard final : private consensus::Replica::Owner,
                     private bucket::Observer,
                     private CallHost,
 
-                    private WriteAdmission,
                     private Proposer,
 
                     private ShardTables::Host,
@@ -59,6 +57,7 @@ class Shard final : private consensus::Replica::Owner,
   const NodeOptions& options() const { return node_.options; }
   Calls& calls() { return *calls_; }
   RaftGate& gate() { return gate_; }
+  ReplicaHealth& health() { return health_; }
   ShardTables& tables() { return tables_; }
   ShardClock& clock() { return clock_; }
   // The collection time that an entry proposed now would set. Only a leader that knows enough wall
@@ -76,8 +75,6 @@ class Shard final : private consensus::Replica::Owner,
     return gate_.Staleness();
   }  // how old its state may be; max: unknown
   Status NotLeader() const { return replica_.NotLeader(); }
-  Status WritesAllowed() const override;
-  double WritePressure() const override;
   // False while a failed store write leaves the state ahead of the store.
   bool store_is_current() const { return replica_.store_is_current(); }
 
@@ -96,16 +93,10 @@ class Shard final : private consensus::Replica::Owner,
   enum class MemberChange { kAddLearner, kPromote, kRemove };
   void ChangeMembers(MemberChange change, MemberId member, const std::string& name,
                      ControlDone done);
-  // Stops admitting writes, hands leadership to `to` (or to the best voter), admits again.
-  void HandOver(std::optional<MemberId> to, Deadline deadline, ControlDone done);
   void Checkpoint(ControlDone done);
   void ReadBarrier(Deadline deadline, UniqueFunction<void(Status)> done) {
     replica_.ReadBarrier(deadline, std::move(done));
   }
-
-  // Another content of this version was seen: an alert until a newer one is applied.
-  void NoteConflict(TopologyVersion version) { conflicts_.Note(version); }
-  void NoteConflict(SettingsVersion version) { conflicts_.Note(version); }
 
   // ---- observation ----
   AlertFacts Facts() const;
@@ -125,7 +116,7 @@ class Shard final : private consensus::Replica::Owner,
   }
   consensus::AppliedState Applied() override { return replica_.Applied(); }
   LogIndex CheckpointIndex() override { return checkpointer_.index(); }
-  consensus::LogBudget BudgetForLog() override { return disk_.LogBudget(); }
+  consensus::LogBudget BudgetForLog() override { return health_.disk().LogBudget(); }
   void OnRole(const consensus::RaftStatus& status) override;
   SendResult SendToMember(MemberId to, Lane lane, std::string bytes) override {
     return gate_.SendToMember(to, lane, std::move(bytes));
@@ -171,7 +162,6 @@ class Shard final : private consensus::Replica::Owner,
   std::vector<ShardUid> ComparedShards() const override {
     return resharding().comparison().Compared();
   }
-  Status DeletesAllowed() const override;
   Status ProposeCalls(std::vector<CallTicket>& tickets) override;
   void Reply(const CallTicket& ticket, const Status& status, std::string result) override;
   bool MayReply(const NodeName& to) const override { return node_.host.MayReply(to); }
@@ -180,7 +170,6 @@ class Shard final : private consensus::Replica::Owner,
   }
 
   // Resharding::Owner
-  std::uint64_t SpareBytes() const override { return disk_.SpareBytes(); }
   Result<Position> Append(v1::Control control, ControlDone done) override;
   void Send(const NodeName& to, Lane lane, v1::NodeMessage message) override;
   void StartHold(std::uint32_t bucket) override { calls_->StartHold(bucket); }
@@ -189,10 +178,6 @@ class Shard final : private consensus::Replica::Owner,
   void Tick();
   void FlushFeed();
   void ObserveMembers();
-  void CheckDisk();
-  Status AdmitsWrites() const;
-  Status DiskTakesWrites() const;
-  void ApplyDiskPolicy();
   Result<consensus::Proposed> ProposeEntry(v1::LogEntry entry,
                                            std::span<const CallTicket> calls = {});
   Result<consensus::Proposed> ProposeCommand(v1::Control control);
@@ -203,18 +188,17 @@ class Shard final : private consensus::Replica::Owner,
   Random random_;
   ReplicaContext context_{node_.env.clock, node_.env.core, node_.env.disk.readers(), node_.env.log};
   ReplicaState replica_{node_};
-  RaftGate gate_{node_, replica_, [this] { return DiskTakesWrites(); }};
-  const ReplicaParts parts_{context_, replica_, *this, *this};
+  RaftGate gate_{node_, replica_, [this] { return health_.DiskTakesWrites(); }};
+  Checkpointer checkpointer_;
+  ReplicaHealth health_{node_, replica_, gate_, checkpointer_};
+  const ReplicaParts parts_{context_, replica_, health_, *this};
 
   std::unique_ptr<Resharding> resharding_;  // It belongs to one state machine.
   std::unique_ptr<Calls> calls_;
   FeedDriver feed_;
   Proposals proposals_;
 
-  ConfigConflicts conflicts_;
   ShardClock clock_;
-  DiskPolicy disk_;
-  Checkpointer checkpointer_;
   ExpirySweeper sweeper_{parts_,
                          [this](RoutingValue value) {
                            return calls_->functions().ExpiryFilterOf(value, UnixTime()).settled;

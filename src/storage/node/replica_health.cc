@@ -1,0 +1,128 @@
+#include "storage/node/replica_health.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "engine/store/keys.h"
+
+namespace etalon::storage {
+
+ReplicaHealth::ReplicaHealth(const NodeResources& node, ReplicaState& replica, const RaftGate& gate,
+                             Checkpointer& checkpointer)
+    : node_(node),
+      replica_(replica),
+      gate_(gate),
+      checkpointer_(checkpointer),
+      disk_(node.options, gate.liveness(), node.env.log) {}
+
+Status ReplicaHealth::AdmitsWrites() const {
+  if (replica_.handing_over()) return replica_.NotLeader();
+  if (replica_.State().retired())
+    return FailedPrecondition(Reason::kShardRetired, "this shard is retired");
+  return OkStatus();
+}
+
+Status ReplicaHealth::WritesAllowed() const {
+  ETALON_RETURN_IF_ERROR(AdmitsWrites());
+  ETALON_RETURN_IF_ERROR(DiskTakesWrites());
+  return disk_.CheckMajority();
+}
+
+Status ReplicaHealth::DeletesAllowed() const {
+  ETALON_RETURN_IF_ERROR(AdmitsWrites());
+  ETALON_RETURN_IF_ERROR(disk_.CheckDeletes());
+  return replica_.Store().Health();
+}
+
+double ReplicaHealth::WritePressure() const {
+  return std::max(replica_.Store().Pressure(), replica_.raft().log_pressure());
+}
+
+Status ReplicaHealth::DiskTakesWrites() const {
+  ETALON_RETURN_IF_ERROR(disk_.CheckLocal());
+  ETALON_RETURN_IF_ERROR(node_.log.Health());
+  return replica_.Store().Health();
+}
+
+void ReplicaHealth::CheckDisk() {
+  const auto all = store::DataRange();
+  const std::uint64_t store_bytes =
+      replica_.formed() ? replica_.Store().ApproximateBytes(all.begin, all.end) : 0;
+  disk_.OnMeasured(node_.env.disk.FreeBytes(), node_.Now(), {node_.log.SizeBytes(), store_bytes});
+  checkpointer_.SetAppliedBytesLimit(disk_.CheckpointBytes());
+  if (replica_.formed() && !disk_.CheckLocal().ok()) replica_.mutable_store().CompactDeletions();
+}
+
+// A leader whose disk is full transfers leadership to a replica that can take writes.
+void ReplicaHealth::ApplyDiskPolicy() {
+  if (!replica_.IsLeader()) return disk_.ResetMajority();
+  const Status local = DiskTakesWrites();
+  const bool full = local.reason() == Reason::kDiskFull;
+  disk_.UpdateMajority(replica_.raft().members().voters, node_.identity.member, full, node_.Now());
+  if (!full || replica_.handing_over() || !disk_.MayStepDown(node_.Now())) return;
+  const auto to = replica_.raft().BestSuccessor([this](MemberId m) { return disk_.MayLead(m); });
+  if (!to) return;
+  disk_.OnStepDownStarted(node_.Now());
+  node_.env.log.Warning("leader_gives_way",
+                        {{"to", replica_.peers().NameOf(*to).value_or(ToHex(to->value()))},
+                         {"why", local.message()}});
+  HandOver(*to, Deadline::After(node_.Now(), std::chrono::seconds(1)),
+           [this](const Status& status) {
+             if (!status.ok()) disk_.OnStepDownFailed(node_.Now());
+           });
+}
+
+void ReplicaHealth::HandOver(std::optional<MemberId> to, Deadline deadline, ControlDone done) {
+  if (replica_.handing_over())
+    return done(Unavailable(Reason::kNone, "another leadership transfer is in progress"));
+  if (to && !disk_.MayLead(*to)) {
+    return done(FailedPrecondition(
+        Reason::kDiskFull, "replica " + replica_.peers().NameOf(*to).value_or(ToHex(to->value())) +
+                               " cannot accept writes because its disk is full or overloaded. Free "
+                               "space on it, or transfer leadership to another replica"));
+  }
+  if (!to) to = replica_.raft().BestSuccessor([this](MemberId m) { return disk_.MayLead(m); });
+  if (!to) to = replica_.raft().BestSuccessor();  // reads go on with any of them
+  if (!to) {
+    return done(FailedPrecondition(Reason::kNoQuorum,
+                                   "there is no other voter that could lead this shard now"));
+  }
+  replica_.TransferLeadership(*to, deadline, std::move(done));
+}
+
+AlertFacts ReplicaHealth::Facts() const {
+  AlertFacts f;
+  f.formed = replica_.formed();
+  if (!f.formed) return f;
+  f.leader = replica_.elected();
+  f.leader_known = static_cast<bool>(replica_.leader());
+  f.since_leader = gate_.since_leader();
+  f.lag = gate_.lag();
+  if (f.leader) {
+    for (const auto& member : replica_.State().members()) {
+      if (member.member() == node_.identity.member.value()) continue;
+      const bool responds = gate_.liveness().Responds(MemberId(member.member()), node_.Now());
+      f.others.push_back({member.name(), member.learner(), responds});
+    }
+  }
+  f.sending = !replica_.State().outgoing().empty();
+  f.receiving = !replica_.State().incoming().empty();
+  f.quarantined = replica_.State().counts().quarantined();
+  f.stale_term = static_cast<bool>(gate_.MissedRecovery());
+  f.diverged = gate_.Diverged();
+  f.disk_full = disk_.AlertText();
+  for (const Status& s : {node_.log.Health(), replica_.Store().Health()}) {
+    if (s.reason() == Reason::kOverloaded) {
+      f.store_behind = true;
+      continue;
+    }
+    if (s.ok() || s.message() == f.store_failure) continue;
+    f.store_failure += (f.store_failure.empty() ? "" : "; ") + s.message();
+  }
+  f.config_conflict = conflicts_.Describe(replica_.State());
+  f.collection_incomplete = !replica_.State().topology().complete();
+  return f;
+}
+
+}  // namespace etalon::storage

@@ -1,0 +1,63 @@
+// What the condition of a replica's disk, log and store means for its shard: it admits writes,
+// moves leadership to a replica that can take them, and gathers the facts for alerts. Core executor
+// only.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "storage/node/alerts.h"
+#include "storage/node/base/checkpointer.h"
+#include "storage/node/base/node_resources.h"
+#include "storage/node/base/replica_parts.h"
+#include "storage/node/config_conflicts.h"
+#include "storage/node/disk_policy.h"
+#include "storage/node/membership/raft_gate.h"
+#include "storage/node/membership/replica_state.h"
+
+namespace etalon::storage {
+
+class ReplicaHealth final : public WriteAdmission {
+ public:
+  // The references must outlive the instance.
+  ReplicaHealth(const NodeResources& node, ReplicaState& replica, const RaftGate& gate,
+                Checkpointer& checkpointer);
+
+  // ---- Admission, only while the replica is formed. ----
+  Status WritesAllowed() const override;
+  Status DeletesAllowed() const override;
+  double WritePressure() const override;
+  std::uint64_t SpareBytes() const override { return disk_.SpareBytes(); }
+  // OK, or why this replica's own disk, log or store takes no writes.
+  Status DiskTakesWrites() const;
+
+  // ---- The disk. ----
+  const DiskPolicy& disk() const { return disk_; }
+  // Measures the disk now.
+  void CheckDisk();
+  // Called at every tick of a formed replica.
+  void ApplyDiskPolicy();
+
+  // Stops admitting writes, hands leadership to `to` (or to the best voter), admits again. Calls
+  // `done` once.
+  void HandOver(std::optional<MemberId> to, Deadline deadline, ControlDone done);
+
+  // ---- Alerts. ----
+  // Another content of this version was seen: an alert until a newer one is applied.
+  void NoteConflict(TopologyVersion version) { conflicts_.Note(version); }
+  void NoteConflict(SettingsVersion version) { conflicts_.Note(version); }
+  // Shard::Facts adds what transfers, calls, clocks and snapshots report.
+  AlertFacts Facts() const;
+
+ private:
+  Status AdmitsWrites() const;
+
+  const NodeResources node_;
+  ReplicaState& replica_;
+  const RaftGate& gate_;
+  Checkpointer& checkpointer_;
+  DiskPolicy disk_;
+  ConfigConflicts conflicts_;
+};
+
+}  // namespace etalon::storage
