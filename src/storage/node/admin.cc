@@ -75,14 +75,15 @@ void Admin::Handle(const v1::AdminRequest& request, Done done) {
         return done(AdminFailure(InvalidArgument(
             "a membership change requires the member's disk ID, and its name when adding it")));
       }
-      const auto kind =
-          change.kind() == v1::ChangeMembersRequest::ADD_LEARNER ? Shard::MemberChange::kAddLearner
-          : change.kind() == v1::ChangeMembersRequest::PROMOTE   ? Shard::MemberChange::kPromote
-                                                                 : Shard::MemberChange::kRemove;
-      return shard_.ChangeMembers(kind, MemberId(change.member()), change.name(),
-                                  [done = std::move(done)](const Status& status) mutable {
-                                    done(status.ok() ? AdminDone() : AdminFailure(status));
-                                  });
+      using Kind = RaftProposer::MemberChange;
+      const auto kind = change.kind() == v1::ChangeMembersRequest::ADD_LEARNER ? Kind::kAddLearner
+                        : change.kind() == v1::ChangeMembersRequest::PROMOTE   ? Kind::kPromote
+                                                                               : Kind::kRemove;
+      return shard_.proposer().ChangeMembers(
+          kind, MemberId(change.member()), change.name(),
+          [done = std::move(done)](const Status& status) mutable {
+            done(status.ok() ? AdminDone() : AdminFailure(status));
+          });
     }
     case v1::AdminRequest::kTransferLeader:
       return TransferLeader(request.transfer_leader(), deadline, std::move(done));
@@ -182,12 +183,12 @@ void Admin::LogMarker(std::uint64_t marker, Checksums::Done done) {
   }
   v1::Control control;
   control.mutable_checksum()->set_id(marker);
-  shard_.ProposeControl(std::move(control),
-                        [this, marker, done = std::move(done)](const Status& status) mutable {
-                          if (!status.ok()) return done(status);
-                          done(checksums_.Poll(marker).value_or(
-                              Unavailable(Reason::kNone, "too many checksums are running")));
-                        });
+  shard_.proposer().ProposeControl(
+      std::move(control), [this, marker, done = std::move(done)](const Status& status) mutable {
+        if (!status.ok()) return done(status);
+        done(checksums_.Poll(marker).value_or(
+            Unavailable(Reason::kNone, "too many checksums are running")));
+      });
 }
 
 void Admin::DescribeFunctions(const v1::FunctionsRequest& request, Done done) {
@@ -198,9 +199,10 @@ void Admin::DescribeFunctions(const v1::FunctionsRequest& request, Done done) {
 }
 
 void Admin::Change(v1::Control control, Done done) {
-  shard_.ProposeControl(std::move(control), [done = std::move(done)](const Status& status) mutable {
-    done(status.ok() ? AdminDone() : AdminFailure(status));
-  });
+  shard_.proposer().ProposeControl(std::move(control),
+                                   [done = std::move(done)](const Status& status) mutable {
+                                     done(status.ok() ? AdminDone() : AdminFailure(status));
+                                   });
 }
 
 void Admin::Release(const v1::ReleaseQuarantineRequest& request, Done done) {
@@ -226,15 +228,14 @@ void Admin::Retire(Done done) {
 }
 
 void Admin::Split(v1::Control control, const std::string& task, Done done) {
-  shard_.ProposeControl(std::move(control),
-                        [this, task, done = std::move(done)](const Status& status) mutable {
-                          if (!status.ok()) return done(AdminFailure(status));
-                          v1::AdminResponse out;
-                          const auto it = shard_.state().splits().find(task);
-                          if (it != shard_.state().splits().end())
-                            *out.mutable_split() = bucket::ToProto(it->second);
-                          done(std::move(out));
-                        });
+  shard_.proposer().ProposeControl(
+      std::move(control), [this, task, done = std::move(done)](const Status& status) mutable {
+        if (!status.ok()) return done(AdminFailure(status));
+        v1::AdminResponse out;
+        const auto it = shard_.state().splits().find(task);
+        if (it != shard_.state().splits().end()) *out.mutable_split() = bucket::ToProto(it->second);
+        done(std::move(out));
+      });
 }
 
 v1::AdminResponse Admin::SplitStatus(const v1::SplitStatusRequest& request) const {
@@ -268,12 +269,11 @@ void Admin::ApplySettings(const v1::ApplySettingsRequest& request, Done done) {
   v1::Control control;
   *control.mutable_settings() = request.settings();
   const SettingsVersion version(request.settings().version());
-  shard_.ProposeControl(std::move(control),
-                        [this, version, done = std::move(done)](const Status& status) mutable {
-                          if (status.reason() == Reason::kTopologyConflict)
-                            shard_.health().NoteConflict(version);
-                          done(status.ok() ? AdminDone() : AdminFailure(status));
-                        });
+  shard_.proposer().ProposeControl(
+      std::move(control), [this, version, done = std::move(done)](const Status& status) mutable {
+        if (status.reason() == Reason::kTopologyConflict) shard_.health().NoteConflict(version);
+        done(status.ok() ? AdminDone() : AdminFailure(status));
+      });
 }
 
 void Admin::RaiseFormat(std::uint32_t format, Done done) {
@@ -416,7 +416,7 @@ v1::InfoResponse Admin::Info() const {
       static_cast<double>(shard_.calls().budget().ResultLimitBytes());
   // etalonctl compares its own clock with this one before it dates, chooses or expires a backup.
   gauges["wall_clock_seconds"] = static_cast<double>(UnixMillis(env_.clock.WallNow())) / 1000;
-  if (const std::optional<UnixTime> time = shard_.NextCollectionTime()) {
+  if (const std::optional<UnixTime> time = shard_.proposer().NextCollectionTime()) {
     gauges["clock_offset_seconds"] =
         std::chrono::duration<double>(env_.clock.WallNow() - *time).count();
   }

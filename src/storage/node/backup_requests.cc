@@ -172,12 +172,13 @@ void BackupRequests::Refill(const v1::RestoreRequest& request, Done<v1::RestoreS
   // An unknown field in a log entry would stop every replica.
   control.DiscardUnknownFields();
   const bool activates = !request.refill().complete().empty();
-  shard_.ProposeControl(std::move(control), [&shard = shard_, activates,
-                                             done = std::move(done)](const Status& status) mutable {
-    if (!status.ok()) return done(status);
-    if (activates) shard.resharding().OnReleased();
-    done(v1::RestoreState());
-  });
+  shard_.proposer().ProposeControl(
+      std::move(control),
+      [&shard = shard_, activates, done = std::move(done)](const Status& status) mutable {
+        if (!status.ok()) return done(status);
+        if (activates) shard.resharding().OnReleased();
+        done(v1::RestoreState());
+      });
 }
 
 void BackupRequests::Restore(const v1::RestoreRequest& request, Done<v1::RestoreState> done) {

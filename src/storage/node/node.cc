@@ -247,7 +247,7 @@ void Node::OnAdmin(const NodeName& from, const v1::AdminCall& call) {
 }
 
 void Node::OnPing(const NodeName& from, const v1::Ping& ping) {
-  if (shard_) shard_->clock().OnRouterClock(FromUnixMillis(ping.wall_time_millis()));
+  if (shard_) shard_->proposer().clock().OnRouterClock(FromUnixMillis(ping.wall_time_millis()));
   v1::NodeMessage out;
   v1::Pong& pong = *out.mutable_pong();
   pong.set_id(ping.id());

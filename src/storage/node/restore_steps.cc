@@ -61,7 +61,7 @@ void RestoreSteps::Propose(v1::RestoreStep step, Done done) {
   if (as_table) return BuildTable(std::move(step), std::move(done));
   v1::Control control;
   *control.mutable_restore() = std::move(step);
-  shard_.ProposeControl(std::move(control), std::move(done));
+  shard_.proposer().ProposeControl(std::move(control), std::move(done));
 }
 
 void RestoreSteps::BuildTable(v1::RestoreStep step, Done done) {
@@ -93,9 +93,9 @@ void RestoreSteps::ProposeTable(const v1::RestoreTable& command, Done done) {
     if (!status.ok() || !IsNext(control.restore_table().first_file())) return done(status);
     // This was the last table. Each replica applies the next entry once it has ingested them all.
     control.mutable_restore_table()->clear_table();
-    shard_.ProposeControl(std::move(control), std::move(done));
+    shard_.proposer().ProposeControl(std::move(control), std::move(done));
   });
-  shard_.ProposeControl(std::move(control), std::move(finish));
+  shard_.proposer().ProposeControl(std::move(control), std::move(finish));
 }
 
 }  // namespace etalon::storage

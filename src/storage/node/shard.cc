@@ -1,12 +1,9 @@
 #include "storage/node/shard.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "common/check.h"
-#include "proto/elements.h"
 #include "proto/replies.h"
-#include "proto/wire.h"
 
 namespace etalon::storage {
 
@@ -30,7 +27,6 @@ Shard::Shard(const NodeResources& node)
           [&host = node.host](const Status& status) { host.Fatal(status); }),
       feed_(node.env, node.identity),
 
-      clock_(node.env.clock, gate_.liveness(), node.identity.member, node.options.tick),
       snapshots_(
           {node.env, node.options, node.stores, node.log, node.host, replica_, gate_, *this}) {}
 
@@ -69,82 +65,6 @@ Status Shard::StartEngine(store::Store& store, std::unique_ptr<bucket::StateMach
   return tables_.SetStore(state(), store);
 }
 
-// ---- proposing ----------------------------------------------------------------------------------
-
-Result<consensus::Proposed> Shard::ProposeEntry(v1::LogEntry entry,
-                                                std::span<const CallTicket> calls) {
-  entry.set_version(state().version());
-  entry.set_log_time_millis(NextLogTime().value());
-  const UnixTime time = NextCollectionTime().value_or(UnixTime());
-  entry.set_collection_time_micros(UnixMicros(time));
-  clock_.OnProposed(time);
-  if (state().ttl_spaces()) {
-    const UnixTime next = std::max(time, state().collection_time());
-    entry.set_settled_time_micros(UnixMicros(calls_->functions().EarliestTime(next)));
-    if (!calls.empty()) entry.set_ttl_base_micros(UnixMicros(TtlBase()));
-  }
-  if (state().version() >= kRollbackFormat && Term(state().history().term()) != replica_.term()) {
-    entry.set_term_nonce(random_.NextId());
-  }
-  std::size_t size = entry.ByteSizeLong();
-  for (const CallTicket& call : calls) size += kElementOverhead + call.logged().size();
-  std::string bytes;
-  bytes.reserve(size);
-  entry.AppendToString(&bytes);
-  for (const CallTicket& call : calls)
-    AddElement(&bytes, v1::LogEntry::kCallsFieldNumber, call.logged());
-  auto proposed = replica_.raft().Propose(bytes);
-  if (proposed.ok()) return proposed;
-  Status status = proposed.status();
-  replica_.WithLeader(&status);
-  return status;
-}
-
-Status Shard::ProposeCalls(std::vector<CallTicket>& tickets) {
-  ETALON_ASSIGN_OR_RETURN(const consensus::Proposed proposed, ProposeEntry({}, tickets));
-  proposals_.Add(proposed.index, {proposed.term, std::move(tickets), nullptr});
-  return OkStatus();
-}
-
-Result<consensus::Proposed> Shard::ProposeCommand(v1::Control control) {
-  const std::optional<v1::TableFile> table = bucket::TableOf(control);
-  if (!tables_.KeepFileOf(table)) return Aborted(Reason::kNone, "the table file has expired");
-  v1::LogEntry entry;
-  *entry.mutable_control() = std::move(control);
-  ETALON_ASSIGN_OR_RETURN(const consensus::Proposed proposed, ProposeEntry(std::move(entry)));
-  tables_.KeepFileOf(table, proposed.index);
-  return proposed;
-}
-
-void Shard::ProposeControl(v1::Control control, ControlDone done) {
-  if (!is_leader()) return done(NotLeader());
-  auto proposed = ProposeCommand(std::move(control));
-  if (!proposed.ok()) return done(proposed.status());
-  proposals_.Add(proposed->index, {proposed->term, {}, std::move(done)});
-}
-
-Result<Proposer::Position> Shard::Append(v1::Control control, ControlDone done) {
-  ETALON_ASSIGN_OR_RETURN(const consensus::Proposed proposed, ProposeCommand(std::move(control)));
-  proposals_.Add(proposed.index, {proposed.term, {}, std::move(done)});
-  return Position{proposed.index, proposed.term};
-}
-
-void Shard::ChangeMembers(MemberChange change, MemberId member, const std::string& name,
-                          ControlDone done) {
-  auto proposed = change == MemberChange::kAddLearner ? replica_.raft().AddLearner(member, name)
-                  : change == MemberChange::kPromote  ? replica_.raft().AddVoter(member, name)
-                                                      : replica_.raft().Remove(member, name);
-  if (!proposed.ok()) {
-    Status status = proposed.status();
-    replica_.WithLeader(&status);
-    // What is so already is what was asked for.
-    if (status.code() == Code::kAlreadyExists) status = OkStatus();
-    if (status.code() == Code::kNotFound && change == MemberChange::kRemove) status = OkStatus();
-    return done(std::move(status));
-  }
-  proposals_.Add(proposed->index, {proposed->term, {}, std::move(done)});
-}
-
 // ---- consensus::Replica::Owner ------------------------------------------------------------------
 
 Status Shard::Apply(std::span<const consensus::Entry> entries,
@@ -172,7 +92,7 @@ Status Shard::Apply(std::span<const consensus::Entry> entries,
 }
 
 void Shard::Complete(bucket::EntryOutcome outcome) {
-  auto pending = proposals_.Take(outcome.index);
+  auto pending = proposer_.Take(outcome.index);
   if (!pending) return;
   if (pending->term != outcome.term) return Lose(std::move(*pending), NotLeader());
   for (std::size_t i = 0; i < pending->calls.size(); ++i) {
@@ -206,11 +126,11 @@ void Shard::OnRole(const consensus::RaftStatus& status) {
   if (lost) {
     calls_->OnLeadershipLost();
     sweeper_.OnLeadershipLost();
-    for (auto& [index, pending] : proposals_.TakeAll()) Lose(std::move(pending), OutcomeUnknown());
+    for (auto& [index, pending] : proposer_.TakeAll()) Lose(std::move(pending), OutcomeUnknown());
     feed_.Close(NotLeader());
   }
   if (new_reign && formed()) {
-    clock_.OnBecameLeader(state().log_time());
+    proposer_.clock().OnBecameLeader(state().log_time());
     gate_.link().liveness().OnBecameLeader(Now());
   }
   if ((new_reign || lost) && formed()) {
@@ -310,7 +230,7 @@ void Shard::FlushFeed() {
 
 void Shard::Tick() {
   tick_ = node_.env.core.PostAt(Now() + node_.options.tick, [this] { Tick(); });
-  clock_.OnTick();
+  proposer_.clock().OnTick();
   if (health_.disk().MeasurementDue(Now())) health_.CheckDisk();
   snapshots_.OnTick(Staleness() < PeerLiveness::kAliveFor, !health_.disk().CheckLocal().ok());
   tables_.OnTick(replica_.raft().NeededAfter(), health_.disk().LogBudget().snapshot);
@@ -342,17 +262,14 @@ void Shard::Checkpoint(ControlDone done) {
 
 // ---- observation --------------------------------------------------------------------------------
 
-bool Shard::Quiet() const {
-  return calls_->idle() && proposals_.size() == 0 && !replica_.handing_over();
-}
+bool Shard::Quiet() const { return calls_->idle() && proposer_.idle() && !replica_.handing_over(); }
 
 AlertFacts Shard::Facts() const {
   AlertFacts f = health_.Facts();
   if (!f.formed) return f;
   resharding().AddAlerts(&f);
   f.write_limits = calls_->RejectingLimits();
-  if (const std::optional<UnixTime> time = NextCollectionTime())
-    f.clock_skew = clock_.DescribeSkew(state().members(), *time);
+  f.clock_skew = proposer_.DescribeSkew();
   f.snapshot_blocked = snapshots_.Blocked();
   return f;
 }

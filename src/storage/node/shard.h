@@ -22,9 +22,9 @@
 #include "storage/node/feed_driver.h"
 #include "storage/node/membership/raft_gate.h"
 #include "storage/node/membership/replica_state.h"
+#include "storage/node/raft_proposer.h"
 #include "storage/node/replica_health.h"
 #include "storage/node/resharding.h"
-#include "storage/node/shard_clock.h"
 #include "storage/node/snapshots/shard_snapshots.h"
 #include "storage/node/tables/shard_tables.h"
 
@@ -33,8 +33,6 @@ namespace etalon::storage {
 class Shard final : private consensus::Replica::Owner,
                     private bucket::Observer,
                     private CallHost,
-
-                    private Proposer,
 
                     private ShardTables::Host,
                     private Resharding::Owner {
@@ -58,13 +56,8 @@ class Shard final : private consensus::Replica::Owner,
   Calls& calls() { return *calls_; }
   RaftGate& gate() { return gate_; }
   ReplicaHealth& health() { return health_; }
+  RaftProposer& proposer() { return proposer_; }
   ShardTables& tables() { return tables_; }
-  ShardClock& clock() { return clock_; }
-  // The collection time that an entry proposed now would set. Only a leader that knows enough wall
-  // clocks has one, from format 6 on.
-  std::optional<UnixTime> NextCollectionTime() const override {
-    return is_leader() ? clock_.NextCollectionTime(state()) : std::nullopt;
-  }
   Peers& peers() { return replica_.peers(); }
   bool is_leader() const {
     return replica_.IsLeader();
@@ -88,11 +81,6 @@ class Shard final : private consensus::Replica::Owner,
   bool Diverged() const { return gate_.Diverged(); }
 
   // ---- changes; each `done` is called once ----
-  // OUTCOME_UNKNOWN when leadership is lost meanwhile. All commands are idempotent.
-  void ProposeControl(v1::Control control, ControlDone done) override;
-  enum class MemberChange { kAddLearner, kPromote, kRemove };
-  void ChangeMembers(MemberChange change, MemberId member, const std::string& name,
-                     ControlDone done);
   void Checkpoint(ControlDone done);
   void ReadBarrier(Deadline deadline, UniqueFunction<void(Status)> done) {
     replica_.ReadBarrier(deadline, std::move(done));
@@ -153,16 +141,10 @@ class Shard final : private consensus::Replica::Owner,
 
   // CallHost
   SteadyTime Now() const { return context_.Now(); }
-  LogTime NextLogTime() const override { return clock_.NextLogTime(); }
-  UnixTime TtlBase() const override {
-    return is_leader() ? clock_.TtlBase(state()) : state().collection_time();
-  }
-  UnixTime WallTime() const override { return clock_.SecondLatestClock(state().members()); }
   bool IsLeader() const override { return is_leader(); }
   std::vector<ShardUid> ComparedShards() const override {
     return resharding().comparison().Compared();
   }
-  Status ProposeCalls(std::vector<CallTicket>& tickets) override;
   void Reply(const CallTicket& ticket, const Status& status, std::string result) override;
   bool MayReply(const NodeName& to) const override { return node_.host.MayReply(to); }
   void OnRefsReleased() override {
@@ -170,7 +152,6 @@ class Shard final : private consensus::Replica::Owner,
   }
 
   // Resharding::Owner
-  Result<Position> Append(v1::Control control, ControlDone done) override;
   void Send(const NodeName& to, Lane lane, v1::NodeMessage message) override;
   void StartHold(std::uint32_t bucket) override { calls_->StartHold(bucket); }
   void EndHold(std::uint32_t bucket) override { calls_->EndHold(bucket); }
@@ -178,9 +159,6 @@ class Shard final : private consensus::Replica::Owner,
   void Tick();
   void FlushFeed();
   void ObserveMembers();
-  Result<consensus::Proposed> ProposeEntry(v1::LogEntry entry,
-                                           std::span<const CallTicket> calls = {});
-  Result<consensus::Proposed> ProposeCommand(v1::Control control);
   void Complete(bucket::EntryOutcome outcome);
   void Lose(Proposals::Pending pending, const Status& status);
 
@@ -191,26 +169,27 @@ class Shard final : private consensus::Replica::Owner,
   RaftGate gate_{node_, replica_, [this] { return health_.DiskTakesWrites(); }};
   Checkpointer checkpointer_;
   ReplicaHealth health_{node_, replica_, gate_, checkpointer_};
-  const ReplicaParts parts_{context_, replica_, health_, *this};
-
-  std::unique_ptr<Resharding> resharding_;  // It belongs to one state machine.
-  std::unique_ptr<Calls> calls_;
-  FeedDriver feed_;
-  Proposals proposals_;
-
-  ShardClock clock_;
-  ExpirySweeper sweeper_{parts_,
-                         [this](RoutingValue value) {
-                           return calls_->functions().ExpiryFilterOf(value, UnixTime()).settled;
-                         },
-                         node_.stats};
-  ShardSnapshots snapshots_;
   ShardTables tables_{{node_.env, node_.options.transfers.tables, node_.identity.collection},
                       node_.identity.member,
                       node_.log,
                       gate_.liveness(),
                       node_.stats,
                       *this};
+  RaftProposer proposer_{
+      node_,   replica_, gate_.liveness(),
+      tables_, random_,  [this](UnixTime time) { return calls_->functions().EarliestTime(time); }};
+  const ReplicaParts parts_{context_, replica_, health_, proposer_};
+
+  std::unique_ptr<Resharding> resharding_;  // It belongs to one state machine.
+  std::unique_ptr<Calls> calls_;
+  FeedDriver feed_;
+
+  ExpirySweeper sweeper_{parts_,
+                         [this](RoutingValue value) {
+                           return calls_->functions().ExpiryFilterOf(value, UnixTime()).settled;
+                         },
+                         node_.stats};
+  ShardSnapshots snapshots_;
 
   Executor::TimerId tick_ = 0;
   TaskScope tasks_;
