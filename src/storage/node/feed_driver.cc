@@ -1,18 +1,28 @@
 #include "storage/node/feed_driver.h"
 
+#include <chrono>
 #include <utility>
 
 #include "proto/wire.h"
 
 namespace etalon::storage {
 
-void FeedDriver::Subscribe(const NodeName& from, const v1::FeedSubscribe& request,
-                           const FeedPublisher::View& view) {
-  Send(from, publisher_.Subscribe(from, request, view, env_.clock.Now()));
+void FeedDriver::OnSubscribe(const NodeName& from, const v1::FeedSubscribe& request) {
+  if (request.cancel()) return publisher_.Unsubscribe(from);
+  if (!replica_.IsLeader()) return Reject(from, request, replica_.NotLeader());
+  const Deadline deadline = Deadline::After(env_.clock.Now(), std::chrono::seconds(1));
+  replica_.ReadBarrier(deadline, [this, from, request](Status status) {
+    if (status.ok() && !replica_.IsLeader()) status = replica_.NotLeader();
+    if (!status.ok()) return Reject(from, request, status);
+    Flush();  // older subscribers first: the new one's list already has what they are about to be
+              // told
+    Send(from, publisher_.Subscribe(from, request, View(), env_.clock.Now()));
+  });
 }
 
-void FeedDriver::Flush(const FeedPublisher::View& view) {
-  for (auto& out : publisher_.Flush(view, env_.clock.Now())) Send(out.to, std::move(out.message));
+void FeedDriver::Flush() {
+  if (!replica_.IsLeader() || !replica_.HasLease()) return;
+  for (auto& out : publisher_.Flush(View(), env_.clock.Now())) Send(out.to, std::move(out.message));
 }
 
 void FeedDriver::Close(const Status& why) {

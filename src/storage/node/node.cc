@@ -139,7 +139,7 @@ void Node::OnMessage(const NodeName& from, Lane, std::string_view bytes) {
       if (shard_ && shard_->formed()) shard_->resharding().OnBalance(from, message.balance());
       return;
     case v1::NodeMessage::kSubscribe: {
-      if (shard_ && shard_->formed()) return shard_->OnSubscribe(from, message.subscribe());
+      if (shard_ && shard_->formed()) return shard_->feed().OnSubscribe(from, message.subscribe());
       v1::NodeMessage out;
       out.mutable_feed()->set_subscription(message.subscribe().subscription());
       out.mutable_feed()->set_shard(identity_.shard.value());

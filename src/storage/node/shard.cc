@@ -25,7 +25,7 @@ Shard::Shard(const NodeResources& node)
           {node.options.checkpoint_bytes,
            Checkpointer::StaggeredInterval(node.options.checkpoint_every, node.identity.member)},
           [&host = node.host](const Status& status) { host.Fatal(status); }),
-      feed_(node.env, node.identity),
+      feed_(node, replica_),
 
       snapshots_(
           {node.env, node.options, node.stores, node.log, node.host, replica_, gate_, *this}) {}
@@ -86,7 +86,7 @@ Status Shard::Apply(std::span<const consensus::Entry> entries,
   calls_->OnApplied();
   gate_.link().OnApplied(state().applied_index());
   if (replica_.elected()) resharding().OnApplied();
-  FlushFeed();
+  feed_.Flush();
   checkpointer_.BeginIfDue(state().applied_index());
   return OkStatus();
 }
@@ -210,24 +210,6 @@ void Shard::Reply(const CallTicket& ticket, const Status& outcome, std::string r
   node_.host.SendReply(ticket.from, EncodeReply(ticket.id, status, result));
 }
 
-void Shard::OnSubscribe(const NodeName& from, const v1::FeedSubscribe& request) {
-  if (request.cancel()) return feed_.publisher().Unsubscribe(from);
-  if (!is_leader()) return feed_.Reject(from, request, NotLeader());
-  ReadBarrier(Deadline::After(Now(), std::chrono::seconds(1)),
-              [this, from, request](Status status) {
-                if (status.ok() && !is_leader()) status = NotLeader();
-                if (!status.ok()) return feed_.Reject(from, request, status);
-                FlushFeed();  // older subscribers first: the new one's list already has what they
-                              // are about to be told
-                feed_.Subscribe(from, request, FeedPublisher::ViewOf(state(), replica_.term()));
-              });
-}
-
-void Shard::FlushFeed() {
-  if (!is_leader() || !replica_.HasLease()) return;
-  feed_.Flush(FeedPublisher::ViewOf(state(), replica_.term()));
-}
-
 void Shard::Tick() {
   tick_ = node_.env.core.PostAt(Now() + node_.options.tick, [this] { Tick(); });
   proposer_.clock().OnTick();
@@ -241,7 +223,7 @@ void Shard::Tick() {
   calls_->OnTick();
   sweeper_.OnTick();
   resharding().MeasureBuckets();
-  FlushFeed();
+  feed_.Flush();
   ObserveMembers();
   health_.ApplyDiskPolicy();
   checkpointer_.BeginIfDue(state().applied_index());

@@ -57,6 +57,7 @@ class Shard final : private consensus::Replica::Owner,
   RaftGate& gate() { return gate_; }
   ReplicaHealth& health() { return health_; }
   RaftProposer& proposer() { return proposer_; }
+  FeedDriver& feed() { return feed_; }
   ShardTables& tables() { return tables_; }
   Peers& peers() { return replica_.peers(); }
   bool is_leader() const {
@@ -73,7 +74,6 @@ class Shard final : private consensus::Replica::Owner,
 
   // ---- messages ----
   void OnRaft(const NodeName& from, const v1::RaftMessage& message);
-  void OnSubscribe(const NodeName& from, const v1::FeedSubscribe& request);
   // A router or another shard has seen this shard in that term.
   void OnTermSeen(Term term) override { gate_.OnTermSeen(term); }
 
@@ -157,7 +157,6 @@ class Shard final : private consensus::Replica::Owner,
   void EndHold(std::uint32_t bucket) override { calls_->EndHold(bucket); }
 
   void Tick();
-  void FlushFeed();
   void ObserveMembers();
   void Complete(bucket::EntryOutcome outcome);
   void Lose(Proposals::Pending pending, const Status& status);
