@@ -7,7 +7,7 @@ endif()
 
 etalon_library(
   NAME storage_node
-  SOURCES node/admin.cc node/alerts.cc node/backup_requests.cc node/restore_steps.cc node/bucket_requests.cc
+  SOURCES node/admin.cc node/alerts.cc node/applier.cc node/backup_requests.cc node/restore_steps.cc node/bucket_requests.cc
           node/base/checkpointer.cc node/disk_policy.cc node/expiry_sweeper.cc node/feed_driver.cc node/feed_publisher.cc
           node/node.cc node/raft_proposer.cc node/replica_health.cc node/resharding.cc node/shard.cc node/shard_clock.cc
           node/base/downloader.cc node/base/replica_files.cc node/base/request_budget.cc
@@ -26,7 +26,7 @@ etalon_library(
           node/snapshots/snapshot_exporter.cc node/snapshots/snapshot_importer.cc node/snapshots/snapshot_io.cc
           node/tables/ingest_order.cc node/tables/shard_tables.cc node/tables/table_download.cc
           node/tables/table_fetcher.cc node/tables/table_files.cc node/tables/table_intake.cc
-  HEADERS node/admin.h node/alerts.h node/backup_requests.h node/restore_steps.h node/bucket_requests.h
+  HEADERS node/admin.h node/alerts.h node/applier.h node/backup_requests.h node/restore_steps.h node/bucket_requests.h
           node/base/checkpointer.h node/disk_policy.h node/expiry_sweeper.h node/feed_driver.h node/feed_publisher.h
           node/node.h node/raft_proposer.h node/replica_health.h node/resharding.h node/shard.h node/shard_clock.h
           node/base/call_host.h node/base/options.h node/base/proposals.h node/base/replica_files.h

@@ -46,6 +46,9 @@ class Resharding final : private transfer::Driver::Host, private balance::Driver
              transfer::RefCounter& refs, Peers& peers, Stats& stats, Random& random,
              const transfer::SourceOptions& options, ShardTables* tables = nullptr);
 
+  // For ShardTables, which serves its tables and gives it the chunks that are staged.
+  transfer::Driver& transfers() { return transfers_; }
+
   // ---- Events of the replica. ----
   // On loss of leadership, pending manual moves fail with NON_MASTER and holds are forgotten
   // without EndHold: the replica has already failed the held writes.
@@ -64,7 +67,6 @@ class Resharding final : private transfer::Driver::Host, private balance::Driver
 
   // ---- Requests. A follower answers transfer and balance messages with NotLeader. ----
   void OnTransfer(const NodeName& from, v1::TransferMessage message);
-  void OnTableStaged(v1::TransferMessage message) { transfers_.OnMessage(std::move(message)); }
   void OnBalance(const NodeName& from, const v1::BalanceMessage& message);
   void OnSuspicion(const v1::Suspicion& suspicion);
   // Finds the copies on other shards that a manual release has outranked.
@@ -76,7 +78,6 @@ class Resharding final : private transfer::Driver::Host, private balance::Driver
   // True if the transfer must be resolved manually (alert LOST_BUCKETS or HELD_TRANSFER).
   bool NeedsDecision(const TransferId& id) const;
   const transfer::Comparison& comparison() const { return transfers_.comparison(); }
-  const transfer::TableOutbox& outbox() const { return transfers_.source().outbox(); }
   void AddAlerts(AlertFacts* facts) const;
   std::vector<v1::TransferInfo> Transfers() const { return transfers_.Describe(); }
   v1::RebalancerStateResponse RebalancerState() const { return balance_.rebalancer().State(); }

@@ -16,15 +16,18 @@ constexpr Duration kYieldingAfterTable = std::chrono::seconds(5);
 
 }  // namespace
 
-ShardTables::ShardTables(const TableContext& context, MemberId self, log::SegmentedLog& log,
-                         const PeerLiveness& liveness, Stats& stats, Host& host)
-    : context_(context),
-      self_(self),
-      log_(log),
+ShardTables::ShardTables(const NodeResources& node, const ReplicaState& replica,
+                         const PeerLiveness& liveness, Checkpointer& checkpointer)
+    : context_{node.env, node.options.transfers.tables, node.identity.collection},
+      self_(node.identity.member),
+      log_(node.log),
       liveness_(liveness),
-      stats_(stats),
-      host_(host),
-      fetcher_(context, [this](const auto&... outcome) { OnFetched(outcome...); }) {}
+      stats_(node.stats),
+      host_(node.host),
+      replica_(replica),
+      checkpointer_(checkpointer),
+      checkpoint_bytes_(node.options.checkpoint_bytes),
+      fetcher_(context_, [this](const auto&... outcome) { OnFetched(outcome...); }) {}
 
 Status ShardTables::Open() {
   ETALON_RETURN_IF_ERROR(files_.Open(log_.Last()));
@@ -32,8 +35,10 @@ Status ShardTables::Open() {
   return OkStatus();
 }
 
-Status ShardTables::SetStore(const bucket::StateMachine& state, store::Store& store) {
+Status ShardTables::SetStore(const bucket::StateMachine& state, store::Store& store,
+                             transfer::Driver& transfers) {
   state_ = &state;
+  transfers_ = &transfers;
   order_ = std::make_unique<IngestOrder>(state, store, [this] { Advance(); });
   return order_->DropUnappliedTables();
 }
@@ -63,14 +68,14 @@ void ShardTables::Stage(const NodeName& from, v1::TransferMessage message) {
   const auto incoming = state_->incoming().find(FromProto(chunk.id()));
   // Such a chunk needs only a response.
   if (incoming == state_->incoming().end() || chunk.number() < incoming->second.next_number) {
-    return host_.OnTableStaged(std::move(message));
+    return transfers_->OnMessage(std::move(message));
   }
   const std::optional<v1::TableFile> table = bucket::TableOf(chunk);
   if (!table) return;
   if (table->yields()) yielding_until_ = context_.Now() + kYieldingAfterTable;
   intake_.Add(incoming->first, *table, from,
               [this, message = std::move(message)](bool ready) mutable {
-                if (ready) host_.OnTableStaged(std::move(message));
+                if (ready) transfers_->OnMessage(std::move(message));
               });
   Advance();
 }
@@ -81,7 +86,7 @@ void ShardTables::StageRestored(transfer::OutgoingTable table, Disk::Done done) 
     if (!status.ok()) return done(status);
     stats_.Count("restored_tables");
     // No call can wait behind the entry, so slow followers may copy the file when they append it.
-    intake_.Add(bucket::kRestoreTransfer, file, host_.leader_name(),
+    intake_.Add(bucket::kRestoreTransfer, file, replica_.leader_name(),
                 [done = std::move(done)](bool /*ready*/) mutable { done(OkStatus()); });
     Advance();
   };
@@ -119,7 +124,7 @@ void ShardTables::SendProgress(const NodeName& to, v1::TransferMessage message) 
 }
 
 void ShardTables::Advance() {
-  if (!host_.IsLeader()) {
+  if (!replica_.IsLeader()) {
     progress_.clear();
     for (auto& [then, ready] : intake_.ReleaseAll()) then(ready);
     return;
@@ -152,7 +157,7 @@ void ShardTables::OnMessage(const NodeName& from, v1::TableMessage message) {
 
 void ShardTables::OnRead(const NodeName& from, std::uint64_t id, const v1::TableRange& range) {
   if (range.size() > kMaxTablePartBytes) return;
-  const auto table = state_ == nullptr ? nullptr : host_.Outbox().Find(id);
+  const auto table = state_ == nullptr ? nullptr : transfers_->source().outbox().Find(id);
   if (!table) return files_.Serve(from, id, range);
   if (range.offset() >= table->contents.size()) return;
   if (table->file.yields()) yielding_until_ = context_.Now() + kYieldingAfterTable;
@@ -167,7 +172,7 @@ void ShardTables::OnRead(const NodeName& from, std::uint64_t id, const v1::Table
 }
 
 void ShardTables::OnStageRequest(const NodeName& from, const v1::TableFile& table) {
-  if (from != host_.leader_name()) return;
+  if (from != replica_.leader_name()) return;
   if (files_.Keep(table.id())) {
     v1::TableMessage message;
     message.set_staged(true);
@@ -184,7 +189,7 @@ void ShardTables::OnFetched(const v1::LoggedTable& logged, const NodeName& from,
   if (status.ok()) {
     files_.Add(table);
     NoteTableVoters();
-    if (!host_.IsLeader()) return OnStageRequest(from, table);
+    if (!replica_.IsLeader()) return OnStageRequest(from, table);
     stats_.Count("transfers_in_tables");
     stats_.Count("transfers_in_bytes", table.bytes());
     return Advance();
@@ -202,7 +207,7 @@ void ShardTables::OnFetched(const v1::LoggedTable& logged, const NodeName& from,
 // Whether a restart of this replica would need the file.
 bool ShardTables::MustApply(const v1::LoggedTable& logged) {
   const LogIndex index(logged.index());
-  return index > host_.CheckpointIndex() && log_.TermAt(index) == Term(logged.term());
+  return index > checkpointer_.index() && log_.TermAt(index) == Term(logged.term());
 }
 
 // The member that reports this needs a snapshot from after the entry, and repeats the report.
@@ -210,7 +215,7 @@ void ShardTables::OnUnavailable(const v1::LoggedTable& logged) {
   const LogIndex index(logged.index());
   if (log_.TermAt(index) != Term(logged.term())) return;
   if (!MustApply(logged)) return log_.Withhold(index);
-  host_.CheckpointSoon();
+  checkpointer_.OnApplied(checkpoint_bytes_);  // This makes a checkpoint due.
   files_.Verify(logged.table(), [this, logged] {
     if (!MustApply(logged)) return;
     host_.Fatal(DataLoss("the file " + bucket::TablePath(logged.table().id()) +
@@ -227,9 +232,9 @@ void ShardTables::OnTick(LogIndex needed_after, std::uint64_t budget) {
   if (!order_) return;
   order_->OnTick();
   Advance();
-  files_.Collect({log_.Last(), host_.CheckpointIndex(), needed_after, budget});
+  files_.Collect({log_.Last(), checkpointer_.index(), needed_after, budget});
   // Where no call will read them, new tables would only displace other pages.
-  if (!host_.IsLeader() && !ServesCalls()) files_.EvictIdle();
+  if (!replica_.IsLeader() && !ServesCalls()) files_.EvictIdle();
 }
 
 }  // namespace etalon::storage

@@ -13,35 +13,26 @@
 
 #include "engine/consensus/consensus.h"
 #include "engine/log/log.h"
+#include "engine/transfer/driver.h"
+#include "storage/node/base/checkpointer.h"
+#include "storage/node/base/node_resources.h"
 #include "storage/node/base/stats.h"
 #include "storage/node/membership/peer_liveness.h"
+#include "storage/node/membership/replica_state.h"
 #include "storage/node/tables/table_intake.h"
 
 namespace etalon::storage {
 
 class ShardTables {
  public:
-  class Host {
-   public:
-    virtual ~Host() = default;
-    virtual bool IsLeader() const = 0;
-    virtual NodeName leader_name() const = 0;
-    virtual LogIndex CheckpointIndex() = 0;
-    virtual void CheckpointSoon() = 0;
-    virtual void Send(const NodeName& to, Lane lane, v1::NodeMessage message) = 0;
-    virtual void Fatal(const Status& status) = 0;
-    // These two are called only after SetStore.
-    virtual const transfer::TableOutbox& Outbox() const = 0;
-    virtual void OnTableStaged(v1::TransferMessage message) = 0;
-  };
-
   // The references must outlive the instance.
-  ShardTables(const TableContext& context, MemberId self, log::SegmentedLog& log,
-              const PeerLiveness& liveness, Stats& stats, Host& host);
+  ShardTables(const NodeResources& node, const ReplicaState& replica, const PeerLiveness& liveness,
+              Checkpointer& checkpointer);
 
   Status Open();
-  // Both must live until the next call.
-  Status SetStore(const bucket::StateMachine& state, store::Store& store);
+  // The arguments must live until the next call.
+  Status SetStore(const bucket::StateMachine& state, store::Store& store,
+                  transfer::Driver& transfers);
   IngestOrder& order() { return *order_; }  // Only after SetStore.
 
   // ---- The rule. ----
@@ -53,7 +44,7 @@ class ShardTables {
   }
 
   // ---- Transfer messages, on the leader. ----
-  // Takes a table chunk, and passes it to OnTableStaged when it is ready for the log.
+  // Takes a table chunk, and passes it to the transfer driver when it is ready for the log.
   void Stage(const NodeName& from, v1::TransferMessage message);
   // Completes a Progress, and sends it once the transfer's tables are visible. The source then
   // neither outruns the store nor freezes while the last chunk would have to wait.
@@ -86,11 +77,15 @@ class ShardTables {
   log::SegmentedLog& log_;
   const PeerLiveness& liveness_;
   Stats& stats_;
-  Host& host_;
+  ShardHost& host_;
+  const ReplicaState& replica_;
+  Checkpointer& checkpointer_;
+  const std::uint64_t checkpoint_bytes_;
   TableFiles files_{context_};
   TableFetcher fetcher_;
   TableIntake intake_{context_, files_, fetcher_};
   const bucket::StateMachine* state_ = nullptr;
+  transfer::Driver* transfers_ = nullptr;
   std::unique_ptr<IngestOrder> order_;
   std::map<TransferId, std::pair<NodeName, v1::NodeMessage>> progress_;  // The latest of each.
   // The voters when a table last arrived. The leader at that time knew their kind of store, which a
