@@ -2,6 +2,7 @@
 """Rules of the source tree that the compiler does not know. Run with --self-test to see that each rule can fail."""
 
 import functools
+import os
 import pathlib
 import re
 import subprocess
@@ -128,6 +129,32 @@ NEEDS = {
 HEADER_OF = {name: header for header, names in NEEDS.items() for name in names.split()}
 WALKS = (r"for \([^;()]*:\s*\*?(?:\w+(?:\.|->))*(\w+)\)", r"\b(\w+)(?:\.|->)c?begin\(")
 MAX_LINES = 620  # about 600
+# The limit also applies to a class: see class_sizes. These classes of version 0.1.0 exceed it, and each has its own ceiling.
+LARGE_CLASSES = {
+    "engine/balance/order_taker.h:OrderTaker": 700,
+    "engine/balance/rebalancer.h:Rebalancer": 910,
+    "engine/bucket/commands.h:Commands": 1480,
+    "engine/bucket/shard_state.h:ShardState": 730,
+    "engine/bucket/state_machine.h:StateMachine": 690,
+    "engine/consensus/replica.h:Replica": 1140,
+    "engine/transfer/source.h:Source": 1380,
+    "engine/transfer/target.h:Target": 880,
+    "engine/transfer/testing/cluster.h:Cluster": 810,
+    "engine/transfer/testing/cluster.h:Shard": 810,
+    "kube/objects/objects.h:Pod": 690,
+    "kube/objects/objects.h:Texts": 690,
+    "operator/node/node.h:Node": 820,
+    "operator/plan/testing/fake_cluster.h:FakeCluster": 920,
+    "operator/platform/kubernetes/platform.h:KubernetesPlatform": 810,
+    "router/node/calls.h:Calls": 690,
+    "sim/kube/api_server.h:ApiServer": 700,
+    "storage/node/calls/calls.h:Calls": 780,
+}
+MAX_HEADROOM = 50  # A ceiling follows its class down.
+CLASS = r"^(?:class|struct) (?:\[\[\w+\]\] )?(\w+)(?: final)?\s*(?::[^:;{][^;{]*)?\{"
+# The definition of a method or of a nested type outside its class. It begins in the first column.
+MEMBER = (r"^(?:class|struct) (\w+)::[^;{]*\{"
+          r"|^(?!\w+\()(?:[\w\[][^=\n]*?[ *&])?([A-Z]\w*)(?:<[^<>]*>)?::(?:\w+::)*(?:~?\w+|operator[^(\n]*)\(")
 
 
 def include_name(path: str) -> str:
@@ -235,12 +262,61 @@ def check(path, text, headers=""):
     return problems
 
 
+def class_sizes(files: dict[str, str]) -> dict[str, int]:
+    """The lines of each class's header and of all files that define its members, by "header:Class". `files` are texts by name."""
+    code = {path: code_of(text) for path, text in files.items()}
+    declared = {path: set(re.findall(CLASS, text, re.M)) for path, text in code.items()}
+    parts = {(path, name): {path} for path, names in declared.items() if path.endswith(".h") for name in names}
+    for path, text in code.items():
+        for name in {nested or method for nested, method in re.findall(MEMBER, text, re.M)} - declared[path]:
+            # Several libraries have a Node or a Driver. A file belongs to the nearest one.
+            distances = [(-len(os.path.commonprefix([path, header])), header) for header, other in parts if other == name]
+            if distances:
+                parts[min(distances)[1], name].add(path)
+    return {f"{header}:{name}": sum(files[path].count("\n") for path in paths) for (header, name), paths in parts.items()}
+
+
+def check_classes(sizes: dict[str, int], ceilings: dict[str, int]) -> list[str]:
+    """The classes that are too large, and the exceptions that are out of date."""
+    problems = [f"{name} has {lines} lines with its sources: split it into classes (at most {ceilings.get(name, MAX_LINES)})"
+                for name, lines in sizes.items() if lines > ceilings.get(name, MAX_LINES)]
+    for name, ceiling in ceilings.items():
+        lines = sizes.get(name, 0)
+        if lines <= MAX_LINES:
+            problems.append(f"{name} has moved or needs no exception: update LARGE_CLASSES")
+        elif lines < ceiling - MAX_HEADROOM:
+            problems.append(f"{name} has shrunk to {lines} lines: lower its ceiling in LARGE_CLASSES")
+    return problems
+
+
 def unmatched_paths(paths: list[str]) -> list[str]:
     """The paths in the rules that match none of `paths`. After a move, such a rule would silently stop applying."""
     arrows = {name if name.endswith(".h") else name.removesuffix("/*") + "/"
               for home, names in ARROWS.items() for name in (home, *names)}
     named = {*DETERMINISTIC, *EXCEPT, *OWN, *GRPC_OK, *ROCKSDB_OK, *CPPREST_OK, *TEST_CODE_OK, SIMULATED_ENV, *arrows}
     return sorted(name for name in named if not any(path.startswith(name) for path in paths))
+
+
+def self_test_of_classes() -> list[str]:
+    """The cases that the size limit for classes gets wrong."""
+    starts = {
+        "a/node.h": "class Other;\nclass Node final : public Base,\n    private Host {\n};\nstruct Options {};",
+        "a/node.cc": "Node::~Node() = default;",
+        "a/parts/more.cc": "UniqueFunction<void()> Node::Later(\n    int delay) {}",
+        "a/state.h": "struct Node::State {};",
+        "a/compare.cc": "bool Node::operator==(const Node& other) const {}",
+        "a/user.cc": "Node::State Make() {\n  Node::Run();\n}\nconst int kSize = Node::Size();\nCHECK(1, Node::Size());",
+        "a/node_test.cc": "class Node {};\nvoid Node::Run() {}",
+        "b/node.h": "class Node {};",
+        "b/node.cc": "const Node::State& Node::state() const {}",
+    }
+    files = {path: text + "\n" * (200 - text.count("\n")) for path, text in starts.items()}
+    sizes = {"a/node.h:Node": 1000, "a/node.h:Options": 200, "b/node.h:Node": 400}
+    wrong = [] if class_sizes(files) == sizes else [f"the sizes {class_sizes(files)}"]
+    listed = {"a/node.h:Node": 1000}
+    cases = [(listed, 0), ({}, 1), ({"a/node.h:Node": 999}, 1), ({"a/node.h:Node": 1001 + MAX_HEADROOM}, 1),
+             ({**listed, "b/node.h:Node": 410}, 1), ({**listed, "gone.h:Gone": 700}, 1)]
+    return wrong + [f"the ceilings {ceilings}" for ceilings, count in cases if len(check_classes(sizes, ceilings)) != count]
 
 
 def self_test():
@@ -283,6 +359,7 @@ def self_test():
             missed.append("router/node/t.cc: " + walk.strip())
     if {"env/", "rpc/"} & set(unmatched_paths(["env/a.h", "moved/rpc/a.h"])) != {"rpc/"}:
         missed.append("a rule whose path matches no file")
+    missed += self_test_of_classes()
     good = {"ctl/v.cc": '#include "env/disk.h"\nstd::string s;\n',
             "engine/bucket/a.cc": '// steady_clock is not used\nauto s = "std::thread";\n#include "engine/store/store.h"\n',
             "env/posix/b.cc": "#include <thread>\nstd::thread t;\n", "engine/bucket/c_test.cc": '#include "env/sim/world.h"\n',
@@ -307,13 +384,19 @@ def main():
     for name in unmatched_paths([include_name(path) for path in listed.stdout.split()]):
         print(f"cmake/lint/lint.py: a rule names {name}, which matches no file")
         count += 1
+    sources = {}
     for path in listed.stdout.split():
         if not (ROOT / path).exists():
             continue
         text = (ROOT / path).read_text()
+        if not path.endswith(".proto"):
+            sources[include_name(path)] = text
         for line, what in check(include_name(path), text, headers_of(include_name(path), text)):
             print(f"{path}:{line}: {what}")
             count += 1
+    for what in check_classes(class_sizes(sources), LARGE_CLASSES):
+        print(what)
+        count += 1
     print(f"{count} problems")
     return 1 if count else 0
 
