@@ -155,6 +155,7 @@ CLASS = r"^(?:class|struct) (?:\[\[\w+\]\] )?(\w+)(?: final)?\s*(?::[^:;{][^;{]*
 # The definition of a method or of a nested type outside its class. It begins in the first column.
 MEMBER = (r"^(?:class|struct) (\w+)::[^;{]*\{"
           r"|^(?!\w+\()(?:[\w\[][^=\n]*?[ *&])?([A-Z]\w*)(?:<[^<>]*>)?::(?:\w+::)*(?:~?\w+|operator[^(\n]*)\(")
+MAX_NODE_BASES = 2
 
 
 def include_name(path: str) -> str:
@@ -232,6 +233,11 @@ def check(path, text, headers=""):
             excused = ANY_ORDER in text.split("\n")[max(line - 2, 0)]
             if m.group(1) in unordered and not excused:
                 problems.append((line, f"walks the unordered container {m.group(1)}"))
+    if path.startswith("storage/node/") and not is_test(path):
+        for m in re.finditer(r"\b(?:class|struct) ([\w:]+)(?: final)?\s+:([^;{]*)\{", code):
+            if len(re.sub(r"<[^<>]*>", "", m.group(2)).split(",")) > MAX_NODE_BASES:
+                problems.append((code.count("\n", 0, m.start()) + 1,
+                                 f"{m.group(1)} implements more than {MAX_NODE_BASES} interfaces: split it into classes"))
     given = standard_headers(text)
     for m in re.finditer(r"\bstd::(\w+)", code):
         header = HEADER_OF.get(m.group(1))
@@ -349,6 +355,7 @@ def self_test():
         "clients/cpp/include/etalon/x.h": "#include <grpcpp/channel.h>\n",
         "storage/node/reads/y.cc": '#include "storage/node/calls/calls.h"\n',
         "storage/node/calls/z.cc": '#include "storage/node/shard.h"\n',
+        "storage/node/hub.h": "class Hub final : public A,\n    private b::B, private C {};\n",
         "ctl/r.cc": '#include "operator/node/node.h"\n',
         "proto/s.proto": "service S {\n  // Said.\n  rpc A(B) returns (C);\n  rpc D(B) returns (C);\n}\n",
     }
@@ -366,6 +373,7 @@ def self_test():
             "router/node/d.cc": "bool b = seen_.contains(1);\nauto it = other_.begin();\n",
             "router/node/f.cc": "// In any order: it is a sum.\nfor (int x : seen_) sum += x;\n",
             "storage/main.cc": '#include <unistd.h>\n#include "env/posix/os.h"\n#include "rpc/program.h"\n',
+            "storage/node/part.h": "class Part final : public A<int, int>, private b::B {};\n",
             "proto/e.proto": "service S {\n  // Said.\n  rpc A(B) returns (C);\n}\n"}
     wrong = [path for path, text in good.items() if check(path, text, declared)]
     for path in missed:
