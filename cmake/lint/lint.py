@@ -128,6 +128,10 @@ NEEDS = {
 }
 HEADER_OF = {name: header for header, names in NEEDS.items() for name in names.split()}
 WALKS = (r"for \([^;()]*:\s*\*?(?:\w+(?:\.|->))*(\w+)\)", r"\b(\w+)(?:\.|->)c?begin\(")
+# A weak pointer to no data, or a captured one that is never locked, only tells whether its owner still exists.
+WEAK_FLAG = r"\bweak_ptr<(?:const )?(?:bool|char|int|void)>"
+WEAK_CAPTURE = r"[\[,]\s*(\w+)\s*=\s*(?:std::weak_ptr|weak_from_this)\b"
+WEAK_FLAG_OK = ("env/task_scope.h", "engine/store/delta/pending_changes.h")  # The latter tracks the readers of its views.
 MAX_LINES = 620  # about 600
 # The limit also applies to a class: see class_sizes. These classes of version 0.1.0 exceed it, and each has its own ceiling.
 LARGE_CLASSES = {
@@ -238,6 +242,10 @@ def check(path, text, headers=""):
             if len(re.sub(r"<[^<>]*>", "", m.group(2)).split(",")) > MAX_NODE_BASES:
                 problems.append((code.count("\n", 0, m.start()) + 1,
                                  f"{m.group(1)} implements more than {MAX_NODE_BASES} interfaces: split it into classes"))
+    if path not in WEAK_FLAG_OK:
+        unlocked = [m for m in re.finditer(WEAK_CAPTURE, code) if not re.search(rf"\b{m.group(1)}\.lock\(", code)]
+        for line in sorted({code.count("\n", 0, m.end()) + 1 for m in (*re.finditer(WEAK_FLAG, code), *unlocked)}):
+            problems.append((line, "a hand-made liveness pointer: use TaskScope (env/task_scope.h)"))
     given = standard_headers(text)
     for m in re.finditer(r"\bstd::(\w+)", code):
         header = HEADER_OF.get(m.group(1))
@@ -299,7 +307,8 @@ def unmatched_paths(paths: list[str]) -> list[str]:
     """The paths in the rules that match none of `paths`. After a move, such a rule would silently stop applying."""
     arrows = {name if name.endswith(".h") else name.removesuffix("/*") + "/"
               for home, names in ARROWS.items() for name in (home, *names)}
-    named = {*DETERMINISTIC, *EXCEPT, *OWN, *GRPC_OK, *ROCKSDB_OK, *CPPREST_OK, *TEST_CODE_OK, SIMULATED_ENV, *arrows}
+    named = {*DETERMINISTIC, *EXCEPT, *OWN, *GRPC_OK, *ROCKSDB_OK, *CPPREST_OK, *TEST_CODE_OK, *WEAK_FLAG_OK,
+             SIMULATED_ENV, *arrows}
     return sorted(name for name in named if not any(path.startswith(name) for path in paths))
 
 
@@ -356,6 +365,8 @@ def self_test():
         "storage/node/reads/y.cc": '#include "storage/node/calls/calls.h"\n',
         "storage/node/calls/z.cc": '#include "storage/node/shard.h"\n',
         "storage/node/hub.h": "class Hub final : public A,\n    private b::B, private C {};\n",
+        "kube/flag.cc": "#include <memory>\nstd::weak_ptr<bool> alive = alive_;\n",
+        "kube/capture.cc": "#include <memory>\nPost([this, round = std::weak_ptr(round_)] { if (!round.expired()) Run(); });\n",
         "ctl/r.cc": '#include "operator/node/node.h"\n',
         "proto/s.proto": "service S {\n  // Said.\n  rpc A(B) returns (C);\n  rpc D(B) returns (C);\n}\n",
     }
@@ -374,6 +385,7 @@ def self_test():
             "router/node/f.cc": "// In any order: it is a sum.\nfor (int x : seen_) sum += x;\n",
             "storage/main.cc": '#include <unistd.h>\n#include "env/posix/os.h"\n#include "rpc/program.h"\n',
             "storage/node/part.h": "class Part final : public A<int, int>, private b::B {};\n",
+            "kube/shared.cc": "Post([weak = weak_from_this()] { if (auto self = weak.lock()) self->Run(); });\n",
             "proto/e.proto": "service S {\n  // Said.\n  rpc A(B) returns (C);\n}\n"}
     wrong = [path for path, text in good.items() if check(path, text, declared)]
     for path in missed:
