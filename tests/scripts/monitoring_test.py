@@ -41,9 +41,9 @@ def catalogue():
 
 
 def codes(heading):
-    """Of the table below a heading of docs/reference/alerts.md."""
+    """The lowest status of each code in the table below a heading of docs/reference/alerts.md."""
     part = (ROOT / "docs/reference/alerts.md").read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
-    return set(re.findall(r"^\| ([A-Z_]+) \|", part, re.M))
+    return dict(re.findall(r"^\| ([A-Z_]+) \| (\d)", part, re.M))
 
 
 def rules():
@@ -91,6 +91,12 @@ class Names(unittest.TestCase):
         self.assertEqual(set(rules()), pages)
         for name, text in rules().items():
             self.assertIn(f"runbook_url: docs/runbooks/{name}.md\n", text)
+
+    def test_every_storage_alert_is_documented(self):
+        statuses = {"kYellow": "1", "kOrange": "2", "kRed": "3"}
+        rows = re.findall(r'"([A-Z_]+)",\s*Severity::(\w+)', (ROOT / "proto/alerts.h").read_text())
+        self.assertEqual({name: statuses[severity] for name, severity in rows}, codes("Storages"),
+                         "proto/alerts.h and docs/reference/alerts.md differ")
 
     def test_every_code_raises_an_alert(self):
         for heading, metric in (("Storages", "etalon_alert"), ("Routers", "etalon_router_alert")):

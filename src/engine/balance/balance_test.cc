@@ -148,7 +148,7 @@ TEST(Rebalancer, AnUnreachableShardDelaysItsOwnMovesOnly) {
   EXPECT_EQ(b.State().remaining(), 12u);
   EXPECT_EQ(b.State().eta_millis(), 0u);
   b.cluster().RunFor(seconds(20));
-  EXPECT_EQ(b.shard(0).balance_alerts.count({std::string(kAlertUnreachable), "shard-4"}), 1u);
+  EXPECT_EQ(b.shard(0).balance_alerts.count({"REBALANCER_SHARD_UNREACHABLE", "shard-4"}), 1u);
   b.shard(4).silent = false;
   ASSERT_TRUE(Settle(b)) << b.Counts();
   EXPECT_EQ(Moves(b), 24) << "nothing was moved twice";
@@ -520,7 +520,7 @@ TEST(Rebalancer, ASilentShardThatLeavesTheTopologyIsNoTroubleAnyMore) {
   b.shard(2).silent = true;
   b.Begin();
   b.cluster().RunFor(seconds(40));
-  EXPECT_EQ(b.shard(0).balance_alerts.count({std::string(kAlertUnreachable), "shard-2"}), 1u);
+  EXPECT_EQ(b.shard(0).balance_alerts.count({"REBALANCER_SHARD_UNREACHABLE", "shard-2"}), 1u);
   b.cluster().ChangeTopology([](v1::Topology& t) {
     t.mutable_shards()->RemoveLast();
     t.add_removed_shards(Cluster::Uid(2).value());

@@ -305,7 +305,7 @@ TEST_F(ByBytes, AlertsNeedBothAShareAndAnAmount) {
       for (int i = 0; i < others; ++i) calls_[1].Count(RoutingValue(100 + i % 99));
       cluster().RunFor(seconds(1));
     }
-    return Raised(kAlertTooHot);
+    return Raised("BUCKET_TOO_HOT");
   };
   EXPECT_FALSE(hot(900, 0));
   EXPECT_TRUE(hot(1200, 500));
@@ -316,7 +316,7 @@ TEST_F(ByBytes, AlertsNeedBothAShareAndAnAmount) {
     report.set_store_bytes(total_mib << 20);
     report.mutable_largest()->add_buckets()->set_amount(mib << 20);
     Pretend(report);
-    return Raised(kAlertTooLarge);
+    return Raised("BUCKET_TOO_LARGE");
   };
   EXPECT_FALSE(large(200, 200));
   EXPECT_TRUE(large(300, 400));

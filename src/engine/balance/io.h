@@ -49,12 +49,6 @@ struct Output {
   SteadyTime wake_at = SteadyTime::max();
 };
 
-inline constexpr std::string_view kAlertAllWeightsZero = "ALL_WEIGHTS_ZERO";
-inline constexpr std::string_view kAlertAllLocked = "ALL_SHARDS_LOCKED";
-inline constexpr std::string_view kAlertUnreachable = "REBALANCER_SHARD_UNREACHABLE";
-inline constexpr std::string_view kAlertTooLarge = "BUCKET_TOO_LARGE";
-inline constexpr std::string_view kAlertTooHot = "BUCKET_TOO_HOT";
-
 // Orders of the OrderTaker have this bit; orders by hand do not.
 inline constexpr transfer::OrderId kOwnOrders = transfer::OrderId{1} << 63;
 constexpr bool IsOwnOrder(transfer::OrderId order) { return (order & kOwnOrders) != 0; }

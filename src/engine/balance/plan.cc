@@ -240,16 +240,16 @@ bool Rebalancer::CannotPlan(placement::EtalonState state) {
     case placement::EtalonState::kAllWeightsZero:
       why = "every unlocked shard has weight 0, so no buckets can move. Give one a positive weight";
       Show("ALL_WEIGHTS_ZERO", why);
-      alerts_.Raise(kAlertAllWeightsZero, "weights", why, &told);
-      alerts_.Clear(kAlertAllLocked, "weights", &told);
+      alerts_.Raise(AlertCode::kAllWeightsZero, "weights", why, &told);
+      alerts_.Clear(AlertCode::kAllShardsLocked, "weights", &told);
       break;
     case placement::EtalonState::kAllLocked:
       why =
           "every shard is locked, so no buckets can move. Unlock the shards that may receive "
           "buckets";
       Show("ALL_LOCKED", why);
-      alerts_.Raise(kAlertAllLocked, "weights", why, &told);
-      alerts_.Clear(kAlertAllWeightsZero, "weights", &told);
+      alerts_.Raise(AlertCode::kAllShardsLocked, "weights", why, &told);
+      alerts_.Clear(AlertCode::kAllWeightsZero, "weights", &told);
       break;
   }
   for (const auto& [uid, shard] : shards_) {
@@ -257,11 +257,11 @@ bool Rebalancer::CannotPlan(placement::EtalonState state) {
                       now_ - shard.silent_since >= options_.unreachable_after;
     if (away) {
       alerts_.Raise(
-          kAlertUnreachable, shard.name,
+          AlertCode::kRebalancerShardUnreachable, shard.name,
           shard.name + " is not responding to the rebalancer; its buckets will not be moved",
           &told);
     } else {
-      alerts_.Clear(kAlertUnreachable, shard.name, &told);
+      alerts_.Clear(AlertCode::kRebalancerShardUnreachable, shard.name, &told);
     }
   }
   Tell(std::move(told));

@@ -313,8 +313,8 @@ void Rebalancer::AlertOnOutliers() {
   const Outliers found = FindOutliers(Facts());
   with_calls_ = found.needs_calls;
   transfer::Output told;
-  for (const auto& [code, text] :
-       {std::pair(kAlertTooLarge, found.too_large), std::pair(kAlertTooHot, found.too_hot)}) {
+  for (const auto& [code, text] : {std::pair(AlertCode::kBucketTooLarge, found.too_large),
+                                   std::pair(AlertCode::kBucketTooHot, found.too_hot)}) {
     if (!text || *text == outliers_[code]) continue;
     outliers_[code] = *text;
     alerts_.Clear(code, "buckets", &told);

@@ -166,8 +166,8 @@ class Rebalancer {
   ShareWatcher shares_;
   ByteSteps byte_steps_;
 
-  bool with_calls_ = false;                           // Some shard has reported a hot bucket.
-  std::map<std::string_view, std::string> outliers_;  // The texts of the two alerts, by code.
+  bool with_calls_ = false;                    // Some shard has reported a hot bucket.
+  std::map<AlertCode, std::string> outliers_;  // The texts of the two alerts, by code.
 
   SteadyTime now_;
   Output out_;

@@ -327,7 +327,7 @@ void Comparison::Drive() {
   }
   pending_since_ = std::min(pending_since_, now_);
   if (now_ - pending_since_ >= kAlertAfter) {
-    alerts_.Raise(kAlertComparing, "comparison", status.message(), &out_);
+    alerts_.Raise(AlertCode::kComparisonPending, "comparison", status.message(), &out_);
   } else {
     due_at_ = std::min(due_at_, pending_since_ + kAlertAfter);
   }

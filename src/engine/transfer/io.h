@@ -19,7 +19,6 @@
 #include <functional>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <variant>
 #include <vector>
 
@@ -30,6 +29,7 @@
 #include "env/transport.h"
 #include "etalon/v1/log.pb.h"
 #include "etalon/v1/peer.pb.h"
+#include "proto/alerts.h"
 
 namespace etalon::transfer {
 
@@ -177,21 +177,11 @@ struct OrderFinished {
 
 // The state of an alert changed, or its text did.
 struct Alert {
-  std::string_view code;  // one of the constants below
-  std::string key;        // what it is about: a transfer, a bucket, a task
-  bool raised = false;    // false: cleared
+  AlertCode code{};
+  std::string key;      // what it is about: a transfer, a bucket, a task
+  bool raised = false;  // false: cleared
   std::string text;
 };
-
-inline constexpr std::string_view kAlertLost =
-    "LOST_BUCKETS";  // SENT here, and the target knows nothing of it
-inline constexpr std::string_view kAlertHold =
-    "HELD_TRANSFER";  // received data that nobody may use or delete
-inline constexpr std::string_view kAlertDoubled = "DOUBLED_BUCKETS";  // QUARANTINED rows
-inline constexpr std::string_view kAlertStuck = "STUCK_TRANSFER";     // waits for a peer for long
-inline constexpr std::string_view kAlertSplitWaits =
-    "STUCK_TRANSFER";  // a split task does not get on
-inline constexpr std::string_view kAlertComparing = "COMPARISON_PENDING";
 
 using Action = std::variant<Propose, Send, HoldWrites, ReleaseWrites, PauseWrites, StartRead,
                             OrderOpened, OrderFinished, Alert, Suspicion>;

@@ -19,14 +19,14 @@ Term PeerTerms::Highest(ShardUid peer) const {
   return seen == terms_.end() ? Term() : seen->second;
 }
 
-void AlertBook::Raise(std::string_view code, std::string key, std::string text, Output* out) {
+void AlertBook::Raise(AlertCode code, std::string key, std::string text, Output* out) {
   std::string& standing = raised_[{key, code}];
   if (standing == text) return;
   standing = text;
   out->actions.push_back(Alert{code, std::move(key), true, std::move(text)});
 }
 
-void AlertBook::Clear(std::string_view code, const std::string& key, Output* out) {
+void AlertBook::Clear(AlertCode code, const std::string& key, Output* out) {
   const auto it = raised_.find({key, code});
   if (it == raised_.end()) return;
   raised_.erase(it);
@@ -34,7 +34,7 @@ void AlertBook::Clear(std::string_view code, const std::string& key, Output* out
 }
 
 void AlertBook::ClearAll(const std::string& key, Output* out) {
-  auto it = raised_.lower_bound({key, std::string_view()});
+  auto it = raised_.lower_bound({key, AlertCode()});
   while (it != raised_.end() && it->first.first == key) {
     out->actions.push_back(Alert{it->first.second, key, false, {}});
     it = raised_.erase(it);

@@ -33,14 +33,14 @@ class PeerTerms {
 // Which alerts stand. Tells changes only.
 class AlertBook {
  public:
-  void Raise(std::string_view code, std::string key, std::string text, Output* out);
-  void Clear(std::string_view code, const std::string& key, Output* out);
+  void Raise(AlertCode code, std::string key, std::string text, Output* out);
+  void Clear(AlertCode code, const std::string& key, Output* out);
   // All alerts about `key`.
   void ClearAll(const std::string& key, Output* out);
   void Reset(Output* out);
 
  private:
-  std::map<std::pair<std::string, std::string_view>, std::string> raised_;  // (key, code) -> text
+  std::map<std::pair<std::string, AlertCode>, std::string> raised_;  // (key, code) -> text
 };
 
 // A rebase is refused while any row is in flight. Whoever needs one says so here, and then neither

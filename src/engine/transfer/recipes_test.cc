@@ -227,7 +227,7 @@ TEST(Recipes, B18_OneStuckTransferDelaysNoOther) {
   cluster.probe = {};
   cluster.RunFor(seconds(40));
   EXPECT_EQ(cluster.shard(0).alerts.size(), 1u);
-  EXPECT_EQ(cluster.shard(0).alerts.begin()->first, kAlertStuck);
+  EXPECT_EQ(cluster.shard(0).alerts.begin()->first, "STUCK_TRANSFER");
   EXPECT_EQ(cluster.shard(0).source().slots_in_use(), 0u);
   for (std::uint32_t b = 1; b < 4; ++b) {
     const OrderId order = cluster.shard(0).Move(Cluster::Uid(2), {b});
@@ -291,7 +291,7 @@ void MeetTheNewOwner(bool by_an_order) {
       [&] { return source.state().FindRow(1)->status == bucket::RowStatus::kQuarantined; },
       seconds(5)));
   cluster.RunFor(milliseconds(10));
-  EXPECT_EQ(source.alerts.begin()->first, kAlertDoubled);
+  EXPECT_EQ(source.alerts.begin()->first, "DOUBLED_BUCKETS");
   EXPECT_EQ(source.state().FindRow(1)->own_seen, Epoch(2));
   EXPECT_TRUE(source.Get(1, "r0").has_value()) << "the data is kept";
   EXPECT_TRUE(cluster.Owns(1, 1)) << "the newer owner goes on";
@@ -372,15 +372,15 @@ TEST(Recipes, X2_ACopyThatItsSourceForgotDelaysNoOther) {
   target.Propose(ReceivingOf(2, LostId(2)));
   ASSERT_TRUE(cluster.RunUntil([&] { return target.state().incoming().size() == 2; }, seconds(1)));
   ASSERT_TRUE(cluster.RunUntil([&] { return !target.state().FindRow(2); }, seconds(20)));
-  ASSERT_TRUE(cluster.RunUntil([&] { return target.raised.count(std::string(kAlertHold)) == 1; },
-                               seconds(20)));
+  ASSERT_TRUE(
+      cluster.RunUntil([&] { return target.raised.count("HELD_TRANSFER") == 1; }, seconds(20)));
   EXPECT_TRUE(cluster.MoveAndWait(0, 1, {2}).ok());
   EXPECT_TRUE(cluster.MoveAndWait(0, 1, {3}).ok());
   EXPECT_FALSE(cluster.MoveAndWait(0, 1, {1}).ok()) << "something of it is there";
   EXPECT_TRUE(cluster.Owns(0, 1)) << "its owner goes on";
   ASSERT_EQ(target.state().incoming().size(), 1u);
   EXPECT_EQ(target.state().FindRow(1)->status, bucket::RowStatus::kReceiving) << "kept";
-  EXPECT_EQ(target.alerts.begin()->first, kAlertHold);
+  EXPECT_EQ(target.alerts.begin()->first, "HELD_TRANSFER");
 }
 
 // A6: no command makes a bucket that was given away writable again, nor one that arrives.
@@ -422,12 +422,12 @@ TEST(Recipes, A6_WhatIsInFlightCannotBeTurnedByHand) {
 TEST(Recipes, B20_AnotherTextOfAStandingAlertIsTold) {
   AlertBook book;
   Output out;
-  book.Raise(kAlertStuck, "x", "waits for a", &out);
-  book.Raise(kAlertStuck, "x", "waits for a", &out);
+  book.Raise(AlertCode::kStuckTransfer, "x", "waits for a", &out);
+  book.Raise(AlertCode::kStuckTransfer, "x", "waits for a", &out);
   EXPECT_EQ(out.actions.size(), 1u) << "not again and again";
-  book.Raise(kAlertStuck, "x", "waits for b", &out);
-  book.Raise(kAlertStuck, "y", "waits for b", &out);
-  book.Raise(kAlertLost, "x", "lost", &out);
+  book.Raise(AlertCode::kStuckTransfer, "x", "waits for b", &out);
+  book.Raise(AlertCode::kStuckTransfer, "y", "waits for b", &out);
+  book.Raise(AlertCode::kLostBuckets, "x", "lost", &out);
   ASSERT_EQ(out.actions.size(), 4u);
   EXPECT_EQ(std::get<Alert>(out.actions[1]).text, "waits for b");
   out = {};

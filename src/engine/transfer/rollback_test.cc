@@ -72,7 +72,7 @@ TEST_F(Rollback, ARestartedShardServesButSendsNothingUntilEveryShardHasAnswered)
   stale_.Restart();
   Wait();
   EXPECT_TRUE(cluster_.Owns(0, 2999));
-  EXPECT_EQ(AlertOf(0), kAlertComparing);
+  EXPECT_EQ(AlertOf(0), "COMPARISON_PENDING");
   EXPECT_TRUE(cluster_.MoveAndWait(0, 1, {2999}).message().ends_with("shard-2"));
   EXPECT_EQ(stale_.comparison().Compared(), std::vector{Cluster::Uid(1)});
 
@@ -131,7 +131,7 @@ TEST_F(Rollback, AHeldCopyOutlastsTheGrowthOfTheLogAndKeepsItsBucketInPlace) {
   stale_.Restart();
   cluster_.Fill(0, 2, 10, 10);
   Wait();
-  EXPECT_EQ(AlertOf(2), kAlertHold);
+  EXPECT_EQ(AlertOf(2), "HELD_TRANSFER");
   EXPECT_FALSE(stale_.comparison().Settled().ok()) << "the source must not retire";
   EXPECT_FALSE(cluster_.MoveAndWait(0, 1, {1}).ok());
   EXPECT_TRUE(cluster_.MoveAndWait(0, 1, {2}).ok());
@@ -171,7 +171,7 @@ TEST_F(Rollback, ASentCopyIsKeptIfItsBucketCameBackInTheLostHistory) {
   cluster_.shard(2).silent = false;
   Wait();
   EXPECT_EQ(stale_.state().counts().sent(), 1U);
-  EXPECT_EQ(AlertOf(0), kAlertLost);
+  EXPECT_EQ(AlertOf(0), "LOST_BUCKETS");
 }
 
 TEST_F(Rollback, AFinishedCopyWaitsForTheComparison) {
@@ -195,7 +195,7 @@ TEST_F(Rollback, TheOnlyCopyOutlastsTheRemovalOfItsSource) {
     topology.add_removed_shards(Cluster::Uid(0).value());
   });
   Wait();
-  EXPECT_EQ(AlertOf(2), kAlertHold);
+  EXPECT_EQ(AlertOf(2), "HELD_TRANSFER");
   EXPECT_EQ(cluster_.shard(2).state().counts().receiving(), 1U);
 }
 

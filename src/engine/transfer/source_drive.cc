@@ -52,13 +52,13 @@ void Source::DriveTransfers() {
   for (const bucket::Outgoing* x : order) Drive(*x, transfers_[x->id]);
 
   if (const std::uint64_t doubled = state_.counts().quarantined(); doubled > 0) {
-    alerts_.Raise(kAlertDoubled, "quarantined",
+    alerts_.Raise(AlertCode::kDoubledBuckets, "quarantined",
                   std::to_string(doubled) +
                       " buckets are quarantined because another shard has had them at the same or "
                       "a newer epoch",
                   &out_);
   } else {
-    alerts_.Clear(kAlertDoubled, "quarantined", &out_);
+    alerts_.Clear(AlertCode::kDoubledBuckets, "quarantined", &out_);
   }
 }
 
@@ -355,13 +355,13 @@ void Source::DriveSent(const bucket::Outgoing& x, Transfer& t) {
   }
   if (verdict == SourceVerdict::kHold) {
     alerts_.Raise(
-        kAlertLost, key,
+        AlertCode::kLostBuckets, key,
         "buckets were sent to " + NameOf(state_.topology(), x.target) +
             (returned ? " and came back, but that is lost" : ", which has no record of them") +
             "; this shard keeps the data",
         &out_);
   } else if (verdict == SourceVerdict::kActivate) {
-    alerts_.Clear(kAlertLost, key, &out_);
+    alerts_.Clear(AlertCode::kLostBuckets, key, &out_);
   }
   const SteadyTime let_go = t.since + options_.hold_after_sent;
   if (now_ >= let_go) {
@@ -371,7 +371,7 @@ void Source::DriveSent(const bucket::Outgoing& x, Transfer& t) {
   }
   const SteadyTime stuck = t.since + options_.stuck_after;
   if (now_ >= stuck) {
-    alerts_.Raise(kAlertStuck, key,
+    alerts_.Raise(AlertCode::kStuckTransfer, key,
                   "waiting for " + NameOf(state_.topology(), x.target) +
                       " to confirm that it owns the buckets sent to it",
                   &out_);

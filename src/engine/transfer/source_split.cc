@@ -27,7 +27,7 @@ void Source::DriveSplits() {
 
 void Source::DriveSplit(const bucket::SplitTask& task, SplitDriver& driver) {
   if (now_ - driver.since >= options_.stuck_after) {
-    alerts_.Raise(kAlertSplitWaits, AlertKey(task.task),
+    alerts_.Raise(AlertCode::kStuckTransfer, AlertKey(task.task),
                   "split task " + task.task + " cannot start: " + driver.waits_for, &out_);
   } else {
     WakeBy(driver.since + options_.stuck_after);

@@ -372,7 +372,7 @@ TEST(SourceSent, DataIsKeptAndTheAlertStandsWhileTheTargetKnowsNothing) {
     return from.uid() == Cluster::Uid(0) ? !send.message.has_activate() : KnowsNothing(send);
   };
   ASSERT_TRUE(cluster.RunUntil([&] { return !cluster.shard(0).alerts.empty(); }, seconds(10)));
-  EXPECT_EQ(cluster.shard(0).alerts.begin()->first, kAlertLost);
+  EXPECT_EQ(cluster.shard(0).alerts.begin()->first, "LOST_BUCKETS");
   cluster.RunFor(seconds(20));
   EXPECT_EQ(StatusOf(cluster, 0, 1), bucket::RowStatus::kSent);
   EXPECT_EQ(cluster.shard(0).RecordsInStore(), 3u);
@@ -411,7 +411,7 @@ TEST(SourceSent, WhatTheTargetLostIsTakenBackByAPerson) {
   Shard& target = cluster.shard(1);
   ASSERT_TRUE(cluster.RunUntil(
       [&] {
-        return target.alerts.count({std::string(kAlertHold), ToString(x)}) != 0;
+        return target.alerts.count({"HELD_TRANSFER", ToString(x)}) != 0;
       },
       seconds(20)));
   EXPECT_EQ(StatusOf(cluster, 1, 1), bucket::RowStatus::kReceiving) << "nobody may use it";
@@ -449,7 +449,7 @@ TEST(SourceSent, AnswersToQuestionsOfAnEarlierStateOrTermCountForNothing) {
   // The same words to a question of now are heard.
   answer.set_asker_term(source.term().value());
   source.Deliver(message);
-  EXPECT_EQ(source.raised.count(std::string(kAlertLost)), 1u);
+  EXPECT_EQ(source.raised.count("LOST_BUCKETS"), 1u);
   // And a deposed leader of the target is not.
   message.set_from_term(cluster.shard(1).term().value() - 1);
   answer.mutable_buckets(0)->mutable_marks()->set_own(2);
@@ -495,11 +495,9 @@ TEST(SourceSent, ARemovedTargetWhoseBucketsNobodyOwnsKeepsTheData) {
     t.add_removed_shards(Cluster::Uid(1).value());
   });
   cluster.RunFor(seconds(20));
-  EXPECT_EQ(cluster.shard(0).raised.count(std::string(kAlertLost)), 0u)
-      << "shard 2 has not answered";
+  EXPECT_EQ(cluster.shard(0).raised.count("LOST_BUCKETS"), 0u) << "shard 2 has not answered";
   cluster.shard(2).silent = false;
-  ASSERT_TRUE(cluster.RunUntil(
-      [&] { return cluster.shard(0).raised.count(std::string(kAlertLost)) != 0; }));
+  ASSERT_TRUE(cluster.RunUntil([&] { return cluster.shard(0).raised.count("LOST_BUCKETS") != 0; }));
   cluster.RunFor(seconds(60));
   EXPECT_EQ(StatusOf(cluster, 0, 1), bucket::RowStatus::kSent);
   EXPECT_EQ(cluster.shard(0).RecordsInStore(), 3u);

@@ -131,7 +131,7 @@ TEST(Split, ATargetThatIsAwayDelaysItWithAnAlertAndLosesNothing) {
   Split(cluster, "t1", 0, 1);
   cluster.RunFor(seconds(60));
   EXPECT_EQ(StateOf(cluster, "t1"), bucket::SplitState::kPreparing);
-  EXPECT_EQ(cluster.shard(0).alerts.count({std::string(kAlertSplitWaits), "split t1"}), 1u);
+  EXPECT_EQ(cluster.shard(0).alerts.count({"STUCK_TRANSFER", "split t1"}), 1u);
   cluster.shard(1).silent = false;
   ASSERT_TRUE(
       cluster.RunUntil([&] { return StateOf(cluster, "t1") == bucket::SplitState::kCommitted; }));

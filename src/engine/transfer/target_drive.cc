@@ -66,7 +66,7 @@ void Target::Drive(const bucket::Incoming& x, Arrival& a) {
     a.since = now_;
     a.ask_at = now_ + options_.ask_after;
     a.backoff.Reset();
-    alerts_.Clear(kAlertStuck, ToString(x.id), &out_);
+    alerts_.Clear(AlertCode::kStuckTransfer, ToString(x.id), &out_);
     if (a.row == bucket::RowStatus::kReceiving) SendProgressOf(x);
   } else if (a.again && a.in_log.empty()) {
     SendProgressOf(x);  // a chunk was not taken: the source shall send it again
@@ -100,7 +100,7 @@ void Target::DriveReceiving(const bucket::Incoming& x, Arrival& a) {
   }
   const SteadyTime stuck = a.since + options_.stuck_after;
   if (now_ >= stuck) {
-    alerts_.Raise(kAlertStuck, ToString(x.id),
+    alerts_.Raise(AlertCode::kStuckTransfer, ToString(x.id),
                   "waiting for " + NameOf(state_.topology(), x.id.source) +
                       (x.prepared ? " to commit or abort the transfer"
                                   : " to send the remaining data or abort the transfer"),
@@ -143,7 +143,7 @@ void Target::ProposeChunks(const bucket::Incoming& x, Arrival& a) {
 void Target::Carry(TargetVerdict verdict, const bucket::Incoming& x, Arrival& a,
                    std::string_view why) {
   const std::string key = ToString(x.id);
-  if (verdict != TargetVerdict::kHold) alerts_.Clear(kAlertHold, key, &out_);
+  if (verdict != TargetVerdict::kHold) alerts_.Clear(AlertCode::kHeldTransfer, key, &out_);
   switch (verdict) {
     case TargetVerdict::kWait:
       return;
@@ -155,7 +155,7 @@ void Target::Carry(TargetVerdict verdict, const bucket::Incoming& x, Arrival& a,
     case TargetVerdict::kGarbageIfUnprepared:
       return ProposeStep(x.id, a, v1::TransferStep::TARGET_GARBAGE, true);
     case TargetVerdict::kHold:
-      alerts_.Raise(kAlertHold, key,
+      alerts_.Raise(AlertCode::kHeldTransfer, key,
                     std::string(why) + "; the received data is kept but not served", &out_);
       return;
   }
@@ -177,7 +177,7 @@ void Target::DriveOrphan(const bucket::Incoming& x, Arrival& a) {
   if (!x.prepared) return;
   if (now_ >= a.ask_at) {
     if (now_ - a.since >= options_.stuck_after) {
-      alerts_.Raise(kAlertStuck, ToString(x.id),
+      alerts_.Raise(AlertCode::kStuckTransfer, ToString(x.id),
                     "waiting for another shard to report the buckets of a removed source", &out_);
     }
     for (const ShardUid shard : Unanswered(state_, a.answers)) Ask(shard, x);

@@ -393,7 +393,7 @@ TEST(TargetResolves, HoldsWithAnAlertWhatNobodyMayUseOrDelete) {
   Peer peer(cluster);
   const TransferId x = peer.Bring(1, true);
   const auto standing = [&] {
-    return cluster.shard(1).alerts.count({std::string(kAlertHold), ToString(x)}) != 0;
+    return cluster.shard(1).alerts.count({"HELD_TRANSFER", ToString(x)}) != 0;
   };
   peer.AnswerNextQuestion([&](v1::Answer& a) { a.set_applied_index(x.index.value() - 1); });
   EXPECT_TRUE(standing());
@@ -443,7 +443,7 @@ TEST(TargetResolves, WaitsForASilentSourceAndSaysSo) {
   Peer peer(cluster);
   const TransferId x = peer.Bring(1, true);
   cluster.RunFor(seconds(31));
-  EXPECT_EQ(cluster.shard(1).alerts.count({std::string(kAlertStuck), ToString(x)}), 1u);
+  EXPECT_EQ(cluster.shard(1).alerts.count({"STUCK_TRANSFER", ToString(x)}), 1u);
   EXPECT_EQ(RowOf(cluster, 1)->status, bucket::RowStatus::kReceiving);
   std::size_t questions = 0;
   for (const auto& m : peer.said) questions += m.has_question();

@@ -328,7 +328,8 @@ v1::InfoResponse Admin::Info() const {
     a.set_status(static_cast<std::uint32_t>(alert.severity));
   }
   out.set_status(static_cast<std::uint32_t>(StatusOf(alerts)));
-  for (const std::string& code : StorageAlertCodes()) out.add_alert_codes(code);
+  // Exporters show one series for each code.
+  for (const AlertKind& kind : kAlertKinds) out.add_alert_codes(std::string(kind.name));
   const auto raft = shard_.replica().status();
   out.set_term(raft.term.value());
   out.set_commit_index(raft.commit.value());

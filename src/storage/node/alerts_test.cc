@@ -7,9 +7,6 @@
 #include <set>
 #include <string_view>
 
-#include "engine/balance/io.h"
-#include "engine/transfer/io.h"
-
 namespace etalon::storage {
 namespace {
 
@@ -70,39 +67,43 @@ std::vector<AlertRow> Rows() {
        [](AlertFacts& f) { f.sending = f.receiving = true; }},
       {"quarantined", "DOUBLED_BUCKETS", Severity::kRed, Healthy(),
        [](AlertFacts& f) { f.quarantined = 1; }},
-      {"lost", "LOST_BUCKETS", Severity::kRed, Healthy(), [](AlertFacts& f) { f.lost = {"x"}; }},
-      {"held", "HELD_TRANSFER", Severity::kRed, Healthy(), [](AlertFacts& f) { f.held = {"x"}; }},
+      {"lost", "LOST_BUCKETS", Severity::kRed, Healthy(),
+       [](AlertFacts& f) { f.Report(AlertCode::kLostBuckets, "x"); }},
+      {"held", "HELD_TRANSFER", Severity::kRed, Healthy(),
+       [](AlertFacts& f) { f.Report(AlertCode::kHeldTransfer, "x"); }},
       {"stuck", "STUCK_TRANSFER", Severity::kYellow, Healthy(),
-       [](AlertFacts& f) { f.stuck = {"x"}; }},
+       [](AlertFacts& f) { f.Report(AlertCode::kStuckTransfer, "x"); }},
       {"disk_full", "DISK_FULL", Severity::kRed, Healthy(),
-       [](AlertFacts& f) { f.disk_full = "x"; }},
+       [](AlertFacts& f) { f.Report(AlertCode::kDiskFull, "x"); }},
       {"store", "STORE_FAILURE", Severity::kRed, Healthy(),
-       [](AlertFacts& f) { f.store_failure = "x"; }},
+       [](AlertFacts& f) { f.Report(AlertCode::kStoreFailure, "x"); }},
       {"comparison", "COMPARISON_PENDING", Severity::kYellow, Healthy(),
-       [](AlertFacts& f) { f.comparison = "shard-1"; }},
+       [](AlertFacts& f) { f.Report(AlertCode::kComparisonPending, "shard-1"); }},
       {"diverged", "DIVERGED", Severity::kRed, Healthy(), [](AlertFacts& f) { f.diverged = true; }},
       {"stale_term", "STALE_TERM", Severity::kRed, Healthy(),
        [](AlertFacts& f) { f.stale_term = true; }},
       {"snapshot_blocked", "SNAPSHOT_BLOCKED", Severity::kOrange, Healthy(),
-       [](AlertFacts& f) { f.snapshot_blocked = "s-2 has too little free space"; }},
+       [](AlertFacts& f) {
+         f.Report(AlertCode::kSnapshotBlocked, "s-2 has too little free space");
+       }},
       {"store_behind", "STORE_OVERLOADED", Severity::kOrange, Healthy(),
        [](AlertFacts& f) { f.store_behind = true; }},
       {"write_limits", "WRITES_REJECTED", Severity::kOrange, Healthy(),
-       [](AlertFacts& f) { f.write_limits = {"too many IDs"}; }},
+       [](AlertFacts& f) { f.Report(AlertCode::kWritesRejected, "too many IDs"); }},
       {"clock_skew", "CLOCK_SKEW", Severity::kYellow, Healthy(),
-       [](AlertFacts& f) { f.clock_skew = "s-2 9 s ahead"; }},
+       [](AlertFacts& f) { f.Report(AlertCode::kClockSkew, "s-2 9 s ahead"); }},
       {"weights", "ALL_WEIGHTS_ZERO", Severity::kOrange, Healthy(),
-       [](AlertFacts& f) { f.all_weights_zero = true; }},
+       [](AlertFacts& f) { f.Report(AlertCode::kAllWeightsZero, "x"); }},
       {"locked", "ALL_SHARDS_LOCKED", Severity::kYellow, Healthy(),
-       [](AlertFacts& f) { f.all_locked = true; }},
+       [](AlertFacts& f) { f.Report(AlertCode::kAllShardsLocked, "x"); }},
       {"conflict", "INVALID_CFG", Severity::kRed, Healthy(),
-       [](AlertFacts& f) { f.config_conflict = "x"; }},
+       [](AlertFacts& f) { f.Report(AlertCode::kInvalidCfg, "x"); }},
       {"silent_shard", "REBALANCER_SHARD_UNREACHABLE", Severity::kYellow, Healthy(),
-       [](AlertFacts& f) { f.silent_shards = {"x"}; }},
+       [](AlertFacts& f) { f.Report(AlertCode::kRebalancerShardUnreachable, "x"); }},
       {"large_bucket", "BUCKET_TOO_LARGE", Severity::kYellow, Healthy(),
-       [](AlertFacts& f) { f.large_buckets = {"x"}; }},
+       [](AlertFacts& f) { f.Report(AlertCode::kBucketTooLarge, "x"); }},
       {"hot_bucket", "BUCKET_TOO_HOT", Severity::kYellow, Healthy(),
-       [](AlertFacts& f) { f.hot_buckets = {"x"}; }},
+       [](AlertFacts& f) { f.Report(AlertCode::kBucketTooHot, "x"); }},
       {"incomplete", "COLLECTION_INCOMPLETE", Severity::kYellow, Healthy(),
        [](AlertFacts& f) { f.collection_incomplete = true; }},
   };
@@ -173,25 +174,37 @@ TEST(StorageAlerts, OtherRowsHoldForAnyNumberOfVoters) {
 
 // Nothing that a machine raises may be lost on its way.
 TEST(StorageAlerts, EveryAlertOfTheMachinesHasItsRow) {
-  for (const std::string_view code :
-       {transfer::kAlertLost, transfer::kAlertHold, transfer::kAlertDoubled, transfer::kAlertStuck,
-        transfer::kAlertSplitWaits, transfer::kAlertComparing, balance::kAlertAllWeightsZero,
-        balance::kAlertAllLocked, balance::kAlertUnreachable}) {
+  for (const AlertKind& kind : kAlertKinds) {
     AlertFacts facts = Healthy();
-    EXPECT_TRUE(AddMachineAlert(code, "text", &facts)) << code;
-    if (code == transfer::kAlertDoubled) facts.quarantined = 1;  // as the state counts them
+    facts.Report(kind.code, "text");
+    if (kind.code == AlertCode::kDoubledBuckets) facts.quarantined = 1;  // as the state counts them
     const auto alerts = StorageAlerts(facts);
-    ASSERT_EQ(alerts.size(), 1u) << code;
-    EXPECT_EQ(alerts[0].code, code);
+    ASSERT_EQ(alerts.size(), 1u) << kind.name;
+    EXPECT_EQ(alerts[0].code, kind.name);
+    EXPECT_EQ(alerts[0].severity, kind.severity);
   }
-  AlertFacts facts = Healthy();
-  EXPECT_FALSE(AddMachineAlert("NO_SUCH_ALERT", "text", &facts));
+}
+
+TEST(StorageAlerts, ReportsAreJoinedByCodeAndSortedAmongTheOtherAlerts) {
+  AlertFacts facts = HealthyFollower();
+  facts.leader_known = false;
+  facts.Report(AlertCode::kStuckTransfer, "first");
+  facts.Report(AlertCode::kAllShardsLocked, "a longer text");
+  facts.Report(AlertCode::kDiskFull, "");
+  facts.Report(AlertCode::kStuckTransfer, "second");
+  const std::vector<StorageAlert> expected = {
+      {"ALL_SHARDS_LOCKED", "every shard is locked, so no buckets can move", Severity::kYellow},
+      {"MISSING_MASTER", "this shard has no leader", Severity::kOrange},
+      {"STUCK_TRANSFER", "first; second", Severity::kYellow}};
+  EXPECT_EQ(StorageAlerts(facts), expected);
 }
 
 TEST(StorageAlertCodes, NamesExactlyWhatTheRowsRaise) {
-  std::set<std::string> raised;
+  std::set<std::string_view> raised;
   for (const AlertRow& row : Rows()) raised.insert(row.code);
-  EXPECT_EQ(std::vector<std::string>(raised.begin(), raised.end()), StorageAlertCodes());
+  std::set<std::string_view> named;
+  for (const AlertKind& kind : kAlertKinds) named.insert(kind.name);
+  EXPECT_EQ(raised, named) << "each alert needs a case in Rows()";
 }
 
 }  // namespace

@@ -111,16 +111,16 @@ AlertFacts ReplicaHealth::Facts() const {
   f.quarantined = replica_.State().counts().quarantined();
   f.stale_term = static_cast<bool>(gate_.MissedRecovery());
   f.diverged = gate_.Diverged();
-  f.disk_full = disk_.AlertText();
+  f.Report(AlertCode::kDiskFull, disk_.AlertText());
   for (const Status& s : {node_.log.Health(), replica_.Store().Health()}) {
     if (s.reason() == Reason::kOverloaded) {
       f.store_behind = true;
       continue;
     }
-    if (s.ok() || s.message() == f.store_failure) continue;
-    f.store_failure += (f.store_failure.empty() ? "" : "; ") + s.message();
+    if (s.ok() || s.message() == f.TextOf(AlertCode::kStoreFailure)) continue;
+    f.Report(AlertCode::kStoreFailure, s.message());
   }
-  f.config_conflict = conflicts_.Describe(replica_.State());
+  f.Report(AlertCode::kInvalidCfg, conflicts_.Describe(replica_.State()));
   f.collection_incomplete = !replica_.State().topology().complete();
   return f;
 }

@@ -264,24 +264,23 @@ void Resharding::OnPauseWrites(const transfer::PauseWrites& pause) {
 }
 
 void Resharding::OnAlert(const transfer::Alert& alert) {
-  const auto key = std::pair(std::string(alert.code), alert.key);
+  const auto key = std::pair(alert.code, alert.key);
   if (alert.raised) {
     alerts_[key] = alert.text;
-    log_.Warning("alert", {{"code", alert.code}, {"about", alert.key}, {"text", alert.text}});
+    log_.Warning("alert",
+                 {{"code", AlertName(alert.code)}, {"about", alert.key}, {"text", alert.text}});
   } else {
     alerts_.erase(key);
   }
 }
 
 bool Resharding::NeedsDecision(const TransferId& id) const {
-  const auto raised = [&](std::string_view code) {
-    return alerts_.count({std::string(code), ToString(id)}) != 0;
-  };
-  return raised(transfer::kAlertLost) || raised(transfer::kAlertHold);
+  const auto raised = [&](AlertCode code) { return alerts_.count({code, ToString(id)}) != 0; };
+  return raised(AlertCode::kLostBuckets) || raised(AlertCode::kHeldTransfer);
 }
 
 void Resharding::AddAlerts(AlertFacts* facts) const {
-  for (const auto& [key, text] : alerts_) (void)AddMachineAlert(key.first, text, facts);
+  for (const auto& [key, text] : alerts_) facts->Report(key.first, text);
 }
 
 }  // namespace etalon::storage

@@ -133,7 +133,7 @@ class Resharding final : private transfer::Driver::Host, private balance::Driver
   transfer::Driver transfers_;
   balance::Driver balance_;
 
-  std::map<std::pair<std::string, std::string>, std::string> alerts_;  // Text by (code, key).
+  std::map<std::pair<AlertCode, std::string>, std::string> alerts_;  // Text by (code, key).
   std::map<TransferId, Freeze> freezes_;
   std::map<transfer::OrderId, MoveDone> moves_;
   transfer::OrderId next_order_ = 1;

@@ -198,9 +198,10 @@ AlertFacts Shard::Facts() const {
   AlertFacts f = health_.Facts();
   if (!f.formed) return f;
   resharding().AddAlerts(&f);
-  f.write_limits = calls_.RejectingLimits();
-  f.clock_skew = proposer_.DescribeSkew();
-  f.snapshot_blocked = snapshots_.Blocked();
+  for (const std::string& limit : calls_.RejectingLimits())
+    f.Report(AlertCode::kWritesRejected, limit);
+  f.Report(AlertCode::kClockSkew, proposer_.DescribeSkew());
+  f.Report(AlertCode::kSnapshotBlocked, snapshots_.Blocked());
   return f;
 }
 

@@ -86,8 +86,10 @@ std::string CheckAlarms(Collection& collection) {
     const auto leader = collection.LeaderOf(s);
     if (!leader) continue;
     const storage::AlertFacts facts = collection.storage(*leader)->shard()->Facts();
-    if (!facts.lost.empty()) return *leader + " finds lost buckets: " + facts.lost.front();
-    if (!facts.held.empty()) return *leader + " holds a transfer: " + facts.held.front();
+    const std::string lost = facts.TextOf(AlertCode::kLostBuckets);
+    if (!lost.empty()) return *leader + " finds lost buckets: " + lost;
+    const std::string held = facts.TextOf(AlertCode::kHeldTransfer);
+    if (!held.empty()) return *leader + " holds a transfer: " + held;
     if (facts.quarantined > 0) return *leader + " has quarantined buckets";
   }
   return "";

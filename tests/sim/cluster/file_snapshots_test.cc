@@ -337,13 +337,14 @@ TEST_F(FileSnapshotsTest, NothingIsCopiedWithoutFreeSpaceAndTheLeaderSaysWhy) {
   disk.SetCapacity(disk.used() + kPaddingFiles * kPaddingFileBytes / 2);
   cluster_->Restart(behind_);
   world_.RunFor(std::chrono::seconds(10));
-  EXPECT_NE(ShardOf(Leader()).Facts().snapshot_blocked.find(behind_ + " needs 2 MiB"),
-            std::string::npos);
+  EXPECT_NE(
+      ShardOf(Leader()).Facts().TextOf(AlertCode::kSnapshotBlocked).find(behind_ + " needs 2 MiB"),
+      std::string::npos);
   EXPECT_EQ(checked_, 0U);
   EXPECT_EQ(CountFiles(sender_, "g-export."), 0U);
   disk.SetCapacity(SimDisk::kAmple);
   ExpectRestored(true);
-  EXPECT_EQ(ShardOf(Leader()).Facts().snapshot_blocked, "");
+  EXPECT_EQ(ShardOf(Leader()).Facts().TextOf(AlertCode::kSnapshotBlocked), "");
 }
 
 TEST_F(FileSnapshotsTest, ACorruptFileIsNotInstalled) {

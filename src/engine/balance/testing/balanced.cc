@@ -32,7 +32,7 @@ void BalancedShard::OnBalanceOrder(transfer::Event order) {
 }
 
 void BalancedShard::OnBalanceAlert(const Alert& alert) {
-  const std::pair<std::string, std::string> key{alert.code, alert.key};
+  const std::pair<std::string, std::string> key{AlertName(alert.code), alert.key};
   if (alert.raised) {
     balance_alerts.insert(key);
   } else {

@@ -255,9 +255,9 @@ void Shard::OnOrderFinished(const OrderFinished& order) {
 }
 
 void Shard::OnAlert(const Alert& alert) {
-  const std::pair<std::string, std::string> key{alert.code, alert.key};
+  const std::pair<std::string, std::string> key{AlertName(alert.code), alert.key};
   if (alert.raised) {
-    if (alerts.insert(key).second) raised.insert(std::string(alert.code));
+    if (alerts.insert(key).second) raised.insert(key.first);
   } else {
     ETALON_CHECK(alerts.erase(key) == 1, "cleared an alert that did not stand");
   }
@@ -514,7 +514,7 @@ std::string Cluster::CheckAtRest() {
       }
     }
     if (!shard->alerts.empty()) return "alert at rest: " + shard->alerts.begin()->first;
-    for (const std::string_view code : {kAlertLost, kAlertHold, kAlertDoubled}) {
+    for (const std::string_view code : {"LOST_BUCKETS", "HELD_TRANSFER", "DOUBLED_BUCKETS"}) {
       if (shard->raised.count(std::string(code)) != 0) return "false alarm " + std::string(code);
     }
     if (!shard->closed.empty()) return "references are still closed";
