@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "operator/plan/members.h"
+#include "proto/alerts.h"
 
 namespace etalon::controller {
 namespace {
@@ -16,7 +17,8 @@ namespace {
 // Storages do not hand over to one whose disk takes no writes.
 bool TakesWrites(const v1::InfoResponse& replica) {
   return std::none_of(replica.alerts().begin(), replica.alerts().end(), [](const v1::Alert& a) {
-    return a.code() == "DISK_FULL" || a.code() == "STORE_FAILURE";
+    return a.code() == AlertName(AlertCode::kDiskFull) ||
+           a.code() == AlertName(AlertCode::kStoreFailure);
   });
 }
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "proto/alerts.h"
+
 namespace etalon::controller {
 namespace {
 
@@ -59,9 +61,10 @@ bool Follows(const v1::InfoResponse& replica, const v1::InfoResponse& leader) {
 }
 
 bool HasDiverged(const v1::InfoResponse* replica) {
-  return replica != nullptr &&
-         std::any_of(replica->alerts().begin(), replica->alerts().end(),
-                     [](const v1::Alert& alert) { return alert.code() == "DIVERGED"; });
+  return replica != nullptr && std::any_of(replica->alerts().begin(), replica->alerts().end(),
+                                           [](const v1::Alert& alert) {
+                                             return alert.code() == AlertName(AlertCode::kDiverged);
+                                           });
 }
 
 bool QuorumSurvives(const v1::InfoResponse& leader, std::uint64_t without) {

@@ -11,6 +11,7 @@
 
 #include "operator/plan/facts.h"
 #include "operator/plan/members.h"
+#include "proto/alerts.h"
 
 namespace etalon::controller {
 namespace {
@@ -19,15 +20,15 @@ namespace {
 constexpr std::uint64_t kCutOffMillis = 5000;
 
 struct AlertReason {
-  std::string_view code;
+  AlertCode code;
   Problem::Severity severity;
   const char* reason;
 };
 constexpr std::array<AlertReason, 4> kAlertReasons = {{
-    {"HELD_TRANSFER", Problem::kStalled, "TransferHeld"},
-    {"LOST_BUCKETS", Problem::kStalled, "BucketsLost"},
-    {"STALE_TERM", Problem::kStalled, "StaleTerm"},
-    {"COMPARISON_PENDING", Problem::kPending, "ComparisonPending"},
+    {AlertCode::kHeldTransfer, Problem::kStalled, "TransferHeld"},
+    {AlertCode::kLostBuckets, Problem::kStalled, "BucketsLost"},
+    {AlertCode::kStaleTerm, Problem::kStalled, "StaleTerm"},
+    {AlertCode::kComparisonPending, Problem::kPending, "ComparisonPending"},
 }};
 
 void AddLeaderProblems(const ShardView& shard, std::vector<Problem>* problems) {
@@ -38,7 +39,7 @@ void AddLeaderProblems(const ShardView& shard, std::vector<Problem>* problems) {
   }
   for (const v1::Alert& alert : shard.leader->alerts()) {
     for (const AlertReason& known : kAlertReasons) {
-      if (alert.code() != known.code) continue;
+      if (alert.code() != AlertName(known.code)) continue;
       problems->push_back(
           {known.severity, known.reason,
            fmt::format("{} reports {}: see `etalonctl status`", shard.name, alert.code())});

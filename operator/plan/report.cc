@@ -17,6 +17,7 @@
 #include "operator/plan/problems.h"
 #include "operator/plan/readiness.h"
 #include "operator/plan/scale.h"
+#include "proto/alerts.h"
 
 namespace etalon::controller {
 namespace {
@@ -240,8 +241,9 @@ Condition Available(const CollectionSpec& spec, const Observed& seen, const View
         message = fmt::format("every shard has a leader, but {} is rejecting some writes: {}",
                               shard.name, alert.text());
       }
-      const auto full = std::find_if(alerts.begin(), alerts.end(),
-                                     [](const v1::Alert& a) { return a.code() == "DISK_FULL"; });
+      const auto full = std::find_if(alerts.begin(), alerts.end(), [](const v1::Alert& a) {
+        return a.code() == AlertName(AlertCode::kDiskFull);
+      });
       if (full == alerts.end()) continue;
       return Make("Available", false, "DiskFull",
                   fmt::format("{}, the leader of {}, is rejecting writes: {}",

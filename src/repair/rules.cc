@@ -87,7 +87,8 @@ bool IsMoving(const Survey& survey, const Copy& copy) {
 
 bool NeedsDecision(const Survey& survey, const Copy& copy) {
   if (!copy.in_transit()) return copy.quarantined();
-  const char* alert = copy.status == v1::BUCKET_SENT ? "LOST_BUCKETS" : "HELD_TRANSFER";
+  const AlertCode alert =
+      copy.status == v1::BUCKET_SENT ? AlertCode::kLostBuckets : AlertCode::kHeldTransfer;
   return HasAlert(survey.leaders.at(copy.shard), alert) && !IsMoving(survey, copy);
 }
 
