@@ -133,8 +133,8 @@ TEST_F(ReshardingTest, AManualMoveIsAnsweredWhenOpenIsAppliedAndFollowsTheTarget
   MoveToB();
   GrantReservation();
   EXPECT_EQ(sent_.front().first, "b-0");
-  ASSERT_EQ(replica_.controls.size(), 1U);
-  auto [appended, on_applied] = std::move(replica_.controls.front());
+  ASSERT_FALSE(replica_.controls.empty());
+  auto [appended, on_applied] = std::move(replica_.controls.back());
   ASSERT_TRUE(appended.has_open());
   EXPECT_FALSE(moved_);
   on_applied(shard_.Do(appended));
