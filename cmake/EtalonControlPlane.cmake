@@ -1,9 +1,17 @@
 # Lowers the optimization of code that no record passes through. At -O3 it would take nearly half of a release build.
+
+# The linker keeps the first copy of an inline function, which must be a fully optimized one.
+etalon_own_code_first(etalon-storage storage_node storage_service store_rocksdb)
+etalon_own_code_first(etalon-router router router_service store_service)
+etalon_own_code_first(etalonctl ctl_files client backup)
+
 if(NOT CMAKE_BUILD_TYPE STREQUAL Release)
   # These are mostly templates of gRPC and the command line parser, and no test spends its time in them.
-  foreach(target etalon_api_services etalon_security_services etalon_services etalon-conformance etalon-show etalon-sidecar)
+  foreach(target etalon_api_services etalon_security_services etalon_services etalon-conformance etalon-operator etalon-router
+          etalon-show etalon-sidecar etalon-storage etalonctl)
     target_compile_options(${target} PRIVATE -O0)
   endforeach()
+  etalon_own_code_first(etalon-operator operator_node operator_kubernetes)
   return()
 endif()
 
@@ -23,8 +31,3 @@ endforeach()
 foreach(target etalon_backup etalon_backup_stores etalon_balance etalon_ctl etalon_ctl_backup etalon_metrics etalon_security)
   target_compile_options(${target} PRIVATE -O2)
 endforeach()
-
-# The linker keeps the first copy of an inline function, which must be a fully optimized one.
-etalon_own_code_first(etalon-storage storage_node storage_service store_rocksdb)
-etalon_own_code_first(etalon-router router router_service store_service)
-etalon_own_code_first(etalonctl ctl_files client backup)
