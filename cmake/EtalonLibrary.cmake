@@ -93,11 +93,9 @@ function(etalon_library)
     list(TRANSFORM test_deps PREPEND etalon_)
     etalon_batches(tests ${A_NAME}_test ${A_TESTS})
     add_executable(${A_NAME}_test ${tests})
-    # Half of the time of a build would go into optimising the tests' own code.
-    target_compile_options(${A_NAME}_test PRIVATE ${ETALON_WARNINGS} -O0)
     target_link_libraries(${A_NAME}_test PRIVATE ${target} ${test_deps} GTest::gtest_main GTest::gmock)
     etalon_own_code_first(${A_NAME}_test ${A_NAME} ${A_TEST_DEPS})
-    etalon_precompile(${A_NAME}_test ${target} ${test_deps})
+    etalon_test_code(${A_NAME}_test ${target} ${test_deps})
     list(JOIN A_SLOW_TESTS ":" slow)
     add_test(NAME ${A_NAME} COMMAND ${A_NAME}_test --gtest_brief=1 --gtest_filter=-${slow})
     set_tests_properties(${A_NAME} PROPERTIES LABELS unit TIMEOUT 1800)  # sanitizers, and what time other tests leave

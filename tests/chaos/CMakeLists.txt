@@ -7,7 +7,7 @@ etalon_batches(sources kill_loop faults.cc history.cc kill_loop.cc resharding.cc
 add_executable(kill-loop ${sources})
 add_executable(failover failover.cc)
 foreach(program kill-loop failover)
-  target_compile_options(${program} PRIVATE ${ETALON_WARNINGS})
+  etalon_test_code(${program} etalon_rpc_client)
   target_link_libraries(${program} PRIVATE collection_testing)
 endforeach()
 add_custom_target(chaos DEPENDS kill-loop failover)

@@ -10,7 +10,7 @@ target_compile_options(bad_disk_preload PRIVATE ${ETALON_WARNINGS})
 # What the tests here and in tests/chaos/ are made of.
 etalon_batches(sources collection_testing calls.cc collection.cc load.cc machines.cc)
 add_library(collection_testing STATIC ${sources})
-target_compile_options(collection_testing PRIVATE ${ETALON_WARNINGS})
+etalon_test_code(collection_testing etalon_rpc_client)
 target_compile_definitions(collection_testing PUBLIC ETALON_BIN_DIR="${PROJECT_BINARY_DIR}/bin"
                                               PRIVATE ETALON_BAD_DISK_PRELOAD="$<TARGET_FILE:bad_disk_preload>")
 target_link_libraries(collection_testing PUBLIC etalon_env_posix etalon_launcher etalon_operator_local etalon_rpc_client
@@ -24,7 +24,7 @@ etalon_batches(sources collection_test
   show_test.cc spec_change_test.cc stall_test.cc table_move_test.cc windows_test.cc zones_test.cc
   ctl_records_test.cc)
 add_executable(collection_test ${sources})
-target_compile_options(collection_test PRIVATE ${ETALON_WARNINGS} -Og)
+etalon_test_code(collection_test etalon_rpc_client)
 target_link_libraries(collection_test PRIVATE collection_testing etalon_api_services etalon_child_process etalon_metrics etalon_rpc_testing etalon_services
                                               etalon_security_testing etalon_show etalon_store_rocksdb_testing GTest::gtest_main GTest::gmock)
 target_compile_definitions(collection_test PRIVATE ETALON_FIXTURES="${PROJECT_SOURCE_DIR}/tests/fixtures"
@@ -38,5 +38,5 @@ gtest_discover_tests(
 
 # No test of ctest's: e2e/ runs it against a collection on Kubernetes.
 add_executable(kubernetes_load EXCLUDE_FROM_ALL kubernetes_load.cc)
-target_compile_options(kubernetes_load PRIVATE ${ETALON_WARNINGS})
+etalon_test_code(kubernetes_load etalon_rpc_client)
 target_link_libraries(kubernetes_load PRIVATE collection_testing GTest::gtest_main)
