@@ -96,14 +96,14 @@ def failure(program, scenario, seed, name=None):
 def first_seen(program, name):
     """The first seed that sees the fault, and what is said then."""
     mutant = TABLE[name]
-    for seed in range(1, mutant["seeds"] + 1):
+    for seed in sorted(range(1, mutant["seeds"] + 1), key=lambda seed: seed != mutant.get("try_first")):
         if what := failure(program, mutant["scenario"], seed, name):
             return seed, what
     return None, None
 
 
 def run(program, chosen):
-    seen = {}  # scenario: the highest seed that was needed
+    seen = set()  # each scenario and seed that detected a fault
     good = True
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
         for name, (seed, what) in zip(chosen, pool.map(lambda name: first_seen(program, name), chosen)):
@@ -113,9 +113,9 @@ def run(program, chosen):
                 good = False
                 continue
             print(f"{name}: {scenario}, seed {seed}: {what}", flush=True)
-            seen[scenario] = max(seed, seen.get(scenario, 0))
+            seen.add((scenario, seed))
         # The same seeds without a fault, or it was not the fault that they saw.
-        control = [(scenario, seed) for scenario, last in seen.items() for seed in range(1, last + 1)]
+        control = sorted(seen)
         for (scenario, seed), what in zip(control, pool.map(lambda c: failure(program, *c), control)):
             if what:
                 print(f"FAILED without a fault: {scenario}, seed {seed}: {what}")
