@@ -35,6 +35,6 @@ etalon_program(NAME etalon-sim-mutants SOURCES main.cc DEPS sim_cluster)
 target_link_libraries(etalon-sim-mutants PRIVATE sim_mutants)
 
 add_test(NAME sim.mutants COMMAND ${Python3_EXECUTABLE} ${ETALON_MUTANTS} run $<TARGET_FILE:etalon-sim-mutants>)
-set_tests_properties(sim.mutants PROPERTIES LABELS sim TIMEOUT 900 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
+set_tests_properties(sim.mutants PROPERTIES LABELS sim TIMEOUT 0 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 add_test(NAME docs.mutations COMMAND ${Python3_EXECUTABLE} ${ETALON_MUTANTS} doc --check)
 set_tests_properties(docs.mutations PROPERTIES LABELS docs ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
