@@ -12,7 +12,18 @@ if(ETALON_GRPC)
   set_tests_properties(docs.examples PROPERTIES LABELS docs TIMEOUT 600)
   add_test(NAME docs.grpcurl COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/grpcurl.sh ${PROJECT_BINARY_DIR}/bin)
   set_tests_properties(docs.grpcurl PROPERTIES LABELS docs TIMEOUT 600)
-  set_tests_properties(docs.examples docs.grpcurl PROPERTIES RESOURCE_LOCK fixed_ports)
+  set_tests_properties(docs.examples docs.grpcurl programs.show PROPERTIES RESOURCE_LOCK fixed_ports)
+
+  # ./test clients installs what these need, sets ETALON_GO and builds the Go adapter.
+  set(python env PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=clients/python/src /usr/bin/python3)
+  add_test(NAME clients.go COMMAND sh -c [["${ETALON_GO:-go}" -C clients/go test ./...]])
+  add_test(NAME clients.python_generated COMMAND ${python} clients/python/generate.py --check)
+  add_test(NAME clients.python COMMAND ${python} -m unittest discover -s clients/python/tests -p *_test.py)
+  add_test(NAME clients.uwsgi COMMAND ${python} clients/python/tests/servers/run.py --bin ${PROJECT_BINARY_DIR}/bin --only ^uwsgi/created$)
+  add_test(NAME clients.conformance COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/conformance.sh ${PROJECT_BINARY_DIR}/bin)
+  set_tests_properties(clients.go clients.python_generated clients.python clients.uwsgi clients.conformance
+                       PROPERTIES LABELS clients TIMEOUT 3600 WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+  set_tests_properties(clients.conformance PROPERTIES RUN_SERIAL ON)
 endif()
 
 # The protocol of the transfer, state by state: needs no program of ours.
