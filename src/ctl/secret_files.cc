@@ -32,16 +32,20 @@ Result<security::Files> ReadSecretDirectory(const std::string& directory) {
 
 Result<std::vector<std::string>> RoutersOfSecret(const security::Files& files) {
   constexpr std::size_t kMaxAddressBytes = std::size_t{1} << 20;
-  const auto file = files.find(security::kAddressFile);
-  if (file == files.end()) return InvalidArgument("the file address is missing");
-  ETALON_ASSIGN_OR_RETURN(auto reader,
-                          text::TextReader::Open(text::MemorySource(file->second), file->first));
-  ETALON_ASSIGN_OR_RETURN(std::string line, reader.ReadAll(kMaxAddressBytes));
-  std::ranges::replace(line, ',', ' ');
-  std::istringstream words(line);
+  if (!files.contains(security::kAddressFile))
+    return InvalidArgument("the file address is missing");
   std::vector<std::string> addresses;
-  for (std::string address; words >> address;) addresses.push_back(address);
-  if (addresses.empty()) return InvalidArgument("the file address is empty");
+  for (const char* name : {security::kAddressFile, security::kServiceAddressFile}) {
+    const auto file = files.find(name);
+    if (file == files.end()) continue;
+    ETALON_ASSIGN_OR_RETURN(auto reader,
+                            text::TextReader::Open(text::MemorySource(file->second), file->first));
+    ETALON_ASSIGN_OR_RETURN(std::string line, reader.ReadAll(kMaxAddressBytes));
+    std::ranges::replace(line, ',', ' ');
+    std::istringstream words(line);
+    for (std::string address; words >> address;) addresses.push_back(address);
+    if (addresses.empty()) return InvalidArgument("the file address is empty");
+  }
   return addresses;
 }
 

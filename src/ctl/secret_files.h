@@ -16,7 +16,7 @@ Result<std::string> SecretNameOf(const std::string& collection, const std::strin
 // directory cannot be read.
 Result<security::Files> ReadSecretDirectory(const std::string& directory);
 
-// The routers in the file `address`.
+// The routers in the file `address`, and in `service-address` if it exists.
 Result<std::vector<std::string>> RoutersOfSecret(const security::Files& files);
 
 // The inverse of security::ParseClientCredentials.

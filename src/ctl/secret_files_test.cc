@@ -15,6 +15,11 @@ TEST(RoutersOfSecret, AcceptsWhatEditorsSave) {
   EXPECT_EQ(RoutersOfSecret({}).status().message(), "the file address is missing");
 }
 
+TEST(RoutersOfSecret, AddsTheServiceAddress) {
+  EXPECT_THAT(*RoutersOfSecret({{"address", "a:1"}, {"service-address", "b:2\r\n"}}),
+              ::testing::ElementsAre("a:1", "b:2"));
+}
+
 TEST(SecretNameOf, RejectsNamesThatWouldSelectAnotherObject) {
   EXPECT_EQ(*SecretNameOf("orders", "app-2"), "orders-user-app-2");
   for (const char* user : {"", "../orders-ca", "a,b", "Admin"})
