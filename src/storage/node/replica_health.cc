@@ -67,10 +67,9 @@ void ReplicaHealth::ApplyDiskPolicy() {
   node_.env.log.Warning("leader_gives_way",
                         {{"to", replica_.peers().NameOf(*to).value_or(ToHex(to->value()))},
                          {"why", local.message()}});
-  HandOver(*to, Deadline::After(node_.Now(), std::chrono::seconds(1)),
-           [this](const Status& status) {
-             if (!status.ok()) disk_.OnStepDownFailed(node_.Now());
-           });
+  HandOver(to, Deadline::After(node_.Now(), std::chrono::seconds(1)), [this](const Status& status) {
+    if (!status.ok()) disk_.OnStepDownFailed(node_.Now());
+  });
 }
 
 void ReplicaHealth::HandOver(std::optional<MemberId> to, Deadline deadline, ControlDone done) {
