@@ -19,7 +19,7 @@ class Later {
   void At(SteadyTime when, Task task) { executor_.PostAt(when, tasks_.Bind(std::move(task))); }
   void In(Duration delay, Task task) { At(now() + delay, std::move(task)); }
 
-  // Canceled with this: for whoever calls something that may destroy it.
+  // The token is canceled when this object is destroyed. Check it after a call that may do that.
   TaskScope::Token token() const { return tasks_.token(); }
 
  private:
