@@ -65,10 +65,17 @@ class RenderTest(unittest.TestCase):
         self.assertEqual(tables.spread(result, "rate", "a", "b"), "50%")
         self.assertEqual(tables.spread(result, "rate", "a", "once"), "unknown")
 
-    def test_versions_cannot_be_mixed(self):
+    def test_each_table_names_its_version(self):
         with self.editing("backup") as result:
-            result.version = "0.1.0"
-        self.assert_check_fails("one version")
+            result.version = "9.9.9"
+        self.assert_check_fails("out of date")
+        self.assertEqual(render.main([], self.root), 0)
+        self.assertEqual(re.findall(r"measure.py (\S+) .*version 9.9.9", "".join(self.pages())), ["backup"])
+
+    def test_machines_cannot_be_mixed(self):
+        with self.editing("backup") as result:
+            result.machine = "64 cores"
+        self.assert_check_fails("one machine")
 
     def test_a_peer_cannot_be_left_out(self):
         with self.editing("ycsb") as result:
