@@ -22,7 +22,7 @@ class RenderTest(unittest.TestCase):
     def setUp(self):
         self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
         shutil.copytree(ROOT / RESULTS, self.root / RESULTS)
-        for page in render.PAGES:
+        for page in (*render.PAGES, render.PLOT):
             (self.root / page).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(ROOT / page, self.root / page)
 
@@ -50,6 +50,20 @@ class RenderTest(unittest.TestCase):
         for text in self.pages():
             self.assertIn("| 12,300 ", text)
         self.assertEqual(render.main(["--check"], self.root), 0)
+
+    def test_a_new_timeline_reaches_the_plot(self):
+        with self.editing("resharding") as result:
+            result.timeline.move_seconds = 123.4
+        self.assert_check_fails("resharding.svg is out of date")
+        self.assertEqual(render.main([], self.root), 0)
+        self.assertIn("after 123.4 s", (self.root / render.PLOT).read_text(encoding="utf-8"))
+
+    def test_the_plot_cannot_be_left_out(self):
+        (self.root / render.PLOT).unlink()
+        self.assert_check_fails("resharding.svg is out of date")
+        with self.editing("resharding") as result:
+            result.timeline = None
+        self.assert_check_fails("lacks a timeline")
 
     def test_a_cell_holds_one_value(self):
         for question, result in load(self.root / RESULTS).items():

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Writes the tables of docs/reference/benchmarks.md and other pages from bench/results.
+"""Writes the tables of docs/reference/benchmarks.md and other pages, and the README's plot, from bench/results.
 
 It replaces the text between <!--bench:NAME--> and <!--/bench-->, and leaves the rest of each page alone.
 """
@@ -10,10 +10,12 @@ import sys
 from collections.abc import Sequence
 from pathlib import Path
 
+import plot
 import tables
 from results import RESULTS, ROOT, BenchmarkError, Result, load
 
 PAGES = ("README.md", "docs/reference/benchmarks.md", "docs/operate/scaling.md")
+PLOT = "docs/resharding.svg"
 BLOCK = re.compile(r"<!--bench:([\w-]+)-->\n.*?<!--/bench-->", re.DOTALL)
 
 
@@ -32,7 +34,7 @@ def table_of(question: str, result: Result) -> str:
     return f"    bench/manual/measure.py {question} --rounds={rounds}    # version {result.version}\n\n{table}"
 
 
-def rendered_pages(root: Path) -> dict[Path, str]:
+def rendered_files(root: Path) -> dict[Path, str]:
     results = load(root / RESULTS)
     if missing := sorted(tables.BY_QUESTION.keys() - results.keys()):
         raise BenchmarkError(f"there is no result for: {' '.join(missing)}")
@@ -43,7 +45,10 @@ def rendered_pages(root: Path) -> dict[Path, str]:
     pages = {root / page: (root / page).read_text(encoding="utf-8") for page in PAGES}
     if unmatched := blocks.keys() ^ {name for text in pages.values() for name in BLOCK.findall(text)}:
         raise BenchmarkError(f"these blocks are unknown or on no page: {' '.join(sorted(unmatched))}")
-    return {
+    timeline = results["resharding"].timeline
+    if timeline is None:
+        raise BenchmarkError("the result of 'resharding' lacks a timeline")
+    return {root / PLOT: plot.svg(timeline)} | {
         path: BLOCK.sub(lambda block: f"<!--bench:{block[1]}-->\n\n{blocks[block[1]]}\n<!--/bench-->", text)
         for path, text in pages.items()
     }
@@ -51,11 +56,11 @@ def rendered_pages(root: Path) -> dict[Path, str]:
 
 def main(arguments: Sequence[str], root: Path = ROOT) -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--check", action="store_true", help="change nothing, and fail if a page is out of date")
+    parser.add_argument("--check", action="store_true", help="change nothing, and fail if a file is out of date")
     options = parser.parse_args(arguments)
     try:
-        for path, text in rendered_pages(root).items():
-            if text == path.read_text(encoding="utf-8"):
+        for path, text in rendered_files(root).items():
+            if path.exists() and text == path.read_text(encoding="utf-8"):
                 continue
             if options.check:
                 raise BenchmarkError(f"{path} is out of date: run bench/manual/render.py")
