@@ -65,6 +65,11 @@ class RenderTest(unittest.TestCase):
             result.timeline = None
         self.assert_check_fails("lacks a timeline")
 
+    def test_a_comparison_needs_three_rounds(self):
+        with self.editing("ycsb") as result:
+            del result.runs["C on Valkey"]["callsPerSecond"][2:]
+        self.assert_check_fails("needs 3 rounds, but has 2")
+
     def test_a_cell_holds_one_value(self):
         for question, result in load(self.root / RESULTS).items():
             header, *rows = tables.BY_QUESTION[question](result)

@@ -99,7 +99,7 @@ def main(arguments: Sequence[str]) -> int:
     for name in names:
         try:
             result = measure(runner, name, options.rounds or default_rounds(name))
-            render.table_of(name, result)  # This rejects a result that lacks a peer.
+            render.table_of(name, result)  # This rejects a result that lacks a peer, or a comparison of too few rounds.
             result.save(ROOT / RESULTS / f"{name}.json")
         except BenchmarkError as error:
             print(f"measure: {name}: {error}", file=sys.stderr)
