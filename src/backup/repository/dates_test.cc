@@ -23,6 +23,7 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
+constexpr std::chrono::milliseconds kDay = std::chrono::days(1);
 constexpr std::chrono::milliseconds kWrongYear = std::chrono::days(365);
 constexpr std::chrono::milliseconds kRightClock{0};
 constexpr Retention kKeepMonth{.keep_seconds = std::int64_t{30} * 86400};
@@ -98,7 +99,9 @@ TEST(WrongDate, ABackupExpiresTogetherWithTheNextOne) {
     DatedRepository repo;
     const Manifest odd = repo.Make("a", error);
     const Manifest next = repo.Make("b");
-    repo.runtime.Sleep(std::chrono::days(29));
+    repo.runtime.Sleep(kDay * 29 / 2);
+    repo.Make("between");
+    repo.runtime.Sleep(kDay * 29 / 2);
     EXPECT_THAT(repo.Retain(repo.Make("c"), kKeepMonth), IsEmpty());
     repo.runtime.Sleep(std::chrono::days(1));
     EXPECT_THAT(repo.Retain(repo.Make("d"), kKeepMonth), ElementsAre(next.id, odd.id));
@@ -132,14 +135,49 @@ TEST(WrongClock, DeletesNothingYoungIfTheStoragesReportNoClock) {
   for (const auto error : {kWrongYear, -kWrongYear}) {
     DatedRepository repo;
     repo.Make("old");
-    repo.runtime.Sleep(std::chrono::days(40));
+    repo.runtime.Sleep(20 * kDay);
     const Manifest young = repo.Make("young");
+    repo.runtime.Sleep(20 * kDay);
     const Manifest newest = repo.Make("new", error);
     repo.runtime.SetClockError(error);
     repo.Retain(newest, kKeepMonth);
     EXPECT_EQ(repo.List().size(), error == kWrongYear ? 2U : 3U);
     EXPECT_TRUE(FindBackup(repo.store, repo.runtime, {young.id}).ok());
   }
+}
+
+// A jump of every clock cannot be told from an outage, so the test just lets the time pass.
+TEST(WrongClock, OnAllMachinesExpiresBackupsOnlyAtTheUsualPace) {
+  for (const auto jump : {10 * kDay, kWrongYear}) {
+    DatedRepository repo;
+    const auto make_daily = [&repo] {
+      repo.runtime.Sleep(kDay);
+      return repo.Make("value");
+    };
+    // Its distance from the others must not make a jump look usual.
+    const Manifest held = repo.Make("held");
+    ASSERT_TRUE(HoldBackup(repo.store, repo.runtime, held.collection, held.id).ok());
+    repo.runtime.Sleep(2 * kWrongYear);
+    std::vector<Manifest> history;
+    history.reserve(29);
+    for (int day = 0; day < 29; ++day) history.push_back(make_daily());
+    ASSERT_THAT(repo.Retain(history.back(), kKeepMonth), IsEmpty());
+
+    repo.runtime.Sleep(jump);
+    for (const Manifest& oldest : history) {
+      ASSERT_THAT(repo.Retain(make_daily(), kKeepMonth), ElementsAre(oldest.id));
+    }
+  }
+}
+
+TEST(WrongClock, OnAllMachinesSparesTheOnlyEarlierBackup) {
+  DatedRepository repo;
+  const Manifest first = repo.Make("a");
+  repo.runtime.Sleep(kWrongYear);
+  EXPECT_THAT(repo.Retain(repo.Make("b"), kKeepMonth), IsEmpty());
+  // With a second such pause, this is the schedule.
+  repo.runtime.Sleep(kWrongYear);
+  EXPECT_THAT(repo.Retain(repo.Make("c"), kKeepMonth), ElementsAre(first.id));
 }
 
 TEST(WrongClock, ADeletionLeavesTheProtectionOfOtherBackups) {

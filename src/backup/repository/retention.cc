@@ -193,6 +193,29 @@ std::int64_t StartOf(const ListedBackup& backup) {
   return backup.redated_millis.value_or(backup.manifest->started_millis);
 }
 
+// Measures the ages of backups, from the newest to the oldest. A jump of all clocks looks like a
+// pause between two backups, so the longest pause counts only as much as the second longest.
+class AgeMeter {
+ public:
+  explicit AgeMeter(std::int64_t now_millis) : reached_millis_(now_millis) {}
+
+  std::int64_t SecondsSince(std::int64_t start_millis) {
+    const std::int64_t pause = std::max<std::int64_t>(reached_millis_ - start_millis, 0);
+    reached_millis_ -= pause;
+    total_ += pause;
+    second_longest_ = std::max(second_longest_, std::min(longest_, pause));
+    longest_ = std::max(longest_, pause);
+    const std::int64_t counted = std::min(longest_, second_longest_ + kClockTolerance.count());
+    return (total_ - longest_ + counted) / 1000;
+  }
+
+ private:
+  std::int64_t reached_millis_;
+  std::int64_t total_ = 0;
+  std::int64_t longest_ = 0;
+  std::int64_t second_longest_ = 0;
+};
+
 }  // namespace
 
 Status CheckNothingHeld(const Deletion& deletion) {
@@ -229,6 +252,7 @@ std::vector<std::string> ExpiredBackups(const std::vector<ListedBackup>& backups
   if (!newest.clock_skew_millis && newest.latest_expiry_micros != 0) {
     now = std::min(now, static_cast<std::int64_t>(newest.latest_expiry_micros / 1000));
   }
+  AgeMeter ages(now);
   bool has_good = own->state.good();
   std::uint64_t newer_complete = 1;
   for (std::size_t i = backups.size(); i > 0; --i) {
@@ -239,7 +263,7 @@ std::vector<std::string> ExpiredBackups(const std::vector<ListedBackup>& backups
     // Otherwise two overlapping runs could each delete the other's backup.
     if (StartOf(backup) >= StartOf(*own)) continue;
     if (!other.request.empty() && other.request == newest.request) continue;
-    const std::int64_t age_seconds = std::max<std::int64_t>(now - StartOf(backup), 0) / 1000;
+    const std::int64_t age_seconds = ages.SecondsSince(StartOf(backup));
     const BackupState& state = backup.state;
     const bool good = state.good() && !other.gaps.partial();
     const bool spared = state.held || state.in_use || (good && !has_good);

@@ -36,7 +36,8 @@ Status CheckNothingHeld(const Deletion& deletion);
 // Selects among the readable backups that have the label and deployment of `newest`, which has
 // just been completed and is never selected. A partial or damaged backup does not count towards
 // `keep_last`, and selects nothing if it is `newest`. It spares backups that are on hold or in use,
-// and the newest good one. `backups` have been through CorrectOrder and ReadStates.
+// and the newest good one. One unusual pause between backups does not add to an age, because all
+// clocks may have jumped. `backups` have been through CorrectOrder and ReadStates.
 std::vector<std::string> ExpiredBackups(const std::vector<ListedBackup>& backups,
                                         const Manifest& newest, const Retention& retention);
 

@@ -111,7 +111,7 @@ inline void AddCreateOptions(CLI::App* sub, BackupOptions* options) {
   sub->add_option("--keep-last", options->retention.keep_last,
                   "Afterwards, keep only this many backups of the label");
   sub->add_option("--keep-seconds", options->retention.keep_seconds,
-                  "Afterwards, keep only backups this young; with --keep-last, either rule keeps")
+                  "Afterwards, keep backups this young; with --keep-last, either rule keeps")
       ->check(CLI::Range(std::int64_t{0}, kMaxSeconds).description(""));
 }
 
