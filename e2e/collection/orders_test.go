@@ -257,7 +257,8 @@ func (o *orders) startLoad() *load {
 	}
 	l := &load{o: o, customers: fmt.Sprintf("c%d", time.Now().UnixNano())}
 	l.program = exec.CommandContext(o.ctx, filepath.Join(root, "build/dev/tests/collection/kubernetes_load"), "--gtest_brief=1")
-	l.program.Env = append(os.Environ(), "ETALON_WRITERS=4", "ETALON_CUSTOMERS="+l.customers,
+	// The tests wait minutes for Kubernetes, and a faster load would only compete with it for the CPU.
+	l.program.Env = append(os.Environ(), "ETALON_WRITERS=4", "ETALON_PAUSE=40", "ETALON_CUSTOMERS="+l.customers,
 		"ETALON_ROUTERS="+o.kubectl("get", "service", "orders", "-o", "jsonpath={.spec.clusterIP}")+":7100")
 	if l.input, err = l.program.StdinPipe(); err != nil {
 		o.t.Fatal(err)

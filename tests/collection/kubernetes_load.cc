@@ -3,6 +3,7 @@
 //
 //   ETALON_ROUTERS   addresses, separated by commas; one that does not answer is left for the next
 //   ETALON_WRITERS   default 8
+//   ETALON_PAUSE     milliseconds between the writes of one writer; default 3
 //   ETALON_CUSTOMERS what their names begin with; a second load on the same collection needs
 //   another
 //
@@ -32,6 +33,8 @@ TEST(KubernetesLoad, UntilInputEnds) {
   ASSERT_FALSE(routers.empty()) << "ETALON_ROUTERS names nobody";
   Load::Options options;
   options.try_other_routers = true;
+  if (const char* const pause = std::getenv("ETALON_PAUSE"))
+    options.pause = std::chrono::milliseconds(std::stol(pause));
   if (const char* const writers = std::getenv("ETALON_WRITERS"))
     options.writers = std::stoul(writers);
   if (const char* const names = std::getenv("ETALON_CUSTOMERS")) options.customers = names;

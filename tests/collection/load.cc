@@ -15,8 +15,7 @@ using SteadyClock = std::chrono::steady_clock;
 
 constexpr char kSpace[] = "accounts";
 constexpr char kCounter[] = "counter";
-// Between the writes of one writer, so that the machine does other things besides.
-constexpr std::chrono::milliseconds kPause{3};
+constexpr std::chrono::milliseconds kRetryPause{30};
 
 std::optional<std::string> CounterAt(std::uint64_t number) {
   return number == 0 ? std::nullopt : std::optional<std::string>(std::to_string(number));
@@ -105,7 +104,7 @@ void Load::Run(Writer* writer, std::size_t number) {
     changed_.notify_all();
     // Refused for good: what was told before is not so.
     if (!status.ok() && !writer->unknown && status.code() != Code::kResourceExhausted) return;
-    changed_.wait_for(lock, kPause, [this] { return stopping_; });
+    changed_.wait_for(lock, options_.pause, [this] { return stopping_; });
   }
 }
 
@@ -127,7 +126,7 @@ Result<std::string> Load::Send(const v1::ClientCall& call, std::size_t router) {
     before = fmt::format("after {} ms {}", Millis(sent - begun), answer.status().ToString());
     ++router;
     std::unique_lock lock(mutex_);
-    changed_.wait_for(lock, 10 * kPause, [] { return false; });
+    changed_.wait_for(lock, kRetryPause, [] { return false; });
   }
 }
 

@@ -33,6 +33,8 @@ class Load {
     // The test pauses routers. One that wakes up either closes the connection or asks for a retry
     // (docs/internals/router.md, "Stalls"), and both count as a router that cannot be reached.
     bool routers_pause = false;
+    // Between the writes of one writer, so that the machine does other things besides.
+    std::chrono::milliseconds pause{3};
   };
   struct Answer {
     std::uint64_t number = 0;
