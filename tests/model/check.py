@@ -6,6 +6,7 @@
     tests/model/check.py RULE       a shortest way to what goes wrong without that rule (names: rules.py)
 """
 
+import gc
 import sys
 import time
 
@@ -150,4 +151,5 @@ def main(arguments):
 
 
 if __name__ == "__main__":
+    gc.disable()  # States have no cycles, and the collector would walk through millions of them again and again.
     sys.exit(0 if main(sys.argv[1:]) else 1)
