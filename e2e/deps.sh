@@ -23,6 +23,19 @@ TEXT
   etalon_install "${packages[@]}" && etalon_go
 }
 
+# etalon_go_tool NAME VERSION PACKAGE: provides build/tools/NAME-VERSION/bin/NAME. With micromamba it comes from conda-forge.
+# Otherwise the Go package is compiled, without optimization because that is faster.
+etalon_go_tool() {
+  local target=$PWD/build/tools/$1-$2
+  [ ! -e "$target/complete" ] || return 0
+  rm -rf "$target"
+  { command -v micromamba >/dev/null &&
+    timeout 180 micromamba create -q -y -p "$target" --no-deps --override-channels -c conda-forge "$1==$2" &&
+    [ -x "$target/bin/$1" ]; } ||
+    GOGC=400 GOBIN=$target/bin "${ETALON_GO:-go}" install -gcflags='github.com/...=-N -l -dwarf=false' "$3@v$2" || return
+  touch "$target/complete"
+}
+
 # etalon_go_module GO MODULE@VERSION CHECKSUM: downloads the module with the program GO, and prints its directory.
 etalon_go_module() {
   local downloaded

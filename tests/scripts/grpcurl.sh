@@ -8,9 +8,10 @@ page=docs/develop/grpc.md
 
 # The page names the version. ./test sets ETALON_GO.
 package=$(grep -o 'github.com/fullstorydev/grpcurl/cmd/grpcurl@v[0-9.]*[0-9]' "$page")
-tools=$PWD/build/tools/grpcurl-${package#*@}
-[ -x "$tools/grpcurl" ] || GOBIN=$tools "${ETALON_GO:-go}" install "$package"
-export PATH=$tools:$PATH
+# shellcheck source=/dev/null
+. e2e/deps.sh
+etalon_go_tool grpcurl "${package#*@v}" "${package%@*}"
+export PATH=$PWD/build/tools/grpcurl-${package#*@v}/bin:$PATH
 
 work=$(mktemp -d)
 "$bin/etalon-operator" --platform local --manifest examples/bank/bank.yaml --data "$work/data" --base-port "${2:-7300}" \
