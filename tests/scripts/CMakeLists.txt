@@ -1,9 +1,10 @@
 # Tests of the real programs as processes on this machine, and of what the documentation says.
 if(ETALON_GRPC)
   add_test(NAME programs.bad_input COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/programs.sh ${PROJECT_BINARY_DIR}/bin)
-  add_test(NAME programs.show COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/show.sh ${PROJECT_BINARY_DIR}/bin)
-  set_tests_properties(programs.bad_input programs.show PROPERTIES LABELS program TIMEOUT 600)
-  set_tests_properties(programs.show PROPERTIES COST 70)
+  add_test(NAME programs.show COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/show.sh ${PROJECT_BINARY_DIR}/bin few)
+  add_test(NAME programs.show.whole_index COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/show.sh ${PROJECT_BINARY_DIR}/bin all)
+  set_tests_properties(programs.bad_input programs.show programs.show.whole_index PROPERTIES LABELS program TIMEOUT 600)
+  set_tests_properties(programs.show programs.show.whole_index PROPERTIES COST 70)
   add_test(NAME programs.install COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/install.sh ${PROJECT_BINARY_DIR})
   set_tests_properties(programs.install PROPERTIES LABELS program TIMEOUT 300)
   add_test(NAME programs.s3_redirect COMMAND ${PROJECT_SOURCE_DIR}/tests/s3/redirect_test.py ${PROJECT_BINARY_DIR}/bin)
@@ -12,7 +13,7 @@ if(ETALON_GRPC)
   set_tests_properties(docs.examples PROPERTIES LABELS docs TIMEOUT 600)
   add_test(NAME docs.grpcurl COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/grpcurl.sh ${PROJECT_BINARY_DIR}/bin)
   set_tests_properties(docs.grpcurl PROPERTIES LABELS docs TIMEOUT 600)
-  set_tests_properties(docs.examples docs.grpcurl programs.show PROPERTIES RESOURCE_LOCK fixed_ports)
+  set_tests_properties(docs.examples docs.grpcurl programs.show programs.show.whole_index PROPERTIES RESOURCE_LOCK fixed_ports)
 
   # ./test clients installs what these need, sets ETALON_GO and builds the Go adapter.
   set(python env PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=clients/python/src /usr/bin/python3)
@@ -20,10 +21,11 @@ if(ETALON_GRPC)
   add_test(NAME clients.python_generated COMMAND ${python} clients/python/generate.py --check)
   add_test(NAME clients.python COMMAND ${python} -m unittest discover -s clients/python/tests -p *_test.py)
   add_test(NAME clients.uwsgi COMMAND ${python} clients/python/tests/servers/run.py --bin ${PROJECT_BINARY_DIR}/bin --only ^uwsgi/created$)
-  add_test(NAME clients.conformance COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/conformance.sh ${PROJECT_BINARY_DIR}/bin)
-  set_tests_properties(clients.go clients.python_generated clients.python clients.uwsgi clients.conformance
+  add_test(NAME clients.conformance COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/conformance.sh ${PROJECT_BINARY_DIR}/bin sync)
+  add_test(NAME clients.conformance.asyncio COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/conformance.sh ${PROJECT_BINARY_DIR}/bin asyncio)
+  set_tests_properties(clients.go clients.python_generated clients.python clients.uwsgi clients.conformance clients.conformance.asyncio
                        PROPERTIES LABELS clients TIMEOUT 3600 WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-  set_tests_properties(clients.conformance PROPERTIES RUN_SERIAL ON)
+  set_tests_properties(clients.conformance clients.conformance.asyncio PROPERTIES RUN_SERIAL ON)
 endif()
 
 # The protocol of the transfer, state by state: needs no program of ours.

@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
-# Each kind of scenario, small, through bench/run to the page.   bench.sh BIN_DIR [OPTION_OF_BENCH_RUN...]
+# Small scenarios through bench/run to the page: one of each kind, or only calls and a resharding.
+#   bench.sh BIN_DIR all|basic [OPTION_OF_BENCH_RUN...]
 set -u
+kinds=$2
 here=$(cd "$(dirname "$0")/../../bench" && pwd)
 dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT
@@ -59,18 +61,30 @@ seconds: 0.2
 limitSeconds: 120
 points: [{outstanding: 8, updates: 1}]'
 
-"$here/run" --bin "$1" --scenarios "$dir/scenarios" --systems "etalon etalon-secure" --no-profiles "${@:2}" "$dir/out" || exit 1
-for part in "put, 8 outstanding" "get:put:txn 1:0:1, 8 unary callers" "Latency by load" "Until balanced" \
-  "<td>3k</td>" "until the storage serves" "Until the new disk is level" "update, 8 outstanding" "Records verified" \
-  "<td>finishes</td><td>holds</td>" "put, 8 outstanding, Pipe" "increment, 64 outstanding, hot key" \
-  "increments lost or applied twice</td><td>0</td>" "Uploaded by the next backup"; do
-  grep -qF "$part" "$dir/out/report.html" || { echo "the page lacks: $part"; exit 1; }
-done
+selection=()
+[ "$kinds" = all ] || selection=(--only "calls reshard")
+"$here/run" --bin "$1" --scenarios "$dir/scenarios" --systems "etalon etalon-secure" --no-profiles "${selection[@]}" "${@:3}" "$dir/out" || exit 1
+if grep 'class="error"' "$dir/out/report.html"; then exit 1; fi
+page_has() {
+  for part; do
+    grep -qF "$part" "$dir/out/report.html" || { echo "the page lacks: $part"; exit 1; }
+  done
+}
+# used_transports SCENARIO EXPECTED
+used_transports() {
+  transports=$(grep -ho '"transport": "[a-z]*"' "$dir/out/$1.etalon.1.result.json" | cut -d'"' -f4 | xargs)
+  [ "$transports" = "$2" ] || { echo "the points of $1 used: $transports"; exit 1; }
+}
+page_has "put, 8 outstanding" "get:put:txn 1:0:1, 8 unary callers" "Latency by load" "Until balanced" "put, 8 outstanding, Pipe"
+used_transports calls "client unary client pipe client"
+[ "$kinds" = all ] || exit 0
+
+page_has "<td>3k</td>" "until the storage serves" "Until the new disk is level" "update, 8 outstanding" "Records verified" \
+  "<td>finishes</td><td>holds</td>" "increment, 64 outstanding, hot key" "increments lost or applied twice</td><td>0</td>" \
+  "Uploaded by the next backup"
 compared=$(grep -o 'with security / without</td><td>[0-9]' "$dir/out/report.html" | wc -l)
 [ "$compared" = 3 ] || { echo "the page compares $compared figures with security, not 3"; exit 1; }
-transports=$(grep -ho '"transport": "[a-z]*"' "$dir"/out/{calls,large}.etalon.1.result.json | cut -d'"' -f4 | xargs)
-[ "$transports" = "client unary client pipe client pipe" ] || { echo "the points used: $transports"; exit 1; }
+used_transports large pipe
 for part in '"storageCpuSecondsPerGb": [1-9]' 'a steady [0-9]* calls/s'; do
   grep -q "$part" "$dir/out/steady.etalon.1.result.json" || { echo "the steady resharding lacks: $part"; exit 1; }
 done
-if grep 'class="error"' "$dir/out/report.html"; then exit 1; fi

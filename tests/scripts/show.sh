@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# The show as ./run plays it: all of the package index of this machine with --once, then a few packages until Ctrl-C.
-#   show.sh BIN_DIR [OPTION_OF_THE_SHOW...]
+# The show as ./run plays it: all of the package index of this machine with --once, or a few packages until Ctrl-C.
+#   show.sh BIN_DIR all|few [OPTION_OF_THE_SHOW...]
 set -u
-bin=$1
-shift
+bin=$1 packages=$2
+shift 2
 data=$(mktemp -d)
 show=
 trap '[ -z "$show" ] || kill -TERM "$show" 2>/dev/null; rm -rf "$data"' EXIT
@@ -23,8 +23,11 @@ ended() {
   [ $failed -eq 0 ] || tail -n 5 "$data/$1"/operator.log "$data/$1"/logs/*.log
 }
 
-"$bin/etalon-show" --data "$data/all" --bin-dir "$bin" --once --calls-per-second 1500 "$@" | tee "$data/all.txt"
-ended all "${PIPESTATUS[0]}"
+if [ "$packages" = all ]; then
+  "$bin/etalon-show" --data "$data/all" --bin-dir "$bin" --once --calls-per-second 1500 "$@" | tee "$data/all.txt"
+  ended all "${PIPESTATUS[0]}"
+  exit $failed
+fi
 
 "$bin/etalon-show" --data "$data/few" --bin-dir "$bin" --packages 500 --calls-per-second 500 "$@" >"$data/few.txt" &
 show=$!
