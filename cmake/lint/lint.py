@@ -128,8 +128,9 @@ NEEDS = {
 }
 HEADER_OF = {name: header for header, names in NEEDS.items() for name in names.split()}
 WALKS = (r"for \([^;()]*:\s*\*?(?:\w+(?:\.|->))*(\w+)\)", r"\b(\w+)(?:\.|->)c?begin\(")
-# A weak pointer to no data, or a captured one that is never locked, only tells whether its owner still exists.
-WEAK_FLAG = r"\bweak_ptr<(?:const )?(?:bool|char|int|void)>"
+# A weak pointer to no data, or a captured one that is never locked, only tells whether its owner still exists. So does a
+# shared pointer to `this`.
+WEAK_FLAG = r"\bweak_ptr<(?:const )?(?:bool|char|int|void)>|\bmake_shared<\w+\*>\(this\)"
 WEAK_CAPTURE = r"[\[,]\s*(\w+)\s*=\s*(?:std::weak_ptr|weak_from_this)\b"
 WEAK_FLAG_OK = ("env/task_scope.h", "engine/store/delta/pending_changes.h")  # The latter tracks the readers of its views.
 MAX_LINES = 620  # about 600
@@ -366,6 +367,7 @@ def self_test():
         "storage/node/calls/z.cc": '#include "storage/node/shard.h"\n',
         "storage/node/hub.h": "class Hub final : public A,\n    private b::B, private C {};\n",
         "kube/flag.cc": "#include <memory>\nstd::weak_ptr<bool> alive = alive_;\n",
+        "kube/self.cc": "#include <memory>\nself_ = std::make_shared<Watch*>(this);\n",
         "kube/capture.cc": "#include <memory>\nPost([this, round = std::weak_ptr(round_)] { if (!round.expired()) Run(); });\n",
         "ctl/r.cc": '#include "operator/node/node.h"\n',
         "proto/s.proto": "service S {\n  // Said.\n  rpc A(B) returns (C);\n  rpc D(B) returns (C);\n}\n",

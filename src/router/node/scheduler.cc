@@ -5,13 +5,9 @@
 namespace etalon::router {
 
 Scheduler::Scheduler(Executor& core, std::function<void()> on_timer, std::function<void()> on_flush)
-    : core_(core),
-      on_timer_(std::move(on_timer)),
-      on_flush_(std::move(on_flush)),
-      self_(std::make_shared<Scheduler*>(this)) {}
+    : core_(core), on_timer_(std::move(on_timer)), on_flush_(std::move(on_flush)) {}
 
 Scheduler::~Scheduler() {
-  *self_ = nullptr;
   if (timer_ != 0) core_.Cancel(timer_);
 }
 
@@ -20,21 +16,19 @@ void Scheduler::Arm(SteadyTime next) {
   if (next >= armed_) return;
   if (timer_ != 0) core_.Cancel(timer_);
   armed_ = next;
-  timer_ = core_.PostAt(next, [self = self_] {
-    if (*self == nullptr) return;
-    (*self)->timer_ = 0;
-    (*self)->armed_ = SteadyTime::max();
-    (*self)->on_timer_();
-  });
+  timer_ = core_.PostAt(next, tasks_.Bind([this] {
+    timer_ = 0;
+    armed_ = SteadyTime::max();
+    on_timer_();
+  }));
 }
 
 void Scheduler::PostFlush() {
   flush_posted_ = true;
-  core_.Post([self = self_] {
-    if (*self == nullptr) return;
-    (*self)->flush_posted_ = false;
-    (*self)->on_flush_();
-  });
+  core_.Post(tasks_.Bind([this] {
+    flush_posted_ = false;
+    on_flush_();
+  }));
 }
 
 }  // namespace etalon::router

@@ -3,10 +3,10 @@
 #pragma once
 
 #include <functional>
-#include <memory>
 
 #include "common/time.h"
 #include "env/executor.h"
+#include "env/task_scope.h"
 
 namespace etalon::router {
 
@@ -34,7 +34,7 @@ class Scheduler {
   Executor::TimerId timer_ = 0;
   SteadyTime armed_ = SteadyTime::max();
   bool flush_posted_ = false;
-  std::shared_ptr<Scheduler*> self_;  // tasks that outlive the node find it empty
+  TaskScope tasks_;
 };
 
 }  // namespace etalon::router
