@@ -1,6 +1,6 @@
-// The alerts that a storage can raise. Their names are part of Admin.Info, so the machines that
-// report them and the programs that react to them share this table. docs/reference/alerts.md has
-// the conditions, and CONTRIBUTING.md says how to add an alert.
+// The alerts that storages and routers can raise. Their names are part of the Info calls, so the
+// machines that report them and the programs that react to them share this table.
+// docs/reference/alerts.md has the conditions, and CONTRIBUTING.md says how to add an alert.
 #pragma once
 
 #include <array>
@@ -25,6 +25,7 @@ enum class AlertCode : std::uint8_t {
   kDiskFull,
   kDiverged,
   kDoubledBuckets,
+  kFeedInterrupted,
   kHeldTransfer,
   kHighReplicationLag,
   kInvalidCfg,
@@ -32,14 +33,19 @@ enum class AlertCode : std::uint8_t {
   kLostBuckets,
   kLowRedundancy,
   kMissingMaster,
+  kNoTopology,
   kOutOfSync,
+  kQuarantinedBuckets,
   kRebalancerShardUnreachable,
   kSnapshotBlocked,
   kStaleTerm,
+  kStaleTopology,
   kStoreFailure,
   kStoreOverloaded,
   kStuckTransfer,
+  kSuboptimalReplica,
   kUnformed,
+  kUnknownBuckets,
   kUnreachableMaster,
   kUnreachableReplica,
   kUnreachableReplicaset,
@@ -47,42 +53,52 @@ enum class AlertCode : std::uint8_t {
   kCount,  // The number of codes.
 };
 
+inline constexpr Severity kNotRaised = Severity::kGreen;
+
 struct AlertKind {
   AlertCode code;
   std::string_view name;
-  Severity severity;  // The lowest, if it rises while the condition lasts.
+  Severity at_storage;  // The lowest, if it rises while the condition lasts.
+  Severity at_router;
 };
 
 inline constexpr std::array<AlertKind, static_cast<std::size_t>(AlertCode::kCount)> kAlertKinds = {{
-    {AlertCode::kAllShardsLocked, "ALL_SHARDS_LOCKED", Severity::kYellow},
-    {AlertCode::kAllWeightsZero, "ALL_WEIGHTS_ZERO", Severity::kOrange},
-    {AlertCode::kBucketTooHot, "BUCKET_TOO_HOT", Severity::kYellow},
-    {AlertCode::kBucketTooLarge, "BUCKET_TOO_LARGE", Severity::kYellow},
-    {AlertCode::kClockSkew, "CLOCK_SKEW", Severity::kYellow},
-    {AlertCode::kCollectionIncomplete, "COLLECTION_INCOMPLETE", Severity::kYellow},
-    {AlertCode::kComparisonPending, "COMPARISON_PENDING", Severity::kYellow},
-    {AlertCode::kDiskFull, "DISK_FULL", Severity::kRed},
-    {AlertCode::kDiverged, "DIVERGED", Severity::kRed},
-    {AlertCode::kDoubledBuckets, "DOUBLED_BUCKETS", Severity::kRed},
-    {AlertCode::kHeldTransfer, "HELD_TRANSFER", Severity::kRed},
-    {AlertCode::kHighReplicationLag, "HIGH_REPLICATION_LAG", Severity::kYellow},
-    {AlertCode::kInvalidCfg, "INVALID_CFG", Severity::kRed},
-    {AlertCode::kInvalidRebalancing, "INVALID_REBALANCING", Severity::kYellow},
-    {AlertCode::kLostBuckets, "LOST_BUCKETS", Severity::kRed},
-    {AlertCode::kLowRedundancy, "LOW_REDUNDANCY", Severity::kOrange},
-    {AlertCode::kMissingMaster, "MISSING_MASTER", Severity::kOrange},
-    {AlertCode::kOutOfSync, "OUT_OF_SYNC", Severity::kRed},
-    {AlertCode::kRebalancerShardUnreachable, "REBALANCER_SHARD_UNREACHABLE", Severity::kYellow},
-    {AlertCode::kSnapshotBlocked, "SNAPSHOT_BLOCKED", Severity::kOrange},
-    {AlertCode::kStaleTerm, "STALE_TERM", Severity::kRed},
-    {AlertCode::kStoreFailure, "STORE_FAILURE", Severity::kRed},
-    {AlertCode::kStoreOverloaded, "STORE_OVERLOADED", Severity::kOrange},
-    {AlertCode::kStuckTransfer, "STUCK_TRANSFER", Severity::kYellow},
-    {AlertCode::kUnformed, "UNFORMED", Severity::kYellow},
-    {AlertCode::kUnreachableMaster, "UNREACHABLE_MASTER", Severity::kYellow},
-    {AlertCode::kUnreachableReplica, "UNREACHABLE_REPLICA", Severity::kYellow},
-    {AlertCode::kUnreachableReplicaset, "UNREACHABLE_REPLICASET", Severity::kRed},
-    {AlertCode::kWritesRejected, "WRITES_REJECTED", Severity::kOrange},
+    {AlertCode::kAllShardsLocked, "ALL_SHARDS_LOCKED", Severity::kYellow, kNotRaised},
+    {AlertCode::kAllWeightsZero, "ALL_WEIGHTS_ZERO", Severity::kOrange, kNotRaised},
+    {AlertCode::kBucketTooHot, "BUCKET_TOO_HOT", Severity::kYellow, kNotRaised},
+    {AlertCode::kBucketTooLarge, "BUCKET_TOO_LARGE", Severity::kYellow, kNotRaised},
+    {AlertCode::kClockSkew, "CLOCK_SKEW", Severity::kYellow, kNotRaised},
+    {AlertCode::kCollectionIncomplete, "COLLECTION_INCOMPLETE", Severity::kYellow, kNotRaised},
+    {AlertCode::kComparisonPending, "COMPARISON_PENDING", Severity::kYellow, kNotRaised},
+    {AlertCode::kDiskFull, "DISK_FULL", Severity::kRed, kNotRaised},
+    {AlertCode::kDiverged, "DIVERGED", Severity::kRed, kNotRaised},
+    {AlertCode::kDoubledBuckets, "DOUBLED_BUCKETS", Severity::kRed, Severity::kRed},
+    {AlertCode::kFeedInterrupted, "FEED_INTERRUPTED", kNotRaised, Severity::kYellow},
+    {AlertCode::kHeldTransfer, "HELD_TRANSFER", Severity::kRed, kNotRaised},
+    {AlertCode::kHighReplicationLag, "HIGH_REPLICATION_LAG", Severity::kYellow, Severity::kYellow},
+    {AlertCode::kInvalidCfg, "INVALID_CFG", Severity::kRed, Severity::kRed},
+    {AlertCode::kInvalidRebalancing, "INVALID_REBALANCING", Severity::kYellow, kNotRaised},
+    {AlertCode::kLostBuckets, "LOST_BUCKETS", Severity::kRed, Severity::kRed},
+    {AlertCode::kLowRedundancy, "LOW_REDUNDANCY", Severity::kOrange, kNotRaised},
+    {AlertCode::kMissingMaster, "MISSING_MASTER", Severity::kOrange, Severity::kOrange},
+    {AlertCode::kNoTopology, "NO_TOPOLOGY", kNotRaised, Severity::kRed},
+    {AlertCode::kOutOfSync, "OUT_OF_SYNC", Severity::kRed, kNotRaised},
+    {AlertCode::kQuarantinedBuckets, "QUARANTINED_BUCKETS", kNotRaised, Severity::kRed},
+    {AlertCode::kRebalancerShardUnreachable, "REBALANCER_SHARD_UNREACHABLE", Severity::kYellow,
+     kNotRaised},
+    {AlertCode::kSnapshotBlocked, "SNAPSHOT_BLOCKED", Severity::kOrange, kNotRaised},
+    {AlertCode::kStaleTerm, "STALE_TERM", Severity::kRed, kNotRaised},
+    {AlertCode::kStaleTopology, "STALE_TOPOLOGY", kNotRaised, Severity::kYellow},
+    {AlertCode::kStoreFailure, "STORE_FAILURE", Severity::kRed, kNotRaised},
+    {AlertCode::kStoreOverloaded, "STORE_OVERLOADED", Severity::kOrange, kNotRaised},
+    {AlertCode::kStuckTransfer, "STUCK_TRANSFER", Severity::kYellow, Severity::kOrange},
+    {AlertCode::kSuboptimalReplica, "SUBOPTIMAL_REPLICA", kNotRaised, Severity::kYellow},
+    {AlertCode::kUnformed, "UNFORMED", Severity::kYellow, kNotRaised},
+    {AlertCode::kUnknownBuckets, "UNKNOWN_BUCKETS", kNotRaised, Severity::kYellow},
+    {AlertCode::kUnreachableMaster, "UNREACHABLE_MASTER", Severity::kYellow, Severity::kOrange},
+    {AlertCode::kUnreachableReplica, "UNREACHABLE_REPLICA", Severity::kYellow, Severity::kYellow},
+    {AlertCode::kUnreachableReplicaset, "UNREACHABLE_REPLICASET", Severity::kRed, Severity::kRed},
+    {AlertCode::kWritesRejected, "WRITES_REJECTED", Severity::kOrange, Severity::kOrange},
 }};
 
 constexpr bool AlertKindsAreInOrder() {

@@ -92,11 +92,12 @@ class Names(unittest.TestCase):
         for name, text in rules().items():
             self.assertIn(f"runbook_url: docs/runbooks/{name}.md\n", text)
 
-    def test_every_storage_alert_is_documented(self):
-        statuses = {"kYellow": "1", "kOrange": "2", "kRed": "3"}
-        rows = re.findall(r'"([A-Z_]+)",\s*Severity::(\w+)', (ROOT / "proto/alerts.h").read_text())
-        self.assertEqual({name: statuses[severity] for name, severity in rows}, codes("Storages"),
-                         "proto/alerts.h and docs/reference/alerts.md differ")
+    def test_every_alert_is_documented(self):
+        statuses = {"Severity::kYellow": "1", "Severity::kOrange": "2", "Severity::kRed": "3"}
+        rows = re.findall(r'"([A-Z_]+)",\s*([\w:]+),\s*([\w:]+)}', (ROOT / "proto/alerts.h").read_text())
+        for column, heading in ((1, "Storages"), (2, "Routers")):
+            self.assertEqual({row[0]: statuses[row[column]] for row in rows if row[column] != "kNotRaised"}, codes(heading),
+                             "proto/alerts.h and docs/reference/alerts.md differ")
 
     def test_every_code_raises_an_alert(self):
         for heading, metric in (("Storages", "etalon_alert"), ("Routers", "etalon_router_alert")):

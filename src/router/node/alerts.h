@@ -8,12 +8,10 @@
 #include <vector>
 
 #include "common/time.h"
+#include "proto/alerts.h"
 #include "router/call/choose.h"
 
 namespace etalon::router {
-
-// VShard's scale.
-enum class Severity : std::uint8_t { kGreen = 0, kYellow = 1, kOrange = 2, kRed = 3 };
 
 struct RouterAlert {
   std::string code;
@@ -55,6 +53,6 @@ struct AlertBounds {
 std::vector<RouterAlert> RouterAlerts(const RouterFacts& facts, const AlertBounds& bounds);
 Severity StatusOf(const std::vector<RouterAlert>& alerts);
 // Every code that RouterAlerts can return, sorted: exporters show one series for each.
-const std::vector<std::string>& RouterAlertCodes();
+std::vector<std::string> RouterAlertCodes();
 
 }  // namespace etalon::router

@@ -329,7 +329,9 @@ v1::InfoResponse Admin::Info() const {
   }
   out.set_status(static_cast<std::uint32_t>(StatusOf(alerts)));
   // Exporters show one series for each code.
-  for (const AlertKind& kind : kAlertKinds) out.add_alert_codes(std::string(kind.name));
+  for (const AlertKind& kind : kAlertKinds) {
+    if (kind.at_storage != kNotRaised) out.add_alert_codes(std::string(kind.name));
+  }
   const auto raft = shard_.replica().status();
   out.set_term(raft.term.value());
   out.set_commit_index(raft.commit.value());

@@ -28,7 +28,7 @@ StorageAlert AlertOf(AlertCode code, std::string text, Severity severity) {
   return {std::string(AlertName(code)), std::move(text), severity};
 }
 StorageAlert AlertOf(AlertCode code, std::string text) {
-  return AlertOf(code, std::move(text), AlertKindOf(code).severity);
+  return AlertOf(code, std::move(text), AlertKindOf(code).at_storage);
 }
 
 // The rebalancer reports these two with the longer text that its own state shows.

@@ -175,13 +175,14 @@ TEST(StorageAlerts, OtherRowsHoldForAnyNumberOfVoters) {
 // Nothing that a machine raises may be lost on its way.
 TEST(StorageAlerts, EveryAlertOfTheMachinesHasItsRow) {
   for (const AlertKind& kind : kAlertKinds) {
+    if (kind.at_storage == kNotRaised) continue;
     AlertFacts facts = Healthy();
     facts.Report(kind.code, "text");
     if (kind.code == AlertCode::kDoubledBuckets) facts.quarantined = 1;  // as the state counts them
     const auto alerts = StorageAlerts(facts);
     ASSERT_EQ(alerts.size(), 1u) << kind.name;
     EXPECT_EQ(alerts[0].code, kind.name);
-    EXPECT_EQ(alerts[0].severity, kind.severity);
+    EXPECT_EQ(alerts[0].severity, kind.at_storage);
   }
 }
 
@@ -203,7 +204,9 @@ TEST(StorageAlertCodes, NamesExactlyWhatTheRowsRaise) {
   std::set<std::string_view> raised;
   for (const AlertRow& row : Rows()) raised.insert(row.code);
   std::set<std::string_view> named;
-  for (const AlertKind& kind : kAlertKinds) named.insert(kind.name);
+  for (const AlertKind& kind : kAlertKinds) {
+    if (kind.at_storage != kNotRaised) named.insert(kind.name);
+  }
   EXPECT_EQ(raised, named) << "each alert needs a case in Rows()";
 }
 
