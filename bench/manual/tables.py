@@ -78,7 +78,7 @@ def headline(results: Mapping[str, Result]) -> Rows:
 
 
 def paces(results: Mapping[str, Result]) -> Rows:
-    yield "pace | MiB moved | MiB/s | write rate kept | hours for 100 GiB"
+    yield "pace | MiB moved | MiB/s | write rate kept | hours for 100 GiB from two shards"
     for pace, result, run in (("Adaptive", results["resharding"], MOVE), ("Full", results["resharding-peers"], FULL_MOVE)):
         hours = number(100 * 1024 / result.medians(run)["mebibytesPerSecond"] / 3600)
         yield f"`{pace}` | {fill(result, run, '{mebibytes} | {mebibytesPerSecond} | {rateKeptPercent:%}')} | {hours}"
