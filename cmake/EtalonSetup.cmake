@@ -56,10 +56,6 @@ if(ETALON_SANITIZE)
   add_compile_options(-fsanitize=${ETALON_SANITIZE} -fno-sanitize-recover=all)
   add_link_options(-fsanitize=${ETALON_SANITIZE})
 endif()
-if(ETALON_SANITIZE MATCHES address AND CMAKE_CXX_COMPILER_ID MATCHES "Clang")
-  # This compiles a quarter faster. The checks are the same, because clang 14 does not look for use after return unless asked to.
-  add_compile_options(-fsanitize-address-outline-instrumentation -fsanitize-address-use-after-return=never)
-endif()
 if(ETALON_FUZZ)
   # Counters alone: with every comparison traced too, the tests of the same objects take twice as long.
   add_compile_options(-fsanitize-coverage=inline-8bit-counters,pc-table)
