@@ -249,7 +249,14 @@ type load struct {
 	lines     *bufio.Scanner
 }
 
+// startLoad is moderate: the tests wait minutes for Kubernetes, and a faster load would only compete with it for the CPU.
 func (o *orders) startLoad() *load {
+	o.t.Helper()
+	return o.startPacedLoad(40 * time.Millisecond)
+}
+
+// startPacedLoad starts four writers, each of which pauses between its writes.
+func (o *orders) startPacedLoad(pause time.Duration) *load {
 	o.t.Helper()
 	root, err := cluster.Root()
 	if err != nil {
@@ -257,8 +264,7 @@ func (o *orders) startLoad() *load {
 	}
 	l := &load{o: o, customers: fmt.Sprintf("c%d", time.Now().UnixNano())}
 	l.program = exec.CommandContext(o.ctx, filepath.Join(root, "build/dev/tests/collection/kubernetes_load"), "--gtest_brief=1")
-	// The tests wait minutes for Kubernetes, and a faster load would only compete with it for the CPU.
-	l.program.Env = append(os.Environ(), "ETALON_WRITERS=4", "ETALON_PAUSE=40", "ETALON_CUSTOMERS="+l.customers,
+	l.program.Env = append(os.Environ(), "ETALON_WRITERS=4", fmt.Sprint("ETALON_PAUSE=", pause.Milliseconds()), "ETALON_CUSTOMERS="+l.customers,
 		"ETALON_ROUTERS="+o.kubectl("get", "service", "orders", "-o", "jsonpath={.spec.clusterIP}")+":7100")
 	if l.input, err = l.program.StdinPipe(); err != nil {
 		o.t.Fatal(err)

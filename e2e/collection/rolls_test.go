@@ -57,7 +57,8 @@ func runs(w cluster.Write) bool {
 
 func TestImages(t *testing.T) {
 	o := newOrders(t, `{"spec": {"shardNum": 1}}`)
-	l := o.startLoad()
+	// Only on a quiet shard does a restarted replica look caught up before its leader has reached it.
+	l := o.startPacedLoad(time.Second)
 	begun := time.Now()
 	o.patch(`{"spec": {"storage": {"image": "etalon/etalon-storage:next"}}}`)
 	count := func(image string) (n int) {
