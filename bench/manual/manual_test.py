@@ -150,9 +150,10 @@ class ClaimsTest(unittest.TestCase):
 
 
 class MeasureTest(unittest.TestCase):
-    def test_exactly_the_tables_with_other_systems_are_comparisons(self):
+    def test_exactly_the_tables_with_other_systems_or_settings_are_comparisons(self):
         for question, result in load(ROOT / RESULTS).items():
             compares = bool(re.search("vshard|redis|valkey|etcd|kvrocks", " ".join(result.runs), re.IGNORECASE))
+            compares = compares or question in ("resharding-settings", "buckets")
             self.assertEqual(question in tables.COMPARISONS, compares, question)
             if compares:
                 self.assertEqual(measure.default_rounds(question), 3)

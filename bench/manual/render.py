@@ -32,7 +32,7 @@ def table_of(question: str, result: Result) -> str:
         raise BenchmarkError(f"the result of '{question}' lacks {missing}") from None
     rounds = min(map(result.rounds, result.runs))
     if question in tables.COMPARISONS and rounds < tables.COMPARISON_ROUNDS:
-        raise BenchmarkError(f"'{question}' compares systems, so it needs {tables.COMPARISON_ROUNDS} rounds, but has {rounds}")
+        raise BenchmarkError(f"'{question}' is a comparison, so it needs {tables.COMPARISON_ROUNDS} rounds, but has {rounds}")
     return f"    bench/manual/measure.py {question} --rounds={rounds}    # version {result.version}\n\n{table}"
 
 

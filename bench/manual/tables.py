@@ -264,6 +264,6 @@ BY_QUESTION: dict[str, Callable[[Result], Rows]] = {
     "shards": shards,
 }
 
-# The questions whose tables compare Etalon with other systems. One round varies too much for that.
-COMPARISONS = ("resharding-peers", "calls-peers", "go", "ycsb", "functions")
+# The questions whose tables compare Etalon with other systems, or with itself in other settings. One round varies too much for that.
+COMPARISONS = ("resharding-peers", "resharding-settings", "calls-peers", "go", "ycsb", "functions", "buckets")
 COMPARISON_ROUNDS = 3
