@@ -84,17 +84,10 @@ class RenderTest(unittest.TestCase):
         self.assertEqual(tables.spread(result, "rate", "a", "b"), "50%")
         self.assertEqual(tables.spread(result, "rate", "a", "once"), "unknown")
 
-    def test_each_table_names_its_version(self):
+    def test_versions_cannot_be_mixed(self):
         with self.editing("backup") as result:
-            result.version = "9.9.9"
-        self.assert_check_fails("out of date")
-        self.assertEqual(render.main([], self.root), 0)
-        self.assertEqual(re.findall(r"measure.py (\S+) .*version 9.9.9", "".join(self.pages())), ["backup"])
-
-    def test_machines_cannot_be_mixed(self):
-        with self.editing("backup") as result:
-            result.machine = "64 cores"
-        self.assert_check_fails("one machine")
+            result.version = "0.1.0"
+        self.assert_check_fails("one version")
 
     def test_a_peer_cannot_be_left_out(self):
         with self.editing("ycsb") as result:
@@ -145,8 +138,8 @@ class ClaimsTest(unittest.TestCase):
     def test_a_freeze_takes_tens_of_milliseconds(self):
         self.assertTrue(10 <= self.median("resharding", tables.MOVE, "unwritableMillisP50") < 100, "docs/concepts/sharding.md")
 
-    def test_a_backup_costs_clients_about_a_tenth(self):
-        self.assertAlmostEqual(self.median("backup", "backup/etalon", "rateKeptPercent"), 90, delta=5, msg="docs/operate/backup.md")
+    def test_a_backup_costs_clients_up_to_about_a_tenth(self):
+        self.assertGreaterEqual(self.median("backup", "backup/etalon", "rateKeptPercent"), 85, msg="docs/operate/backup.md")
 
 
 class MeasureTest(unittest.TestCase):

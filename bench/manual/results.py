@@ -62,9 +62,11 @@ def read(path: Path) -> Result:
 
 
 def load(directory: Path) -> dict[str, Result]:
-    """Returns the results by question. They must all be of one kind of machine."""
+    """Returns the results by question. They must all be of one version and one kind of machine."""
     results = {path.stem: read(path) for path in sorted(directory.glob("*.json"))}
-    machines = {result.machine for result in results.values()}
-    if len(machines) != 1:
-        raise BenchmarkError(f"the results must be of one machine, but are of {sorted(machines)}; measure all questions")
+    setups = {f"{result.version} on {result.machine}" for result in results.values()}
+    if len(setups) != 1:
+        raise BenchmarkError(
+            f"the results must be of one version and machine, but are of {sorted(setups)}; measure all questions"
+        )
     return results
