@@ -149,11 +149,10 @@ class Store {
   // OVERLOADED. The owner delays writes in proportion. Cheap: for every call.
   virtual double Pressure() const { return 0; }
 
-  // Asks for the space of individually deleted records, which otherwise returns with later
-  // writes or once the store is idle. It may rewrite the whole store in the background, so it is
-  // for a full disk. Each call starts one step, and does nothing if few deletions are left. It also
-  // ends the delay before deleted ranges are compacted.
-  virtual void CompactDeletions() {}
+  // The free space below which the owner rejects writes, until twice as much is free. Background
+  // work keeps out of the reserve where it can, and leaves a quarter of it to deletes. With less
+  // than twice the reserve, it frees the space of deleted records, even if that rewrites the store.
+  virtual void SetReserve(std::uint64_t /*bytes*/) {}
 
   // Memory that snapshots cost because each has its own version of the index of recent writes. It
   // grows with every write between two snapshots. Cheap.

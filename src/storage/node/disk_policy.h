@@ -44,6 +44,7 @@ class DiskPolicy {
   bool MeasurementDue(SteadyTime now) const { return now - measured_at_ >= kMeasureEvery; }
   // A failed measurement leaves the previous one in effect.
   void OnMeasured(const Result<std::uint64_t>& free_bytes, SteadyTime now, Usage usage = {});
+  std::uint64_t reserve_bytes() const { return reserve_bytes_; }
   // RESOURCE_EXHAUSTED/DISK_FULL while free space is below the reserve.
   Status CheckLocal() const;
   // The same for deletes, which may use three quarters of the reserve.

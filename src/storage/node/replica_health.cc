@@ -51,7 +51,7 @@ void ReplicaHealth::CheckDisk() {
       replica_.formed() ? replica_.Store().ApproximateBytes(all.begin, all.end) : 0;
   disk_.OnMeasured(node_.env.disk.FreeBytes(), node_.Now(), {node_.log.SizeBytes(), store_bytes});
   checkpointer_.SetAppliedBytesLimit(disk_.CheckpointBytes());
-  if (replica_.formed() && !disk_.CheckLocal().ok()) replica_.mutable_store().CompactDeletions();
+  if (replica_.formed()) replica_.mutable_store().SetReserve(disk_.reserve_bytes());
 }
 
 // A leader whose disk is full transfers leadership to a replica that can take writes.

@@ -1,6 +1,7 @@
 // The table files of a store at one moment, and how the space of deleted ranges is freed in them.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <span>
@@ -11,6 +12,14 @@
 #include "engine/store/compaction/table_summary.h"
 
 namespace etalon::store {
+
+// The shape of the levels (docs/internals/store.md, "RocksDB levels").
+inline constexpr int kDeepestLevel = 6;  // RocksDB has seven levels by default.
+inline constexpr std::size_t kLevel0Trigger = 12;
+inline constexpr std::uint64_t kBaseLevelBuffers = 8;
+inline constexpr std::uint64_t kLevelRatio = 6;
+// Below the base level, a compaction of RocksDB reads about this many tables.
+inline constexpr std::uint64_t kTablesPerCompaction = 12;
 
 struct TableInfo {
   std::string name;

@@ -137,14 +137,9 @@ std::shared_ptr<const TableList> TableCatalog::tables() const {
 }
 
 bool TableCatalog::AwaitChange(const std::shared_ptr<const TableList>& seen,
-                               std::optional<std::chrono::milliseconds> timeout) {
+                               std::chrono::milliseconds timeout) {
   std::unique_lock lock(mutex_);
-  const auto changed = [&] { return closed_ || tables_ != seen; };
-  if (timeout) {
-    changed_.wait_for(lock, *timeout, changed);
-  } else {
-    changed_.wait(lock, changed);
-  }
+  changed_.wait_for(lock, timeout, [&] { return closed_ || tables_ != seen; });
   return !closed_;
 }
 

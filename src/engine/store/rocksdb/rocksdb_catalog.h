@@ -10,7 +10,6 @@
 #include <cstdint>
 #include <memory>
 #include <mutex>
-#include <optional>
 
 #include "engine/store/compaction/table_list.h"
 
@@ -35,8 +34,7 @@ class TableCatalog final : public rocksdb::EventListener {
   std::uint64_t debt_bytes() const { return debt_bytes_; }
 
   // Waits until tables() differs from `seen` or the timeout ends. False once Close was called.
-  bool AwaitChange(const std::shared_ptr<const TableList>& seen,
-                   std::optional<std::chrono::milliseconds> timeout);
+  bool AwaitChange(const std::shared_ptr<const TableList>& seen, std::chrono::milliseconds timeout);
   void Close();
   bool closed() const;
 

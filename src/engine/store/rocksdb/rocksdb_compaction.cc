@@ -17,8 +17,12 @@ std::uint64_t OldestSnapshot(rocksdb::DB& db) {
   return sequence;
 }
 
+void SetAutoCompactions(rocksdb::DB& db, bool enabled) {
+  // The option takes effect even if it cannot be saved.
+  db.SetOptions({{"disable_auto_compactions", enabled ? "false" : "true"}}).PermitUncheckedError();
+}
+
 bool HasSpaceToCompact(rocksdb::DB& db, std::uint64_t bytes) {
-  constexpr std::uint64_t kTablesPerCompaction = 12;
   const std::uint64_t needed = kTablesPerCompaction * db.GetOptions().target_file_size_base;
   std::uint64_t free = 0;
   return db.GetEnv()->GetFreeSpace(db.GetName(), &free).ok() && free >= std::min(bytes, needed);

@@ -12,6 +12,9 @@ namespace etalon::store {
 // The sequence number of the oldest snapshot, or the latest one if there is no snapshot.
 std::uint64_t OldestSnapshot(rocksdb::DB& db);
 
+// Turns the compactions that RocksDB starts by itself on or off.
+void SetAutoCompactions(rocksdb::DB& db, bool enabled);
+
 // Whether the disk has space for one compaction of a store that keeps at most `bytes`. One that
 // runs out of space would stop the deletes too, and would be repeated.
 bool HasSpaceToCompact(rocksdb::DB& db, std::uint64_t bytes);

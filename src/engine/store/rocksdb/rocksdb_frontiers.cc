@@ -6,12 +6,12 @@
 #include <utility>
 #include <vector>
 
+#include "engine/store/compaction/table_list.h"
 #include "engine/store/rocksdb/rocksdb_database.h"
 
 namespace etalon::store {
 namespace {
 
-constexpr int kDeepestLevel = 6;  // RocksDB has seven levels by default.
 constexpr std::size_t kMaxFrontiers = 8;
 
 class FrontierPartitioner final : public rocksdb::SstPartitioner {
@@ -46,12 +46,18 @@ void Frontiers::Add(std::string key) {
   if (keys_.size() > kMaxFrontiers) keys_.pop_front();
 }
 
+void Frontiers::SetCuts(std::vector<std::string> cuts) {
+  const std::lock_guard lock(mutex_);
+  cuts_ = std::move(cuts);
+}
+
 std::unique_ptr<rocksdb::SstPartitioner> Frontiers::CreatePartitioner(
     const rocksdb::SstPartitioner::Context& context) const {
   const std::lock_guard lock(mutex_);
-  if (keys_.empty() || context.output_level != kDeepestLevel) return nullptr;
-  return std::make_unique<FrontierPartitioner>(
-      std::vector<std::string>(keys_.begin(), keys_.end()));
+  std::vector<std::string> cuts = cuts_;
+  if (context.output_level == kDeepestLevel) cuts.insert(cuts.end(), keys_.begin(), keys_.end());
+  if (cuts.empty()) return nullptr;
+  return std::make_unique<FrontierPartitioner>(std::move(cuts));
 }
 
 }  // namespace etalon::store

@@ -8,6 +8,7 @@
 #include <memory>
 #include <mutex>
 #include <string>
+#include <vector>
 
 namespace etalon::store {
 
@@ -17,6 +18,8 @@ class Frontiers final : public rocksdb::SstPartitionerFactory {
   // Later compactions into the deepest level begin a new table at `key`, until newer keys displace
   // it.
   void Add(std::string key);
+  // Until the next call, compactions into any level also begin a new table at each of these keys.
+  void SetCuts(std::vector<std::string> cuts);
 
   const char* Name() const override { return "EtalonFrontiers"; }
   std::unique_ptr<rocksdb::SstPartitioner> CreatePartitioner(
@@ -25,6 +28,7 @@ class Frontiers final : public rocksdb::SstPartitionerFactory {
  private:
   mutable std::mutex mutex_;
   std::deque<std::string> keys_;  // The oldest first.
+  std::vector<std::string> cuts_;
 };
 
 }  // namespace etalon::store

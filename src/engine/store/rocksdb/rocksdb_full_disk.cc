@@ -1,8 +1,10 @@
 #include "engine/store/rocksdb/rocksdb_full_disk.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <filesystem>
 #include <string>
+#include <system_error>
 #include <utility>
 
 namespace etalon::store {
@@ -82,6 +84,16 @@ class FullDiskGuard final : public rocksdb::FileSystemWrapper {
     result->reset();
     target()->DeleteFile(path, {}, debug).PermitUncheckedError();
     return reserved;
+  }
+
+  // For root, RocksDB also counts the blocks that only root may use. The store's owner does not.
+  IOStatus GetFreeSpace(const std::string& path, const IOOptions& options, std::uint64_t* free,
+                        IODebugContext* debug) override {
+    IOStatus status = target()->GetFreeSpace(path, options, free, debug);
+    std::error_code error;
+    const std::uint64_t available = std::filesystem::space(path, error).available;
+    if (status.ok() && !error) *free = std::min(*free, available);
+    return status;
   }
 
   // A manifest that is kept here is deleted once CURRENT names another one.

@@ -16,7 +16,7 @@ constexpr Duration kSavedRest = std::chrono::minutes(5);
 
 }  // namespace
 
-bool IdleCompactor::Step(const TableList& tables) {
+bool IdleCompactor::Step(const TableList& tables, LowSpaceCompactor* low_space) {
   if (idle_after_ == Duration::zero()) return false;
   TableIds deleters;
   for (const TableInfo& table : tables) {
@@ -35,7 +35,7 @@ bool IdleCompactor::Step(const TableList& tables) {
       surveyed_ = std::move(deleters);
     }
   }
-  CompactNext(tables);
+  CompactNext(tables, low_space);
   const SteadyTime now = Now();
   const Duration rest = (now - began) * kRestPerWork;
   next_survey_at_ =
@@ -54,13 +54,15 @@ bool IdleCompactor::IsIdle() {
   return Now() - busy_at_ >= idle_after_;
 }
 
-void IdleCompactor::CompactNext(const TableList& tables) {
+void IdleCompactor::CompactNext(const TableList& tables, LowSpaceCompactor* low_space) {
   std::vector<TableInfo>& wasteful = survey_.wasteful;
   const auto is_next = [&](const TableInfo& table) { return table.name == wasteful.back().name; };
   while (!wasteful.empty() && std::none_of(tables.begin(), tables.end(), is_next)) {
     wasteful.pop_back();
   }
   if (wasteful.empty() || OldestSnapshot(db_) < survey_.sequence) return;
+  if (low_space != nullptr && low_space->CompactRangeOf(wasteful.back()))
+    return wasteful.pop_back();
   // The margin covers the error of the samples.
   if (!HasSpaceToCompact(db_, survey_.live_bytes + catalog_.table_bytes() / 4)) return;
   if (CompactRangeOf(db_, wasteful.back())) {

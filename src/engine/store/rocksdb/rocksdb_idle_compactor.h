@@ -12,6 +12,7 @@
 
 #include "common/time.h"
 #include "engine/store/rocksdb/rocksdb_catalog.h"
+#include "engine/store/rocksdb/rocksdb_low_space.h"
 #include "engine/store/rocksdb/rocksdb_survey.h"
 
 namespace etalon::store {
@@ -30,15 +31,16 @@ class IdleCompactor {
   void OnWritten(std::uint64_t bytes) { written_.fetch_add(bytes, std::memory_order_relaxed); }
 
   // Runs at most one survey and one compaction, and waits for them. Returns whether to call it
-  // again even if the tables do not change. Only for the reclaimer's thread.
-  bool Step(const TableList& tables);
+  // again even if the tables do not change. It tries `low_space` first, unless that is null. Only
+  // for the reclaimer's thread.
+  bool Step(const TableList& tables, LowSpaceCompactor* low_space = nullptr);
 
  private:
   using TableIds = std::vector<std::pair<std::string, int>>;  // Names and levels.
 
   SteadyTime Now() const;
   bool IsIdle();
-  void CompactNext(const TableList& tables);
+  void CompactNext(const TableList& tables, LowSpaceCompactor* low_space);
 
   rocksdb::DB& db_;
   const TableCatalog& catalog_;

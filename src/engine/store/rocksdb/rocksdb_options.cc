@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <utility>
 
+#include "engine/store/compaction/table_list.h"
 #include "engine/store/write_pressure.h"
 
 namespace etalon::store {
@@ -79,11 +80,11 @@ void SetCompactionOptions(const RocksDbOptions& options, rocksdb::Options& out) 
   out.target_file_size_base = options.table_bytes;
   // Nothing is written to RocksDB but whole files; the memtable stays empty.
   // Keys are hashed, so each compaction of these files writes all of the next level again.
-  out.level0_file_num_compaction_trigger = 12;
-  out.max_bytes_for_level_base = 8 * options.write_buffer_bytes;
+  out.level0_file_num_compaction_trigger = kLevel0Trigger;
+  out.max_bytes_for_level_base = kBaseLevelBuffers * options.write_buffer_bytes;
   // Compactions limit the sustained writes of a large shard. Below RocksDB's ratio of 10 they
   // rewrite less, but the upper levels hold more outdated records: a fifth instead of a ninth.
-  out.max_bytes_for_level_multiplier = 6;
+  out.max_bytes_for_level_multiplier = kLevelRatio;
   out.level0_slowdown_writes_trigger = kMaxLevel0Files;
   out.level0_stop_writes_trigger = kMaxLevel0Files;
   out.soft_pending_compaction_bytes_limit = 0;

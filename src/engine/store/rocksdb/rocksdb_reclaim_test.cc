@@ -83,6 +83,14 @@ class ReclaimTest : public RocksDbStoreTest {
     Commit(std::move(batch));
     ASSERT_TRUE(BecomesTrue([&] { return !std::filesystem::exists(tables.front()); }));
   }
+  // The disk then counts as full, although it has ten times the space that the store takes.
+  void ReserveAllFreeSpace() {
+    harness_.fs().SetVolume(static_cast<std::int64_t>(10 * kBytes));
+    store_->SetReserve(static_cast<std::uint64_t>(10 * kBytes));
+  }
+  bool IsCompacting() const {
+    return static_cast<double>(FilesWith(".sst").size()) > Gauge("tables");
+  }
   void ExpectShrinksTo(double share) {
     EXPECT_TRUE(BecomesTrue([&] { return static_cast<double>(TableBytes()) < share * kBytes; }))
         << TableBytes();
@@ -109,14 +117,15 @@ TEST_F(ReclaimTest, WholeTablesGoWithoutACompactionAndNewerRecordsStay) {
 
 TEST_F(ReclaimTest, CompactionsWaitForFurtherDeletionsUntilTheDiskIsShortOfSpace) {
   ASSERT_NO_FATAL_FAILURE(DropInStepsDuringTheDelay());
+  store_->SetReserve(static_cast<std::uint64_t>(kBytes / 2));
   EXPECT_GT(TableBytes(), kBytes);
   harness_.fs().SetRoom(static_cast<std::int64_t>(kBytes));
   ExpectShrinksTo(0.95);
 }
 
-TEST_F(ReclaimTest, ARequestForSpaceEndsTheDelay) {
+TEST_F(ReclaimTest, AFullDiskEndsTheDelay) {
   ASSERT_NO_FATAL_FAILURE(DropInStepsDuringTheDelay());
-  store_->CompactDeletions();
+  ReserveAllFreeSpace();
   ExpectShrinksTo(0.95);
 }
 
@@ -166,8 +175,8 @@ TEST_F(ReclaimTest, DeletedRecordsFreeTheirSpaceWithoutFurtherWrites) {
   for (int i = 0; i < kRecords; i += 5) batch.Delete(KeyAt(i));
   Commit(std::move(batch));
   const std::uint64_t before = TableBytes();
+  ReserveAllFreeSpace();
   EXPECT_TRUE(BecomesTrue([&] {
-    store_->CompactDeletions();
     EXPECT_TRUE(Checkpoint().ok());  // It lets the core executor run.
     return TableBytes() < before / 100 * 85;
   })) << TableBytes();
@@ -178,12 +187,12 @@ TEST_F(ReclaimTest, DeletedRecordsAreNotCompactedWithoutSpaceForIt) {
   Batch batch;
   for (int i = 0; i < kRecords; i += 5) batch.Delete(KeyAt(i));
   Commit(std::move(batch));
-  harness_.fs().SetRoom(4096);
-  for (int i = 0; i < 200; ++i) {
-    store_->CompactDeletions();
-    ASSERT_TRUE(Checkpoint().ok());
-  }
-  EXPECT_FALSE(harness_.fs().full());
+  // This is enough for RocksDB's file of options and for the tombstones, but not for a table.
+  harness_.fs().SetVolume(64 << 10);
+  store_->SetReserve(64 << 10);
+  ASSERT_TRUE(BecomesTrue([this] { return Gauge("level0_files") == 0; }));
+  for (int i = 0; i < 200; ++i) ASSERT_TRUE(Checkpoint().ok());
+  EXPECT_GT(harness_.fs().TakeLeastRoom(), 0);
 }
 
 TEST_F(ReclaimTest, ContinuesAfterARestart) {
@@ -199,10 +208,14 @@ TEST_F(ReclaimTest, ContinuesAfterARestart) {
 TEST_F(ReclaimTest, ContinuesAfterTheDiskWasFull) {
   auto snapshot = store_->NewSnapshot();
   Drop(100, 500);
-  harness_.fs().SetFull(true);
-  snapshot.reset();
-  ASSERT_TRUE(BecomesTrue([this] { return store_->Health().reason() == Reason::kDiskFull; }));
   const auto before = static_cast<double>(TableBytes());
+  // No compaction starts on a full disk, so the disk fills up during one.
+  harness_.fs().SetStuck(FaultyFs::Stuck::kCompactions);
+  snapshot.reset();
+  ASSERT_TRUE(BecomesTrue([this] { return IsCompacting(); }));
+  harness_.fs().SetFull(true);
+  harness_.fs().SetStuck(FaultyFs::Stuck::kNobody);
+  ASSERT_TRUE(BecomesTrue([this] { return store_->Health().reason() == Reason::kDiskFull; }));
   harness_.fs().SetFull(false);
   ExpectShrinksTo(before / kBytes - 0.03);
 }
@@ -228,13 +241,10 @@ TEST_F(ReclaimTest, RecordsThatACompactionKeptForASnapshot) {
 TEST_F(ReclaimTest, LiveDataBytesFallsWhileTheReclaimerWaitsForACompaction) {
   std::unique_ptr<Snapshot> snapshot;
   ASSERT_NO_FATAL_FAILURE(CompactGarbageIntoTheLastLevel(snapshot));
-  const auto compacting = [this] {
-    return static_cast<double>(FilesWith(".sst").size()) > Gauge("tables");
-  };
-  ASSERT_TRUE(BecomesTrue([&] { return !compacting(); }));
+  ASSERT_TRUE(BecomesTrue([this] { return !IsCompacting(); }));
   harness_.fs().SetStuck(FaultyFs::Stuck::kCompactions);
   snapshot.reset();
-  EXPECT_TRUE(BecomesTrue(compacting));
+  EXPECT_TRUE(BecomesTrue([this] { return IsCompacting(); }));
   Batch batch;
   for (int i = 0; i < kRecords / 5; ++i) batch.Put(KeyAt(kRecords + i), Noise(200));
   Commit(std::move(batch));

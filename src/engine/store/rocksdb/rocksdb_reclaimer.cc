@@ -4,7 +4,6 @@
 #include <chrono>
 #include <cstddef>
 #include <memory>
-#include <optional>
 #include <span>
 #include <vector>
 
@@ -15,6 +14,7 @@ namespace {
 
 constexpr std::chrono::milliseconds kFirstReclaimRetry{50};
 constexpr std::chrono::milliseconds kLastReclaimRetry{2000};
+constexpr std::chrono::milliseconds kMeasureSpaceEvery{1000};
 // No compaction starts while these are removed.
 constexpr std::size_t kTablesPerRemoval = 32;
 // A marked table is merged with about ten others, which must free this fraction of `min_bytes`.
@@ -34,13 +34,15 @@ rocksdb::Status RemoveTable([[maybe_unused]] rocksdb::DB& db, const std::string&
 
 }  // namespace
 
-Reclaimer::Reclaimer(rocksdb::DB& db, TableCatalog& catalog, const RocksDbOptions& options)
+Reclaimer::Reclaimer(rocksdb::DB& db, TableCatalog& catalog, BackgroundState& background,
+                     Frontiers& frontiers, const RocksDbOptions& options)
     : db_(db),
       catalog_(catalog),
       min_bytes_(options.reclaim_bytes),
       max_merge_bytes_(options.write_buffer_bytes / 4),
       delay_(options.reclaim_delay),
       idle_(db, catalog, min_bytes_ / kIdleGarbageDivisor, options.idle_after),
+      low_space_(db, catalog, background, frontiers, options),
       thread_([this] { Run(); }) {}
 
 Reclaimer::~Reclaimer() {
@@ -50,18 +52,18 @@ Reclaimer::~Reclaimer() {
 
 void Reclaimer::Run() {
   std::shared_ptr<const TableList> tables;
-  std::optional<std::chrono::milliseconds> retry;
-  while (catalog_.AwaitChange(tables, retry)) {
+  bool retries = false;
+  std::chrono::milliseconds pause = kFirstReclaimRetry;
+  while (catalog_.AwaitChange(tables, retries ? pause : kMeasureSpaceEvery)) {
+    const bool switched = low_space_.Update();
+    if (!switched && !low_space_.active() && !retries && tables == catalog_.tables()) continue;
     // RocksDB does not report the end of such a compaction.
     if (merges_level0_.exchange(false) && MergeSmallLevel0Tables(db_, max_merge_bytes_)) {
       catalog_.Refresh(db_);
     }
     tables = catalog_.tables();
-    if (Step(*tables)) {
-      retry = retry ? std::min(*retry * 2, kLastReclaimRetry) : kFirstReclaimRetry;
-    } else {
-      retry.reset();
-    }
+    pause = retries ? std::min(pause * 2, kLastReclaimRetry) : kFirstReclaimRetry;
+    retries = Step(*tables);
   }
 }
 
@@ -69,14 +71,14 @@ bool Reclaimer::Step(const TableList& tables) {
   const ReclaimPlan plan = PlanReclaim(tables, OldestSnapshot(db_));
   // A compaction would read these tables, so it waits until they are gone.
   if (kRemovesTables && !plan.dead.empty()) return !RemoveDeadTables(plan);
+  if (low_space_.active()) return StepWithLowSpace(tables, plan);
   const auto worthwhile = [this](const ReclaimPlan::Source& s) { return IsWorthCompacting(s); };
   if (plan.garbage_bytes < min_bytes_ ||
       std::none_of(plan.sources.begin(), plan.sources.end(), worthwhile)) {
     delay_.Reset();
-    skips_delay_ = false;
     return idle_.Step(tables) || plan.held_bytes > 0;
   }
-  if (!skips_delay_ && AwaitsMoreGarbage(plan)) return true;
+  if (AwaitsMoreGarbage(plan)) return true;
   // RocksDB marks no table of the last level that is in use.
   for (const ReclaimPlan::Source& source : plan.sources) {
     if (source.table->level == tables.back().level && IsWorthCompacting(source)) {
@@ -87,17 +89,28 @@ bool Reclaimer::Step(const TableList& tables) {
   return plan.held_bytes > 0;
 }
 
+// Small compactions leave each range in many small pieces, so the size of a source says little.
+bool Reclaimer::StepWithLowSpace(const TableList& tables, const ReclaimPlan& plan) {
+  std::set<std::string> sources;
+  if (plan.garbage_bytes >= min_bytes_ / kMinGarbageDivisor) {
+    for (const ReclaimPlan::Source& source : plan.sources) sources.insert(source.table->name);
+  }
+  if (low_space_.Step([&](const TableInfo& table) { return sources.contains(table.name); })) {
+    return false;
+  }
+  return idle_.Step(tables, &low_space_);
+}
+
 // DeleteFilesInRange would also remove newer records, and the tables that hold the deletion.
 // DeleteFile removes one table, but does not stop a compaction from choosing it meanwhile. It
 // leaves a table alone that a compaction has already chosen.
 bool Reclaimer::RemoveDeadTables(const ReclaimPlan& plan) {
   const auto dead = std::span(plan.dead).first(std::min(plan.dead.size(), kTablesPerRemoval));
-  rocksdb::Status status = db_.SetOptions({{"disable_auto_compactions", "true"}});
+  if (!low_space_.active()) SetAutoCompactions(db_, false);
   for (const TableInfo* table : dead) {
-    if (status.ok()) status = RemoveTable(db_, table->name);
+    if (!RemoveTable(db_, table->name).ok()) break;
   }
-  // The option takes effect even if it cannot be saved.
-  db_.SetOptions({{"disable_auto_compactions", "false"}}).PermitUncheckedError();
+  if (!low_space_.active()) SetAutoCompactions(db_, true);
 
   std::vector<rocksdb::LiveFileMetaData> files;
   db_.GetLiveFilesMetaData(&files);
@@ -136,21 +149,6 @@ void Reclaimer::MarkForCompaction(const ReclaimPlan& plan) {
       marked_.emplace(source.table->name, source.table->level);
     }
   }
-}
-
-rocksdb::Status MarkTombstones(rocksdb::DB& db) {
-  std::vector<rocksdb::LiveFileMetaData> files;
-  db.GetLiveFilesMetaData(&files);
-  std::uint64_t entries = 0;
-  std::uint64_t tombstones = 0;
-  std::uint64_t bytes = 0;
-  for (const rocksdb::LiveFileMetaData& file : files) {
-    entries += file.num_entries;
-    bytes += file.size;
-    if (file.level < files.back().level) tombstones += file.num_deletions;
-  }
-  if (tombstones <= entries / 100 || !HasSpaceToCompact(db, bytes)) return rocksdb::Status::OK();
-  return db.SuggestCompactRange(db.DefaultColumnFamily(), nullptr, nullptr);
 }
 
 }  // namespace etalon::store

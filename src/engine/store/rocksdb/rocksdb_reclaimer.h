@@ -21,6 +21,7 @@
 #include "engine/store/compaction/table_list.h"
 #include "engine/store/rocksdb/rocksdb_catalog.h"
 #include "engine/store/rocksdb/rocksdb_idle_compactor.h"
+#include "engine/store/rocksdb/rocksdb_low_space.h"
 #include "engine/store/rocksdb/rocksdb_store.h"
 
 namespace etalon::store {
@@ -30,9 +31,10 @@ class Reclaimer {
   // RocksDB 10 has no call that removes a single table, so compactions free covered tables too.
   static constexpr bool kRemovesTables = ROCKSDB_MAJOR < 10;
 
-  // Starts a thread, which also runs an IdleCompactor while no range is to be reclaimed. `db` and
-  // `catalog` outlive the reclaimer.
-  Reclaimer(rocksdb::DB& db, TableCatalog& catalog, const RocksDbOptions& options);
+  // Starts a thread, which also runs a LowSpaceCompactor, and an IdleCompactor while no range is to
+  // be reclaimed. The references other than `options` outlive the reclaimer.
+  Reclaimer(rocksdb::DB& db, TableCatalog& catalog, BackgroundState& background,
+            Frontiers& frontiers, const RocksDbOptions& options);
   // Closes the catalog and waits for the thread.
   ~Reclaimer();
   Reclaimer(const Reclaimer&) = delete;
@@ -40,8 +42,8 @@ class Reclaimer {
   Reclaimer(Reclaimer&&) = delete;
   Reclaimer& operator=(Reclaimer&&) = delete;
 
-  // Compacts the present garbage without waiting for more. Thread-safe.
-  void SkipDelay() { skips_delay_ = true; }
+  // As Store::SetReserve. Thread-safe.
+  void SetReserve(std::uint64_t bytes) { low_space_.SetReserve(bytes); }
   // As IdleCompactor::OnWritten.
   void OnWritten(std::uint64_t bytes) { idle_.OnWritten(bytes); }
   // Each transfer that arrives takes a checkpoint. A dozen of these small tables would make RocksDB
@@ -52,6 +54,7 @@ class Reclaimer {
   void Run();
   // Returns whether to try again even if the tables do not change.
   bool Step(const TableList& tables);
+  bool StepWithLowSpace(const TableList& tables, const ReclaimPlan& plan);
   // Returns whether any table was removed.
   bool RemoveDeadTables(const ReclaimPlan& plan);
   bool AwaitsMoreGarbage(const ReclaimPlan& plan);
@@ -64,15 +67,10 @@ class Reclaimer {
   const std::uint64_t max_merge_bytes_;
   ReclaimDelay delay_;
   IdleCompactor idle_;
-  std::atomic<bool> skips_delay_ = false;
+  LowSpaceCompactor low_space_;
   std::atomic<bool> merges_level0_ = false;
   std::set<std::pair<std::string, int>> marked_;  // Names and levels of the latest round.
   std::thread thread_;                            // Last, because it uses the other members.
 };
-
-// If tombstones of single records above the last level amount to 1 % of all records, marks the
-// upper levels for compaction, which moves the tombstones one level down. It does nothing if the
-// disk lacks space for a compaction.
-rocksdb::Status MarkTombstones(rocksdb::DB& db);
 
 }  // namespace etalon::store

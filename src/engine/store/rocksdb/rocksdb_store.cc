@@ -23,6 +23,7 @@
 #include "engine/store/rocksdb/rocksdb_catalog.h"
 #include "engine/store/rocksdb/rocksdb_database.h"
 #include "engine/store/rocksdb/rocksdb_files.h"
+#include "engine/store/rocksdb/rocksdb_low_space.h"
 #include "engine/store/rocksdb/rocksdb_manifest.h"
 #include "engine/store/rocksdb/rocksdb_options.h"
 #include "engine/store/rocksdb/rocksdb_pacer.h"
@@ -107,7 +108,8 @@ class RocksDbStore final : public Store {
         checkpoints_([this] { BeginCheckpoint(); }),
         writer_(std::in_place, database_, *monitors_.background, *monitors_.frontiers,
                 options_.pause),
-        reclaimer_(std::in_place, *database_->db, *monitors_.catalog, options_) {}
+        reclaimer_(std::in_place, *database_->db, *monitors_.catalog, *monitors_.background,
+                   *monitors_.frontiers, options_) {}
 
   ~RocksDbStore() override { CloseDatabase(); }
 
@@ -205,12 +207,7 @@ class RocksDbStore final : public Store {
                           .table_bytes = catalog.table_bytes()});
   }
 
-  void CompactDeletions() override {
-    reclaimer_->SkipDelay();
-    if (std::exchange(marking_, true)) return;
-    OnFlusher([this] { return MarkTombstones(*database_->db); },
-              [this](const rocksdb::Status&) { marking_ = false; });
-  }
+  void SetReserve(std::uint64_t bytes) override { reclaimer_->SetReserve(bytes); }
 
   std::uint64_t SnapshotIndexBytes() const override { return changes_.RetainedBytes(); }
 
@@ -349,7 +346,6 @@ class RocksDbStore final : public Store {
   mutable RecordCache records_{RecordCacheBytes(options_)};
   mutable std::uint64_t record_hits_ = 0;
   bool writing_ = false;  // a checkpoint goes on
-  bool marking_ = false;  // The flusher has yet to run MarkTombstones.
   TaskScope tasks_;
   std::optional<TableWriter> writer_;  // Only the flusher uses it.
   Worker flusher_;
@@ -371,6 +367,7 @@ class RocksDbFactory final : public StoreFactory {
     database->env = env_;
     rocksdb::Options rocks = ToRocksOptions(options_, cache_, mode);
     rocks.env = env_.get();
+    rocks.disable_auto_compactions |= LowSpaceCompactor::MustStartActive(*env_, database->dir);
     Monitors monitors{std::make_shared<BackgroundState>(), TableCatalog::Install(rocks),
                       ReadGuard::Install(rocks), cache_};
     rocks.listeners.push_back(monitors.background);

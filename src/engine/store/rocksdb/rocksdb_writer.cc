@@ -5,8 +5,11 @@
 #include <rocksdb/utilities/checkpoint.h>
 #include <rocksdb/version.h>
 
+#include <algorithm>
+#include <cstddef>
 #include <limits>
 #include <memory>
+#include <set>
 #include <string_view>
 #include <utility>
 
@@ -22,13 +25,51 @@ constexpr std::string_view kNewTableName = "CHECKPOINT.new";
 
 std::string NewTablePath(const std::string& dir) { return dir + '/' + std::string(kNewTableName); }
 
+// Yields the keys of `keys` and the first key of each range, in ascending order. RocksDB cuts a
+// table only before a single key, and a small compaction must be able to separate the ranges.
+class Tombstones {
+ public:
+  // `keys` adds to `ranges` as it advances.
+  Tombstones(RecordRangeKeys& keys, const std::vector<KeyRange>& ranges)
+      : keys_(keys), ranges_(ranges) {
+    NoteRanges();
+  }
+
+  bool Valid() const { return keys_.Valid() || !begins_.empty(); }
+  std::string_view key() const {
+    if (begins_.empty()) return keys_.key();
+    const std::string_view begin = *begins_.begin();
+    return keys_.Valid() ? std::min(keys_.key(), begin) : begin;
+  }
+  void Next() {
+    last_ = key();
+    if (keys_.Valid() && keys_.key() == last_) keys_.Next();
+    NoteRanges();
+    begins_.erase(begins_.begin(), begins_.upper_bound(last_));
+  }
+
+ private:
+  void NoteRanges() {
+    for (; noted_ < ranges_.size(); ++noted_) begins_.insert(ranges_[noted_].begin);
+  }
+
+  RecordRangeKeys& keys_;
+  const std::vector<KeyRange>& ranges_;
+  std::size_t noted_ = 0;
+  std::set<std::string> begins_;
+  std::string last_;
+};
+
 }  // namespace
 
 // A full disk must not stop RocksDB: 7.8 takes no file any more after that, not even after its
 // Resume. It need not: compactions are tried again, and a manifest that was cut is followed by a
 // new one.
-void BackgroundState::OnBackgroundError(rocksdb::BackgroundErrorReason /*reason*/,
+void BackgroundState::OnBackgroundError(rocksdb::BackgroundErrorReason reason,
                                         rocksdb::Status* error) {
+  if (error->IsNoSpace() && reason == rocksdb::BackgroundErrorReason::kCompaction) {
+    ++compactions_without_space_;
+  }
   SetError(*error);
   if (error->IsNoSpace()) *error = rocksdb::Status::OK();
 }
@@ -41,6 +82,12 @@ void BackgroundState::OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason /*reas
 void BackgroundState::OnStallConditionsChanged(const rocksdb::WriteStallInfo& /*info*/) {
   const std::lock_guard lock(mutex_);
   ++stall_changes_;
+  changed_.notify_all();
+}
+
+void BackgroundState::SetLevel0Full(bool full) {
+  const std::lock_guard lock(mutex_);
+  if (std::exchange(level0_full_, full) != full) ++stall_changes_;
   changed_.notify_all();
 }
 
@@ -70,7 +117,7 @@ rocksdb::Status BackgroundState::AwaitLevel0(rocksdb::DB& db) {
     std::uint64_t full = 0;
     db.GetIntProperty(rocksdb::DB::Properties::kIsWriteStopped, &full);
     lock.lock();
-    if (full == 0) break;
+    if (full == 0 && !level0_full_) break;
     changed_.wait(lock,
                   [this, seen] { return stopped_ || !error_.ok() || stall_changes_ != seen; });
   }
@@ -168,13 +215,14 @@ std::unique_ptr<Iterator> TableWriter::ReadRange(const RangeSet::Range& range) c
   return records;
 }
 
-rocksdb::Status TableWriter::WriteFile(const PersistentMap& records, RecordRangeKeys& deleted_keys,
+rocksdb::Status TableWriter::WriteFile(const PersistentMap& records, RecordRangeKeys& range_keys,
                                        const std::vector<KeyRange>& deletions,
                                        const std::string& path) const {
   const rocksdb::EnvOptions files(db_.GetDBOptions());
   rocksdb::SstFileWriter table(files, db_.GetOptions(), db_.DefaultColumnFamily(),
                                /*invalidate_page_cache=*/false);
   rocksdb::Status status = table.Open(path);
+  Tombstones deleted_keys(range_keys, deletions);
   PersistentMap::Cursor record(records);
   record.Seek("");
   while (status.ok() && !state_.stopped() && (record.Valid() || deleted_keys.Valid())) {

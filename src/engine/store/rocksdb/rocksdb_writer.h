@@ -34,6 +34,9 @@ class BackgroundState final : public rocksdb::EventListener {
   rocksdb::Status error() const;
   // Whether there is an error. It takes no lock.
   bool failed() const { return failed_; }
+  std::uint64_t compactions_without_space() const { return compactions_without_space_; }
+  // Makes AwaitLevel0 wait, whatever RocksDB reports.
+  void SetLevel0Full(bool full);
   // Ends AwaitLevel0 and any checkpoint, now and in the future.
   void Stop();
   bool stopped() const { return stopped_; }
@@ -46,6 +49,8 @@ class BackgroundState final : public rocksdb::EventListener {
   std::condition_variable changed_;
   rocksdb::Status error_;
   std::uint64_t stall_changes_ = 0;
+  bool level0_full_ = false;
+  std::atomic<std::uint64_t> compactions_without_space_ = 0;
   std::atomic<bool> failed_ = false;
   std::atomic<bool> stopped_ = false;
 };
@@ -82,8 +87,8 @@ class TableWriter {
   rocksdb::Status IngestTable(const TableRef& table, bool older_snapshots);
   rocksdb::Status WriteAndIngest(const Delta& delta);
   std::unique_ptr<Iterator> ReadRange(const RangeSet::Range& range) const;
-  // `deleted_keys` adds to `deletions` as it advances.
-  rocksdb::Status WriteFile(const PersistentMap& records, RecordRangeKeys& deleted_keys,
+  // `range_keys` adds to `deletions` as it advances.
+  rocksdb::Status WriteFile(const PersistentMap& records, RecordRangeKeys& range_keys,
                             const std::vector<KeyRange>& deletions, const std::string& path) const;
   rocksdb::Status Ingest(const std::string& path, bool numbered, Origin origin);
 

@@ -109,6 +109,12 @@ class FaultyDirectory final : public rocksdb::FSDirectory {
 
 std::uint64_t FaultyFs::TableAccesses() { return table_accesses; }
 
+void FaultyFs::SetVolume(std::int64_t room, std::int64_t overstated) {
+  least_room_ = room_ = room;
+  overstated_ = overstated;
+  deletions_free_space_ = true;
+}
+
 void FaultyFs::SetStuck(Stuck stuck) {
   const std::lock_guard lock(mutex_);
   stuck_ = stuck;
@@ -166,6 +172,7 @@ void FaultyFs::LoseUnsynced(Random& random) {
 void FaultyFs::Appended(const std::string& path, std::uint64_t bytes) {
   room_ -= static_cast<std::int64_t>(bytes);
   const std::lock_guard lock(mutex_);
+  least_room_ = std::min<std::int64_t>(least_room_, room_);
   files_[path].size += bytes;
 }
 
@@ -247,8 +254,12 @@ IOStatus FaultyFs::LinkFile(const std::string& from, const std::string& to,
 
 IOStatus FaultyFs::DeleteFile(const std::string& path, const IOOptions& options,
                               IODebugContext* debug) {
+  std::error_code error;
+  const bool frees = deletions_free_space_ && std::filesystem::hard_link_count(path, error) == 1;
+  const std::uint64_t size = frees ? std::filesystem::file_size(path, error) : 0;
   const IOStatus status = target()->DeleteFile(path, options, debug);
   if (!status.ok()) return status;
+  if (!error) room_ += static_cast<std::int64_t>(size);
   const std::lock_guard lock(mutex_);
   files_.erase(path);
   return status;

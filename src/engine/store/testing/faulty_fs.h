@@ -4,6 +4,7 @@
 
 #include <rocksdb/file_system.h>
 
+#include <algorithm>
 #include <atomic>
 #include <condition_variable>
 #include <cstdint>
@@ -26,7 +27,12 @@ class FaultyFs final : public rocksdb::FileSystemWrapper {
   void SetFull(bool full) { room_ = full ? 0 : kUnlimited; }
   // The disk is full once this many more bytes have been appended.
   void SetRoom(std::int64_t bytes) { room_ = bytes; }
+  // As on a real volume, deleted files give their space back from now on. GetFreeSpace reports
+  // `overstated` bytes too many.
+  void SetVolume(std::int64_t room, std::int64_t overstated = 0);
   bool full() const { return room_ <= 0; }
+  // The least space that was left since the previous call or SetVolume.
+  std::int64_t TakeLeastRoom() { return least_room_.exchange(room_); }
   // After `skip` successes, syncs of files whose path contains `part` find no space. An empty
   // `part` ends the fault.
   void FailSyncs(std::string part, int skip);
@@ -71,7 +77,7 @@ class FaultyFs final : public rocksdb::FileSystemWrapper {
                              rocksdb::IODebugContext* debug) override;
   rocksdb::IOStatus GetFreeSpace(const std::string& /*path*/, const rocksdb::IOOptions& /*options*/,
                                  std::uint64_t* free, rocksdb::IODebugContext* /*debug*/) override {
-    *free = full() ? 0 : static_cast<std::uint64_t>(room_.load());
+    *free = static_cast<std::uint64_t>(std::max<std::int64_t>(room_, 0) + overstated_);
     return rocksdb::IOStatus::OK();
   }
   rocksdb::IOStatus DeleteFile(const std::string& path, const rocksdb::IOOptions& options,
@@ -93,6 +99,9 @@ class FaultyFs final : public rocksdb::FileSystemWrapper {
   };
 
   std::atomic<std::int64_t> room_ = kUnlimited;
+  std::atomic<std::int64_t> least_room_ = kUnlimited;
+  std::atomic<std::int64_t> overstated_ = 0;
+  std::atomic<bool> deletions_free_space_ = false;
   std::mutex mutex_;
   Stuck stuck_ = Stuck::kNobody;
   std::condition_variable unstuck_;

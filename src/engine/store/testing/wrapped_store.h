@@ -24,7 +24,7 @@ class WrappedStore : public Store {
   }
   double Pressure() const override { return store_->Pressure(); }
   std::uint64_t SnapshotIndexBytes() const override { return store_->SnapshotIndexBytes(); }
-  void CompactDeletions() override { store_->CompactDeletions(); }
+  void SetReserve(std::uint64_t bytes) override { store_->SetReserve(bytes); }
   void Export(std::string_view dir, Done done) override { store_->Export(dir, std::move(done)); }
   void AwaitTables(UniqueFunction<void()> done) override { store_->AwaitTables(std::move(done)); }
   UniqueFunction<void()> Close() override { return store_->Close(); }

@@ -1,0 +1,135 @@
+#include "engine/store/rocksdb/rocksdb_low_space.h"
+
+#include <algorithm>
+#include <chrono>
+#include <limits>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "engine/store/rocksdb/rocksdb_compaction.h"
+#include "engine/store/write_pressure.h"
+
+namespace etalon::store {
+namespace {
+
+constexpr Duration kFirstPauseAfterFailure = std::chrono::seconds(2);
+constexpr Duration kLongestPauseAfterFailure = std::chrono::minutes(5);
+
+}  // namespace
+
+bool LowSpaceCompactor::MustStartActive(rocksdb::Env& env, const std::string& dir) {
+  std::vector<rocksdb::Env::FileAttributes> files;
+  std::uint64_t free = 0;
+  if (!env.GetChildrenFileAttributes(dir, &files).ok() || !env.GetFreeSpace(dir, &free).ok()) {
+    return false;
+  }
+  std::uint64_t bytes = 0;
+  for (const rocksdb::Env::FileAttributes& file : files) bytes += file.size_bytes;
+  return free / 2 < bytes;
+}
+
+LowSpaceCompactor::LowSpaceCompactor(rocksdb::DB& db, TableCatalog& catalog,
+                                     BackgroundState& background, Frontiers& frontiers,
+                                     const RocksDbOptions& options)
+    : db_(db),
+      catalog_(catalog),
+      background_(background),
+      frontiers_(frontiers),
+      enabled_(options.auto_compactions),
+      space_{.free_bytes = std::numeric_limits<std::uint64_t>::max(),
+             .write_buffer_bytes = options.write_buffer_bytes,
+             .table_bytes = options.table_bytes,
+             .threads = options.compaction_threads},
+      active_(enabled_ && db.GetOptions().disable_auto_compactions) {}
+
+SteadyTime LowSpaceCompactor::Now() const { return SteadyTime(Duration(db_.GetEnv()->NowNanos())); }
+
+void LowSpaceCompactor::NoteFailures() {
+  const std::uint64_t failures = background_.compactions_without_space();
+  const SteadyTime now = Now();
+  if (std::exchange(failures_, failures) != failures) {
+    if (now > retry_at_ + kLongestPauseAfterFailure) pause_ = {};
+    pause_ = std::clamp(2 * pause_, kFirstPauseAfterFailure, kLongestPauseAfterFailure);
+    retry_at_ = now + pause_;
+  }
+  if (now >= retry_at_) step_failed_ = false;
+}
+
+bool LowSpaceCompactor::Update() {
+  if (!enabled_) return false;
+  NoteFailures();
+  // A failed measurement leaves the previous one in effect.
+  if (std::uint64_t free = 0; db_.GetEnv()->GetFreeSpace(db_.GetName(), &free).ok()) {
+    space_.free_bytes = free;
+  }
+  space_.reserve_bytes = reserve_bytes_;
+  const bool failed = Now() < retry_at_;
+  if (failed) space_.free_bytes = std::min(space_.free_bytes, space_.reserve_bytes);
+  const bool low = failed || space_.IsLow(*catalog_.tables());
+  const bool changed = std::exchange(active_, low) != low;
+  if (changed) SetAutoCompactions(db_, !low);
+  // RocksDB limits level 0 only while its compactions are on.
+  background_.SetLevel0Full(low &&
+                            std::cmp_greater_equal(catalog_.level0_files(), kMaxLevel0Files));
+  return changed;
+}
+
+bool LowSpaceCompactor::Step(const TableFilter& wanted) {
+  // One of RocksDB's may still be running, and the space that it will take is unknown.
+  std::uint64_t running = 0;
+  db_.GetIntProperty(rocksdb::DB::Properties::kNumRunningCompactions, &running);
+  if (!active_ || step_failed_ || running > 0) return false;
+
+  // Deletes on a full disk add a small table with each checkpoint.
+  const std::uint64_t merge_bytes = std::min(space_.write_buffer_bytes / 4, space_.Limit() / 2);
+  if (catalog_.level0_files() >= kLevel0Trigger && MergeSmallLevel0Tables(db_, merge_bytes)) {
+    catalog_.Refresh(db_);
+    return true;
+  }
+  const std::shared_ptr<const TableList> tables = catalog_.tables();
+  const bool all_deletions = space_.IsFull() && HasManyDeletions(*tables);
+  const std::optional<SmallCompaction> plan =
+      PlanSmallCompaction(*tables, space_, OldestSnapshot(db_), settled_, [&](const TableInfo& t) {
+        return (all_deletions && t.deletions > 0) || (wanted && wanted(t));
+      });
+  return plan && Run(*plan);
+}
+
+bool LowSpaceCompactor::Run(const SmallCompaction& plan) {
+  rocksdb::CompactionOptions options;
+  options.compression = db_.GetOptions().compression;
+  options.output_file_size_limit = plan.table_bytes;
+  options.max_subcompactions = 1;
+  std::vector<std::string> outputs;
+  frontiers_.SetCuts(plan.cuts);
+  const rocksdb::Status status =
+      db_.CompactFiles(options, plan.inputs, plan.output_level, /*output_path_id=*/-1, &outputs);
+  frontiers_.SetCuts({});
+  step_failed_ = status.IsNoSpace();
+  if (!status.ok()) return false;
+  // RocksDB does not report the end of such a compaction.
+  catalog_.Refresh(db_);
+  if (!plan.in_place) {
+    settled_.clear();
+    return true;
+  }
+  for (const std::string& path : outputs) settled_.insert(path.substr(path.rfind('/')));
+  return true;
+}
+
+bool LowSpaceCompactor::CompactRangeOf(const TableInfo& table) {
+  // Later checkpoints are left alone, or a steady trickle of them would keep this running.
+  const std::uint64_t sequence = db_.GetLatestSequenceNumber();
+  const auto overlaps = [&](const TableInfo& other) {
+    return (other.level > 0 || other.bounds.sequence <= sequence) &&
+           other.bounds.smallest <= table.bounds.largest &&
+           table.bounds.smallest <= other.bounds.largest;
+  };
+  while (!catalog_.closed() && Step(overlaps)) Update();
+  const std::shared_ptr<const TableList> tables = catalog_.tables();
+  return std::ranges::find(*tables, table.name, &TableInfo::name) == tables->end();
+}
+
+}  // namespace etalon::store
