@@ -202,6 +202,7 @@ AlertFacts Shard::Facts() const {
     f.Report(AlertCode::kWritesRejected, limit);
   f.Report(AlertCode::kClockSkew, proposer_.DescribeSkew());
   f.Report(AlertCode::kSnapshotBlocked, snapshots_.Blocked());
+  f.Report(AlertCode::kSnapshotBlocked, tables_.Blocked());
   return f;
 }
 

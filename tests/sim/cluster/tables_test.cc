@@ -25,6 +25,7 @@ class TableMoves : public CatchUpFixture {
     options_.node.raft.keep_log_for = 5 * kPatience;
     options_.adjust = [this](const NodeName& name, storage::NodeOptions& options) {
       if (name != without_tables_) UseTinyTables(options);
+      if (full_tables_) options.transfers.tables.min_bytes = options.transfers.tables.max_bytes / 8;
     };
     Form();
     for (unsigned i = 0; i < kRecords; ++i) ASSERT_TRUE(Put(std::to_string(i), 500).ok());
@@ -56,6 +57,7 @@ class TableMoves : public CatchUpFixture {
 
   NodeName away_;
   NodeName without_tables_;
+  bool full_tables_ = false;  // The first table already has the largest size, 16 KiB.
 };
 
 TEST_F(TableMoves, AFollowerGetsTheFilesFromALaterLeader) {
@@ -170,6 +172,71 @@ TEST_F(TableMoves, AFollowerWithAFullDiskCatchesUpLater) {
   world_.RunFor(kPatience);
   world_.disk(away_).SetCapacity(SimDisk::kAmple);
   ExpectRecovery(/*by_snapshot=*/false);
+}
+
+// The bucket has about 50 KiB.
+class TableMovesOnASmallDisk : public TableMoves {
+ protected:
+  static constexpr std::uint64_t kReserve = 32U << 10U;
+
+  void SetUp() override {
+    options_.node.reserve_bytes = kReserve;
+    options_.node.reserve_percent = 0;
+    options_.node.log_segment_bytes = 8U << 10U;
+    full_tables_ = true;
+    TableMoves::SetUp();
+    cluster_->Restart(away_);
+    // The bucket's old records must leave the store, and the log, which a small disk shortens.
+    LeaveFree(3 * kReserve);
+    world_.RunFor(2 * kPatience);
+  }
+  void LeaveFree(std::uint64_t bytes) {
+    world_.disk(away_).SetCapacity(world_.disk(away_).used() + bytes);
+  }
+  std::string AlertOf(const NodeName& name) {
+    return ShardOf(name).Facts().TextOf(AlertCode::kSnapshotBlocked);
+  }
+  bool IsReported() {
+    return (AlertOf(away_) + AlertOf(Leader())).find(away_) != std::string::npos;
+  }
+};
+
+TEST_F(TableMovesOnASmallDisk, AFollowerTakesTheTablesThatFitAboveItsReserve) {
+  LeaveFree(kReserve + (64U << 10U));
+  MoveTo(0);
+  EXPECT_TRUE(CatchesUp(away_));
+  EXPECT_FALSE(IsReported());
+  world_.disk(away_).SetCapacity(SimDisk::kAmple);
+  ExpectRecovery(/*by_snapshot=*/false);
+}
+
+TEST_F(TableMovesOnASmallDisk, AFollowerSaysThatTablesDoNotFitAndContinuesWithMoreSpace) {
+  LeaveFree(kReserve / 2);
+  MoveTo(0);
+  ASSERT_TRUE(world_.RunUntil([&] { return IsReported(); }, kPatience));
+  world_.disk(away_).SetCapacity(SimDisk::kAmple);
+  ExpectRecovery(/*by_snapshot=*/false);
+  EXPECT_FALSE(IsReported());
+}
+
+TEST_F(TableMovesOnASmallDisk, AFollowerCatchesUpOnceTheBucketHasLeft) {
+  LeaveFree(kReserve + (24U << 10U));
+  MoveTo(0);
+  world_.RunFor(3 * kPatience);
+  ASSERT_TRUE(IsReported());
+  ASSERT_EQ(ShardOf(away_).state().counts().active(), 0U);
+  // The next leader has to learn it anew.
+  const NodeName leader = Leader();
+  cluster_->Crash(leader);
+  cluster_->Restart(leader);
+  world_.RunFor(kPatience);
+  ASSERT_TRUE(IsReported());
+  MoveTo(1);
+  world_.RunFor(2 * kPatience);
+  ASSERT_TRUE(CatchesUp(away_));
+  EXPECT_FALSE(IsReported());
+  std::string why;
+  EXPECT_TRUE(ReplicasEqual(*cluster_, &why)) << why;
 }
 
 TEST_F(TableMoves, RecordsAheadOfTheLogDoNotOutlastARestart) {

@@ -56,6 +56,13 @@ struct NodeOptions {
   Duration tick = std::chrono::milliseconds(50);
 };
 
+// The free space that a replica needs to copy `bytes` of a snapshot of `total_bytes`. After the
+// copy, the log needs a new segment and the store a checkpoint.
+inline std::uint64_t SpaceForSnapshot(const NodeOptions& options, std::uint64_t bytes,
+                                      std::uint64_t total_bytes) {
+  return bytes + 2 * options.log_segment_bytes + std::min(options.reserve_bytes, total_bytes);
+}
+
 // `options.raft` with the member and the timeouts filled in.
 inline consensus::Replica::Options RaftOptionsOf(const NodeOptions& options, MemberId self) {
   consensus::Replica::Options raft = options.raft;

@@ -74,10 +74,8 @@ FileDownload::FileDownload(const SnapshotContext& context, MemberId source, std:
                      });
 }
 
-// After the copy, the log needs a new segment and the store a checkpoint.
 std::uint64_t FileDownload::SpaceFor(std::uint64_t bytes) const {
-  return bytes + 2 * context_.options.log_segment_bytes +
-         std::min(context_.options.reserve_bytes, total_bytes_);
+  return SpaceForSnapshot(context_.options, bytes, total_bytes_);
 }
 
 void FileDownload::Begin(const std::set<std::string>& present) {

@@ -1,9 +1,11 @@
 #include "storage/node/tables/shard_tables.h"
 
+#include <algorithm>
 #include <chrono>
 #include <vector>
 
 #include "engine/consensus/payload.h"
+#include "engine/store/data_bytes.h"
 #include "proto/format.h"
 #include "proto/wire.h"
 
@@ -13,12 +15,17 @@ namespace {
 constexpr Duration kBusyAfterCall = std::chrono::seconds(1);
 // This covers the build of the next table.
 constexpr Duration kYieldingAfterTable = std::chrono::seconds(5);
+// The fetcher tries again more often than this.
+constexpr Duration kBlockedAfterFailure = std::chrono::seconds(5);
+// A compaction or a trimmed log often frees some space within this time.
+constexpr Duration kAwaitSpace = std::chrono::seconds(10);
 
 }  // namespace
 
 ShardTables::ShardTables(const NodeResources& node, const ReplicaState& replica,
                          const PeerLiveness& liveness, Checkpointer& checkpointer)
     : context_{node.env, node.options.transfers.tables, node.identity.collection},
+      node_options_(node.options),
       self_(node.identity.member),
       log_(node.log),
       liveness_(liveness),
@@ -26,8 +33,10 @@ ShardTables::ShardTables(const NodeResources& node, const ReplicaState& replica,
       host_(node.host),
       replica_(replica),
       checkpointer_(checkpointer),
-      checkpoint_bytes_(node.options.checkpoint_bytes),
-      fetcher_(context_, [this](const auto&... outcome) { OnFetched(outcome...); }) {}
+      fetcher_(
+          context_, [this](const auto&... outcome) { OnFetched(outcome...); },
+          // Files may use a large reserve as entries do, but must leave some of it to the log.
+          std::min(node.options.reserve_bytes, 4 * node.options.log_segment_bytes)) {}
 
 Status ShardTables::Open() {
   ETALON_RETURN_IF_ERROR(files_.Open(log_.Last()));
@@ -187,6 +196,7 @@ void ShardTables::OnFetched(const v1::LoggedTable& logged, const NodeName& from,
                             const Status& status) {
   const v1::TableFile& table = logged.table();
   if (status.ok()) {
+    if (logged.index() != 0) blocked_until_ = SteadyTime::min();
     files_.Add(table);
     NoteTableVoters();
     if (!replica_.IsLeader()) return OnStageRequest(from, table);
@@ -198,10 +208,38 @@ void ShardTables::OnFetched(const v1::LoggedTable& logged, const NodeName& from,
   context_.env.log.Warning(
       "table_copy_failed",
       {{"table", ToHex(table.id())}, {"from", from}, {"why", status.message()}});
-  if (status.code() != Code::kAborted || logged.index() == 0) return;
+  if (logged.index() == 0) return;
+  if (status.reason() == Reason::kDiskFull) {
+    if (context_.Now() >= blocked_until_) blocked_since_ = context_.Now();
+    blocked_until_ = context_.Now() + kBlockedAfterFailure;
+    if (!NeedsSnapshotForSpace()) return;
+  } else if (status.code() != Code::kAborted) {
+    return;
+  }
   v1::TableMessage message;
   *message.mutable_unavailable() = logged;
   context_.Send(from, table.id(), std::move(message));
+}
+
+// The entries that remove a bucket again lie behind those of its tables, and only a snapshot skips
+// them. But the leader then withholds the log, for which a little more space would have sufficed.
+// So the replica waits as long as an absent one would, unless a snapshot is likely to fit.
+bool ShardTables::NeedsSnapshotForSpace() const {
+  const Duration blocked = context_.Now() - blocked_since_;
+  if (blocked >= node_options_.raft.keep_log_for) return true;
+  if (blocked < kAwaitSpace || state_ == nullptr) return false;
+  std::uint64_t bytes = store::LiveDataBytes(replica_.Store());
+  for (const auto& [id, transfer] : state_->incoming()) bytes -= std::min(bytes, transfer.bytes);
+  const Result<std::uint64_t> free = context_.env.disk.FreeBytes();
+  return free.ok() && *free >= SpaceForSnapshot(node_options_, bytes, bytes);
+}
+
+std::string ShardTables::Blocked() const {
+  const SteadyTime now = context_.Now();
+  if (now >= blocked_until_ || now - blocked_since_ < kBlockedAfterFailure) return "";
+  return node_options_.replica +
+         " has too little free space for the buckets that its shard has received, so it cannot "
+         "catch up. Grow or replace its volume";
 }
 
 // Whether a restart of this replica would need the file.
@@ -215,7 +253,7 @@ void ShardTables::OnUnavailable(const v1::LoggedTable& logged) {
   const LogIndex index(logged.index());
   if (log_.TermAt(index) != Term(logged.term())) return;
   if (!MustApply(logged)) return log_.Withhold(index);
-  checkpointer_.OnApplied(checkpoint_bytes_);  // This makes a checkpoint due.
+  checkpointer_.OnApplied(node_options_.checkpoint_bytes);  // This makes a checkpoint due.
   files_.Verify(logged.table(), [this, logged] {
     if (!MustApply(logged)) return;
     host_.Fatal(DataLoss("the file " + bucket::TablePath(logged.table().id()) +

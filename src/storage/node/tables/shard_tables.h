@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <string>
 #include <string_view>
 #include <utility>
 
@@ -62,17 +63,21 @@ class ShardTables {
 
   void OnMessage(const NodeName& from, v1::TableMessage message);
   void OnTick(LogIndex needed_after, std::uint64_t budget);
+  // The text of an alert if the log cannot go on because a file does not fit, or else empty.
+  std::string Blocked() const;
 
  private:
   void OnRead(const NodeName& from, std::uint64_t id, const v1::TableRange& range);
   void OnStageRequest(const NodeName& from, const v1::TableFile& table);
   void OnFetched(const v1::LoggedTable& logged, const NodeName& from, const Status& status);
   void OnUnavailable(const v1::LoggedTable& logged);
+  bool NeedsSnapshotForSpace() const;
   bool MustApply(const v1::LoggedTable& logged);
   void Advance();
   void NoteTableVoters();
 
   const TableContext context_;
+  const NodeOptions& node_options_;
   const MemberId self_;
   log::SegmentedLog& log_;
   const PeerLiveness& liveness_;
@@ -80,7 +85,6 @@ class ShardTables {
   ShardHost& host_;
   const ReplicaState& replica_;
   Checkpointer& checkpointer_;
-  const std::uint64_t checkpoint_bytes_;
   TableFiles files_{context_};
   TableFetcher fetcher_;
   TableIntake intake_{context_, files_, fetcher_};
@@ -91,6 +95,9 @@ class ShardTables {
   // The voters when a table last arrived. The leader at that time knew their kind of store, which a
   // new leader cannot learn from one that is absent.
   std::set<MemberId> table_voters_;
+  // The files of entries have not fitted between these times. The second is up to 5 s ahead.
+  SteadyTime blocked_since_;
+  SteadyTime blocked_until_ = SteadyTime::min();
   std::uint64_t calls_ = 0;
   SteadyTime busy_until_ = SteadyTime::min();
   SteadyTime yielding_until_ = SteadyTime::min();

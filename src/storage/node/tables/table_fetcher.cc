@@ -12,16 +12,6 @@ constexpr std::ptrdiff_t kMaxTableDownloads = 6;
 constexpr Duration kTableWantedFor = std::chrono::seconds(3);
 constexpr Duration kTableRetryAfter = std::chrono::seconds(1);
 
-Status CheckFits(const TableContext& context, const v1::TableFile& table) {
-  if (!context.options.format || table.format() != context.options.format_id()) {
-    return Aborted(Reason::kNone, "the file is for another kind of store");
-  }
-  // Files may use the disk's reserve as entries do, but must leave some of it to the log.
-  const Result<std::uint64_t> free = context.env.disk.FreeBytes();
-  if (!free.ok() || *free / (kMaxTableDownloads + 1) >= table.size()) return OkStatus();
-  return ResourceExhausted("the disk has too little free space", Reason::kDiskFull);
-}
-
 }  // namespace
 
 void TableFetcher::Request::Discard() {
@@ -46,6 +36,19 @@ void TableFetcher::Want(const v1::LoggedTable& table, const NodeName& from) {
   StartDownloads();
 }
 
+Status TableFetcher::CheckFits(const v1::TableFile& table) const {
+  if (!context_.options.format || table.format() != context_.options.format_id()) {
+    return Aborted(Reason::kNone, "the file is for another kind of store");
+  }
+  std::uint64_t needed = table.size() + min_free_bytes_;
+  for (const Request& request : requests_) {
+    if (request.download && request.download->receiving()) needed += request.wanted.table().size();
+  }
+  const Result<std::uint64_t> free = context_.env.disk.FreeBytes();
+  if (!free.ok() || *free >= needed) return OkStatus();
+  return ResourceExhausted("the disk has too little free space", Reason::kDiskFull);
+}
+
 void TableFetcher::StartDownloads() {
   auto running = std::count_if(requests_.begin(), requests_.end(),
                                [](const Request& each) { return each.download != nullptr; });
@@ -57,7 +60,7 @@ void TableFetcher::StartDownloads() {
         std::any_of(requests_.begin(), requests_.end(), occupies_sender)) {
       continue;
     }
-    if (const Status fits = CheckFits(context_, it->wanted.table()); !fits.ok()) {
+    if (const Status fits = CheckFits(it->wanted.table()); !fits.ok()) {
       Finish(it, fits);
       continue;
     }

@@ -16,11 +16,12 @@ namespace etalon::storage {
 class TableFetcher {
  public:
   // The status is that of TableDownload, or ABORTED if the sender lacks the file or it has another
-  // format. After a failure the fetcher tries again.
+  // format. It is DISK_FULL if the file does not fit. After a failure the fetcher tries again.
   using Outcome = std::function<void(const v1::LoggedTable&, const NodeName& from, const Status&)>;
 
-  TableFetcher(const TableContext& context, Outcome outcome)
-      : context_(context), outcome_(std::move(outcome)) {}
+  // A file fits if it leaves `min_free_bytes` on the disk.
+  TableFetcher(const TableContext& context, Outcome outcome, std::uint64_t min_free_bytes = 0)
+      : context_(context), outcome_(std::move(outcome)), min_free_bytes_(min_free_bytes) {}
 
   // The request must be repeated until the file is there: it expires after a few seconds, and is
   // ignored while there are too many. The index is 0 if no entry names the table yet.
@@ -47,11 +48,13 @@ class TableFetcher {
   using Requests = std::list<Request>;
 
   Requests::iterator Find(std::uint64_t id);
+  Status CheckFits(const v1::TableFile& table) const;
   void StartDownloads();
   void Finish(Requests::iterator request, const Status& status);
 
   const TableContext context_;
   const Outcome outcome_;
+  const std::uint64_t min_free_bytes_;
   std::map<NodeName, Sender> senders_;
   Requests requests_;
 };
