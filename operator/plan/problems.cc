@@ -175,6 +175,7 @@ std::vector<Problem> FindProblems(const CollectionSpec& spec, const Observed& se
   if (auto missing = FindMissingVolumes(spec, seen, view)) problems.push_back(*std::move(missing));
   for (Problem& problem : FindLostShards(spec, view)) problems.push_back(std::move(problem));
   for (Problem& problem : FindBucketProblems(seen, view)) problems.push_back(std::move(problem));
+  for (Problem& problem : FindFullDisks(view)) problems.push_back(std::move(problem));
   FindUnlistedSpaces(spec, view, &problems);
   FindTinyTransferRate(spec, &problems);
   FindUnreachable(seen.storages, &problems);

@@ -156,6 +156,29 @@ std::vector<Problem> FindBucketProblems(const Observed& seen, const View& view) 
   return problems;
 }
 
+std::vector<Problem> FindFullDisks(const View& view) {
+  std::vector<Problem> problems;
+  for (const ShardView& shard : view.shards()) {
+    if (shard.declared == nullptr || shard.role == Role::kRetired) continue;
+    for (const ReplicaView& replica : shard.replicas) {
+      if (replica.info == nullptr) continue;
+      for (const v1::Alert& alert : replica.info->alerts()) {
+        // The text names the replica that is blocked, which may be another one.
+        if (alert.code() == AlertName(AlertCode::kSnapshotBlocked)) {
+          problems.push_back({Problem::kStalled, "DiskFull", alert.text()});
+        } else if (alert.code() == AlertName(AlertCode::kDiskFull) &&
+                   replica.info == shard.leader) {
+          problems.push_back({Problem::kStalled, "DiskFull",
+                              fmt::format("{}, the leader of {}, rejects writes for lack of disk "
+                                          "space: grow the shard's volumes, or delete records",
+                                          replica.name, shard.name)});
+        }
+      }
+    }
+  }
+  return problems;
+}
+
 bool IsCurrentVerdict(const v1::RebalancerStateResponse& state, const View& view) {
   return !state.has_settings_version() || state.settings_version() == view.settings_version();
 }

@@ -14,6 +14,10 @@ namespace etalon::controller {
 // observations.
 std::vector<Problem> FindBucketProblems(const Observed& seen, const View& view);
 
+// Reports the shards that reject writes, and the replicas that cannot catch up, for lack of disk
+// space. It also reports them during a restore.
+std::vector<Problem> FindFullDisks(const View& view);
+
 // Whether the state refers to the newest settings. Before version 0.3.0 that has to be assumed.
 bool IsCurrentVerdict(const v1::RebalancerStateResponse& state, const View& view);
 

@@ -38,6 +38,22 @@ TEST(Readiness, NeedsEveryBucket) {
   EXPECT_EQ(ReadyReason([](Fixture& f) { f.Info(1).mutable_buckets()->set_pinned(1); }), "Waiting");
 }
 
+TEST(Readiness, NeedsSpaceForWritesAndForCatchingUp) {
+  EXPECT_EQ(ReadyReason([](Fixture& f) { f.Info(1).add_alerts()->set_code("DISK_FULL"); }),
+            "DiskFull");
+  EXPECT_EQ(ReadyReason([](Fixture& f) { f.Info(1, 2).add_alerts()->set_code("DISK_FULL"); }),
+            "AsSpecified");
+  const PlanOutput plan = AtRest3(2, [](Fixture& f) {
+                            v1::Alert& alert = *f.Info(1, 2).add_alerts();
+                            alert.set_code("SNAPSHOT_BLOCKED");
+                            alert.set_text("it needs 9 MiB");
+                          }).Plan();
+  for (const char* type : {"Ready", "Stalled"}) {
+    EXPECT_EQ(plan.report.Find(type)->reason, "DiskFull");
+    EXPECT_THAT(plan.report.Find(type)->message, ::testing::HasSubstr("it needs 9 MiB"));
+  }
+}
+
 TEST(Readiness, NeedsOneHistoryInEachShard) {
   EXPECT_EQ(ReadyReason([](Fixture& f) { f.Info(1, 2).add_alerts()->set_code("DIVERGED"); }),
             "Diverged");

@@ -170,6 +170,10 @@ Condition Ready(const CollectionSpec& spec, const Observed& seen, const Decision
         "Ready", false, "RoutersMissing",
         fmt::format("{} of {} routers are ready", report.ready_routers, WantedRouters(spec, seen)));
   }
+  if (const Condition* available = report.Find("Available");
+      available->status == ConditionStatus::kFalse) {
+    return Make("Ready", false, available->reason, available->message);
+  }
   const std::string notices = Summary(decided.problems, IsNotice);
   if (const auto* state = seen.rebalancer.get(); state != nullptr && state->remaining() > 0) {
     return Make("Ready", false, "BucketsMove",

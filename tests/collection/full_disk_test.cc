@@ -68,6 +68,7 @@ TEST_F(FullDiskTest, OfAllReplicas) {
     const Condition available = collection_.Conditions()["Available"];
     return available.status == "False" && available.reason == "DiskFull";
   });
+  EXPECT_EQ(collection_.Conditions()["Ready"].reason, "DiskFull");
   // Nothing that was said before is lost, and all of it can be read.
   load.ExpectAllStored();
   EXPECT_EQ(Get("probe", "refused"), std::nullopt);
