@@ -27,7 +27,9 @@ Status FileLists::Append(std::size_t list, const DataFile& file, const SelectedR
   ETALON_RETURN_IF_ERROR(files_.Put(KeyAt(list, totals.files), EncodeFile(file)));
   ++totals.files;
   totals.records += part != nullptr ? part->records : file.records;
-  totals.bytes += part != nullptr ? part->payload.size() : file.bytes;
+  const std::uint64_t bytes = part != nullptr ? part->payload.size() : file.bytes;
+  totals.bytes += bytes;
+  totals.stored_bytes += file.stored_bytes * bytes / std::max<std::uint64_t>(file.bytes, 1);
   return OkStatus();
 }
 

@@ -24,6 +24,7 @@ class FileLists {
     std::uint64_t files = 0;
     std::uint64_t records = 0;
     std::uint64_t bytes = 0;
+    std::uint64_t stored_bytes = 0;  // Compressed. That of a part of a file is estimated.
 
     // Counts one file of the list as read.
     void Advance(const DataFile& file, Progress* progress) const;

@@ -14,6 +14,7 @@
 #include "backup/repository/holds.h"
 #include "backup/repository/storage_clock.h"
 #include "backup/restore/restore_plan.h"
+#include "backup/restore/restore_space.h"
 #include "backup/restore/shard_loader.h"
 #include "backup/retrier.h"
 #include "backup/shard_finder.h"
@@ -207,6 +208,7 @@ Result<Manifest> RestoreBackup(Storages& storages, ObjectStore& store, Runtime& 
   const Result<RestorePlan> plan =
       PlanRestore(store, runtime, manifest, *topology, options.skip_damaged);
   ETALON_RETURN_IF_ERROR(advise(plan.status()));
+  ETALON_RETURN_IF_ERROR(CheckRestoreFits(finder, runtime, *topology, *plan));
   if (first.info.state_version() < kCollectionTimeFormat) {
     ETALON_RETURN_IF_ERROR(AwaitExpiry(manifest, runtime));
   }

@@ -37,7 +37,8 @@ struct RestoreOptions {
 // because a caller that has lost the outcome must be able to repeat it.
 //   DATA_LOSS            a file is missing, truncated or altered
 //   FAILED_PRECONDITION  shardBy, bucketCount or the presence of a TTL differ, the backup's format
-//                        is newer, it is partial, or the collection was not created for it
+//                        is newer, it is partial, the collection was not created for it, or with
+//                        the reason DISK_FULL, it does not fit
 //   NOT_FOUND, INVALID_ARGUMENT  as FindBackup
 //   UNAVAILABLE          the object store or the collection does not respond
 Result<Manifest> RestoreBackup(Storages& storages, ObjectStore& store, Runtime& host,

@@ -417,6 +417,8 @@ v1::InfoResponse Admin::Info() const {
   gauges["request_result_bytes"] = static_cast<double>(state.requests().large_result_bytes());
   gauges["request_result_limit_bytes"] =
       static_cast<double>(shard_.calls().budget().ResultLimitBytes());
+  // A restore subtracts this from the free space before it loads anything.
+  gauges["disk_reserve_bytes"] = static_cast<double>(shard_.health().disk().reserve_bytes());
   // etalonctl compares its own clock with this one before it dates, chooses or expires a backup.
   gauges["wall_clock_seconds"] = static_cast<double>(UnixMillis(env_.clock.WallNow())) / 1000;
   if (const std::optional<UnixTime> time = shard_.proposer().NextCollectionTime()) {

@@ -384,6 +384,41 @@ TEST(RestoreBackup, TakesSmallerStepsIfAShardRejectsALargeOne) {
   EXPECT_EQ(target.cluster.storage(0, 0)->shard()->state().Checksum().value().records(), 10U);
 }
 
+TEST(RestoreBackup, LoadsNothingIfAShardCannotHoldItsPart) {
+  BackupWorld source;
+  Random random(1);
+  for (int i = 0; i < 30; ++i) {
+    std::string noise;
+    while (noise.size() < (100U << 10U)) PutBe64(&noise, random.Next());
+    source.Put(11, std::to_string(i), noise);
+  }
+  ASSERT_TRUE(source.Create().ok());
+  BackupWorld target({.restore = true});
+  const auto restore = [&] {
+    return backup::RestoreBackup(target.program, source.store, target.program, {}).status();
+  };
+  // The records would fit without the reserve. They belong to the last shard.
+  const std::vector<NodeName> replicas = target.cluster.StoragesOf(2);
+  for (const NodeName& name : {replicas[0], replicas[1]}) {
+    target.world.disk(name).SetCapacity(target.world.disk(name).used() + (3U << 20U));
+  }
+  target.world.RunFor(seconds(2));  // The reserve follows the size of the volume.
+  int steps = 0;
+  target.program.SetHook([&](const NodeName& /*replica*/, const v1::AdminRequest& request) {
+    steps += request.has_restore() ? 1 : 0;
+    return OkStatus();
+  });
+  const Status refused = restore();
+  EXPECT_EQ(refused.code(), Code::kFailedPrecondition);
+  EXPECT_EQ(refused.reason(), Reason::kDiskFull);
+  EXPECT_THAT(refused.message(), HasSubstr(replicas[1] + " needs 3 MiB for the backup, and has 2"));
+  EXPECT_EQ(steps, 0);
+
+  target.world.disk(replicas[1]).SetCapacity(SimDisk::kAmple);
+  const Status restored = restore();
+  EXPECT_TRUE(restored.ok()) << restored.ToString();
+}
+
 TEST(RestoreBackup, ContinuesWithItsBackupAndNeverTouchesAnotherCollection) {
   BackupWorld source;
   source.Put(0, "k", "first");

@@ -142,12 +142,17 @@ Outcome RunRestore(SimWorld& world) {
   });
   int runs = 0;
   Status restored;
+  // A restore does not start while faults have filled most disks of a shard.
+  const auto awaits_space = [&] {
+    return restored.code() == Code::kFailedPrecondition && restored.reason() == Reason::kDiskFull &&
+           world.now() < faults_end + seconds(10) && run.For(seconds(1));
+  };
   do {
     ++runs;
     program.SetInterrupted(false);
     const auto step_bytes = static_cast<std::uint32_t>(random.Below(400));
     restored = backup::RestoreBackup(program, store, program, {.step_bytes = step_bytes}).status();
-  } while (restored.code() == Code::kCancelled);
+  } while (restored.code() == Code::kCancelled || awaits_space());
   chaos.Relent();
   if (!restored.ok()) run.Fail("the restore fails: " + restored.ToString());
 
