@@ -140,5 +140,28 @@ TEST_F(LostDiskTest, DamagedTable) {
   collection_.ExpectReplicasEqual();
 }
 
+TEST(RestoredDisk, TheOnlyReplicaStartsOnAGoodCopy) {
+  Collection collection({.replicas = 1, .routers = 1, .buckets = 4});
+  ASSERT_NO_FATAL_FAILURE(collection.Start());
+  Load load(collection);
+  load.Start();
+  load.AwaitProgress(10);
+  load.Stop();
+  const Process replica = collection.Leader("shard-0");
+  const std::string disk = collection.DiskOf(replica.name);
+  collection.Signal(replica, SIGSTOP);
+  fs::copy(disk, disk + ".copy", fs::copy_options::recursive);
+  const auto segments = FilesBelow(disk + "/log", ".seg");
+  Damage(segments.at(segments.size() - 2), 200, 1);
+  collection.Signal(replica, SIGKILL);
+  ASSERT_TRUE(collection.Await("the volume is corrupt", [&] {
+    return collection.Conditions()["Available"].reason == "MajorityLost";
+  }));
+  fs::remove_all(disk);
+  fs::rename(disk + ".copy", disk);
+  collection.AwaitWhole();
+  load.ExpectAllStored();
+}
+
 }  // namespace
 }  // namespace etalon::e2e

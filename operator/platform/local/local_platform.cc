@@ -134,7 +134,7 @@ Observed LocalPlatform::Observe(SteadyTime now) {
       process.outdated = (!version.empty() && version != record.version) || life.secured != mounted;
       process.stopping = record.ending != Ending::kNone;
     }
-    process.disk_lost = life.disk_lost;
+    process.disk_lost = life.corrupt_disk.has_value();
     process.disk_foreign = life.disk_foreign;
     if (record.kind == ProcessKind::kRouter) {
       routers[name].process = std::move(process);
@@ -179,6 +179,10 @@ void LocalPlatform::Look(SteadyTime now) {
       continue;
     }
     if (record.process) NoteEnd(now, record);
+    if (life.corrupt_disk && life.corrupt_disk->WasRestored(now)) {
+      log_.Info("volume_restored", {{"process", name}});
+      life.corrupt_disk.reset();
+    }
     if (record.ending == Ending::kNone) continue;
     if (Status status = FinishEnding(now, records_.processes().at(name)); !status.ok()) {
       log_.Warning("ending_failed", {{"process", name}, {"why", status.message()}});
@@ -194,7 +198,7 @@ void LocalPlatform::NoteEnd(SteadyTime now, const ProcessRecord& record) {
   life.last_words = (exit ? exit->words : std::string("the process no longer exists")) +
                     (line.empty() ? "" : ", termination message: " + line);
   const int code = record.kind == ProcessKind::kStorage && exit ? exit->code : 0;
-  life.disk_lost = code == kExitDiskLost;
+  if (code == kExitDiskLost) life.corrupt_disk.emplace(records_.DiskPath(record.name), now);
   life.disk_foreign = EndedWithForeignDisk(code, line);
   if (!life.backoff || now - life.started > options_.stable_after) {
     life.backoff.emplace(options_.first_restart, options_.last_restart);
@@ -307,7 +311,7 @@ Status LocalPlatform::Start(SteadyTime now, ProcessRecord record) {
   Life& life = lives_[record.name];
   life.started = now;
   life.kill_at = SteadyTime::max();
-  life.disk_lost = false;
+  life.corrupt_disk.reset();
   life.disk_foreign = false;
   life.secured = !security_directory.empty();
   ETALON_ASSIGN_OR_RETURN(record.process, Spawn(spawn));

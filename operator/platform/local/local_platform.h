@@ -9,6 +9,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -17,6 +18,7 @@
 #include "operator/node/platform.h"
 #include "operator/platform/local/records.h"
 #include "operator/platform/local/restore_runner.h"
+#include "operator/platform/local/volume_watch.h"
 
 namespace etalon::controller {
 
@@ -95,7 +97,7 @@ class LocalPlatform final : public Platform {
     SteadyTime kill_at = SteadyTime::max();
     std::optional<Backoff> backoff;
     std::string last_words;
-    bool disk_lost = false;
+    std::optional<VolumeWatch> corrupt_disk;  // Set while the disk counts as corrupt.
     bool disk_foreign = false;
     bool secured = false;  // The process was started with a security directory.
   };

@@ -248,6 +248,28 @@ TEST_F(LocalPlatformTest, ALostDiskIsReplaced) {
       std::filesystem::exists(dir_.path() + "/data/retired/o-shard-0-0-0000000000000007-1"));
 }
 
+TEST_F(LocalPlatformTest, ACorruptDiskIsTriedAgainOnceACopyIsComplete) {
+  Program("exit 5");
+  Open();
+  std::filesystem::create_directories(Disk());
+  ASSERT_TRUE(ReplaceFile(Disk() + "/a", "bad").ok());
+  ASSERT_TRUE(Start().ok());
+  Await([](const Observed& s) { return Find(s)->process.disk_lost; });
+  const auto corrupt_after = [this](int seconds) {
+    for (int i = 0; i < seconds; ++i) (void)platform_->Observe(now_ += std::chrono::seconds(1));
+    return Find(platform_->Observe(now_))->process.disk_lost;
+  };
+  EXPECT_TRUE(corrupt_after(60));
+  std::filesystem::remove_all(Disk());
+  EXPECT_TRUE(corrupt_after(60));
+  std::filesystem::create_directories(Disk());
+  for (const char* file : {"/a", "/b", "/c"}) {
+    ASSERT_TRUE(ReplaceFile(Disk() + file, "new").ok());
+    EXPECT_TRUE(corrupt_after(4));
+  }
+  EXPECT_FALSE(corrupt_after(2));
+}
+
 TEST_F(LocalPlatformTest, APortThatIsTakenIsLeft) {
   Open();
   ASSERT_TRUE(Start().ok());
