@@ -64,7 +64,8 @@ void IdleCompactor::CompactNext(const TableList& tables, LowSpaceCompactor* low_
   if (low_space != nullptr && low_space->CompactRangeOf(wasteful.back()))
     return wasteful.pop_back();
   // The margin covers the error of the samples.
-  if (!HasSpaceToCompact(db_, survey_.live_bytes + catalog_.table_bytes() / 4)) return;
+  const std::uint64_t kept = survey_.live_bytes + catalog_.table_bytes() / 4;
+  if (low_space != nullptr ? !low_space->HasSpaceFor(kept) : !HasSpaceToCompact(db_, kept)) return;
   if (CompactRangeOf(db_, wasteful.back())) {
     wasteful.pop_back();
   } else {

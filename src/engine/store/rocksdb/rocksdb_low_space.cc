@@ -76,12 +76,19 @@ bool LowSpaceCompactor::Update() {
   return changed;
 }
 
-bool LowSpaceCompactor::Step(const TableFilter& wanted) {
+bool LowSpaceCompactor::MayRun() const {
   // One of RocksDB's may still be running, and the space that it will take is unknown.
   std::uint64_t running = 0;
   db_.GetIntProperty(rocksdb::DB::Properties::kNumRunningCompactions, &running);
-  if (!active_ || step_failed_ || running > 0) return false;
+  return !step_failed_ && running == 0;
+}
 
+bool LowSpaceCompactor::HasSpaceFor(std::uint64_t bytes) const {
+  return MayRun() && bytes <= space_.Limit();
+}
+
+bool LowSpaceCompactor::Step(const TableFilter& wanted) {
+  if (!active_ || !MayRun()) return false;
   // Deletes on a full disk add a small table with each checkpoint.
   const std::uint64_t merge_bytes = std::min(space_.write_buffer_bytes / 4, space_.Limit() / 2);
   if (catalog_.level0_files() >= kLevel0Trigger && MergeSmallLevel0Tables(db_, merge_bytes)) {

@@ -41,8 +41,11 @@ class LowSpaceCompactor {
   bool Step(const TableFilter& wanted);
   // Runs steps until the newer tables over this one are merged with it. Returns whether they are.
   bool CompactRangeOf(const TableInfo& table);
+  // Whether another compaction may write this much now.
+  bool HasSpaceFor(std::uint64_t bytes) const;
 
  private:
+  bool MayRun() const;
   SteadyTime Now() const;
   void NoteFailures();
   bool Run(const SmallCompaction& plan);

@@ -129,7 +129,7 @@ TEST_F(LowSpaceTest, OverwritesDoNotFillTheVolume) {
   ASSERT_NO_FATAL_FAILURE(Fill());
   harness_.fs().SetVolume(FreeBytes() + 3 * kReserve);
   random_ = Random(3);
-  for (std::int64_t written = 0; written < kVolume / 2; written += kRecordsPerCheckpoint * 1000) {
+  for (std::int64_t written = 0; written < kVolume / 2000; written += kRecordsPerCheckpoint) {
     ASSERT_TRUE(BecomesTrue([this] { return FreeBytes() >= kReserve; }));
     ASSERT_NO_FATAL_FAILURE(WriteRecords());
   }
