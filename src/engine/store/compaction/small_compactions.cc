@@ -219,11 +219,20 @@ bool CompactionSpace::IsLow(const TableList& tables) const {
   // A level that is much larger than this has an empty base level above it.
   const std::uint64_t base =
       std::min(BytesOf(LevelBelow(tables, 0)), 2 * kBaseLevelBuffers * write_buffer_bytes);
-  const std::uint64_t deeper = kTablesPerCompaction * table_bytes * std::max(threads - 1, 1);
+  const std::uint64_t deeper = kTablesPerCompaction * table_bytes * std::clamp(threads - 1, 1, 2);
   const std::uint64_t inputs =
       std::min(BytesOf(tables), BytesOf(LevelOf(tables, 0)) + base + deeper);
   // The next checkpoint is both written and compacted before the space is measured again.
   return IsFull() || free_bytes - reserve_bytes < inputs + 2 * write_buffer_bytes;
+}
+
+bool CompactionSpace::HasSurplusLevel(const TableList& tables) const {
+  for (int level = 1; level < kDeepestLevel; ++level) {
+    const std::uint64_t below = BytesOf(LevelBelow(tables, level));
+    const bool surplus = below > 0 && below < kBaseLevelBuffers * write_buffer_bytes;
+    if (surplus && !LevelOf(tables, level).empty()) return true;
+  }
+  return false;
 }
 
 std::uint64_t CompactionSpace::Limit() const {

@@ -28,6 +28,9 @@ struct CompactionSpace {
   bool IsFull() const { return free_bytes / 2 < reserve_bytes; }
   // Whether the disk is full, or RocksDB's compactions could take a part of the reserve.
   bool IsLow(const TableList& tables) const;
+  // Whether a level has tables although the next one is smaller than a base level. Small
+  // compactions empty such a level, but RocksDB 7.8 would keep it and let it grow.
+  bool HasSurplusLevel(const TableList& tables) const;
   // The most that a small compaction may write. That leaves a quarter of the reserve to deletes,
   // unless less than half of the reserve is free.
   std::uint64_t Limit() const;

@@ -50,6 +50,13 @@ TEST(SmallCompactionsTest, SpaceIsLowBeforeACompactionCouldReachTheReserve) {
   EXPECT_FALSE(SpaceOf(100'000).IsLow({Spanning("az", 6, 1'000'000)}));
 }
 
+TEST(SmallCompactionsTest, ALevelAboveASmallOneIsSurplus) {
+  const TableInfo upper = Spanning("ab", 4, 1);
+  EXPECT_TRUE(SpaceOf(0).HasSurplusLevel({upper, Spanning("az", 6, 7999)}));
+  EXPECT_FALSE(SpaceOf(0).HasSurplusLevel({upper, Spanning("az", 6, 8000)}));
+  EXPECT_FALSE(SpaceOf(0).HasSurplusLevel({Spanning("ab", 0, 1), Spanning("az", 6, 1)}));
+}
+
 TEST(SmallCompactionsTest, TheOldestTablesOfLevel0AreCutIntoAnEmptyLevel) {
   TableList tables = OverThreeTables(Spanning("ai", 0, 300));
   tables.insert(tables.begin(), Spanning("bh", 0, 300));

@@ -67,7 +67,8 @@ bool LowSpaceCompactor::Update() {
   space_.reserve_bytes = reserve_bytes_;
   const bool failed = Now() < retry_at_;
   if (failed) space_.free_bytes = std::min(space_.free_bytes, space_.reserve_bytes);
-  const bool low = failed || space_.IsLow(*catalog_.tables());
+  const std::shared_ptr<const TableList> tables = catalog_.tables();
+  const bool low = failed || space_.IsLow(*tables) || (active_ && space_.HasSurplusLevel(*tables));
   const bool changed = std::exchange(active_, low) != low;
   if (changed) SetAutoCompactions(db_, !low);
   // RocksDB limits level 0 only while its compactions are on.
