@@ -194,8 +194,9 @@ class SmallCompactionPlanner {
   std::uint64_t SpaceFor(Tables upper, Tables lower) const {
     TableList inputs(upper.begin(), upper.end());
     inputs.insert(inputs.end(), lower.begin(), lower.end());
-    const std::uint64_t output =
-        Excess(BytesOf(inputs), PlanReclaim(inputs, oldest_snapshot_).garbage_bytes);
+    const bool has_last_level = inputs.back().level == tables_.back().level;
+    const std::uint64_t output = Excess(
+        BytesOf(inputs), PlanReclaim(inputs, oldest_snapshot_, has_last_level).garbage_bytes);
     return output + output / 8;
   }
 

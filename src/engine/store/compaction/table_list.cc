@@ -69,16 +69,18 @@ std::uint64_t LiveBytesIn(const TableList& tables, std::string_view begin, std::
   return live;
 }
 
-ReclaimPlan PlanReclaim(const TableList& tables, std::uint64_t oldest_snapshot) {
+ReclaimPlan PlanReclaim(const TableList& tables, std::uint64_t oldest_snapshot,
+                        bool has_last_level) {
   ReclaimPlan plan;
+  const int last = has_last_level && !tables.empty() ? tables.back().level : -1;
   std::map<const TableInfo*, Deletions> hidden;
   for (auto upper = tables.begin(); upper != tables.end(); ++upper) {
     if (upper->summary->deleted().empty()) continue;
     std::uint64_t garbage = 0;
-    const bool own = upper->level == tables.back().level && upper->summary->may_hide_own_records();
+    const bool own = upper->level == last && upper->summary->may_hide_own_records();
     for (auto lower = own ? upper : std::next(upper); lower != tables.end(); ++lower) {
       if (lower != upper && lower->level == upper->level && lower->level > 0) continue;
-      const bool last_level = lower->level > 0 && lower->level == tables.back().level;
+      const bool last_level = lower->level > 0 && lower->level == last;
       for (const DeletedRange& range : RangesOver(upper->summary->deleted(), lower->bounds)) {
         Deletions& deletions = hidden[&*lower];
         deletions.all.push_back(&range);

@@ -63,7 +63,9 @@ struct ReclaimPlan {
 
 // Finds the records that range deletions hide from every snapshot. Records that were written to a
 // range after its deletion do not count: they never lie in a deeper level than the deletion. The
-// plan points into `tables`.
-ReclaimPlan PlanReclaim(const TableList& tables, std::uint64_t oldest_snapshot);
+// plan points into `tables`. If those are only some of a store's tables, `has_last_level` says
+// whether they reach down to its last level.
+ReclaimPlan PlanReclaim(const TableList& tables, std::uint64_t oldest_snapshot,
+                        bool has_last_level = true);
 
 }  // namespace etalon::store
