@@ -6,6 +6,8 @@
 #include <cstdint>
 #include <string>
 
+#include "proto/alerts.h"
+
 namespace etalon::backup {
 namespace {
 
@@ -22,6 +24,8 @@ struct Demand {
            text(available) + " MiB free above its reserve";
   }
 };
+
+bool IsDiskFull(const v1::Alert& alert) { return alert.code() == AlertName(AlertCode::kDiskFull); }
 
 Demand DemandOn(const v1::InfoResponse& info, const FileLists::Totals& totals) {
   constexpr double kBytesPerMiB = 1U << 20U;
@@ -48,6 +52,8 @@ Status CheckRestoreFits(ShardFinder& finder, Runtime& runtime, const v1::Topolog
     for (const v1::ReplicaInfo& replica : shard.replicas()) {
       const Result<v1::InfoResponse> info = finder.Ask(replica);
       if (!info.ok() || info->restore().phase() == v1::RestoreState::DONE) continue;
+      // A replica that cannot measure its disk reports no free space, but no alert either.
+      if (info->free_bytes() == 0 && !std::ranges::any_of(info->alerts(), IsDiskFull)) continue;
       const Demand demand = DemandOn(*info, totals);
       if (demand.most <= demand.available) continue;
       doubt = demand.Describe(replica.name());
