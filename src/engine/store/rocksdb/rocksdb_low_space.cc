@@ -102,7 +102,18 @@ bool LowSpaceCompactor::Step(const TableFilter& wanted) {
       PlanSmallCompaction(*tables, space_, OldestSnapshot(db_), settled_, [&](const TableInfo& t) {
         return (all_deletions && t.deletions > 0) || (wanted && wanted(t));
       });
-  return plan && Run(*plan);
+  return plan && !AwaitsLinks(*plan) && Run(*plan);
+}
+
+// An export or a transfer's file keeps the space of a table after it is rewritten. Such links may
+// last until the next checkpoint, so the wait must end before level 0 is full.
+bool LowSpaceCompactor::AwaitsLinks(const SmallCompaction& plan) const {
+  const auto linked = [this](const std::string& name) {
+    std::uint64_t links = 0;
+    return db_.GetEnv()->NumFileLinks(db_.GetName() + name, &links).ok() && links > 1;
+  };
+  return std::cmp_less(catalog_.level0_files(), kMaxLevel0Files / 2) &&
+         std::ranges::any_of(plan.inputs, linked);
 }
 
 bool LowSpaceCompactor::Run(const SmallCompaction& plan) {

@@ -48,6 +48,7 @@ class LowSpaceCompactor {
   bool MayRun() const;
   SteadyTime Now() const;
   void NoteFailures();
+  bool AwaitsLinks(const SmallCompaction& plan) const;
   bool Run(const SmallCompaction& plan);
 
   rocksdb::DB& db_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <deque>
+#include <filesystem>
 #include <fstream>
 #include <iterator>
 #include <memory>
@@ -123,6 +124,31 @@ TEST_F(LowSpaceTest, DeletedRangesFreeTheirSpace) {
   }
   ASSERT_NO_FATAL_FAILURE(Commit(std::move(batch)));
   ExpectWritesResume();
+}
+
+TEST_F(LowSpaceTest, TablesWithAnotherLinkAreRewrittenOnlyIfLevel0FillsUp) {
+  RocksDbOptions options = Options();
+  options.auto_compactions = false;
+  ASSERT_NO_FATAL_FAILURE(Open(options));
+  for (int i = 0; i < 12; ++i) ASSERT_NO_FATAL_FAILURE(WriteRecords());
+  const std::vector<std::string> linked = FilesWith(".sst");
+  for (const std::string& path : linked) {
+    std::filesystem::create_hard_link(path,
+                                      harness_.root() / std::filesystem::path(path).filename());
+  }
+  harness_.fs().SetVolume(2 * kReserve);
+  ASSERT_NO_FATAL_FAILURE(Open(Options()));
+  const auto all_remain = [&] {
+    return std::ranges::all_of(linked,
+                               [](const auto& path) { return std::filesystem::exists(path); });
+  };
+  // Eleven tables are in level 0 already.
+  for (int i = 0; i < 21; ++i) {
+    ASSERT_TRUE(all_remain()) << i;
+    harness_.fs().SetVolume(2 * kReserve);
+    ASSERT_NO_FATAL_FAILURE(WriteRecords());
+  }
+  EXPECT_TRUE(BecomesTrue([&] { return !all_remain(); }));
 }
 
 TEST_F(LowSpaceTest, OverwritesDoNotFillTheVolume) {
