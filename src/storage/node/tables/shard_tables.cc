@@ -17,8 +17,8 @@ constexpr Duration kBusyAfterCall = std::chrono::seconds(1);
 constexpr Duration kYieldingAfterTable = std::chrono::seconds(5);
 // The fetcher tries again more often than this.
 constexpr Duration kBlockedAfterFailure = std::chrono::seconds(5);
-// A compaction or a trimmed log often frees some space within this time.
-constexpr Duration kAwaitSpace = std::chrono::seconds(10);
+// This covers a checkpoint and the removal of the files that it makes unnecessary.
+constexpr Duration kAwaitSpace = std::chrono::seconds(30);
 
 }  // namespace
 
@@ -212,6 +212,8 @@ void ShardTables::OnFetched(const v1::LoggedTable& logged, const NodeName& from,
   if (status.reason() == Reason::kDiskFull) {
     if (context_.Now() >= blocked_until_) blocked_since_ = context_.Now();
     blocked_until_ = context_.Now() + kBlockedAfterFailure;
+    // This makes a checkpoint due, after which earlier files and log segments can go.
+    checkpointer_.OnApplied(node_options_.checkpoint_bytes);
     if (!NeedsSnapshotForSpace()) return;
   } else if (status.code() != Code::kAborted) {
     return;
