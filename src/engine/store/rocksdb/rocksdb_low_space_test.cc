@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "engine/store/testing/rocksdb_fixture.h"
+#include "engine/store/testing/tables.h"
 #include "env/posix/testing/becomes_true.h"
 
 namespace etalon::store {
@@ -117,6 +118,11 @@ TEST_F(LowSpaceTest, DeletedRecordsFreeTheirSpace) {
 // This is how buckets leave a full shard. No range covers a whole table.
 TEST_F(LowSpaceTest, DeletedRangesFreeTheirSpace) {
   ASSERT_NO_FATAL_FAILURE(Fill());
+  // No record above the last level then offers a place to cut the table of the deletions.
+  store_.reset();
+  ASSERT_TRUE(CompactIntoTables(dir(), kReserve / 8).ok());
+  harness_.fs().SetVolume(kReserve);
+  ASSERT_NO_FATAL_FAILURE(Open(Options()));
   constexpr std::uint32_t kStep = 1U << 24U;
   Batch batch;
   for (std::uint32_t i = 0; i < 256; ++i) {
