@@ -22,7 +22,8 @@ std::uint64_t BytesOf(Tables tables) {
 }
 
 Tables LevelOf(const TableList& tables, int level) {
-  return Tables(std::ranges::equal_range(tables, level, {}, &TableInfo::level));
+  return {std::ranges::lower_bound(tables, level, {}, &TableInfo::level),
+          std::ranges::upper_bound(tables, level, {}, &TableInfo::level)};
 }
 
 // The next level that has tables. The result is empty if there is none.
