@@ -139,7 +139,7 @@ class ClaimsTest(unittest.TestCase):
         self.assertTrue(10 <= self.median("resharding", tables.MOVE, "unwritableMillisP50") < 100, "docs/concepts/sharding.md")
 
     def test_a_backup_costs_clients_up_to_about_a_tenth(self):
-        self.assertGreaterEqual(self.median("backup", "backup/etalon", "rateKeptPercent"), 85, msg="docs/operate/backup.md")
+        self.assertAlmostEqual(self.median("backup", "backup/etalon", "rateKeptPercent"), 95, delta=5, msg="docs/operate/backup.md")
 
 
 class MeasureTest(unittest.TestCase):
