@@ -96,9 +96,9 @@ class Snapshot {
 //   RESOURCE_EXHAUSTED/DISK_FULL
 //     nothing is lost; free space, then the next Checkpoint heals the store
 //   DATA_LOSS/CORRUPT
-//     bytes on the disk are wrong or missing: this replica must be built anew from others
+//     bytes on the disk are wrong, missing or unreadable: see Damage
 //   INTERNAL
-//     the operating system refused a read or write: the process must end and start again
+//     the operating system refused a write: the process must end and start again
 class Store {
  public:
   using Done = UniqueFunction<void(Status)>;
@@ -140,10 +140,30 @@ class Store {
   virtual std::uint64_t GarbageBytes() const { return 0; }
 
   // What the next Write or Checkpoint would meet, without doing it: ok, or the last failure that is
-  // not healed yet. DATA_LOSS for good once any read, of a snapshot or iterator too, met damage.
+  // not healed yet. A failed read is not part of it: see Damage.
   // RESOURCE_EXHAUSTED/OVERLOADED comes early: there is room left for writes that can no longer be
   // refused, and an owner that begins no others never sees Write fail. Cheap: for every call.
   virtual Status Health() const = 0;
+
+  // Ok, or the DATA_LOSS of the first read that failed since the store was opened or ForgetDamage
+  // was called. Reads of snapshots, iterators, compactions and Verify count too. A damaged store
+  // goes on reading its other blocks, and takes writes for as long as it can. Cheap.
+  virtual Status Damage() const { return OkStatus(); }
+  // The owner has verified all files since the failure, so the store resumes its background work.
+  virtual void ForgetDamage() {}
+
+  // Reads the next part of the store's files from the disk, past all caches, and checks it. An
+  // empty `cursor` begins a pass, and a cursor stays valid across restarts. A part has about
+  // `max_bytes`. `done` is called later, and is dropped if the Store ends first.
+  struct Verified {
+    std::string cursor;  // Continues after this part, also if it is damaged. Empty after the last.
+    std::uint64_t bytes = 0;
+    Status damage;  // Ok, or the DATA_LOSS of this part.
+  };
+  virtual void Verify(std::string /*cursor*/, std::uint64_t /*max_bytes*/,
+                      UniqueFunction<void(Result<Verified>)> done) {
+    done(Verified());
+  }
 
   // How far background work has fallen behind: 0 if it keeps up, and 1 where Health reports
   // OVERLOADED. The owner delays writes in proportion. Cheap: for every call.

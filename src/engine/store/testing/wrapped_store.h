@@ -35,6 +35,12 @@ class WrappedStore : public Store {
   }
   std::uint64_t GarbageBytes() const override { return store_->GarbageBytes(); }
   Status Health() const override { return store_->Health(); }
+  Status Damage() const override { return store_->Damage(); }
+  void ForgetDamage() override { store_->ForgetDamage(); }
+  void Verify(std::string cursor, std::uint64_t max_bytes,
+              UniqueFunction<void(Result<Verified>)> done) override {
+    store_->Verify(std::move(cursor), max_bytes, std::move(done));
+  }
 
  private:
   const std::unique_ptr<Store> store_;
