@@ -30,9 +30,11 @@ inline constexpr std::uint32_t kPackedBackupFormat = 6;
 inline constexpr std::uint32_t kRefillFormat = 6;
 // Spaces can have a TTL, and the log can hold calls of mutate and range deletes.
 inline constexpr std::uint32_t kMutateFormat = 6;
+// The collection time can be set back.
+inline constexpr std::uint32_t kTimeCorrectionFormat = 7;
 
 // The highest format that this program supports.
-inline constexpr std::uint32_t kMaxFormat = kCollectionTimeFormat;
+inline constexpr std::uint32_t kMaxFormat = kTimeCorrectionFormat;
 
 // The format that a message field states. Programs of the first format leave these fields unset.
 constexpr std::uint32_t StatedFormat(std::uint32_t field) { return std::max(field, kFirstFormat); }
