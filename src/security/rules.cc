@@ -72,6 +72,8 @@ constexpr auto kRules = std::to_array<Rule>({
     {"/etalon.v1.Admin/TransferLeader", kManagers, kAudited},
     {"/etalon.v1.Admin/Split", kManagers, kAudited},
     {"/etalon.v1.Admin/AbortSplit", kManagers, kAudited},
+    {"/etalon.v1.Admin/Verify", kManagers, kAudited},
+    {"/etalon.v1.Admin/Rebuild", kManagers, kAudited},
 
     // These apply the manifest, which only the operator may do.
     {"/etalon.v1.Admin/Form", kTheOperator, kAudited},
@@ -94,6 +96,7 @@ constexpr auto kRules = std::to_array<Rule>({
     {"/etalon.v1.Admin/ReadIndex", kAdmins, kAudited},
     {"/etalon.v1.Admin/ReadBucket", kAdmins},
     {"/etalon.v1.Admin/Restore", kAdmins, kAudited},
+    {"/etalon.v1.Admin/Salvage", kAdmins},
 
     {"/grpc.health.v1.Health/Check", kAnyone},
     {"/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo", kAuthenticated},

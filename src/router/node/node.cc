@@ -119,6 +119,7 @@ void Node::Dispatch(const NodeName& from, v1::NodeMessage message) {
     case v1::NodeMessage::kTransfer:
     case v1::NodeMessage::kBalance:
     case v1::NodeMessage::kTable:
+    case v1::NodeMessage::kSalvage:
     case v1::NodeMessage::kSubscribe:
     case v1::NodeMessage::kCallFrame:
     case v1::NodeMessage::kAdminCall:

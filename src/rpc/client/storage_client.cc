@@ -106,5 +106,16 @@ Result<v1::RestoreState> StorageClient::Restore(const v1::RestoreRequest& reques
                                                 Duration timeout) {
   return CallUnary(impl_->connection.stub(), &AdminStub::Restore, request, timeout);
 }
+Status StorageClient::Verify(Duration timeout) {
+  return CallUnary(impl_->connection.stub(), &AdminStub::Verify, v1::VerifyRequest(), timeout)
+      .status();
+}
+Status StorageClient::Rebuild(const v1::RebuildRequest& request, Duration timeout) {
+  return CallUnary(impl_->connection.stub(), &AdminStub::Rebuild, request, timeout).status();
+}
+Result<v1::SalvageResponse> StorageClient::Salvage(const v1::SalvageRequest& request,
+                                                   Duration timeout) {
+  return CallUnary(impl_->connection.stub(), &AdminStub::Salvage, request, timeout);
+}
 
 }  // namespace etalon::rpc

@@ -144,6 +144,9 @@ void Admin::Handle(const v1::AdminRequest& request, Done done) {
     case v1::AdminRequest::kRestore:
       return backup_requests_.Restore(
           request.restore(), Respond(&v1::AdminResponse::mutable_restore, std::move(done)));
+    case v1::AdminRequest::kVerify:
+    case v1::AdminRequest::kRebuild:
+    case v1::AdminRequest::kSalvage:
     case v1::AdminRequest::kForm:
     case v1::AdminRequest::kRecover:
     case v1::AdminRequest::kApplyAddresses:

@@ -163,6 +163,7 @@ void Node::OnMessage(const NodeName& from, Lane, std::string_view bytes) {
     case v1::NodeMessage::kTopology:
       if (shard_ && !shard_->formed()) shard_->peers().SetTopology(message.topology(), &env_.net);
       return;
+    case v1::NodeMessage::kSalvage:
     case v1::NodeMessage::kFeed:
     case v1::NodeMessage::kReplyFrame:
     case v1::NodeMessage::kAdminReply:
