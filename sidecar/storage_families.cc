@@ -18,6 +18,10 @@ void AddHealth(const v1::InfoResponse& info, metrics::Samples* out) {
   for (const std::string& code : info.alert_codes())
     out->Add("etalon_alert", {code}, raised.contains(code));
   out->Add("etalon_build_info", {info.version()}, 1);
+  if (!info.has_integrity()) return;
+  const v1::Integrity& integrity = info.integrity();
+  out->Add("etalon_store_damaged", integrity.state() != v1::Integrity::INTACT);
+  out->Add("etalon_scrub_age_seconds", static_cast<double>(integrity.scrub_age_millis()) / 1000);
 }
 
 void AddReplication(const v1::InfoResponse& info, metrics::Samples* out) {

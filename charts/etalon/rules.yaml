@@ -29,9 +29,17 @@ groups:
     for: 1m
     labels: {severity: critical}
     annotations:
-      summary: '{{ $labels.replica }} cannot write to its disk: {{ $labels.code }}'
-      description: While this replica is the leader, its shard rejects writes. Check the free space and health of its volume.
+      summary: '{{ $labels.replica }} cannot read or write its disk: {{ $labels.code }}'
+      description: Its volume is full, failing or has damaged files. Check the free space and health of the volume.
       runbook_url: docs/runbooks/EtalonStoreFailing.md
+  - alert: EtalonScrubOverdue
+    expr: etalon_alert{code="SCRUB_OVERDUE"} == 1
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: '{{ $labels.replica }} has not checked all of its files for twice the scrub interval'
+      description: Damage on its volume could go unnoticed. Verify the replicas, and check the speed of the volume.
+      runbook_url: docs/runbooks/EtalonScrubOverdue.md
   - alert: EtalonStoreOverloaded
     expr: etalon_alert{code="STORE_OVERLOADED"} == 1
     for: 5m

@@ -153,6 +153,10 @@ inline constexpr auto kFamilies = [] {
             "changes that snapshots hold)"),
       Gauge(kStorage, "etalon_store_memory_limit_bytes", {"part"},
             "Limit from the memory budget (part: cache, changes)"),
+      Gauge(kStorage, "etalon_store_damaged", {},
+            "1 from a failed read of the store until a verification has read all of its files"),
+      Gauge(kStorage, "etalon_scrub_age_seconds", {},
+            "Time since the replica last finished reading all of its tables and its log"),
       Counter(
           kStorage, "etalon_cold_reads_total", {},
           "Gets and scan pages that ran in the read pool after an actual or predicted cache miss"),

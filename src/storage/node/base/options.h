@@ -51,6 +51,8 @@ struct NodeOptions {
   // Verifies the checksums of a file that came with a snapshot, given its path on the disk. It runs
   // in the read pool. Null if opening the store verifies everything.
   std::function<Status(const std::string& path)> check_store_file;
+  // The scrub reads all tables and the log once in this time. Zero turns it off.
+  Duration scrub_interval = std::chrono::hours(7 * 24);
   // The highest data format that this node reports. The simulator lowers it to run older members.
   std::uint32_t max_format = kMaxFormat;
   Duration tick = std::chrono::milliseconds(50);
