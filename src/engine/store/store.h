@@ -26,6 +26,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "common/status.h"
 #include "common/unique_function.h"
@@ -127,6 +128,16 @@ class Store {
   // failure the store goes on. While the disk does not keep up it waits, and takes no room from
   // Write.
   virtual void Checkpoint(Done done) = 0;
+
+  // Takes a checkpoint, and then removes from the store's files every key and value in [begin, end)
+  // that was deleted or overwritten before this call. An empty `end` means no end. It waits for the
+  // snapshots and iterators that could read them, but not for exports. `done` is as for Checkpoint.
+  // The default suits a store whose checkpoint replaces all of its files.
+  virtual void Purge(std::string_view /*begin*/, std::string_view /*end*/, Done done) {
+    Checkpoint(std::move(done));
+  }
+  // What the oldest Purge is doing or waiting for, for people.
+  virtual std::string PurgeActivity() const { return "a checkpoint"; }
 
   // Calls `done` once the tables that were added so far are visible, from within if they already
   // are. A failure shows in Health, and each Checkpoint tries again. Dropped if the Store ends.

@@ -106,6 +106,9 @@ Result<v1::RestoreState> StorageClient::Restore(const v1::RestoreRequest& reques
                                                 Duration timeout) {
   return CallUnary(impl_->connection.stub(), &AdminStub::Restore, request, timeout);
 }
+Result<v1::PurgeResponse> StorageClient::Purge(const v1::PurgeRequest& request, Duration timeout) {
+  return CallUnary(impl_->connection.stub(), &AdminStub::Purge, request, timeout);
+}
 Status StorageClient::Verify(Duration timeout) {
   return CallUnary(impl_->connection.stub(), &AdminStub::Verify, v1::VerifyRequest(), timeout)
       .status();

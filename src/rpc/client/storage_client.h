@@ -50,6 +50,7 @@ class StorageClient {
   Result<v1::ReadIndexResponse> ReadIndex(const v1::ReadIndexRequest& request, Duration timeout);
   Result<v1::ReadBucketResponse> ReadBucket(const v1::ReadBucketRequest& request, Duration timeout);
   Result<v1::RestoreState> Restore(const v1::RestoreRequest& request, Duration timeout);
+  Result<v1::PurgeResponse> Purge(const v1::PurgeRequest& request, Duration timeout);
   Status Verify(Duration timeout);
   Status Rebuild(const v1::RebuildRequest& request, Duration timeout);
   Result<v1::SalvageResponse> Salvage(const v1::SalvageRequest& request, Duration timeout);

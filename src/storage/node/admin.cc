@@ -147,6 +147,7 @@ void Admin::Handle(const v1::AdminRequest& request, Done done) {
     case v1::AdminRequest::kVerify:
     case v1::AdminRequest::kRebuild:
     case v1::AdminRequest::kSalvage:
+    case v1::AdminRequest::kPurge:
     case v1::AdminRequest::kForm:
     case v1::AdminRequest::kRecover:
     case v1::AdminRequest::kApplyAddresses:

@@ -90,6 +90,7 @@ void AdminService::AddTo(rpc::Methods* methods) {
   Add<v1::ReadBucketRequest, v1::ReadBucketResponse>(methods, "ReadBucket",
                                                      &Ask::mutable_read_bucket);
   Add<v1::RestoreRequest, v1::RestoreState>(methods, "Restore", &Ask::mutable_restore);
+  Add<v1::PurgeRequest, v1::PurgeResponse>(methods, "Purge", &Ask::mutable_purge);
   Add<v1::VerifyRequest, v1::Empty>(methods, "Verify", &Ask::mutable_verify);
   Add<v1::RebuildRequest, v1::Empty>(methods, "Rebuild", &Ask::mutable_rebuild);
   Add<v1::SalvageRequest, v1::SalvageResponse>(methods, "Salvage", &Ask::mutable_salvage);

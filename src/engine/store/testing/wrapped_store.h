@@ -34,6 +34,10 @@ class WrappedStore : public Store {
     return store_->ApproximateBytes(begin, end);
   }
   std::uint64_t GarbageBytes() const override { return store_->GarbageBytes(); }
+  void Purge(std::string_view begin, std::string_view end, Done done) override {
+    store_->Purge(begin, end, std::move(done));
+  }
+  std::string PurgeActivity() const override { return store_->PurgeActivity(); }
   Status Health() const override { return store_->Health(); }
   Status Damage() const override { return store_->Damage(); }
   void ForgetDamage() override { store_->ForgetDamage(); }
