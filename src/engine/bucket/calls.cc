@@ -5,6 +5,7 @@
 
 #include "engine/bucket/collection_time.h"
 #include "engine/bucket/key_ranges.h"
+#include "engine/bucket/meta_codec.h"
 #include "engine/bucket/record_expiry.h"
 #include "engine/store/expiring_value.h"
 #include "etalon/v1/log.pb.h"
@@ -15,6 +16,10 @@ namespace etalon::bucket {
 namespace {
 
 constexpr std::size_t kKeptBytes = 64u << 10;  // of calls, whose memory is used again
+
+// The result of a request that a replay may or may not have recorded. It cannot be parsed, so
+// FirstOutcome fails on it.
+constexpr std::string_view kUndecidedResult = "\xff";
 
 CallOutcome OutcomeOf(v1::RequestResult result) {
   CallOutcome outcome{etalon::FromProto(result.failure()), {}};
@@ -156,6 +161,46 @@ Result<CallOutcome> Calls::Evaluate(RoutingValue routing_value, UnixTime ttl_bas
   return outcome;
 }
 
+Result<CallOutcome> Calls::LeaveUndecided(const v1::Call& call, const Status& failure) {
+  // All buckets depend on the collection time.
+  if (!unknown_ ||
+      (txn_.effects && FromUnixMicros(txn_.effects->time_micros()) > state_.collection_time())) {
+    return failure;
+  }
+  unknown_(StateKeys());
+  const std::uint32_t base_bucket = state_.BaseBucketAt(RoutingValue(call.routing_value()));
+  // Later calls must look for each kind of record that this one may have written.
+  for (const Mutation& mutation : txn_.mutations) {
+    if (mutation.put) state_.PutRecord(base_bucket, mutation.key, {});
+  }
+  for (const Txn::RangeDelete& range : txn_.ranges) unknown_(range.keys);
+  for (const Mutation& mutation : txn_.mutations) {
+    unknown_({mutation.key, mutation.key + '\0'});
+    const bool keyed = store::HasShardingKey(mutation.key);
+    if (keyed && state_.MayHold(base_bucket, RecordKind::kKeyless)) {
+      const std::string keyless = store::WithoutShardingKey(mutation.key);
+      unknown_({keyless, keyless + '\0'});
+    } else if (!keyed && state_.MayHold(base_bucket, RecordKind::kKeyed)) {
+      ETALON_ASSIGN_OR_RETURN(const RoutingValue value,
+                              store::RoutingValueOf(mutation.key, state_.bucket_count()));
+      unknown_(store::KeyedRange(value, state_.bucket_count()));
+    }
+  }
+  if (const std::optional<RequestKey> request = KeyOfRequest(call, state_.bucket_count())) {
+    // A call whose result is too large leaves no trace, so its retry runs again.
+    const bool recorded = !call.has_max_result_bytes() || txn_.reports.empty();
+    Remember(call, *request, recorded ? KeptOf({}, txn_) : std::string(kUndecidedResult));
+  }
+  return CallOutcome{failure, {}};
+}
+
+void Calls::Remember(const v1::Call& call, const RequestKey& request, std::string_view result) {
+  const std::uint64_t life = state_.has_collection_time()
+                                 ? RetentionMillis(call.request(), state_.collection_time())
+                                 : TtlMillis(call.request());
+  requests_.Put(request, EndOfLife(state_.log_time(), life), result);
+}
+
 void Calls::Mutate(RoutingValue value, bool captured, Txn* txn) {
   const std::uint32_t base_bucket = state_.BaseBucketAt(value);
   auto range = txn->ranges.begin();
@@ -200,7 +245,12 @@ Status Calls::RemoveExpired(const v1::RemoveExpired& command) {
   for (const std::string& key : command.keys()) {
     const auto parts = store::ParseDataKey(key, state_.bucket_count());
     if (!parts.ok() || !state_.CheckWrite(parts->value, Epoch()).ok()) continue;
-    ETALON_ASSIGN_OR_RETURN(const std::optional<LiveRecord> stored, records.Get(key));
+    Result<std::optional<LiveRecord>> read = records.Get(key);
+    if (!read.ok() && unknown_) {
+      unknown_({key, key + '\0'});
+      continue;
+    }
+    ETALON_ASSIGN_OR_RETURN(const std::optional<LiveRecord> stored, std::move(read));
     if (!stored) continue;
     // The record may have been written again since the leader found it.
     ETALON_ASSIGN_OR_RETURN(const auto live, filter.Open(parts->space, stored->value));
@@ -281,9 +331,13 @@ Result<CallOutcome> Calls::Apply(const v1::Call& call, const v1::LogEntry& entry
   if (Status refused = state_.CheckWrite(value, Epoch(call.epoch())); !refused.ok()) {
     return CallOutcome{std::move(refused), {}};
   }
-  ETALON_ASSIGN_OR_RETURN(std::optional<CallOutcome> first,
-                          FirstOutcome(call, state_.bucket_count(), requests_, state_.log_time()));
-  if (first) return *std::move(first);
+  Result<std::optional<CallOutcome>> first =
+      FirstOutcome(call, state_.bucket_count(), requests_, state_.log_time());
+  if (!first.ok()) {
+    if (!Compile(call, state_, &txn_).ok() || txn_.reports.empty()) return first.status();
+    return LeaveUndecided(call, first.status());
+  }
+  if (first->has_value()) return **std::move(first);
   if (Status late = CheckInTime(call, stamped); !late.ok()) return CallOutcome{std::move(late), {}};
 
   Txn& txn = txn_;
@@ -299,7 +353,9 @@ Result<CallOutcome> Calls::Apply(const v1::Call& call, const v1::LogEntry& entry
     const UnixTime ttl_base =
         std::max(state_.collection_time(), FromUnixMicros(entry.ttl_base_micros()));
     Result<CallOutcome> evaluated = Evaluate(value, ttl_base, &txn);
-    if (!evaluated.ok() && !IsCallFailure(evaluated.status())) return evaluated.status();
+    if (!evaluated.ok() && !IsCallFailure(evaluated.status())) {
+      return LeaveUndecided(call, evaluated.status());
+    }
     outcome = evaluated.ok() ? *std::move(evaluated) : CallOutcome{evaluated.status(), {}};
   }
   if (call.has_max_result_bytes() && outcome.result.size() > call.max_result_bytes()) {
@@ -319,11 +375,7 @@ Result<CallOutcome> Calls::Apply(const v1::Call& call, const v1::LogEntry& entry
     }
   }
   if (const std::optional<RequestKey> request = KeyOfRequest(call, state_.bucket_count())) {
-    const std::string result = KeptOf(outcome, txn);
-    const std::uint64_t life = state_.has_collection_time()
-                                   ? RetentionMillis(call.request(), state_.collection_time())
-                                   : TtlMillis(call.request());
-    requests_.Put(*request, EndOfLife(state_.log_time(), life), result);
+    Remember(call, *request, KeptOf(outcome, txn));
     if (captured) TellKey(bucket, StoreKey(*request));
   }
   return outcome;

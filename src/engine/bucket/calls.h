@@ -3,10 +3,12 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "common/status.h"
@@ -43,6 +45,10 @@ class Calls {
   // the store could not be read, or NEWER_FORMAT: this replica must stop.
   Result<std::vector<CallOutcome>> Apply(const v1::LogEntry& entry);
 
+  // As in StateMachine.
+  using Unknown = std::function<void(const store::KeyRange&)>;
+  void ContinueAfterFailedReads(Unknown unknown) { unknown_ = std::move(unknown); }
+
  private:
   Result<CallOutcome> Apply(const v1::Call& call, const v1::LogEntry& entry);
   // Rejects a late attempt, and the effects of functions that may have read its writes.
@@ -50,6 +56,9 @@ class Calls {
   Status CheckInTime(const v1::Call& call, bool stamped);
   // If the outcome is OK, the mutations have the keys and values to store. Fails as Records does.
   Result<CallOutcome> Evaluate(RoutingValue routing_value, UnixTime ttl_base, Txn* txn);
+  // Reports all that the call in `txn_` may have changed as unknown, or else returns `failure`.
+  Result<CallOutcome> LeaveUndecided(const v1::Call& call, const Status& failure);
+  void Remember(const v1::Call& call, const RequestKey& request, std::string_view result);
   void Mutate(RoutingValue value, bool captured, Txn* txn);
   void DeleteRange(Txn::RangeDelete range, bool captured);
   Status RemoveExpired(const v1::RemoveExpired& command);
@@ -62,6 +71,7 @@ class Calls {
   Changes& changes_;
   RequestIds& requests_;
   ForwardJournal journal_;
+  Unknown unknown_;                           // Null outside of a replay.
   std::set<std::uint32_t> rejected_effects_;  // The base buckets that have some in this entry.
   std::vector<v1::Call> calls_;  // of the entry under way; reused: they keep their memory
   Txn txn_;                      // the same, of the call under way

@@ -69,6 +69,15 @@ class StateMachine::Impl {
 
   Status CheckArguments(const v1::Call& call) { return CheckCall(call, state_, &checked_); }
 
+  void ContinueAfterFailedReads(Calls::Unknown unknown) {
+    calls_.ContinueAfterFailedReads([this, unknown = std::move(unknown)](const auto& range) {
+      // A pending change would otherwise answer reads of the range.
+      ETALON_CHECK(store_.Write(std::move(changes_.batch())).ok(), "a replay takes all writes");
+      changes_.Written();
+      unknown(range);
+    });
+  }
+
   const ShardState& state() const { return state_; }
   const store::Store& store() const { return store_; }
   LogIndex written() const { return written_; }
@@ -238,6 +247,10 @@ Result<std::unique_ptr<StateMachine>> StateMachine::Load(store::Store& store,
 Result<std::vector<EntryOutcome>> StateMachine::Apply(std::span<const consensus::Entry> entries,
                                                       const MembersAfter& members_after) {
   return impl_->Apply(entries, members_after);
+}
+
+void StateMachine::ContinueAfterFailedReads(std::function<void(const store::KeyRange&)> unknown) {
+  impl_->ContinueAfterFailedReads(std::move(unknown));
 }
 
 LogIndex StateMachine::applied_index() const { return impl_->written(); }
