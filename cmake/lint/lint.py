@@ -58,6 +58,7 @@ ARROWS = {
     "storage/node/membership": NODE_BASE,
     "storage/node/reads": NODE_BASE,
     "storage/node/functions": NODE_BASE,
+    "storage/node/salvage": [*NODE_BASE, "storage/node/membership"],
     "storage/node/snapshots": [*NODE_BASE, "storage/node/membership"],
     "storage/node/tables": [*NODE_BASE, "storage/node/membership"],
     "storage/node/calls": [*NODE_BASE, "storage/node/reads", "storage/node/functions"],

@@ -202,6 +202,7 @@ bool MaySendField(Caller::Kind sender, std::uint32_t field) {
     case v1::NodeMessage::kRaftFieldNumber:
     case v1::NodeMessage::kTransferFieldNumber:
     case v1::NodeMessage::kTableFieldNumber:
+    case v1::NodeMessage::kSalvageFieldNumber:
     case v1::NodeMessage::kBalanceFieldNumber:
       return sender == Caller::Kind::kStorage;
     case v1::NodeMessage::kCallFrameFieldNumber:

@@ -49,6 +49,7 @@ etalon_library(
           node/tables/ingest_order.h node/tables/shard_tables.h node/tables/table_download.h
           node/tables/table_fetcher.h node/tables/table_files.h node/tables/table_intake.h
           node/tables/part_pacer.h node/tables/table_context.h node/config_conflicts.h
+          node/salvage/salvage_source.h
   DEPS common env wire placement log consensus replica store bucket transfer balance function text
   LIBS absl::strings
   TESTS node/alerts_test.cc node/base/checkpointer_test.cc node/disk_policy_test.cc node/feed_publisher_test.cc

@@ -116,6 +116,11 @@ class SegmentedLog final : public consensus::Log {
   bool Verified() const { return !directory_.NewestUnscanned(); }
   // Appended but not yet durable.
   std::uint64_t PendingBytes() const { return writer_->pending_bytes(); }
+  // Whether an entry of the log is on the disk. Only after `ready`.
+  bool IsDurable(LogIndex index) const {
+    const std::uint64_t newer = Last().value() - index.value();
+    return newer >= slots_.size() || writer_->IsWritten(slots_[slots_.size() - 1 - newer].record);
+  }
   // Bytes of all segments that hold records.
   std::uint64_t SizeBytes() const { return writer_->size_bytes(); }
   std::uint64_t CachedBytes() const { return cached_bytes_; }

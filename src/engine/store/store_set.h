@@ -55,6 +55,9 @@ class StoreSet {
   // short. If it is not there the pointer holds.
   Status Open(std::string_view wanted = {});
 
+  // The generation that the pointer on the disk names, or empty. It may be called before Open.
+  Result<std::string> Pointer() { return ReadPointer({}, {}); }
+
   // Null before the first Activate on a blank disk. Changes at a successful Activate, just before
   // its `done`; pointers to the store before it are invalid from then on (its snapshots are not).
   Store* Current() const { return current_.get(); }
@@ -70,6 +73,8 @@ class StoreSet {
   void AdoptFresh(std::string name, std::string from, FreshDone done);
   // Null when there is none.
   Store* Fresh() const { return fresh_.get(); }
+  // Also of one that is still being made. Empty when there is none.
+  const std::string& FreshName() const { return fresh_name_; }
   // Gives up the fresh generation and has it removed, if it has that name. One that is still being
   // made is dropped too: its CreateFresh is answered ABORTED. Not while an Activate runs.
   void DropFresh(std::string_view name);

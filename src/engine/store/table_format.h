@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "common/status.h"
+#include "engine/store/batch.h"
 #include "env/disk.h"
 
 namespace etalon::store {
@@ -36,6 +37,8 @@ class TableFormat {
   // of it.
   virtual Status Check(Disk& disk, const std::string& path, std::string_view first_key,
                        std::string_view last_key) const = 0;
+  // A Put for each record of the file.
+  virtual Result<Batch> Read(Disk& disk, const std::string& path) const = 0;
   // A hint that nobody will read the file soon, so it need not stay in the page cache.
   virtual void Evict(const std::string& /*path*/) const {}
 };

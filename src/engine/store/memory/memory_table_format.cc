@@ -35,6 +35,15 @@ class MemoryTableFormat final : public TableFormat {
     if (begins && !record.Valid() && records.Find(last_key) != nullptr) return OkStatus();
     return DataLoss("the table " + path + " does not have the expected keys");
   }
+  Result<Batch> Read(Disk& disk, const std::string& path) const override {
+    ETALON_ASSIGN_OR_RETURN(const PersistentMap records, ReadCheckpoint(disk, path));
+    Batch batch;
+    PersistentMap::Cursor record(records);
+    for (record.Seek(""); record.Valid(); record.Next()) {
+      batch.Put(std::string(record.key()), std::string(record.value()));
+    }
+    return batch;
+  }
 };
 
 }  // namespace

@@ -102,6 +102,22 @@ class RocksDbTableFormat final : public TableFormat {
     if (begins && record->Valid() && ToView(record->key()) == last_key) return OkStatus();
     return DataLoss("the table " + path + " does not have the expected keys");
   }
+  Result<Batch> Read(Disk& /*disk*/, const std::string& path) const override {
+    rocksdb::SstFileReader reader(options_);
+    rocksdb::Status status = reader.Open(root_ + '/' + path);
+    Batch batch;
+    if (status.ok()) {
+      const rocksdb::ReadOptions read;
+      const std::unique_ptr<rocksdb::Iterator> record(reader.NewIterator(read));
+      for (record->SeekToFirst(); record->Valid(); record->Next()) {
+        batch.Put(record->key().ToString(), record->value().ToString());
+      }
+      status = record->status();
+    }
+    if (!status.ok())
+      return DataLoss("the table " + path + " cannot be read: " + status.ToString());
+    return batch;
+  }
   void Evict(const std::string& path) const override {
     std::unique_ptr<rocksdb::RandomAccessFile> file;
     if (!options_.env->NewRandomAccessFile(root_ + '/' + path, &file, {}).ok()) return;

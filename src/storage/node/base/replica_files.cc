@@ -1,6 +1,28 @@
 #include "storage/node/base/replica_files.h"
 
+#include <charconv>
+#include <string_view>
+
 namespace etalon::storage {
+namespace {
+
+constexpr std::string_view kRebuiltPrefix = "g-rebuilt.";
+
+// Whether the generation was rebuilt after the snapshot was installed. A later snapshot has a
+// higher index than the state that it replaces.
+bool WasRebuiltAfter(std::string_view generation, const consensus::Snapshot& snapshot) {
+  if (!generation.starts_with(kRebuiltPrefix)) return false;
+  generation.remove_prefix(kRebuiltPrefix.size());
+  std::uint64_t index = 0;
+  std::from_chars(generation.data(), generation.data() + generation.size(), index);
+  return LogIndex(index) >= snapshot.index;
+}
+
+}  // namespace
+
+std::string RebuiltGeneration(LogIndex index, std::uint64_t nonce) {
+  return std::string(kRebuiltPrefix) + std::to_string(index.value()) + '.' + ToHex(nonce);
+}
 
 Status ReplicaFiles::Open() {
   ETALON_RETURN_IF_ERROR(ReopenLog());
@@ -8,7 +30,9 @@ Status ReplicaFiles::Open() {
   stores_ = std::make_unique<store::StoreSet>(env_.disk, factory_, kStoreDir);
   // A received snapshot is complete before the log names it, but the pointer to the current
   // generation may be older. Bootstrap writes the log first, so its generation may be incomplete.
-  const bool received = base && base->name != kFormGeneration;
+  // After a rebuild, the snapshot's generation may be partly removed.
+  ETALON_ASSIGN_OR_RETURN(const std::string pointer, stores_->Pointer());
+  const bool received = base && base->name != kFormGeneration && !WasRebuiltAfter(pointer, *base);
   // The pointer must not name that generation while a power loss can still undo the log's record.
   if (received) log_->SyncRecovered();
   return stores_->Open(received ? base->name : "");

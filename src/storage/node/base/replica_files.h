@@ -1,7 +1,9 @@
 // The log and the store generations in one replica's data directory.
 #pragma once
 
+#include <cstdint>
 #include <memory>
+#include <string>
 
 #include "common/status.h"
 #include "engine/log/log.h"
@@ -17,6 +19,9 @@ inline constexpr char kStoreDir[] = "store";
 // The request that bootstrapped this replica, and the store generation that was made from it.
 inline constexpr char kFormFile[] = "FORM";
 inline constexpr char kFormGeneration[] = "g-form";
+
+// The name of a generation that was rebuilt as of the entry `index`.
+std::string RebuiltGeneration(LogIndex index, std::uint64_t nonce);
 
 class ReplicaFiles {
  public:
@@ -39,6 +44,8 @@ class ReplicaFiles {
   // Both read the disk synchronously, and invalidate references to what they reopen.
   Status Open();
   Status ReopenLog();
+  // The log submits no more jobs to the disk, and must be reopened before its next use.
+  void CloseLog() { log_.reset(); }
 
   // Only after a successful Open.
   log::SegmentedLog& log() const { return *log_; }
