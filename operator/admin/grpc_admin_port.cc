@@ -94,6 +94,7 @@ v1::AdminResponse Ask(rpc::StorageClient& client, const v1::AdminRequest& reques
     case v1::AdminRequest::kVerify:
     case v1::AdminRequest::kRebuild:
     case v1::AdminRequest::kSalvage:
+    case v1::AdminRequest::kIsolate:
     case v1::AdminRequest::REQUEST_NOT_SET:
       done(Status(Code::kUnimplemented, Reason::kNone, "the operator does not support this call"));
       break;

@@ -97,6 +97,7 @@ constexpr auto kRules = std::to_array<Rule>({
     {"/etalon.v1.Admin/ReadBucket", kAdmins},
     {"/etalon.v1.Admin/Restore", kAdmins, kAudited},
     {"/etalon.v1.Admin/Salvage", kAdmins},
+    {"/etalon.v1.Admin/Isolate", kAdmins, kAudited},
     {"/etalon.v1.Admin/Purge", kAdmins, kAudited},
 
     {"/grpc.health.v1.Health/Check", kAnyone},

@@ -91,6 +91,7 @@ const std::map<std::string, Expectation>& ExpectedTable() {
       {"/etalon.v1.Admin/ReadBucket", {"A"}},
       {"/etalon.v1.Admin/Restore", {"A"}},
       {"/etalon.v1.Admin/Salvage", {"A"}},
+      {"/etalon.v1.Admin/Isolate", {"A"}},
       {"/etalon.v1.Admin/Purge", {"A"}},
       {"/etalon.v1.Admin/Verify", {"OA"}},
       {"/etalon.v1.Admin/Rebuild", {"OA"}},

@@ -116,6 +116,9 @@ Status StorageClient::Verify(Duration timeout) {
 Status StorageClient::Rebuild(const v1::RebuildRequest& request, Duration timeout) {
   return CallUnary(impl_->connection.stub(), &AdminStub::Rebuild, request, timeout).status();
 }
+Status StorageClient::Isolate(const v1::IsolateRequest& request, Duration timeout) {
+  return CallUnary(impl_->connection.stub(), &AdminStub::Isolate, request, timeout).status();
+}
 Result<v1::SalvageResponse> StorageClient::Salvage(const v1::SalvageRequest& request,
                                                    Duration timeout) {
   return CallUnary(impl_->connection.stub(), &AdminStub::Salvage, request, timeout);

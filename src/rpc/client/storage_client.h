@@ -53,6 +53,7 @@ class StorageClient {
   Result<v1::PurgeResponse> Purge(const v1::PurgeRequest& request, Duration timeout);
   Status Verify(Duration timeout);
   Status Rebuild(const v1::RebuildRequest& request, Duration timeout);
+  Status Isolate(const v1::IsolateRequest& request, Duration timeout);
   Result<v1::SalvageResponse> Salvage(const v1::SalvageRequest& request, Duration timeout);
 
  private:

@@ -150,6 +150,7 @@ void Admin::Handle(const v1::AdminRequest& request, Done done) {
     case v1::AdminRequest::kPurge:
     case v1::AdminRequest::kForm:
     case v1::AdminRequest::kRecover:
+    case v1::AdminRequest::kIsolate:
     case v1::AdminRequest::kApplyAddresses:
     case v1::AdminRequest::REQUEST_NOT_SET:
       break;

@@ -94,6 +94,7 @@ void AdminService::AddTo(rpc::Methods* methods) {
   Add<v1::VerifyRequest, v1::Empty>(methods, "Verify", &Ask::mutable_verify);
   Add<v1::RebuildRequest, v1::Empty>(methods, "Rebuild", &Ask::mutable_rebuild);
   Add<v1::SalvageRequest, v1::SalvageResponse>(methods, "Salvage", &Ask::mutable_salvage);
+  Add<v1::IsolateRequest, v1::Empty>(methods, "Isolate", &Ask::mutable_isolate);
 }
 
 }  // namespace etalon::storage
