@@ -120,7 +120,8 @@ TEST(StorageFamilies, EverythingThatALeaderTells) {
        {"tables", "table_bytes", "level0_files", "compaction_debt_bytes", "garbage_bytes",
         "pressure", "cache_hits", "cache_misses", "cache_bytes", "change_bytes",
         "pinned_change_bytes", "cache_limit_bytes", "change_limit_bytes", "request_result_bytes",
-        "request_result_limit_bytes", "clock_offset_seconds", "byte_threshold", "unknown"}) {
+        "request_result_limit_bytes", "clock_offset_seconds", "byte_threshold",
+        "unconfirmed_time_seconds", "unknown"}) {
     (*info.mutable_gauges())[gauge] = ++next;
   }
   counters["stranger_messages"] = 28;
@@ -158,6 +159,7 @@ etalon_request_result_bytes{} 74
 etalon_request_result_limit_bytes{} 75
 etalon_request_ids_expired_total{} 56
 etalon_clock_offset_seconds{} 76
+etalon_unconfirmed_time_seconds{} 78
 etalon_term{} 7
 etalon_log_last_index{} 103
 etalon_log_commit_index{} 102

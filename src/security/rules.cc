@@ -91,6 +91,7 @@ constexpr auto kRules = std::to_array<Rule>({
     {"/etalon.v1.Admin/Unpin", kAdmins, kAudited},
     {"/etalon.v1.Admin/Send", kAdmins, kAudited},
     {"/etalon.v1.Admin/Checkpoint", kAdmins, kAudited},
+    {"/etalon.v1.Admin/SetTimeBack", kAdmins, kAudited},
 
     // Backups. Each reads the index of every shard, so the pages need no audit entries.
     {"/etalon.v1.Admin/ReadIndex", kAdmins, kAudited},

@@ -96,6 +96,7 @@ const std::map<std::string, Expectation>& ExpectedTable() {
       {"/etalon.v1.Admin/Verify", {"OA"}},
       {"/etalon.v1.Admin/Rebuild", {"OA"}},
       {"/etalon.v1.Admin/Checksum", {"OA"}},
+      {"/etalon.v1.Admin/SetTimeBack", {"A"}},
       {"/etalon.v1.Admin/RaiseFormat", {"O"}},
       {"/etalon.v1.Admin/ApplyAddresses", {"O"}},
       {"/etalon.v1.Admin/Functions", {"OA"}},

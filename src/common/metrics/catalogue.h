@@ -105,6 +105,8 @@ inline constexpr auto kFamilies = [] {
               "Writes rejected because their request ID had expired"),
       Gauge(kStorage, "etalon_clock_offset_seconds", {},
             "How far the leader's wall clock is ahead of the shard's collection time"),
+      Gauge(kStorage, "etalon_unconfirmed_time_seconds", {},
+            "The part of the collection time that recent jumps added, which can still be undone"),
       Gauge(kStorage, "etalon_term", {}, "Current Raft term"),
       Gauge(kStorage, "etalon_log_last_index", {}, "Index of the last Raft log entry"),
       Gauge(kStorage, "etalon_log_commit_index", {},

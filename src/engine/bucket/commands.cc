@@ -53,6 +53,7 @@ Status Commands::Apply(const v1::Control& control, Position at) {
       return Refill(control.refill());
     case v1::Control::kRemoveExpired:
       return OkStatus();  // It changes only records, so Calls has applied it.
+    case v1::Control::kSetTimeBack:
     case v1::Control::COMMAND_NOT_SET:
       break;
   }

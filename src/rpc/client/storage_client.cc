@@ -84,6 +84,10 @@ Result<v1::ChecksumResponse> StorageClient::Checksum(const v1::ChecksumRequest& 
                                                      Duration timeout) {
   return AskUnary(impl_->connection.stub(), &AdminStub::Checksum, request, timeout);
 }
+Result<v1::SetTimeBackResponse> StorageClient::SetTimeBack(const v1::SetTimeBackRequest& request,
+                                                           Duration timeout) {
+  return CallUnary(impl_->connection.stub(), &AdminStub::SetTimeBack, request, timeout);
+}
 Status StorageClient::RaiseFormat(const v1::RaiseFormatRequest& request, Duration timeout) {
   return CallUnary(impl_->connection.stub(), &AdminStub::RaiseFormat, request, timeout).status();
 }

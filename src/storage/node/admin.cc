@@ -149,6 +149,7 @@ void Admin::Handle(const v1::AdminRequest& request, Done done) {
     case v1::AdminRequest::kSalvage:
     case v1::AdminRequest::kPurge:
     case v1::AdminRequest::kForm:
+    case v1::AdminRequest::kSetTimeBack:
     case v1::AdminRequest::kRecover:
     case v1::AdminRequest::kIsolate:
     case v1::AdminRequest::kApplyAddresses:

@@ -82,6 +82,8 @@ void AdminService::AddTo(rpc::Methods* methods) {
                                                                &Ask::mutable_rebalancer_state);
   Add<v1::CheckpointRequest, v1::Empty>(methods, "Checkpoint", &Ask::mutable_checkpoint);
   Add<v1::ChecksumRequest, v1::ChecksumResponse>(methods, "Checksum", &Ask::mutable_checksum);
+  Add<v1::SetTimeBackRequest, v1::SetTimeBackResponse>(methods, "SetTimeBack",
+                                                       &Ask::mutable_set_time_back);
   Add<v1::RaiseFormatRequest, v1::Empty>(methods, "RaiseFormat", &Ask::mutable_raise_format);
   Add<v1::ApplyAddressesRequest, v1::Empty>(methods, "ApplyAddresses",
                                             &Ask::mutable_apply_addresses);
