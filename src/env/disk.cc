@@ -1,5 +1,6 @@
 #include "env/disk.h"
 
+#include <cerrno>
 #include <utility>
 
 namespace etalon {
@@ -27,6 +28,14 @@ DiskOp DiskOp::RemoveTree(std::string path) {
 }
 DiskOp DiskOp::SyncDir(std::string path) {
   return {.kind = Kind::kSyncDir, .path = std::move(path)};
+}
+
+Status Unreadable(std::string message) {
+  return Status(Code::kInternal, Reason::kNone, std::move(message), {.number = EIO});
+}
+
+bool IsUnreadable(const Status& status) {
+  return status.code() == Code::kInternal && status.hint().number == std::uint64_t{EIO};
 }
 
 Status CheckDiskPath(std::string_view path) {

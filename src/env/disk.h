@@ -57,7 +57,7 @@ using DiskJob = std::vector<DiskOp>;
 //
 // Reading is synchronous and may block; it belongs to start-up and to jobs of readers(). It sees
 // what jobs that were already reported done have written. Threads: core executor only, except that
-// jobs of readers() may call List, Read and Size.
+// jobs of readers() may call List, Read, DropCache and Size.
 class Disk {
  public:
   using Done = UniqueFunction<void(Status)>;
@@ -68,9 +68,13 @@ class Disk {
   // Names directly below `dir`, sorted; directories end with '/'. NOT_FOUND when there is no such
   // directory.
   virtual Result<std::vector<std::string>> List(std::string_view dir) = 0;
-  // Up to `size` bytes; fewer only at the end of the file. NOT_FOUND when there is no such file.
+  // Up to `size` bytes; fewer only at the end of the file. NOT_FOUND when there is no such file,
+  // and Unreadable when the device fails.
   virtual Result<std::string> Read(std::string_view path, std::uint64_t offset,
                                    std::uint64_t size) = 0;
+  // Makes the next Read of these bytes come from the device, if they are durable.
+  virtual void DropCache(std::string_view /*path*/, std::uint64_t /*offset*/,
+                         std::uint64_t /*size*/) {}
   virtual Result<std::uint64_t> Size(std::string_view path) = 0;
   virtual Result<std::uint64_t> FreeBytes() = 0;
 
@@ -80,6 +84,11 @@ class Disk {
   // relative to this disk's, so the two must not write the same file.
   virtual Disk& bulk() { return *this; }
 };
+
+// The INTERNAL error of a read that the device failed. Unlike a lack of descriptors or permissions,
+// it may mean that the bytes are lost.
+Status Unreadable(std::string message);
+bool IsUnreadable(const Status& status);
 
 // Whether a Disk takes `path`: relative, '/' between names, no empty name, no ".", no "..". "" is
 // the root.

@@ -367,12 +367,30 @@ Result<std::string> PosixDisk::Read(std::string_view path, std::uint64_t offset,
       return ::pread(fd.get(), out.data() + done, out.size() - done,
                      static_cast<off_t>(offset + done));
     });
-    if (n < 0) return ErrnoStatus(errno, "reading " + std::string(path));
+    if (n < 0) {
+      const int error = errno;
+      const Status status = ErrnoStatus(error, "reading " + std::string(path));
+      // File systems report a bad checksum or damaged metadata with the last two.
+      const bool device = error == EIO || error == EBADMSG || error == EUCLEAN;
+      return device ? Unreadable(status.message()) : status;
+    }
     if (n == 0) break;
     done += static_cast<std::size_t>(n);
   }
   out.resize(done);
   return out;
+}
+
+void PosixDisk::DropCache(std::string_view path, std::uint64_t offset, std::uint64_t size) {
+  if (!CheckDiskPath(path).ok()) return;
+  const Result<Fd> fd = OpenAt(path, O_RDONLY);
+  if (!fd.ok()) return;
+  // The kernel keeps a page that the range covers only in part.
+  const auto page = static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
+  const std::uint64_t begin = offset / page * page;
+  const std::uint64_t end = (offset + size + page - 1) / page * page;
+  (void)::posix_fadvise(fd->get(), static_cast<off_t>(begin), static_cast<off_t>(end - begin),
+                        POSIX_FADV_DONTNEED);
 }
 
 Result<std::uint64_t> PosixDisk::Size(std::string_view path) {

@@ -33,6 +33,7 @@ class PosixDisk final : public Disk {
   Result<std::vector<std::string>> List(std::string_view dir) override;
   Result<std::string> Read(std::string_view path, std::uint64_t offset,
                            std::uint64_t size) override;
+  void DropCache(std::string_view path, std::uint64_t offset, std::uint64_t size) override;
   Result<std::uint64_t> Size(std::string_view path) override;
   Result<std::uint64_t> FreeBytes() override;
   ReadPool& readers() override { return readers_; }
