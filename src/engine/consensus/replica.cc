@@ -73,6 +73,7 @@ Replica::Replica(const Options& options, Env& env, log::SegmentedLog& log, Owner
       .failed = [this](Status status) { owner_.OnLogFailed(status); },
       .snapshot_provider = [this](MemberId to,
                                   LogIndex at_least) { return ProvideSnapshot(to, at_least); },
+      .applied = [this] { return applied_; },
   });
 }
 

@@ -4,6 +4,8 @@
 
 #include <utility>
 
+#include "engine/log/segment_read.h"
+
 namespace etalon::log {
 
 ExtentRead::ExtentRead(std::string path, std::uint32_t salt_crc, const Extent& extent,
@@ -11,7 +13,7 @@ ExtentRead::ExtentRead(std::string path, std::uint32_t salt_crc, const Extent& e
     : path_(std::move(path)), salt_crc_(salt_crc), extent_(extent), needed_(needed) {}
 
 void ExtentRead::Run(Disk& disk) {
-  Result<std::string> read = disk.Read(path_, extent_.start.offset, extent_.bytes);
+  Result<std::string> read = ReadWithRetries(disk, path_, extent_.start.offset, extent_.bytes);
   if (!read.ok()) {
     status_ = read.status();
     return;
@@ -44,9 +46,7 @@ Status ExtentRead::Parse() {
     at += size;
   }
   if (directory_.last() >= needed_) return OkStatus();
-  return DataLoss(
-      fmt::format("{} at offset {}: corrupt record. The replica must be rebuilt from its peers",
-                  path_, extent_.start.offset + at));
+  return DataLoss(fmt::format("{} at offset {}: corrupt record", path_, extent_.start.offset + at));
 }
 
 std::optional<std::string_view> ExtentRead::DataOf(LogIndex index) const {

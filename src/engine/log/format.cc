@@ -309,6 +309,14 @@ std::optional<RecordReader::Record> RecordReader::Next() {
   return record;
 }
 
+bool RecordReader::SkipDamage() {
+  last_sequence_ = 0;
+  for (const std::uint64_t end = offset_ + Rest(); offset_ < end; offset_ += kAlign) {
+    if (RecordReader(*this).Next()) return true;
+  }
+  return false;
+}
+
 std::uint64_t RecordReader::Rest() const {
   if (offset_ >= segment_.size()) return 0;
   // A segment that was made ahead is mostly zeros, which memcmp passes much sooner.

@@ -101,6 +101,9 @@ class RecordReader {
   // nullopt where the records end: at zeros, at damage, or at a record that does not follow the one
   // before.
   std::optional<Record> Next();
+  // Moves to the next whole record at or after offset(), whatever its sequence. Returns false if
+  // there is none.
+  bool SkipDamage();
   // Where the next record would start.
   std::uint64_t offset() const { return offset_; }
   // Bytes from offset() to the last that is not zero; 0 after an intact end.

@@ -5,8 +5,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/bytes.h"
 #include "common/check.h"
 #include "engine/log/recovery.h"
+#include "engine/log/segment_read.h"
 
 namespace etalon::log {
 
@@ -19,6 +21,34 @@ namespace {
 // Four followers and the state machine can each read at another place without evicting each other.
 constexpr std::size_t kMaxFetching = 5;
 constexpr std::size_t kMaxFetched = 6;
+
+Status NeedsRebuild(const Status& status) {
+  if (status.code() != Code::kDataLoss) return status;
+  return DataLoss(status.message() + ". The replica must be rebuilt from its peers");
+}
+
+// The position of a pass of Verify. Its last segment is fixed at the start, since a slow pass might
+// never catch up with the writes.
+struct VerifyCursor {
+  Position next;
+  std::uint32_t last_segment = 0;
+};
+
+std::optional<VerifyCursor> DecodeCursor(std::string_view bytes) {
+  VerifyCursor cursor;
+  const bool valid = GetLe32(&bytes, &cursor.next.segment) &&
+                     GetLe32(&bytes, &cursor.next.offset) && GetLe32(&bytes, &cursor.last_segment);
+  return valid ? std::optional(cursor) : std::nullopt;
+}
+
+std::string EncodeCursor(const VerifyCursor& cursor) {
+  std::string bytes;
+  if (cursor.next.segment > cursor.last_segment) return bytes;
+  PutLe32(&bytes, cursor.next.segment);
+  PutLe32(&bytes, cursor.next.offset);
+  PutLe32(&bytes, cursor.last_segment);
+  return bytes;
+}
 }  // namespace
 
 SegmentedLog::SegmentedLog(Disk& disk, Executor& executor, Logger& logger, Options options)
@@ -45,36 +75,59 @@ Result<std::unique_ptr<SegmentedLog>> SegmentedLog::Open(Disk& disk, Executor& e
             log->slots_.clear();
             log->hard_state_ = segment.next.hard_state;
             return OkStatus();
-          }};
-  ETALON_ASSIGN_OR_RETURN(Found found,
-                          Recover(disk, log->options_.dir, log->options_.verified_segments, sink));
-  ETALON_RETURN_IF_ERROR(log->FinishReplay(found.torn_bytes));
+          },
+      .damaged = [&](std::uint32_t segment,
+                     const Status& damage) { return log->ReplayDamage(segment, damage); }};
+  Result<Found> found = Recover(disk, log->options_.dir, log->options_.verified_segments, sink);
+  const Status replayed = found.ok() ? log->FinishReplay(found->torn_bytes) : found.status();
+  if (!replayed.ok()) return NeedsRebuild(replayed);
   log->writer_ =
       std::make_unique<SegmentWriter>(disk, executor, clock, random, logger, log->options_.dir,
-                                      log->options_.segment_bytes, std::move(found.tail));
+                                      log->options_.segment_bytes, std::move(found->tail));
   return log;
 }
 
 Status SegmentedLog::ReplayStart(const Content::Start& start) {
-  if (recovered_.blank || start.reset) {
+  if (recovered_.blank || start.reset || end_unknown_) {
     slots_.clear();
     directory_.Reset(start.base_index, start.base_term);
     recovered_.snapshot = start.reset;
   } else if (start.base_index != Last() || start.base_term != TermAt(Last()) ||
-             start.hard_state.term != hard_state_.term ||
-             start.hard_state.vote != hard_state_.vote) {
+             (!hard_state_unknown_ && (start.hard_state.term != hard_state_.term ||
+                                       start.hard_state.vote != hard_state_.vote))) {
     return DataLoss("the segment does not continue the previous one");
   }
   hard_state_ = start.hard_state;
   recovered_.blank = false;
+  end_unknown_ = hard_state_unknown_ = false;
+  return OkStatus();
+}
+
+// The lost records may have held a vote, and may have added or replaced any entries. So nothing
+// that was read before them counts.
+Status SegmentedLog::ReplayDamage(std::uint32_t segment, const Status& damage) {
+  if (!options_.skip_damage) return damage;
+  if (!end_unknown_ && !hard_state_unknown_) recovered_.damage = damage;
+  recovered_.blank = false;
+  recovered_.snapshot.reset();
+  end_unknown_ = hard_state_unknown_ = true;
+  damaged_ = segment;
+  damage_ = recovered_.damage;
   return OkStatus();
 }
 
 Status SegmentedLog::Replay(Position record, const Content& content, std::string_view payload) {
   if (content.start) ETALON_RETURN_IF_ERROR(ReplayStart(*content.start));
-  if (content.hard_state) hard_state_ = *content.hard_state;
+  if (content.hard_state) {
+    hard_state_ = *content.hard_state;
+    hard_state_unknown_ = false;
+  }
   if (!content.entries.empty()) {
     const LogIndex before(content.entries.front().index.value() - 1);
+    if (std::exchange(end_unknown_, false)) {
+      slots_.clear();
+      directory_.Reset(before, content.prev_term);
+    }
     if (before > Last()) return DataLoss("entries are missing before this record");
     if (before < directory_.base()) {
       // Overwrites entries of a segment that was trimmed away since: what is kept starts here.
@@ -93,12 +146,13 @@ Status SegmentedLog::Replay(Position record, const Content& content, std::string
 }
 
 Status SegmentedLog::FinishReplay(std::uint64_t torn_bytes) {
+  if (end_unknown_ || hard_state_unknown_) return recovered_.damage;
   // Every record with entries or a vote was written together with, or after, the hard state that it
   // needs.
   if (hard_state_.term < *TermAt(Last()) || hard_state_.commit > Last()) {
     return DataLoss(
         fmt::format("{}: the vote record (term {}, commit {}) does not match the last entry (index "
-                    "{}, term {}). The replica must be rebuilt from its peers",
+                    "{}, term {})",
                     options_.dir, hard_state_.term.value(), hard_state_.commit.value(),
                     Last().value(), TermAt(Last())->value()));
   }
@@ -108,6 +162,7 @@ Status SegmentedLog::FinishReplay(std::uint64_t torn_bytes) {
   recovered_.first = First();
   recovered_.last = Last();
   recovered_.torn_bytes = torn_bytes;
+  if (!damage_.ok()) logger_.Warning("log_damaged", {{"why", damage_.message()}});
   if (torn_bytes != 0)
     logger_.Info("log_torn_tail_cut", {{"dir", options_.dir}, {"bytes", torn_bytes}});
   return OkStatus();
@@ -130,6 +185,17 @@ void SegmentedLog::SetCallbacks(Callbacks callbacks) {
 
 void SegmentedLog::Append(const Persist& persist) {
   if (!persist.sync && !persist.hard_state && !persist.snapshot && persist.entries.empty()) return;
+  Write(persist, persist.snapshot.has_value());
+}
+
+void SegmentedLog::Seal(std::uint32_t segment) {
+  if (segment == 0 || writer_->current() > segment) return;
+  Persist only_start;
+  only_start.sync = true;
+  Write(only_start, /*must_roll=*/true);
+}
+
+void SegmentedLog::Write(const Persist& persist, bool must_roll) {
   Content content;
   Content::Start start{Last(), *TermAt(Last()), hard_state_, persist.snapshot};
   if (persist.hard_state) hard_state_ = *persist.hard_state;
@@ -147,7 +213,7 @@ void SegmentedLog::Append(const Persist& persist) {
     content.entries.assign(persist.entries.begin(), persist.entries.end());
   }
   std::string payload = EncodeContent(content);
-  const bool roll = persist.snapshot || writer_->MustRoll(payload.size());
+  const bool roll = must_roll || writer_->MustRoll(payload.size());
   if (roll) {
     content.start = std::move(start);
     payload = EncodeContent(content);
@@ -180,8 +246,16 @@ void SegmentedLog::Index(const Content& content) {
 void SegmentedLog::Trim(LogIndex up_to) {
   if (up_to < First()) return;
   ETALON_CHECK(up_to <= Last(), "a trim beyond the end of the log");
-  const std::uint32_t keep =
-      up_to < Last() ? directory_.ExtentOf(up_to.Next()).start.segment : writer_->current();
+  DropSegmentsBelow(up_to < Last() ? directory_.ExtentOf(up_to.Next()).start.segment
+                                   : writer_->current());
+}
+
+void SegmentedLog::TrimSegments(std::uint32_t segment) {
+  ETALON_CHECK(segment < writer_->current(), "a trim of a segment that is not sealed");
+  if (segment >= writer_->oldest_kept()) DropSegmentsBelow(segment + 1);
+}
+
+void SegmentedLog::DropSegmentsBelow(std::uint32_t keep) {
   directory_.DropBelow(keep);
   fetched_.remove_if([&](const ReadRef& read) { return read->extent().start.segment < keep; });
   // What is kept must stand on its own before the rest goes: the start of its first segment, and
@@ -248,7 +322,12 @@ consensus::Log::Answer SegmentedLog::Read(LogIndex low, LogIndex high, std::uint
     if (!data) {
       const Status read = ReadInPlace(index);
       if (read.ok()) continue;
-      FailLater(read);
+      const Status failure = GiveUp(index, read);
+      if (failure.ok()) {
+        out->clear();
+        return Answer::kCompacted;
+      }
+      FailLater(failure);
       return Answer::kAbsent;
     }
     bytes += data->size();
@@ -272,7 +351,10 @@ Status SegmentedLog::Accept(ReadRef read) {
   if (!directory_.Contains(extent.first)) return OkStatus();
   const Extent& current = directory_.ExtentOf(extent.first);
   if (current.start != extent.start || current.scanned != extent.scanned) return OkStatus();
-  ETALON_RETURN_IF_ERROR(read->status());
+  if (!read->status().ok()) {
+    NoteDamage(extent.start.segment, read->status());
+    return read->status();
+  }
   if (!extent.scanned) {
     directory_.Resolve(read->directory());
     return OkStatus();
@@ -293,7 +375,9 @@ void SegmentedLog::Fetch(LogIndex index) {
   if (fetching_.size() == kMaxFetching) return;
   const Position start = directory_.ExtentOf(index).start;
   if (!fetching_.insert(start).second) return;
-  ReadInPool(PrepareRead(index), ReadPriority::kForeground, [this, start] {
+  ReadInPool(PrepareRead(index), ReadPriority::kForeground, [this, index, start](Status status) {
+    if (!status.ok()) status = GiveUp(index, status);
+    if (!status.ok()) return writer_->Fail(status);
     fetching_.erase(start);
     callbacks_.fetched();
   });
@@ -304,16 +388,62 @@ void SegmentedLog::Fetch(LogIndex index) {
 // trimmed first.
 void SegmentedLog::VerifyNext() {
   const std::optional<LogIndex> next = directory_.NewestUnscanned();
-  if (next) ReadInPool(PrepareRead(*next), ReadPriority::kBackground, [this] { VerifyNext(); });
+  // The segments before a damaged one will be trimmed with it.
+  if (!next || directory_.ExtentOf(*next).start.segment <= damaged_) return;
+  ReadInPool(PrepareRead(*next), ReadPriority::kBackground,
+             [this](const Status&) { VerifyNext(); });
 }
 
 void SegmentedLog::ReadInPool(const ReadRef& read, ReadPriority priority,
-                              UniqueFunction<void()> then) {
+                              UniqueFunction<void(Status)> then) {
   disk_.readers().Run(
       priority, [read, &disk = disk_] { read->Run(disk); },
-      tasks_.Bind([this, read, then = std::move(then)]() mutable {
-        if (const Status status = Accept(read); !status.ok()) return writer_->Fail(status);
-        then();
+      tasks_.Bind([this, read, then = std::move(then)]() mutable { then(Accept(read)); }));
+}
+
+// Damage.
+
+void SegmentedLog::NoteDamage(std::uint32_t segment, const Status& damage) {
+  if (segment <= damaged_) return;
+  damaged_ = segment;
+  damage_ = DataLoss(damage.message());
+  logger_.Warning("log_damaged", {{"why", damage.message()}});
+}
+
+// A member that needs a withheld entry gets a snapshot of the applied state instead.
+Status SegmentedLog::GiveUp(LogIndex index, const Status& failure) {
+  if (index < First() || index > Last()) return OkStatus();
+  const LogIndex applied = callbacks_.applied ? callbacks_.applied() : LogIndex();
+  if (index > applied) return NeedsRebuild(failure);
+  Withhold(std::min(applied, directory_.LastInExtentOf(index)));
+  return OkStatus();
+}
+
+void SegmentedLog::Verify(std::string_view cursor, std::uint64_t max_bytes,
+                          UniqueFunction<void(Result<VerifiedPart>)> done) {
+  VerifyCursor at = DecodeCursor(cursor).value_or(VerifyCursor{{}, writer_->current()});
+  at.next = std::max(at.next, Position{std::max(writer_->oldest_kept(), damaged_ + 1), 0});
+  const std::uint32_t segment = at.next.segment;
+  const std::uint64_t last_sequence = writer_->LastSequenceOf(segment);
+  if (segment > at.last_segment || last_sequence == 0) {
+    return executor_.Post(
+        tasks_.Bind([done = std::move(done)]() mutable { done(VerifiedPart()); }));
+  }
+  SegmentPart part{writer_->Path(segment), writer_->SaltCrcOf(segment), last_sequence,
+                   at.next.offset};
+  auto checked = std::make_shared<CheckedPart>();
+  disk_.readers().Run(
+      ReadPriority::kLow,
+      [&disk = disk_, part = std::move(part), max_bytes, checked] {
+        *checked = CheckPart(disk, part, max_bytes);
+      },
+      tasks_.Bind([this, at, segment, checked, done = std::move(done)]() mutable {
+        // The file may have been removed during the read.
+        const Status status = segment < writer_->oldest_kept() ? OkStatus() : checked->status;
+        if (!status.ok() && status.code() != Code::kDataLoss) return done(status);
+        if (!status.ok()) NoteDamage(segment, status);
+        at.next = checked->next == 0 ? Position{segment + 1, 0} : Position{segment, checked->next};
+        done(VerifiedPart{EncodeCursor(at), checked->bytes, status});
       }));
 }
 

@@ -10,15 +10,16 @@
 //
 // Failures: a full disk is an answer one can live with: Health() tells it, what was appended waits
 // in memory, nothing is called durable, the log tries again by itself with jittered backoff. Any
-// other failure of the disk ends the log: failed(status) once, never durable() again, and the owner
-// must end.
+// other failure of a write ends the log: failed(status) once, never durable() again, and the owner
+// must end. So does a failed read of an entry that is not applied. Other damage only shows in
+// Damage(), and the owner heals it by trimming the segment.
 //
 // Memory: Options::cache_bytes of the newest records, a few MiB of old ones that were read last, a
 // Directory, plus whatever is not yet on the disk (the owner bounds it: it refuses proposals while
 // Health() is not OK and watches PendingBytes()).
 //
 // Threads: core executor only. Callbacks run on it as tasks, never from inside a call of the log
-// (but for snapshot_provider); they may call the log but not destroy it.
+// (but for snapshot_provider and applied); they may call the log but not destroy it.
 #pragma once
 
 #include <algorithm>
@@ -61,6 +62,9 @@ struct Recovered {
   LogIndex last;
   // Bytes of records at the end that were never durable and are cut off.
   std::uint64_t torn_bytes = 0;
+  // Not OK if Options::skip_damage has given up the entries before `first`. They may not even be
+  // committed, so the log must not be used unless the owner's durable state covers them.
+  Status damage;
 };
 
 class SegmentedLog final : public consensus::Log {
@@ -72,6 +76,9 @@ class SegmentedLog final : public consensus::Log {
     // Open reads this many of the newest segments in full. Of an older one in which the term did
     // not change it reads only the first record; the rest is verified in the background.
     std::uint32_t verified_segments = 8;
+    // Open succeeds despite damage if later records have the hard state and the end of the log. See
+    // Recovered::damage.
+    bool skip_damage = false;
   };
 
   struct Callbacks {
@@ -87,6 +94,8 @@ class SegmentedLog final : public consensus::Log {
     // Answers SnapshotFor, from inside it. May be empty: there is never one.
     UniqueFunction<std::optional<consensus::Snapshot>(MemberId to, LogIndex at_least)>
         snapshot_provider;
+    // The index up to which the log may withhold entries that it cannot read. Empty means none.
+    UniqueFunction<LogIndex()> applied = {};
   };
 
   // Recovers synchronously. DATA_LOSS/CORRUPT: the disk counts as lost;
@@ -136,8 +145,36 @@ class SegmentedLog final : public consensus::Log {
     return directory_.LastBelow(writer_->OldestWithin(max_bytes));
   }
 
-  // consensus::Log. Read without may_wait reads from the disk in place; should that fail, it
-  // answers kAbsent and failed() follows.
+  // Removal of particular bytes. Segments are numbered in the order of writing, from 1.
+  std::uint32_t NewestSegment() const { return writer_->current(); }
+  // Makes later entries go to a later segment. Only after SetCallbacks.
+  void Seal(std::uint32_t segment);
+  // The last entry in this segment or an earlier one.
+  LogIndex LastUpTo(std::uint32_t segment) const { return directory_.LastBelow(segment + 1); }
+  // Trims a sealed segment and all before it. LastUpTo(segment) must qualify for Trim.
+  void TrimSegments(std::uint32_t segment);
+  // Whether the file of this segment or an earlier one still exists.
+  bool Holds(std::uint32_t segment) const { return segment >= writer_->oldest(); }
+
+  // The newest segment in which recovery, a read or Verify has met damage, and that failure. They
+  // are 0 and OK again once its file is removed.
+  std::uint32_t DamagedSegment() const { return Holds(damaged_) ? damaged_ : 0; }
+  Status Damage() const { return Holds(damaged_) ? damage_ : OkStatus(); }
+
+  // Reads the next part of the segments from the device, in the read pool, and checks it. An empty
+  // `cursor` begins a pass over the segments that exist then. A cursor stays valid across restarts.
+  // A part has about `max_bytes`. `done` is called later, and is dropped if the log ends first.
+  struct VerifiedPart {
+    std::string cursor;  // Continues after this part, also if it is damaged. Empty after the last.
+    std::uint64_t bytes = 0;
+    Status damage;  // OK, or the DATA_LOSS of this part, which Damage() reports too.
+  };
+  // It fails if the read does for another reason, and the same cursor may then be used again.
+  void Verify(std::string_view cursor, std::uint64_t max_bytes,
+              UniqueFunction<void(Result<VerifiedPart>)> done);
+
+  // consensus::Log. Read without may_wait reads from the disk in place; should that fail for an
+  // entry that is not applied, it answers kAbsent and failed() follows.
   LogIndex First() const override { return std::max(directory_.base(), withheld_).Next(); }
   LogIndex Last() const override { return directory_.last(); }
   std::optional<Term> TermAt(LogIndex index) const override { return directory_.TermAt(index); }
@@ -165,7 +202,10 @@ class SegmentedLog final : public consensus::Log {
 
   Status ReplayStart(const Content::Start& start);
   Status Replay(Position record, const Content& content, std::string_view payload);
+  Status ReplayDamage(std::uint32_t segment, const Status& damage);
   Status FinishReplay(std::uint64_t torn_bytes);
+  void Write(const consensus::Persist& persist, bool must_roll);
+  void DropSegmentsBelow(std::uint32_t keep);
   // Adds the entries of the newest record of the cache.
   void Index(const Content& content);
   void Remember(Position record, std::string payload);
@@ -176,8 +216,11 @@ class SegmentedLog final : public consensus::Log {
   Status ReadInPlace(LogIndex index);
   void Fetch(LogIndex index);
   void VerifyNext();
-  // Calls `then` after the read, unless it fails the log.
-  void ReadInPool(const ReadRef& read, ReadPriority priority, UniqueFunction<void()> then);
+  // Calls `then` with the result of Accept.
+  void ReadInPool(const ReadRef& read, ReadPriority priority, UniqueFunction<void(Status)> then);
+  void NoteDamage(std::uint32_t segment, const Status& damage);
+  // After a failed read of that entry. Withholds it, or else returns the failure that ends the log.
+  Status GiveUp(LogIndex index, const Status& failure);
   void FailLater(Status status);
 
   Disk& disk_;
@@ -187,6 +230,11 @@ class SegmentedLog final : public consensus::Log {
   Callbacks callbacks_;
   UniqueFunction<void(Duration)> sync_observer_;
   Recovered recovered_;
+  // During Open, what no record after the last damage has told yet.
+  bool end_unknown_ = false;
+  bool hard_state_unknown_ = false;
+  std::uint32_t damaged_ = 0;
+  Status damage_;
 
   Directory directory_;
   LogIndex withheld_;

@@ -66,9 +66,10 @@ TEST(LongLog, CorruptionInASkippedSegmentIsFoundWithoutARead) {
   LogNode node(1);
   RestartWithACorruptSegment(node, std::chrono::seconds(1));
   EXPECT_EQ(node.log->Last(), LogIndex(kLongLogEntries));
-  node.world.RunUntil([&] { return !node.failed.empty(); }, std::chrono::minutes(5));
-  ASSERT_EQ(node.failed.size(), 1U);
-  EXPECT_EQ(node.failed[0].code(), Code::kDataLoss);
+  node.world.RunUntil([&] { return node.log->DamagedSegment() != 0; }, std::chrono::minutes(5));
+  EXPECT_EQ(node.log->DamagedSegment(), 3U);
+  EXPECT_EQ(node.log->Damage().code(), Code::kDataLoss);
+  EXPECT_TRUE(node.failed.empty());
 }
 
 TEST(LongLog, AReadThatComesBeforeTheVerificationFindsTheCorruption) {

@@ -7,14 +7,17 @@
 #include <utility>
 #include <vector>
 
+#include "engine/log/segment_read.h"
+
 namespace etalon::log {
 
 namespace {
 
 Status Lost(const std::string& path, std::uint64_t offset, std::string_view what) {
-  return DataLoss(fmt::format("{} at offset {}: {}. The replica must be rebuilt from its peers",
-                              path, offset, what));
+  return DataLoss(fmt::format("{} at offset {}: {}", path, offset, what));
 }
+
+constexpr char kUnreadable[] = "the disk cannot read it";
 
 // Enough for the first record of most segments.
 constexpr std::uint64_t kHeadBytes = 32u << 10;
@@ -25,6 +28,8 @@ struct Loaded {
   std::string path;
   std::uint64_t size = 0;
   std::string bytes;
+  std::vector<std::uint64_t> bad_blocks;  // As in ReadableBytes.
+  Status bad_header;                      // If it is not OK, no record can be verified.
   SegmentHeader header;
   std::uint64_t first_sequence = 0;  // of its first record; 0 when there is none
   std::optional<Content::Start> start;
@@ -36,13 +41,18 @@ Result<Loaded> Load(Disk& disk, const std::string& dir, std::uint32_t number,
   segment.number = number;
   segment.path = dir + "/" + SegmentName(number);
   ETALON_ASSIGN_OR_RETURN(segment.size, disk.Size(segment.path));
-  ETALON_ASSIGN_OR_RETURN(segment.bytes,
-                          disk.Read(segment.path, 0, std::min(segment.size, max_bytes)));
+  ETALON_ASSIGN_OR_RETURN(
+      ReadableBytes read,
+      ReadAroundBadBlocks(disk, segment.path, std::min(segment.size, max_bytes)));
+  segment.bytes = std::move(read.bytes);
+  segment.bad_blocks = std::move(read.bad_blocks);
   const Result<SegmentHeader> header = DecodeSegmentHeader(segment.bytes);
   if (!header.ok()) {
     const Status status = header.status();
     if (status.reason() == Reason::kNewerFormat) return status.Annotate(segment.path);
-    return Lost(segment.path, 0, status.message());
+    const bool unreadable = !segment.bad_blocks.empty() && segment.bad_blocks.front() == 0;
+    segment.bad_header = Lost(segment.path, 0, unreadable ? kUnreadable : status.message());
+    return segment;
   }
   segment.header = *header;
   if (header->number != number) {
@@ -94,7 +104,7 @@ Result<Listing> ListSegments(Disk& disk, const std::string& dir) {
 
 class Recovery {
  public:
-  explicit Recovery(const RecoverySink& sink) : sink_(sink) {}
+  Recovery(const RecoverySink& sink, std::uint32_t oldest) : sink_(sink), oldest_(oldest) {}
 
   // Segments in order; `next` follows, if there is one.
   Status Take(const Loaded& segment, const Loaded* next);
@@ -103,10 +113,15 @@ class Recovery {
   Found Finish() { return std::move(found_); }
 
  private:
-  Status TakeRecord(const Loaded& segment, const RecordReader::Record& record, bool first);
+  Status TakeRecord(const Loaded& segment, const RecordReader::Record& record);
+  // Fails unless the segment's records may end where `reader` stands.
+  Status CheckEnd(const Loaded& segment, const Loaded* next, const RecordReader& reader);
+  Status OnDamage(const Loaded& segment, const Status& damage);
 
   const RecoverySink& sink_;
+  const std::uint32_t oldest_;
   Found found_;
+  bool after_damage_ = false;        // No record has followed it yet.
   std::uint64_t group_offset_ = 0;   // of the group that the last record belongs to
   std::uint64_t group_durable_ = 0;  // by which its records are known
   // Where the records end. A life that finds a torn end begins the next segment, and may lose power
@@ -114,10 +129,12 @@ class Recovery {
   enum class End : unsigned char { kNotMet, kTorn, kPassed } end_ = End::kNotMet;
 };
 
-Status Recovery::TakeRecord(const Loaded& segment, const RecordReader::Record& record, bool first) {
+Status Recovery::TakeRecord(const Loaded& segment, const RecordReader::Record& record) {
   const auto lost = [&](std::string_view what) { return Lost(segment.path, record.offset, what); };
   Tail& tail = found_.tail;
-  if (!tail.segments.empty() && record.sequence != tail.last_sequence + 1) {
+  const bool first = record.offset == kSegmentHeaderBytes;
+  const bool resumes = std::exchange(after_damage_, false);
+  if (!resumes && !tail.segments.empty() && record.sequence != tail.last_sequence + 1) {
     return lost("records are missing before this one");
   }
   const std::uint64_t end = record.offset + RecordBytes(record.payload.size());
@@ -129,9 +146,9 @@ Status Recovery::TakeRecord(const Loaded& segment, const RecordReader::Record& r
   if (const Status status = sink_.record(position, *content, record.payload); !status.ok()) {
     return lost(status.message());
   }
-  if (first || record.durable != group_durable_) group_offset_ = record.offset;
+  if (first || resumes || record.durable != group_durable_) group_offset_ = record.offset;
   group_durable_ = record.durable;
-  tail.segments[segment.number] = {segment.header.salt, end};
+  tail.segments[segment.number] = {segment.header.salt, end, record.sequence};
   tail.last_sequence = record.sequence;
   return OkStatus();
 }
@@ -142,7 +159,8 @@ Status Recovery::Skip(const Loaded& segment, const Loaded& next) {
   };
   Tail& tail = found_.tail;
   if (end_ != End::kNotMet) return lost("records after the end of the log");
-  if (!tail.segments.empty() && segment.first_sequence != tail.last_sequence + 1) {
+  const bool resumes = std::exchange(after_damage_, false);
+  if (!resumes && !tail.segments.empty() && segment.first_sequence != tail.last_sequence + 1) {
     return lost("records are missing before this one");
   }
   const Status status =
@@ -151,38 +169,69 @@ Status Recovery::Skip(const Loaded& segment, const Loaded& next) {
                      .records = {segment.number, kSegmentHeaderBytes},
                      .bytes = static_cast<std::uint32_t>(segment.size - kSegmentHeaderBytes)});
   if (!status.ok()) return lost(status.message());
-  tail.segments[segment.number] = {segment.header.salt, segment.size};
   tail.last_sequence = next.first_sequence - 1;
+  tail.segments[segment.number] = {segment.header.salt, segment.size, tail.last_sequence};
   return OkStatus();
 }
 
 Status Recovery::Take(const Loaded& segment, const Loaded* next) {
+  if (!segment.bad_header.ok()) return OnDamage(segment, segment.bad_header);
   RecordReader reader(segment.bytes, segment.header);
   // Records from that sequence on are the next segment's: what else this one holds is a torn tail
   // that a later life left behind.
   const std::uint64_t limit = next ? next->first_sequence : 0;
-  bool first = true;
-  while (end_ == End::kNotMet && (first || limit == 0 || found_.tail.last_sequence + 1 < limit)) {
-    const auto record = reader.Next();
-    if (!record) break;
-    ETALON_RETURN_IF_ERROR(TakeRecord(segment, *record, first));
-    first = false;
+  do {
+    while (end_ == End::kNotMet) {
+      const bool first = reader.offset() == kSegmentHeaderBytes;
+      if (!first && !after_damage_ && limit != 0 && found_.tail.last_sequence + 1 >= limit) break;
+      const auto record = reader.Next();
+      if (!record || (!first && limit != 0 && record->sequence >= limit)) break;
+      ETALON_RETURN_IF_ERROR(TakeRecord(segment, *record));
+    }
+    const Status end = CheckEnd(segment, next, reader);
+    if (end.ok()) break;
+    ETALON_RETURN_IF_ERROR(OnDamage(segment, end));
+  } while (reader.SkipDamage());
+  return OkStatus();
+}
+
+Status Recovery::OnDamage(const Loaded& segment, const Status& damage) {
+  after_damage_ = true;
+  end_ = End::kNotMet;
+  found_.torn_bytes = 0;
+  // The writer removes only the segments that it knows, and must leave no gap.
+  for (std::uint32_t number = oldest_; number <= segment.number; ++number) {
+    found_.tail.segments.try_emplace(number);
   }
+  return sink_.damaged(segment.number, damage);
+}
+
+Status Recovery::CheckEnd(const Loaded& segment, const Loaded* next, const RecordReader& reader) {
   const auto lost = [&](std::string_view what) {
     return Lost(segment.path, reader.offset(), what);
   };
+  const bool first = reader.offset() == kSegmentHeaderBytes;
   const std::uint64_t expected = found_.tail.last_sequence + 1;
-  if (limit != 0) {
-    if (first || expected != limit) return lost("a corrupt record before the end of the log");
+  if (next != nullptr && next->first_sequence != 0) {
+    if (first || after_damage_ || expected != next->first_sequence) {
+      return lost("a corrupt record before the end of the log");
+    }
     return OkStatus();
   }
-  if (!first) {
+  if (!first && !after_damage_) {
     found_.tail.group_offset = group_offset_;
     found_.tail.group = segment.bytes.substr(group_offset_, reader.offset() - group_offset_);
   }
   // No later segment has records, so this one is as long as it was made, and its records may end in
   // a torn group.
   const std::uint64_t rest = reader.Rest();
+  // A bad block may hold the next record, or the proof that an invalid one was durable.
+  for (const std::uint64_t block : segment.bad_blocks) {
+    if (block + ReadableBytes::kBlockBytes <= reader.offset()) continue;
+    if (rest != 0 || block < reader.offset() + kRecordHeaderBytes) {
+      return Lost(segment.path, block, kUnreadable);
+    }
+  }
   if (end_ == End::kPassed && rest != 0) return lost("records after the end of the log");
   if (first && end_ == End::kNotMet && found_.tail.segments.empty() && segment.number != 1) {
     return lost("no readable record, and the earlier segments are missing");
@@ -209,7 +258,7 @@ Status Recovery::Take(const Loaded& segment, const Loaded* next) {
 Result<Found> Recover(Disk& disk, const std::string& dir, std::uint32_t verified_segments,
                       const RecoverySink& sink) {
   ETALON_ASSIGN_OR_RETURN(Listing listing, ListSegments(disk, dir));
-  Recovery recovery(sink);
+  Recovery recovery(sink, listing.numbers.empty() ? 1 : listing.numbers.front());
   std::optional<Loaded> segment;
   for (const std::uint32_t number : listing.numbers) {
     const std::uint32_t newer = listing.numbers.back() - number;

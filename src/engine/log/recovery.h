@@ -33,6 +33,8 @@ struct SkippedSegment {
 struct RecoverySink {
   std::function<Status(Position, const Content&, std::string_view payload)> record;
   std::function<Status(const SkippedSegment&)> skipped;
+  // Records are missing here. Unless this fails, recovery continues with the next whole one.
+  std::function<Status(std::uint32_t segment, const Status& damage)> damaged;
 };
 
 // Only reads. A directory that does not exist is an empty one. The newest `verified_segments`, and

@@ -118,6 +118,11 @@ std::uint32_t SegmentWriter::SaltCrcOf(std::uint32_t segment) const {
   return SaltCrc({.number = segment, .salt = it->second.salt});
 }
 
+std::uint64_t SegmentWriter::LastSequenceOf(std::uint32_t segment) const {
+  const auto it = segments_.find(segment);
+  return it == segments_.end() ? 0 : it->second.last_sequence;
+}
+
 std::uint32_t SegmentWriter::OldestWithin(std::uint64_t max_bytes) const {
   std::uint64_t bytes = size_bytes();
   for (const auto& [number, segment] : segments_) {
@@ -223,8 +228,9 @@ void SegmentWriter::GroupDone(std::size_t records) {
   for (std::size_t i = 0; i < records; ++i) {
     const Queued& queued = queue_.front();
     if (queued.sync) number = std::max(number, queued.number);
-    std::uint64_t& end = segments_[queued.position.segment].end;
-    written_bytes_ += queued.end() - std::exchange(end, queued.end());
+    Tail::Segment& segment = segments_[queued.position.segment];
+    written_bytes_ += queued.end() - std::exchange(segment.end, queued.end());
+    segment.last_sequence = queued.sequence;
     pending_bytes_ -= RecordBytes(queued.payload->size());
     durable_sequence_ = queued.sequence;
     queue_.pop_front();

@@ -2,6 +2,7 @@
 // patience with a full disk.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -24,7 +25,8 @@ namespace etalon::log {
 struct Tail {
   struct Segment {
     std::uint64_t salt = 0;
-    std::uint64_t end = 0;  // of its last record
+    std::uint64_t end = 0;            // of its last record
+    std::uint64_t last_sequence = 0;  // Of its last durable record. 0 if it has none.
   };
   std::map<std::uint32_t, Segment> segments;  // those with records, consecutive
   std::uint64_t last_sequence = 0;
@@ -67,6 +69,14 @@ class SegmentWriter {
   std::uint32_t current() const { return current_; }
   // Removes the segments below, oldest first, once the record `after` is durable.
   void DropBelow(std::uint32_t segment, Position after);
+
+  // The oldest segment that is on the disk, and the oldest that is not about to be removed.
+  std::uint32_t oldest() const { return segments_.empty() ? 1 : segments_.begin()->first; }
+  std::uint32_t oldest_kept() const {
+    return drops_.empty() ? oldest() : std::max(oldest(), drops_.back().below);
+  }
+  // Of the segment's last durable record. 0 if it has none.
+  std::uint64_t LastSequenceOf(std::uint32_t segment) const;
 
   Status health() const;
   // From a task: ends the writer.
