@@ -423,6 +423,8 @@ v1::InfoResponse Admin::Info() const {
   gauges["request_result_bytes"] = static_cast<double>(state.requests().large_result_bytes());
   gauges["request_result_limit_bytes"] =
       static_cast<double>(shard_.calls().budget().ResultLimitBytes());
+  // The operator compares this with what the volume could hold if it were empty.
+  gauges["snapshot_needed_bytes"] = static_cast<double>(shard_.snapshots().NeededBytes());
   // A restore subtracts this from the free space before it loads anything.
   gauges["disk_reserve_bytes"] = static_cast<double>(shard_.health().disk().reserve_bytes());
   // etalonctl compares its own clock with this one before it dates, chooses or expires a backup.

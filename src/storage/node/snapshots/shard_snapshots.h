@@ -2,6 +2,7 @@
 // sources and sinks of either kind. Core executor only.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -35,6 +36,8 @@ class ShardSnapshots {
 
   // On the leader: why members cannot receive the snapshot that they need, or empty.
   std::string Blocked() const;
+  // On a follower: the free space that its blocked snapshot needs, or 0.
+  std::uint64_t NeededBytes() const { return importer_.needed_bytes(); }
 
  private:
   const SnapshotContext context_;

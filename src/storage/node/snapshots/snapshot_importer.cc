@@ -97,6 +97,7 @@ void SnapshotImporter::OnManifest(MemberId from, const std::string& name,
   downloads_ = {name};
   name_ = name;
   source_ = from;
+  needed_bytes_ = 0;
   copy_tasks_.CancelAll();
   report_.set_state(v1::FileReport::COPYING);
   report_.set_index(manifest.min_index());
@@ -159,6 +160,7 @@ void SnapshotImporter::OnUnusable(const Status& status) {
 
 void SnapshotImporter::OnTick(bool caught_up) {
   if (download_) download_->OnTick();
+  if (caught_up) needed_bytes_ = 0;
   // A new leader may have had the missing entries after all.
   if (caught_up && context_.Now() - inquired_at_ >= context_.stream().give_up) {
     Discard();
@@ -167,6 +169,7 @@ void SnapshotImporter::OnTick(bool caught_up) {
 }
 
 void SnapshotImporter::OnInstalled() {
+  needed_bytes_ = 0;
   Reset();
   RemoveDownloadsExcept("");
 }

@@ -28,6 +28,8 @@ class SnapshotImporter {
   bool IsReady(const std::string& name) const {
     return name == name_ && report_.state() == v1::FileReport::READY;
   }
+  // The free space that a blocked copy needs. It is 0 once another begins or none is needed.
+  std::uint64_t needed_bytes() const { return needed_bytes_; }
   // A snapshot of any kind was installed, and the fresh generation now belongs to the caller.
   void OnInstalled();
   // Removes the copy, and the partial ones of earlier runs.
