@@ -79,6 +79,12 @@ v1::AdminResponse Ask(rpc::StorageClient& client, const v1::AdminRequest& reques
     case v1::AdminRequest::kFunctions:
       put(client.Functions(request.functions(), timeout), out.mutable_functions());
       break;
+    case v1::AdminRequest::kVerify:
+      done(client.Verify(timeout));
+      break;
+    case v1::AdminRequest::kRebuild:
+      done(client.Rebuild(request.rebuild(), timeout));
+      break;
     case v1::AdminRequest::kBucketsInfo:
     case v1::AdminRequest::kRecover:
     case v1::AdminRequest::kReleaseQuarantine:
@@ -92,8 +98,6 @@ v1::AdminResponse Ask(rpc::StorageClient& client, const v1::AdminRequest& reques
     case v1::AdminRequest::kReadIndex:
     case v1::AdminRequest::kReadBucket:
     case v1::AdminRequest::kRestore:
-    case v1::AdminRequest::kVerify:
-    case v1::AdminRequest::kRebuild:
     case v1::AdminRequest::kSalvage:
     case v1::AdminRequest::kIsolate:
     case v1::AdminRequest::REQUEST_NOT_SET:

@@ -100,6 +100,15 @@ void Node::Carry(const Action& action) {
     request.mutable_raise_format()->set_format(raise->format);
     return AskLeader(raise->shard, std::move(request), key);
   }
+  if (const auto* verify = std::get_if<Verify>(&action)) {
+    request.mutable_verify();
+    return AskReplicas({verify->replica}, std::move(request), key);
+  }
+  if (const auto* rebuild = std::get_if<Rebuild>(&action)) {
+    request.mutable_rebuild()->set_shard(rebuild->shard.value());
+    request.mutable_rebuild()->set_member(rebuild->member.value());
+    return AskReplicas({rebuild->replica}, std::move(request), key);
+  }
   if (const auto* retire = std::get_if<Retire>(&action)) {
     request.mutable_retire();
     return AskLeader(retire->shard, std::move(request), key);

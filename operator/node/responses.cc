@@ -25,8 +25,8 @@ v1::InfoResponse ForPlanner(v1::InfoResponse info) {
   info.clear_freeze_seconds();
   google::protobuf::Map<std::string, double> gauges;
   gauges.swap(*info.mutable_gauges());
-  // A scale-down counts garbage as space that will be free, and Ready needs the connections.
-  for (const char* name : {"garbage_bytes", "unconnected_members"}) {
+  // The first two tell what a volume can hold, and Ready needs the connections.
+  for (const char* name : {"garbage_bytes", "snapshot_needed_bytes", "unconnected_members"}) {
     const auto gauge = gauges.find(name);
     if (gauge != gauges.end() && gauge->second > 0) (*info.mutable_gauges())[name] = gauge->second;
   }

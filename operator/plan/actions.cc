@@ -91,6 +91,10 @@ struct KeyOf {
   std::string operator()(const RaiseFormat& a) const {
     return fmt::format("raise shard {} to data format {}", ToHex(a.shard.value()), a.format);
   }
+  std::string operator()(const Verify& a) const { return "verify " + a.replica; }
+  std::string operator()(const Rebuild& a) const {
+    return "rebuild a replica of shard " + ToHex(a.shard.value());
+  }
   std::string operator()(const Retire& a) const { return "retire shard " + ToHex(a.shard.value()); }
   std::string operator()(const DeleteShard& a) const {
     return fmt::format("delete {} ({})", a.name, ToHex(a.shard.value()));

@@ -38,9 +38,12 @@ struct StopShard {
   ShardUid shard;
   std::string name;
 };
-struct ReplaceDisk {  // of a replica that does not run: the lost disk is put aside, a start begins
-                      // with a new one
+// Gives a replica that its shard's log no longer names an empty disk. A running process is stopped
+// first. It does nothing if that process or its pod is no longer `instance`.
+struct ReplaceDisk {
   std::string name;
+  std::string instance = {};
+  bool frees_space = false;  // The old disk must not be kept where it takes the new one's space.
 };
 // Loads topology `version`, or the newest. Does nothing if it runs.
 struct StartRouter {
@@ -157,6 +160,16 @@ struct RaiseFormat {  // through the shard's log
   ShardUid shard;
   std::uint32_t format = 0;
 };
+struct Verify {  // Has the replica start reading all of its files.
+  std::string replica;
+};
+// Has the replica start rebuilding its store. Its key names only the shard, so that the requests
+// to two replicas are never in flight together.
+struct Rebuild {
+  ShardUid shard;
+  std::string replica = {};
+  MemberId member = {};
+};
 struct Retire {
   ShardUid shard;
 };
@@ -173,7 +186,7 @@ using Action =
                  CreateForm, PushTopology, ApplyTopology, ApplySettings, Form, ChangeMember,
                  TransferLeader, Split, AbortSplit, Retire, DeleteShard, RecordFormat, RaiseFormat,
                  ApplyAddresses, CompactForm, CheckFunctions, FetchFunctions, RecordRestore,
-                 StartRestore, StopRestore, StopShard>;
+                 StartRestore, StopRestore, StopShard, Verify, Rebuild>;
 
 // "form shard 00c4..." : the same for the same purpose, whatever the details; also what people
 // read.

@@ -30,7 +30,7 @@ CollectionId CollectionOnVolume(const StorageSeen& storage) {
 bool HasReportedItsVolumes(const ShardView& shard) {
   return shard.blank || std::ranges::any_of(shard.replicas, &ReplicaView::formed) ||
          std::ranges::all_of(shard.replicas, [](const ReplicaView& r) {
-           return r.unformed() || r.corrupt() ||
+           return r.unformed() || r.corrupt() || r.stateless() ||
                   (r.seen != nullptr && r.seen->process.disk_foreign);
          });
 }

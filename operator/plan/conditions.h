@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -16,7 +17,7 @@ namespace etalon::controller {
 enum class ConditionStatus : std::uint8_t { kFalse, kTrue, kUnknown };
 
 // Types: Ready, Available, Reconciling, Stalled, Resharding, Balanced, ScaleDownBlocked,
-// TopologyConverged, FewBuckets, FormatUpToDate, FunctionsReady, Paused, Secure, Restored.
+// TopologyConverged, FewBuckets, FormatUpToDate, FunctionsReady, Paused, Secure, Restored, Damaged.
 // docs/reference/conditions.md says what each means.
 struct Condition {
   std::string type;
@@ -116,6 +117,8 @@ struct Report {
   std::uint64_t functions_version = 0;  // of the stored functions on every shard; 0: none
   CertificateExpiry expiry;
   std::optional<RestoreReport> restore;
+  // Since when the volume of each of these replicas is known to need replacing.
+  std::map<std::string, SteadyTime> flawed_since;
 
   const Condition* Find(std::string_view type) const;
   bool operator==(const Report&) const = default;

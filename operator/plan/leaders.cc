@@ -29,8 +29,8 @@ const v1::MemberInfo* Successor(const View& view, const v1::InfoResponse& leader
   const ShardView* shard = view.Find(ShardUid(leader.shard()));
   const auto fits = [&](const v1::MemberInfo& m) {
     const ReplicaView* replica = shard == nullptr ? nullptr : shard->Find(m.name());
-    return may(m) &&
-           (replica == nullptr || replica->info == nullptr || TakesWrites(*replica->info));
+    return may(m) && (replica == nullptr || replica->info == nullptr ||
+                      (replica->intact() && TakesWrites(*replica->info)));
   };
   const v1::MemberInfo* reached = BestSuccessor(leader, [&](const v1::MemberInfo& m) {
     return fits(m) && view.RouterWithOnly(leader.replica(), m.name()).empty();

@@ -3,7 +3,10 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <cstdint>
+
+#include "operator/plan/flaws.h"
 
 namespace etalon::controller {
 namespace {
@@ -73,7 +76,8 @@ std::string WhyNotAbandoned(const View& view, const ShardView* shard) {
     return "the collection has never served, and can be deleted and created again";
   if (!shard->formed) return shard->name + " has not been bootstrapped";
   // A single surviving volume is enough for a forced recovery.
-  const VolumeCensus census = CensusOfReplicas(*shard);
+  VolumeCensus census = CensusOfReplicas(*shard);
+  std::erase_if(census.left, [&](const auto& name) { return shard->Find(name)->stateless(); });
   if (census.left.empty()) return "";
   return fmt::format(
       "the data of {} may still exist (run `etalonctl recover`, or replace a lost volume with an "
@@ -94,11 +98,15 @@ std::string WhyNoMajority(const ShardView& shard) {
                 "run `etalonctl recover` on a surviving replica ({}), which discards writes that "
                 "had not reached it, or if none has survived, ",
                 fmt::join(census.left, ", "));
+  const bool corrupt = std::ranges::any_of(shard.replicas, [](const ReplicaView& r) {
+    return r.corrupt() && !r.seen->process.disk_doomed;
+  });
   return fmt::format(
       "{0} has lost quorum (lost volumes: {1}) and will not recover automatically: restore a lost "
       "volume, or {2}"
-      "run `etalonctl abandon {0} --yes-lose-data`",
-      shard.name, fmt::join(census.lost, ", "), recover);
+      "run `etalonctl abandon {0} --yes-lose-data`{3}",
+      shard.name, fmt::join(census.lost, ", "), recover,
+      corrupt ? fmt::format("; before you abandon it, {}", SalvageAdvice(shard)) : "");
 }
 
 bool IsAbandoned(const CollectionSpec& spec, const View& view, const ShardView& shard) {

@@ -47,11 +47,17 @@ bool Answers(const v1::InfoResponse& leader, const v1::MemberInfo& member) {
   return progress != nullptr && progress->recent();
 }
 
-bool CaughtUp(const v1::InfoResponse& leader, const v1::MemberInfo& member) {
+bool HasWholeLog(const v1::InfoResponse& leader, const v1::MemberInfo& member) {
   if (member.member() == leader.member()) return true;
   const v1::MemberProgress* progress = FindProgress(leader, member.member());
   if (progress == nullptr || !progress->recent() || progress->match_index() == 0) return false;
-  return progress->match_index() + kCaughtUpEntries >= leader.last_index() &&
+  return progress->match_index() + kCaughtUpEntries >= leader.last_index();
+}
+
+bool CaughtUp(const v1::InfoResponse& leader, const v1::MemberInfo& member) {
+  if (member.member() == leader.member()) return true;
+  const v1::MemberProgress* progress = FindProgress(leader, member.member());
+  return HasWholeLog(leader, member) &&
          (!progress->has_applied_index() ||
           progress->applied_index() + kCaughtUpEntries >= leader.applied_index());
 }

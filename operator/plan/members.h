@@ -18,6 +18,8 @@ const v1::MemberInfo* FindMember(const v1::InfoResponse& leader, MemberId member
 const v1::MemberProgress* FindProgress(const v1::InfoResponse& leader, std::uint64_t member);
 // The leader itself, or somebody that it heard from recently.
 bool Answers(const v1::InfoResponse& leader, const v1::MemberInfo& member);
+// It answers, and its log is close to the leader's, whether or not it can apply it.
+bool HasWholeLog(const v1::InfoResponse& leader, const v1::MemberInfo& member);
 // It answers, and its log and its applied index are close to the leader's. Version 0.1.0 reports no
 // applied index.
 bool CaughtUp(const v1::InfoResponse& leader, const v1::MemberInfo& member);

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "operator/plan/facts.h"
+#include "operator/plan/flaws.h"
 #include "operator/plan/leaders.h"
 #include "operator/plan/lost_shards.h"
 #include "operator/plan/members.h"
@@ -16,9 +17,22 @@
 namespace etalon::controller {
 namespace {
 
+// Such a replica neither joins nor becomes a voter. Without an intact leader it does, because a
+// rebuild reads only from members.
+bool AwaitsReplacement(const Repairs& repairs, const ShardView& shard, const std::string& name) {
+  return repairs.flawed_since.contains(name) && HasIntactLeader(shard);
+}
+
+void AwaitRepair(const ShardView& shard, const std::string& surplus, Steps* steps) {
+  steps->WaitFor(
+      "member " + surplus,
+      fmt::format("waiting for {} to be repaired before removing {}", shard.name, surplus), "",
+      "see Damaged");
+}
+
 // At most one change at a time. True when there is one to wait for.
-bool PlanMember(const CollectionSpec& spec, const View& view, const ShardView& shard,
-                Steps* steps) {
+bool PlanMember(const CollectionSpec& spec, const View& view, const Repairs& repairs,
+                const ShardView& shard, Steps* steps) {
   const v1::InfoResponse& leader = *shard.leader;
   const auto wanted = [&](const std::string& name) {
     return ReplicaOrdinal(spec.name, shard.name, name).value_or(~0u) < spec.replicas_per_shard;
@@ -51,8 +65,17 @@ bool PlanMember(const CollectionSpec& spec, const View& view, const ShardView& s
         "", "start the other replicas, or see `etalonctl recover`");
     return true;
   }
+  if (const auto flawed = repairs.removals.find(shard.uid); flawed != repairs.removals.end()) {
+    steps->Do(flawed->second);
+    return true;
+  }
   for (const v1::MemberInfo& member : leader.members()) {
-    if (!member.learner() || diverged(member)) continue;
+    if (!member.learner() || diverged(member) || AwaitsReplacement(repairs, shard, member.name()))
+      continue;
+    if (!wanted(member.name()) && !HasIntactLeader(shard)) {
+      AwaitRepair(shard, member.name(), steps);
+      continue;
+    }
     if (!wanted(member.name()))
       return change(v1::ChangeMembersRequest::REMOVE, member.member(), member.name());
     const v1::MemberProgress* progress = FindProgress(leader, member.member());
@@ -73,6 +96,7 @@ bool PlanMember(const CollectionSpec& spec, const View& view, const ShardView& s
   for (const ReplicaView& replica : shard.replicas) {
     if (!wanted(replica.name) || replica.info == nullptr) continue;
     if (FindMember(leader, MemberId(replica.info->member())) != nullptr) continue;
+    if (AwaitsReplacement(repairs, shard, replica.name)) continue;
     bool known = false;
     if (applied != nullptr) {
       for (const v1::ShardInfo& info : applied->shards()) {
@@ -100,6 +124,10 @@ bool PlanMember(const CollectionSpec& spec, const View& view, const ShardView& s
     return false;  // waited for above, or their processes are
   const v1::MemberInfo* out = leaving.back();
   if (diverged(*out)) return false;
+  if (repairs.troubled.contains(shard.uid)) {
+    AwaitRepair(shard, out->name(), steps);
+    return true;
+  }
   if (!QuorumSurvives(leader, out->member())) {
     steps->WaitFor("member " + out->name(),
                    fmt::format("waiting for more voters of {} to respond before removing {}",
@@ -132,31 +160,21 @@ void ReportDepartedVoters(const ShardView& shard, Steps* steps) {
   }
 }
 
-void PlanLostDisks(const ShardView& shard, Steps* steps) {
-  if (shard.leader == nullptr) ReportDepartedVoters(shard, steps);
+void ReportLeaderless(const ShardView& shard, Steps* steps) {
+  ReportDepartedVoters(shard, steps);
   if (const std::string why = WhyNoMajority(shard); !why.empty())
     return steps->WaitFor("majority of " + shard.name, why, "", "manual action is required");
   for (const ReplicaView& replica : shard.replicas) {
     if (replica.state() != ProcessState::kDown || !replica.seen->process.disk_lost) continue;
-    const bool named =
-        shard.leader != nullptr &&
-        std::any_of(shard.leader->members().begin(), shard.leader->members().end(),
-                    [&](const v1::MemberInfo& m) { return m.name() == replica.name; });
-    if (shard.leader != nullptr && !named) {
-      steps->Do(ReplaceDisk{
-          replica.name});  // its log names it no longer: a new disk may join under the name
-    } else if (shard.leader == nullptr) {
-      steps->WaitFor(
-          "lost disk of " + replica.name,
-          fmt::format("the volume of {} is lost ({}), and {} has no leader to replace it",
-                      replica.name, replica.seen->process.last_words, shard.name),
-          "", "start the other replicas, or see `etalonctl recover`");
-    }
+    steps->WaitFor("lost disk of " + replica.name,
+                   fmt::format("the volume of {} is lost ({}), and {} has no leader to replace it",
+                               replica.name, replica.seen->process.last_words, shard.name),
+                   "", "start the other replicas, or see `etalonctl recover`");
   }
 }
 
-void StopRemovedReplicas(const CollectionSpec& spec, const View& view, const ShardView& shard,
-                         Steps* steps) {
+void StopRemovedReplicas(const CollectionSpec& spec, const View& view, const Repairs& repairs,
+                         const ShardView& shard, Steps* steps) {
   for (const ReplicaView& replica : shard.replicas) {
     if (replica.state() == ProcessState::kAbsent || replica.state() == ProcessState::kUnknown)
       continue;
@@ -168,6 +186,11 @@ void StopRemovedReplicas(const CollectionSpec& spec, const View& view, const Sha
     };
     if (names(shard.leader->members()) || names(shard.declared->replicas())) continue;
     if (IsDiverged(shard, replica)) continue;
+    if (FlawOf(shard, replica) != Flaw::kNone && !repairs.released.contains(replica.name)) continue;
+    if (!HasIntactLeader(shard) && !replica.unformed()) {
+      AwaitRepair(shard, replica.name, steps);
+      continue;
+    }
     std::string who;
     if (view.RoutersKnow(view.topology_version(), &who)) steps->Do(StopStorage{replica.name, true});
   }
@@ -175,14 +198,16 @@ void StopRemovedReplicas(const CollectionSpec& spec, const View& view, const Sha
 
 }  // namespace
 
-Steps PlanMembers(const CollectionSpec& spec, const View& view) {
+Steps PlanMembers(const CollectionSpec& spec, const View& view, const Repairs& repairs) {
   Steps steps;
   for (const ShardView& shard : view.shards()) {
     if (shard.declared == nullptr || shard.role == Role::kRetired) continue;
-    PlanLostDisks(shard, &steps);
-    if (shard.leader == nullptr) continue;
-    PlanMember(spec, view, shard, &steps);
-    StopRemovedReplicas(spec, view, shard, &steps);
+    if (shard.leader == nullptr) {
+      ReportLeaderless(shard, &steps);
+      continue;
+    }
+    PlanMember(spec, view, repairs, shard, &steps);
+    StopRemovedReplicas(spec, view, repairs, shard, &steps);
   }
   return steps;
 }

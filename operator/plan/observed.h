@@ -59,6 +59,7 @@ struct Process {
   std::string direct;   // where the operator asks it; empty: at its address
   std::string node;     // machine
   std::string zone;
+  std::string instance;    // Changes when it may have another disk: the UID of its pod, or its PID.
   SteadyTime restart_at;   // kDown
   std::string last_words;  // kDown: why it ended
   bool ready = false;     // kUp: the platform's own probe succeeds, whatever the operator can reach
@@ -66,6 +67,7 @@ struct Process {
   bool perhaps_outdated = false;  // the platform will know in a moment
   bool stopping = false;          // kUp: it was told to stop, and may still respond
   bool disk_lost = false;         // kDown: it said that its disk counts as lost
+  bool disk_doomed = false;       // Its disk is deleted as soon as it ends.
   bool disk_foreign = false;      // kDown: it said that its disk belongs to somebody else
   // It has the security directory, or will have it when it starts again. On Kubernetes this is a
   // property of the pod, not of its template.

@@ -23,6 +23,7 @@
 #include "operator/plan/quorum.h"
 #include "operator/plan/readiness.h"
 #include "operator/plan/removal.h"
+#include "operator/plan/repairs.h"
 #include "operator/plan/report.h"
 #include "operator/plan/restore.h"
 #include "operator/plan/rolls.h"
@@ -53,7 +54,8 @@ bool StartsProcess(const Action& action) {
 // concerns the actions of several parts belongs here.
 Steps PlanChanges(const CollectionSpec& spec, const Observed& seen, const View& view,
                   const FormatPlan& format, const RestorePlan& restore,
-                  const FunctionsPlan& functions, SteadyTime now, Steps steps) {
+                  const FunctionsPlan& functions, const Repairs& repairs, SteadyTime now,
+                  Steps steps) {
   const Splits splits = SurveySplits(spec, view);
   steps.Append(StartStorages(spec, seen, view, now));
   steps.Append(StopStrays(view));
@@ -69,7 +71,8 @@ Steps PlanChanges(const CollectionSpec& spec, const Observed& seen, const View& 
   steps.Append(SpreadTopology(view));
   steps.Append(SpreadSettings(view));
   steps.Append(PlanDeclarations(seen));
-  steps.Append(PlanMembers(spec, view));
+  steps.Append(PlanMembers(spec, view, repairs));
+  steps.Append(repairs.steps);
   steps.Append(PlanSplits(spec, view, splits));
   steps.Append(RetireVictims(spec, view, splits));
   steps.Append(DeleteRemoved(spec, seen, view));
@@ -106,6 +109,7 @@ PlanOutput Plan(const CollectionSpec& spec, const Observed& observed, SteadyTime
   const FormatPlan format = PlanFormat(spec, observed, view);
   const RestorePlan restore = PlanRestore(spec, observed, view, format, now);
   const FunctionsPlan functions = PlanFunctions(spec, observed, view, format, restore);
+  const Repairs repairs = PlanRepairs(spec, observed, view, now);
   auto [refused, steps] = CheckPreconditions(spec, observed, view, format);
 
   PlanOutput out;
@@ -115,11 +119,13 @@ PlanOutput Plan(const CollectionSpec& spec, const Observed& observed, SteadyTime
     // This is the only change to the view. The parts above still saw the victims as Role::kKeep.
     for (const std::size_t victim : scale_down.victims) view.shards()[victim].role = Role::kVictim;
     if (!spec.paused)
-      steps = PlanChanges(spec, observed, view, format, restore, functions, now, std::move(steps));
+      steps = PlanChanges(spec, observed, view, format, restore, functions, repairs, now,
+                          std::move(steps));
     out.replicas = ReplicasToSecure(spec, observed, view);
   }
 
   std::vector<Problem> problems = FindProblems(spec, observed, view);
+  problems.insert(problems.begin(), repairs.problems.begin(), repairs.problems.end());
   if (restore.problem) problems.push_back(*restore.problem);
   for (Problem& found : FindTtlProblems(spec, view, format)) problems.push_back(std::move(found));
   // Nothing else tells the operator when a pending problem has lasted too long, or has ended.
@@ -128,7 +134,7 @@ PlanOutput Plan(const CollectionSpec& spec, const Observed& observed, SteadyTime
     steps.WakeAt(now + std::chrono::seconds(1));
   }
   const Decisions decided{
-      format, restore, functions, refused, scale_down.down_blocked, problems, steps,
+      format, restore, functions, repairs, refused, scale_down.down_blocked, problems, steps,
   };
   out.report = MakeReport(spec, observed, view, decided, now);
   out.actions = std::move(steps.actions);

@@ -31,7 +31,7 @@ void StartIfNotRunning(const Observed& seen, const ShardView& shard, const Repli
       break;
   }
   const Process& process = replica.seen->process;
-  if (process.disk_lost) return;  // PlanLostDisks decides
+  if (process.disk_lost) return;  // PlanRepairs decides
   if (process.restart_at <= now) return steps->Do(start);
   steps->WakeAt(process.restart_at);
   steps->WaitFor(

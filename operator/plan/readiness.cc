@@ -4,12 +4,14 @@
 
 #include <algorithm>
 #include <array>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string_view>
 #include <utility>
 
 #include "operator/plan/facts.h"
+#include "operator/plan/flaws.h"
 #include "operator/plan/members.h"
 #include "proto/alerts.h"
 
@@ -160,12 +162,20 @@ std::vector<Problem> FindFullDisks(const View& view) {
   std::vector<Problem> problems;
   for (const ShardView& shard : view.shards()) {
     if (shard.declared == nullptr || shard.role == Role::kRetired) continue;
+    // No user is needed if the only blocked replica is about to get an empty volume.
+    std::size_t blocked = 0;
+    bool replaced = false;
+    for (const ReplicaView& replica : shard.replicas) {
+      blocked += SnapshotNeeds(replica) > 0;
+      replaced = replaced || FlawOf(shard, replica) == Flaw::kCramped;
+    }
     for (const ReplicaView& replica : shard.replicas) {
       if (replica.info == nullptr) continue;
       for (const v1::Alert& alert : replica.info->alerts()) {
         // The text names the replica that is blocked, which may be another one.
         if (alert.code() == AlertName(AlertCode::kSnapshotBlocked)) {
-          problems.push_back({Problem::kStalled, "DiskFull", alert.text()});
+          if (!replaced || blocked > 1)
+            problems.push_back({Problem::kStalled, "DiskFull", alert.text()});
         } else if (alert.code() == AlertName(AlertCode::kDiskFull) &&
                    replica.info == shard.leader) {
           problems.push_back({Problem::kStalled, "DiskFull",

@@ -122,7 +122,7 @@ void ReportShards(const CollectionSpec& spec, const View& view, Report* report) 
     out.weight = static_cast<std::uint32_t>(shard.weight());
     for (const ReplicaView& replica : shard.replicas) {
       ++out.replicas;
-      out.ready_replicas += replica.formed();
+      out.ready_replicas += replica.formed() && !replica.damaged();
     }
     if (shard.leader != nullptr) {
       out.leader = shard.leader->replica();
@@ -219,6 +219,18 @@ Condition Stalled(const Observed& seen, const Decisions& decided) {
   return Make("Stalled", !reason.empty(), reason.empty() ? "Progressing" : reason, message);
 }
 
+// Whether the leader, or else every replica that could become one, cannot apply its log.
+bool IsStoppedByDamage(const ShardView& shard) {
+  if (shard.leader != nullptr) return shard.leader->integrity().stuck();
+  const auto stuck = [](const ReplicaView& r) {
+    return r.stateless() || (r.damaged() && r.info->integrity().stuck());
+  };
+  return std::ranges::any_of(shard.replicas, stuck) &&
+         std::ranges::all_of(shard.replicas, [&](const ReplicaView& r) {
+           return stuck(r) || r.corrupt() || r.unformed();
+         });
+}
+
 Condition Available(const CollectionSpec& spec, const Observed& seen, const View& view,
                     const RestorePlan& restore) {
   // The status may be the last evidence of data, and the reason Incomplete would erase it.
@@ -238,7 +250,16 @@ Condition Available(const CollectionSpec& spec, const Observed& seen, const View
     if (shard.declared == nullptr || (shard.leader == nullptr && empty) ||
         shard.role == Role::kRetired)
       continue;
+    if (IsStoppedByDamage(shard) && WhyNoMajority(shard).empty()) {
+      return Make("Available", false, "Damaged",
+                  shard.name + " has no leader that can apply its log; see Damaged");
+    }
     if (shard.leader != nullptr) {
+      if (shard.leader->integrity().state() == v1::Integrity::DAMAGED) {
+        message =
+            fmt::format("every shard has a leader, but {} cannot read some records; see Damaged",
+                        shard.leader->replica());
+      }
       const auto& alerts = shard.leader->alerts();
       for (const v1::Alert& alert : alerts) {
         if (alert.code() != "WRITES_REJECTED") continue;
@@ -413,6 +434,7 @@ Report MakeReport(const CollectionSpec& spec, const Observed& seen, const View& 
   report.supported_format = decided.format.supported;
   report.functions_version = decided.functions.in_force;
   report.restore = decided.restore.report;
+  report.flawed_since = decided.repairs.flawed_since;
   ReportShards(spec, view, &report);
   report.moves = CountMoves(spec, seen, view);
   for (const auto& [key, wait] : decided.steps.waits) report.waits.push_back(wait);
@@ -420,6 +442,7 @@ Report MakeReport(const CollectionSpec& spec, const Observed& seen, const View& 
   auto& out = report.conditions;
   out.push_back(Available(spec, seen, view, decided.restore));
   out.push_back(Balanced(spec, seen, view, report));
+  out.push_back(decided.repairs.condition);
   out.push_back(FewBuckets(spec, report));
   out.push_back(decided.format.condition);
   if (decided.functions.condition) out.push_back(*decided.functions.condition);

@@ -10,6 +10,7 @@
 #include "operator/plan/format.h"
 #include "operator/plan/functions.h"
 #include "operator/plan/observed.h"
+#include "operator/plan/repairs.h"
 #include "operator/plan/restore.h"
 #include "operator/plan/steps.h"
 #include "operator/plan/view.h"
@@ -21,6 +22,7 @@ struct Decisions {
   const FormatPlan& format;
   const RestorePlan& restore;
   const FunctionsPlan& functions;
+  const Repairs& repairs;
   const std::vector<std::string>& refused;
   const std::string& down_blocked;
   const std::vector<Problem>& problems;

@@ -21,6 +21,9 @@ std::string WhyNotWhole(const ShardView& shard) {
   if (shard.leader == nullptr) return fmt::format("{} has no reachable leader", shard.name);
   for (const v1::MemberInfo& member : shard.leader->members()) {
     const ReplicaView* replica = shard.Find(member.name());
+    // A damaged replica may not start again, and a restart of another leaves no intact copy.
+    if (replica != nullptr && replica->info != nullptr && !replica->intact())
+      return fmt::format("{} cannot read all of its files; see Damaged", member.name());
     if (replica == nullptr || !replica->formed()) {
       const std::string words = replica == nullptr || replica->seen == nullptr
                                     ? std::string()

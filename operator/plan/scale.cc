@@ -11,6 +11,7 @@
 
 #include "operator/plan/conditions.h"
 #include "operator/plan/facts.h"
+#include "operator/plan/flaws.h"
 #include "operator/plan/names.h"
 
 namespace etalon::controller {
@@ -40,12 +41,7 @@ std::string WhyNoRoom(const View& view, const std::vector<const ShardView*>& vic
                     [&](const ShardView* v) { return v->uid == shard.uid; }))
       continue;
     ++remaining;
-    // The space of buckets that have left is neither free nor part of the store's size yet.
-    const auto& gauges = shard.leader->gauges();
-    const double garbage = gauges.contains("garbage_bytes") ? gauges.at("garbage_bytes") : 0;
-    smallest =
-        std::min(smallest, shard.leader->free_bytes() + shard.leader->store_bytes() +
-                               shard.leader->log_bytes() + static_cast<std::uint64_t>(garbage));
+    smallest = std::min(smallest, UsableBytes(*shard.leader));
   }
   const double needed =
       static_cast<double>(bytes) / static_cast<double>(remaining) * kCapacityFactor;

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "operator/plan/facts.h"
+#include "operator/plan/flaws.h"
 #include "operator/plan/scale.h"
 
 namespace etalon::controller {
@@ -215,6 +216,13 @@ Steps PlanSplits(const CollectionSpec& spec, const View& view, const Splits& spl
     const ShardView& source = *sources[i];
     const ShardView& target = *targets[i];
     if (!view.RouterWithout(target.leader->replica()).empty()) continue;  // waited for above
+    if (!HasIntactLeader(source) || !HasIntactLeader(target)) {
+      steps.WaitFor(
+          "split " + target.name,
+          fmt::format("waiting for {} and {} to have intact leaders", source.name, target.name), "",
+          "next: start the split; see Damaged");
+      continue;
+    }
     const std::uint64_t version = view.topology_version();
     if (source.leader->topology_version() != version ||
         target.leader->topology_version() != version) {

@@ -25,7 +25,7 @@ bool FirstReplicasReady(const CollectionSpec& spec, const ShardView& shard, Step
     const ReplicaView* replica = shard.Find(ReplicaName(spec.name, shard.name, i));
     const bool answered =
         replica != nullptr && replica->info != nullptr && !replica->seen->process.address.empty();
-    if (!answered || replica->formed()) missing.push_back(ReplicaName(spec.name, shard.name, i));
+    if (!answered || !replica->unformed()) missing.push_back(ReplicaName(spec.name, shard.name, i));
   }
   if (missing.empty()) return true;
   std::string why;
@@ -37,7 +37,7 @@ bool FirstReplicasReady(const CollectionSpec& spec, const ShardView& shard, Step
     } else if (seen.process.state == ProcessState::kUp && !seen.info.known()) {
       why =
           fmt::format("; it is not responding at {}: {}", seen.process.asked_at(), seen.info.why());
-    } else if (replica->formed()) {
+    } else if (replica->formed() || replica->stateless()) {
       why = "; its volume already contains a shard";
     }
   }

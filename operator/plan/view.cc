@@ -162,7 +162,7 @@ void View::AddProbedShards(std::set<ShardUid>* known) {
       !ExpectsData(spec_, observed_) || adopted() != nullptr ||
       std::ranges::all_of(shards_, [](const ShardView& shard) {
         return shard.blank || std::ranges::all_of(shard.replicas, [](const ReplicaView& r) {
-                 return r.unformed() || r.corrupt();
+                 return r.unformed() || r.corrupt() || r.stateless();
                });
       });
   for (const std::uint32_t number : observed_.shards_with_volumes) {
@@ -241,7 +241,7 @@ void View::FillShard(ShardView* shard) {
                        (shard->declared != nullptr && with_history_.contains(shard->uid));
   shard->formed = shard->form != nullptr || shard->has_history ||
                   std::any_of(shard->replicas.begin(), shard->replicas.end(),
-                              [](const ReplicaView& r) { return r.formed(); });
+                              [](const ReplicaView& r) { return r.formed() || r.stateless(); });
   std::size_t running = 0;
   std::size_t blanks = 0;
   std::size_t members = 0;

@@ -22,8 +22,19 @@ struct ReplicaView {
   ProcessState state() const {
     return seen == nullptr ? ProcessState::kAbsent : seen->process.state;
   }
-  bool formed() const { return info != nullptr && info->formed(); }
-  bool unformed() const { return info != nullptr && !info->formed() && info->member() != 0; }
+  // A stateless replica is neither formed nor unformed: it has data, but cannot tell which.
+  bool stateless() const { return info != nullptr && info->integrity().without_state(); }
+  bool formed() const { return info != nullptr && info->formed() && !stateless(); }
+  bool unformed() const {
+    return info != nullptr && !info->formed() && info->member() != 0 && !stateless();
+  }
+  // A replica that responds and is neither of these is still verifying its files.
+  bool damaged() const {
+    return stateless() || (info != nullptr && info->integrity().state() == v1::Integrity::DAMAGED);
+  }
+  bool intact() const {
+    return info != nullptr && info->integrity().state() == v1::Integrity::INTACT && !stateless();
+  }
   bool corrupt() const { return seen != nullptr && seen->process.disk_lost; }
 };
 

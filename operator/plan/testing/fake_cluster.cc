@@ -333,6 +333,9 @@ Status FakeCluster::Do(const RecordRestore&) { return Refused("no backups here")
 Status FakeCluster::Do(const StartRestore&) { return Refused("no backups here"); }
 Status FakeCluster::Do(const StopRestore&) { return Refused("no backups here"); }
 
+Status FakeCluster::Do(const Verify&) { return Refused("version 0.3.0 has no such call"); }
+Status FakeCluster::Do(const Rebuild&) { return Refused("version 0.3.0 has no such call"); }
+
 Status FakeCluster::Do(const Form& a) {
   const v1::FormRequest& form = forms_.at(a.shard);
   for (const std::string& name : a.replicas) {

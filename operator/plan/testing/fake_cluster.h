@@ -119,6 +119,8 @@ class FakeCluster {
   Status Do(const AbortSplit& action);
   Status Do(const RecordFormat& action);
   Status Do(const RaiseFormat& action);
+  Status Do(const Verify& action);
+  Status Do(const Rebuild& action);
   Status Do(const Retire& action);
   Status Do(const DeleteShard& action);
 

@@ -51,7 +51,7 @@ void KubernetesPlatform::Carry(SteadyTime, const Action& action, Done done) {
   }
   if (const auto* a = std::get_if<RestartRouter>(&action))
     return RemoveRouterPod(a->name, std::move(done));
-  if (const auto* a = std::get_if<ReplaceDisk>(&action)) return NewDisk(a->name, std::move(done));
+  if (const auto* a = std::get_if<ReplaceDisk>(&action)) return NewDisk(*a, std::move(done));
   if (const auto* a = std::get_if<SetRouters>(&action)) {
     const Owner owner = WithSpec();
     ++setting_routers_;
@@ -260,9 +260,10 @@ void KubernetesPlatform::RemoveRouterPod(const std::string& name, Done done) {
 
 // The log names the replica no longer, so nothing is lost with its volume. The StatefulSet makes
 // another one.
-void KubernetesPlatform::NewDisk(const std::string& replica, Done done) {
+void KubernetesPlatform::NewDisk(const ReplaceDisk& action, Done done) {
+  const std::string& replica = action.name;
   const kube::Pod* pod = inventory_.StoragePod(replica);
-  if (pod == nullptr || !StorageProcess(replica, nullptr).disk_lost) return done(OkStatus());
+  if (pod == nullptr || pod->meta.uid != action.instance) return done(OkStatus());
   std::vector<Children::Step> steps;
   if (const kube::Claim* claim = ClaimOf(replica); claim != nullptr && !claim->meta.deleting) {
     if (!IsClaimOf(owner_, *claim)) return done(NameConflict(kube::kClaims, claim->meta, owner_));

@@ -238,6 +238,8 @@ Process KubernetesPlatform::StorageProcess(const std::string& name,
   const kube::Claim* claim = ClaimOf(name);
   const bool doomed = claim != nullptr && claim->meta.deleting;
   const bool may_restart = !pod->meta.deleting && !doomed;
+  out.instance = pod->meta.uid;
+  out.disk_doomed = doomed;
   out.disk_lost = out.disk_lost || (doomed && out.state == ProcessState::kDown);
   out.outdated = is_known && may_restart &&
                  pod->meta.Label("controller-revision-hash") != set->update_revision;

@@ -91,7 +91,7 @@ class KubernetesPlatform final : public Platform {
   void Stop(const StopShard& action, Done done);
   void RemoveStoragePod(const std::string& name, Done done);
   void RemoveRouterPod(const std::string& name, Done done);
-  void NewDisk(const std::string& replica, Done done);
+  void NewDisk(const ReplaceDisk& action, Done done);
   void Adopt(CollectionId collection, Done done);
   void Declare(const std::string& name, Done done);
   void ChangeClaim(const std::string& name, Done done);

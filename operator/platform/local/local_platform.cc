@@ -132,6 +132,7 @@ Observed LocalPlatform::Observe(SteadyTime now) {
     if (life.state == ProcessState::kUp) {
       const std::string& version = VersionOf(record.kind);
       process.outdated = (!version.empty() && version != record.version) || life.secured != mounted;
+      process.instance = std::to_string(record.process.pid);
       process.stopping = record.ending != Ending::kNone;
     }
     process.disk_lost = life.corrupt_disk.has_value();
@@ -218,6 +219,11 @@ Status LocalPlatform::FinishEnding(SteadyTime now, ProcessRecord record) {
   switch (record.ending) {
     case Ending::kNone:
       return OkStatus();
+    case Ending::kReplace:
+    case Ending::kEmpty:
+      ETALON_RETURN_IF_ERROR(record.ending == Ending::kEmpty ? records_.EmptyDisk(record)
+                                                             : records_.PutDiskAside(record));
+      [[fallthrough]];
     case Ending::kRestart:
       record.ending = Ending::kNone;
       return Start(now, std::move(record));
@@ -269,6 +275,8 @@ Status LocalPlatform::Do(SteadyTime now, const Action& action) {
   if (const auto* a = std::get_if<ReplaceDisk>(&action)) {
     const auto it = records_.processes().find(a->name);
     if (it == records_.processes().end()) return OkStatus();
+    if (a->instance == std::to_string(it->second.process.pid))
+      return BeginEnding(now, a->name, a->frees_space ? Ending::kEmpty : Ending::kReplace);
     if (IsAlive(it->second.process))
       return FailedPrecondition(Reason::kNone,
                                 a->name + " is still running, so its disk cannot be replaced");

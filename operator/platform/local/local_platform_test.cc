@@ -248,6 +248,27 @@ TEST_F(LocalPlatformTest, ALostDiskIsReplaced) {
       std::filesystem::exists(dir_.path() + "/data/retired/o-shard-0-0-0000000000000007-1"));
 }
 
+TEST_F(LocalPlatformTest, TheDiskOfARunningStorageIsPutAsideOrEmptiedOnceItHasStopped) {
+  Open();
+  ASSERT_TRUE(Start().ok());
+  for (const bool frees_space : {true, false}) {
+    std::filesystem::create_directories(Disk() + "/store");
+    ASSERT_TRUE(ReplaceFile(Disk() + "/store/a", "old").ok());
+    const Process before = Find(platform_->Observe(now_))->process;
+    const ReplaceDisk replace{"o-shard-0-0", before.instance, frees_space};
+    ASSERT_TRUE(platform_->Do(now_, replace).ok());
+    Await([&](const Observed& s) {
+      return Find(s)->process.state == ProcessState::kUp &&
+             Find(s)->process.instance != before.instance;
+    });
+    EXPECT_EQ(Find(platform_->Observe(now_))->process.address, before.address);
+    EXPECT_FALSE(std::filesystem::exists(Disk() + "/store"));
+    EXPECT_NE(std::filesystem::exists(dir_.path() + "/data/retired/o-shard-0-0-0000000000000007-1"),
+              frees_space);
+    EXPECT_FALSE(platform_->Do(now_, replace).ok()) << "the next process has another disk";
+  }
+}
+
 TEST_F(LocalPlatformTest, ACorruptDiskIsTriedAgainOnceACopyIsComplete) {
   Program("exit 5");
   Open();

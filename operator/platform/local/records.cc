@@ -37,12 +37,17 @@ std::string_view Name(Ending ending) {
       return "remove";
     case Ending::kDiscard:
       return "discard";
+    case Ending::kReplace:
+      return "replace";
+    case Ending::kEmpty:
+      return "empty";
   }
   return "";
 }
 
 Ending EndingOf(const std::string& name) {
-  for (const Ending e : {Ending::kRestart, Ending::kRemove, Ending::kDiscard}) {
+  for (const Ending e :
+       {Ending::kRestart, Ending::kRemove, Ending::kDiscard, Ending::kReplace, Ending::kEmpty}) {
     if (Name(e) == name) return e;
   }
   return Ending::kNone;
@@ -248,6 +253,19 @@ std::set<std::uint32_t> Records::ShardsWithDisks() const {
       numbers.insert(*number);
   }
   return numbers;
+}
+
+Status Records::EmptyDisk(const ProcessRecord& record) {
+  std::error_code error;
+  if (!std::filesystem::exists(DiskPath(record.name), error)) return OkStatus();
+  std::filesystem::directory_iterator entry(DiskPath(record.name), error);
+  while (!error && entry != std::filesystem::directory_iterator()) {
+    if (entry->path().filename() != "lost+found") std::filesystem::remove_all(entry->path(), error);
+    if (!error) entry.increment(error);
+  }
+  return error ? Internal(fmt::format("the data directory of {} cannot be emptied: {}", record.name,
+                                      error.message()))
+               : OkStatus();
 }
 
 Status Records::PutDiskAside(const ProcessRecord& record) {

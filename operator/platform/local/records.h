@@ -32,6 +32,8 @@ enum class Ending : std::uint8_t {
   kRestart,  // stopped, then started again
   kRemove,   // stopped, then forgotten; its disk stays where it is
   kDiscard,  // stopped, its disk put aside, then forgotten
+  kReplace,  // stopped, its disk put aside, then started again
+  kEmpty,    // stopped, the files on its disk deleted, then started again
 };
 
 struct ProcessRecord {
@@ -77,6 +79,8 @@ class Records {
   Status RemoveProcess(const std::string& name);
   // Puts the disk of a storage aside; success when there is none.
   Status PutDiskAside(const ProcessRecord& record);
+  // Deletes everything in its directory, which stays because it may be a mount point.
+  Status EmptyDisk(const ProcessRecord& record);
   // The numbers of the shards that have a directory in storage/.
   std::set<std::uint32_t> ShardsWithDisks() const;
 
