@@ -138,6 +138,9 @@ void Admin::Handle(const v1::AdminRequest& request, Done done) {
       return backup_requests_.ReadIndex(
           request.read_index(), deadline,
           Respond(&v1::AdminResponse::mutable_read_index, std::move(done)));
+    case v1::AdminRequest::kSalvage:
+      return shard_.salvage().source().Serve(
+          request.salvage(), Respond(&v1::AdminResponse::mutable_salvage, std::move(done)));
     case v1::AdminRequest::kReadBucket:
       return backup_requests_.ReadBucket(
           request.read_bucket(), Respond(&v1::AdminResponse::mutable_read_bucket, std::move(done)));
@@ -146,7 +149,6 @@ void Admin::Handle(const v1::AdminRequest& request, Done done) {
           request.restore(), Respond(&v1::AdminResponse::mutable_restore, std::move(done)));
     case v1::AdminRequest::kVerify:
     case v1::AdminRequest::kRebuild:
-    case v1::AdminRequest::kSalvage:
     case v1::AdminRequest::kPurge:
     case v1::AdminRequest::kForm:
     case v1::AdminRequest::kSetTimeBack:

@@ -164,6 +164,7 @@ void Node::OnMessage(const NodeName& from, Lane, std::string_view bytes) {
       if (shard_ && !shard_->formed()) shard_->peers().SetTopology(message.topology(), &env_.net);
       return;
     case v1::NodeMessage::kSalvage:
+      return OnSalvage(from, message.salvage());
     case v1::NodeMessage::kFeed:
     case v1::NodeMessage::kReplyFrame:
     case v1::NodeMessage::kAdminReply:
@@ -237,7 +238,8 @@ void Node::OnAdmin(const NodeName& from, const v1::AdminCall& call) {
     if (ours.ok()) shard_->peers().SetAddresses(topology, &env_.net);
     return finish(ours);
   }
-  if (shard_ && (shard_->formed() || request.has_info())) return admin_->Handle(request, answer);
+  if (shard_ && (shard_->formed() || request.has_info() || request.has_salvage()))
+    return admin_->Handle(request, answer);
   if (request.has_info()) {
     v1::AdminResponse out;
     out.mutable_info()->set_replica(identity_.replica);
@@ -245,6 +247,11 @@ void Node::OnAdmin(const NodeName& from, const v1::AdminCall& call) {
     return answer(std::move(out));
   }
   finish(Unformed());
+}
+
+void Node::OnSalvage(const NodeName& from, const v1::SalvageMessage& message) {
+  if (!shard_ || !shard_->salvage().Admit(from, message)) return;
+  if (message.has_request()) shard_->salvage().OnRequest(from, message);
 }
 
 void Node::OnPing(const NodeName& from, const v1::Ping& ping) {

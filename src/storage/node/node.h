@@ -70,6 +70,7 @@ class Node final : private ShardHost, private ReplicaFiles::User {
 
   void OnAdmin(const NodeName& from, const v1::AdminCall& call);
   void OnCalls(const NodeName& from, std::string_view bytes);
+  void OnSalvage(const NodeName& from, const v1::SalvageMessage& message);
   void OnPing(const NodeName& from, const v1::Ping& ping);
   void OnFetchTopology(const NodeName& from, const v1::FetchTopology& request);
   void OnMapRun(const NodeName& from, const v1::MapRun& request);

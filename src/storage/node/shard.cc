@@ -57,6 +57,7 @@ Status Shard::Start() {
 void Shard::Tick() {
   tick_ = node_.env.core.PostAt(node_.Now() + node_.options.tick, [this] { Tick(); });
   proposer_.clock().OnTick();
+  salvage_.source().OnTick();
   if (health_.disk().MeasurementDue(node_.Now())) health_.CheckDisk();
   snapshots_.OnTick(Staleness() < PeerLiveness::kAliveFor, !health_.disk().CheckLocal().ok());
   tables_.OnTick(replica_.raft().NeededAfter(), health_.disk().LogBudget().snapshot);

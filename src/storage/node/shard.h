@@ -23,6 +23,7 @@
 #include "storage/node/membership/replica_state.h"
 #include "storage/node/raft_proposer.h"
 #include "storage/node/replica_health.h"
+#include "storage/node/salvage/shard_salvage.h"
 #include "storage/node/snapshots/shard_snapshots.h"
 #include "storage/node/tables/shard_tables.h"
 
@@ -55,6 +56,7 @@ class Shard final : private consensus::Replica::Owner, private CallHost {
   ShardTables& tables() { return tables_; }
   RaftProposer& proposer() { return proposer_; }
   Calls& calls() { return calls_; }
+  ShardSalvage& salvage() { return salvage_; }
   FeedDriver& feed() { return applier_.feed(); }
   // Only while formed().
   Resharding& resharding() { return applier_.resharding(); }
@@ -87,7 +89,7 @@ class Shard final : private consensus::Replica::Owner, private CallHost {
                     UniqueFunction<void()> resume) override;
   std::size_t GroupSize(std::span<const consensus::Entry> entries) override;
   consensus::AppliedState Applied() override { return replica_.Applied(); }
-  LogIndex CheckpointIndex() override { return checkpointer_.index(); }
+  LogIndex CheckpointIndex() override { return salvage_.LimitTrim(checkpointer_.index()); }
   consensus::LogBudget BudgetForLog() override { return health_.disk().LogBudget(); }
   void OnRole(const consensus::RaftStatus& status) override;
   SendResult SendToMember(MemberId to, Lane lane, std::string bytes) override;
@@ -120,6 +122,7 @@ class Shard final : private consensus::Replica::Owner, private CallHost {
   Calls calls_;
   Applier applier_;
   ShardSnapshots snapshots_;
+  ShardSalvage salvage_{node_, replica_, gate_};
 
   Executor::TimerId tick_ = 0;
   TaskScope tasks_;

@@ -37,7 +37,7 @@ class BadBlocks {
 
  private:
   std::map<std::string, std::vector<KeyRange>> blocks_;
-  const std::vector<KeyRange> none_;
+  std::vector<KeyRange> none_;
   std::string current_;
 };
 

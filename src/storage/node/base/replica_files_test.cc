@@ -57,5 +57,31 @@ TEST(ReplicaFiles, ASnapshotBecomesCurrentOnlyOnceItsLogRecordIsDurable) {
   }
 }
 
+// The generation that the log names is still there, as after a crash during its removal.
+TEST(ReplicaFiles, TheLaterOfASnapshotAndARebuildBecomesCurrent) {
+  for (const std::uint64_t rebuilt_at : {9, 10}) {
+    FilesWorld world;
+    store::StoreSet& stores = world.process->files.stores();
+    const auto create = [&](const std::string& name) {
+      stores.CreateFresh(
+          name, [&](const Result<store::Store*>& fresh) { (*fresh)->Checkpoint(world.Done()); });
+      world.sim.RunFor(std::chrono::seconds(1));
+    };
+    const std::string rebuilt = RebuiltGeneration(LogIndex(rebuilt_at), 1);
+    create(rebuilt);
+    stores.Activate(rebuilt, world.Done());
+    ASSERT_TRUE(world.Await().ok());
+    consensus::Snapshot base = consensus::FirstBase({{MemberId(1)}, {}});
+    base.index = LogIndex(10);
+    base.name = "g-received";
+    create(base.name);
+    ASSERT_TRUE(
+        consensus::WriteBase(world.process->files.log(), base, base.term, world.Done()).ok());
+    ASSERT_TRUE(world.Await().ok());
+    world.Restart();
+    EXPECT_EQ(world.process->files.stores().CurrentName(), rebuilt_at == 10 ? rebuilt : base.name);
+  }
+}
+
 }  // namespace
 }  // namespace etalon::storage::testing

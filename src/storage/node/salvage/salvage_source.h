@@ -1,6 +1,6 @@
 // Serves SalvageRequest from a store and its log, without changing either
 // (docs/internals/damage.md). It needs nothing else of a replica, so it also works on the directory
-// of a stopped one. Core executor only: all reads of the store but one run in the read pool.
+// of a stopped one. Core executor only: it reads the store in the read pool.
 #pragma once
 
 #include <cstddef>
@@ -18,12 +18,9 @@
 #include "engine/store/store.h"
 #include "engine/store/table_format.h"
 #include "env/env.h"
-#include "env/task_scope.h"
 #include "etalon/v1/admin.pb.h"
 
 namespace etalon::storage {
-
-class Replay;
 
 class SalvageSource {
  public:
@@ -43,7 +40,7 @@ class SalvageSource {
     std::function<store::Store*()> store;
     // The last entry that is known to be committed.
     std::function<LogIndex()> commit;
-    // Optional: the store's applied index, for the case that its header cannot be read.
+    // Optional: the store's applied index. Without it, Serve reads the stored header and may wait.
     std::function<std::optional<LogIndex>()> applied = nullptr;
     // Optional: reads the table files that entries name. Without it, their keys are unreadable.
     std::shared_ptr<const store::TableFormat> tables = nullptr;
@@ -79,9 +76,10 @@ class SalvageSource {
  private:
   struct Read;
 
-  Result<Read*> Pin(std::uint64_t id);
-  v1::SalvageResponse Describe(const Read& read) const;
-  Status CheckReachable(const Read& read) const;
+  // Finds or starts a read, and pins it.
+  Result<Read*> Open(std::uint64_t id);
+  Status Pin(Read& read) const;
+  v1::SalvageResponse WithPositions(const Read& read, v1::SalvageResponse response) const;
   // Takes the next step towards the response to the read's request.
   void Advance(Read& read);
   void ReplayNext(Read& read);
@@ -90,8 +88,6 @@ class SalvageSource {
 
   const Context context_;
   std::map<std::uint64_t, std::unique_ptr<Read>> reads_;
-  const store::Store* awaiting_tables_ = nullptr;  // The store whose AwaitTables is pending.
-  TaskScope tasks_;
 };
 
 }  // namespace etalon::storage
