@@ -4,6 +4,9 @@
 //                      file has reserved can be written
 //   $ETALON_DISK.hung  whatever writes or syncs there waits
 //   $ETALON_DISK.trap  a pwrite there waits if it contains this file's bytes; '?' matches any byte
+//   $ETALON_DISK.eio   has lines of "DEVICE INODE OFFSET SIZE"; a pread of them fails with EIO
+#undef _FORTIFY_SOURCE  // It defines pread inline.
+
 #include <dlfcn.h>
 #include <errno.h>
 #include <stdlib.h>
@@ -70,6 +73,21 @@ bool HasRoom(int fd, off_t offset, size_t size) {
          offset + static_cast<off_t>(size) <= st.st_blocks * 512;
 }
 
+// Files are known by their inodes, because a bad sector is bad in every hard link.
+bool Unreadable(int fd, off_t offset, size_t size) {
+  static const std::string flag = Disk() + ".eio";
+  struct stat st {};
+  if (!Exists(flag) || !IsOnDisk(fd) || fstat(fd, &st) != 0) return false;
+  const off_t end = std::min(offset + static_cast<off_t>(size), st.st_size);
+  std::ifstream list(flag);
+  dev_t device = 0;
+  ino_t inode = 0;
+  for (off_t bad = 0, bytes = 0; list >> device >> inode >> bad >> bytes;) {
+    if (device == st.st_dev && inode == st.st_ino && bad < end && offset < bad + bytes) return true;
+  }
+  return false;
+}
+
 template <class Function>
 Function* Next(const char* name) {
   return reinterpret_cast<Function*>(dlsym(RTLD_NEXT, name));
@@ -98,10 +116,22 @@ ssize_t WriteAt(const char* name, int fd, const void* bytes, size_t size, off_t 
   return next(fd, bytes, size, offset);
 }
 
+ssize_t ReadAt(const char* name, int fd, void* bytes, size_t size, off_t offset) {
+  static auto* const next = Next<ssize_t(int, void*, size_t, off_t)>(name);
+  if (Unreadable(fd, offset, size)) return errno = EIO, -1;
+  return next(fd, bytes, size, offset);
+}
+
 }  // namespace
 
 extern "C" {
 
+ssize_t pread(int fd, void* bytes, size_t size, off_t offset) {
+  return ReadAt("pread", fd, bytes, size, offset);
+}
+ssize_t pread64(int fd, void* bytes, size_t size, off64_t offset) {
+  return ReadAt("pread64", fd, bytes, size, offset);
+}
 ssize_t write(int fd, const void* bytes, size_t size) {
   static auto* const next = Next<ssize_t(int, const void*, size_t)>("write");
   WaitWhileHung(fd);

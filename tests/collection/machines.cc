@@ -91,6 +91,16 @@ Machines::Machines() {
 void Machines::SetFull(const std::string& disk, bool full) { SetFlag(disk + ".full", full); }
 void Machines::SetHung(const std::string& disk, bool hung) { SetFlag(disk + ".hung", hung); }
 
+void Machines::FailReads(const std::string& disk, const std::string& file, std::uint64_t offset,
+                         std::uint64_t size) {
+  struct stat st {};
+  ASSERT_EQ(::stat(file.c_str(), &st), 0) << file;
+  std::ofstream(disk + ".eio", std::ios::app)
+      << fmt::format("{} {} {} {}\n", st.st_dev, st.st_ino, offset, size);
+}
+
+void Machines::HealReads(const std::string& disk) { SetFlag(disk + ".eio", false); }
+
 bool Machines::CanCut() {
   static const bool can =
       ::getenv(kInside) != nullptr && Succeeds("iptables --version >/dev/null 2>&1");

@@ -1,7 +1,8 @@
 // Storages as if each had a machine of its own that can go bad: its disk is full, its disk hangs,
-// its network is cut.
+// sectors are unreadable, its network is cut.
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 #include "env/posix/testing/temp_dir.h"
@@ -26,6 +27,11 @@ class Machines {
   // `disk`: as Collection::DiskOf says.
   static void SetFull(const std::string& disk, bool full);
   static void SetHung(const std::string& disk, bool hung);
+  // Reads of these bytes of a file on that disk fail with EIO, until HealReads. The storage may
+  // still have them in its own cache.
+  static void FailReads(const std::string& disk, const std::string& file, std::uint64_t offset,
+                        std::uint64_t size = 512);
+  static void HealReads(const std::string& disk);
 
   // Whether this program is in namespaces of its own, and the packet filter is installed.
   static bool CanCut();
