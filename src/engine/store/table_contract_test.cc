@@ -135,6 +135,8 @@ TEST_F(TableContract, AMissingFileIsDataLoss) {
   for (int attempt = 0; attempt < 2; ++attempt) {
     EXPECT_EQ(owner_.Checkpoint().code(), Code::kDataLoss);
     EXPECT_EQ(owner_.store().Health().code(), Code::kDataLoss);
+    owner_.store().ForgetDamage();
+    EXPECT_EQ(owner_.store().Damage().code(), Code::kDataLoss);
     EXPECT_EQ(owner_.store().Health().reason(), Reason::kCorrupt);
   }
   owner_.CrashAndOpen();

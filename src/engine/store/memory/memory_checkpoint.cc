@@ -29,7 +29,9 @@ class Reader {
     if (size > left_) return Bad("is truncated");
     if (size > buffer_.size() - used_) {
       const std::size_t want = std::max(size, kReadPiece);
-      ETALON_ASSIGN_OR_RETURN(buffer_, disk_.Read(path_, offset_, want));
+      Result<std::string> read = disk_.Read(path_, offset_, want);
+      if (IsUnreadable(read.status())) return Bad("is unreadable");
+      ETALON_ASSIGN_OR_RETURN(buffer_, std::move(read));
       used_ = 0;
       if (buffer_.size() < size) return Bad("is truncated");
     }
@@ -89,9 +91,42 @@ bool AddRecords(std::string_view payload, PersistentMap* map, std::string* last,
     if (*records > 0 && key <= *last) return false;
     *last = key;
     ++*records;
-    map->Put(key, value);
+    if (map != nullptr) map->Put(key, value);
   }
   return true;
+}
+
+// Returns the size of the file. `map` may be null.
+Result<std::uint64_t> ReadFrames(Disk& disk, std::string_view path, PersistentMap* map) {
+  ETALON_ASSIGN_OR_RETURN(const std::uint64_t size, disk.Size(path));
+  Reader reader(disk, path, size);
+  ETALON_RETURN_IF_ERROR(ReadHeader(&reader));
+  std::string last;
+  std::uint64_t records = 0;
+  std::uint32_t crc = 0;
+  for (;;) {
+    ETALON_ASSIGN_OR_RETURN(std::string_view header, reader.Take(kFrameHeader));
+    std::uint32_t length = 0;
+    std::uint32_t stored_crc = 0;
+    GetLe32(&header, &length);
+    GetLe32(&header, &stored_crc);
+    ETALON_ASSIGN_OR_RETURN(std::string_view payload, reader.Take(length));
+    crc = Crc32cExtend(crc, payload);
+    if (crc != stored_crc || payload.empty()) return reader.Bad("has a corrupt frame that ends");
+    const char kind = payload.front();
+    payload.remove_prefix(1);
+    if (kind == kRecords) {
+      if (!AddRecords(payload, map, &last, &records)) {
+        return reader.Bad("has a malformed frame that ends");
+      }
+      continue;
+    }
+    std::uint64_t count = 0;
+    if (kind != kEnd || !GetLe64(&payload, &count) || count != records || reader.left() != 0) {
+      return reader.Bad("has an invalid trailer");
+    }
+    return size;
+  }
 }
 
 }  // namespace
@@ -138,36 +173,15 @@ void CheckpointEncoder::AddFrame(std::string* out) {
 }
 
 Result<PersistentMap> ReadCheckpoint(Disk& disk, std::string_view path) {
-  ETALON_ASSIGN_OR_RETURN(const std::uint64_t size, disk.Size(path));
-  Reader reader(disk, path, size);
-  ETALON_RETURN_IF_ERROR(ReadHeader(&reader));
   PersistentMap map;
-  std::string last;
-  std::uint64_t records = 0;
-  std::uint32_t crc = 0;
-  for (;;) {
-    ETALON_ASSIGN_OR_RETURN(std::string_view header, reader.Take(kFrameHeader));
-    std::uint32_t length = 0;
-    std::uint32_t stored_crc = 0;
-    GetLe32(&header, &length);
-    GetLe32(&header, &stored_crc);
-    ETALON_ASSIGN_OR_RETURN(std::string_view payload, reader.Take(length));
-    crc = Crc32cExtend(crc, payload);
-    if (crc != stored_crc || payload.empty()) return reader.Bad("has a corrupt frame that ends");
-    const char kind = payload.front();
-    payload.remove_prefix(1);
-    if (kind == kRecords) {
-      if (!AddRecords(payload, &map, &last, &records)) {
-        return reader.Bad("has a malformed frame that ends");
-      }
-      continue;
-    }
-    std::uint64_t count = 0;
-    if (kind != kEnd || !GetLe64(&payload, &count) || count != records || reader.left() != 0) {
-      return reader.Bad("has an invalid trailer");
-    }
-    return map;
-  }
+  ETALON_RETURN_IF_ERROR(ReadFrames(disk, path, &map).status());
+  return map;
+}
+
+Result<std::uint64_t> VerifyCheckpoint(Disk& disk, std::string_view path) {
+  ETALON_ASSIGN_OR_RETURN(const std::uint64_t size, disk.Size(path));
+  disk.DropCache(path, 0, size);
+  return ReadFrames(disk, path, nullptr);
 }
 
 }  // namespace etalon::store

@@ -37,5 +37,7 @@ class CheckpointEncoder {
 // The map that the file holds. NOT_FOUND when there is none; DATA_LOSS when it is not whole and
 // right; FAILED_PRECONDITION/NEWER_FORMAT when a newer program wrote it.
 Result<PersistentMap> ReadCheckpoint(Disk& disk, std::string_view path);
+// Only checks the file, past the page cache, and returns its size. The errors are the same.
+Result<std::uint64_t> VerifyCheckpoint(Disk& disk, std::string_view path);
 
 }  // namespace etalon::store

@@ -137,6 +137,7 @@ class MemoryStore final : public Store {
  public:
   MemoryStore(Disk& disk, std::string dir, PersistentMap map)
       : disk_(disk),
+        file_(CheckpointWriter::FilePath(dir)),
         map_(std::move(map)),
         writer_(disk, std::move(dir)),
         checkpoints_([this] { BeginCheckpoint(); }) {}
@@ -190,6 +191,26 @@ class MemoryStore final : public Store {
   }
 
   Status Health() const override { return unreadable_.ok() ? health_ : unreadable_; }
+
+  Status Damage() const override { return unreadable_; }
+
+  // Every checkpoint writes the whole file, so it is also read as one part. All records are in
+  // memory, so a file that cannot be read is written again, and is no damage.
+  void Verify(std::string /*cursor*/, std::uint64_t /*max_bytes*/,
+              UniqueFunction<void(Result<Verified>)> done) override {
+    auto size = std::make_shared<Result<std::uint64_t>>(std::uint64_t{0});
+    disk_.readers().Run(
+        ReadPriority::kLow,
+        [&disk = disk_, path = file_, size] { *size = VerifyCheckpoint(disk, path); },
+        tasks_.Bind([this, size, done = std::move(done)]() mutable {
+          if (size->ok() || !unreadable_.ok()) {
+            return done(Verified{"", size->ok() ? size->value() : 0, unreadable_});
+          }
+          Checkpoint([done = std::move(done)](const Status& written) mutable {
+            written.ok() ? done(Verified()) : done(written);
+          });
+        }));
+  }
 
  private:
   struct QueuedTable {
@@ -263,6 +284,7 @@ class MemoryStore final : public Store {
   }
 
   Disk& disk_;
+  const std::string file_;
   PersistentMap map_;
   Status health_;
   std::deque<QueuedTable> tables_;

@@ -120,6 +120,24 @@ TEST_F(MemoryStoreTest, EveryFlippedBitIsDataLoss) {
   }
 }
 
+TEST_F(MemoryStoreTest, VerifyRewritesOnlyADamagedFile) {
+  Put("a", "1");
+  ASSERT_TRUE(Checkpoint().ok());
+  for (const bool damaged : {false, true}) {
+    if (damaged) disk().FlipBit(kFile, 30, 0);
+    watched_.writing_jobs = 0;
+    std::optional<Result<Store::Verified>> part;
+    store_->Verify("", 1, [&part](Result<Store::Verified> read) { part = std::move(read); });
+    RunUntil([&part] { return part.has_value(); });
+    EXPECT_EQ(part->value().cursor, "");
+    EXPECT_TRUE(part->value().damage.ok());
+    EXPECT_EQ(watched_.writing_jobs > 0, damaged);
+  }
+  Crash();
+  ASSERT_TRUE(Reopen().ok());
+  EXPECT_EQ(*store_->Get("a"), "1");
+}
+
 TEST_F(MemoryStoreTest, AFileThatIsTooShortOrTooLongIsDataLoss) {
   Put("a", "1");
   ASSERT_TRUE(Checkpoint().ok());

@@ -152,55 +152,101 @@ TEST_P(RocksDbDamageTest, Gets) {
   EXPECT_EQ(layered_.ExpectCompleteOrError(read), Expected());
 }
 
-TEST_P(RocksDbDamageTest, ATransientErrorEndsOneIteratorAndIsNotDataLoss) {
+TEST_P(RocksDbDamageTest, ATransientErrorEndsOneIterator) {
   layered_.harness().fs().FailReads(LastDeepestTable(), 0, 1);
   const auto it = NewIterator();
   Output out;
-  EXPECT_EQ(Read(*it, out).code(), Code::kInternal);
+  EXPECT_EQ(Read(*it, out).code(), Code::kDataLoss);
   it->Seek("");
   EXPECT_FALSE(it->Valid());
-  EXPECT_EQ(it->status().code(), Code::kInternal);
+  EXPECT_EQ(it->status().code(), Code::kDataLoss);
 
   EXPECT_TRUE(layered_.store().Health().ok());
   EXPECT_EQ(Dump(layered_.store()), layered_.model());
 }
 
-TEST_P(RocksDbDamageTest, HealthReportsDamageEvenIfTheReaderIgnoresIt) {
+TEST_P(RocksDbDamageTest, DamageIsRecordedEvenIfTheReaderIgnoresIt) {
   FlipBit(LastDeepestTable(), 0);
-  EXPECT_TRUE(layered_.store().Health().ok());
+  EXPECT_TRUE(layered_.store().Damage().ok());
   for (const auto it = NewIterator(); it->Valid();) it->Next();
-  EXPECT_EQ(layered_.store().Health().code(), Code::kDataLoss);
+  EXPECT_EQ(layered_.store().Damage().code(), Code::kDataLoss);
+  EXPECT_TRUE(layered_.store().Health().ok());
+  layered_.store().ForgetDamage();
+  EXPECT_TRUE(layered_.store().Damage().ok());
 }
 
 INSTANTIATE_TEST_SUITE_P(WithChangesInMemory, RocksDbDamageTest, ::testing::Bool());
 
-// All metadata of a table in level 0 is read when the store is opened.
-TEST(RocksDbMetadataDamageTest, TheStoreDoesNotOpenOrIsComplete) {
-  LayeredStore layered(NumberedKey);
-  const LayeredStore::Table& table = layered.tables().front();
-  ASSERT_EQ(table.level, 0) << "the tables of level 0 have range deletions";
-  int rejected = 0;
-  const auto check = [&](Code code) {
-    const Status opened = layered.Reopen();
-    if (opened.ok()) {
-      EXPECT_TRUE(Dump(layered.store()) == layered.model());
-    } else {
-      EXPECT_EQ(opened.code(), code) << opened.ToString();
-      ++rejected;
+// Checks that each read gives the right result or fails. Returns how many gets have failed.
+int ExpectRightOrFailed(LayeredStore& layered) {
+  int failed = 0;
+  const Model& model = layered.model();
+  for (int i = 0; i < LayeredStore::kKeys; i += 9) {
+    const auto expected = model.find(NumberedKey(i));
+    for (const ReadMode mode : {ReadMode::kCached, ReadMode::kBlocking}) {
+      const auto value = layered.store().NewSnapshot()->Read(NumberedKey(i), mode);
+      if (value.ok()) {
+        EXPECT_EQ(value->value_or("none"), expected == model.end() ? "none" : expected->second);
+      } else if (mode == ReadMode::kBlocking) {
+        EXPECT_EQ(value.status().code(), Code::kDataLoss) << value.status().ToString();
+        ++failed;
+      }
     }
-  };
-  const std::uint64_t size = std::filesystem::file_size(table.path);
-  // The step is smaller than the smallest block.
-  for (std::uint64_t offset = table.data_bytes; offset < size; offset += 37) {
-    SCOPED_TRACE(offset);
-    FlipBit(table.path, offset);
-    check(Code::kDataLoss);
-    FlipBit(table.path, offset);
-    layered.harness().fs().FailReads(table.path, offset, 1);
-    check(Code::kInternal);
-    layered.harness().fs().FailReads(table.path, offset, 0);
   }
-  EXPECT_GT(rejected, 0);
+  for (const ReadMode mode : {ReadMode::kCached, ReadMode::kBlocking}) {
+    auto expected = model.begin();
+    const auto it = layered.store().NewSnapshot()->Iterate("", "", mode);
+    for (; it->Valid() && expected != model.end(); it->Next(), ++expected) {
+      if (it->key() != expected->first || it->value() != expected->second) break;
+    }
+    EXPECT_FALSE(it->Valid()) << "a wrong record: " << it->key();
+    if (it->status().ok()) {
+      EXPECT_TRUE(expected == model.end());
+    } else if (mode == ReadMode::kBlocking) {
+      EXPECT_EQ(it->status().code(), Code::kDataLoss) << it->status().ToString();
+    }
+  }
+  return failed;
+}
+
+// Opening the store reads all metadata of a table in level 0, and some of that of other tables.
+TEST(RocksDbMetadataDamageTest, TheStoreOpensAndGivesNoWrongResult) {
+  LayeredStore layered(NumberedKey);
+  ASSERT_EQ(layered.tables().front().level, 0) << "the tables of level 0 have range deletions";
+  for (const LayeredStore::Table& table : {layered.tables().front(), layered.tables().back()}) {
+    int damaged = 0;
+    const std::uint64_t size = std::filesystem::file_size(table.path);
+    // The step is smaller than the smallest block.
+    for (std::uint64_t offset = table.data_bytes; offset < size; offset += 37) {
+      SCOPED_TRACE(offset);
+      FlipBit(table.path, offset);
+      ASSERT_TRUE(layered.Reopen().ok());
+      damaged += layered.store().Damage().ok() ? 0 : 1;
+      const int failed = ExpectRightOrFailed(layered);
+      EXPECT_TRUE(table.level == 0 || failed < 10) << "only the table's key range is affected";
+      FlipBit(table.path, offset);
+    }
+    EXPECT_GT(damaged, 0);
+  }
+}
+
+TEST(RocksDbMetadataDamageTest, ATableIsOpenedOnceItsFaultHasPassed) {
+  LayeredStore layered(NumberedKey);
+  const std::string& path = layered.tables().front().path;
+  const std::uint64_t footer = std::filesystem::file_size(path) - 1;
+  layered.harness().fs().FailReads(path, footer, std::numeric_limits<int>::max());
+  ASSERT_TRUE(layered.Reopen().ok());
+  EXPECT_EQ(layered.store().Damage().code(), Code::kDataLoss);
+  layered.WriteWithoutCheckpoint();
+  EXPECT_TRUE(layered.Checkpoint().ok());
+  EXPECT_GT(ExpectRightOrFailed(layered), 0);
+
+  layered.harness().fs().FailReads(path, footer, 0);
+  layered.store().ForgetDamage();
+  EXPECT_EQ(Dump(layered.store()), layered.model());
+  EXPECT_TRUE(layered.store().Damage().ok());
+  ASSERT_TRUE(layered.Reopen().ok());
+  EXPECT_EQ(Dump(layered.store()), layered.model());
 }
 
 // A compaction that lost the rest of a level would make the loss permanent.
@@ -236,7 +282,7 @@ TEST(ReadGuardTest, ReportsATableThatCannotBeOpened) {
     const std::unique_ptr<rocksdb::Iterator> it(db->NewIterator({}));
     for (it->SeekToFirst(); it->Valid();) it->Next();
   });
-  EXPECT_TRUE(guard.status().IsIOError()) << guard.status().ToString();
+  EXPECT_TRUE(guard.status().IsCorruption()) << guard.status().ToString();
 }
 
 }  // namespace

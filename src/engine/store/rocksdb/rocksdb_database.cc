@@ -13,11 +13,13 @@ namespace etalon::store {
 namespace {
 
 // ReadGuard needs fill_cache in every mode; the cache itself resists bulk reads.
-rocksdb::ReadOptions ToReadOptions(const rocksdb::Snapshot* snapshot, ReadMode mode) {
+rocksdb::ReadOptions ToReadOptions(const Database& database, const rocksdb::Snapshot* snapshot,
+                                   ReadMode mode) {
   rocksdb::ReadOptions options;
   options.snapshot = snapshot;
   if (mode == ReadMode::kCached) {
-    options.read_tier = rocksdb::kBlockCacheTier;
+    // In this tier, a table that is not open gives wrong results. See rocksdb_files.h.
+    if (!database.lacks_tables) options.read_tier = rocksdb::kBlockCacheTier;
     options.max_skippable_internal_keys = kMaxCachedSkips;
   }
   return options;
@@ -63,7 +65,7 @@ class RocksIterator final : public Iterator {
 
  private:
   void Open() {
-    rocksdb::ReadOptions options = ToReadOptions(snapshot_.get(), walk_->mode);
+    rocksdb::ReadOptions options = ToReadOptions(*database_, snapshot_.get(), walk_->mode);
     if (walk_->reverse) options.iterate_lower_bound = &begin_;
     if (!end_.empty()) options.iterate_upper_bound = &end_;
     iterator_.reset(database_->db->NewIterator(options));
@@ -72,7 +74,7 @@ class RocksIterator final : public Iterator {
   template <class Operation>
   void Move(const Operation& operation) {
     if (!status_.ok()) return;
-    const ReadScope scope(walk_->mode);
+    const ReadScope scope(walk_->mode, /*exact=*/database_->damaged());
     // RocksDB counts these for each thread by default.
     const std::uint64_t& tombstones = rocksdb::get_perf_context()->internal_delete_skipped_count;
     const std::uint64_t before = tombstones;
@@ -150,12 +152,18 @@ Status Database::Damage() const {
   return damage_;
 }
 
+void Database::ForgetDamage() {
+  const std::lock_guard lock(mutex_);
+  damage_ = OkStatus();
+  damaged_ = false;
+}
+
 Result<std::optional<std::string>> Database::Get(const rocksdb::Snapshot* snapshot,
                                                  std::string_view key, ReadMode mode) const {
   const ReadScope scope(mode);
   std::string value;
   const rocksdb::Status status =
-      db->Get(ToReadOptions(snapshot, mode), db->DefaultColumnFamily(), ToSlice(key), &value);
+      db->Get(ToReadOptions(*this, snapshot, mode), db->DefaultColumnFamily(), ToSlice(key), &value);
   if (status.IsNotFound()) return std::optional<std::string>();
   if (!status.ok()) return ConvertRead(status, mode);
   return std::optional<std::string>(std::move(value));

@@ -25,11 +25,16 @@ struct Database {
   std::unique_ptr<rocksdb::DB> db;
   // The store has ended, so its owner may have removed the files.
   std::atomic<bool> abandoned = false;
+  // It was opened although the metadata of some table was unreadable. RocksDB tries to open that
+  // table again for each read of its key range.
+  bool lacks_tables = false;
 
-  // Damage that was met once stands, whoever met it: a retry may find a copy of the block in
-  // memory.
+  // Damage that was met once stands until ForgetDamage, whoever met it: a retry may find a copy of
+  // the block in memory.
   Status Convert(const rocksdb::Status& status) const;
   Status Damage() const;
+  bool damaged() const { return damaged_; }
+  void ForgetDamage();
   // The disk does not keep up, as `what` shows.
   Status Behind(const std::string& what) const;
 

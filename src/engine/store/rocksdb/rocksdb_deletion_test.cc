@@ -227,7 +227,7 @@ TEST_F(IdleFaultTest, ACheckpointAndACrash) {
 TEST_F(IdleFaultTest, ADamagedTableIsReportedAndKept) {
   FlipBit(records_table_, 500'000);
   RestartWithIdleCompactions();
-  EXPECT_TRUE(BecomesTrue([this] { return store_->Health().code() == Code::kDataLoss; }));
+  EXPECT_TRUE(BecomesTrue([this] { return store_->Damage().code() == Code::kDataLoss; }));
   FlipBit(records_table_, 500'000);
   ASSERT_TRUE(Reopen().ok());
   ExpectShrinksTo(600'000);

@@ -3,8 +3,10 @@
 #include <rocksdb/file_system.h>
 
 #include <atomic>
+#include <cerrno>
 #include <cstddef>
 #include <string>
+#include <system_error>
 #include <utility>
 
 #include "engine/store/rocksdb/rocksdb_full_disk.h"
@@ -15,6 +17,11 @@ namespace {
 std::optional<ReadMode>& ModeOfThread() {
   thread_local std::optional<ReadMode> mode;
   return mode;
+}
+
+bool& ThreadReadsExactly() {
+  thread_local bool exact = false;
+  return exact;
 }
 
 const PausedReads*& PausedReadsOfThread() {
@@ -52,19 +59,19 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
                          rocksdb::IODebugContext* debug) const override {
     if (ModeOfThread() == ReadMode::kCached) return rocksdb::IOStatus::IOError("not cached");
     PausedReads::BeforeRead(path_);
-    if (file_) return file_->Read(offset, size, options, result, scratch, debug);
+    if (file_) return AsDamage(file_->Read(offset, size, options, result, scratch, debug));
     std::unique_ptr<rocksdb::FSRandomAccessFile> file;
     rocksdb::IOStatus opened = descriptors_->base->NewRandomAccessFile(path_, {}, &file, debug);
-    if (!opened.ok()) return opened;
+    if (!opened.ok()) return AsDamageIfUnreadable(opened);
     file->Hint(kRandom);
-    return file->Read(offset, size, options, result, scratch, debug);
+    return AsDamage(file->Read(offset, size, options, result, scratch, debug));
   }
 
   // After NotSupported, RocksDB reads ahead by itself, with one system call for many blocks.
   rocksdb::IOStatus Prefetch(std::uint64_t offset, std::size_t size,
                              const rocksdb::IOOptions& options,
                              rocksdb::IODebugContext* debug) override {
-    if (ModeOfThread() == ReadMode::kCached) return rocksdb::IOStatus::OK();
+    if (ModeOfThread() == ReadMode::kCached || ThreadReadsExactly()) return rocksdb::IOStatus::OK();
     if (ModeOfThread() == ReadMode::kBulk || !file_) return rocksdb::IOStatus::NotSupported();
     return file_->Prefetch(offset, size, options, debug);
   }
@@ -77,6 +84,18 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
   const std::shared_ptr<Descriptors> descriptors_;
   const std::string path_;
   std::unique_ptr<rocksdb::FSRandomAccessFile> file_;  // Null if no descriptor was available.
+};
+
+// The manifest, or the file that names it.
+class ManifestFile final : public rocksdb::FSSequentialFileOwnerWrapper {
+ public:
+  using FSSequentialFileOwnerWrapper::FSSequentialFileOwnerWrapper;
+
+  rocksdb::IOStatus Read(std::size_t size, const rocksdb::IOOptions& options,
+                         rocksdb::Slice* result, char* scratch,
+                         rocksdb::IODebugContext* debug) override {
+    return AsDamage(target()->Read(size, options, result, scratch, debug));
+  }
 };
 
 class TableFileSystem final : public rocksdb::FileSystemWrapper {
@@ -93,7 +112,16 @@ class TableFileSystem final : public rocksdb::FileSystemWrapper {
     std::unique_ptr<rocksdb::FSRandomAccessFile> file;
     rocksdb::IOStatus status = target()->NewRandomAccessFile(path, options, &file, debug);
     if (status.ok()) *result = std::make_unique<TableFile>(descriptors_, path, std::move(file));
-    return status;
+    return AsDamageIfUnreadable(status);
+  }
+
+  rocksdb::IOStatus NewSequentialFile(const std::string& path, const rocksdb::FileOptions& options,
+                                      std::unique_ptr<rocksdb::FSSequentialFile>* result,
+                                      rocksdb::IODebugContext* debug) override {
+    std::unique_ptr<rocksdb::FSSequentialFile> file;
+    const rocksdb::IOStatus status = target()->NewSequentialFile(path, options, &file, debug);
+    if (status.ok()) *result = std::make_unique<ManifestFile>(std::move(file));
+    return AsDamageIfUnreadable(status);
   }
 
  private:
@@ -102,9 +130,26 @@ class TableFileSystem final : public rocksdb::FileSystemWrapper {
 
 }  // namespace
 
-ReadScope::ReadScope(ReadMode mode) { ModeOfThread() = mode; }
+rocksdb::IOStatus AsDamage(const rocksdb::IOStatus& status) {
+  return status.ok() ? status : rocksdb::IOStatus::Corruption(status.ToString());
+}
 
-ReadScope::~ReadScope() { ModeOfThread().reset(); }
+rocksdb::IOStatus AsDamageIfUnreadable(const rocksdb::IOStatus& status) {
+  if (status.ok()) return status;
+  // RocksDB keeps only the text of the error number.
+  return status.ToString().ends_with(std::generic_category().message(EIO)) ? AsDamage(status)
+                                                                           : status;
+}
+
+ReadScope::ReadScope(ReadMode mode, bool exact) {
+  ModeOfThread() = mode;
+  ThreadReadsExactly() = exact;
+}
+
+ReadScope::~ReadScope() {
+  ModeOfThread().reset();
+  ThreadReadsExactly() = false;
+}
 
 std::optional<ReadMode> ReadScope::Current() { return ModeOfThread(); }
 

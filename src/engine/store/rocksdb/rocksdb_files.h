@@ -8,6 +8,7 @@
 #pragma once
 
 #include <rocksdb/env.h>
+#include <rocksdb/io_status.h>
 
 #include <cstdint>
 #include <functional>
@@ -19,10 +20,17 @@
 
 namespace etalon::store {
 
-// Sets the read mode of this thread for its lifetime. Scopes do not nest.
+// Turns the failure of a read into Corruption. RocksDB reports failed reads and failed writes
+// alike, as IOError, but only the latter end the process.
+rocksdb::IOStatus AsDamage(const rocksdb::IOStatus& status);
+// The same for opening a file, which may also fail for reasons such as a lack of descriptors.
+rocksdb::IOStatus AsDamageIfUnreadable(const rocksdb::IOStatus& status);
+
+// Sets the read mode of this thread for its lifetime. Scopes do not nest. An `exact` scope reads
+// only the blocks that it needs, so that a bad sector does not fail the blocks before it.
 class ReadScope {
  public:
-  explicit ReadScope(ReadMode mode);
+  explicit ReadScope(ReadMode mode, bool exact = false);
   ~ReadScope();
   ReadScope(const ReadScope&) = delete;
   ReadScope& operator=(const ReadScope&) = delete;
@@ -52,7 +60,8 @@ class PausedReads {
 
 // An Env over the files of `base`, in which reads of a table fail in mode kCached, and read ahead
 // into a growing buffer in mode kBulk. Up to `max_open_tables` tables keep a descriptor; any
-// further one is opened for each read. Writes pass through NewFullDiskGuard.
+// further one is opened for each read. Failed reads are Corruption. Writes pass through
+// NewFullDiskGuard.
 std::shared_ptr<rocksdb::Env> NewTableEnv(const rocksdb::Env& base, std::int64_t max_open_tables);
 
 }  // namespace etalon::store

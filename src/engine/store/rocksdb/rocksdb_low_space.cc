@@ -68,7 +68,10 @@ bool LowSpaceCompactor::Update() {
   const bool failed = Now() < retry_at_;
   if (failed) space_.free_bytes = std::min(space_.free_bytes, space_.reserve_bytes);
   const std::shared_ptr<const TableList> tables = catalog_.tables();
-  const bool low = failed || space_.IsLow(*tables) || (active_ && space_.HasSurplusLevel(*tables));
+  halted_ = background_.compactions_with_damage() > 0;
+  if (!halted_) merge_failed_ = false;
+  const bool low =
+      halted_ || failed || space_.IsLow(*tables) || (active_ && space_.HasSurplusLevel(*tables));
   const bool changed = std::exchange(active_, low) != low;
   if (changed) SetAutoCompactions(db_, !low);
   // RocksDB limits level 0 only while its compactions are on.
@@ -85,17 +88,24 @@ bool LowSpaceCompactor::MayRun() const {
 }
 
 bool LowSpaceCompactor::HasSpaceFor(std::uint64_t bytes) const {
-  return MayRun() && bytes <= space_.Limit();
+  return !halted_ && MayRun() && bytes <= space_.Limit();
+}
+
+// Deletes on a full disk, like a trickle of any writes, add a small table with each checkpoint.
+bool LowSpaceCompactor::MergeLevel0() {
+  if (merge_failed_ || catalog_.level0_files() < kLevel0Trigger) return false;
+  const std::uint64_t damaged = background_.compactions_with_damage();
+  const std::uint64_t merge_bytes = std::min(space_.write_buffer_bytes / 4, space_.Limit() / 2);
+  const bool merged = MergeSmallLevel0Tables(db_, merge_bytes);
+  merge_failed_ = background_.compactions_with_damage() > damaged;
+  if (merged) catalog_.Refresh(db_);
+  return merged;
 }
 
 bool LowSpaceCompactor::Step(const TableFilter& wanted) {
   if (!active_ || !MayRun()) return false;
-  // Deletes on a full disk add a small table with each checkpoint.
-  const std::uint64_t merge_bytes = std::min(space_.write_buffer_bytes / 4, space_.Limit() / 2);
-  if (catalog_.level0_files() >= kLevel0Trigger && MergeSmallLevel0Tables(db_, merge_bytes)) {
-    catalog_.Refresh(db_);
-    return true;
-  }
+  if (MergeLevel0()) return true;
+  if (background_.compactions_with_damage() > 0) return false;
   const std::shared_ptr<const TableList> tables = catalog_.tables();
   const bool all_deletions = space_.IsFull() && HasManyDeletions(*tables);
   const std::optional<SmallCompaction> plan =

@@ -1,5 +1,6 @@
 // Replaces RocksDB's compactions with small ones while its own might not fit on the disk. RocksDB
-// would fill the disk, fail, and repeat the same compaction forever.
+// would fill the disk, fail, and repeat the same compaction forever. It would also repeat one that
+// meets damage, so after that only level 0 is merged, until the damage is forgotten.
 #pragma once
 
 #include <rocksdb/db.h>
@@ -46,6 +47,7 @@ class LowSpaceCompactor {
 
  private:
   bool MayRun() const;
+  bool MergeLevel0();
   SteadyTime Now() const;
   void NoteFailures();
   bool AwaitsLinks(const SmallCompaction& plan) const;
@@ -67,6 +69,9 @@ class LowSpaceCompactor {
   bool step_failed_ = false;
   Duration pause_{};
   SteadyTime retry_at_;
+
+  bool halted_ = false;        // A compaction has met damage.
+  bool merge_failed_ = false;  // So has a merge of level 0.
 };
 
 }  // namespace etalon::store

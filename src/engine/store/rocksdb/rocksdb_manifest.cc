@@ -76,6 +76,8 @@ bool LaterUpdateExists(std::string_view file, std::size_t at) {
 
 }  // namespace
 
+bool IsValidManifest(std::string_view bytes) { return !FirstInvalidRecord(bytes); }
+
 bool CutTornManifest(rocksdb::Env& env, const std::string& dir) {
   std::string name;
   if (!rocksdb::ReadFileToString(&env, dir + "/CURRENT", &name).ok()) return false;

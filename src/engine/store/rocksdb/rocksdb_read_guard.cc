@@ -35,8 +35,9 @@ class ReadGuard::Tickers final : public rocksdb::Statistics {
         guard->block_pending_ = false;
         break;
       case rocksdb::NO_FILE_ERRORS:
-        // The cause is unknown and may be a lack of descriptors, so this is not Corruption.
-        if (guard->status_.ok()) guard->status_ = rocksdb::Status::IOError("cannot open a table");
+        // All tables are open from the start, except those with unreadable metadata.
+        if (guard->status_.ok())
+          guard->status_ = rocksdb::Status::Corruption("cannot open a table");
         break;
       default:
         break;

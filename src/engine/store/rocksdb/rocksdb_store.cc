@@ -29,6 +29,7 @@
 #include "engine/store/rocksdb/rocksdb_pacer.h"
 #include "engine/store/rocksdb/rocksdb_read_guard.h"
 #include "engine/store/rocksdb/rocksdb_reclaimer.h"
+#include "engine/store/rocksdb/rocksdb_verifier.h"
 #include "engine/store/rocksdb/rocksdb_writer.h"
 #include "engine/store/rocksdb/worker.h"
 #include "engine/store/table_waiters.h"
@@ -87,6 +88,10 @@ std::size_t RecordCacheBytes(const RocksDbOptions& options) {
   return std::min(options.block_cache_bytes / 8, std::size_t{64} << 20);
 }
 
+rocksdb::Env& BaseEnv(const RocksDbOptions& options) {
+  return options.env != nullptr ? *options.env : *rocksdb::Env::Default();
+}
+
 // What an open database reports to.
 struct Monitors {
   std::shared_ptr<BackgroundState> background;
@@ -109,7 +114,8 @@ class RocksDbStore final : public Store {
         writer_(std::in_place, database_, *monitors_.background, *monitors_.frontiers,
                 options_.pause),
         reclaimer_(std::in_place, *database_->db, *monitors_.catalog, *monitors_.background,
-                   *monitors_.frontiers, options_) {}
+                   *monitors_.frontiers, options_),
+        verifier_(std::in_place, database_, BaseEnv(options_)) {}
 
   ~RocksDbStore() override { CloseDatabase(); }
 
@@ -192,10 +198,33 @@ class RocksDbStore final : public Store {
   }
 
   Status Health() const override {
-    if (Status damage = database_->Damage(); !damage.ok()) return damage;
     if (Status failed = BackgroundError(); !failed.ok()) return failed;
     const bool behind = changes_.bytes() >= kOverloadedBuffers * options_.write_buffer_bytes;
     return behind ? TooMuchWaits() : OkStatus();
+  }
+
+  Status Damage() const override {
+    const BackgroundState& state = *monitors_.background;
+    if (database_->damaged()) return database_->Damage();
+    if (state.compactions_with_damage() > 0) return database_->Convert(state.damage());
+    // An added table that cannot be read is damage for as long as it cannot be ingested.
+    Status failed = BackgroundError();
+    return failed.code() == Code::kDataLoss ? failed : OkStatus();
+  }
+
+  void ForgetDamage() override {
+    monitors_.background->SetDamage(rocksdb::Status::OK());
+    database_->ForgetDamage();
+  }
+
+  void Verify(std::string cursor, std::uint64_t max_bytes,
+              UniqueFunction<void(Result<Verified>)> done) override {
+    reader_.Post([this, cursor = std::move(cursor), max_bytes,
+                  done = tasks_.Bind(std::move(done))]() mutable {
+      core_.Post([part = verifier_->Verify(cursor, max_bytes), done = std::move(done)]() mutable {
+        done(std::move(part));
+      });
+    });
   }
 
   double Pressure() const override {
@@ -241,6 +270,8 @@ class RocksDbStore final : public Store {
     // database open.
     rocksdb::CancelAllBackgroundWork(database_->db.get(), /*wait=*/true);
     flusher_.Stop();
+    reader_.Stop();
+    verifier_.reset();
     reclaimer_.reset();
     writer_.reset();
     database_.reset();
@@ -350,6 +381,8 @@ class RocksDbStore final : public Store {
   std::optional<TableWriter> writer_;  // Only the flusher uses it.
   Worker flusher_;
   std::optional<Reclaimer> reclaimer_;
+  std::optional<FileVerifier> verifier_;  // Only the reader uses it.
+  Worker reader_;
 };
 
 class RocksDbFactory final : public StoreFactory {
@@ -357,7 +390,7 @@ class RocksDbFactory final : public StoreFactory {
   RocksDbFactory(Executor& core, RocksDbOptions options)
       : core_(core),
         options_(std::move(options)),
-        env_(NewTableEnv(BaseEnv(), options_.max_open_tables)),
+        env_(NewTableEnv(BaseEnv(options_), options_.max_open_tables)),
         cache_(NewBlockCache(options_.block_cache_bytes - RecordCacheBytes(options_))) {}
 
   Result<std::unique_ptr<Store>> Open(std::string_view dir, OpenMode mode) override {
@@ -372,7 +405,7 @@ class RocksDbFactory final : public StoreFactory {
                       ReadGuard::Install(rocks), cache_};
     rocks.listeners.push_back(monitors.background);
     rocks.sst_partitioner_factory = monitors.frontiers;
-    monitors.pacer = std::make_shared<CompactionPacer>(BaseEnv(), database->dir, monitors.catalog,
+    monitors.pacer = std::make_shared<CompactionPacer>(BaseEnv(options_), database->dir, monitors.catalog,
                                                        options_.write_buffer_bytes);
     if (options_.paced_compactions) rocks.compaction_filter_factory = monitors.pacer;
     rocksdb::DB* db = nullptr;
@@ -381,8 +414,12 @@ class RocksDbFactory final : public StoreFactory {
     if (opened.IsCorruption() && CutTornManifest(*env_, database->dir)) {
       opened = rocksdb::DB::Open(rocks, database->dir, &db);
     }
+    if (!opened.ok()) {
+      if (!OpenDamaged(rocks, database->dir, opened, &db)) return database->Convert(opened);
+      database->lacks_tables = true;
+      monitors.background->SetDamage(opened);
+    }
     database->db.reset(db);
-    if (!opened.ok()) return database->Convert(opened);
     monitors.catalog->Refresh(*db);
     std::unique_ptr<Store> store =
         std::make_unique<RocksDbStore>(core_, options_, std::move(database), std::move(monitors));
@@ -390,8 +427,16 @@ class RocksDbFactory final : public StoreFactory {
   }
 
  private:
-  rocksdb::Env& BaseEnv() const {
-    return options_.env != nullptr ? *options_.env : *rocksdb::Env::Default();
+  // Opens the database although it cannot open every table. If a table is missing, the manifest may
+  // be outdated, and RocksDB would remove the tables that it does not list.
+  static bool OpenDamaged(rocksdb::Options options, const std::string& dir,
+                          const rocksdb::Status& failure, rocksdb::DB** db) {
+    if (!failure.IsCorruption() || failure.ToString().find("No such file") != std::string::npos) {
+      return false;
+    }
+    options.paranoid_checks = false;
+    options.disable_auto_compactions = true;
+    return rocksdb::DB::Open(options, dir, db).ok();
   }
 
   Executor& core_;

@@ -53,8 +53,8 @@ struct RocksDbOptions {
 // the last checkpoint that was completed. RocksDB's memtable, log and LOG file are not used; Health
 // says what went wrong.
 //
-// Each store owns two threads: one writes checkpoints, one frees the space of deleted
-// records. `core` gets the completions; it must outlive the stores. The end of a Store waits for a
+// Each store owns three threads: one writes checkpoints, one frees the space of deleted records,
+// and one verifies files. `core` gets the completions; it must outlive the stores. The end of a Store waits for a
 // running checkpoint or compaction to notice (on a disk that hangs, for ever), and writes nothing.
 std::unique_ptr<StoreFactory> NewRocksDbFactory(Executor& core, RocksDbOptions options);
 

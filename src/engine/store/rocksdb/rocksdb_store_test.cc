@@ -32,7 +32,7 @@ TEST_F(RocksDbStoreTest, ADamagedTableIsDataLoss) {
   ASSERT_EQ(tables.size(), 1u);
   FlipBit(tables.front(), fs::file_size(tables.front()) / 3);
   ASSERT_TRUE(Reopen().ok());  // the index is whole: only a read finds it
-  EXPECT_TRUE(store_->Health().ok());
+  EXPECT_TRUE(store_->Damage().ok());
   int lost = 0;
   for (int i = 0; i < 200; ++i) {
     const auto value = store_->Get("k" + std::to_string(i));
@@ -42,18 +42,20 @@ TEST_F(RocksDbStoreTest, ADamagedTableIsDataLoss) {
   }
   EXPECT_GT(lost, 0);
   EXPECT_LT(lost, 200);
-  ExpectDamaged(store_->Health());
+  ExpectDamaged(store_->Damage());
+  EXPECT_TRUE(store_->Health().ok());
 
   // An iterator's finding counts as well.
   ASSERT_TRUE(Reopen().ok());
-  EXPECT_TRUE(store_->Health().ok());
+  EXPECT_TRUE(store_->Damage().ok());
   const auto snapshot = store_->NewSnapshot();
   const auto it = snapshot->NewIterator("", "");
   int seen = 0;
   for (; it->Valid(); it->Next()) ++seen;
   EXPECT_LT(seen, 200);
   ExpectDamaged(it->status());
-  ExpectDamaged(store_->Health());
+  ExpectDamaged(store_->Damage());
+  EXPECT_TRUE(store_->Health().ok());
 }
 
 TEST_F(RocksDbStoreTest, WhatIsMissingOrDamagedAtOpenIsDataLoss) {

@@ -64,11 +64,14 @@ class Tombstones {
 
 // A full disk must not stop RocksDB: 7.8 takes no file any more after that, not even after its
 // Resume. It need not: compactions are tried again, and a manifest that was cut is followed by a
-// new one.
+// new one. Nor must damage stop it: the failed compaction has changed nothing.
 void BackgroundState::OnBackgroundError(rocksdb::BackgroundErrorReason reason,
                                         rocksdb::Status* error) {
-  if (error->IsNoSpace() && reason == rocksdb::BackgroundErrorReason::kCompaction) {
-    ++compactions_without_space_;
+  if (reason == rocksdb::BackgroundErrorReason::kCompaction) {
+    if (error->IsCorruption() || error->IsPathNotFound()) {
+      return SetDamage(std::exchange(*error, rocksdb::Status::OK()));
+    }
+    if (error->IsNoSpace()) ++compactions_without_space_;
   }
   SetError(*error);
   if (error->IsNoSpace()) *error = rocksdb::Status::OK();
@@ -101,6 +104,17 @@ void BackgroundState::SetError(const rocksdb::Status& error) {
 rocksdb::Status BackgroundState::error() const {
   const std::lock_guard lock(mutex_);
   return error_;
+}
+
+void BackgroundState::SetDamage(const rocksdb::Status& damage) {
+  const std::lock_guard lock(mutex_);
+  damage_ = damage;
+  compactions_with_damage_ = damage.ok() ? 0 : compactions_with_damage_ + 1;
+}
+
+rocksdb::Status BackgroundState::damage() const {
+  const std::lock_guard lock(mutex_);
+  return damage_;
 }
 
 void BackgroundState::Stop() {
@@ -258,6 +272,13 @@ rocksdb::Status TableWriter::Ingest(const std::string& path, bool numbered, Orig
   options.snapshot_consistency = numbered;
   const rocksdb::ManagedSnapshot snapshot(&db_);
   rocksdb::Status taken = db_.IngestExternalFile({path}, options);
+  if (taken.IsCorruption()) {
+    // To choose a level, RocksDB reads a block of the tables that the file overlaps. Files that
+    // overlap each other go to level 0 without that, and a second link takes no space.
+    static_cast<void>(database_->Convert(taken));
+    options.snapshot_consistency = true;
+    taken = db_.IngestExternalFile({path, path}, options);
+  }
   // The manifest is whole again by now.
   if (taken.ok() && std::exchange(keeps_files_, false)) {
 #if ROCKSDB_MAJOR >= 9

@@ -35,6 +35,11 @@ class BackgroundState final : public rocksdb::EventListener {
   // Whether there is an error. It takes no lock.
   bool failed() const { return failed_; }
   std::uint64_t compactions_without_space() const { return compactions_without_space_; }
+  // The latest read that has failed a compaction, until it is set to OK. It is not an error().
+  void SetDamage(const rocksdb::Status& damage);
+  rocksdb::Status damage() const;
+  // How many such reads have failed since then. It takes no lock.
+  std::uint64_t compactions_with_damage() const { return compactions_with_damage_; }
   // Makes AwaitLevel0 wait, whatever RocksDB reports.
   void SetLevel0Full(bool full);
   // Ends AwaitLevel0 and any checkpoint, now and in the future.
@@ -48,9 +53,11 @@ class BackgroundState final : public rocksdb::EventListener {
   mutable std::mutex mutex_;
   std::condition_variable changed_;
   rocksdb::Status error_;
+  rocksdb::Status damage_;
   std::uint64_t stall_changes_ = 0;
   bool level0_full_ = false;
   std::atomic<std::uint64_t> compactions_without_space_ = 0;
+  std::atomic<std::uint64_t> compactions_with_damage_ = 0;
   std::atomic<bool> failed_ = false;
   std::atomic<bool> stopped_ = false;
 };

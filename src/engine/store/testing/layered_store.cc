@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <optional>
 #include <utility>
 
 #include "common/check.h"
@@ -54,7 +55,7 @@ void FlushToLevel(rocksdb::DB& db, int level) {
 }
 
 // Returns whether the reader failed.
-bool ExpectCompleteOr(Code code, const std::string& path, const LayeredStore::Reader& reader,
+bool ExpectCompleteOrLoss(const std::string& path, const LayeredStore::Reader& reader,
                       const LayeredStore::Output& whole) {
   LayeredStore::Output output;
   const Status status = reader(output);
@@ -64,7 +65,7 @@ bool ExpectCompleteOr(Code code, const std::string& path, const LayeredStore::Re
     EXPECT_EQ(output.size(), whole.size()) << "the status is OK";
     return false;
   }
-  EXPECT_EQ(status.code(), code) << status.ToString();
+  EXPECT_EQ(status.code(), Code::kDataLoss) << status.ToString();
   EXPECT_NE(status.message().find(path), std::string::npos) << status.ToString();
   return true;
 }
@@ -86,6 +87,13 @@ Status LayeredStore::Reopen() {
   Close();
   ETALON_ASSIGN_OR_RETURN(store_, harness_.factory().Open(kLayeredDir, OpenMode::kExisting));
   return OkStatus();
+}
+
+Status LayeredStore::Checkpoint() {
+  std::optional<Status> result;
+  store_->Checkpoint([&result](Status status) { result = std::move(status); });
+  harness_.RunUntil([&result] { return result.has_value(); });
+  return *result;
 }
 
 void LayeredStore::PutEvery(int step, int first, Batch& batch) {
@@ -169,12 +177,14 @@ LayeredStore::Output LayeredStore::ExpectCompleteOrError(const Reader& reader) {
       const std::uint64_t offset = std::min(next, table.data_bytes - 1);
       SCOPED_TRACE(::testing::Message()
                    << table.path << " in level " << table.level << ", offset " << offset);
+      store_->ForgetDamage();  // A damaged store does not read ahead.
       FlipBit(table.path, offset);
-      failures += ExpectCompleteOr(Code::kDataLoss, table.path, reader, whole) ? 1 : 0;
+      failures += ExpectCompleteOrLoss(table.path, reader, whole) ? 1 : 0;
       FlipBit(table.path, offset);
       for (const int times : {1, std::numeric_limits<int>::max()}) {
+        if (times == 1) store_->ForgetDamage();
         harness_.fs().FailReads(table.path, offset, times);
-        failures += ExpectCompleteOr(Code::kInternal, table.path, reader, whole) ? 1 : 0;
+        failures += ExpectCompleteOrLoss(table.path, reader, whole) ? 1 : 0;
         harness_.fs().FailReads(table.path, offset, 0);
       }
     }

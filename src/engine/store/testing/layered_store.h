@@ -39,6 +39,7 @@ class LayeredStore {
 
   void Close() { store_.reset(); }
   Status Reopen();
+  Status Checkpoint();
   // Adds puts, deletes and range deletes that stay in memory.
   void WriteWithoutCheckpoint();
 
