@@ -174,6 +174,11 @@ void StoreSet::OnFreshOpened(Result<std::unique_ptr<Store>> opened, FreshDone do
     return done(Aborted(Reason::kNone, "the generation was discarded"));
   }
   if (!opened.ok()) return done(opened.status());
+  // A store opens although a table is damaged, but such a store must not replace another one.
+  if (const Status damage = opened.value()->Damage(); !damage.ok()) {
+    Retire(std::move(opened).value(), std::exchange(fresh_name_, {}));
+    return done(damage);
+  }
   fresh_ = std::move(opened).value();
   done(fresh_.get());
 }

@@ -162,8 +162,8 @@ Result<std::optional<std::string>> Database::Get(const rocksdb::Snapshot* snapsh
                                                  std::string_view key, ReadMode mode) const {
   const ReadScope scope(mode);
   std::string value;
-  const rocksdb::Status status =
-      db->Get(ToReadOptions(*this, snapshot, mode), db->DefaultColumnFamily(), ToSlice(key), &value);
+  const rocksdb::Status status = db->Get(ToReadOptions(*this, snapshot, mode),
+                                         db->DefaultColumnFamily(), ToSlice(key), &value);
   if (status.IsNotFound()) return std::optional<std::string>();
   if (!status.ok()) return ConvertRead(status, mode);
   return std::optional<std::string>(std::move(value));

@@ -405,8 +405,8 @@ class RocksDbFactory final : public StoreFactory {
                       ReadGuard::Install(rocks), cache_};
     rocks.listeners.push_back(monitors.background);
     rocks.sst_partitioner_factory = monitors.frontiers;
-    monitors.pacer = std::make_shared<CompactionPacer>(BaseEnv(options_), database->dir, monitors.catalog,
-                                                       options_.write_buffer_bytes);
+    monitors.pacer = std::make_shared<CompactionPacer>(
+        BaseEnv(options_), database->dir, monitors.catalog, options_.write_buffer_bytes);
     if (options_.paced_compactions) rocks.compaction_filter_factory = monitors.pacer;
     rocksdb::DB* db = nullptr;
     rocksdb::Status opened = TableWriter::RemoveLeftovers(*env_, database->dir);

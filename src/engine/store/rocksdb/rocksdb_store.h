@@ -54,8 +54,9 @@ struct RocksDbOptions {
 // says what went wrong.
 //
 // Each store owns three threads: one writes checkpoints, one frees the space of deleted records,
-// and one verifies files. `core` gets the completions; it must outlive the stores. The end of a Store waits for a
-// running checkpoint or compaction to notice (on a disk that hangs, for ever), and writes nothing.
+// and one verifies files. `core` gets the completions; it must outlive the stores. The end of a
+// Store waits for a running checkpoint or compaction to notice (on a disk that hangs, for ever),
+// and writes nothing.
 std::unique_ptr<StoreFactory> NewRocksDbFactory(Executor& core, RocksDbOptions options);
 
 // Verifies the checksums of one file of an Export: DATA_LOSS if a table is corrupt. Other files are

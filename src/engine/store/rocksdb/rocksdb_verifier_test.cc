@@ -7,6 +7,7 @@
 
 #include "engine/store/testing/rocksdb_fixture.h"
 #include "engine/store/testing/tables.h"
+#include "env/posix/testing/becomes_true.h"
 
 namespace etalon::store {
 namespace {

@@ -56,7 +56,7 @@ void FlushToLevel(rocksdb::DB& db, int level) {
 
 // Returns whether the reader failed.
 bool ExpectCompleteOrLoss(const std::string& path, const LayeredStore::Reader& reader,
-                      const LayeredStore::Output& whole) {
+                          const LayeredStore::Output& whole) {
   LayeredStore::Output output;
   const Status status = reader(output);
   const auto wrong = std::mismatch(output.begin(), output.end(), whole.begin(), whole.end()).first;
