@@ -158,7 +158,8 @@ void AddLoginOptions(CLI::App* app, TargetOptions* options) {
 }
 
 void AddStatusOptions(CLI::App* sub, Flags* f) {
-  auto* verify = sub->add_flag("--verify", f->verify, "Compare the checksums of the replicas");
+  auto* verify =
+      sub->add_flag("--verify", f->verify, "Check each replica's files, and compare the replicas");
   auto* watch = sub->add_flag("-w,--watch", f->watch,
                               "Show buckets, moves, bytes left and time left until interrupted")
                     ->excludes(verify);

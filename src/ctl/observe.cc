@@ -28,6 +28,16 @@ std::string Colour(std::uint32_t status) {
   return kNames[std::min<std::uint32_t>(status, 3)];
 }
 
+const char* RoleOf(const v1::InfoResponse& info) {
+  if (info.leader()) return "leader";
+  return info.formed() || info.integrity().without_state() ? "follower" : "uninitialized";
+}
+
+const char* DamageOf(const v1::InfoResponse& info) {
+  if (info.integrity().state() == v1::Integrity::INTACT) return "";
+  return info.integrity().state() == v1::Integrity::SUSPECT ? ", SUSPECT" : ", DAMAGED";
+}
+
 Cell Etalon(const Target& target, const v1::InfoResponse& info) {
   if (!info.has_etalon()) return Unknown();
   return Rounded(info.etalon() * static_cast<double>(target.Parts(info)));
@@ -110,6 +120,8 @@ std::string OperatorStatusText(const nlohmann::json& status) {
 
 Status ShowStatus(Target& target, Format format, bool verify) {
   ETALON_RETURN_IF_ERROR(target.Observe());
+  // This comes first, so that the status shows what it has found.
+  const Verdict verdict = verify ? VerifyReplicas(target) : Verdict();
   const nlohmann::json none = nlohmann::json::array();
   const nlohmann::json said = target.OperatorStatus();
   const nlohmann::json conditions = said.value("conditions", none);
@@ -138,6 +150,8 @@ Status ShowStatus(Target& target, Format format, bool verify) {
         r["term"] = replica.info->term();
         r["applied"] = replica.info->applied_index();
         r["status"] = replica.info->status();
+        if (replica.info->has_integrity())
+          r["integrity"] = v1::Integrity::State_Name(replica.info->integrity().state());
         for (const auto& alert : replica.info->alerts())
           r["alerts"].push_back({{"code", alert.code()}, {"text", alert.text()}});
       }
@@ -158,10 +172,12 @@ Status ShowStatus(Target& target, Format format, bool verify) {
       }
       out["routers"].push_back(std::move(r));
     }
-    const Status equal = verify ? VerifyReplicas(target) : OkStatus();
-    if (verify) out["replicasEqual"] = equal.ok();
+    if (verify) {
+      out["replicasEqual"] = verdict.status.ok();
+      out["damagedReplicas"] = verdict.damaged;
+    }
     PrintJson(out);
-    return equal;
+    return verdict.status;
   }
   for (const std::string& shard : target.Shards()) {
     auto leader = target.Leader(shard);
@@ -180,13 +196,10 @@ Status ShowStatus(Target& target, Format format, bool verify) {
         continue;
       }
       const auto& info = *replica.info;
-      std::printf("  %-24s %-9s term %llu, applied %llu, %s\n", replica.name.c_str(),
-                  info.leader()   ? "leader"
-                  : info.formed() ? "follower"
-                                  : "uninitialized",
-                  static_cast<unsigned long long>(info.term()),
+      std::printf("  %-24s %-9s term %llu, applied %llu, %s%s\n", replica.name.c_str(),
+                  RoleOf(info), static_cast<unsigned long long>(info.term()),
                   static_cast<unsigned long long>(info.applied_index()),
-                  Colour(info.status()).c_str());
+                  Colour(info.status()).c_str(), DamageOf(info));
       for (const auto& alert : info.alerts())
         std::printf("    ! %s: %s\n", alert.code().c_str(), alert.text().c_str());
     }
@@ -209,10 +222,9 @@ Status ShowStatus(Target& target, Format format, bool verify) {
     std::printf("data format %u, highest supported %u\n", formats.in_force, formats.supported);
   if (moves) std::printf("\n%s\n", moves->Text().c_str());
   std::fputs(OperatorStatusText(said).c_str(), stdout);
-  if (!verify) return OkStatus();
-  ETALON_RETURN_IF_ERROR(VerifyReplicas(target));
-  std::printf("replicas equal\n");
-  return OkStatus();
+  if (verify && verdict.status.ok()) std::printf("replicas equal\n");
+  std::fflush(stdout);
+  return verdict.status;
 }
 
 Status ShowShards(Target& target, Format format) {

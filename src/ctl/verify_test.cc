@@ -8,6 +8,64 @@
 namespace etalon::ctl {
 namespace {
 
+class FileCheckTest : public ::testing::Test {
+ protected:
+  FileCheckTest() { info_.set_formed(true); }
+
+  v1::Integrity& integrity() { return *info_.mutable_integrity(); }
+  Result<bool> PollAt(int seconds) { return check_.Poll(std::chrono::seconds(seconds)); }
+
+  Status started_;
+  int requests_ = 0;
+  v1::InfoResponse info_;
+  FileCheck check_{{[this] { return ++requests_, started_; }, [this] { return info_; }},
+                   std::chrono::seconds(5)};
+};
+
+TEST_F(FileCheckTest, IgnoresAnEarlierResultAndWaitsWhileThereIsProgress) {
+  integrity().mutable_finished()->set_ended_millis_ago(200'000);
+  for (int second = 0; second < 100; second += 10) {
+    integrity().mutable_running()->set_bytes(second);
+    ASSERT_FALSE(*PollAt(second));
+  }
+  EXPECT_EQ(PollAt(96).status().code(), Code::kDeadlineExceeded);
+  EXPECT_EQ(requests_, 1);
+}
+
+TEST_F(FileCheckTest, ReportsDamageAlthoughTheReplicaIsVerifyingAgain) {
+  integrity().mutable_running();
+  ASSERT_FALSE(*PollAt(0));
+  integrity().set_state(v1::Integrity::DAMAGED);
+  integrity().set_cause("bad block");
+  integrity().mutable_finished()->set_ended_millis_ago(500);
+  EXPECT_EQ(PollAt(1).status().code(), Code::kDataLoss);
+  EXPECT_THAT(PollAt(1).status().message(), ::testing::HasSubstr("bad block"));
+}
+
+TEST_F(FileCheckTest, ReportsDamageInTheLog) {
+  integrity().mutable_finished()->set_damage("bad segment");
+  EXPECT_THAT(PollAt(0).status().message(), ::testing::HasSubstr("bad segment"));
+}
+
+TEST_F(FileCheckTest, AReplicaWithoutItsStateIsDamaged) {
+  started_ = FailedPrecondition(Reason::kUnformed, "no state");
+  info_.set_formed(false);
+  integrity().set_without_state(true);
+  EXPECT_EQ(PollAt(0).status().code(), Code::kDataLoss);
+}
+
+TEST_F(FileCheckTest, AsksAgainAfterARestartButNotForever) {
+  ASSERT_FALSE(*PollAt(0));
+  ASSERT_FALSE(*PollAt(1));
+  EXPECT_EQ(PollAt(2).status().code(), Code::kUnavailable);
+  EXPECT_EQ(requests_, FileCheck::kMaxRequests);
+}
+
+TEST_F(FileCheckTest, SkipsAnOlderStorage) {
+  started_ = Status(Code::kUnimplemented, Reason::kNone, "unknown method");
+  EXPECT_TRUE(*PollAt(0));
+}
+
 // A shard whose leader "a" logs each marker at index 100.
 class MarkedComparisonTest : public ::testing::Test {
  protected:
