@@ -384,6 +384,12 @@ spec:
                     minimum: 1000
                     maximum: 600000
                     description: A leader steps down when its disk completes no log write for this long. Defaults to 1000.
+                  scrubIntervalHours:
+                    type: integer
+                    format: int32
+                    minimum: 0
+                    maximum: 8760
+                    description: Each replica reads all of its files once in this time, to find damage. 0 turns that off. Defaults to 168.
                   resources: &resources
                     type: object
                     description: CPU and memory of the container, as in a Pod. If set, it replaces all default requests and limits.

@@ -139,11 +139,12 @@ struct BackupSpec {
 
 // Fields of spec.storage, and the variables that pass them on. They have no defaults in the CRD, so
 // the pods of a collection that sets none stay as they are.
-inline constexpr std::array<std::pair<const char*, const char*>, 4> kStorageSettings = {{
+inline constexpr std::array<std::pair<const char*, const char*>, 5> kStorageSettings = {{
     {"memoryBudget", "ETALON_MEMORY_BYTES"},
     {"diskReserve", "ETALON_RESERVE_BYTES"},
     {"electionTimeoutMilliseconds", "ETALON_ELECTION_TIMEOUT_MS"},
     {"syncTimeoutMilliseconds", "ETALON_SYNC_TIMEOUT_MS"},
+    {"scrubIntervalHours", "ETALON_SCRUB_INTERVAL_HOURS"},
 }};
 
 struct CollectionSpec {

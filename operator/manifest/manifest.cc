@@ -222,9 +222,9 @@ void ReadZones(YamlReader reader, CollectionSpec* spec) {
 
 void ReadStorage(YamlReader reader, CollectionSpec* spec) {
   spec->storage_image = reader.String("image");
-  for (const char* key :
-       {"dataVolumeClaim", "volumeRetention", "resources", "pod", "antiAffinity", "memoryBudget",
-        "diskReserve", "electionTimeoutMilliseconds", "syncTimeoutMilliseconds"})
+  for (const char* key : {"dataVolumeClaim", "volumeRetention", "resources", "pod", "antiAffinity",
+                          "memoryBudget", "diskReserve", "electionTimeoutMilliseconds",
+                          "syncTimeoutMilliseconds", "scrubIntervalHours"})
     reader.Ignore(key);
   reader.Finish();
 }

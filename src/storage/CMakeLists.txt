@@ -11,6 +11,7 @@ etalon_library(
           node/base/checkpointer.cc node/disk_policy.cc node/expiry_sweeper.cc node/feed_driver.cc node/feed_publisher.cc
           node/node.cc node/raft_proposer.cc node/replica_health.cc node/resharding.cc node/shard.cc node/shard_clock.cc
           node/base/downloader.cc node/base/replica_files.cc node/base/request_budget.cc
+          node/scrubber.cc node/base/scrub_record.cc
           node/membership/bootstrap.cc node/membership/forced_recovery.cc node/membership/history_fence.cc node/base/identity.cc
           node/membership/member_link.cc node/membership/peer_liveness.cc node/membership/peers.cc node/membership/replica_state.cc
           node/membership/raft_gate.cc
@@ -33,6 +34,7 @@ etalon_library(
           node/base/call_host.h node/base/options.h node/base/proposals.h node/base/replica_files.h
           node/base/replica_context.h node/base/replica_parts.h node/base/node_resources.h
           node/base/downloader.h node/base/request_budget.h node/base/stats.h
+          node/scrubber.h node/base/scrub_record.h
           node/membership/bootstrap.h node/membership/forced_recovery.h node/membership/freshness.h node/base/identity.h
           node/membership/member_link.h node/membership/member_names.h node/membership/peer_liveness.h node/membership/peers.h
           node/membership/history_fence.h node/membership/term_watch.h node/membership/replica_state.h node/membership/raft_gate.h
@@ -57,6 +59,7 @@ etalon_library(
         node/expiry_sweeper_test.cc node/resharding_test.cc node/shard_clock_test.cc node/base/replica_files_test.cc
         node/membership/bootstrap_test.cc node/membership/forced_recovery_test.cc node/membership/freshness_test.cc
         node/base/identity_test.cc node/membership/peer_liveness_test.cc node/membership/peers_test.cc
+        node/scrubber_test.cc
         node/reads/checksums_test.cc node/reads/cold_reads_test.cc node/reads/prefetcher_test.cc node/reads/scan_pages_test.cc
         node/reads/scans_test.cc node/reads/expiry_waits_test.cc node/reads/page_read_test.cc node/reads/scan_expiry_test.cc
         node/functions/function_operations_test.cc

@@ -255,6 +255,16 @@ int main(int argc, char** argv) {
                   "A leader steps down when its disk completes no log write for this long")
       ->envname("ETALON_SYNC_TIMEOUT_MS")
       ->check(CLI::Range(1000, 600'000));
+  app.add_option_function<double>(
+         "--scrub-interval-hours",
+         [&flags](double hours) {
+           flags.node.scrub_interval =
+               std::chrono::duration_cast<Duration>(hours * std::chrono::hours(1));
+         },
+         "The scrub reads all tables and the log once in this time; 0 turns it off")
+      ->default_str(std::to_string(flags.node.scrub_interval / std::chrono::hours(1)))
+      ->envname("ETALON_SCRUB_INTERVAL_HOURS")
+      ->check(CLI::Range(0.0, 8760.0));
   app.add_option("--memory-bytes", flags.memory_bytes,
                  "Memory budget, such as 2Gi; at least 256Mi. Defaults to the cgroup's limit, or "
                  "without one to a quarter of the host's memory, but at least 2Gi")

@@ -148,6 +148,8 @@ void Admin::Handle(const v1::AdminRequest& request, Done done) {
       return backup_requests_.Restore(
           request.restore(), Respond(&v1::AdminResponse::mutable_restore, std::move(done)));
     case v1::AdminRequest::kVerify:
+      shard_.scrubber().StartVerification();
+      return done(AdminDone());
     case v1::AdminRequest::kRebuild:
     case v1::AdminRequest::kPurge:
     case v1::AdminRequest::kForm:
@@ -347,6 +349,7 @@ v1::InfoResponse Admin::Info() const {
   out.set_log_bytes(log_.SizeBytes());
   out.set_leader_name(shard_.leader_name());
   if (auto free = env_.disk.FreeBytes(); free.ok()) out.set_free_bytes(*free);
+  shard_.scrubber().Describe(out.mutable_integrity());
   *out.mutable_loop_lag_seconds() = stats_.loop_lag_seconds.ToProto();
   if (!shard_.formed()) return out;
 

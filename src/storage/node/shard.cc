@@ -11,6 +11,7 @@ Shard::Shard(const NodeResources& node)
     : node_(node),
       random_(node.env.random.Fork()),
       context_(node.env.clock, node.env.core, node.env.disk.readers(), node.env.log),
+      scrubber_(node.env, node.options, node.stores, node.log),
       replica_(node),
       gate_(node, replica_, [this] { return health_.DiskTakesWrites(); }),
       checkpointer_(
@@ -58,6 +59,7 @@ void Shard::Tick() {
   tick_ = node_.env.core.PostAt(node_.Now() + node_.options.tick, [this] { Tick(); });
   proposer_.clock().OnTick();
   salvage_.source().OnTick();
+  scrubber_.OnTick();
   if (health_.disk().MeasurementDue(node_.Now())) health_.CheckDisk();
   snapshots_.OnTick(Staleness() < PeerLiveness::kAliveFor, !health_.disk().CheckLocal().ok());
   tables_.OnTick(replica_.raft().NeededAfter(), health_.disk().LogBudget().snapshot);
@@ -197,6 +199,7 @@ bool Shard::Quiet() const { return calls_.idle() && proposer_.idle() && !replica
 
 AlertFacts Shard::Facts() const {
   AlertFacts f = health_.Facts();
+  scrubber_.AddAlerts(&f);
   if (!f.formed) return f;
   resharding().AddAlerts(&f);
   for (const std::string& limit : calls_.RejectingLimits())

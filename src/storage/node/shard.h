@@ -24,6 +24,7 @@
 #include "storage/node/raft_proposer.h"
 #include "storage/node/replica_health.h"
 #include "storage/node/salvage/shard_salvage.h"
+#include "storage/node/scrubber.h"
 #include "storage/node/snapshots/shard_snapshots.h"
 #include "storage/node/tables/shard_tables.h"
 
@@ -52,6 +53,7 @@ class Shard final : private consensus::Replica::Owner, private CallHost {
   const consensus::Replica& replica() const { return replica_.raft(); }
   Peers& peers() { return replica_.peers(); }
   RaftGate& gate() { return gate_; }
+  Scrubber& scrubber() { return scrubber_; }
   ReplicaHealth& health() { return health_; }
   ShardTables& tables() { return tables_; }
   RaftProposer& proposer() { return proposer_; }
@@ -113,6 +115,7 @@ class Shard final : private consensus::Replica::Owner, private CallHost {
   const NodeResources node_;
   Random random_;
   ReplicaContext context_;
+  Scrubber scrubber_;
   ReplicaState replica_;
   RaftGate gate_;
   Checkpointer checkpointer_;
