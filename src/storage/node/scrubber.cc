@@ -243,7 +243,8 @@ void Scrubber::SaveWithin(Duration delay) { save_at_ = std::min(save_at_, Now() 
 void Scrubber::SaveIfDue() {
   if (saving_ || Now() < save_at_ || stores_.Current() == nullptr) return;
   saving_ = true;
-  save_at_ = options_.scrub_interval > Duration::zero() ? Now() + kSaveAgeWithin : SteadyTime::max();
+  save_at_ =
+      options_.scrub_interval > Duration::zero() ? Now() + kSaveAgeWithin : SteadyTime::max();
   record_.age = Now() - passed_at_;
   env_.disk.bulk().Submit(WriteScrubRecord(record_, env_.clock.WallNow()),
                           tasks_.Bind([this](const Status& status) {

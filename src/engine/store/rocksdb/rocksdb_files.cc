@@ -87,7 +87,7 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
 };
 
 // The manifest, or the file that names it.
-class ManifestFile final : public rocksdb::FSSequentialFileOwnerWrapper {
+class ManifestReader final : public rocksdb::FSSequentialFileOwnerWrapper {
  public:
   using FSSequentialFileOwnerWrapper::FSSequentialFileOwnerWrapper;
 
@@ -120,7 +120,7 @@ class TableFileSystem final : public rocksdb::FileSystemWrapper {
                                       rocksdb::IODebugContext* debug) override {
     std::unique_ptr<rocksdb::FSSequentialFile> file;
     const rocksdb::IOStatus status = target()->NewSequentialFile(path, options, &file, debug);
-    if (status.ok()) *result = std::make_unique<ManifestFile>(std::move(file));
+    if (status.ok()) *result = std::make_unique<ManifestReader>(std::move(file));
     return AsDamageIfUnreadable(status);
   }
 

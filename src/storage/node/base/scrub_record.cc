@@ -44,12 +44,11 @@ std::optional<ScrubRecord> ReadScrubRecord(Disk& disk, UnixTime now) {
   std::uint64_t written_at = 0;
   std::uint64_t age = 0;
   ScrubRecord record;
-  const bool valid = GetLe32(&in, &crc) && crc == Crc32c(in) && GetLe32(&in, &format) &&
-                     format == kScrubFormat && GetLe32(&in, &state) &&
-                     state <= v1::Integrity::DAMAGED && GetLe32(&in, &in_log) &&
-                     GetLe64(&in, &written_at) && GetLe64(&in, &age) &&
-                     GetScrubText(&in, &record.generation) && GetScrubText(&in, &record.cause) &&
-                     GetScrubText(&in, &record.position.cursor);
+  const bool valid =
+      GetLe32(&in, &crc) && crc == Crc32c(in) && GetLe32(&in, &format) && format == kScrubFormat &&
+      GetLe32(&in, &state) && state <= v1::Integrity::DAMAGED && GetLe32(&in, &in_log) &&
+      GetLe64(&in, &written_at) && GetLe64(&in, &age) && GetScrubText(&in, &record.generation) &&
+      GetScrubText(&in, &record.cause) && GetScrubText(&in, &record.position.cursor);
   if (!valid) return std::nullopt;
   record.state = static_cast<v1::Integrity::State>(state);
   record.position.in_log = in_log != 0;
