@@ -1,8 +1,8 @@
 etalon_library(
   NAME log
   SANITIZED
-  SOURCES directory.cc extent_read.cc format.cc log.cc recovery.cc segment_read.cc writer.cc
-  HEADERS directory.h extent_read.h format.h log.h recovery.h segment_read.h writer.h
+  SOURCES directory.cc extent_read.cc format.cc log.cc recovery.cc replay.cc segment_read.cc verifier.cc writer.cc
+  HEADERS directory.h extent_read.h format.h log.h recovery.h replay.h segment_read.h verifier.h writer.h
   DEPS common env
-  TESTS corruption_test.cc crash_test.cc format_test.cc log_test.cc long_log_test.cc posix_test.cc space_test.cc
+  TESTS corruption_test.cc crash_test.cc format_test.cc healing_test.cc log_test.cc long_log_test.cc posix_test.cc space_test.cc
   TEST_DEPS env_posix sim_world)

@@ -1,19 +1,14 @@
 #include "engine/log/log.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <utility>
 
-#include "common/bytes.h"
 #include "common/check.h"
 #include "engine/log/recovery.h"
-#include "engine/log/segment_read.h"
 
 namespace etalon::log {
 
 using consensus::Entry;
-using consensus::HardState;
 using consensus::Persist;
 using consensus::Snapshot;
 
@@ -25,29 +20,6 @@ constexpr std::size_t kMaxFetched = 6;
 Status NeedsRebuild(const Status& status) {
   if (status.code() != Code::kDataLoss) return status;
   return DataLoss(status.message() + ". The replica must be rebuilt from its peers");
-}
-
-// The position of a pass of Verify. Its last segment is fixed at the start, since a slow pass might
-// never catch up with the writes.
-struct VerifyCursor {
-  Position next;
-  std::uint32_t last_segment = 0;
-};
-
-std::optional<VerifyCursor> DecodeCursor(std::string_view bytes) {
-  VerifyCursor cursor;
-  const bool valid = GetLe32(&bytes, &cursor.next.segment) &&
-                     GetLe32(&bytes, &cursor.next.offset) && GetLe32(&bytes, &cursor.last_segment);
-  return valid ? std::optional(cursor) : std::nullopt;
-}
-
-std::string EncodeCursor(const VerifyCursor& cursor) {
-  std::string bytes;
-  if (cursor.next.segment > cursor.last_segment) return bytes;
-  PutLe32(&bytes, cursor.next.segment);
-  PutLe32(&bytes, cursor.next.offset);
-  PutLe32(&bytes, cursor.last_segment);
-  return bytes;
 }
 }  // namespace
 
@@ -65,107 +37,47 @@ Result<std::unique_ptr<SegmentedLog>> SegmentedLog::Open(Disk& disk, Executor& e
                            Reason::kInvalidCfg);
   }
   std::unique_ptr<SegmentedLog> log(new SegmentedLog(disk, executor, logger, std::move(options)));
-  const RecoverySink sink{
-      .record = [&](Position record, const Content& content,
-                    std::string_view payload) { return log->Replay(record, content, payload); },
-      .skipped =
-          [&](const SkippedSegment& segment) {
-            ETALON_RETURN_IF_ERROR(log->ReplayStart(segment.start));
-            log->directory_.AddUnscanned(segment.next.base_index, segment.records, segment.bytes);
-            log->slots_.clear();
-            log->hard_state_ = segment.next.hard_state;
-            return OkStatus();
-          },
-      .damaged = [&](std::uint32_t segment,
-                     const Status& damage) { return log->ReplayDamage(segment, damage); }};
-  Result<Found> found = Recover(disk, log->options_.dir, log->options_.verified_segments, sink);
-  const Status replayed = found.ok() ? log->FinishReplay(found->torn_bytes) : found.status();
-  if (!replayed.ok()) return NeedsRebuild(replayed);
+  Result<Tail> tail = log->Load();
+  if (!tail.ok()) return NeedsRebuild(tail.status());
+  const std::uint32_t damaged = log->recovered_.damaged_segment;
   log->writer_ =
       std::make_unique<SegmentWriter>(disk, executor, clock, random, logger, log->options_.dir,
-                                      log->options_.segment_bytes, std::move(found->tail));
+                                      log->options_.segment_bytes, *std::move(tail));
+  log->verifier_ = std::make_unique<SegmentVerifier>(disk, executor, logger, *log->writer_);
+  if (damaged != 0) log->verifier_->NoteDamage(damaged, log->recovered_.damage);
   return log;
 }
 
-Status SegmentedLog::ReplayStart(const Content::Start& start) {
-  if (recovered_.blank || start.reset || end_unknown_) {
-    slots_.clear();
-    directory_.Reset(start.base_index, start.base_term);
-    recovered_.snapshot = start.reset;
-  } else if (start.base_index != Last() || start.base_term != TermAt(Last()) ||
-             (!hard_state_unknown_ && (start.hard_state.term != hard_state_.term ||
-                                       start.hard_state.vote != hard_state_.vote))) {
-    return DataLoss("the segment does not continue the previous one");
-  }
-  hard_state_ = start.hard_state;
-  recovered_.blank = false;
-  end_unknown_ = hard_state_unknown_ = false;
-  return OkStatus();
-}
-
-// The lost records may have held a vote, and may have added or replaced any entries. So nothing
-// that was read before them counts.
-Status SegmentedLog::ReplayDamage(std::uint32_t segment, const Status& damage) {
-  if (!options_.skip_damage) return damage;
-  if (!end_unknown_ && !hard_state_unknown_) recovered_.damage = damage;
-  recovered_.blank = false;
-  recovered_.snapshot.reset();
-  end_unknown_ = hard_state_unknown_ = true;
-  damaged_ = segment;
-  damage_ = recovered_.damage;
-  return OkStatus();
-}
-
-Status SegmentedLog::Replay(Position record, const Content& content, std::string_view payload) {
-  if (content.start) ETALON_RETURN_IF_ERROR(ReplayStart(*content.start));
-  if (content.hard_state) {
-    hard_state_ = *content.hard_state;
-    hard_state_unknown_ = false;
-  }
-  if (!content.entries.empty()) {
-    const LogIndex before(content.entries.front().index.value() - 1);
-    if (std::exchange(end_unknown_, false)) {
-      slots_.clear();
-      directory_.Reset(before, content.prev_term);
-    }
-    if (before > Last()) return DataLoss("entries are missing before this record");
-    if (before < directory_.base()) {
-      // Overwrites entries of a segment that was trimmed away since: what is kept starts here.
-      if (recovered_.snapshot)
-        return DataLoss("an entry precedes the snapshot at the start of the log");
-      slots_.clear();
-      directory_.Reset(before, content.prev_term);
-    }
-    if (TermAt(before) != content.prev_term)
-      return DataLoss("the entry before this record has another term");
-  }
-  Remember(record, std::string(payload));
-  Index(content);
-  Evict();
-  return OkStatus();
-}
-
-Status SegmentedLog::FinishReplay(std::uint64_t torn_bytes) {
-  if (end_unknown_ || hard_state_unknown_) return recovered_.damage;
-  // Every record with entries or a vote was written together with, or after, the hard state that it
-  // needs.
-  if (hard_state_.term < *TermAt(Last()) || hard_state_.commit > Last()) {
-    return DataLoss(
-        fmt::format("{}: the vote record (term {}, commit {}) does not match the last entry (index "
-                    "{}, term {})",
-                    options_.dir, hard_state_.term.value(), hard_state_.commit.value(),
-                    Last().value(), TermAt(Last())->value()));
-  }
-  // Only committed entries are trimmed; the record that said so may have been one without sync.
-  hard_state_.commit = std::max(hard_state_.commit, directory_.base());
-  recovered_.hard_state = hard_state_;
-  recovered_.first = First();
-  recovered_.last = Last();
-  recovered_.torn_bytes = torn_bytes;
-  if (!damage_.ok()) logger_.Warning("log_damaged", {{"why", damage_.message()}});
-  if (torn_bytes != 0)
-    logger_.Info("log_torn_tail_cut", {{"dir", options_.dir}, {"bytes", torn_bytes}});
-  return OkStatus();
+Result<Tail> SegmentedLog::Load() {
+  Replay replay(directory_);
+  const RecoverySink sink{
+      .record =
+          [&](Position record, const Content& content, std::string_view payload) {
+            ETALON_RETURN_IF_ERROR(replay.OnRecord(content));
+            if (First() > Last()) slots_.clear();
+            Remember(record, std::string(payload));
+            Index(content);
+            Evict();
+            return OkStatus();
+          },
+      .skipped =
+          [&](const SkippedSegment& segment) {
+            slots_.clear();
+            return replay.OnSkipped(segment);
+          },
+      .damaged =
+          [&](std::uint32_t segment, const Status& damage) {
+            replay.OnDamage(segment, damage);
+            return options_.skip_damage ? OkStatus() : damage;
+          }};
+  ETALON_ASSIGN_OR_RETURN(Found found,
+                          Recover(disk_, options_.dir, options_.verified_segments, sink));
+  ETALON_ASSIGN_OR_RETURN(recovered_, replay.Finish(options_.dir));
+  hard_state_ = recovered_.hard_state;
+  recovered_.torn_bytes = found.torn_bytes;
+  if (found.torn_bytes != 0)
+    logger_.Info("log_torn_tail_cut", {{"dir", options_.dir}, {"bytes", found.torn_bytes}});
+  return std::move(found.tail);
 }
 
 void SegmentedLog::SetCallbacks(Callbacks callbacks) {
@@ -352,7 +264,7 @@ Status SegmentedLog::Accept(ReadRef read) {
   const Extent& current = directory_.ExtentOf(extent.first);
   if (current.start != extent.start || current.scanned != extent.scanned) return OkStatus();
   if (!read->status().ok()) {
-    NoteDamage(extent.start.segment, read->status());
+    verifier_->NoteDamage(extent.start.segment, read->status());
     return read->status();
   }
   if (!extent.scanned) {
@@ -389,7 +301,7 @@ void SegmentedLog::Fetch(LogIndex index) {
 void SegmentedLog::VerifyNext() {
   const std::optional<LogIndex> next = directory_.NewestUnscanned();
   // The segments before a damaged one will be trimmed with it.
-  if (!next || directory_.ExtentOf(*next).start.segment <= damaged_) return;
+  if (!next || directory_.ExtentOf(*next).start.segment <= DamagedSegment()) return;
   ReadInPool(PrepareRead(*next), ReadPriority::kBackground,
              [this](const Status&) { VerifyNext(); });
 }
@@ -401,15 +313,6 @@ void SegmentedLog::ReadInPool(const ReadRef& read, ReadPriority priority,
       tasks_.Bind([this, read, then = std::move(then)]() mutable { then(Accept(read)); }));
 }
 
-// Damage.
-
-void SegmentedLog::NoteDamage(std::uint32_t segment, const Status& damage) {
-  if (segment <= damaged_) return;
-  damaged_ = segment;
-  damage_ = DataLoss(damage.message());
-  logger_.Warning("log_damaged", {{"why", damage.message()}});
-}
-
 // A member that needs a withheld entry gets a snapshot of the applied state instead.
 Status SegmentedLog::GiveUp(LogIndex index, const Status& failure) {
   if (index < First() || index > Last()) return OkStatus();
@@ -417,34 +320,6 @@ Status SegmentedLog::GiveUp(LogIndex index, const Status& failure) {
   if (index > applied) return NeedsRebuild(failure);
   Withhold(std::min(applied, directory_.LastInExtentOf(index)));
   return OkStatus();
-}
-
-void SegmentedLog::Verify(std::string_view cursor, std::uint64_t max_bytes,
-                          UniqueFunction<void(Result<VerifiedPart>)> done) {
-  VerifyCursor at = DecodeCursor(cursor).value_or(VerifyCursor{{}, writer_->current()});
-  at.next = std::max(at.next, Position{std::max(writer_->oldest_kept(), damaged_ + 1), 0});
-  const std::uint32_t segment = at.next.segment;
-  const std::uint64_t last_sequence = writer_->LastSequenceOf(segment);
-  if (segment > at.last_segment || last_sequence == 0) {
-    return executor_.Post(
-        tasks_.Bind([done = std::move(done)]() mutable { done(VerifiedPart()); }));
-  }
-  SegmentPart part{writer_->Path(segment), writer_->SaltCrcOf(segment), last_sequence,
-                   at.next.offset};
-  auto checked = std::make_shared<CheckedPart>();
-  disk_.readers().Run(
-      ReadPriority::kLow,
-      [&disk = disk_, part = std::move(part), max_bytes, checked] {
-        *checked = CheckPart(disk, part, max_bytes);
-      },
-      tasks_.Bind([this, at, segment, checked, done = std::move(done)]() mutable {
-        // The file may have been removed during the read.
-        const Status status = segment < writer_->oldest_kept() ? OkStatus() : checked->status;
-        if (!status.ok() && status.code() != Code::kDataLoss) return done(status);
-        if (!status.ok()) NoteDamage(segment, status);
-        at.next = checked->next == 0 ? Position{segment + 1, 0} : Position{segment, checked->next};
-        done(VerifiedPart{EncodeCursor(at), checked->bytes, status});
-      }));
 }
 
 void SegmentedLog::FailLater(Status status) {

@@ -42,6 +42,8 @@
 #include "engine/log/directory.h"
 #include "engine/log/extent_read.h"
 #include "engine/log/format.h"
+#include "engine/log/replay.h"
+#include "engine/log/verifier.h"
 #include "engine/log/writer.h"
 #include "env/clock.h"
 #include "env/disk.h"
@@ -49,23 +51,6 @@
 #include "env/task_scope.h"
 
 namespace etalon::log {
-
-// What recovery found. First and Last are those of the log right after Open.
-struct Recovered {
-  // Nothing was ever durable in this log. The owner decides by its identity whether that may be.
-  bool blank = true;
-  consensus::HardState hard_state;
-  // The snapshot that the log starts at; only while nothing after it was trimmed (then First() ==
-  // index + 1). The owner needs it when its own state is older than the snapshot.
-  std::optional<consensus::Snapshot> snapshot;
-  LogIndex first{1};
-  LogIndex last;
-  // Bytes of records at the end that were never durable and are cut off.
-  std::uint64_t torn_bytes = 0;
-  // Not OK if Options::skip_damage has given up the entries before `first`. They may not even be
-  // committed, so the log must not be used unless the owner's durable state covers them.
-  Status damage;
-};
 
 class SegmentedLog final : public consensus::Log {
  public:
@@ -156,22 +141,13 @@ class SegmentedLog final : public consensus::Log {
   // Whether the file of this segment or an earlier one still exists.
   bool Holds(std::uint32_t segment) const { return segment >= writer_->oldest(); }
 
-  // The newest segment in which recovery, a read or Verify has met damage, and that failure. They
-  // are 0 and OK again once its file is removed.
-  std::uint32_t DamagedSegment() const { return Holds(damaged_) ? damaged_ : 0; }
-  Status Damage() const { return Holds(damaged_) ? damage_ : OkStatus(); }
-
-  // Reads the next part of the segments from the device, in the read pool, and checks it. An empty
-  // `cursor` begins a pass over the segments that exist then. A cursor stays valid across restarts.
-  // A part has about `max_bytes`. `done` is called later, and is dropped if the log ends first.
-  struct VerifiedPart {
-    std::string cursor;  // Continues after this part, also if it is damaged. Empty after the last.
-    std::uint64_t bytes = 0;
-    Status damage;  // OK, or the DATA_LOSS of this part, which Damage() reports too.
-  };
-  // It fails if the read does for another reason, and the same cursor may then be used again.
-  void Verify(std::string_view cursor, std::uint64_t max_bytes,
-              UniqueFunction<void(Result<VerifiedPart>)> done);
+  // As in SegmentVerifier. The damage includes what recovery and reads have met.
+  using VerifiedPart = SegmentVerifier::Part;
+  void Verify(std::string_view cursor, std::uint64_t max_bytes, SegmentVerifier::Done done) {
+    verifier_->Verify(cursor, max_bytes, std::move(done));
+  }
+  std::uint32_t DamagedSegment() const { return verifier_->damaged_segment(); }
+  Status Damage() const { return verifier_->damage(); }
 
   // consensus::Log. Read without may_wait reads from the disk in place; should that fail for an
   // entry that is not applied, it answers kAbsent and failed() follows.
@@ -200,10 +176,7 @@ class SegmentedLog final : public consensus::Log {
 
   SegmentedLog(Disk& disk, Executor& executor, Logger& logger, Options options);
 
-  Status ReplayStart(const Content::Start& start);
-  Status Replay(Position record, const Content& content, std::string_view payload);
-  Status ReplayDamage(std::uint32_t segment, const Status& damage);
-  Status FinishReplay(std::uint64_t torn_bytes);
+  Result<Tail> Load();
   void Write(const consensus::Persist& persist, bool must_roll);
   void DropSegmentsBelow(std::uint32_t keep);
   // Adds the entries of the newest record of the cache.
@@ -218,7 +191,6 @@ class SegmentedLog final : public consensus::Log {
   void VerifyNext();
   // Calls `then` with the result of Accept.
   void ReadInPool(const ReadRef& read, ReadPriority priority, UniqueFunction<void(Status)> then);
-  void NoteDamage(std::uint32_t segment, const Status& damage);
   // After a failed read of that entry. Withholds it, or else returns the failure that ends the log.
   Status GiveUp(LogIndex index, const Status& failure);
   void FailLater(Status status);
@@ -230,11 +202,6 @@ class SegmentedLog final : public consensus::Log {
   Callbacks callbacks_;
   UniqueFunction<void(Duration)> sync_observer_;
   Recovered recovered_;
-  // During Open, what no record after the last damage has told yet.
-  bool end_unknown_ = false;
-  bool hard_state_unknown_ = false;
-  std::uint32_t damaged_ = 0;
-  Status damage_;
 
   Directory directory_;
   LogIndex withheld_;
@@ -248,6 +215,7 @@ class SegmentedLog final : public consensus::Log {
   std::vector<ReadRef> lent_;    // Keeps the views of the last Read alive.
 
   std::unique_ptr<SegmentWriter> writer_;
+  std::unique_ptr<SegmentVerifier> verifier_;
   TaskScope tasks_;
 };
 

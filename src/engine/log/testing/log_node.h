@@ -35,7 +35,8 @@ class LogNode {
 
   Status Open() {
     Result<std::unique_ptr<SegmentedLog>> opened =
-        SegmentedLog::Open(env->disk, env->core, env->clock, env->random.Fork(), env->log, options);
+        SegmentedLog::Open(disk != nullptr ? *disk : env->disk, env->core, env->clock,
+                           env->random.Fork(), env->log, options);
     if (!opened.ok()) return opened.status();
     log = std::move(*opened);
     log->SetCallbacks({.ready = [this] { ready = true; },
@@ -51,7 +52,8 @@ class LogNode {
                              if (on_fetched) on_fetched();
                            },
                        .failed = [this](Status status) { failed.push_back(std::move(status)); },
-                       .snapshot_provider = {}});
+                       .snapshot_provider = {},
+                       .applied = [this] { return applied; }});
     return OkStatus();
   }
   void MustOpen() {
@@ -134,6 +136,8 @@ class LogNode {
 
   sim::SimWorld world;
   std::unique_ptr<SegmentedLog> log;
+  Disk* disk = nullptr;  // If set, Open uses it instead of the node's own.
+  LogIndex applied;
   bool ready = false;
   std::uint64_t number = 0;
   std::uint64_t durable = 0;
