@@ -1,6 +1,7 @@
 #include "engine/store/rocksdb/rocksdb_compaction.h"
 
 #include <rocksdb/snapshot.h>
+#include <rocksdb/version.h>
 
 #include <algorithm>
 #include <cstddef>
@@ -20,6 +21,14 @@ std::uint64_t OldestSnapshot(rocksdb::DB& db) {
 void SetAutoCompactions(rocksdb::DB& db, bool enabled) {
   // The option takes effect even if it cannot be saved.
   db.SetOptions({{"disable_auto_compactions", enabled ? "false" : "true"}}).PermitUncheckedError();
+}
+
+void ResumeFileDeletions(rocksdb::DB& db) {
+#if ROCKSDB_MAJOR >= 9
+  db.EnableFileDeletions().PermitUncheckedError();
+#else
+  db.EnableFileDeletions(/*force=*/false).PermitUncheckedError();
+#endif
 }
 
 bool HasSpaceToCompact(rocksdb::DB& db, std::uint64_t bytes) {

@@ -15,6 +15,9 @@ std::uint64_t OldestSnapshot(rocksdb::DB& db);
 // Turns the compactions that RocksDB starts by itself on or off.
 void SetAutoCompactions(rocksdb::DB& db, bool enabled);
 
+// Undoes one DisableFileDeletions.
+void ResumeFileDeletions(rocksdb::DB& db);
+
 // Whether the disk has space for one compaction of a store that keeps at most `bytes`. One that
 // runs out of space would stop the deletes too, and would be repeated.
 bool HasSpaceToCompact(rocksdb::DB& db, std::uint64_t bytes);

@@ -17,6 +17,8 @@ using rocksdb::IOStatus;
 // An empty table takes about a quarter of this.
 constexpr std::uint64_t kEmptyTableBytes = 4096;
 
+thread_local bool refuses_manifest_updates = false;
+
 bool IsManifest(const std::filesystem::path& path) {
   return path.filename().string().starts_with("MANIFEST-");
 }
@@ -28,6 +30,8 @@ class ManifestFile final : public rocksdb::FSWritableFileOwnerWrapper {
 
   IOStatus Append(const rocksdb::Slice& data, const IOOptions& options,
                   IODebugContext* debug) override {
+    if (refuses_manifest_updates && synced_ != 0)
+      return IOStatus::NoSpace("the manifest has ended");
     // RocksDB writes concurrent updates one by one and syncs once. A torn one before an intact one
     // would look like corruption. Until its first sync, the file is not the current manifest.
     if (synced_ != 0 && target()->GetFileSize(options, debug) > synced_) {
@@ -116,6 +120,14 @@ class FullDiskGuard final : public rocksdb::FileSystemWrapper {
 std::shared_ptr<rocksdb::FileSystem> NewFullDiskGuard(
     const std::shared_ptr<rocksdb::FileSystem>& base) {
   return std::make_shared<FullDiskGuard>(base);
+}
+
+void StartNewManifest(rocksdb::DB& db) {
+  for (const bool refuses : {true, false}) {
+    refuses_manifest_updates = refuses;
+    // Setting an option writes an empty update, even if it already has that value.
+    db.SetOptions({{"periodic_compaction_seconds", "0"}}).PermitUncheckedError();
+  }
 }
 
 }  // namespace etalon::store

@@ -6,6 +6,7 @@
 //  * It fails an assertion if a compaction drops all its records and cannot write the empty table.
 #pragma once
 
+#include <rocksdb/db.h>
 #include <rocksdb/file_system.h>
 
 #include <memory>
@@ -17,5 +18,10 @@ namespace etalon::store {
 // most one update of a manifest unsynced, which rocksdb_manifest.h relies on.
 std::shared_ptr<rocksdb::FileSystem> NewFullDiskGuard(
     const std::shared_ptr<rocksdb::FileSystem>& base);
+
+// Tries to make a database on that file system continue in a new manifest, which lists only its
+// current tables. RocksDB 7.8 has no call for this, but does so after a failed update. So an empty
+// update fails as it would on a full disk. Waits for the disk.
+void StartNewManifest(rocksdb::DB& db);
 
 }  // namespace etalon::store

@@ -15,6 +15,7 @@ namespace {
 constexpr std::chrono::milliseconds kFirstReclaimRetry{50};
 constexpr std::chrono::milliseconds kLastReclaimRetry{2000};
 constexpr std::chrono::milliseconds kMeasureSpaceEvery{1000};
+constexpr std::chrono::milliseconds kStepPurgesEvery{100};
 // No compaction starts while these are removed.
 constexpr std::size_t kTablesPerRemoval = 32;
 // A marked table is merged with about ten others, which must free this fraction of `min_bytes`.
@@ -54,7 +55,12 @@ void Reclaimer::Run() {
   std::shared_ptr<const TableList> tables;
   bool retries = false;
   std::chrono::milliseconds pause = kFirstReclaimRetry;
-  while (catalog_.AwaitChange(tables, retries ? pause : kMeasureSpaceEvery)) {
+  const auto timeout = [&] {
+    if (purger_.busy()) return kStepPurgesEvery;
+    return retries ? pause : kMeasureSpaceEvery;
+  };
+  while (catalog_.AwaitChange(tables, timeout())) {
+    purger_.Step();
     const bool switched = low_space_.Update();
     if (!switched && !low_space_.active() && !retries && tables == catalog_.tables()) continue;
     // RocksDB does not report the end of such a compaction.

@@ -22,6 +22,7 @@
 #include "engine/store/rocksdb/rocksdb_catalog.h"
 #include "engine/store/rocksdb/rocksdb_idle_compactor.h"
 #include "engine/store/rocksdb/rocksdb_low_space.h"
+#include "engine/store/rocksdb/rocksdb_purger.h"
 #include "engine/store/rocksdb/rocksdb_store.h"
 
 namespace etalon::store {
@@ -49,6 +50,9 @@ class Reclaimer {
   // Each transfer that arrives takes a checkpoint. A dozen of these small tables would make RocksDB
   // rewrite the whole next level, so this has them merged with each other. Thread-safe.
   void OnTableAdded() { merges_level0_ = true; }
+  // The thread runs its steps too.
+  Purger& purger() { return purger_; }
+  const Purger& purger() const { return purger_; }
 
  private:
   void Run();
@@ -68,6 +72,7 @@ class Reclaimer {
   ReclaimDelay delay_;
   IdleCompactor idle_;
   LowSpaceCompactor low_space_;
+  Purger purger_{db_, catalog_, low_space_};
   std::atomic<bool> merges_level0_ = false;
   std::set<std::pair<std::string, int>> marked_;  // Names and levels of the latest round.
   std::thread thread_;                            // Last, because it uses the other members.

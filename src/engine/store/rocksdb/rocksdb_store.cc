@@ -170,6 +170,27 @@ class RocksDbStore final : public Store {
 
   void Checkpoint(Done done) override { checkpoints_.Add(std::move(done)); }
 
+  void Purge(std::string_view begin, std::string_view end, Done done) override {
+    Checkpoint(tasks_.Bind([this, range = KeyRange{std::string(begin), std::string(end)},
+                            done = std::move(done)](const Status& status) mutable {
+      if (!status.ok()) return done(status);
+      auto finish =
+          tasks_.Bind([this, done = std::move(done)](const rocksdb::Status& purged) mutable {
+            done(database_->Convert(purged));
+          });
+      reclaimer_->purger().Add(
+          std::move(range.begin), std::move(range.end),
+          [&core = core_, finish = std::move(finish)](const rocksdb::Status& purged) mutable {
+            core.Post([finish = std::move(finish), purged]() mutable { finish(purged); });
+          });
+    }));
+  }
+
+  std::string PurgeActivity() const override {
+    std::string activity = reclaimer_->purger().activity();
+    return activity.empty() ? Store::PurgeActivity() : activity;
+  }
+
   void AwaitTables(UniqueFunction<void()> done) override { waiters_.Await(std::move(done)); }
 
   void Export(std::string_view dir, Done done) override {
