@@ -21,7 +21,7 @@ etalon_library(
           node/functions/function_checks.cc node/functions/function_code.cc node/functions/function_job.cc
           node/functions/function_log.cc node/functions/function_reader.cc
           node/functions/function_refs.cc node/functions/function_txn.cc node/functions/functions.cc node/functions/overlay.cc
-          node/calls/change_expiries.cc
+          node/calls/change_expiries.cc node/log_trimmer.cc node/purges.cc
           node/calls/calls.cc node/calls/map_runs.cc node/calls/mutate_results.cc node/calls/replies.cc
           node/salvage/replay.cc node/salvage/replay_store.cc node/salvage/salvage_source.cc node/salvage/shard_salvage.cc
           node/snapshots/file_download.cc node/snapshots/saved_export.cc node/snapshots/shard_snapshots.cc
@@ -44,7 +44,7 @@ etalon_library(
           node/functions/function_checks.h node/functions/function_code.h node/functions/function_job.h
           node/functions/function_log.h node/functions/function_reader.h node/functions/function_scope.h
           node/functions/function_refs.h node/functions/function_txn.h node/functions/functions.h node/functions/overlay.h
-          node/calls/change_expiries.h
+          node/calls/change_expiries.h node/log_trimmer.h node/purges.h
           node/calls/calls.h node/calls/map_runs.h node/calls/mutate_results.h node/calls/replies.h node/calls/write_pacer.h
           node/snapshots/file_download.h node/snapshots/saved_export.h node/snapshots/shard_snapshots.h
           node/snapshots/snapshot_exporter.h node/snapshots/snapshot_context.h node/snapshots/snapshot_importer.h

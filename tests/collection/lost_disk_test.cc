@@ -29,6 +29,11 @@ void Damage(const std::string& path, std::uint64_t offset, std::size_t size) {
   ASSERT_TRUE(file.good()) << path;
 }
 
+// Of the first write of a Load. No checkpoint covers it within the first 40 s.
+std::size_t OffsetOfAWrite(const std::string& segment) {
+  return ReadText(segment).find(Load::RecordKey(1));
+}
+
 std::vector<std::string> FilesBelow(const std::string& dir, const std::string& suffix) {
   std::vector<std::string> out;
   for (const auto& entry : fs::recursive_directory_iterator(dir)) {
@@ -80,8 +85,9 @@ TEST_F(LostDiskTest, DamagedLogSegment) {
   const auto segments = FilesBelow(collection_.DiskOf(replica.name) + "/log", ".seg");
   ASSERT_GE(segments.size(), 2u);
   const std::string file = segments[segments.size() - 2];
-  Damage(file, 200, 1);
-  const std::string bytes = ReadText(file).substr(0, 300);
+  const std::size_t offset = OffsetOfAWrite(file);
+  Damage(file, offset, 1);
+  const std::string bytes = ReadText(file).substr(0, offset + 1);
   collection_.Signal(replica, SIGKILL);
   ExpectReplaced(replica, disk, file, bytes);
   load.AwaitProgress(5);
@@ -152,7 +158,8 @@ TEST(RestoredDisk, TheOnlyReplicaStartsOnAGoodCopy) {
   collection.Signal(replica, SIGSTOP);
   fs::copy(disk, disk + ".copy", fs::copy_options::recursive);
   const auto segments = FilesBelow(disk + "/log", ".seg");
-  Damage(segments.at(segments.size() - 2), 200, 1);
+  const std::string& segment = segments.at(segments.size() - 2);
+  Damage(segment, OffsetOfAWrite(segment), 1);
   collection.Signal(replica, SIGKILL);
   ASSERT_TRUE(collection.Await("the volume is corrupt", [&] {
     return collection.Conditions()["Available"].reason == "MajorityLost";

@@ -218,6 +218,11 @@ std::optional<RequestKey> RequestIds::Walk::Next(LogTime now) {
 
 // ---- the journal
 
+void RequestIds::AddToList(List& list, const RequestKey& key, bool has_result) {
+  list.keys.push_back(key);
+  if (has_result) list.result_groups.push_back(static_cast<std::uint32_t>(GroupOf(key.place)));
+}
+
 void RequestIds::Put(const RequestKey& key, LogTime end, std::string_view result) {
   // Its list stays as long as what it replaces lives, or a start would bring that back.
   LogTime listed_until = std::max(end, Remember(key, end, result));
@@ -227,7 +232,7 @@ void RequestIds::Put(const RequestKey& key, LogTime end, std::string_view result
   }
   if (listed_until != end) listed_later_[key] = listed_until;
   Fresh& fresh = fresh_[listed_until];
-  fresh.list.keys.push_back(key);
+  AddToList(fresh.list, key, !result.empty());
   const bool plain = result.empty() && end == listed_until;
   fresh.bytes += plain ? kSuccess : kResult;
   PutKey(&fresh.bytes, key);
@@ -285,6 +290,18 @@ bool RequestIds::MoreExpiredThan(std::size_t count, LogTime now) const {
   return false;
 }
 
+std::optional<LogTime> RequestIds::EndOfResults(LogIndex index,
+                                                std::optional<std::uint32_t> base_bucket) const {
+  for (auto it = lists_.rbegin(); it != lists_.rend(); ++it) {
+    const std::vector<std::uint32_t>& groups = it->second.result_groups;
+    if (it->first.second > index || groups.empty()) continue;
+    if (!base_bucket || std::ranges::find(groups, *base_bucket) != groups.end()) {
+      return it->first.first;
+    }
+  }
+  return std::nullopt;
+}
+
 std::vector<RequestKey> RequestIds::GivenAfter(LogIndex index,
                                                std::span<const store::KeyRange> ranges) const {
   std::vector<Places> places(ranges.size());
@@ -329,7 +346,7 @@ Status RequestIds::Replay(LogTime end, LogIndex entry, std::string_view in) {
     if (own_end > end.value() || size > in.size()) return Damaged();
     Remember(key, LogTime(own_end), in.substr(0, size));
     in.remove_prefix(size);
-    list.keys.push_back(key);
+    AddToList(list, key, size != 0);
   }
   return OkStatus();
 }
@@ -350,7 +367,7 @@ Status RequestIds::LoadRecords(const store::Snapshot& snapshot) {
       ETALON_ASSIGN_OR_RETURN(const LogTime end, ParseRequestValue(*value, &result));
       if (end != name.second) continue;  // a later result, of another list
       Remember(key, end, result);
-      list.keys.push_back(key);
+      AddToList(list, key, !result.empty());
     }
   }
   return OkStatus();

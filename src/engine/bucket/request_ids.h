@@ -107,6 +107,11 @@ class RequestIds {
   // to `count`.
   bool MoreExpiredThan(std::size_t count, LogTime now) const;
 
+  // When the last list ends that an entry up to `index` has left with a result that is not empty,
+  // and so may contain records. Only results in `base_bucket` count, if it is given.
+  std::optional<LogTime> EndOfResults(LogIndex index,
+                                      std::optional<std::uint32_t> base_bucket) const;
+
   // Replaces what the ID had before.
   void Put(const RequestKey& key, LogTime end, std::string_view result);
   // The results of this range of store keys go with its records. No Put follows in the same entry.
@@ -126,7 +131,8 @@ class RequestIds {
   };
   struct List {
     std::vector<RequestKey> keys;
-    std::size_t records = 0;  // not 0: it is of LoadRecords, and names so many
+    std::vector<std::uint32_t> result_groups;  // Of each key whose result is not empty.
+    std::size_t records = 0;                   // not 0: it is of LoadRecords, and names so many
   };
   struct Fresh {
     List list;
@@ -142,6 +148,7 @@ class RequestIds {
   void Uncount(std::string_view result);
   void EraseResult(Group* group, const RequestKey& key);
   static std::size_t GroupOf(std::uint64_t place) { return place >> 32; }
+  static void AddToList(List& list, const RequestKey& key, bool has_result);
   Group* FindGroup(std::uint64_t place) const;  // null: it would be empty
   // Returns the end that the ID had before, if any.
   LogTime Remember(const RequestKey& key, LogTime end, std::string_view result);

@@ -127,6 +127,9 @@ void Admin::Handle(const v1::AdminRequest& request, Done done) {
       return shard_.Checkpoint([done = std::move(done)](const Status& status) mutable {
         done(status.ok() ? AdminDone() : AdminFailure(status));
       });
+    case v1::AdminRequest::kPurge:
+      return shard_.purges().Handle(request.purge(),
+                                    Respond(&v1::AdminResponse::mutable_purge, std::move(done)));
     case v1::AdminRequest::kChecksum:
       return Checksum(request.checksum(), deadline,
                       Respond(&v1::AdminResponse::mutable_checksum, std::move(done)));
@@ -151,7 +154,6 @@ void Admin::Handle(const v1::AdminRequest& request, Done done) {
       shard_.scrubber().StartVerification();
       return done(AdminDone());
     case v1::AdminRequest::kRebuild:
-    case v1::AdminRequest::kPurge:
     case v1::AdminRequest::kForm:
     case v1::AdminRequest::kSetTimeBack:
     case v1::AdminRequest::kRecover:

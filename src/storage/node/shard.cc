@@ -68,6 +68,7 @@ void Shard::Tick() {
   if (Status health = store().Health(); health.code() == Code::kDataLoss)
     return node_.host.Fatal(health);
   calls_.OnTick();
+  log_trimmer_.OnTick();
   applier_.OnTick();
   ObserveMembers();
   health_.ApplyDiskPolicy();

@@ -19,8 +19,10 @@
 #include "storage/node/base/node_resources.h"
 #include "storage/node/base/replica_context.h"
 #include "storage/node/calls/calls.h"
+#include "storage/node/log_trimmer.h"
 #include "storage/node/membership/raft_gate.h"
 #include "storage/node/membership/replica_state.h"
+#include "storage/node/purges.h"
 #include "storage/node/raft_proposer.h"
 #include "storage/node/replica_health.h"
 #include "storage/node/salvage/shard_salvage.h"
@@ -59,6 +61,7 @@ class Shard final : private consensus::Replica::Owner, private CallHost {
   RaftProposer& proposer() { return proposer_; }
   Calls& calls() { return calls_; }
   ShardSalvage& salvage() { return salvage_; }
+  Purges& purges() { return purges_; }
   FeedDriver& feed() { return applier_.feed(); }
   // Only while formed().
   Resharding& resharding() { return applier_.resharding(); }
@@ -123,6 +126,8 @@ class Shard final : private consensus::Replica::Owner, private CallHost {
   ShardTables tables_;
   RaftProposer proposer_;
   Calls calls_;
+  LogTrimmer log_trimmer_{node_, replica_, checkpointer_};
+  Purges purges_{node_, replica_, log_trimmer_, calls_.budget()};
   Applier applier_;
   ShardSnapshots snapshots_;
   ShardSalvage salvage_{node_, replica_, gate_};

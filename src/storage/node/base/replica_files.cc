@@ -1,7 +1,10 @@
 #include "storage/node/base/replica_files.h"
 
 #include <charconv>
+#include <optional>
 #include <string_view>
+
+#include "engine/bucket/meta_codec.h"
 
 namespace etalon::storage {
 namespace {
@@ -25,7 +28,7 @@ std::string RebuiltGeneration(LogIndex index, std::uint64_t nonce) {
 }
 
 Status ReplicaFiles::Open() {
-  ETALON_RETURN_IF_ERROR(ReopenLog());
+  ETALON_RETURN_IF_ERROR(OpenLog());
   const auto& base = log_->recovered().snapshot;
   stores_ = std::make_unique<store::StoreSet>(env_.disk, factory_, kStoreDir);
   // A received snapshot is complete before the log names it, but the pointer to the current
@@ -35,15 +38,37 @@ Status ReplicaFiles::Open() {
   const bool received = base && base->name != kFormGeneration && !WasRebuiltAfter(pointer, *base);
   // The pointer must not name that generation while a power loss can still undo the log's record.
   if (received) log_->SyncRecovered();
-  return stores_->Open(received ? base->name : "");
+  ETALON_RETURN_IF_ERROR(stores_->Open(received ? base->name : ""));
+  return CheckSkippedLog();
 }
 
 Status ReplicaFiles::ReopenLog() {
+  ETALON_RETURN_IF_ERROR(OpenLog());
+  return CheckSkippedLog();
+}
+
+// Otherwise the replica would forget entries that it has acknowledged.
+Status ReplicaFiles::CheckSkippedLog() const {
+  const log::Recovered& log = log_->recovered();
+  if (log.damage.ok()) return OkStatus();
+  if (const store::Store* store = stores_->Current()) {
+    const Result<std::optional<std::string>> bytes = store->Get(bucket::HeaderKey());
+    v1::StateHeader header;
+    if (bytes.ok() && *bytes && header.ParseFromString(**bytes) &&
+        log_->TermAt(LogIndex(header.applied_index())) == Term(header.applied_term())) {
+      return OkStatus();
+    }
+  }
+  return DataLoss(log.damage.message() + ". The replica must be rebuilt from its peers");
+}
+
+Status ReplicaFiles::OpenLog() {
   log_.reset();
   log::SegmentedLog::Options options;
   options.dir = kLogDir;
   options.segment_bytes = options_.log_segment_bytes;
   options.cache_bytes = options_.log_cache_bytes;
+  options.skip_damage = true;
   ETALON_ASSIGN_OR_RETURN(log_, log::SegmentedLog::Open(env_.disk, env_.core, env_.clock,
                                                         env_.random.Fork(), env_.log, options));
   log_->SetSyncObserver([this](Duration took) { stats_.fsync_seconds.Add(took); });

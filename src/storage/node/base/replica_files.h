@@ -16,6 +16,7 @@ namespace etalon::storage {
 
 inline constexpr char kLogDir[] = "log";
 inline constexpr char kStoreDir[] = "store";
+inline constexpr char kIncomingDir[] = "incoming";  // Snapshots that are being received.
 // The request that bootstrapped this replica, and the store generation that was made from it.
 inline constexpr char kFormFile[] = "FORM";
 inline constexpr char kFormGeneration[] = "g-form";
@@ -41,7 +42,8 @@ class ReplicaFiles {
   ReplicaFiles(Env& env, const NodeOptions& options, store::StoreFactory& factory, Stats& stats)
       : env_(env), options_(options), factory_(factory), stats_(stats) {}
 
-  // Both read the disk synchronously, and invalidate references to what they reopen.
+  // Both read the disk synchronously, and invalidate references to what they reopen. They
+  // skip damage in the part of the log that the store has applied.
   Status Open();
   Status ReopenLog();
   // The log submits no more jobs to the disk, and must be reopened before its next use.
@@ -52,6 +54,9 @@ class ReplicaFiles {
   store::StoreSet& stores() const { return *stores_; }
 
  private:
+  Status OpenLog();
+  Status CheckSkippedLog() const;
+
   Env& env_;
   const NodeOptions& options_;
   store::StoreFactory& factory_;

@@ -27,7 +27,9 @@ class RequestBudget {
   // Whether a reservation that may not be needed would leave plenty for those that are.
   bool HasSpare(std::uint64_t result_bytes) const;
   void Release(std::uint64_t bytes) { reserved_bytes_ -= bytes; }
-  // After a rejection, it proposes entries until the expired results are removed.
+  // On a leader, proposes entries from now on until the expired results are removed. A rejection
+  // does that too.
+  void RemoveExpired();
   void OnTick();
 
   // The memory that large results may take now.
@@ -37,7 +39,6 @@ class RequestBudget {
   // The weight of the IDs and their small results, and the memory that they leave.
   std::uint64_t IdWeight() const;
   std::uint64_t FreeBytes() const;
-  void RemoveExpired();
 
   const ReplicaView& replica_;
   Proposer& proposer_;

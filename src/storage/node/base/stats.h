@@ -30,6 +30,7 @@ struct Stats {
       {"transfers_in_aborted", 0},
       {"transfers_in_bytes", 0},
       {"gc_bytes", 0},
+      {"damaged_log_segments", 0},
       {"foreign_messages", 0},
       {"malformed_messages", 0},
       {"unexpected_messages", 0},

@@ -104,7 +104,7 @@ class Calls : private ColdReads::Owner, private Functions::Owner {
   std::uint64_t open_writes() const { return open_writes_; }
   const Scans& scans() const { return reads_.scans(); }
   Functions& functions() { return functions_; }
-  const RequestBudget& budget() const { return budget_; }
+  RequestBudget& budget() { return budget_; }
   // The error messages of the limits that have rejected a write within kRejectionAlertFor.
   std::vector<std::string> RejectingLimits() const { return rejections_.All(context_.Now()); }
 

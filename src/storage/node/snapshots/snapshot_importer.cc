@@ -11,7 +11,6 @@
 namespace etalon::storage {
 namespace {
 
-constexpr std::string_view kIncomingDir = "incoming";
 // The leader's store may have shrunk meanwhile.
 constexpr Duration kRetryWithoutSpace = std::chrono::minutes(1);
 
