@@ -4,7 +4,7 @@ etalon_library(
           kubernetes_platform.cc live_output.cc local_platform.cc manifest_edit.cc observe.cc ordered_writer.cc
           output.cc plan.cc progress_bar.cc release.cc report.cc resharding.cc schema.cc target.cc verify.cc watch.cc
           login.cc open_target.cc secret_files.cc top.cc untyped_write.cc
-          delete_range.cc import_findings.cc record_output.cc scan.cc truncate.cc
+          delete_range.cc import_findings.cc purge.cc record_output.cc scan.cc truncate.cc
           recovery/abandon.cc recovery/recover.cc recovery/repair_buckets.cc recovery/repair_output.cc
           recovery/target_cluster.cc
   HEADERS bucket.h change.h commands.h connections.h live_output.h manifest_edit.h ordered_writer.h output.h platform.h

@@ -84,7 +84,14 @@ Status Scan(Target& target, Format format, const v1::Target& key, const std::str
 Status DeleteRange(Target& target, Format format, const v1::Target& key, const std::string& space,
                    const DeleteRangeOptions& options);
 // Deletes the sharding key's records in all spaces. `keyless` is as in DeleteRangeOptions.
-Status Erase(Target& target, Format format, const v1::Target& key, bool keyless);
+// With `purge_wait`, a Purge of the key follows.
+Status Erase(Target& target, Format format, const v1::Target& key, bool keyless,
+             std::optional<Duration> purge_wait);
+
+// ---- purge.cc ----
+// Returns once no replica's files hold what was deleted or overwritten before, of one sharding key
+// or of all. UNAVAILABLE, with the replicas that are left, after `wait` without progress.
+Status Purge(Target& target, Format format, const std::optional<v1::Target>& key, Duration wait);
 
 // ---- truncate.cc ----
 // Deletes every record that the space has at the start. It is not atomic, but safe to repeat.

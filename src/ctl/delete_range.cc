@@ -39,10 +39,14 @@ Status DeleteRange(Target& target, Format format, const v1::Target& key, const s
   return RunRangeDelete(target, format, key, change, options.keyless);
 }
 
-Status Erase(Target& target, Format format, const v1::Target& key, bool keyless) {
+Status Erase(Target& target, Format format, const v1::Target& key, bool keyless,
+             std::optional<Duration> purge_wait) {
   api::v1::Change change;
   change.set_delete_all(true);
-  return RunRangeDelete(target, format, key, change, keyless);
+  if (!purge_wait) return RunRangeDelete(target, format, key, change, keyless);
+  // The purge prints the only JSON value.
+  ETALON_RETURN_IF_ERROR(RunRangeDelete(target, Format::kTable, key, change, keyless));
+  return Purge(target, format, key, *purge_wait).Annotate("the records are deleted");
 }
 
 }  // namespace etalon::ctl

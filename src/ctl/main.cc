@@ -39,6 +39,8 @@ struct Flags {
   bool verify = false, watch = false, yes = false, dry_run = false;
   bool allow_behind = false, create_empty = false;
   double wait_seconds = repair::kDefaultTimeout.count();
+  bool purge = false;
+  double purge_wait_seconds = 120;
   KubectlOptions kubernetes;
   GetOptions get;
   WriteOptions write;
@@ -219,6 +221,13 @@ void AddRecoveryCommands(const auto& add, Flags& f) {
       "Delete or displace what may be the newest copy, or create a lost bucket empty");
 }
 
+CLI::Option* AddPurgeWaitOption(CLI::App* sub, Flags* f) {
+  return sub
+      ->add_option("--wait", f->purge_wait_seconds,
+                   "Seconds to wait for a purge that makes no progress (default: 120)")
+      ->check(CLI::Range(1.0, 86400.0));
+}
+
 // `with_key` passes the parsed sharding key to a command's function.
 void AddDeleteCommands(const auto& add, const auto& with_key, Flags& f) {
   CLI::App* one =
@@ -237,12 +246,30 @@ void AddDeleteCommands(const auto& add, const auto& with_key, Flags& f) {
   range->add_option("shard-key", f.key, "Sharding key")->required();
   AddDeleteRangeOptions(range, &f.delete_range);
 
-  CLI::App* all = add("erase", "Atomically delete a sharding key's records in all spaces",
-                      with_key([&f](Target& t, Format o, const v1::Target& k) {
-                        return Erase(t, o, k, f.delete_range.keyless);
-                      }));
+  CLI::App* all =
+      add("erase", "Atomically delete a sharding key's records in all spaces",
+          with_key([&f](Target& t, Format o, const v1::Target& k) {
+            return Erase(t, o, k, f.delete_range.keyless,
+                         f.purge ? std::optional(FromSeconds(f.purge_wait_seconds)) : std::nullopt);
+          }));
   all->add_option("shard-key", f.key, "Sharding key")->required();
   AddKeylessOption(all, &f.delete_range.keyless);
+  CLI::Option* then_purge =
+      all->add_flag("--purge", f.purge, "Also remove them from the files of all replicas");
+  AddPurgeWaitOption(all, &f)->needs(then_purge);
+
+  CLI::App* purge =
+      add("purge", "Remove deleted and overwritten records from the files of all replicas",
+          [&f](Target& t, Format o) -> Status {
+            std::optional<v1::Target> key;
+            if (!f.key.empty()) {
+              ETALON_ASSIGN_OR_RETURN(key, ParseKey(t, f.key));
+            }
+            return Purge(t, o, key, FromSeconds(f.purge_wait_seconds));
+          });
+  purge->add_option("shard-key", f.key, "Sharding key (default: all, which rewrites every table)")
+      ->check(NotEmpty());
+  AddPurgeWaitOption(purge, &f);
 
   CLI::App* space = add("truncate", "Delete all records of a space, bucket by bucket",
                         [&f](Target& t, Format o) { return Truncate(t, o, f.space, f.yes); });
