@@ -501,19 +501,7 @@ void Replica::TransferLeadership(MemberId to, Deadline deadline,
 
 void Replica::WatchHandover(SteadyTime now) {
   if (!handover_) return;
-  const RaftStatus at = status();
-  if (at.role == Role::kLeader) handover_->led_at = now;
-  std::optional<Status> end;
-  if (at.term > handover_->term && at.leader) {
-    end = at.leader == handover_->to ? OkStatus()
-                                     : Aborted(Reason::kNone, "another replica was elected");
-  } else if (at.role == Role::kLeader && !at.transferee) {
-    end = Aborted(Reason::kNone, "the target replica did not become leader in time");
-  } else if (at.role != Role::kLeader && now - handover_->led_at >= LongestElectionTimeout()) {
-    end = Aborted(Reason::kNone, "no successor was elected in time");
-  } else if (handover_->deadline.Passed(now)) {
-    end = DeadlineExceeded("the target replica did not become leader in time");
-  }
+  std::optional<Status> end = handover_->Observe(status(), now, LongestElectionTimeout());
   if (!end) return;
   Handover ended = *std::move(std::exchange(handover_, std::nullopt));
   ended.done(*std::move(end));

@@ -25,6 +25,7 @@
 #include "common/unique_function.h"
 #include "engine/consensus/apply_queue.h"
 #include "engine/consensus/consensus.h"
+#include "engine/consensus/handover.h"
 #include "engine/consensus/lease.h"
 #include "engine/consensus/log_retention.h"
 #include "engine/consensus/message_sender.h"
@@ -198,13 +199,6 @@ class Replica {
   bool stalled() const { return stalled_; }  // no ticks: the disk hangs, or Apply failed
 
  private:
-  struct Handover {
-    MemberId to;
-    Term term;
-    SteadyTime led_at;  // when it was still seen to lead
-    Deadline deadline;
-    UniqueFunction<void(Status)> done;
-  };
   struct Incoming {
     enum class Phase { kReceiving, kFinishing, kFinished, kInstalling, kPersisting };
     Offer offer;
