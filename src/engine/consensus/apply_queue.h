@@ -43,6 +43,13 @@ class ApplyQueue {
   void Pop(std::size_t entries) {
     entries_ = entries_.subspan(entries);
     ready_ = false;
+    backoff_ticks_ = 0;
+  }
+  // A snapshot has replaced the state, and with it the entries and whatever kept them back.
+  void Clear() {
+    Reset();
+    backoff_ticks_ = retry_ticks_ = 0;
+    halted_ = false;
   }
 
   // The next group waits until EndWait is called with the result, and is then ready().
@@ -58,13 +65,34 @@ class ApplyQueue {
   bool ready() const { return ready_; }
   const std::optional<SteadyTime>& waiting_since() const { return waiting_since_; }
 
+  // The next group needs data that cannot be read. It is tried again after a growing pause.
+  void OnUnreadable() {
+    retry_ticks_ = backoff_ticks_ = std::clamp<std::uint32_t>(2 * backoff_ticks_, 1, kMaxTicks);
+  }
+  void OnTick() { retry_ticks_ -= std::min<std::uint32_t>(retry_ticks_, 1); }
+  // Nothing is applied until Clear.
+  void Halt() { halted_ = true; }
+  void SetPaused(bool paused) { paused_ = paused; }
+  bool paused() const { return paused_; }
+  // One of the three above keeps the replica from applying its log.
+  bool suspended() const { return paused_ || halted_ || backoff_ticks_ != 0; }
+  bool runnable() const {
+    return !empty() && !waiting_since_ && !paused_ && !halted_ && retry_ticks_ == 0;
+  }
+
  private:
+  static constexpr std::uint32_t kMaxTicks = 64;
+
   std::span<const Entry> entries_;
   std::vector<Entry> owned_;
   std::vector<std::string> data_;
   std::optional<SteadyTime> waiting_since_;
   std::uint64_t wait_ = 0;
   bool ready_ = false;
+  std::uint32_t backoff_ticks_ = 0;  // Not 0 from a failure until the group is applied.
+  std::uint32_t retry_ticks_ = 0;
+  bool halted_ = false;
+  bool paused_ = false;
 };
 
 }  // namespace etalon::consensus

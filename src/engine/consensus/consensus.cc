@@ -83,6 +83,9 @@ int raft_progress(const Node*, std::uint64_t, CProgress*);
 void raft_tick(Node*);
 void raft_campaign(Node*);
 void raft_resign(Node*);
+void raft_abstain(Node*, bool);
+int raft_adopt(Node*, std::uint64_t after_term, View<CEntry>, std::uint64_t last_term,
+               std::uint64_t commit);
 void raft_reelect(Node*);
 void raft_raise_term(Node*, std::uint64_t);
 int raft_propose(Node*, View<char>, std::uint64_t* index, std::uint64_t* term);
@@ -319,6 +322,16 @@ const Output* Consensus::Take() {
 
 void Consensus::WithholdCommitted(bool withhold) { impl_->withhold = withhold; }
 void Consensus::RefuseEntries(bool refuse) { raft_refuse_entries(impl_->node, refuse); }
+
+void Consensus::Abstain(bool abstain) { raft_abstain(impl_->node, abstain); }
+
+bool Consensus::Adopt(Term after_term, std::span<const Entry> entries, Term last_term,
+                      LogIndex commit) {
+  std::vector<CEntry> plain;
+  for (const Entry& entry : entries) plain.push_back(ToC(entry));
+  return raft_adopt(impl_->node, after_term.value(), {plain.data(), plain.size()},
+                    last_term.value(), commit.value()) == 0;
+}
 
 void Consensus::Durable(std::uint64_t number) { raft_durable(impl_->node, number); }
 void Consensus::Applied(LogIndex index) { raft_applied(impl_->node, index.value()); }

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -126,6 +127,13 @@ class Consensus {
   void WithholdCommitted(bool withhold);
   // While set, Step drops the messages that carry entries. The leader sends them again.
   void RefuseEntries(bool refuse);
+  // While set, the replica is a follower that never campaigns. It still votes and appends.
+  void Abstain(bool abstain);
+  // Appends entries from the log of another follower, which must be more up to date than this one.
+  // That log ends in `last_term` and is committed up to `commit`. Returns false if a leader is
+  // known, or if the entry before them does not have `after_term` here.
+  [[nodiscard]] bool Adopt(Term after_term, std::span<const Entry> entries, Term last_term,
+                           LogIndex commit);
   void Durable(std::uint64_t number);  // and everything before it
   // Handed out by Take, or a snapshot's whose Persist is durable. The log may be compacted up to
   // here, no further: the crate would skip entries in silence.

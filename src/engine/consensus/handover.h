@@ -1,4 +1,5 @@
-// A leadership transfer in progress, as its former leader sees it. Pure: the caller passes the time.
+// A leadership transfer in progress, as its former leader sees it. Pure: the caller passes the
+// time.
 #pragma once
 
 #include <optional>

@@ -32,9 +32,25 @@ PayloadHeader PeekPayload(std::string_view payload) {
   return header;
 }
 
+std::vector<Entry> EntriesOf(const v1::LogHandoff& message) {
+  std::vector<Entry> entries;
+  LogIndex index(message.after());
+  for (const v1::LogHandoff::Entry& entry : message.entries()) {
+    index = index.Next();
+    const EntryKind kind = entry.kind() == 0 ? EntryKind::kCommands : EntryKind::kMembers;
+    entries.push_back({index, Term(entry.term()), kind, entry.data()});
+  }
+  return entries;
+}
+
 void ForEachAppended(std::string_view payload, const std::function<void(const Entry&)>& visit) {
   // These are field numbers of eraftpb.Message and eraftpb.Entry.
   constexpr std::uint32_t kEntries = 7, kType = 1, kTerm = 2, kIndex = 3, kData = 4;
+  if (payload.starts_with(kHandoffPayload)) {
+    v1::LogHandoff message;
+    if (!message.ParseFromArray(payload.data() + 1, static_cast<int>(payload.size()) - 1)) return;
+    for (const Entry& entry : EntriesOf(message)) visit(entry);
+  }
   if (!PeekPayload(payload).append) return;
   // Raft rejects a malformed message as a whole.
   (void)ForEachElement(payload.substr(1), kEntries, [&](std::string_view bytes) {

@@ -103,6 +103,10 @@ void Replica::Start() {
   sender_.emplace(env_, *consensus_, [this](MemberId to, std::string payload) {
     return owner_.SendToMember(to, Lane::kControl, std::move(payload));
   });
+  handoff_.emplace(options_.self, *consensus_, log_, options_.message_bytes,
+                   [this](MemberId to, std::string payload) {
+                     (void)owner_.SendToMember(to, Lane::kControl, std::move(payload));
+                   });
   progress_at_ = env_.clock.Now();
   // Nobody else could lead: no need to wait for the timeout. Ignored if the log knows of other
   // voters.
@@ -114,6 +118,7 @@ void Replica::Start() {
 void Replica::Step(MemberId from, std::string_view payload) {
   if (!consensus_ || blocked_ || payload.empty()) return;
   if (IsMember(from) && !PeekPayload(payload).campaign) heard_[from] = env_.clock.Now();
+  if (to_apply_.suspended()) handoff_->NoteSender(from);
   const std::string_view whole = payload;
   const char kind = payload.front();
   payload.remove_prefix(1);
@@ -131,6 +136,8 @@ void Replica::Step(MemberId from, std::string_view payload) {
                    "must be rebuilt from its peers"));
     }
     if (offer) OnOffer(*std::move(offer));
+  } else if (kind == kHandoffPayload) {
+    handoff_->OnMessage(from, IsMember(from), payload);
   } else if (v1::SnapshotMessage message;
              kind == kSnapshotPayload &&
              message.ParseFromArray(payload.data(), static_cast<int>(payload.size()))) {
@@ -179,7 +186,8 @@ void Replica::Pump() {
   if (blocked_) return;
   for (;;) {
     // Take comes before Apply, so that entries are never applied after a snapshot replaced them.
-    consensus_->WithholdCommitted(!to_apply_.empty());
+    consensus_->WithholdCommitted(!to_apply_.empty() || to_apply_.suspended());
+    consensus_->Abstain(to_apply_.suspended());
     const Output* out = consensus_->Take();
     if (out != nullptr) {
       if (out->number != 0) appended_ = out->number;
@@ -191,7 +199,7 @@ void Replica::Pump() {
       }
       if (!out->committed.empty()) to_apply_.Reset(out->committed);
     }
-    if (!to_apply_.empty() && !to_apply_.waiting_since()) {
+    if (to_apply_.runnable()) {
       if (ApplyTaken()) Schedule();  // the rest in a slice of its own
       break;
     }
@@ -219,20 +227,21 @@ void Replica::BatchAppends(bool enabled) {
 }
 
 bool Replica::ApplyTaken() {
-  while (!to_apply_.empty()) {
+  while (to_apply_.runnable()) {
     const std::span<const Entry> next = to_apply_.NextGroup();
     const std::span<const Entry> group = next.first(owner_.GroupSize(next));
     if (WaitsFor(group)) break;
     const bool changes = group.back().kind == EntryKind::kMembers;
     if (changes && !change_) change_ = consensus_->ApplyMembers(group.back());
     if (const Status status = owner_.Apply(group, changes ? &*change_ : nullptr); !status.ok()) {
-      blocked_ = true;
+      blocked_ = status.reason() != Reason::kCorrupt;
+      if (!blocked_) to_apply_.OnUnreadable();
       if (!std::exchange(refused_, true)) {
         env_.log.Warning("apply_refused",
                          {{"index", group.front().index.value()}, {"why", status.ToString()}});
       }
       consensus_->Resign();
-      return false;
+      break;
     }
     refused_ = false;
     if (changes) {
@@ -245,7 +254,8 @@ bool Replica::ApplyTaken() {
     consensus_->Applied(applied_);
     to_apply_.Pop(group.size());
   }
-  return true;
+  to_apply_.Own();
+  return !blocked_;
 }
 
 bool Replica::WaitsFor(std::span<const Entry> group) {
@@ -256,10 +266,8 @@ bool Replica::WaitsFor(std::span<const Entry> group) {
         Schedule();
       }))) {
     to_apply_.EndWait(wait);
-    return false;
   }
-  to_apply_.Own();
-  return true;
+  return !to_apply_.ready();
 }
 
 void Replica::OnMembers(Members members) {
@@ -307,7 +315,9 @@ void Replica::Tick() {
   tick_timer_ = 0;
   const SteadyTime now = env_.clock.Now();
   if (std::exchange(blocked_, false)) (void)ApplyTaken();
-  const bool apply_hangs = now - to_apply_.waiting_since().value_or(now) >= options_.apply_stall;
+  to_apply_.OnTick();
+  const bool apply_hangs = !to_apply_.suspended() &&
+                           now - to_apply_.waiting_since().value_or(now) >= options_.apply_stall;
   const bool stalled = blocked_ || DiskHangs(now) || apply_hangs;
   if (stalled && !stalled_) {
     env_.log.Warning("replica_stalled", {{"unwritten", appended_ - durable_},
@@ -320,6 +330,7 @@ void Replica::Tick() {
   } else {
     consensus_->Tick();
     if (++ticks_ % options_.heartbeat_ticks == 0 && !lease_.given_up()) (void)StartRound();
+    if (to_apply_.suspended() && ticks_ % kMinElectionTicks == 0) handoff_->Announce(members_);
   }
   // After a hand-over that failed: only a new term has a lease again.
   if (Leads() && lease_.given_up() && !handover_ && !status().transferee) consensus_->Reelect();

@@ -27,6 +27,7 @@
 #include "engine/consensus/consensus.h"
 #include "engine/consensus/handover.h"
 #include "engine/consensus/lease.h"
+#include "engine/consensus/log_handoff.h"
 #include "engine/consensus/log_retention.h"
 #include "engine/consensus/message_sender.h"
 #include "engine/consensus/payload.h"
@@ -94,7 +95,7 @@ class Replica {
     // OK they are applied. `change` is set if and only if the last entry is a kMembers one: the
     // members that result, to be stored with the state, and the context that came with the change.
     // A failure means "not now": the replica stands still (it neither ticks nor leads nor answers)
-    // and gives the same group again and again.
+    // and gives the same group again and again. After CORRUPT it is only suspended meanwhile.
     virtual Status Apply(std::span<const Entry> entries, const MembersChange* change) = 0;
     // How many of these entries may be applied as one group: at least one, and always as many.
     virtual std::size_t GroupSize(std::span<const Entry> entries) { return entries.size(); }
@@ -154,6 +155,11 @@ class Replica {
   void KeepLogFor(MemberId member, LogIndex index);
   // As in LogRetention.
   LogIndex NeededAfter() const { return retention_.NeededAfter(log_, env_.clock.Now()); }
+
+  // A suspended replica applies nothing and never leads, but it votes and appends. A pause also
+  // keeps snapshots out. A halt lasts until a snapshot is installed.
+  void PauseApplying(bool paused) { to_apply_.SetPaused(paused); }
+  void HaltApplying() { to_apply_.Halt(); }
 
   // Accepted: the entry is applied with this index and this term, or never. UNAVAILABLE/NON_MASTER:
   // not a leader, or one that hands over; the hint has the term, and the leader as hexadecimal
@@ -274,6 +280,7 @@ class Replica {
   Lease lease_;
   LogRetention retention_;
   std::optional<MessageSender> sender_;  // Set together with consensus_.
+  std::optional<LogHandoff> handoff_;    // The same.
   double log_pressure_ = 0;
   std::uint64_t max_unapplied_bytes_ = UINT64_MAX;  // Known from the first tick on.
 

@@ -115,7 +115,7 @@ void Replica::OnChunk(v1::SnapshotChunk chunk) {
 // The new state is durable beside the old one. Now the log, by way of consensus.
 void Replica::InstallIncoming() {
   // A refused group is retried first, or no leader is known: again at the next tick.
-  if (blocked_ || !consensus_->Install(incoming_->offer)) return;
+  if (blocked_ || to_apply_.paused() || !consensus_->Install(incoming_->offer)) return;
   incoming_->phase = Incoming::Phase::kInstalling;
   ObserveLease();
   Schedule();
@@ -125,7 +125,8 @@ void Replica::InstallIncoming() {
 void Replica::OnRestoring(std::uint64_t persist_number) {
   incoming_->phase = Incoming::Phase::kPersisting;
   incoming_->persist_number = persist_number;
-  to_apply_.Reset();
+  to_apply_.Clear();
+  change_.reset();
 }
 
 // Nothing more is to be taken: had consensus accepted the snapshot, it would have handed it to the

@@ -22,6 +22,10 @@ fn c_members(cs: &ConfState) -> CMembers {
 fn c_entry(e: &Entry) -> CEntry {
     CEntry { index: e.index, term: e.term, kind: e.entry_type as u32, data: View::of(&e.data) }
 }
+fn entry_of(e: &CEntry) -> Entry {
+    let data = e.data.slice().to_vec();
+    Entry { index: e.index, term: e.term, entry_type: e.kind as i32, data, ..Default::default() }
+}
 fn c_snapshot(s: &Snapshot, from: u64) -> CSnapshot {
     let m = s.get_metadata();
     CSnapshot { index: m.index, term: m.term, from, members: c_members(m.get_conf_state()), name: View::of(&s.data) }
@@ -65,6 +69,7 @@ pub struct Node {
     ready: Option<Ready>, // between raft_take and raft_advance
     needs_sync: bool,
     refuses_entries: bool,
+    abstains: bool,
     held: VecDeque<Held>, // Readys the disk has not confirmed, with the messages that wait for it
     released: Vec<Sent>,
     durable: u64,
@@ -87,7 +92,7 @@ impl Node {
     }
     /// A sole voter wins at once, and the crate asserts that all it has is on disk then.
     fn must_not_campaign(&self) -> bool {
-        !self.is_leader() && !self.held.is_empty() && self.raw.raft.prs().is_singleton()
+        self.abstains || (!self.is_leader() && !self.held.is_empty() && self.raw.raft.prs().is_singleton())
     }
     /// Leases of leaders rest on the silence of those that answered them. The crate keeps that silence only while it
     /// knows the leader: a stray reply of a higher term, or a restart, makes it forget. A forced campaign follows from
@@ -216,6 +221,7 @@ pub extern "C" fn raft_open(o: &COptions, c: &Callbacks) -> *mut Node {
         ready: None,
         needs_sync: false,
         refuses_entries: false,
+        abstains: false,
         held: VecDeque::new(),
         released: vec![],
         durable: 0,
@@ -245,9 +251,7 @@ pub extern "C" fn raft_close(n: *mut Node) {
 /// The log's `entries` callback adds what it found.
 #[no_mangle]
 pub extern "C" fn raft_sink_add(sink: *mut c_void, e: &CEntry) {
-    let mut entry = Entry { index: e.index, term: e.term, data: e.data.slice().to_vec(), ..Default::default() };
-    entry.entry_type = e.kind as i32;
-    unsafe { &mut *(sink as *mut Vec<Entry>) }.push(entry);
+    unsafe { &mut *(sink as *mut Vec<Entry>) }.push(entry_of(e));
 }
 #[no_mangle]
 pub extern "C" fn raft_status(n: &Node, out: &mut CStatus) {
@@ -271,7 +275,41 @@ pub extern "C" fn raft_tick(n: &mut Node) {
     n.ticks += 1;
     if !n.must_not_campaign() {
         n.raw.tick();
+    } else if n.abstains {
+        // The crate grants no vote while it knows a leader, and forgets a silent one only by campaigning.
+        let r = &mut n.raw.raft;
+        r.election_elapsed += 1;
+        if r.leader_id != 0 && r.election_elapsed as u64 >= n.election_ticks {
+            r.become_follower(r.term, 0);
+        }
     }
+}
+/// While set, the replica is a follower that never campaigns. It still votes and appends.
+#[no_mangle]
+pub extern "C" fn raft_abstain(n: &mut Node, abstain: bool) {
+    n.abstains = abstain;
+    let r = &mut n.raw.raft;
+    if abstain && r.state != StateRole::Follower {
+        r.become_follower(r.term, 0);
+    }
+}
+/// Appends entries from the log of another follower, which is more up to date and ends in `last_term`. 1: they do not fit.
+#[no_mangle]
+pub extern "C" fn raft_adopt(n: &mut Node, after_term: u64, entries: View<CEntry>, last_term: u64, commit: u64) -> i32 {
+    let entries: Vec<Entry> = entries.slice().iter().map(entry_of).collect();
+    let r = &mut n.raw.raft;
+    let Some(after) = entries.first().map(|e| e.index - 1) else { return 1 };
+    if r.leader_id != 0 || after_term == 0 || !r.raft_log.match_term(after, after_term) {
+        return 1;
+    }
+    let conflict = r.raft_log.find_conflict(&entries);
+    if conflict != 0 && conflict <= r.raft_log.committed {
+        return 1;
+    }
+    // The leader of this term may still count on the entries that are replaced, so the replica leaves the term.
+    let replaces = conflict != 0 && conflict <= r.raft_log.last_index();
+    r.become_follower(r.term.max(last_term) + replaces as u64, 0);
+    r.raft_log.maybe_append(after, after_term, commit, &entries).is_none() as i32
 }
 #[no_mangle]
 pub extern "C" fn raft_campaign(n: &mut Node) {

@@ -208,6 +208,7 @@ bool SimNode::ReadyToApply(std::span<const Entry>, UniqueFunction<void()> resume
 }
 
 Status SimNode::Apply(std::span<const Entry> entries, const MembersChange* change) {
+  if (fail_reads_) return DataLoss("the store of the test is damaged");
   if (refuse_ > 0) {
     --refuse_;
     return ResourceExhausted("the store of the test is full", Reason::kDiskFull);

@@ -67,6 +67,8 @@ class SimNode final : public Replica::Owner {
 
   Deadline In(Duration patience) const { return Deadline::After(env_->clock.Now(), patience); }
   void RefuseApplies(int times) { refuse_ = times; }
+  // While set, Apply fails as it does for an unreadable block.
+  void FailReads(bool fail) { fail_reads_ = fail; }
   // Each group of entries waits this long before it is applied.
   void DelayApplies(Duration delay) { apply_delay_ = delay; }
   void AllowLog(std::uint64_t bytes) { log_allowance_ = bytes; }
@@ -117,6 +119,7 @@ class SimNode final : public Replica::Owner {
   std::map<LogIndex, Term> waiting_;
   std::vector<RaftStatus> roles_;
   int refuse_ = 0;
+  bool fail_reads_ = false;
   Duration apply_delay_{};
   std::uint64_t log_allowance_ = 96 << 10;
   bool hold_checkpoints_ = false;
