@@ -80,6 +80,14 @@ std::vector<ApplyReads::Key> ApplyReads::Touch(StoreView view) const {
   return cold;
 }
 
+Status ApplyReads::CheckReadable(StoreView view) const {
+  Records records(scope, view);
+  for (const Key& one : keys) {
+    if (Status status = TouchKey(one, records); status.code() == Code::kDataLoss) return status;
+  }
+  return OkStatus();
+}
+
 void PredictReads(std::string_view entry, const ShardState& state, std::vector<ApplyReads>* reads) {
   v1::Call call;
   Txn txn;

@@ -39,6 +39,8 @@ struct ApplyReads {
   // Reads the keys, discards the values, and returns the keys whose read would block. It stops at
   // any other failure, which apply will meet again and report.
   std::vector<Key> Touch(StoreView view) const;
+  // The DATA_LOSS that apply would meet, if any.
+  Status CheckReadable(StoreView view) const;
 };
 
 // Appends the reads of the calls in a serialized LogEntry. The result is a prediction, because

@@ -274,7 +274,7 @@ void Calls::TellKey(std::uint32_t bucket, const std::string& key) {
 
 Result<std::vector<CallOutcome>> Calls::Apply(const v1::LogEntry& entry) {
   const auto& calls = entry.calls();
-  rejected_effects_.clear();
+  if (outcomes_.empty()) rejected_effects_.clear();
   const auto count = static_cast<std::size_t>(calls.size());
   if (calls_.size() < count) calls_.resize(count);
   std::vector<bool> good(count);
@@ -290,14 +290,13 @@ Result<std::vector<CallOutcome>> Calls::Apply(const v1::LogEntry& entry) {
     }
   }
   requests_.ReadAhead(requests);
-  std::vector<CallOutcome> outcomes;
-  outcomes.reserve(count);
-  for (std::size_t i = 0; i < count; ++i) {
+  outcomes_.reserve(count);
+  for (std::size_t i = outcomes_.size(); i < count; ++i) {
     if (good[i]) {
       ETALON_ASSIGN_OR_RETURN(CallOutcome done, Apply(calls_[i], entry));
-      outcomes.push_back(std::move(done));
+      outcomes_.push_back(std::move(done));
     } else {
-      outcomes.push_back({InvalidArgument("a call in the log cannot be parsed"), {}});
+      outcomes_.push_back({InvalidArgument("a call in the log cannot be parsed"), {}});
     }
   }
   if (entry.control().has_remove_expired()) {
@@ -305,7 +304,7 @@ Result<std::vector<CallOutcome>> Calls::Apply(const v1::LogEntry& entry) {
   }
   journal_.EndEntry(LogIndex(state_.header().applied_index()), &changes_.batch());
   if (bytes > kKeptBytes) calls_ = {};
-  return outcomes;
+  return std::exchange(outcomes_, {});
 }
 
 Status Calls::CheckInTime(const v1::Call& call, bool stamped) {

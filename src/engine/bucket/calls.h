@@ -42,7 +42,8 @@ class Calls {
       : state_(state), store_(store), changes_(changes), requests_(requests) {}
 
   // Applies the serialized calls of one entry in order, and its RemoveExpired. A status means that
-  // the store could not be read, or NEWER_FORMAT: this replica must stop.
+  // the store could not be read, or NEWER_FORMAT. The failed call has changed nothing, and the next
+  // Apply must be given the same entry and continues with that call.
   Result<std::vector<CallOutcome>> Apply(const v1::LogEntry& entry);
 
   // As in StateMachine.
@@ -73,6 +74,7 @@ class Calls {
   ForwardJournal journal_;
   Unknown unknown_;                           // Null outside of a replay.
   std::set<std::uint32_t> rejected_effects_;  // The base buckets that have some in this entry.
+  std::vector<CallOutcome> outcomes_;         // Of the calls of this entry that are applied.
   std::vector<v1::Call> calls_;  // of the entry under way; reused: they keep their memory
   Txn txn_;                      // the same, of the call under way
 };

@@ -89,6 +89,7 @@ class StateMachine::Impl {
   // Whether this program can apply the entry; parses it. `malformed`: it is of a known kind, but
   // its bytes are not.
   Status Understand(const consensus::Entry& entry, bool* malformed);
+  void BeginEntry();
   // True if the entry ends the write.
   Result<bool> ApplyOne(const consensus::Entry& entry, const MembersAfter& members_after);
   // Brings all that is pending into the store and tells the observer.
@@ -106,6 +107,7 @@ class StateMachine::Impl {
   Term written_term_;
   std::uint64_t written_bytes_ = 0;
   std::vector<EntryOutcome> outcomes_;  // of the group under way
+  bool in_entry_ = false;               // A read has failed in the middle of an entry.
   Status stopped_;                      // why nothing can be applied any more
   v1::LogEntry entry_;                  // reused: it keeps its memory
   Txn checked_;                         // the same
@@ -139,6 +141,14 @@ Status StateMachine::Impl::Understand(const consensus::Entry& entry, bool* malfo
   return OkStatus();
 }
 
+void StateMachine::Impl::BeginEntry() {
+  state_.AdvanceTime(LogTime(entry_.log_time_millis()));
+  state_.AddTermNonce(entry_.term_nonce());
+  state_.RaiseCollectionTime(FromUnixMicros(entry_.collection_time_micros()));
+  state_.RaiseSettledTime(FromUnixMicros(entry_.settled_time_micros()));
+  requests_.Expire(state_.log_time(), ExpiriesOf(entry_, state_), changes_);
+}
+
 Result<bool> StateMachine::Impl::ApplyOne(const consensus::Entry& entry,
                                           const MembersAfter& members_after) {
   EntryOutcome outcome{entry.index, entry.term, {}, std::nullopt};
@@ -147,12 +157,9 @@ Result<bool> StateMachine::Impl::ApplyOne(const consensus::Entry& entry,
   if (entry.kind == consensus::EntryKind::kMembers) {
     state_.SetMembers(members_after(entry));
   } else {
-    state_.AdvanceTime(LogTime(entry_.log_time_millis()));
-    state_.AddTermNonce(entry_.term_nonce());
-    state_.RaiseCollectionTime(FromUnixMicros(entry_.collection_time_micros()));
-    state_.RaiseSettledTime(FromUnixMicros(entry_.settled_time_micros()));
-    requests_.Expire(state_.log_time(), ExpiriesOf(entry_, state_), changes_);
+    if (!std::exchange(in_entry_, true)) BeginEntry();
     ETALON_ASSIGN_OR_RETURN(outcome.calls, calls_.Apply(entry_));
+    in_entry_ = false;
     if (entry_.has_control()) {
       outcome.control = commands_.Apply(entry_.control(), {entry.index, entry.term});
       ends_write = true;
@@ -166,10 +173,10 @@ Result<bool> StateMachine::Impl::ApplyOne(const consensus::Entry& entry,
 Result<std::vector<EntryOutcome>> StateMachine::Impl::Apply(
     std::span<const consensus::Entry> entries, const MembersAfter& members_after) {
   if (!stopped_.ok()) return stopped_;
-  ETALON_RETURN_IF_ERROR(Write());  // what the store refused last time
+  if (!in_entry_) ETALON_RETURN_IF_ERROR(Write());  // what the store refused last time
   while (outcomes_.size() < entries.size()) {
     const consensus::Entry& entry = entries[outcomes_.size()];
-    ETALON_CHECK(entry.index.value() == state_.header().applied_index() + 1,
+    ETALON_CHECK(entry.index.value() == state_.header().applied_index() + (in_entry_ ? 0 : 1),
                  "entries are applied in order, each once");
     bool malformed = false;
     if (Status unknown = Understand(entry, &malformed); !unknown.ok()) {
@@ -180,8 +187,8 @@ Result<std::vector<EntryOutcome>> StateMachine::Impl::Apply(
     const Result<bool> ends_write = ApplyOne(entry, members_after);
     if (!ends_write.ok()) {
       // The entry failed in the middle, so the part that was applied must not reach the store.
-      stopped_ = ends_write.status();
-      return stopped_;
+      if (ends_write.status().code() != Code::kDataLoss) stopped_ = ends_write.status();
+      return ends_write.status();
     }
     if (malformed) {
       outcomes_.back().control = InvalidArgument("a log entry cannot be parsed");

@@ -110,7 +110,8 @@ class StateMachine {
   // The first entry must be the one after applied_index(). When the store refuses a write, its
   // status is returned and the write is kept: once the store is well again, call Apply with the
   // same entries, it goes on where it stopped and returns the outcomes of all. Until then rows may
-  // be ahead of the store and of applied_index(): serve nothing.
+  // be ahead of the store and of applied_index(): serve nothing. A read that fails with DATA_LOSS
+  // is continued in the same way, and the store has nothing of its entry until then.
   using MembersAfter = std::function<std::vector<v1::MemberInfo>(const consensus::Entry&)>;
   Result<std::vector<EntryOutcome>> Apply(std::span<const consensus::Entry> entries,
                                           const MembersAfter& members_after);
