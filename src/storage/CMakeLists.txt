@@ -14,6 +14,7 @@ etalon_library(
           node/scrubber.cc node/base/scrub_record.cc
           node/membership/bootstrap.cc node/membership/forced_recovery.cc node/membership/history_fence.cc node/base/identity.cc
           node/membership/member_link.cc node/membership/peer_liveness.cc node/membership/peers.cc node/membership/replica_state.cc
+          node/membership/stateless_start.cc
           node/membership/raft_gate.cc
           node/reads/bucket_reads.cc node/reads/checksums.cc node/reads/cold_reads.cc node/reads/prefetcher.cc
           node/reads/expiry_search.cc node/reads/expiry_waits.cc node/reads/page_read.cc node/reads/page_token.cc
@@ -38,6 +39,7 @@ etalon_library(
           node/membership/bootstrap.h node/membership/forced_recovery.h node/membership/freshness.h node/base/identity.h
           node/membership/member_link.h node/membership/member_names.h node/membership/peer_liveness.h node/membership/peers.h
           node/membership/history_fence.h node/membership/term_watch.h node/membership/replica_state.h node/membership/raft_gate.h
+          node/membership/stateless_start.h
           node/reads/bucket_reads.h node/reads/checksums.h node/reads/cold_reads.h node/reads/miss_predictor.h
           node/reads/expiry_search.h node/reads/expiry_waits.h node/reads/page_budget.h node/reads/page_read.h node/reads/page_token.h
           node/reads/prefetcher.h node/reads/reads.h node/reads/scan_pages.h node/reads/scans.h

@@ -103,7 +103,9 @@ std::string AlertFacts::TextOf(AlertCode code) const {
 std::vector<StorageAlert> StorageAlerts(const AlertFacts& f) {
   std::vector<StorageAlert> out;
   if (!f.formed) {
-    out.push_back(AlertOf(AlertCode::kUnformed, "this replica is uninitialized"));
+    const std::string damage = f.TextOf(AlertCode::kStoreFailure);
+    out.push_back(damage.empty() ? AlertOf(AlertCode::kUnformed, "this replica is uninitialized")
+                                 : AlertOf(AlertCode::kStoreFailure, damage));
     return out;
   }
   if (f.leader) {

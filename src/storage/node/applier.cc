@@ -63,7 +63,7 @@ Status Applier::Apply(std::span<const consensus::Entry> entries,
       health_.CheckDisk();
       return why;
     }
-    node_.host.Fatal(why.Annotate("applying the log"));
+    if (why.reason() != Reason::kCorrupt) node_.host.Fatal(why.Annotate("applying the log"));
     return why;
   }
   for (const consensus::Entry& entry : entries) checkpointer_.OnApplied(entry.data.size());

@@ -67,7 +67,7 @@ void DiskPolicy::UpdateMajority(const std::vector<MemberId>& voters, MemberId se
     any_full = any_full || full;
     if (full || (voter != self && peers_.IsUnresponsive(voter, now))) continue;
     ++writable;
-    if (voter != self && !MayLead(voter)) ++overloaded;
+    if (voter != self && report != nullptr && report->takes_no_writes) ++overloaded;
   }
   majority_overloaded_ = overloaded > 0 && writable - overloaded <= voters.size() / 2;
   majority_full_ = any_full && writable <= voters.size() / 2;
@@ -82,7 +82,12 @@ Status DiskPolicy::CheckMajority() const {
 
 bool DiskPolicy::MayLead(MemberId member) const {
   const PeerLiveness::Report* report = peers_.Find(member);
-  return report == nullptr || !report->takes_no_writes;
+  return report == nullptr || (!report->takes_no_writes && !report->damaged);
+}
+
+bool DiskPolicy::IsDamaged(MemberId member) const {
+  const PeerLiveness::Report* report = peers_.Find(member);
+  return report != nullptr && report->damaged;
 }
 
 std::string_view DiskPolicy::AlertText() const {

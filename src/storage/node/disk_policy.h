@@ -67,11 +67,17 @@ class DiskPolicy {
   // majority: they would soon stop responding, and the leader would lose its quorum.
   Status CheckMajority() const;
 
-  // False if the member last reported that its disk takes no writes.
+  // False if the member last reported that its disk takes no writes or is damaged.
   bool MayLead(MemberId member) const;
+  bool IsDamaged(MemberId member) const;
   // Whether a leader whose disk is full should transfer leadership now.
   bool MayStepDown(SteadyTime now) const { return !majority_full_ && now >= next_step_down_; }
-  void OnStepDownStarted(SteadyTime now) { next_step_down_ = now + kStepDownEvery; }
+  // The same for a damaged one. No replica transfers leadership back to it.
+  bool MayStepDownForDamage(SteadyTime now) const { return now >= next_attempt_; }
+  void OnStepDownStarted(SteadyTime now) {
+    next_step_down_ = now + kStepDownEvery;
+    next_attempt_ = now + kStepDownRetry;
+  }
   void OnStepDownFailed(SteadyTime now) { next_step_down_ = now + kStepDownRetry; }
 
   // The text of the disk-full alert, or empty if it is not raised.
@@ -91,6 +97,7 @@ class DiskPolicy {
   bool majority_full_ = false;
   bool majority_overloaded_ = false;
   SteadyTime next_step_down_;
+  SteadyTime next_attempt_;
 };
 
 }  // namespace etalon::storage

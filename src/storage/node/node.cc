@@ -86,8 +86,9 @@ Status Node::StartShard() {
         "the store exists but the log is missing. The replica must be rebuilt from its peers");
   }
   if (recovery_.ResumeIfInterrupted()) return OkStatus();
-  ETALON_ASSIGN_OR_RETURN(shard_, Shard::Open({env_, options_, identity_, files_.stores(),
-                                               files_.log(), stats_, *this}));
+  ETALON_ASSIGN_OR_RETURN(
+      shard_, Shard::Open({env_, options_, identity_, files_.stores(), files_.log(), stats_, *this},
+                          files_.store_damage()));
   admin_ = std::make_unique<Admin>(env_, *shard_, identity_, stats_, files_.log(), started_);
   if (!std::exchange(ticking_, true)) Tick();
   return OkStatus();
@@ -189,6 +190,7 @@ bool Node::IsCaughtUpVoter() const {
 }
 
 Status Node::Unformed() const {
+  if (shard_ && shard_->halted()) return shard_->health().ForCaller(shard_->Stuck());
   return FailedPrecondition(
       Reason::kUnformed,
       "replica " + identity_.replica +
@@ -203,11 +205,13 @@ void Node::OnCalls(const NodeName& from, std::string_view bytes) {
     return;
   }
   const bool formed = shard_ && shard_->formed();
-  if (formed && !shard_->Diverged()) return shard_->calls().Handle(from, frame);
+  const bool stuck = shard_ && !shard_->Stuck().ok();
+  if (formed && !stuck && !shard_->Diverged()) return shard_->calls().Handle(from, frame);
   const Status disabled =
-      Unavailable(Reason::kStorageIsDisabled,
-                  "replica " + identity_.replica +
-                      (formed ? " has diverged from its shard" : " is not serving yet"));
+      stuck ? shard_->health().ForCaller(shard_->Stuck())
+            : Unavailable(Reason::kStorageIsDisabled,
+                          "replica " + identity_.replica +
+                              (formed ? " has diverged from its shard" : " is not serving yet"));
   for (const std::string& call_bytes : frame.calls()) {
     v1::Call call;
     if (call.ParseFromString(call_bytes)) SendReply(from, EncodeReply(call.id(), disabled, {}));
@@ -263,7 +267,7 @@ void Node::OnPing(const NodeName& from, const v1::Ping& ping) {
   pong.set_shard(identity_.shard.value());
   if (shard_ && shard_->formed()) {
     shard_->gate().OnTermSeen(Term(ping.term()));
-    pong.set_ready(!shard_->Diverged());
+    pong.set_ready(!shard_->Diverged() && shard_->Stuck().ok());
     pong.set_leader(shard_->is_leader() && shard_->replica().HasLease());
     pong.set_leader_name(shard_->leader_name());
     pong.set_term(shard_->replica().status().term.value());

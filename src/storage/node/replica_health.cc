@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <utility>
+#include <vector>
 
 #include "engine/store/keys.h"
 
@@ -35,6 +36,51 @@ Status ReplicaHealth::DeletesAllowed() const {
   return replica_.Store().Health();
 }
 
+// A committed call that cannot be applied stops all later ones. This may wait for the disk, but
+// only while no undamaged replica can lead.
+Status ReplicaHealth::CheckReadable(const std::string& call) const {
+  if (!damaged()) return OkStatus();
+  v1::LogEntry logged;
+  logged.add_calls(call);
+  const std::string data = logged.SerializeAsString();
+  std::vector<bucket::ApplyReads> reads;
+  replica_.State().PredictReads({LogIndex(), Term(), consensus::EntryKind::kCommands, data},
+                                &reads);
+  for (const bucket::ApplyReads& read : reads) {
+    ETALON_RETURN_IF_ERROR(read.CheckReadable({replica_.Store(), store::ReadMode::kBlocking}));
+  }
+  return OkStatus();
+}
+
+bool ReplicaHealth::damaged() const {
+  return !replica_.Stuck().ok() || (replica_.formed() && !replica_.Store().Damage().ok());
+}
+
+Status ReplicaHealth::ForCaller(const Status& damage) const {
+  const std::string text =
+      "replica " + node_.identity.replica + " cannot read its disk: " + damage.message();
+  if (!replica_.formed() || replica_.State().members().size() > 1) {
+    return Unavailable(Reason::kStorageIsDisabled, text);
+  }
+  return DataLoss(text + ". Its shard has no other replica: `etalonctl status` names the remedy");
+}
+
+// A stuck replica can trim nothing, and drops entries beyond its limit. If the quorum needs it,
+// writes stop at half of that, which leaves space for the entries that replace it.
+MemberLink::DiskReport ReplicaHealth::Report() const {
+  if (replica_.Stuck().ok()) return {replica_.formed() ? DiskTakesWrites() : OkStatus(), damaged()};
+  Status writes = disk_.CheckLocal();
+  const LogIndex applied = replica_.raft().AppliedBy(node_.identity.member).value_or(LogIndex());
+  if (writes.ok() && applied < node_.log.EndOfExcess(disk_.LogBudget().lagging / 2)) {
+    writes = ResourceExhausted("too much of the log is unapplied", Reason::kOverloaded);
+  }
+  return {std::move(writes), true};
+}
+
+std::string ReplicaHealth::NameOf(MemberId member) const {
+  return replica_.peers().NameOf(member).value_or(ToHex(member.value()));
+}
+
 double ReplicaHealth::WritePressure() const {
   return std::max(replica_.Store().Pressure(), replica_.raft().log_pressure());
 }
@@ -54,19 +100,21 @@ void ReplicaHealth::CheckDisk() {
   if (replica_.formed()) replica_.mutable_store().SetReserve(disk_.reserve_bytes());
 }
 
-// A leader whose disk is full transfers leadership to a replica that can take writes.
+// A leader whose disk is full or damaged transfers leadership to a replica whose disk is neither.
 void ReplicaHealth::ApplyDiskPolicy() {
   if (!replica_.IsLeader()) return disk_.ResetMajority();
   const Status local = DiskTakesWrites();
   const bool full = local.reason() == Reason::kDiskFull;
   disk_.UpdateMajority(replica_.raft().members().voters, node_.identity.member, full, node_.Now());
-  if (!full || replica_.handing_over() || !disk_.MayStepDown(node_.Now())) return;
+  const bool due =
+      damaged() ? disk_.MayStepDownForDamage(node_.Now()) : full && disk_.MayStepDown(node_.Now());
+  if (!due || replica_.handing_over()) return;
   const auto to = replica_.raft().BestSuccessor([this](MemberId m) { return disk_.MayLead(m); });
   if (!to) return;
   disk_.OnStepDownStarted(node_.Now());
-  node_.env.log.Warning("leader_gives_way",
-                        {{"to", replica_.peers().NameOf(*to).value_or(ToHex(to->value()))},
-                         {"why", local.message()}});
+  node_.env.log.Warning(
+      "leader_gives_way",
+      {{"to", NameOf(*to)}, {"why", full ? local.message() : "the store is damaged"}});
   HandOver(to, Deadline::After(node_.Now(), std::chrono::seconds(1)), [this](const Status& status) {
     if (!status.ok()) disk_.OnStepDownFailed(node_.Now());
   });
@@ -75,9 +123,14 @@ void ReplicaHealth::ApplyDiskPolicy() {
 void ReplicaHealth::HandOver(std::optional<MemberId> to, Deadline deadline, ControlDone done) {
   if (replica_.handing_over())
     return done(Unavailable(Reason::kNone, "another leadership transfer is in progress"));
-  if (to && !disk_.MayLead(*to)) {
+  if (to && disk_.IsDamaged(*to) && !damaged()) {
+    return done(FailedPrecondition(Reason::kNone, "replica " + NameOf(*to) +
+                                                      " cannot read all of its store. Transfer "
+                                                      "leadership to another replica"));
+  }
+  if (to && !disk_.IsDamaged(*to) && !disk_.MayLead(*to)) {
     return done(FailedPrecondition(
-        Reason::kDiskFull, "replica " + replica_.peers().NameOf(*to).value_or(ToHex(to->value())) +
+        Reason::kDiskFull, "replica " + NameOf(*to) +
                                " cannot accept writes because its disk is full or overloaded. Free "
                                "space on it, or transfer leadership to another replica"));
   }
@@ -93,6 +146,12 @@ void ReplicaHealth::HandOver(std::optional<MemberId> to, Deadline deadline, Cont
 AlertFacts ReplicaHealth::Facts() const {
   AlertFacts f;
   f.formed = replica_.formed();
+  if (const Status& stuck = replica_.Stuck(); !stuck.ok()) {
+    f.Report(AlertCode::kStoreFailure,
+             node_.identity.replica +
+                 " cannot apply its log and serves no calls: " + stuck.message() +
+                 ". The operator replaces its volume if the shard has another copy");
+  }
   if (!f.formed) return f;
   f.leader = replica_.elected();
   f.leader_known = static_cast<bool>(replica_.leader());
@@ -116,7 +175,8 @@ AlertFacts ReplicaHealth::Facts() const {
       f.store_behind = true;
       continue;
     }
-    if (s.ok() || s.message() == f.TextOf(AlertCode::kStoreFailure)) continue;
+    if (s.ok() || f.TextOf(AlertCode::kStoreFailure).find(s.message()) != std::string::npos)
+      continue;
     f.Report(AlertCode::kStoreFailure, s.message());
   }
   f.Report(AlertCode::kInvalidCfg, conflicts_.Describe(replica_.State()));

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 
 #include "storage/node/alerts.h"
 #include "storage/node/base/checkpointer.h"
@@ -26,10 +27,18 @@ class ReplicaHealth final : public WriteAdmission {
   // ---- Admission, only while the replica is formed. ----
   Status WritesAllowed() const override;
   Status DeletesAllowed() const override;
+  Status CheckReadable(const std::string& call) const override;
   double WritePressure() const override;
   std::uint64_t SpareBytes() const override { return disk_.SpareBytes(); }
   // OK, or why this replica's own disk, log or store takes no writes.
   Status DiskTakesWrites() const;
+
+  // ---- Damage. ----
+  bool damaged() const;
+  // What a caller is told when this replica cannot read what the call needs.
+  Status ForCaller(const Status& damage) const;
+  // What the other members are told.
+  MemberLink::DiskReport Report() const;
 
   // ---- The disk. ----
   const DiskPolicy& disk() const { return disk_; }
@@ -51,6 +60,7 @@ class ReplicaHealth final : public WriteAdmission {
 
  private:
   Status AdmitsWrites() const;
+  std::string NameOf(MemberId member) const;
 
   const NodeResources node_;
   ReplicaState& replica_;

@@ -4,6 +4,7 @@
 
 #include "common/check.h"
 #include "proto/replies.h"
+#include "storage/node/membership/stateless_start.h"
 
 namespace etalon::storage {
 
@@ -13,7 +14,7 @@ Shard::Shard(const NodeResources& node)
       context_(node.env.clock, node.env.core, node.env.disk.readers(), node.env.log),
       scrubber_(node.env, node.options, node.stores, node.log),
       replica_(node),
-      gate_(node, replica_, [this] { return health_.DiskTakesWrites(); }),
+      gate_(node, replica_, [this] { return health_.Report(); }),
       checkpointer_(
           node.env.clock, node.env.log,
           {node.options.checkpoint_bytes,
@@ -34,25 +35,32 @@ Shard::Shard(const NodeResources& node)
 
 Shard::~Shard() { node_.env.core.Cancel(tick_); }
 
-Result<std::unique_ptr<Shard>> Shard::Open(const NodeResources& node) {
+Result<std::unique_ptr<Shard>> Shard::Open(const NodeResources& node, const Status& store_damage) {
   std::unique_ptr<Shard> shard(new Shard(node));
-  ETALON_RETURN_IF_ERROR(shard->Start());
+  ETALON_RETURN_IF_ERROR(shard->Start(store_damage));
   return shard;
 }
 
-Status Shard::Start() {
+Status Shard::Start(const Status& store_damage) {
   const v1::Topology& seed = node_.options.seed_topology;
   if (seed.version() != 0) peers().SetTopology(seed, &node_.env.net);
-  if (store::Store* current = node_.stores.Current()) {
-    ETALON_ASSIGN_OR_RETURN(auto loaded, bucket::StateMachine::Load(*current, applier_));
-    ETALON_RETURN_IF_ERROR(gate_.LoadFence(*loaded));
-    ETALON_RETURN_IF_ERROR(applier_.StartEngine(*current, std::move(loaded)));
+  if (const Status loaded = store_damage.ok() ? LoadState() : store_damage; !loaded.ok()) {
+    if (!MayStartWithoutState(loaded, node_)) return loaded;
+    replica_.Halt(loaded);
   }
   ETALON_RETURN_IF_ERROR(tables_.Open());
   health_.CheckDisk();
   ETALON_RETURN_IF_ERROR(replica_.OpenRaft(*this));
   Tick();
   return OkStatus();
+}
+
+Status Shard::LoadState() {
+  store::Store* current = node_.stores.Current();
+  if (current == nullptr) return OkStatus();
+  ETALON_ASSIGN_OR_RETURN(auto loaded, bucket::StateMachine::Load(*current, applier_));
+  ETALON_RETURN_IF_ERROR(gate_.LoadFence(*loaded));
+  return applier_.StartEngine(*current, std::move(loaded));
 }
 
 void Shard::Tick() {
@@ -64,9 +72,16 @@ void Shard::Tick() {
   snapshots_.OnTick(Staleness() < PeerLiveness::kAliveFor, !health_.disk().CheckLocal().ok());
   tables_.OnTick(replica_.raft().NeededAfter(), health_.disk().LogBudget().snapshot);
   replica_.raft().BatchAppends(tables_.MovesUnderLoad());
-  if (!formed()) return;
-  if (Status health = store().Health(); health.code() == Code::kDataLoss)
-    return node_.host.Fatal(health);
+  if (!formed()) {
+    if (replica_.halted() && gate_.since_leader() >= kRetryLoadAfter) {
+      node_.host.Fatal(RestartToLoadAgain(replica_.Stuck()));
+    }
+    return;
+  }
+  if (Status health = store().Health(); health.code() == Code::kDataLoss) {
+    if (health.reason() != Reason::kCorrupt) return node_.host.Fatal(health);
+    replica_.Halt(health);
+  }
   calls_.OnTick();
   log_trimmer_.OnTick();
   applier_.OnTick();
@@ -177,12 +192,7 @@ void Shard::OnRestored(const consensus::Snapshot& meta,
 std::vector<ShardUid> Shard::ComparedShards() const { return resharding().comparison().Compared(); }
 
 void Shard::Reply(const CallTicket& ticket, const Status& outcome, std::string result) {
-  // What this disk has lost others have: it is no answer. The process is about to end.
-  const Status status =
-      outcome.code() == Code::kDataLoss
-          ? Unavailable(Reason::kStorageIsDisabled,
-                        "replica " + node_.identity.replica + " can no longer read its disk")
-          : outcome;
+  const Status status = outcome.code() == Code::kDataLoss ? health_.ForCaller(outcome) : outcome;
   if (ticket.sink) {
     if (auto& sink = *ticket.sink) std::exchange(sink, nullptr)(status, std::move(result));
     return;

@@ -35,8 +35,8 @@ namespace etalon::storage {
 class Shard final : private consensus::Replica::Owner, private CallHost {
  public:
   // The stores have their current generation open, if they have one, and the log is as recovered;
-  // they must fit to each other.
-  static Result<std::unique_ptr<Shard>> Open(const NodeResources& node);
+  // they must fit to each other. `store_damage` is as in ReplicaFiles.
+  static Result<std::unique_ptr<Shard>> Open(const NodeResources& node, const Status& store_damage);
   ~Shard() override;
 
   // ---- As in ReplicaState. ----
@@ -45,6 +45,8 @@ class Shard final : private consensus::Replica::Owner, private CallHost {
   const bucket::StateMachine& state() const { return replica_.State(); }
   const store::Store& store() const { return replica_.Store(); }
   bool store_is_current() const { return replica_.store_is_current(); }
+  const Status& Stuck() const { return replica_.Stuck(); }
+  bool halted() const { return replica_.halted(); }
   bool is_leader() const { return replica_.IsLeader(); }
   NodeName leader_name() const { return replica_.leader_name(); }
   Status NotLeader() const { return replica_.NotLeader(); }
@@ -83,7 +85,8 @@ class Shard final : private consensus::Replica::Owner, private CallHost {
 
  private:
   explicit Shard(const NodeResources& node);
-  Status Start();
+  Status Start(const Status& store_damage);
+  Status LoadState();
   void Tick();
   void ObserveMembers();
 

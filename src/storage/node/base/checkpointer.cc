@@ -48,7 +48,7 @@ void Checkpointer::OnFinished(const store::Store* store, LogIndex applied, const
   }
   if (status.ok()) {
     if (!previous_error.empty()) log_.Info("checkpoint_succeeds_again");
-  } else if (status.code() == Code::kDataLoss) {
+  } else if (status.code() == Code::kDataLoss && status.reason() != Reason::kCorrupt) {
     fatal_(status.Annotate("checkpoint"));
   } else if (previous_error != status.message()) {
     log_.Warning("checkpoint_failed", {{"why", status.ToString()}});

@@ -29,6 +29,12 @@ std::string RebuiltGeneration(LogIndex index, std::uint64_t nonce) {
 
 Status ReplicaFiles::Open() {
   ETALON_RETURN_IF_ERROR(OpenLog());
+  store_damage_ = OpenStores();
+  if (!store_damage_.ok() && store_damage_.reason() != Reason::kCorrupt) return store_damage_;
+  return CheckSkippedLog();
+}
+
+Status ReplicaFiles::OpenStores() {
   const auto& base = log_->recovered().snapshot;
   stores_ = std::make_unique<store::StoreSet>(env_.disk, factory_, kStoreDir);
   // A received snapshot is complete before the log names it, but the pointer to the current
@@ -38,8 +44,7 @@ Status ReplicaFiles::Open() {
   const bool received = base && base->name != kFormGeneration && !WasRebuiltAfter(pointer, *base);
   // The pointer must not name that generation while a power loss can still undo the log's record.
   if (received) log_->SyncRecovered();
-  ETALON_RETURN_IF_ERROR(stores_->Open(received ? base->name : ""));
-  return CheckSkippedLog();
+  return stores_->Open(received ? base->name : "");
 }
 
 Status ReplicaFiles::ReopenLog() {

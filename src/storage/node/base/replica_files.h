@@ -52,10 +52,13 @@ class ReplicaFiles {
   // Only after a successful Open.
   log::SegmentedLog& log() const { return *log_; }
   store::StoreSet& stores() const { return *stores_; }
+  // Ok, or the damage that has kept the current generation from opening. Open succeeds despite it.
+  const Status& store_damage() const { return store_damage_; }
 
  private:
   Status OpenLog();
   Status CheckSkippedLog() const;
+  Status OpenStores();
 
   Env& env_;
   const NodeOptions& options_;
@@ -63,6 +66,7 @@ class ReplicaFiles {
   Stats& stats_;
   std::unique_ptr<store::StoreSet> stores_;
   std::unique_ptr<log::SegmentedLog> log_;
+  Status store_damage_;
 };
 
 }  // namespace etalon::storage

@@ -231,6 +231,7 @@ bool Calls::MayWrite(CallTicket& ticket, const v1::Call& call) {
            fail(ResourceExhausted("this bucket is written faster than it can be copied to its new "
                                   "shard. Back off and retry"));
   }
+  if (Status s = admission_.CheckReadable(ticket.bytes); !s.ok()) return fail(s);
   if (Status s = budget_.CheckId(call, open_writes_ - 1); !s.ok()) return fail(s);
   return true;
 }

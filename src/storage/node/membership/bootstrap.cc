@@ -56,7 +56,8 @@ Result<bool> Bootstrap::ResumeIfInterrupted() {
     if (stored.status().code() == Code::kNotFound) return false;
     return stored.status();
   }
-  if (files_.stores().Current() != nullptr || !LogAllowsBootstrap()) return false;
+  const bool has_store = files_.stores().Current() != nullptr || !files_.store_damage().ok();
+  if (has_store || !LogAllowsBootstrap()) return false;
   if (!request_.ParseFromString(*stored)) return DataLoss("the file FORM is corrupt");
   running_ = true;
   done_ = [this](const Status& status) {

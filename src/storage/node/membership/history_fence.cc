@@ -12,11 +12,12 @@ namespace etalon::storage {
 namespace {
 
 constexpr std::size_t kMaxForeignMembers = 64;
+constexpr char kDivergedPrefix[] = "diverged.";
 constexpr Duration kStaleLeaderPeriod = std::chrono::seconds(5);
 
 // A forced recovery changes the name, so the file never has to be removed.
 std::string DivergedMarker(const bucket::StateMachine& state) {
-  return "diverged." + std::to_string(state.recovered_term().value());
+  return kDivergedPrefix + std::to_string(state.recovered_term().value());
 }
 
 enum class Lineage : std::uint8_t { kConsistent, kForked, kUnknown };
@@ -46,6 +47,13 @@ Status HistoryFence::Load(const bucket::StateMachine& state, const log::Segmente
   return closed_ || size.status().code() == Code::kNotFound ? OkStatus() : size.status();
 }
 
+bool HistoryFence::MayHaveDiverged(Disk& disk) {
+  const auto names = disk.List("");
+  return !names.ok() || std::any_of(names->begin(), names->end(), [](const std::string& name) {
+    return name.starts_with(kDivergedPrefix);
+  });
+}
+
 void HistoryFence::Close(const bucket::StateMachine& state) {
   if (closed_) return;
   closed_ = true;
@@ -57,7 +65,8 @@ void HistoryFence::Close(const bucket::StateMachine& state) {
 
 HistoryFence::Verdict HistoryFence::Judge(const v1::RaftMessage& message,
                                           const bucket::StateMachine& state,
-                                          const consensus::RaftStatus& raft, SteadyTime now) {
+                                          const consensus::RaftStatus& raft, bool stuck,
+                                          SteadyTime now) {
   const MemberId sender(message.from());
   const consensus::PayloadHeader theirs = consensus::PeekPayload(message.payload());
   if (!theirs.term) return closed_ || foreign_.contains(sender) ? Verdict::kDrop : Verdict::kAccept;
@@ -83,7 +92,8 @@ HistoryFence::Verdict HistoryFence::Judge(const v1::RaftMessage& message,
     return Verdict::kDrop;
   }
   // A heartbeat changes no entry, and its response tells the leader which term to describe.
-  const bool unverified = lineage == Lineage::kUnknown || AwaitsApply(theirs, state, raft.commit);
+  const bool unverified =
+      lineage == Lineage::kUnknown || (!stuck && AwaitsApply(theirs, state, raft.commit));
   return unverified && !theirs.heartbeat ? Verdict::kDefer : Verdict::kAccept;
 }
 

@@ -35,9 +35,13 @@ class HistoryFence {
   // `log` is as recovered.
   Status Load(const bucket::StateMachine& state, const log::SegmentedLog& log);
 
-  // Judges a message before Raft sees it.
+  // For a replica without its state: false if it has never closed its fence.
+  static bool MayHaveDiverged(Disk& disk);
+
+  // Judges a message before Raft sees it. A `stuck` replica cannot apply its committed entries, so
+  // only its state is compared.
   Verdict Judge(const v1::RaftMessage& message, const bucket::StateMachine& state,
-                const consensus::RaftStatus& raft, SteadyTime now);
+                const consensus::RaftStatus& raft, bool stuck, SteadyTime now);
 
   // This replica and its leader have committed different entries. Either may hold acknowledged
   // writes, so it keeps its data, and exchanges no more messages.

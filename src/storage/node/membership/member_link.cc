@@ -29,8 +29,9 @@ SendResult MemberLink::Send(MemberId to, Lane lane, std::string payload, const L
   raft.set_max_format(options_.max_format);
   raft.set_sent_at(static_cast<std::uint64_t>(now.time_since_epoch().count()));
   raft.set_wall_time_millis(UnixMillis(env_.clock.WallNow()));
-  raft.set_takes_no_writes(!local.disk.ok());
-  raft.set_disk_full(local.disk.reason() == Reason::kDiskFull);
+  raft.set_takes_no_writes(!local.disk.writes.ok());
+  raft.set_disk_full(local.disk.writes.reason() == Reason::kDiskFull);
+  raft.set_damaged(local.disk.damaged);
   raft.set_applied_index(local.applied.value());
   raft.set_election_timeout_millis(
       static_cast<std::uint32_t>(options_.election_timeout / std::chrono::milliseconds(1)));

@@ -21,10 +21,14 @@ namespace etalon::storage {
 
 class MemberLink {
  public:
+  struct DiskReport {
+    Status writes;         // Why the replica would reject writes as the leader.
+    bool damaged = false;  // It cannot read all of its store.
+  };
   // The state of this replica.
   struct Local {
     LogIndex applied;
-    Status disk;                                  // Why it would reject writes as the leader.
+    DiskReport disk;
     std::optional<LogIndex> commit;               // Only on a leader that holds its lease.
     const bucket::StateMachine* state = nullptr;  // Null if it is uninitialized.
   };

@@ -20,7 +20,8 @@ void PeerLiveness::OnMessage(const v1::RaftMessage& message, SteadyTime now) {
       FromUnixMillis(message.wall_time_millis()),
       message.compared_shards(),
       Term(message.history().term()),
-      message.table_format()};
+      message.table_format(),
+      message.damaged()};
   if (!consensus::PeekPayload(message.payload()).campaign) {
     responded_at_[MemberId(message.from())] = now;
   }

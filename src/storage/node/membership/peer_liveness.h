@@ -36,6 +36,7 @@ class PeerLiveness {
     std::uint64_t compared_shards = 0;  // See RaftMessage.
     Term history_term;                  // Of its HistoryDigest.
     std::uint32_t table_format = 0;     // See RaftMessage.
+    bool damaged = false;               // It cannot read all of its store.
   };
 
   void OnMessage(const v1::RaftMessage& message, SteadyTime now);

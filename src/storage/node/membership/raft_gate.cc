@@ -12,13 +12,19 @@ RaftGate::RaftGate(const NodeResources& node, ReplicaState& replica, DiskStatus 
       link_(node.env, node.options, node.identity, replica.peers()),
       fence_(node.env.disk, node.env.log) {}
 
+void RaftGate::OnDiverged() {
+  if (replica_.formed()) return fence_.Close(replica_.State());
+  node_.host.Fatal(
+      DataLoss("this replica has no state, and its log has diverged from its leader's"));
+}
+
 SendResult RaftGate::SendToMember(MemberId to, Lane lane, std::string bytes) {
   if (fence_.closed()) return SendResult::kUnknown;
   MemberLink::Local local;
+  local.disk = disk_status_();
   if (replica_.formed()) {
     local.applied = replica_.State().applied_index();
     local.state = &replica_.State();
-    local.disk = disk_status_();
   }
   if (replica_.IsLeader() && replica_.HasLease()) local.commit = replica_.raft().status().commit;
   return link_.Send(to, lane, std::move(bytes), local);
@@ -29,9 +35,9 @@ bool RaftGate::Admit(const NodeName& from, const v1::RaftMessage& message) {
   const MemberId sender(message.from());
   if (replica_.peers().IsImpostor(from, sender)) return DropStranger();
   const HistoryFence::Verdict verdict =
-      replica_.formed()
-          ? fence_.Judge(message, replica_.State(), replica_.raft().status(), node_.Now())
-          : HistoryFence::Verdict::kAccept;
+      replica_.formed() ? fence_.Judge(message, replica_.State(), replica_.raft().status(),
+                                       !replica_.Stuck().ok(), node_.Now())
+                        : HistoryFence::Verdict::kAccept;
   if (verdict == HistoryFence::Verdict::kDrop) return DropStranger();
   if (verdict == HistoryFence::Verdict::kDefer) return false;
   if (verdict == HistoryFence::Verdict::kMissedRecovery) {

@@ -17,8 +17,7 @@ namespace etalon::storage {
 
 class RaftGate {
  public:
-  // Returns MemberLink::Local::disk. It is called only while the replica is formed.
-  using DiskStatus = UniqueFunction<Status()>;
+  using DiskStatus = UniqueFunction<MemberLink::DiskReport()>;
 
   // `replica` must outlive the instance.
   RaftGate(const NodeResources& node, ReplicaState& replica, DiskStatus disk_status);
@@ -26,7 +25,7 @@ class RaftGate {
   // As in HistoryFence.
   Status LoadFence(const bucket::StateMachine& state) { return fence_.Load(state, node_.log); }
   // As in consensus::Replica::Owner.
-  void OnDiverged() { fence_.Close(replica_.State()); }
+  void OnDiverged();
 
   // ---- Messages. ----
   SendResult SendToMember(MemberId to, Lane lane, std::string bytes);

@@ -24,6 +24,8 @@ Status ReplicaState::CheckIsOurs(const bucket::StateMachine& loaded) const {
 void ReplicaState::SetState(store::Store& store, std::unique_ptr<bucket::StateMachine> loaded) {
   store_ = &store;
   state_ = std::move(loaded);
+  stuck_ = OkStatus();
+  apply_failed_ = halted_ = false;
   peers_.SetMembers(state_->members());
   if (state_->topology().version() != 0) peers_.SetTopology(state_->topology(), &node_.env.net);
 }
@@ -35,12 +37,27 @@ Result<std::vector<bucket::EntryOutcome>> ReplicaState::Apply(
       entries, [&](const consensus::Entry&) { return NamedMembers(*change, state_->members()); });
   if (outcomes.ok()) {
     apply_failed_ = false;
+    stuck_ = OkStatus();
     if (change != nullptr) peers_.SetMembers(state_->members());
-  } else if (outcomes.status().code() == Code::kResourceExhausted &&
-             !std::exchange(apply_failed_, true)) {
-    node_.env.log.Error("apply_waits", {{"why", outcomes.status().ToString()}});
+    return outcomes;
   }
-  return outcomes;
+  Status why = outcomes.status();
+  // A damaged store cannot compact, so waiting does not end its overload.
+  if (why.reason() == Reason::kOverloaded && !store_->Damage().ok()) why = store_->Damage();
+  const bool damaged = why.reason() == Reason::kCorrupt;
+  stuck_ = damaged ? why : OkStatus();
+  if ((damaged || why.code() == Code::kResourceExhausted) && !std::exchange(apply_failed_, true)) {
+    node_.env.log.Error("apply_waits", {{"why", why.ToString()}});
+  }
+  return why;
+}
+
+void ReplicaState::Halt(const Status& damage) {
+  if (std::exchange(halted_, true)) return;
+  node_.env.log.Error("apply_halted", {{"why", damage.ToString()}});
+  stuck_ = damage;
+  apply_failed_ = true;
+  if (raft_) raft_->HaltApplying();
 }
 
 bool ReplicaState::IsMember(MemberId member) const {
@@ -50,6 +67,12 @@ bool ReplicaState::IsMember(MemberId member) const {
 }
 
 consensus::AppliedState ReplicaState::Applied() const {
+  if (!formed() && halted_) {
+    // Any committed position serves, since nothing will be applied after it.
+    const LogIndex base(node_.log.First().value() - 1);
+    const LogIndex index = std::clamp(recovered_commit_, base, node_.log.Last());
+    return {index, node_.log.TermAt(index).value_or(Term()), {}};
+  }
   if (!formed()) return {};
   return {state_->applied_index(), state_->applied_term(), MembersOf(state_->members())};
 }
@@ -57,6 +80,7 @@ consensus::AppliedState ReplicaState::Applied() const {
 Status ReplicaState::OpenRaft(consensus::Replica::Owner& owner) {
   const consensus::Replica::Options options = RaftOptionsOf(node_.options, node_.identity.member);
   ETALON_ASSIGN_OR_RETURN(raft_, consensus::Replica::Open(options, node_.env, node_.log, owner));
+  if (halted_) raft_->HaltApplying();
   return OkStatus();
 }
 

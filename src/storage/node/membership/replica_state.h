@@ -2,7 +2,8 @@
 // its role, and the names of the peers. The other parts of a Shard build on it. Core executor only.
 //
 // A replica on a blank disk that is to join has no state machine until its first snapshot has
-// arrived: formed() is false until then, and it serves nothing.
+// arrived: formed() is false until then, and it serves nothing. The same holds for a replica that
+// cannot load its state.
 #pragma once
 
 #include <memory>
@@ -26,8 +27,8 @@ class ReplicaState final : public ReplicaView {
   Status CheckIsOurs(const bucket::StateMachine& loaded) const;
   // Replaces the state machine. `store` must live until the next call.
   void SetState(store::Store& store, std::unique_ptr<bucket::StateMachine> loaded);
-  // The arguments are as in consensus::Replica::Owner. After RESOURCE_EXHAUSTED the same entries
-  // must be applied again.
+  // The arguments are as in consensus::Replica::Owner. After RESOURCE_EXHAUSTED or CORRUPT the same
+  // entries must be applied again.
   Result<std::vector<bucket::EntryOutcome>> Apply(std::span<const consensus::Entry> entries,
                                                   const consensus::MembersChange* change);
   bool formed() const { return state_ != nullptr; }
@@ -39,6 +40,13 @@ class ReplicaState final : public ReplicaView {
   bool IsMember(MemberId member) const;
 
   consensus::AppliedState Applied() const;
+  // Ok, or the damage that keeps the replica from applying its log. It then serves no calls, but it
+  // still votes and appends.
+  const Status& Stuck() const { return stuck_; }
+  // The store cannot be loaded or can apply nothing more, so the replica is stuck until a snapshot
+  // replaces it.
+  void Halt(const Status& damage);
+  bool halted() const { return halted_; }
   // False while a failed store write leaves the state ahead of the store.
   bool store_is_current() const { return !apply_failed_; }
   // Null if the replica is uninitialized or cannot apply.
@@ -83,6 +91,8 @@ class ReplicaState final : public ReplicaView {
   Peers peers_;
   bool handing_over_ = false;
   bool apply_failed_ = false;
+  Status stuck_;
+  bool halted_ = false;
 };
 
 }  // namespace etalon::storage

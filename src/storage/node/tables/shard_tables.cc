@@ -55,7 +55,8 @@ Status ShardTables::SetStore(const bucket::StateMachine& state, store::Store& st
 bool ShardTables::MayStep(const NodeName& from, std::string_view payload,
                           const consensus::RaftStatus& raft) {
   // Raft appends nothing from an earlier term, and nothing up to its commit index.
-  if (consensus::PeekPayload(payload).term < raft.term) return true;
+  const consensus::PayloadHeader header = consensus::PeekPayload(payload);
+  if (header.append && header.term < raft.term) return true;
   bool complete = true;
   consensus::ForEachAppended(payload, [&](const consensus::Entry& entry) {
     if (entry.index <= raft.commit) return;
