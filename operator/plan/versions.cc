@@ -12,8 +12,8 @@ namespace {
 using Release = std::pair<std::uint32_t, std::uint32_t>;  // major, minor
 
 // The release that introduced each format, starting with format 1.
-constexpr std::array kFirstReleases = {Release{0, 0}, Release{0, 2}, Release{0, 2},
-                                       Release{0, 2}, Release{0, 2}, Release{0, 3}};
+constexpr std::array kFirstReleases = {Release{0, 0}, Release{0, 2}, Release{0, 2}, Release{0, 2},
+                                       Release{0, 2}, Release{0, 3}, Release{0, 4}};
 static_assert(kFirstReleases.size() == kMaxFormat, "add the release that introduces the format");
 
 bool TakeNumber(std::string_view* text, std::uint32_t* number) {

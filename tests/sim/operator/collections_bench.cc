@@ -81,7 +81,7 @@ sim::Store Many(int collections, Answers* answers) {
   sim::SimWorld world(1);
   sim::KubeWorld kube(world);
   kube.StartOperator();
-  kube.Make("orders", {{"version", "0.3.0"},
+  kube.Make("orders", {{"version", "0.4.0"},
                        {"shardNum", 3},
                        {"bucketCount", 3000},
                        {"replicasPerShard", 3},

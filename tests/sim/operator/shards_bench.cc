@@ -40,7 +40,7 @@ constexpr std::size_t kProcessAllowance = std::size_t{96} << 20;
 double Seconds(Duration time) { return std::chrono::duration<double>(time).count(); }
 
 Json SpecOf(int shards) {
-  return {{"version", "0.3.0"},
+  return {{"version", "0.4.0"},
           {"shardNum", shards},
           {"bucketCount", 1000 * shards},
           {"replicasPerShard", kReplicas},

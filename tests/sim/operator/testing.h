@@ -22,7 +22,7 @@ inline constexpr Chains::Options kPatient = {.keys = 8,
                                              .nothing_fails = true};
 
 inline Json Spec(int shards, int replicas) {
-  return {{"version", "0.3.0"},
+  return {{"version", "0.4.0"},
           {"shardNum", shards},
           {"bucketCount", kBuckets},
           {"replicasPerShard", replicas},

@@ -205,7 +205,7 @@ class Outage {
 
   bool Begin(std::uint64_t shards, int replicas) {
     shards_ = shards;
-    kube_.Make(kName, {{"version", "0.3.0"},
+    kube_.Make(kName, {{"version", "0.4.0"},
                        {"bucketCount", kBucketCount},
                        {"shardNum", shards},
                        {"replicasPerShard", replicas},

@@ -33,7 +33,7 @@ Json User::FirstSpec(Random& random, Weather weather) {
   const bool classic = random.Chance(1, 4);  // one bucket a shard: more shards double the modulus
   const bool single = weather == Weather::kRough && random.Chance(1, 3);
   Json spec = {
-      {"version", "0.3.0"},
+      {"version", "0.4.0"},
       {"shardNum", shards},
       {"bucketCount", classic ? shards : 12 + random.Below(49)},
       {"replicasPerShard", single ? 1 : 3},
