@@ -194,7 +194,7 @@ TEST(Format, AVersionBelowItChangesNothingEvenIfNoStorageResponds) {
 TEST(Format, LocalProgramsCountInsteadOfTheVersionField) {
   Fixture f = Upgraded();
   f.spec.version = "0.1.0";
-  f.seen.programs = ProgramVersions{"0.3.0", "0.3.0"};
+  f.seen.programs = ProgramVersions{"0.4.0", "0.4.0"};
   EXPECT_THAT(f.Keys(), ElementsAre(kRecordNewest));
 }
 

@@ -20,7 +20,7 @@ using ::testing::IsEmpty;
 CollectionSpec Spec(std::uint32_t shards, std::uint32_t replicas = 1) {
   CollectionSpec spec;
   spec.name = "orders";
-  spec.version = "0.3.0";
+  spec.version = "0.4.0";
   spec.shard_num = shards;
   spec.bucket_count = 120;
   spec.replicas_per_shard = replicas;

@@ -10,8 +10,9 @@ TEST(Versions, EachReleaseHasAFormat) {
     EXPECT_EQ(FormatOfVersion(version), 1u) << version;
   for (const char* version : {"0.2.0", "v0.2", "0.2.0-rc.1"})
     EXPECT_EQ(FormatOfVersion(version), 5u) << version;
-  for (const char* version : {"0.3.0", "0.10.0", "1.0.0", "1.1.0+build"})
-    EXPECT_EQ(FormatOfVersion(version), 6u) << version;
+  EXPECT_EQ(FormatOfVersion("0.3.0"), 6u);
+  for (const char* version : {"0.4.0", "0.10.0", "1.0.0", "1.1.0+build"})
+    EXPECT_EQ(FormatOfVersion(version), 7u) << version;
 }
 
 TEST(Versions, OtherTagsAreNotVersions) {

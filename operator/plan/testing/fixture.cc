@@ -32,7 +32,7 @@ v1::ShardInfo Declare(const Fixture& f, std::uint32_t shard) {
 Fixture Fixture::Blank(std::uint32_t shards, std::uint32_t replicas, std::uint32_t routers) {
   Fixture f;
   f.spec.name = "orders";
-  f.spec.version = "0.3.0";
+  f.spec.version = "0.4.0";
   f.spec.shard_num = shards;
   f.spec.bucket_count = 3000;
   f.spec.replicas_per_shard = replicas;

@@ -205,7 +205,7 @@ TEST_F(BackupsTest, TheDataIsDeletedEvenAfterItsCollection) {
   Delete(kube::kBackups, "deleted");
   Json job = JobNamed("deleted-delete");
   Json& container = job["spec"]["template"]["spec"]["containers"][0];
-  EXPECT_EQ(container["image"], "etalon/etalonctl:0.3.0");
+  EXPECT_EQ(container["image"], "etalon/etalonctl:0.4.0");
   EXPECT_EQ(container["args"].back(), kBackupId);
   EndJob(job, 0, "");
   EXPECT_TRUE(Get(kube::kBackups, "deleted").is_null());
@@ -227,7 +227,7 @@ TEST_F(BackupsTest, AStuckScheduledRunIsExplainedAndRemoved) {
   ASSERT_TRUE(Start(Scheduled()));
   Settle();
   EndJob(RunSchedule(), 0, kBackupResult);
-  kube.SetMissingImages({"etalon/etalonctl:0.3.0"});
+  kube.SetMissingImages({"etalon/etalonctl:0.4.0"});
   const Json job = RunSchedule();
   const std::string pod = Instantiate(kube::kPods, job, "template");
   Settle(10);
@@ -275,7 +275,7 @@ TEST_F(BackupsTest, CollectionsAreManagedWithoutThePermissionsForBackups) {
 
 TEST_F(BackupsTest, TheRestoredConditionShowsWhatIsWrongWithTheJob) {
   kube.StartOperator();
-  kube.SetMissingImages({"etalon/etalonctl:0.3.0"});
+  kube.SetMissingImages({"etalon/etalonctl:0.4.0"});
   Json spec = Scheduled();
   spec["restoreFrom"]["location"] = Json::parse(kLocationText);
   kube.Make("orders", spec);
