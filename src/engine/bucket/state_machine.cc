@@ -9,13 +9,12 @@
 #include "engine/bucket/changes.h"
 #include "engine/bucket/collection_time.h"
 #include "engine/bucket/commands.h"
+#include "engine/bucket/entry_format.h"
 #include "engine/bucket/meta_codec.h"
 #include "engine/bucket/records.h"
 #include "engine/bucket/request_ids.h"
 #include "engine/bucket/restore.h"
 #include "engine/bucket/shard_state.h"
-#include "engine/bucket/topology_rules.h"
-#include "engine/bucket/unknown_fields.h"
 #include "engine/store/keys.h"
 
 namespace etalon::bucket {
@@ -27,18 +26,6 @@ std::size_t ExpiriesOf(const v1::LogEntry& entry, const ShardState& state) {
   // A leader proposes an empty entry when expired results keep it from admitting writes.
   if (entry.calls().empty() && !entry.has_control() && state.has_collection_time()) return 8192;
   return 64 + 2 * static_cast<std::size_t>(entry.calls_size());
-}
-
-// Topologies, settings and chunks are logged as another program sent them, and are kept as they
-// are. A leader builds all other commands, so it meant every field of them.
-bool HasUnknownParts(const v1::Control& control) {
-  if (control.command_case() == v1::Control::COMMAND_NOT_SET || HasUnknownFields(control)) {
-    return true;
-  }
-  if (control.has_topology() || control.has_settings() || control.has_chunk()) return false;
-  const auto* field = v1::Control::descriptor()->FindFieldByNumber(control.command_case());
-  return HasUnknownFields(v1::Control::GetReflection()->GetMessage(control, field)) ||
-         !v1::TransferStep::Kind_IsValid(control.step().kind());
 }
 
 }  // namespace
@@ -125,20 +112,7 @@ Status StateMachine::Impl::Understand(const consensus::Entry& entry, bool* malfo
     *malformed = true;
     return OkStatus();
   }
-  if (entry_.version() > kStateVersion || entry_.control().bump().version() > kStateVersion) {
-    return NewerFormat(
-        "an entry of format " +
-        std::to_string(std::max(entry_.version(), entry_.control().bump().version())));
-  }
-  if (HasUnknownFields(entry_)) return NewerFormat("an entry with an unknown field");
-  if (entry_.has_control() && HasUnknownParts(entry_.control())) {
-    return NewerFormat("an unknown control command");
-  }
-  // A leader of version 0.2.0 logs a TTL without understanding it, and stores no expiries.
-  if (!CheckTopologyFormat(entry_.control().topology(), state_.header().version()).ok()) {
-    return NewerFormat("a space with a TTL below data format 6");
-  }
-  return OkStatus();
+  return CheckUnderstood(entry_, state_.header().version());
 }
 
 void StateMachine::Impl::BeginEntry() {
