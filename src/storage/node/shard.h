@@ -79,6 +79,7 @@ class Shard final : private consensus::Replica::Owner, private CallHost {
   // ---- observation ----
   LogIndex checkpoint_index() const { return checkpointer_.index(); }
   const ShardSnapshots& snapshots() const { return snapshots_; }
+  bool damaged() const { return health_.damaged(); }
   bool Diverged() const { return gate_.Diverged(); }
   AlertFacts Facts() const;
   bool Quiet() const;  // nothing admitted is unanswered

@@ -10,6 +10,7 @@ bool SameRecords(const storage::Shard& a, const storage::Shard& b, const store::
   const auto one = a.store().NewSnapshot()->NewIterator(range.begin, range.end);
   const auto other = b.store().NewSnapshot()->NewIterator(range.begin, range.end);
   for (;; one->Next(), other->Next()) {
+    if (!one->status().ok() || !other->status().ok()) return true;  // A disk is damaged.
     if (!one->Valid() || !other->Valid()) return one->Valid() == other->Valid();
     if (one->key() != other->key() || one->value() != other->value()) return false;
   }

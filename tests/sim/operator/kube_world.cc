@@ -292,6 +292,8 @@ void KubeWorld::StartStorage(const std::string& name, const Json& pod, Env env) 
   options.max_format = controller::FormatOfVersion(tag).value_or(options.max_format);
   options.seed_topology = TopologyIn(pod);
   process.factory = SeededStores(world, name);
+  if (options_.wrap_stores)
+    process.factory = options_.wrap_stores(name, std::move(process.factory));
   process.storage = std::make_unique<storage::Node>(
       env, options, *process.factory,
       [this, name](const Status& status) { Died(name, status, kExitFailed); });

@@ -28,6 +28,9 @@ struct KubeWorldOptions {
   KubeletOptions kubelets;                     // but for `ready` and `stop`, as the pods are
   storage::NodeOptions node = SmallStorage();  // what all storages have in common
   std::int64_t drift_ppm = 100;                // clocks run fast or slow by up to this
+  // If set, it is given the stores of each start of a storage, and returns those to use.
+  using Stores = std::unique_ptr<store::StoreFactory>;
+  std::function<Stores(const NodeName&, Stores)> wrap_stores = {};
 };
 
 class KubeWorld final : private ApiServer::Listener {

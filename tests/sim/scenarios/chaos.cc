@@ -330,11 +330,12 @@ bool Chaos::MayLoseOne(const NodeName& name) {
   const int shard = collection_.ShardOf(name);
   const auto& names = collection_.StoragesOf(shard);
   const bucket::StateMachine* state = collection_.LeaderState(shard);
-  if (std::min(names.size(), collection_.replicas()) < 3) return false;
+  if (keep_disks_ || std::min(names.size(), collection_.replicas()) < 3) return false;
   if (state == nullptr || repairs_.Busy(shard)) return false;
   return std::all_of(names.begin(), names.end(), [&](const NodeName& each) {
     const storage::Node* node = collection_.storage(each);
     if (node == nullptr || !node->Serving() || damaged_.contains(each)) return false;
+    if (node->shard()->damaged()) return false;
     const auto& members = state->members();
     return std::any_of(members.begin(), members.end(), [&](const v1::MemberInfo& member) {
       return member.member() == node->identity().member.value() && !member.learner();
@@ -396,6 +397,11 @@ void Chaos::WatchDamage(const NodeName& name, const std::string& path) {
   world().After(kReadOver, [this, name, path] {
     if (!damaged_.contains(name)) return;
     const storage::Node* node = collection_.storage(name);
+    if (node != nullptr && node->Serving() && node->shard()->halted()) {
+      if (repair_ == Repair::kItself) return LoseDiskNow(name);
+      damaged_.erase(name);
+      return;
+    }
     // A table file is read when its entry is applied, which may be long after the restart.
     const bool unread = path.starts_with("tables/") && world().disk(name).Size(path).ok();
     if (unread || node == nullptr || !node->Serving() || !node->shard()->log().Verified()) {
@@ -417,7 +423,10 @@ bool Chaos::Expected(const NodeName& name, const Status& status) {
     return soon([this, name] { LoseDiskNow(name); });
   }
   const bool failed = status.code() == Code::kDataLoss && failing_.erase(name) > 0;
-  if (!failed && !(status.reason() == Reason::kDiskFull && full_.contains(name))) return false;
+  const bool full = status.reason() == Reason::kDiskFull && full_.contains(name);
+  // A replica without its state and without a leader restarts to load it again.
+  const bool retries = status.reason() == Reason::kStorageIsDisabled;
+  if (!failed && !full && !retries) return false;
   return soon([this, name, random]() mutable { CrashNow(name, random); });
 }
 

@@ -29,6 +29,8 @@ class Chaos {
   void Stop() { ++life_; }
   // Stops, and the network is rough no more: what has taken long has to end now.
   void Relent();
+  // No disk is lost or has a bit flipped. For scenarios that damage disks themselves.
+  void KeepDisks() { keep_disks_ = true; }
   // Crashes a node and brings it back after a while.
   void Kill(const NodeName& name);
   int kills() const { return kills_; }
@@ -87,6 +89,7 @@ class Chaos {
   Repairs repairs_;
   int life_ = 0;  // between a Start and its Stop
   int kills_ = 0;
+  bool keep_disks_ = false;
   SteadyTime next_jump_;
   Duration jumped_{};
   int jumps_ = 0;

@@ -61,6 +61,7 @@ Outcome RunLeases(SimWorld& world);
 Outcome RunUpgrade(SimWorld& world);
 Outcome RunWhole(SimWorld& world);
 Outcome RunOutage(SimWorld& world);
+Outcome RunDamage(SimWorld& world);
 Outcome RunBackup(SimWorld& world);
 Outcome RunRestore(SimWorld& world);
 Outcome RunRefill(SimWorld& world);

@@ -40,6 +40,8 @@ const std::vector<Scenario>& Scenarios() {
        RunWhole},
       {"outage", "a lasting failure on Kubernetes, ordinary changes and the repairs", 4, 0, nullptr,
        RunOutage},
+      {"damage", "reads fail on any number of replicas, and the operator repairs them", 6, 0,
+       nullptr, RunDamage},
       {"backup", "backups during moves, splits and doublings, while everything fails", 5, 0,
        nullptr, RunBackup},
       {"restore", "a restore that is interrupted and repeated, while everything fails", 3, 0,
