@@ -26,9 +26,8 @@ bool HasUnknownParts(const v1::Control& control) {
 
 Status CheckUnderstood(const v1::LogEntry& entry, std::uint32_t format) {
   if (entry.version() > kStateVersion || entry.control().bump().version() > kStateVersion) {
-    return NewerFormat(
-        "an entry of format " +
-        std::to_string(std::max(entry.version(), entry.control().bump().version())));
+    return NewerFormat("an entry of format " +
+                       std::to_string(std::max(entry.version(), entry.control().bump().version())));
   }
   if (HasUnknownFields(entry)) return NewerFormat("an entry with an unknown field");
   if (entry.has_control() && HasUnknownParts(entry.control())) {

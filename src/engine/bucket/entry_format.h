@@ -8,7 +8,8 @@
 
 namespace etalon::bucket {
 
-// NEWER_FORMAT if the entry has parts that this program does not know. `format` is the one in force.
+// NEWER_FORMAT if the entry has parts that this program does not know. `format` is the one in
+// force.
 Status CheckUnderstood(const v1::LogEntry& entry, std::uint32_t format);
 
 }  // namespace etalon::bucket

@@ -73,7 +73,8 @@ Result<Recovered> Replay::Finish(const std::string& dir) {
   // needs.
   if (hard_state.term < last_term || hard_state.commit > last) {
     return DataLoss(fmt::format(
-        "{}: the vote record (term {}, commit {}) does not match the last entry (index {}, term {})",
+        "{}: the vote record (term {}, commit {}) does not match the last entry (index {}, term "
+        "{})",
         dir, hard_state.term.value(), hard_state.commit.value(), last.value(), last_term.value()));
   }
   // Only committed entries are trimmed; the record that said so may have been one without sync.

@@ -43,15 +43,13 @@ void SegmentVerifier::NoteDamage(std::uint32_t segment, const Status& damage) {
   logger_.Warning("log_damaged", {{"why", damage.message()}});
 }
 
-void SegmentVerifier::Verify(std::string_view cursor, std::uint64_t max_bytes,
-                          Done done) {
+void SegmentVerifier::Verify(std::string_view cursor, std::uint64_t max_bytes, Done done) {
   VerifyCursor at = DecodeCursor(cursor).value_or(VerifyCursor{{}, writer_.current()});
   at.next = std::max(at.next, Position{std::max(writer_.oldest_kept(), damaged_ + 1), 0});
   const std::uint32_t segment = at.next.segment;
   const std::uint64_t last_sequence = writer_.LastSequenceOf(segment);
   if (segment > at.last_segment || last_sequence == 0) {
-    return executor_.Post(
-        tasks_.Bind([done = std::move(done)]() mutable { done(Part()); }));
+    return executor_.Post(tasks_.Bind([done = std::move(done)]() mutable { done(Part()); }));
   }
   SegmentPart part{writer_.Path(segment), writer_.SaltCrcOf(segment), last_sequence,
                    at.next.offset};

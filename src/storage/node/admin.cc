@@ -351,7 +351,7 @@ v1::InfoResponse Admin::Info() const {
   out.set_log_bytes(log_.SizeBytes());
   out.set_leader_name(shard_.leader_name());
   if (auto free = env_.disk.FreeBytes(); free.ok()) out.set_free_bytes(*free);
-  shard_.scrubber().Describe(out.mutable_integrity());
+  *out.mutable_integrity() = shard_.health().Integrity();
   *out.mutable_loop_lag_seconds() = stats_.loop_lag_seconds.ToProto();
   if (!shard_.formed()) return out;
 

@@ -10,11 +10,12 @@
 namespace etalon::storage {
 
 ReplicaHealth::ReplicaHealth(const NodeResources& node, ReplicaState& replica, const RaftGate& gate,
-                             Checkpointer& checkpointer)
+                             Checkpointer& checkpointer, const Scrubber& scrubber)
     : node_(node),
       replica_(replica),
       gate_(gate),
       checkpointer_(checkpointer),
+      scrubber_(scrubber),
       disk_(node.options, gate.liveness(), node.env.log) {}
 
 Status ReplicaHealth::AdmitsWrites() const {
@@ -52,8 +53,21 @@ Status ReplicaHealth::CheckReadable(const std::string& call) const {
   return OkStatus();
 }
 
-bool ReplicaHealth::damaged() const {
-  return !replica_.Stuck().ok() || (replica_.formed() && !replica_.Store().Damage().ok());
+// The scrub verifies checksums, which say nothing about a missing store or a malformed value.
+v1::Integrity ReplicaHealth::Integrity() const {
+  constexpr Duration kLastsAfter = std::chrono::seconds(30);
+  v1::Integrity out;
+  scrubber_.Describe(&out);
+  if (replica_.Stuck().ok()) return out;
+  out.set_stuck(true);
+  out.set_without_state(!replica_.formed());
+  if (out.state() == v1::Integrity::DAMAGED) return out;
+  const Duration age = node_.Now() - replica_.stuck_since();
+  const bool lasts = replica_.halted() || age >= kLastsAfter;
+  out.set_state(lasts ? v1::Integrity::DAMAGED : v1::Integrity::SUSPECT);
+  out.set_cause(replica_.Stuck().message());
+  out.set_damage_age_millis(static_cast<std::uint64_t>(age / std::chrono::milliseconds(1)));
+  return out;
 }
 
 Status ReplicaHealth::ForCaller(const Status& damage) const {

@@ -15,6 +15,7 @@
 #include "storage/node/disk_policy.h"
 #include "storage/node/membership/raft_gate.h"
 #include "storage/node/membership/replica_state.h"
+#include "storage/node/scrubber.h"
 
 namespace etalon::storage {
 
@@ -22,7 +23,7 @@ class ReplicaHealth final : public WriteAdmission {
  public:
   // The references must outlive the instance.
   ReplicaHealth(const NodeResources& node, ReplicaState& replica, const RaftGate& gate,
-                Checkpointer& checkpointer);
+                Checkpointer& checkpointer, const Scrubber& scrubber);
 
   // ---- Admission, only while the replica is formed. ----
   Status WritesAllowed() const override;
@@ -34,7 +35,8 @@ class ReplicaHealth final : public WriteAdmission {
   Status DiskTakesWrites() const;
 
   // ---- Damage. ----
-  bool damaged() const;
+  bool damaged() const { return !replica_.Stuck().ok() || scrubber_.damaged(); }
+  v1::Integrity Integrity() const;
   // What a caller is told when this replica cannot read what the call needs.
   Status ForCaller(const Status& damage) const;
   // What the other members are told.
@@ -66,6 +68,7 @@ class ReplicaHealth final : public WriteAdmission {
   ReplicaState& replica_;
   const RaftGate& gate_;
   Checkpointer& checkpointer_;
+  const Scrubber& scrubber_;
   DiskPolicy disk_;
   ConfigConflicts conflicts_;
 };

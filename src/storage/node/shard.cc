@@ -20,7 +20,7 @@ Shard::Shard(const NodeResources& node)
           {node.options.checkpoint_bytes,
            Checkpointer::StaggeredInterval(node.options.checkpoint_every, node.identity.member)},
           [&host = node.host](const Status& status) { host.Fatal(status); }),
-      health_(node, replica_, gate_, checkpointer_),
+      health_(node, replica_, gate_, checkpointer_, scrubber_),
       tables_(node, replica_, gate_.liveness(), checkpointer_),
       proposer_(node, replica_, gate_.liveness(), tables_, random_,
                 [this](UnixTime time) { return calls_.functions().EarliestTime(time); }),

@@ -46,7 +46,8 @@ class DamageRun {
     options.node.scrub_interval = std::chrono::seconds(30);
     options.kubelets.first_backoff = std::chrono::seconds(1);
     options.kubelets.last_backoff = std::chrono::seconds(calm_ ? 1 : 10);
-    options.wrap_stores = [this](const NodeName& name, std::unique_ptr<store::StoreFactory> stores) {
+    options.wrap_stores = [this](const NodeName& name,
+                                 std::unique_ptr<store::StoreFactory> stores) {
       return std::make_unique<store::DamagedStoreFactory>(std::move(stores), world_.disk(name),
                                                           disks_.Of(name));
     };

@@ -50,9 +50,8 @@ void DiskDamage::Spoil(const NodeName& storage, store::KeyRange keys, Duration a
   SteadyTime& busy = busy_until_[collection_.ShardOf(storage)];
   busy = std::max(busy, world().now() + after + std::chrono::seconds(1));
   if (keys.begin == keys.end) return;
-  world().After(after, [blocks, dir = blocks->current(), keys = std::move(keys)] {
-    blocks->Add(dir, keys);
-  });
+  world().After(
+      after, [blocks, dir = blocks->current(), keys = std::move(keys)] { blocks->Add(dir, keys); });
 }
 
 void DiskDamage::SpoilRecords(int shard, std::size_t replicas, Random& random) {

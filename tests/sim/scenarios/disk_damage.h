@@ -1,5 +1,5 @@
-// Reads that fail, for a while or for good, on any number of a shard's replicas. Some replica always
-// keeps a good copy of each record, so a collection must lose nothing.
+// Reads that fail, for a while or for good, on any number of a shard's replicas. Some replica
+// always keeps a good copy of each record, so a collection must lose nothing.
 #pragma once
 
 #include <cstddef>

@@ -45,6 +45,7 @@ Result<std::vector<bucket::EntryOutcome>> ReplicaState::Apply(
   // A damaged store cannot compact, so waiting does not end its overload.
   if (why.reason() == Reason::kOverloaded && !store_->Damage().ok()) why = store_->Damage();
   const bool damaged = why.reason() == Reason::kCorrupt;
+  if (stuck_.ok()) stuck_since_ = node_.Now();
   stuck_ = damaged ? why : OkStatus();
   if ((damaged || why.code() == Code::kResourceExhausted) && !std::exchange(apply_failed_, true)) {
     node_.env.log.Error("apply_waits", {{"why", why.ToString()}});
@@ -56,6 +57,7 @@ void ReplicaState::Halt(const Status& damage) {
   if (std::exchange(halted_, true)) return;
   node_.env.log.Error("apply_halted", {{"why", damage.ToString()}});
   stuck_ = damage;
+  stuck_since_ = node_.Now();
   apply_failed_ = true;
   if (raft_) raft_->HaltApplying();
 }

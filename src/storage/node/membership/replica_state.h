@@ -43,6 +43,7 @@ class ReplicaState final : public ReplicaView {
   // Ok, or the damage that keeps the replica from applying its log. It then serves no calls, but it
   // still votes and appends.
   const Status& Stuck() const { return stuck_; }
+  SteadyTime stuck_since() const { return stuck_since_; }
   // The store cannot be loaded or can apply nothing more, so the replica is stuck until a snapshot
   // replaces it.
   void Halt(const Status& damage);
@@ -92,6 +93,7 @@ class ReplicaState final : public ReplicaView {
   bool handing_over_ = false;
   bool apply_failed_ = false;
   Status stuck_;
+  SteadyTime stuck_since_;
   bool halted_ = false;
 };
 
