@@ -24,6 +24,7 @@ etalon_library(
           node/functions/function_refs.cc node/functions/function_txn.cc node/functions/functions.cc node/functions/overlay.cc
           node/calls/change_expiries.cc node/log_trimmer.cc node/purges.cc
           node/calls/calls.cc node/calls/map_runs.cc node/calls/mutate_results.cc node/calls/replies.cc
+          node/salvage/joint_read.cc node/salvage/rebuild.cc node/salvage/salvage_client.cc
           node/salvage/replay.cc node/salvage/replay_store.cc node/salvage/salvage_source.cc node/salvage/shard_salvage.cc
           node/snapshots/file_download.cc node/snapshots/saved_export.cc node/snapshots/shard_snapshots.cc
           node/snapshots/snapshot_exporter.cc node/snapshots/snapshot_importer.cc node/snapshots/snapshot_io.cc
@@ -54,6 +55,7 @@ etalon_library(
           node/tables/ingest_order.h node/tables/shard_tables.h node/tables/table_download.h
           node/tables/table_fetcher.h node/tables/table_files.h node/tables/table_intake.h
           node/tables/part_pacer.h node/tables/table_context.h node/config_conflicts.h
+          node/salvage/joint_read.h node/salvage/rebuild.h node/salvage/salvage_client.h
           node/salvage/replay.h node/salvage/replay_store.h node/salvage/salvage_source.h node/salvage/shard_salvage.h
   DEPS common env wire placement log consensus replica store bucket transfer balance function text
   LIBS absl::strings

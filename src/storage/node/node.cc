@@ -27,7 +27,10 @@ Node::Node(Env env, NodeOptions options, store::StoreFactory& stores,
       started_(env.clock.Now()),
       files_(env_, options_, stores, stats_) {}
 
-Node::~Node() { StopShard(); }
+Node::~Node() {
+  admin_.reset();
+  shard_.reset();
+}
 
 void Node::Tick() {
   if (shard_) shard_->peers().ConnectMembers(&env_.net, env_.clock.Now());
@@ -71,6 +74,7 @@ Status Node::Start() {
 }
 
 void Node::StopShard() {
+  rebuild_.Abort();
   admin_.reset();
   shard_.reset();
 }
@@ -78,7 +82,9 @@ void Node::StopShard() {
 Status Node::StartShard() {
   StopShard();
   // A forced recovery keeps the store, which cannot be reopened while the read pool has snapshots.
-  ETALON_RETURN_IF_ERROR(recovery_.running() ? files_.ReopenLog() : files_.Open());
+  // So does a rebuild.
+  const bool keeps_store = recovery_.running() || rebuild_.switching();
+  ETALON_RETURN_IF_ERROR(keeps_store ? files_.ReopenLog() : files_.Open());
   ETALON_ASSIGN_OR_RETURN(const bool resumed, bootstrap_.ResumeIfInterrupted());
   if (resumed) return OkStatus();
   if (files_.stores().Current() != nullptr && files_.log().recovered().blank) {
@@ -108,6 +114,24 @@ void Node::Recover(const v1::RecoverRequest& request, ForcedRecovery::Done done)
   const Status allowed =
       missed || shard_->Diverged() ? OkStatus() : shard_->gate().MajorityIsLost();
   recovery_.Start(request, {std::max(raft.term, missed), raft.commit, allowed}, std::move(done));
+}
+
+Status Node::StartRebuild(const v1::RebuildRequest& request) {
+  if (ShardUid(request.shard()) != identity_.shard ||
+      MemberId(request.member()) != identity_.member) {
+    return InvalidArgument("the rebuild request must name this replica's shard and disk: shard " +
+                           ToHex(identity_.shard.value()) + ", disk " +
+                           ToHex(identity_.member.value()));
+  }
+  if (rebuild_.switching()) return OkStatus();
+  const auto reject = [this](const std::string& why) {
+    return FailedPrecondition(Reason::kNone, "replica " + identity_.replica + " " + why);
+  };
+  if (!shard_ || !shard_->formed()) return reject("has no state to rebuild");
+  if (shard_->Diverged()) return reject("has diverged from its shard");
+  if (!shard_->health().damaged()) return reject("is not damaged");
+  rebuild_.Start(shard_->salvage().replica(), shard_->salvage().source());
+  return OkStatus();
 }
 
 // ---- messages
@@ -222,6 +246,7 @@ void Node::OnAdmin(const NodeName& from, const v1::AdminCall& call) {
   auto answer = tasks_.Bind([this, from, id = call.id()](v1::AdminResponse response) {
     if (response.has_info()) {
       response.mutable_info()->set_deployment(options_.deployment.value());
+      if (auto state = rebuild_.Describe()) *response.mutable_info()->mutable_rebuild() = *state;
       if (shard_)
         response.mutable_info()->set_addresses_version(shard_->peers().addresses_version());
     }
@@ -236,6 +261,7 @@ void Node::OnAdmin(const NodeName& from, const v1::AdminCall& call) {
   const auto& request = call.request();
   if (request.has_form()) return Form(request.form(), finish);
   if (request.has_recover()) return Recover(request.recover(), finish);
+  if (request.has_rebuild()) return finish(StartRebuild(request.rebuild()));
   if (shard_ && request.has_apply_addresses()) {
     const v1::Topology& topology = request.apply_addresses().topology();
     const Status ours = CheckAddressesAreOurs(topology, identity_.collection, options_.deployment);
@@ -255,7 +281,8 @@ void Node::OnAdmin(const NodeName& from, const v1::AdminCall& call) {
 
 void Node::OnSalvage(const NodeName& from, const v1::SalvageMessage& message) {
   if (!shard_ || !shard_->salvage().Admit(from, message)) return;
-  if (message.has_request()) shard_->salvage().OnRequest(from, message);
+  if (message.has_request()) return shard_->salvage().OnRequest(from, message);
+  rebuild_.OnResponse(message);
 }
 
 void Node::OnPing(const NodeName& from, const v1::Ping& ping) {

@@ -23,6 +23,7 @@
 #include "storage/node/calls/replies.h"
 #include "storage/node/membership/bootstrap.h"
 #include "storage/node/membership/forced_recovery.h"
+#include "storage/node/salvage/rebuild.h"
 #include "storage/node/shard.h"
 
 namespace etalon::storage {
@@ -50,6 +51,7 @@ class Node final : private ShardHost, private ReplicaFiles::User {
   bool IsCaughtUpVoter() const;
 
   const Identity& identity() const { return identity_; }
+  const Rebuild& rebuild() const { return rebuild_; }
   const Shard* shard() const { return shard_.get(); }
 
  private:
@@ -64,9 +66,10 @@ class Node final : private ShardHost, private ReplicaFiles::User {
   void StopShard() override;
   Status StartShard() override;
 
-  bool Busy() const { return bootstrap_.running() || recovery_.running(); }
+  bool Busy() const { return bootstrap_.running() || recovery_.running() || rebuild_.switching(); }
   void Form(const v1::FormRequest& request, Bootstrap::Done done);
   void Recover(const v1::RecoverRequest& request, ForcedRecovery::Done done);
+  Status StartRebuild(const v1::RebuildRequest& request);
 
   void OnAdmin(const NodeName& from, const v1::AdminCall& call);
   void OnCalls(const NodeName& from, std::string_view bytes);
@@ -92,6 +95,7 @@ class Node final : private ShardHost, private ReplicaFiles::User {
   ReplicaFiles files_;
   Bootstrap bootstrap_{env_, identity_, files_, *this};
   ForcedRecovery recovery_{env_, identity_, files_, *this};
+  Rebuild rebuild_{env_, options_, identity_, files_, *this, *this};
   std::unique_ptr<Shard> shard_;
   std::unique_ptr<Admin> admin_;
 

@@ -140,9 +140,14 @@ Result<v1::SalvageResponse> Replay::ReadPage(const v1::SalvageRequest& request,
   if (!failure_.ok() && ChangesRecords(plan_)) {
     *page.mutable_unreadable() = ToProto(failure_.Annotate("replaying the log"));
   } else {
-    const std::string_view end = request.end();
-    ReadRecords(end.empty() ? ReplayStore::kEndOfKeys : std::min(end, ReplayStore::kEndOfKeys),
-                page_bytes, &page);
+    std::string_view end = ReplayStore::kEndOfKeys;
+    if (!request.end().empty()) end = std::min<std::string_view>(end, request.end());
+    ReadRecords(end, page_bytes, &page);
+    // The failure may pass, or may be that of a read ahead, which a damaged store no longer makes.
+    if (page.has_unreadable()) {
+      page.clear_unreadable();
+      ReadRecords(end, page_bytes, &page);
+    }
   }
   page.set_crc(Crc32c(page.payload()));
   return page;

@@ -17,6 +17,7 @@ class ShardSalvage {
   // The references must outlive the instance.
   ShardSalvage(const NodeResources& node, ReplicaState& replica, const RaftGate& gate);
 
+  ReplicaState& replica() { return replica_; }
   SalvageSource& source() { return source_; }
   // Lowers the index up to which the log may be trimmed, if a read needs those entries.
   LogIndex LimitTrim(LogIndex up_to) const {
