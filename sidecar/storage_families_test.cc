@@ -209,6 +209,15 @@ etalon_refs{kind="rw"} 9
 }
 
 // The histograms of real processes go through.
+TEST(StorageFamilies, DamageAndTheScrubAreShownEvenWithoutState) {
+  v1::InfoResponse info;
+  info.mutable_integrity()->set_state(v1::Integrity::SUSPECT);
+  info.mutable_integrity()->set_scrub_age_millis(1500);
+  const std::string text = Text(&info);
+  EXPECT_NE(text.find("etalon_store_damaged{} 1\n"), text.npos) << text;
+  EXPECT_NE(text.find("etalon_scrub_age_seconds{} 1.5\n"), text.npos) << text;
+}
+
 TEST(StorageFamilies, TimesAreInSeconds) {
   LatencyHistogram times;
   times.Add(std::chrono::microseconds(60));

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "engine/store/store_set.h"
 #include "engine/store/testing/rocksdb_fixture.h"
 #include "engine/store/testing/tables.h"
 #include "env/posix/testing/becomes_true.h"
@@ -130,6 +131,20 @@ TEST_F(RocksDbVerifyTest, ABadSectorCostsABulkReadOnlyItsBlock) {
     ExpectDamaged(it->status());
   }
   EXPECT_GE(read, 142);
+}
+
+TEST_F(RocksDbVerifyTest, ACopyThatOpensDamagedIsNotAdopted) {
+  WriteTable(10);
+  const std::string table = FilesWith(".sst").at(0);
+  store_.reset();
+  FlipBit(table, std::filesystem::file_size(table) - 1);
+  StoreSet stores(harness_.disk(), harness_.factory(), "stores");
+  ASSERT_TRUE(stores.Open().ok());
+  std::optional<Status> adopted;
+  stores.AdoptFresh("g-1", "s", [&](const Result<Store*>& fresh) { adopted = fresh.status(); });
+  harness_.RunUntil([&adopted] { return adopted.has_value(); });
+  EXPECT_EQ(adopted->code(), Code::kDataLoss) << adopted->ToString();
+  EXPECT_EQ(stores.Fresh(), nullptr);
 }
 
 // RocksDB reads the block at which a new table begins.
