@@ -97,6 +97,7 @@ void Scrubber::ObserveStore() {
     if (running_) running_ = Verification{.began = Now(), .total_bytes = TotalBytes()};
     reads_.CancelAll();
     reading_ = false;
+    ScheduleScrub();
   }
   if (const Status damage = StoreDamage(); !damage.ok()) OnFailure(damage);
   while (!failures_.empty() && Now() - failures_.front() >= kFailureWindow) failures_.pop_front();

@@ -54,6 +54,7 @@ class RocksIterator final : public Iterator {
     const std::string position(walk_->Clamp(key));  // `key` may be our own.
     valid_ = false;
     if (walk_->EndsAt(position)) return;
+    if (iterator_ == nullptr && database_->lacks_tables && status_.ok()) status_ = OpenLevel0();
     Move([&] {
       if (iterator_ == nullptr) Open();
       walk_->reverse ? iterator_->SeekForPrev(position) : iterator_->Seek(position);
@@ -64,6 +65,17 @@ class RocksIterator final : public Iterator {
   std::uint64_t skipped() const override { return skipped_; }
 
  private:
+  // RocksDB 7.8 gives a table of level 0 that it cannot open the range deletions of the previous
+  // one, and then frees them twice. An iterator that ignores range deletions is safe.
+  Status OpenLevel0() const {
+    const ReadScope scope(walk_->mode);
+    rocksdb::ReadOptions options;
+    options.ignore_range_deletions = true;
+    const std::unique_ptr<rocksdb::Iterator> probe(database_->db->NewIterator(options));
+    probe->Seek("\xff");  // No data block is read after the last key.
+    return database_->ConvertRead(probe->status(), walk_->mode);
+  }
+
   void Open() {
     rocksdb::ReadOptions options = ToReadOptions(*database_, snapshot_.get(), walk_->mode);
     if (walk_->reverse) options.iterate_lower_bound = &begin_;

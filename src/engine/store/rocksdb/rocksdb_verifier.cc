@@ -133,7 +133,14 @@ class TablePart {
   // Opening a table checks its partitions, but tolerates an unreadable index of the filters.
   // VerifyChecksum checks the metadata first, so it is stopped at the first data block.
   rocksdb::Status VerifyMetadata(rocksdb::SstFileReader& reader) {
-    files_->reads().first_offset = reader.GetTableProperties()->data_size;
+    const auto properties = reader.GetTableProperties();
+    // No checksum covers this field. The store leaves it at 0, and cannot open the table otherwise.
+    const auto& own = properties->user_collected_properties;
+    if (const auto number = own.find("rocksdb.external_sst_file.global_seqno");
+        number != own.end() && number->second.find_first_not_of('\0') != std::string::npos) {
+      return rocksdb::Status::Corruption("invalid sequence number in " + path_);
+    }
+    files_->reads().first_offset = properties->data_size;
     const rocksdb::Status status = reader.VerifyChecksum();
     files_->reads().first_offset = 0;
     return status.IsAborted() ? rocksdb::Status::OK() : status;

@@ -24,6 +24,15 @@ class RocksDbVerifyTest : public RocksDbStoreTest {
     std::uint64_t bytes = 0;
   };
 
+  RocksDbVerifyTest() { Restart(/*compactions=*/false); }
+
+  // Without compactions, a table that a test damages stays in use.
+  void Restart(bool compactions) {
+    RocksDbOptions options = harness_.SmallOptions();
+    options.auto_compactions = compactions;
+    ASSERT_TRUE(ReopenWith(std::move(options)).ok());
+  }
+
   static std::string Key(int number) { return "k" + std::to_string(10'000 + number); }
 
   // Writes one table of about 1 KB for each record.
@@ -99,6 +108,7 @@ TEST_F(RocksDbVerifyTest, ACursorSurvivesARestartAndHoldsNoKey) {
   FlipBit(first, 100'000);
   Store::Verified part = Part("");
   while (part.damage.ok()) {
+    ASSERT_NE(part.cursor, "");
     EXPECT_THAT(part.cursor, ::testing::Not(::testing::HasSubstr("k10")));
     part = Part(part.cursor);
   }
@@ -110,6 +120,7 @@ TEST_F(RocksDbVerifyTest, ACursorSurvivesARestartAndHoldsNoKey) {
 }
 
 TEST_F(RocksDbVerifyTest, APassEndsAlthoughTablesAreAddedAndCompacted) {
+  Restart(/*compactions=*/true);
   WriteTable(200);
   int parts = 0;
   for (Store::Verified part = Part(""); !part.cursor.empty(); part = Part(part.cursor)) {
@@ -122,7 +133,7 @@ TEST_F(RocksDbVerifyTest, APassEndsAlthoughTablesAreAddedAndCompacted) {
 
 TEST_F(RocksDbVerifyTest, ABadSectorCostsABulkReadOnlyItsBlock) {
   WriteTable(200);
-  ASSERT_TRUE(ReopenWith(harness_.SmallOptions()).ok());
+  Restart(/*compactions=*/false);
   harness_.fs().FailReads(FilesWith(".sst").at(0), 150'000, kLasting);
   int read = 0;
   for (int attempt = 0; attempt < 2; ++attempt) {
@@ -150,7 +161,7 @@ TEST_F(RocksDbVerifyTest, ACopyThatOpensDamagedIsNotAdopted) {
 // RocksDB reads the block at which a new table begins.
 TEST_F(RocksDbVerifyTest, ACheckpointSucceedsOverADamagedBlock) {
   WriteTable(100);
-  ASSERT_TRUE(ReopenWith(harness_.SmallOptions()).ok());
+  Restart(/*compactions=*/false);
   FlipBit(FilesWith(".sst").at(0), 0);
   Batch batch;
   batch.DeleteRange(Key(50), Key(60));
@@ -169,6 +180,7 @@ TEST_F(RocksDbVerifyTest, CompactionsStopAtDamageAndResumeWhenItIsForgotten) {
   WriteTable(200);
   const std::string table = FilesWith(".sst").at(0);
   harness_.fs().FailReads(table, 100'000, kLasting);
+  Restart(/*compactions=*/true);
   while (store_->Damage().ok() && Gauge("level0_files") < 40) WriteTable(1);
   ASSERT_TRUE(BecomesTrue([this] { return !store_->Damage().ok(); }));
   // Level 0 has room for fewer tables than this, so they are merged.
