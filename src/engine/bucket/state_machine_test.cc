@@ -153,7 +153,7 @@ TEST(StateMachineTest, ARefusedWriteIsKeptAndTriedAgain) {
   }
 }
 
-TEST(StateMachineTest, AFailedReadStopsTheReplicaWithoutHalfAnEntry) {
+TEST(StateMachineTest, AFailedReadStoresNoHalfOfAnEntry) {
   Shard a;
   const std::vector<std::string> bytes = {
       a.Entry(PinCommand({0})).SerializeAsString(),
@@ -162,11 +162,31 @@ TEST(StateMachineTest, AFailedReadStopsTheReplicaWithoutHalfAnEntry) {
   const auto entries = a.Entries(bytes);
   a.store.fail_reads = true;
   EXPECT_EQ(a.sm->Apply(entries, NoMembers).status().code(), Code::kDataLoss);
+  EXPECT_EQ(a.sm->Apply(entries, NoMembers).status().code(), Code::kDataLoss);
   a.store.fail_reads = false;
-  EXPECT_EQ(a.sm->Apply(entries, NoMembers).status().code(), Code::kDataLoss) << "for good";
   EXPECT_EQ(a.Get(1, "a"), std::nullopt);
   a.Restart();
   EXPECT_EQ(a.sm->applied_index(), LogIndex(2));
+}
+
+TEST(StateMachineTest, AnEntryContinuesWithTheCallWhoseReadFailed) {
+  Shard good;
+  Shard sick;
+  const std::vector<std::string> bytes = {
+      good.Entry(std::vector<v1::Call>{PutCall(1, "a", "0")}).SerializeAsString(),
+      good.Entry(std::vector<v1::Call>{PutCall(1, "a", "1", "update"), DeleteCall(1, "a"),
+                                       WithId(PutCall(1, "b", "1", "insert"), 7, 1)})
+          .SerializeAsString()};
+  const auto entries = good.Entries(bytes);
+  ASSERT_TRUE(good.sm->Apply(entries, NoMembers).ok());
+  sick.store.fail_reads = true;
+  EXPECT_EQ(sick.sm->Apply(entries, NoMembers).status().code(), Code::kDataLoss);
+  sick.store.fail_reads = false;
+  const auto outcomes = sick.sm->Apply(entries, NoMembers);
+  ASSERT_TRUE(outcomes.ok());
+  ASSERT_EQ(outcomes->back().calls.size(), 3U);
+  for (const CallOutcome& call : outcomes->back().calls) EXPECT_EQ(call.status.ToString(), "OK");
+  EXPECT_EQ(sick.store.map, good.store.map);
 }
 
 TEST(StateMachineTest, Load) {
