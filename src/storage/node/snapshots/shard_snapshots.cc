@@ -79,7 +79,8 @@ class LoadingSink final : public consensus::SnapshotSink {
 std::unique_ptr<consensus::SnapshotSource> ShardSnapshots::StartSnapshot(
     MemberId to, bool tables_visible, consensus::Snapshot* meta) {
   const store::Store* store = context_.replica.UsableStore();
-  if (store == nullptr) return nullptr;
+  // The copy of a damaged store would fail again and again, each time after much work.
+  if (store == nullptr || !store->Damage().ok()) return nullptr;
   const PeerLiveness::Report* report = context_.gate.liveness().Find(to);
   const std::uint32_t peer_max_format = report == nullptr ? kFirstFormat : report->max_format;
   // File snapshots came with the programs that support this format, but do not depend on it.
