@@ -32,7 +32,7 @@ etalon_library(
           scenarios/outage_admin.h scenarios/splitting.h scenarios/whole_faults.h scenarios/whole_neighbours.h scenarios/whole_user.h backup/program.h backup/lost_shard.h
   DEPS backup_testing refill repair sim_collection sim_operator sim_world storage_node router store wire placement
   TESTS cluster/alerts_test.cc cluster/checkers_test.cc cluster/checkpoint_test.cc cluster/cold_reads_test.cc cluster/form_test.cc
-        cluster/expiry_test.cc cluster/formats_test.cc cluster/full_disk_test.cc
+        cluster/damage_test.cc cluster/expiry_test.cc cluster/formats_test.cc cluster/full_disk_test.cc
         cluster/info_test.cc cluster/map_levels_test.cc cluster/public_faults_test.cc cluster/questions_test.cc
         cluster/scans_test.cc cluster/slots_test.cc cluster/slow_store_test.cc cluster/split_contract_test.cc
         cluster/rebuild_test.cc cluster/rollback_test.cc cluster/tables_test.cc cluster/timeouts_test.cc

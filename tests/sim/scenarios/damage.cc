@@ -42,7 +42,8 @@ class DamageRun {
 
   KubeWorldOptions Options() {
     KubeWorldOptions options;
-    TakeRarePaths(world_, &options.node);
+    // A stuck replica stops writes when its log is full, so calm seeds need the usual limits.
+    if (!calm_) TakeRarePaths(world_, &options.node);
     options.node.scrub_interval = std::chrono::seconds(30);
     options.kubelets.first_backoff = std::chrono::seconds(1);
     options.kubelets.last_backoff = std::chrono::seconds(calm_ ? 1 : 10);
