@@ -24,10 +24,10 @@ bool AwaitsReplacement(const Repairs& repairs, const ShardView& shard, const std
 }
 
 void AwaitRepair(const ShardView& shard, const std::string& surplus, Steps* steps) {
-  steps->WaitFor(
-      "member " + surplus,
-      fmt::format("waiting for {} to be repaired before removing {}", shard.name, surplus), "",
-      "see Damaged");
+  steps->WaitFor("member " + surplus,
+                 fmt::format("waiting for the other replicas of {} to be intact before removing {}",
+                             shard.name, surplus),
+                 "", "see Damaged");
 }
 
 // At most one change at a time. True when there is one to wait for.

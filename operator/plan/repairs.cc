@@ -21,7 +21,8 @@ namespace {
 
 // A verification that ended longer ago says too little about the files as they are now.
 constexpr Duration kVerificationLasts = std::chrono::minutes(10);
-// The pause after a verification that found damage although the replica counts as intact.
+// An intact replica's verification can fail on its log, which heals by itself. The next one waits
+// for this time, and for as long as that one took.
 constexpr Duration kVerifyPause = std::chrono::seconds(5);
 // Space may be freed or added in this time, which saves a copy of the shard.
 constexpr Duration kCrampedGrace = std::chrono::minutes(1);
@@ -59,21 +60,23 @@ std::vector<FlawedReplica> FindFlawed(const Observed& seen, const ShardView& sha
   return flawed;
 }
 
-// The evidence is in the leader's own report, so it ends with its process or its leadership.
-bool IsVerifiedSince(const v1::InfoResponse& leader, SteadyTime since, SteadyTime now) {
-  if (!leader.has_integrity()) return true;  // Version 0.3.0 cannot verify its files.
-  const v1::Verification& last = leader.integrity().finished();
-  return leader.integrity().has_finished() && last.damage().empty() &&
-         AgeOf(last.began_millis_ago()) <= now - since &&
+// The evidence is in the source's own report, so a new leader or process must verify again.
+bool IsVerified(const v1::InfoResponse& source, Duration began_within) {
+  if (!source.has_integrity()) return true;  // Version 0.3.0 cannot verify its files.
+  const v1::Verification& last = source.integrity().finished();
+  return source.integrity().has_finished() && last.damage().empty() &&
+         AgeOf(last.began_millis_ago()) <= began_within &&
          AgeOf(last.ended_millis_ago()) <= kVerificationLasts;
 }
 
-std::string AwaitVerification(const v1::InfoResponse& leader, Steps* steps) {
-  const v1::Integrity& integrity = leader.integrity();
-  const bool pauses = !integrity.finished().damage().empty() &&
-                      AgeOf(integrity.finished().ended_millis_ago()) < kVerifyPause;
-  if (!integrity.has_running() && !pauses) steps->Do(Verify{leader.replica()});
-  return fmt::format("waiting for {} to verify its files ({} of {} MiB read)", leader.replica(),
+std::string AwaitVerification(const v1::InfoResponse& source, Steps* steps) {
+  const v1::Integrity& integrity = source.integrity();
+  const Duration ended = AgeOf(integrity.finished().ended_millis_ago());
+  const Duration took = AgeOf(integrity.finished().began_millis_ago()) - ended;
+  const bool pauses =
+      !integrity.finished().damage().empty() && ended < std::max(kVerifyPause, took);
+  if (!integrity.has_running() && !pauses) steps->Do(Verify{source.replica()});
+  return fmt::format("waiting for {} to verify its files ({} of {} MiB read)", source.replica(),
                      integrity.running().bytes() >> 20, integrity.running().total_bytes() >> 20);
 }
 
@@ -117,7 +120,7 @@ std::string Replace(const CollectionSpec& spec, const ShardView& shard, const Fl
     if (std::string why = WhyVoterStays(spec, shard, *member); !why.empty()) return why;
   }
   const bool already_deleted = flawed.flaw == Flaw::kCorrupt && process.disk_doomed;
-  if (!already_deleted && !IsVerifiedSince(*shard.leader, flawed.since, now))
+  if (!already_deleted && !IsVerified(*shard.leader, now - flawed.since))
     return AwaitVerification(*shard.leader, steps);
   if (member != nullptr) {
     repairs->removals.try_emplace(shard.uid,
@@ -203,6 +206,19 @@ std::string AwaitVerdicts(const ShardView& shard, Repairs* repairs) {
   return what;
 }
 
+// A shard that is to keep one replica gives up every other copy, so that one is read through first.
+void VerifyLastReplica(const CollectionSpec& spec, const ShardView& shard, Repairs* repairs) {
+  if (spec.replicas_per_shard != 1 || shard.leader == nullptr || shard.leader->members_size() == 1)
+    return;
+  const ReplicaView* last = shard.Find(ReplicaName(spec.name, shard.name, 0));
+  if (last == nullptr || (last->formed() && IsVerified(*last->info, Duration::max()))) return;
+  repairs->troubled.insert(shard.uid);
+  if (!last->formed()) return;
+  repairs->steps.WaitFor("last replica of " + shard.name,
+                         AwaitVerification(*last->info, &repairs->steps), "",
+                         "next: remove the other replicas");
+}
+
 Condition DamagedCondition(std::vector<Problem> findings, const std::string& suspect) {
   if (findings.empty() && !suspect.empty())
     return {"Damaged", ConditionStatus::kUnknown, "Verifying", suspect, {}};
@@ -229,6 +245,7 @@ Repairs PlanRepairs(const CollectionSpec& spec, const Observed& seen, const View
     const std::size_t before = repairs.flawed_since.size();
     const std::vector<FlawedReplica> flawed = FindFlawed(seen, shard, now, &repairs);
     if (repairs.flawed_since.size() > before) repairs.troubled.insert(shard.uid);
+    if (!repairs.troubled.contains(shard.uid)) VerifyLastReplica(spec, shard, &repairs);
     if (flawed.empty()) continue;
     if (HasIntactLeader(shard)) {
       ReplaceFlawed(spec, shard, flawed, now, &repairs, &findings);

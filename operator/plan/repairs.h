@@ -21,7 +21,8 @@ struct Repairs {
   // As in Report::flawed_since. These replicas do not join their shard.
   std::map<std::string, SteadyTime> flawed_since;
   std::set<std::string> released;  // Those of them that are surplus, and may now be discarded.
-  std::set<ShardUid> troubled;  // Some replica is flawed or suspect, so every intact one is needed.
+  // These keep their surplus voters, because some replica is flawed or has yet to be verified.
+  std::set<ShardUid> troubled;
   std::vector<Problem> problems;
   Condition condition;  // Damaged
 };

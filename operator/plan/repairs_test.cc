@@ -115,7 +115,7 @@ TEST_F(RepairsTest, OnlyACleanAndRecentVerificationFromAfterTheDamageCounts) {
   EXPECT_THAT(f_.Keys(), Verifies());
   Verified(59'999).set_damage("bad block");
   EXPECT_THAT(f_.Keys(), IsEmpty());
-  Verified(59'999).set_ended_millis_ago(5000);
+  Verified(59'999).set_ended_millis_ago(30'000);
   EXPECT_THAT(f_.Keys(), Verifies());
   Verified(59'999).clear_damage();
   EXPECT_THAT(f_.Keys(), Removes(2));
@@ -291,6 +291,13 @@ TEST_F(RepairsTest, ARollingUpdateWaitsForTheRepair) {
   EXPECT_THAT(f_.Keys(), Verifies());
   EXPECT_THAT(f_.Plan().report.waits,
               ::testing::Contains(::testing::Field(&Wait::what, HasSubstr("update is paused"))));
+}
+
+TEST_F(RepairsTest, TheReplicaThatStaysAloneIsVerifiedFirst) {
+  f_.spec.replicas_per_shard = 1;
+  EXPECT_THAT(f_.Keys(), Verifies());
+  Verified();
+  EXPECT_THAT(f_.Keys(), Removes(2));
 }
 
 TEST_F(RepairsTest, FewerReplicasWaitForTheRepairOfThoseThatStay) {

@@ -225,8 +225,9 @@ std::vector<Json> EventsOf(const Told& before, const Report& now, const kube::Me
     const char* type;
     ConditionStatus bad;  // the status that is a warning
   };
-  constexpr std::array<Watched, 8> kWatched = {{{"Ready", ConditionStatus::kUnknown},  // none
+  constexpr std::array<Watched, 9> kWatched = {{{"Ready", ConditionStatus::kUnknown},  // none
                                                 {"Available", ConditionStatus::kFalse},
+                                                {"Damaged", ConditionStatus::kTrue},
                                                 {kFunctionsReady, ConditionStatus::kFalse},
                                                 {"Resharding", ConditionStatus::kUnknown},
                                                 {"Restored", ConditionStatus::kFalse},
