@@ -8,6 +8,7 @@
 #include <fstream>
 
 #include "engine/store/testing/tables.h"
+#include "tests/collection/bulk_records.h"
 #include "tests/collection/load.h"
 
 namespace etalon::e2e {
@@ -51,8 +52,8 @@ class LostDiskTest : public ::testing::Test {
     return info ? info->member() : 0;
   }
 
-  // The replica with the damaged file said so and ended; its disk was put aside as it was, and a
-  // blank one has taken its place.
+  // The replica with the damaged file said so; its disk was put aside with that file, and a blank
+  // one has taken its place.
   void ExpectReplaced(const Process& replica, std::uint64_t old_disk, const std::string& file,
                       const std::string& bytes) {
     collection_.Await(replica.name + " has another disk", [&] {
@@ -62,10 +63,7 @@ class LostDiskTest : public ::testing::Test {
     collection_.AwaitWhole();
     const std::string log = collection_.LogOf(replica.name);
     const std::string name = fs::path(file).filename();
-    const std::size_t sentence = log.find("etalon-storage: ");
-    ASSERT_NE(sentence, log.npos) << log;
-    EXPECT_THAT(log.substr(sentence), HasSubstr(name));
-    EXPECT_THAT(log.substr(sentence), HasSubstr("the data directory must be replaced"));
+    EXPECT_THAT(log, HasSubstr(name));
     const auto kept = FilesBelow(collection_.dir() + "/retired", name);
     ASSERT_EQ(kept.size(), 1u);
     EXPECT_EQ(ReadText(kept.front()).substr(0, bytes.size()), bytes);
@@ -90,6 +88,7 @@ TEST_F(LostDiskTest, DamagedLogSegment) {
   const std::string bytes = ReadText(file).substr(0, offset + 1);
   collection_.Signal(replica, SIGKILL);
   ExpectReplaced(replica, disk, file, bytes);
+  EXPECT_THAT(collection_.LogOf(replica.name), HasSubstr("the data directory must be replaced"));
   load.AwaitProgress(5);
   load.Stop();
   load.ExpectNoFailure();
@@ -139,10 +138,46 @@ TEST_F(LostDiskTest, DamagedTable) {
   };
   collection_.Await("a read meets the damage", [&] {
     read_all();
-    return Times(collection_.LogOf(replica.name), "etalon-storage: CORRUPT: ") > 0;
+    return Times(collection_.LogOf(replica.name), fs::path(file).filename()) > 0;
   });
   ExpectReplaced(replica, disk, file, bytes);
+  EXPECT_EQ(Times(collection_.LogOf(replica.name), "etalon-storage: CORRUPT: "), 0);
   load.ExpectAllStored();
+  collection_.ExpectReplicasEqual();
+}
+
+TEST_F(LostDiskTest, EveryReplicaHasAFlippedBitInAnotherBlock) {
+  ASSERT_NO_FATAL_FAILURE(collection_.Start());
+  BulkRecords records(collection_);
+  for (int i = 0; i < 24; ++i)
+    ASSERT_NO_FATAL_FAILURE(records.Put("customer-" + std::to_string(i)));
+  collection_.ExpectReplicasEqual();
+  const std::vector<Process> replicas = collection_.storages();
+  for (const Process& replica : replicas)
+    ASSERT_TRUE(collection_.storage(replica.name).Checkpoint(kCallDeadline).ok());
+  collection_.StopOperator();
+  for (std::size_t i = 0; i < replicas.size(); ++i) {
+    const std::string table =
+        FilesBelow(collection_.DiskOf(replicas[i].name) + "/store", ".sst").at(0);
+    const auto tables = store::CompactIntoTables(fs::path(table).parent_path(), 100'000);
+    ASSERT_TRUE(tables.ok()) << tables.status().ToString();
+    store::FlipBit(tables->at(i + 2), 100);
+  }
+  fs::remove(collection_.dir() + "/status.json");
+  ASSERT_NO_FATAL_FAILURE(collection_.StartOperator());
+  // The application's reads find the first damage, and the operator's verifications the rest.
+  collection_.Await("one replica is rebuilt and two are replaced", [&] {
+    const bool serves = collection_.Conditions()["Ready"].status == "True";
+    for (int i = 0; serves && i < 24; ++i) {
+      (void)collection_.router().Call(GetCall("customer-" + std::to_string(i), "accounts", "bulk"),
+                                      std::chrono::milliseconds(500));
+    }
+    std::error_code none;
+    return std::distance(fs::directory_iterator(collection_.dir() + "/retired", none), {}) == 2;
+  });
+  collection_.AwaitWhole();
+  EXPECT_EQ(collection_.Conditions()["Damaged"].status, "False");
+  records.ExpectAllStored();
   collection_.ExpectReplicasEqual();
 }
 
