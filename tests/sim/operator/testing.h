@@ -7,6 +7,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <utility>
 
 #include "sim/operator/kube_collection.h"
 #include "sim/scenarios/run.h"
@@ -32,6 +33,8 @@ inline Json Spec(int shards, int replicas) {
 
 class OperatorTest : public ::testing::Test {
  protected:
+  explicit OperatorTest(KubeWorldOptions options = {}) : kube(world, std::move(options)) {}
+
   void TearDown() override { EXPECT_THAT(kube.ends(), ::testing::IsEmpty()); }
 
   void Stop(Chains& clients) {
@@ -111,7 +114,7 @@ class OperatorTest : public ::testing::Test {
   }
 
   SimWorld world{1};
-  KubeWorld kube{world};
+  KubeWorld kube;
   KubeCollection collection{kube, kBuckets};
 };
 

@@ -16,6 +16,7 @@
 #include "sim/scenarios/chaos.h"
 #include "sim/scenarios/disk_damage.h"
 #include "sim/scenarios/rare_paths.h"
+#include "sim/scenarios/repair_watch.h"
 #include "sim/scenarios/run.h"
 #include "sim/scenarios/scenario.h"
 #include "sim/workloads/chains.h"
@@ -28,6 +29,7 @@ class DamageRun {
   explicit DamageRun(SimWorld& world) : world_(world) {
     run_.Add(chains_);
     run_.Add([this] { return quorums_.Check(); });
+    run_.Add([this] { return repairs_.Check(); });
     chaos_.KeepDisks();
   }
 
@@ -134,6 +136,7 @@ class DamageRun {
                   .timeout = std::chrono::seconds(calm_ ? 15 : 4),
                   .nothing_fails = calm_}};
   QuorumWatch quorums_{kube_, collection_, std::chrono::seconds(45)};
+  RepairWatch repairs_{kube_, collection_, disks_};
   CheckedRun run_{collection_};
   Chaos chaos_{collection_, std::chrono::seconds(4), Chaos::Repair::kOperator};
 };
