@@ -15,7 +15,7 @@ using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::Not;
 
-constexpr char kRecordNewest[] = "record data format 6";
+constexpr char kRecordNewest[] = "record data format 7";
 
 void SupportNewest(Fixture* f) {
   for (auto& [name, storage] : *f->seen.storages.get())

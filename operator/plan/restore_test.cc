@@ -430,7 +430,7 @@ TEST_F(RestorePlanning, CreatesTheBackupsSpacesWithTheirTtl) {
       info.mutable_restore_ttl_spaces(0)->set_default_ttl_millis(5000);
     });
   }
-  f_.spec.version = "0.3.0";
+  f_.spec.version = "0.4.0";
   Settle();
   ASSERT_EQ(f_.Topology().spaces_size(), 2);
   EXPECT_FALSE(f_.Topology().spaces(0).has_default_ttl_millis());
