@@ -54,6 +54,10 @@ std::string DescribeFlaw(const ReplicaView& replica, Flaw flaw) {
   return "";
 }
 
+bool IsRebuilding(const v1::InfoResponse& info) {
+  return info.has_rebuild() && info.rebuild().phase() == v1::RebuildState::RUNNING;
+}
+
 std::uint64_t SnapshotNeeds(const ReplicaView& replica) {
   if (!replica.formed()) return 0;
   const std::uint64_t needs = BytesGauge(*replica.info, "snapshot_needed_bytes");

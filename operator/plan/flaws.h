@@ -27,6 +27,9 @@ std::string Quoted(const std::string& error);
 // "orders-shard-0-1 is damaged (cause)"
 std::string DescribeFlaw(const ReplicaView& replica, Flaw flaw);
 
+// Such a replica applies nothing until it has finished.
+bool IsRebuilding(const v1::InfoResponse& info);
+
 // The free space that the replica needs for a snapshot. It is 0 unless its snapshot is blocked.
 std::uint64_t SnapshotNeeds(const ReplicaView& replica);
 // The estimated free space of the replica's volume if it were empty.

@@ -6,7 +6,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <utility>
+#include <tuple>
 #include <vector>
 
 #include "operator/plan/facts.h"
@@ -49,9 +49,7 @@ bool IsVoterWithState(const ShardView& shard, const ReplicaView& replica) {
 // Returns an empty string unless a source is about to appear without another rebuild.
 std::string AwaitSource(const Observed& seen, const ShardView& shard, SteadyTime now) {
   for (const ReplicaView& replica : shard.replicas) {
-    if (replica.info == nullptr || !replica.info->has_rebuild() ||
-        replica.info->rebuild().phase() != v1::RebuildState::RUNNING)
-      continue;
+    if (replica.info == nullptr || !IsRebuilding(*replica.info)) continue;
     return fmt::format("{} is rebuilding its store from all replicas ({} MiB copied)", replica.name,
                        replica.info->rebuild().bytes() >> 20);
   }
@@ -95,13 +93,20 @@ void RebuildOne(const Observed& seen, const ShardView& shard, SourcePlan* plan) 
   for (const ReplicaView& replica : shard.replicas) {
     if (replica.damaged() && IsVoterWithState(shard, replica)) candidates.push_back(&replica);
   }
-  // Each replica gets its first attempt before any gets a second.
-  std::stable_sort(candidates.begin(), candidates.end(), [](const auto* a, const auto* b) {
-    return std::pair(!a->info->has_rebuild(), a->info->applied_index()) >
-           std::pair(!b->info->has_rebuild(), b->info->applied_index());
-  });
+  // Each replica gets its first attempt before any gets a second. A rebuild pauses applying, which
+  // on the leader stops the shard. So the leader comes last, and repeats no hopeless attempt that
+  // a follower can make.
+  const auto rank = [&](const ReplicaView* r) {
+    return std::tuple(!r->info->has_rebuild(), r->info != shard.leader, r->info->applied_index());
+  };
+  std::stable_sort(candidates.begin(), candidates.end(),
+                   [&](const auto* a, const auto* b) { return rank(a) > rank(b); });
   std::vector<const ReplicaView*> due = candidates;
-  std::erase_if(due, [](const auto* r) { return r->info->has_rebuild() && !MayRebuildAgain(*r); });
+  std::erase_if(due, [&](const ReplicaView* r) {
+    const bool spared = r->info == shard.leader && candidates.size() > 1 &&
+                        RebuildFailure(*r).code() == Code::kDataLoss;
+    return r->info->has_rebuild() && (spared || !MayRebuildAgain(*r));
+  });
   if (due.empty()) return ReportFailedRebuilds(shard, candidates, plan);
   // A replica that rejects the request must not keep the others from trying.
   const auto failed = seen.failures.find(Key(Rebuild{.shard = shard.uid}));
@@ -116,6 +121,11 @@ void RebuildOne(const Observed& seen, const ShardView& shard, SourcePlan* plan) 
 SourcePlan PlanSource(const Observed& seen, const View& view, const ShardView& shard,
                       SteadyTime now) {
   SourcePlan plan;
+  if (shard.replicas.size() == 1) {
+    plan.stalled = true;
+    plan.remedy = fmt::format("{} has no other replica: {}", shard.name, SalvageAdvice(shard));
+    return plan;
+  }
   // A storage normally transfers leadership by itself.
   const bool damaged_leader =
       shard.leader != nullptr && shard.leader->integrity().state() == v1::Integrity::DAMAGED;
@@ -140,10 +150,6 @@ SourcePlan PlanSource(const Observed& seen, const View& view, const ShardView& s
         "no intact voter leads {} and none can be rebuilt, so all volumes are kept: start the "
         "other replicas, restore a volume, or {}",
         shard.name, SalvageAdvice(shard));
-  } else if (shard.replicas.size() == 1 && !plan.stalled) {
-    // Its rebuild succeeds only if the damage has hit nothing but obsolete data.
-    plan.stalled = true;
-    plan.remedy = fmt::format("{} has no other replica: {}", shard.name, SalvageAdvice(shard));
   }
   return plan;
 }

@@ -178,6 +178,7 @@ TEST_F(RepairsTest, OneVoterIsReplacedAtATimeAndTheWorstFirst) {
   Verified();
   EXPECT_THAT(f_.Keys(), Removes(2));
   f_.AddBlank(0, 2);
+  f_.Info(0, 2).set_member(77);
   f_.Info(0).mutable_members(2)->set_learner(true);
   f_.Info(0).mutable_members(2)->set_member(f_.Info(0, 2).member());
   EXPECT_THAT(f_.Keys(), IsEmpty());
@@ -226,9 +227,8 @@ TEST_F(RepairsTest, WithoutAnIntactVoterOneReplicaAfterAnotherRebuilds) {
   Damage(0);
   Damage(1);
   LoseState(2);
-  f_.Info(0, 1).set_applied_index(f_.Info(0).applied_index() + 1);
-  f_.Info(0, 2).set_applied_index(f_.Info(0).applied_index() + 2);
-  EXPECT_EQ(Rebuilt(), "orders-shard-0-1");
+  f_.Info(0).set_applied_index(f_.Info(0, 1).applied_index() + 1);
+  EXPECT_EQ(Rebuilt(), "orders-shard-0-1") << "the leader keeps serving";
   f_.seen.failures[f_.Keys().at(0)].times = 1;
   EXPECT_EQ(Rebuilt(), "orders-shard-0-0") << "the first has rejected the request";
   f_.seen.failures.clear();
@@ -242,6 +242,20 @@ TEST_F(RepairsTest, WithoutAnIntactVoterOneReplicaAfterAnotherRebuilds) {
   EXPECT_THAT(Says("Stalled"), StartsWith("False"));
   FailRebuild(0, Unavailable(Reason::kNone, "a peer is down"), 31'000);
   EXPECT_EQ(Rebuilt(), "orders-shard-0-0");
+}
+
+TEST_F(RepairsTest, TheFollowerThatHasAppliedMostRebuildsFirstAndAgain) {
+  for (const std::uint32_t replica : {0, 1, 2}) Damage(replica);
+  f_.Info(0, 2).set_applied_index(f_.Info(0, 1).applied_index() + 1);
+  EXPECT_EQ(Rebuilt(), "orders-shard-0-2");
+  FailRebuild(0, DataLoss("no copy"), 700'000);
+  FailRebuild(1, DataLoss("no copy"), 500'000);
+  FailRebuild(2, DataLoss("no copy"), 500'000);
+  EXPECT_THAT(f_.Keys(), IsEmpty());
+  FailRebuild(1, DataLoss("no copy"), 700'000);
+  EXPECT_EQ(Rebuilt(), "orders-shard-0-1");
+  f_.Info(0).mutable_rebuild()->set_phase(v1::RebuildState::RUNNING);
+  EXPECT_THAT(Says("Available"), StartsWith("False Damaged"));
 }
 
 TEST_F(RepairsTest, IfNoReplicaHasABlockNothingIsDeletedAndTheUserIsCalled) {
@@ -263,10 +277,10 @@ TEST_F(RepairsTest, IfNoReplicaHasABlockNothingIsDeletedAndTheUserIsCalled) {
   EXPECT_THAT(Says("Stalled"), HasSubstr("orders-shard-0-1 has no space for a rebuilt store"));
 }
 
-TEST_F(RepairsTest, TheOnlyReplicaIsRebuiltIfPossibleAndNeverReplaced) {
+TEST_F(RepairsTest, TheOnlyReplicaIsLeftAlone) {
   Begin(1);
   Damage(0);
-  EXPECT_EQ(Rebuilt(), "orders-shard-0-0");
+  EXPECT_THAT(f_.Keys(), IsEmpty());
   EXPECT_THAT(Says("Stalled"), AllOf(StartsWith("True"), HasSubstr("--salvage shard-0")));
   Exit(0);
   EXPECT_THAT(f_.Keys(), IsEmpty());

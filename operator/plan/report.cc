@@ -12,6 +12,7 @@
 
 #include "operator/plan/balance.h"
 #include "operator/plan/facts.h"
+#include "operator/plan/flaws.h"
 #include "operator/plan/history.h"
 #include "operator/plan/lost_shards.h"
 #include "operator/plan/problems.h"
@@ -221,7 +222,8 @@ Condition Stalled(const Observed& seen, const Decisions& decided) {
 
 // Whether the leader, or else every replica that could become one, cannot apply its log.
 bool IsStoppedByDamage(const ShardView& shard) {
-  if (shard.leader != nullptr) return shard.leader->integrity().stuck();
+  if (shard.leader != nullptr)
+    return shard.leader->integrity().stuck() || IsRebuilding(*shard.leader);
   const auto stuck = [](const ReplicaView& r) {
     return r.stateless() || (r.damaged() && r.info->integrity().stuck());
   };
