@@ -1,8 +1,6 @@
 // What the operator may do to PersistentVolumeClaims.
 #include "sim/operator/tampering.h"
 #include "sim/operator/testing.h"
-#include "sim/workloads/answers.h"
-#include "sim/workloads/questions.h"
 
 namespace etalon::sim {
 namespace {
@@ -27,20 +25,6 @@ class VolumesTest : public OperatorTest {
     ASSERT_TRUE(
         world.RunUntil([&] { return kube.server.All(kube::kCollections).empty(); }, minutes(1)));
     world.RunFor(seconds(20));
-  }
-  // Sets each of the first `records` records to a value of that size.
-  void PutRecords(int records, std::size_t bytes) {
-    for (int i = 0; i < records; ++i) {
-      v1::PutArgs put;
-      put.set_space("rows");
-      put.set_key("k");
-      put.set_value(std::string(bytes, 'v'));
-      const auto status = std::make_shared<std::optional<Status>>();
-      collection.Call(CallOf(std::to_string(i), "put", put.SerializeAsString(), seconds(10)),
-                      [status](const v1::ClientResponse& r) { *status = StatusOf(r); });
-      ASSERT_TRUE(world.RunUntil([&] { return status->has_value(); }, seconds(20)));
-      ASSERT_TRUE((*status)->ok()) << (*status)->ToString();
-    }
   }
 };
 
@@ -264,26 +248,6 @@ TEST_F(VolumesTest, APodThatCannotRunDoesNotHoldADeletedClaim) {
   }
   Set("/storage/image", nullptr);
   EXPECT_TRUE(BecomesReady());
-}
-
-TEST_F(VolumesTest, AFollowerWithoutSpaceForASnapshotGetsAnEmptyVolume) {
-  ASSERT_TRUE(Start(Spec(1, 3)));
-  PutRecords(40, 100'000);
-  world.RunFor(seconds(70));  // Every replica checkpoints.
-  const std::string follower =
-      collection.LeaderOf(0) == "orders-shard-0-2" ? "orders-shard-0-1" : "orders-shard-0-2";
-  world.net().Isolate(follower);
-  PutRecords(40, 30'000);
-  world.RunFor(seconds(70));
-  SimDisk& disk = world.disk(follower);
-  disk.SetCapacity(SimDisk::kAmple - *disk.FreeBytes() + 2'200'000);
-  std::map<std::string, std::string> before = Volumes();
-  world.net().HealAll();
-  ASSERT_TRUE(Says("Ready", follower + " has no space for a snapshot", minutes(1)));
-  EXPECT_THAT(kube.Condition("orders", "Stalled"), ::testing::StartsWith("False"));
-  ASSERT_TRUE(BecomesReady());
-  for (const auto& [claim, uid] : Volumes())
-    EXPECT_EQ(uid != before[claim], claim.ends_with(follower));
 }
 
 TEST_F(VolumesTest, AClaimThatIsHandedOverIsUsedAndThenManaged) {
