@@ -42,7 +42,7 @@ class MessagesTest : public SecuredCollection {
 
 TEST_F(MessagesTest, EachRoleSendsOnlyItsOwnKinds) {
   const std::map<std::string, std::set<std::string>> expected = {
-      {kPeerPipe, {"raft", "transfer", "table", "balance"}},
+      {kPeerPipe, {"raft", "transfer", "table", "balance", "salvage"}},
       {kStoragePipe,
        {"call_frame", "map_run", "subscribe", "fetch_topology", "ping", "suspicion"}}};
   const auto* kinds = v1::NodeMessage::descriptor()->FindOneofByName("body");

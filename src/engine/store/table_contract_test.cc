@@ -126,6 +126,19 @@ TEST_F(TableContract, CheckRejectsWrongBoundsAndTruncatedFiles) {
   }
 }
 
+TEST_F(TableContract, ReadReturnsAllRecordsOrFails) {
+  const TableRef table = owner_.Add(records_);
+  ASSERT_TRUE(owner_.Checkpoint().ok());
+  Model read;
+  for (const Batch::Op& op : owner_.format().Read(harness_->disk(), table.path).value().Take()) {
+    read[op.key] = op.value;
+  }
+  EXPECT_EQ(read, records_);
+  const TableRef cut = owner_.Build(records_);
+  owner_.Submit({DiskOp::Truncate(cut.path, harness_->disk().Size(cut.path).value() / 2)});
+  EXPECT_EQ(owner_.format().Read(harness_->disk(), cut.path).status().code(), Code::kDataLoss);
+}
+
 TEST_F(TableContract, AMissingFileIsDataLoss) {
   Batch batch;
   batch.AddTable({"missing", "b"});

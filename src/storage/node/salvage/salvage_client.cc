@@ -39,9 +39,11 @@ void SalvageClient::RepeatAfter(Duration pause) {
 void SalvageClient::OnResponse(std::uint64_t number, Result<v1::SalvageResponse> response) {
   if (!done_ || number < first_number_ || number > number_) return;
   heard_at_ = env_.clock.Now();
-  if (response.status().code() != Code::kUnavailable || heard_at_ - asked_at_ >= kMaxWait) {
-    return Finish(std::move(response));
-  }
+  Duration patience{};
+  if (response.status().code() == Code::kUnavailable) patience = kMaxWait;
+  // The member may be about to receive the entry.
+  if (response.status().reason() == Reason::kLogTooShort) patience = kMaxSilence;
+  if (heard_at_ - asked_at_ >= patience) return Finish(std::move(response));
   if (number == number_) RepeatAfter(after_not_yet_.Next(env_.random));
 }
 

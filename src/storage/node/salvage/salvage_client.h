@@ -18,7 +18,7 @@ namespace etalon::storage {
 
 class SalvageClient {
  public:
-  // A request fails when the member has not responded for this long.
+  // A request fails when the member has not responded, or has lacked the entry, for this long.
   static constexpr Duration kMaxSilence = std::chrono::seconds(10);
   // The same when it has only responded "not yet".
   static constexpr Duration kMaxWait = std::chrono::minutes(10);
