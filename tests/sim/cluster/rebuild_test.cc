@@ -200,6 +200,14 @@ TEST(Rebuild, ItUsesAnEarlierEntryIfNobodyHasTheMetadataOfTheLatest) {
   w.ExpectAllRecords();
 }
 
+TEST(Rebuild, StuckPeersSupplyTheRecordsThatFollowTheMetadata) {
+  RebuildWorld w;
+  w.DamageAllInDifferentPlaces();
+  w.Damage(2, {store::DataRange().begin, w.Block(2).begin});
+  w.ExpectRebuilt(2);
+  w.ExpectAllRecords();
+}
+
 TEST(Rebuild, ABlockThatIsLostEverywhereChangesNothing) {
   RebuildWorld w;
   for (std::size_t i = 0; i < 3; ++i) w.Damage(i, w.Block(20));

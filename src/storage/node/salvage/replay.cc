@@ -67,7 +67,7 @@ Status Replay::Load() {
   if (machine_->applied_index() != applied_) return DataLoss("the stored applied index is wrong");
   machine_->ContinueAfterFailedReads([this](const store::KeyRange& range) {
     undecided_ = true;
-    store_.MarkUnknown(range);
+    if (range.begin.starts_with(store::kDataPrefix)) store_.MarkUnknown(range);
   });
   if (!plan_.tables_missing) return OkStatus();
   if (bucket::IsLoading(machine_->restore())) store_.MarkUnknown(store::DataRange());
@@ -90,8 +90,9 @@ void Replay::Apply(std::span<const consensus::Entry> entries) {
   done_ = true;
   if (failure_.ok()) state_ = SalvagedStateOf(*machine_);
   machine_.reset();
-  // Later entries have written these keys again, from a state that was no longer exact.
-  if (undecided_) store_.MarkUnknown({"", store::DataRange().begin});
+  // The metadata was written from a state that was no longer exact. Its last key, the topology,
+  // depends on no call. That lets this replica continue where another one's first records fail.
+  if (undecided_) store_.MarkUnknown({"", bucket::TopologyKey()});
   if (members_changed_) store_.MarkUnknown({bucket::HeaderKey(), bucket::HeaderKey() + '\0'});
 }
 
