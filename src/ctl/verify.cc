@@ -282,6 +282,8 @@ Verdict VerifyReplicas(Target& target) {
     return {{}, Unavailable(Reason::kNone, "the collection has no replicas to compare")};
   std::map<std::string, FileCheck> checks;
   for (const Replica& replica : target.replicas()) {
+    // A storage before version 0.4.0 can only take part in the comparison.
+    if (replica.info && !replica.info->has_integrity()) continue;
     checks.try_emplace(replica.name, FileCallsOf(target, replica.name),
                        std::max(target.timeout(), kLeastPatience));
   }

@@ -30,7 +30,8 @@ class DamagedFilesTest : public ::testing::Test {
                              .rebalance = true,
                              .spaces = {"accounts, ttl: {}"},
                              .children_end = false,
-                             .environment = std::move(environment)}) {
+                             .environment = std::move(environment),
+                             .live_routers = true}) {
     collection_.SetBinDir(machines_.bin_dir());
   }
 
@@ -170,13 +171,16 @@ TEST_F(DamagedFilesTest, ANewReplicaDoesNotInheritTheDamageOfItsLeader) {
   EXPECT_EQ(Times(collection_.LogOf(followers_.at(0).name), "store_suspect"), 0);
 }
 
-TEST_F(DamagedFilesTest, ABackupIsComplete) {
-  // A backup may read from any replica.
-  FailSector(leader_, 30'000);
-  FlipBit(followers_.at(0), 70'000);
+TEST_F(DamagedFilesTest, ABackupFallsBackToTheLeader) {
+  FailSector(followers_.at(0), 30'000);
+  FlipBit(followers_.at(1), 70'000);
   const TempDir location;
   const auto made = collection_.Ctl({"backup", "create", location.path()});
   ASSERT_EQ(made.code, 0) << made.text;
+  collection_.Await("the backup has met damage", [this] {
+    return Times(collection_.LogOf(followers_[0].name) + collection_.LogOf(followers_[1].name),
+                 "store_suspect") > 0;
+  });
   const auto exported = collection_.Ctl({"export", "--from-backup", location.path()});
   EXPECT_EQ(Times(exported.text, "customer-"), kRecords) << exported.text;
 }

@@ -209,7 +209,8 @@ void Scrubber::EndVerification(const Status& damage) {
   finished_ = std::exchange(running_, std::nullopt);
   finished_->ended = Now();
   verify_pause_ = std::clamp(2 * verify_pause_, kFirstVerifyPause, kLongestVerifyPause);
-  verify_at_ = Now() + std::max(verify_pause_, kRestPerVerification * (Now() - finished_->began));
+  const Duration took = Now() - finished_->began - kRereadAfter;
+  verify_at_ = Now() + std::max(verify_pause_, kRestPerVerification * took);
   unresolved_ = !damage.ok();
   if (unresolved_) {
     record_.cause = finished_->damage = damage.message();
