@@ -17,7 +17,7 @@ namespace etalon::log {
 
 class ExtentRead {
  public:
-  // The read fails unless it finds the entries of `extent` up to `needed`.
+  // The read fails unless it finds the entry `needed`, and in an unscanned extent all before it.
   ExtentRead(std::string path, std::uint32_t salt_crc, const Extent& extent, LogIndex needed);
   ExtentRead(const ExtentRead&) = delete;
   ExtentRead& operator=(const ExtentRead&) = delete;
@@ -29,13 +29,16 @@ class ExtentRead {
 
   // The results, after Run.
   const Status& status() const { return status_; }
-  // Of a scanned extent: an entry's data, or nullopt if the read did not reach that entry.
+  // Of a scanned extent: an entry's data, or nullopt if the read did not find that entry.
   std::optional<std::string_view> DataOf(LogIndex index) const;
   // Of an unscanned extent: where its entries are. Their data is not kept.
   const Directory& directory() const { return directory_; }
 
  private:
-  Status Parse();
+  // Returns the offset in bytes_ of the first invalid record.
+  std::uint32_t Parse();
+  // Returns the size of the record at that offset, or 0 if it is invalid.
+  std::uint32_t ParseRecord(std::uint32_t at);
 
   const std::string path_;
   const std::uint32_t salt_crc_;
@@ -43,7 +46,7 @@ class ExtentRead {
   const LogIndex needed_;
   Status status_;
   std::string bytes_;
-  std::vector<std::string_view> data_;  // Views of bytes_, from extent_.first on.
+  std::vector<std::optional<std::string_view>> data_;  // Views of bytes_, from extent_.first on.
   Directory directory_;
 };
 

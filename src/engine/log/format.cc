@@ -20,7 +20,7 @@ constexpr std::string_view kSegmentMagic = "ETALONLG";
 constexpr std::string_view kSuffix = ".seg";
 constexpr std::size_t kDigits = 10;
 constexpr std::uint32_t kRecordMagic = 0x474F4C45;  // "ELOG"
-constexpr std::uint64_t kAlign = 8;
+constexpr std::uint64_t kAlign = kRecordAlignment;
 
 // What a payload holds, in this order.
 constexpr std::uint32_t kHasStart = 1;

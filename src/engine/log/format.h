@@ -17,6 +17,7 @@ namespace etalon::log {
 inline constexpr std::uint32_t kFormatVersion = 1;
 inline constexpr std::uint64_t kSegmentHeaderBytes = 48;
 inline constexpr std::uint64_t kRecordHeaderBytes = 32;
+inline constexpr std::uint32_t kRecordAlignment = 8;
 inline constexpr std::uint64_t kMaxPayloadBytes = 1u << 30;
 
 // A record's place: segment number (from 1) and offset of its header in the file. Orders records as

@@ -137,11 +137,16 @@ TEST_F(LogHealing, AnUnreadableAppliedEntryIsWithheld) {
   Heal();
 }
 
-TEST_F(LogHealing, OnlyAppliedEntriesAreWithheld) {
+TEST_F(LogHealing, TheEntriesBehindDamageStayReadable) {
   Corrupt(5);
+  disk_.Fail(PathOf(1), ReadableBytes::kBlockBytes);
   node_.applied = LogIndex(6);
+  ASSERT_GT(PlaceOf(20).offset, 2 * ReadableBytes::kBlockBytes + 100);
+  EXPECT_EQ(Fetch(20), Answer::kOk);
   EXPECT_EQ(Fetch(5), Answer::kCompacted);
-  EXPECT_EQ(node_.log->First(), LogIndex(7));
+  EXPECT_EQ(node_.log->First(), LogIndex(6));
+  EXPECT_EQ(Fetch(6), Answer::kOk);
+  EXPECT_TRUE(node_.failed.empty());
 }
 
 TEST_F(LogHealing, AnUnreadableEntryThatIsNotAppliedEndsTheLog) {

@@ -318,7 +318,7 @@ Status SegmentedLog::GiveUp(LogIndex index, const Status& failure) {
   if (index < First() || index > Last()) return OkStatus();
   const LogIndex applied = callbacks_.applied ? callbacks_.applied() : LogIndex();
   if (index > applied) return NeedsRebuild(failure);
-  Withhold(std::min(applied, directory_.LastInExtentOf(index)));
+  Withhold(index);
   return OkStatus();
 }
 

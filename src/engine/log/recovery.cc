@@ -43,7 +43,7 @@ Result<Loaded> Load(Disk& disk, const std::string& dir, std::uint32_t number,
   ETALON_ASSIGN_OR_RETURN(segment.size, disk.Size(segment.path));
   ETALON_ASSIGN_OR_RETURN(
       ReadableBytes read,
-      ReadAroundBadBlocks(disk, segment.path, std::min(segment.size, max_bytes)));
+      ReadAroundBadBlocks(disk, segment.path, 0, std::min(segment.size, max_bytes)));
   segment.bytes = std::move(read.bytes);
   segment.bad_blocks = std::move(read.bad_blocks);
   const Result<SegmentHeader> header = DecodeSegmentHeader(segment.bytes);

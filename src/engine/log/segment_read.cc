@@ -12,6 +12,16 @@ namespace {
 
 constexpr int kReadAttempts = 3;
 
+// DATA_LOSS if the device fails every attempt.
+Result<std::string> ReadWithRetries(Disk& disk, const std::string& path, std::uint64_t offset,
+                                    std::uint64_t size) {
+  for (int attempt = 1;; ++attempt) {
+    Result<std::string> read = disk.Read(path, offset, size);
+    if (read.ok() || !IsUnreadable(read.status())) return read;
+    if (attempt == kReadAttempts) return DataLoss(read.status().message());
+  }
+}
+
 Result<std::string> ReadFromDevice(Disk& disk, const std::string& path, std::uint64_t offset,
                                    std::uint64_t size) {
   disk.DropCache(path, offset, size);
@@ -56,29 +66,24 @@ Result<std::uint32_t> CheckRecords(Disk& disk, const SegmentPart& part, std::uin
 
 }  // namespace
 
-Result<std::string> ReadWithRetries(Disk& disk, const std::string& path, std::uint64_t offset,
-                                    std::uint64_t size) {
-  for (int attempt = 1;; ++attempt) {
-    Result<std::string> read = disk.Read(path, offset, size);
-    if (read.ok() || !IsUnreadable(read.status())) return read;
-    if (attempt == kReadAttempts) return DataLoss(read.status().message());
-  }
-}
-
-Result<ReadableBytes> ReadAroundBadBlocks(Disk& disk, const std::string& path, std::uint64_t size) {
+Result<ReadableBytes> ReadAroundBadBlocks(Disk& disk, const std::string& path, std::uint64_t offset,
+                                          std::uint64_t size) {
   ReadableBytes out;
-  if (Result<std::string> whole = disk.Read(path, 0, size); whole.ok()) {
+  if (Result<std::string> whole = disk.Read(path, offset, size); whole.ok()) {
     out.bytes = *std::move(whole);
     return out;
   }
-  for (std::uint64_t at = 0; at < size; at += ReadableBytes::kBlockBytes) {
-    const std::uint64_t block_bytes = std::min(ReadableBytes::kBlockBytes, size - at);
+  constexpr std::uint64_t kBlock = ReadableBytes::kBlockBytes;
+  const std::uint64_t end = offset + size;
+  for (std::uint64_t begin = offset / kBlock * kBlock; begin < end; begin += kBlock) {
+    const std::uint64_t at = std::max(begin, offset);
+    const std::uint64_t block_bytes = std::min(begin + kBlock, end) - at;
     const Result<std::string> block = ReadWithRetries(disk, path, at, block_bytes);
     if (block.ok()) {
       out.bytes += *block;
     } else if (block.status().code() == Code::kDataLoss) {
       out.bytes.append(block_bytes, '\0');
-      out.bad_blocks.push_back(at);
+      out.bad_blocks.push_back(begin);
     } else {
       return block.status();
     }

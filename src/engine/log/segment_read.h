@@ -11,18 +11,15 @@
 
 namespace etalon::log {
 
-// As Disk::Read, but it repeats a read that the device fails. DATA_LOSS if every attempt fails.
-Result<std::string> ReadWithRetries(Disk& disk, const std::string& path, std::uint64_t offset,
-                                    std::uint64_t size);
-
-// The beginning of a file, with zeros in place of the blocks that cannot be read.
+// A part of a file, with zeros in place of the blocks that cannot be read.
 struct ReadableBytes {
   static constexpr std::uint64_t kBlockBytes = 4096;
   std::string bytes;
-  std::vector<std::uint64_t> bad_blocks;  // Their offsets, ascending.
+  std::vector<std::uint64_t> bad_blocks;  // Their offsets in the file, ascending.
 };
-// The file has at least `size` bytes.
-Result<ReadableBytes> ReadAroundBadBlocks(Disk& disk, const std::string& path, std::uint64_t size);
+// As Disk::Read. A block is bad if the device fails several reads of it.
+Result<ReadableBytes> ReadAroundBadBlocks(Disk& disk, const std::string& path, std::uint64_t offset,
+                                          std::uint64_t size);
 
 // A part of a segment whose records are durable.
 struct SegmentPart {

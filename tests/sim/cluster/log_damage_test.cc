@@ -58,6 +58,7 @@ TEST_F(DamagedLog, AFollowerThatNeedsAnUnreadableEntryGetsASnapshot) {
   const NodeName away = Follower();
   cluster_->Crash(away);
   WriteMarkedEntry();
+  WriteLog(10 * options_.node.log_segment_bytes);  // The entry leaves the leader's memory.
   const NodeName leader = Leader();
   const std::string segment = DamageMarkedEntry(leader);
   cluster_->Restart(away);

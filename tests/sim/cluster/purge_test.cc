@@ -16,11 +16,12 @@ namespace {
 class PurgeOfARecord : public CatchUpFixture {
  protected:
   static constexpr char kSecret[] = "the value that must go";
+  static constexpr Duration kKeepLogFor = std::chrono::seconds(20);
 
   void SetUp() override {
     options_.shards = 2;
     options_.bucket_count = 1;
-    options_.node.raft.keep_log_for = 5 * kPatience;
+    options_.node.raft.keep_log_for = kKeepLogFor;
     options_.adjust = [](const NodeName&, storage::NodeOptions& node) { UseTinyTables(node); };
     Form();
     for (int i = 0; i < 100; ++i) ASSERT_TRUE(Put(std::to_string(i), 500).ok());
@@ -155,7 +156,8 @@ TEST_F(PurgeOfARecord, KeepsTheLogForAnAbsentMemberUntilItReturns) {
   const NodeName away = Follower();
   cluster_->Crash(away);
   DeleteSecret(0);
-  EXPECT_NE(PurgeAll(kPatience, /*expect_done=*/false).find("needs its log"), std::string::npos);
+  EXPECT_NE(PurgeAll(kKeepLogFor / 2, /*expect_done=*/false).find("needs its log"),
+            std::string::npos);
   EXPECT_EQ(Places(Leader()), std::set<std::string>{"log"});
   cluster_->Restart(away);
   PurgeAll();
@@ -166,7 +168,7 @@ TEST_F(PurgeOfARecord, GivesUpOnAnAbsentMemberWhichLaterLosesItsOldStore) {
   const NodeName away = Follower();
   cluster_->Crash(away);
   DeleteSecret(0);
-  PurgeAll(6 * kPatience);
+  PurgeAll();
   cluster_->Restart(away);
   PurgeAll();
   EXPECT_GT(CountFiles(away, "g-files."), 0U);
