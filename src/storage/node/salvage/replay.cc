@@ -23,6 +23,12 @@ class NoObserver final : public bucket::Observer {
   void OnTopology() override {}
 };
 
+bool ChangesRecords(const Replay::Plan& plan) {
+  return plan.target > plan.pinned_index || plan.tables_missing;
+}
+
+}  // namespace
+
 v1::SalvagedState SalvagedStateOf(const bucket::StateMachine& machine) {
   v1::SalvagedState state;
   state.set_format(machine.version());
@@ -42,12 +48,6 @@ v1::SalvagedState SalvagedStateOf(const bucket::StateMachine& machine) {
   state.set_latest_expiry_micros(UnixMicros(machine.LatestExpiry()));
   return state;
 }
-
-bool ChangesRecords(const Replay::Plan& plan) {
-  return plan.target > plan.pinned_index || plan.tables_missing;
-}
-
-}  // namespace
 
 Result<std::unique_ptr<bucket::StateMachine>> LoadUnobserved(store::Store& store,
                                                              const store::Snapshot& snapshot) {

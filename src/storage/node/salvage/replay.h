@@ -18,6 +18,8 @@
 
 namespace etalon::storage {
 
+v1::SalvagedState SalvagedStateOf(const bucket::StateMachine& machine);
+
 // Loads a state machine that reports its changes to nobody. As StateMachine::Load.
 Result<std::unique_ptr<bucket::StateMachine>> LoadUnobserved(store::Store& store,
                                                              const store::Snapshot& snapshot);

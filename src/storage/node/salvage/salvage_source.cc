@@ -45,6 +45,7 @@ struct SalvageSource::Read {
   LogIndex index;
   Term term;
   bool tables_missing = false;
+  std::optional<v1::SalvagedState> state;  // As of `index`, if the replica had it in memory.
 
   v1::SalvageRequest request;  // The latest that reads records.
   Done done;                   // Null once that request has its response.
@@ -81,6 +82,14 @@ void SalvageSource::Serve(const v1::SalvageRequest& request, Done done) {
   Finish(read, SalvageNotYet("a later request has replaced this one"));
   read.request = request;
   read.done = std::move(done);
+  if (request.with_state() && read.state && LogIndex(request.index()) == read.index) {
+    read.request.set_with_state(false);
+    read.done = [state = *read.state,
+                 respond = std::move(read.done)](Result<v1::SalvageResponse> page) mutable {
+      if (page.ok()) *page->mutable_state() = std::move(state);
+      respond(std::move(page));
+    };
+  }
   Advance(read);
   if (!read.done || read.paging) return;
   context_.core.PostAt(read.used + kReplayPatience, read.patience.Bind([&read] {
@@ -116,6 +125,7 @@ Status SalvageSource::Pin(Read& read) const {
     if (!term) return SalvageNotYet("this replica is installing a snapshot");
     read.index = *applied;
     read.term = *term;
+    if (context_.state) read.state = context_.state();
   } else {
     ETALON_ASSIGN_OR_RETURN(const auto bytes, snapshot->Get(bucket::HeaderKey()));
     v1::StateHeader header;

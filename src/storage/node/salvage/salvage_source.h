@@ -42,6 +42,8 @@ class SalvageSource {
     std::function<LogIndex()> commit;
     // Optional: the store's applied index. Without it, Serve reads the stored header and may wait.
     std::function<std::optional<LogIndex>()> applied = nullptr;
+    // Optional: the state at that index. With it, unreadable metadata costs nothing at that entry.
+    std::function<std::optional<v1::SalvagedState>()> state = nullptr;
     // Optional: reads the table files that entries name. Without it, their keys are unreadable.
     std::shared_ptr<const store::TableFormat> tables = nullptr;
     // The memory for the changes of one replay. More changes take several replays, so pages should

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "proto/wire.h"
+#include "storage/node/salvage/replay.h"
 
 namespace etalon::storage {
 
@@ -24,6 +25,10 @@ ShardSalvage::ShardSalvage(const NodeResources& node, ReplicaState& replica, con
                .applied = [this]() -> std::optional<LogIndex> {
                  if (!replica_.formed()) return std::nullopt;
                  return replica_.State().applied_index();
+               },
+               .state = [this]() -> std::optional<v1::SalvagedState> {
+                 if (!replica_.Stuck().ok()) return std::nullopt;
+                 return SalvagedStateOf(replica_.State());
                },
                .tables = node.options.transfers.tables.format}) {}
 
