@@ -30,7 +30,9 @@ etalon_library(
           node/snapshots/snapshot_exporter.cc node/snapshots/snapshot_importer.cc node/snapshots/snapshot_io.cc
           node/tables/ingest_order.cc node/tables/shard_tables.cc node/tables/table_download.cc
           node/tables/table_fetcher.cc node/tables/table_files.cc node/tables/table_intake.cc
-  HEADERS node/admin.h node/alerts.h node/applier.h node/backup_requests.h node/restore_steps.h node/bucket_requests.h
+          node/isolation.cc node/offline/offline_replica.cc node/offline/stored_log.cc
+  HEADERS node/isolation.h node/offline/offline_replica.h node/offline/stored_log.h
+          node/admin.h node/alerts.h node/applier.h node/backup_requests.h node/restore_steps.h node/bucket_requests.h
           node/base/checkpointer.h node/disk_policy.h node/expiry_sweeper.h node/feed_driver.h node/feed_publisher.h
           node/node.h node/raft_proposer.h node/replica_health.h node/resharding.h node/shard.h node/shard_clock.h
           node/base/call_host.h node/base/options.h node/base/proposals.h node/base/replica_files.h
@@ -59,7 +61,8 @@ etalon_library(
           node/salvage/replay.h node/salvage/replay_store.h node/salvage/salvage_source.h node/salvage/shard_salvage.h
   DEPS common env wire placement log consensus replica store bucket transfer balance function text
   LIBS absl::strings
-  TESTS node/alerts_test.cc node/base/checkpointer_test.cc node/disk_policy_test.cc node/feed_publisher_test.cc
+  TESTS node/isolation_test.cc node/offline/stored_log_test.cc
+        node/alerts_test.cc node/base/checkpointer_test.cc node/disk_policy_test.cc node/feed_publisher_test.cc
         node/expiry_sweeper_test.cc node/resharding_test.cc node/shard_clock_test.cc node/base/replica_files_test.cc
         node/membership/bootstrap_test.cc node/membership/forced_recovery_test.cc node/membership/freshness_test.cc
         node/base/identity_test.cc node/membership/peer_liveness_test.cc node/membership/peers_test.cc
@@ -88,6 +91,6 @@ if(ETALON_GRPC)
   add_subdirectory(service)
   etalon_program(
     NAME etalon-storage
-    SOURCES main.cc
+    SOURCES main.cc shadow_stores.cc
     DEPS env_posix rpc storage_budget storage_node storage_service store store_rocksdb)
 endif()

@@ -1,6 +1,7 @@
 // etalon-storage: one replica of one shard.
 
 #include <CLI/CLI.hpp>
+#include <array>
 #include <cstdio>
 #include <filesystem>
 #include <optional>
@@ -28,9 +29,12 @@
 #include "rpc/transport.h"
 #include "storage/budget.h"
 #include "storage/node/base/replica_files.h"
+#include "storage/node/isolation.h"
 #include "storage/node/node.h"
+#include "storage/node/offline/offline_replica.h"
 #include "storage/service/admin_service.h"
 #include "storage/service/pipes.h"
+#include "storage/shadow_stores.h"
 
 namespace {
 
@@ -46,6 +50,7 @@ struct Flags {
   rpc::Server::Options server{"127.0.0.1:0", "", {}};
   double grace_seconds = 20;
   std::string readiness = "serving";
+  bool salvage = false;
 };
 
 int Refuse(const Status& status, int code) {
@@ -108,9 +113,9 @@ Status ApplyBudget(Flags* flags) {
 Status Check(Flags* flags) {
   flags->node.collection = CollectionId(FromHex(flags->collection));
   flags->node.shard = ShardUid(FromHex(flags->shard));
-  if (!flags->node.collection)
+  if (!flags->node.collection && !flags->salvage)
     return InvalidArgument("--collection is the collection's ID, up to 16 hexadecimal digits");
-  if (!flags->node.shard)
+  if (!flags->node.shard && !flags->salvage)
     return InvalidArgument("--shard-uid is the shard's UID, up to 16 hexadecimal digits");
   // Before the first topology is made there is no file, and nobody to be found by it.
   std::error_code error;
@@ -119,7 +124,8 @@ Status Check(Flags* flags) {
   }
   // An earlier collection of the same name may have left the file behind.
   const CollectionId of_seed(flags->node.seed_topology.collection());
-  if (of_seed && of_seed != flags->node.collection) flags->node.seed_topology.Clear();
+  if (of_seed && flags->node.collection && of_seed != flags->node.collection)
+    flags->node.seed_topology.Clear();
   flags->node.deployment = DeploymentOfProcess(flags->node.replica);
   flags->server.self = {flags->node.collection, flags->node.deployment, flags->node.replica};
   return ApplyBudget(flags);
@@ -157,15 +163,18 @@ int Serve(Flags flags, LogLevel level, rpc::Signals* signals) {
   rpc::GrpcTransport transport(endpoint, clock, Random(OsSeed()),
                                {flags.node.replica, rpc::GrpcTransport::kPeerPipe,
                                 flags.node.collection, flags.node.deployment, *security});
+  storage::Isolation isolation(transport, **disk);
+  if (Status status = isolation.Load(); !status.ok())
+    rpc::EndProcess(Refuse(status, rpc::kExitRefused));
   int code = 0;
   auto node =
-      std::make_unique<storage::Node>(Env{clock, loop, transport, **disk, Random(OsSeed()), log},
+      std::make_unique<storage::Node>(Env{clock, loop, isolation, **disk, Random(OsSeed()), log},
                                       flags.node, *stores, [&](const Status& status) {
                                         code = RefuseDisk(status, rpc::kExitFailed);
                                         loop.Stop();
                                       });
-  endpoint->SetReceiver([&node](const NodeName& from, Lane lane, std::string_view message) {
-    node->OnMessage(from, lane, message);
+  endpoint->SetReceiver([&](const NodeName& from, Lane lane, std::string_view message) {
+    if (isolation.Admit(from, message, node->identity())) node->OnMessage(from, lane, message);
   });
   if (Status status = node->Start(); !status.ok())
     rpc::EndProcess(RefuseDisk(status, rpc::kExitRefused));
@@ -217,6 +226,52 @@ int Serve(Flags flags, LogLevel level, rpc::Signals* signals) {
   rpc::EndProcess(code);
 }
 
+int ServeSalvage(Flags flags, LogLevel level, rpc::Signals* signals) {
+  std::error_code error;
+  if (!std::filesystem::is_directory(flags.data, error))
+    return Refuse(InvalidArgument(flags.data + " is not a directory"), rpc::kExitUsage);
+  const auto lock = storage::LockForReading(flags.data);
+  if (!lock.ok()) return Refuse(lock.status(), rpc::kExitRefused);
+  PosixClock clock;
+  rpc::Completions completions;
+  LoopExecutor loop(clock, &completions);
+  StderrLogger log(level);
+  auto security =
+      rpc::OpenSecurity(flags.security, security::Role::kStorage, flags.node.replica, log);
+  if (!security.ok()) return Refuse(security.status(), rpc::kExitUsage);
+  flags.server.security = *security;
+  auto disk = PosixDisk::Open(flags.data, loop);
+  if (!disk.ok()) return Refuse(disk.status(), rpc::kExitRefused);
+  auto stores = flags.store == "memory" ? std::unique_ptr<store::StoreFactory>(
+                                              std::make_unique<store::MemoryStoreFactory>(**disk))
+                                        : storage::NewShadowFactory(loop, flags.rocksdb);
+  if (!stores.ok()) return Refuse(stores.status(), rpc::kExitRefused);
+  const auto end = [&stores](int code) {
+    stores->reset();
+    rpc::EndProcess(code);
+  };
+  const auto endpoint = std::make_shared<rpc::Endpoint>(rpc::Loop{loop, completions}, log);
+  rpc::GrpcTransport transport(endpoint, clock, Random(OsSeed()),
+                               {flags.node.replica, rpc::GrpcTransport::kPeerPipe,
+                                flags.node.collection, flags.node.deployment, *security});
+  storage::OfflineReplica replica({clock, loop, transport, **disk, Random(OsSeed()), log},
+                                  flags.node, **stores);
+  if (Status status = replica.Start(); !status.ok()) end(RefuseDisk(status, rpc::kExitRefused));
+  endpoint->SetReceiver([&replica](const NodeName& from, Lane, std::string_view message) {
+    replica.OnMessage(from, message);
+  });
+  const storage::Identity& identity = replica.identity();
+  flags.server.self = {identity.collection, flags.node.deployment, identity.replica};
+  storage::AdminService admin(endpoint, identity.collection);
+  const auto server = rpc::Server::Start(flags.server, {loop, completions}, {&admin});
+  if (!server.ok()) end(Refuse(server.status(), rpc::kExitUsage));
+  log.Info("started", {{"replica", identity.replica}, {"port", (*server)->port()}});
+  signals->Watch([&loop] { loop.Stop(); });
+  loop.Run();
+  end(0);
+  return 0;
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -224,11 +279,14 @@ int main(int argc, char** argv) {
   Flags flags;
   CLI::App app("One replica of one shard of an Etalon collection.");
   app.set_version_flag("--version", VersionLine("etalon-storage"));
-  app.add_option("--name", flags.node.replica, "Name of the replica, e.g. orders-shard-0-1")
-      ->required();
-  app.add_option("--shard-uid", flags.shard, "UID of the shard, hexadecimal")->required();
-  app.add_option("--collection", flags.collection, "ID of the collection, hexadecimal")->required();
+  const std::array identity = {
+      app.add_option("--name", flags.node.replica, "Name of the replica, e.g. orders-shard-0-1"),
+      app.add_option("--shard-uid", flags.shard, "UID of the shard, hexadecimal"),
+      app.add_option("--collection", flags.collection, "ID of the collection, hexadecimal")};
   app.add_option("--data", flags.data, "Data directory; created if it does not exist")->required();
+  app.add_flag("--salvage", flags.salvage,
+               "Only read the data directory, for etalonctl --salvage. The name, the shard and the "
+               "collection are then optional");
   app.add_option("--listen", flags.server.listen, "host:port of the gRPC services");
   app.add_option("--health-listen", flags.server.health_listen,
                  "host:port of a separate plaintext health service");
@@ -288,6 +346,9 @@ int main(int argc, char** argv) {
   rpc::AddSecurityFlags(app, &flags.security, &flags.server.connections);
   try {
     app.parse(argc, argv);
+    for (const CLI::Option* option : identity) {
+      if (option->empty() && !flags.salvage) throw CLI::RequiredError(option->get_name());
+    }
   } catch (const CLI::ParseError& e) {
     return app.exit(e) == 0 ? 0 : rpc::kExitUsage;
   }
@@ -295,5 +356,6 @@ int main(int argc, char** argv) {
   if (!level.ok()) return Refuse(level.status(), rpc::kExitUsage);
   if (Status status = Check(&flags); !status.ok()) return Refuse(status, rpc::kExitUsage);
   rpc::Signals signals;
+  if (flags.salvage) return ServeSalvage(std::move(flags), *level, &signals);
   return Serve(std::move(flags), *level, &signals);
 }
