@@ -77,7 +77,9 @@ std::string WhyNotAbandoned(const View& view, const ShardView* shard) {
   if (!shard->formed) return shard->name + " has not been bootstrapped";
   // A single surviving volume is enough for a forced recovery.
   VolumeCensus census = CensusOfReplicas(*shard);
-  std::erase_if(census.left, [&](const auto& name) { return shard->Find(name)->stateless(); });
+  std::erase_if(census.left, [&](const auto& name) {
+    return shard->Find(name)->stateless() || shard->Find(name)->isolated;
+  });
   if (census.left.empty()) return "";
   return fmt::format(
       "the data of {} may still exist (run `etalonctl recover`, or replace a lost volume with an "
@@ -89,6 +91,13 @@ std::string WhyNotAbandoned(const View& view, const ShardView* shard) {
 
 std::string WhyNoMajority(const ShardView& shard) {
   if (shard.leader != nullptr || !shard.formed) return "";
+  if (std::ranges::any_of(shard.replicas, &ReplicaView::isolated)) {
+    return fmt::format(
+        "{0} is isolated: run `etalonctl backup create LOCATION --salvage {0}`, then `etalonctl "
+        "abandon {0}` and `etalonctl refill`, or return it to service with `etalonctl isolate {0} "
+        "--undo`",
+        shard.name);
+  }
   const VolumeCensus census = CensusOf(shard);
   if (!census.lacks_majority()) return "";
   const std::string recover =

@@ -67,6 +67,22 @@ TEST(LostShards, TheAnnotationActsOnlyOnLostVolumes) {
   EXPECT_THAT(f.Keys(), ElementsAre("create topology 3"));
 }
 
+TEST(LostShards, AnIsolatedShardIsLeftAloneUntilItIsAbandoned) {
+  Fixture f = Fixture::AtRest(2, 3);
+  const auto isolate = [&f](std::uint32_t i) {
+    f.Info(1, i).set_leader(false);
+    f.Info(1, i).mutable_integrity()->set_state(v1::Integrity::DAMAGED);
+    f.Info(1, i).mutable_integrity()->set_isolated(true);
+  };
+  for (std::uint32_t i = 0; i < 3; ++i) isolate(i);
+  EXPECT_THAT(f.Keys(), IsEmpty());
+  EXPECT_THAT(f.Plan().report.Find("Available")->message, HasSubstr("--salvage shard-1"));
+  f.spec.abandon = {f.Uid(1)};
+  EXPECT_THAT(f.Keys(), ElementsAre("create topology 3"));
+  f.Info(1, 2).clear_integrity();
+  EXPECT_THAT(f.Keys(), IsEmpty()) << "the salvage may lack what that replica has";
+}
+
 TEST(LostShards, TheMemoryOfANewShardsLeaderIsPutOnRecord) {
   const Fixture f = Grown(1, [](Fixture& g) {
     g.AddBlank(1);

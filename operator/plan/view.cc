@@ -224,7 +224,8 @@ void View::FillShard(ShardView* shard) {
                         name, ToHex(info.shard()), ToHex(info.collection()),
                         ToHex(shard->uid.value()), ToHex(observed_.collection.value())));
       } else if (identified) {
-        replica.info = &info;
+        replica.isolated = info.integrity().isolated();
+        if (!replica.isolated) replica.info = &info;
         highest_topology_ = std::max(highest_topology_, info.topology_version());
         highest_settings_ = std::max(highest_settings_, info.settings_version());
         if (info.formed() && info.leader() && info.lease() &&

@@ -19,6 +19,8 @@ struct ReplicaView {
   const StorageSeen* seen = nullptr;  // null: the platform knows no such process
   const v1::InfoResponse* info =
       nullptr;  // it answered, as a replica of this shard of this collection
+  // It has responded that it serves only a salvage. It then has no `info`, so it gets no requests.
+  bool isolated = false;
   ProcessState state() const {
     return seen == nullptr ? ProcessState::kAbsent : seen->process.state;
   }
