@@ -33,6 +33,9 @@ class Storages {
                                                     Duration timeout) = 0;
   virtual Result<v1::RestoreState> Restore(const v1::ReplicaInfo& replica,
                                            const v1::RestoreRequest& request, Duration timeout) = 0;
+  virtual Result<v1::SalvageResponse> Salvage(const v1::ReplicaInfo& replica,
+                                              const v1::SalvageRequest& request,
+                                              Duration timeout) = 0;
 };
 
 }  // namespace etalon::backup

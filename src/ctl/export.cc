@@ -17,11 +17,13 @@
 
 #include "backup/export/backup_export.h"
 #include "backup/repository/damage_check.h"
+#include "backup/salvage/salvage.h"
 #include "backup/stores/open_store.h"
 #include "common/text/utf8.h"
 #include "ctl/backup/listing.h"
 #include "ctl/backup/routers.h"
 #include "ctl/backup/runtime.h"
+#include "ctl/backup/storages.h"
 #include "ctl/commands.h"
 #include "ctl/files/output_file.h"
 #include "ctl/schema.h"
@@ -176,6 +178,23 @@ Status Export(Target& target, Format format, const ExportOptions& options) {
       backup::ExportRecords(*RoutersOf(target), runtime, selection, options.read, write));
   runtime.EraseProgress();
   return output.Commit(format, gaps, /*backup_id=*/"");
+}
+
+Status ExportSalvage(const TargetOptions& target, Duration timeout, Format format,
+                     const ExportOptions& options, bool* complete) {
+  ETALON_ASSIGN_OR_RETURN(ExportOutput output, ExportOutput::Create(options.file));
+  ETALON_ASSIGN_OR_RETURN(const OpenedStorages collection,
+                          OpenStorages(target, options.storages, timeout));
+  BackupRuntime runtime(BackupRuntime::Use::kExport);
+  const Result<backup::Gaps> gaps =
+      backup::ExportSalvage(*collection.storages, runtime, options.salvage, options.selection,
+                            options.read.patience, [&output](v1::Record record, bool has_ttl) {
+                              return output.Write(std::move(record), has_ttl);
+                            });
+  runtime.EraseProgress();
+  if (!gaps.ok()) return collection.login->Explain(gaps.status());
+  *complete = !gaps->partial();
+  return output.Commit(format, *gaps, /*backup_id=*/"");
 }
 
 Status ExportFromBackup(Format format, const ExportOptions& options) {

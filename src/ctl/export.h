@@ -2,12 +2,14 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "backup/export/export.h"
 #include "backup/export/selection.h"
 #include "backup/repository/catalog.h"
 #include "backup/stores/s3_options.h"
 #include "common/status.h"
+#include "ctl/open_target.h"
 #include "ctl/output.h"
 #include "ctl/target.h"
 
@@ -23,9 +25,17 @@ struct ExportOptions {
   backup::S3Options s3;
   backup::Selector selector;
   bool skip_damaged = false;
+
+  // Only ExportSalvage uses these: the shard's name, and addresses as in BackupOptions.
+  std::string salvage;
+  std::vector<std::string> storages;
 };
 
 Status Export(Target& target, Format format, const ExportOptions& options);
+
+// Needs no router and no leader. It sets `complete` unless the file may lack records.
+Status ExportSalvage(const TargetOptions& target, Duration timeout, Format format,
+                     const ExportOptions& options, bool* complete);
 
 // Needs no collection. After SIGINT, SIGTERM or SIGPIPE, it releases the backup and then ends the
 // process by that signal.

@@ -42,6 +42,7 @@ inline void AddExportOptions(CLI::App* sub, ExportOptions* options) {
                       "Read a backup in this directory or s3://BUCKET/PREFIX, not a collection")
           ->type_name("LOCATION")
           ->check(NotEmpty());
+  AddSalvageOption(sub, &options->salvage)->excludes(from);
   const std::size_t first_dependent = sub->get_options().size();
   sub->add_option("--backup", options->selector.backup,
                   "The backup (default: the newest complete one)")

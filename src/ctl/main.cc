@@ -37,7 +37,7 @@ struct Flags {
       replica, release, mode = "rw";
   std::uint32_t limit = 100, top = 10, shard_num = 0;
   bool verify = false, watch = false, yes = false, dry_run = false;
-  bool allow_behind = false, create_empty = false;
+  bool allow_behind = false, create_empty = false, undo = false;
   double wait_seconds = repair::kDefaultTimeout.count();
   bool purge = false;
   double purge_wait_seconds = 120;
@@ -180,6 +180,12 @@ void AddRecoveryCommands(const auto& add, Flags& f) {
                     "Accept the loss of writes that this replica does not have");
   recover->add_flag("--allow-behind", f.allow_behind, "Proceed although another replica is ahead");
 
+  CLI::App* isolate =
+      add("isolate", "Take a damaged shard out of service before its salvage",
+          [&f](Target& t, Format o) { return IsolateShard(t, o, f.shard, f.undo); });
+  isolate->add_option("shard", f.shard, "Name of the shard")->required();
+  isolate->add_flag("--undo", f.undo, "Return the shard to service");
+
   CLI::App* abandon = add("abandon", "Remove a shard that has lost all its volumes, and fence it",
                           [&f](Target& t, Format o) {
                             return AbandonShard(t, o, f.shard, f.yes, FromSeconds(f.wait_seconds));
@@ -312,7 +318,7 @@ int main(int argc, char** argv) {
   app.set_version_flag("--version", VersionLine("etalonctl"));
   app.footer(
       "Exit codes: 0 success, 1 failure, 2 invalid arguments or input, 3 not found,\n"
-      "4 unavailable (retry), 5 rejected in the current state.");
+      "4 unavailable (retry), 5 rejected in the current state, 6 incomplete salvage.");
   app.require_subcommand(1);
   const char* data = std::getenv("ETALON_DATA");
   if (data != nullptr) f.target.data_dir = data;
@@ -486,6 +492,12 @@ int main(int argc, char** argv) {
   const Duration timeout = FromSeconds(f.timeout_seconds);
   const Format format = f.output == "json" ? Format::kJson : Format::kTable;
   if (!collection->empty()) f.target.kubernetes = f.kubernetes;
+  if (!f.dump.salvage.empty()) {
+    bool complete = false;
+    f.dump.storages = f.backup.storages;
+    const int code = Finish(ExportSalvage(f.target, timeout, format, f.dump, &complete));
+    return code != 0 || complete ? code : kExitIncompleteSalvage;
+  }
   if (f.backup.verb || !f.backup.storages.empty())
     return RunBackupCommand(f.backup, f.target, timeout, format);
   if (!f.dump.location.empty()) return Finish(ExportFromBackup(format, f.dump));

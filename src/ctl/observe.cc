@@ -29,6 +29,7 @@ std::string Colour(std::uint32_t status) {
 }
 
 const char* RoleOf(const v1::InfoResponse& info) {
+  if (info.integrity().isolated()) return "isolated";
   if (info.leader()) return "leader";
   return info.formed() || info.integrity().without_state() ? "follower" : "uninitialized";
 }

@@ -69,5 +69,7 @@ std::string HumanMillis(std::uint64_t millis);
 // What a shell sees: 0 done, 1 failed, 2 wrong use, 3 not found, 4 nobody answers or leads now, 5
 // refused by the state.
 int ExitCode(const Status& status);
+// A salvage has written its result, but that may lack records.
+inline constexpr int kExitIncompleteSalvage = 6;
 
 }  // namespace etalon::ctl

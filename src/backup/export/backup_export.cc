@@ -108,6 +108,15 @@ class ExportDecoder {
 
 }  // namespace
 
+Status DecodeStoredRecords(const Manifest& manifest, const Selection& selection,
+                           const std::function<Status(const PayloadSink&)>& read,
+                           const RecordSink& sink) {
+  ExportDecoder decoder(manifest, selection, sink);
+  ETALON_RETURN_IF_ERROR(
+      read([&decoder](std::string_view payload) { return decoder.Decode(payload); }));
+  return decoder.Flush();
+}
+
 Result<Gaps> ExportBackupRecords(ObjectStore& store, Runtime& runtime, const Manifest& manifest,
                                  const Selection& selection, const BackupExportOptions& options,
                                  const RecordSink& sink) {
@@ -117,8 +126,6 @@ Result<Gaps> ExportBackupRecords(ObjectStore& store, Runtime& runtime, const Man
                                                  " is partial: " + DescribeGaps(known) +
                                                  ". To export what it has, use --allow-partial");
   }
-  ExportDecoder decoder(manifest, selection, sink);
-  const auto decode = [&decoder](const std::string& payload) { return decoder.Decode(payload); };
   BackupReader reader(store, runtime, manifest);
   if (!options.skip_damaged) {
     // An import behind a pipe would write the records that come before the damage.
@@ -126,8 +133,12 @@ Result<Gaps> ExportBackupRecords(ObjectStore& store, Runtime& runtime, const Man
                             reader.FindDamage(places, DamageSearch::kMarks));
     ETALON_RETURN_IF_ERROR(WithDamageAdvice(damage.first));
   }
-  ETALON_ASSIGN_OR_RETURN(Gaps gaps, reader.Read(places, options.skip_damaged, decode));
-  ETALON_RETURN_IF_ERROR(decoder.Flush());
+  Gaps gaps;
+  const auto read = [&](const PayloadSink& decode) -> Status {
+    ETALON_ASSIGN_OR_RETURN(gaps, reader.Read(places, options.skip_damaged, decode));
+    return OkStatus();
+  };
+  ETALON_RETURN_IF_ERROR(DecodeStoredRecords(manifest, selection, read, sink));
   return gaps;
 }
 

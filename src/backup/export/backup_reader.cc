@@ -13,9 +13,11 @@ namespace etalon::backup {
 
 Gaps GapsWithin(const Manifest& manifest, const PlaceSet& places) {
   Gaps gaps = manifest.gaps;
-  std::erase_if(gaps.missing, [&](std::uint32_t number) {
+  const auto outside = [&](std::uint32_t number) {
     return !places.Overlaps(PlacesOf(BucketId{gaps.level, number}, manifest.bucket_count));
-  });
+  };
+  std::erase_if(gaps.missing, outside);
+  std::erase_if(gaps.incomplete, outside);
   return gaps;
 }
 
@@ -37,6 +39,17 @@ Status BackupReader::Open() {
 Result<KnownDamage> BackupReader::FindDamage(const PlaceSet& places, DamageSearch search) {
   ETALON_RETURN_IF_ERROR(Open());
   return FindKnownDamage(store_, manifest_, *index_, places, search);
+}
+
+Result<SizeBounds> BackupReader::SizeOf(const PlaceSet& places) {
+  ETALON_RETURN_IF_ERROR(Open());
+  SizeBounds size;
+  ETALON_RETURN_IF_ERROR(index_->ForEachFile([&](const DataFile& file) {
+    if (places.Covers(file.places)) size.least += std::min(file.stored_bytes, file.bytes);
+    if (places.Overlaps(file.places)) size.most += file.bytes;
+    return OkStatus();
+  }));
+  return size;
 }
 
 Result<Gaps> BackupReader::Read(const PlaceSet& places, bool skip_damaged, const Sink& sink) {

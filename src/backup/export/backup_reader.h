@@ -39,6 +39,9 @@ class BackupReader {
   // As FindKnownDamage. It fails with DATA_LOSS only if the index cannot be read.
   Result<KnownDamage> FindDamage(const PlaceSet& places, DamageSearch search);
 
+  // What the records in `places` take in a store. It fails as FindDamage does.
+  Result<SizeBounds> SizeOf(const PlaceSet& places);
+
   // Downloads only the files that overlap `places`, and returns GapsWithin. A damaged file is
   // DATA_LOSS, or with `skip_damaged` a warning and an entry in the result. It fails if `sink`
   // does.

@@ -56,12 +56,21 @@ std::string DescribeGaps(const Gaps& gaps, bool abbreviate) {
     const std::size_t comma = list.find(',', kMaxBytes);
     return abbreviate && comma != std::string::npos ? list.substr(0, comma) + ",..." : list;
   };
+  const std::string level = gaps.level == 0 ? "" : " at level " + std::to_string(gaps.level);
   std::string text;
   if (!gaps.missing.empty()) {
     text = std::to_string(gaps.missing.size()) +
            (gaps.missing.size() == 1 ? " bucket is" : " buckets are") + " missing (" +
-           shown(FormatRanges(gaps.missing)) +
-           (gaps.level == 0 ? "" : " at level " + std::to_string(gaps.level)) + ")";
+           shown(FormatRanges(gaps.missing)) + level + ")";
+  }
+  if (!gaps.incomplete.empty()) {
+    text += (text.empty() ? "" : "; ") + std::to_string(gaps.incomplete.size()) +
+            (gaps.incomplete.size() == 1 ? " bucket is" : " buckets are") + " incomplete (" +
+            shown(FormatRanges(gaps.incomplete)) + level + ")";
+  }
+  if (!gaps.outdated.empty()) {
+    text.append(text.empty() ? "" : "; ").append("it may lack acknowledged writes, because ");
+    text.append(gaps.outdated);
   }
   if (!gaps.damaged.empty()) {
     text += (text.empty() ? "" : "; ") + std::to_string(gaps.damaged.size()) +

@@ -17,11 +17,16 @@ struct Gaps {
   std::set<std::string> uncompared_shards = {};
   // After reading a backup: the buckets, at level 0, that lack the records of damaged files.
   std::set<std::uint32_t> damaged = {};
+  // After a salvage: the buckets at `level` that have only their readable records, ascending.
+  std::vector<std::uint32_t> incomplete = {};
+  // After a salvage: why it may lack acknowledged writes to any bucket. Empty if it does not.
+  std::string outdated = {};
 
   void AddDamaged(std::uint32_t first, std::uint32_t last);
   bool partial() const {
-    return !missing.empty() || !uncompared_shards.empty() || !damaged.empty();
+    return !missing.empty() || !uncompared_shards.empty() || !damaged.empty() || from_damage();
   }
+  bool from_damage() const { return !incomplete.empty() || !outdated.empty(); }
   bool operator==(const Gaps&) const = default;
 };
 

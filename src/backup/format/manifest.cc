@@ -22,6 +22,7 @@ constexpr std::uint32_t kMaxBucketCount = 1u << 20;
 constexpr char kPartialFeature[] = "partial";
 constexpr char kPackedFeature[] = "packed";
 constexpr char kTtlFeature[] = "ttl";
+constexpr char kSalvageFeature[] = "salvage";
 
 // The readers below throw, as the JSON library does. Decode turns that into a Status.
 void Require(bool holds, const std::string& what) {
@@ -85,7 +86,9 @@ Status CheckFormat(const Json& object) {
 
 Status CheckFeatures(const Json& backup) {
   for (const Json& feature : backup.value("requires", Json::array())) {
-    if (feature == kPartialFeature || feature == kPackedFeature || feature == kTtlFeature) continue;
+    if (feature == kPartialFeature || feature == kPackedFeature || feature == kTtlFeature ||
+        feature == kSalvageFeature)
+      continue;
     return FailedPrecondition(Reason::kNewerFormat, "it requires the feature " + feature.dump() +
                                                         ". Use a newer version");
   }
@@ -168,6 +171,10 @@ Gaps GapsFromJson(const Json& in, std::uint32_t bucket_count) {
   auto missing = ParseRanges(TextAt(in, "missing"), bucket_count << level);
   Require(missing.has_value(), "its list of missing buckets is invalid");
   Gaps gaps{level, *std::move(missing), in.at("uncomparedShards").get<std::set<std::string>>()};
+  auto incomplete = ParseRanges(in.value("incomplete", ""), bucket_count << level);
+  Require(incomplete.has_value(), "its list of incomplete buckets is invalid");
+  gaps.incomplete = *std::move(incomplete);
+  gaps.outdated = in.value("outdated", "");
   Require(gaps.partial(), "it does not say why it is partial");
   return gaps;
 }
@@ -308,6 +315,11 @@ std::string EncodeManifest(const Manifest& manifest) {
     backup[kPartialFeature] = {{"level", gaps.level},
                                {"missing", FormatRanges(gaps.missing)},
                                {"uncomparedShards", gaps.uncompared_shards}};
+  }
+  if (gaps.from_damage()) {
+    backup["requires"].push_back(kSalvageFeature);
+    backup[kPartialFeature]["incomplete"] = FormatRanges(gaps.incomplete);
+    backup[kPartialFeature]["outdated"] = gaps.outdated;
   }
   const Json whole = {{"format", FormatOf(manifest)},
                       {"backup", backup},

@@ -43,6 +43,12 @@ struct DataFile {
   bool operator==(const DataFile&) const = default;
 };
 
+// The bytes that records of a backup take in a store, which compresses less than a backup does.
+struct SizeBounds {
+  std::uint64_t least = 0;
+  std::uint64_t most = 0;
+};
+
 // A bucket, or in a packed backup a run of buckets in key order, as it was at one applied index of
 // one shard. If the run is a stripe of several shards, the shard, epoch and index are 0.
 struct BucketCopy {

@@ -11,36 +11,35 @@
 namespace etalon::backup {
 namespace {
 
-// In MiB. A store compresses less than a backup does, so its size lies between the backup's two.
-struct Demand {
-  double least = 0;
-  double most = 0;
-  double available = 0;  // Above the reserve.
-
-  std::string Describe(const std::string& replica) const {
-    const auto text = [](double mib) { return std::to_string(std::llround(mib)); };
-    const std::string upper = text(most) == text(least) ? "" : " to " + text(most);
-    return replica + " needs " + text(least) + upper + " MiB for the backup, and has " +
-           text(available) + " MiB free above its reserve";
-  }
-};
-
 bool IsDiskFull(const v1::Alert& alert) { return alert.code() == AlertName(AlertCode::kDiskFull); }
 
-Demand DemandOn(const v1::InfoResponse& info, const FileLists::Totals& totals) {
-  constexpr double kBytesPerMiB = 1U << 20U;
-  const auto total = static_cast<double>(totals.bytes);
-  const double left = std::max(total - static_cast<double>(info.restore().loaded().bytes()), 0.0);
-  const double ratio = std::min(static_cast<double>(totals.stored_bytes) / (total + 1), 1.0);
-  // Versions before 0.4.0 do not report the reserve.
-  const auto reserve = info.gauges().find("disk_reserve_bytes");
-  const double available = static_cast<double>(info.free_bytes()) -
-                           (reserve == info.gauges().end() ? 0 : reserve->second);
-  return {left * ratio / kBytesPerMiB, left / kBytesPerMiB,
-          std::max(available, 0.0) / kBytesPerMiB};
+SizeBounds LeftToRestore(const v1::InfoResponse& info, const FileLists::Totals& totals) {
+  const std::uint64_t left = totals.bytes - std::min(totals.bytes, info.restore().loaded().bytes());
+  const double ratio = std::min(
+      static_cast<double>(totals.stored_bytes) / static_cast<double>(totals.bytes + 1), 1.0);
+  return {static_cast<std::uint64_t>(static_cast<double>(left) * ratio), left};
 }
 
 }  // namespace
+
+std::optional<Shortage> FindShortage(const v1::InfoResponse& info, SizeBounds size) {
+  // A replica that cannot measure its disk reports no free space, but no alert either.
+  if (info.free_bytes() == 0 && !std::ranges::any_of(info.alerts(), IsDiskFull))
+    return std::nullopt;
+  // Versions before 0.4.0 do not report the reserve.
+  const auto gauge = info.gauges().find("disk_reserve_bytes");
+  const auto reserve = static_cast<std::uint64_t>(gauge == info.gauges().end() ? 0 : gauge->second);
+  const std::uint64_t available = info.free_bytes() - std::min(info.free_bytes(), reserve);
+  if (size.most <= available) return std::nullopt;
+  const auto mib = [](std::uint64_t bytes) {
+    return std::to_string(std::llround(static_cast<double>(bytes) / (1U << 20U)));
+  };
+  const std::string upper = mib(size.most) == mib(size.least) ? "" : " to " + mib(size.most);
+  return Shortage{.certain = size.least > available,
+                  .text = info.replica() + " needs " + mib(size.least) + upper +
+                          " MiB for the backup, and has " + mib(available) +
+                          " MiB free above its reserve"};
+}
 
 Status CheckRestoreFits(ShardFinder& finder, Runtime& runtime, const v1::Topology& topology,
                         const RestorePlan& plan) {
@@ -52,13 +51,11 @@ Status CheckRestoreFits(ShardFinder& finder, Runtime& runtime, const v1::Topolog
     for (const v1::ReplicaInfo& replica : shard.replicas()) {
       const Result<v1::InfoResponse> info = finder.Ask(replica);
       if (!info.ok() || info->restore().phase() == v1::RestoreState::DONE) continue;
-      // A replica that cannot measure its disk reports no free space, but no alert either.
-      if (info->free_bytes() == 0 && !std::ranges::any_of(info->alerts(), IsDiskFull)) continue;
-      const Demand demand = DemandOn(*info, totals);
-      if (demand.most <= demand.available) continue;
-      doubt = demand.Describe(replica.name());
+      const std::optional<Shortage> shortage = FindShortage(*info, LeftToRestore(*info, totals));
+      if (!shortage) continue;
+      doubt = shortage->text;
       // With damaged files, the totals are too high.
-      if (demand.least <= demand.available || plan.estimated) continue;
+      if (!shortage->certain || plan.estimated) continue;
       if (2 * ++too_small < shard.replicas_size()) continue;
       return FailedPrecondition(Reason::kDiskFull,
                                 "the backup does not fit: " + doubt +

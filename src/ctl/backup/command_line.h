@@ -68,6 +68,15 @@ inline void AddPartialOptions(CLI::App* sub, bool* allow_partial, Duration* pati
       ->check(CLI::Range(1, 86400).description(""));
 }
 
+// For export and backup create.
+inline CLI::Option* AddSalvageOption(CLI::App* sub, std::string* shard) {
+  return sub
+      ->add_option("--salvage", *shard,
+                   "Read only this damaged or stopped shard, from whichever replicas can")
+      ->type_name("SHARD")
+      ->check(NotEmpty());
+}
+
 inline void AddCreateOptions(CLI::App* sub, BackupOptions* options) {
   constexpr std::int64_t kMaxSeconds = std::int64_t{1} << 32;
   backup::CreateOptions& create = options->create;
@@ -113,6 +122,9 @@ inline void AddCreateOptions(CLI::App* sub, BackupOptions* options) {
   sub->add_option("--keep-seconds", options->retention.keep_seconds,
                   "Afterwards, keep backups this young; with --keep-last, either rule keeps")
       ->check(CLI::Range(std::int64_t{0}, kMaxSeconds).description(""));
+  AddSalvageOption(sub, &options->salvage)
+      ->excludes("--from-leaders", "--max-bytes-per-second", "--workers", "--backup-format",
+                 "--request", "--keep-last", "--keep-seconds");
 }
 
 // For restore and refill. `missing` is the state in which they leave what a partial backup lacks.
@@ -131,7 +143,7 @@ inline void AddLoadOptions(CLI::App* sub, const std::string& missing, BackupOpti
 // `app` must have the options that select a collection.
 inline void AddBackupCommands(CLI::App* app, BackupOptions* options) {
   app->add_option("--storage", options->storages,
-                  "For backup create and restore: connect to this storage; repeatable")
+                  "For backup create, restore and --salvage: connect to this storage; repeatable")
       ->type_name("HOST:PORT")
       ->allow_extra_args(false)
       ->excludes("--data", "--router", "--collection", "--user");

@@ -17,6 +17,7 @@
 #include "backup/repository/states.h"
 #include "backup/repository/verify.h"
 #include "backup/restore/restore.h"
+#include "backup/salvage/salvage.h"
 #include "backup/stores/open_store.h"
 #include "backup/stores/s3_store.h"
 #include "common/text/utf8.h"
@@ -132,7 +133,10 @@ class BackupCommand {
   // `new_directory` is the topmost one that this command has created, if any.
   Result<nlohmann::json> Create(const std::string& new_directory) {
     const Result<backup::Manifest> manifest =
-        backup::CreateBackup(*collection_.storages, *store_, runtime_, options_.create);
+        options_.salvage.empty()
+            ? backup::CreateBackup(*collection_.storages, *store_, runtime_, options_.create)
+            : backup::BackUpSalvage(*collection_.storages, *store_, runtime_, options_.salvage,
+                                    options_.create);
     store_deadline_ = SteadyTime::max();
     runtime_.EraseProgress();
     if (!manifest.ok()) return collection_.login->Explain(manifest.status());
@@ -144,6 +148,13 @@ class BackupCommand {
     result["verified"] = manifest->verified_millis != 0;
     result["damagedFiles"] = manifest->damaged_files;
     if (manifest->verified_millis != 0) line += " It is verified.";
+    if (!options_.salvage.empty()) {
+      result["salvageComplete"] = !manifest->gaps.from_damage();
+      line += fmt::format(
+          " To load it, run 'etalonctl abandon {}', and then 'etalonctl refill LOCATION --backup "
+          "{} --allow-partial'.",
+          options_.salvage, manifest->id);
+    }
     if (!new_directory.empty()) {
       result["createdDirectory"] = new_directory;
       line += " The directory " + new_directory +
@@ -348,7 +359,7 @@ Result<nlohmann::json> RunWithEmptyResultFile(const BackupOptions& options,
                                               const TargetOptions& target, Duration timeout,
                                               Format format) {
   if (!options.verb || (options.verb == BackupVerb::kRefill && !options.storages.empty())) {
-    return InvalidArgument("--storage works only with backup create and restore");
+    return InvalidArgument("--storage works only with backup create, restore and --salvage");
   }
   // A crash must not leave the result of an earlier run.
   if (!options.result_file.empty())
@@ -377,6 +388,7 @@ int RunBackupCommand(const BackupOptions& options, const TargetOptions& target, 
     PrintBackupError("the command has finished, but its output could not be written");
     return 1;
   }
+  if (status.ok() && !result->value("salvageComplete", true)) return kExitIncompleteSalvage;
   return ExitCode(status);
 }
 

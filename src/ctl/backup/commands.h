@@ -38,6 +38,7 @@ struct BackupOptions {
   bool skip_damaged = false;
   bool lose_data = false;
   backup::CreateOptions create;
+  std::string salvage;  // The shard that backup create salvages. Empty for an ordinary backup.
   backup::Retention retention;
 };
 

@@ -39,6 +39,8 @@ Cell GapsCell(const backup::Gaps& gaps) {
   if (!gaps.damaged.empty()) {
     value["damaged"] = backup::FormatRanges({gaps.damaged.begin(), gaps.damaged.end()});
   }
+  if (!gaps.incomplete.empty()) value["incomplete"] = backup::FormatRanges(gaps.incomplete);
+  if (!gaps.outdated.empty()) value["outdated"] = gaps.outdated;
   return {std::to_string(gaps.missing.size()), std::move(value)};
 }
 
@@ -66,6 +68,7 @@ nlohmann::json WithGaps(nlohmann::json result, const backup::Gaps& gaps) {
   if (!gaps.partial()) return result;
   result["missingBuckets"] = gaps.missing.size();
   if (!gaps.damaged.empty()) result["damagedBuckets"] = gaps.damaged.size();
+  if (!gaps.incomplete.empty()) result["incompleteBuckets"] = gaps.incomplete.size();
   result["gaps"] = GapsCell(gaps).value;
   return result;
 }

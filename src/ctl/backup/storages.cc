@@ -50,6 +50,13 @@ class ConnectedStorages : public backup::Storages {
     return Call<v1::RestoreState>(replica, [&](auto& to) { return to.Restore(request, timeout); });
   }
 
+  Result<v1::SalvageResponse> Salvage(const v1::ReplicaInfo& replica,
+                                      const v1::SalvageRequest& request,
+                                      Duration timeout) override {
+    return Call<v1::SalvageResponse>(replica,
+                                     [&](auto& to) { return to.Salvage(request, timeout); });
+  }
+
  private:
   virtual Connections& connections() = 0;
 

@@ -23,6 +23,17 @@ Result<repair::Survey> SurveyShards(TargetCluster& cluster) {
 
 Status CheckNoSurvivor(const Target& target, const std::string& shard) {
   const auto leader = target.Leader(shard);
+  const bool damaged = std::ranges::any_of(target.replicas(), [&shard](const Replica& one) {
+    return one.shard == shard && one.info && !one.info->integrity().isolated() &&
+           one.info->integrity().state() != v1::Integrity::INTACT;
+  });
+  if (damaged && (!leader.ok() || (*leader)->info->integrity().state() != v1::Integrity::INTACT)) {
+    return FailedPrecondition(
+        Reason::kNone,
+        fmt::format("{0} is damaged, but still has records. To keep them, run 'etalonctl isolate "
+                    "{0}' and 'etalonctl backup create LOCATION --salvage {0}' first",
+                    shard));
+  }
   if (leader.ok()) {
     return FailedPrecondition(Reason::kNone,
                               shard + " has a leader, " + (*leader)->name +
@@ -33,7 +44,7 @@ Status CheckNoSurvivor(const Target& target, const std::string& shard) {
     if (replica.shard != shard) continue;
     if (replica.rejected)
       return Unavailable(Reason::kNone, replica.name + " may have data: " + replica.error);
-    if (replica.info && replica.info->formed()) {
+    if (replica.info && replica.info->formed() && !replica.info->integrity().isolated()) {
       return FailedPrecondition(
           Reason::kNone,
           fmt::format("{0} still has data of {1}. Keep it with 'etalonctl recover {0}'",
@@ -46,9 +57,15 @@ Status CheckNoSurvivor(const Target& target, const std::string& shard) {
 Status AskForConfirmation(const Target& target, const std::string& shard) {
   std::string message =
       "abandoning " + shard + " discards its records for good, even if its volumes return. ";
+  bool salvageable = false;
   for (const Replica& replica : target.replicas()) {
-    if (replica.shard == shard && !replica.info)
-      message += replica.name + " does not respond and may still have them. ";
+    if (replica.shard != shard || (replica.info && !replica.info->integrity().isolated())) continue;
+    message += replica.name + (replica.info ? " is isolated and still has them. "
+                                            : " does not respond and may still have them. ");
+    salvageable = true;
+  }
+  if (salvageable) {
+    message += "Save them first with 'etalonctl backup create LOCATION --salvage " + shard + "'. ";
   }
   return FailedPrecondition(Reason::kNone, message + "To proceed, repeat with --yes-lose-data");
 }

@@ -16,6 +16,10 @@ Status RecoverReplica(Target& target, Format format, const std::string& name, bo
 // Prints what was done and what is left. FAILED_PRECONDITION if anything is left.
 Status RepairBuckets(Target& target, Format format, const repair::RepairOptions& options);
 
+// Isolates the replicas of the shard that respond and have data, or returns them to service.
+// FAILED_PRECONDITION if the shard has a leader that knows of no damage.
+Status IsolateShard(Target& target, Format format, const std::string& shard, bool undo);
+
 // Succeeds once the shard is fenced and its transfers have ended. `timeout` applies to the wait
 // for the operator, and again to the wait for the other shards.
 Status AbandonShard(Target& target, Format format, const std::string& shard, bool confirmed,

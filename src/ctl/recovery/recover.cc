@@ -70,7 +70,13 @@ void WarnOfLaterWrites(const Target& target, const Replica& chosen) {
 Status CheckSurvivor(const Target& target, const Replica& chosen, bool allow_behind) {
   if (!chosen.info) {
     return Unavailable(Reason::kUnreachableReplicaset,
-                       chosen.name + " is unreachable; start it, or choose another replica");
+                       chosen.name +
+                           " is unreachable; start it, or choose another replica. If it is "
+                           "corrupt, `etalon-storage --salvage` can still read its records");
+  }
+  if (chosen.info->integrity().isolated()) {
+    return FailedPrecondition(Reason::kNone, chosen.name + " is isolated. Run 'etalonctl isolate " +
+                                                 chosen.shard + " --undo' first");
   }
   const auto leader = target.Leader(chosen.shard);
   if (leader.ok() && !MayReplaceLeader(chosen, **leader)) {
@@ -88,6 +94,13 @@ Status CheckSurvivor(const Target& target, const Replica& chosen, bool allow_beh
   if (!allow_behind) ETALON_RETURN_IF_ERROR(CheckLatestRecovery(target, chosen));
   if (!allow_behind) ETALON_RETURN_IF_ERROR(CheckMostAdvanced(target, chosen));
   WarnOfLaterWrites(target, chosen);
+  if (chosen.info->integrity().state() != v1::Integrity::INTACT) {
+    fmt::print(
+        stderr,
+        "etalonctl: warning: {} is damaged. 'etalonctl export FILE --salvage {}' first saves "
+        "what any replica can read\n",
+        chosen.name, chosen.shard);
+  }
   return OkStatus();
 }
 

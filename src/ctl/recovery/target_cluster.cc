@@ -48,6 +48,11 @@ Status WhyNoLeader(const Target& target, const std::string& shard) {
     if (!replica.info) return unknown;
     replicas.push_back(*replica.info);
   }
+  const auto isolated = [](const v1::InfoResponse& info) { return info.integrity().isolated(); };
+  if (!replicas.empty() && std::ranges::all_of(replicas, isolated)) {
+    return Unavailable(Reason::kUnformed,
+                       "it is isolated. Salvage it, and run 'etalonctl abandon " + shard + "'");
+  }
   if (HasLostMajority(replicas)) {
     return Unavailable(Reason::kUnformed,
                        "it has lost a majority of its volumes. Restore one, or run 'etalonctl "

@@ -1,6 +1,7 @@
 #include "repair/refill/refill.h"
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <set>
 #include <utility>
@@ -12,6 +13,7 @@
 #include "backup/repository/damage_check.h"
 #include "backup/repository/dates.h"
 #include "backup/repository/storage_clock.h"
+#include "backup/restore/restore_space.h"
 #include "backup/restore/space_map.h"
 #include "backup/retrier.h"
 #include "proto/format.h"
@@ -127,6 +129,10 @@ Status AskToConfirmRefill(const Losses& losses, const backup::ListedBackup& chos
   } else if (damage.marked_elsewhere) {
     health = ". That backup is marked as damaged, but only in other buckets";
   }
+  if (const backup::Gaps gaps = backup::GapsWithin(*chosen.manifest, AssignedPlaces(losses));
+      gaps.from_damage()) {
+    health += ". That backup is a salvage: " + backup::DescribeGaps(gaps);
+  }
   return FailedPrecondition(
       Reason::kNone,
       backup::DescribeGaps(lost) + " and would get the records of the backup " +
@@ -226,12 +232,32 @@ class Refiller {
           .Annotate("nothing was loaded, because the backup " + chosen_->id + " " +
                     DescribeDamage(damage));
     }
+    ETALON_RETURN_IF_ERROR(CheckFits(losses, /*estimated=*/!damage.first.ok()));
     if (!options_.lose_data) return AskToConfirmRefill(losses, *chosen_, damage);
     if (options_.skip_damaged) return OkStatus();
     const auto discard = [](const std::string& /*payload*/) { return OkStatus(); };
     return reader_->Read(AssignedPlaces(losses), /*skip_damaged=*/false, discard)
         .status()
         .Annotate("nothing was loaded from the backup " + chosen_->id);
+  }
+
+  // With damaged files, the sizes are too high.
+  Status CheckFits(const Losses& losses, bool estimated) {
+    std::map<ShardUid, backup::PlaceSet> places;
+    for (const Assignment& one : losses.assignments) places[one.shard].Add(one.places);
+    for (const auto& [shard, assigned] : places) {
+      ETALON_ASSIGN_OR_RETURN(const backup::SizeBounds size, reader_->SizeOf(assigned));
+      const auto shortage = backup::FindShortage(losses.survey.leaders.at(shard), size);
+      if (!shortage) continue;
+      if (shortage->certain && !estimated) {
+        return FailedPrecondition(Reason::kDiskFull,
+                                  "nothing was loaded, because the backup does not fit: " +
+                                      shortage->text + ". Grow the volumes, or add shards");
+      }
+      runtime_.OnWarning(
+          ResourceExhausted("the backup may not fit: " + shortage->text, Reason::kDiskFull));
+    }
+    return OkStatus();
   }
 
   Status WithOtherBackups(const Status& failure, const Losses& losses) {
@@ -250,11 +276,18 @@ class Refiller {
     }
     result_.gaps.uncompared_shards = gaps.uncompared_shards;
     backup::PlaceSet missing;
-    for (const std::uint32_t number : gaps.missing)
-      missing.Add(backup::PlacesOf(BucketId{gaps.level, number}, manifest().bucket_count));
+    for (const std::uint32_t number : gaps.missing) missing.Add(PlacesInBackup(number));
+    result_.gaps.outdated = gaps.outdated;
+    if (!options_.skip_damaged) {
+      for (const std::uint32_t number : gaps.incomplete) missing.Add(PlacesInBackup(number));
+    }
     std::erase_if(losses->assignments,
                   [&missing](const Assignment& one) { return missing.Overlaps(one.places); });
     return OkStatus();
+  }
+
+  backup::PlaceRange PlacesInBackup(std::uint32_t number) const {
+    return backup::PlacesOf(BucketId{manifest().gaps.level, number}, manifest().bucket_count);
   }
 
   std::int64_t PlausibleExpiryMillis() const {
@@ -308,6 +341,8 @@ class Refiller {
     const auto gaps = reader_->Read(AssignedPlaces(losses), options_.skip_damaged, sink);
     if (gaps.ok()) {
       result_.gaps.damaged.insert(gaps->damaged.begin(), gaps->damaged.end());
+      for (const std::uint32_t number : gaps->incomplete)
+        result_.gaps.damaged.insert(PlacesInBackup(number).first_bucket());
       if (loaded.ok()) loaded = loader.Finish();
     } else {
       loaded = gaps.status();

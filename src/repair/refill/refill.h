@@ -17,8 +17,9 @@ namespace etalon::repair {
 struct RefillOptions {
   backup::Selector selector = {};  // A backup of another collection must be named by its ID.
   bool allow_partial = false;      // The buckets that a partial backup lacks stay ownerless.
-  bool skip_damaged = false;       // Serves buckets without the records of damaged files.
-  bool lose_data = false;          // Without it, the refill fails and says what it would do.
+  // Serves buckets without the records of damaged files, and the incomplete buckets of a salvage.
+  bool skip_damaged = false;
+  bool lose_data = false;  // Without it, the refill fails and says what it would do.
   // The refill fails if the collection accepts nothing for this long.
   Duration patience = std::chrono::minutes(2);
   std::size_t step_bytes = 512U << 10U;
@@ -35,7 +36,8 @@ struct Refilled {
 // Loads the buckets that no shard has, onto the shards on which a repair would create them. Each is
 // served once it is complete. It can be repeated after any failure, and then loads the rest.
 //   FAILED_PRECONDITION  it is not confirmed, a shard is below data format 6, the backup does not
-//                        fit or is partial, or a later refill or creation has taken over
+//                        suit the collection or is partial, or a later refill or creation has taken
+//                        over. DISK_FULL: the records cannot fit on a shard's leader
 //   DATA_LOSS            a file is damaged. All needed files are read once before any is loaded
 //   NOT_FOUND, INVALID_ARGUMENT  as FindBackup
 //   UNAVAILABLE          a shard or the object store does not respond, or a shard is lost

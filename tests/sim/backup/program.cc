@@ -83,4 +83,11 @@ Result<v1::RestoreState> BackupProgram::Restore(const v1::ReplicaInfo& replica,
               timeout);
 }
 
+Result<v1::SalvageResponse> BackupProgram::Salvage(const v1::ReplicaInfo& replica,
+                                                   const v1::SalvageRequest& request,
+                                                   Duration timeout) {
+  return Call(replica, &v1::AdminRequest::mutable_salvage, request, &v1::AdminResponse::salvage,
+              timeout);
+}
+
 }  // namespace etalon::sim

@@ -54,6 +54,8 @@ class BackupProgram final : public backup::Storages, public backup::FakeRuntime 
                                             Duration timeout) override;
   Result<v1::RestoreState> Restore(const v1::ReplicaInfo& replica,
                                    const v1::RestoreRequest& request, Duration timeout) override;
+  Result<v1::SalvageResponse> Salvage(const v1::ReplicaInfo& replica,
+                                      const v1::SalvageRequest& request, Duration timeout) override;
 
  private:
   template <class Request, class Response>

@@ -12,6 +12,7 @@
 
 #include "backup/format/layout.h"
 #include "backup/repository/verify.h"
+#include "common/bytes.h"
 #include "engine/store/keys.h"
 #include "repair/repair.h"
 #include "sim/backup/backup_world.h"
@@ -112,6 +113,22 @@ TEST(Refill, LeavesWhatAPartialBackupLacksToAnotherBackup) {
   const repair::Refilled rest = lost.Refill().value();
   EXPECT_EQ(rest.buckets, 1U);
   EXPECT_FALSE(rest.gaps.partial());
+}
+
+TEST(Refill, LoadsNothingThatCannotFit) {
+  RefillWorld lost;
+  std::string text;
+  for (Random random(1); text.size() < 500'000;) PutBe64(&text, random.Next());
+  lost.AddBackup(text);
+  SimDisk& disk = lost.world.disk(lost.cluster.StoragesOf(3)[0]);
+  disk.SetCapacity(disk.used() + (3U << 20U));
+  lost.world.RunFor(std::chrono::seconds(2));  // The reserve follows the size of the volume.
+  const Status refused = lost.Refill().status();
+  EXPECT_EQ(refused.reason(), Reason::kDiskFull);
+  EXPECT_THAT(refused.message(), HasSubstr("nothing was loaded, because the backup does not fit"));
+  EXPECT_EQ(lost.RecordsOn(3), 0U);
+  disk.SetCapacity(SimDisk::kAmple);
+  EXPECT_EQ(lost.Refill().value().records, 8U);
 }
 
 TEST(Refill, StopsAtADamagedFileUnlessItIsToSkipIt) {
