@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -24,12 +25,23 @@ namespace etalon::store {
 class BadBlocks {
  public:
   // `dir` is the directory of the generation.
-  void Add(const std::string& dir, KeyRange keys) { blocks_[dir].push_back(std::move(keys)); }
+  void Add(const std::string& dir, KeyRange keys) {
+    std::erase_if(rewritten_,
+                  [&](const auto& at) { return at.first == dir && keys.Contains(at.second); });
+    blocks_[dir].push_back(std::move(keys));
+  }
   void Clear() { blocks_.clear(); }
   void Clear(const std::string& dir) { blocks_.erase(dir); }
   const std::vector<KeyRange>& Of(const std::string& dir) const {
     const auto found = blocks_.find(dir);
     return found == blocks_.end() ? none_ : found->second;
+  }
+  // A key that is written after the damage lies in a newer block, where a get finds it.
+  void OnWritten(const std::string& dir, const std::string& key) {
+    if (!Of(dir).empty()) rewritten_.emplace(dir, key);
+  }
+  bool IsRewritten(const std::string& dir, std::string_view key) const {
+    return rewritten_.contains({dir, std::string(key)});
   }
   // The directory of the generation that the replica has used last.
   const std::string& current() const { return current_; }
@@ -38,6 +50,7 @@ class BadBlocks {
  private:
   std::map<std::string, std::vector<KeyRange>> blocks_;
   std::vector<KeyRange> none_;
+  std::set<std::pair<std::string, std::string>> rewritten_;
   std::string current_;
 };
 
@@ -51,6 +64,9 @@ struct DamagedReads {
     });
     if (hit) damage = DataLoss("a block in " + dir + " cannot be read");
     return hit ? damage : OkStatus();
+  }
+  Status Get(std::string_view key) {
+    return blocks->Of(dir).empty() || blocks->IsRewritten(dir, key) ? OkStatus() : Read(key, key);
   }
   Status ReadAll() { return Read("", "\xff"); }
 
@@ -105,7 +121,7 @@ class DamagedSnapshot final : public Snapshot {
   }
   Result<std::optional<std::string>> Read(std::string_view key, ReadMode mode) const override {
     Result<std::optional<std::string>> value = snapshot_->Read(key, mode);
-    if (value.ok()) ETALON_RETURN_IF_ERROR(reads_->Read(key, key));
+    if (value.ok()) ETALON_RETURN_IF_ERROR(reads_->Get(key));
     return value;
   }
   std::unique_ptr<Iterator> NewIterator(std::string_view begin,
@@ -137,12 +153,18 @@ class DamagedStore final : public WrappedStore {
         disk_(disk),
         reads_(std::make_shared<DamagedReads>(std::move(reads))) {}
 
+  Status Write(Batch&& batch) override {
+    for (const Batch::Op& op : batch.ops()) {
+      if (op.kind != Batch::Kind::kDeleteRange) reads_->blocks->OnWritten(reads_->dir, op.key);
+    }
+    return WrappedStore::Write(std::move(batch));
+  }
   Result<std::optional<std::string>> Get(std::string_view key) const override {
     return Read(key, ReadMode::kBlocking);
   }
   Result<std::optional<std::string>> Read(std::string_view key, ReadMode mode) const override {
     Result<std::optional<std::string>> value = WrappedStore::Read(key, mode);
-    if (value.ok()) ETALON_RETURN_IF_ERROR(reads_->Read(key, key));
+    if (value.ok()) ETALON_RETURN_IF_ERROR(reads_->Get(key));
     return value;
   }
   std::unique_ptr<Snapshot> NewSnapshot() const override {

@@ -5,6 +5,7 @@
 
 #include "common/crc32c.h"
 #include "engine/bucket/chunk_records.h"
+#include "engine/store/keys.h"
 #include "proto/wire.h"
 #include "storage/node/salvage/salvage_source.h"
 
@@ -61,7 +62,7 @@ std::vector<JointRead::Position> JointRead::Pinned() const {
 
 void JointRead::Begin(Position as_of) {
   as_of_ = as_of;
-  cursor_.clear();
+  cursor_ = end_ = skipped_ = "";
 }
 
 v1::SalvageRequest JointRead::RequestAtCursor(std::uint32_t page_bytes) const {
@@ -79,13 +80,15 @@ void JointRead::ReadPage(UniqueFunction<void(Result<Page>)> done) {
 }
 
 void JointRead::AskMember(std::size_t place) {
-  if (place == members_.size()) return std::exchange(page_read_, nullptr)(Verdict());
+  if (place == members_.size()) return OnAllFailed();
   Member& member = members_[place];
   if (member.pinned.index > as_of_.index) {
     member.failure = Unavailable(Reason::kNone, "it has applied later entries");
   }
   if (!member.pinned.index || member.pinned.index > as_of_.index) return AskMember(place + 1);
-  member.client->Ask(RequestAtCursor(page_bytes_), [this, place](const auto& response) {
+  v1::SalvageRequest request = RequestAtCursor(page_bytes_);
+  request.set_end(end_);
+  member.client->Ask(std::move(request), [this, place](const auto& response) {
     Result<Page> page = Accept(response);
     if (!page.ok()) {
       members_[place].failure = page.status();
@@ -96,6 +99,17 @@ void JointRead::AskMember(std::size_t place) {
     if (place > 1) std::swap(members_[1], members_[place]);
     std::exchange(page_read_, nullptr)(std::move(page));
   });
+}
+
+// One member's replay may lack just the metadata or one key. Another can often read that although
+// it cannot walk on from there: it has written the key since its damage.
+void JointRead::OnAllFailed() {
+  if (!end_.empty() || (!cursor_.empty() && cursor_ == skipped_ && cursor_.back() == '\0')) {
+    end_.clear();
+    return std::exchange(page_read_, nullptr)(Verdict());
+  }
+  skipped_ = end_ = std::max(store::DataRange().begin, cursor_ + '\0');
+  AskMember(0);
 }
 
 Result<JointRead::Page> JointRead::Accept(const Result<v1::SalvageResponse>& response) {
@@ -109,12 +123,13 @@ Result<JointRead::Page> JointRead::Accept(const Result<v1::SalvageResponse>& res
     return Internal("its page is empty");
   }
   Page page;
-  page.last = response->last();
+  page.last = response->last() && end_.empty();
   for (const bucket::ChunkRecord& record : *records) {
     page.records.Put(std::string(record.key), std::string(record.value));
     page.bytes += record.key.size() + record.value.size();
   }
-  if (!page.last) cursor_ = response->next();
+  if (!page.last) cursor_ = response->last() ? end_ : response->next();
+  end_.clear();
   return page;
 }
 

@@ -66,6 +66,7 @@ class JointRead {
   void Pin(Member& member, UniqueFunction<void()> done);
   v1::SalvageRequest RequestAtCursor(std::uint32_t page_bytes) const;
   void AskMember(std::size_t place);
+  void OnAllFailed();
   Result<Page> Accept(const Result<v1::SalvageResponse>& response);
   Status Verdict() const;
 
@@ -77,6 +78,8 @@ class JointRead {
   UniqueFunction<void()> peers_pinned_;
   Position as_of_;
   std::string cursor_;
+  std::string end_;      // Of the current request, if it is a narrow one.
+  std::string skipped_;  // The end of the last narrow request.
   UniqueFunction<void(Result<Page>)> page_read_;
 };
 

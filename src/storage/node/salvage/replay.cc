@@ -158,7 +158,16 @@ void Replay::ReadRecords(std::string_view end, std::uint32_t page_bytes,
                          v1::SalvageResponse* page) const {
   const std::string begin = page->next();
   const std::string known_end = std::min(store_.FirstUnknown(begin), std::string(end));
-  if (begin < known_end) {
+  if (known_end == begin + '\0') {
+    // A newer version of a key can be read although an older one is in a damaged block.
+    const Result<std::optional<std::string>> value = store_.Get(begin);
+    if (!value.ok()) {
+      *page->mutable_unreadable() = ToProto(value.status());
+      return;
+    }
+    if (*value) bucket::AppendChunkRecord({begin, **value}, page->mutable_payload());
+    page->set_next(known_end);
+  } else if (begin < known_end) {
     const auto it = store_.NewSnapshot()->Iterate(begin, known_end, store::ReadMode::kBulk);
     for (; it->Valid(); it->Next()) {
       bucket::AppendChunkRecord({it->key(), it->value()}, page->mutable_payload());
