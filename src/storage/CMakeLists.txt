@@ -17,6 +17,7 @@ etalon_library(
           node/membership/stateless_start.cc
           node/membership/raft_gate.cc
           node/reads/bucket_reads.cc node/reads/checksums.cc node/reads/cold_reads.cc node/reads/prefetcher.cc
+          node/reads/read_check.cc
           node/reads/expiry_search.cc node/reads/expiry_waits.cc node/reads/page_read.cc node/reads/page_token.cc
           node/reads/reads.cc node/reads/scan_pages.cc node/reads/scans.cc
           node/functions/function_checks.cc node/functions/function_code.cc node/functions/function_job.cc
@@ -45,12 +46,12 @@ etalon_library(
           node/membership/stateless_start.h
           node/reads/bucket_reads.h node/reads/checksums.h node/reads/cold_reads.h node/reads/miss_predictor.h
           node/reads/expiry_search.h node/reads/expiry_waits.h node/reads/page_budget.h node/reads/page_read.h node/reads/page_token.h
-          node/reads/prefetcher.h node/reads/reads.h node/reads/scan_pages.h node/reads/scans.h
+          node/reads/prefetcher.h node/reads/read_check.h node/reads/reads.h node/reads/scan_pages.h node/reads/scans.h
           node/functions/function_checks.h node/functions/function_code.h node/functions/function_job.h
           node/functions/function_log.h node/functions/function_reader.h node/functions/function_scope.h
           node/functions/function_refs.h node/functions/function_txn.h node/functions/functions.h node/functions/overlay.h
           node/calls/change_expiries.h node/log_trimmer.h node/purges.h
-          node/calls/calls.h node/calls/map_runs.h node/calls/mutate_results.h node/calls/replies.h node/calls/write_pacer.h
+          node/calls/calls.h node/calls/map_runs.h node/calls/mutate_results.h node/calls/replies.h node/calls/stale_topology.h node/calls/write_pacer.h
           node/snapshots/file_download.h node/snapshots/saved_export.h node/snapshots/shard_snapshots.h
           node/snapshots/snapshot_exporter.h node/snapshots/snapshot_context.h node/snapshots/snapshot_importer.h
           node/snapshots/snapshot_io.h

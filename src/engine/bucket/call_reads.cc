@@ -49,6 +49,33 @@ Status TouchKey(const ApplyReads::Key& one, Records& records) {
   return one.condition ? records.Get(one.key).status() : records.KeyedMatches(one.key).status();
 }
 
+// `call` and `txn` only lend their memory.
+std::optional<ApplyReads> ReadsOfCall(std::string_view bytes, const ShardState& state,
+                                      v1::Call& call, Txn& txn) {
+  if (!call.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return std::nullopt;
+  if (!Compile(call, state, &txn).ok()) return std::nullopt;
+  ApplyReads found{RecordScope::Of(state, RoutingValue(call.routing_value())), {}};
+  for (Txn::Condition& condition : txn.conditions) {
+    found.keys.push_back({std::move(condition.key), true});
+  }
+  for (const Txn::Report& report : txn.reports) {
+    found.keys.push_back({txn.mutations[report.mutation].key, true});
+  }
+  for (const Txn::ExpiringPut& put : txn.expiring) {
+    if (put.expiry.keep()) found.keys.push_back({txn.mutations[put.mutation].key, true});
+  }
+  for (const Txn::RangeDelete& range : txn.ranges) {
+    if (!range.keyless || !found.scope.keyless) continue;
+    found.keys.push_back({range.keyless->begin, false, range.keyless->end});
+  }
+  for (Mutation& mutation : txn.mutations) {
+    if (found.scope.keyed && !store::HasShardingKey(mutation.key)) {
+      found.keys.push_back({std::move(mutation.key), false});
+    }
+  }
+  return found.keys.empty() ? std::nullopt : std::optional(std::move(found));
+}
+
 // `command` is a serialized v1::RemoveExpired.
 ApplyReads ReadsOfRemoval(std::string_view command, const ShardState& state) {
   ApplyReads reads;
@@ -83,9 +110,17 @@ std::vector<ApplyReads::Key> ApplyReads::Touch(StoreView view) const {
 Status ApplyReads::CheckReadable(StoreView view) const {
   Records records(scope, view);
   for (const Key& one : keys) {
-    if (Status status = TouchKey(one, records); status.code() == Code::kDataLoss) return status;
+    Status status = TouchKey(one, records);
+    if (status.code() == Code::kDataLoss || store::IsWouldBlock(status)) return status;
   }
   return OkStatus();
+}
+
+std::optional<ApplyReads> PredictReads(std::string_view call, const ShardState& state) {
+  if (!MayReadAtApply(call, state)) return std::nullopt;
+  v1::Call parsed;
+  Txn txn;
+  return ReadsOfCall(call, state, parsed, txn);
 }
 
 void PredictReads(std::string_view entry, const ShardState& state, std::vector<ApplyReads>* reads) {
@@ -93,28 +128,7 @@ void PredictReads(std::string_view entry, const ShardState& state, std::vector<A
   Txn txn;
   ForEachElement(entry, v1::LogEntry::kCallsFieldNumber, [&](std::string_view bytes) {
     if (!MayReadAtApply(bytes, state)) return;
-    if (!call.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return;
-    if (!Compile(call, state, &txn).ok()) return;
-    ApplyReads found{RecordScope::Of(state, RoutingValue(call.routing_value())), {}};
-    for (Txn::Condition& condition : txn.conditions) {
-      found.keys.push_back({std::move(condition.key), true});
-    }
-    for (const Txn::Report& report : txn.reports) {
-      found.keys.push_back({txn.mutations[report.mutation].key, true});
-    }
-    for (const Txn::ExpiringPut& put : txn.expiring) {
-      if (put.expiry.keep()) found.keys.push_back({txn.mutations[put.mutation].key, true});
-    }
-    for (const Txn::RangeDelete& range : txn.ranges) {
-      if (!range.keyless || !found.scope.keyless) continue;
-      found.keys.push_back({range.keyless->begin, false, range.keyless->end});
-    }
-    for (Mutation& mutation : txn.mutations) {
-      if (found.scope.keyed && !store::HasShardingKey(mutation.key)) {
-        found.keys.push_back({std::move(mutation.key), false});
-      }
-    }
-    if (!found.keys.empty()) reads->push_back(std::move(found));
+    if (auto found = ReadsOfCall(bytes, state, call, txn)) reads->push_back(*std::move(found));
   });
   if (state.ttl_spaces() == nullptr) return;
   ForEachElement(entry, v1::LogEntry::kControlFieldNumber, [&](std::string_view control) {

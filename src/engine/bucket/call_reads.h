@@ -2,6 +2,7 @@
 // pool can therefore own them.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -39,10 +40,12 @@ struct ApplyReads {
   // Reads the keys, discards the values, and returns the keys whose read would block. It stops at
   // any other failure, which apply will meet again and report.
   std::vector<Key> Touch(StoreView view) const;
-  // The DATA_LOSS that apply would meet, if any.
+  // The DATA_LOSS that apply would meet, or WouldBlock.
   Status CheckReadable(StoreView view) const;
 };
 
+// The reads of one serialized call, if it has any.
+std::optional<ApplyReads> PredictReads(std::string_view call, const ShardState& state);
 // Appends the reads of the calls in a serialized LogEntry. The result is a prediction, because
 // earlier entries may change `state`. Calls that read nothing are skipped without being parsed.
 void PredictReads(std::string_view entry, const ShardState& state, std::vector<ApplyReads>* reads);

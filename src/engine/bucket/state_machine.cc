@@ -364,6 +364,10 @@ void StateMachine::PredictReads(const consensus::Entry& entry,
   bucket::PredictReads(entry.data, impl_->state(), reads);
 }
 
+std::optional<ApplyReads> StateMachine::PredictReads(std::string_view call) const {
+  return bucket::PredictReads(call, impl_->state());
+}
+
 ChecksumRun StateMachine::StartChecksum() const {
   // Until a copy is complete, replicas differ in the tables that they have ingested.
   std::vector<store::KeyRange> incomplete;

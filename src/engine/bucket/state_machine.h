@@ -207,6 +207,7 @@ class StateMachine {
                             std::optional<std::string_view> sharding_key = std::nullopt) const;
   // Appends what an entry that is not applied yet is expected to read (call_reads.h).
   void PredictReads(const consensus::Entry& entry, std::vector<ApplyReads>* reads) const;
+  std::optional<ApplyReads> PredictReads(std::string_view call) const;
 
   // Equal for equal state at one applied index.
   ChecksumRun StartChecksum() const;

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <chrono>
 #include <utility>
-#include <vector>
 
 #include "engine/store/keys.h"
 
@@ -35,22 +34,6 @@ Status ReplicaHealth::DeletesAllowed() const {
   ETALON_RETURN_IF_ERROR(AdmitsWrites());
   ETALON_RETURN_IF_ERROR(disk_.CheckDeletes());
   return replica_.Store().Health();
-}
-
-// A committed call that cannot be applied stops all later ones. This may wait for the disk, but
-// only while no undamaged replica can lead.
-Status ReplicaHealth::CheckReadable(const std::string& call) const {
-  if (!damaged()) return OkStatus();
-  v1::LogEntry logged;
-  logged.add_calls(call);
-  const std::string data = logged.SerializeAsString();
-  std::vector<bucket::ApplyReads> reads;
-  replica_.State().PredictReads({LogIndex(), Term(), consensus::EntryKind::kCommands, data},
-                                &reads);
-  for (const bucket::ApplyReads& read : reads) {
-    ETALON_RETURN_IF_ERROR(read.CheckReadable({replica_.Store(), store::ReadMode::kBlocking}));
-  }
-  return OkStatus();
 }
 
 // The scrub verifies checksums, which say nothing about a missing store or a malformed value.

@@ -28,7 +28,9 @@ class ReplicaHealth final : public WriteAdmission {
   // ---- Admission, only while the replica is formed. ----
   Status WritesAllowed() const override;
   Status DeletesAllowed() const override;
-  Status CheckReadable(const std::string& call) const override;
+  bool MustCheckReads() const override {
+    return damaged() || replica_.State().members().size() == 1;
+  }
   double WritePressure() const override;
   std::uint64_t SpareBytes() const override { return disk_.SpareBytes(); }
   // OK, or why this replica's own disk, log or store takes no writes.

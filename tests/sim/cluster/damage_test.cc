@@ -136,18 +136,21 @@ TEST_F(DamagedShard, AReplicaWithoutStateAndLeaderRestartsOnTheSameDisk) {
 TEST_F(DamagedShard, TheOnlyReplicaFailsJustTheCallsThatNeedTheBlock) {
   ASSERT_NO_FATAL_FAILURE(Form(1));
   SpoilRecord(leader_, "a");
-  EXPECT_EQ(Get("a").code(), Code::kDataLoss);
   const Status update = Write("update", "a");
   EXPECT_EQ(update.code(), Code::kDataLoss);
   EXPECT_THAT(update.message(), ::testing::HasSubstr(leader_ + " cannot read its disk"));
+  EXPECT_EQ(Get("a").code(), Code::kDataLoss);
   EXPECT_EQ(Write("update", "b").ToString(), "OK");
   EXPECT_EQ(Get("c").ToString(), "OK");
 }
 
 TEST_F(DamagedShard, TheOnlyReplicaSaysWhyItIsStuck) {
   ASSERT_NO_FATAL_FAILURE(Form(1));
-  SpoilRecord(leader_, "a");
-  EXPECT_FALSE(Write("update", "a").ok());
+  ASSERT_FALSE(Write("update", "absent").ok());
+  // The replay of that write meets the damage.
+  cluster_->Crash(leader_, CrashKind::kProcess);
+  Spoil(leader_, store::DataRange());
+  cluster_->Restart(leader_);
   world_.RunFor(std::chrono::seconds(10));
   EXPECT_THAT(Get("b").message(), ::testing::HasSubstr(leader_ + " cannot read its disk"));
   disks_.Of(leader_)->Clear();

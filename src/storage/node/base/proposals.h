@@ -37,6 +37,7 @@ struct CallTicket {
   std::uint32_t reply_bytes = 0;     // Reserved for the reply to a mutate. See MutateResults.
   std::uint32_t needed_bytes = 0;    // The size of its result at the last attempt.
   UnixTime read_time;  // Of a read: ExpiryFilter::current. Zero if it may see an expiry late.
+  std::shared_ptr<std::optional<Status>> readable;  // See ReadCheck.
 
   const std::string& logged() const { return effects.empty() ? bytes : effects; }
 };

@@ -4,7 +4,6 @@
 
 #include <cstdint>
 #include <optional>
-#include <string>
 #include <vector>
 
 #include "common/ids.h"
@@ -45,8 +44,8 @@ class WriteAdmission {
   virtual Status WritesAllowed() const = 0;
   // The same for a delete, which may use reserved disk space because it frees more.
   virtual Status DeletesAllowed() const = 0;
-  // OK, or the DATA_LOSS that would keep this replica from applying the serialized call.
-  virtual Status CheckReadable(const std::string& /*call*/) const { return OkStatus(); }
+  // Whether no other replica might apply a write for which this one cannot read the records.
+  virtual bool MustCheckReads() const { return false; }
   // As Store::Pressure, for whatever falls behind the writes.
   virtual double WritePressure() const = 0;
   // Free space beyond what is kept for client writes.

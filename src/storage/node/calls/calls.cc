@@ -11,6 +11,7 @@
 #include "placement/modulus.h"
 #include "proto/functions.h"
 #include "storage/node/calls/change_expiries.h"
+#include "storage/node/calls/stale_topology.h"
 
 namespace etalon::storage {
 
@@ -60,7 +61,8 @@ Calls::Calls(const ReplicaParts& parts, CallHost& host, Stats& stats, Random ran
               }),
       reads_(parts, host, *this, expiry_, stats, random, limits.checkpoint_bytes),
       functions_(parts, host, *this, budget_, stats, random.Fork()),
-      prefetcher_(parts, stats) {}
+      prefetcher_(parts, stats),
+      read_check_(parts, [this] { ScheduleFlush(/*paused=*/true); }) {}
 
 void Calls::Handle(const NodeName& from, std::string bytes, TopologyVersion topology,
                    CallTicket::Sink sink) {
@@ -231,7 +233,6 @@ bool Calls::MayWrite(CallTicket& ticket, const v1::Call& call) {
            fail(ResourceExhausted("this bucket is written faster than it can be copied to its new "
                                   "shard. Back off and retry"));
   }
-  if (Status s = admission_.CheckReadable(ticket.bytes); !s.ok()) return fail(s);
   if (Status s = budget_.CheckId(call, open_writes_ - 1); !s.ok()) return fail(s);
   return true;
 }
@@ -278,11 +279,12 @@ Status Calls::CheckFunctionWrite(const v1::Call& call) const {
 
 void Calls::Enqueue(CallTicket&& ticket) {
   effects_bytes_ += ticket.effects.size();
-  writes_.push_back(std::move(ticket));
-  if (!flush_scheduled_) {
-    flush_scheduled_ = true;
-    context_.Later([this] { Flush(/*paused=*/false); });
-  }
+  read_check_.Start(writes_.emplace_back(std::move(ticket)));
+  ScheduleFlush(/*paused=*/false);
+}
+
+void Calls::ScheduleFlush(bool paused) {
+  if (!std::exchange(flush_scheduled_, true)) context_.Later([this, paused] { Flush(paused); });
 }
 
 void Calls::Settle(CallTicket* ticket) {
@@ -334,9 +336,10 @@ void Calls::Flush(bool paused) {
     std::vector<CallTicket> batch;
     batch.reserve(std::min(writes_.size(), kMaxEntryCalls));
     std::uint64_t bytes = 0;
-    while (!writes_.empty()) {
+    while (!writes_.empty() && !ReadCheck::IsPending(writes_.front())) {
       CallTicket& next = writes_.front();
       Status status = paused ? CheckAllowed(next) : OkStatus();
+      if (status.ok() && next.readable) status = ReadCheck::Outcome(next);
       if (next.deadline.Passed(now)) status = WriteTooLate();
       // Later functions may have read what these effects write, so they cannot be left out.
       if (!status.ok() && next.effects.empty()) {
@@ -577,7 +580,7 @@ void Calls::Finish(const CallTicket& ticket, const Status& status, std::string r
     if (!status.ok()) NoteRejectedWrite(status);
   }
   ++stats_.calls[{ticket.function, status.code()}];
-  host_.Reply(ticket, WithTopology(ticket, status), std::move(result));
+  host_.Reply(ticket, WithTopology(status, ticket, replica_), std::move(result));
 }
 
 void Calls::NoteRejectedWrite(const Status& why) {
@@ -596,19 +599,6 @@ void Calls::NoteRejectedWrite(const Status& why) {
     rejections_.Add("request IDs arrive expired by the shard's time. Check the clocks",
                     context_.Now());
   }
-}
-
-// Routers learn of a space before storages do, and replicas of different shards at different times:
-// to whoever knows more it is no unknown one.
-Status Calls::WithTopology(const CallTicket& ticket, const Status& status) const {
-  if (status.reason() != Reason::kUnknownSpace) return status;
-  const std::uint64_t here = replica_.State().topology().version();
-  if (ticket.topology.value() <= here) return status;
-  return Unavailable(Reason::kStaleTopology,
-                     status.message() + " in topology " + std::to_string(here) +
-                         " on this replica, but the caller has topology " +
-                         std::to_string(ticket.topology.value()) + ". Retry the call",
-                     {.number = here});
 }
 
 }  // namespace etalon::storage

@@ -34,6 +34,7 @@
 #include "storage/node/functions/functions.h"
 #include "storage/node/reads/expiry_waits.h"
 #include "storage/node/reads/prefetcher.h"
+#include "storage/node/reads/read_check.h"
 #include "storage/node/reads/reads.h"
 
 namespace etalon::storage {
@@ -127,10 +128,10 @@ class Calls : private ColdReads::Owner, private Functions::Owner {
   Status CheckFunctionWrite(const v1::Call& call) const;
   Status CheckAllowed(const CallTicket& ticket) const;
   void NoteRejectedWrite(const Status& why);
-  Status WithTopology(const CallTicket& ticket, const Status& status) const;
   bool Hold(CallTicket& ticket);
   bool PutOff(CallTicket& ticket);
-  // `paused`: the writes have waited for the pacer since they were admitted.
+  void ScheduleFlush(bool paused);
+  // `paused`: the writes have waited since they were admitted.
   void Flush(bool paused);
   void Finish(const CallTicket& ticket, const Status& status, std::string result = {}) override;
   void Retry(CallTicket ticket) override;
@@ -149,6 +150,7 @@ class Calls : private ColdReads::Owner, private Functions::Owner {
   Reads reads_;
   Functions functions_;
   Prefetcher prefetcher_;
+  ReadCheck read_check_;
   WritePacer pacer_;
   std::deque<CallTicket> writes_;  // admitted, not yet proposed
   bool flush_scheduled_ = false;
