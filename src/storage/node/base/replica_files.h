@@ -53,7 +53,7 @@ class ReplicaFiles {
   log::SegmentedLog& log() const { return *log_; }
   store::StoreSet& stores() const { return *stores_; }
   // Ok, or the damage that has kept the current generation from opening. Open succeeds despite it.
-  const Status& store_damage() const { return store_damage_; }
+  Status store_damage() const { return stores_->Current() == nullptr ? store_damage_ : OkStatus(); }
 
  private:
   Status OpenLog();

@@ -11,7 +11,8 @@ namespace etalon::storage {
 
 // Routers learn of a space before storages do, and replicas of different shards at different times:
 // to whoever knows more it is no unknown one.
-inline Status WithTopology(const Status& status, const CallTicket& ticket, const ReplicaView& replica) {
+inline Status WithTopology(const Status& status, const CallTicket& ticket,
+                           const ReplicaView& replica) {
   if (status.reason() != Reason::kUnknownSpace) return status;
   const std::uint64_t here = replica.State().topology().version();
   if (ticket.topology.value() <= here) return status;
