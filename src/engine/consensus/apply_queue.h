@@ -49,7 +49,6 @@ class ApplyQueue {
   void Clear() {
     Reset();
     backoff_ticks_ = retry_ticks_ = 0;
-    halted_ = false;
   }
 
   // The next group waits until EndWait is called with the result, and is then ready().
@@ -70,8 +69,8 @@ class ApplyQueue {
     retry_ticks_ = backoff_ticks_ = std::clamp<std::uint32_t>(2 * backoff_ticks_, 1, kMaxTicks);
   }
   void OnTick() { retry_ticks_ -= std::min<std::uint32_t>(retry_ticks_, 1); }
-  // Nothing is applied until Clear.
-  void Halt() { halted_ = true; }
+  // Nothing is applied while one of these is set.
+  void SetHalted(bool halted) { halted_ = halted; }
   void SetPaused(bool paused) { paused_ = paused; }
   bool paused() const { return paused_; }
   // One of the three above keeps the replica from applying its log.

@@ -157,9 +157,9 @@ class Replica {
   LogIndex NeededAfter() const { return retention_.NeededAfter(log_, env_.clock.Now()); }
 
   // A suspended replica applies nothing and never leads, but it votes and appends. A pause also
-  // keeps snapshots out. A halt lasts until a snapshot is installed.
+  // keeps snapshots out, and a halt does not.
   void PauseApplying(bool paused) { to_apply_.SetPaused(paused); }
-  void HaltApplying() { to_apply_.Halt(); }
+  void HaltApplying(bool halted) { to_apply_.SetHalted(halted); }
 
   // Accepted: the entry is applied with this index and this term, or never. UNAVAILABLE/NON_MASTER:
   // not a leader, or one that hands over; the hint has the term, and the leader as hexadecimal

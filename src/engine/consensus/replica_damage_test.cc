@@ -83,14 +83,15 @@ TEST_P(ReplicaDamage, AHandoffReplacesUncommittedEntriesInAHigherTerm) {
   shard_.WriteSome(1);
 }
 
-TEST_P(ReplicaDamage, ASnapshotEndsAHalt) {
-  stuck_->replica().HaltApplying();
+TEST_P(ReplicaDamage, ASnapshotReplacesTheEntryThatCannotBeApplied) {
+  stuck_->FailReads(true);
   const LogIndex applied = stuck_->state().at.index;
   ASSERT_TRUE(shard_.Every([&] {
     leader_->Write(500);
     return stuck_->state().at.index != applied;
   }));
   EXPECT_EQ(shard_.truth.restores, 1U);
+  stuck_->FailReads(false);
   shard_.WriteSome(5);
   shard_.Settle();
 }

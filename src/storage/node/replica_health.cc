@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "engine/store/keys.h"
+#include "storage/node/membership/stateless_start.h"
 
 namespace etalon::storage {
 
@@ -46,11 +47,25 @@ v1::Integrity ReplicaHealth::Integrity() const {
   out.set_without_state(!replica_.formed());
   if (out.state() == v1::Integrity::DAMAGED) return out;
   const Duration age = node_.Now() - replica_.stuck_since();
-  const bool lasts = replica_.halted() || age >= kLastsAfter;
+  const bool lasts = !replica_.formed() || age >= kLastsAfter;
   out.set_state(lasts ? v1::Integrity::DAMAGED : v1::Integrity::SUSPECT);
   out.set_cause(replica_.Stuck().message());
   out.set_damage_age_millis(static_cast<std::uint64_t>(age / std::chrono::milliseconds(1)));
   return out;
+}
+
+// A damaged store does not compact, so an entry that waits for a table may wait forever.
+void ReplicaHealth::ObserveStore() {
+  const Status health = replica_.Store().Health();
+  const bool waits = replica_.halted() || replica_.raft().stalled();
+  if (health.reason() == Reason::kCorrupt) return replica_.SetHalt(health);
+  if (health.code() == Code::kDataLoss) return node_.host.Fatal(health);
+  replica_.SetHalt(waits ? replica_.Store().Damage() : OkStatus());
+}
+
+bool ReplicaHealth::ShouldLoadAgain() const {
+  if (!replica_.halted() || node_.Now() - replica_.stuck_since() < kRetryLoadAfter) return false;
+  return gate_.since_leader() >= kRetryLoadAfter || disk_.IsDamaged(replica_.leader());
 }
 
 Status ReplicaHealth::ForCaller(const Status& damage) const {

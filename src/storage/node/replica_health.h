@@ -41,6 +41,10 @@ class ReplicaHealth final : public WriteAdmission {
   v1::Integrity Integrity() const;
   // What a caller is told when this replica cannot read what the call needs.
   Status ForCaller(const Status& damage) const;
+  // Halts the replica while its store can apply nothing. Called at every tick of a formed replica.
+  void ObserveStore();
+  // Whether a replica without its state should restart, because no leader can send it one.
+  bool ShouldLoadAgain() const;
   // What the other members are told.
   MemberLink::DiskReport Report() const;
 

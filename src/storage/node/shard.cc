@@ -46,7 +46,7 @@ Status Shard::Start(const Status& store_damage) {
   if (seed.version() != 0) peers().SetTopology(seed, &node_.env.net);
   if (const Status loaded = store_damage.ok() ? LoadState() : store_damage; !loaded.ok()) {
     if (!MayStartWithoutState(loaded, node_)) return loaded;
-    replica_.Halt(loaded);
+    replica_.SetHalt(loaded);
   }
   ETALON_RETURN_IF_ERROR(tables_.Open());
   health_.CheckDisk();
@@ -73,15 +73,10 @@ void Shard::Tick() {
   tables_.OnTick(replica_.raft().NeededAfter(), health_.disk().LogBudget().snapshot);
   replica_.raft().BatchAppends(tables_.MovesUnderLoad());
   if (!formed()) {
-    if (replica_.halted() && gate_.since_leader() >= kRetryLoadAfter) {
-      node_.host.Fatal(RestartToLoadAgain(replica_.Stuck()));
-    }
+    if (health_.ShouldLoadAgain()) node_.host.Fatal(RestartToLoadAgain(replica_.Stuck()));
     return;
   }
-  if (Status health = store().Health(); health.code() == Code::kDataLoss) {
-    if (health.reason() != Reason::kCorrupt) return node_.host.Fatal(health);
-    replica_.Halt(health);
-  }
+  health_.ObserveStore();
   calls_.OnTick();
   log_trimmer_.OnTick();
   applier_.OnTick();

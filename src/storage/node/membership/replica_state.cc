@@ -25,7 +25,8 @@ void ReplicaState::SetState(store::Store& store, std::unique_ptr<bucket::StateMa
   store_ = &store;
   state_ = std::move(loaded);
   stuck_ = OkStatus();
-  apply_failed_ = halted_ = false;
+  apply_failed_ = false;
+  SetHalt(OkStatus());
   peers_.SetMembers(state_->members());
   if (state_->topology().version() != 0) peers_.SetTopology(state_->topology(), &node_.env.net);
 }
@@ -53,13 +54,12 @@ Result<std::vector<bucket::EntryOutcome>> ReplicaState::Apply(
   return why;
 }
 
-void ReplicaState::Halt(const Status& damage) {
-  if (std::exchange(halted_, true)) return;
-  node_.env.log.Error("apply_halted", {{"why", damage.ToString()}});
-  stuck_ = damage;
-  stuck_since_ = node_.Now();
-  apply_failed_ = true;
-  if (raft_) raft_->HaltApplying();
+void ReplicaState::SetHalt(const Status& damage) {
+  if (damage.ok() != halted()) return;
+  if (!damage.ok()) node_.env.log.Error("apply_halted", {{"why", damage.ToString()}});
+  if (Stuck().ok()) stuck_since_ = node_.Now();
+  halt_ = damage;
+  if (raft_) raft_->HaltApplying(halted());
 }
 
 bool ReplicaState::IsMember(MemberId member) const {
@@ -69,7 +69,7 @@ bool ReplicaState::IsMember(MemberId member) const {
 }
 
 consensus::AppliedState ReplicaState::Applied() const {
-  if (!formed() && halted_) {
+  if (!formed() && halted()) {
     // Any committed position serves, since nothing will be applied after it.
     const LogIndex base(node_.log.First().value() - 1);
     const LogIndex index = std::clamp(recovered_commit_, base, node_.log.Last());
@@ -82,12 +82,12 @@ consensus::AppliedState ReplicaState::Applied() const {
 Status ReplicaState::OpenRaft(consensus::Replica::Owner& owner) {
   const consensus::Replica::Options options = RaftOptionsOf(node_.options, node_.identity.member);
   ETALON_ASSIGN_OR_RETURN(raft_, consensus::Replica::Open(options, node_.env, node_.log, owner));
-  if (halted_) raft_->HaltApplying();
+  raft_->HaltApplying(halted());
   return OkStatus();
 }
 
 void ReplicaState::ReadBarrier(Deadline deadline, UniqueFunction<void(Status)> done) {
-  if (apply_failed_)
+  if (!store_is_current())
     return done(Unavailable(Reason::kStorageIsDisabled,
                             "the store of this replica is rejecting operations"));
   raft_->ReadBarrier(deadline, [this, done = std::move(done)](Status status) mutable {

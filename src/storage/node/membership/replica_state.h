@@ -42,16 +42,15 @@ class ReplicaState final : public ReplicaView {
   consensus::AppliedState Applied() const;
   // Ok, or the damage that keeps the replica from applying its log. It then serves no calls, but it
   // still votes and appends.
-  const Status& Stuck() const { return stuck_; }
+  const Status& Stuck() const { return halted() ? halt_ : stuck_; }
   SteadyTime stuck_since() const { return stuck_since_; }
-  // The store cannot be loaded or can apply nothing more, so the replica is stuck until a snapshot
-  // replaces it.
-  void Halt(const Status& damage);
-  bool halted() const { return halted_; }
+  // The replica does not even try to apply its log until this is called with Ok, or SetState is.
+  void SetHalt(const Status& damage);
+  bool halted() const { return !halt_.ok(); }
   // False while a failed store write leaves the state ahead of the store.
-  bool store_is_current() const { return !apply_failed_; }
+  bool store_is_current() const { return !apply_failed_ && !halted(); }
   // Null if the replica is uninitialized or cannot apply.
-  store::Store* UsableStore() { return apply_failed_ ? nullptr : store_; }
+  store::Store* UsableStore() { return store_is_current() ? store_ : nullptr; }
 
   // ---- Consensus. ----
   // `owner` must outlive the instance. It reports the role to OnRole.
@@ -73,7 +72,7 @@ class ReplicaState final : public ReplicaView {
   // Unlike IsLeader, it is true from the election on.
   bool elected() const { return role_.role == consensus::Role::kLeader; }
   bool IsLeader() const override {
-    return formed() && !apply_failed_ && elected() && state_->applied_term() == role_.term;
+    return formed() && store_is_current() && elected() && state_->applied_term() == role_.term;
   }
   Status NotLeader() const override;
   // Replaces a NON_MASTER of consensus by NotLeader().
@@ -94,7 +93,7 @@ class ReplicaState final : public ReplicaView {
   bool apply_failed_ = false;
   Status stuck_;
   SteadyTime stuck_since_;
-  bool halted_ = false;
+  Status halt_;
 };
 
 }  // namespace etalon::storage

@@ -16,9 +16,9 @@ bool MayStartWithoutState(const Status& failure, const NodeResources& node) {
 }
 
 Status RestartToLoadAgain(const Status& failure) {
-  return Unavailable(
-      Reason::kStorageIsDisabled,
-      "this replica has no leader, and restarts to try its store again: " + failure.message());
+  return Unavailable(Reason::kStorageIsDisabled,
+                     "this replica has no undamaged leader, and restarts to try its store again: " +
+                         failure.message());
 }
 
 }  // namespace etalon::storage

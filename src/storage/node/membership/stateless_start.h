@@ -13,8 +13,9 @@ namespace etalon::storage {
 // Whether a replica that could not load its state for this reason should start all the same.
 bool MayStartWithoutState(const Status& failure, const NodeResources& node);
 
-// Only a leader can replace the state, and the failure may have passed. So after this long without
-// one, the process ends with the status below, which asks for a restart on the same disk.
+// Only an undamaged leader can replace the state, and the failure may have passed. So after this
+// long without one, the process ends with the status below, which asks for a restart on the same
+// disk.
 inline constexpr Duration kRetryLoadAfter = std::chrono::minutes(1);
 Status RestartToLoadAgain(const Status& failure);
 
