@@ -45,14 +45,18 @@ v1::LogHandoff LogHandoff::DescribeEnd() const {
   return message;
 }
 
-// Entries that are not in memory are fetched meanwhile, and the next announcement starts again.
+void LogHandoff::OnFetched() {
+  for (const auto& [to, after] : std::exchange(waiting_, {})) Serve(to, after);
+}
+
 void LogHandoff::Serve(MemberId to, LogIndex after) {
   after = std::max(after, LogIndex(log_.First().value() - 1));
+  if (after >= log_.Last()) return;
   std::vector<Entry> entries;
-  if (after >= log_.Last() || log_.Read(after.Next(), log_.Last().Next(), max_bytes_, true, true,
-                                        &entries) != Log::Answer::kOk) {
-    return;
-  }
+  const Log::Answer answer =
+      log_.Read(after.Next(), log_.Last().Next(), max_bytes_, true, true, &entries);
+  if (answer == Log::Answer::kNotNow && waiting_.size() < kMaxHandoffSenders) waiting_[to] = after;
+  if (answer != Log::Answer::kOk) return;
   v1::LogHandoff message;
   for (const Entry& entry : entries) {
     v1::LogHandoff::Entry& sent = *message.add_entries();

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string>
 #include <string_view>
@@ -36,6 +37,8 @@ class LogHandoff {
   void Announce(const Members& members);
   // Takes a payload of kHandoffPayload without its first byte. Only entries of members are adopted.
   void OnMessage(MemberId from, bool from_member, std::string_view bytes);
+  // The log has fetched entries, for which a request may be waiting.
+  void OnFetched();
 
  private:
   v1::LogHandoff DescribeEnd() const;
@@ -50,6 +53,7 @@ class LogHandoff {
   const std::uint64_t max_bytes_;
   Send send_;
   std::set<MemberId> senders_;
+  std::map<MemberId, LogIndex> waiting_;  // The requests whose entries are being fetched.
 };
 
 }  // namespace etalon::consensus

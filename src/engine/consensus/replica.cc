@@ -68,6 +68,7 @@ Replica::Replica(const Options& options, Env& env, log::SegmentedLog& log, Owner
       .fetched =
           [this] {
             consensus_->Fetched();
+            handoff_->OnFetched();
             Schedule();
           },
       .failed = [this](Status status) { owner_.OnLogFailed(status); },
