@@ -112,8 +112,24 @@ void ReplicaHealth::CheckDisk() {
   if (replica_.formed()) replica_.mutable_store().SetReserve(disk_.reserve_bytes());
 }
 
+// A stuck follower drops entries beyond its limit. If nothing commits without it, the log does not
+// grow to where it would be trimmed, so the leader withholds it to make Raft send a snapshot.
+void ReplicaHealth::SendSnapshotIfBlocked() {
+  constexpr Duration kBlockedAfter = std::chrono::seconds(3);
+  const LogIndex commit = replica_.raft().status().commit;
+  const bool waits = replica_.elected() && commit < node_.log.Last();
+  if (std::exchange(commit_, commit) != commit || !waits) committed_at_ = node_.Now();
+  if (node_.Now() - committed_at_ < kBlockedAfter || damaged()) return;
+  for (const MemberId voter : replica_.raft().members().voters) {
+    const PeerLiveness::Report* report = gate_.liveness().Find(voter);
+    if (report == nullptr || !report->damaged || !report->takes_no_writes) continue;
+    node_.log.Withhold(replica_.State().applied_index());
+  }
+}
+
 // A leader whose disk is full or damaged transfers leadership to a replica whose disk is neither.
 void ReplicaHealth::ApplyDiskPolicy() {
+  SendSnapshotIfBlocked();
   if (!replica_.IsLeader()) return disk_.ResetMajority();
   const Status local = DiskTakesWrites();
   const bool full = local.reason() == Reason::kDiskFull;

@@ -69,6 +69,7 @@ class ReplicaHealth final : public WriteAdmission {
  private:
   Status AdmitsWrites() const;
   std::string NameOf(MemberId member) const;
+  void SendSnapshotIfBlocked();
 
   const NodeResources node_;
   ReplicaState& replica_;
@@ -77,6 +78,8 @@ class ReplicaHealth final : public WriteAdmission {
   const Scrubber& scrubber_;
   DiskPolicy disk_;
   ConfigConflicts conflicts_;
+  LogIndex commit_;
+  SteadyTime committed_at_;  // When a leader last advanced its commit index or had no need to.
 };
 
 }  // namespace etalon::storage

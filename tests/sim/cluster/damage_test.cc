@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <cstddef>
 #include <memory>
 #include <string>
 
@@ -16,8 +17,9 @@ namespace {
 
 class DamagedShard : public ::testing::Test {
  protected:
-  void Form(int replicas) {
-    ClusterOptions options{.shards = 1, .replicas = replicas, .shards_with_buckets = 1};
+  void Form(int replicas, const storage::NodeOptions& node = SmallStorage()) {
+    ClusterOptions options{
+        .shards = 1, .replicas = replicas, .shards_with_buckets = 1, .node = node};
     options.stores = [this](const NodeName& name, Disk& disk) {
       return std::make_unique<store::DamagedStoreFactory>(
           std::make_unique<store::MemoryStoreFactory>(disk), disk, disks_.Of(name));
@@ -53,8 +55,9 @@ class DamagedShard : public ::testing::Test {
     return answer ? StatusOf(*answer) : Internal("no answer");
   }
   // Unlike a put, an update reads its record when it is applied.
-  Status Write(const std::string& function, const std::string& key) {
+  Status Write(const std::string& function, const std::string& key, std::size_t bytes = 0) {
     v1::PutArgs args;
+    args.set_value(std::string(bytes, 'v'));
     args.set_space("rows");
     args.set_key(key);
     return Ask(function, args.SerializeAsString());
@@ -112,6 +115,25 @@ TEST_F(DamagedShard, StuckFollowersKeepTheQuorumAndContinueWhenTheFailurePasses)
     EXPECT_FALSE(Info(name).integrity().stuck());
     EXPECT_EQ(Info(name).applied_index(), Info(leader_).applied_index());
   }
+}
+
+TEST_F(DamagedShard, AStuckFollowerThatHasDroppedEntriesGetsASnapshotWhenTheQuorumNeedsIt) {
+  storage::NodeOptions node = SmallStorage();
+  node.log_segment_bytes = 16 << 10;
+  node.raft.log_bytes = 16 << 10;
+  ASSERT_NO_FATAL_FAILURE(Form(3, node));
+  SpoilRecord(followers_[0], "a");
+  ASSERT_TRUE(Write("update", "a").ok());
+  const auto gap = [&] { return Info(leader_).last_index() - Info(followers_[0]).last_index(); };
+  for (int i = 0; gap() < 5; ++i) {
+    ASSERT_LT(i, 2000);
+    ASSERT_EQ(Write("put", "b", 1000).ToString(), "OK");
+  }
+  ASSERT_TRUE(Info(followers_[0]).integrity().stuck());
+  cluster_->Crash(leader_);
+  world_.RunFor(std::chrono::seconds(15));
+  EXPECT_EQ(Write("update", "a").ToString(), "OK");
+  EXPECT_FALSE(Info(followers_[0]).integrity().stuck());
 }
 
 TEST_F(DamagedShard, ReplicasWithoutTheirStateElectTheOneThatHasIt) {

@@ -397,7 +397,7 @@ void Chaos::WatchDamage(const NodeName& name, const std::string& path) {
   world().After(kReadOver, [this, name, path] {
     if (!damaged_.contains(name)) return;
     const storage::Node* node = collection_.storage(name);
-    if (node != nullptr && node->Serving() && node->shard()->halted()) {
+    if (node != nullptr && node->Serving() && !node->shard()->Stuck().ok()) {
       if (repair_ == Repair::kItself) return LoseDiskNow(name);
       damaged_.erase(name);
       return;

@@ -125,6 +125,13 @@ impl Node {
             _ => false,
         }
     }
+    /// A replica that abstains may never apply its log, so it takes what the leader cannot commit without it. It also
+    /// rejects a probe as usual, from which a new leader learns that it needs a snapshot.
+    fn refuses(&self, m: &Message) -> bool {
+        let log = &self.raw.raft.raft_log;
+        let needed = self.abstains && (m.commit <= log.last_index() || !log.match_term(m.index, m.log_term));
+        self.refuses_entries && !m.entries.is_empty() && !needed
+    }
     fn note_voters(&mut self, ids: impl IntoIterator<Item = u64>) {
         let id = self.id;
         self.sole &= ids.into_iter().all(|v| v == id);
@@ -416,7 +423,7 @@ pub extern "C" fn raft_step(n: &mut Node, bytes: View<u8>, offer: &mut CSnapshot
         _ if n.contradicts(&m) => return 4,
         MessageType::MsgPropose | MessageType::MsgTransferLeader => return 1, // never forwarded here
         MessageType::MsgRequestVote | MessageType::MsgRequestPreVote if n.withholds_vote(&m) => return 1,
-        MessageType::MsgAppend if n.refuses_entries && !m.entries.is_empty() => return 1,
+        MessageType::MsgAppend if n.refuses(&m) => return 1,
         MessageType::MsgTimeoutNow if n.must_not_campaign() => return 1,
         MessageType::MsgSnapshot => {
             let r = &n.raw.raft;
