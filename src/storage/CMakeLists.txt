@@ -25,7 +25,7 @@ etalon_library(
           node/functions/function_refs.cc node/functions/function_txn.cc node/functions/functions.cc node/functions/overlay.cc
           node/calls/change_expiries.cc node/log_trimmer.cc node/purges.cc
           node/calls/calls.cc node/calls/map_runs.cc node/calls/mutate_results.cc node/calls/replies.cc
-          node/salvage/joint_read.cc node/salvage/rebuild.cc node/salvage/salvage_client.cc
+          node/salvage/gap_search.cc node/salvage/joint_read.cc node/salvage/rebuild.cc node/salvage/salvage_client.cc
           node/salvage/replay.cc node/salvage/replay_store.cc node/salvage/salvage_source.cc node/salvage/shard_salvage.cc
           node/snapshots/file_download.cc node/snapshots/saved_export.cc node/snapshots/shard_snapshots.cc
           node/snapshots/snapshot_exporter.cc node/snapshots/snapshot_importer.cc node/snapshots/snapshot_io.cc
@@ -58,7 +58,7 @@ etalon_library(
           node/tables/ingest_order.h node/tables/shard_tables.h node/tables/table_download.h
           node/tables/table_fetcher.h node/tables/table_files.h node/tables/table_intake.h
           node/tables/part_pacer.h node/tables/table_context.h node/config_conflicts.h
-          node/salvage/joint_read.h node/salvage/rebuild.h node/salvage/salvage_client.h
+          node/salvage/gap_search.h node/salvage/joint_read.h node/salvage/rebuild.h node/salvage/salvage_client.h
           node/salvage/replay.h node/salvage/replay_store.h node/salvage/salvage_source.h node/salvage/shard_salvage.h
   DEPS common env wire placement log consensus replica store bucket transfer balance function text
   LIBS absl::strings
@@ -74,7 +74,7 @@ etalon_library(
         node/functions/function_txn_test.cc node/functions/functions_test.cc node/functions/overlay_test.cc
         node/calls/calls_test.cc node/calls/map_runs_test.cc node/calls/replies_test.cc node/calls/request_bound_test.cc
         node/calls/change_expiries_test.cc node/calls/mutate_results_test.cc node/calls/write_pacer_test.cc
-        node/salvage/salvage_source_test.cc
+        node/salvage/gap_search_test.cc node/salvage/salvage_source_test.cc
         node/snapshots/snapshot_io_test.cc node/tables/ingest_order_test.cc node/tables/part_pacer_test.cc
         node/tables/table_fetcher_test.cc node/base/downloader_test.cc ${rocksdb_tests}
   TEST_DEPS sim_world ${rocksdb_test_deps})

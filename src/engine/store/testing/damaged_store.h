@@ -56,11 +56,11 @@ class BadBlocks {
 
 // What a DamagedStore shares with its snapshots and iterators.
 struct DamagedReads {
-  // Fails if a bad block has a key in [first, last].
-  Status Read(std::string_view first, std::string_view last) {
+  // Fails if a bad block has a key from `first` to `last`.
+  Status Read(std::string_view first, std::string_view last, bool with_last = true) {
     const std::vector<KeyRange>& bad = blocks->Of(dir);
     const bool hit = std::any_of(bad.begin(), bad.end(), [&](const KeyRange& block) {
-      return block.begin <= last && first < block.end;
+      return (with_last ? block.begin <= last : block.begin < last) && first < block.end;
     });
     if (hit) damage = DataLoss("a block in " + dir + " cannot be read");
     return hit ? damage : OkStatus();
@@ -102,7 +102,8 @@ class DamagedIterator final : public Iterator {
   void MovedFrom(std::string_view from) {
     if (!it_->status().ok()) return;
     const std::string_view at = it_->Valid() ? it_->key() : to_;
-    status_ = reads_->Read(std::min(from, at), std::max(from, at));
+    const bool reached_end = !it_->Valid() && from < to_;
+    status_ = reads_->Read(std::min(from, at), std::max(from, at), !reached_end);
   }
 
   const std::unique_ptr<Iterator> it_;

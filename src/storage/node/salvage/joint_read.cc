@@ -5,7 +5,6 @@
 
 #include "common/crc32c.h"
 #include "engine/bucket/chunk_records.h"
-#include "engine/store/keys.h"
 #include "proto/wire.h"
 #include "storage/node/salvage/salvage_source.h"
 
@@ -62,7 +61,8 @@ std::vector<JointRead::Position> JointRead::Pinned() const {
 
 void JointRead::Begin(Position as_of) {
   as_of_ = as_of;
-  cursor_ = end_ = skipped_ = "";
+  cursor_ = end_ = "";
+  gap_ = {};
 }
 
 v1::SalvageRequest JointRead::RequestAtCursor(std::uint32_t page_bytes) const {
@@ -86,6 +86,9 @@ void JointRead::AskMember(std::size_t place) {
     member.failure = Unavailable(Reason::kNone, "it has applied later entries");
   }
   if (!member.pinned.index || member.pinned.index > as_of_.index) return AskMember(place + 1);
+  // Each probe would wait for an absent member.
+  const bool absent = member.failure.code() != Code::kDataLoss;
+  if (!end_.empty() && absent) return AskMember(place + 1);
   v1::SalvageRequest request = RequestAtCursor(page_bytes_);
   request.set_end(end_);
   member.client->Ask(std::move(request), [this, place](const auto& response) {
@@ -101,15 +104,11 @@ void JointRead::AskMember(std::size_t place) {
   });
 }
 
-// One member's replay may lack just the metadata or one key. Another can often read that although
-// it cannot walk on from there: it has written the key since its damage.
 void JointRead::OnAllFailed() {
-  if (!end_.empty() || (!cursor_.empty() && cursor_ == skipped_ && cursor_.back() == '\0')) {
-    end_.clear();
-    return std::exchange(page_read_, nullptr)(Verdict());
-  }
-  skipped_ = end_ = std::max(store::DataRange().begin, cursor_ + '\0');
-  AskMember(0);
+  end_ = gap_.NextEnd(cursor_, end_).value_or("");
+  if (!end_.empty()) return AskMember(0);
+  gap_ = {};
+  std::exchange(page_read_, nullptr)(Verdict());
 }
 
 Result<JointRead::Page> JointRead::Accept(const Result<v1::SalvageResponse>& response) {
@@ -129,7 +128,7 @@ Result<JointRead::Page> JointRead::Accept(const Result<v1::SalvageResponse>& res
     page.bytes += record.key.size() + record.value.size();
   }
   if (!page.last) cursor_ = response->last() ? end_ : response->next();
-  end_.clear();
+  if (std::exchange(end_, "").empty()) gap_ = {};
   return page;
 }
 

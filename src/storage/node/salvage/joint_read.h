@@ -13,6 +13,7 @@
 #include "common/unique_function.h"
 #include "engine/store/batch.h"
 #include "env/env.h"
+#include "storage/node/salvage/gap_search.h"
 #include "storage/node/salvage/salvage_client.h"
 
 namespace etalon::storage {
@@ -78,8 +79,8 @@ class JointRead {
   UniqueFunction<void()> peers_pinned_;
   Position as_of_;
   std::string cursor_;
-  std::string end_;      // Of the current request, if it is a narrow one.
-  std::string skipped_;  // The end of the last narrow request.
+  std::string end_;  // Of the current request, if it is a probe.
+  GapSearch gap_;
   UniqueFunction<void(Result<Page>)> page_read_;
 };
 
