@@ -70,6 +70,7 @@ class DamageRun {
                     "the collection does not become ready")) {
       return false;
     }
+    if (world_.seed() % 6 == 1) damage_.SpoilUnreadBlocks(collection_.shards().front());
     chains_.Start();
     if (!calm_) {
       RoughNetwork(world_);

@@ -78,6 +78,29 @@ void DiskDamage::SpoilForAWhile(int shard, std::size_t replicas, Random& random)
   busy_until_[shard] = world().now() + longest + std::chrono::seconds(1);
 }
 
+void DiskDamage::SpoilUnreadBlocks(int shard) {
+  if (!world().Act("unread bad blocks")) return;
+  const auto verify = [this](const NodeName& name) {
+    v1::AdminRequest request;
+    request.mutable_verify();
+    collection_.Admin(name, request, [](const v1::AdminResponse&) {});
+  };
+  NodeName follower;
+  const std::string key = store::DataRange().begin + '\xf0';  // No bucket is that far.
+  for (const NodeName& name : collection_.StoragesOf(shard)) {
+    verify(name);
+    Spoil(name, {key, key + 'z'}, std::chrono::seconds(1));
+    if (name != collection_.LeaderOf(shard)) {
+      follower = name;
+      continue;
+    }
+    const std::shared_ptr<store::BadBlocks>& blocks = disks_.Of(name);
+    world().After(std::chrono::seconds(8),
+                  [blocks, dir = blocks->current()] { blocks->Clear(dir); });
+  }
+  world().After(std::chrono::milliseconds(1100), [verify, follower] { verify(follower); });
+}
+
 void DiskDamage::SpoilState(int shard, Random& random) {
   if (!world().Act("unreadable state")) return;
   std::vector<NodeName> names = Shuffled(shard, random);

@@ -35,6 +35,9 @@ class DiskDamage {
   void SpoilRecords(int shard, std::size_t replicas, Random& random);
   // Any keys, also the same ones, are unreadable on this many replicas for a while.
   void SpoilForAWhile(int shard, std::size_t replicas, Random& random);
+  // Each replica gets a bad block that no call reads, the leader only for a while. All were
+  // verified just before, and only one follower is verified afterwards.
+  void SpoilUnreadBlocks(int shard);
   // One or two replicas restart and cannot load their state.
   void SpoilState(int shard, Random& random);
   // One disk is lost, and different records become unreadable on the two others.
