@@ -31,7 +31,8 @@ FORBIDDEN = {
 
 STORE_BASE = ["common", "env", "engine/store/*"]
 BACKUP_BASE = ["common", "env", "placement", "proto", "backup/*", "engine/store/keys.h", "engine/bucket/chunk_records.h",
-               "engine/bucket/record_expiry.h", "engine/bucket/sharding_keys.h", "security/crypto.h", "security/sha256_stream.h"]
+               "engine/bucket/record_expiry.h", "engine/bucket/sharding_keys.h", "engine/bucket/time_ranges.h",
+               "security/crypto.h", "security/sha256_stream.h"]
 NODE_BASE = ["common", "env", "placement", "proto", "engine", "storage/node/base"]
 SIM_BASE = [*NODE_BASE, "storage/node", "sim/checkers", "sim/collection.h", "sim/scenarios/run.h"]
 # Who may include whom: directory -> what it may include besides itself. "a/*" is the directory a without its subdirectories.

@@ -8,6 +8,7 @@
 #include "backup/create/stripe_reader.h"
 #include "backup/retrier.h"
 #include "common/crc32c.h"
+#include "engine/bucket/time_ranges.h"
 
 namespace etalon::backup {
 namespace {
@@ -109,6 +110,7 @@ void BucketCopier::Account(const v1::ReadBucketResponse& page) {
   totals_.data_format = std::max(totals_.data_format, page.format());
   totals_.latest_expiry_micros =
       std::max(totals_.latest_expiry_micros, page.latest_expiry_micros());
+  bucket::MergeFence(page.fence(), &totals_.fence);
   const Progress progress{fraction_, totals_.records, totals_.bytes};
   runtime_.OnProgress(progress);
   lock.unlock();

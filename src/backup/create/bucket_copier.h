@@ -34,6 +34,7 @@ class BucketCopier {
     std::uint64_t topology_version = 0;  // These three are the highest that any page had.
     std::uint32_t data_format = 0;
     std::uint64_t latest_expiry_micros = 0;
+    v1::RequestFence fence;  // Of all pages.
   };
 
   // All references must outlive it.

@@ -88,6 +88,7 @@ Result<Manifest> FillBackup(Storages& storages, ShardFinder& finder, BackupWrite
   ETALON_RETURN_IF_ERROR(CheckFormatHolds(*topology, options));
   manifest.data_format = totals.data_format;
   manifest.latest_expiry_micros = totals.latest_expiry_micros;
+  manifest.fence = totals.fence;
   manifest.bucket_count = topology->bucket_count();
   manifest.shards = static_cast<std::uint32_t>(topology->shards_size());
   manifest.shard_by = topology->shard_by();

@@ -10,6 +10,7 @@
 
 #include "backup/format/coverage.h"
 #include "engine/bucket/record_expiry.h"
+#include "engine/bucket/time_ranges.h"
 #include "security/crypto.h"
 
 namespace etalon::backup {
@@ -63,6 +64,25 @@ Number NumberAt(const Json& object, const char* key,
 template <class Number>
 Number NumberOr(const Json& object, const char* key, Number absent = 0) {
   return object.contains(key) ? NumberAt<Number>(object, key) : absent;
+}
+
+Json FenceToJson(const v1::RequestFence& fence) {
+  Json expiries = Json::array();
+  for (const v1::TimeRange& range : fence.expiries()) {
+    expiries.push_back(
+        {{"firstMillis", range.first_millis()}, {"lastMillis", range.last_millis()}});
+  }
+  return {{"era", fence.era()}, {"expiries", std::move(expiries)}};
+}
+
+v1::RequestFence FenceFromJson(const Json& in) {
+  v1::RequestFence fence;
+  fence.set_era(NumberAt<std::uint32_t>(in, "era"));
+  for (const Json& range : in.at("expiries")) {
+    const auto last = NumberAt<std::uint64_t>(range, "lastMillis");
+    bucket::AddTimeRange(NumberAt(range, "firstMillis", last), last, fence.mutable_expiries());
+  }
+  return fence;
 }
 
 std::set<std::string> BackupIdsAt(const Json& object, const char* key) {
@@ -201,6 +221,7 @@ Manifest ManifestFromJson(const Json& in) {
                     .verified_millis = NumberOr<std::int64_t>(in, "verifiedMillis"),
                     .damaged_files = NumberOr<std::uint64_t>(in, "damagedFiles")};
   manifest.latest_expiry_micros = NumberOr<std::uint64_t>(in, "latestExpiryMicros");
+  if (in.contains("requestFence")) manifest.fence = FenceFromJson(in.at("requestFence"));
   manifest.packed = in.value("requires", std::set<std::string>()).contains(kPackedFeature);
   if (in.contains("indexCopy")) {
     manifest.index_copy = FileFromJson(in.at("indexCopy"), kMaxPackedIndexBytes);
@@ -303,6 +324,7 @@ std::string EncodeManifest(const Manifest& manifest) {
   if (manifest.latest_expiry_micros != 0) {
     backup["latestExpiryMicros"] = manifest.latest_expiry_micros;
   }
+  if (manifest.fence.era() != 0) backup["requestFence"] = FenceToJson(manifest.fence);
   if (!manifest.request.empty()) backup["request"] = manifest.request;
   if (manifest.verified_millis != 0) backup["verifiedMillis"] = manifest.verified_millis;
   if (manifest.damaged_files != 0) backup["damagedFiles"] = manifest.damaged_files;

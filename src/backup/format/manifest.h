@@ -12,6 +12,7 @@
 #include "backup/format/places.h"
 #include "common/ids.h"
 #include "common/status.h"
+#include "etalon/v1/log.pb.h"
 #include "etalon/v1/topology.pb.h"
 
 namespace etalon::backup {
@@ -73,6 +74,7 @@ struct Manifest {
   std::int64_t finished_millis = 0;
   // No write in the backup had a request ID with a later expiry. Zero before data format 6.
   std::uint64_t latest_expiry_micros = 0;
+  v1::RequestFence fence = {};  // The exceptions, if the clocks have been ahead.
 
   std::uint32_t data_format = 0;  // The highest of any shard.
   std::uint32_t bucket_count = 0;

@@ -32,6 +32,9 @@ Result<v1::RestoreAmount> ShardLoader::Begin() {
   }
   *schema.mutable_functions() = context_.manifest.functions;
   step.mutable_begin()->set_latest_expiry_micros(context_.manifest.latest_expiry_micros);
+  if (const v1::RequestFence& fence = context_.manifest.fence; fence.era() != 0) {
+    *step.mutable_begin()->mutable_fence() = fence;
+  }
   step.mutable_begin()->set_estimated(context_.plan.estimated);
   ETALON_RETURN_IF_ERROR(context_.runtime.Interrupted());
   leader_ = context_.finder.FindLeader(shard_.value());

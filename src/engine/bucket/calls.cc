@@ -86,18 +86,21 @@ Result<std::string> ReportPrevious(const Txn& txn, Records& records) {
 }
 
 // Adds the expiry to each value for a space with a TTL. Returns those that are not 0.
-Result<std::vector<std::uint64_t>> AddExpiries(UnixTime ttl_base, Records& records, Txn* txn) {
+Result<std::vector<std::uint64_t>> AddExpiries(TtlOrigin origin, Records& records, Txn* txn) {
   std::vector<std::uint64_t> expiries;
   for (const Txn::ExpiringPut& put : txn->expiring) {
     Mutation& mutation = txn->mutations[put.mutation];
-    std::optional<std::uint64_t> previous;
+    std::optional<store::ExpiringValue> previous;
     if (put.expiry.keep()) {
       ETALON_ASSIGN_OR_RETURN(const std::optional<LiveRecord> record, records.Get(mutation.key));
-      if (record) previous = record->expires_at_millis;
+      if (record) previous = {{}, record->expires_at_millis, record->period};
     }
-    const std::uint64_t at = ExpiryMillis(put.expiry, put.default_ttl_millis, ttl_base, previous);
-    mutation.put = store::EncodeExpiringValue({*mutation.put, at});
-    if (at != 0) expiries.push_back(at);
+    store::ExpiringValue stored =
+        NewExpiry(put.expiry, put.default_ttl_millis, origin.time, origin.period, previous);
+    if (put.period != 0) stored.period = put.period == kCurrentPeriod ? origin.period : put.period;
+    stored.value = *mutation.put;
+    mutation.put = store::EncodeExpiringValue(stored);
+    if (stored.expires_at_millis != 0) expiries.push_back(stored.expires_at_millis);
   }
   return expiries;
 }
@@ -134,7 +137,7 @@ Result<std::optional<CallOutcome>> FirstOutcome(const v1::Call& call, std::uint3
   return std::optional(OutcomeOf(std::move(kept)));
 }
 
-Result<CallOutcome> Calls::Evaluate(RoutingValue routing_value, UnixTime ttl_base, Txn* txn) {
+Result<CallOutcome> Calls::Evaluate(RoutingValue routing_value, TtlOrigin origin, Txn* txn) {
   Records records(RecordScope::Of(state_, routing_value), {store_, store::ReadMode::kBlocking},
                   &changes_);
   for (std::size_t i = 0; i < txn->conditions.size(); ++i) {
@@ -151,8 +154,12 @@ Result<CallOutcome> Calls::Evaluate(RoutingValue routing_value, UnixTime ttl_bas
   if (!txn->reports.empty()) {
     ETALON_ASSIGN_OR_RETURN(outcome.result, ReportPrevious(*txn, records));
   }
-  ETALON_ASSIGN_OR_RETURN(const auto expiries, AddExpiries(ttl_base, records, txn));
+  ETALON_ASSIGN_OR_RETURN(const auto expiries, AddExpiries(origin, records, txn));
   ETALON_RETURN_IF_ERROR(records.Resolve(&txn->mutations));
+  if (state_.header().version() >= kTimeCorrectionFormat) {
+    // If the time went back, they would return and hide what this call writes or deletes.
+    for (const std::string& key : records.expired_matches()) Remove(routing_value, key);
+  }
   for (const std::uint64_t expiry : expiries) {
     changes_.Tell({.kind = Event::Kind::kExpiring,
                    .bucket = state_.BaseBucketAt(routing_value),
@@ -195,10 +202,8 @@ Result<CallOutcome> Calls::LeaveUndecided(const v1::Call& call, const Status& fa
 }
 
 void Calls::Remember(const v1::Call& call, const RequestKey& request, std::string_view result) {
-  const std::uint64_t life = state_.has_collection_time()
-                                 ? RetentionMillis(call.request(), state_.collection_time())
-                                 : TtlMillis(call.request());
-  requests_.Put(request, EndOfLife(state_.log_time(), life), result);
+  requests_.Put(request, EndOfLife(state_.log_time(), state_.time().RetentionOf(call.request())),
+                result);
 }
 
 void Calls::Mutate(RoutingValue value, bool captured, Txn* txn) {
@@ -238,8 +243,8 @@ void Calls::DeleteRange(Txn::RangeDelete range, bool captured) {
 }
 
 Status Calls::RemoveExpired(const v1::RemoveExpired& command) {
-  const UnixTime time = std::min(FromUnixMicros(command.time_micros()), state_.collection_time());
-  const ExpiryFilter filter{state_.ttl_spaces(), time, time};
+  const UnixTime time = std::min(FromUnixMicros(command.time_micros()), state_.time().Confirmed());
+  const ExpiryFilter filter{state_.ttl_spaces(), time, time, state_.time().corrections()};
   // This scope reads exactly the given key, and sees expired records.
   Records records({}, {store_, store::ReadMode::kBlocking}, &changes_);
   for (const std::string& key : command.keys()) {
@@ -255,11 +260,15 @@ Status Calls::RemoveExpired(const v1::RemoveExpired& command) {
     // The record may have been written again since the leader found it.
     ETALON_ASSIGN_OR_RETURN(const auto live, filter.Open(parts->space, stored->value));
     if (live.has_value()) continue;
-    const std::uint32_t bucket = state_.BucketAt(parts->value);
-    if (state_.FindRow(bucket)->transfer) Capture(bucket, key);
-    changes_.batch().Delete(key);
+    Remove(parts->value, key);
   }
   return OkStatus();
+}
+
+void Calls::Remove(RoutingValue value, const std::string& key) {
+  const std::uint32_t bucket = state_.BucketAt(value);
+  if (state_.FindRow(bucket)->transfer) Capture(bucket, key);
+  changes_.batch().Delete(key);
 }
 
 void Calls::Capture(std::uint32_t bucket, const std::string& key) {
@@ -309,8 +318,35 @@ Result<std::vector<CallOutcome>> Calls::Apply(const v1::LogEntry& entry) {
 
 Status Calls::CheckInTime(const v1::Call& call, bool stamped) {
   if (!state_.has_collection_time()) return OkStatus();
-  Status status =
-      CheckExpiry(call.request(), state_.collection_time(), state_.expiry_floor(), stamped);
+  Status status = state_.time().Admit(call.request(), stamped);
+  if (status.reason() == Reason::kRequestExpired && state_.ttl_spaces() != nullptr &&
+      state_.header().version() >= kTimeCorrectionFormat && Compile(call, state_, &txn_).ok()) {
+    for (const Txn::ExpiringPut& put : txn_.expiring) {
+      Status skew = CheckClientClock(put.expiry, call.request(), state_.collection_time());
+      if (!skew.ok()) return Judge(call, std::move(skew));
+    }
+  }
+  return Judge(call, std::move(status));
+}
+
+Status Calls::CheckExpiries(const v1::Call& call, UnixTime wall) {
+  for (const Txn::ExpiringPut& put : txn_.expiring) {
+    Status status =
+        CheckHonored(put.expiry, put.default_ttl_millis, wall, state_.collection_time());
+    if (!status.ok()) return Judge(call, std::move(status));
+  }
+  return OkStatus();
+}
+
+TtlOrigin Calls::OriginOf(const v1::LogEntry& entry) {
+  const UnixTime time =
+      txn_.effects ? FromUnixMicros(txn_.effects->ttl_base_micros())
+                   : std::max(state_.collection_time(), FromUnixMicros(entry.ttl_base_micros()));
+  if (txn_.expiring.empty() || time == UnixTime()) return {time, 0};
+  return {time, state_.time().PeriodOf(time)};
+}
+
+Status Calls::Judge(const v1::Call& call, Status status) {
   if (call.function() != kEffectsFunction) return status;
   const std::uint32_t base_bucket = state_.BaseBucketAt(RoutingValue(call.routing_value()));
   if (!status.ok()) {
@@ -347,11 +383,12 @@ Result<CallOutcome> Calls::Apply(const v1::Call& call, const v1::LogEntry& entry
   }
   // After an outage the collection time may be old, and would end new TTLs early.
   if (txn.uses_ttl_space && !stamped && !txn.effects) return CallOutcome{WaitingForClocks(), {}};
+  if (Status skew = CheckExpiries(call, FromUnixMicros(entry.wall_time_micros())); !skew.ok()) {
+    return CallOutcome{std::move(skew), {}};
+  }
   CallOutcome outcome;
   if (txn.uses_ttl_space || !IsBlind(txn)) {
-    const UnixTime ttl_base =
-        std::max(state_.collection_time(), FromUnixMicros(entry.ttl_base_micros()));
-    Result<CallOutcome> evaluated = Evaluate(value, ttl_base, &txn);
+    Result<CallOutcome> evaluated = Evaluate(value, OriginOf(entry), &txn);
     if (!evaluated.ok() && !IsCallFailure(evaluated.status())) {
       return LeaveUndecided(call, evaluated.status());
     }
@@ -368,7 +405,7 @@ Result<CallOutcome> Calls::Apply(const v1::Call& call, const v1::LogEntry& entry
   if (outcome.status.ok()) {
     Mutate(value, captured, &txn);
     if (txn.effects) {
-      state_.RaiseCollectionTime(FromUnixMicros(txn.effects->time_micros()));
+      state_.time().Raise(FromUnixMicros(txn.effects->time_micros()));
       outcome = {etalon::FromProto(txn.effects->failure()),
                  std::move(*txn.effects->mutable_result())};
     }

@@ -36,6 +36,12 @@ Status ConditionFailure(Reason failure, std::uint64_t number);
 Result<std::optional<CallOutcome>> FirstOutcome(const v1::Call& call, std::uint32_t bucket_count,
                                                 const RequestIds& requests, LogTime now);
 
+// What the TTLs of one call count from.
+struct TtlOrigin {
+  UnixTime time;
+  std::uint64_t period = 0;
+};
+
 class Calls {
  public:
   Calls(ShardState& state, const store::Store& store, Changes& changes, RequestIds& requests)
@@ -55,14 +61,20 @@ class Calls {
   // Rejects a late attempt, and the effects of functions that may have read its writes.
   // `stamped`: the call's entry has a collection time.
   Status CheckInTime(const v1::Call& call, bool stamped);
+  // Applies CheckHonored to the puts in `txn_`.
+  Status CheckExpiries(const v1::Call& call, UnixTime wall);
+  // Returns `status`, or a failure for effects that follow rejected ones in their bucket.
+  Status Judge(const v1::Call& call, Status status);
+  TtlOrigin OriginOf(const v1::LogEntry& entry);  // Of the call in `txn_`.
   // If the outcome is OK, the mutations have the keys and values to store. Fails as Records does.
-  Result<CallOutcome> Evaluate(RoutingValue routing_value, UnixTime ttl_base, Txn* txn);
+  Result<CallOutcome> Evaluate(RoutingValue routing_value, TtlOrigin origin, Txn* txn);
   // Reports all that the call in `txn_` may have changed as unknown, or else returns `failure`.
   Result<CallOutcome> LeaveUndecided(const v1::Call& call, const Status& failure);
   void Remember(const v1::Call& call, const RequestKey& request, std::string_view result);
   void Mutate(RoutingValue value, bool captured, Txn* txn);
   void DeleteRange(Txn::RangeDelete range, bool captured);
   Status RemoveExpired(const v1::RemoveExpired& command);
+  void Remove(RoutingValue value, const std::string& key);
   void TellKey(std::uint32_t bucket, const std::string& key);
   // Reports a record of a moving bucket as changed, and journals it if the transfer is resumable.
   void Capture(std::uint32_t bucket, const std::string& key);

@@ -54,6 +54,7 @@ Status Commands::Apply(const v1::Control& control, Position at) {
     case v1::Control::kRemoveExpired:
       return OkStatus();  // It changes only records, so Calls has applied it.
     case v1::Control::kSetTimeBack:
+      return state_.time().SetBack(FromUnixMicros(control.set_time_back().time_micros()));
     case v1::Control::COMMAND_NOT_SET:
       break;
   }

@@ -48,7 +48,7 @@ RecordScope RecordScope::Of(const ShardState& state, RoutingValue value) {
   return {.bucket_count = state.bucket_count(),
           .keyless = state.MayHold(base_bucket, RecordKind::kKeyless),
           .keyed = state.MayHold(base_bucket, RecordKind::kKeyed),
-          .expiry = {state.ttl_spaces(), time, time}};
+          .expiry = {state.ttl_spaces(), time, time, state.time().corrections()}};
 }
 
 Result<std::optional<std::string>> Records::ReadStored(const std::string& key) const {
@@ -68,7 +68,7 @@ Result<std::optional<LiveRecord>> Records::Read(const std::string& key) const {
   ETALON_ASSIGN_OR_RETURN(const auto live, scope_.expiry.Open(parts.space, *stored));
   if (!live) return std::optional<LiveRecord>();
   stored->erase(0, stored->size() - live->value.size());
-  return std::optional(LiveRecord{*std::move(stored), live->expires_at_millis});
+  return std::optional(LiveRecord{*std::move(stored), live->expires_at_millis, live->period});
 }
 
 Result<std::optional<LiveRecord>> Records::Get(const std::string& key) {
@@ -207,7 +207,12 @@ Result<std::set<std::string>> Records::KeyedMatches(const std::string& key) {
     ETALON_RETURN_IF_ERROR(Charge(prefix.size(), &prefix == &prefixes->front()));
     std::string candidate = store::RecordKey(prefix, parts.space, parts.key);
     ETALON_ASSIGN_OR_RETURN(const std::optional<LiveRecord> value, Read(candidate));
-    if (value) matches.insert(std::move(candidate));
+    if (value) {
+      matches.insert(std::move(candidate));
+    } else if (scope_.expiry.HasTtl(parts.space)) {
+      ETALON_ASSIGN_OR_RETURN(const std::optional<std::string> expired, ReadStored(candidate));
+      if (expired) expired_matches_.insert(std::move(candidate));
+    }
   }
   return matches;
 }

@@ -57,6 +57,7 @@ struct Mutation {
 struct LiveRecord {
   std::string value;
   std::uint64_t expires_at_millis = 0;  // 0 means never.
+  std::uint64_t period = 0;             // As in store::ExpiringValue.
 };
 
 v1::GetResult ToGetResult(std::optional<LiveRecord> record);
@@ -96,6 +97,8 @@ class Records {
 
   // The store keys of the keyed records that a keyless store key can mean.
   Result<std::set<std::string>> KeyedMatches(const std::string& key);
+  // The keyed records that KeyedMatches has left out because they have expired.
+  const std::set<std::string>& expired_matches() const { return expired_matches_; }
 
  private:
   Result<std::optional<std::string>> ReadStored(const std::string& key) const;
@@ -114,6 +117,7 @@ class Records {
   const StoreView view_;
   Changes* const pending_;
   std::map<RoutingValue, Result<std::vector<std::string>>> prefixes_;
+  std::set<std::string> expired_matches_;
   std::size_t search_bytes_ = 0;
 };
 

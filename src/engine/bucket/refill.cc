@@ -117,7 +117,7 @@ Status Commands::LoadRefill(const v1::RefillStep& step) {
   }
   if (!fresh.empty()) DeleteRanges(fresh);
   PutRecords(records);
-  state_.RaiseExpiryFloor(FromUnixMicros(step.latest_expiry_micros()));
+  state_.time().ImportBackup(FromUnixMicros(step.latest_expiry_micros()), step.fence());
 
   v1::RefillState next = state_.refill();
   next.set_next_step(next.next_step() + 1);

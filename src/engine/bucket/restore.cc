@@ -42,7 +42,8 @@ Status BeginRestore(const v1::RestoreStep& step, ShardState& state) {
   ETALON_RETURN_IF_ERROR(UpdateRestorePhase(&next));
   state.SetRestore(std::move(next));
   state.SetRestoreSchema(step.begin().schema());
-  state.RaiseExpiryFloor(FromUnixMicros(step.begin().latest_expiry_micros()));
+  state.time().ImportBackup(FromUnixMicros(step.begin().latest_expiry_micros()),
+                            step.begin().fence());
   return OkStatus();
 }
 

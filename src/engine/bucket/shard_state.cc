@@ -4,7 +4,6 @@
 #include <optional>
 
 #include "common/check.h"
-#include "engine/bucket/collection_time.h"
 #include "engine/bucket/forward_journal.h"
 #include "engine/bucket/meta_codec.h"
 #include "engine/bucket/restore.h"
@@ -41,7 +40,8 @@ std::string_view ShardState::SpaceName(SpaceId space) const {
 UnixTime ShardState::SettledTime(RoutingValue v) const {
   const std::optional<Row> row = outgoing_.empty() ? std::nullopt : FindRow(BucketAt(v));
   const bool frozen = row && row->status == RowStatus::kSending;
-  return frozen ? outgoing_.at(row->transfer).frozen_at : collection_time();
+  if (!frozen) return collection_time();
+  return std::min(outgoing_.at(row->transfer).frozen_at, collection_time());
 }
 
 std::vector<std::uint32_t> ShardState::Expand(std::uint32_t bucket, std::uint8_t at) const {
@@ -197,30 +197,6 @@ bool ShardState::FreezeAborted(const TransferId& id) const {
                      [&](const v1::TransferId& each) { return etalon::FromProto(each) == id; });
 }
 
-void ShardState::AdvanceTime(LogTime now) {
-  RaiseCollectionTime(CollectionTimeAt(collection_time(), log_time(), now));
-  if (now > log_time()) header_.set_log_time_millis(now.value());
-}
-
-void ShardState::RaiseExpiryFloor(UnixTime floor) {
-  if (!has_collection_time() || floor <= expiry_floor()) return;
-  header_.set_expiry_floor_micros(UnixMicros(floor));
-  // New IDs are kept until the time has passed the floor, so the distance must be bounded.
-  RaiseCollectionTime(floor - kMaxExpiryAhead);
-}
-
-void ShardState::RaiseCollectionTime(UnixTime time) {
-  if (has_collection_time() && time > collection_time()) {
-    header_.set_collection_time_micros(UnixMicros(time));
-  }
-}
-
-void ShardState::RaiseSettledTime(UnixTime time) {
-  if (has_collection_time() && time > logged_settled_time()) {
-    header_.set_settled_time_micros(UnixMicros(time));
-  }
-}
-
 void ShardState::SetMembers(std::vector<v1::MemberInfo> members) { members_ = std::move(members); }
 
 void ShardState::RaiseFormat(std::uint32_t format) {
@@ -230,6 +206,7 @@ void ShardState::RaiseFormat(std::uint32_t format) {
       kinds_.Add(BaseBucketAt(RoutingValue(bucket)), RecordKind::kKeyless);
     }
   }
+  time_.OnRaisingFormat(format);
   header_.set_version(format);
 }
 

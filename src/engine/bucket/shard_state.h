@@ -20,6 +20,7 @@
 #include "engine/bucket/record_expiry.h"
 #include "engine/bucket/record_kinds.h"
 #include "engine/bucket/rows.h"
+#include "engine/bucket/shard_time.h"
 #include "engine/store/store.h"
 #include "etalon/v1/admin.pb.h"
 #include "etalon/v1/call.pb.h"
@@ -47,6 +48,7 @@ class ShardState {
   const std::vector<v1::MemberInfo>& members() const { return members_; }
   ShardUid shard() const { return ShardUid(header_.shard()); }
   LogTime log_time() const { return LogTime(header_.log_time_millis()); }
+  const ShardTime& time() const { return time_; }
   bool has_collection_time() const { return header_.version() >= kCollectionTimeFormat; }
   UnixTime collection_time() const { return FromUnixMicros(header_.collection_time_micros()); }
   UnixTime logged_settled_time() const { return FromUnixMicros(header_.settled_time_micros()); }
@@ -115,11 +117,7 @@ class ShardState {
   void AddTermNonce(std::uint64_t nonce);
   // Does nothing below format 6.
   void AddAbortedFreeze(const TransferId& id);
-  void AdvanceTime(LogTime now);  // never back
-  // Does nothing if the collection time is later already, or the format in force has none.
-  void RaiseCollectionTime(UnixTime time);
-  void RaiseExpiryFloor(UnixTime floor);  // Likewise.
-  void RaiseSettledTime(UnixTime time);   // Likewise.
+  ShardTime& time() { return time_; }
   void SetMembers(std::vector<v1::MemberInfo> members);
   // `format` is above the one in force.
   void RaiseFormat(std::uint32_t format);
@@ -168,6 +166,7 @@ class ShardState {
 
   Changes& changes_;
   v1::StateHeader header_;  // without the members
+  ShardTime time_{header_};
   std::vector<v1::MemberInfo> members_;
   v1::Topology topology_;
   v1::Settings settings_;

@@ -54,6 +54,7 @@ Status ShardState::Load(const store::Snapshot& snapshot) {
   }
   members_.assign(header_.members().begin(), header_.members().end());
   header_.clear_members();
+  time_.OnLoaded();
   ETALON_ASSIGN_OR_RETURN(const bool topology,
                           GetMessage(snapshot, TopologyKey(), "topology", &topology_));
   ETALON_ASSIGN_OR_RETURN(const bool settings,

@@ -116,10 +116,8 @@ Status StateMachine::Impl::Understand(const consensus::Entry& entry, bool* malfo
 }
 
 void StateMachine::Impl::BeginEntry() {
-  state_.AdvanceTime(LogTime(entry_.log_time_millis()));
+  state_.time().Advance(entry_);
   state_.AddTermNonce(entry_.term_nonce());
-  state_.RaiseCollectionTime(FromUnixMicros(entry_.collection_time_micros()));
-  state_.RaiseSettledTime(FromUnixMicros(entry_.settled_time_micros()));
   requests_.Expire(state_.log_time(), ExpiriesOf(entry_, state_), changes_);
 }
 
@@ -239,11 +237,12 @@ Term StateMachine::applied_term() const { return impl_->written_term(); }
 std::uint64_t StateMachine::written_bytes() const { return impl_->written_bytes(); }
 LogTime StateMachine::log_time() const { return impl_->state().log_time(); }
 UnixTime StateMachine::collection_time() const { return impl_->state().collection_time(); }
+const ShardTime& StateMachine::time() const { return impl_->state().time(); }
 UnixTime StateMachine::expiry_floor() const { return impl_->state().expiry_floor(); }
 UnixTime StateMachine::LatestExpiry() const {
   if (!impl_->state().has_collection_time()) return {};
   return std::max(expiry_floor(),
-                  CollectionTimeAt(collection_time(), log_time(), requests().last_end()));
+                  CollectionTimeAt(time().Confirmed(), log_time(), requests().last_end()));
 }
 std::uint32_t StateMachine::version() const { return impl_->state().header().version(); }
 CollectionId StateMachine::collection() const {

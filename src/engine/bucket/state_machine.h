@@ -23,6 +23,7 @@
 #include "engine/bucket/call_reads.h"
 #include "engine/bucket/checksum.h"
 #include "engine/bucket/rows.h"
+#include "engine/bucket/shard_time.h"
 #include "engine/consensus/types.h"
 #include "engine/store/store.h"
 #include "etalon/v1/admin.pb.h"
@@ -129,8 +130,10 @@ class StateMachine {
   std::uint64_t written_bytes() const;  // To the store, since Load. Not replicated.
   LogTime log_time() const;
   UnixTime collection_time() const;  // Zero before format 6.
-  UnixTime expiry_floor() const;     // Zero unless the collection was restored.
-  // No write in this shard's records had a request ID with a later expiry. Zero before format 6.
+  const ShardTime& time() const;
+  UnixTime expiry_floor() const;  // Zero unless the collection was restored.
+  // No write in this shard's records had a request ID with a later expiry, except for those that
+  // FenceOfBackup covers. Zero before format 6.
   UnixTime LatestExpiry() const;
   std::uint32_t version() const;
   CollectionId collection() const;

@@ -344,8 +344,7 @@ Status Commands::Take(const v1::Chunk& command) {
     next.prepared = true;
   }
   // The IDs and records that have expired at the source must count as expired here too.
-  state_.RaiseCollectionTime(FromUnixMicros(command.collection_time_micros()));
-  state_.RaiseExpiryFloor(FromUnixMicros(command.expiry_floor_micros()));
+  state_.time().Import(command);
   PutRecords(*records);
   state_.UpdateIncoming(next);
   return OkStatus();

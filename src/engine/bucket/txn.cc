@@ -215,8 +215,12 @@ class Compiler {
       return Aborted(Reason::kBucketOutOfRange, "the modulus doubled while the function ran",
                      {.number = state_.level()});
     }
-    for (v1::Change& change : *effects.mutable_changes()) {
-      ETALON_RETURN_IF_ERROR(AddChange(change, /*alone=*/false));
+    for (int i = 0; i < effects.changes_size(); ++i) {
+      const std::size_t before = txn_.expiring.size();
+      ETALON_RETURN_IF_ERROR(AddChange(*effects.mutable_changes(i), /*alone=*/false));
+      if (i < effects.periods_size() && txn_.expiring.size() > before) {
+        txn_.expiring.back().period = effects.periods(i);
+      }
     }
     return AddMutations(effects.mutable_mutations());
   }

@@ -45,6 +45,7 @@ struct Txn {
     std::size_t mutation = 0;
     v1::Expiry expiry;
     std::uint64_t default_ttl_millis = 0;
+    std::uint64_t period = 0;  // Of a function's put: as in Effects.periods.
   };
   struct Report {
     std::size_t mutation = 0;

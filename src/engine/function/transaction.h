@@ -42,6 +42,7 @@ struct ScanRange {
 struct RecordValue {
   std::string value;
   std::uint64_t expires_at_millis = 0;  // 0 means never.
+  std::uint64_t period = 0;             // As in store::ExpiringValue. Functions do not see it.
 };
 
 // The views are valid until the next use of the transaction.

@@ -259,8 +259,7 @@ void Source::PumpStream(const bucket::Outgoing& x, Transfer& t, bool may_begin_r
   for (v1::Chunk& chunk : work->chunks) {
     // Writes wait for the last one.
     const Lane lane = chunk.last() ? Lane::kControl : Lane::kBulk;
-    chunk.set_collection_time_micros(UnixMicros(state_.collection_time()));
-    chunk.set_expiry_floor_micros(UnixMicros(state_.expiry_floor()));
+    state_.time().Export(&chunk);
     if (chunk.has_position() && state_.version() >= kRollbackFormat) {
       chunk.mutable_position()->set_source_index(state_.applied_index().value());
     }

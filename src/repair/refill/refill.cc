@@ -329,6 +329,7 @@ class Refiller {
           step.set_run(fence_.run());
           step.set_epoch(survey.NextGeneration());
           step.set_latest_expiry_micros(floor);
+          if (manifest().fence.era() != 0) *step.mutable_fence() = manifest().fence;
           return Send(shard, std::move(step), records).Annotate(survey.NameOf(shard));
         });
     Status loaded;

@@ -11,6 +11,7 @@
 #include "proto/wire.h"
 #include "storage/node/alerts.h"
 #include "storage/node/bucket_requests.h"
+#include "storage/node/set_time_back.h"
 
 namespace etalon::storage {
 
@@ -135,6 +136,9 @@ void Admin::Handle(const v1::AdminRequest& request, Done done) {
                       Respond(&v1::AdminResponse::mutable_checksum, std::move(done)));
     case v1::AdminRequest::kRaiseFormat:
       return RaiseFormat(request.raise_format().format(), std::move(done));
+    case v1::AdminRequest::kSetTimeBack:
+      return SetTimeBack(shard_, request.set_time_back(),
+                         Respond(&v1::AdminResponse::mutable_set_time_back, std::move(done)));
     case v1::AdminRequest::kFunctions:
       return DescribeFunctions(request.functions(), std::move(done));
     case v1::AdminRequest::kReadIndex:
@@ -155,7 +159,6 @@ void Admin::Handle(const v1::AdminRequest& request, Done done) {
       return done(AdminDone());
     case v1::AdminRequest::kRebuild:
     case v1::AdminRequest::kForm:
-    case v1::AdminRequest::kSetTimeBack:
     case v1::AdminRequest::kRecover:
     case v1::AdminRequest::kIsolate:
     case v1::AdminRequest::kApplyAddresses:
@@ -440,6 +443,8 @@ v1::InfoResponse Admin::Info() const {
     gauges["clock_offset_seconds"] =
         std::chrono::duration<double>(env_.clock.WallNow() - *time).count();
   }
+  gauges["unconfirmed_time_seconds"] =
+      std::chrono::duration<double>(state.collection_time() - state.time().Confirmed()).count();
   for (const auto& [name, count] : stats_.counters) (*out.mutable_counters())[name] = count;
   return out;
 }

@@ -47,6 +47,12 @@ std::uint32_t ExtendOverReadable(const bucket::StateMachine& state,
   return more;
 }
 
+Status CheckTakesFence(const bucket::StateMachine& state) {
+  if (state.version() >= kTimeCorrectionFormat) return OkStatus();
+  return FailedPrecondition(Reason::kFormatTooOld,
+                            "a backup from after a jump of the clocks needs data format 7");
+}
+
 }  // namespace
 
 Status BackupRequests::CheckShard(std::uint64_t uid) const {
@@ -110,11 +116,17 @@ void BackupRequests::ReadBucket(const v1::ReadBucketRequest& request,
   origin.set_topology_version(state.topology().version());
   origin.set_format(StatedFormat(state.version()));
   origin.set_latest_expiry_micros(UnixMicros(state.LatestExpiry()));
+  const v1::RequestFence fence = bucket::FenceOfBackup(state.time().state(), state.LatestExpiry());
+  if (fence.era() != 0) *origin.mutable_fence() = fence;
   store::KeyRange range = store::BucketRange(bucket, state.bucket_count());
   origin.set_more_buckets(ExtendOverReadable(state, request, &range));
   reads_.Start(request,
-               {shard_.store().NewSnapshot(), shard_.checkpoint_index(), std::move(range),
-                std::move(origin)},
+               {shard_.store().NewSnapshot(),
+                shard_.checkpoint_index(),
+                std::move(range),
+                std::move(origin),
+                {state.ttl_spaces(), {}, {}, state.time().corrections()},
+                state.bucket_count()},
                std::move(done));
 }
 
@@ -135,6 +147,7 @@ Status BackupRequests::CheckRestorable(const v1::RestoreRequest& request) const 
   if (expires && shard_.state().version() < kMutateFormat) {
     return FailedPrecondition(Reason::kFormatTooOld, "spaces with a TTL need data format 6");
   }
+  if (begin.has_fence()) ETALON_RETURN_IF_ERROR(CheckTakesFence(shard_.state()));
   return CheckTakesLoad();
 }
 
@@ -152,6 +165,7 @@ Status BackupRequests::CheckRefillable(const v1::RestoreRequest& request) const 
     return InvalidArgument("a refill step is limited to 8 MiB and 4,096 buckets",
                            Reason::kTooLarge);
   }
+  if (step.has_fence()) ETALON_RETURN_IF_ERROR(CheckTakesFence(shard_.state()));
   // A new run must reach busy and full shards too, and can only free space.
   return step.payload().empty() ? OkStatus() : CheckTakesLoad();
 }

@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/bucket/collection_time.h"
+#include "proto/format.h"
+
 namespace etalon::storage {
 namespace {
 
@@ -20,6 +23,13 @@ bool IsSweepable(const std::optional<bucket::Row>& row) {
   return row && bucket::IsWritable(row->status) && !row->transfer;
 }
 
+// A time that is ahead of the wall clocks may be set back, and records then return.
+UnixTime RemovalTime(const bucket::StateMachine& state, UnixTime wall) {
+  const UnixTime time = state.time().Confirmed();
+  if (state.version() < kTimeCorrectionFormat) return time;
+  return std::min(time, wall + bucket::kToleratedSkew);
+}
+
 }  // namespace
 
 Duration ExpirySweeper::PauseAfter(Duration elapsed, double yield) {
@@ -32,8 +42,10 @@ void ExpirySweeper::OnTick() {
   // A restore adds records without any event, but only while the collection is incomplete.
   if (!state.ttl_spaces() || !replica_.IsLeader() || !state.topology().complete()) return;
   // A bucket may have brought records of a space before this shard learned of it.
-  if (!sweep_ || sweep_->spaces != state.ttl_spaces()->size()) {
+  if (!sweep_ || sweep_->spaces != state.ttl_spaces()->size() ||
+      sweep_->corrections != state.time().corrections()) {
     sweep_ = std::make_unique<Sweep>();
+    sweep_->corrections = state.time().corrections();
     sweep_->spaces = state.ttl_spaces()->size();
     sweep_->earliest.resize(state.bucket_count());
   }
@@ -75,7 +87,7 @@ void ExpirySweeper::TakeDueBuckets() {
     if (context_.Now() < next_lap_) return;
     next_lap_ = context_.Now() + kSweepLap;
   }
-  const UnixTime time = replica_.State().collection_time();
+  const UnixTime time = RemovalTime(replica_.State(), proposer_.WallTime());
   const std::uint32_t count = replica_.State().bucket_count();
   const std::uint32_t end = std::min(count, sweep.cursor + kSweepBuckets);
   for (; sweep.cursor < end && sweep.unread.size() < kSweepRanges; ++sweep.cursor) {
@@ -99,8 +111,10 @@ void ExpirySweeper::Search(bool disk_full) {
   };
   const auto outcome = std::make_shared<Outcome>();
   const bucket::StateMachine& state = replica_.State();
-  const auto search = std::make_shared<ExpirySearch>(state.ttl_spaces(), state.bucket_count(),
-                                                     state.collection_time());
+  const UnixTime time = RemovalTime(state, proposer_.WallTime());
+  const auto search = std::make_shared<ExpirySearch>(
+      bucket::ExpiryFilter{state.ttl_spaces(), time, time, sweep_->corrections},
+      state.bucket_count());
   ++sweep_->in_flight;
   context_.Readers().Run(
       ReadPriority::kBackground,
@@ -154,7 +168,7 @@ v1::RemoveExpired ExpirySweeper::TakeEntry() {
   const bucket::StateMachine& state = replica_.State();
   std::deque<ExpirySearch::Record>& expired = sweep_->expired;
   std::vector<ExpirySearch::Record> records;
-  UnixTime time = state.collection_time();
+  UnixTime time = RemovalTime(state, proposer_.WallTime());
   std::size_t bytes = 0;
   for (; !expired.empty() && records.size() < kEntryKeys && bytes < kEntryBytes;
        expired.pop_front()) {

@@ -59,10 +59,12 @@ class ExpirySweeper {
   void OnLeadershipLost() { sweep_.reset(); }
 
  private:
-  // Lasts for one leadership and one set of TTL spaces. Every record that can expire in a sweepable
-  // bucket is covered by `earliest`, `unread`, `expired` or an entry in flight.
+  // Lasts for one leadership and one set of TTL spaces and corrections. Every record that can
+  // expire in a sweepable bucket is covered by `earliest`, `unread`, `expired` or an entry in
+  // flight.
   struct Sweep {
     std::size_t spaces = 0;
+    std::shared_ptr<const bucket::ExpiryCorrections> corrections;
     std::vector<UnixTime> earliest;  // By base bucket. Zero means unknown.
     std::uint32_t cursor = 0;
     std::deque<store::KeyRange> unread;

@@ -34,17 +34,23 @@ UnixTime RaftProposer::WallTime() const {
 
 std::string RaftProposer::DescribeSkew() const {
   const std::optional<UnixTime> time = NextCollectionTime();
-  return time ? clock_.DescribeSkew(replica_.State().members(), *time) : "";
+  if (!time) return "";
+  const std::string skew = clock_.DescribeSkew(replica_.State().members(), *time);
+  return skew.empty() ? skew : skew + clock_.DescribeRemedy(replica_.State(), *time);
+}
+
+// An idle shard would otherwise keep the wrong time. The entry may use the disk's reserve.
+void RaftProposer::CorrectTime() {
+  if (!replica_.IsLeader() || !idle() || !clock_.NeedsCorrection(replica_.State())) return;
+  std::vector<CallTicket> none;
+  (void)ProposeCalls(none);
 }
 
 Result<consensus::Proposed> RaftProposer::ProposeEntry(v1::LogEntry entry,
                                                        std::span<const CallTicket> calls) {
   const bucket::StateMachine& state = replica_.State();
   entry.set_version(state.version());
-  entry.set_log_time_millis(NextLogTime().value());
-  const UnixTime time = NextCollectionTime().value_or(UnixTime());
-  entry.set_collection_time_micros(UnixMicros(time));
-  clock_.OnProposed(time);
+  const UnixTime time = clock_.Stamp(state, &entry);
   if (state.ttl_spaces()) {
     const UnixTime next = std::max(time, state.collection_time());
     entry.set_settled_time_micros(UnixMicros(earliest_time_(next)));

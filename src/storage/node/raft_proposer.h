@@ -37,6 +37,8 @@ class RaftProposer final : public Proposer {
   ShardClock& clock() { return clock_; }
   // As in ShardClock. Empty unless NextCollectionTime is known.
   std::string DescribeSkew() const;
+  // Logs an empty entry if that will undo a jump or correct TTLs. Called every tick.
+  void CorrectTime();
 
   // ---- Proposals. ----
   Status ProposeCalls(std::vector<CallTicket>& tickets) override;

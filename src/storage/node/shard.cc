@@ -77,6 +77,7 @@ void Shard::Tick() {
     return;
   }
   health_.ObserveStore();
+  proposer_.CorrectTime();
   calls_.OnTick();
   log_trimmer_.OnTick();
   applier_.OnTick();

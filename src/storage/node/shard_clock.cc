@@ -92,20 +92,75 @@ UnixTime ShardClock::SecondLatestClock(const std::vector<v1::MemberInfo>& member
   return clocks.size() < 2 ? UnixTime() : clocks[1];
 }
 
-std::optional<UnixTime> ShardClock::NextCollectionTime(const bucket::StateMachine& state) const {
-  if (state.version() < kCollectionTimeFormat) return std::nullopt;
-  const UnixTime agreed = AgreedTime(state.members());
-  if (agreed == UnixTime()) return std::nullopt;
+UnixTime ShardClock::WallBound(const std::vector<v1::MemberInfo>& members) const {
+  const SteadyTime now = clock_.Now();
+  std::vector<UnixTime> clocks = VoterClocks(members, now, Bound::kLatest);
+  const std::size_t majority = clocks.size() / 2 + 1;
+  std::erase(clocks, UnixTime());
+  const UnixTime of_routers = RouterClock(now, Bound::kLatest);
+  if (clocks.size() < majority || of_routers == UnixTime()) return {};
+  std::sort(clocks.begin(), clocks.end());
+  return std::max(clocks[majority - 1], of_routers);
+}
+
+bool ShardClock::NeedsCorrection(const bucket::StateMachine& state) const {
+  const v1::TimeState& time = state.time().state();
+  if (time.jumps().empty() && time.periods().empty()) return false;
+  return state.time().NeedsCorrection(NextLogTime(), WallBound(state.members()));
+}
+
+UnixTime ShardClock::TimeAtLeast(const bucket::StateMachine& state, UnixTime agreed) const {
   const UnixTime counted =
       bucket::CollectionTimeAt(state.collection_time(), state.log_time(), NextLogTime());
   return std::max({agreed, counted, proposed_});
 }
 
+std::optional<UnixTime> ShardClock::NextCollectionTime(const bucket::StateMachine& state) const {
+  if (state.version() < kCollectionTimeFormat) return std::nullopt;
+  const UnixTime agreed = AgreedTime(state.members());
+  if (agreed == UnixTime()) return std::nullopt;
+  const UnixTime time = TimeAtLeast(state, agreed);
+  if (bucket::IsAheadOfClocks(time, agreed) && NeedsCorrection(state)) return std::nullopt;
+  return time;
+}
+
+UnixTime ShardClock::Stamp(const bucket::StateMachine& state, v1::LogEntry* entry) {
+  entry->set_log_time_millis(NextLogTime().value());
+  const UnixTime agreed = AgreedTime(state.members());
+  if (state.version() < kCollectionTimeFormat || agreed == UnixTime()) return {};
+  if (state.version() < kTimeCorrectionFormat) {
+    proposed_ = TimeAtLeast(state, agreed);
+    entry->set_collection_time_micros(UnixMicros(proposed_));
+    return proposed_;
+  }
+  // The state machine counts by itself. A time that was counted here could bring back one that an
+  // entry in flight undoes.
+  const UnixTime wall = WallBound(state.members());
+  entry->set_collection_time_micros(UnixMicros(agreed));
+  entry->set_wall_time_micros(UnixMicros(wall));
+  proposed_ = bucket::IsAheadOfClocks(proposed_, wall) ? agreed : std::max(proposed_, agreed);
+  return TimeAtLeast(state, agreed);
+}
+
 // One clock that is behind can hold the collection time back. TTLs that counted from there would
 // end early when that clock is corrected.
 UnixTime ShardClock::TtlBase(const bucket::StateMachine& state) const {
-  return std::max(NextCollectionTime(state).value_or(state.collection_time()),
-                  SecondLatestClock(state.members()));
+  UnixTime base = SecondLatestClock(state.members());
+  if (state.version() < kTimeCorrectionFormat) {
+    return std::max(base, NextCollectionTime(state).value_or(state.collection_time()));
+  }
+  // The state machine adds its own time, which may have gone back by then. It would also correct
+  // at once a base that most clocks are behind.
+  return std::min(base, WallBound(state.members()));
+}
+
+std::string ShardClock::DescribeRemedy(const bucket::StateMachine& state, UnixTime time) const {
+  const UnixTime wall = WallBound(state.members());
+  if (state.version() < kTimeCorrectionFormat || !bucket::IsAheadOfClocks(time, wall)) return "";
+  return std::string(time - wall > bucket::kMaxHonoredSkew
+                         ? ". Writes that set an expiry are rejected"
+                         : "") +
+         ". If these clocks are right, run `etalonctl set-time-back`";
 }
 
 std::string ShardClock::DescribeSkew(const std::vector<v1::MemberInfo>& members,

@@ -1,7 +1,6 @@
 // The times that a leader puts into log entries (docs/internals/time.md). Core executor only.
 #pragma once
 
-#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <optional>
@@ -34,8 +33,9 @@ class ShardClock {
   void OnBecameLeader(LogTime applied);
   // Counts monotonic time from what was applied when this replica became the leader.
   LogTime NextLogTime() const;
-  // NextCollectionTime will not go back behind the time of this entry.
-  void OnProposed(UnixTime time) { proposed_ = std::max(proposed_, time); }
+  // Gives an entry its log time, collection time and wall time. Returns the collection time that
+  // the entry is certain to reach, or zero if too few clocks are known.
+  UnixTime Stamp(const bucket::StateMachine& state, v1::LogEntry* entry);
 
   // Ignores zero, which routers before 0.3.0 send.
   void OnRouterClock(UnixTime wall);
@@ -45,16 +45,24 @@ class ShardClock {
   // Of the voters and the router that is furthest ahead. With three or more clocks, one that is
   // wrong moves it in neither direction. Zero while fewer than two are known.
   UnixTime SecondLatestClock(const std::vector<v1::MemberInfo>& members) const;
+  // The earliest time that the wall clocks of a majority of the voters and of all routers have not
+  // passed. Zero while too few are known. Undoing a jump thus needs the opposite of making one.
+  UnixTime WallBound(const std::vector<v1::MemberInfo>& members) const;
+  // Whether the next entry will undo a jump or correct TTLs.
+  bool NeedsCorrection(const bucket::StateMachine& state) const;
   // As in Proposer, on a leader.
   std::optional<UnixTime> NextCollectionTime(const bucket::StateMachine& state) const;
   UnixTime TtlBase(const bucket::StateMachine& state) const;
   // Names the wall clocks that differ too much from `time`. Empty if there are none.
   std::string DescribeSkew(const std::vector<v1::MemberInfo>& members, UnixTime time) const;
+  // The remedy if the time is ahead of the wall clocks for good. Empty otherwise.
+  std::string DescribeRemedy(const bucket::StateMachine& state, UnixTime time) const;
 
  private:
   // The side on which an estimate of another node's clock errs after a gap.
   enum class Bound : std::uint8_t { kEarliest, kLatest };
 
+  UnixTime TimeAtLeast(const bucket::StateMachine& state, UnixTime agreed) const;
   // `now`, unless a gap has begun since the last tick.
   SteadyTime CountedUntil(SteadyTime now) const;
   // What a clock shows now. Zero if that is unknown.
@@ -72,7 +80,7 @@ class ShardClock {
   SteadyTime gap_ended_at_ = ticked_at_;
   LogTime log_time_base_;
   SteadyTime leader_since_;  // Each gap moves it forward by the part that does not count.
-  UnixTime proposed_;
+  UnixTime proposed_;        // NextCollectionTime does not go back behind the entries in flight.
   UnixTime router_wall_;
   SteadyTime router_read_at_;
 };

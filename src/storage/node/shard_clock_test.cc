@@ -74,6 +74,18 @@ TEST_F(ShardClockTest, OneWrongClockDoesNotMoveTheBaseOfTtls) {
   }
 }
 
+TEST_F(ShardClockTest, ItTakesAMajorityOfVotersAndAllRoutersToUndoAJump) {
+  clock_.OnRouterClock(At(50));
+  EXPECT_EQ(clock_.WallBound(members_), UnixTime());
+  Report(2, At(100));
+  EXPECT_EQ(clock_.WallBound(members_), At(1000));
+  Report(3, At(200));
+  EXPECT_EQ(clock_.WallBound(members_), At(200));
+  clock_.OnRouterClock(At(9000));
+  clock_.OnRouterClock(At(50));
+  EXPECT_EQ(clock_.WallBound(members_), At(9000));
+}
+
 TEST_F(ShardClockTest, AJumpOfTheMonotonicClockCountsAsTwoTicksOfLogTime) {
   clock_.OnBecameLeader(LogTime(7000));
   Run(std::chrono::seconds(1));

@@ -310,6 +310,7 @@ inline void ExpectMirrored(const StateMachine& memory, store::Store& store) {
   EXPECT_EQ(memory.collection_time(), disk.collection_time());
   EXPECT_EQ(memory.logged_settled_time(), disk.logged_settled_time());
   EXPECT_EQ(memory.expiry_floor(), disk.expiry_floor());
+  EXPECT_EQ(memory.time().state().DebugString(), disk.time().state().DebugString());
   EXPECT_EQ(memory.version(), disk.version());
   EXPECT_EQ(memory.level(), disk.level());
   EXPECT_EQ(memory.retired(), disk.retired());
@@ -372,6 +373,7 @@ class Shard {
     entry.set_version(kStateVersion);
     entry.set_log_time_millis(now);
     entry.set_collection_time_micros(wall_millis * 1000);
+    entry.set_wall_time_micros(wall_bound_millis * 1000);
     return entry;
   }
   v1::LogEntry Entry(const v1::Control& control) const {
@@ -440,7 +442,8 @@ class Shard {
   std::unique_ptr<StateMachine> sm;
   Term term{1};
   std::uint64_t now = 1000;
-  std::uint64_t wall_millis = 0;  // What entries are stamped with.
+  std::uint64_t wall_millis = 0;        // What entries are stamped with.
+  std::uint64_t wall_bound_millis = 0;  // LogEntry.wall_time_micros, which only format 7 has.
 };
 
 }  // namespace etalon::bucket::testing

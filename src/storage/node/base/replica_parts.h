@@ -64,10 +64,10 @@ class Proposer {
   virtual ~Proposer() = default;
   // On a leader, the log time that an entry proposed now would get.
   virtual LogTime NextLogTime() const = 0;
-  // The same for the collection time. Nullopt on a follower, below format 6, and while too few wall
-  // clocks are known.
+  // The same for the collection time. Nullopt on a follower, below format 6, while too few wall
+  // clocks are known, and while a jump is about to be undone.
   virtual std::optional<UnixTime> NextCollectionTime() const = 0;
-  // The time from which a TTL that is given now counts. It is not before the collection time.
+  // A TTL that is given now counts from this time, or from a later collection time.
   virtual UnixTime TtlBase() const = 0;
   // On a leader, as ShardClock::SecondLatestClock. Zero if that is unknown.
   virtual UnixTime WallTime() const = 0;

@@ -6,6 +6,7 @@
 
 #include "common/check.h"
 #include "engine/bucket/calls.h"
+#include "engine/bucket/collection_time.h"
 #include "engine/bucket/request_ids.h"
 #include "engine/bucket/sharding_keys.h"
 #include "placement/modulus.h"
@@ -594,7 +595,8 @@ void Calls::NoteRejectedWrite(const Status& why) {
   }
   if (why.reason() == Reason::kRequestExpired) {
     stats_.Count("request_ids_expired");
-    // Just after a restore, these rejections say nothing about clocks.
+    // After a restore or a correction of the time, these rejections say nothing about clocks.
+    if (why.hint().number >= bucket::kEraMillis) return;
     if (replica_.State().expiry_floor() > replica_.State().collection_time()) return;
     rejections_.Add("request IDs arrive expired by the shard's time. Check the clocks",
                     context_.Now());

@@ -40,7 +40,8 @@ Result<std::optional<function::RecordValue>> FunctionReader::Read(SpaceId space,
   ETALON_ASSIGN_OR_RETURN(const auto live, scope_.expiry.Open(space, *stored));
   if (!live) return std::optional<function::RecordValue>();
   stored->erase(0, stored->size() - live->value.size());
-  return std::optional(function::RecordValue{*std::move(stored), live->expires_at_millis});
+  return std::optional(
+      function::RecordValue{*std::move(stored), live->expires_at_millis, live->period});
 }
 
 Result<std::optional<Overlay::Entry>> FunctionReader::Step(const store::KeyRange& keys,
@@ -55,7 +56,7 @@ Result<std::optional<Overlay::Entry>> FunctionReader::Step(const store::KeyRange
 
 void FunctionReader::Keep(const Overlay::Entry& entry, std::size_t prefix_bytes, bool keys_only) {
   found_key_ = entry.key;
-  found_value_ = keys_only ? entry.value.substr(0, store::kExpiryBytes) : entry.value;
+  found_value_ = keys_only ? entry.value.substr(0, store::kMaxExpiryBytes) : entry.value;
   position_ = entry.key.substr(prefix_bytes);
   position_.push_back('\0');
 }

@@ -170,14 +170,16 @@ Result<std::string> FunctionTxn::Encode(const function::Table& table, SpaceId sp
     ETALON_RETURN_IF_ERROR(bucket::CheckAbsoluteExpiry(FromUnixMillis(expiry.at_millis()),
                                                        scope_.wall, scope_.expiry.current));
   }
-  std::optional<std::uint64_t> previous;
+  std::optional<store::ExpiringValue> previous;
   if (expiry.keep()) {
     ETALON_ASSIGN_OR_RETURN(const auto record, reader_.Get(space, at));
-    if (record) previous = record->expires_at_millis;
+    if (record) previous = {{}, record->expires_at_millis, record->period};
   }
-  return store::EncodeExpiringValue(
-      {value,
-       bucket::ExpiryMillis(expiry, scope_.expiry.spaces->at(space), scope_.ttl_base, previous)});
+  store::ExpiringValue stored = bucket::NewExpiry(
+      expiry, scope_.expiry.spaces->at(space), scope_.ttl_base,
+      scope_.format >= kTimeCorrectionFormat ? bucket::kCurrentPeriod : 0, previous);
+  stored.value = value;
+  return store::EncodeExpiringValue(stored);
 }
 
 Status FunctionTxn::Write(const function::Table& table, std::string_view key,
@@ -295,6 +297,10 @@ Status FunctionTxn::AddWrites(v1::Effects* effects) const {
     } else {
       change.mutable_expiry()->set_at_millis(record.expires_at_millis);
     }
+    if (record.period == 0) continue;
+    effects->set_ttl_base_micros(UnixMicros(scope_.ttl_base));
+    effects->mutable_periods()->Resize(effects->changes_size() - 1, 0);
+    effects->add_periods(record.period);
   }
   return OkStatus();
 }

@@ -86,7 +86,9 @@ bucket::ExpiryFilter Functions::ExpiryFilterOf(RoutingValue v, UnixTime read_tim
   if (const auto found = unsettled_.find(LaneOf(v)); found != unsettled_.end()) {
     settled = std::min(settled, found->second.time);
   }
-  return {state.ttl_spaces(), settled, read_time};
+  // A leader that does not know the time may be about to undo a jump.
+  if (read_time == UnixTime::max()) settled = std::min(settled, state.time().Confirmed());
+  return {state.ttl_spaces(), settled, read_time, state.time().corrections()};
 }
 
 UnixTime Functions::EarliestTime(UnixTime next) const {
@@ -248,7 +250,8 @@ void Functions::SetTimeOfRead(FunctionCall& call) const {
 void Functions::SetTimeOfWrites(std::uint32_t lane, FunctionBatch& batch) {
   const std::optional<UnixTime> now = proposer_.NextCollectionTime();
   const UnixTime time = now.value_or(UnixTime());
-  const bucket::ExpiryFilter expiry{replica_.State().ttl_spaces(), time, time};
+  const bucket::ExpiryFilter expiry{replica_.State().ttl_spaces(), time, time,
+                                    replica_.State().time().corrections()};
   const UnixTime ttl_base = expiry.spaces != nullptr ? std::max(time, proposer_.TtlBase()) : time;
   const UnixTime wall = expiry.spaces != nullptr ? proposer_.WallTime() : UnixTime();
   for (FunctionCall& call : batch) {

@@ -27,7 +27,9 @@ struct BucketReads::Read {
     for (; it->Valid() && page.payload().size() < bytes; it->Next()) {
       // Old builds stored the results of request IDs among the records.
       if (bucket::ParseRequestKey(it->key())) continue;
-      bucket::AppendChunkRecord({it->key(), it->value()}, page.mutable_payload());
+      const std::optional<std::string> plain =
+          bucket::WithoutPeriod(view.expiry, view.bucket_count, it->key(), it->value());
+      bucket::AppendChunkRecord({it->key(), plain ? *plain : it->value()}, page.mutable_payload());
       page.set_records(page.records() + 1);
     }
     ETALON_RETURN_IF_ERROR(it->status());

@@ -12,6 +12,7 @@
 #include "common/status.h"
 #include "common/time.h"
 #include "common/unique_function.h"
+#include "engine/bucket/record_expiry.h"
 #include "engine/store/keys.h"
 #include "engine/store/store.h"
 #include "env/clock.h"
@@ -44,7 +45,9 @@ class BucketReads {
     std::unique_ptr<store::Snapshot> snapshot;
     LogIndex checkpoint;  // The store's last one.
     store::KeyRange range;
-    v1::ReadBucketResponse origin;  // Every page repeats these fields.
+    v1::ReadBucketResponse origin;     // Every page repeats these fields.
+    bucket::ExpiryFilter expiry = {};  // Only its spaces and corrections are used.
+    std::uint32_t bucket_count = 0;
   };
 
   // All three must outlive the instance.

@@ -5,7 +5,6 @@
 #include <cstdint>
 #include <deque>
 #include <map>
-#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -38,11 +37,10 @@ class ExpirySearch {
     double yield = 0;  // The expired share of the records or bytes read, whichever is larger.
   };
 
-  ExpirySearch(std::shared_ptr<const bucket::TtlSpaces> spaces, std::uint32_t bucket_count,
-               UnixTime time)
-      : spaces_(std::move(spaces)), bucket_count_(bucket_count), time_(time) {}
+  ExpirySearch(bucket::ExpiryFilter filter, std::uint32_t bucket_count)
+      : filter_(std::move(filter)), bucket_count_(bucket_count) {}
 
-  // Finds the records that have expired by `time`. Call it once.
+  // Finds the records that have expired by the filter's settled time. Call it once.
   Result<Findings> Run(const store::Snapshot& snapshot, std::deque<store::KeyRange> ranges);
 
  private:
@@ -51,9 +49,8 @@ class ExpirySearch {
   Status Step(store::Iterator& it);
   void Examine(std::string_view key, RoutingValue value, std::string_view stored);
 
-  const std::shared_ptr<const bucket::TtlSpaces> spaces_;
+  const bucket::ExpiryFilter filter_;
   const std::uint32_t bucket_count_;
-  const UnixTime time_;
   Findings findings_;
   std::size_t steps_ = 0;
   std::uint64_t bytes_ = 0;

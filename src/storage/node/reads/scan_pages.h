@@ -61,7 +61,7 @@ class ScanPageReader {
       : schema_(schema),
         view_(view),
         limit_(limit),
-        expiry_{schema.ttl_spaces, expiry.settled, expiry.current} {}
+        expiry_{schema.ttl_spaces, expiry.settled, expiry.current, expiry.corrections} {}
 
   // The records with store keys in [from, end), in that order. `space` 0 means all spaces.
   Result<Page> ReadRange(std::string_view from, std::string_view end, SpaceId space) const;

@@ -46,6 +46,7 @@ v1::SalvagedState SalvagedStateOf(const bucket::StateMachine& machine) {
   *state.mutable_functions() = machine.settings().functions();
   state.set_collection_time_micros(UnixMicros(machine.collection_time()));
   state.set_latest_expiry_micros(UnixMicros(machine.LatestExpiry()));
+  if (machine.version() >= kTimeCorrectionFormat) *state.mutable_time() = machine.time().state();
   return state;
 }
 
