@@ -6,7 +6,7 @@ etalon_library(
           login.cc open_target.cc secret_files.cc top.cc untyped_write.cc
           delete_range.cc import_findings.cc purge.cc record_output.cc scan.cc truncate.cc
           recovery/abandon.cc recovery/recover.cc recovery/repair_buckets.cc recovery/repair_output.cc
-          recovery/isolate.cc recovery/target_cluster.cc
+          recovery/isolate.cc recovery/set_time_back.cc recovery/target_cluster.cc
   HEADERS bucket.h change.h commands.h connections.h live_output.h manifest_edit.h ordered_writer.h output.h platform.h
           processes.h progress_bar.h resharding.h schema.h store_client.h target.h verify.h
           login.h open_target.h secret_files.h untyped_write.h import_findings.h record_options.h record_output.h

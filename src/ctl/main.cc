@@ -207,6 +207,10 @@ void AddRecoveryCommands(const auto& add, Flags& f) {
         ->check(CLI::Range(0.0, 86400.0));
   }
 
+  add("set-time-back", "Set the collection time back after the clocks were ahead",
+      [&f](Target& t, Format o) { return SetTimeBack(t, o, f.yes); })
+      ->add_flag("--yes", f.yes, "Accept the effects on existing expiries");
+
   CLI::App* release =
       add("release", "Manually resolve a quarantined, lost or in-doubt bucket",
           [&f](Target& t, Format o) {

@@ -7,6 +7,10 @@ endif()
 add_library(bad_disk_preload MODULE bad_disk_preload.cc)
 target_compile_options(bad_disk_preload PRIVATE ${ETALON_WARNINGS})
 
+# Loaded into storages and routers by wrong_clocks_test.cc.
+add_library(wrong_clock_preload MODULE wrong_clock_preload.cc)
+target_compile_options(wrong_clock_preload PRIVATE ${ETALON_WARNINGS})
+
 # What the tests here and in tests/chaos/ are made of.
 etalon_batches(sources collection_testing calls.cc collection.cc load.cc machines.cc)
 add_library(collection_testing STATIC ${sources})
@@ -22,7 +26,7 @@ etalon_batches(sources collection_test
   export_test.cc formats_test.cc full_disk_test.cc graceful_test.cc large_test.cc lost_disk_test.cc money_test.cc
   network_test.cc operator_test.cc prometheus_test.cc purge_test.cc recover_test.cc restore_test.cc retry_test.cc security_test.cc
   salvage_test.cc show_test.cc spec_change_test.cc stall_test.cc table_move_test.cc windows_test.cc zones_test.cc
-  ctl_records_test.cc damaged_files_test.cc)
+  ctl_records_test.cc damaged_files_test.cc wrong_clocks_test.cc)
 add_executable(collection_test ${sources})
 etalon_test_code(collection_test etalon_rpc_client)
 target_link_libraries(collection_test PRIVATE collection_testing etalon_api_services etalon_child_process etalon_metrics etalon_rpc_testing etalon_services
@@ -30,6 +34,8 @@ target_link_libraries(collection_test PRIVATE collection_testing etalon_api_serv
 target_compile_definitions(collection_test PRIVATE ETALON_FIXTURES="${PROJECT_SOURCE_DIR}/tests/fixtures"
                                                    ETALON_RULES="${PROJECT_SOURCE_DIR}/charts/etalon/rules.yaml"
                                                    ETALON_S3_SERVER="${PROJECT_SOURCE_DIR}/tests/s3/server")
+target_compile_definitions(collection_test PRIVATE ETALON_WRONG_CLOCK_PRELOAD="$<TARGET_FILE:wrong_clock_preload>")
+add_dependencies(collection_test wrong_clock_preload)
 gtest_discover_tests(
   collection_test
   TEST_PREFIX programs.

@@ -25,4 +25,8 @@ Status IsolateShard(Target& target, Format format, const std::string& shard, boo
 Status AbandonShard(Target& target, Format format, const std::string& shard, bool confirmed,
                     Duration timeout);
 
+// Sets the collection time of every reachable shard back to the servers' clocks. Unless
+// `confirmed`, it only says what that would do.
+Status SetTimeBack(Target& target, Format format, bool confirmed);
+
 }  // namespace etalon::ctl
