@@ -10,6 +10,7 @@ import gc
 import sys
 import time
 
+from clocks import ClockBounds, ClockRules, Clocks
 from copying import CopyBounds, Copying, CopyRules
 from ingestion import Ingestion, IngestionBounds, IngestionRules
 from protocol import Protocol
@@ -23,6 +24,7 @@ from world import Bounds, describe
 SCATTERED = Bounds(shards=4, buckets=2, transfers=3, retirements=1, timers=False,
                    orders=((0, (0, 1), 1), (1, (0,), 2), (1, (1,), 3)))
 COPIED = Bounds(keys=2, writes=2, rounds=3)
+MOVED_ID = ClockBounds(returns=1, moves=1)
 
 CLEAN = {
     "one transfer, two changes of leaders": Bounds(changes=2, writes=1, proposals=2, rounds=3),
@@ -42,9 +44,13 @@ CLEAN = {
     "a table file on five replicas": StagingBounds(replicas=5),
     "tables that are ingested in the background": IngestionBounds(),
     "tables of a restore": IngestionBounds(restore=True),
+    "a request ID while the time goes back twice": ClockBounds(),
+    "a request ID that moves while the time goes back": MOVED_ID,
 }
 
 LARGE = {
+    "a request ID while the time jumps twice": ClockBounds(jumps=2),
+    "a request ID that moves while the time jumps twice": MOVED_ID._replace(jumps=2),
     "two transfers, two entries in a log": Bounds(transfers=2, changes=1, writes=1, proposals=2, rounds=3),
     "two transfers, two changes of leaders": Bounds(transfers=2, changes=2, writes=1, proposals=2),
     "three transfers, a change of leaders, a write": Bounds(transfers=3, changes=1, writes=1),
@@ -85,10 +91,12 @@ WITHOUT = {
     **{(rule,): RollbackBounds() for rule in RollbackRules._fields},
     **{(rule,): StagingBounds() for rule in StagingRules._fields},
     **{(rule,): IngestionBounds(aborts=0) for rule in IngestionRules._fields},
+    **{(rule,): MOVED_ID if rule.startswith("move_") else ClockBounds() for rule in ClockRules._fields},
     ("checkpoint_restored_records",): IngestionBounds(restore=True),
 }
 MODELS = {
     Bounds: (Protocol, Rules),
+    ClockBounds: (Clocks, ClockRules),
     CopyBounds: (Copying, CopyRules),
     RollbackBounds: (Rollback, RollbackRules),
     StagingBounds: (Staging, StagingRules),

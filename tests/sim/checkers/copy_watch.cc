@@ -1,5 +1,6 @@
 #include "sim/checkers/copy_watch.h"
 
+#include "engine/bucket/collection_time.h"
 #include "engine/store/keys.h"
 
 namespace etalon::sim {
@@ -42,7 +43,12 @@ std::string CopyWatch::Check(const storage::Shard& now) {
     if (row && row->status == bucket::RowStatus::kSending && state.ttl_spaces() != nullptr) {
       const storage::Shard* const prepared = TargetOf(transfer);
       const UnixTime settled = state.SettledTime(RoutingValue(transfer.set.front().bucket));
-      if (prepared != nullptr && prepared->state().collection_time() < settled) {
+      // The target may have undone a wrong time before the source.
+      const UnixTime wall =
+          SimClock::kWallStart +
+          std::chrono::floor<UnixTime::duration>(collection_.world().now().time_since_epoch());
+      if (prepared != nullptr && prepared->state().collection_time() < settled &&
+          !bucket::IsAheadOfClocks(settled, wall)) {
         return "the target of " + ToString(id) + " is behind the time that readers may have seen";
       }
     }

@@ -52,6 +52,7 @@ Outcome RunMaps(SimWorld& world);
 Outcome RunFunctions(SimWorld& world);
 Outcome RunClocks(SimWorld& world);
 Outcome RunExpiry(SimWorld& world);
+Outcome RunJumps(SimWorld& world);
 Outcome RunTraffic(SimWorld& world);
 Outcome RunCopy(SimWorld& world);
 Outcome RunTables(SimWorld& world);

@@ -24,6 +24,8 @@ const std::vector<Scenario>& Scenarios() {
       {"clocks", "clocks that are wrong by more than leases allow for", 5, 0, nullptr, RunClocks},
       {"expiry", "pauses and delays outlast the TTL of request IDs; wall clocks are wrong", 10, 0,
        nullptr, RunExpiry},
+      {"jumps", "all wall clocks jump ahead and are corrected, while buckets move", 8, 0, nullptr,
+       RunJumps},
       {"traffic", "buckets change places all the time; messages come late and twice", 10, 0,
        nullptr, RunTraffic},
       {"copy", "slow copies under writes; leaders of both sides are replaced", 5, 0, nullptr,
