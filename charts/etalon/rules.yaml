@@ -64,7 +64,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: 'The wall clocks around {{ $labels.shard }} of {{ $labels.collection }} disagree'
-      description: Writes may fail with REQUEST_EXPIRED or CLOCK_SKEW. Check the time synchronization of the nodes.
+      description: Writes may fail with REQUEST_EXPIRED or CLOCK_SKEW. Check the time synchronization of the nodes. If the clocks were ahead and are right again, run etalonctl set-time-back.
       runbook_url: docs/runbooks/EtalonClockSkew.md
   - alert: EtalonStorageDown
     expr: etalon_up == 0
