@@ -368,7 +368,15 @@ bool Logins::Verify(Duration limit) {
     lasting += user.records.CountWithoutExpiry();
   }
   // This comes before the reads, because the removal must not depend on any call.
-  const Duration wait = std::max<Duration>(last - WallTimeAt(world_.now()), Duration::zero());
+  // It waits for jumps of the time that are not confirmed.
+  Duration unconfirmed{};
+  for (const int shard : collection_.shards()) {
+    const bucket::StateMachine* state = collection_.LeaderState(shard);
+    if (state == nullptr) continue;
+    unconfirmed = std::max<Duration>(unconfirmed, state->time().now() - state->time().Confirmed());
+  }
+  const Duration wait =
+      std::max<Duration>(last + unconfirmed - WallTimeAt(world_.now()), Duration::zero());
   const auto removed = [&] { return StoredRecords() == lasting; };
   world_.RunUntil(Every(world_, std::chrono::milliseconds(100), removed), wait + limit);
   if (!removed())
