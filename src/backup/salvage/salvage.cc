@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <set>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -11,12 +13,15 @@
 #include "backup/create/backup_writer.h"
 #include "backup/create/packing.h"
 #include "backup/export/backup_export.h"
+#include "backup/format/backup_expiry.h"
 #include "backup/format/coverage.h"
 #include "backup/format/index.h"
 #include "backup/repository/storage_clock.h"
 #include "backup/salvage/salvage_plan.h"
 #include "backup/salvage/salvage_reader.h"
 #include "engine/bucket/chunk_records.h"
+#include "engine/bucket/record_expiry.h"
+#include "engine/bucket/time_ranges.h"
 #include "engine/store/keys.h"
 
 namespace etalon::backup {
@@ -36,6 +41,8 @@ class ShardSalvage {
           "the topology cannot be read. Pass the collection's topology file to `etalon-storage "
           "--salvage` with --topology");
     }
+    expiry_ = BackupExpiry(Describe()).FilterAt(0);
+    expiry_.corrections = bucket::CorrectionsOf(reader_.state().time());
     for (const v1::BucketRange& range : reader_.state().owned()) {
       for (std::uint32_t number = range.first(); number <= range.last(); ++number)
         buckets_.push_back({level(), number});
@@ -50,15 +57,17 @@ class ShardSalvage {
   Manifest Describe() const {
     const v1::SalvagedState& state = reader_.state();
     const v1::Topology& topology = state.topology();
-    Manifest manifest{.collection = CollectionId(topology.collection()),
-                      .collection_name = topology.collection_name(),
-                      .latest_expiry_micros = state.latest_expiry_micros(),
-                      .data_format = state.format(),
-                      .bucket_count = bucket_count(),
-                      .shards = static_cast<std::uint32_t>(topology.shards_size()),
-                      .shard_by = topology.shard_by(),
-                      .spaces = {topology.spaces().begin(), topology.spaces().end()},
-                      .functions = state.functions()};
+    Manifest manifest{
+        .collection = CollectionId(topology.collection()),
+        .collection_name = topology.collection_name(),
+        .latest_expiry_micros = state.latest_expiry_micros(),
+        .fence = bucket::FenceOfBackup(state.time(), FromUnixMicros(state.latest_expiry_micros())),
+        .data_format = state.format(),
+        .bucket_count = bucket_count(),
+        .shards = static_cast<std::uint32_t>(topology.shards_size()),
+        .shard_by = topology.shard_by(),
+        .spaces = {topology.spaces().begin(), topology.spaces().end()},
+        .functions = state.functions()};
     manifest.functions.clear_version();
     return manifest;
   }
@@ -80,7 +89,14 @@ class ShardSalvage {
       progress_.records += records->size();
       progress_.bytes += payload.size();
       runtime_.OnProgress(progress_);
-      return sink(payload);
+      if (expiry_.spaces->empty()) return sink(payload);
+      std::string corrected;
+      for (const bucket::ChunkRecord& record : *records) {
+        const std::optional<std::string> plain =
+            bucket::WithoutPeriod(expiry_, bucket_count(), record.key, record.value);
+        bucket::AppendChunkRecord({record.key, plain ? *plain : record.value}, &corrected);
+      }
+      return sink(corrected);
     };
     if (reader_.stored_only()) lost_.Add(places);
     return reader_.Read(places, counted, &lost_);
@@ -114,6 +130,7 @@ class ShardSalvage {
   Runtime& runtime_;
   SalvageReader reader_;
   std::vector<BucketId> buckets_;
+  bucket::ExpiryFilter expiry_;  // Its times are not used.
   PlaceSet lost_;
   Progress progress_;
 };
