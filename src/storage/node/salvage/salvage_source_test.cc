@@ -90,7 +90,7 @@ class SalvageWorld {
     source.emplace(SalvageSource::Context{env.clock, env.core, env.disk, leader.sm->shard(), log,
                                           [this] { return store.get(); },
                                           [this] { return log.Last(); }, [this] { return applied; },
-                                          store::NewMemoryTableFormat(), replay_bytes});
+                                          nullptr, store::NewMemoryTableFormat(), replay_bytes});
   }
   void Damage(const std::string& key) { blocks->Add("g", {key, key + '\0'}); }
 
