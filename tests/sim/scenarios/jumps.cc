@@ -59,8 +59,8 @@ void SetAllClocks(Cluster& cluster, Duration error, bool restart, bool client_to
   if (client_too) world.SetWallError(ClientNode::kNode, error);
 }
 
-bool MoveBucketsFor(Cluster& cluster, CheckedRun& run, int seconds) {
-  for (int i = 0; i < seconds; ++i) {
+bool MoveBucketsFor(Cluster& cluster, CheckedRun& run, int count) {
+  for (int i = 0; i < count; ++i) {
     if (!run.For(std::chrono::seconds(1))) return false;
     if (const auto move = PickMove(cluster); move && cluster.world().Act("move")) {
       Order(cluster, *move);
