@@ -235,7 +235,9 @@ TEST_F(Salvage, AStoppedReplicaIsReadWithoutAChange) {
   Kill(collection_->Find(kReplica));
 
   Records records;
-  EXPECT_EQ(ExportOffline(0, &records).at("partial"), false);
+  const nlohmann::json whole = ExportOffline(kIncompleteExit, &records);
+  EXPECT_THAT(whole.at("gaps").at("outdated").get<std::string>(),
+              ::testing::StartsWith("it is only as current as the directory of t-shard-0-0"));
   EXPECT_TRUE(records == model_);
 
   FlipBitInRecords();

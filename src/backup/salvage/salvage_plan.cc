@@ -100,6 +100,8 @@ SalvagePlan PlanSalvage(const std::vector<SalvageReplica>& replicas) {
   const SalvageReplica& best = *std::ranges::max_element(replicas, {}, LastEntryOf);
   const std::map<std::uint64_t, std::string> voters = VotersOf(best);
   std::map<std::uint64_t, std::string> unseen = voters;  // Their whole logs are not known.
+  // An offline directory may be an old copy or a former member's, so it does not prove its log.
+  std::map<std::uint64_t, std::string> unproven = voters;
   std::set<LogEntryId, std::greater<>> entries;
   std::vector<LogEntryId> ends;
   std::vector<std::string> reasons;
@@ -117,8 +119,14 @@ SalvagePlan PlanSalvage(const std::vector<SalvageReplica>& replicas) {
     if (!integrity.lost_log().empty()) {
       reasons.push_back(replica.name() + " has lost the end of its log (" + integrity.lost_log() +
                         ")");
-    } else if (unseen.erase(replica.info.member()) > 0) {
-      ends.push_back(LastEntryOf(replica));
+      continue;
+    }
+    if (unseen.erase(replica.info.member()) > 0) ends.push_back(LastEntryOf(replica));
+    if (integrity.offline()) {
+      reasons.push_back("it is only as current as the directory of " + replica.name() +
+                        ", whose log ends at entry " + std::to_string(replica.pin.last_index()));
+    } else {
+      unproven.erase(replica.info.member());
     }
   }
   LogEntryId first = LastEntryOf(best);
@@ -129,7 +137,7 @@ SalvagePlan PlanSalvage(const std::vector<SalvageReplica>& replicas) {
     first = std::max(committed, ends[ends.size() / 2]);
   }
   SalvagePlan plan{.entries = {entries.find(first), entries.end()}, .doubt = ""};
-  if (voters.empty() || 2 * unseen.size() > voters.size()) {
+  if (voters.empty() || 2 * unproven.size() > voters.size()) {
     for (const SalvageReplica& replica : replicas) unseen.erase(replica.info.member());
     for (const auto& [member, name] : unseen) reasons.push_back(name + " could not be read");
     plan.doubt = reasons.empty() ? "the shard's members are unknown" : absl::StrJoin(reasons, ", ");

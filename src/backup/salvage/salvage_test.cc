@@ -258,6 +258,17 @@ TEST(Salvage, SaysWhenAMajorityMayHaveAcknowledgedLaterWrites) {
             "read");
 }
 
+TEST(Salvage, AnOfflineDirectoryDoesNotProveThatNoLaterWriteExists) {
+  SalvagedShard shard;
+  shard.replicas[0].integrity.set_offline(true);
+  shard.Export();
+  EXPECT_EQ(shard.gaps.value().outdated, "") << "a majority is running";
+  shard.replicas.resize(1);
+  EXPECT_THAT(shard.Export(), IsEmpty());
+  EXPECT_EQ(shard.gaps.value().outdated,
+            "it is only as current as the directory of t-shard-1-0, whose log ends at entry 10");
+}
+
 TEST(Salvage, WithoutStateItTakesTheBucketsThatTheKeysOfAnOfflineReplicaShow) {
   SalvagedShard shard;
   shard.replicas = {{.has_state = false}};
