@@ -41,6 +41,7 @@ class SalvagedShard final : public Storages {
     int pages_left = -1;  // It stops responding at 0.
     int failing_reads = 0;
     bool has_state = true;
+    v1::BucketCounts buckets = {};
   };
 
   static std::string Key(int record) {
@@ -82,6 +83,7 @@ class SalvagedShard final : public Storages {
     info.set_member(number + 1);
     info.set_formed(true);
     *info.mutable_integrity() = replicas[number].integrity;
+    *info.mutable_buckets() = replicas[number].buckets;
     for (std::size_t i = 0; i < replicas.size(); ++i) {
       v1::MemberInfo& member = *info.add_members();
       member.set_member(i + 1);
@@ -267,6 +269,18 @@ TEST(Salvage, AnOfflineDirectoryDoesNotProveThatNoLaterWriteExists) {
   EXPECT_THAT(shard.Export(), IsEmpty());
   EXPECT_EQ(shard.gaps.value().outdated,
             "it is only as current as the directory of t-shard-1-0, whose log ends at entry 10");
+}
+
+TEST(Salvage, SaysThatItLeavesOutBucketsThatAreNotServed) {
+  SalvagedShard shard;
+  shard.replicas.resize(1);
+  shard.replicas[0].buckets.set_quarantined(2);
+  shard.Export();
+  EXPECT_THAT(shard.gaps.value().outdated, HasSubstr("2 quarantined and 0 incoming buckets"));
+  shard.replicas[0].buckets.set_quarantined(0);
+  shard.replicas[0].buckets.set_receiving(1);
+  shard.Export();
+  EXPECT_THAT(shard.gaps.value().outdated, HasSubstr("etalonctl release"));
 }
 
 TEST(Salvage, WithoutStateItTakesTheBucketsThatTheKeysOfAnOfflineReplicaShow) {
