@@ -17,7 +17,9 @@ bool MayTakeBuckets(const CollectionSpec& spec, const ShardView& shard) {
 
 bool IsDiverged(const ShardView& shard, const ReplicaView& replica) {
   if (replica.info != nullptr) return HasDiverged(replica.info);
-  if (shard.settings == nullptr || replica.corrupt()) return false;
+  // A corrupt volume still has the writes, unless a user has deleted it.
+  const bool given_up = replica.corrupt() && replica.seen->process.disk_doomed;
+  if (shard.settings == nullptr || given_up) return false;
   const auto& names = shard.settings->diverged_replicas();
   return std::find(names.begin(), names.end(), replica.name) != names.end();
 }

@@ -54,7 +54,7 @@ bool PlanMember(const CollectionSpec& spec, const View& view, const Repairs& rep
                             replica->info->member() != member.member();
     const bool lost =
         replica != nullptr && replica->seen != nullptr && replica->seen->process.disk_lost;
-    if (!other_disk && !lost) continue;
+    if (!other_disk && (!lost || diverged(member))) continue;
     if (QuorumSurvives(leader, member.member()))
       return change(v1::ChangeMembersRequest::REMOVE, member.member(), member.name());
     steps->WaitFor(

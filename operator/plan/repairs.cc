@@ -110,7 +110,10 @@ std::string Replace(const CollectionSpec& spec, const ShardView& shard, const Fl
   const ReplicaView& replica = *flawed.replica;
   const Process& process = replica.seen->process;
   const v1::MemberInfo* member = MemberNamed(shard, replica.name);
-  if (IsDiverged(shard, replica)) return "its volume is kept, because it has diverged";
+  if (IsDiverged(shard, replica)) {
+    return "its volume is kept, because it has diverged: salvage the writes that only it has "
+           "(docs/operate/disaster-recovery.md#corruption), and then replace the volume";
+  }
   // PlanMembers removes a member that no longer votes.
   if (member != nullptr && (replica.info == nullptr || replica.info->member() != member->member()))
     return fmt::format("waiting to remove it from {}", shard.name);

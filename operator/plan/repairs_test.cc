@@ -205,6 +205,19 @@ TEST_F(RepairsTest, ADivergedReplicaIsNeverReplaced) {
   EXPECT_THAT(f_.Keys(), ::testing::Not(::testing::Contains(StartsWith("remove member"))));
 }
 
+TEST_F(RepairsTest, ADivergedReplicaThatCannotStartIsKeptUntilItsVolumeIsDeleted) {
+  f_.Settings().mutable_shards(0)->add_diverged_replicas(f_.Replica(0, 2));
+  f_.Settings().mutable_shards(0)->set_locked(true);
+  Exit(2);
+  Verified();
+  EXPECT_THAT(f_.Keys(), ::testing::Not(::testing::Contains(StartsWith("remove member"))));
+  RemoveLastMember();
+  EXPECT_THAT(f_.Keys(), ::testing::Not(::testing::Contains(StartsWith("replace disk"))));
+  EXPECT_THAT(Says("Damaged"), HasSubstr("because it has diverged"));
+  f_.Storage(0, 2).process.disk_doomed = true;
+  EXPECT_THAT(f_.Keys(), ::testing::Contains("replace disk of orders-shard-0-2"));
+}
+
 TEST_F(RepairsTest, ARemovedReplicaRejoinsIfTheLeaderTurnsOutToBeDamagedToo) {
   Damage(2);
   RemoveLastMember();
