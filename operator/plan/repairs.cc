@@ -104,6 +104,21 @@ std::string WhyVoterStays(const CollectionSpec& spec, const ShardView& shard,
                      shard.name, voter.name());
 }
 
+// The replica whose files are read through before another copy is given up. A leader of version
+// 0.3.0 cannot do that, so a newer voter stands in for it if there is one.
+const v1::InfoResponse& ReplicaToVerify(const ShardView& shard) {
+  if (shard.leader->has_integrity()) return *shard.leader;
+  for (const v1::MemberInfo& member : shard.leader->members()) {
+    const ReplicaView* voter = member.learner() ? nullptr : shard.Find(member.name());
+    if (voter != nullptr && voter->formed() && voter->info->member() == member.member() &&
+        voter->info->has_integrity() && voter->intact() && !IsDiverged(shard, *voter) &&
+        FlawOf(shard, *voter) == Flaw::kNone) {
+      return *voter->info;
+    }
+  }
+  return *shard.leader;
+}
+
 // Takes the next step for one replica of a shard with an intact leader. Returns what it is.
 std::string Replace(const CollectionSpec& spec, const ShardView& shard, const FlawedReplica& flawed,
                     SteadyTime now, Steps* steps, Repairs* repairs) {
@@ -123,8 +138,9 @@ std::string Replace(const CollectionSpec& spec, const ShardView& shard, const Fl
     if (std::string why = WhyVoterStays(spec, shard, *member); !why.empty()) return why;
   }
   const bool already_deleted = flawed.flaw == Flaw::kCorrupt && process.disk_doomed;
-  if (!already_deleted && !IsVerified(*shard.leader, now - flawed.since))
-    return AwaitVerification(*shard.leader, steps);
+  const v1::InfoResponse& source = ReplicaToVerify(shard);
+  if (!already_deleted && !IsVerified(source, now - flawed.since))
+    return AwaitVerification(source, steps);
   if (member != nullptr) {
     repairs->removals.try_emplace(shard.uid,
                                   ChangeMember{shard.uid, v1::ChangeMembersRequest::REMOVE,

@@ -149,9 +149,13 @@ TEST_F(RepairsTest, CorruptVolumesOutlastARecoveryUntilTheSurvivorIsVerified) {
   EXPECT_THAT(Says("Stalled"), HasSubstr("--salvage shard-0"));
 }
 
-TEST_F(RepairsTest, ALeaderOfVersion030IsNotAskedToVerify) {
+TEST_F(RepairsTest, ANewerVoterVerifiesInPlaceOfALeaderOfVersion030) {
   f_.Info(0).clear_integrity();
   Damage(2);
+  EXPECT_THAT(f_.Keys(), ElementsAre("verify orders-shard-0-1"));
+  IntegrityOf(1).mutable_finished();
+  EXPECT_THAT(f_.Keys(), Removes(2));
+  f_.Info(0, 1).clear_integrity();
   EXPECT_THAT(f_.Keys(), Removes(2));
 }
 
