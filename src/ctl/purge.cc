@@ -34,8 +34,7 @@ class PurgePass {
  public:
   PurgePass(Target& target, std::optional<std::uint64_t> routing_value, bool state_only)
       : target_(target) {
-    std::random_device random;
-    request_.set_purge(std::uint64_t{random()} << 32U | random());
+    Begin();
     request_.set_state_only(state_only);
     if (routing_value) request_.set_routing_value(*routing_value);
   }
@@ -57,11 +56,64 @@ class PurgePass {
           return settled_.contains(shard);
         })) {
       round.pending.clear();
+      RepeatIfBucketsMoved(&round);
     }
     return round;
   }
 
  private:
+  void Begin() {
+    std::random_device random;
+    request_.set_purge(std::uint64_t{random()} << 32U | random());
+    indexes_.clear();
+    settled_.clear();
+    buckets_.clear();
+  }
+
+  // A transfer can take a stored result to a shard that has already finished.
+  void RepeatIfBucketsMoved(PurgeRound* round) {
+    bool moved = false;
+    for (const std::string& shard : target_.Shards()) {
+      const Result<std::string> buckets = BucketsOf(shard);
+      if (!buckets.ok()) {
+        round->pending[shard] = "cannot list its buckets: " + buckets.status().message();
+      } else if (*buckets != buckets_[shard]) {
+        round->pending[shard] = "is waiting for its buckets to stop moving";
+        moved = true;
+      }
+    }
+    if (moved) Begin();
+  }
+
+  // The states and epochs of the shard's buckets that the purge concerns, for comparison.
+  Result<std::string> BucketsOf(const std::string& shard) {
+    ETALON_ASSIGN_OR_RETURN(const Replica* leader, target_.Leader(shard));
+    const std::uint64_t count = leader->info->modulus() >> leader->info->level();
+    std::string rows;
+    v1::BucketsInfoRequest request;
+    request.set_linearizable(true);
+    for (std::uint64_t next = 0; next < leader->info->modulus();) {
+      request.set_history_from(static_cast<std::uint32_t>(next));
+      Result<v1::BucketsInfoResponse> page = v1::BucketsInfoResponse();
+      ETALON_RETURN_IF_ERROR(target_.connections()->CallStorage(*leader, [&](auto& storage) {
+        page = storage.BucketsInfo(request, target_.timeout());
+        return page.status();
+      }));
+      for (const v1::BucketDetail& detail : page->buckets()) {
+        const v1::Row& row = detail.row();
+        const bool gone = row.status() == v1::BUCKET_NONE || row.status() == v1::BUCKET_SENT ||
+                          row.status() == v1::BUCKET_GARBAGE;
+        const bool concerned = !request_.has_routing_value() ||
+                               row.bucket() % count == request_.routing_value() % count;
+        if (concerned && !gone) rows += row.SerializeAsString();
+      }
+      // A version that does not page this way cannot purge either, and says so when it is asked.
+      if (page->next_bucket() <= next) break;
+      next = page->next_bucket();
+    }
+    return rows;
+  }
+
   Status PollReplica(const Replica& replica, PurgeRound* round) {
     if (!replica.info) {
       round->pending[replica.name] =
@@ -106,6 +158,10 @@ class PurgePass {
     request.set_shard(replica.info->shard());
     ETALON_ASSIGN_OR_RETURN(const std::uint64_t index, IndexOf(replica.shard));
     request.set_min_index(index);
+    if (request_.state_only() && !buckets_.contains(replica.shard)) {
+      ETALON_ASSIGN_OR_RETURN(std::string buckets, BucketsOf(replica.shard));
+      buckets_[replica.shard] = std::move(buckets);
+    }
     Result<v1::PurgeResponse> response = v1::PurgeResponse();
     ETALON_RETURN_IF_ERROR(target_.connections()->CallStorage(replica, [&](auto& storage) {
       response = storage.Purge(request, target_.timeout());
@@ -131,6 +187,7 @@ class PurgePass {
   Target& target_;
   v1::PurgeRequest request_;
   std::map<std::string, std::uint64_t> indexes_;        // By shard.
+  std::map<std::string, std::string> buckets_;          // Of each shard before it was first asked.
   std::set<std::string> settled_;                       // Shards in which a replica has finished.
   std::set<std::pair<std::string, std::string>> seen_;  // What each replica has waited for.
 };
