@@ -130,7 +130,9 @@ Outcome RunJumps(SimWorld& world) {
   if (confirmed && !RaiseAllShards(cluster)) return Failed("the format is not raised");
   SetAllClocks(cluster, {}, restart, client_too);
   if (confirmed) {
-    if (!run.For(std::chrono::seconds(3))) return run.Result("");
+    // The last clock is corrected after 2 s, and a leader trusts a router's earlier reading for
+    // another 2 s and a ping.
+    if (!run.For(std::chrono::seconds(6))) return run.Result("");
     sessions.Forget();
     if (!SetShardsBack(cluster, run)) return run.Result("");
   }
