@@ -160,7 +160,11 @@ Status CheckBackupRecord(const ChunkRecord& record, SpaceId space, const TtlSpac
   }
   if (ttl_spaces == nullptr || !ttl_spaces->contains(space)) return OkStatus();
   const Result<store::ExpiringValue> value = store::DecodeExpiringValue(record.value);
-  if (value.ok() && value->expires_at_millis <= kMaxExpiryMillis) return OkStatus();
+  // A backup has no periods, and replicas of version 0.3.0 reject a value with one.
+  if (value.ok() && value->expires_at_millis <= kMaxExpiryMillis &&
+      !store::MayHavePeriod(record.value)) {
+    return OkStatus();
+  }
   return InvalidArgument("a record of the backup has no expiry, but its space has a TTL");
 }
 

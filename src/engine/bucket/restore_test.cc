@@ -275,6 +275,8 @@ TEST(Restore, ASpaceWithATtlTakesOnlyValuesOfSuchASpace) {
   for (const char* value : {"", "short", "a longer text"}) {
     EXPECT_EQ(shard.Do(load(value)).code(), Code::kInvalidArgument) << value;
   }
+  const std::string with_period = store::EncodeExpiringValue({"v", 1, 2});
+  EXPECT_EQ(shard.Do(load(with_period)).code(), Code::kInvalidArgument);
   EXPECT_TRUE(shard.Do(load(stored)).ok());
 
   form.mutable_topology()->mutable_spaces(0)->clear_default_ttl_millis();
