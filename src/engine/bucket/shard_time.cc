@@ -223,9 +223,10 @@ void ShardTime::Import(const v1::Chunk& chunk) {
     Raise(time);
     return RaiseFloor(FromUnixMicros(chunk.expiry_floor_micros()));
   }
-  // The target serves nothing of the bucket before the last chunk.
-  if (!chunk.last()) return;
+  // The IDs in a chunk age from now on, and what they have left counts from the source's time.
   RaiseBeyond(time, Micros::zero());
+  // The target serves nothing of the bucket before the last chunk.
+  if (!chunk.last()) return FollowWallClocks();
   RaiseFloor(FromUnixMicros(chunk.expiry_floor_micros()));
   const v1::TimeState& source = chunk.time();
   DoubtFirstTimeAfter(WithoutLaterJumps(time, source));

@@ -366,6 +366,22 @@ TEST_F(ShardTimeTest, ARestoreFencesADistantExpiryInsteadOfRaisingTheTime) {
       time.Admit(Insert(1, status.hint().number.value_or(0) + kMinute).request(), true).ok());
 }
 
+TEST_F(ShardTimeTest, IdsThatArriveBeforeTheLastChunkAgeFromTheTimeOfTheSource) {
+  v1::Chunk chunk;
+  a_.sm->time().Export(&chunk);
+  for (const std::uint64_t bound : {true_time_, true_time_ - kMinute}) {
+    v1::StateHeader header;
+    header.set_version(kTimeCorrectionFormat);
+    ShardTime target(header);
+    v1::LogEntry entry;
+    entry.set_collection_time_micros((true_time_ - kMinute) * 1000);
+    entry.set_wall_time_micros(bound * 1000);
+    target.Advance(entry);
+    target.Import(chunk);
+    EXPECT_EQ(UnixMillis(target.now()), bound);
+  }
+}
+
 TEST_F(ShardTimeTest, Format6KeepsAJumpAndStoresNothingNew) {
   Shard old(Form(kMutateFormat));
   SetClocks(old, kJump);
