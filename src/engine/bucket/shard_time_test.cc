@@ -382,6 +382,17 @@ TEST_F(ShardTimeTest, IdsThatArriveBeforeTheLastChunkAgeFromTheTimeOfTheSource) 
   }
 }
 
+TEST_F(ShardTimeTest, ALateCorrectionCanStillBeWithdrawn) {
+  true_time_ += kJump;
+  SetClocks(a_, 0);
+  Write("login", Ttl(kHour));
+  Run(12 * kMinute - 10'000);
+  SetClocks(a_, -kJump);
+  Run(20'000);
+  SetClocks(a_, 0);
+  EXPECT_EQ(Left(a_, "login"), 48 * kMinute - 10'000);
+}
+
 TEST_F(ShardTimeTest, Format6KeepsAJumpAndStoresNothingNew) {
   Shard old(Form(kMutateFormat));
   SetClocks(old, kJump);

@@ -73,6 +73,8 @@ bool TtlPeriods::CorrectTo(UnixTime time) {
     const auto error =
         std::chrono::floor<std::chrono::milliseconds>(TimeOf(period, header_) - time);
     if (error - std::chrono::milliseconds(period.correction_millis()) <= kToleratedSkew) continue;
+    // It begins again, so that there is as much time to withdraw a late correction as an early one.
+    Anchor(period, UnixMicros(TimeOf(period, header_)));
     period.set_correction_millis(static_cast<std::uint64_t>(error.count()));
     corrected = true;
   }
@@ -111,7 +113,9 @@ void TtlPeriods::Adopt(const v1::TtlPeriod& period) {
   const bool is_new = known == periods_.end();
   v1::TtlPeriod& own = is_new ? Begin(period.id(), period.time_micros()) : *known;
   if (is_new) own.set_confirmed(period.confirmed());
-  own.set_correction_millis(std::max(own.correction_millis(), period.correction_millis()));
+  if (period.correction_millis() <= own.correction_millis()) return;
+  if (!own.confirmed()) Anchor(own, UnixMicros(TimeOf(own, header_)));
+  own.set_correction_millis(period.correction_millis());
 }
 
 }  // namespace etalon::bucket
