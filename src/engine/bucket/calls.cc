@@ -85,6 +85,14 @@ Result<std::string> ReportPrevious(const Txn& txn, Records& records) {
   return result.SerializeAsString();
 }
 
+// Makes the transaction begin by deleting these records.
+void DeleteFirst(const std::vector<Mutation>& deletes, Txn* txn) {
+  txn->mutations.insert(txn->mutations.begin(), deletes.begin(), deletes.end());
+  for (Txn::RangeDelete& range : txn->ranges) range.before += deletes.size();
+  for (Txn::ExpiringPut& put : txn->expiring) put.mutation += deletes.size();
+  for (Txn::Report& report : txn->reports) report.mutation += deletes.size();
+}
+
 // Adds the expiry to each value for a space with a TTL. Returns those that are not 0.
 Result<std::vector<std::uint64_t>> AddExpiries(TtlOrigin origin, Records& records, Txn* txn) {
   std::vector<std::uint64_t> expiries;
@@ -158,7 +166,9 @@ Result<CallOutcome> Calls::Evaluate(RoutingValue routing_value, TtlOrigin origin
   ETALON_RETURN_IF_ERROR(records.Resolve(&txn->mutations));
   if (state_.header().version() >= kTimeCorrectionFormat) {
     // If the time went back, they would return and hide what this call writes or deletes.
-    for (const std::string& key : records.expired_matches()) Remove(routing_value, key);
+    std::vector<Mutation> deletes;
+    for (const std::string& key : records.expired_matches()) deletes.push_back({key, std::nullopt});
+    DeleteFirst(deletes, txn);
   }
   for (const std::uint64_t expiry : expiries) {
     changes_.Tell({.kind = Event::Kind::kExpiring,

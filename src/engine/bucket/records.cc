@@ -83,6 +83,8 @@ Result<std::optional<LiveRecord>> Records::Get(const std::string& key) {
 }
 
 Status Records::Resolve(std::vector<Mutation>* mutations) {
+  // The caller deletes these, so they must not include records that it has only read.
+  expired_matches_.clear();
   const auto keyed = [](const Mutation& mutation) { return store::HasShardingKey(mutation.key); };
   if (std::all_of(mutations->begin(), mutations->end(), keyed)) return OkStatus();
   if (!scope_.keyed && std::none_of(mutations->begin(), mutations->end(), keyed)) {

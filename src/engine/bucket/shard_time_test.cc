@@ -1,6 +1,8 @@
 // Jumps of the collection time, and the ways back.
 #include "engine/bucket/shard_time.h"
 
+#include <google/protobuf/text_format.h>
+
 #include <cstdint>
 #include <string>
 
@@ -391,6 +393,29 @@ TEST_F(ShardTimeTest, ALateCorrectionCanStillBeWithdrawn) {
   Run(20'000);
   SetClocks(a_, 0);
   EXPECT_EQ(Left(a_, "login"), 48 * kMinute - 10'000);
+}
+
+TEST_F(ShardTimeTest, AKeylessCallThatDoesNotChangeAHiddenRecordKeepsIt) {
+  ASSERT_TRUE(a_.Do(By(kPlumless, Put("k", Ttl(kHour)))).status.ok());
+  SetClocks(a_, kJump);
+  v1::TxnArgs test;
+  ASSERT_TRUE(google::protobuf::TextFormat::ParseFromString(
+      "conditions { space: 'orders' key: 'k' kind: ABSENT } "
+      "mutations { space: 'orders' key: 'other' put: 'v' }",
+      &test));
+  ASSERT_EQ(a_.Do(TxnCall(HashOf(kPlumless), test)).status.ToString(), "OK");
+
+  v1::MutateArgs args;
+  ASSERT_TRUE(google::protobuf::TextFormat::ParseFromString(
+      "changes { space: 'orders' key: 'k' delete: true previous: PREVIOUS_VALUE }", &args));
+  v1::Call aborted;
+  aborted.set_routing_value(HashOf(kPlumless));
+  aborted.set_function("mutate");
+  aborted.set_args(args.SerializeAsString());
+  aborted.set_max_result_bytes(1);
+  ASSERT_EQ(a_.Do(aborted).status.reason(), Reason::kTooLarge);
+  SetClocks(a_, 0);
+  EXPECT_EQ(Lookup(a_, kPlumless, "k"), "v");
 }
 
 TEST_F(ShardTimeTest, Format6KeepsAJumpAndStoresNothingNew) {
