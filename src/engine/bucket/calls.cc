@@ -146,16 +146,24 @@ Result<std::optional<CallOutcome>> FirstOutcome(const v1::Call& call, std::uint3
 }
 
 Result<CallOutcome> Calls::Evaluate(RoutingValue routing_value, TtlOrigin origin, Txn* txn) {
-  Records records(RecordScope::Of(state_, routing_value), {store_, store::ReadMode::kBlocking},
-                  &changes_);
+  RecordScope scope = RecordScope::Of(state_, routing_value);
+  const StoreView view{store_, store::ReadMode::kBlocking};
+  Records records(scope, view, &changes_);
   for (std::size_t i = 0; i < txn->conditions.size(); ++i) {
     const Txn::Condition& condition = txn->conditions[i];
     ETALON_ASSIGN_OR_RETURN(const std::optional<LiveRecord> record, records.Get(condition.key));
     if (!Holds(condition, record)) return CallOutcome{ConditionFailure(txn->failure, i), {}};
   }
+  // A keyless record that only a jump hides would return if the jump is undone.
+  std::optional<Records> confirmed;
+  if (!txn->ranges.empty() && state_.time().Confirmed() < scope.expiry.settled) {
+    scope.expiry.settled = scope.expiry.current = state_.time().Confirmed();
+    confirmed.emplace(std::move(scope), view, &changes_);
+  }
   for (const Txn::RangeDelete& range : txn->ranges) {
     if (!range.keyless) continue;
-    ETALON_ASSIGN_OR_RETURN(const bool found, records.MayHaveKeyless(*range.keyless));
+    ETALON_ASSIGN_OR_RETURN(const bool found,
+                            (confirmed ? *confirmed : records).MayHaveKeyless(*range.keyless));
     if (found) return KeylessInRange(range.value);
   }
   CallOutcome outcome;

@@ -418,6 +418,28 @@ TEST_F(ShardTimeTest, AKeylessCallThatDoesNotChangeAHiddenRecordKeepsIt) {
   EXPECT_EQ(Lookup(a_, kPlumless, "k"), "v");
 }
 
+TEST_F(ShardTimeTest, AHiddenKeylessRecordDoesNotOutliveARangeDelete) {
+  v1::Call call = Put("k", Ttl(kHour));
+  call.set_routing_value(HashOf(kPlumless));
+  ASSERT_TRUE(a_.Do(call).status.ok());
+  v1::MutateArgs args;
+  args.add_changes()->set_delete_all(true);
+  call.set_args(args.SerializeAsString());
+  SetClocks(a_, kJump);
+  EXPECT_EQ(a_.Do(By(kPlumless, call)).status.reason(), Reason::kAmbiguousKey);
+  SetClocks(a_, 0);
+  EXPECT_EQ(Lookup(a_, kPlumless, "k"), "v");
+
+  SetClocks(a_, kJump);
+  v1::Effects effects;
+  *effects.mutable_changes() = args.changes();
+  call.set_function(std::string(kEffectsFunction));
+  call.set_args(effects.SerializeAsString());
+  ASSERT_EQ(a_.Do(By(kPlumless, call)).status.ToString(), "OK");
+  SetClocks(a_, 0);
+  EXPECT_EQ(Lookup(a_, kPlumless, "k"), "absent");
+}
+
 TEST_F(ShardTimeTest, Format6KeepsAJumpAndStoresNothingNew) {
   Shard old(Form(kMutateFormat));
   SetClocks(old, kJump);

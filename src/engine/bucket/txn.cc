@@ -275,8 +275,14 @@ class Compiler {
                          suffixes);
     };
     txn_.ranges.push_back({txn_.mutations.size(), owner.value, keys_of(owner.sharding_key), {}});
-    // A function has looked for keyless records itself.
-    if (owner.sharding_key && !txn_.effects) txn_.ranges.back().keyless = keys_of(std::nullopt);
+    if (!owner.sharding_key) return OkStatus();
+    if (!txn_.effects) {
+      txn_.ranges.back().keyless = keys_of(std::nullopt);
+    } else if (state_.header().version() >= kTimeCorrectionFormat &&
+               state_.MayHold(state_.BaseBucketAt(owner.value), RecordKind::kKeyless)) {
+      // The function has found only expired keyless records. They would return if time went back.
+      txn_.ranges.push_back({txn_.mutations.size(), owner.value, keys_of(std::nullopt), {}});
+    }
     return OkStatus();
   }
 
