@@ -28,6 +28,11 @@ UnixTime WithoutLaterJumps(UnixTime time, const v1::TimeState& state) {
   return time;
 }
 
+UnixTime WithoutJumps(UnixTime time, const v1::TimeState& state) {
+  for (const v1::TimeJump& jump : state.jumps()) time -= SizeOf(jump);
+  return time;
+}
+
 // For a state that has not noted expiries, the bound that CheckExpiry has enforced.
 void AddAllExpiriesUpTo(UnixTime time, UnixTime floor, TimeRanges* ranges) {
   AddTimeRange(0, UnixMillis(std::max(time, floor) + kMaxExpiryAhead), ranges);
@@ -39,11 +44,7 @@ void AddAllExpiriesUpTo(UnixTime time, UnixTime floor, TimeRanges* ranges) {
 
 UnixTime ShardTime::Confirmed() const { return WithoutLaterJumps(now(), state()); }
 
-UnixTime ShardTime::Lowest() const {
-  UnixTime time = now();
-  for (const v1::TimeJump& jump : state().jumps()) time -= SizeOf(jump);
-  return time;
-}
+UnixTime ShardTime::Lowest() const { return WithoutJumps(now(), state()); }
 
 // Clocks that are far behind even the time before all jumps are wrong in another way.
 bool ShardTime::CanUndo(UnixTime time, UnixTime wall) const {
@@ -230,6 +231,13 @@ void ShardTime::Import(const v1::Chunk& chunk) {
   RaiseFloor(FromUnixMicros(chunk.expiry_floor_micros()));
   const v1::TimeState& source = chunk.time();
   DoubtFirstTimeAfter(WithoutLaterJumps(time, source));
+  // What has expired for good at the source must not return because this shard is new.
+  const Micros certain = std::min(WithoutJumps(time, source), wall_) - Lowest();
+  if (!state().jumps().empty() && state().jumps(0).first() && certain > Micros::zero()) {
+    v1::TimeJump& first = *header_.mutable_time()->mutable_jumps(0);
+    Resize(first, SizeOf(first) - std::min(certain, SizeOf(first)));
+    if (SizeOf(first) <= kToleratedSkew) CloseJump(0);
+  }
   // All of the source's IDs are safe at the time that this shard has now, and perhaps at no other.
   TimeRanges* const expiries = CurrentExpiries();
   if (!chunk.has_time()) AddAllExpiriesUpTo(time, floor(), expiries);

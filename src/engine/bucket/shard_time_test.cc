@@ -440,6 +440,17 @@ TEST_F(ShardTimeTest, AHiddenKeylessRecordDoesNotOutliveARangeDelete) {
   EXPECT_EQ(Lookup(a_, kPlumless, "k"), "absent");
 }
 
+TEST_F(ShardTimeTest, ANewShardDoesNotGoBackBehindTheConfirmedTimeOfItsSource) {
+  Write("login", Ttl(kMinute));
+  Run(2 * kMinute);
+  Shard b(Form(kMaxFormat, kB));
+  SetClocks(b, 0);
+  ASSERT_NO_FATAL_FAILURE(MoveTo(b));
+  SetClocks(b, -5 * kMinute);
+  EXPECT_EQ(Ahead(b), 0U);
+  EXPECT_EQ(Left(b, "login"), 0U);
+}
+
 TEST_F(ShardTimeTest, Format6KeepsAJumpAndStoresNothingNew) {
   Shard old(Form(kMutateFormat));
   SetClocks(old, kJump);
