@@ -383,14 +383,14 @@ TEST_F(OperatorTest, AnUpgradeRaisesTheFormatAfterTheLastOldPodHasEnded) {
   kube.Make("orders", spec);
   ASSERT_TRUE(kube.UntilReady("orders", minutes(5))) << kube.Condition("orders", "Ready");
   EXPECT_THAT(Formats(), ElementsAre(1u));
-  kube.Change("orders", {{"spec", {{"version", "0.3.1"}}}});
+  kube.Change("orders", {{"spec", {{"version", "0.4.1"}}}});
   const auto recorded = [&] {
     return !Get(kube::kConfigMaps, controller::RecordName("orders", "format", kMaxFormat))
                 .is_null();
   };
   ASSERT_TRUE(world.RunUntil(recorded, minutes(10))) << kube.Condition("orders", "Ready");
   for (const auto& [key, pod] : kube.server.All(kube::kPods))
-    EXPECT_THAT((*pod)["spec"]["containers"][0]["image"].dump(), HasSubstr(":0.3.1")) << key.name;
+    EXPECT_THAT((*pod)["spec"]["containers"][0]["image"].dump(), HasSubstr(":0.4.1")) << key.name;
   ASSERT_TRUE(kube.UntilReady("orders", minutes(5))) << kube.Condition("orders", "Ready");
   EXPECT_EQ(kube.Object("orders")["status"]["format"], kMaxFormat);
 }

@@ -356,7 +356,7 @@ TEST_F(SharedClusterTest, NewPodDefaultsWaitForTheNextVersion) {
   }
   EXPECT_THAT(Get(kube::kPods, "orders-shard-0-0").dump(), Not(HasSubstr("ETALON_READINESS")));
   kube.StartOperator();
-  Set("/version", "0.3.1");
+  Set("/version", "0.4.1");
   ASSERT_TRUE(BecomesReady());
   EXPECT_THAT(Get(kube::kPods, "orders-shard-0-0").dump(), HasSubstr("ETALON_READINESS"));
 }
@@ -365,7 +365,7 @@ TEST_F(SharedClusterTest, AVersionThatChangesWithTheOperatorGetsTheNewPodDefault
   ASSERT_TRUE(Start(Spec(1, 3)));
   kube.KillOperator();
   ASSERT_NO_FATAL_FAILURE(MakeAsReleased());
-  Set("/version", "0.3.1");
+  Set("/version", "0.4.1");
   kube.StartOperator();
   ASSERT_TRUE(BecomesReady());
   EXPECT_THAT(Get(kube::kPods, "orders-shard-0-0").dump(), HasSubstr("ETALON_READINESS"));

@@ -213,11 +213,11 @@ TEST_F(VolumesTest, AResizeThatNeverHappensStallsAndCanBeRetriedSmaller) {
 TEST_F(VolumesTest, AnotherStorageClassAppliesToReplacementsAndBlocksNoUpgrade) {
   ASSERT_TRUE(Start(Spec(1, 3)));
   Set("/storage/dataVolumeClaim/storageClassName", "fast");
-  Set("/version", "0.3.1");
+  Set("/version", "0.4.1");
   EXPECT_TRUE(Says("Stalled", "instead of \"fast\""));
   world.RunFor(minutes(1));
   for (const auto& [key, pod] : kube.server.All(kube::kPods))
-    EXPECT_THAT(pod->dump(), ::testing::HasSubstr(":0.3.1")) << key.name;
+    EXPECT_THAT(pod->dump(), ::testing::HasSubstr(":0.4.1")) << key.name;
   for (const auto& [claim, uid] : Volumes()) {
     (void)kube.server.Delete(kube::kClaims, {"shop", claim});
     EXPECT_TRUE(Says("Ready", claim + " is being deleted"));
