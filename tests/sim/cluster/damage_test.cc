@@ -174,7 +174,8 @@ TEST_F(DamagedShard, TheOnlyReplicaSaysWhyItIsStuck) {
   Spoil(leader_, store::DataRange());
   cluster_->Restart(leader_);
   world_.RunFor(std::chrono::seconds(10));
-  EXPECT_THAT(Get("b").message(), ::testing::HasSubstr(leader_ + " cannot read its disk"));
+  EXPECT_FALSE(Get("b").ok());
+  EXPECT_THAT(Info(leader_).DebugString(), ::testing::HasSubstr(leader_ + " cannot apply its log"));
   disks_.Of(leader_)->Clear();
   world_.RunFor(std::chrono::seconds(10));
   EXPECT_EQ(Write("update", "b").ToString(), "OK");

@@ -103,11 +103,15 @@ TEST_F(CheckpointerTest, RetriesOnAnUnhealthyStoreAndLogsEachErrorOnce) {
   EXPECT_TRUE(fatal_.ok());
 }
 
-TEST_F(CheckpointerTest, DataLossIsFatalAndReachesTheCaller) {
+TEST_F(CheckpointerTest, AFailedSyncIsFatalButDamageOnlyReachesTheCaller) {
   Status result;
   checkpointer_.Begin(LogIndex(6), [&](Status status) { result = std::move(status); });
   store_.Finish(DataLoss("bad block"));
-  EXPECT_EQ(result.code(), Code::kDataLoss);
+  EXPECT_EQ(result.reason(), Reason::kCorrupt);
+  EXPECT_TRUE(fatal_.ok());
+  checkpointer_.Begin(LogIndex(6), [&](Status status) { result = std::move(status); });
+  store_.Finish(DataLoss("failed sync", Reason::kNone));
+  EXPECT_EQ(result.message(), "failed sync");
   EXPECT_EQ(fatal_.code(), Code::kDataLoss);
 }
 

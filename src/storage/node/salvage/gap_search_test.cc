@@ -22,7 +22,7 @@ std::string SearchUpTo(std::string cursor, const std::string& bound) {
 
 TEST(GapSearch, ReachesExactlyTheLastReadableEnd) {
   using namespace std::string_literals;
-  const std::string keys[] = {""s,   "\0"s,   "\0state"s,       "\1"s,    "\1\0\0\0"s,
+  const std::string keys[] = {""s,    "\0"s,    "\0state"s,         "\1"s,  "\1\0\0\0"s,
                               "\1a"s, "\1a\0"s, "\1a\xff\xff\xff"s, "\1b"s, "\1customer-17"s};
   for (const std::string& cursor : keys) {
     for (const std::string& bound : keys) {
