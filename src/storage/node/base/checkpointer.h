@@ -31,7 +31,7 @@ class Checkpointer {
   // busy replica only if the others checkpoint at other times.
   static Duration StaggeredInterval(Duration interval, MemberId member);
 
-  // `fatal` is called when a checkpoint fails with DATA_LOSS. Other failures are logged.
+  // `fatal` is called for a DATA_LOSS other than CORRUPT. Other failures are logged.
   Checkpointer(const Clock& clock, Logger& log, Limits limits,
                UniqueFunction<void(const Status&)> fatal);
 
