@@ -1,6 +1,7 @@
 // etalon-storage: one replica of one shard.
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <array>
 #include <cstdio>
 #include <filesystem>
@@ -283,6 +284,8 @@ int main(int argc, char** argv) {
       app.add_option("--name", flags.node.replica, "Name of the replica, e.g. orders-shard-0-1"),
       app.add_option("--shard-uid", flags.shard, "UID of the shard, hexadecimal"),
       app.add_option("--collection", flags.collection, "ID of the collection, hexadecimal")};
+  const bool salvages = std::count(argv, argv + argc, std::string_view("--salvage")) != 0;
+  for (CLI::Option* option : identity) option->required(!salvages);
   app.add_option("--data", flags.data, "Data directory; created if it does not exist")->required();
   app.add_flag("--salvage", flags.salvage,
                "Only read the data directory, for etalonctl --salvage. The name, the shard and the "
@@ -346,9 +349,6 @@ int main(int argc, char** argv) {
   rpc::AddSecurityFlags(app, &flags.security, &flags.server.connections);
   try {
     app.parse(argc, argv);
-    for (const CLI::Option* option : identity) {
-      if (option->empty() && !flags.salvage) throw CLI::RequiredError(option->get_name());
-    }
   } catch (const CLI::ParseError& e) {
     return app.exit(e) == 0 ? 0 : rpc::kExitUsage;
   }
