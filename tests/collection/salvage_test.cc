@@ -137,9 +137,10 @@ class Salvage : public Disaster {
     const std::string before = RunShell(list).text;
     const std::string log = scratch_.path() + "/offline.log";
     std::filesystem::remove(log);
+    const std::string program = ETALON_BIN_DIR "/etalon-storage";
     const controller::ProcessId process =
-        controller::Spawn({.command = {ETALON_BIN_DIR "/etalon-storage", "--salvage", "--data",
-                                       disk, "--topology", collection_->dir() + "/topology-2.json"},
+        controller::Spawn({.command = {program, "--salvage", "--data", disk, "--topology",
+                                       collection_->dir() + "/topology-2.json"},
                            .log_path = log,
                            .die_with_parent = true})
             .value();

@@ -33,6 +33,7 @@ extern "C" int clock_gettime(clockid_t clock, timespec* time) noexcept {
     return result;
   }
   std::time_t seconds = 0;
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): no program changes its environment.
   if (const char* path = std::getenv("ETALON_CLOCK_ERROR")) std::ifstream(path) >> seconds;
   time->tv_sec += seconds;
   return result;

@@ -56,7 +56,7 @@ void Sessions::WriteOne() {
   v1::Expiry expiry;
   switch (random.Below(4)) {
     case 0:
-      return Renew(std::move(session));
+      return Renew(session);
     case 1:
       session.latest = now;
       expiry.set_at_millis(UnixMillis(now + ttl));
@@ -68,7 +68,7 @@ void Sessions::WriteOne() {
 }
 
 // A function gives the TTL to a record that has none.
-void Sessions::Renew(Session session) {
+void Sessions::Renew(const Session& session) {
   v1::Expiry never;
   never.set_never(true);
   ++in_flight_;

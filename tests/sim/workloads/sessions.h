@@ -45,7 +45,7 @@ class Sessions final : public Workload {
 
   UnixTime TrueTime() const;
   void WriteOne();
-  void Renew(Session session);
+  void Renew(const Session& session);
   // Keeps the session if the write is acknowledged with this result.
   void Send(Session session, const std::string& function, const std::string& args,
             const std::string& result);
