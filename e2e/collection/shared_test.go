@@ -133,7 +133,7 @@ func TestRepair(t *testing.T) {
 	o.patch(`{"spec": {"rebalancing": {"maxSendingPerShard": 5}}}`)
 	o.ready()
 
-	for _, object := range []string{"configmap/orders-identity", "configmap/orders-topology", "configmap/orders-format-0000000006",
+	for _, object := range []string{"configmap/orders-identity", "configmap/orders-topology", "configmap/orders-format-0000000007",
 		"service/orders", "service/orders-storages", "pdb/orders-router", "serviceaccount/orders", "statefulset/orders-shard-0",
 		"deployment/orders-router"} {
 		o.kubectl("delete", object, "--wait=false")
