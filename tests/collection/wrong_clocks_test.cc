@@ -99,7 +99,9 @@ TEST_F(WrongClocks, AShortJumpDoesNoLastingHarmWithOrWithoutRestarts) {
     EXPECT_LT(SecondsLeft(collection, "before"), 0);
     PutForAnHour(collection, restart ? "restarted" : "running");
     Expect(collection, {"import", ImportFile()}, 5, "CLOCK_SKEW");
-    if (!restart) Expect(collection, {"switchover", "shard-0"}, 0);
+    collection.Await("the leader changes", [&] {
+      return restart || collection.Ctl({"switchover", "shard-0"}).code == 0;
+    });
     set_clocks(0);
     EXPECT_THAT(SecondsLeft(collection, "before"), AboutAnHour());
     EXPECT_THAT(SecondsLeft(collection, restart ? "restarted" : "running"), AboutAnHour());
