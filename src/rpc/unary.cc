@@ -1,5 +1,7 @@
 #include "rpc/unary.h"
 
+#include <grpc/support/time.h>
+
 #include <algorithm>
 
 #include "rpc/status_mapping.h"
@@ -37,8 +39,10 @@ void UnaryCall::Start(std::shared_ptr<Endpoint> endpoint, std::unique_ptr<Incomi
 void UnaryCall::AwaitRequest() {
   if (read_) return;
   Hold();
-  request_alarm_.emplace().Set(
-      queue(), std::chrono::system_clock::now() + endpoint_->limits().request_wait, overdue_.tag());
+  // A time span is independent of the wall clock, which may jump.
+  const auto wait = std::chrono::ceil<std::chrono::milliseconds>(endpoint_->limits().request_wait);
+  request_alarm_.emplace().Set(queue(), gpr_time_from_millis(wait.count(), GPR_TIMESPAN),
+                               overdue_.tag());
 }
 
 void UnaryCall::Overdue(bool in_time) {
