@@ -73,7 +73,7 @@ class ApplyQueue {
   void SetHalted(bool halted) { halted_ = halted; }
   void SetPaused(bool paused) { paused_ = paused; }
   bool paused() const { return paused_; }
-  // One of the three above keeps the replica from applying its log.
+  // A failed read, a halt or a pause keeps the replica from applying its log.
   bool suspended() const { return paused_ || halted_ || backoff_ticks_ != 0; }
   bool runnable() const {
     return !empty() && !waiting_since_ && !paused_ && !halted_ && retry_ticks_ == 0;

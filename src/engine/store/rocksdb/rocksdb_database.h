@@ -29,8 +29,8 @@ struct Database {
   // table again for each read of its key range.
   bool lacks_tables = false;
 
-  // Damage that was met once stands until ForgetDamage, whoever met it: a retry may find a copy of
-  // the block in memory.
+  // Damage from any read stays recorded until ForgetDamage, because a retry may find a copy of the
+  // block in memory.
   Status Convert(const rocksdb::Status& status) const;
   Status Damage() const;
   bool damaged() const { return damaged_; }

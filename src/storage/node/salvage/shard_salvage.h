@@ -23,7 +23,7 @@ class ShardSalvage {
   LogIndex LimitTrim(LogIndex up_to) const {
     return std::min(up_to, source_.NeedsLogAfter().value_or(up_to));
   }
-  // Whether the message is for this shard, and its sender is not known to be somebody else.
+  // Whether the message is for this shard, and its sender is not a known impostor.
   bool Admit(const NodeName& from, const v1::SalvageMessage& message) const;
   // The message is admitted and has a request.
   void OnRequest(const NodeName& from, const v1::SalvageMessage& message);
