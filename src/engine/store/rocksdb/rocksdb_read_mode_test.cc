@@ -33,6 +33,13 @@ class ReadModeTest : public RocksDbStoreTest {
     ASSERT_TRUE(CompactIntoTables(dir(), 128U << 10).ok());
     ASSERT_TRUE(Reopen().ok());
   }
+  // A compaction would drop tombstones, and replace cached blocks with ones that are not.
+  void KeepTables() {
+    RocksDbOptions options = harness_.SmallOptions();
+    options.auto_compactions = false;
+    options.idle_after = Duration::zero();
+    ASSERT_TRUE(ReopenWith(options).ok());
+  }
   // Reads up to 20 records, and returns whether it could. What it reads must be right.
   bool ScanFrom(const std::string& key, ReadMode mode) {
     const auto it = store_->NewSnapshot()->Iterate(key, "", mode);
@@ -56,7 +63,7 @@ TEST_F(ReadModeTest, ACachedReadIsRightOrWouldBlockAndTouchesNoFile) {
   Fill(2);
   Fill(3);
   // A stale record would come from a deeper level whose block is cached.
-  ASSERT_TRUE(ReopenWith(harness_.SmallOptions()).ok());
+  KeepTables();
   Random random(3);
   int served = 0;
   int blocked = 0;
@@ -82,9 +89,7 @@ TEST_F(ReadModeTest, ACachedReadIsRightOrWouldBlockAndTouchesNoFile) {
 }
 
 TEST_F(ReadModeTest, ACachedScanDoesNotStepOverVeryManyDeletedKeys) {
-  RocksDbOptions options = harness_.SmallOptions();
-  options.idle_after = Duration::zero();  // The tombstones must stay.
-  ASSERT_TRUE(ReopenWith(options).ok());
+  KeepTables();
   Fill(1, 0);
   Batch batch;
   for (std::size_t i = 0; i <= 2 * kMaxCachedSkips; ++i) batch.Delete(KeyAt(i));
@@ -109,7 +114,7 @@ TEST_F(ReadModeTest, ACachedScanDoesNotStepOverVeryManyDeletedKeys) {
 
 TEST_F(ReadModeTest, ABulkScanReadsAheadAndLeavesHotBlocksCached) {
   Fill(1);
-  ASSERT_TRUE(ReopenWith(harness_.SmallOptions()).ok());
+  KeepTables();
   for (int twice = 0; twice < 2; ++twice) ASSERT_TRUE(ScanFrom(KeyAt(7), ReadMode::kBlocking));
   const std::uint64_t accesses = FaultyFs::TableAccesses();
   int records = 0;
@@ -125,7 +130,7 @@ TEST_F(ReadModeTest, ABulkScanReadsAheadAndLeavesHotBlocksCached) {
 #ifdef ETALON_CACHE_DROPS_BULK_READS
 TEST_F(ReadModeTest, ABulkReadLeavesNoDataInTheCache) {
   Fill(1);
-  ASSERT_TRUE(ReopenWith(harness_.SmallOptions()).ok());
+  KeepTables();
   ASSERT_TRUE(ScanFrom(KeyAt(7), ReadMode::kBulk));
   EXPECT_FALSE(ScanFrom(KeyAt(7), ReadMode::kCached));
   ASSERT_TRUE(ScanFrom(KeyAt(7), ReadMode::kBlocking));
