@@ -50,19 +50,6 @@ std::map<std::uint64_t, std::string> VotersOf(const SalvageReplica& replica) {
   return voters;
 }
 
-// A salvage reads only the buckets that the shard serves, but another copy can have writes that
-// exist nowhere else. Only a leader knows whether a transfer is held, so every incoming one counts.
-std::string DescribeUnservedBuckets(const std::vector<SalvageReplica>& replicas) {
-  const SalvageReplica& newest = *std::ranges::max_element(replicas, {}, [](const auto& replica) {
-    return std::pair(replica.info.has_buckets(), replica.info.applied_index());
-  });
-  const v1::BucketCounts& counts = newest.info.buckets();
-  if (counts.quarantined() + counts.receiving() == 0) return "";
-  return "it leaves out " + std::to_string(counts.quarantined()) + " quarantined and " +
-         std::to_string(counts.receiving()) + " incoming buckets of " + newest.name() +
-         " (to include them, let their transfers end or run `etalonctl release` first)";
-}
-
 }  // namespace
 
 Result<ShardReplicas> FindReplicas(Storages& storages, Runtime& runtime, const std::string& shard) {
@@ -159,8 +146,6 @@ SalvagePlan PlanSalvage(const std::vector<SalvageReplica>& replicas) {
     if (!HasOtherHistory(replica, first)) continue;
     plan.doubt += (plan.doubt.empty() ? "" : ", ") + replica.name() + " has diverged";
   }
-  if (const std::string unserved = DescribeUnservedBuckets(replicas); !unserved.empty())
-    plan.doubt += (plan.doubt.empty() ? "" : ", ") + unserved;
   return plan;
 }
 

@@ -28,6 +28,16 @@ bool HasAdvanced(const v1::SalvageResponse& page, const std::string& begin) {
   return page.last() || page.next() > begin;
 }
 
+// A salvage reads only the buckets that the shard serves, but another copy can have writes that
+// exist nowhere else. Only a leader knows whether a transfer is held, so every incoming one counts.
+std::string DescribeUnservedBuckets(const v1::BucketCounts& counts) {
+  if (counts.quarantined() + counts.receiving() == 0) return "";
+  return "it leaves out " + std::to_string(counts.quarantined()) + " quarantined and " +
+         std::to_string(counts.receiving()) +
+         " incoming buckets (to include them, let their transfers end or run `etalonctl release` "
+         "first)";
+}
+
 }  // namespace
 
 SalvageReader::~SalvageReader() {
@@ -62,14 +72,20 @@ Status SalvageReader::Open(const std::vector<SalvageReplica>& replicas) {
   for (const LogEntryId entry : plan.entries) {
     Status rejection;
     ETALON_RETURN_IF_ERROR(KeepSourcesAt(entry, &rejection));
-    if (rejection.ok()) return OkStatus();
+    if (rejection.ok()) {
+      AddDoubt(DescribeUnservedBuckets(state_.buckets()));
+      return OkStatus();
+    }
     if (entry != plan.entries.front()) continue;
     failure = rejection;
-    doubt_ += (doubt_.empty() ? "" : ", ") +
-              ("no replica can replay its log up to entry " + std::to_string(entry.index) + " (" +
-               rejection.message() + ")");
+    AddDoubt("no replica can replay its log up to entry " + std::to_string(entry.index) + " (" +
+             rejection.message() + ")");
   }
   return OpenStoredOnly(replicas, failure);
+}
+
+void SalvageReader::AddDoubt(const std::string& reason) {
+  if (!reason.empty()) doubt_ += (doubt_.empty() ? "" : ", ") + reason;
 }
 
 Status SalvageReader::KeepSourcesAt(LogEntryId entry, Status* why) {

@@ -56,6 +56,7 @@ class SalvageReader {
   // Drops the sources that cannot reach the entry. If that is all, it keeps them and sets `why`.
   Status KeepSourcesAt(LogEntryId entry, Status* why);
   Status OpenStoredOnly(const std::vector<SalvageReplica>& replicas, const Status& why);
+  void AddDoubt(const std::string& reason);
   v1::SalvageRequest RequestFor(const std::string& begin, const std::string& end,
                                 std::uint32_t bytes) const;
   // One attempt, and then as many as the patience allows.

@@ -41,7 +41,7 @@ class SalvagedShard final : public Storages {
     int pages_left = -1;  // It stops responding at 0.
     int failing_reads = 0;
     bool has_state = true;
-    v1::BucketCounts buckets = {};
+    v1::BucketCounts buckets = {};  // After its last entry, which it has not applied.
   };
 
   static std::string Key(int record) {
@@ -83,7 +83,6 @@ class SalvagedShard final : public Storages {
     info.set_member(number + 1);
     info.set_formed(true);
     *info.mutable_integrity() = replicas[number].integrity;
-    *info.mutable_buckets() = replicas[number].buckets;
     for (std::size_t i = 0; i < replicas.size(); ++i) {
       v1::MemberInfo& member = *info.add_members();
       member.set_member(i + 1);
@@ -105,7 +104,10 @@ class SalvagedShard final : public Storages {
     page.set_last_term(replica.last.term);
     if (request.index() > replica.last.index || request.term() > replica.last.term)
       return FailedPrecondition(Reason::kLogTooShort, "its log is too short");
-    if (request.with_state()) *page.mutable_state() = State(!request.stored_only());
+    if (request.with_state()) {
+      *page.mutable_state() = State(!request.stored_only());
+      *page.mutable_state()->mutable_buckets() = replica.buckets;
+    }
     if (!request.end().empty()) ReadRecords(replica, request, &page);
     page.set_crc(Crc32c(page.payload()));
     return page;

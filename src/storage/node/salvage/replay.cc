@@ -42,6 +42,7 @@ v1::SalvagedState SalvagedStateOf(const bucket::StateMachine& machine) {
     }
     range->set_last(number);
   }
+  *state.mutable_buckets() = machine.counts();
   *state.mutable_topology() = machine.topology();
   *state.mutable_functions() = machine.settings().functions();
   state.set_collection_time_micros(UnixMicros(machine.collection_time()));
