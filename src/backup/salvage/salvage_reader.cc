@@ -112,6 +112,11 @@ Status SalvageReader::KeepSourcesAt(LogEntryId entry, Status* why) {
   }
   for (std::size_t i = sources_.size(); i-- > 0;) {
     if (results[i].ok()) continue;
+    // A replica without its state may still have records that the others lack.
+    if (results[i].code() == Code::kDataLoss) {
+      runtime_.OnWarning(results[i].Annotate("a replica supplies only some records, if any"));
+      continue;
+    }
     runtime_.OnWarning(results[i].Annotate("a replica is not used"));
     Release(sources_[i]);
     sources_.erase(sources_.begin() + static_cast<std::ptrdiff_t>(i));

@@ -41,6 +41,7 @@ class SalvagedShard final : public Storages {
     int pages_left = -1;  // It stops responding at 0.
     int failing_reads = 0;
     bool has_state = true;
+    bool has_request_ids = true;
     v1::BucketCounts buckets = {};  // After its last entry, which it has not applied.
   };
 
@@ -105,6 +106,7 @@ class SalvagedShard final : public Storages {
     if (request.index() > replica.last.index || request.term() > replica.last.term)
       return FailedPrecondition(Reason::kLogTooShort, "its log is too short");
     if (request.with_state()) {
+      if (!replica.has_request_ids) return DataLoss("no request IDs");
       *page.mutable_state() = State(!request.stored_only());
       *page.mutable_state()->mutable_buckets() = replica.buckets;
     }
@@ -195,6 +197,13 @@ TEST(Salvage, ContinuesAfterEachDamagedBlockOfTheOnlyReplica) {
   shard.replicas = {{.bad = {store::BucketRange({0, 0}, 4)}}};
   EXPECT_EQ(shard.Export().size(), 100U);
   EXPECT_THAT(shard.gaps.value().incomplete, ElementsAre(0));
+}
+
+TEST(Salvage, TakesRecordsFromAReplicaThatCannotSupplyTheState) {
+  SalvagedShard shard;
+  shard.replicas = {{.bad = {SalvagedShard::Block(10, 19)}}, {.has_request_ids = false}};
+  EXPECT_THAT(shard.Export(), IsEmpty());
+  EXPECT_FALSE(shard.gaps.value().partial());
 }
 
 TEST(Salvage, RepeatsAFailedReadBeforeItSkipsAnything) {

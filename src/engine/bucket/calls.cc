@@ -384,6 +384,10 @@ Result<CallOutcome> Calls::Apply(const v1::Call& call, const v1::LogEntry& entry
   if (Status refused = state_.CheckWrite(value, Epoch(call.epoch())); !refused.ok()) {
     return CallOutcome{std::move(refused), {}};
   }
+  // The call may repeat one that was applied, or may depend on whether an earlier one did.
+  if (!requests_.lost().ok() && Compile(call, state_, &txn_).ok()) {
+    return LeaveUndecided(call, requests_.lost());
+  }
   Result<std::optional<CallOutcome>> first =
       FirstOutcome(call, state_.bucket_count(), requests_, state_.log_time());
   if (!first.ok()) {

@@ -318,7 +318,13 @@ std::vector<RequestKey> RequestIds::GivenAfter(LogIndex index,
 }
 
 Status RequestIds::Load(const store::Snapshot& snapshot) {
-  ETALON_RETURN_IF_ERROR(LoadRecords(snapshot));
+  Status status = LoadRecords(snapshot);
+  if (status.ok()) status = LoadJournal(snapshot);
+  if (!status.ok()) *this = {};
+  return lost_ = status;
+}
+
+Status RequestIds::LoadJournal(const store::Snapshot& snapshot) {
   ETALON_ASSIGN_OR_RETURN(StoredLists lists, ReadLists(snapshot, kJournal));
   while (!lists.empty()) {
     const auto first = lists.extract(lists.begin());

@@ -86,7 +86,10 @@ class RequestIds {
     std::vector<RequestKey> left_;
   };
 
+  // After a failure it has no IDs, and lost() returns the failure.
   Status Load(const store::Snapshot& snapshot);
+  // If it is not OK, any ID may have had a result. A replay then leaves every write undecided.
+  const Status& lost() const { return lost_; }
 
   // Has the memory read that these will be looked for in: for all at the same time, where each by
   // itself waits several times.
@@ -154,9 +157,11 @@ class RequestIds {
   LogTime Remember(const RequestKey& key, LogTime end, std::string_view result);
   void Drop(const RequestKey& key, LogTime end);  // unless it lives longer
   void Drop(Places places);
+  Status LoadJournal(const store::Snapshot& snapshot);
   Status LoadRecords(const store::Snapshot& snapshot);
   Status Replay(LogTime end, LogIndex entry, std::string_view bytes);
 
+  Status lost_;
   std::vector<std::unique_ptr<Group>> groups_;
   std::size_t size_ = 0;
   std::size_t result_bytes_ = 0;

@@ -43,9 +43,9 @@ class StateMachine::Impl {
  public:
   Impl(store::Store& store, Observer& observer) : store_(store), observer_(observer) {}
 
-  Status Load(const store::Snapshot& snapshot) {
+  Status Load(const store::Snapshot& snapshot, bool for_replay) {
     ETALON_RETURN_IF_ERROR(state_.Load(snapshot));
-    ETALON_RETURN_IF_ERROR(requests_.Load(snapshot));
+    if (Status ids = requests_.Load(snapshot); !ids.ok() && !for_replay) return ids;
     written_ = LogIndex(state_.header().applied_index());
     written_term_ = Term(state_.header().applied_term());
     return OkStatus();
@@ -217,9 +217,9 @@ Result<std::unique_ptr<StateMachine>> StateMachine::Load(store::Store& store, Ob
 
 Result<std::unique_ptr<StateMachine>> StateMachine::Load(store::Store& store,
                                                          const store::Snapshot& snapshot,
-                                                         Observer& observer) {
+                                                         Observer& observer, bool for_replay) {
   auto impl = std::make_unique<Impl>(store, observer);
-  ETALON_RETURN_IF_ERROR(impl->Load(snapshot));
+  ETALON_RETURN_IF_ERROR(impl->Load(snapshot, for_replay));
   return std::unique_ptr<StateMachine>(new StateMachine(std::move(impl)));
 }
 

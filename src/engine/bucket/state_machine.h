@@ -94,10 +94,10 @@ class StateMachine {
   // DATA_LOSS.
   static Result<std::unique_ptr<StateMachine>> Load(store::Store& store, Observer& observer);
   // The same from a snapshot of a store that is not being written. It uses only the snapshot, so
-  // it may run in the read pool.
+  // it may run in the read pool. A load `for_replay` tolerates RequestIds::lost().
   static Result<std::unique_ptr<StateMachine>> Load(store::Store& store,
                                                     const store::Snapshot& snapshot,
-                                                    Observer& observer);
+                                                    Observer& observer, bool for_replay = false);
   ~StateMachine();
   StateMachine(const StateMachine&) = delete;
   StateMachine& operator=(const StateMachine&) = delete;

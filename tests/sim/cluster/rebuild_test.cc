@@ -208,6 +208,32 @@ TEST(Rebuild, StuckPeersSupplyTheRecordsThatFollowTheMetadata) {
   w.ExpectAllRecords();
 }
 
+TEST(Rebuild, PeersThatCannotLoadTheirRequestIdsSupplyTheirRecords) {
+  RebuildWorld w;
+  const std::string journal = store::MetaKey("state/results/");
+  const store::KeyRange block = w.Block(5);
+  v1::AdminRequest checkpoint;
+  checkpoint.mutable_checkpoint();
+  w.Damage(2, block);
+  for (std::size_t i = 0; i < 2; ++i) {
+    ASSERT_TRUE(w.Ask(i, checkpoint).ok());
+    w.blocks[w.names[i]]->Add(w.blocks[w.names[i]]->current(), {journal, journal + '\xff'});
+    w.cluster.Crash(w.names[i]);
+    w.cluster.Restart(w.names[i]);
+  }
+  ASSERT_TRUE(
+      w.world.RunUntil([&] { return w.cluster.LeaderOf(0) == w.names[2]; }, RebuildWorld::kLimit));
+  for (const int record : {6, 20}) w.Write("put", record);
+  ASSERT_TRUE(w.Info(0).integrity().without_state() && w.Info(1).integrity().without_state());
+  w.ExpectRebuilt(2);
+  for (std::size_t i = 0; i < 2; ++i) {
+    w.blocks[w.names[i]]->Clear();
+    w.cluster.Crash(w.names[i]);
+    w.cluster.Restart(w.names[i]);
+  }
+  w.ExpectAllRecords();
+}
+
 TEST(Rebuild, ABlockThatIsLostEverywhereChangesNothing) {
   RebuildWorld w;
   for (std::size_t i = 0; i < 3; ++i) w.Damage(i, w.Block(20));

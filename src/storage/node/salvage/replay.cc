@@ -1,12 +1,15 @@
 #include "storage/node/salvage/replay.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 #include <vector>
 
 #include "common/crc32c.h"
 #include "engine/bucket/chunk_records.h"
+#include "engine/bucket/collection_time.h"
 #include "engine/bucket/meta_codec.h"
+#include "engine/bucket/request_ids.h"
 #include "engine/bucket/restore.h"
 #include "engine/bucket/table_chunks.h"
 #include "proto/wire.h"
@@ -52,9 +55,10 @@ v1::SalvagedState SalvagedStateOf(const bucket::StateMachine& machine) {
 }
 
 Result<std::unique_ptr<bucket::StateMachine>> LoadUnobserved(store::Store& store,
-                                                             const store::Snapshot& snapshot) {
+                                                             const store::Snapshot& snapshot,
+                                                             bool for_replay) {
   static NoObserver nobody;
-  return bucket::StateMachine::Load(store, snapshot, nobody);
+  return bucket::StateMachine::Load(store, snapshot, nobody, for_replay);
 }
 
 Replay::Replay(Disk& disk, Plan plan)
@@ -65,7 +69,7 @@ Replay::Replay(Disk& disk, Plan plan)
       done_(!ChangesRecords(plan_) && !plan_.with_state) {}
 
 Status Replay::Load() {
-  ETALON_ASSIGN_OR_RETURN(machine_, LoadUnobserved(store_, *plan_.pinned));
+  ETALON_ASSIGN_OR_RETURN(machine_, LoadUnobserved(store_, *plan_.pinned, /*for_replay=*/true));
   if (machine_->applied_index() != applied_) return DataLoss("the stored applied index is wrong");
   machine_->ContinueAfterFailedReads([this](const store::KeyRange& range) {
     undecided_ = true;
@@ -90,12 +94,30 @@ void Replay::Apply(std::span<const consensus::Entry> entries) {
   }
   if (failure_.ok() && applied_ < plan_.target) return;
   done_ = true;
-  if (failure_.ok()) state_ = SalvagedStateOf(*machine_);
+  state_ = FinalState();
+  const bool lost_ids = machine_ && !machine_->requests().lost().ok();
   machine_.reset();
   // The metadata was written from a state that was no longer exact. Its last key, the topology,
   // depends on no call. That lets this replica continue where another one's first records fail.
-  if (undecided_) store_.MarkUnknown({"", bucket::TopologyKey()});
+  if (undecided_ || (lost_ids && ChangesRecords(plan_))) {
+    store_.MarkUnknown({"", bucket::TopologyKey()});
+  }
   if (members_changed_) store_.MarkUnknown({bucket::HeaderKey(), bucket::HeaderKey() + '\0'});
+}
+
+Result<v1::SalvagedState> Replay::FinalState() const {
+  ETALON_RETURN_IF_ERROR(failure_);
+  v1::SalvagedState state = SalvagedStateOf(*machine_);
+  const Status& lost_ids = machine_->requests().lost();
+  if (lost_ids.ok()) return state;
+  // A salvage is better off with an earlier entry than without every record that was written since.
+  if (undecided_) return lost_ids;
+  if (machine_->version() >= kCollectionTimeFormat) {
+    // The lost IDs may have had the latest expiry that a shard accepts.
+    const UnixTime time = std::max(machine_->time().Confirmed(), machine_->expiry_floor());
+    state.set_latest_expiry_micros(UnixMicros(time + bucket::kMaxExpiryAhead));
+  }
+  return state;
 }
 
 Status Replay::ApplyEntry(const consensus::Entry& entry) {
@@ -136,7 +158,7 @@ Result<v1::SalvageResponse> Replay::ReadPage(const v1::SalvageRequest& request,
                                              std::uint32_t page_bytes) const {
   v1::SalvageResponse page;
   if (request.with_state()) {
-    if (!state_) return failure_.Annotate("this replica cannot load its state");
+    if (!state_.ok()) return state_.status().Annotate("this replica cannot load its state");
     *page.mutable_state() = *state_;
   }
   page.set_next(request.begin());

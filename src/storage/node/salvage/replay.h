@@ -5,7 +5,6 @@
 
 #include <cstdint>
 #include <memory>
-#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -22,7 +21,8 @@ v1::SalvagedState SalvagedStateOf(const bucket::StateMachine& machine);
 
 // Loads a state machine that reports its changes to nobody. As StateMachine::Load.
 Result<std::unique_ptr<bucket::StateMachine>> LoadUnobserved(store::Store& store,
-                                                             const store::Snapshot& snapshot);
+                                                             const store::Snapshot& snapshot,
+                                                             bool for_replay = false);
 
 class Replay {
  public:
@@ -58,6 +58,7 @@ class Replay {
 
  private:
   Status Load();
+  Result<v1::SalvagedState> FinalState() const;
   Status ApplyEntry(const consensus::Entry& entry);
   void AddTable(const v1::TableFile& table);
   void ReadRecords(std::string_view end, std::uint32_t page_bytes, v1::SalvageResponse* page) const;
@@ -70,8 +71,8 @@ class Replay {
   std::unique_ptr<bucket::StateMachine> machine_;  // Null when done.
   bool undecided_ = false;                         // Some read has failed.
   bool members_changed_ = false;
-  Status failure_;  // Why the state is unknown.
-  std::optional<v1::SalvagedState> state_;
+  Status failure_;  // Why it could not reach the target.
+  Result<v1::SalvagedState> state_ = Internal("the state was not loaded");
 };
 
 }  // namespace etalon::storage

@@ -274,6 +274,48 @@ TEST(SalvageSource, ItServesNothingButTheRecordsOfAHealthyReplica) {
   EXPECT_LT(missing, records / 2);
 }
 
+void DamageRequestIds(SalvageWorld& world) {
+  const std::string journal = store::MetaKey("state/results/");
+  world.blocks->Add("g", {journal, journal + '\xff'});
+}
+
+TEST(SalvageSource, LostRequestIdsCostOnlyTheKeysThatWereWrittenSince) {
+  SalvageWorld world;
+  const v1::Call first = bt::WithId(bt::PutCall(0, "retried", "1"), 1, 1, 1000);
+  world.Do({first, bt::PutCall(0, "retried", "2"), bt::PutCall(0, "untouched", "3")});
+  world.Stop();
+  DamageRequestIds(world);
+  world.Do({});
+  EXPECT_EQ(world.MissingRecords(), Keys{});
+  v1::SalvageRequest request = world.Request();
+  request.set_with_state(true);
+  EXPECT_EQ(world.Ask(request).value().state().buckets().active(), bt::kBuckets);
+
+  world.Do({first});
+  EXPECT_EQ(world.MissingRecords(), Keys{KeyOf(0, "retried")});
+  request.set_index(world.log.Last().value());
+  EXPECT_EQ(world.Ask(request).status().code(), Code::kDataLoss);
+}
+
+TEST(SalvageSource, WithoutItsRequestIdsItServesNothingButTheRecordsOfAHealthyReplica) {
+  std::size_t records = 0;
+  std::size_t missing = 0;
+  for (std::uint64_t seed = 1; seed <= 60; ++seed) {
+    SCOPED_TRACE(seed);
+    Random random(seed);
+    SalvageWorld world;
+    DoRandomCalls(world, random, 20);
+    world.Stop();
+    DamageRequestIds(world);
+    DoRandomCalls(world, random, 2);
+    missing += world.MissingRecords().size();
+    const bt::Map& map = world.leader.store.map;
+    records += std::distance(map.lower_bound(store::DataRange().begin), map.end());
+  }
+  EXPECT_GT(missing, 0U);
+  EXPECT_LT(missing, records * 3 / 4);
+}
+
 TEST(SalvageSource, ChangesBeyondItsMemoryTakeSeveralReplays) {
   SalvageWorld world;
   world.Stop(/*replay_bytes=*/4000);
