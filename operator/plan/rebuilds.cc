@@ -46,6 +46,23 @@ bool IsVoterWithState(const ShardView& shard, const ReplicaView& replica) {
   });
 }
 
+// How long an intact voter has had to take over: since the shard lost its leader or the leader was
+// damaged, or since its own rebuild if that is later.
+Duration TimeToTakeOver(const Observed& seen, const ShardView& shard, const ReplicaView& voter,
+                        SteadyTime now) {
+  using std::chrono::milliseconds;
+  Duration time = Duration::max();
+  if (shard.leader != nullptr) {
+    const v1::Integrity& leader = shard.leader->integrity();
+    if (leader.state() == v1::Integrity::DAMAGED) time = milliseconds(leader.damage_age_millis());
+  } else if (const auto led = seen.led.find(shard.uid); led != seen.led.end()) {
+    time = now - led->second;
+  }
+  const v1::RebuildState& rebuild = voter.info->rebuild();
+  if (rebuild.phase() != v1::RebuildState::DONE) return time;
+  return std::min<Duration>(time, milliseconds(rebuild.ended_millis_ago()));
+}
+
 // Returns an empty string unless a source is about to appear without another rebuild.
 std::string AwaitSource(const Observed& seen, const ShardView& shard, SteadyTime now) {
   for (const ReplicaView& replica : shard.replicas) {
@@ -53,13 +70,11 @@ std::string AwaitSource(const Observed& seen, const ShardView& shard, SteadyTime
     return fmt::format("{} is rebuilding its store from all replicas ({} MiB copied)", replica.name,
                        replica.info->rebuild().bytes() >> 20);
   }
-  const auto led = seen.led.find(shard.uid);
-  const bool electing =
-      shard.leader == nullptr && led != seen.led.end() && now - led->second < kElectionGrace;
   for (const ReplicaView& replica : shard.replicas) {
     if (!IsVoterWithState(shard, replica) || replica.damaged()) continue;
     if (!replica.intact()) return fmt::format("waiting for {} to verify its files", replica.name);
-    if (electing) return fmt::format("waiting for {} to be elected", replica.name);
+    if (TimeToTakeOver(seen, shard, replica, now) < kElectionGrace)
+      return fmt::format("waiting for {} to be elected", replica.name);
   }
   return "";
 }

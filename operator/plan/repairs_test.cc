@@ -240,6 +240,21 @@ TEST_F(RepairsTest, ADamagedLeaderHandsOverToAnIntactVoter) {
   EXPECT_NE(Rebuilt(), "") << "it cannot catch up from a damaged leader";
 }
 
+TEST_F(RepairsTest, AnIntactVoterGetsTimeToCatchUpBeforeAnotherReplicaRebuilds) {
+  Damage(0).set_damage_age_millis(29'000);
+  Damage(1);
+  f_.Info(0).mutable_progress(2)->set_match_index(0);
+  EXPECT_THAT(f_.Keys(), IsEmpty()) << "the leader was damaged only just now";
+  Damage(0);
+  v1::RebuildState& rebuild = *f_.Info(0, 2).mutable_rebuild();
+  rebuild.set_phase(v1::RebuildState::DONE);
+  rebuild.set_ended_millis_ago(29'000);
+  EXPECT_THAT(f_.Keys(), IsEmpty());
+  EXPECT_THAT(Says("Damaged"), HasSubstr("waiting for orders-shard-0-2 to be elected"));
+  rebuild.set_ended_millis_ago(31'000);
+  EXPECT_EQ(Rebuilt(), "orders-shard-0-1");
+}
+
 TEST_F(RepairsTest, WithoutAnIntactVoterOneReplicaAfterAnotherRebuilds) {
   Damage(0);
   Damage(1);

@@ -166,20 +166,16 @@ TEST_F(LostDiskTest, EveryReplicaHasAFlippedBitInAnotherBlock) {
   fs::remove(collection_.dir() + "/status.json");
   ASSERT_NO_FATAL_FAILURE(collection_.StartOperator());
   // The application's reads find the first damage, and the operator's verifications the rest.
-  collection_.Await("the operator has replaced a volume, and no damage is left", [&] {
+  collection_.Await("one replica is rebuilt and two are replaced", [&] {
     const bool serves = collection_.Conditions()["Ready"].status == "True";
     for (int i = 0; serves && i < 24; ++i) {
       (void)collection_.router().Call(GetCall("customer-" + std::to_string(i), "accounts", "bulk"),
                                       std::chrono::milliseconds(500));
     }
     std::error_code none;
-    return fs::directory_iterator(collection_.dir() + "/retired", none) !=
-               fs::directory_iterator() &&
-           collection_.Conditions()["Damaged"].status == "False";
+    return std::distance(fs::directory_iterator(collection_.dir() + "/retired", none), {}) == 2;
   });
   collection_.AwaitWhole();
-  // Each of the two others is replaced, unless it was rebuilt as well.
-  EXPECT_LE(std::distance(fs::directory_iterator(collection_.dir() + "/retired"), {}), 2);
   EXPECT_EQ(collection_.Conditions()["Damaged"].status, "False");
   records.ExpectAllStored();
   collection_.ExpectReplicasEqual();
