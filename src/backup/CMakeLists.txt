@@ -13,7 +13,7 @@ etalon_library(
           repository/holds.cc create/packing.cc format/places.cc restore/restore_plan.cc repository/states.cc repository/tags.cc
           export/backup_export.cc export/selection.cc format/backup_expiry.cc create/stripe_reader.cc repository/damage_check.cc
           repository/dates.cc repository/storage_clock.cc restore/restore_space.cc salvage/key_search.cc salvage/salvage.cc
-          salvage/salvage_plan.cc salvage/salvage_reader.cc
+          salvage/log_repair.cc salvage/salvage_plan.cc salvage/salvage_reader.cc
   HEADERS repository/catalog.h repository/claims.h format/coverage.h format/data_files.h format/layout.h format/manifest.h
           object_store.h repository/retention.h restore/space_map.h repository/verify.h create/backup_writer.h
           create/bucket_copier.h create/collector.h create/create.h restore/restore.h retrier.h runtime.h shard_finder.h
@@ -23,7 +23,7 @@ etalon_library(
           repository/damage.h create/file_uploader.h repository/holds.h create/packing.h format/places.h restore/restore_plan.h
           repository/states.h repository/tags.h export/backup_export.h export/selection.h format/backup_expiry.h
           create/stripe_reader.h repository/damage_check.h repository/dates.h repository/storage_clock.h restore/restore_space.h
-          salvage/key_search.h salvage/salvage.h salvage/salvage_plan.h salvage/salvage_reader.h
+          salvage/key_search.h salvage/log_repair.h salvage/salvage.h salvage/salvage_plan.h salvage/salvage_reader.h
   DEPS bucket common placement proto security store
   LIBS ${ETALON_ZSTD} absl::strings absl::time nlohmann_json::nlohmann_json SQLite::SQLite3
   TESTS comparison_gate_test.cc format/format_test.cc format/index_test.cc create/pacer_test.cc repository/repository_test.cc

@@ -30,8 +30,9 @@ class Salvage : public Disaster {
   static constexpr int kRefusedExit = 5;
   static constexpr char kReplica[] = "t-shard-0-0";
 
-  void SetUp() override {
-    collection_ = std::make_unique<Collection>(Settings{.replicas = 1,
+  void SetUp() override { StartReplicas(1); }
+  void StartReplicas(int replicas) {
+    collection_ = std::make_unique<Collection>(Settings{.replicas = replicas,
                                                         .routers = 1,
                                                         .buckets = kBuckets,
                                                         .rebalance = true,
@@ -56,20 +57,32 @@ class Salvage : public Disaster {
       ASSERT_TRUE(written.ok()) << written.status().ToString();
     }
   }
-  void Checkpoint() { ASSERT_TRUE(collection_->storage(kReplica).Checkpoint(kCallDeadline).ok()); }
+  void Checkpoint(const std::string& replica = kReplica) {
+    ASSERT_TRUE(collection_->storage(replica).Checkpoint(kCallDeadline).ok());
+  }
 
   // The files of the replica with this extension, by size.
-  std::map<std::uintmax_t, std::string> Files(const std::string& extension) const {
+  std::map<std::uintmax_t, std::string> Files(const std::string& extension,
+                                              const std::string& replica = kReplica) const {
     std::map<std::uintmax_t, std::string> files;
     for (const auto& entry :
-         std::filesystem::recursive_directory_iterator(collection_->DiskOf(kReplica))) {
+         std::filesystem::recursive_directory_iterator(collection_->DiskOf(replica))) {
       if (entry.path().extension() == extension) files[entry.file_size()] = entry.path();
     }
     return files;
   }
-  void FlipBitInRecords() {
-    const auto [size, path] = *Files(".sst").rbegin();
+  void FlipBitInRecords(const std::string& replica = kReplica) {
+    const auto [size, path] = *Files(".sst", replica).rbegin();
     store::FlipBit(path, size / 2);
+  }
+  // It is in the entry that has written the record's value.
+  void FlipBitInLog(int key, const std::string& replica = kReplica) {
+    const std::string log = collection_->DiskOf(replica) + "/log";
+    for (const auto& entry : std::filesystem::directory_iterator(log)) {
+      const std::size_t at = ReadText(entry.path()).find(model_.at(key));
+      if (at != std::string::npos) return store::FlipBit(entry.path(), at);
+    }
+    FAIL() << replica << " has no entry that writes " << key;
   }
 
   // It is in the first block of a table.
@@ -126,35 +139,49 @@ class Salvage : public Disaster {
   void Kill(const Process& storage) {
     collection_->Signal(storage, SIGKILL);
     collection_->Await("the directory is unlocked", [&] {
-      return RunShell("flock -n '" + collection_->DiskOf(kReplica) + "/LOCK' true").code == 0;
+      return RunShell("flock -n '" + collection_->DiskOf(storage.name) + "/LOCK' true").code == 0;
     });
   }
 
-  // Runs `etalon-storage --salvage` for one export, and checks that it changes no file.
-  nlohmann::json ExportOffline(int code, Records* records) {
-    const std::string disk = collection_->DiskOf(kReplica);
-    const std::string list = "find '" + disk + "' -printf '%p %s %T@\\n' | sort";
-    const std::string before = RunShell(list).text;
-    const std::string log = scratch_.path() + "/offline.log";
+  // Starts `etalon-storage --salvage`, and adds its address to `flags`.
+  controller::ProcessId StartOffline(const std::string& replica, std::vector<std::string>* flags) {
+    const std::string log = scratch_.path() + "/" + replica + ".log";
     std::filesystem::remove(log);
     const std::string program = ETALON_BIN_DIR "/etalon-storage";
     const controller::ProcessId process =
-        controller::Spawn({.command = {program, "--salvage", "--data", disk, "--topology",
-                                       collection_->dir() + "/topology-2.json"},
+        controller::Spawn({.command = {program, "--salvage", "--data", collection_->DiskOf(replica),
+                                       "--topology", collection_->dir() + "/topology-2.json"},
                            .log_path = log,
                            .die_with_parent = true})
             .value();
-    nlohmann::json result;
     const std::string key = R"("port":")";
     if (collection_->Await("the offline storage", [&] { return Times(ReadText(log), key) > 0; })) {
       const std::string text = ReadText(log);
       const int port = std::stoi(text.substr(text.find(key) + key.size()));
-      result =
-          Export({"--salvage=shard-0", fmt::format("--storage=127.0.0.1:{}", port)}, code, records);
+      flags->push_back(fmt::format("--storage=127.0.0.1:{}", port));
     }
-    controller::SendSignal(process, SIGTERM);
-    collection_->Await("its end", [&] { return controller::Reap(process).has_value(); });
-    EXPECT_EQ(RunShell(list).text, before) << ReadText(log);
+    return process;
+  }
+
+  // Runs one export from the stopped replicas, and checks that it changes none of their files.
+  // `flags` can name running ones.
+  nlohmann::json ExportOffline(int code, Records* records,
+                               const std::vector<std::string>& stopped = {kReplica},
+                               std::vector<std::string> flags = {}) {
+    std::string list = "find";
+    for (const std::string& replica : stopped) list += " '" + collection_->DiskOf(replica) + "'";
+    list += " -printf '%p %s %T@\\n' | sort";
+    const std::string before = RunShell(list).text;
+    flags.insert(flags.begin(), "--salvage=shard-0");
+    std::vector<controller::ProcessId> processes;
+    processes.reserve(stopped.size());
+    for (const std::string& replica : stopped) processes.push_back(StartOffline(replica, &flags));
+    nlohmann::json result = Export(flags, code, records);
+    for (const controller::ProcessId& process : processes) {
+      controller::SendSignal(process, SIGTERM);
+      collection_->Await("its end", [&] { return controller::Reap(process).has_value(); });
+    }
+    EXPECT_EQ(RunShell(list).text, before);
     return result;
   }
 
@@ -248,10 +275,7 @@ TEST_F(Salvage, AStoppedReplicaIsReadWithoutAChange) {
 
   // The writes from this one on are lost, and a normal start exits with 5.
   constexpr int kFirstLost = 9;
-  for (const auto& entry : std::filesystem::directory_iterator(disk + "/log")) {
-    const std::size_t at = ReadText(entry.path()).find(model_.at(kFirstLost));
-    if (at != std::string::npos) store::FlipBit(entry.path(), at);
-  }
+  FlipBitInLog(kFirstLost);
   for (int key = kFirstLost; key < kBuckets; ++key) model_[key] = stored.at(key);
   EXPECT_THAT(ExportOffline(kIncompleteExit, &records).at("gaps").at("outdated").get<std::string>(),
               ::testing::HasSubstr("has lost the end of its log"));
@@ -264,6 +288,47 @@ TEST_F(Salvage, AStoppedReplicaIsReadWithoutAChange) {
   EXPECT_EQ(stateless.at("gaps").at("incomplete"), "0-15");
   EXPECT_GE(records.size(), stored.size() - 100);
   for (const auto& [key, value] : records) EXPECT_EQ(value, stored.at(key));
+}
+
+class SalvageOfThree : public Salvage {
+ protected:
+  // The last writes are only in the logs.
+  void SetUp() override {
+    ASSERT_NO_FATAL_FAILURE(StartReplicas(3));
+    ASSERT_NO_FATAL_FAILURE(Write(2'000, "stored"));
+    collection_->ExpectReplicasEqual();
+    for (const std::string& replica : replicas_) ASSERT_NO_FATAL_FAILURE(Checkpoint(replica));
+    ASSERT_NO_FATAL_FAILURE(Write(kBuckets, "logged"));
+    collection_->ExpectReplicasEqual();
+    collection_->KillOperator();
+  }
+
+  const std::vector<std::string> replicas_{"t-shard-0-0", "t-shard-0-1", "t-shard-0-2"};
+};
+
+TEST_F(SalvageOfThree, LogsThatAreDamagedInDifferentEntriesLoseNoWrite) {
+  for (const std::string& replica : replicas_) Kill(collection_->Find(replica));
+  FlipBitInLog(2, replicas_[0]);
+  FlipBitInLog(6, replicas_[1]);
+  FlipBitInLog(10, replicas_[2]);
+  Records records;
+  const nlohmann::json result = ExportOffline(kIncompleteExit, &records, replicas_);
+  EXPECT_THAT(result.at("gaps").at("outdated").get<std::string>(),
+              ::testing::StartsWith("it is only as current as the directory"));
+  EXPECT_TRUE(records == model_);
+}
+
+TEST_F(SalvageOfThree, ADamagedLogDoesNotKeepAReplicaFromSupplyingItsTables) {
+  Kill(collection_->Find(replicas_[0]));
+  Kill(collection_->Find(replicas_[1]));
+  FlipBitInLog(2, replicas_[0]);
+  FlipBitInRecords(replicas_[2]);
+  Records records;
+  const nlohmann::json result =
+      ExportOffline(kIncompleteExit, &records, {replicas_[0]},
+                    {"--storage=" + collection_->Find(replicas_[2]).address});
+  EXPECT_FALSE(result.contains("incompleteBuckets")) << result;
+  EXPECT_TRUE(records == model_);
 }
 
 TEST(SalvageFixture, StaysReadable) {

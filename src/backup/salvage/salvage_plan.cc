@@ -22,10 +22,6 @@ bool IsReplicaOf(const std::string& replica, const std::string& shard) {
   return ("-" + replica.substr(0, replica.rfind('-'))).ends_with("-" + shard);
 }
 
-LogEntryId LastEntryOf(const SalvageReplica& replica) {
-  return {replica.pin.last_term(), replica.pin.last_index()};
-}
-
 LogEntryId CommittedEntryOf(const SalvageReplica& replica) {
   const v1::SalvageResponse& pin = replica.pin;
   return std::max<LogEntryId>({pin.commit_term(), pin.commit_index()},
@@ -97,7 +93,8 @@ Result<ShardReplicas> FindReplicas(Storages& storages, Runtime& runtime, const s
 }
 
 SalvagePlan PlanSalvage(const std::vector<SalvageReplica>& replicas) {
-  const SalvageReplica& best = *std::ranges::max_element(replicas, {}, LastEntryOf);
+  const SalvageReplica& best = *std::ranges::max_element(
+      replicas, {}, [](const SalvageReplica& replica) { return LastEntryOf(replica.pin); });
   const std::map<std::uint64_t, std::string> voters = VotersOf(best);
   std::map<std::uint64_t, std::string> unseen = voters;  // Their whole logs are not known.
   // An offline directory may be an old copy or a former member's, so it does not prove its log.
@@ -111,7 +108,7 @@ SalvagePlan PlanSalvage(const std::vector<SalvageReplica>& replicas) {
     // A forced recovery has given up what only such a replica has.
     if (RecoveryLiesBetween(Term(replica.pin.last_term()), Term(best.pin.last_term()))) continue;
     committed = std::max(committed, CommittedEntryOf(replica));
-    entries.insert({LastEntryOf(replica),
+    entries.insert({LastEntryOf(replica.pin),
                     CommittedEntryOf(replica),
                     {replica.pin.pinned_term(), replica.pin.pinned_index()}});
     const v1::Integrity& integrity = replica.info.integrity();
@@ -121,7 +118,7 @@ SalvagePlan PlanSalvage(const std::vector<SalvageReplica>& replicas) {
                         ")");
       continue;
     }
-    if (unseen.erase(replica.info.member()) > 0) ends.push_back(LastEntryOf(replica));
+    if (unseen.erase(replica.info.member()) > 0) ends.push_back(LastEntryOf(replica.pin));
     if (integrity.offline()) {
       reasons.push_back("it is only as current as the directory of " + replica.name() +
                         ", whose log ends at entry " + std::to_string(replica.pin.last_index()));
@@ -129,7 +126,7 @@ SalvagePlan PlanSalvage(const std::vector<SalvageReplica>& replicas) {
       unproven.erase(replica.info.member());
     }
   }
-  LogEntryId first = LastEntryOf(best);
+  LogEntryId first = LastEntryOf(best.pin);
   // An entry that a majority is known to lack was never acknowledged. Without it, more replicas can
   // supply records. An offline directory proves no lack, because it may be an old copy.
   if (in_step && unseen.empty() && !ends.empty()) {

@@ -41,6 +41,10 @@ struct LogEntryId {
   auto operator<=>(const LogEntryId&) const = default;
 };
 
+inline LogEntryId LastEntryOf(const v1::SalvageResponse& response) {
+  return {response.last_term(), response.last_index()};
+}
+
 struct SalvagePlan {
   // The first entry follows every acknowledged write that one of the replicas has. The others
   // descend, and are for the case that no replica can reach it.

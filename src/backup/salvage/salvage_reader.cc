@@ -7,8 +7,10 @@
 
 #include "backup/retrier.h"
 #include "backup/salvage/key_search.h"
+#include "backup/salvage/log_repair.h"
 #include "common/crc32c.h"
 #include "engine/store/keys.h"
+#include "proto/wire.h"
 
 namespace etalon::backup {
 namespace {
@@ -50,12 +52,10 @@ Status SalvageReader::Open(const std::vector<SalvageReplica>& replicas) {
   std::ranges::stable_sort(sources_, {},
                            [](const Source& one) { return one.replica.info.leader(); });
   Status failure;
-  std::vector<SalvageReplica> pinned;
   for (Source& source : sources_) {
     Result<v1::SalvageResponse> pin = Call(source, {});
     if (pin.ok()) {
       source.replica.pin = *std::move(pin);
-      pinned.push_back(source.replica);
       continue;
     }
     failure = pin.status();
@@ -64,10 +64,11 @@ Status SalvageReader::Open(const std::vector<SalvageReplica>& replicas) {
     if (too_old) failure = failure.Annotate("a salvage needs version 0.4.0");
     runtime_.OnWarning(failure.Annotate("a replica is not used"));
   }
+  ETALON_RETURN_IF_ERROR(RepairLogs());
   std::erase_if(sources_, [](const Source& one) { return one.replica.pin.pinned_index() == 0; });
-  if (pinned.empty()) return OpenStoredOnly(replicas, failure);
+  if (sources_.empty()) return OpenStoredOnly(replicas, failure);
 
-  const SalvagePlan plan = PlanSalvage(pinned);
+  const SalvagePlan plan = PlanSalvage(Replicas());
   doubt_ = plan.doubt;
   for (const LogEntryId entry : plan.entries) {
     Status rejection;
@@ -82,6 +83,37 @@ Status SalvageReader::Open(const std::vector<SalvageReplica>& replicas) {
              rejection.message() + ")");
   }
   return OpenStoredOnly(replicas, failure);
+}
+
+std::vector<SalvageReplica> SalvageReader::Replicas() const {
+  std::vector<SalvageReplica> replicas(sources_.size());
+  std::ranges::transform(sources_, replicas.begin(), &Source::replica);
+  return replicas;
+}
+
+Status SalvageReader::RepairLogs() {
+  const auto call = [this](std::size_t i,
+                           const v1::SalvageRequest& request) -> Result<v1::SalvageResponse> {
+    KeepPins();
+    Result<v1::SalvageResponse> page = Call(sources_[i], request);
+    if (page.ok() || !RejectsSalvage(page.status())) return page;
+    v1::SalvageResponse rejection;
+    *rejection.mutable_unreadable() = ToProto(page.status());
+    return rejection;
+  };
+  std::vector<SalvageReplica> replicas = Replicas();
+  for (std::size_t i = 0; i < replicas.size(); ++i) {
+    if (!replicas[i].info.integrity().offline() || replicas[i].pin.pinned_index() == 0) continue;
+    ETALON_ASSIGN_OR_RETURN(const bool grown, RepairLog(replicas, i, call));
+    if (!grown) continue;
+    SalvageReplica& repaired = sources_[i].replica;
+    repaired.pin = replicas[i].pin;
+    // Without a response, the end of its log still counts as lost.
+    if (auto info = storages_.Info(repaired.address, {}, kControlTimeout); info.ok()) {
+      repaired.info = *std::move(info);
+    }
+  }
+  return OkStatus();
 }
 
 void SalvageReader::AddDoubt(const std::string& reason) {

@@ -53,6 +53,8 @@ class SalvageReader {
     SteadyTime used = {};
   };
 
+  std::vector<SalvageReplica> Replicas() const;
+  Status RepairLogs();
   // Drops the sources that cannot reach the entry. If that is all, it keeps them and sets `why`.
   Status KeepSourcesAt(LogEntryId entry, Status* why);
   Status OpenStoredOnly(const std::vector<SalvageReplica>& replicas, const Status& why);

@@ -14,6 +14,22 @@ constexpr std::size_t kMaxHandoffSenders = 16;
 
 }  // namespace
 
+Log::Answer ReadLogSlice(Log& log, LogIndex after, std::uint64_t max_bytes, v1::LogHandoff* slice) {
+  std::vector<Entry> entries;
+  const Log::Answer answer =
+      log.Read(after.Next(), log.Last().Next(), max_bytes, true, true, &entries);
+  if (answer != Log::Answer::kOk) return answer;
+  for (const Entry& entry : entries) {
+    v1::LogHandoff::Entry& sent = *slice->add_entries();
+    sent.set_term(entry.term.value());
+    sent.set_kind(static_cast<std::uint32_t>(entry.kind));
+    sent.set_data(std::string(entry.data));
+  }
+  slice->set_after(after.value());
+  slice->set_after_term(log.TermAt(after).value_or(Term()).value());
+  return answer;
+}
+
 void LogHandoff::NoteSender(MemberId sender) {
   if (senders_.size() >= kMaxHandoffSenders) senders_.clear();
   senders_.insert(sender);
@@ -52,21 +68,11 @@ void LogHandoff::OnFetched() {
 void LogHandoff::Serve(MemberId to, LogIndex after) {
   after = std::max(after, LogIndex(log_.First().value() - 1));
   if (after >= log_.Last()) return;
-  std::vector<Entry> entries;
-  const Log::Answer answer =
-      log_.Read(after.Next(), log_.Last().Next(), max_bytes_, true, true, &entries);
+  v1::LogHandoff message;
+  const Log::Answer answer = ReadLogSlice(log_, after, max_bytes_, &message);
   if (answer == Log::Answer::kNotNow && waiting_.size() < kMaxHandoffSenders) waiting_[to] = after;
   if (answer != Log::Answer::kOk) return;
-  v1::LogHandoff message;
-  for (const Entry& entry : entries) {
-    v1::LogHandoff::Entry& sent = *message.add_entries();
-    sent.set_term(entry.term.value());
-    sent.set_kind(static_cast<std::uint32_t>(entry.kind));
-    sent.set_data(std::string(entry.data));
-  }
   message.MergeFrom(DescribeEnd());
-  message.set_after(after.value());
-  message.set_after_term(log_.TermAt(after).value_or(Term()).value());
   Transmit(to, message);
 }
 

@@ -17,6 +17,10 @@
 
 namespace etalon::consensus {
 
+// Adds about `max_bytes` of the entries after `after` to `slice`, and sets its `after` and
+// `after_term`. The log has that entry and at least one more. As Log::Read.
+Log::Answer ReadLogSlice(Log& log, LogIndex after, std::uint64_t max_bytes, v1::LogHandoff* slice);
+
 class LogHandoff {
  public:
   using Send = UniqueFunction<void(MemberId to, std::string payload)>;

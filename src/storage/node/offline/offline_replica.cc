@@ -3,8 +3,11 @@
 #include <utility>
 #include <vector>
 
+#include "common/crc32c.h"
 #include "engine/bucket/meta_codec.h"
+#include "engine/consensus/payload.h"
 #include "engine/store/store_set.h"
+#include "etalon/v1/replication.pb.h"
 #include "proto/format.h"
 #include "proto/wire.h"
 #include "storage/node/base/replica_files.h"
@@ -130,7 +133,37 @@ v1::InfoResponse OfflineReplica::Info() const {
   return info;
 }
 
+Result<v1::SalvageResponse> OfflineReplica::ReadLog(const v1::SalvageRequest& request) {
+  const LogIndex after(request.index());
+  if (!requested_log_ || requested_log_->TermAt(after) != Term(request.term())) {
+    ETALON_RETURN_IF_ERROR(requested_log_.emplace(env_.disk, after, Term(request.term())).Scan());
+  }
+  return ReadLogPage(*requested_log_, request);
+}
+
+Status OfflineReplica::ExtendLog(const v1::SalvageRequest& request) {
+  ETALON_RETURN_IF_ERROR(header_damage_);
+  v1::LogHandoff slice;
+  if (Crc32c(request.extend_log()) != request.extend_log_crc() ||
+      !slice.ParseFromString(request.extend_log())) {
+    return Unavailable(Reason::kNone, "the entries were corrupted in transit");
+  }
+  // A repeated request finds the log longer, and changes nothing.
+  if (LogIndex(slice.after()) != log_->Last() ||
+      log_->TermAt(log_->Last()) != Term(slice.after_term())) {
+    return OkStatus();
+  }
+  return log_->Extend(consensus::EntriesOf(slice));
+}
+
 void OfflineReplica::Salvage(v1::SalvageRequest request, SalvageSource::Done done) {
+  // The source rejects a request for another shard.
+  if (ShardUid(request.shard()) != identity_.shard) return source_->Serve(request, std::move(done));
+  if (request.read_log()) return done(ReadLog(request));
+  if (!request.extend_log().empty()) {
+    if (Status extended = ExtendLog(request); !extended.ok()) return done(std::move(extended));
+    request.clear_extend_log();
+  }
   if (!request.stored_only()) {
     if (!header_damage_.ok() && !request.release()) return done(header_damage_);
     return source_->Serve(request, std::move(done));

@@ -37,6 +37,8 @@ class OfflineReplica {
   Result<std::string> FindGeneration();
   Status OpenGeneration(const std::string& name);
   void Salvage(v1::SalvageRequest request, SalvageSource::Done done);
+  Result<v1::SalvageResponse> ReadLog(const v1::SalvageRequest& request);
+  Status ExtendLog(const v1::SalvageRequest& request);
 
   Env env_;
   const NodeOptions options_;
@@ -47,6 +49,9 @@ class OfflineReplica {
   Status header_damage_;
   v1::Topology topology_;
   std::optional<StoredLog> log_;
+  // The entries that another replica has asked for. They may lie beyond damage, or before the
+  // store.
+  std::optional<StoredLog> requested_log_;
   std::optional<SalvageSource> source_;
 };
 

@@ -39,6 +39,30 @@ Status StoredLog::Scan() {
   return OkStatus();
 }
 
+Status StoredLog::Extend(std::span<const consensus::Entry> entries) {
+  if (borrowed_bytes_ >= kMaxBorrowedBytes) {
+    return FailedPrecondition(Reason::kLogTooShort, "its log lacks too many entries");
+  }
+  for (const consensus::Entry& entry : entries) {
+    borrowed_bytes_ += sizeof(Stored) + entry.data.size();
+    entries_.push_back({entry.term,
+                        entry.kind,
+                        {},
+                        static_cast<std::uint32_t>(entry.data.size()),
+                        0,
+                        std::make_shared<const std::string>(entry.data)});
+  }
+  // A log without damage has nothing more.
+  if (lost_end_.empty()) return OkStatus();
+  StoredLog rest(disk_, Last(), TermAt(Last()).value_or(Term()));
+  ETALON_RETURN_IF_ERROR(rest.Scan());
+  if (rest.entries_.empty() && !rest.lost_end_.empty()) return OkStatus();
+  entries_.insert(entries_.end(), rest.entries_.begin(), rest.entries_.end());
+  commit_ = std::max(commit_, rest.commit_);
+  lost_end_ = rest.lost_end_;
+  return OkStatus();
+}
+
 // Two logs that have the same entry have the same entries before it. So a record that names one of
 // the known entries as its predecessor is usable, whatever was lost before that record.
 void StoredLog::Take(log::Position record, const log::Content& content, std::string_view payload) {
@@ -85,6 +109,10 @@ consensus::Log::Answer StoredLog::Read(LogIndex low, LogIndex high, std::uint64_
     const Stored& entry = entries_[index.value() - First().value()];
     bytes += entry.size;
     if (index > low && bytes > max_bytes) break;
+    if (entry.borrowed) {
+      out->push_back({index, entry.term, entry.kind, *entry.borrowed});
+      continue;
+    }
     Result<std::string> data =
         disk_.Read(std::string(kLogDir) + '/' + log::SegmentName(entry.data.segment),
                    entry.data.offset, entry.size);

@@ -1,10 +1,12 @@
-// The entries that follow a store in a log that may be damaged. It only reads, and keeps no entry's
-// data in memory. Core executor only: Read waits for the disk.
+// The entries that follow a store in a log that may be damaged. It only reads the disk, and keeps
+// in memory only the entries of other replicas. Core executor only: its calls wait for the disk.
 #pragma once
 
 #include <cstdint>
 #include <deque>
+#include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,11 +21,17 @@ namespace etalon::storage {
 
 class StoredLog final : public consensus::Log {
  public:
+  // The memory for the entries of other replicas.
+  static constexpr std::uint64_t kMaxBorrowedBytes = 256U << 20U;
+
   // It is empty, and begins after the last entry that the store has applied.
   StoredLog(Disk& disk, LogIndex applied, Term term) : disk_(disk), base_(applied), term_(term) {}
 
   // Adds the entries that continue the store without a gap. It fails only with NEWER_FORMAT.
   Status Scan();
+  // Adds entries that follow Last() in another replica's log, and then those that follow them on
+  // the disk. It fails with NEWER_FORMAT, or with LOG_TOO_SHORT once their memory is used up.
+  Status Extend(std::span<const consensus::Entry> entries);
 
   // Why the log may have had later entries. Empty if it had none.
   const std::string& lost_end() const { return lost_end_; }
@@ -49,6 +57,7 @@ class StoredLog final : public consensus::Log {
     log::Position data;
     std::uint32_t size;
     std::uint32_t crc;
+    std::shared_ptr<const std::string> borrowed = nullptr;  // The data, if it is not on the disk.
   };
 
   void Take(log::Position record, const log::Content& content, std::string_view payload);
@@ -63,6 +72,7 @@ class StoredLog final : public consensus::Log {
   LogIndex commit_;
   std::string lost_end_;
   std::string newer_generation_;
+  std::uint64_t borrowed_bytes_ = 0;
   std::deque<std::string> lent_;  // The data of the last Read.
 };
 

@@ -34,10 +34,13 @@ class StoredLogTest : public ::testing::Test {
   std::string End(std::uint64_t applied, std::uint64_t term) {
     StoredLog stored(node_.env->disk, LogIndex(applied), Term(term));
     EXPECT_TRUE(stored.Scan().ok());
+    return End(stored);
+  }
+  static std::string End(StoredLog& stored) {
     std::vector<consensus::Entry> entries;
     EXPECT_EQ(stored.Read(stored.First(), stored.Last().Next(), 1U << 20U, true, false, &entries),
               consensus::Log::Answer::kOk);
-    EXPECT_EQ(entries.size(), stored.Last().value() - applied);
+    EXPECT_EQ(entries.size(), stored.Last().value() + 1 - stored.First().value());
     for (const consensus::Entry& entry : entries)
       EXPECT_EQ(entry.data,
                 log::LogNode::Data(entry.index.value(), entry.term.value(), kEntryBytes));
@@ -61,6 +64,35 @@ TEST_F(StoredLogTest, EndsBeforeDamageUnlessTheStoreCoversIt) {
   EXPECT_EQ(End(20, 1), "30@1");
   Damage(30, 1);
   EXPECT_EQ(End(20, 1), "29@1?") << "a corrupt last write looks like a torn one";
+}
+
+TEST_F(StoredLogTest, ContinuesBeyondDamageWithTheEntriesOfAnotherReplica) {
+  Append(1, 30, 1);
+  Damage(12, 1);
+  Damage(20, 1);
+  StoredLog stored(node_.env->disk, LogIndex(5), Term(1));
+  ASSERT_TRUE(stored.Scan().ok());
+  const auto extend = [&](std::uint64_t index, std::uint64_t term) {
+    const std::string data = log::LogNode::Data(index, term, kEntryBytes);
+    const consensus::Entry entry{LogIndex(index), Term(term), consensus::EntryKind::kCommands,
+                                 data};
+    EXPECT_TRUE(stored.Extend({&entry, 1}).ok());
+    return End(stored);
+  };
+  EXPECT_EQ(extend(12, 1), "19@1?");
+  EXPECT_EQ(extend(20, 1), "30@1");
+  EXPECT_EQ(extend(31, 2), "31@2");
+}
+
+TEST_F(StoredLogTest, DoesNotContinueAnEntryOfAnotherTerm) {
+  Append(1, 30, 1);
+  Damage(12, 1);
+  StoredLog stored(node_.env->disk, LogIndex(5), Term(1));
+  ASSERT_TRUE(stored.Scan().ok());
+  const std::string data = log::LogNode::Data(12, 2, kEntryBytes);
+  const consensus::Entry entry{LogIndex(12), Term(2), consensus::EntryKind::kCommands, data};
+  ASSERT_TRUE(stored.Extend({&entry, 1}).ok());
+  EXPECT_EQ(End(stored), "12@2?");
 }
 
 TEST_F(StoredLogTest, FollowsReplacedEntries) {

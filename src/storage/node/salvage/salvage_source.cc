@@ -7,7 +7,9 @@
 #include <utility>
 #include <vector>
 
+#include "common/crc32c.h"
 #include "engine/bucket/meta_codec.h"
+#include "engine/consensus/log_handoff.h"
 #include "env/task_scope.h"
 #include "storage/node/salvage/replay.h"
 
@@ -36,7 +38,27 @@ bool TablesAreVisible(store::Store& store) {
   return *visible && store.Health().code() != Code::kDataLoss;
 }
 
+std::uint32_t PageBytesOf(const v1::SalvageRequest& request) {
+  constexpr std::uint32_t kMax = SalvageSource::kMaxPageBytes;
+  return request.page_bytes() == 0 ? kMax : std::min(request.page_bytes(), kMax);
+}
+
 }  // namespace
+
+Result<v1::SalvageResponse> ReadLogPage(consensus::Log& log, const v1::SalvageRequest& request) {
+  const LogIndex after(request.index());
+  if (after >= log.Last() || log.TermAt(after) != Term(request.term())) return CannotReach(request);
+  v1::LogHandoff slice;
+  const auto answer = consensus::ReadLogSlice(log, after, PageBytesOf(request), &slice);
+  if (answer == consensus::Log::Answer::kNotNow) return SalvageNotYet("its log is being read");
+  if (answer != consensus::Log::Answer::kOk) return CannotReach(request);
+  v1::SalvageResponse page;
+  page.set_payload(slice.SerializeAsString());
+  page.set_crc(Crc32c(page.payload()));
+  page.set_last_index(log.Last().value());
+  page.set_last_term(log.TermAt(log.Last()).value_or(Term()).value());
+  return page;
+}
 
 struct SalvageSource::Read {
   SteadyTime started;
@@ -70,6 +92,10 @@ void SalvageSource::Serve(const v1::SalvageRequest& request, Done done) {
       Finish(*ended.mapped(), Aborted(Reason::kScanRestarted, "the read was released"));
     }
     return done(v1::SalvageResponse());
+  }
+  if (request.read_log()) return done(ReadLogPage(context_.log, request));
+  if (!request.extend_log().empty()) {
+    return done(InvalidArgument("only an offline replica takes the entries of another one"));
   }
   if (request.begin() >= ReplayStore::kEndOfKeys) {
     return done(InvalidArgument("`begin` follows all store keys"));
@@ -211,15 +237,13 @@ void SalvageSource::ReplayNext(Read& read) {
 }
 
 void SalvageSource::ReadPage(Read& read) {
-  const std::uint32_t wanted = read.request.page_bytes();
-  const std::uint32_t page_bytes = wanted == 0 ? kMaxPageBytes : std::min(wanted, kMaxPageBytes);
   auto page = std::make_shared<Result<v1::SalvageResponse>>(v1::SalvageResponse());
   read.busy = true;
   read.paging = true;
   context_.disk.readers().Run(
       ReadPriority::kBackground,
-      [replay = read.replay, request = read.request, page_bytes, page] {
-        *page = replay->ReadPage(request, page_bytes);
+      [replay = read.replay, request = read.request, page] {
+        *page = replay->ReadPage(request, PageBytesOf(request));
       },
       read.tasks.Bind([this, &read, page] {
         read.busy = false;

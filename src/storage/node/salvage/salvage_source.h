@@ -22,6 +22,9 @@
 
 namespace etalon::storage {
 
+// Serves a request with `read_log`. It fails with UNAVAILABLE or LOG_TOO_SHORT, as Serve does.
+Result<v1::SalvageResponse> ReadLogPage(consensus::Log& log, const v1::SalvageRequest& request);
+
 class SalvageSource {
  public:
   static constexpr std::size_t kMaxReads = 4;

@@ -19,6 +19,7 @@
 #include "engine/store/memory/memory_table_format.h"
 #include "engine/store/testing/damaged_store.h"
 #include "env/sim/world.h"
+#include "etalon/v1/replication.pb.h"
 
 namespace etalon::storage::salvage_test {
 namespace {
@@ -314,6 +315,23 @@ TEST(SalvageSource, WithoutItsRequestIdsItServesNothingButTheRecordsOfAHealthyRe
   }
   EXPECT_GT(missing, 0U);
   EXPECT_LT(missing, records * 3 / 4);
+}
+
+TEST(SalvageSource, ItServesItsLogAfterAnEntryThatItHas) {
+  SalvageWorld world;
+  for (int i = 0; i < 3; ++i) world.Do({bt::PutCall(0, "a", std::to_string(i))});
+  world.Stop();
+  v1::SalvageRequest request = world.Request();
+  request.set_read_log(true);
+  EXPECT_EQ(world.Ask(request).status().reason(), Reason::kLogTooShort);
+  request.set_index(2);
+  EXPECT_EQ(world.Ask(request).status().code(), Code::kUnavailable);
+  v1::LogHandoff slice;
+  ASSERT_TRUE(slice.ParseFromString(world.Ask(request).value().payload()));
+  ASSERT_EQ(slice.entries_size(), 2);
+  EXPECT_EQ(slice.entries(0).data(), world.log.At(LogIndex(3)).data);
+  request.set_term(2);
+  EXPECT_EQ(world.Ask(request).status().reason(), Reason::kLogTooShort);
 }
 
 TEST(SalvageSource, ChangesBeyondItsMemoryTakeSeveralReplays) {
