@@ -37,7 +37,7 @@ func (o *orders) eachDone(f func(at time.Time, action string)) {
 	o.t.Helper()
 	o.eachLogged("etalon-system", "app.kubernetes.io/component=operator", "operator",
 		func(_ string, at time.Time, line map[string]string) {
-			if line["event"] == "done" {
+			if line["event"] == "done" && line["collection"] == o.ns+"/orders" {
 				f(at, line["action"])
 			}
 		})

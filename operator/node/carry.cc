@@ -41,7 +41,7 @@ void Node::Finish(const std::string& key, const Status& status) {
   in_flight_.erase(key);
   if (status.ok()) {
     pauses_.erase(key);
-    log_.Info("done", {{"action", key}});
+    log_.Info("done", {Collection(), {"action", key}});
   } else {
     const SteadyTime now = clock_.Now();
     Pause& pause = pauses_
@@ -53,8 +53,10 @@ void Node::Finish(const std::string& key, const Status& status) {
     pause.failure.conflict = status.code() == Code::kAlreadyExists;
     ++pause.failure.times;
     pause.until = now + pause.backoff.Next(random_);
-    log_.Warning("failed",
-                 {{"action", key}, {"times", pause.failure.times}, {"why", status.ToString()}});
+    log_.Warning("failed", {Collection(),
+                            {"action", key},
+                            {"times", pause.failure.times},
+                            {"why", status.ToString()}});
   }
   WakeAt(clock_.Now() + options_.after_action);
 }

@@ -32,7 +32,7 @@ void Node::CarryCheck(const CheckFunctions& action, const std::string& key) {
         } else if (checked.status().code() == Code::kInvalidArgument &&
                    checked.status().reason() == Reason::kInvalidCfg) {
           check.rejection = checked.status().message();
-          log_.Error("functions_rejected", {{"why", *check.rejection}});
+          log_.Error("functions_rejected", {Collection(), {"why", *check.rejection}});
         } else {
           return Finish(key, checked.status().Annotate(action.replica));
         }

@@ -11,6 +11,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "common/logger.h"
@@ -45,6 +46,7 @@ struct NodeOptions {
   Duration retry_cap =
       std::chrono::seconds(5);        // longest pause before a failed action is tried again
   RoundCounters* counters = nullptr;  // outlives the node
+  std::string_view log_name = {};     // Outlives the node. Empty means the name in the spec.
   // Each kind of call has its own window, so that none waits behind another kind.
   WindowLimits observations = {.calls = 48};
   WindowLimits declarations = {.calls = 16};  // calls that carry a topology or settings
@@ -97,6 +99,9 @@ class Node {
   // carry.cc
   void Carry(const Action& action);
   void CarryOnPlatform(const Action& action, const std::string& key);
+  LogField Collection() const {
+    return {"collection", options_.log_name.empty() ? spec_->name : options_.log_name};
+  }
   void Finish(const std::string& key, const Status& status);
   void AskReplicas(const std::vector<std::string>& replicas, v1::AdminRequest request,
                    const std::string& key);

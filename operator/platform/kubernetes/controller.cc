@@ -31,6 +31,7 @@ Manifest SpecOf(const kube::Collection& object) {
 }  // namespace
 
 struct Controller::Managed {
+  std::string group;
   kube::Meta meta;
   std::vector<std::string> errors;
   std::unique_ptr<KubernetesPlatform> platform;
@@ -211,6 +212,7 @@ void Controller::Follow(Managed& managed, const kube::Collection& object, OwnerR
         std::make_unique<KubernetesPlatform>(cluster_, std::move(owner), object.spec);
     NodeOptions node_options = options_.node;
     node_options.counters = &rounds_;
+    node_options.log_name = managed.group = group;
     managed.node = std::make_unique<Node>(
         clock_, executor_, random_.Fork(), log_, *managed.platform, admin_, node_options,
         [this, group](const Report& report) { OnReport(group, report); });
