@@ -747,6 +747,8 @@ spec:
           status:
             type: object
             description: Observed state of the collection. Written by the operator.
+            # Helm 4 and Flux take a resource without a status for a ready one.
+            default: {observedGeneration: -1}
             properties:
               observedGeneration: {type: integer, format: int64, description: Generation of the spec that this status describes.}
               collectionID: {type: string, description: 'Unique ID in hexadecimal, generated once and stored on every volume.'}

@@ -246,3 +246,15 @@ func TestDefaults(t *testing.T) {
 		t.Errorf("got    %s\nwanted %s", got, normal)
 	}
 }
+
+// Tools that wait with kstatus take a resource for finished unless its status is about an older generation.
+func TestANewCollectionIsNotObservedYet(t *testing.T) {
+	name := create(t)["metadata"].(object)["name"].(string)
+	var stored object
+	if err := api.Do(t.Context(), "GET", collections+"/"+name, nil, &stored); err != nil {
+		t.Fatal(err)
+	}
+	if got, _ := json.Marshal(stored["status"]); string(got) != `{"observedGeneration":-1}` {
+		t.Errorf("the status is %s", got)
+	}
+}
