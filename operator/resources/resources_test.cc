@@ -234,5 +234,16 @@ TEST(Resources, NamesOfClaimsAreReadFromTheEnd) {
     EXPECT_FALSE(ParseClaimName(name).has_value()) << name;
 }
 
+TEST(Resources, AHungStorageDoesNotGetTheGracePeriodOfItsPod) {
+  const auto probe = [](const char* version) {
+    Owner owner = Orders();
+    owner.spec["version"] = version;
+    const Json set = StorageSet(owner, "shard-0", ShardUid(1), 3);
+    return set["spec"]["template"]["spec"]["containers"][0]["livenessProbe"];
+  };
+  EXPECT_EQ(probe("0.4.0").value("terminationGracePeriodSeconds", 0), 2);
+  EXPECT_FALSE(probe("0.3.0").contains("terminationGracePeriodSeconds"));
+}
+
 }  // namespace
 }  // namespace etalon::controller

@@ -16,6 +16,8 @@ namespace etalon::controller {
 namespace {
 
 constexpr int kStorageGraceSeconds = 120;
+// A storage that has failed its liveness probe for a minute does not react to SIGTERM either.
+constexpr int kHungGraceSeconds = 2;
 // A replica that has been away for long replays its log before it serves: up to an hour.
 constexpr int kStartPeriodSeconds = 5;
 constexpr int kStartFailures = 720;
@@ -77,6 +79,9 @@ Json Storage(const Owner& owner, ShardUid uid) {
                   {{"name", "health"}, {"containerPort", kHealthPort}, {"protocol", "TCP"}}};
   out["startupProbe"] = Probe("live", kStartPeriodSeconds, kStartFailures);
   out["livenessProbe"] = Probe("live", 10, 6);
+  // The pods of earlier versions stay as they are, so that a new operator alone restarts nothing.
+  if (FormatOfVersion(owner.spec.value("version", "")).value_or(0) >= kTimeCorrectionFormat)
+    out["livenessProbe"]["terminationGracePeriodSeconds"] = kHungGraceSeconds;
   out["readinessProbe"] = Probe("", 2, 2);
   out["volumeMounts"] = {{{"name", "data"}, {"mountPath", "/data"}},
                          {{"name", "topology"}, {"mountPath", "/etc/etalon"}, {"readOnly", true}}};
