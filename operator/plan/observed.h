@@ -53,12 +53,24 @@ enum class ProcessState : std::uint8_t {
   kDown,  // it ended by itself and may be started again at restart_at
 };
 
+// The Kubernetes node of a pod. A storage's pod that has none gets the node that last had its
+// volume.
+struct Host {
+  std::string name;  // Empty if it is unknown, and on the local platform.
+  std::string zone;
+  bool usable = false;  // It counts in Observed::usable_nodes.
+  bool cordoned = false;
+  std::optional<Duration> down_for;  // It is not ready or is gone, and the pod is not ready either.
+  bool gone = false;                 // Its Node object is deleted.
+};
+
 struct Process {
   ProcessState state = ProcessState::kUnknown;
   std::string address;  // host:port, as topologies name it; empty: none is assigned yet
   std::string direct;   // where the operator asks it; empty: at its address
   std::string node;     // machine
   std::string zone;
+  Host host;
   std::string instance;    // Changes when it may have another disk: the UID of its pod, or its PID.
   SteadyTime restart_at;   // kDown
   std::string last_words;  // kDown: why it ended
@@ -182,6 +194,8 @@ struct Observed {
   // orders-router") and is not there as the spec asks for it.
   std::vector<std::string> undeclared;
   std::string pending_template;  // one of those that starts processes; empty: none
+  // By zone, the number of nodes that could take a new storage. nullopt: the platform has no nodes.
+  std::optional<std::map<std::string, std::uint32_t>> usable_nodes;
   std::vector<Problem> problems;
   bool compacts_forms = false;                   // the platform supports CompactForm
   Seen<v1::RebalancerStateResponse> rebalancer;  // from the leader of the shard that runs it

@@ -45,6 +45,9 @@ inline constexpr char kTopologyAnnotation[] = "etalon.dev/topology-version";  //
 inline constexpr char kAdoptAnnotation[] = "etalon.dev/adopt";
 // Of a claim: its replica left the shard, so its data is outdated.
 inline constexpr char kGivenUpAnnotation[] = "etalon.dev/given-up";
+// Of a claim: where its replica ran last. A pod that cannot be scheduled does not tell.
+inline constexpr char kNodeAnnotation[] = "etalon.dev/node";
+inline constexpr char kZoneAnnotation[] = "etalon.dev/zone";
 // Of a pod: when the operator last changed a Secret that it mounts.
 inline constexpr char kSecretChangedAnnotation[] = "etalon.dev/secret-changed";
 

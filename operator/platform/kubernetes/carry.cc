@@ -42,7 +42,7 @@ void KubernetesPlatform::Carry(SteadyTime, const Action& action, Done done) {
   if (const auto* a = std::get_if<RestartStorage>(&action)) {
     // The next pod has the same name, and may be here since the round began.
     const kube::StatefulSet* set = inventory_.Set(a->name.substr(0, a->name.rfind('-')));
-    const Process process = StorageProcess(a->name, set);
+    const Process process = processes_.Storage(a->name, set);
     if (!process.outdated) return done(OkStatus());
     // An eviction may have begun since then too, and a deletion ignores the disruption budget.
     if (process.ready && HasTerminatingPod(inventory_, *set))
@@ -214,7 +214,7 @@ void KubernetesPlatform::Stop(const StopStorage& action, Done done) {
   }
   std::vector<Children::Step> steps;
   // The note first: a crash between the two leaves a volume that is used, and stays.
-  if (const kube::Claim* claim = ClaimOf(action.name);
+  if (const kube::Claim* claim = inventory_.ClaimOf(action.name);
       action.discard && claim != nullptr && IsClaimOf(owner_, *claim)) {
     steps.emplace_back([this, meta = claim->meta](Done next) {
       children_.Patch(kube::kClaims, meta,
@@ -265,7 +265,8 @@ void KubernetesPlatform::NewDisk(const ReplaceDisk& action, Done done) {
   const kube::Pod* pod = inventory_.StoragePod(replica);
   if (pod == nullptr || pod->meta.uid != action.instance) return done(OkStatus());
   std::vector<Children::Step> steps;
-  if (const kube::Claim* claim = ClaimOf(replica); claim != nullptr && !claim->meta.deleting) {
+  if (const kube::Claim* claim = inventory_.ClaimOf(replica);
+      claim != nullptr && !claim->meta.deleting) {
     if (!IsClaimOf(owner_, *claim)) return done(NameConflict(kube::kClaims, claim->meta, owner_));
     steps.emplace_back([this, meta = claim->meta](Done next) {
       children_.Remove(kube::kClaims, meta, std::move(next));

@@ -209,7 +209,7 @@ void Controller::Follow(Managed& managed, const kube::Collection& object, OwnerR
   if (managed.platform == nullptr) {
     managed.told = ToldIn(Json::parse(object.status.Text()));  // by the operator before this one
     managed.platform =
-        std::make_unique<KubernetesPlatform>(cluster_, std::move(owner), object.spec);
+        std::make_unique<KubernetesPlatform>(cluster_, wall_, std::move(owner), object.spec);
     NodeOptions node_options = options_.node;
     node_options.counters = &rounds_;
     node_options.log_name = managed.group = group;

@@ -67,6 +67,12 @@ std::map<std::string, const kube::ConfigMap*> Inventory::Records() const {
   return out;
 }
 
+const kube::Claim* Inventory::ClaimOf(const std::string& replica) const {
+  const auto& claims = cluster_.claims.In(group_);
+  const auto found = claims.find(ClaimName(replica));
+  return found == claims.end() ? nullptr : &found->second;
+}
+
 std::vector<const kube::StatefulSet*> Inventory::Sets() const {
   std::vector<const kube::StatefulSet*> out;
   for (const auto& [name, set] : cluster_.sets.In(group_)) {

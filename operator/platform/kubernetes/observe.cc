@@ -5,9 +5,6 @@
 #include <charconv>
 #include <utility>
 
-#include "common/address.h"
-#include "common/exit_codes.h"
-#include "common/termination.h"
 #include "operator/plan/history.h"
 #include "operator/plan/names.h"
 #include "operator/plan/versions.h"
@@ -18,16 +15,6 @@
 
 namespace etalon::controller {
 namespace {
-
-// Why a pod does not do its work, in the words of whoever knows.
-std::string WordsOf(const kube::Pod& pod, const kube::Container* container) {
-  if (pod.meta.deleting) return "the pod is terminating";
-  if (pod.ended()) return "the pod has failed and will be replaced";
-  if (!pod.unschedulable.empty()) return "the pod is unschedulable: " + pod.unschedulable;
-  if (pod.node.empty()) return "the pod is not scheduled yet";
-  const std::string trouble = container == nullptr ? "" : ContainerTrouble(*container);
-  return trouble.empty() ? "the pod is starting" : trouble;
-}
 
 // Workloads without the annotation come from an operator that had the old defaults.
 std::string OldDefaultsVersionIn(const Inventory& inventory, const Json& spec) {
@@ -63,8 +50,9 @@ bool WouldStartEmpty(const OwnerRef& owner, const Observed& seen) {
 
 }  // namespace
 
-KubernetesPlatform::KubernetesPlatform(Cluster& cluster, OwnerRef owner, kube::Packed spec)
-    : cluster_(cluster), owner_(owner) {
+KubernetesPlatform::KubernetesPlatform(Cluster& cluster, const kube::WallTime& wall, OwnerRef owner,
+                                       kube::Packed spec)
+    : cluster_(cluster), wall_(wall), owner_(owner) {
   SetOwner(std::move(owner), std::move(spec));
 }
 
@@ -72,7 +60,7 @@ void KubernetesPlatform::SetOwner(OwnerRef owner, kube::Packed spec) {
   owner_ = std::move(owner);
   if (spec_ != spec) {
     spec_ = std::move(spec);
-    zone_key_ = ZoneKey(WithSpec());
+    processes_.SetSpec(WithSpec());
   }
   changed_ = true;
 }
@@ -82,11 +70,6 @@ Owner KubernetesPlatform::WithSpec() const {
   if (!kept_size_.empty())
     spec["storage"]["dataVolumeClaim"]["resources"]["requests"]["storage"] = kept_size_;
   return {owner_, std::move(spec), old_defaults_version_.value_or(kNoVersion), mounted_()};
-}
-
-const kube::Claim* KubernetesPlatform::ClaimOf(const std::string& replica) const {
-  const auto found = Claims().find(ClaimName(replica));
-  return found == Claims().end() ? nullptr : &found->second;
 }
 
 Observed KubernetesPlatform::Observe(SteadyTime now) {
@@ -123,19 +106,20 @@ Observed KubernetesPlatform::Observe(SteadyTime now) {
     return seen;
   }
   const Shards shards = ShardsHere(seen.doomed.value());
+  findings_.BeginRound(now);
   seen.storages = Storages(shards);
+  seen.usable_nodes = processes_.UsableNodes();
   std::map<std::string, RouterSeen> routers;
   for (const kube::Pod* pod : inventory_.RouterPods()) {
     // One that is on its way out finishes what it has, and takes nothing new.
     if (pod->meta.deleting) {
       seen.stopping_routers.push_back(pod->meta.name);
     } else {
-      Process& process = routers[pod->meta.name].process = ProcessOf(*pod, kRouterContainer);
+      Process& process = routers[pod->meta.name].process = processes_.Router(*pod);
       process.secured = pod->secrets.contains(RouterSecretName(owner_.name));
     }
   }
   seen.routers = std::move(routers);
-  findings_.BeginRound(now);
   seen.fleet_blocked = diagnosis_.Run(shards);
   if (seen.recorded_restore && inventory_.Routers() == nullptr && !cluster_.jobs.failure().empty())
     findings_.Add("jobs", "Failing", "no restore Job can run: " + cluster_.JobsFailure());
@@ -160,7 +144,7 @@ void KubernetesPlatform::Compare(const Shards& shards, Observed* seen) {
     for (const std::uint64_t uid : all->rbegin()->second.removed_shards()) removed.emplace(uid);
   }
   volumes_ = PlanVolumes({*owner, inventory_, Claims(), shards, seen->doomed.value(), removed,
-                          WouldStartEmpty(owner_, *seen)},
+                          seen->storages.value(), WouldStartEmpty(owner_, *seen)},
                          &findings_);
   differences_ = desired_.Differences({owner, shards, *seen, removed, volumes_.shards});
   volumes_.shards.clear();
@@ -204,7 +188,7 @@ std::map<std::string, StorageSeen> KubernetesPlatform::Storages(const Shards& sh
       StorageSeen& seen = out[name];
       seen.uid = shard.uid;
       seen.shard = shard.name;
-      seen.process = StorageProcess(name, shard.set);
+      seen.process = processes_.Storage(name, shard.set);
       seen.process.address = StorageAddress(owner_, name);
       const std::string secret = ShardSecretName(owner_.name, shard.name);
       if (const kube::Pod* pod = inventory_.StoragePod(name)) {
@@ -215,59 +199,6 @@ std::map<std::string, StorageSeen> KubernetesPlatform::Storages(const Shards& sh
       }
     }
   }
-  return out;
-}
-
-Process KubernetesPlatform::StorageProcess(const std::string& name,
-                                           const kube::StatefulSet* set) const {
-  const kube::Pod* pod = inventory_.StoragePod(name);
-  Process out;
-  if (pod == nullptr) {
-    out.state = ProcessState::kDown;
-    out.last_words = "the pod does not exist yet";
-    out.restart_at = SteadyTime::max();
-    return out;
-  }
-  out = ProcessOf(*pod, kStorageContainer);
-  // A revision that comes from a manual edit is about to be reverted.
-  const bool is_known = set != nullptr && !set->update_revision.empty() &&
-                        set->observed_generation >= set->meta.generation &&
-                        set->meta.Annotation(kContentAnnotation) == ToHex(set->meta.content);
-  // A restart would complete the deletion of its claim. If the storage is down anyway, the planner
-  // replaces the volume as soon as the shard can do without it.
-  const kube::Claim* claim = ClaimOf(name);
-  const bool doomed = claim != nullptr && claim->meta.deleting;
-  const bool may_restart = !pod->meta.deleting && !doomed;
-  out.instance = pod->meta.uid;
-  out.disk_doomed = doomed;
-  out.disk_lost = out.disk_lost || (doomed && out.state == ProcessState::kDown);
-  out.outdated = is_known && may_restart &&
-                 pod->meta.Label("controller-revision-hash") != set->update_revision;
-  out.perhaps_outdated = !is_known;
-  return out;
-}
-
-// The kubelet starts containers again by itself: nobody else has to.
-Process KubernetesPlatform::ProcessOf(const kube::Pod& pod, const std::string& name) const {
-  Process out;
-  const auto& nodes = cluster_.nodes.In("");
-  if (const auto node = nodes.find(pod.node); node != nodes.end())
-    out.zone = node->second.meta.Label(zone_key_);
-  const kube::Container* container = pod.Find(name);
-  if (container != nullptr && container->running && !pod.meta.deleting && !pod.ended() &&
-      !pod.ip.empty()) {
-    out.state = ProcessState::kUp;
-    out.direct = JoinHostPort(pod.ip, kGrpcPort);
-    out.ready = pod.ready;
-    return out;
-  }
-  out.state = ProcessState::kDown;
-  out.restart_at = SteadyTime::max();
-  out.last_words = WordsOf(pod, container);
-  if (container == nullptr || !container->last_end) return out;
-  const kube::ContainerEnd& end = *container->last_end;
-  out.disk_lost = end.exit_code == kExitDiskLost;
-  out.disk_foreign = EndedWithForeignDisk(end.exit_code, end.message);
   return out;
 }
 

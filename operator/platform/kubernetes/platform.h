@@ -22,6 +22,7 @@
 #include "operator/platform/kubernetes/desired_objects.h"
 #include "operator/platform/kubernetes/function_watch.h"
 #include "operator/platform/kubernetes/pod_diagnosis.h"
+#include "operator/platform/kubernetes/process_reader.h"
 #include "operator/platform/kubernetes/records.h"
 #include "operator/platform/kubernetes/replica_starter.h"
 #include "operator/platform/kubernetes/restore_jobs.h"
@@ -31,8 +32,9 @@ namespace etalon::controller {
 
 class KubernetesPlatform final : public Platform {
  public:
-  // `spec` in JSON, as the API server has it.
-  KubernetesPlatform(Cluster& cluster, OwnerRef owner, kube::Packed spec);
+  // `spec` in JSON, as the API server has it. The references outlive this.
+  KubernetesPlatform(Cluster& cluster, const kube::WallTime& wall, OwnerRef owner,
+                     kube::Packed spec);
 
   // The collection as it now is. Called whenever something of it has changed in the cluster: until
   // then what is declared is not looked at again.
@@ -69,12 +71,9 @@ class KubernetesPlatform final : public Platform {
   const std::map<std::string, kube::Claim>& Claims() const {
     return cluster_.claims.In(inventory_.group());
   }
-  const kube::Claim* ClaimOf(const std::string& replica) const;  // null: there is none
   // observe.cc
   Shards ShardsHere(const std::set<ShardUid>& doomed) const;
   std::map<std::string, StorageSeen> Storages(const Shards& shards) const;
-  Process StorageProcess(const std::string& name, const kube::StatefulSet* set) const;
-  Process ProcessOf(const kube::Pod& pod, const std::string& container) const;
   RouterFleet Fleet() const;
   void Compare(const Shards& shards, Observed* seen);
   // carry.cc
@@ -98,15 +97,16 @@ class KubernetesPlatform final : public Platform {
   void Delete(const DeleteShard& action, Done done);
 
   Cluster& cluster_;
+  const kube::WallTime& wall_;
   OwnerRef owner_;
-  kube::Packed spec_;     // as the informer has it: JSON objects are much larger
-  std::string zone_key_;  // of the spec: asked for in each round
+  kube::Packed spec_;  // as the informer has it: JSON objects are much larger
   std::optional<std::string> old_defaults_version_;  // see Owner; nullopt before the first round
   const Inventory inventory_{cluster_, owner_};
   Children children_{cluster_, owner_};
   ReplicaStarter starter_{cluster_, owner_, inventory_, children_};
   DesiredObjects desired_{cluster_, inventory_};
   Findings findings_;
+  ProcessReader processes_{cluster_, inventory_, findings_, wall_};
   PodDiagnosis diagnosis_{cluster_, inventory_, findings_};
   RecordReader records_;
   RestoreJobs restore_jobs_{cluster_, inventory_, children_, [this] { return WithSpec(); }};

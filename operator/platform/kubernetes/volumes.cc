@@ -117,6 +117,14 @@ class VolumePlanner {
         !claim.meta.Annotation(kGivenUpAnnotation).empty()) {
       patch["metadata"]["annotations"][kGivenUpAnnotation] = nullptr;
     }
+    const Process& process =
+        in_.storages.at(ReplicaName(place.collection, place.shard, place.ordinal)).process;
+    const Host& host = process.host;
+    if (process.state == ProcessState::kUp && !host.down_for &&
+        claim.meta.Annotation(kNodeAnnotation) != host.name) {
+      patch["metadata"]["annotations"][kNodeAnnotation] = host.name;
+      patch["metadata"]["annotations"][kZoneAnnotation] = host.zone;
+    }
     return patch;
   }
 

@@ -35,7 +35,8 @@ struct VolumeInput {
   const std::map<std::string, ShardHere>& shards;
   const std::set<ShardUid>& doomed;
   const std::set<ShardUid>& removed;  // in the newest topology
-  bool is_new = false;                // The collection has no topology and would start empty.
+  const std::map<std::string, StorageSeen>& storages;
+  bool is_new = false;  // The collection has no topology and would start empty.
 };
 
 VolumePlan PlanVolumes(const VolumeInput& input, Findings* findings);

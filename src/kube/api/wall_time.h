@@ -1,4 +1,4 @@
-// Wall-clock times as objects have them. Only the deadlines of backups depend on them.
+// Wall-clock times as objects have them.
 #pragma once
 
 #include <chrono>

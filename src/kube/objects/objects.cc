@@ -436,8 +436,17 @@ Result<Claim> Decode<Claim>(const json& object) {
 
 template <>
 Result<Node> Decode<Node>(const json& object) {
-  return DecodeAs<Node>("Node", object,
-                        [](const Field& in, Node& out) { out.ready = IsReady(in["status"]); });
+  return DecodeAs<Node>("Node", object, [](const Field& in, Node& out) {
+    EachCondition(in["status"], [&](const std::string& type, bool holds, const Field& condition) {
+      if (type != "Ready") return;
+      out.ready = holds;
+      out.ready_changed = condition["lastTransitionTime"].Text();
+    });
+    out.unschedulable = in["spec"]["unschedulable"].Flag();
+    in["spec"]["taints"].Each([&](const Field& taint) {
+      out.taints.push_back({taint["key"].Text(), taint["value"].Text(), taint["effect"].Text()});
+    });
+  });
 }
 
 template <>

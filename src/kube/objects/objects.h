@@ -130,8 +130,17 @@ struct Claim {
 };
 
 struct Node {
+  struct Taint {
+    std::string key;
+    std::string value;
+    std::string effect;
+  };
+
   Meta meta;
   bool ready = false;
+  std::string ready_changed;  // When it last became ready or not ready, as TimeText writes it.
+  bool unschedulable = false;
+  std::vector<Taint> taints;
 };
 
 // Times are as TimeText writes them.

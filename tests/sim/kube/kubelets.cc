@@ -355,11 +355,10 @@ void Kubelets::TellNode(const std::string& node) {
   if (!server().up()) return later().In(seconds(1), [this, node] { TellNode(node); });
   const auto lost = lost_nodes_.find(node);
   const bool heard = lost == lost_nodes_.end() || later().now() - lost->second < kNodeSilence;
-  Patch(kube::kNodes, {"", node},
-        {{"status",
-          {{"conditions",
-            Json::array({{{"type", "Ready"}, {"status", heard ? "True" : "Unknown"}}})}}}},
-        "status");
+  const Json ready = {{"type", "Ready"},
+                      {"status", heard ? "True" : "Unknown"},
+                      {"lastTransitionTime", server().TimeText(later().now())}};
+  Patch(kube::kNodes, {"", node}, {{"status", {{"conditions", Json::array({ready})}}}}, "status");
 }
 
 Kubelets::Container* Kubelets::Find(const ObjectKey& key, const std::string& uid,
