@@ -16,6 +16,7 @@
 #include "operator/plan/forms.h"
 #include "operator/plan/functions.h"
 #include "operator/plan/leaders.h"
+#include "operator/plan/lost_replicas.h"
 #include "operator/plan/membership.h"
 #include "operator/plan/preconditions.h"
 #include "operator/plan/problems.h"
@@ -109,7 +110,8 @@ PlanOutput Plan(const CollectionSpec& spec, const Observed& observed, SteadyTime
   const FormatPlan format = PlanFormat(spec, observed, view);
   const RestorePlan restore = PlanRestore(spec, observed, view, format, now);
   const FunctionsPlan functions = PlanFunctions(spec, observed, view, format, restore);
-  const Repairs repairs = PlanRepairs(spec, observed, view, now);
+  const Repairs repairs =
+      PlanLostReplicas(spec, observed, view, PlanRepairs(spec, observed, view, now));
   auto [refused, steps] = CheckPreconditions(spec, observed, view, format);
 
   PlanOutput out;

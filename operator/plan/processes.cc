@@ -32,6 +32,10 @@ void StartIfNotRunning(const Observed& seen, const ShardView& shard, const Repli
   }
   const Process& process = replica.seen->process;
   if (process.disk_lost) return;  // PlanRepairs decides
+  if (process.host.down_for) {
+    return steps->WaitFor("restart " + replica.name,
+                          fmt::format("waiting for the node of {}", replica.name), "", "");
+  }
   if (process.restart_at <= now) return steps->Do(start);
   steps->WakeAt(process.restart_at);
   steps->WaitFor(

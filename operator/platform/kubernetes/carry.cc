@@ -272,7 +272,10 @@ void KubernetesPlatform::NewDisk(const ReplaceDisk& action, Done done) {
       children_.Remove(kube::kClaims, meta, std::move(next));
     });
   }
-  steps.emplace_back([this, meta = pod->meta](Done next) {
+  // The pod keeps the claim from going. A process that may still run on its node is no member.
+  const bool node_is_down = processes_.Storage(replica, nullptr).host.down_for.has_value();
+  steps.emplace_back([this, meta = pod->meta, node_is_down](Done next) {
+    if (node_is_down) return children_.ForceRemovePod(meta, std::move(next));
     children_.Remove(kube::kPods, meta, std::move(next));
   });
   // The cache may show the old pod beside the new claim. A claim cannot be replaced while the pod

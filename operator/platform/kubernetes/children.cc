@@ -200,4 +200,10 @@ void Children::Remove(const kube::Resource& resource, const kube::Meta& meta, Do
   cluster_.client.Delete(resource, meta.key(), {meta.uid, ""}, dependents, Noting(std::move(done)));
 }
 
+void Children::ForceRemovePod(const kube::Meta& meta, Done done) {
+  cluster_.client.Delete(kube::kPods, meta.key(), {meta.uid, ""},
+                         kube::Client::Dependents::kBackground, Noting(std::move(done)),
+                         /*without_grace=*/true);
+}
+
 }  // namespace etalon::controller

@@ -35,6 +35,8 @@ class Children {
   void Patch(const kube::Resource& resource, const kube::Meta& meta, const Json& patch, Done done);
   void Remove(const kube::Resource& resource, const kube::Meta& meta, Done done,
               kube::Client::Dependents dependents = kube::Client::Dependents::kBackground);
+  // For a pod of ours whose kubelet is down. Its containers may still run afterwards.
+  void ForceRemovePod(const kube::Meta& meta, Done done);
 
   // Runs `step` only if the pod belongs to the Deployment through a ReplicaSet.
   void IfPodOf(const kube::Meta& deployment, const kube::Meta& pod, Step step, Done done);

@@ -120,7 +120,7 @@ Observed KubernetesPlatform::Observe(SteadyTime now) {
     }
   }
   seen.routers = std::move(routers);
-  seen.fleet_blocked = diagnosis_.Run(shards);
+  seen.fleet_blocked = diagnosis_.Run(shards, seen.storages.value());
   if (seen.recorded_restore && inventory_.Routers() == nullptr && !cluster_.jobs.failure().empty())
     findings_.Add("jobs", "Failing", "no restore Job can run: " + cluster_.JobsFailure());
   const std::size_t of_pods = findings_.count();

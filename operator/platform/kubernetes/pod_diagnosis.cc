@@ -40,13 +40,14 @@ std::string ContainerTrouble(const kube::Container& container) {
   return end->message.empty() ? out : out + ", termination message: " + end->message;
 }
 
-bool PodDiagnosis::Run(const std::map<std::string, ShardHere>& shards) {
+bool PodDiagnosis::Run(const std::map<std::string, ShardHere>& shards,
+                       const std::map<std::string, StorageSeen>& storages) {
   bool storage_is_ready = false;
   for (const auto& [set, shard] : shards) {
     for (std::uint32_t i = 0; i < shard.replicas; ++i) {
       const std::string name = fmt::format("{}-{}", set, i);
       if (const kube::Pod* pod = inventory_.StoragePod(name)) {
-        Check(*pod);
+        if (!storages.at(name).process.host.down_for) Check(*pod);
         storage_is_ready = storage_is_ready || pod->ready;
       } else if (shard.set != nullptr) {
         CheckMissing(name, *shard.set);

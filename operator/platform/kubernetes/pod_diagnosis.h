@@ -23,8 +23,10 @@ class PodDiagnosis {
   PodDiagnosis(const Cluster& cluster, const Inventory& inventory, Findings& findings)
       : cluster_(cluster), inventory_(inventory), findings_(findings), events_(cluster.client) {}
 
-  // Adds one round's problems to the findings. Returns whether a router cannot become ready.
-  bool Run(const std::map<std::string, ShardHere>& shards);
+  // Adds one round's problems to the findings. Returns whether a router cannot become ready. The
+  // planner reports the storages whose node is down.
+  bool Run(const std::map<std::string, ShardHere>& shards,
+           const std::map<std::string, StorageSeen>& storages);
 
  private:
   void CheckMissing(const std::string& name, const kube::StatefulSet& set);

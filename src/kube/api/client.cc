@@ -232,10 +232,11 @@ void Client::Patch(const Resource& resource, const ObjectKey& key, const Json& p
 }
 
 void Client::Delete(const Resource& resource, const ObjectKey& key, const Preconditions& expected,
-                    Dependents dependents, Done done) {
+                    Dependents dependents, Done done, bool without_grace) {
   Json body = {{"apiVersion", "v1"},
                {"kind", "DeleteOptions"},
                {"propagationPolicy", dependents == Dependents::kOrphan ? "Orphan" : "Background"}};
+  if (without_grace) body["gracePeriodSeconds"] = 0;
   if (!expected.uid.empty()) body["preconditions"]["uid"] = expected.uid;
   if (!expected.resource_version.empty()) {
     body["preconditions"]["resourceVersion"] = expected.resource_version;

@@ -87,10 +87,10 @@ class Client {
              const Preconditions& expected, std::string_view subresource, Done done,
              Priority priority = Priority::kChange);
   // Success when it is gone already, or goes at once: then with an empty object. Dependents go in
-  // the background, or stay.
+  // the background, or stay. `without_grace` removes a pod although no kubelet confirms its end.
   enum class Dependents : std::uint8_t { kBackground, kOrphan };
   void Delete(const Resource& resource, const ObjectKey& key, const Preconditions& expected,
-              Dependents dependents, Done done);
+              Dependents dependents, Done done, bool without_grace = false);
 
   // Not limited, not retried: the informer does that. `query`: "resourceVersion=17&...", encoded.
   // See HttpTransport::Watch.

@@ -1,0 +1,61 @@
+// What the operator does about nodes: those that are down, and the placement on the others.
+#include <map>
+#include <string>
+
+#include "sim/operator/testing.h"
+
+namespace etalon::sim {
+namespace {
+
+using std::chrono::minutes;
+using std::chrono::seconds;
+
+// Two nodes in each of three zones.
+class NodesTest : public OperatorTest {
+ protected:
+  NodesTest() : OperatorTest(SixNodes()) {}
+
+  static KubeWorldOptions SixNodes() {
+    KubeWorldOptions options;
+    for (int i = 0; i < 3; ++i) {
+      const std::string zone = options.kubelets.nodes[i].zone;
+      options.kubelets.nodes.push_back({"node-" + std::to_string(i + 3), zone});
+    }
+    return options;
+  }
+  void Cordon(const std::string& node, bool cordoned = true) {
+    (void)kube.server.Patch(kube::kNodes, {"", node}, {{"spec", {{"unschedulable", cordoned}}}});
+  }
+};
+
+TEST_F(NodesTest, ADeadNodeStallsWithACommandThatRepairsTheShard) {
+  ASSERT_TRUE(Start(Spec(1, 3)));
+  const auto volumes = Volumes();
+  const std::string node = NodeOf("orders-shard-0-1");
+  kube.StopNode(node);
+  ASSERT_TRUE(Says("Ready", "its node " + node + " is not ready", minutes(2)));
+  EXPECT_THAT(kube.Condition("orders", "Stalled"), ::testing::StartsWith("False"));
+  ASSERT_TRUE(Says("Stalled", "`kubectl delete node " + node + "`", minutes(6)));
+  world.RunFor(minutes(1));  // Kubernetes evicts the pod.
+  EXPECT_THAT(kube.Condition("orders", "Ready"),
+              ::testing::Not(::testing::HasSubstr("restart it with its existing volume")));
+  ASSERT_TRUE(Says("Stalled", "`kubectl delete pvc data-orders-shard-0-1 --wait=false`"));
+  EXPECT_EQ(Volumes(), volumes);
+
+  (void)kube.server.Delete(kube::kClaims, {"shop", "data-orders-shard-0-1"});
+  ASSERT_TRUE(BecomesReady());
+  EXPECT_NE(NodeOf("orders-shard-0-1"), node);
+}
+
+TEST_F(NodesTest, APodThatCannotBeScheduledStillNamesItsDeadNode) {
+  for (const char* spare : {"node-3", "node-4", "node-5"}) Cordon(spare);
+  ASSERT_TRUE(Start(Spec(1, 3)));
+  const std::string node = NodeOf("orders-shard-0-1");
+  kube.StopNode(node);
+  (void)kube.server.Delete(kube::kNodes, {"", node});
+  (void)kube.server.Delete(kube::kPods, {"shop", "orders-shard-0-1"}, {{"gracePeriodSeconds", 0}});
+  EXPECT_TRUE(Says("Stalled", "its node " + node + " no longer exists", minutes(1)));
+}
+
+}  // namespace
+}  // namespace etalon::sim
