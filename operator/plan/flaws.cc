@@ -20,8 +20,7 @@ Flaw FlawOf(const ShardView& shard, const ReplicaView& replica) {
   if (replica.stateless()) return Flaw::kStateless;
   if (replica.damaged()) return replica.info->integrity().stuck() ? Flaw::kStuck : Flaw::kDamaged;
   if (shard.leader == nullptr || replica.info == shard.leader) return Flaw::kNone;
-  if (replica.seen->process.disk_doomed && MemberNamed(shard, replica.name) == nullptr)
-    return Flaw::kDoomed;
+  if (replica.seen->process.disk_doomed) return Flaw::kDoomed;
   const std::uint64_t needs = SnapshotNeeds(replica);
   return needs > 0 && needs <= UsableBytes(*replica.info) ? Flaw::kCramped : Flaw::kNone;
 }

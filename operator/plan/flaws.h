@@ -12,7 +12,7 @@ namespace etalon::controller {
 enum class Flaw : std::uint8_t {
   kNone,
   kCorrupt,    // Its storage has exited with code 5.
-  kDoomed,     // It is being deleted, and the shard no longer names the replica.
+  kDoomed,     // It is being deleted, and the replica does not lead.
   kCramped,    // It has space for a snapshot only without its old store.
   kStateless,  // The last three are reported as DAMAGED by a running storage.
   kStuck,

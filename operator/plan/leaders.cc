@@ -30,7 +30,8 @@ const v1::MemberInfo* Successor(const View& view, const v1::InfoResponse& leader
   const auto fits = [&](const v1::MemberInfo& m) {
     const ReplicaView* replica = shard == nullptr ? nullptr : shard->Find(m.name());
     return may(m) && (replica == nullptr || replica->info == nullptr ||
-                      (replica->intact() && TakesWrites(*replica->info)));
+                      (replica->intact() && TakesWrites(*replica->info) &&
+                       !replica->seen->process.disk_doomed));
   };
   const v1::MemberInfo* reached = BestSuccessor(leader, [&](const v1::MemberInfo& m) {
     return fits(m) && view.RouterWithOnly(leader.replica(), m.name()).empty();

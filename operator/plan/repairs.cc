@@ -11,6 +11,7 @@
 
 #include "operator/plan/facts.h"
 #include "operator/plan/flaws.h"
+#include "operator/plan/leaders.h"
 #include "operator/plan/members.h"
 #include "operator/plan/names.h"
 #include "operator/plan/problems.h"
@@ -211,6 +212,18 @@ void FindSource(const Observed& seen, const View& view, const ShardView& shard,
   }
 }
 
+// If all volumes are being deleted, the leader stays until a replaced one can take over.
+void RelieveDoomedLeader(const View& view, const ShardView& shard, Repairs* repairs) {
+  const auto stays = [&](const std::string& name) {
+    const ReplicaView* replica = shard.Find(name);
+    return replica != nullptr && replica->formed() && !replica->seen->process.disk_doomed;
+  };
+  if (!HasIntactLeader(shard) || stays(shard.leader->replica())) return;
+  const v1::MemberInfo* next =
+      Successor(view, *shard.leader, [&](const v1::MemberInfo& m) { return stays(m.name()); });
+  if (next != nullptr) repairs->steps.Do(TransferLeader{shard.uid, next->name()});
+}
+
 // Returns a sentence about the last suspect replica, or an empty string.
 std::string AwaitVerdicts(const ShardView& shard, Repairs* repairs) {
   std::string what;
@@ -265,6 +278,7 @@ Repairs PlanRepairs(const CollectionSpec& spec, const Observed& seen, const View
     const std::vector<FlawedReplica> flawed = FindFlawed(seen, shard, now, &repairs);
     if (repairs.flawed_since.size() > before) repairs.troubled.insert(shard.uid);
     if (!repairs.troubled.contains(shard.uid)) VerifyLastReplica(spec, shard, &repairs);
+    RelieveDoomedLeader(view, shard, &repairs);
     if (flawed.empty()) continue;
     if (HasIntactLeader(shard)) {
       ReplaceFlawed(spec, shard, flawed, now, &repairs, &findings);

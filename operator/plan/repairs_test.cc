@@ -229,6 +229,16 @@ TEST_F(RepairsTest, ARemovedReplicaRejoinsIfTheLeaderTurnsOutToBeDamagedToo) {
   EXPECT_THAT(f_.Keys(), ElementsAre(StartsWith("add learner")));
 }
 
+TEST_F(RepairsTest, LeadershipDoesNotReturnToADeletedVolumeInTheLeaderZone) {
+  f_.spec.leader_zone = f_.spec.zones[f_.Replica(0, 2)] = "a";
+  f_.Settings().set_leader_zone("a");
+  f_.Topology().mutable_shards(0)->mutable_replicas(2)->set_zone("a");
+  ASSERT_THAT(f_.Keys(), ElementsAre(StartsWith("transfer")));
+  f_.Storage(0, 2).process.disk_doomed = true;
+  IntegrityOf(0).mutable_running();
+  EXPECT_THAT(f_.Keys(), IsEmpty());
+}
+
 TEST_F(RepairsTest, ADamagedLeaderHandsOverToAnIntactVoter) {
   Damage(0);
   Damage(1);

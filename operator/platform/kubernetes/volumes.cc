@@ -84,13 +84,15 @@ class VolumePlanner {
     const std::string& name = claim.meta.name;
     const std::string replica = ReplicaName(place.collection, place.shard, place.ordinal);
     if (claim.meta.deleting) {
+      const bool replicated = shard.replicas > 1;
       return findings_.Add(
           name, "VolumeDeleted",
           fmt::format("PersistentVolumeClaim {} is being deleted, and its data goes when pod {} "
                       "ends: {}",
                       name, replica,
-                      shard.replicas > 1 ? "delete that pod once the other replicas are ready"
-                                         : "it is the only replica, so export the records first"));
+                      replicated ? "the operator deletes it once its shard can do without it"
+                                 : "it is the only replica, so export the records first"),
+          replicated ? Duration::max() : kProblemGrace);
     }
     // A storage becomes ready only on a volume that holds its own identity.
     const kube::Pod* pod = in_.inventory.StoragePod(replica);

@@ -237,6 +237,19 @@ TEST_F(VolumesTest, NoRollingUpdateCompletesTheDeletionOfAClaim) {
   EXPECT_EQ(Volumes(), volumes);
 }
 
+TEST_F(VolumesTest, DeletingAllClaimsOfAReplicatedShardLosesNothing) {
+  ASSERT_TRUE(Start(Spec(1, 3)));
+  Chains clients(collection, kPatient);
+  clients.Start();
+  world.RunFor(seconds(5));
+  const auto before = Volumes();
+  for (const auto& [claim, uid] : before) (void)kube.server.Delete(kube::kClaims, {"shop", claim});
+  ASSERT_TRUE(Says("Ready", "is being deleted"));
+  ASSERT_TRUE(BecomesReady());
+  for (const auto& [claim, uid] : Volumes()) EXPECT_NE(uid, before.at(claim));
+  ExpectContent(clients);
+}
+
 TEST_F(VolumesTest, APodThatCannotRunDoesNotHoldADeletedClaim) {
   ASSERT_TRUE(Start(Spec(1, 3)));
   kube.SetMissingImages({"bad"});
