@@ -190,6 +190,7 @@ struct Observed {
   std::optional<RouterFleet> fleet;  // nullopt: the planner rolls routers over, one after the other
   bool fleet_changes = false;        // not all of its routers are of its template, or there yet
   bool fleet_blocked = false;        // the platform cannot start the routers of its template
+  bool fleet_outdated = false;       // Routers of an older template may still serve calls.
   // What the platform keeps for the collection beside processes and records ("Service
   // orders-router") and is not there as the spec asks for it.
   std::vector<std::string> undeclared;

@@ -16,6 +16,16 @@ bool IsOutdated(const ReplicaView& replica) {
   return replica.seen != nullptr && replica.seen->process.outdated;
 }
 
+// When security is turned on or off, the storages' template may change before the routers' does.
+bool HasOutdatedRouters(const Observed& seen) {
+  return seen.fleet_outdated || std::ranges::any_of(seen.routers.value(), [&](const auto& router) {
+           const Process& process = router.second.process;
+           return process.state == ProcessState::kUp &&
+                  (process.outdated ||
+                   (seen.security != nullptr && process.secured != seen.security->mounted));
+         });
+}
+
 // Why another restart has to wait for this shard; empty: it is whole.
 std::string WhyNotWhole(const ShardView& shard) {
   if (shard.leader == nullptr) return fmt::format("{} has no reachable leader", shard.name);
@@ -83,12 +93,9 @@ Steps RollStorages(const Observed& seen, const View& view) {
   }
   if (outdated == 0) return steps;
   const std::string left = Counted(outdated, "storage");
-  for (const auto& [name, router] : seen.routers.value()) {
-    if (seen.security == nullptr || router.process.state != ProcessState::kUp ||
-        router.process.secured == seen.security->mounted)
-      continue;
-    steps.WaitFor("outdated storages", fmt::format("waiting for router {} to be replaced", name),
-                  left, "when security is turned on or off, routers restart before storages");
+  if (HasOutdatedRouters(seen)) {
+    steps.WaitFor("outdated storages", "waiting for the routers to be replaced", left,
+                  "routers restart before storages");
     return steps;
   }
   for (const ShardView& shard : view.shards()) {

@@ -96,8 +96,10 @@ Observed KubernetesPlatform::Observe(SteadyTime now) {
                                                              : ShardsWithVolumes(owner_, Claims());
   }
   if (const kube::Deployment* fleet = inventory_.Routers()) {
-    seen.fleet_changes = fleet->observed_generation < fleet->meta.generation ||
-                         fleet->pods != fleet->replicas || fleet->updated != fleet->replicas;
+    const bool unobserved = fleet->observed_generation < fleet->meta.generation;
+    seen.fleet_changes =
+        unobserved || fleet->pods != fleet->replicas || fleet->updated != fleet->replicas;
+    seen.fleet_outdated = unobserved || fleet->updated < fleet->pods;
   }
   if (cluster_.stale()) {
     const char* const why = "the API server is not responding";
@@ -114,6 +116,7 @@ Observed KubernetesPlatform::Observe(SteadyTime now) {
     // One that is on its way out finishes what it has, and takes nothing new.
     if (pod->meta.deleting) {
       seen.stopping_routers.push_back(pod->meta.name);
+      if (!processes_.Router(*pod).host.down_for) seen.fleet_outdated = true;
     } else {
       Process& process = routers[pod->meta.name].process = processes_.Router(*pod);
       process.secured = pod->secrets.contains(RouterSecretName(owner_.name));
@@ -153,6 +156,7 @@ void KubernetesPlatform::Compare(const Shards& shards, Observed* seen) {
     if (kind != kube::kDeployments.kind || setting_routers_ == 0) seen->undeclared.push_back(name);
     if (kind == kube::kStatefulSets.kind || kind == kube::kDeployments.kind)
       seen->pending_template = name;
+    if (kind == kube::kDeployments.kind) seen->fleet_outdated = true;
   }
   for (const auto& [name, change] : volumes_.changes)
     seen->undeclared.push_back(fmt::format("{} {}", kube::kClaims.kind, name));

@@ -137,6 +137,23 @@ TEST_F(OperatorTest, AnotherImageGoesFromPodToPodAndABadOneStopsAtTheFirst) {
   ExpectContent(clients);
 }
 
+TEST_F(OperatorTest, NoStorageRestartsWhileARouterHasTheOldImage) {
+  ASSERT_TRUE(Start(Spec(1, 3)));
+  const auto pods = PodUids();
+  const auto old = [&](const std::string& kind) {
+    return std::ranges::count_if(kube.server.All(kube::kPods), [&](const auto& pod) {
+      return pod.first.name.find(kind) != std::string::npos &&
+             pods.contains(TextAt(*pod.second, {"metadata", "uid"})) &&
+             (kind == "router" || !IsDeleting(*pod.second));
+    });
+  };
+  kube.Change("orders",
+              {{"spec", {{"storage", {{"image", "new"}}}, {"router", {{"image", "new"}}}}}});
+  ASSERT_TRUE(world.RunUntil([&] { return old("shard") < 3; }, minutes(5)));
+  EXPECT_EQ(old("router"), 0);
+  EXPECT_TRUE(BecomesReady());
+}
+
 TEST_F(OperatorTest, APodIsRemovedOnceHoweverLateTheNewsOfItComes) {
   Faults late;
   late.delayed = 1000;
