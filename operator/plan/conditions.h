@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -119,6 +120,8 @@ struct Report {
   std::optional<RestoreReport> restore;
   // Since when the volume of each of these replicas is known to need replacing.
   std::map<std::string, SteadyTime> flawed_since;
+  // These were down already with their outdated template, and have not responded since.
+  std::set<std::string> down_before_update;
 
   const Condition* Find(std::string_view type) const;
   bool operator==(const Report&) const = default;

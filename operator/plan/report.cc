@@ -17,6 +17,7 @@
 #include "operator/plan/lost_shards.h"
 #include "operator/plan/problems.h"
 #include "operator/plan/readiness.h"
+#include "operator/plan/rolls.h"
 #include "operator/plan/scale.h"
 #include "proto/alerts.h"
 
@@ -437,6 +438,7 @@ Report MakeReport(const CollectionSpec& spec, const Observed& seen, const View& 
   report.functions_version = decided.functions.in_force;
   report.restore = decided.restore.report;
   report.flawed_since = decided.repairs.flawed_since;
+  report.down_before_update = DownBeforeUpdate(seen, view);
   ReportShards(spec, view, &report);
   report.moves = CountMoves(spec, seen, view);
   for (const auto& [key, wait] : decided.steps.waits) report.waits.push_back(wait);

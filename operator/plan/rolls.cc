@@ -4,7 +4,10 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <set>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "operator/plan/leaders.h"
 #include "operator/plan/members.h"
@@ -26,27 +29,92 @@ bool HasOutdatedRouters(const Observed& seen) {
          });
 }
 
-// Why another restart has to wait for this shard; empty: it is whole.
-std::string WhyNotWhole(const ShardView& shard) {
-  if (shard.leader == nullptr) return fmt::format("{} has no reachable leader", shard.name);
-  for (const v1::MemberInfo& member : shard.leader->members()) {
-    const ReplicaView* replica = shard.Find(member.name());
-    // A damaged replica may not start again, and a restart of another leaves no intact copy.
-    if (replica != nullptr && replica->info != nullptr && !replica->intact())
-      return fmt::format("{} cannot read all of its files; see Damaged", member.name());
-    if (replica == nullptr || !replica->formed()) {
-      const std::string words = replica == nullptr || replica->seen == nullptr
-                                    ? std::string()
-                                    : replica->seen->process.last_words;
-      return fmt::format("{} is not ready{}", member.name(), words.empty() ? "" : ": " + words);
-    }
-    if (replica->seen->process.stopping) return fmt::format("{} is stopping", member.name());
-    if (!Follows(*replica->info, *shard.leader))
-      return fmt::format("{} has not been reached by its leader", member.name());
-    if (!CaughtUp(*shard.leader, member))
-      return fmt::format("{} has not caught up with its leader", member.name());
+// One that passes the platform's probe is not broken; only the operator cannot reach it.
+bool IsOutdatedAndBroken(const ReplicaView& replica) {
+  return IsOutdated(replica) && replica.info == nullptr && !replica.seen->process.ready;
+}
+
+// Why the member keeps its shard from being whole. Empty if it does not.
+std::string WhyNotWhole(const ShardView& shard, const v1::MemberInfo& member) {
+  const ReplicaView* replica = shard.Find(member.name());
+  // A damaged replica may not start again, and a restart of another leaves no intact copy.
+  if (replica != nullptr && replica->info != nullptr && !replica->intact())
+    return fmt::format("{} cannot read all of its files; see Damaged", member.name());
+  if (replica == nullptr || !replica->formed()) {
+    const std::string words = replica == nullptr || replica->seen == nullptr
+                                  ? std::string()
+                                  : replica->seen->process.last_words;
+    return fmt::format("{} is not ready{}", member.name(), words.empty() ? "" : ": " + words);
   }
+  if (replica->seen->process.stopping) return fmt::format("{} is stopping", member.name());
+  if (!Follows(*replica->info, *shard.leader))
+    return fmt::format("{} has not been reached by its leader", member.name());
+  if (!CaughtUp(*shard.leader, member))
+    return fmt::format("{} has not caught up with its leader", member.name());
   return "";
+}
+
+// Whether the replica's trouble cannot come from the update.
+bool IsUnrelated(const ReplicaView& replica, const std::set<std::string>& down_before) {
+  if (replica.seen == nullptr) return false;
+  const Process& process = replica.seen->process;
+  // A pod that was deleted during this round still looks outdated and ready.
+  const bool may_be_restarting = process.stopping || (process.ready && replica.info == nullptr);
+  return (process.outdated && !may_be_restarting) || process.host.down_for ||
+         down_before.contains(replica.name);
+}
+
+struct Pause {
+  std::string why;          // Empty if the shard is whole.
+  bool all_shards = false;  // The update may be at fault, or a restart is still under way.
+};
+
+Pause PauseFor(const ShardView& shard, const std::set<std::string>& down_before) {
+  if (shard.leader == nullptr) {
+    return {fmt::format("{} has no reachable leader", shard.name),
+            !std::ranges::all_of(shard.replicas, [&](const ReplicaView& replica) {
+              return IsUnrelated(replica, down_before);
+            })};
+  }
+  Pause pause;
+  for (const v1::MemberInfo& member : shard.leader->members()) {
+    std::string why = WhyNotWhole(shard, member);
+    if (why.empty()) continue;
+    const ReplicaView* replica = shard.Find(member.name());
+    if (replica == nullptr || !IsUnrelated(*replica, down_before)) return {std::move(why), true};
+    pause.why = std::move(why);
+  }
+  return pause;
+}
+
+// Plans the next step for a whole shard. Returns whether there is one.
+bool RollShard(const View& view, const ShardView& shard, const std::string& left, Steps* steps) {
+  const ReplicaView* leader = nullptr;
+  for (const ReplicaView& replica : shard.replicas) {
+    if (!IsOutdated(replica)) continue;
+    // Its volume may be local, and then its new pod could run nowhere.
+    if (const Host& host = replica.seen->process.host; host.cordoned || host.down_for) {
+      steps->WaitFor("outdated " + replica.name,
+                     fmt::format("the rolling update skips {}, because its node {} takes no pods",
+                                 replica.name, host.name),
+                     left, "it restarts once the node is ready and not cordoned");
+    } else if (replica.name != shard.leader->replica()) {
+      steps->Do(RestartStorage{replica.name});
+      return true;
+    } else {
+      leader = &replica;
+    }
+  }
+  if (leader == nullptr) return false;
+  const v1::MemberInfo* next =
+      Successor(view, *shard.leader, [](const v1::MemberInfo&) { return true; });
+  if (next != nullptr) {
+    steps->Do(TransferLeader{shard.uid, next->name()});
+  } else {
+    // The only replica, or the only one that takes writes; then it hands over when it stops.
+    steps->Do(RestartStorage{leader->name});
+  }
+  return true;
 }
 
 // One that is broken anyway is the first to go, if the others do without it: it may be the old
@@ -54,8 +122,7 @@ std::string WhyNotWhole(const ShardView& shard) {
 bool RestartBroken(const View& view, Steps* steps) {
   for (const ShardView& shard : view.shards()) {
     for (const ReplicaView& replica : shard.replicas) {
-      // One that passes the platform's probe is not broken; only the operator cannot reach it.
-      if (!IsOutdated(replica) || replica.info != nullptr || replica.seen->process.ready) continue;
+      if (!IsOutdatedAndBroken(replica) || replica.seen->process.host.down_for) continue;
       const bool alone = shard.leader == nullptr && replica.state() == ProcessState::kDown;
       bool spare = false;
       if (shard.leader != nullptr) {
@@ -73,6 +140,19 @@ bool RestartBroken(const View& view, Steps* steps) {
 }
 
 }  // namespace
+
+std::set<std::string> DownBeforeUpdate(const Observed& seen, const View& view) {
+  if (!seen.storages.known()) return seen.last.down_before_update;
+  std::set<std::string> names;
+  for (const ShardView& shard : view.shards()) {
+    for (const ReplicaView& replica : shard.replicas) {
+      const bool still_down =
+          replica.info == nullptr && seen.last.down_before_update.contains(replica.name);
+      if (still_down || IsOutdatedAndBroken(replica)) names.insert(replica.name);
+    }
+  }
+  return names;
+}
 
 Steps RollStorages(const Observed& seen, const View& view) {
   Steps steps;
@@ -98,36 +178,31 @@ Steps RollStorages(const Observed& seen, const View& view) {
                   "routers restart before storages");
     return steps;
   }
+  const std::set<std::string> down_before = DownBeforeUpdate(seen, view);
+  std::vector<const ShardView*> whole;
   for (const ShardView& shard : view.shards()) {
     if (shard.declared == nullptr || shard.blank) continue;
-    if (const std::string why = WhyNotWhole(shard); !why.empty()) {
+    const Pause pause = PauseFor(shard, down_before);
+    if (pause.all_shards) {
       steps.WaitFor(
-          "outdated storages", "the rolling update is paused: " + why, left,
+          "outdated storages", "the rolling update is paused: " + pause.why, left,
           "storages restart one at a time; if the new version is at fault, revert the change");
       return steps;
     }
+    if (pause.why.empty()) {
+      whole.push_back(&shard);
+    } else if (std::ranges::any_of(shard.replicas, IsOutdated)) {
+      steps.WaitFor("outdated storages of " + shard.name,
+                    fmt::format("the rolling update is paused for {}: {}", shard.name, pause.why),
+                    left, "it continues when the shard is whole");
+    }
   }
-  for (const ShardView& shard : view.shards()) {
-    if (shard.declared == nullptr || shard.leader == nullptr) continue;
-    const ReplicaView* leader = nullptr;
-    for (const ReplicaView& replica : shard.replicas) {
-      if (!IsOutdated(replica)) continue;
-      if (replica.name != shard.leader->replica()) {
-        steps.Do(RestartStorage{replica.name});
-        return steps;
-      }
-      leader = &replica;
-    }
-    if (leader == nullptr) continue;
-    const v1::MemberInfo* next =
-        Successor(view, *shard.leader, [](const v1::MemberInfo&) { return true; });
-    if (next != nullptr) {
-      steps.Do(TransferLeader{shard.uid, next->name()});
-      return steps;
-    }
-    // The only replica, or the only one that takes writes; then it hands over when it stops.
-    steps.Do(RestartStorage{leader->name});
-    return steps;
+  // A shard that lacks a member goes last, because its quorum may not allow any restart.
+  std::stable_partition(whole.begin(), whole.end(), [](const ShardView* shard) {
+    return std::cmp_greater_equal(shard->leader->members_size(), shard->replicas.size());
+  });
+  for (const ShardView* shard : whole) {
+    if (RollShard(view, *shard, left, &steps)) break;
   }
   return steps;
 }
