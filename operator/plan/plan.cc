@@ -15,6 +15,7 @@
 #include "operator/plan/format.h"
 #include "operator/plan/forms.h"
 #include "operator/plan/functions.h"
+#include "operator/plan/leader_balance.h"
 #include "operator/plan/leaders.h"
 #include "operator/plan/lost_replicas.h"
 #include "operator/plan/membership.h"
@@ -90,6 +91,7 @@ Steps PlanChanges(const CollectionSpec& spec, const Observed& seen, const View& 
                   "see the Secure condition");
   }
   if (steps.actions.empty() && steps.waits.empty()) steps.Append(AwaitService(seen, view));
+  if (steps.actions.empty() && steps.waits.empty()) steps.Append(BalanceLeaders(spec, seen, view));
   return KeepQuorums(spec, view, KeepLeadersReachable(view, std::move(steps)));
 }
 

@@ -23,6 +23,12 @@ class NodesTest : public OperatorTest {
     }
     return options;
   }
+  std::map<std::string, int> LeadersByNode() {
+    std::map<std::string, int> leaders;
+    for (const int shard : collection.shards())
+      ++leaders[NodeOf(collection.LeaderOf(shard).value())];
+    return leaders;
+  }
   void Cordon(const std::string& node, bool cordoned = true) {
     (void)kube.server.Patch(kube::kNodes, {"", node}, {{"spec", {{"unschedulable", cordoned}}}});
   }
@@ -55,6 +61,30 @@ TEST_F(NodesTest, APodThatCannotBeScheduledStillNamesItsDeadNode) {
   (void)kube.server.Delete(kube::kNodes, {"", node});
   (void)kube.server.Delete(kube::kPods, {"shop", "orders-shard-0-1"}, {{"gracePeriodSeconds", 0}});
   EXPECT_TRUE(Says("Stalled", "its node " + node + " no longer exists", minutes(1)));
+}
+
+TEST_F(NodesTest, LeadersThatHavePiledUpAreEvenedOutWithoutAFailedCall) {
+  for (const char* spare : {"node-3", "node-4", "node-5"}) Cordon(spare);
+  Json spec = Spec(3, 3);
+  spec["zones"]["leader"] = "zone-a";
+  ASSERT_TRUE(Start(spec));
+  ASSERT_THAT(LeadersByNode(), ::testing::SizeIs(1));
+  Chains clients(collection, kPatient);
+  clients.Start();
+  Set("/zones/leader", nullptr);
+  ASSERT_TRUE(BecomesReady());
+  EXPECT_THAT(LeadersByNode(), ::testing::SizeIs(3));
+  const std::uint64_t deeds = kube.Deeds();
+  world.RunFor(seconds(45));
+  EXPECT_EQ(kube.Deeds(), deeds);
+  ExpectContent(clients);
+}
+
+TEST_F(NodesTest, LeadersAreEvenedOutWithinTheLeaderZone) {
+  Json spec = Spec(4, 3);
+  spec["zones"]["leader"] = "zone-a";
+  ASSERT_TRUE(Start(spec));
+  EXPECT_EQ(LeadersByNode(), (std::map<std::string, int>{{"node-0", 2}, {"node-3", 2}}));
 }
 
 }  // namespace
