@@ -319,3 +319,11 @@ groups:
       summary: '{{ $labels.collection }} needs manual intervention'
       description: The operator cannot reach the desired state by itself. The message of the Stalled condition says what to do.
       runbook_url: docs/runbooks/EtalonCollectionStalled.md
+  - alert: EtalonReplicasNotSpread
+    expr: max by (namespace, collection) (etalon_collection_condition{type="ReplicasSpread", status="False"}) == 1
+    for: 30m
+    labels: {severity: warning}
+    annotations:
+      summary: 'One node or zone can stop a shard of {{ $labels.collection }}'
+      description: The cluster has enough nodes or zones to avoid that. The message of the ReplicasSpread condition names the shards.
+      runbook_url: docs/runbooks/EtalonReplicasNotSpread.md

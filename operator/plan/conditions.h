@@ -18,7 +18,8 @@ namespace etalon::controller {
 enum class ConditionStatus : std::uint8_t { kFalse, kTrue, kUnknown };
 
 // Types: Ready, Available, Reconciling, Stalled, Resharding, Balanced, ScaleDownBlocked,
-// TopologyConverged, FewBuckets, FormatUpToDate, FunctionsReady, Paused, Secure, Restored, Damaged.
+// TopologyConverged, FewBuckets, FormatUpToDate, FunctionsReady, Paused, Secure, Restored, Damaged,
+// ReplicasSpread.
 // docs/reference/conditions.md says what each means.
 struct Condition {
   std::string type;

@@ -19,6 +19,7 @@
 #include "operator/plan/readiness.h"
 #include "operator/plan/rolls.h"
 #include "operator/plan/scale.h"
+#include "operator/plan/spread.h"
 #include "proto/alerts.h"
 
 namespace etalon::controller {
@@ -464,6 +465,7 @@ Report MakeReport(const CollectionSpec& spec, const Observed& seen, const View& 
     out.push_back(seen.security->condition);
     report.expiry = seen.security->expiry;
   }
+  if (const auto spread = RateSpread(seen, view)) out.push_back(*spread);
   out.push_back(Stalled(seen, decided));
   out.push_back(TopologyConverged(view));
   std::sort(out.begin(), out.end(),

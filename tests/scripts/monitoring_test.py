@@ -182,8 +182,9 @@ def troubles():
     yield {"EtalonRouterErrors"}, {
         f'etalon_router_calls_total{{{OF}, router="orders-router-a", mode="rw", code="UNAVAILABLE"}}': "0x9 0+600x89 54000x40"}
     yield {"EtalonOperatorFailing"}, {f'etalon_operator_reconciles_total{{{IN}, result="failed"}}': "0x9 0+20x89 1800x40"}
-    for kind, name in (("Available", "EtalonCollectionUnavailable"), ("Stalled", "EtalonCollectionStalled")):
-        good, bad = ("True", "False") if kind == "Available" else ("False", "True")
+    for kind, name in (("Available", "EtalonCollectionUnavailable"), ("Stalled", "EtalonCollectionStalled"),
+                       ("ReplicasSpread", "EtalonReplicasNotSpread")):
+        good, bad = ("False", "True") if kind == "Stalled" else ("True", "False")
         yield {name}, {f'etalon_collection_condition{{{OF}, type="{kind}", status="{good}"}}': "1x9 _x90 1x40",
                        f'etalon_collection_condition{{{OF}, type="{kind}", status="{bad}"}}': "_x9 1x89 _x40"}
     router = OF + ', router="orders-router-a"'

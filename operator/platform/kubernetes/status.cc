@@ -135,7 +135,9 @@ bool IsEvent(const Condition& condition, const Told& before) {
     return condition.status != ConditionStatus::kUnknown && condition.reason != "RollingOut" &&
            condition.reason != "Paused";
   }
-  return was != before.end() || condition.status == ConditionStatus::kTrue;
+  // The first value of a condition is news unless it is the usual one.
+  const bool usually_true = condition.type == "ReplicasSpread";
+  return was != before.end() || (condition.status == ConditionStatus::kTrue) != usually_true;
 }
 
 }  // namespace
@@ -225,15 +227,16 @@ std::vector<Json> EventsOf(const Told& before, const Report& now, const kube::Me
     const char* type;
     ConditionStatus bad;  // the status that is a warning
   };
-  constexpr std::array<Watched, 9> kWatched = {{{"Ready", ConditionStatus::kUnknown},  // none
-                                                {"Available", ConditionStatus::kFalse},
-                                                {"Damaged", ConditionStatus::kTrue},
-                                                {kFunctionsReady, ConditionStatus::kFalse},
-                                                {"Resharding", ConditionStatus::kUnknown},
-                                                {"Restored", ConditionStatus::kFalse},
-                                                {"ScaleDownBlocked", ConditionStatus::kTrue},
-                                                {"Secure", ConditionStatus::kFalse},
-                                                {"Stalled", ConditionStatus::kTrue}}};
+  constexpr std::array<Watched, 10> kWatched = {{{"Ready", ConditionStatus::kUnknown},  // none
+                                                 {"Available", ConditionStatus::kFalse},
+                                                 {"Damaged", ConditionStatus::kTrue},
+                                                 {kFunctionsReady, ConditionStatus::kFalse},
+                                                 {"ReplicasSpread", ConditionStatus::kFalse},
+                                                 {"Resharding", ConditionStatus::kUnknown},
+                                                 {"Restored", ConditionStatus::kFalse},
+                                                 {"ScaleDownBlocked", ConditionStatus::kTrue},
+                                                 {"Secure", ConditionStatus::kFalse},
+                                                 {"Stalled", ConditionStatus::kTrue}}};
   std::vector<Json> out;
   for (const Watched& watched : kWatched) {
     const Condition* is = now.Find(watched.type);

@@ -87,5 +87,31 @@ TEST_F(NodesTest, LeadersAreEvenedOutWithinTheLeaderZone) {
   EXPECT_EQ(LeadersByNode(), (std::map<std::string, int>{{"node-0", 2}, {"node-3", 2}}));
 }
 
+TEST_F(NodesTest, AMajorityInOneZoneIsReportedOnceAThirdZoneHasRoom) {
+  for (const char* node : {"node-2", "node-4", "node-5"}) Cordon(node);
+  ASSERT_TRUE(Start(Spec(1, 3)));
+  EXPECT_EQ(kube.Condition("orders", "ReplicasSpread"), "True: ");
+  Cordon("node-2", false);
+  ASSERT_TRUE(
+      Says("ReplicasSpread", "False: shard-0 has most of its replicas in zone zone-a", minutes(1)));
+  EXPECT_TRUE(kube.IsReady("orders"));
+  for (const auto& [claim, uid] : Volumes()) {
+    if (NodeOf(claim.substr(5)) == "node-3")
+      (void)kube.server.Delete(kube::kClaims, {"shop", claim});
+  }
+  EXPECT_TRUE(Says("ReplicasSpread", "True", minutes(2)));
+}
+
+TEST_F(NodesTest, AMajorityOnOneNodeIsReportedUnlessTheClusterIsTooSmall) {
+  for (int i = 1; i < 6; ++i) Cordon("node-" + std::to_string(i));
+  Json spec = Spec(1, 3);
+  spec["storage"]["antiAffinity"] = "Preferred";
+  ASSERT_TRUE(Start(spec));
+  Cordon("node-1", false);
+  EXPECT_FALSE(Says("ReplicasSpread", "False", seconds(45)));
+  Cordon("node-3", false);
+  EXPECT_TRUE(Says("ReplicasSpread", "most of its replicas in node node-0", seconds(45)));
+}
+
 }  // namespace
 }  // namespace etalon::sim
