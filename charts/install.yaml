@@ -348,6 +348,14 @@ spec:
                     properties:
                       whenScaled: {type: string, enum: [Retain, Delete], default: Retain, description: Applies when a shard or a replica is removed.}
                       whenDeleted: {type: string, enum: [Retain, Delete], default: Retain, description: 'Applies when the collection is deleted. Delete adds a finalizer, so the deletion waits for the operator.'}
+                  replaceLostReplicas:
+                    type: object
+                    description: >-
+                      If present, the operator deletes the volume of a replica whose node stays down, and copies the shard to a
+                      new one. It needs three or five replicas.
+                    properties:
+                      afterSeconds: {type: integer, format: int32, minimum: 60, maximum: 2592000, default: 1800, description: How long the node and the replica must have been down.}
+                      maxLostNodes: {type: integer, format: int32, minimum: 1, maximum: 1000, default: 1, description: Nothing is replaced while more of the collection's nodes are down.}
                   antiAffinity:
                     type: string
                     enum: [Required, Preferred]

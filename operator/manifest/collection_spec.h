@@ -137,6 +137,14 @@ struct BackupSpec {
   bool operator==(const BackupSpec&) const = default;
 };
 
+// spec.storage.replaceLostReplicas
+struct LostReplicasSpec {
+  std::uint32_t after_seconds = 1800;
+  std::uint32_t max_lost_nodes = 1;
+
+  bool operator==(const LostReplicasSpec&) const = default;
+};
+
 // Fields of spec.storage, and the variables that pass them on. They have no defaults in the CRD, so
 // the pods of a collection that sets none stay as they are.
 inline constexpr std::array<std::pair<const char*, const char*>, 5> kStorageSettings = {{
@@ -180,6 +188,7 @@ struct CollectionSpec {
   std::vector<UserSpec> users;           // as the manifest lists them, without the implicit admin
   std::optional<RestoreSpec> restore_from;
   std::optional<BackupSpec> backup;
+  std::optional<LostReplicasSpec> replace_lost_replicas;
   std::set<ShardUid> abandon;  // The shards that the annotation etalon.dev/abandon lists.
   // What the CRD rejects although the operator can run it. See CheckCreation and CheckChange.
   std::vector<std::string> violations;

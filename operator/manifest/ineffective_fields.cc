@@ -108,6 +108,8 @@ std::vector<std::string> FindIneffectiveFields(const CollectionSpec& spec,
   FindInRebalancing(spec, &out);
   FindInUsers(spec, &out);
   if (spec.backup) FindInBackup(*spec.backup, &out);
+  if (spec.replace_lost_replicas && spec.replicas_per_shard == 1)
+    out.emplace_back("spec.storage.replaceLostReplicas has no effect with one replica per shard");
   FindInPods(written, &out);
   return out;
 }
@@ -118,7 +120,10 @@ std::vector<std::string> FindKubernetesFields(const nlohmann::json& written) {
        {"storage", "router.autoscaled", "router.image", "router.resources", "router.pod",
         "router.service", "sidecar", "zones.topologyKey", "restoreFrom.location.claimName",
         "restoreFrom.location.serviceAccountName", "backup", "jobs"}) {
-    if (!SaysNothing(WrittenAt(written, path))) out.push_back(fmt::format("spec.{}", path));
+    // An empty replaceLostReplicas turns that feature on.
+    const json& value = WrittenAt(written, path);
+    if (!SaysNothing(value) || !WrittenAt(value, "replaceLostReplicas").is_null())
+      out.push_back(fmt::format("spec.{}", path));
   }
   return out;
 }

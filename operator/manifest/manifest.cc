@@ -220,11 +220,23 @@ void ReadZones(YamlReader reader, CollectionSpec* spec) {
   reader.Finish();
 }
 
+LostReplicasSpec ReadLostReplicas(YamlReader reader) {
+  LostReplicasSpec out;
+  out.after_seconds =
+      static_cast<std::uint32_t>(reader.Number("afterSeconds", out.after_seconds, 60, 2'592'000));
+  out.max_lost_nodes =
+      static_cast<std::uint32_t>(reader.Number("maxLostNodes", out.max_lost_nodes, 1, 1000));
+  reader.Finish();
+  return out;
+}
+
 void ReadStorage(YamlReader reader, CollectionSpec* spec) {
   spec->storage_image = reader.String("image");
+  if (reader.HasValue("replaceLostReplicas"))
+    spec->replace_lost_replicas = ReadLostReplicas(reader.Map("replaceLostReplicas"));
   for (const char* key : {"dataVolumeClaim", "volumeRetention", "resources", "pod", "antiAffinity",
                           "memoryBudget", "diskReserve", "electionTimeoutMilliseconds",
-                          "syncTimeoutMilliseconds", "scrubIntervalHours"})
+                          "syncTimeoutMilliseconds", "scrubIntervalHours", "replaceLostReplicas"})
     reader.Ignore(key);
   reader.Finish();
 }

@@ -16,5 +16,5 @@ etalon_library(
         members_test.cc quorum_test.cc lost_shards_test.cc readiness_test.cc versions_test.cc
         testing/fake_cluster.cc testing/fake_progress.cc testing/fake_rolls.cc testing/fixture.cc testing/situations.cc
         addresses_test.cc functions_test.cc restore_test.cc spaces_test.cc balance_test.cc repairs_test.cc rolls_test.cc
-        leader_balance_test.cc
+        leader_balance_test.cc lost_replicas_test.cc
   SLOW_TESTS *AfterEachAction*)

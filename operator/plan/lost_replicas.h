@@ -1,4 +1,5 @@
-// Reports the replicas whose node is down.
+// Reports the replicas whose node is down, and replaces them if spec.storage.replaceLostReplicas is
+// set. It keeps no state: each step checks all rules again, because the last copy may be at stake.
 #pragma once
 
 #include "operator/manifest/collection_spec.h"
@@ -8,7 +9,7 @@
 
 namespace etalon::controller {
 
-// Returns `repairs` with its waits and problems added. Tolerates unknown observations.
+// Returns `repairs` with its steps and problems added. Tolerates unknown observations.
 Repairs PlanLostReplicas(const CollectionSpec& spec, const Observed& seen, const View& view,
                          Repairs repairs);
 

@@ -271,6 +271,11 @@ void KubernetesPlatform::NewDisk(const ReplaceDisk& action, Done done) {
     steps.emplace_back([this, meta = claim->meta](Done next) {
       children_.Remove(kube::kClaims, meta, std::move(next));
     });
+    steps.emplace_back([this, name = claim->meta.name](Done next) {
+      tell_({"ReplaceVolume", "VolumeReplaced",
+             "deleted PersistentVolumeClaim " + name + ", whose replica had left its shard", true});
+      next(OkStatus());
+    });
   }
   // The pod keeps the claim from going. A process that may still run on its node is no member.
   const bool node_is_down = processes_.Storage(replica, nullptr).host.down_for.has_value();

@@ -39,6 +39,7 @@ struct Controller::Managed {
   std::unique_ptr<Node> node;                    // uses both
   std::unique_ptr<BackupSchedule> schedule;      // uses the platform's owner
   Told told;
+  std::uint64_t events = 0;
   std::int64_t reported = 0;  // generation of the spec that the report is about
   Progress progress;
 
@@ -210,6 +211,7 @@ void Controller::Follow(Managed& managed, const kube::Collection& object, OwnerR
     managed.told = ToldIn(Json::parse(object.status.Text()));  // by the operator before this one
     managed.platform =
         std::make_unique<KubernetesPlatform>(cluster_, wall_, std::move(owner), object.spec);
+    managed.platform->SetEventSink([this, &managed](const Event& event) { Tell(managed, event); });
     NodeOptions node_options = options_.node;
     node_options.counters = &rounds_;
     node_options.log_name = managed.group = group;
@@ -267,11 +269,13 @@ void Controller::OnReport(const std::string& group, const Report& report) {
 
 void Controller::TellEvents(Managed& managed) {
   const Told before = std::exchange(managed.told, ToldBy(managed.node->report()));
-  for (const Json& event :
-       EventsOf(before, managed.node->report(), managed.meta, wall_(), options_.identity)) {
-    cluster_.client.Create(
-        kube::kEvents, event, [](const Result<Json>&) {}, kube::Priority::kReport);
-  }
+  for (const Event& event : EventsOf(before, managed.node->report())) Tell(managed, event);
+}
+
+void Controller::Tell(Managed& managed, const Event& event) {
+  cluster_.client.Create(
+      kube::kEvents, EventObject(event, managed.meta, wall_(), managed.events++, options_.identity),
+      [](const Result<Json>&) {}, kube::Priority::kReport);
 }
 
 // At most once in a while, and only what differs; the last word is never lost.

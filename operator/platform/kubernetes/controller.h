@@ -71,6 +71,7 @@ class Controller {
   void OnReport(const std::string& group, const Report& report);
   void WriteStatus(const std::string& group);
   void TellEvents(Managed& managed);
+  void Tell(Managed& managed, const Event& event);
 
   const Clock& clock_;
   Executor& executor_;

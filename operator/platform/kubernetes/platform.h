@@ -26,6 +26,7 @@
 #include "operator/platform/kubernetes/records.h"
 #include "operator/platform/kubernetes/replica_starter.h"
 #include "operator/platform/kubernetes/restore_jobs.h"
+#include "operator/platform/kubernetes/status.h"
 #include "operator/platform/kubernetes/volumes.h"
 
 namespace etalon::controller {
@@ -46,6 +47,8 @@ class KubernetesPlatform final : public Platform {
   // `mounted` says whether pods must have their Secret. It is called whenever that matters, so
   // that templates never lag behind what the planner is told.
   void SetSecurity(std::function<bool()> mounted) { mounted_ = std::move(mounted); }
+  // Hears of the actions that delete data or cost money.
+  void SetEventSink(std::function<void(const Event&)> sink) { tell_ = std::move(sink); }
   const OwnerRef& owner() const { return owner_; }
   const kube::Packed& spec() const { return spec_; }
   // Of the spec that the last Observe went by: what follows from it is about no newer one.
@@ -112,6 +115,7 @@ class KubernetesPlatform final : public Platform {
   RestoreJobs restore_jobs_{cluster_, inventory_, children_, [this] { return WithSpec(); }};
   std::shared_ptr<const FunctionWatch> function_watch_;
   std::function<bool()> mounted_ = [] { return false; };
+  std::function<void(const Event&)> tell_ = [](const Event&) {};
   // Starts and declarations come by the thousand, and would time out in the client's queue.
   std::deque<Queued> queued_;
   std::size_t running_ = 0;

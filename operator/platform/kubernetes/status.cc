@@ -221,8 +221,29 @@ Told ToldBy(const Report& report) {
   return out;
 }
 
-std::vector<Json> EventsOf(const Told& before, const Report& now, const kube::Meta& meta,
-                           std::chrono::microseconds wall, const std::string& reporter) {
+Json EventObject(const Event& event, const kube::Meta& meta, std::chrono::microseconds wall,
+                 std::uint64_t number, const std::string& reporter) {
+  return {{"apiVersion", "events.k8s.io/v1"},
+          {"kind", "Event"},
+          {"metadata",
+           {{"name", fmt::format("{}.{:x}{}", meta.name, wall.count(), number)},
+            {"namespace", meta.ns}}},
+          {"eventTime", kube::MicroTimeText(wall)},
+          {"reportingController", "etalon.dev/operator"},
+          {"reportingInstance", reporter},
+          {"action", event.action},
+          {"reason", event.reason},
+          {"type", event.warning ? "Warning" : "Normal"},
+          {"note", Cut(event.note)},
+          {"regarding",
+           {{"apiVersion", ApiVersion(kube::kCollections)},
+            {"kind", kube::kCollections.kind},
+            {"name", meta.name},
+            {"namespace", meta.ns},
+            {"uid", meta.uid}}}};
+}
+
+std::vector<Event> EventsOf(const Told& before, const Report& now) {
   struct Watched {
     const char* type;
     ConditionStatus bad;  // the status that is a warning
@@ -237,30 +258,14 @@ std::vector<Json> EventsOf(const Told& before, const Report& now, const kube::Me
                                                  {"ScaleDownBlocked", ConditionStatus::kTrue},
                                                  {"Secure", ConditionStatus::kFalse},
                                                  {"Stalled", ConditionStatus::kTrue}}};
-  std::vector<Json> out;
+  std::vector<Event> out;
   for (const Watched& watched : kWatched) {
     const Condition* is = now.Find(watched.type);
     if (is == nullptr || !IsEvent(*is, before)) continue;
     const std::string message = is->message.empty() ? is->reason : is->message;
-    out.push_back(
-        {{"apiVersion", "events.k8s.io/v1"},
-         {"kind", "Event"},
-         {"metadata",
-          {{"name", fmt::format("{}.{:x}{}", meta.name, wall.count(), out.size())},
-           {"namespace", meta.ns}}},
-         {"eventTime", kube::MicroTimeText(wall)},
-         {"reportingController", "etalon.dev/operator"},
-         {"reportingInstance", reporter},
-         {"action", watched.type},
-         {"reason", is->reason},
-         {"type", is->status == watched.bad ? "Warning" : "Normal"},
-         {"note", Cut(fmt::format("{} is {}: {}", watched.type, StatusName(is->status), message))},
-         {"regarding",
-          {{"apiVersion", ApiVersion(kube::kCollections)},
-           {"kind", kube::kCollections.kind},
-           {"name", meta.name},
-           {"namespace", meta.ns},
-           {"uid", meta.uid}}}});
+    out.push_back({watched.type, is->reason,
+                   fmt::format("{} is {}: {}", watched.type, StatusName(is->status), message),
+                   is->status == watched.bad});
   }
   return out;
 }

@@ -41,9 +41,21 @@ using Told = std::map<std::string, std::string>;
 Told ToldIn(const nlohmann::json& status);
 Told ToldBy(const Report& report);
 
+struct Event {
+  std::string action;
+  std::string reason;
+  std::string note;
+  bool warning = false;
+};
+
+// The object that reports it about the collection. `number` distinguishes those of the same
+// instant.
+nlohmann::json EventObject(const Event& event, const kube::Meta& meta,
+                           std::chrono::microseconds wall, std::uint64_t number,
+                           const std::string& reporter);
+
 // What has turned since then, for `kubectl get events`: conditions that people wait for or have to
 // look at.
-std::vector<nlohmann::json> EventsOf(const Told& before, const Report& now, const kube::Meta& meta,
-                                     std::chrono::microseconds wall, const std::string& reporter);
+std::vector<Event> EventsOf(const Told& before, const Report& now);
 
 }  // namespace etalon::controller

@@ -320,10 +320,16 @@ Json Kubelets::ConditionsOf(Sandbox& sandbox, bool ready) {
 }
 
 void Kubelets::StopNode(const std::string& node) {
+  for (auto& [key, sandbox] : sandboxes_) {
+    if (TextAt(*sandbox.pod, {"spec", "nodeName"}) == node) Kill(sandbox);
+  }
+  StopKubelet(node);
+}
+
+void Kubelets::StopKubelet(const std::string& node) {
   if (!lost_nodes_.emplace(node, later().now()).second) return;
   for (auto& [key, sandbox] : sandboxes_) {
     if (TextAt(*sandbox.pod, {"spec", "nodeName"}) != node) continue;
-    Kill(sandbox);
     for (const Duration after : {kNodeSilence, kNodeSilence + kToleration})
       later().In(after, [this, key = key] { Look(key); });
   }

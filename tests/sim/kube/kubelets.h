@@ -64,6 +64,8 @@ class Kubelets final : public Reconciler {
   // The machine stops with all that runs on it, and tells nobody. The cluster takes it for lost
   // after a while, and its pods later still.
   void StopNode(const std::string& node);
+  // The same for the cluster, but the containers keep running.
+  void StopKubelet(const std::string& node);
   void StartNode(const std::string& node);  // what it had runs again
   // These cannot be pulled.
   void SetMissingImages(std::set<std::string> images) { missing_images_ = std::move(images); }

@@ -63,6 +63,7 @@ Outcome RunUpgrade(SimWorld& world);
 Outcome RunWhole(SimWorld& world);
 Outcome RunOutage(SimWorld& world);
 Outcome RunDamage(SimWorld& world);
+Outcome RunNodes(SimWorld& world);
 Outcome RunBackup(SimWorld& world);
 Outcome RunRestore(SimWorld& world);
 Outcome RunRefill(SimWorld& world);

@@ -44,6 +44,8 @@ const std::vector<Scenario>& Scenarios() {
        RunOutage},
       {"damage", "reads fail on any number of replicas, and the operator repairs them", 6, 0,
        nullptr, RunDamage},
+      {"nodes", "nodes die or only seem to, and the operator replaces lost replicas", 5, 0, nullptr,
+       RunNodes},
       {"backup", "backups during moves, splits and doublings, while everything fails", 5, 0,
        nullptr, RunBackup},
       {"restore", "a restore that is interrupted and repeated, while everything fails", 3, 0,
