@@ -77,6 +77,8 @@ class Disk {
                          std::uint64_t /*size*/) {}
   virtual Result<std::uint64_t> Size(std::string_view path) = 0;
   virtual Result<std::uint64_t> FreeBytes() = 0;
+  // The used space plus FreeBytes. 0 if it is unknown.
+  virtual std::uint64_t CapacityBytes() { return 0; }
 
   // For every read of this disk that may wait, including those of a store on it.
   virtual ReadPool& readers() = 0;

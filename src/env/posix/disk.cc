@@ -408,4 +408,11 @@ Result<std::uint64_t> PosixDisk::FreeBytes() {
   return static_cast<std::uint64_t>(st.f_bavail) * st.f_frsize;
 }
 
+// The blocks that only root may use count as neither used nor free.
+std::uint64_t PosixDisk::CapacityBytes() {
+  struct statvfs st {};
+  if (::fstatvfs(root_.get(), &st) != 0) return 0;
+  return static_cast<std::uint64_t>(st.f_blocks - st.f_bfree + st.f_bavail) * st.f_frsize;
+}
+
 }  // namespace etalon

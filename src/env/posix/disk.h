@@ -36,6 +36,7 @@ class PosixDisk final : public Disk {
   void DropCache(std::string_view path, std::uint64_t offset, std::uint64_t size) override;
   Result<std::uint64_t> Size(std::string_view path) override;
   Result<std::uint64_t> FreeBytes() override;
+  std::uint64_t CapacityBytes() override;
   ReadPool& readers() override { return readers_; }
   Disk& bulk() override;
 

@@ -27,6 +27,7 @@ class SimDisk final : public Disk, private ReadPool {
                            std::uint64_t size) override;
   Result<std::uint64_t> Size(std::string_view path) override;
   Result<std::uint64_t> FreeBytes() override;
+  std::uint64_t CapacityBytes() override { return capacity_; }
   // Each job runs after a latency of its own, so jobs overtake each other. A crash drops them.
   ReadPool& readers() override { return *this; }
   // Whether a job of readers() is running, as opposed to a task of the core executor.

@@ -353,7 +353,10 @@ v1::InfoResponse Admin::Info() const {
   out.set_last_index(log_.Last().value());
   out.set_log_bytes(log_.SizeBytes());
   out.set_leader_name(shard_.leader_name());
-  if (auto free = env_.disk.FreeBytes(); free.ok()) out.set_free_bytes(*free);
+  if (auto free = env_.disk.FreeBytes(); free.ok()) {
+    out.set_free_bytes(*free);
+    out.set_capacity_bytes(env_.disk.CapacityBytes());
+  }
   *out.mutable_integrity() = shard_.health().Integrity();
   *out.mutable_loop_lag_seconds() = stats_.loop_lag_seconds.ToProto();
   if (!shard_.formed()) return out;
