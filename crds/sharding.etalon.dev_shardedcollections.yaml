@@ -334,6 +334,21 @@ spec:
                     properties:
                       afterSeconds: {type: integer, format: int32, minimum: 60, maximum: 2592000, default: 1800, description: How long the node and the replica must have been down.}
                       maxLostNodes: {type: integer, format: int32, minimum: 1, maximum: 1000, default: 1, description: Nothing is replaced while more of the collection's nodes are down.}
+                  autoGrow:
+                    type: object
+                    required: [maxSize]
+                    description: If present, the operator enlarges all volumes when one of them fills up. The StorageClass must allow expansion.
+                    properties:
+                      maxSize:
+                        x-kubernetes-int-or-string: true
+                        maxLength: 32
+                        description: No volume grows beyond this size.
+                        x-kubernetes-validations:
+                        - rule: isQuantity(string(self)) && quantity(string(self)).isGreaterThan(quantity('0'))
+                          message: must be a size such as 500Gi
+                      atPercent: {type: integer, format: int32, minimum: 50, maximum: 95, default: 70, description: The volumes grow when one has been fuller than this for five minutes.}
+                      byPercent: {type: integer, format: int32, minimum: 10, maximum: 400, default: 50, description: The smallest step.}
+                      minIntervalSeconds: {type: integer, format: int32, minimum: 0, maximum: 2592000, default: 21600, description: The shortest time between two steps.}
                   antiAffinity:
                     type: string
                     enum: [Required, Preferred]

@@ -145,6 +145,16 @@ struct LostReplicasSpec {
   bool operator==(const LostReplicasSpec&) const = default;
 };
 
+// spec.storage.autoGrow
+struct AutoGrowSpec {
+  std::uint64_t max_bytes = 0;
+  std::uint32_t at_percent = 70;
+  std::uint32_t by_percent = 50;
+  std::uint32_t min_interval_seconds = 21600;
+
+  bool operator==(const AutoGrowSpec&) const = default;
+};
+
 // Fields of spec.storage, and the variables that pass them on. They have no defaults in the CRD, so
 // the pods of a collection that sets none stay as they are.
 inline constexpr std::array<std::pair<const char*, const char*>, 5> kStorageSettings = {{
@@ -189,6 +199,7 @@ struct CollectionSpec {
   std::optional<RestoreSpec> restore_from;
   std::optional<BackupSpec> backup;
   std::optional<LostReplicasSpec> replace_lost_replicas;
+  std::optional<AutoGrowSpec> auto_grow;
   std::set<ShardUid> abandon;  // The shards that the annotation etalon.dev/abandon lists.
   // What the CRD rejects although the operator can run it. See CheckCreation and CheckChange.
   std::vector<std::string> violations;

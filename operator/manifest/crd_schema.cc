@@ -69,7 +69,7 @@ struct FieldRule {
   std::string_view field;  // The end of a path, without the indices of lists.
   bool (*holds)(const json& value);
 };
-constexpr std::array<FieldRule, 11> kFieldRules = {{
+constexpr std::array<FieldRule, 12> kFieldRules = {{
     {"spec.version",
      [](const json& value) {
        return MatchesPattern(AsText(value), "^[a-zA-Z0-9]([a-zA-Z0-9._-]*[a-zA-Z0-9])?$");
@@ -83,6 +83,7 @@ constexpr std::array<FieldRule, 11> kFieldRules = {{
     {".dataVolumeClaim.resources.requests.storage", IsPositiveSize},
     {".memoryBudget", [](const json& value) { return BytesIn(value) >= 256U << 20; }},
     {".diskReserve", IsPositiveSize},
+    {".autoGrow.maxSize", IsPositiveSize},
     {".volumes.name", [](const json& value) { return value != "data" && value != "topology"; }},
     {".env.name", [](const json& value) { return value != "POD_NAME"; }},
     {".location.endpoint",

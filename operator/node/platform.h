@@ -19,11 +19,11 @@ class Platform {
 
   // One of Adopt, StartStorage, StopStorage, StopShard, RestartStorage, ReplaceDisk, StartRouter,
   // RestartRouter, StopRouter, SetRouters, Declare, CreateTopology, CreateSettings, CreateForm,
-  // CompactForm, RecordFormat, RecordRestore, StartRestore, StopRestore, and DeleteShard, whose
-  // proof the caller has read.
-  // `done` runs once, on the executor or from within the call, when it has begun; what it leads to
-  // is seen by Observe, from then on. What Create* was given is durable then. ALREADY_EXISTS means
-  // that a name is taken by something that does not belong to the collection.
+  // CompactForm, RecordFormat, RecordRestore, RecordVolumeSize, StartRestore, StopRestore, and
+  // DeleteShard, whose proof the caller has read. `done` runs once, on the executor or from within
+  // the call, when it has begun; what it leads to is seen by Observe, from then on. What Create*
+  // was given is durable then. ALREADY_EXISTS means that a name is taken by something that does not
+  // belong to the collection.
   using Done = UniqueFunction<void(const Status&)>;
   virtual void Carry(SteadyTime now, const Action& action, Done done) = 0;
 };

@@ -68,6 +68,7 @@ struct KeyOf {
     if (a.restored) return "fetch the backup's stored functions";
     return fmt::format("fetch version {} of the stored functions", a.version);
   }
+  std::string operator()(const RecordVolumeSize&) const { return "grow the volumes"; }
   std::string operator()(const RecordRestore&) const { return "record the restore"; }
   std::string operator()(const StartRestore& a) const {
     return fmt::format("start attempt {} of restore {}", a.attempt + 1, a.digest);

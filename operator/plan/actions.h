@@ -87,6 +87,13 @@ struct CompactForm {
 struct RecordFormat {  // from then on no program that lacks this data format is started
   std::uint32_t format = 0;
 };
+// From then on volumes get this size, unless the spec asks for more or allows less.
+struct RecordVolumeSize {
+  std::uint64_t number = 0;  // The previous one plus one.
+  std::uint64_t bytes = 0;
+  std::uint64_t capacity_bytes = 0;  // Of the fullest volume, before it has grown.
+  std::string why;
+};
 struct PushTopology {  // to a router, configUpdate Live
   std::string router;
   std::uint64_t version = 0;
@@ -186,7 +193,7 @@ using Action =
                  CreateForm, PushTopology, ApplyTopology, ApplySettings, Form, ChangeMember,
                  TransferLeader, Split, AbortSplit, Retire, DeleteShard, RecordFormat, RaiseFormat,
                  ApplyAddresses, CompactForm, CheckFunctions, FetchFunctions, RecordRestore,
-                 StartRestore, StopRestore, StopShard, Verify, Rebuild>;
+                 StartRestore, StopRestore, StopShard, Verify, Rebuild, RecordVolumeSize>;
 
 // "form shard 00c4..." : the same for the same purpose, whatever the details; also what people
 // read.

@@ -123,6 +123,7 @@ struct Report {
   std::map<std::string, SteadyTime> flawed_since;
   // These were down already with their outdated template, and have not responded since.
   std::set<std::string> down_before_update;
+  std::optional<SteadyTime> filling_since;  // Some volume has been above autoGrow.atPercent.
 
   const Condition* Find(std::string_view type) const;
   bool operator==(const Report&) const = default;

@@ -160,6 +160,14 @@ struct RestoreRun {
   std::string message = {};
 };
 
+// What the last RecordVolumeSize has recorded.
+struct GrowthStep {
+  std::uint64_t number = 0;  // 0: there was none.
+  std::uint64_t bytes = 0;
+  std::uint64_t capacity_bytes = 0;
+  Duration age{};
+};
+
 using Topologies = std::map<std::uint64_t, v1::Topology>;  // by version, as stored: immutable
 using SettingsByVersion = std::map<std::uint64_t, v1::Settings>;
 using Forms =
@@ -197,6 +205,8 @@ struct Observed {
   std::string pending_template;  // one of those that starts processes; empty: none
   // By zone, the number of nodes that could take a new storage. nullopt: the platform has no nodes.
   std::optional<std::map<std::string, std::uint32_t>> usable_nodes;
+  std::uint64_t volume_bytes = 0;  // The size that volumes should have. 0: they have none.
+  GrowthStep last_growth;
   std::vector<Problem> problems;
   bool compacts_forms = false;                   // the platform supports CompactForm
   Seen<v1::RebalancerStateResponse> rebalancer;  // from the leader of the shard that runs it

@@ -37,6 +37,7 @@
 #include "operator/plan/steps.h"
 #include "operator/plan/topology.h"
 #include "operator/plan/view.h"
+#include "operator/plan/volume_growth.h"
 
 namespace etalon::controller {
 namespace {
@@ -114,6 +115,7 @@ PlanOutput Plan(const CollectionSpec& spec, const Observed& observed, SteadyTime
   const FunctionsPlan functions = PlanFunctions(spec, observed, view, format, restore);
   const Repairs repairs =
       PlanLostReplicas(spec, observed, view, PlanRepairs(spec, observed, view, now));
+  const Growth growth = PlanGrowth(spec, observed, view, now);
   auto [refused, steps] = CheckPreconditions(spec, observed, view, format);
 
   PlanOutput out;
@@ -122,14 +124,17 @@ PlanOutput Plan(const CollectionSpec& spec, const Observed& observed, SteadyTime
     scale_down = ChooseVictims(spec, view);
     // This is the only change to the view. The parts above still saw the victims as Role::kKeep.
     for (const std::size_t victim : scale_down.victims) view.shards()[victim].role = Role::kVictim;
-    if (!spec.paused)
+    if (!spec.paused) {
+      steps.Append(growth.steps);
       steps = PlanChanges(spec, observed, view, format, restore, functions, repairs, now,
                           std::move(steps));
+    }
     out.replicas = ReplicasToSecure(spec, observed, view);
   }
 
   std::vector<Problem> problems = FindProblems(spec, observed, view);
   problems.insert(problems.begin(), repairs.problems.begin(), repairs.problems.end());
+  if (growth.problem) problems.push_back(*growth.problem);
   if (restore.problem) problems.push_back(*restore.problem);
   for (Problem& found : FindTtlProblems(spec, view, format)) problems.push_back(std::move(found));
   // Nothing else tells the operator when a pending problem has lasted too long, or has ended.
@@ -141,6 +146,7 @@ PlanOutput Plan(const CollectionSpec& spec, const Observed& observed, SteadyTime
       format, restore, functions, repairs, refused, scale_down.down_blocked, problems, steps,
   };
   out.report = MakeReport(spec, observed, view, decided, now);
+  out.report.filling_since = growth.filling_since;
   out.actions = std::move(steps.actions);
   out.wake_at = steps.wake_at;
   return out;

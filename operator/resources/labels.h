@@ -21,7 +21,7 @@ inline constexpr char kBackupComponent[] = "backup";
 inline constexpr char kDeletionComponent[] = "backup-deletion";
 inline constexpr char kRestoreComponent[] = "restore";
 // What is on record, in the label of its ConfigMap: "topology", "settings", "form", "doomed",
-// "identity", "format", "restore".
+// "identity", "format", "restore", "size".
 inline constexpr char kRecordLabel[] = "etalon.dev/record";
 // All children have it, so that one watch a kind finds them.
 inline constexpr char kManagedBy[] = "app.kubernetes.io/managed-by";

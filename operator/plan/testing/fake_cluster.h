@@ -110,6 +110,7 @@ class FakeCluster {
   Status Do(const CheckFunctions& action);
   Status Do(const FetchFunctions& action);
   Status Do(const RecordRestore& action);
+  Status Do(const RecordVolumeSize&) { return Internal("volumes have no size here"); }
   Status Do(const StartRestore& action);
   Status Do(const StopRestore& action);
   Status Do(const Form& action);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "operator/plan/names.h"
+#include "operator/platform/kubernetes/grown_size.h"
 #include "operator/platform/kubernetes/identity.h"
 #include "operator/platform/kubernetes/platform.h"
 #include "proto/json.h"
@@ -76,6 +77,16 @@ void KubernetesPlatform::Carry(SteadyTime, const Action& action, Done done) {
   if (const auto* a = std::get_if<RecordFormat>(&action)) {
     return AddRecord(RecordName(owner_.name, "format", a->format), "format",
                      std::to_string(a->format), std::move(done));
+  }
+  if (const auto* a = std::get_if<RecordVolumeSize>(&action)) {
+    const Event event{"GrowVolumes", "VolumesGrow",
+                      fmt::format("the volumes grow to {}: {}", SizeText(a->bytes), a->why)};
+    return AddRecord(RecordName(owner_.name, kSizeRecord, a->number), kSizeRecord,
+                     SizeRecordText(*a, wall_()),
+                     [this, event, done = std::move(done)](const Status& status) mutable {
+                       if (status.ok()) tell_(event);
+                       done(status);
+                     });
   }
   if (std::holds_alternative<RecordRestore>(action))
     return AddRecord(RecordName(owner_.name, "restore", 1), "restore", "true", std::move(done));

@@ -5,9 +5,11 @@
 #include <charconv>
 #include <utility>
 
+#include "operator/manifest/quantity.h"
 #include "operator/plan/history.h"
 #include "operator/plan/names.h"
 #include "operator/plan/versions.h"
+#include "operator/platform/kubernetes/grown_size.h"
 #include "operator/platform/kubernetes/identity.h"
 #include "operator/platform/kubernetes/platform.h"
 #include "operator/platform/kubernetes/retention.h"
@@ -67,8 +69,8 @@ void KubernetesPlatform::SetOwner(OwnerRef owner, kube::Packed spec) {
 
 Owner KubernetesPlatform::WithSpec() const {
   Json spec = Json::parse(spec_.Text());
-  if (!kept_size_.empty())
-    spec["storage"]["dataVolumeClaim"]["resources"]["requests"]["storage"] = kept_size_;
+  if (const std::string& size = kept_size_.empty() ? grown_size_ : kept_size_; !size.empty())
+    spec["storage"]["dataVolumeClaim"]["resources"]["requests"]["storage"] = size;
   return {owner_, std::move(spec), old_defaults_version_.value_or(kNoVersion), mounted_()};
 }
 
@@ -83,7 +85,9 @@ Observed KubernetesPlatform::Observe(SteadyTime now) {
   seen.deployment = DeploymentNamed(owner_.ns);
   seen.compacts_forms = true;
   if (function_watch_ != nullptr) seen.function_source = function_watch_->Source();
-  records_.Read(owner_.name, inventory_.Records(), &seen);
+  const RecordReader::ConfigMaps records = inventory_.Records();
+  records_.Read(owner_.name, records, &seen);
+  seen.last_growth = LastGrowth(owner_.name, records, wall_());
   seen.restore_run = restore_jobs_.Observe(now);
   topology_.reset();
   if (const Topologies* all = seen.topologies.get())
@@ -131,6 +135,7 @@ Observed KubernetesPlatform::Observe(SteadyTime now) {
   if (std::exchange(was_mounted_, mounted) != mounted) changed_ = true;
   if (changed_) Compare(shards, &seen);
   changed_ = !differences_.empty() || !volumes_.changes.empty() || findings_.count() > of_pods;
+  seen.volume_bytes = volume_bytes_;
   if (!kept_size_.empty())
     findings_.Add(
         {Problem::kNotice, "SizeKept", "volumes cannot shrink, so they keep " + kept_size_});
@@ -140,8 +145,10 @@ Observed KubernetesPlatform::Observe(SteadyTime now) {
 
 void KubernetesPlatform::Compare(const Shards& shards, Observed* seen) {
   kept_size_.clear();
+  grown_size_ = GrownSize(Json::parse(spec_.Text()), seen->last_growth.bytes);
   kept_size_ = KeptSize(WithSpec(), Claims(), shards);
   const auto owner = std::make_shared<const Owner>(WithSpec());
+  volume_bytes_ = ParseQuantity(WantedVolume(owner->spec).storage).value_or(0);
   std::set<ShardUid> removed;
   if (const Topologies* all = seen->topologies.get(); all != nullptr && !all->empty()) {
     for (const std::uint64_t uid : all->rbegin()->second.removed_shards()) removed.emplace(uid);

@@ -125,7 +125,9 @@ class KubernetesPlatform final : public Platform {
   std::optional<std::uint64_t> topology_;  // newest version, 0: none; nullopt: unknown
   std::map<std::string, DesiredObject> differences_;
   VolumePlan volumes_;
-  std::string kept_size_;  // See KeptSize. WithSpec puts it in place of the size in the spec.
+  std::string kept_size_;   // See KeptSize. WithSpec puts it in place of the size in the spec.
+  std::string grown_size_;  // See GrownSize. It does the same, unless there is a kept size.
+  std::uint64_t volume_bytes_ = 0;
   bool was_mounted_ = false;
   bool changed_ = true;  // since the last comparison, or that found something
   std::int64_t observed_generation_ = 0;

@@ -74,7 +74,7 @@ std::string_view RecordKind(const std::string& collection, std::string_view name
   const std::string_view middle = name.substr(collection.size() + 1, end - collection.size() - 1);
   if (middle == "formed") return "form";
   for (const std::string_view kind :
-       {"topology", "settings", "form", "doomed", "format", "restore"}) {
+       {"topology", "settings", "form", "doomed", "format", "restore", "size"}) {
     if (middle == kind) return kind;
   }
   return {};

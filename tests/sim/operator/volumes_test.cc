@@ -188,6 +188,69 @@ TEST_F(VolumesTest, AGrownSizeIsKeptAfterARollbackAlsoForNewVolumes) {
   EXPECT_EQ(Get(kube::kClaims, "data-orders-shard-1-0")["status"]["capacity"]["storage"], "20Gi");
 }
 
+class AutoGrowTest : public VolumesTest {
+ protected:
+  static constexpr const char* kAutoGrow = "/storage/autoGrow";
+
+  void StartWithMaximum(const char* size) {
+    ASSERT_TRUE(Start(WithField(WithField(Spec(1, 3), kSize, "1Gi"), kAutoGrow,
+                                {{"maxSize", size}, {"minIntervalSeconds", 0}})));
+  }
+  // The disk has nothing but the replica's files, and `more` bytes beyond those.
+  void LeaveFree(std::uint64_t more) {
+    SimDisk& disk = world.disk("orders-shard-0-1");
+    disk.SetCapacity(disk.used() + more);
+  }
+  std::set<std::string> Sizes() const {
+    std::set<std::string> sizes;
+    for (const auto& [key, claim] : kube.server.All(kube::kClaims))
+      sizes.insert(TextAt(*claim, {"status", "capacity", "storage"}));
+    return sizes;
+  }
+  auto Records() const {
+    return std::ranges::count_if(kube.server.All(kube::kConfigMaps), [](const auto& map) {
+      return map.first.name.starts_with("orders-size-");
+    });
+  }
+};
+
+TEST_F(AutoGrowTest, AllVolumesGrowUpToTheMaximumAndTheSpecStays) {
+  ASSERT_NO_FATAL_FAILURE(StartWithMaximum("2560Mi"));
+  const Json spec = kube.Object("orders")["spec"];
+  const auto pods = PodUids();
+  std::uint64_t more = 0;
+  for (const std::string size : {"2Gi", "2560Mi"}) {
+    LeaveFree(more += 100);
+    ASSERT_TRUE(world.RunUntil(Every(world, seconds(1), [&] { return Sizes() == std::set{size}; }),
+                               minutes(1)));
+    kube.KillOperator();
+    kube.StartOperator();
+  }
+  LeaveFree(more + 100);
+  EXPECT_TRUE(Says("Stalled", "has reached autoGrow.maxSize", minutes(1)));
+  EXPECT_EQ(kube.Object("orders")["spec"], spec);
+  EXPECT_EQ(PodUids(), pods);
+  EXPECT_THAT(kube.Written(), ::testing::HasSubstr("the volumes grow to 2Gi: orders-shard-0-1"));
+
+  LeaveFree(SimDisk::kAmple);
+  Set("/shardNum", 2);
+  ASSERT_TRUE(BecomesReady());
+  EXPECT_THAT(Sizes(), ::testing::ElementsAre("2560Mi"));
+  EXPECT_EQ(kube.Object("orders")["status"]["volumeSize"], "2560Mi");
+}
+
+TEST_F(AutoGrowTest, ADriverThatCannotExpandGetsOneStepWhichTheSpecCanTakeBack) {
+  ASSERT_NO_FATAL_FAILURE(StartWithMaximum("1Ti"));
+  kube.server.SetVolumes(ApiServerOptions::Volumes::kNoResizer);
+  LeaveFree(100);
+  ASSERT_TRUE(Says("Stalled", "has 1Gi instead of 2Gi", minutes(1)));
+  world.RunFor(seconds(30));
+  EXPECT_EQ(Records(), 1);
+  LeaveFree(SimDisk::kAmple);
+  Set(kAutoGrow, nullptr);
+  EXPECT_TRUE(BecomesReady());
+}
+
 TEST_F(VolumesTest, ASizeWithAFractionTakesEffect) {
   ASSERT_TRUE(Start(Spec(1, 1)));
   for (const char* size : {"10.1Gi", "1.2Ti", "1.3Ti"}) {
