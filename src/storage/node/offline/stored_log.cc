@@ -23,6 +23,7 @@ Status StoredLog::Scan() {
       .damaged =
           [&](std::uint32_t /*segment*/, const Status& why) {
             current_ = false;
+            after_damage_ = true;
             damage = why.message();
             return OkStatus();
           }};
@@ -51,6 +52,8 @@ Status StoredLog::Extend(std::span<const consensus::Entry> entries) {
                         static_cast<std::uint32_t>(entry.data.size()),
                         0,
                         std::make_shared<const std::string>(entry.data)});
+    // The other replica may be a deposed leader, whose later entries this log has replaced.
+    if (resumes_after_.contains({entry.index, entry.term})) break;
   }
   // A log without damage has nothing more.
   if (lost_end_.empty()) return OkStatus();
@@ -89,6 +92,7 @@ void StoredLog::Take(log::Position record, const log::Content& content, std::str
 }
 
 bool StoredLog::ContinueAfter(LogIndex index, Term term) {
+  if (std::exchange(after_damage_, false)) resumes_after_.emplace(index, term);
   if (index < Last()) entries_.resize(std::max(index, base_).value() - base_.value());
   return TermAt(index) == term;
 }

@@ -6,9 +6,11 @@
 #include <deque>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "common/ids.h"
@@ -29,8 +31,9 @@ class StoredLog final : public consensus::Log {
 
   // Adds the entries that continue the store without a gap. It fails only with NEWER_FORMAT.
   Status Scan();
-  // Adds entries that follow Last() in another replica's log, and then those that follow them on
-  // the disk. It fails with NEWER_FORMAT, or with LOG_TOO_SHORT once their memory is used up.
+  // Adds entries that follow Last() in another replica's log, until those on the disk can follow
+  // again, and then these. It fails with NEWER_FORMAT, or with LOG_TOO_SHORT once their memory is
+  // used up.
   Status Extend(std::span<const consensus::Entry> entries);
 
   // Why the log may have had later entries. Empty if it had none.
@@ -68,7 +71,9 @@ class StoredLog final : public consensus::Log {
   const LogIndex base_;
   const Term term_;
   std::deque<Stored> entries_;
-  bool current_ = false;  // The entries are all that the log had at the last record.
+  bool current_ = false;       // The entries are all that the log had at the last record.
+  bool after_damage_ = false;  // No record with a predecessor has followed it yet.
+  std::set<std::pair<LogIndex, Term>> resumes_after_;  // The predecessors of those records.
   LogIndex commit_;
   std::string lost_end_;
   std::string newer_generation_;

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <cstdint>
+#include <deque>
 #include <string>
 #include <vector>
 
@@ -82,6 +83,22 @@ TEST_F(StoredLogTest, ContinuesBeyondDamageWithTheEntriesOfAnotherReplica) {
   EXPECT_EQ(extend(12, 1), "19@1?");
   EXPECT_EQ(extend(20, 1), "30@1");
   EXPECT_EQ(extend(31, 2), "31@2");
+}
+
+TEST_F(StoredLogTest, PrefersItsOwnEntriesToThoseOfADeposedLeader) {
+  Append(1, 20, 1);
+  Append(21, 30, 3);
+  Damage(11, 1);
+  StoredLog stored(node_.env->disk, LogIndex(5), Term(1));
+  ASSERT_TRUE(stored.Scan().ok());
+  std::deque<std::string> data;
+  std::vector<consensus::Entry> entries;
+  for (std::uint64_t index = 11; index <= 25; ++index) {
+    entries.push_back({LogIndex(index), Term(1), consensus::EntryKind::kCommands,
+                       data.emplace_back(log::LogNode::Data(index, 1, kEntryBytes))});
+  }
+  ASSERT_TRUE(stored.Extend(entries).ok());
+  EXPECT_EQ(End(stored), "30@3");
 }
 
 TEST_F(StoredLogTest, DoesNotContinueAnEntryOfAnotherTerm) {
