@@ -28,7 +28,7 @@ etalon_library(
   LIBS ${ETALON_ZSTD} absl::strings absl::time nlohmann_json::nlohmann_json SQLite::SQLite3
   TESTS comparison_gate_test.cc format/format_test.cc format/index_test.cc create/pacer_test.cc repository/repository_test.cc
         temp_table_test.cc repository/damage_test.cc format/data_files_test.cc repository/history_test.cc create/packing_test.cc
-        export/selection_test.cc repository/dates_test.cc salvage/salvage_test.cc
+        export/selection_test.cc repository/dates_test.cc salvage/log_repair_test.cc salvage/salvage_test.cc
   TEST_DEPS backup_testing)
 
 etalon_library(

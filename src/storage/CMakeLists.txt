@@ -38,7 +38,7 @@ etalon_library(
           node/base/checkpointer.h node/disk_policy.h node/expiry_sweeper.h node/feed_driver.h node/feed_publisher.h
           node/node.h node/raft_proposer.h node/replica_health.h node/resharding.h node/shard.h node/shard_clock.h
           node/set_time_back.h
-          node/base/call_host.h node/base/options.h node/base/proposals.h node/base/replica_files.h
+          node/base/call_host.h node/base/diverged_marker.h node/base/options.h node/base/proposals.h node/base/replica_files.h
           node/base/replica_context.h node/base/replica_parts.h node/base/node_resources.h
           node/base/downloader.h node/base/request_budget.h node/base/stats.h
           node/scrubber.h node/base/scrub_record.h

@@ -17,8 +17,9 @@ namespace etalon::backup {
 using SalvageCall =
     std::function<Result<v1::SalvageResponse>(std::size_t replica, const v1::SalvageRequest&)>;
 
-// Extends the log of the pinned, offline replica at position `target` as far as the others can, and
-// updates its `pin`. The others need no pin. Returns whether the log has grown.
+// If the replica at position `target` is offline and pinned, and has lost the end of its log, this
+// extends that log as far as the others can, and updates its `pin`. The others need no pin. Returns
+// whether the log has grown.
 Result<bool> RepairLog(std::vector<SalvageReplica>& replicas, std::size_t target,
                        const SalvageCall& call);
 

@@ -31,10 +31,7 @@ LogEntryId CommittedEntryOf(const SalvageReplica& replica) {
 // After a majority went back in time, each of two histories can have acknowledged writes.
 bool HasOtherHistory(const SalvageReplica& replica, LogEntryId chosen) {
   if (RecoveryLiesBetween(Term(replica.pin.last_term()), Term(chosen.term))) return false;
-  return CommittedEntryOf(replica).index > chosen.index ||
-         std::ranges::any_of(replica.info.alerts(), [](const v1::Alert& alert) {
-           return alert.code() == AlertName(AlertCode::kDiverged);
-         });
+  return CommittedEntryOf(replica).index > chosen.index || replica.diverged();
 }
 
 // Their names, by member ID.
@@ -47,6 +44,12 @@ std::map<std::uint64_t, std::string> VotersOf(const SalvageReplica& replica) {
 }
 
 }  // namespace
+
+bool SalvageReplica::diverged() const {
+  return std::ranges::any_of(info.alerts(), [](const v1::Alert& alert) {
+    return alert.code() == AlertName(AlertCode::kDiverged);
+  });
+}
 
 Result<ShardReplicas> FindReplicas(Storages& storages, Runtime& runtime, const std::string& shard) {
   std::vector<v1::ReplicaInfo> seeds = storages.Seeds();
@@ -93,8 +96,11 @@ Result<ShardReplicas> FindReplicas(Storages& storages, Runtime& runtime, const s
 }
 
 SalvagePlan PlanSalvage(const std::vector<SalvageReplica>& replicas) {
-  const SalvageReplica& best = *std::ranges::max_element(
-      replicas, {}, [](const SalvageReplica& replica) { return LastEntryOf(replica.pin); });
+  // Of those with the same log, the one that has applied most knows the newest members.
+  const SalvageReplica& best =
+      *std::ranges::max_element(replicas, {}, [](const SalvageReplica& replica) {
+        return std::pair(LastEntryOf(replica.pin), replica.pin.pinned_index());
+      });
   const std::map<std::uint64_t, std::string> voters = VotersOf(best);
   std::map<std::uint64_t, std::string> unseen = voters;  // Their whole logs are not known.
   // An offline directory may be an old copy or a former member's, so it does not prove its log.

@@ -20,6 +20,7 @@ struct SalvageReplica {
   v1::SalvageResponse pin = {};  // Empty until its state is pinned.
 
   const std::string& name() const { return info.replica(); }
+  bool diverged() const;
 };
 
 struct ShardReplicas {

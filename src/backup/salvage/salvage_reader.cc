@@ -103,7 +103,6 @@ Status SalvageReader::RepairLogs() {
   };
   std::vector<SalvageReplica> replicas = Replicas();
   for (std::size_t i = 0; i < replicas.size(); ++i) {
-    if (!replicas[i].info.integrity().offline() || replicas[i].pin.pinned_index() == 0) continue;
     ETALON_ASSIGN_OR_RETURN(const bool grown, RepairLog(replicas, i, call));
     if (!grown) continue;
     SalvageReplica& repaired = sources_[i].replica;

@@ -7,18 +7,13 @@
 
 #include "common/recovery_terms.h"
 #include "proto/format.h"
+#include "storage/node/base/diverged_marker.h"
 
 namespace etalon::storage {
 namespace {
 
 constexpr std::size_t kMaxForeignMembers = 64;
-constexpr char kDivergedPrefix[] = "diverged.";
 constexpr Duration kStaleLeaderPeriod = std::chrono::seconds(5);
-
-// A forced recovery changes the name, so the file never has to be removed.
-std::string DivergedMarker(const bucket::StateMachine& state) {
-  return kDivergedPrefix + std::to_string(state.recovered_term().value());
-}
 
 enum class Lineage : std::uint8_t { kConsistent, kForked, kUnknown };
 
@@ -42,25 +37,20 @@ Lineage CompareHistories(const v1::HistoryDigest& ours, const v1::RaftMessage& l
 Status HistoryFence::Load(const bucket::StateMachine& state, const log::SegmentedLog& log) {
   replay_index_ = log.hard_state().commit;
   replay_term_ = log.TermAt(replay_index_).value_or(Term());
-  const Result<std::uint64_t> size = disk_.Size(DivergedMarker(state));
+  const Result<std::uint64_t> size = disk_.Size(DivergedMarker(state.recovered_term()));
   closed_ = size.ok();
   return closed_ || size.status().code() == Code::kNotFound ? OkStatus() : size.status();
-}
-
-bool HistoryFence::MayHaveDiverged(Disk& disk) {
-  const auto names = disk.List("");
-  return !names.ok() || std::any_of(names->begin(), names->end(), [](const std::string& name) {
-    return name.starts_with(kDivergedPrefix);
-  });
 }
 
 void HistoryFence::Close(const bucket::StateMachine& state) {
   if (closed_) return;
   closed_ = true;
   log_.Error("diverged", {{"applied_index", state.applied_index().value()}});
-  disk_.Submit(ReplaceFile(DivergedMarker(state), "\n"), [&log = log_](const Status& status) {
-    if (!status.ok()) log.Error("diverged_marker_failed", {{"why", status.ToString()}});
-  });
+  disk_.Submit(ReplaceFile(DivergedMarker(state.recovered_term()), "\n"),
+               [&log = log_](const Status& status) {
+                 if (!status.ok())
+                   log.Error("diverged_marker_failed", {{"why", status.ToString()}});
+               });
 }
 
 HistoryFence::Verdict HistoryFence::Judge(const v1::RaftMessage& message,

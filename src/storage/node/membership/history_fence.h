@@ -35,9 +35,6 @@ class HistoryFence {
   // `log` is as recovered.
   Status Load(const bucket::StateMachine& state, const log::SegmentedLog& log);
 
-  // For a replica without its state: false if it has never closed its fence.
-  static bool MayHaveDiverged(Disk& disk);
-
   // Judges a message before Raft sees it. A `stuck` replica cannot apply its committed entries, so
   // only its state is compared.
   Verdict Judge(const v1::RaftMessage& message, const bucket::StateMachine& state,

@@ -2,13 +2,13 @@
 
 #include <algorithm>
 
-#include "storage/node/membership/history_fence.h"
+#include "storage/node/base/diverged_marker.h"
 
 namespace etalon::storage {
 
 bool MayStartWithoutState(const Status& failure, const NodeResources& node) {
   if (failure.reason() != Reason::kCorrupt || node.log.recovered().blank) return false;
-  if (HistoryFence::MayHaveDiverged(node.env.disk)) return false;
+  if (MayHaveDiverged(node.env.disk)) return false;
   const auto& shards = node.options.seed_topology.shards();
   return std::none_of(shards.begin(), shards.end(), [&](const v1::ShardInfo& shard) {
     return ShardUid(shard.uid()) == node.identity.shard && shard.replicas_size() == 1;

@@ -8,8 +8,10 @@
 #include "engine/consensus/payload.h"
 #include "engine/store/store_set.h"
 #include "etalon/v1/replication.pb.h"
+#include "proto/alerts.h"
 #include "proto/format.h"
 #include "proto/wire.h"
+#include "storage/node/base/diverged_marker.h"
 #include "storage/node/base/replica_files.h"
 
 namespace etalon::storage {
@@ -123,6 +125,10 @@ v1::InfoResponse OfflineReplica::Info() const {
   if (const Status damage = store_->Damage(); !damage.ok()) {
     integrity.set_state(v1::Integrity::DAMAGED);
     integrity.set_cause(damage.message());
+  }
+  if (header_damage_.ok() ? env_.disk.Size(DivergedMarker(Term(header_.recovered_term()))).ok()
+                          : MayHaveDiverged(env_.disk)) {
+    info.add_alerts()->set_code(std::string(AlertName(AlertCode::kDiverged)));
   }
   if (!header_damage_.ok()) return info;
   info.set_applied_index(header_.applied_index());
