@@ -134,7 +134,11 @@ Status SalvageReader::KeepSourcesAt(LogEntryId entry, Status* why) {
       page = Call(source, request);
     }
     if (!page.ok() && !RejectsSalvage(page.status())) return page.status();
-    if (page.ok()) state_ = page->state();
+    // A replica that has lost its request IDs knows only an upper bound of their expiries.
+    const bool first = std::ranges::none_of(results, &Status::ok);
+    if (page.ok() &&
+        (first || page->state().latest_expiry_micros() < state_.latest_expiry_micros()))
+      state_ = page->state();
     results.push_back(page.status());
   }
   if (std::ranges::none_of(results, &Status::ok)) {
