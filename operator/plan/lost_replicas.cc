@@ -32,8 +32,10 @@ bool HasBeenDownFor(const Host& host, Duration time) {
 }
 
 std::string DescribeOutage(const ReplicaView& replica) {
-  return fmt::format("pod {} is down: its node {} {}", replica.name, HostOf(replica).name,
-                     HostOf(replica).gone ? "no longer exists" : "is not ready");
+  const Host& host = HostOf(replica);
+  return fmt::format("pod {} is down: its node {} {}{}", replica.name, host.name,
+                     host.gone ? "no longer exists" : "is not ready",
+                     host.has_pod ? "" : " (" + replica.seen->process.last_words + ")");
 }
 
 // Whether the operator or the shard's leader hears from the storage.

@@ -58,7 +58,8 @@ enum class ProcessState : std::uint8_t {
 struct Host {
   std::string name;  // Empty if it is unknown, and on the local platform.
   std::string zone;
-  bool usable = false;  // It counts in Observed::usable_nodes.
+  bool has_pod = false;  // The pod is scheduled there.
+  bool usable = false;   // It counts in Observed::usable_nodes.
   bool cordoned = false;
   std::optional<Duration> down_for;  // It is not ready or is gone, and the pod is not ready either.
   bool gone = false;                 // Its Node object is deleted.

@@ -96,6 +96,7 @@ Host ProcessReader::HostOf(const kube::Pod& pod, const kube::Claim* claim) const
   Host host;
   const std::string noted = claim == nullptr ? "" : claim->meta.Annotation(kNodeAnnotation);
   host.name = pod.node.empty() ? noted : pod.node;
+  host.has_pod = !pod.node.empty();
   if (host.name.empty()) return host;
   const auto& nodes = cluster_.nodes.In("");
   const auto found = nodes.find(host.name);
