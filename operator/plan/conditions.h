@@ -5,7 +5,6 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -121,8 +120,8 @@ struct Report {
   std::optional<RestoreReport> restore;
   // Since when the volume of each of these replicas is known to need replacing.
   std::map<std::string, SteadyTime> flawed_since;
-  // These were down already with their outdated template, and have not responded since.
-  std::set<std::string> down_before_update;
+  // The replicas that do not respond, each with whether a rolling update may be the cause.
+  std::map<std::string, bool> down_by_update;
   std::optional<SteadyTime> filling_since;  // Some volume has been above autoGrow.atPercent.
 
   const Condition* Find(std::string_view type) const;

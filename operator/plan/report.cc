@@ -439,7 +439,7 @@ Report MakeReport(const CollectionSpec& spec, const Observed& seen, const View& 
   report.functions_version = decided.functions.in_force;
   report.restore = decided.restore.report;
   report.flawed_since = decided.repairs.flawed_since;
-  report.down_before_update = DownBeforeUpdate(seen, view);
+  report.down_by_update = FindDownByUpdate(seen, view);
   ReportShards(spec, view, &report);
   report.moves = CountMoves(spec, seen, view);
   for (const auto& [key, wait] : decided.steps.waits) report.waits.push_back(wait);

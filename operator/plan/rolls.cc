@@ -4,7 +4,7 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <set>
+#include <map>
 #include <string>
 #include <utility>
 #include <vector>
@@ -29,11 +29,6 @@ bool HasOutdatedRouters(const Observed& seen) {
          });
 }
 
-// One that passes the platform's probe is not broken; only the operator cannot reach it.
-bool IsOutdatedAndBroken(const ReplicaView& replica) {
-  return IsOutdated(replica) && replica.info == nullptr && !replica.seen->process.ready;
-}
-
 // Why the member keeps its shard from being whole. Empty if it does not.
 std::string WhyNotWhole(const ShardView& shard, const v1::MemberInfo& member) {
   const ReplicaView* replica = shard.Find(member.name());
@@ -55,13 +50,9 @@ std::string WhyNotWhole(const ShardView& shard, const v1::MemberInfo& member) {
 }
 
 // Whether the replica's trouble cannot come from the update.
-bool IsUnrelated(const ReplicaView& replica, const std::set<std::string>& down_before) {
-  if (replica.seen == nullptr) return false;
-  const Process& process = replica.seen->process;
-  // A pod that was deleted during this round still looks outdated and ready.
-  const bool may_be_restarting = process.stopping || (process.ready && replica.info == nullptr);
-  return (process.outdated && !may_be_restarting) || process.host.down_for ||
-         down_before.contains(replica.name);
+bool IsUnrelated(const ReplicaView& replica, const std::map<std::string, bool>& down) {
+  if (replica.info == nullptr) return !down.at(replica.name);
+  return IsOutdated(replica) && !replica.seen->process.stopping;
 }
 
 struct Pause {
@@ -69,11 +60,11 @@ struct Pause {
   bool all_shards = false;  // The update may be at fault, or a restart is still under way.
 };
 
-Pause PauseFor(const ShardView& shard, const std::set<std::string>& down_before) {
+Pause PauseFor(const ShardView& shard, const std::map<std::string, bool>& down) {
   if (shard.leader == nullptr) {
     return {fmt::format("{} has no reachable leader", shard.name),
             !std::ranges::all_of(shard.replicas, [&](const ReplicaView& replica) {
-              return IsUnrelated(replica, down_before);
+              return IsUnrelated(replica, down);
             })};
   }
   Pause pause;
@@ -81,7 +72,7 @@ Pause PauseFor(const ShardView& shard, const std::set<std::string>& down_before)
     std::string why = WhyNotWhole(shard, member);
     if (why.empty()) continue;
     const ReplicaView* replica = shard.Find(member.name());
-    if (replica == nullptr || !IsUnrelated(*replica, down_before)) return {std::move(why), true};
+    if (replica == nullptr || !IsUnrelated(*replica, down)) return {std::move(why), true};
     pause.why = std::move(why);
   }
   return pause;
@@ -122,7 +113,9 @@ bool RollShard(const View& view, const ShardView& shard, const std::string& left
 bool RestartBroken(const View& view, Steps* steps) {
   for (const ShardView& shard : view.shards()) {
     for (const ReplicaView& replica : shard.replicas) {
-      if (!IsOutdatedAndBroken(replica) || replica.seen->process.host.down_for) continue;
+      // One that passes the platform's probe is not broken; only the operator cannot reach it.
+      if (!IsOutdated(replica) || replica.info != nullptr || replica.seen->process.ready) continue;
+      if (const Host& host = replica.seen->process.host; host.has_pod && host.down_for) continue;
       const bool alone = shard.leader == nullptr && replica.state() == ProcessState::kDown;
       bool spare = false;
       if (shard.leader != nullptr) {
@@ -141,17 +134,24 @@ bool RestartBroken(const View& view, Steps* steps) {
 
 }  // namespace
 
-std::set<std::string> DownBeforeUpdate(const Observed& seen, const View& view) {
-  if (!seen.storages.known()) return seen.last.down_before_update;
-  std::set<std::string> names;
+// The verdict on a replica lasts until it responds. Otherwise a pod that one bad template has
+// broken would look innocent to the next, and each attempt would break another shard.
+std::map<std::string, bool> FindDownByUpdate(const Observed& seen, const View& view) {
+  const std::map<std::string, bool>& before = seen.last.down_by_update;
+  const bool updating = std::ranges::any_of(view.shards(), [](const ShardView& shard) {
+    return std::ranges::any_of(shard.replicas, IsOutdated);
+  });
+  std::map<std::string, bool> down;
   for (const ShardView& shard : view.shards()) {
     for (const ReplicaView& replica : shard.replicas) {
-      const bool still_down =
-          replica.info == nullptr && seen.last.down_before_update.contains(replica.name);
-      if (still_down || IsOutdatedAndBroken(replica)) names.insert(replica.name);
+      if (replica.info != nullptr) continue;
+      const Host host = replica.seen == nullptr ? Host() : replica.seen->process.host;
+      const auto known = before.find(replica.name);
+      down[replica.name] =
+          !(host.has_pod && host.down_for) && (known == before.end() ? updating : known->second);
     }
   }
-  return names;
+  return seen.storages.known() ? down : before;
 }
 
 Steps RollStorages(const Observed& seen, const View& view) {
@@ -178,11 +178,11 @@ Steps RollStorages(const Observed& seen, const View& view) {
                   "routers restart before storages");
     return steps;
   }
-  const std::set<std::string> down_before = DownBeforeUpdate(seen, view);
+  const std::map<std::string, bool> down = FindDownByUpdate(seen, view);
   std::vector<const ShardView*> whole;
   for (const ShardView& shard : view.shards()) {
     if (shard.declared == nullptr || shard.blank) continue;
-    const Pause pause = PauseFor(shard, down_before);
+    const Pause pause = PauseFor(shard, down);
     if (pause.all_shards) {
       steps.WaitFor(
           "outdated storages", "the rolling update is paused: " + pause.why, left,

@@ -4,7 +4,7 @@
 // that is down for another reason holds back only its own shard.
 #pragma once
 
-#include <set>
+#include <map>
 #include <string>
 
 #include "operator/plan/observed.h"
@@ -13,8 +13,8 @@
 
 namespace etalon::controller {
 
-// As Report::down_before_update. Tolerates unknown observations.
-std::set<std::string> DownBeforeUpdate(const Observed& seen, const View& view);
+// As Report::down_by_update. Tolerates unknown observations.
+std::map<std::string, bool> FindDownByUpdate(const Observed& seen, const View& view);
 
 // Plans at most one action: a restart, or the leadership transfer that precedes one.
 Steps RollStorages(const Observed& seen, const View& view);

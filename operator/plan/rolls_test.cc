@@ -30,28 +30,39 @@ class RollsTest : public ::testing::Test {
   Fixture f_ = Fixture::AtRest(2, 3);
 };
 
-TEST_F(RollsTest, AReplicaThatFailsAfterItsRestartPausesAllShards) {
-  StopFollower().outdated = false;
-  EXPECT_THAT(f_.Keys(), ::testing::IsEmpty());
+TEST_F(RollsTest, AReplicaThatFailsAfterItsRestartPausesAllShardsAlsoForTheNextTemplate) {
+  Process& process = StopFollower();
+  for (int attempt = 0; attempt < 2; ++attempt) {
+    process.outdated = false;
+    EXPECT_THAT(f_.Keys(), ::testing::IsEmpty());
+    f_.seen.last = f_.Plan().report;
+    process.outdated = true;
+    EXPECT_THAT(f_.Keys(), Restarts("shard-0-1"));
+    f_.seen.last = f_.Plan().report;
+  }
 }
 
 TEST_F(RollsTest, AReplicaOnADeadNodePausesOnlyItsShard) {
   Process& process = StopFollower();
   process.host.down_for = std::chrono::seconds(1);
+  process.host.has_pod = true;
   for (const bool outdated : {true, false}) {
     process.outdated = outdated;
     EXPECT_THAT(f_.Keys(), Restarts("shard-1-1"));
   }
+  process.host.has_pod = false;
+  EXPECT_THAT(f_.Keys(), ::testing::IsEmpty()) << "the new template may fit no node";
 }
 
-TEST_F(RollsTest, AReplicaThatWasDownBeforeItsRestartPausesOnlyItsShard) {
+TEST_F(RollsTest, AReplicaThatWasDownBeforeTheUpdatePausesOnlyItsShard) {
+  Fixture before = Fixture::AtRest(2, 3);
+  before.Kill(0, 1);
+  f_.seen.last = before.Plan().report;
   Process& process = StopFollower();
   ASSERT_THAT(f_.Keys(), Restarts("shard-0-1")) << "the old version may be what breaks it";
-  for (int round = 0; round < 2; ++round) {
-    f_.seen.last = f_.Plan().report;
-    process.outdated = false;
-    EXPECT_THAT(f_.Keys(), Restarts("shard-1-1"));
-  }
+  f_.seen.last = f_.Plan().report;
+  process.outdated = false;
+  EXPECT_THAT(f_.Keys(), Restarts("shard-1-1"));
 }
 
 TEST_F(RollsTest, AShardThatLacksAMemberDoesNotHoldUpTheOthers) {
