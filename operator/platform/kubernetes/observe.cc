@@ -44,6 +44,14 @@ std::string OldDefaultsVersionIn(const Inventory& inventory, const Json& spec) {
   return version;
 }
 
+bool RunsOtherRouterImage(const Owner& owner, const Inventory& inventory) {
+  const Json wanted = RouterDeployment(owner, {1, 1})["spec"]["template"]["spec"]["containers"][0];
+  return std::ranges::any_of(inventory.RouterPods(), [&](const kube::Pod* pod) {
+    const kube::Container* router = pod->Find(kRouterContainer);
+    return pod->ready && router != nullptr && router->image != kube::TextAt(wanted, {"image"});
+  });
+}
+
 bool WouldStartEmpty(const OwnerRef& owner, const Observed& seen) {
   CollectionSpec spec;
   spec.adopt = owner.adopt;
@@ -135,6 +143,8 @@ Observed KubernetesPlatform::Observe(SteadyTime now) {
   if (std::exchange(was_mounted_, mounted) != mounted) changed_ = true;
   if (changed_) Compare(shards, &seen);
   changed_ = !differences_.empty() || !volumes_.changes.empty() || findings_.count() > of_pods;
+  // Updating the storages may free the room for which a rollout of only a topology waits.
+  if (seen.fleet_blocked) seen.fleet_outdated = RunsOtherRouterImage(WithSpec(), inventory_);
   seen.volume_bytes = volume_bytes_;
   if (!kept_size_.empty())
     findings_.Add(

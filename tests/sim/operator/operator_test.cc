@@ -154,6 +154,23 @@ TEST_F(OperatorTest, NoStorageRestartsWhileARouterHasTheOldImage) {
   EXPECT_TRUE(BecomesReady());
 }
 
+TEST_F(OperatorTest, RoutersThatCannotRollHoldBackStoragesOnlyForANewImage) {
+  ASSERT_TRUE(Start(Spec(1, 1)));
+  const auto image = [&] {
+    const Json pod = Get(kube::kPods, "orders-shard-0-0");
+    return pod.is_null() ? Json() : pod["spec"]["containers"][0]["image"];
+  };
+  kube.SetMissingImages({"bad"});
+  kube.Change("orders",
+              {{"spec", {{"storage", {{"image", "new"}}}, {"router", {{"image", "bad"}}}}}});
+  world.RunFor(minutes(1));
+  EXPECT_NE(image(), "new");
+  const Json absent = {{{"name", "extra"}, {"configMap", {{"name", "absent"}}}}};
+  Set("/router", {{"image", nullptr}, {"pod", {{"volumes", absent}}}});
+  EXPECT_TRUE(
+      world.RunUntil(Every(world, seconds(1), [&] { return image() == "new"; }), minutes(2)));
+}
+
 TEST_F(OperatorTest, APodIsRemovedOnceHoweverLateTheNewsOfItComes) {
   Faults late;
   late.delayed = 1000;
