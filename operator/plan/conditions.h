@@ -122,6 +122,8 @@ struct Report {
   std::map<std::string, SteadyTime> flawed_since;
   // The replicas that do not respond, each with whether a rolling update may be the cause.
   std::map<std::string, bool> down_by_update;
+  // When these replicas were recently asked to take over as leaders, by name and instance.
+  std::map<std::string, SteadyTime> asked_to_lead;
   std::optional<SteadyTime> filling_since;  // Some volume has been above autoGrow.atPercent.
 
   const Condition* Find(std::string_view type) const;

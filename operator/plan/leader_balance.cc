@@ -1,6 +1,7 @@
 #include "operator/plan/leader_balance.h"
 
 #include <algorithm>
+#include <chrono>
 #include <cstddef>
 #include <deque>
 #include <functional>
@@ -9,6 +10,7 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "operator/plan/leaders.h"
@@ -18,6 +20,18 @@ namespace {
 
 // Each transfer delays the writes of its shard for a moment.
 constexpr std::size_t kTransfersPerRound = 16;
+// A transfer is planned again in each round while it is under way.
+constexpr Duration kTransferTime = std::chrono::seconds(5);
+constexpr Duration kRestAfterAsking = std::chrono::minutes(10);
+
+std::string LifeOf(const std::string& replica, const Process& process) {
+  return replica + "/" + process.instance;
+}
+
+bool HasDeclined(const Observed& seen, const ReplicaView& replica, SteadyTime now) {
+  const auto asked = seen.last.asked_to_lead.find(LifeOf(replica.name, replica.seen->process));
+  return asked != seen.last.asked_to_lead.end() && now - asked->second >= kTransferTime;
+}
 
 struct Leadership {
   ShardUid shard;
@@ -45,7 +59,8 @@ bool MayTakeOver(const CollectionSpec& spec, const View& view, const ShardView& 
 }
 
 // Empty while any shard is not at rest. A transfer of leadership would interrupt its moves.
-LeadersByNode FindLeaders(const CollectionSpec& spec, const View& view) {
+LeadersByNode FindLeaders(const CollectionSpec& spec, const Observed& seen, const View& view,
+                          SteadyTime now) {
   LeadersByNode nodes;
   for (const ShardView& shard : view.shards()) {
     if (shard.declared == nullptr) continue;
@@ -54,7 +69,7 @@ LeadersByNode FindLeaders(const CollectionSpec& spec, const View& view) {
     if (leader == nullptr || !shard.leader->transfers().empty()) return {};
     Leadership leadership{shard.uid, {}};
     for (const ReplicaView& replica : shard.replicas) {
-      if (!MayTakeOver(spec, view, shard, replica)) continue;
+      if (!MayTakeOver(spec, view, shard, replica) || HasDeclined(seen, replica, now)) continue;
       leadership.successors.emplace(replica.seen->process.host.name, replica.name);
       nodes.try_emplace(replica.seen->process.host.name);
     }
@@ -95,11 +110,12 @@ std::optional<LeaderMove> FindMove(const LeadersByNode& nodes) {
 
 }  // namespace
 
-Steps BalanceLeaders(const CollectionSpec& spec, const Observed& seen, const View& view) {
+Steps BalanceLeaders(const CollectionSpec& spec, const Observed& seen, const View& view,
+                     SteadyTime now) {
   Steps steps;
   const v1::RebalancerStateResponse* rebalancer = seen.rebalancer.get();
   if (!seen.usable_nodes || (rebalancer != nullptr && rebalancer->remaining() > 0)) return steps;
-  LeadersByNode nodes = FindLeaders(spec, view);
+  LeadersByNode nodes = FindLeaders(spec, seen, view, now);
   std::set<ShardUid> moved;
   while (moved.size() < kTransfersPerRound) {
     const std::optional<LeaderMove> move = FindMove(nodes);
@@ -112,6 +128,18 @@ Steps BalanceLeaders(const CollectionSpec& spec, const Observed& seen, const Vie
     from.erase(leadership);
   }
   return steps;
+}
+
+std::map<std::string, SteadyTime> AskedToLead(const Observed& seen,
+                                              const std::vector<Action>& actions, SteadyTime now) {
+  std::map<std::string, SteadyTime> asked = seen.last.asked_to_lead;
+  std::erase_if(asked, [now](const auto& one) { return now - one.second >= kRestAfterAsking; });
+  for (const Action& action : actions) {
+    const auto* transfer = std::get_if<TransferLeader>(&action);
+    if (transfer == nullptr || !seen.storages.value().contains(transfer->to)) continue;
+    asked.emplace(LifeOf(transfer->to, seen.storages.value().at(transfer->to).process), now);
+  }
+  return asked;
 }
 
 }  // namespace etalon::controller

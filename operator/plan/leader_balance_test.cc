@@ -1,6 +1,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <chrono>
 #include <cstdint>
 #include <string>
 #include <variant>
@@ -52,6 +53,23 @@ TEST(BalanceLeaders, ChoosesOnlyReplicasThatAreFitToLead) {
   f.Info(0).mutable_progress(2)->set_match_index(0);
   f.Info(1).mutable_progress(2)->set_match_index(0);
   EXPECT_EQ(LeaderTargets(f), "");
+}
+
+TEST(BalanceLeaders, DoesNotInsistOnAReplicaThatHasNotKeptItsLeadership) {
+  Fixture f = PlacedOn({"abb", "aaa"});
+  f.Storage(0, 2).process.host.usable = false;
+  const auto after = [&f](Duration time) {
+    f.seen.last = f.Plan().report;
+    f.now += time;
+    return LeaderTargets(f);
+  };
+  EXPECT_EQ(after(std::chrono::seconds(1)), "b");
+  EXPECT_EQ(after(std::chrono::seconds(5)), "");
+  EXPECT_EQ(after(std::chrono::minutes(10)), "");
+  EXPECT_EQ(after(std::chrono::seconds(1)), "b");
+  ASSERT_EQ(after(std::chrono::seconds(5)), "");
+  f.Storage(0, 1).process.instance = "a new pod";
+  EXPECT_EQ(LeaderTargets(f), "b");
 }
 
 TEST(BalanceLeaders, WaitsWhileBucketsMove) {

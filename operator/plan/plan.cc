@@ -92,7 +92,8 @@ Steps PlanChanges(const CollectionSpec& spec, const Observed& seen, const View& 
                   "see the Secure condition");
   }
   if (steps.actions.empty() && steps.waits.empty()) steps.Append(AwaitService(seen, view));
-  if (steps.actions.empty() && steps.waits.empty()) steps.Append(BalanceLeaders(spec, seen, view));
+  if (steps.actions.empty() && steps.waits.empty())
+    steps.Append(BalanceLeaders(spec, seen, view, now));
   return KeepQuorums(spec, view, KeepLeadersReachable(view, std::move(steps)));
 }
 
@@ -147,6 +148,7 @@ PlanOutput Plan(const CollectionSpec& spec, const Observed& observed, SteadyTime
   };
   out.report = MakeReport(spec, observed, view, decided, now);
   out.report.filling_since = growth.filling_since;
+  out.report.asked_to_lead = AskedToLead(observed, steps.actions, now);
   out.actions = std::move(steps.actions);
   out.wake_at = steps.wake_at;
   return out;
