@@ -66,7 +66,11 @@ Growth PlanGrowth(const CollectionSpec& spec, const Observed& seen, const View& 
     return {.filling_since = seen.last.filling_since};
   const AutoGrowSpec& grow = *spec.auto_grow;
   const bool urgent = ReportsFullDisk(*fullest);
-  if (!urgent && UsedPercent(*fullest) <= grow.at_percent) return {};
+  if (!urgent && UsedPercent(*fullest) <= grow.at_percent) {
+    if (seen.volume_bytes < grow.max_bytes) return {};
+    return {.problem = Problem{Problem::kNotice, "GrowthBlocked",
+                               "the volumes have reached autoGrow.maxSize"}};
+  }
   Growth growth{.filling_since = seen.last.filling_since.value_or(now)};
   if (!urgent && now - *growth.filling_since < kFillingGrace) return growth;
 
