@@ -72,7 +72,8 @@ struct Process {
   std::string node;     // machine
   std::string zone;
   Host host;
-  std::string instance;    // Changes when it may have another disk: the UID of its pod, or its PID.
+  std::string
+      instance;  // Changes when it may have another disk: UIDs of pod and claim, or its PID.
   SteadyTime restart_at;   // kDown
   std::string last_words;  // kDown: why it ended
   bool ready = false;     // kUp: the platform's own probe succeeds, whatever the operator can reach

@@ -274,7 +274,9 @@ void KubernetesPlatform::RemoveRouterPod(const std::string& name, Done done) {
 void KubernetesPlatform::NewDisk(const ReplaceDisk& action, Done done) {
   const std::string& replica = action.name;
   const kube::Pod* pod = inventory_.StoragePod(replica);
-  if (pod == nullptr || pod->meta.uid != action.instance) return done(OkStatus());
+  // The round may have seen the new pod beside the old claim.
+  const Process process = processes_.Storage(replica, nullptr);
+  if (pod == nullptr || process.instance != action.instance) return done(OkStatus());
   std::vector<Children::Step> steps;
   if (const kube::Claim* claim = inventory_.ClaimOf(replica);
       claim != nullptr && !claim->meta.deleting) {
@@ -289,7 +291,7 @@ void KubernetesPlatform::NewDisk(const ReplaceDisk& action, Done done) {
     });
   }
   // The pod keeps the claim from going. A process that may still run on its node is no member.
-  const bool node_is_down = processes_.Storage(replica, nullptr).host.down_for.has_value();
+  const bool node_is_down = process.host.down_for.has_value();
   steps.emplace_back([this, meta = pod->meta, node_is_down](Done next) {
     if (node_is_down) return children_.ForceRemovePod(meta, std::move(next));
     children_.Remove(kube::kPods, meta, std::move(next));

@@ -53,7 +53,7 @@ Process ProcessReader::Storage(const std::string& name, const kube::StatefulSet*
   const bool doomed = claim != nullptr && claim->meta.deleting;
   const bool may_restart = !pod->meta.deleting && !doomed;
   out.host = HostOf(*pod, claim);
-  out.instance = pod->meta.uid;
+  out.instance = pod->meta.uid + "/" + (claim == nullptr ? "" : claim->meta.uid);
   out.disk_doomed = doomed;
   out.disk_lost = out.disk_lost || (doomed && out.state == ProcessState::kDown);
   out.outdated = is_known && may_restart &&
