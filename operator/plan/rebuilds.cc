@@ -19,6 +19,8 @@ namespace {
 
 // An intact voter that has not been elected within this time cannot lead without help.
 constexpr Duration kElectionGrace = std::chrono::seconds(30);
+// Rebuilds that still fail after this time probably lack a member that will not help by itself.
+constexpr Duration kRebuildPatience = std::chrono::minutes(5);
 
 Status RebuildFailure(const ReplicaView& replica) {
   const v1::RebuildState& rebuild = replica.info->rebuild();
@@ -90,6 +92,10 @@ void ReportFailedRebuilds(const ShardView& shard, const std::vector<const Replic
     } else if (failure.code() != Code::kDataLoss) {
       plan->remedy = fmt::format("waiting to rebuild {} again{}", replica->name,
                                  failure.ok() ? "" : " after: " + Quoted(failure.message()));
+      const std::chrono::milliseconds age(replica->info->integrity().damage_age_millis());
+      plan->stalled = !failure.ok() && age >= kRebuildPatience;
+      if (plan->stalled)
+        plan->remedy += "; bring back any absent replica, or " + SalvageAdvice(shard);
       return;
     }
   }

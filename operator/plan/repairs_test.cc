@@ -319,6 +319,18 @@ TEST_F(RepairsTest, IfNoReplicaHasABlockNothingIsDeletedAndTheUserIsCalled) {
   EXPECT_THAT(Says("Stalled"), HasSubstr("orders-shard-0-1 has no space for a rebuilt store"));
 }
 
+// A member that is gone or far behind makes every attempt fail as if for a passing reason.
+TEST_F(RepairsTest, RebuildsThatKeepFailingCallTheUser) {
+  for (const std::uint32_t replica : {0, 1, 2}) {
+    Damage(replica).set_damage_age_millis(299'000);
+    FailRebuild(replica, Unavailable(Reason::kNone, "a peer does not respond"));
+  }
+  EXPECT_THAT(Says("Stalled"), StartsWith("False"));
+  for (const std::uint32_t replica : {0, 1, 2}) IntegrityOf(replica).set_damage_age_millis(301'000);
+  EXPECT_THAT(Says("Stalled"), AllOf(StartsWith("True Unrepairable"), HasSubstr("does not respond"),
+                                     HasSubstr("--salvage shard-0")));
+}
+
 TEST_F(RepairsTest, TheOnlyReplicaIsLeftAlone) {
   Begin(1);
   Damage(0);
