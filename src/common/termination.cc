@@ -19,7 +19,8 @@ std::string TerminationPrefix(Reason reason) {
 
 std::string TerminationLine(const Status& status) {
   std::string line = TerminationPrefix(status.reason()) + status.message();
-  if (status.reason() == Reason::kCorrupt) line += "; the data directory must be replaced";
+  if (status.reason() == Reason::kCorrupt)
+    line += "; the data directory must be replaced, but keep it unless another replica is intact";
   return line;
 }
 
