@@ -45,7 +45,7 @@ class Inventory {
   const kube::Deployment* Routers() const;
   const kube::ConfigMap* Record(const std::string& name) const;
   const kube::Pod* StoragePod(const std::string& name) const;
-  // The claim that the replica's pod mounts, whoever it belongs to. Null if there is none.
+  // The claim that the replica's pod mounts, even if it is not ours. Null if there is none.
   const kube::Claim* ClaimOf(const std::string& replica) const;
 
   std::map<std::string, const kube::ConfigMap*> Records() const;  // by name

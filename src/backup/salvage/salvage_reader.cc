@@ -107,7 +107,7 @@ Status SalvageReader::RepairLogs() {
     if (!grown) continue;
     SalvageReplica& repaired = sources_[i].replica;
     repaired.pin = replicas[i].pin;
-    // Without a response, the end of its log still counts as lost.
+    // If this request fails, the earlier report of a damaged log stays.
     if (auto info = storages_.Info(repaired.address, {}, kControlTimeout); info.ok()) {
       repaired.info = *std::move(info);
     }
