@@ -89,8 +89,8 @@ TEST_F(PurgeTest, NoFileOfAnyReplicaKeepsAnErasedCustomer) {
   Ctl({"put", "accounts", "other", "card", kOverwritten});
   AwaitInTablesOf(collection_.ShardOf("other"), kOverwritten);
   Ctl({"put", "accounts", "other", "card", "new"});
-  const std::string json = Ctl({"purge", "-o", "json"});
-  EXPECT_EQ(nlohmann::json::parse(json.substr(json.find('{'))).at("purged").size(), 6U);
+  const std::string output = Ctl({"purge", "-o", "json"});
+  EXPECT_EQ(nlohmann::json::parse(output.substr(output.find('{'))).at("purged").size(), 6U);
   ExpectNowhere(kOverwritten);
   others.ExpectAllStored();
   collection_.ExpectReplicasEqual();

@@ -90,7 +90,9 @@ class LowSpaceTest : public RocksDbStoreTest {
 TEST_F(LowSpaceTest, AFullVolumeTakesDeletesForeverAlsoAfterARestart) {
   ASSERT_NO_FATAL_FAILURE(Fill());
   for (int checkpoint = 1; checkpoint <= 100; ++checkpoint) {
-    if (checkpoint == 50) ASSERT_NO_FATAL_FAILURE(Open(Options()));
+    if (checkpoint == 50) {
+      ASSERT_NO_FATAL_FAILURE(Open(Options()));
+    }
     Batch batch;
     batch.Delete(KeyAt(0));
     ASSERT_NO_FATAL_FAILURE(Commit(std::move(batch)));
