@@ -9,17 +9,18 @@ etalon_library(
           program.cc server.cc server_call.cc server_stream.cc standard_services.cc status_mapping.cc stream_pool.cc
           transport.cc unary.cc
           access_control.cc connection_table.cc listener.cc secured_port.cc security_service.cc security_state.cc
-          server_credentials.cc listen_address.cc listen_sockets.cc
+          server_credentials.cc listen_address.cc listen_sockets.cc redialer.cc
   HEADERS addressee.h channel.h client_call.h completions.h endpoint.h frame_stream.h frames.h limits.h methods.h
           outgoing_stream.h program.h server.h server_call.h server_stream.h standard_services.h status_mapping.h
           stream_pool.h transport.h unary.h
           access_control.h connection_table.h listener.h log_throttle.h secured_port.h security_flags.h security_service.h
-          security_state.h server_credentials.h stall_detector.h listen_address.h listen_sockets.h
+          security_state.h server_credentials.h stall_detector.h listen_address.h listen_sockets.h redialer.h
   DEPS common env env_posix text wire services standard_messages security security_rules security_messages
        tcp_listener
   LIBS absl::strings absl::synchronization
   TESTS addressee_test.cc channel_test.cc completions_test.cc frames_test.cc server_test.cc status_mapping_test.cc
         transport_test.cc unary_test.cc program_test.cc connection_table_test.cc secured_server_test.cc listener_test.cc
+        redialer_test.cc
   TEST_DEPS rpc_testing security_testing)
 
 # For programs that ask storages and routers: ctl, bench, the operator's admin client.

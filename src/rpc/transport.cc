@@ -75,9 +75,8 @@ std::shared_ptr<OutgoingStream> GrpcTransport::StreamTo(const NodeName& to, Peer
   LanePath& path = peer.paths[lane];
   // A channel resolves its name again only when the connection breaks, and a connection to the
   // wrong process does not break.
-  if (std::exchange(path.last->misdirected, false)) path.channel.reset();
-  if (!path.channel) path.channel = MakeChannel(peer.address, endpoint_->limits(), tls_);
-  return path.link.Get(clock_.Now(), random_, [&] { return Open(to, lane, path); });
+  if (std::exchange(path.last->misdirected, false)) path.channel = {};
+  return path.link.Get(clock_.Now(), random_, [&] { return Open(to, peer.address, lane, path); });
 }
 
 void GrpcTransport::SetAddress(const NodeName& node, std::string_view address) {
@@ -95,7 +94,7 @@ void GrpcTransport::SetAddress(const NodeName& node, std::string_view address) {
   for (auto& [lane, path] : peer.paths) {
     path.link.Cancel();
     path.link = Link();
-    path.channel.reset();
+    path.channel = {};
   }
 }
 
@@ -116,7 +115,7 @@ void GrpcTransport::FollowSecurity() {
   for (auto& [name, peer] : peers_) {
     for (auto& [lane, path] : peer.paths) {
       // A channel would reconnect with its old certificate. An open stream keeps its own.
-      path.channel.reset();
+      path.channel = {};
       if (replace && !path.last->end_told) Replace(path);
     }
   }
@@ -143,7 +142,8 @@ SendResult GrpcTransport::SendToSelf(Lane lane, std::string_view message) {
   return SendResult::kQueued;
 }
 
-std::shared_ptr<OutgoingStream> GrpcTransport::Open(const NodeName& to, Lane lane, LanePath& path) {
+std::shared_ptr<OutgoingStream> GrpcTransport::Open(const NodeName& to, const std::string& address,
+                                                    Lane lane, LanePath& path) {
   // Else what is sent on the next stream would be taken for lost with the one before.
   if (!path.last->end_told) return nullptr;
   path.last->end_told = false;
@@ -153,7 +153,7 @@ std::shared_ptr<OutgoingStream> GrpcTransport::Open(const NodeName& to, Lane lan
   metadata["etalon-lane"] = LaneName(lane);
   return pool_->Open({
       .loop = endpoint_->loop(),
-      .channel = path.channel,
+      .channel = path.channel.Get(clock_.Now(), [&] { return MakeChannel(address, limits, tls_); }),
       .method = options_.method,
       .metadata = std::move(metadata),
       .queue_bound = lane == Lane::kBulk ? limits.bulk_queue : limits.control_queue,

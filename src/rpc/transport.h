@@ -14,6 +14,7 @@
 #include "env/transport.h"
 #include "rpc/channel.h"
 #include "rpc/endpoint.h"
+#include "rpc/redialer.h"
 #include "rpc/security_state.h"
 #include "rpc/stream_pool.h"
 
@@ -78,7 +79,7 @@ class GrpcTransport final : public Transport {
     bool replaced = false;     // It was closed on purpose, after its replies had time to arrive.
   };
   struct LanePath {
-    std::shared_ptr<grpc::Channel> channel;
+    Redialer channel;
     Link link;
     std::shared_ptr<LastStream> last = std::make_shared<LastStream>();
   };
@@ -93,7 +94,8 @@ class GrpcTransport final : public Transport {
   // The stream of that lane, which is opened if necessary. Null during a backoff.
   std::shared_ptr<OutgoingStream> StreamTo(const NodeName& to, Peer& peer, Lane lane);
   // Null while the end of the stream before has not been told.
-  std::shared_ptr<OutgoingStream> Open(const NodeName& to, Lane lane, LanePath& path);
+  std::shared_ptr<OutgoingStream> Open(const NodeName& to, const std::string& address, Lane lane,
+                                       LanePath& path);
 
   const std::shared_ptr<Endpoint> endpoint_;
   const Clock& clock_;

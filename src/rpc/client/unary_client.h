@@ -5,13 +5,16 @@
 
 #include <chrono>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "common/status.h"
 #include "common/time.h"
 #include "rpc/addressee.h"
 #include "rpc/channel.h"
+#include "rpc/redialer.h"
 #include "rpc/status_mapping.h"
 
 namespace etalon::rpc {
@@ -23,29 +26,45 @@ struct Callee {
   const Metadata& metadata;
   grpc::Channel* channel = nullptr;
   std::string_view address = {};
+  std::shared_ptr<void> owner = nullptr;  // It keeps the stub and the channel.
 };
 
 // Threads: any.
 template <class Stub>
 class Connection {
  public:
-  Connection(const std::string& address, const Addressee& addressee, const Tls& tls)
-      : address_(address),
-        channel_(MakeChannel(address, tls)),
-        stub_(channel_),
-        metadata_(MetadataFor(addressee)) {}
+  Connection(std::string address, const Addressee& addressee, Tls tls)
+      : address_(std::move(address)), tls_(std::move(tls)), metadata_(MetadataFor(addressee)) {}
 
   // For one call; may wait for a moment (see Reconnect).
   Callee<Stub> stub() {
-    Reconnect(*channel_);
-    return {stub_, metadata_, channel_.get(), address_};
+    const std::shared_ptr<Bound> bound = Current();
+    Reconnect(*bound->channel);
+    return {bound->stub, metadata_, bound->channel.get(), address_, bound};
   }
 
  private:
+  struct Bound {
+    explicit Bound(std::shared_ptr<grpc::Channel> to) : channel(std::move(to)), stub(channel) {}
+
+    std::shared_ptr<grpc::Channel> channel;
+    Stub stub;
+  };
+
+  std::shared_ptr<Bound> Current() {
+    const SteadyTime now(std::chrono::steady_clock::now().time_since_epoch());
+    const std::lock_guard lock(mutex_);
+    const auto& channel = redialer_.Get(now, [this] { return MakeChannel(address_, tls_); });
+    if (bound_ == nullptr || bound_->channel != channel) bound_ = std::make_shared<Bound>(channel);
+    return bound_;
+  }
+
   const std::string address_;
-  const std::shared_ptr<grpc::Channel> channel_;
-  Stub stub_;
+  const Tls tls_;
   const Metadata metadata_;
+  std::mutex mutex_;  // Guards everything below.
+  Redialer redialer_;
+  std::shared_ptr<Bound> bound_;
 };
 
 inline std::string DescribePendingConnection(std::string_view address) {
