@@ -22,6 +22,7 @@ import (
 var (
 	seed     = flag.Uint64("seed", 1, "selects the faults and their victims")
 	duration = flag.Duration("duration", time.Hour, "no fault begins after this time")
+	only     = flag.String("faults", "", "the only faults to inject, such as 'drain' or 'DNS outage+new shardNum'")
 )
 
 const (
@@ -35,6 +36,7 @@ type month struct {
 	random *rand.Rand
 	nodes  []string
 	fills  int
+	round  []fault // These are still to come.
 }
 
 // A fault's begin returns once the fault has had its effect, or at once if only the operator can end it.
@@ -156,18 +158,38 @@ func (m *month) changeShardNum() func() {
 	return func() {}
 }
 
-// inject runs a fault, with a second one on top if asked, and returns their names.
-func (m *month) inject(first fault, double bool) string {
-	m.t.Logf("%s begins", first.name)
-	defer first.begin(m)()
+// inject runs a fault, with the next ones on top.
+func (m *month) inject(stack []fault) {
+	m.t.Logf("%s begins", stack[0].name)
+	defer stack[0].begin(m)()
+	if len(stack) > 1 {
+		m.inject(stack[1:])
+	}
+}
+
+// next returns the faults that happen together. Each kind comes first once before any is repeated.
+func (m *month) next(double bool) (stack []fault) {
+	if *only != "" {
+		for name := range strings.SplitSeq(*only, "+") {
+			i := slices.IndexFunc(faults, func(f fault) bool { return f.name == strings.TrimSpace(name) })
+			if i < 0 {
+				m.t.Fatalf("no fault is called %q", name)
+			}
+			stack = append(stack, faults[i])
+		}
+		return stack
+	}
+	if len(m.round) == 0 {
+		m.round = slices.DeleteFunc(slices.Clone(faults), func(f fault) bool { return f.name == "full volume" && m.fills == maxFills })
+		m.random.Shuffle(len(m.round), func(i, j int) { m.round[i], m.round[j] = m.round[j], m.round[i] })
+	}
+	first := m.round[0]
+	m.round = m.round[1:]
 	if !double {
-		return first.name
+		return []fault{first}
 	}
 	others := slices.DeleteFunc(slices.Clone(faults), func(f fault) bool { return !f.harmless || f.name == first.name })
-	second := others[m.random.IntN(len(others))]
-	m.t.Logf("%s begins on top", second.name)
-	second.begin(m)()
-	return first.name + " + " + second.name
+	return []fault{first, others[m.random.IntN(len(others))]}
 }
 
 // leadersAreEven compares the nodes that have storages.
@@ -200,15 +222,13 @@ func TestUnattended(t *testing.T) {
 	a.longestWrite()
 
 	longest := map[string]time.Duration{}
-	var round []fault // Each kind comes once before any is repeated.
 	for count, begun := 1, time.Now(); time.Since(begun) < *duration; count++ {
-		if len(round) == 0 {
-			round = slices.DeleteFunc(slices.Clone(faults), func(f fault) bool { return f.name == "full volume" && m.fills == maxFills })
-			m.random.Shuffle(len(round), func(i, j int) { round[i], round[j] = round[j], round[i] })
+		at, stack := time.Now(), m.next(count%3 == 0)
+		name := stack[0].name
+		for _, f := range stack[1:] {
+			name += " + " + f.name
 		}
-		at := time.Now()
-		name := m.inject(round[0], count%3 == 0)
-		round = round[1:]
+		m.inject(stack)
 		m.ready()
 		took, write := time.Since(at), a.longestWrite()
 		longest[name] = max(longest[name], write)
