@@ -41,6 +41,7 @@ class SimDisk final : public Disk, private ReadPool {
   // The n-th kSync from now fails (1 = the next): the disk is poisoned until the next crash, and
   // what was to become durable does not by a later sync either (Platter::File::FailSync).
   void FailSync(std::uint64_t nth = 1) { fail_sync_ = nth; }
+  bool poisoned() const { return poisoned_; }
 
   // Work on the files as they are, behind the node's back. The file must exist (Poke makes it).
   // FlipBit: of a byte that is durable, DurableSize tells how many there are.

@@ -140,7 +140,7 @@ void Chaos::Kill(const NodeName& name) {
 void Chaos::CrashNow(const NodeName& name, Random& random) {
   if (!collection_.IsUp(name)) return;
   ++kills_;
-  if (failing_.erase(name) > 0) world().disk(name).FailSync(0);
+  world().disk(name).FailSync(0);
   collection_.Crash(name, random.Chance(2, 3) ? CrashKind::kPower : CrashKind::kProcess);
   world().After(random.Between(milliseconds(100), seconds(3)), [this, name] {
     if (!collection_.IsUp(name)) collection_.Restart(name);
@@ -306,10 +306,7 @@ Chaos::Deed Chaos::SlowReads(Random& random) {
 Chaos::Deed Chaos::FailSync(Random& random) {
   const NodeName name = AnyStorage(random);
   if (!collection_.IsUp(name)) return nullptr;
-  return [this, name] {
-    failing_.insert(name);
-    world().disk(name).FailSync();
-  };
+  return [this, name] { world().disk(name).FailSync(); };
 }
 
 Chaos::Deed Chaos::FillDisk(Random& random) {
@@ -350,7 +347,6 @@ Chaos::Deed Chaos::LoseDisk(Random& random) {
 }
 
 void Chaos::LoseDiskNow(const NodeName& name) {
-  failing_.erase(name);
   damaged_.erase(name);
   if (collection_.IsUp(name)) collection_.Crash(name, CrashKind::kPower);
   if (!collection_.IsUp(name)) {
@@ -422,7 +418,7 @@ bool Chaos::Expected(const NodeName& name, const Status& status) {
     if (repair_ == Repair::kOperator) return damaged_.erase(name) > 0;
     return soon([this, name] { LoseDiskNow(name); });
   }
-  const bool failed = status.code() == Code::kDataLoss && failing_.erase(name) > 0;
+  const bool failed = status.code() == Code::kDataLoss && world().disk(name).poisoned();
   const bool full = status.reason() == Reason::kDiskFull && full_.contains(name);
   // A replica without its state and without a leader restarts to load it again.
   const bool retries = status.reason() == Reason::kStorageIsDisabled;

@@ -93,7 +93,6 @@ class Chaos {
   SteadyTime next_jump_;
   Duration jumped_{};
   int jumps_ = 0;
-  std::set<NodeName> failing_;  // disks whose next sync fails
   std::set<NodeName> full_;     // disks without space, a moment ago at the latest
   std::set<NodeName> damaged_;  // disks with a flipped bit, until they were read
 };
