@@ -37,11 +37,9 @@ class ShadowFactory final : public store::StoreFactory {
       fs::create_directories(shadow_ / dir);
       for (const fs::directory_entry& file : fs::directory_iterator(original_ / dir)) {
         const std::string name = file.path().filename();
-        if (name.ends_with(".sst")) {
+        if (name.ends_with(".sst") || name.ends_with(".meta") || name == "CURRENT" ||
+            name.starts_with("MANIFEST-")) {
           fs::create_symlink(fs::absolute(file.path()), shadow_ / dir / name);
-        } else if (name == "CURRENT" || name.starts_with("MANIFEST-")) {
-          fs::copy_file(file.path(), shadow_ / dir / name);
-          fs::permissions(shadow_ / dir / name, fs::perms::owner_write, fs::perm_options::add);
         }
       }
     } catch (const fs::filesystem_error& failure) {
@@ -81,6 +79,7 @@ Result<std::unique_ptr<store::StoreFactory>> NewShadowFactory(Executor& core,
   }
   const std::string original = std::exchange(options.root, shadow);
   options.auto_compactions = false;
+  options.copy_table_metadata = false;
   options.idle_after = Duration::zero();
   options.reclaim_bytes = std::numeric_limits<std::uint64_t>::max();
   return std::unique_ptr<store::StoreFactory>(std::make_unique<ShadowFactory>(

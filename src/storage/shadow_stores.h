@@ -16,9 +16,9 @@ namespace etalon::storage {
 Result<Fd> LockForReading(const std::string& dir);
 
 // RocksDB writes a new manifest at every start, and removes the files that it does not list. So
-// each store runs in a temporary directory, with a copy of its manifest and symbolic links to its
-// tables. That is in $TMPDIR, or else in /dev/shm, and is removed with the factory. The stores
-// never compact, and must not be written to.
+// each store runs in a temporary directory, with symbolic links to its files. That is in $TMPDIR,
+// or else in /dev/shm, and is removed with the factory. The stores never compact, and must not be
+// written to.
 Result<std::unique_ptr<store::StoreFactory>> NewShadowFactory(Executor& core,
                                                               store::RocksDbOptions options);
 

@@ -290,6 +290,32 @@ TEST_F(Salvage, AStoppedReplicaIsReadWithoutAChange) {
   for (const auto& [key, value] : records) EXPECT_EQ(value, stored.at(key));
 }
 
+TEST_F(Salvage, DamageToTheManifestAndToATablesIndexCostsTheOnlyReplicaNoRecord) {
+  ASSERT_NO_FATAL_FAILURE(Write(2'000, "stored"));
+  ASSERT_NO_FATAL_FAILURE(Checkpoint());
+  ASSERT_NO_FATAL_FAILURE(Write(kBuckets, "logged"));
+  collection_->KillOperator();
+  Kill(collection_->Find(kReplica));
+
+  const auto [size, table] = *Files(".sst").rbegin();
+  const std::string dir = std::filesystem::path(table).parent_path();
+  const std::string pointer = ReadText(dir + "/CURRENT");
+  const std::string manifest = dir + '/' + pointer.substr(0, pointer.find('\n'));
+  store::FlipBit(manifest, std::filesystem::file_size(manifest) / 2);
+  for (std::uint64_t at = *store::EndOfDataBlocks(table); at < size; at += 100) {
+    store::FlipBit(table, at);
+  }
+
+  Records records;
+  EXPECT_FALSE(ExportOffline(kIncompleteExit, &records).contains("incompleteBuckets"));
+  EXPECT_TRUE(records == model_);
+
+  collection_->StartOperator();
+  collection_->Leader("shard-0");
+  Export({}, 0, &records);
+  EXPECT_TRUE(records == model_);
+}
+
 class SalvageOfThree : public Salvage {
  protected:
   // The last writes are only in the logs.

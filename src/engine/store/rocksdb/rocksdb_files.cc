@@ -86,8 +86,8 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
   std::unique_ptr<rocksdb::FSRandomAccessFile> file_;  // Null if no descriptor was available.
 };
 
-// The manifest, or the file that names it.
-class ManifestReader final : public rocksdb::FSSequentialFileOwnerWrapper {
+// The file that names the manifest.
+class PointerReader final : public rocksdb::FSSequentialFileOwnerWrapper {
  public:
   using FSSequentialFileOwnerWrapper::FSSequentialFileOwnerWrapper;
 
@@ -120,7 +120,7 @@ class TableFileSystem final : public rocksdb::FileSystemWrapper {
                                       rocksdb::IODebugContext* debug) override {
     std::unique_ptr<rocksdb::FSSequentialFile> file;
     const rocksdb::IOStatus status = target()->NewSequentialFile(path, options, &file, debug);
-    if (status.ok()) *result = std::make_unique<ManifestReader>(std::move(file));
+    if (status.ok()) *result = std::make_unique<PointerReader>(std::move(file));
     return AsDamageIfUnreadable(status);
   }
 

@@ -4,7 +4,6 @@
 #include <bit>
 #include <cstddef>
 #include <cstdint>
-#include <memory>
 #include <optional>
 #include <string_view>
 
@@ -78,20 +77,12 @@ bool LaterUpdateExists(std::string_view file, std::size_t at) {
 
 bool IsValidManifest(std::string_view bytes) { return !FirstInvalidRecord(bytes); }
 
-bool CutTornManifest(rocksdb::Env& env, const std::string& dir) {
-  std::string name;
-  if (!rocksdb::ReadFileToString(&env, dir + "/CURRENT", &name).ok()) return false;
-  if (!name.starts_with("MANIFEST-") || name.find('/') != std::string::npos) return false;
-  const std::string path = dir + '/' + name.substr(0, name.find('\n'));
-  std::string bytes;
-  if (!rocksdb::ReadFileToString(&env, path, &bytes).ok()) return false;
+std::string_view WithoutTornUpdate(std::string_view bytes) {
   const std::optional<std::size_t> torn = FirstInvalidRecord(bytes);
   // The first record is synced before CURRENT names the manifest.
-  if (!torn || *torn == 0) return false;
-  if (!HasZeroSector(bytes, *torn) || LaterUpdateExists(bytes, *torn)) return false;
-  std::unique_ptr<rocksdb::WritableFile> file;
-  return env.ReopenWritableFile(path, &file, rocksdb::EnvOptions()).ok() &&
-         file->Truncate(*torn).ok() && file->Sync().ok() && file->Close().ok();
+  if (!torn || *torn == 0) return bytes;
+  if (!HasZeroSector(bytes, *torn) || LaterUpdateExists(bytes, *torn)) return bytes;
+  return bytes.substr(0, *torn);
 }
 
 }  // namespace etalon::store

@@ -5,16 +5,13 @@
 // RocksDB reports such a record as corruption.
 #pragma once
 
-#include <rocksdb/env.h>
-
-#include <string>
 #include <string_view>
 
 namespace etalon::store {
 
-// Removes the last update from the manifest of the closed database in `dir`, if that update is
-// invalid and has a sector of zeros. Returns whether it did. Any other damage is left as it is.
-bool CutTornManifest(rocksdb::Env& env, const std::string& dir);
+// These bytes of a manifest without their last update, if that update is invalid and has a sector
+// of zeros. Any other damage is left as it is.
+std::string_view WithoutTornUpdate(std::string_view bytes);
 
 // Whether all records in these bytes of a manifest have the right checksums.
 bool IsValidManifest(std::string_view bytes);

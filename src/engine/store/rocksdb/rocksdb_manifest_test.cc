@@ -5,6 +5,7 @@
 #include <string>
 
 #include "engine/store/rocksdb/rocksdb_full_disk.h"
+#include "engine/store/rocksdb/rocksdb_metadata_copy.h"
 #include "engine/store/testing/rocksdb_fixture.h"
 
 namespace etalon::store {
@@ -34,8 +35,10 @@ class TornManifestTest : public RocksDbStoreTest {
   }
   std::size_t Size() const { return std::filesystem::file_size(Manifest()); }
   std::size_t LastSector() const { return (Size() - 1) / kSector * kSector; }
+  // The copy never has an unsynced update.
   void Overwrite(std::size_t at, std::size_t size, char byte) {
     store_.reset();
+    std::filesystem::remove(MetadataCopyPath(Manifest()).value_or(""));
     std::fstream file(Manifest(), std::ios::in | std::ios::out | std::ios::binary);
     file.seekp(static_cast<std::streamoff>(at)) << std::string(size, byte);
   }

@@ -7,6 +7,7 @@
 
 #include "engine/store/rocksdb/rocksdb_compaction.h"
 #include "engine/store/rocksdb/rocksdb_full_disk.h"
+#include "engine/store/rocksdb/rocksdb_metadata_copy.h"
 
 namespace etalon::store {
 namespace {
@@ -229,12 +230,16 @@ rocksdb::Status Purger::ListUnusedFiles(std::set<std::string>* names) const {
   rocksdb::Status status = db_.GetEnv()->GetChildren(db_.GetName(), &children);
   if (status.ok()) status = ReadManifestName(&manifest);
   for (const std::string& name : children) {
-    if (name.ends_with(".sst") || name.starts_with("MANIFEST-")) names->insert(name);
+    if (MetadataCopyPath(name) || IsMetadataCopy(name)) names->insert(name);
   }
-  names->erase(manifest);
+  const auto keep = [names](const std::string& name) {
+    names->erase(name);
+    names->erase(MetadataCopyPath(name).value_or(""));
+  };
+  keep(manifest);
   std::vector<rocksdb::LiveFileMetaData> live;
   db_.GetLiveFilesMetaData(&live);
-  for (const rocksdb::LiveFileMetaData& file : live) names->erase(file.relative_filename);
+  for (const rocksdb::LiveFileMetaData& file : live) keep(file.relative_filename);
   return status;
 }
 

@@ -24,7 +24,7 @@
 #include "engine/store/rocksdb/rocksdb_database.h"
 #include "engine/store/rocksdb/rocksdb_files.h"
 #include "engine/store/rocksdb/rocksdb_low_space.h"
-#include "engine/store/rocksdb/rocksdb_manifest.h"
+#include "engine/store/rocksdb/rocksdb_metadata_env.h"
 #include "engine/store/rocksdb/rocksdb_options.h"
 #include "engine/store/rocksdb/rocksdb_pacer.h"
 #include "engine/store/rocksdb/rocksdb_read_guard.h"
@@ -115,7 +115,12 @@ class RocksDbStore final : public Store {
                 options_.pause),
         reclaimer_(std::in_place, *database_->db, *monitors_.catalog, *monitors_.background,
                    *monitors_.frontiers, options_),
-        verifier_(std::in_place, database_, BaseEnv(options_)) {}
+        verifier_(std::in_place, database_, BaseEnv(options_), options_.copy_table_metadata) {
+    // A received snapshot has no copies, nor has the store of an older version.
+    for (const std::uint64_t table : verifier_->TablesWithoutCopy()) {
+      reader_.Post([this, table] { verifier_->CopyMetadata(table); });
+    }
+  }
 
   ~RocksDbStore() override { CloseDatabase(); }
 
@@ -418,9 +423,13 @@ class RocksDbFactory final : public StoreFactory {
     ETALON_RETURN_IF_ERROR(CheckRocksDbLibrary());
     auto database = std::make_shared<Database>();
     database->dir = options_.root + '/' + std::string(dir);
-    database->env = env_;
+    database->env =
+        NewMetadataEnv(*env_, database->dir, [&owner = *database] { return owner.damaged(); });
     rocksdb::Options rocks = ToRocksOptions(options_, cache_, mode);
-    rocks.env = env_.get();
+    rocks.env = database->env.get();
+    if (options_.copy_table_metadata) {
+      rocks.listeners.push_back(NewMetadataCopier(BaseEnv(options_)));
+    }
     rocks.disable_auto_compactions |= LowSpaceCompactor::MustStartActive(*env_, database->dir);
     Monitors monitors{std::make_shared<BackgroundState>(), TableCatalog::Install(rocks),
                       ReadGuard::Install(rocks), cache_};
@@ -429,14 +438,14 @@ class RocksDbFactory final : public StoreFactory {
     monitors.pacer = std::make_shared<CompactionPacer>(
         BaseEnv(options_), database->dir, monitors.catalog, options_.write_buffer_bytes);
     if (options_.paced_compactions) rocks.compaction_filter_factory = monitors.pacer;
+    RemoveOrphanedCopies(*env_, database->dir);
     rocksdb::DB* db = nullptr;
     rocksdb::Status opened = TableWriter::RemoveLeftovers(*env_, database->dir);
     if (opened.ok()) opened = rocksdb::DB::Open(rocks, database->dir, &db);
-    if (opened.IsCorruption() && CutTornManifest(*env_, database->dir)) {
-      opened = rocksdb::DB::Open(rocks, database->dir, &db);
-    }
     if (!opened.ok()) {
-      if (!OpenDamaged(rocks, database->dir, opened, &db)) return database->Convert(opened);
+      // This records the damage, so the second attempt reads the copies of the tables' metadata.
+      const Status failure = database->Convert(opened);
+      if (!OpenDamaged(rocks, database->dir, opened, &db)) return failure;
       database->lacks_tables = true;
       monitors.background->SetDamage(opened);
     }

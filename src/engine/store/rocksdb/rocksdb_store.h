@@ -44,6 +44,9 @@ struct RocksDbOptions {
   std::function<void()> pause = nullptr;
   // Tests turn this off to keep the tables that they have prepared.
   bool auto_compactions = true;
+  // Gives each table a copy of its metadata (rocksdb_metadata_copy.h). Existing copies are used
+  // either way.
+  bool copy_table_metadata = true;
   // Null: the default one of RocksDB. Tests put a failing one here.
   rocksdb::Env* env = nullptr;
 };

@@ -81,6 +81,7 @@ TEST_F(RocksDbStoreTest, WhatIsMissingOrDamagedAtOpenIsDataLoss) {
   again();
   const auto manifests = FilesWith("MANIFEST");
   FlipBit(manifests.front(), fs::file_size(manifests.front()) / 2);
+  for (const std::string& metadata_copy : FilesWith(".meta")) FlipBit(metadata_copy, 20);
   ExpectDamaged(Reopen());
   fs::remove_all(dir());
   ExpectDamaged(Reopen());

@@ -15,7 +15,9 @@
 #include "common/bytes.h"
 #include "engine/store/rocksdb/rocksdb_block_cache.h"
 #include "engine/store/rocksdb/rocksdb_files.h"
+#include "engine/store/rocksdb/rocksdb_full_disk.h"
 #include "engine/store/rocksdb/rocksdb_manifest.h"
+#include "engine/store/rocksdb/rocksdb_metadata_copy.h"
 #include "engine/store/rocksdb/rocksdb_options.h"
 
 namespace etalon::store {
@@ -92,8 +94,9 @@ class UncachedFileSystem final : public rocksdb::FileSystemWrapper {
 // One part of one table.
 class TablePart {
  public:
-  TablePart(const rocksdb::Env& base, std::string path)
+  TablePart(const rocksdb::Env& base, std::string path, bool copies)
       : path_(std::move(path)),
+        copies_(copies),
         files_(std::make_shared<UncachedFileSystem>(base)),
         env_(rocksdb::NewCompositeEnv(files_)) {}
 
@@ -102,8 +105,7 @@ class TablePart {
   rocksdb::Status Verify(std::optional<std::string>& key, std::uint64_t max_bytes) {
     const std::optional<std::string> first = std::exchange(key, std::nullopt);
     rocksdb::SstFileReader reader(Options(/*with_filters=*/!first));
-    rocksdb::Status status = reader.Open(path_);
-    if (status.ok() && !first) status = VerifyMetadata(reader);
+    rocksdb::Status status = first ? reader.Open(path_) : OpenAndVerifyMetadata(reader);
     if (!status.ok()) return status;
 
     rocksdb::ReadOptions options;
@@ -114,6 +116,11 @@ class TablePart {
     while (records->Valid() && bytes() < end) records->Next();
     if (records->Valid()) key = records->key().ToString();
     return records->status();
+  }
+
+  rocksdb::Status VerifyOnlyMetadata() {
+    rocksdb::SstFileReader reader(Options(/*with_filters=*/true));
+    return OpenAndVerifyMetadata(reader);
   }
 
   std::uint64_t bytes() const { return files_->reads().bytes; }
@@ -132,7 +139,8 @@ class TablePart {
 
   // Opening a table checks its partitions, but tolerates an unreadable index of the filters.
   // VerifyChecksum checks the metadata first, so it is stopped at the first data block.
-  rocksdb::Status VerifyMetadata(rocksdb::SstFileReader& reader) {
+  rocksdb::Status OpenAndVerifyMetadata(rocksdb::SstFileReader& reader) {
+    if (rocksdb::Status opened = reader.Open(path_); !opened.ok()) return opened;
     const auto properties = reader.GetTableProperties();
     // No checksum covers this field. The store leaves it at 0, and cannot open the table otherwise.
     const auto& own = properties->user_collected_properties;
@@ -141,12 +149,22 @@ class TablePart {
       return rocksdb::Status::Corruption("invalid sequence number in " + path_);
     }
     files_->reads().first_offset = properties->data_size;
-    const rocksdb::Status status = reader.VerifyChecksum();
+    rocksdb::Status status = reader.VerifyChecksum();
     files_->reads().first_offset = 0;
-    return status.IsAborted() ? rocksdb::Status::OK() : status;
+    if (!status.ok() && !status.IsAborted()) return status;
+    if (copies_) RenewCopy(properties->data_size);
+    return rocksdb::Status::OK();
+  }
+
+  void RenewCopy(std::uint64_t begin) {
+    std::uint64_t end = 0;
+    if (!files_->GetFileSize(path_, {}, &end, nullptr).ok()) return;
+    if (MetadataCopyReader(*files_, path_).Covers(begin, end)) return;
+    CopyTableMetadata(*files_, path_, begin);
   }
 
   const std::string path_;
+  const bool copies_;
   const std::shared_ptr<UncachedFileSystem> files_;
   const std::unique_ptr<rocksdb::Env> env_;
 };
@@ -171,6 +189,26 @@ std::set<std::uint64_t> FileVerifier::LiveTables() const {
   return tables;
 }
 
+std::string FileVerifier::PathOf(std::uint64_t table) const {
+  return fmt::format("{}/{:06}.sst", database_->dir, table);
+}
+
+std::vector<std::uint64_t> FileVerifier::TablesWithoutCopy() const {
+  std::vector<std::uint64_t> tables;
+  if (!copies_) return tables;
+  for (const std::uint64_t table : LiveTables()) {
+    std::uint64_t size = 0;
+    const std::string copy = MetadataCopyPath(PathOf(table)).value_or("");
+    if (!database_->env->GetFileSize(copy, &size).ok() || size == 0) tables.push_back(table);
+  }
+  return tables;
+}
+
+// The scrubber reports a failure when it reaches the table.
+void FileVerifier::CopyMetadata(std::uint64_t table) const {
+  TablePart(base_, PathOf(table), copies_).VerifyOnlyMetadata().PermitUncheckedError();
+}
+
 // A cursor has the numbers of the pass's last table, of the next table, and of the part.
 Result<Store::Verified> FileVerifier::Verify(const std::string& cursor, std::uint64_t max_bytes) {
   const std::set<std::uint64_t> tables = LiveTables();
@@ -184,7 +222,7 @@ Result<Store::Verified> FileVerifier::Verify(const std::string& cursor, std::uin
 
   std::optional<std::string> key;
   if (*table == next && cursor == latest_cursor_ && !next_key_.empty()) key = next_key_;
-  TablePart part(base_, fmt::format("{}/{:06}.sst", database_->dir, *table));
+  TablePart part(base_, PathOf(*table), copies_);
   rocksdb::Status status = part.Verify(key, max_bytes);
   if (!status.ok() && !LiveTables().contains(*table)) status = rocksdb::Status::OK();
 
@@ -211,6 +249,8 @@ Result<Store::Verified> FileVerifier::VerifyManifest() const {
     status = rocksdb::Status::Corruption("invalid record in " + path);
   }
   if (!status.ok() && LiveManifest(*database_->db).first != name) status = rocksdb::Status::OK();
+  // The open database has all that the manifest says, so the next pass finds a new, intact one.
+  if (status.IsCorruption()) StartNewManifest(*database_->db);
   return Conclude({.cursor = "", .bytes = size, .damage = {}}, status);
 }
 

@@ -2,6 +2,7 @@
 //
 // A pass takes the tables that exist when it begins in the order of their numbers, and then the
 // manifest. It skips a table that is removed meanwhile: a compaction checks what it reads.
+// It renews the copy of a table's metadata if the original is intact and the copy is not.
 #pragma once
 
 #include <rocksdb/db.h>
@@ -11,6 +12,7 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "engine/store/rocksdb/rocksdb_database.h"
 #include "engine/store/store.h"
@@ -21,12 +23,17 @@ namespace etalon::store {
 class FileVerifier {
  public:
   // `base` is the Env below the database's own, and outlives the verifier.
-  FileVerifier(std::shared_ptr<const Database> database, const rocksdb::Env& base)
-      : database_(std::move(database)), base_(base) {}
+  FileVerifier(std::shared_ptr<const Database> database, const rocksdb::Env& base, bool copies)
+      : database_(std::move(database)), base_(base), copies_(copies) {}
 
   Result<Store::Verified> Verify(const std::string& cursor, std::uint64_t max_bytes);
 
+  // The tables whose copy is missing or empty. This reads no file.
+  std::vector<std::uint64_t> TablesWithoutCopy() const;
+  void CopyMetadata(std::uint64_t table) const;
+
  private:
+  std::string PathOf(std::uint64_t table) const;
   // The numbers of the live tables.
   std::set<std::uint64_t> LiveTables() const;
   Result<Store::Verified> VerifyManifest() const;
@@ -35,6 +42,7 @@ class FileVerifier {
 
   const std::shared_ptr<const Database> database_;
   const rocksdb::Env& base_;
+  const bool copies_;
   // The key at which the latest cursor continues within its table. A cursor is stored on the disk,
   // where it must not outlive an erased key, so after a restart that table is read from its start.
   std::string latest_cursor_;

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "engine/store/rocksdb/rocksdb_metadata_copy.h"
 #include "engine/store/store_set.h"
 #include "engine/store/testing/rocksdb_fixture.h"
 #include "engine/store/testing/tables.h"
@@ -94,11 +95,23 @@ TEST_F(RocksDbVerifyTest, FindsDamageAnywhereInATableAlthoughItsBlocksAreCached)
   EXPECT_EQ(Dump(*store_), records);
 }
 
-TEST_F(RocksDbVerifyTest, FindsADamagedManifest) {
+TEST_F(RocksDbVerifyTest, FindsAndReplacesADamagedManifest) {
   WriteTable(1);
   const std::string manifest = FilesWith("MANIFEST").at(0);
   FlipBit(manifest, std::filesystem::file_size(manifest) - 1);
   EXPECT_EQ(Finish().damaged_parts, 1);
+  EXPECT_EQ(Finish().damaged_parts, 0);
+}
+
+TEST_F(RocksDbVerifyTest, RenewsADamagedCopyOfMetadata) {
+  WriteTable(100);
+  const Model records = Dump(*store_);
+  const std::string table = FilesWith(".sst").at(0);
+  FlipBit(MetadataCopyPath(table).value_or(""), 100);
+  EXPECT_EQ(Finish().damaged_parts, 0);
+  FlipBit(table, std::filesystem::file_size(table) - 1);
+  Restart(/*compactions=*/false);
+  EXPECT_EQ(Dump(*store_), records);
 }
 
 TEST_F(RocksDbVerifyTest, ACursorSurvivesARestartAndHoldsNoKey) {

@@ -72,11 +72,12 @@ bool ExpectCompleteOrLoss(const std::string& path, const LayeredStore::Reader& r
 
 }  // namespace
 
-LayeredStore::LayeredStore(KeyOf key_of) : key_of_(std::move(key_of)) {
+LayeredStore::LayeredStore(KeyOf key_of, bool copies) : key_of_(std::move(key_of)) {
   WriteTables();
   RocksDbOptions options = harness_.SmallOptions();
   options.block_cache_bytes = 0;
   options.auto_compactions = false;  // Newer releases of RocksDB would empty level 5.
+  options.copy_table_metadata = copies;
   options.idle_after = Duration::zero();
   harness_.UseFactory(NewRocksDbFactory(harness_.executor(), std::move(options)));
   const Status opened = Reopen();

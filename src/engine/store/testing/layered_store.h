@@ -28,8 +28,9 @@ class LayeredStore {
   // Appends each piece that it would pass on to a client or peer, until it ends or fails.
   using Reader = std::function<Status(Output&)>;
 
-  // `key_of` gives ascending keys for 0 to kKeys.
-  explicit LayeredStore(KeyOf key_of);
+  // `key_of` gives ascending keys for 0 to kKeys. Without `copies`, the tables have no copies of
+  // their metadata, as after a full disk.
+  explicit LayeredStore(KeyOf key_of, bool copies = false);
 
   Store& store() { return *store_; }
   const Model& model() const { return model_; }
