@@ -6,6 +6,7 @@ package collection
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -19,6 +20,18 @@ import (
 	etalon "etalon.dev/clients/go"
 	"etalon.dev/e2e/cluster"
 )
+
+// actionIn returns what a line of the operator's log says it did to the collection after that time, or nothing.
+func (p *pool) actionIn(text string, since time.Time) string {
+	var line struct {
+		Time                      time.Time
+		Event, Collection, Action string
+	}
+	if json.Unmarshal([]byte(text), &line) != nil || line.Event != "done" || line.Collection != p.ns+"/orders" || !line.Time.After(since) {
+		return ""
+	}
+	return line.Action
+}
 
 // followActions streams what the running operators do to the collection from now on, until stop is called.
 func (p *pool) followActions() (next func() string, stop func()) {
@@ -36,13 +49,8 @@ func (p *pool) followActions() (next func() string, stop func()) {
 	next = func() string {
 		p.t.Helper()
 		for lines.Scan() {
-			var line struct {
-				Time                      time.Time
-				Event, Collection, Action string
-			}
-			if json.Unmarshal(lines.Bytes(), &line) == nil && line.Event == "done" && line.Collection == p.ns+"/orders" &&
-				line.Time.After(since) {
-				return line.Action
+			if action := p.actionIn(lines.Text(), since); action != "" {
+				return action
 			}
 		}
 		p.t.Fatalf("the operator has done nothing more; %s", p.condition("Ready"))
@@ -103,6 +111,39 @@ func (p *pool) startOnOwnNode() (node string, a *application) {
 func TestHealingOfCutOffNode(t *testing.T) {
 	p := newPool(t)
 	p.loseNode(kube.CutOff, kube.Reconnect)
+}
+
+// It joins no queue, because all tests share the operator.
+func TestHealingWithKilledOperator(t *testing.T) {
+	p := newPool(t)
+	node, a := p.startOnOwnNode()
+	p.shareNodes("zone-1")
+	lost, fault := p.storagesOn(node), time.Now()
+	p.withDeadline(p.machines.PowerOff, node)
+	p.says("Ready", "its node "+node+" is not ready")
+	var killedAfter []string
+	for since := fault; ; since = time.Now() {
+		var action string
+		p.eventually("the operator acts, or has finished", func() bool {
+			logs, _ := cluster.Kubectl(p.ctx, kube, "", "-n", "etalon-system", "logs", "-l", operatorPods, "--tail=-1") // It may be starting.
+			for line := range strings.Lines(logs) {
+				action = cmp.Or(p.actionIn(line, since), action)
+			}
+			return action != "" || p.field("shcol/orders", `.status.conditions[?(@.type=="Ready")].status`) == "True"
+		})
+		if action == "" {
+			break
+		}
+		p.killOperator()
+		killedAfter = append(killedAfter, action)
+	}
+	t.Logf("ready %.0f s after the fault; the operator was killed after %q", time.Since(fault).Seconds(), killedAfter)
+	if len(killedAfter) < 2 || len(p.storagesOn(node)) > 0 {
+		t.Errorf("the replacement was not interrupted, or %v are still on the node", p.storagesOn(node))
+	}
+	a.stop()
+	p.expectIntact()
+	p.expectReplaced(fault, lost...)
 }
 
 func TestHealingIgnoresStoppedKubelet(t *testing.T) {
