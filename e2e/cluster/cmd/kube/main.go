@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	_ "time/tzdata" // As in the official programs: a CronJob can name a time zone, and an image has no such files.
 
 	"github.com/spf13/cobra"
 	"k8s.io/component-base/cli"
