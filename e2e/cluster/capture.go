@@ -3,7 +3,6 @@ package cluster
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os/exec"
@@ -11,9 +10,6 @@ import (
 	"sync"
 	"sync/atomic"
 )
-
-// ErrNoCapture means that the provider gives no access to the network of its nodes.
-var ErrNoCapture = errors.New("this provider cannot capture packets")
 
 // A Capture searches the packets of some pods for a text. It stores nothing.
 type Capture struct {
@@ -24,17 +20,16 @@ type Capture struct {
 
 // StartCapture begins to search the TCP packets on one port that the pods with these addresses send or receive.
 func StartCapture(ctx context.Context, c Cluster, pods []string, port int, text string) (*Capture, error) {
-	b, ok := c.(*bare)
-	if !ok {
-		return nil, ErrNoCapture
+	networks, err := c.nodeNetworks(ctx)
+	if err != nil {
+		return nil, err
 	}
 	capture := &Capture{}
 	ctx, capture.cancel = context.WithCancel(ctx)
 	filter := fmt.Sprintf("tcp port %d and (host %s)", port, strings.Join(pods, " or host "))
-	for _, n := range b.nodes {
+	for _, network := range networks {
 		// "any" is limited to the node's own network namespace. Its bridge exists only once it has run a pod.
-		args := inside(n.number, "tcpdump", "-i", "any", "-Z", "root", "-U", "-w", "-", filter)
-		command := exec.CommandContext(ctx, args[0], args[1:]...)
+		command := exec.CommandContext(ctx, "nsenter", "--net="+network, "tcpdump", "-i", "any", "-Z", "root", "-U", "-w", "-", filter)
 		packets, err := command.StdoutPipe()
 		if err == nil {
 			err = command.Start()

@@ -46,6 +46,8 @@ type Cluster interface {
 	AuditLog(ctx context.Context) ([]byte, error)
 	// Close ends the cluster and removes all that it made, volumes included.
 	Close() error
+	// nodeNetworks returns the paths of the nodes' network namespaces.
+	nodeNetworks(ctx context.Context) ([]string, error)
 }
 
 // StartTimeout is the time to allow for Start, in addition to a test's own work.

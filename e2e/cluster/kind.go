@@ -44,6 +44,7 @@ const kindControlPlane = `  extraMounts:
       extraArgs:
         audit-policy-file: /etc/kubernetes/audit.yaml
         audit-log-path: ` + kindAudit + `
+        audit-log-maxsize: "10000"
       extraVolumes:
       - {name: audit-policy, hostPath: /etc/kubernetes/audit.yaml, mountPath: /etc/kubernetes/audit.yaml, readOnly: true, pathType: File}
       - {name: audit-log, hostPath: /var/log/kubernetes, mountPath: /var/log/kubernetes, pathType: DirectoryOrCreate}
@@ -230,6 +231,16 @@ func (k *kind) awaitAPI(ctx context.Context, ready bool) error {
 
 func (k *kind) AuditLog(ctx context.Context) ([]byte, error) {
 	return exec.CommandContext(ctx, engine(), "exec", kindName+"-control-plane", "cat", kindAudit).Output()
+}
+
+func (k *kind) nodeNetworks(ctx context.Context) ([]string, error) {
+	nodes, err := Kubectl(ctx, k, "", "get", "nodes", "-o", "jsonpath={.items[*].metadata.name}")
+	if err != nil {
+		return nil, err
+	}
+	args := append([]string{"container", "inspect", "--format", "/proc/{{.State.Pid}}/ns/net"}, strings.Fields(nodes)...)
+	paths, err := exec.CommandContext(ctx, engine(), args...).Output()
+	return strings.Fields(string(paths)), err
 }
 
 func (k *kind) remove() error {

@@ -63,6 +63,13 @@ func inside(i int, command ...string) []string {
 	return append([]string{"nsenter", "--net=/run/netns/" + nodeName(i)}, command...)
 }
 
+func (b *bare) nodeNetworks(context.Context) (paths []string, _ error) {
+	for _, n := range b.allNodes() {
+		paths = append(paths, "/run/netns/"+n.name())
+	}
+	return paths, nil
+}
+
 func removeNetwork() {
 	namespaces, _ := filepath.Glob("/run/netns/" + nodePrefix + "*")
 	for _, path := range namespaces {

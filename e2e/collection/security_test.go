@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
-	"errors"
 	"net"
 	"os"
 	"os/exec"
@@ -57,9 +56,6 @@ func (o *orders) secure(reason string) {
 func (o *orders) capture(a *application) (finish func(visible bool)) {
 	o.t.Helper()
 	capture, err := cluster.StartCapture(o.ctx, kube, o.podIPs("etalon.dev/collection=orders"), 7100, marker)
-	if errors.Is(err, cluster.ErrNoCapture) {
-		return func(bool) { o.t.Log(err) }
-	}
 	if err != nil {
 		o.t.Fatal(err)
 	}
