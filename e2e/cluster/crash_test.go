@@ -24,7 +24,7 @@ func TestCrashed(t *testing.T) {
 		select {} // until it is killed
 	}
 	if provider := os.Getenv("ETALON_E2E_PROVIDER"); provider != "" && provider != "bare" {
-		t.Skip("the tool of the provider cleans up")
+		t.Skip("it tests the removal of the bare provider's processes, which kind does not have")
 	}
 	command := exec.CommandContext(ctx, os.Args[0], "-test.run=^TestCrashed$")
 	command.Env = append(os.Environ(), child+"=1")

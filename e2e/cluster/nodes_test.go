@@ -120,11 +120,9 @@ func TestNodes(t *testing.T) {
 		return nil
 	})
 
-	if _, ok := c.(*bare); ok { // elsewhere the nodes may be in a virtual machine
-		for _, address := range []string{pods[5] + ":8080", kubectl("get", "service", "front", "-o", "jsonpath={.spec.clusterIP}")} {
-			if got, err := get(ctx, "http://"+address+"/name"); !strings.HasPrefix(got, "web-") {
-				t.Errorf("from this machine %s leads to %q, %v", address, got, err)
-			}
+	for _, address := range []string{pods[5] + ":8080", kubectl("get", "service", "front", "-o", "jsonpath={.spec.clusterIP}")} {
+		if got, err := get(ctx, "http://"+address+"/name"); !strings.HasPrefix(got, "web-") {
+			t.Errorf("from this machine %s leads to %q, %v", address, got, err)
 		}
 	}
 

@@ -26,7 +26,7 @@ func newPool(t *testing.T) *pool {
 	t.Helper()
 	machines, ok := kube.(cluster.Machines)
 	if !ok {
-		t.Skip("this provider cannot add nodes or switch them off")
+		t.Skip("kind cannot add nodes to a running cluster")
 	}
 	p := &pool{orders: newNamespace(t), machines: machines, begun: time.Now()}
 	t.Cleanup(func() {
