@@ -11,8 +11,7 @@ run_healing_tests() {
   etalon_install "${etalon_prometheus_packages[@]}"
   etalon_e2e_install
   e2e/build
-  images/build build/dev/bin build/e2e/images
-  images/make_image.py -t etalon/prometheus:test -o build/e2e/images/prometheus.tar /usr/bin/prometheus
+  e2e/build-images
 
   # Nodes need root.
   local as_root=()
