@@ -1,4 +1,4 @@
-# The end-to-end tests on nodes that are containers of Docker. The same tests run without Docker by `./test e2e`.
+# `./test long kind` with Docker and kind's official node image.
 name: kind
 on:
   workflow_dispatch:
@@ -12,4 +12,4 @@ jobs:
     steps:
     - uses: actions/checkout@v7
     - uses: ./.github/actions/debian
-      with: {part: e2e, provider: kind}
+      with: {part: long, name: kind, provider: kind}
