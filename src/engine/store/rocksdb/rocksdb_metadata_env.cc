@@ -58,9 +58,10 @@ class CopiedManifest final : public rocksdb::FSWritableFileOwnerWrapper {
 
   IOStatus Append(const rocksdb::Slice& data, const IOOptions& options,
                   IODebugContext* debug) override {
-    // After a failure, RocksDB closes the manifest.
+    IOStatus status = target()->Append(data, options, debug);
+    failed_ = failed_ || !status.ok();  // The manifest may now have any part of these bytes.
     unsynced_ += data.ToStringView();
-    return target()->Append(data, options, debug);
+    return status;
   }
   IOStatus Append(const rocksdb::Slice& data, const IOOptions& options,
                   const rocksdb::DataVerificationInfo& /*checksum*/,
@@ -77,12 +78,13 @@ class CopiedManifest final : public rocksdb::FSWritableFileOwnerWrapper {
  private:
   // A copy must never hold an update that a crash or a failed sync takes back.
   IOStatus CopyIfSynced(IOStatus status) {
-    if (status.ok()) copy_.Append(std::exchange(unsynced_, {}));
+    if (status.ok() && !failed_) copy_.Append(std::exchange(unsynced_, {}));
     return status;
   }
 
   ManifestCopyWriter copy_;
   std::string unsynced_;
+  bool failed_ = false;
 };
 
 class LoadedFile final : public rocksdb::FSSequentialFile {
