@@ -171,6 +171,12 @@ class MetadataFileSystem final : public rocksdb::FileSystemWrapper {
       if (!status.ok()) return status;
       *bytes += part.ToStringView();
     } while (!part.empty());
+    // A version without copies may have reused the number of a manifest that a crash left behind.
+    std::string original;
+    if (rocksdb::ReadFileToString(target(), path, &original).ok() &&
+        !bytes->starts_with(original) && IsValidManifest(original)) {
+      *bytes = std::move(original);
+    }
     bytes->resize(WithoutTornUpdate(*bytes).size());
     return status;
   }

@@ -11,7 +11,7 @@
 namespace etalon::store {
 
 // An Env over `base` for the database in `dir`. It copies each synced update of a manifest, and
-// deletes a copy with its original. It always reads a manifest through its copy, and without a torn
+// deletes a copy with its original. It reads a manifest through its copy, and without a torn
 // last update. It reads tables through their copies while `damaged` returns true.
 std::shared_ptr<rocksdb::Env> NewMetadataEnv(const rocksdb::Env& base, std::string dir,
                                              std::function<bool()> damaged);

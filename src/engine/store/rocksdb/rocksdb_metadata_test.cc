@@ -169,6 +169,15 @@ TEST_F(MetadataCopyTest, ADamagedCopyIsReplacedByTheOriginalPageByPage) {
   ExpectNoLossAfter([&] { harness_.fs().FailReads(copy, 5000, kEveryRead); });
 }
 
+TEST_F(MetadataCopyTest, AnIntactManifestOverrulesTheCopyOfAnotherOne) {
+  WriteTables(1);
+  const std::string stale = harness_.root() + "/stale";
+  std::filesystem::copy(CopyOf(Manifest()), stale);
+  Restart(/*compactions=*/false);
+  WriteTables(1);
+  ExpectNoLossAfter([&] { std::filesystem::rename(stale, CopyOf(Manifest())); });
+}
+
 TEST_F(MetadataCopyTest, ADamagedPointerToTheOnlyManifestCostsNothing) {
   WriteTables(2);
   ASSERT_TRUE(BecomesTrue([this] { return FilesWith("MANIFEST").size() == 1; }));
