@@ -3,6 +3,7 @@
 // docs/reference/alerts.md has the conditions, and CONTRIBUTING.md says how to add an alert.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -116,5 +117,12 @@ constexpr const AlertKind& AlertKindOf(AlertCode code) {
   return kAlertKinds[static_cast<std::size_t>(code)];
 }
 constexpr std::string_view AlertName(AlertCode code) { return AlertKindOf(code).name; }
+
+// `info` is a storage's or a router's response to Info.
+template <class Info>
+bool HasAlert(const Info& info, AlertCode code) {
+  return std::ranges::any_of(info.alerts(),
+                             [code](const auto& alert) { return alert.code() == AlertName(code); });
+}
 
 }  // namespace etalon

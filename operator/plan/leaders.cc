@@ -16,10 +16,7 @@ namespace {
 
 // Storages do not hand over to one whose disk takes no writes.
 bool TakesWrites(const v1::InfoResponse& replica) {
-  return std::none_of(replica.alerts().begin(), replica.alerts().end(), [](const v1::Alert& a) {
-    return a.code() == AlertName(AlertCode::kDiskFull) ||
-           a.code() == AlertName(AlertCode::kStoreFailure);
-  });
+  return !HasAlert(replica, AlertCode::kDiskFull) && !HasAlert(replica, AlertCode::kStoreFailure);
 }
 
 }  // namespace

@@ -67,10 +67,7 @@ bool Follows(const v1::InfoResponse& replica, const v1::InfoResponse& leader) {
 }
 
 bool HasDiverged(const v1::InfoResponse* replica) {
-  return replica != nullptr && std::any_of(replica->alerts().begin(), replica->alerts().end(),
-                                           [](const v1::Alert& alert) {
-                                             return alert.code() == AlertName(AlertCode::kDiverged);
-                                           });
+  return replica != nullptr && HasAlert(*replica, AlertCode::kDiverged);
 }
 
 bool QuorumSurvives(const v1::InfoResponse& leader, std::uint64_t without) {

@@ -29,17 +29,11 @@ double UsedPercent(const v1::InfoResponse& info) {
   return 100.0 * static_cast<double>(UsedBytes(info)) / static_cast<double>(info.capacity_bytes());
 }
 
-bool ReportsFullDisk(const v1::InfoResponse& info) {
-  return std::ranges::any_of(info.alerts(), [](const v1::Alert& alert) {
-    return alert.code() == AlertName(AlertCode::kDiskFull);
-  });
-}
-
 // Null if no replica reports its capacity.
 const v1::InfoResponse* FindFullest(const View& view) {
   const v1::InfoResponse* fullest = nullptr;
   const auto rank = [](const v1::InfoResponse& info) {
-    return std::pair(ReportsFullDisk(info), UsedPercent(info));
+    return std::pair(HasAlert(info, AlertCode::kDiskFull), UsedPercent(info));
   };
   for (const ShardView& shard : view.shards()) {
     for (const ReplicaView& replica : shard.replicas) {
@@ -68,7 +62,7 @@ Growth PlanGrowth(const CollectionSpec& spec, const Observed& seen, const View& 
   if (fullest == nullptr || seen.volume_bytes == 0)
     return {.filling_since = seen.last.filling_since};
   const AutoGrowSpec& grow = *spec.auto_grow;
-  const bool urgent = ReportsFullDisk(*fullest);
+  const bool urgent = HasAlert(*fullest, AlertCode::kDiskFull);
   if (!urgent && UsedPercent(*fullest) <= grow.at_percent) {
     if (seen.volume_bytes < grow.max_bytes) return {};
     return {.problem = Problem{Problem::kNotice, "GrowthBlocked",

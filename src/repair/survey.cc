@@ -235,9 +235,4 @@ Copy CopyOf(ShardUid shard, std::uint32_t level, const v1::BucketDetail& detail)
           .peer = ShardUid(detail.peer())};
 }
 
-bool HasAlert(const v1::InfoResponse& info, AlertCode code) {
-  return std::any_of(info.alerts().begin(), info.alerts().end(),
-                     [&](const v1::Alert& alert) { return alert.code() == AlertName(code); });
-}
-
 }  // namespace etalon::repair

@@ -77,6 +77,4 @@ Result<Survey> TakeSurvey(Cluster& cluster, const Scope& scope = std::nullopt);
 // `detail` must include the marks. The result is not `prepared`, which `detail` does not tell.
 Copy CopyOf(ShardUid shard, std::uint32_t level, const v1::BucketDetail& detail);
 
-bool HasAlert(const v1::InfoResponse& info, AlertCode code);
-
 }  // namespace etalon::repair

@@ -11,8 +11,6 @@
 namespace etalon::backup {
 namespace {
 
-bool IsDiskFull(const v1::Alert& alert) { return alert.code() == AlertName(AlertCode::kDiskFull); }
-
 SizeBounds LeftToRestore(const v1::InfoResponse& info, const FileLists::Totals& totals) {
   const std::uint64_t left = totals.bytes - std::min(totals.bytes, info.restore().loaded().bytes());
   const double ratio = std::min(
@@ -24,8 +22,7 @@ SizeBounds LeftToRestore(const v1::InfoResponse& info, const FileLists::Totals& 
 
 std::optional<Shortage> FindShortage(const v1::InfoResponse& info, SizeBounds size) {
   // A replica that cannot measure its disk reports no free space, but no alert either.
-  if (info.free_bytes() == 0 && !std::ranges::any_of(info.alerts(), IsDiskFull))
-    return std::nullopt;
+  if (info.free_bytes() == 0 && !HasAlert(info, AlertCode::kDiskFull)) return std::nullopt;
   // Versions before 0.4.0 do not report the reserve.
   const auto gauge = info.gauges().find("disk_reserve_bytes");
   const auto reserve = static_cast<std::uint64_t>(gauge == info.gauges().end() ? 0 : gauge->second);

@@ -45,11 +45,7 @@ std::map<std::uint64_t, std::string> VotersOf(const SalvageReplica& replica) {
 
 }  // namespace
 
-bool SalvageReplica::diverged() const {
-  return std::ranges::any_of(info.alerts(), [](const v1::Alert& alert) {
-    return alert.code() == AlertName(AlertCode::kDiverged);
-  });
-}
+bool SalvageReplica::diverged() const { return HasAlert(info, AlertCode::kDiverged); }
 
 Result<ShardReplicas> FindReplicas(Storages& storages, Runtime& runtime, const std::string& shard) {
   std::vector<v1::ReplicaInfo> seeds = storages.Seeds();

@@ -36,8 +36,8 @@ Status CheckLatestRecovery(const Target& target, const Replica& chosen) {
 }
 
 bool MayReplaceLeader(const Replica& chosen, const Replica& leader) {
-  if (&chosen == &leader) return repair::HasAlert(*leader.info, AlertCode::kStaleTerm);
-  return repair::HasAlert(*chosen.info, AlertCode::kDiverged) || MissedRecoveryOf(leader, chosen);
+  if (&chosen == &leader) return HasAlert(*leader.info, AlertCode::kStaleTerm);
+  return HasAlert(*chosen.info, AlertCode::kDiverged) || MissedRecoveryOf(leader, chosen);
 }
 
 Status CheckMostAdvanced(const Target& target, const Replica& chosen) {
@@ -80,7 +80,7 @@ Status CheckSurvivor(const Target& target, const Replica& chosen, bool allow_beh
   }
   const auto leader = target.Leader(chosen.shard);
   if (leader.ok() && !MayReplaceLeader(chosen, **leader)) {
-    const bool stale = repair::HasAlert(*(*leader)->info, AlertCode::kStaleTerm);
+    const bool stale = HasAlert(*(*leader)->info, AlertCode::kStaleTerm);
     return FailedPrecondition(
         Reason::kNone, chosen.shard + " has a leader, " + (*leader)->name +
                            (stale ? "; recover that replica" : ", so recovery is not needed"));

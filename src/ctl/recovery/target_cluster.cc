@@ -22,7 +22,7 @@ Status CheckSingleHistory(const Target& target, const Replica& leader) {
     if (other.shard != leader.shard || !other.info || !other.info->formed()) continue;
     const Term theirs(other.info->term());
     if (RecoveryLiesBetween(theirs, term)) continue;
-    if (RecoveryLiesBetween(term, theirs) || repair::HasAlert(*other.info, AlertCode::kDiverged)) {
+    if (RecoveryLiesBetween(term, theirs) || HasAlert(*other.info, AlertCode::kDiverged)) {
       return Unavailable(
           Reason::kMissingMaster,
           other.name + " has diverged from its leader; recover it or replace its volume first");
