@@ -180,6 +180,17 @@ TEST_F(InformerTest, AWatchThatNeverSaidAWordIsFollowedByAList) {
   EXPECT_FALSE(informer->stale());
 }
 
+TEST_F(InformerTest, ASilentWatchIsAFailureOnlyIfTheNextListFails) {
+  Listed(20, {Map("a1", 7)});
+  world.RunFor(ReflectorOptions().idle);
+  net.Cut();
+  ASSERT_TRUE(ListsAgain());
+  EXPECT_EQ(informer->failure(), "");
+  net.Answer(403, R"({"message":"not allowed"})");
+  Settle();
+  EXPECT_THAT(informer->failure(), HasSubstr("not allowed"));
+}
+
 TEST_F(InformerTest, ListsAgainWhenTheWatchCannotGoOn) {
   Listed(20, {Map("a1", 7)});
   const std::vector<std::function<void()>> faults = {

@@ -153,10 +153,11 @@ struct Reflector::State final : WatchSink, std::enable_shared_from_this<Reflecto
     if (Recovered()) failure.clear();
     listening = false;
     if (clock.Now() - watch_began >= options.last_retry) backoff.Reset();
-    // A server that was restarted says nothing of a kind that has not changed since, not even in
-    // bookmarks; a list tells that it is there.
+    // A healthy server may send no bookmarks for a kind that does not change. So a silent watch is
+    // no failure unless the next list fails too.
     const bool mute = heard <= watch_began && clock.Now() - watch_began >= options.idle;
-    const bool same = why.code() == Code::kUnavailable && !mute && !Stale();
+    if (mute) return After(backoff.Next(random), &State::List);
+    const bool same = why.code() == Code::kUnavailable && !Stale();
     Retry(why, retry_after, same ? &State::Watch : &State::List);
   }
 
