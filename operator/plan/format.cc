@@ -105,6 +105,17 @@ std::string WhyRoutersWait(const CollectionSpec& spec, const Observed& seen) {
   return seen.fleet_changes ? "the routers are being replaced" : "";
 }
 
+// A stranded router may still serve its connections if only the kubelet has failed. That matters
+// only for a router of the first format, which does not pass sharding keys on.
+std::string WhyStrandedRoutersMatter(const Observed& seen, const ShardView& shard) {
+  if (seen.stranded_routers.empty() || KnownFormat(shard) != kFirstFormat) return "";
+  const auto& [router, node] = *seen.stranded_routers.begin();
+  return fmt::format(
+      "router {0} cannot terminate, because its node {1} is down: start the node, or make sure "
+      "that it is off and run `kubectl delete node {1}`",
+      router, node);
+}
+
 // Empty if every program responds and none is about to be replaced by another version.
 std::string WhyCollectionWaits(const CollectionSpec& spec, const Observed& seen, const View& view) {
   if (!seen.storages.known() || !seen.routers.known()) return "the processes cannot be listed";
@@ -113,6 +124,7 @@ std::string WhyCollectionWaits(const CollectionSpec& spec, const Observed& seen,
   for (const ShardView& shard : view.shards()) {
     if (!TakesPart(shard)) continue;
     if (std::string why = WhyShardWaits(shard); !why.empty()) return why;
+    if (std::string why = WhyStrandedRoutersMatter(seen, shard); !why.empty()) return why;
     for (const ReplicaView& replica : shard.replicas) {
       const Process& process = replica.seen->process;
       if (process.outdated || process.perhaps_outdated)

@@ -109,6 +109,7 @@ TEST(Format, IsNotRaisedWhileAnOldProgramMayRun) {
       {"orders-router-0 does not respond", [](Fixture& f) { f.Router(0).info = {}; }},
       {"2 of 3 routers", [](Fixture& f) { f.spec.routers = 3; }},
       {"old is still terminating", [](Fixture& f) { f.seen.stopping_routers = {"old"}; }},
+      {"kubectl delete node n", [](Fixture& f) { f.seen.stranded_routers["old"] = "n"; }},
       {"routers are being replaced", [](Fixture& f) { f.seen.fleet_changes = true; }},
       {"about to be restarted", [](Fixture& f) { f.Router(1).process.outdated = true; }},
       {"about to restart", [](Fixture& f) { f.Storage(1, 1).process.outdated = true; }},

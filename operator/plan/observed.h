@@ -197,6 +197,8 @@ struct Observed {
   Seen<std::map<std::string, RouterSeen>> routers;
   // Routers that `routers` omits because they are terminating. They may still serve calls.
   std::vector<std::string> stopping_routers;
+  // Those on a node that is down are here instead, with that node. They may never terminate.
+  std::map<std::string, std::string> stranded_routers;
   std::optional<RouterFleet> fleet;  // nullopt: the planner rolls routers over, one after the other
   bool fleet_changes = false;        // not all of its routers are of its template, or there yet
   bool fleet_blocked = false;        // the platform cannot start the routers of its template

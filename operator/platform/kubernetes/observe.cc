@@ -125,13 +125,16 @@ Observed KubernetesPlatform::Observe(SteadyTime now) {
   seen.usable_nodes = processes_.UsableNodes();
   std::map<std::string, RouterSeen> routers;
   for (const kube::Pod* pod : inventory_.RouterPods()) {
-    // One that is on its way out finishes what it has, and takes nothing new.
-    if (pod->meta.deleting) {
-      seen.stopping_routers.push_back(pod->meta.name);
-      if (!processes_.Router(*pod).host.down_for) seen.fleet_outdated = true;
-    } else {
-      Process& process = routers[pod->meta.name].process = processes_.Router(*pod);
+    Process process = processes_.Router(*pod);
+    if (!pod->meta.deleting) {
       process.secured = pod->secrets.contains(RouterSecretName(owner_.name));
+      routers[pod->meta.name].process = std::move(process);
+    } else if (process.host.down_for) {
+      seen.stranded_routers[pod->meta.name] = process.host.name;
+    } else {
+      // One that is on its way out finishes what it has, and takes nothing new.
+      seen.stopping_routers.push_back(pod->meta.name);
+      seen.fleet_outdated = true;
     }
   }
   seen.routers = std::move(routers);

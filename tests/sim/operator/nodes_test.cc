@@ -2,6 +2,7 @@
 #include <map>
 #include <string>
 
+#include "proto/format.h"
 #include "sim/operator/testing.h"
 
 namespace etalon::sim {
@@ -61,6 +62,23 @@ TEST_F(NodesTest, APodThatCannotBeScheduledStillNamesItsDeadNode) {
   (void)kube.server.Delete(kube::kNodes, {"", node});
   (void)kube.server.Delete(kube::kPods, {"shop", "orders-shard-0-1"}, {{"gracePeriodSeconds", 0}});
   EXPECT_TRUE(Says("Stalled", "its node " + node + " no longer exists", minutes(1)));
+}
+
+TEST_F(NodesTest, ARouterOnADeadNodeHoldsUpNeitherANewFormatNorSecurity) {
+  Json spec = Spec(1, 3);
+  spec["maxFormat"] = kMaxFormat - 1;
+  spec["storage"]["replaceLostReplicas"]["afterSeconds"] = 60;
+  ASSERT_TRUE(Start(spec));
+  const std::string router = AnyRouter();
+  kube.StopNode(NodeOf(router));
+  ASSERT_TRUE(Says("Ready", "False", minutes(2)));
+  ASSERT_TRUE(BecomesReady());
+
+  Set("/maxFormat", nullptr);
+  EXPECT_TRUE(Says("FormatUpToDate", "True"));
+  Set("/security", Json::object());
+  EXPECT_TRUE(Says("Secure", "True", minutes(10)));
+  EXPECT_NE(TextAt(Get(kube::kPods, router), {"metadata", "deletionTimestamp"}), "");
 }
 
 TEST_F(NodesTest, LeadersThatHavePiledUpAreEvenedOutWithoutAFailedCall) {

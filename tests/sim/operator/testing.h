@@ -73,6 +73,12 @@ class OperatorTest : public ::testing::Test {
     }
     return out;
   }
+  std::string AnyRouter() const {
+    for (const std::string& pod : kube.Pods()) {
+      if (kube.router(pod) != nullptr) return pod;
+    }
+    return "";
+  }
   std::string NodeOf(const std::string& pod) const {
     return TextAt(*kube.server.Find(kube::kPods, {"shop", pod}), {"spec", "nodeName"});
   }
