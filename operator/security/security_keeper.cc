@@ -172,6 +172,8 @@ void SecurityKeeper::EndPass(const SecurityWish& wish, SecurityDecision decision
         MakeSecure(ConditionStatus::kUnknown, "SecretsUnavailable", failure);
     retry_ = std::clamp(2 * retry_, options_.while_waiting, kLongestRetry);
     retry_at_ = clock_.Now() + retry_;
+    // By now a quota or a policy is the likely cause, and certificates would expire unnoticed.
+    if (retry_ == kLongestRetry && decision.status.blocker.empty()) decision.status.stalled = true;
   } else {
     retry_ = Duration::zero();
   }

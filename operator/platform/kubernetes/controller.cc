@@ -234,7 +234,8 @@ void Controller::MakeIdentity(const std::string& group) {
         if (!status.ok())
           log_.Warning("identity_failed", {{"collection", group}, {"why", status.message()}});
         if (IsRejection(status)) {
-          managed.identity_failure = status;
+          if (std::exchange(managed.identity_failure, status).ok())
+            Tell(managed.meta, {"Stalled", "IdentityRejected", status.message(), /*warning=*/true});
           managed.reported = managed.meta.generation;
           WriteStatus(group);
         }

@@ -16,13 +16,6 @@ using ::testing::Not;
 
 class SharedClusterTest : public OperatorTest {
  protected:
-  std::string AnyRouter() const {
-    for (const std::string& pod : kube.Pods()) {
-      if (kube.router(pod) != nullptr) return pod;
-    }
-    return "";
-  }
-
   // Rewrites the children as an operator of version 0.1.0 left them, with one manual edit.
   void MakeAsReleased() {
     const Json object = kube.Object("orders");
@@ -92,6 +85,30 @@ TEST(SharedCluster, EveryObjectOfAnotherApplicationIsNamedAndLeftAlone) {
       for (const Write& write : kube.server.writes())
         EXPECT_NE(write.path.substr(0, write.path.find('?')), path) << write.body;
     }
+  }
+}
+
+TEST(SharedCluster, EveryKindOfRejectedObjectStallsWithAWarningUntilItIsAccepted) {
+  for (const kube::Resource& resource :
+       {kube::kConfigMaps, kube::kDeployments, kube::kDisruptionBudgets, kube::kSecrets,
+        kube::kServiceAccounts, kube::kServices, kube::kStatefulSets}) {
+    SCOPED_TRACE(resource.kind);
+    SimWorld world(1);
+    KubeWorld kube(world);
+    kube.server.Forbid(resource, kube::Method::kPost, "denied by a policy");
+    kube.StartOperator();
+    Json spec = Spec(1, 1);
+    spec["security"] = Json::object();
+    kube.Make("orders", spec);
+    world.RunFor(minutes(2));
+    EXPECT_THAT(kube.Condition("orders", "Stalled"), HasSubstr("denied by a policy"));
+    std::string warnings;
+    for (const auto& [key, event] : kube.server.All(kube::kEvents)) {
+      if (TextAt(*event, {"type"}) == "Warning") warnings += TextAt(*event, {"note"});
+    }
+    EXPECT_THAT(warnings, HasSubstr("denied by a policy"));
+    kube.server.Forbid(resource, kube::Method::kPost, "");
+    EXPECT_TRUE(kube.UntilReady("orders", minutes(10))) << kube.Condition("orders", "Ready");
   }
 }
 
