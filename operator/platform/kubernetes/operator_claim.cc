@@ -56,11 +56,11 @@ void OperatorClaim::Write(const kube::Meta& meta, const ClaimRecord& wanted) {
     if (result.ok()) cluster_.TakeOver(*result);
     if (result.ok() && !kube::TextAt(*result, {"status", "operator", "name"}).empty()) {
       backoff_.Reset();
+      conflict_backoff_.Reset();
       return wake_();
     }
     if (result.status().code() == Code::kAborted) {
-      not_before_ = clock_.Now() + random_.Between(Duration(std::chrono::milliseconds(50)),
-                                                   Duration(std::chrono::milliseconds(200)));
+      not_before_ = clock_.Now() + conflict_backoff_.Next(random_);
       return wake_();
     }
     not_before_ = clock_.Now() + backoff_.Next(random_);

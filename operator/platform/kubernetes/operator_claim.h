@@ -76,6 +76,8 @@ class OperatorClaim {
   bool unrecordable_ = false;  // A write has failed, or an older CRD has dropped the field.
   bool writing_ = false;
   Backoff backoff_{std::chrono::milliseconds(500), kContestTimeout / 4};
+  // Each update of the status can cause a conflict, so a response gets many attempts in its time.
+  Backoff conflict_backoff_{std::chrono::milliseconds(100), kContestTimeout / 30};
   SteadyTime not_before_ = SteadyTime::min();
   std::optional<SteadyTime> wake_at_;
   TaskScope timer_;
