@@ -41,7 +41,7 @@ func startOperator(ctx context.Context, t *testing.T, root string, kube cluster.
 	}
 	defer log.Close()
 	program := exec.CommandContext(ctx, filepath.Join(root, "build/dev/bin/etalon-operator"), "--platform=kubernetes",
-		"--kubeconfig="+kube.Kubeconfig(), "--namespace="+namespace, "--lease-namespace=default", "--metrics-listen="+o.address)
+		"--kubeconfig="+kube.Kubeconfig(), "--namespace", namespace, "--lease-namespace=default", "--metrics-listen="+o.address)
 	program.Stderr = log
 	if err := program.Start(); err != nil {
 		t.Fatal(err)
@@ -121,5 +121,21 @@ func TestTwoOperators(t *testing.T) {
 		kubectl("-n", "first", "patch", "shcol", "orders", "--type=json", "-p",
 			`[{"op": "replace", "path": "/spec/storage/pod/affinity", "value": `+affinity+`}]`)
 		says("Stalled", text)
+	}
+
+	// A third operator watches all namespaces, and must stand back.
+	field := func(object, path string) string {
+		return kubectl("-n", "second", "get", object, "-o", "jsonpath={"+path+"}")
+	}
+	manager := field("shcol/orders", ".status.operator.name")
+	third := startOperator(ctx, t, root, kube, "")
+	eventually(t, "the recorded operator responds to the third one", func() bool {
+		return field("shcol/orders", ".status.operator.contender") != "" && field("shcol/orders", ".status.operator.contested") == ""
+	})
+	eventually(t, "an event names the conflict", func() bool {
+		return strings.Contains(field("events", ".items[*].message"), "leaves this collection alone")
+	})
+	if now := field("shcol/orders", ".status.operator.name"); now != manager || strings.Contains(third.logged(), `"action"`) {
+		t.Errorf("the third operator has interfered; the recorded one was %q, and is %q", manager, now)
 	}
 }
