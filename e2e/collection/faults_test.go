@@ -21,6 +21,8 @@ const (
 	mebibyte     = 1 << 20
 	operatorPods = "app.kubernetes.io/component=operator"
 	firingAlerts = `count by (alertname) (ALERTS{alertstate="firing"})`
+
+	scrapeInterval = 15 * time.Second // The alerts must work at an interval that people use.
 )
 
 // smallVolumes returns the fields of spec.storage for volumes of 256Mi with the given autoGrow.

@@ -271,7 +271,7 @@ func TestHealingReportsVolumesThatCannotGrow(t *testing.T) {
 	p := newPool(t)
 	p.shareNodes("zone-1", "zone-2", "zone-3")
 	a := p.start(`"shardNum": 1,`, p.smallVolumes(false, `{"maxSize": "8Gi", "minIntervalSeconds": 0}`))
-	_, query := p.startPrometheus()
+	_, query := p.startPrometheus(scrapeInterval)
 	p.fill(p.volumeOf("orders-shard-0-0"))
 	p.says("Stalled", "the last expansion has not enlarged it")
 	t.Log(p.condition("Stalled"))

@@ -11,13 +11,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"etalon.dev/e2e/cluster"
 )
 
 // startPrometheus runs one with the chart's rules. It finds pods by the names of services: Debian builds it without Kubernetes.
 // A query returns nil if it fails, and otherwise the values by shard, code, job or name of the alert.
-func (o *orders) startPrometheus() (address string, query func(promql string) map[string]string) {
+func (o *orders) startPrometheus(interval time.Duration) (address string, query func(promql string) map[string]string) {
 	o.t.Helper()
 	root, err := cluster.Root()
 	if err != nil {
@@ -28,7 +29,8 @@ func (o *orders) startPrometheus() (address string, query func(promql string) ma
 	if err != nil {
 		o.t.Fatal(err)
 	}
-	if _, err := cluster.Kubectl(o.ctx, kube, strings.ReplaceAll(string(manifest), "testprometheus", o.ns), "-n", o.ns, "apply", "-f", "-"); err != nil {
+	settings := strings.NewReplacer("testprometheus", o.ns, ": 1s", ": "+interval.String())
+	if _, err := cluster.Kubectl(o.ctx, kube, settings.Replace(string(manifest)), "-n", o.ns, "apply", "-f", "-"); err != nil {
 		o.t.Fatal(err)
 	}
 	o.kubectl("wait", "--for=condition=Ready", "pod/prometheus", "--timeout=1m")
@@ -67,7 +69,7 @@ func TestPrometheus(t *testing.T) {
 	if err != nil {
 		o.t.Fatal(err)
 	}
-	address, query := o.startPrometheus()
+	address, query := o.startPrometheus(time.Second)
 	const buckets = `sum by (shard) (etalon_buckets{status="active"} and on (collection, replica) etalon_leader == 1)`
 	o.eventually("1500 buckets a shard", func() bool {
 		got := query(buckets)

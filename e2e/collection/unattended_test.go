@@ -218,7 +218,7 @@ func TestUnattended(t *testing.T) {
 	}
 	a := m.start(`"shardNum": 3, "router": {"pod": `+m.podSettings()+`},`,
 		m.smallVolumes(true, `{"maxSize": "8Gi", "minIntervalSeconds": 0}`), "-timeout=2m")
-	_, query := m.startPrometheus()
+	_, query := m.startPrometheus(scrapeInterval)
 	a.longestWrite()
 
 	longest := map[string]time.Duration{}
