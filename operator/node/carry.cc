@@ -82,6 +82,8 @@ void Node::Carry(const Action& action) {
     request.mutable_change_members()->set_kind(change->kind);
     request.mutable_change_members()->set_member(change->member.value());
     request.mutable_change_members()->set_name(change->name);
+    for (const MemberId voter : change->other_voters)
+      request.mutable_change_members()->add_other_voters(voter.value());
     return AskLeader(change->shard, std::move(request), key);
   }
   if (const auto* transfer = std::get_if<TransferLeader>(&action)) {

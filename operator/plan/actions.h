@@ -148,6 +148,7 @@ struct ChangeMember {
   v1::ChangeMembersRequest::Kind kind = v1::ChangeMembersRequest::ADD_LEARNER;
   MemberId member;
   std::string name;
+  std::vector<MemberId> other_voters = {};  // The leader rejects the change if these have changed.
 };
 struct TransferLeader {
   ShardUid shard;

@@ -72,6 +72,13 @@ bool HasQuorumAfter(const ShardView& shard, const ChangeMember& change) {
   return member->learner() || others.quorum();
 }
 
+void ExpectCurrentVoters(const v1::InfoResponse& leader, ChangeMember* change) {
+  for (const v1::MemberInfo& member : leader.members()) {
+    if (!member.learner() && MemberId(member.member()) != change->member)
+      change->other_voters.emplace_back(member.member());
+  }
+}
+
 // Returns null if the action interrupts no storage.
 const std::string* InterruptedBy(const Action& action) {
   if (const auto* restart = std::get_if<RestartStorage>(&action)) return &restart->name;
@@ -117,6 +124,10 @@ Steps KeepQuorums(const CollectionSpec& spec, const View& view, Steps steps) {
     }
     return false;
   });
+  for (Action& action : steps.actions) {
+    if (auto* change = std::get_if<ChangeMember>(&action))
+      ExpectCurrentVoters(*view.Find(change->shard)->leader, change);
+  }
   return steps;
 }
 

@@ -87,5 +87,13 @@ TEST(KeepQuorums, AnUpdateWaitsForTheRemovalOfReplicas) {
   EXPECT_TRUE(std::holds_alternative<ChangeMember>(plan.actions.front()));
 }
 
+TEST(KeepQuorums, ARemovalDependsOnTheOtherVoters) {
+  Fixture f = Fixture::AtRest(1, 3);
+  f.spec.replicas_per_shard = 1;
+  const auto& members = f.Info(0).members();
+  EXPECT_THAT(std::get<ChangeMember>(f.Plan().actions.at(0)).other_voters,
+              ::testing::ElementsAre(MemberId(members[0].member()), MemberId(members[1].member())));
+}
+
 }  // namespace
 }  // namespace etalon::controller::testing

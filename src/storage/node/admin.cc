@@ -69,23 +69,11 @@ void Admin::Handle(const v1::AdminRequest& request, Done done) {
     }
     case v1::AdminRequest::kBucketsInfo:
       return BucketsInfo(request.buckets_info(), deadline, std::move(done));
-    case v1::AdminRequest::kChangeMembers: {
-      const auto& change = request.change_members();
-      if (change.member() == 0 ||
-          (change.kind() == v1::ChangeMembersRequest::ADD_LEARNER && change.name().empty())) {
-        return done(AdminFailure(InvalidArgument(
-            "a membership change requires the member's disk ID, and its name when adding it")));
-      }
-      using Kind = RaftProposer::MemberChange;
-      const auto kind = change.kind() == v1::ChangeMembersRequest::ADD_LEARNER ? Kind::kAddLearner
-                        : change.kind() == v1::ChangeMembersRequest::PROMOTE   ? Kind::kPromote
-                                                                               : Kind::kRemove;
+    case v1::AdminRequest::kChangeMembers:
       return shard_.proposer().ChangeMembers(
-          kind, MemberId(change.member()), change.name(),
-          [done = std::move(done)](const Status& status) mutable {
+          request.change_members(), [done = std::move(done)](const Status& status) mutable {
             done(status.ok() ? AdminDone() : AdminFailure(status));
           });
-    }
     case v1::AdminRequest::kTransferLeader:
       return TransferLeader(request.transfer_leader(), deadline, std::move(done));
     case v1::AdminRequest::kApplyTopology:

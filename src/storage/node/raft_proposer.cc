@@ -9,6 +9,19 @@
 #include "proto/wire.h"
 
 namespace etalon::storage {
+namespace {
+
+bool HasExpectedVoters(const v1::ChangeMembersRequest& change,
+                       const std::vector<v1::MemberInfo>& members) {
+  std::vector<std::uint64_t> others;
+  for (const v1::MemberInfo& member : members) {
+    if (!member.learner() && member.member() != change.member()) others.push_back(member.member());
+  }
+  return change.other_voters().empty() ||
+         std::ranges::is_permutation(others, change.other_voters());
+}
+
+}  // namespace
 
 RaftProposer::RaftProposer(const NodeResources& node, ReplicaState& replica,
                            const PeerLiveness& liveness, ShardTables& tables, Random& random,
@@ -102,17 +115,27 @@ Result<Proposer::Position> RaftProposer::Append(v1::Control control, ControlDone
   return Position{proposed.index, proposed.term};
 }
 
-void RaftProposer::ChangeMembers(MemberChange change, MemberId member, const std::string& name,
-                                 ControlDone done) {
-  auto proposed = change == MemberChange::kAddLearner ? replica_.raft().AddLearner(member, name)
-                  : change == MemberChange::kPromote  ? replica_.raft().AddVoter(member, name)
-                                                      : replica_.raft().Remove(member, name);
+void RaftProposer::ChangeMembers(const v1::ChangeMembersRequest& change, ControlDone done) {
+  const bool adds = change.kind() == v1::ChangeMembersRequest::ADD_LEARNER;
+  const bool promotes = change.kind() == v1::ChangeMembersRequest::PROMOTE;
+  const MemberId member(change.member());
+  if (change.member() == 0 || (adds && change.name().empty())) {
+    return done(InvalidArgument(
+        "a membership change requires the member's disk ID, and its name when adding it"));
+  }
+  // Raft accepts a change only once the previous one is applied, so these members are current.
+  if (replica_.formed() && !HasExpectedVoters(change, replica_.State().members())) {
+    return done(FailedPrecondition(Reason::kNone, "the shard's voters have changed meanwhile"));
+  }
+  auto proposed = adds       ? replica_.raft().AddLearner(member, change.name())
+                  : promotes ? replica_.raft().AddVoter(member, change.name())
+                             : replica_.raft().Remove(member, change.name());
   if (!proposed.ok()) {
     Status status = proposed.status();
     replica_.WithLeader(&status);
     // What is so already is what was asked for.
     if (status.code() == Code::kAlreadyExists) status = OkStatus();
-    if (status.code() == Code::kNotFound && change == MemberChange::kRemove) status = OkStatus();
+    if (status.code() == Code::kNotFound && !adds && !promotes) status = OkStatus();
     return done(std::move(status));
   }
   proposals_.Add(proposed->index, {proposed->term, {}, std::move(done)});

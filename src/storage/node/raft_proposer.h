@@ -10,6 +10,7 @@
 
 #include "common/random.h"
 #include "common/unique_function.h"
+#include "etalon/v1/admin.pb.h"
 #include "storage/node/base/node_resources.h"
 #include "storage/node/base/proposals.h"
 #include "storage/node/base/replica_parts.h"
@@ -23,7 +24,6 @@ class RaftProposer final : public Proposer {
  public:
   // As Functions::EarliestTime.
   using EarliestTime = UniqueFunction<UnixTime(UnixTime)>;
-  enum class MemberChange { kAddLearner, kPromote, kRemove };
 
   // The references must outlive the instance.
   RaftProposer(const NodeResources& node, ReplicaState& replica, const PeerLiveness& liveness,
@@ -45,8 +45,7 @@ class RaftProposer final : public Proposer {
   Result<Position> Append(v1::Control control, ControlDone done) override;
   void ProposeControl(v1::Control control, ControlDone done) override;
   // Calls `done` as ProposeControl does.
-  void ChangeMembers(MemberChange change, MemberId member, const std::string& name,
-                     ControlDone done);
+  void ChangeMembers(const v1::ChangeMembersRequest& change, ControlDone done);
 
   // As in Proposals. The caller must answer what it takes.
   std::optional<Proposals::Pending> Take(LogIndex index) { return proposals_.Take(index); }
