@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <csignal>
 #include <filesystem>
 #include <map>
 #include <string>
@@ -144,6 +145,15 @@ TEST_F(DamagedFilesTest, VerifyNamesTwoDamagedFollowersAndTheShardKeepsServing) 
 
   ASSERT_NO_FATAL_FAILURE(collection_.StartOperator());
   ExpectHealed();
+}
+
+TEST_F(DamagedFilesTest, VerifyDoesNotPassAReplicaThatIsDown) {
+  const Process& down = followers_.at(0);
+  collection_.Signal(down, SIGKILL);
+  ASSERT_TRUE(collection_.Await("it has ended", [&] { return !collection_.IsAlive(down); }));
+  const auto verified = collection_.Ctl({"status", "--verify"});
+  EXPECT_NE(verified.code, 0);
+  EXPECT_THAT(verified.text, ::testing::ContainsRegex(down.name + ": [^\n]*repeat the command"));
 }
 
 TEST_F(DamagedFilesTest, ASplitContinuesFromAnotherReplica) {
