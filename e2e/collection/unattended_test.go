@@ -246,6 +246,9 @@ func TestUnattended(t *testing.T) {
 	a.stop()
 	m.expectIntact()
 	m.eventually("the leaders are even", m.leadersAreEven)
+	m.eventually("no pod is left terminating", func() bool {
+		return m.kubectl("get", "pods", "-o", "jsonpath={.items[*].metadata.deletionTimestamp}") == ""
+	})
 	t.Logf("alerts that have fired: %v", query(`count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[30d]))`))
 	m.eventually("no alert fires", func() bool {
 		firing := query(firingAlerts)

@@ -54,7 +54,7 @@ struct RestartRouter {  // gracefully, with topology `version`
   std::string name;
   std::uint64_t version = 0;
 };
-struct StopRouter {  // gracefully
+struct StopRouter {  // gracefully, unless its node is down
   std::string name;
 };
 struct SetRouters {  // of a platform that rolls them over by itself

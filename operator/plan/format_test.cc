@@ -129,6 +129,15 @@ TEST(Format, IsNotRaisedWhileAnOldProgramMayRun) {
   }
 }
 
+TEST(Format, AStrandedRouterIsRemovedOnlyOnceItHoldsUpNoRaise) {
+  Fixture f = Upgraded();
+  f.seen.fleet = RouterFleet{2, 1};
+  f.seen.stranded_routers["old"] = "n";
+  EXPECT_THAT(f.Keys(), Not(Contains("stop router old")));
+  f.seen.recorded_format = kMaxFormat;
+  EXPECT_THAT(f.Keys(), Contains("stop router old"));
+}
+
 TEST(Format, ACollectionThatIsHeldBackIsReady) {
   Fixture f = Upgraded();
   f.spec.max_format = 1;

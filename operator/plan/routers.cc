@@ -13,6 +13,7 @@
 
 #include "operator/plan/facts.h"
 #include "operator/plan/names.h"
+#include "proto/format.h"
 
 namespace etalon::controller {
 namespace {
@@ -39,6 +40,14 @@ void RestartSilentRouters(const Observed& seen, std::uint64_t version, SteadyTim
   steps->WakeAt(due);
 }
 
+// Such a pod would stay as long as its node does. Once it has outlived its ReplicaSet, the routers'
+// disruption budget allows no eviction. In the first format it must stay, because it holds up a
+// raise.
+void StopStrandedRouters(const Observed& seen, Steps* steps) {
+  if (seen.recorded_format <= kFirstFormat) return;
+  for (const auto& [router, node] : seen.stranded_routers) steps->Do(StopRouter{router});
+}
+
 // The platform starts an extra router first and stops an old one once that is ready.
 Steps PlanFleet(const CollectionSpec& spec, const Observed& seen, const View& view,
                 std::uint64_t version, SteadyTime now) {
@@ -51,6 +60,7 @@ Steps PlanFleet(const CollectionSpec& spec, const Observed& seen, const View& vi
   // A router template that cannot roll must not keep a topology from the storages.
   const bool push = live || seen.fleet_blocked || seen.failures.contains(Key(set));
   RestartSilentRouters(seen, version, now, &steps);
+  StopStrandedRouters(seen, &steps);
   std::size_t behind = 0;
   std::string unready;
   for (const auto& [name, router] : seen.routers.value()) {

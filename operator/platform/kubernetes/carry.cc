@@ -52,6 +52,8 @@ void KubernetesPlatform::Carry(SteadyTime, const Action& action, Done done) {
   }
   if (const auto* a = std::get_if<RestartRouter>(&action))
     return RemoveRouterPod(a->name, std::move(done));
+  if (const auto* a = std::get_if<StopRouter>(&action))
+    return RemoveRouterPod(a->name, std::move(done));
   if (const auto* a = std::get_if<ReplaceDisk>(&action)) return NewDisk(*a, std::move(done));
   if (const auto* a = std::get_if<SetRouters>(&action)) {
     const Owner owner = WithSpec();
@@ -259,11 +261,14 @@ void KubernetesPlatform::RemoveRouterPod(const std::string& name, Done done) {
   const auto& pods = cluster_.pods.In(inventory_.group());
   const auto pod = pods.find(name);
   const kube::Deployment* fleet = inventory_.Routers();
-  if (pod == pods.end() || pod->second.meta.deleting || pod->second.ready || fleet == nullptr)
+  if (pod == pods.end() || pod->second.ready || fleet == nullptr) return done(OkStatus());
+  // A terminating pod needs help only if no kubelet will confirm its deletion.
+  if (pod->second.meta.deleting && !processes_.Router(pod->second).host.down_for)
     return done(OkStatus());
   children_.IfPodOf(
       fleet->meta, pod->second.meta,
       [this, meta = pod->second.meta](Done next) {
+        if (meta.deleting) return children_.ForceRemovePod(meta, std::move(next));
         children_.Remove(kube::kPods, meta, std::move(next));
       },
       std::move(done));

@@ -98,10 +98,13 @@ void Children::ReadOwner(kube::Client::Done done) {
 }
 
 void Children::IfPodOf(const kube::Meta& deployment, const kube::Meta& pod, Step step, Done done) {
-  Read(kube::kReplicaSets, deployment.name + "-" + pod.Label("pod-template-hash"),
-       [deployment_uid = deployment.uid, set_uid = pod.owner_uid, step = std::move(step),
+  const std::string hash = pod.Label("pod-template-hash");
+  Read(kube::kReplicaSets, deployment.name + "-" + hash,
+       [deployment_uid = deployment.uid, set_uid = pod.owner_uid,
+        may_outlive_set = pod.deleting && !hash.empty(), step = std::move(step),
         done = std::move(done)](const Result<Json>& live) mutable {
          if (!live.ok()) return done(live.status());
+         if (live->is_null() && may_outlive_set) return step(std::move(done));
          const Result<kube::Other> set = kube::Decode<kube::Other>(*live);
          if (!set.ok() || set->meta.uid != set_uid || set->meta.owner_uid != deployment_uid)
            return done(OkStatus());

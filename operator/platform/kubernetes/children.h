@@ -38,7 +38,8 @@ class Children {
   // For a pod of ours whose kubelet is down. Its containers may still run afterwards.
   void ForceRemovePod(const kube::Meta& meta, Done done);
 
-  // Runs `step` only if the pod belongs to the Deployment through a ReplicaSet.
+  // Runs `step` only if the pod belongs to the Deployment through a ReplicaSet. A terminating pod
+  // may have outlived that.
   void IfPodOf(const kube::Meta& deployment, const kube::Meta& pod, Step step, Done done);
 
   // From the API server, not from a cache. An absent object is null.

@@ -78,7 +78,7 @@ TEST_F(NodesTest, ARouterOnADeadNodeHoldsUpNeitherANewFormatNorSecurity) {
   EXPECT_TRUE(Says("FormatUpToDate", "True"));
   Set("/security", Json::object());
   EXPECT_TRUE(Says("Secure", "True", minutes(10)));
-  EXPECT_NE(TextAt(Get(kube::kPods, router), {"metadata", "deletionTimestamp"}), "");
+  EXPECT_EQ(kube.server.Find(kube::kPods, {"shop", router}), nullptr) << "it would block drains";
 }
 
 TEST_F(NodesTest, LeadersThatHavePiledUpAreEvenedOutWithoutAFailedCall) {
