@@ -172,8 +172,12 @@ void SecurityKeeper::EndPass(const SecurityWish& wish, SecurityDecision decision
         MakeSecure(ConditionStatus::kUnknown, "SecretsUnavailable", failure);
     retry_ = std::clamp(2 * retry_, options_.while_waiting, kLongestRetry);
     retry_at_ = clock_.Now() + retry_;
-    // By now a quota or a policy is the likely cause, and certificates would expire unnoticed.
-    if (retry_ == kLongestRetry && decision.status.blocker.empty()) decision.status.stalled = true;
+    if (std::string& blocker = decision.status.blocker; blocker.empty()) {
+      // By now a quota or a policy is the likely cause, and certificates would expire unnoticed.
+      if (retry_ == kLongestRetry) decision.status.stalled = true;
+    } else if (blocker.find(failure) == std::string::npos) {
+      blocker += ": " + failure;
+    }
   } else {
     retry_ = Duration::zero();
   }
