@@ -17,7 +17,7 @@ const std::shared_ptr<grpc::Channel>& Redialer::Get(SteadyTime now, const Dial& 
     redial_at_ = SteadyTime::max();
   } else if (now < redial_at_) {
     redial_at_ = std::min(redial_at_, now + kInterval);
-  } else if (!is(candidate_, GRPC_CHANNEL_CONNECTING)) {
+  } else {
     candidate_ = dial();
     candidate_->GetState(/*try_to_connect=*/true);
     redial_at_ = now + kInterval;

@@ -1,8 +1,9 @@
 // Keeps a channel from waiting for minutes after a DNS outage.
 //
 // After each failed lookup, a gRPC channel waits 1.6 times as long, up to two minutes, and nothing
-// resets that. A new channel looks the name up at once, but lacks the last known address, which may
-// work while DNS is down. So a failing channel stays in use until a new one has connected.
+// resets that. A lookup whose queries are lost takes as long to fail. A new channel looks the name
+// up at once, but lacks the last known address, which may work while DNS is down. So a failing
+// channel stays in use until a new one has connected.
 #pragma once
 
 #include <grpcpp/channel.h>

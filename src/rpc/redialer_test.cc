@@ -6,7 +6,9 @@
 
 #include <array>
 #include <atomic>
+#include <cstddef>
 #include <memory>
+#include <set>
 #include <string>
 #include <thread>
 
@@ -45,6 +47,8 @@ class NameServer {
   }
 
   std::atomic<int> rejections_left = 0;
+  // It never responds to this many of the first clients. Each lookup has its own socket.
+  std::atomic<std::size_t> lost_lookups = 0;
 
  private:
   void Serve() {
@@ -54,6 +58,8 @@ class NameServer {
       auto* generic = reinterpret_cast<sockaddr*>(&client);
       const auto got = ::recvfrom(socket_.get(), bytes.data(), bytes.size(), 0, generic, &size);
       if (got <= 0) return;
+      if (ignored_ports_.size() < lost_lookups) ignored_ports_.insert(client.sin_port);
+      if (ignored_ports_.contains(client.sin_port)) continue;
       const std::string response = Respond(std::string(bytes.data(), got));
       ::sendto(socket_.get(), response.data(), response.size(), 0, generic, size);
     }
@@ -72,6 +78,7 @@ class NameServer {
 
   Fd socket_{::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0)};
   int port_ = 0;
+  std::set<in_port_t> ignored_ports_;
   std::thread thread_;
 };
 
@@ -121,6 +128,12 @@ class RedialerTest : public ::testing::Test {
 // A single channel takes over 40 s for that many lookups.
 TEST_F(RedialerTest, LookupsDoNotSlowDownDuringAnOutage) {
   dns_.rejections_left = 8;
+  EXPECT_TRUE(Arrives());
+}
+
+// Such a lookup takes over a minute to fail.
+TEST_F(RedialerTest, AStreamDoesNotWaitForLostLookups) {
+  dns_.lost_lookups = 2;
   EXPECT_TRUE(Arrives());
 }
 

@@ -76,7 +76,16 @@ std::shared_ptr<OutgoingStream> GrpcTransport::StreamTo(const NodeName& to, Peer
   // A channel resolves its name again only when the connection breaks, and a connection to the
   // wrong process does not break.
   if (std::exchange(path.last->misdirected, false)) path.channel = {};
-  return path.link.Get(clock_.Now(), random_, [&] { return Open(to, peer.address, lane, path); });
+  const auto channel = [&]() -> const std::shared_ptr<grpc::Channel>& {
+    return path.channel.Get(clock_.Now(),
+                            [&] { return MakeChannel(peer.address, endpoint_->limits(), tls_); });
+  };
+  auto stream =
+      path.link.Get(clock_.Now(), random_, [&] { return Open(to, channel(), lane, path); });
+  // The stream would wait for its channel's lookup, although another channel has connected.
+  if (stream && !stream->established() && channel() != path.channel_of_stream.lock())
+    stream->Cancel();
+  return stream;
 }
 
 void GrpcTransport::SetAddress(const NodeName& node, std::string_view address) {
@@ -142,18 +151,20 @@ SendResult GrpcTransport::SendToSelf(Lane lane, std::string_view message) {
   return SendResult::kQueued;
 }
 
-std::shared_ptr<OutgoingStream> GrpcTransport::Open(const NodeName& to, const std::string& address,
+std::shared_ptr<OutgoingStream> GrpcTransport::Open(const NodeName& to,
+                                                    const std::shared_ptr<grpc::Channel>& channel,
                                                     Lane lane, LanePath& path) {
   // Else what is sent on the next stream would be taken for lost with the one before.
   if (!path.last->end_told) return nullptr;
   path.last->end_told = false;
+  path.channel_of_stream = channel;
   const Limits& limits = endpoint_->limits();
   Metadata metadata = MetadataFor({options_.collection, options_.deployment, to});
   metadata["etalon-node"] = options_.self;
   metadata["etalon-lane"] = LaneName(lane);
   return pool_->Open({
       .loop = endpoint_->loop(),
-      .channel = path.channel.Get(clock_.Now(), [&] { return MakeChannel(address, limits, tls_); }),
+      .channel = channel,
       .method = options_.method,
       .metadata = std::move(metadata),
       .queue_bound = lane == Lane::kBulk ? limits.bulk_queue : limits.control_queue,

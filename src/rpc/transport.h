@@ -80,6 +80,7 @@ class GrpcTransport final : public Transport {
   };
   struct LanePath {
     Redialer channel;
+    std::weak_ptr<grpc::Channel> channel_of_stream;
     Link link;
     std::shared_ptr<LastStream> last = std::make_shared<LastStream>();
   };
@@ -94,7 +95,8 @@ class GrpcTransport final : public Transport {
   // The stream of that lane, which is opened if necessary. Null during a backoff.
   std::shared_ptr<OutgoingStream> StreamTo(const NodeName& to, Peer& peer, Lane lane);
   // Null while the end of the stream before has not been told.
-  std::shared_ptr<OutgoingStream> Open(const NodeName& to, const std::string& address, Lane lane,
+  std::shared_ptr<OutgoingStream> Open(const NodeName& to,
+                                       const std::shared_ptr<grpc::Channel>& channel, Lane lane,
                                        LanePath& path);
 
   const std::shared_ptr<Endpoint> endpoint_;
