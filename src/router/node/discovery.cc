@@ -30,7 +30,6 @@ Discovery::Discovery(Env& env, const Options& options, LoadedTopology& topology,
       housekeeping_(now() + kHousekeeping) {}
 
 Status Discovery::ApplyTopology(const v1::Topology& topology) {
-  const bool first = !topology_.directory();
   const Result<bool> replaced = topology_.Load(topology);
   if (!replaced.ok()) {
     if (replaced.status().reason() == Reason::kTopologyConflict) {
@@ -39,7 +38,6 @@ Status Discovery::ApplyTopology(const v1::Topology& topology) {
     return replaced.status();
   }
   if (!*replaced) return OkStatus();
-  if (first) ready_by_ = now() + ready_bound_;
   const Directory& directory = *topology_.directory();
   buckets_.SetDirectory(directory);
   for (const auto& [uid, shard] : directory.shards()) {
@@ -128,9 +126,14 @@ bool Discovery::ReachesAnyStorage() const {
 
 void Discovery::CheckReady() {
   if (ready_ || !topology_.directory()) return;
-  discovered_ = discovered_ || (health().AllDialled() && feeds_.AllListed()) || now() >= ready_by_;
-  // A rollout stops a working router as soon as this one is ready.
-  if (!discovered_ || !ReachesAnyStorage()) return;
+  // A rollout stops a working router as soon as this one is ready. After an outage the storages
+  // become reachable one by one, so the bound counts from the first response.
+  if (!ReachesAnyStorage()) {
+    ready_by_ = SteadyTime::max();
+    return;
+  }
+  ready_by_ = std::min(ready_by_, now() + ready_bound_);
+  if (now() < ready_by_ && !(health().AllDialled() && feeds_.AllListed())) return;
   ready_ = true;
   env_.log.Info("router_ready", {{"topology", topology_.version().value()}});
 }

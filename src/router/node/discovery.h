@@ -38,8 +38,8 @@ class Discovery {
   void CheckReady();
   // When one of the three methods above has work to do.
   SteadyTime wake() const {
-    return std::min({feeds_.wake(), health().wake(), housekeeping_,
-                     discovered_ ? SteadyTime::max() : ready_by_});
+    return std::min(
+        {feeds_.wake(), health().wake(), housekeeping_, ready_ ? SteadyTime::max() : ready_by_});
   }
 
   bool ready() const { return ready_; }
@@ -69,7 +69,6 @@ class Discovery {
   TopologyFetcher fetcher_;
   SteadyTime housekeeping_;
   SteadyTime ready_by_ = SteadyTime::max();
-  bool discovered_ = false;  // The first discovery has finished or timed out.
   bool ready_ = false;
 };
 

@@ -57,9 +57,9 @@ class Node final {
   // the latest after `grace`. Once only.
   void Stop(Duration grace, UniqueFunction<void()> done);
 
-  // A topology is loaded, every replica was dialled (it answered or was found to be down), and
-  // every shard's list of buckets has come, or ready_bound has passed since. In either case some
-  // storage has responded. Stays true.
+  // Some storage has responded, every replica was dialled (it answered or was found to be down),
+  // and every shard's list of buckets has come. It waits for the last two at most ready_bound
+  // after the first response. Stays true.
   bool ready() const { return discovery_.ready(); }
   TopologyVersion topology_version() const;
   v1::RouterInfoResponse Info() const;

@@ -84,6 +84,21 @@ TEST(RouterNode, IsNotReadyUntilItReachesAStorage) {
   EXPECT_TRUE(c.world.RunUntil([&] { return c.router->ready(); }, seconds(10)));
 }
 
+TEST(RouterNode, WaitsForAllShardsWhenAnOutageEnds) {
+  Cluster c;
+  const auto mute = [&](int shard, bool is_mute) {
+    for (int r = 0; r < c.topology.shards(shard).replicas_size(); ++r)
+      c.replica(shard, r).mute = is_mute;
+  };
+  for (int s = 0; s < c.topology.shards_size(); ++s) mute(s, true);
+  c.StartRouter();
+  c.world.RunFor(seconds(30));
+  mute(0, false);
+  EXPECT_FALSE(c.world.RunUntil([&] { return c.router->ready(); }, seconds(3)));
+  for (int s = 1; s < c.topology.shards_size(); ++s) mute(s, false);
+  EXPECT_TRUE(c.world.RunUntil([&] { return c.router->ready(); }, seconds(2)));
+}
+
 TEST(RouterNode, ServesNothingBeforeATopologyAndTakesAPushedOne) {
   Cluster c;
   v1::Topology unusable = c.topology;

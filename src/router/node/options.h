@@ -32,7 +32,7 @@ struct Options {
   CallsOptions calls;
   MapsOptions maps;
   AlertBounds alerts;
-  Duration ready_bound = std::chrono::seconds(5);  // for dials and first lists, after the topology
+  Duration ready_bound = std::chrono::seconds(5);  // for dials and lists, from the first response
   Duration doubled_after = std::chrono::seconds(5);
   Duration stuck_after = std::chrono::seconds(5);
 };
