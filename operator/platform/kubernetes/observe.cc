@@ -52,6 +52,12 @@ bool RunsOtherRouterImage(const Owner& owner, const Inventory& inventory) {
   });
 }
 
+bool HasIsolatedRouter(const Observed& seen) {
+  return std::ranges::any_of(seen.routers.value(), [](const auto& router) {
+    return router.second.process.state == ProcessState::kUp && !router.second.process.ready;
+  });
+}
+
 bool WouldStartEmpty(const OwnerRef& owner, const Observed& seen) {
   CollectionSpec spec;
   spec.adopt = owner.adopt;
@@ -147,7 +153,9 @@ Observed KubernetesPlatform::Observe(SteadyTime now) {
   if (changed_) Compare(shards, &seen);
   changed_ = !differences_.empty() || !volumes_.changes.empty() || findings_.count() > of_pods;
   // Updating the storages may free the room for which a rollout of only a topology waits.
-  if (seen.fleet_blocked) seen.fleet_outdated = RunsOtherRouterImage(WithSpec(), inventory_);
+  // But if a new router cannot reach the storages, their peers may not find them after a restart.
+  if (seen.fleet_blocked && !HasIsolatedRouter(seen))
+    seen.fleet_outdated = RunsOtherRouterImage(WithSpec(), inventory_);
   seen.volume_bytes = volume_bytes_;
   if (!kept_size_.empty())
     findings_.Add(

@@ -3,6 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 #include "sim/operator/ready_watch.h"
 #include "sim/operator/testing.h"
 
@@ -169,6 +171,29 @@ TEST_F(OperatorTest, RoutersThatCannotRollHoldBackStoragesOnlyForANewImage) {
   Set("/router", {{"image", nullptr}, {"pod", {{"volumes", absent}}}});
   EXPECT_TRUE(
       world.RunUntil(Every(world, seconds(1), [&] { return image() == "new"; }), minutes(2)));
+}
+
+TEST_F(OperatorTest, StoragesWaitForANewRouterThatReachesNone) {
+  ASSERT_TRUE(Start(Spec(1, 1)));
+  const std::string storage = "orders-shard-0-0";
+  const auto uid = [&] { return TextAt(Get(kube::kPods, storage), {"metadata", "uid"}); };
+  const std::string old_uid = uid();
+  const auto old_pods = kube.Pods();
+  const Json revised = {{"pod", {{"annotations", {{"revision", "2"}}}}}};
+  kube.Change("orders", {{"spec", {{"storage", revised}, {"router", revised}}}});
+  // A new pod is listed for a second before its router starts.
+  for (int step = 0; step < 400; ++step) {
+    for (const auto& [key, pod] : kube.server.All(kube::kPods)) {
+      const std::string name = TextAt(*pod, {"metadata", "name"});
+      if (std::ranges::count(old_pods, name) == 0) world.net().Cut(name, storage);
+    }
+    world.RunFor(milliseconds(250));
+  }
+  EXPECT_THAT(kube.Condition("orders", "Stalled"), HasSubstr("runs but is not ready"));
+  EXPECT_EQ(uid(), old_uid);
+  world.net().HealAll();
+  EXPECT_TRUE(BecomesReady());
+  EXPECT_NE(uid(), old_uid);
 }
 
 TEST_F(OperatorTest, APodIsRemovedOnceHoweverLateTheNewsOfItComes) {
