@@ -101,12 +101,16 @@ TEST(SharedCluster, EveryKindOfRejectedObjectStallsWithAWarningUntilItIsAccepted
     spec["security"] = Json::object();
     kube.Make("orders", spec);
     world.RunFor(minutes(2));
-    EXPECT_THAT(kube.Condition("orders", "Stalled"), HasSubstr("denied by a policy"));
+    // A response about a Secret may repeat its content, so it is not quoted.
+    const char* cause = resource.kind == kube::kSecrets.kind
+                            ? "orders-ca cannot be written: an admission webhook or policy denied"
+                            : "denied by a policy";
+    EXPECT_THAT(kube.Condition("orders", "Stalled"), HasSubstr(cause));
     std::string warnings;
     for (const auto& [key, event] : kube.server.All(kube::kEvents)) {
       if (TextAt(*event, {"type"}) == "Warning") warnings += TextAt(*event, {"note"});
     }
-    EXPECT_THAT(warnings, HasSubstr("denied by a policy"));
+    EXPECT_THAT(warnings, HasSubstr(cause));
     kube.server.Forbid(resource, kube::Method::kPost, "");
     EXPECT_TRUE(kube.UntilReady("orders", minutes(10))) << kube.Condition("orders", "Ready");
   }
