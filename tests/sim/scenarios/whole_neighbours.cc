@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstring>
 #include <utility>
 
 #include "sim/checkers/invariants.h"
@@ -139,7 +140,10 @@ void Neighbours::CheckClaim(const Change& change) {
   if (change.after && !At(*change.after, {"metadata", "ownerReferences"}).is_null())
     violation_ = "the claim " + change.key.name + " has an owner reference";
   if (IsDeleting(*change.before) || (change.after && !IsDeleting(*change.after))) return;
-  const bool allowed = kube_.IsLost(TextAt(*change.before, {"metadata", "uid"})) ||
+  // A storage that cannot read its state keeps running, and the operator replaces its volume.
+  const storage::Node* node = kube_.storage(change.key.name.substr(std::strlen("data-")));
+  const bool damaged = node != nullptr && node->Serving() && !node->shard()->Stuck().ok();
+  const bool allowed = damaged || kube_.IsLost(TextAt(*change.before, {"metadata", "uid"})) ||
                        DeletesWhenScaled(kube_.server.Find(kube::kCollections,
                                                            {KubeWorld::kNamespace, User::kName})) ||
                        (deletion_allowed_ && kube_.world.now() - *deletion_allowed_ < kLongestCall);
