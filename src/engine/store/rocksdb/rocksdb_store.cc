@@ -262,7 +262,10 @@ class RocksDbStore final : public Store {
                           .table_bytes = catalog.table_bytes()});
   }
 
-  void SetReserve(std::uint64_t bytes) override { reclaimer_->SetReserve(bytes); }
+  void SetReserve(std::uint64_t bytes) override {
+    reclaimer_->SetReserve(bytes);
+    verifier_->SetReserve(bytes);
+  }
 
   std::uint64_t SnapshotIndexBytes() const override { return changes_.RetainedBytes(); }
 
@@ -407,7 +410,7 @@ class RocksDbStore final : public Store {
   std::optional<TableWriter> writer_;  // Only the flusher uses it.
   Worker flusher_;
   std::optional<Reclaimer> reclaimer_;
-  std::optional<FileVerifier> verifier_;  // Only the reader uses it.
+  std::optional<FileVerifier> verifier_;  // Only the reader verifies.
   Worker reader_;
 };
 

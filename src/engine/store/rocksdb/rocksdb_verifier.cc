@@ -204,9 +204,16 @@ std::vector<std::uint64_t> FileVerifier::TablesWithoutCopy() const {
   return tables;
 }
 
+bool FileVerifier::MayCopy() const {
+  std::uint64_t free = 0;
+  return copies_ && database_->env->GetFreeSpace(database_->dir, &free).ok() &&
+         free > reserve_bytes_;
+}
+
 // The scrubber reports a failure when it reaches the table.
 void FileVerifier::CopyMetadata(std::uint64_t table) const {
-  TablePart(base_, PathOf(table), copies_).VerifyOnlyMetadata().PermitUncheckedError();
+  if (!MayCopy()) return;
+  TablePart(base_, PathOf(table), /*copies=*/true).VerifyOnlyMetadata().PermitUncheckedError();
 }
 
 // A cursor has the numbers of the pass's last table, of the next table, and of the part.
@@ -222,7 +229,7 @@ Result<Store::Verified> FileVerifier::Verify(const std::string& cursor, std::uin
 
   std::optional<std::string> key;
   if (*table == next && cursor == latest_cursor_ && !next_key_.empty()) key = next_key_;
-  TablePart part(base_, PathOf(*table), copies_);
+  TablePart part(base_, PathOf(*table), MayCopy());
   rocksdb::Status status = part.Verify(key, max_bytes);
   if (!status.ok() && !LiveTables().contains(*table)) status = rocksdb::Status::OK();
 

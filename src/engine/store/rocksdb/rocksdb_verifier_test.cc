@@ -114,6 +114,19 @@ TEST_F(RocksDbVerifyTest, RenewsADamagedCopyOfMetadata) {
   EXPECT_EQ(Dump(*store_), records);
 }
 
+TEST_F(RocksDbVerifyTest, MakesNoCopyOutOfTheReserve) {
+  WriteTable(100);
+  const std::string copy = MetadataCopyPath(FilesWith(".sst").at(0)).value_or("");
+  ASSERT_TRUE(std::filesystem::remove(copy));
+  harness_.fs().SetVolume(1 << 20);
+  store_->SetReserve(1 << 20);
+  EXPECT_EQ(Finish().damaged_parts, 0);
+  EXPECT_FALSE(std::filesystem::exists(copy));
+  store_->SetReserve(0);
+  EXPECT_EQ(Finish().damaged_parts, 0);
+  EXPECT_TRUE(std::filesystem::exists(copy));
+}
+
 TEST_F(RocksDbVerifyTest, ACursorSurvivesARestartAndHoldsNoKey) {
   WriteTable(200);
   const std::string first = FilesWith(".sst").at(0);
