@@ -4,6 +4,7 @@
 #include <rocksdb/db.h>
 
 #include <atomic>
+#include <cstdint>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -25,6 +26,7 @@ struct Database {
   std::unique_ptr<rocksdb::DB> db;
   // The store has ended, so its owner may have removed the files.
   std::atomic<bool> abandoned = false;
+  std::atomic<std::uint64_t> reserve_bytes = 0;  // As in Store::SetReserve.
   // It was opened although the metadata of some table was unreadable. RocksDB tries to open that
   // table again for each read of its key range.
   bool lacks_tables = false;
@@ -33,6 +35,11 @@ struct Database {
   // block in memory.
   Status Convert(const rocksdb::Status& status) const;
   Status Damage() const;
+  // Whether more than the reserve is free. Any thread.
+  bool HasSpareSpace() const {
+    std::uint64_t free = 0;
+    return env->GetFreeSpace(dir, &free).ok() && free > reserve_bytes;
+  }
   bool damaged() const { return damaged_; }
   void ForgetDamage();
   // The disk does not keep up, as `what` shows.

@@ -205,19 +205,22 @@ class MetadataFileSystem final : public rocksdb::FileSystemWrapper {
 
 class MetadataCopier final : public rocksdb::EventListener {
  public:
-  explicit MetadataCopier(std::shared_ptr<rocksdb::FileSystem> files) : files_(std::move(files)) {}
+  MetadataCopier(std::shared_ptr<rocksdb::FileSystem> files, std::function<bool()> has_space)
+      : files_(std::move(files)), has_space_(std::move(has_space)) {}
 
   void OnTableFileCreated(const rocksdb::TableFileCreationInfo& table) override {
-    if (!table.status.ok()) return;
+    if (!table.status.ok() || !has_space_()) return;
     CopyTableMetadata(*files_, table.file_path, table.table_properties.data_size);
   }
   void OnExternalFileIngested(rocksdb::DB* /*db*/,
                               const rocksdb::ExternalFileIngestionInfo& table) override {
+    if (!has_space_()) return;
     CopyTableMetadata(*files_, table.internal_file_path, table.table_properties.data_size);
   }
 
  private:
   const std::shared_ptr<rocksdb::FileSystem> files_;
+  const std::function<bool()> has_space_;
 };
 
 }  // namespace
@@ -229,8 +232,9 @@ std::shared_ptr<rocksdb::Env> NewMetadataEnv(const rocksdb::Env& base, std::stri
   return rocksdb::NewCompositeEnv(std::make_shared<MetadataFileSystem>(std::move(database)));
 }
 
-std::shared_ptr<rocksdb::EventListener> NewMetadataCopier(const rocksdb::Env& base) {
-  return std::make_shared<MetadataCopier>(base.GetFileSystem());
+std::shared_ptr<rocksdb::EventListener> NewMetadataCopier(const rocksdb::Env& base,
+                                                          std::function<bool()> has_space) {
+  return std::make_shared<MetadataCopier>(base.GetFileSystem(), std::move(has_space));
 }
 
 void RemoveOrphanedCopies(const rocksdb::Env& base, const std::string& dir) {

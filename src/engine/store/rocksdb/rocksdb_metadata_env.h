@@ -17,7 +17,8 @@ std::shared_ptr<rocksdb::Env> NewMetadataEnv(const rocksdb::Env& base, std::stri
                                              std::function<bool()> damaged);
 
 // Copies the metadata of each table that a compaction writes or the store ingests.
-std::shared_ptr<rocksdb::EventListener> NewMetadataCopier(const rocksdb::Env& base);
+std::shared_ptr<rocksdb::EventListener> NewMetadataCopier(const rocksdb::Env& base,
+                                                          std::function<bool()> has_space);
 
 // Removes the copies whose original is gone, as after a crash or the run of an older version.
 void RemoveOrphanedCopies(const rocksdb::Env& base, const std::string& dir);

@@ -264,7 +264,7 @@ class RocksDbStore final : public Store {
 
   void SetReserve(std::uint64_t bytes) override {
     reclaimer_->SetReserve(bytes);
-    verifier_->SetReserve(bytes);
+    database_->reserve_bytes = bytes;
   }
 
   std::uint64_t SnapshotIndexBytes() const override { return changes_.RetainedBytes(); }
@@ -410,7 +410,7 @@ class RocksDbStore final : public Store {
   std::optional<TableWriter> writer_;  // Only the flusher uses it.
   Worker flusher_;
   std::optional<Reclaimer> reclaimer_;
-  std::optional<FileVerifier> verifier_;  // Only the reader verifies.
+  std::optional<FileVerifier> verifier_;  // Only the reader uses it.
   Worker reader_;
 };
 
@@ -431,7 +431,8 @@ class RocksDbFactory final : public StoreFactory {
     rocksdb::Options rocks = ToRocksOptions(options_, cache_, mode);
     rocks.env = database->env.get();
     if (options_.copy_table_metadata) {
-      rocks.listeners.push_back(NewMetadataCopier(BaseEnv(options_)));
+      rocks.listeners.push_back(NewMetadataCopier(
+          BaseEnv(options_), [&owner = *database] { return owner.HasSpareSpace(); }));
     }
     rocks.disable_auto_compactions |= LowSpaceCompactor::MustStartActive(*env_, database->dir);
     Monitors monitors{std::make_shared<BackgroundState>(), TableCatalog::Install(rocks),

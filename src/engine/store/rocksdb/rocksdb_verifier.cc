@@ -204,12 +204,6 @@ std::vector<std::uint64_t> FileVerifier::TablesWithoutCopy() const {
   return tables;
 }
 
-bool FileVerifier::MayCopy() const {
-  std::uint64_t free = 0;
-  return copies_ && database_->env->GetFreeSpace(database_->dir, &free).ok() &&
-         free > reserve_bytes_;
-}
-
 // The scrubber reports a failure when it reaches the table.
 void FileVerifier::CopyMetadata(std::uint64_t table) const {
   if (!MayCopy()) return;

@@ -7,7 +7,6 @@
 
 #include <rocksdb/db.h>
 
-#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <set>
@@ -32,11 +31,9 @@ class FileVerifier {
   // The tables whose copy is missing or empty. This reads no file.
   std::vector<std::uint64_t> TablesWithoutCopy() const;
   void CopyMetadata(std::uint64_t table) const;
-  // No copy is made while at most this much space is free. Any thread.
-  void SetReserve(std::uint64_t bytes) { reserve_bytes_ = bytes; }
 
  private:
-  bool MayCopy() const;
+  bool MayCopy() const { return copies_ && database_->HasSpareSpace(); }
   std::string PathOf(std::uint64_t table) const;
   // The numbers of the live tables.
   std::set<std::uint64_t> LiveTables() const;
@@ -47,7 +44,6 @@ class FileVerifier {
   const std::shared_ptr<const Database> database_;
   const rocksdb::Env& base_;
   const bool copies_;
-  std::atomic<std::uint64_t> reserve_bytes_ = 0;
   // The key at which the latest cursor continues within its table. A cursor is stored on the disk,
   // where it must not outlive an erased key, so after a restart that table is read from its start.
   std::string latest_cursor_;
