@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "operator/node/node.h"
+#include "operator/node/requests.h"
 #include "operator/plan/view.h"
 #include "proto/wire.h"
 
@@ -78,14 +79,8 @@ void Node::Carry(const Action& action) {
   if (const auto* apply = std::get_if<ApplySettings>(&action)) return CarrySettings(*apply, key);
   if (const auto* check = std::get_if<CheckFunctions>(&action)) return CarryCheck(*check, key);
   if (const auto* fetch = std::get_if<FetchFunctions>(&action)) return CarryFetch(*fetch, key);
-  if (const auto* change = std::get_if<ChangeMember>(&action)) {
-    request.mutable_change_members()->set_kind(change->kind);
-    request.mutable_change_members()->set_member(change->member.value());
-    request.mutable_change_members()->set_name(change->name);
-    for (const MemberId voter : change->other_voters)
-      request.mutable_change_members()->add_other_voters(voter.value());
-    return AskLeader(change->shard, std::move(request), key);
-  }
+  if (const auto* change = std::get_if<ChangeMember>(&action))
+    return AskLeader(change->shard, RequestFor(*change), key);
   if (const auto* transfer = std::get_if<TransferLeader>(&action)) {
     request.mutable_transfer_leader()->set_to(transfer->to);
     return AskLeader(transfer->shard, std::move(request), key);
