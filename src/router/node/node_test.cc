@@ -86,16 +86,16 @@ TEST(RouterNode, IsNotReadyUntilItReachesAStorage) {
 
 TEST(RouterNode, WaitsForAllShardsWhenAnOutageEnds) {
   Cluster c;
-  const auto mute = [&](int shard, bool is_mute) {
+  const auto set_responsive = [&](int shard, bool responsive) {
     for (int r = 0; r < c.topology.shards(shard).replicas_size(); ++r)
-      c.replica(shard, r).mute = is_mute;
+      c.replica(shard, r).mute = !responsive;
   };
-  for (int s = 0; s < c.topology.shards_size(); ++s) mute(s, true);
+  for (int s = 0; s < c.topology.shards_size(); ++s) set_responsive(s, false);
   c.StartRouter();
   c.world.RunFor(seconds(30));
-  mute(0, false);
+  set_responsive(0, true);
   EXPECT_FALSE(c.world.RunUntil([&] { return c.router->ready(); }, seconds(3)));
-  for (int s = 1; s < c.topology.shards_size(); ++s) mute(s, false);
+  for (int s = 1; s < c.topology.shards_size(); ++s) set_responsive(s, true);
   EXPECT_TRUE(c.world.RunUntil([&] { return c.router->ready(); }, seconds(2)));
 }
 
