@@ -37,6 +37,7 @@ if(ETALON_ROCKSDB)
             rocksdb/rocksdb_purger.cc
             rocksdb/rocksdb_table_format.cc rocksdb/rocksdb_writer.cc rocksdb/rocksdb_compaction.cc
             rocksdb/rocksdb_idle_compactor.cc rocksdb/rocksdb_survey.cc rocksdb/rocksdb_pacer.cc rocksdb/rocksdb_low_space.cc
+            rocksdb/rocksdb_copy_backfill.cc
             rocksdb/rocksdb_verifier.cc rocksdb/rocksdb_metadata_copy.cc rocksdb/rocksdb_metadata_env.cc
     HEADERS rocksdb/record_cache.h rocksdb/rocksdb_block_cache.h rocksdb/rocksdb_catalog.h rocksdb/rocksdb_database.h
             rocksdb/rocksdb_files.h rocksdb/rocksdb_frontiers.h rocksdb/rocksdb_full_disk.h rocksdb/rocksdb_manifest.h
@@ -44,7 +45,7 @@ if(ETALON_ROCKSDB)
             rocksdb/rocksdb_purger.h rocksdb/rocksdb_metadata_copy.h rocksdb/rocksdb_metadata_env.h
             rocksdb/rocksdb_table_format.h rocksdb/rocksdb_writer.h rocksdb/worker.h rocksdb/rocksdb_compaction.h
             rocksdb/rocksdb_idle_compactor.h rocksdb/rocksdb_survey.h rocksdb/rocksdb_pacer.h rocksdb/rocksdb_low_space.h
-            rocksdb/rocksdb_verifier.h
+            rocksdb/rocksdb_verifier.h rocksdb/rocksdb_copy_backfill.h
     DEPS store
     LIBS RocksDB::rocksdb-shared
     TESTS rocksdb/record_cache_test.cc rocksdb/rocksdb_crash_test.cc rocksdb/rocksdb_damage_test.cc

@@ -73,6 +73,7 @@ bool LowSpaceCompactor::Update() {
   const bool low =
       halted_ || failed || space_.IsLow(*tables) || (active_ && space_.HasSurplusLevel(*tables));
   const bool changed = std::exchange(active_, low) != low;
+  background_.SetLowSpace(low);
   if (changed) SetAutoCompactions(db_, !low);
   // RocksDB limits level 0 only while its compactions are on.
   background_.SetLevel0Full(low &&

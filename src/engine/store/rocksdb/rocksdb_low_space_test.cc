@@ -117,6 +117,26 @@ TEST_F(LowSpaceTest, DeletedRecordsFreeTheirSpace) {
   ExpectWritesResume();
 }
 
+TEST_F(LowSpaceTest, NoCopyOfMetadataTakesTheSpaceOfARunningCompaction) {
+  harness_.fs().SetVolume(kVolume);
+  ASSERT_NO_FATAL_FAILURE(Open(Options()));
+  store_->SetReserve(kVolume * 2 / 3);
+  ASSERT_TRUE(BecomesTrue([this] { return !HasOwnCompactions(); }));
+  harness_.fs().SetStuck(FaultyFs::Stuck::kCompactions);
+  for (int i = 0; i < 20; ++i) WriteRecords();
+  EXPECT_TRUE(BecomesTrue(
+      [this] { return static_cast<double>(FilesWith(".sst").size()) > Gauge("tables"); }));
+  const auto copies = std::ssize(FilesWith(".meta"));
+  WriteRecords();
+  EXPECT_GT(FreeBytes(), kVolume * 2 / 3);
+  EXPECT_EQ(std::ssize(FilesWith(".meta")), copies);
+
+  harness_.fs().SetStuck(FaultyFs::Stuck::kNobody);
+  EXPECT_TRUE(BecomesTrue([this] {
+    return FilesWith(".meta").size() == FilesWith(".sst").size() + FilesWith("MANIFEST").size();
+  }));
+}
+
 // This is how buckets leave a full shard. No range covers a whole table.
 TEST_F(LowSpaceTest, DeletedRangesFreeTheirSpace) {
   ASSERT_NO_FATAL_FAILURE(Fill());

@@ -206,6 +206,31 @@ TEST_F(MetadataCopyTest, CheckpointsAndCompactionsMakeAndRemoveCopies) {
   });
 }
 
+TEST_F(MetadataCopyTest, TablesThatWereWrittenInTheReserveGetCopiesOnceSpaceReturns) {
+  harness_.fs().SetVolume(8 << 20);
+  store_->SetReserve(8 << 20);
+  WriteTables(20);
+  ASSERT_EQ(FilesWith(".meta").size(), FilesWith("MANIFEST").size());
+  harness_.fs().SetVolume(64 << 20);
+  ASSERT_TRUE(BecomesTrue([this] { return CopiesMatchOriginals(); }));
+  ExpectNoLossAfter([this] {
+    for (const std::string& table : FilesWith(".sst")) {
+      FlipBit(table, std::filesystem::file_size(table) - 1);
+    }
+  });
+}
+
+TEST_F(MetadataCopyTest, ACopyThatFailedUnderAnUnreportedQuotaIsMadeLater) {
+  harness_.fs().SetVolume(8 << 20);
+  store_->SetReserve(8 << 20);
+  WriteTables(1);
+  harness_.fs().SetVolume(0, /*overstated=*/64 << 20);
+  ASSERT_TRUE(BecomesTrue([this] { return harness_.fs().rejected_appends() > 0; }));
+  ASSERT_FALSE(CopiesMatchOriginals());
+  harness_.fs().SetVolume(64 << 20);
+  EXPECT_TRUE(BecomesTrue([this] { return CopiesMatchOriginals(); }));
+}
+
 // An older version leaves such copies, and they may hold the keys of erased records.
 TEST_F(MetadataCopyTest, AStartRemovesCopiesWithoutAnOriginal) {
   WriteTables(1);

@@ -36,12 +36,13 @@ rocksdb::Status RemoveTable([[maybe_unused]] rocksdb::DB& db, const std::string&
 }  // namespace
 
 Reclaimer::Reclaimer(rocksdb::DB& db, TableCatalog& catalog, BackgroundState& background,
-                     Frontiers& frontiers, const RocksDbOptions& options)
+                     Frontiers& frontiers, CopyBackfill copies, const RocksDbOptions& options)
     : db_(db),
       catalog_(catalog),
       min_bytes_(options.reclaim_bytes),
       max_merge_bytes_(options.write_buffer_bytes / 4),
       delay_(options.reclaim_delay),
+      copies_(std::move(copies)),
       idle_(db, catalog, min_bytes_ / kIdleGarbageDivisor, options.idle_after),
       low_space_(db, catalog, background, frontiers, options),
       thread_([this] { Run(); }) {}
@@ -54,13 +55,17 @@ Reclaimer::~Reclaimer() {
 void Reclaimer::Run() {
   std::shared_ptr<const TableList> tables;
   bool retries = false;
+  bool copying = false;
   std::chrono::milliseconds pause = kFirstReclaimRetry;
   const auto timeout = [&] {
+    if (copying) return std::chrono::milliseconds::zero();
     if (purger_.busy()) return kStepPurgesEvery;
     return retries ? pause : kMeasureSpaceEvery;
   };
   while (catalog_.AwaitChange(tables, timeout())) {
     purger_.Step();
+    // The copies come first, so that a small compaction is planned for the space that they leave.
+    copying = copies_.Step(catalog_.tables());
     const bool switched = low_space_.Update();
     if (!switched && !low_space_.active() && !retries && tables == catalog_.tables()) continue;
     // RocksDB does not report the end of such a compaction.

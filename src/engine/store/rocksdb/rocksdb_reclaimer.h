@@ -20,6 +20,7 @@
 #include "engine/store/compaction/reclaim_delay.h"
 #include "engine/store/compaction/table_list.h"
 #include "engine/store/rocksdb/rocksdb_catalog.h"
+#include "engine/store/rocksdb/rocksdb_copy_backfill.h"
 #include "engine/store/rocksdb/rocksdb_idle_compactor.h"
 #include "engine/store/rocksdb/rocksdb_low_space.h"
 #include "engine/store/rocksdb/rocksdb_purger.h"
@@ -32,10 +33,10 @@ class Reclaimer {
   // RocksDB 10 has no call that removes a single table, so compactions free covered tables too.
   static constexpr bool kRemovesTables = ROCKSDB_MAJOR < 10;
 
-  // Starts a thread, which also runs a LowSpaceCompactor, and an IdleCompactor while no range is to
-  // be reclaimed. The references other than `options` outlive the reclaimer.
+  // Starts a thread, which also runs `copies`, a LowSpaceCompactor, and an IdleCompactor while no
+  // range is to be reclaimed. The references other than `options` outlive the reclaimer.
   Reclaimer(rocksdb::DB& db, TableCatalog& catalog, BackgroundState& background,
-            Frontiers& frontiers, const RocksDbOptions& options);
+            Frontiers& frontiers, CopyBackfill copies, const RocksDbOptions& options);
   // Closes the catalog and waits for the thread.
   ~Reclaimer();
   Reclaimer(const Reclaimer&) = delete;
@@ -70,6 +71,7 @@ class Reclaimer {
   const std::uint64_t min_bytes_;
   const std::uint64_t max_merge_bytes_;
   ReclaimDelay delay_;
+  CopyBackfill copies_;
   IdleCompactor idle_;
   LowSpaceCompactor low_space_;
   Purger purger_{db_, catalog_, low_space_};

@@ -21,6 +21,7 @@
 #include "engine/store/rocksdb/record_cache.h"
 #include "engine/store/rocksdb/rocksdb_block_cache.h"
 #include "engine/store/rocksdb/rocksdb_catalog.h"
+#include "engine/store/rocksdb/rocksdb_copy_backfill.h"
 #include "engine/store/rocksdb/rocksdb_database.h"
 #include "engine/store/rocksdb/rocksdb_files.h"
 #include "engine/store/rocksdb/rocksdb_low_space.h"
@@ -114,13 +115,10 @@ class RocksDbStore final : public Store {
         writer_(std::in_place, database_, *monitors_.background, *monitors_.frontiers,
                 options_.pause),
         reclaimer_(std::in_place, *database_->db, *monitors_.catalog, *monitors_.background,
-                   *monitors_.frontiers, options_),
-        verifier_(std::in_place, database_, BaseEnv(options_), options_.copy_table_metadata) {
-    // A received snapshot has no copies, nor has the store of an older version.
-    for (const std::uint64_t table : verifier_->TablesWithoutCopy()) {
-      reader_.Post([this, table] { verifier_->CopyMetadata(table); });
-    }
-  }
+                   *monitors_.frontiers,
+                   CopyBackfill(*database_, BaseEnv(options_), options_.copy_table_metadata),
+                   options_),
+        verifier_(std::in_place, database_, BaseEnv(options_), options_.copy_table_metadata) {}
 
   ~RocksDbStore() override { CloseDatabase(); }
 
@@ -430,14 +428,17 @@ class RocksDbFactory final : public StoreFactory {
         NewMetadataEnv(*env_, database->dir, [&owner = *database] { return owner.damaged(); });
     rocksdb::Options rocks = ToRocksOptions(options_, cache_, mode);
     rocks.env = database->env.get();
-    if (options_.copy_table_metadata) {
-      rocks.listeners.push_back(NewMetadataCopier(
-          BaseEnv(options_), [&owner = *database] { return owner.HasSpareSpace(); }));
-    }
     rocks.disable_auto_compactions |= LowSpaceCompactor::MustStartActive(*env_, database->dir);
     Monitors monitors{std::make_shared<BackgroundState>(), TableCatalog::Install(rocks),
                       ReadGuard::Install(rocks), cache_};
     rocks.listeners.push_back(monitors.background);
+    if (options_.copy_table_metadata) {
+      // A small compaction may need all the space, so CopyBackfill makes its copies afterwards.
+      rocks.listeners.push_back(
+          NewMetadataCopier(BaseEnv(options_), [&owner = *database, state = monitors.background] {
+            return !state->low_space() && owner.HasSpareSpace();
+          }));
+    }
     rocks.sst_partitioner_factory = monitors.frontiers;
     monitors.pacer = std::make_shared<CompactionPacer>(
         BaseEnv(options_), database->dir, monitors.catalog, options_.write_buffer_bytes);

@@ -181,6 +181,10 @@ std::pair<std::string, std::uint64_t> LiveManifest(rocksdb::DB& db) {
 
 }  // namespace
 
+rocksdb::Status RenewMetadataCopy(const rocksdb::Env& base, const std::string& table) {
+  return TablePart(base, table, /*copies=*/true).VerifyOnlyMetadata();
+}
+
 std::set<std::uint64_t> FileVerifier::LiveTables() const {
   std::vector<rocksdb::LiveFileMetaData> files;
   database_->db->GetLiveFilesMetaData(&files);
@@ -191,23 +195,6 @@ std::set<std::uint64_t> FileVerifier::LiveTables() const {
 
 std::string FileVerifier::PathOf(std::uint64_t table) const {
   return fmt::format("{}/{:06}.sst", database_->dir, table);
-}
-
-std::vector<std::uint64_t> FileVerifier::TablesWithoutCopy() const {
-  std::vector<std::uint64_t> tables;
-  if (!copies_) return tables;
-  for (const std::uint64_t table : LiveTables()) {
-    std::uint64_t size = 0;
-    const std::string copy = MetadataCopyPath(PathOf(table)).value_or("");
-    if (!database_->env->GetFileSize(copy, &size).ok() || size == 0) tables.push_back(table);
-  }
-  return tables;
-}
-
-// The scrubber reports a failure when it reaches the table.
-void FileVerifier::CopyMetadata(std::uint64_t table) const {
-  if (!MayCopy()) return;
-  TablePart(base_, PathOf(table), /*copies=*/true).VerifyOnlyMetadata().PermitUncheckedError();
 }
 
 // A cursor has the numbers of the pass's last table, of the next table, and of the part.
@@ -223,7 +210,7 @@ Result<Store::Verified> FileVerifier::Verify(const std::string& cursor, std::uin
 
   std::optional<std::string> key;
   if (*table == next && cursor == latest_cursor_ && !next_key_.empty()) key = next_key_;
-  TablePart part(base_, PathOf(*table), MayCopy());
+  TablePart part(base_, PathOf(*table), copies_ && database_->HasSpareSpace());
   rocksdb::Status status = part.Verify(key, max_bytes);
   if (!status.ok() && !LiveTables().contains(*table)) status = rocksdb::Status::OK();
 

@@ -12,12 +12,15 @@
 #include <set>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "engine/store/rocksdb/rocksdb_database.h"
 #include "engine/store/store.h"
 
 namespace etalon::store {
+
+// Verifies the metadata of one table, and renews its copy as a pass does. The result is that of
+// the verification.
+rocksdb::Status RenewMetadataCopy(const rocksdb::Env& base, const std::string& table);
 
 // Waits for the disk. One thread at a time may use it.
 class FileVerifier {
@@ -28,12 +31,7 @@ class FileVerifier {
 
   Result<Store::Verified> Verify(const std::string& cursor, std::uint64_t max_bytes);
 
-  // The tables whose copy is missing or empty. This reads no file.
-  std::vector<std::uint64_t> TablesWithoutCopy() const;
-  void CopyMetadata(std::uint64_t table) const;
-
  private:
-  bool MayCopy() const { return copies_ && database_->HasSpareSpace(); }
   std::string PathOf(std::uint64_t table) const;
   // The numbers of the live tables.
   std::set<std::uint64_t> LiveTables() const;

@@ -42,6 +42,9 @@ class BackgroundState final : public rocksdb::EventListener {
   std::uint64_t compactions_with_damage() const { return compactions_with_damage_; }
   // Makes AwaitLevel0 wait, whatever RocksDB reports.
   void SetLevel0Full(bool full);
+  // Whether a LowSpaceCompactor is active. These take no lock.
+  void SetLowSpace(bool low) { low_space_ = low; }
+  bool low_space() const { return low_space_; }
   // Ends AwaitLevel0 and any checkpoint, now and in the future.
   void Stop();
   bool stopped() const { return stopped_; }
@@ -59,6 +62,7 @@ class BackgroundState final : public rocksdb::EventListener {
   std::atomic<std::uint64_t> compactions_without_space_ = 0;
   std::atomic<std::uint64_t> compactions_with_damage_ = 0;
   std::atomic<bool> failed_ = false;
+  std::atomic<bool> low_space_ = false;
   std::atomic<bool> stopped_ = false;
 };
 

@@ -23,7 +23,10 @@ class FaultyFile final : public rocksdb::FSWritableFileOwnerWrapper {
                   IODebugContext* debug) override {
     fs_.WaitWhileStuck(GetIOPriority() == rocksdb::Env::IO_LOW);
     const bool reserved = GetFileSize(options, debug) + data.size() <= reserved_;
-    if (fs_.full() && !reserved) return Full();
+    if (fs_.full() && !reserved) {
+      fs_.RejectedAppend();
+      return Full();
+    }
     const IOStatus status = target()->Append(data, options, debug);
     if (status.ok()) fs_.Appended(path_, data.size());
     return status;

@@ -31,6 +31,8 @@ class FaultyFs final : public rocksdb::FileSystemWrapper {
   // `overstated` bytes too many.
   void SetVolume(std::int64_t room, std::int64_t overstated = 0);
   bool full() const { return room_ <= 0; }
+  // How many appends have found the disk full.
+  int rejected_appends() const { return rejected_appends_; }
   // The least space that was left since the previous call or SetVolume.
   std::int64_t TakeLeastRoom() { return least_room_.exchange(room_); }
   // After `skip` successes, syncs of files whose path contains `part` find no space. An empty
@@ -55,6 +57,7 @@ class FaultyFs final : public rocksdb::FileSystemWrapper {
   void LoseUnsynced(Random& random);
 
   void Appended(const std::string& path, std::uint64_t bytes);
+  void RejectedAppend() { ++rejected_appends_; }
   void Truncated(const std::string& path, std::uint64_t size);
   void Synced(const std::string& path);
   void DirectorySynced(const std::string& dir);
@@ -100,6 +103,7 @@ class FaultyFs final : public rocksdb::FileSystemWrapper {
 
   std::atomic<std::int64_t> room_ = kUnlimited;
   std::atomic<std::int64_t> least_room_ = kUnlimited;
+  std::atomic<int> rejected_appends_ = 0;
   std::atomic<std::int64_t> overstated_ = 0;
   std::atomic<bool> deletions_free_space_ = false;
   std::mutex mutex_;
