@@ -81,6 +81,27 @@ TEST_F(NodesTest, ARouterOnADeadNodeHoldsUpNeitherANewFormatNorSecurity) {
   EXPECT_EQ(kube.server.Find(kube::kPods, {"shop", router}), nullptr) << "it would block drains";
 }
 
+TEST_F(NodesTest, AStrandedRouterIsDeletedAlthoughItsReplicaSetIsGone) {
+  ASSERT_TRUE(Start(Spec(1, 3)));
+  const std::string router = AnyRouter();
+  const std::string set = At(Get(kube::kPods, router), {"metadata", "ownerReferences"})[0]["name"];
+  // A new template makes the set an old one, which the Deployment controller may prune.
+  kube.StopNode(NodeOf(router));
+  kube.KillOperator();
+  const Json restarted = {{"metadata", {{"annotations", {{"restartedAt", "now"}}}}}};
+  (void)kube.server.Patch(kube::kDeployments, {"shop", "orders-router"},
+                          {{"spec", {{"template", restarted}}}});
+  world.RunFor(minutes(7));
+  ASSERT_EQ(kube.server.Delete(kube::kReplicaSets, {"shop", set}).status, 200);
+  world.RunFor(minutes(1));
+  ASSERT_EQ(kube.server.Find(kube::kReplicaSets, {"shop", set}), nullptr);
+  ASSERT_NE(TextAt(Get(kube::kPods, router), {"metadata", "deletionTimestamp"}), "");
+
+  kube.StartOperator();
+  world.RunFor(minutes(7));
+  EXPECT_EQ(kube.server.Find(kube::kPods, {"shop", router}), nullptr) << "it would block drains";
+}
+
 TEST_F(NodesTest, LeadersThatHavePiledUpAreEvenedOutWithoutAFailedCall) {
   for (const char* spare : {"node-3", "node-4", "node-5"}) Cordon(spare);
   Json spec = Spec(3, 3);
