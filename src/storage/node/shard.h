@@ -58,6 +58,7 @@ class Shard final : private consensus::Replica::Owner, private CallHost {
   Peers& peers() { return replica_.peers(); }
   RaftGate& gate() { return gate_; }
   Scrubber& scrubber() { return scrubber_; }
+  const Scrubber& scrubber() const { return scrubber_; }
   ReplicaHealth& health() { return health_; }
   ShardTables& tables() { return tables_; }
   RaftProposer& proposer() { return proposer_; }

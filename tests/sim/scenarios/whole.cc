@@ -66,7 +66,7 @@ class Whole {
     run_.Add([this] { return WhoLeads(); });
     run_.Add([this] { return quorums_.Check(); });
     run_.Add([this] { return readiness_.Check(); });
-    run_.Add([this] { return neighbours_.violation(); });
+    run_.Add([this] { return neighbours_.Check(); });
   }
 
   Outcome Play() {

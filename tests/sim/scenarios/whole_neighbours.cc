@@ -141,9 +141,9 @@ void Neighbours::CheckClaim(const Change& change) {
     violation_ = "the claim " + change.key.name + " has an owner reference";
   if (IsDeleting(*change.before) || (change.after && !IsDeleting(*change.after))) return;
   // A storage that cannot read its state keeps running, and the operator replaces its volume.
-  const storage::Node* node = kube_.storage(change.key.name.substr(std::strlen("data-")));
-  const bool damaged = node != nullptr && node->Serving() && !node->shard()->Stuck().ok();
-  const bool allowed = damaged || kube_.IsLost(TextAt(*change.before, {"metadata", "uid"})) ||
+  const NodeName pod = change.key.name.substr(std::strlen("data-"));
+  const bool allowed = verifications_.MayBeReplaced(pod) ||
+                       kube_.IsLost(TextAt(*change.before, {"metadata", "uid"})) ||
                        DeletesWhenScaled(kube_.server.Find(kube::kCollections,
                                                            {KubeWorld::kNamespace, User::kName})) ||
                        (deletion_allowed_ && kube_.world.now() - *deletion_allowed_ < kLongestCall);

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "sim/scenarios/verification_watch.h"
 #include "sim/scenarios/whole_faults.h"
 
 namespace etalon::sim {
@@ -23,8 +24,11 @@ class Neighbours final : private ApiServer::Listener {
   void End();
 
   // The invariants: no foreign object is written, and no retained volume is deleted. Empty if they
-  // have held so far.
-  const std::string& violation() const { return violation_; }
+  // have held so far. Must be called all the time.
+  const std::string& Check() {
+    verifications_.Observe();
+    return violation_;
+  }
   // An edit that is still in place. Empty if there is none.
   std::string Unrepaired() const;
 
@@ -39,6 +43,7 @@ class Neighbours final : private ApiServer::Listener {
   KubeWorld& kube_;
   Collection& collection_;
   const Weather weather_;
+  VerificationWatch verifications_{kube_};
   std::vector<KubeFaults::Fault> faults_;
   std::optional<SteadyTime> deletion_allowed_;  // when whenScaled was last seen to be Delete
   std::string violation_;
