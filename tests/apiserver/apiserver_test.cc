@@ -29,6 +29,9 @@ using std::chrono::seconds;
 
 using Versions = std::map<std::string, std::string>;  // by name
 
+// On kind the kubelet restarts the API server, which can outlast the client's default time limit.
+constexpr Duration kLongestOutage = std::chrono::minutes(3);
+
 json Map(const std::string& name, const std::string& label, const std::string& value = "") {
   return {{"apiVersion", "v1"},
           {"kind", "ConfigMap"},
@@ -48,6 +51,7 @@ class ApiServerTest : public ::testing::Test {
     transport = std::make_unique<RestTransport>(std::move(*credentials), loop);
     ClientOptions options;
     options.calls_per_second = 1000;
+    options.call_timeout = kLongestOutage;
     client = std::make_unique<Client>(*transport, clock, loop, random, options);
   }
   void TearDown() override {
@@ -243,7 +247,7 @@ TEST_F(ApiServerTest, ChangesGoOnWhileTheServerIsAway) {
     }
     RunUntil([] { return false; }, milliseconds(10));
   }
-  EXPECT_TRUE(RunUntil([&] { return open == 0; }, seconds(40)));
+  EXPECT_TRUE(RunUntil([&] { return open == 0; }, kLongestOutage));
   EXPECT_EQ(failed, 0) << "calls are tried again until the server is back";
   const Versions now = OnServer("change");
   EXPECT_TRUE(RunUntil([&] { return Shown(*informer) == now; }, seconds(40)));
