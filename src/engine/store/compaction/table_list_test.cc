@@ -1,5 +1,8 @@
 #include "engine/store/compaction/table_list.h"
 
+#include <algorithm>
+#include <cstdint>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -40,6 +43,49 @@ TEST(TableSummaryTest, EstimatesBucketsOfUnequalSizeBesideMetadata) {
   EXPECT_FALSE(TableSummary::Decode(encoded.substr(0, encoded.size() - 1), bounds));
 }
 
+// A rebalancer keeps the large buckets and moves those between them, whose size then counts as
+// garbage.
+TEST(TableSummaryTest, ALargeBucketDoesNotCountForItsNeighbors) {
+  constexpr std::uint32_t kBuckets = 1009;
+  constexpr std::uint32_t kLarge = 16;
+  const auto rank_of = [](std::uint32_t bucket) { return (bucket + 500) * 389 % kBuckets + 1; };
+  for (const std::uint32_t records_in_largest : {1U, 20'000U}) {
+    TableSummary::Builder builder;
+    double total = 0;
+    for (std::uint32_t bucket = 0; bucket < kBuckets; ++bucket) {
+      const std::uint32_t bytes = 20'000'000 / rank_of(bucket);
+      const std::uint32_t records = std::max(1U, records_in_largest / rank_of(bucket));
+      for (std::uint32_t i = 0; i < records; ++i) {
+        const std::string key = std::to_string(100'000 + i);
+        builder.AddRecord(DataKey(RoutingValue(bucket), kBuckets, SpaceId(1), key),
+                          bytes / records);
+      }
+      total += bytes;
+    }
+    const TableSummary summary =
+        TableSummary::Decode(builder.Encode(), {}).value_or(TableSummary());
+    for (std::uint32_t bucket = 0; bucket < kBuckets; ++bucket) {
+      if (rank_of(bucket) > kLarge) continue;
+      const KeyRange range = BucketRange({0, bucket}, kBuckets);
+      const double bytes = 20'000'000.0 / rank_of(bucket);
+      EXPECT_NEAR(summary.ShareOf(range.begin, range.end) * total, bytes, total / 400)
+          << rank_of(bucket) << " of " << records_in_largest;
+    }
+  }
+}
+
+TEST(TableSummaryTest, CountsAllBytesOfKeysThatHaveTheSamePosition) {
+  for (const std::string& prefix : {std::string(), std::string(16, 'k'), std::string(16, '\xff')}) {
+    TableSummary::Builder builder;
+    builder.AddRecord("", 0);
+    for (int i = 1000; i < 9000; ++i) builder.AddRecord(prefix + std::to_string(i), 100);
+    const TableSummary summary =
+        TableSummary::Decode(builder.Encode(), {}).value_or(TableSummary());
+    EXPECT_EQ(summary.ShareOf("", ""), 1);
+    EXPECT_LT(summary.ShareOf("", "0"), 0.001);
+  }
+}
+
 TEST(TableSummaryTest, DeletionsAreMergedAndCountOnlyWithinTheTable) {
   const TableInfo table =
       TableOf(1, {"c", "x", 9}, {{"w", "z", 0}, {"a", "e", 3}, {"e", "f", 5}, {"a", "b", 7}});
@@ -57,7 +103,7 @@ TEST(ReclaimPlanTest, OnlyOlderTablesAreGarbageAndOnlyTheLastLevelIsRemoved) {
   EXPECT_THAT(plan.dead, ::testing::ElementsAre(&tables[4]));
   ASSERT_EQ(plan.sources.size(), 1U);
   EXPECT_EQ(plan.sources.front().table, &tables[1]);
-  EXPECT_EQ(plan.garbage_bytes, 750U + 1000 + 1000 + 500);
+  EXPECT_EQ(plan.garbage_bytes, 500U + 1000 + 1000 + 500);
   EXPECT_EQ(plan.held_bytes, 0U);
 
   const ReclaimPlan held = PlanReclaim(tables, 6);

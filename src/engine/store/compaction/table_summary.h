@@ -2,6 +2,7 @@
 // the search for reclaimable space need no disk (docs/internals/store.md, "Table summaries").
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -54,6 +55,9 @@ class TableSummary {
   static Position PositionOf(std::string_view key);
   // The position that follows the key's, or the last one.
   static Position PositionAfter(std::string_view key);
+  static double Interpolate(const Sample& before, const Sample& after, Position position);
+  // Keeps the first and the last sample, and those that interpolation would miss the most.
+  static std::vector<Sample> Simplify(const std::vector<Sample>& samples, std::size_t max_samples);
   double BytesBefore(Position position) const;
 
   std::vector<Sample> samples_;  // The last one lies after all records.
@@ -61,7 +65,9 @@ class TableSummary {
   bool may_hide_own_records_ = false;
 };
 
-// Keeps at most 64 samples, at about equal distances in bytes.
+// The records of one routing value are a *group*. They have almost the same position, and the
+// positions between two groups are unused. So a large group gets a sample at each end, or its bytes
+// would count for the buckets around it.
 class TableSummary::Builder {
  public:
   // In ascending order of keys.
@@ -71,7 +77,12 @@ class TableSummary::Builder {
   std::string Encode() const;
 
  private:
+  bool SampleIsDue() const;
+  void AddSample(const Sample& sample);
+  void EndGroup();
+
   std::vector<Sample> samples_;
+  std::optional<Sample> group_;  // The start of the latest group.
   std::uint64_t bytes_ = 0;
   std::uint64_t stride_ = 1;
   std::string last_key_;
