@@ -13,7 +13,7 @@ etalon_library(
   HEADERS addressee.h channel.h client_call.h completions.h endpoint.h frame_stream.h frames.h limits.h methods.h
           outgoing_stream.h program.h server.h server_call.h server_stream.h standard_services.h status_mapping.h
           stream_pool.h transport.h unary.h
-          access_control.h connection_table.h listener.h log_throttle.h secured_port.h security_flags.h security_service.h
+          access_control.h connection_table.h listener.h secured_port.h security_flags.h security_service.h
           security_state.h server_credentials.h stall_detector.h listen_address.h listen_sockets.h redialer.h
   DEPS common env env_posix text wire services standard_messages security security_rules security_messages
        tcp_listener

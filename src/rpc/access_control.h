@@ -11,12 +11,12 @@
 #include <mutex>
 #include <string>
 
+#include "common/log_throttle.h"
 #include "common/status.h"
 #include "env/executor.h"
 #include "env/posix/clock.h"
 #include "etalon/v1/security.pb.h"
 #include "rpc/listener.h"
-#include "rpc/log_throttle.h"
 #include "rpc/security_state.h"
 #include "rpc/server_call.h"
 #include "security/caller.h"

@@ -15,13 +15,13 @@
 #include <string_view>
 #include <thread>
 
+#include "common/log_throttle.h"
 #include "common/logger.h"
 #include "common/status.h"
 #include "env/posix/clock.h"
 #include "env/posix/fd.h"
 #include "rpc/connection_table.h"
 #include "rpc/listen_sockets.h"
-#include "rpc/log_throttle.h"
 
 namespace etalon::rpc {
 
