@@ -11,7 +11,7 @@ etalon_library(
           node/base/checkpointer.cc node/disk_policy.cc node/expiry_sweeper.cc node/feed_driver.cc node/feed_publisher.cc
           node/node.cc node/raft_proposer.cc node/replica_health.cc node/resharding.cc node/shard.cc node/shard_clock.cc
           node/set_time_back.cc
-          node/base/downloader.cc node/base/replica_files.cc node/base/request_budget.cc
+          node/base/call_timer.cc node/base/downloader.cc node/base/replica_files.cc node/base/request_budget.cc
           node/scrubber.cc node/base/scrub_record.cc
           node/membership/bootstrap.cc node/membership/forced_recovery.cc node/membership/history_fence.cc node/base/identity.cc
           node/membership/member_link.cc node/membership/peer_liveness.cc node/membership/peers.cc node/membership/replica_state.cc
@@ -41,7 +41,7 @@ etalon_library(
           node/set_time_back.h
           node/base/call_host.h node/base/diverged_marker.h node/base/options.h node/base/proposals.h node/base/replica_files.h
           node/base/replica_context.h node/base/replica_parts.h node/base/node_resources.h
-          node/base/downloader.h node/base/request_budget.h node/base/stats.h
+          node/base/call_timer.h node/base/downloader.h node/base/request_budget.h node/base/stats.h
           node/scrubber.h node/base/scrub_record.h
           node/membership/bootstrap.h node/membership/forced_recovery.h node/membership/freshness.h node/base/identity.h
           node/membership/member_link.h node/membership/member_names.h node/membership/peer_liveness.h node/membership/peers.h

@@ -193,7 +193,9 @@ void Shard::Reply(const CallTicket& ticket, const Status& outcome, std::string r
     if (auto& sink = *ticket.sink) std::exchange(sink, nullptr)(status, std::move(result));
     return;
   }
-  node_.host.SendReply(ticket.from, EncodeReply(ticket.id, status, result));
+  std::string reply = EncodeReply(ticket.id, status, result);
+  ticket.timer.AddTo(&reply, context_.Now());
+  node_.host.SendReply(ticket.from, std::move(reply));
 }
 
 void Shard::OnRefsReleased() {

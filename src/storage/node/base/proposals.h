@@ -14,6 +14,7 @@
 #include "engine/bucket/state_machine.h"
 #include "env/transport.h"
 #include "proto/functions.h"
+#include "storage/node/base/call_timer.h"
 
 namespace etalon::storage {
 
@@ -28,7 +29,7 @@ struct CallTicket {
   RoutingValue value;
   TopologyVersion topology;  // of the caller; 0: not known
   Deadline deadline;
-  SteadyTime arrived;
+  CallTimer timer;
   std::shared_ptr<Sink> sink;  // gets the answer instead of the transport
   // Of a stored function that has run: the serialized v1::Call that is logged in place of `bytes`.
   std::string effects;

@@ -70,7 +70,7 @@ void Calls::Handle(const NodeName& from, std::string bytes, TopologyVersion topo
   CallTicket ticket;
   ticket.from = from;
   ticket.topology = topology;
-  ticket.arrived = context_.Now();
+  ticket.timer = CallTimer(context_.Now());
   if (sink) ticket.sink = std::make_shared<CallTicket::Sink>(std::move(sink));
   v1::Call call;
   Admit(std::move(ticket), std::move(bytes), &call);
@@ -80,7 +80,7 @@ void Calls::Handle(const NodeName& from, v1::CallFrame& frame) {
   CallTicket ticket;
   ticket.from = from;
   ticket.topology = TopologyVersion(frame.topology_version());
-  ticket.arrived = context_.Now();
+  ticket.timer = CallTimer(context_.Now());
   v1::Call call;  // one for all, which keeps its memory
   for (std::string& bytes : *frame.mutable_calls()) Admit(ticket, std::move(bytes), &call);
 }
@@ -109,7 +109,7 @@ void Calls::Admit(CallTicket ticket, std::string bytes, v1::Call* parsed) {
   ticket.function = FunctionNamed(call.function());
   ticket.value = RoutingValue(call.routing_value());
   stats_.busiest.Count(ticket.value);
-  ticket.deadline = Deadline::After(ticket.arrived, TimeoutOf(call.timeout_millis()));
+  ticket.deadline = Deadline::After(ticket.timer.arrived(), TimeoutOf(call.timeout_millis()));
   const std::uint64_t size = bytes.size();
   // An idle replica admits a call of any size, whatever the limit is.
   if (queued_bytes_ != 0 && queued_bytes_ + size > max_queued_bytes_) {
@@ -321,6 +321,7 @@ bool Calls::Hold(CallTicket& ticket) {
     return false;
   }
   held_bytes_ += ticket.bytes.size();
+  ticket.timer.Enter(CallTimer::Stage::kMove, context_.Now());
   it->second.push_back(std::move(ticket));
   return true;
 }
@@ -352,6 +353,7 @@ void Calls::Flush(bool paused) {
                         (!batch.empty() && bytes + next.logged().size() > kMaxEntryBytes);
       if (full && !next.joined) break;
       bytes += next.logged().size();
+      next.timer.Enter(CallTimer::Stage::kCommit, now);
       batch.push_back(std::move(next));
       writes_.pop_front();
     }
@@ -575,7 +577,7 @@ void Calls::Finish(const CallTicket& ticket, const Status& status, std::string r
     results_.Release(ticket.reply_bytes);
   }
   queued_bytes_ -= ticket.bytes.size();
-  stats_.call_seconds.Add(context_.Now() - ticket.arrived);
+  stats_.call_seconds.Add(context_.Now() - ticket.timer.arrived());
   if (IsWrite(ticket.function)) {
     --open_writes_;
     if (!status.ok()) NoteRejectedWrite(status);

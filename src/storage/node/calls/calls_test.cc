@@ -230,6 +230,22 @@ TEST_F(HeldWrites, GoOnWhenTheMoveIsGivenUp) {
   EXPECT_EQ(w.shard.Get(1, "k"), "v");
 }
 
+TEST_F(HeldWrites, ReportWhereTheirTimeWent) {
+  EXPECT_FALSE(w.Do(PutCall(2, "k", "v")).reply.has_timing());
+  const auto held = w.Send(PutCall(1, "k", "v"));
+  w.now += milliseconds(30);
+  w.Control(StepCommand(v1::TransferStep::ABORT, id));
+  w.calls.EndHold(1);
+  w.now += milliseconds(2);
+  w.EndTurn();
+  w.now += milliseconds(5);
+  w.ApplyAll();
+  const v1::CallTiming& timing = w.answers.at(held).reply.timing();
+  EXPECT_EQ(timing.move_micros(), 30'000U);
+  EXPECT_EQ(timing.queue_micros(), 2'000U);
+  EXPECT_EQ(timing.commit_micros(), 5'000U);
+}
+
 TEST_F(HeldWrites, AWriteThatMetTheFreezeAtApplyIsHeldToo) {
   // Proposed before SENDING was applied, ordered behind it.
   CallWorld other;

@@ -44,6 +44,7 @@ std::uint32_t Functions::LaneOf(RoutingValue value) const {
 }
 
 void Functions::Call(CallTicket ticket, const v1::Call& call) {
+  ticket.timer.Enter(CallTimer::Stage::kFunction, context_.Now());
   Add({.ticket = std::move(ticket), .call = call});
 }
 
@@ -63,10 +64,14 @@ void Functions::Write(CallTicket&& ticket) {
   if (lane == lanes_.end() || lane->second.state == Lane::State::kWaiting) {
     return Enqueue(std::move(ticket));
   }
+  ticket.timer.Enter(CallTimer::Stage::kFunction, context_.Now());
   lane->second.writes.push_back(std::move(ticket));
 }
 
 void Functions::Enqueue(CallTicket&& ticket) {
+  if (ticket.timer.stage() != CallTimer::Stage::kQueue) {
+    ticket.timer.Enter(CallTimer::Stage::kQueue, context_.Now());
+  }
   in_flight_.resize(replica_.State().bucket_count());
   ++in_flight_[LaneOf(ticket.value)];
   owner_.Enqueue(std::move(ticket));

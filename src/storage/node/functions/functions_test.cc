@@ -66,6 +66,19 @@ TEST_F(FunctionsTest, SeesEarlierWritesAndIsNotOvertakenByLaterOnes) {
   EXPECT_EQ(Counter(), "20");
 }
 
+TEST_F(FunctionsTest, ItsTimeCountsForItselfAndForTheWritesBehindIt) {
+  const std::uint64_t add = w_.Send(Stored("add"));
+  const std::uint64_t put = w_.Send(SetCounter("20"));
+  w_.now += std::chrono::milliseconds(40);
+  w_.Settle();
+  w_.now += std::chrono::milliseconds(3);
+  w_.RunAll();
+  for (const std::uint64_t id : {add, put}) {
+    EXPECT_EQ(w_.answers.at(id).reply.timing().function_micros(), 40'000U);
+    EXPECT_EQ(w_.answers.at(id).reply.timing().commit_micros(), 3'000U);
+  }
+}
+
 TEST_F(FunctionsTest, AnErrorLeavesNothingForTheRestOfItsBatch) {
   w_.Send(Stored("add"));
   const std::uint64_t failed = w_.Send(Stored("fail"));

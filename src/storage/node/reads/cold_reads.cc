@@ -14,6 +14,7 @@ bool ColdReads::HasSlot() const {
 void ColdReads::Start(CallTicket ticket, std::unique_ptr<Job> job) {
   const std::uint64_t id = ++last_id_;
   ++running_;
+  ticket.timer.Enter(CallTimer::Stage::kDisk, context_.Now());
   unanswered_.emplace(id, std::move(ticket));
   const std::shared_ptr<Job> shared = std::move(job);
   context_.Readers().Run(
@@ -22,6 +23,7 @@ void ColdReads::Start(CallTicket ticket, std::unique_ptr<Job> job) {
 }
 
 void ColdReads::Wait(CallTicket ticket) {
+  ticket.timer.Enter(CallTimer::Stage::kDisk, context_.Now());
   if (waiting_.size() < kMaxWaiting) return waiting_.push_back(std::move(ticket));
   owner_.Finish(ticket, ResourceExhausted("too many reads are waiting for the disk. Back off"), {});
 }

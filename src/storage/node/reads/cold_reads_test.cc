@@ -63,6 +63,16 @@ TEST_F(ColdReadsTest, AMissGoesToThePoolAndAHitIsAnsweredAtOnce) {
   EXPECT_EQ(world_.stats.counters["cold_reads"], 1U);
 }
 
+TEST_F(ColdReadsTest, AMissReportsItsTimeAsDiskTime) {
+  const std::uint64_t running = Get("a");
+  FillSlots();
+  const std::uint64_t waiting = Get("b");
+  world_.now += std::chrono::milliseconds(40);
+  world_.Settle();
+  EXPECT_EQ(world_.answers.at(running).reply.timing().disk_micros(), 40'000U);
+  EXPECT_EQ(world_.answers.at(waiting).reply.timing().disk_micros(), 40'000U);
+}
+
 TEST_F(ColdReadsTest, AfterManyMissesGetsSkipTheCacheUntilItIsWarmAgain) {
   ASSERT_FALSE(GetOnLoop());
   Miss(100 * MissPredictor::kThreshold);

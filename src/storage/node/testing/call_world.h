@@ -25,6 +25,7 @@ namespace buckets = ::etalon::bucket::testing;
 struct Answer {
   Status status;
   std::string result;
+  v1::CallReply reply = {};  // It has only the timing.
 };
 
 // The store as calls see it. The state machine bypasses it.
@@ -163,7 +164,11 @@ class CallWorld : public ReplicaView, public CallHost {
   void OnRefsReleased() override { ++refs_released; }
   void Reply(const CallTicket& ticket, const Status& status, std::string result) override {
     if (ticket.sink) return (*ticket.sink)(status, std::move(result));
-    EXPECT_TRUE(answers.emplace(ticket.id, Answer{status, std::move(result)}).second)
+    Answer answer{status, std::move(result)};
+    std::string timing;
+    ticket.timer.AddTo(&timing, now);
+    EXPECT_TRUE(answer.reply.ParseFromString(timing));
+    EXPECT_TRUE(answers.emplace(ticket.id, std::move(answer)).second)
         << "a second answer to call " << ticket.id;
   }
   bool MayReply(const NodeName&) const override { return replies_fit; }
