@@ -8,7 +8,7 @@ etalon_library(
           node/alerts.cc node/blocked_calls.cc node/bucket_tracker.cc node/call_host.cc node/calls.cc node/counters.cc
           node/discovery.cc node/feeds.cc node/health.cc node/map_plan.cc node/maps.cc node/node.cc node/prober.cc
           node/reporter.cc node/requests.cc node/responder.cc node/routes.cc node/scheduler.cc node/syncs.cc
-          node/topology.cc node/topology_fetcher.cc node/windows.cc
+          node/slow_call_log.cc node/topology.cc node/topology_fetcher.cc node/windows.cc
           table/bucket_table.cc table/claims.cc table/describe.cc table/directory.cc
           table/ownership.cc table/unclaimed.cc
   HEADERS call/call.h call/choose.h call/map_call.h call/outbox.h call/target.h call/verdict.h
@@ -18,10 +18,10 @@ etalon_library(
           node/calls.h node/clients.h node/counters.h node/discovery.h node/feeds.h node/health.h node/host.h
           node/map_plan.h node/maps.h node/news.h node/node.h node/options.h node/outages.h node/prober.h
           node/reporter.h node/requests.h node/responder.h node/routes.h node/scheduler.h node/sender.h node/syncs.h
-          node/topology.h node/topology_fetcher.h node/troubles.h node/windows.h
+          node/slow_call_log.h node/topology.h node/topology_fetcher.h node/troubles.h node/windows.h
           table/bucket_table.h table/claims.h table/describe.h table/directory.h table/ownership.h
           table/unclaimed.h
-  DEPS common env placement proto wire
+  DEPS common env placement proto text wire
   LIBS absl::flat_hash_map
   TESTS call/call_test.cc call/choose_test.cc call/outbox_test.cc call/target_test.cc
         feed/feed_test.cc
@@ -29,6 +29,7 @@ etalon_library(
         node/health_test.cc node/map_failures_test.cc node/maps_test.cc node/node_test.cc node/reads_test.cc
         table/bucket_table_test.cc table/describe_test.cc table/directory_test.cc
         table/ownership_test.cc node/late_writes_test.cc node/waiting_calls_test.cc
+        node/slow_call_log_test.cc
         testing/cluster.cc testing/cluster.h testing/fake_storage.cc testing/fake_storage.h testing/maps.h
   TEST_DEPS sim_world)
 

@@ -2,6 +2,7 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <cstdint>
 #include <cstdio>
 #include <ctime>
 #include <functional>
@@ -40,6 +41,7 @@ struct Flags {
   rpc::Server::Options server{"127.0.0.1:0", "", {}};
   double grace_seconds = 20;
   int max_connection_age_seconds = 300;
+  std::int64_t slow_call_millis = node.slow_call / std::chrono::milliseconds(1);
 };
 
 int Refuse(const Status& status, int code) {
@@ -190,6 +192,11 @@ int main(int argc, char** argv) {
       ->envname("ETALON_MAX_CONNECTION_AGE_SECONDS")
       ->check(CLI::Range(0, 86'400))
       ->capture_default_str();
+  app.add_option("--slow-call-millis", flags.slow_call_millis,
+                 "Duration from which a call is logged as slow; 0 disables the log")
+      ->envname("ETALON_SLOW_CALL_MILLIS")
+      ->check(CLI::Range(0, 3'600'000))
+      ->capture_default_str();
   rpc::AddSecurityFlags(app, &flags.security, &flags.server.connections);
   try {
     app.parse(argc, argv);
@@ -208,6 +215,7 @@ int main(int argc, char** argv) {
         rpc::kExitUsage);
   }
   flags.node.version = ETALON_VERSION;
+  flags.node.slow_call = std::chrono::milliseconds(flags.slow_call_millis);
   if (!flags.node.collection && flags.node.topology)
     flags.node.collection = CollectionId(flags.node.topology->collection());
   flags.node.deployment = DeploymentOfProcess(flags.node.name);

@@ -39,6 +39,8 @@ class Sink {
   // itself, so they do not count against the sink's limits.
   virtual void SetParked(std::size_t /*calls*/, std::size_t /*bytes*/, std::string_view /*shard*/) {
   }
+  // The name of the authenticated caller, or empty if it has none.
+  virtual std::string User() const = 0;
 };
 
 // Threads: any. Held by shared_ptr by all streams and calls, so it outlives the node; after Close

@@ -37,6 +37,7 @@ class ServerStream : public FrameStream<ServerCall>,
   SendResult Push(std::string_view message) override;
   void BeginClose() override;
   void OnStall() override;
+  std::string User() const override { return caller().name; }
 
  protected:
   // Without the mutex: what came, as the NodeMessages that the node gets.

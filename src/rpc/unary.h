@@ -66,6 +66,7 @@ class UnaryCall final : public ServerCall,
   SendResult Push(std::string_view message) override;
   void BeginClose() override {}  // it is answered soon anyway
   void OnStall() override;
+  std::string User() const override { return caller().name; }
   void SetParked(std::size_t calls, std::size_t bytes, std::string_view shard) override;
 
  private:

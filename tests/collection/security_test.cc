@@ -4,6 +4,7 @@
 
 #include <csignal>
 #include <filesystem>
+#include <fstream>
 
 #include "security/testing/test_realm.h"
 #include "tests/collection/load.h"
@@ -91,6 +92,29 @@ TEST(Security, TrustsAnIntermediateCaWithoutItsRoot) {
     return collection.Ctl({"put", "accounts", "alice", "key", "value"}).code == 0 &&
            collection.Ctl({"status", "--verify"}).code == 0;
   });
+}
+
+TEST(Security, TheLogOfSlowCallsNamesTheUserAndNoData) {
+  Collection collection(
+      Settings{.replicas = 1,
+               .routers = 1,
+               .more = "  security: {}\n"
+                       "  users: [{name: shop, grants: [{space: accounts, allow: [Function]}]}]\n"
+                       "  functionsConfigMapRef: {name: functions}\n",
+               .environment = {"ETALON_SLOW_CALL_MILLIS=10"}});
+  const std::string modules = collection.dir() + "/../functions";
+  std::filesystem::create_directories(modules);
+  std::ofstream(modules + "/m.lua")
+      << "return {spin = etalon.strict.read_only(function() while true do end end)}";
+  ASSERT_NO_FATAL_FAILURE(collection.Start());
+  ASSERT_TRUE(AwaitSecureReason(collection, "Secured"));
+
+  const auto call = collection.Ctl({"--user", "shop", "call", "m.spin", "private", "\"private\""});
+  EXPECT_THAT(call.text, ::testing::HasSubstr("FUNCTION_LIMIT"));
+  const std::string log = collection.LogOf(collection.routers().at(0).name);
+  EXPECT_THAT(log, ::testing::ContainsRegex(R"("slow_call".*"function":"m.spin".*"user":"shop")"
+                                            R"(.*"function_millis":"[1-9][0-9]+")"));
+  EXPECT_EQ(Times(log, "private"), 0);
 }
 
 TEST(Security, AStorageMakesItsExistingDirectoryPrivate) {

@@ -74,6 +74,7 @@ class MapMachine {
   // Finishes with what there is; `why` is told of the buckets without a result.
   Output GiveUp(SteadyTime now, Status why);
   SteadyTime wake() const;
+  const v1::MapCallRequest& request() const { return request_; }
 
  private:
   struct Out {

@@ -168,7 +168,7 @@ void Calls::Admit(SteadyTime now, Caller caller, const v1::ClientCall& call, Rou
   pending.caller = std::move(caller);
   pending.function = function;
   pending.fields = FieldsOfAllTries(call, value);
-  pending.started = now;
+  pending.trace.started = now;
   pending.base_bucket = static_cast<std::uint32_t>(Divide(value.value(), bucket_count).remainder);
   Perform(now, it->first, pending, std::move(output));
 }
@@ -256,10 +256,11 @@ void Calls::StopWaiting(Number number, Pending& pending) {
   by_topology_.erase(number);
 }
 
-void Calls::EndTry(Pending& pending) {
+void Calls::EndTry(SteadyTime now, Pending& pending) {
   if (pending.queued_bytes == 0) return;
   outbox_.Release(pending.machine.peer(), KindOf(pending.machine), pending.queued_bytes);
   pending.queued_bytes = 0;
+  pending.trace.OnAttemptEnded(now - pending.sent);
   ReadPacer& pacer = pending.client->second.pacer;
   if (pending.paced) pacer.EndAttempt(pending.flow);
   if (!outbox_.empty() || pacer.held() != 0) host_.ScheduleFlush();  // others waited for the answer
@@ -269,7 +270,9 @@ void Calls::Finish(SteadyTime now, Table::iterator it, const Status& status, std
   auto& [number, pending] = *it;
   alarms_.Clear(number);
   counters_.Finished(pending.machine.traits().mode, pending.function, status.code(),
-                     now - pending.started);
+                     now - pending.trace.started);
+  slow_.OnCallFinished(now, pending.trace, pending.machine, pending.fields,
+                       pending.client->second.user, status.code());
   if (pending.blocked.parked) windows_.Unpark(pending.client, pending.caller.bytes);
   windows_.Remove(pending.client, pending.caller.bytes);
   host_.Answer(pending.caller, status, std::move(result));
@@ -295,8 +298,9 @@ void Calls::OnReply(SteadyTime now, const NodeName& from, v1::CallReply* reply) 
       pending.machine.peer() != from) {
     return;
   }
-  EndTry(pending);
+  EndTry(now, pending);
   const Status status = StatusOfReply(*reply, pending.function, from);
+  pending.trace.OnReply(*reply, status);
   backlogs_.OnReply(now, from, pending.sent);
   if (pending.extended && pending.machine.traits().read &&
       status.reason() == Reason::kDeadlinePassed) {
@@ -370,7 +374,7 @@ void Calls::OnPeerLost(SteadyTime now, const NodeName& peer, Loss why) {
   }
   for (Number number : lost) {
     Pending& pending = calls_.at(number);
-    EndTry(pending);
+    EndTry(now, pending);
     counters_.Retried(Reason::kUnreachableReplicaset);
     Perform(now, number, pending,
             unsent.contains(pending.wire_id)
@@ -379,17 +383,17 @@ void Calls::OnPeerLost(SteadyTime now, const NodeName& peer, Loss why) {
   }
 }
 
-void Calls::Interrupt(Number number, Pending& pending) {
+void Calls::Interrupt(SteadyTime now, Number number, Pending& pending) {
   if (pending.queued_bytes == 0) return StopWaiting(number, pending);
   if (!outbox_.empty()) withdrawn_.insert(pending.wire_id);
-  EndTry(pending);
+  EndTry(now, pending);
 }
 
 void Calls::DropWrites(SteadyTime now, const Status& why) {
   for (auto it = calls_.begin(); it != calls_.end();) {
     auto& [number, pending] = *it++;
     if (pending.machine.traits().read) continue;
-    Interrupt(number, pending);
+    Interrupt(now, number, pending);
     Finish(now, calls_.find(number), why, {});
   }
 }
@@ -412,7 +416,7 @@ void Calls::OnAlarm(SteadyTime now, Number number) {
     // One that does not lead any more may owe no answer.
     if (!machine.deposed()) host_.NoteSilence(machine.peer());
   }
-  Interrupt(number, pending);
+  Interrupt(now, number, pending);
   Perform(now, number, pending, machine.OnWake(now, host_, host_.random()));
 }
 
@@ -433,7 +437,7 @@ void Calls::Flush(SteadyTime now, std::uint64_t topology_version,
       if (it == calls_.end() || it->second.wire_id != wire_id || it->second.queued_bytes == 0) {
         continue;
       }
-      EndTry(it->second);
+      EndTry(now, it->second);
       counters_.Retried(why.reason());
       Perform(now, number, it->second,
               it->second.machine.OnNotSent(now, why, host_, host_.random()));
@@ -477,7 +481,7 @@ void Calls::ReleaseHeld(SteadyTime now) {
 void Calls::Sweep(SteadyTime now) {
   std::vector<Number> blocked;
   for (const auto& [number, pending] : calls_) {
-    if (now - pending.started < Outages::kBlockedAfter) break;
+    if (now - pending.trace.started < Outages::kBlockedAfter) break;
     if (IsBlocked(now, pending)) blocked.push_back(number);
   }
   // The newest calls are returned first, because a slow shard is working on the oldest.
@@ -485,7 +489,7 @@ void Calls::Sweep(SteadyTime now) {
   for (const Number number : blocked) {
     Pending& pending = calls_.at(number);
     if (KeepBlocked(now, pending)) continue;
-    Interrupt(number, pending);
+    Interrupt(now, number, pending);
     ReturnEarly(now, number, pending);
   }
   windows_.Sweep();

@@ -20,6 +20,7 @@
 #include "router/node/counters.h"
 #include "router/node/host.h"
 #include "router/node/outages.h"
+#include "router/node/slow_call_log.h"
 #include "router/node/windows.h"
 
 namespace etalon::router {
@@ -35,10 +36,11 @@ struct CallsOptions {
 
 class Calls {
  public:
-  Calls(CallsOptions options, Host& host, Clients& clients, Counters& counters)
+  Calls(CallsOptions options, Host& host, Clients& clients, Counters& counters, SlowCallLog& slow)
       : options_(options),
         host_(host),
         counters_(counters),
+        slow_(slow),
         outbox_(options.outbox),
         windows_(options.client_bytes, options.total_bytes, options.parking, clients),
         blocked_(outages_, windows_, clients) {}
@@ -83,7 +85,7 @@ class Calls {
     Caller caller;
     Function function = Function::kOther;
     std::string fields;  // of the v1::Call, serialized: those that all tries have in common
-    SteadyTime started;
+    CallTrace trace;
     std::uint32_t base_bucket = 0;   // level 0
     std::uint64_t queued_bytes = 0;  // of the try that is out; 0: none is
     std::uint64_t wire_id = 0;       // of the try that is out or was the last
@@ -105,12 +107,12 @@ class Calls {
   void Wait(SteadyTime now, Number number, Pending& pending, const CallMachine::Wait& wait);
   void Finish(SteadyTime now, Table::iterator it, const Status& status, std::string&& result);
   void StopWaiting(Number number, Pending& pending);
-  void EndTry(Pending& pending);
+  void EndTry(SteadyTime now, Pending& pending);
   void Wake(SteadyTime now, const std::vector<Number>& numbers);
   void Refuse(const Caller& caller, const v1::ClientCall& call, const Status& why);
   void OnAlarm(SteadyTime now, Number number);
   // Ends the try or the wait of a call. A try that has not left will not.
-  void Interrupt(Number number, Pending& pending);
+  void Interrupt(SteadyTime now, Number number, Pending& pending);
 
   // False if the call was held back or returned instead.
   bool MaySend(SteadyTime now, Number number, Pending& pending);
@@ -125,6 +127,7 @@ class Calls {
   const CallsOptions options_;
   Host& host_;
   Counters& counters_;
+  SlowCallLog& slow_;
   Outbox outbox_;
   std::set<std::uint64_t> withdrawn_;  // Wire IDs that the next Flush removes from the outbox.
   Windows windows_;

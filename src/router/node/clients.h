@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "env/transport.h"
@@ -16,6 +17,8 @@ class Clients {
  public:
   virtual ~Clients() = default;
 
+  // The name of the authenticated caller. Empty if it has none, or has ended.
+  virtual std::string User(const NodeName& /*client*/) { return {}; }
   // Whether the client's protocol lets the router return a repeatable call early.
   virtual bool Retries(const NodeName& /*client*/) { return false; }
   // The size of the responses that a stream has not taken yet. Null if it has ended.

@@ -60,11 +60,12 @@ Status Maps::Admit(SteadyTime now, const NodeName& client, std::uint64_t request
   const bool writes = call.write();
   const IdLifetime id =
       writes && call.request().client() != 0 ? IdLifetime::From(now, call.request()) : IdLifetime();
+  const MapTrace trace{.started = now, .buckets = buckets.size()};
   auto& running = maps_[number];
   running = std::make_unique<Running>(Running{
       client, request, deadline, bytes,
       MapMachine(std::move(call), std::move(buckets), level, bucket_count, deadline, options_.map),
-      writes, id});
+      writes, id, clients_.User(client), trace});
   bytes_ += bytes;
   Perform(now, number, running->machine.Start(now, table_level, host_, host_.random()),
           table_level);
@@ -102,24 +103,29 @@ void Maps::Perform(SteadyTime now, Number number, MapMachine::Output output, std
           static_cast<std::uint32_t>(std::clamp<std::int64_t>(left.count(), 1, 0xffffffff)));
       const SendResult sent = host_.SendMapRun(run.to, run.message);
       if (sent == SendResult::kQueued) {
-        out_.emplace(id, Out{number, run.ticket, run.to, run.shard, run.until});
+        out_.emplace(id, Out{number, run.ticket, run.to, run.shard, now, run.until});
         continue;
       }
       if (sent == SendResult::kUnknown) host_.NoteUnreachable(run.to);
       outputs.push_back(running.machine.OnNotSent(now, run.ticket, level, host_, host_.random()));
     }
-    if (next.finished) return Finish(number, std::move(*next.finished));
+    if (next.finished) return Finish(now, number, std::move(*next.finished));
   }
   alarms_.Set(number, running.machine.wake());
 }
 
-void Maps::Finish(Number number, v1::MapCallResponse result) {
-  const Running& running = *maps_.at(number);
+void Maps::Finish(SteadyTime now, Number number, v1::MapCallResponse result) {
+  Running& running = *maps_.at(number);
   // TOO_LARGE says by itself that buckets have run.
   if (running.writes && running.in_doubt && result.missing() != 0 &&
       result.status().reason() != v1::REASON_TOO_LARGE) {
     *result.mutable_status() = ToProto(AfterLostTry(FromProto(result.status())));
   }
+  for (const auto& [id, out] : out_) {
+    if (out.number == number) running.trace.OnRunEnded(out.shard, now - out.sent);
+  }
+  slow_.OnMapFinished(now, running.trace, running.machine.request(), running.user,
+                      FromProto(result.status()).code());
   v1::ClientResponse response;
   response.set_id(running.request);
   *response.mutable_map_call() = std::move(result);
@@ -131,7 +137,7 @@ void Maps::Finish(Number number, v1::MapCallResponse result) {
 }
 
 void Maps::Abort(SteadyTime now, Number number, const Status& why) {
-  Finish(number, maps_.at(number)->machine.GiveUp(now, why).finished.value());
+  Finish(now, number, maps_.at(number)->machine.GiveUp(now, why).finished.value());
 }
 
 void Maps::DropWrites(SteadyTime now, const Status& why) {
@@ -182,6 +188,7 @@ void Maps::OnReply(SteadyTime now, const NodeName& from, const v1::MapRunReply& 
   const Out out = it->second;
   out_.erase(it);
   Running& running = *maps_.at(out.number);
+  running.trace.OnRunEnded(out.shard, now - out.sent);
   MapMachine& machine = running.machine;
   const std::uint64_t bytes = SizeOf(reply.results());
   if (LeavesDoubt(reply)) running.in_doubt = true;
@@ -228,6 +235,7 @@ void Maps::OnPeerLost(SteadyTime now, const NodeName& peer, Loss why, std::uint8
     const Out out = it->second;
     out_.erase(it);
     maps_.at(out.number)->in_doubt = true;
+    maps_.at(out.number)->trace.OnRunEnded(out.shard, now - out.sent);
     MapMachine& machine = maps_.at(out.number)->machine;
     Perform(now, out.number,
             machine.OnLost(now, out.ticket, why, table_level, host_, host_.random()), table_level);

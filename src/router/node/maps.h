@@ -10,7 +10,9 @@
 #include "etalon/v1/router.pb.h"
 #include "router/call/map_call.h"
 #include "router/node/alarms.h"
+#include "router/node/clients.h"
 #include "router/node/host.h"
+#include "router/node/slow_call_log.h"
 
 namespace etalon::router {
 
@@ -23,7 +25,8 @@ struct MapsOptions {
 
 class Maps {
  public:
-  Maps(MapsOptions options, Host& host) : options_(options), host_(host) {}
+  Maps(MapsOptions options, Host& host, Clients& clients, SlowCallLog& slow)
+      : options_(options), host_(host), clients_(clients), slow_(slow) {}
 
   // `buckets` are sorted, different, of `level`, and within the table. RESOURCE_EXHAUSTED over the
   // bound of running ones or of their bytes.
@@ -52,6 +55,8 @@ class Maps {
     MapMachine machine;
     bool writes = false;
     IdLifetime id = {};
+    std::string user = {};
+    MapTrace trace = {};
     bool in_doubt = false;  // A run may have been executed without its results arriving.
     std::map<ShardUid, SteadyTime> waiting_since = {};  // For the next result of each shard.
   };
@@ -60,18 +65,21 @@ class Maps {
     std::uint64_t ticket;
     NodeName to;
     ShardUid shard;
+    SteadyTime sent;
     SteadyTime until;
   };
 
   bool TakeHints(const Out& out, const v1::MapRunReply& reply);
   void Perform(SteadyTime now, Number number, MapMachine::Output output, std::uint8_t level);
-  void Finish(Number number, v1::MapCallResponse result);
+  void Finish(SteadyTime now, Number number, v1::MapCallResponse result);
   void Abort(SteadyTime now, Number number, const Status& why);
   // If most calls wait for shards that have served none for seconds, ends the newest of them.
   bool EvictBlocked(SteadyTime now);
 
   const MapsOptions options_;
   Host& host_;
+  Clients& clients_;
+  SlowCallLog& slow_;
   Number last_ = 0;
   std::uint64_t last_run_ = 0;
   std::map<Number, std::unique_ptr<Running>> maps_;

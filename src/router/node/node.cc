@@ -28,8 +28,9 @@ Node::Node(Env env, Options options)
       discovery_(env_, options_, topology_, sender_, news_),
       responder_(env_.log, sender_, scheduler_),
       host_(env_, discovery_, sender_, responder_, scheduler_, rejections_),
-      calls_(options_.calls, host_, *options_.clients, counters_),
-      maps_(options_.maps, host_),
+      slow_calls_(options_.slow_call, env_.log, topology_, discovery_.buckets()),
+      calls_(options_.calls, host_, *options_.clients, counters_, slow_calls_),
+      maps_(options_.maps, host_, *options_.clients, slow_calls_),
       reporter_(options_, discovery_, counters_, rejections_),
       requests_(env_, options_.calls.default_timeout, discovery_, host_, calls_, maps_, reporter_,
                 responder_) {

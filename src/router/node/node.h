@@ -31,6 +31,7 @@
 #include "router/node/responder.h"
 #include "router/node/scheduler.h"
 #include "router/node/sender.h"
+#include "router/node/slow_call_log.h"
 #include "router/node/topology.h"
 
 namespace etalon::router {
@@ -90,6 +91,7 @@ class Node final {
   Discovery discovery_;
   Responder responder_;
   CallHost host_;
+  SlowCallLog slow_calls_;
   Calls calls_;
   Maps maps_;
   Reporter reporter_;

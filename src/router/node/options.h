@@ -35,6 +35,7 @@ struct Options {
   Duration ready_bound = std::chrono::seconds(5);  // for dials and lists, from the first response
   Duration doubled_after = std::chrono::seconds(5);
   Duration stuck_after = std::chrono::seconds(5);
+  Duration slow_call = std::chrono::milliseconds(500);  // The threshold of SlowCallLog.
 };
 
 }  // namespace etalon::router

@@ -29,7 +29,7 @@ std::pair<Windows::Client, std::string_view> Windows::Add(const NodeName& name,
     const auto unread = [this, name] {
       return clients_.UnreadBytes(name).value_or(ReadPacer::kBudgetBytes);
     };
-    client = accounts_.emplace(name, Account{ReadPacer(unread)}).first;
+    client = accounts_.emplace(name, Account{ReadPacer(unread), clients_.User(name)}).first;
   }
   const std::uint64_t cost = WindowCost(bytes);
   client->second.cost += cost;

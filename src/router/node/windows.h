@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <string>
 #include <string_view>
 #include <utility>
 
@@ -28,6 +29,7 @@ class Windows {
  public:
   struct Account {
     ReadPacer pacer;
+    std::string user;        // It is kept here because a call can outlast its client.
     std::uint64_t cost = 0;  // Of the calls that are not parked.
     std::size_t parked_calls = 0;
     std::uint64_t parked_bytes = 0;

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <utility>
 
@@ -20,6 +21,10 @@ class EndpointClients final : public Clients {
   explicit EndpointClients(std::shared_ptr<rpc::Endpoint> endpoint)
       : endpoint_(std::move(endpoint)) {}
 
+  std::string User(const NodeName& client) override {
+    const auto sink = endpoint_->Find(client);
+    return sink ? sink->User() : std::string();
+  }
   bool Retries(const NodeName& client) override {
     const auto stream = FindStream(client);
     return stream && stream->Retries();

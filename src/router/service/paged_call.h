@@ -52,6 +52,7 @@ class PagedCall final : public rpc::ServerCall,
   SendResult Push(std::string_view message) override;
   void BeginClose() override;
   void OnStall() override;
+  std::string User() const override { return caller().name; }
   void SetParked(std::size_t calls, std::size_t bytes, std::string_view shard) override;
 
  private:

@@ -71,7 +71,9 @@ void Cluster::StartRouter() {
   if (!router_options.topology) router_options.topology = topology;
   const Env env = started_ ? world.Restart("router") : world.AddNode("router");
   started_ = true;
-  router = std::make_unique<Node>(env, std::move(router_options));
+  Logger& log = options.router_log != nullptr ? *options.router_log : env.log;
+  router = std::make_unique<Node>(Env{env.clock, env.core, env.net, env.disk, env.random, log},
+                                  std::move(router_options));
   world.SetReceiver("router", [this](const NodeName& from, Lane lane, std::string bytes) {
     router->OnMessage(from, lane, std::move(bytes));
   });

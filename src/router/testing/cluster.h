@@ -22,6 +22,7 @@ struct ClusterOptions {
   bool quiet = true;  // messages in order, none slow
   std::string router_zone = "z0";
   Options router = {};
+  Logger* router_log = nullptr;  // Replaces the logger of the world.
 };
 
 inline constexpr ShardUid kS0{10}, kS1{11};

@@ -157,6 +157,7 @@ void FakeReplica::Subscribe(const NodeName& from, const v1::FeedSubscribe& reque
 v1::CallReply FakeReplica::Answer(const v1::Call& call) {
   v1::CallReply reply;
   reply.set_id(call.id());
+  if (timing) *reply.mutable_timing() = *timing;
   const auto refuse_with = [&reply](const Status& status) {
     *reply.mutable_status() = ToProto(status);
     return reply;

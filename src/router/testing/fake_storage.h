@@ -89,6 +89,7 @@ class FakeReplica {
   std::function<std::optional<Status>(const v1::Call&)> refuse;  // before anything else
   std::function<std::optional<v1::MapRunReply>(const v1::MapRun&)> map_run;
   std::optional<v1::Topology> topology;
+  std::optional<v1::CallTiming> timing;  // Of every reply.
 
   void Release();                          // sends the replies that were held
   void ReleaseOne();                       // sends their first frame
