@@ -29,7 +29,7 @@ etalon_library(
         node/health_test.cc node/map_failures_test.cc node/maps_test.cc node/node_test.cc node/reads_test.cc
         table/bucket_table_test.cc table/describe_test.cc table/directory_test.cc
         table/ownership_test.cc node/late_writes_test.cc node/waiting_calls_test.cc
-        node/slow_call_log_test.cc
+        node/idle_shards_test.cc node/slow_call_log_test.cc
         testing/cluster.cc testing/cluster.h testing/fake_storage.cc testing/fake_storage.h testing/maps.h
   TEST_DEPS sim_world)
 

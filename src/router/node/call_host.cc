@@ -116,6 +116,7 @@ std::string CallHost::ShardName(ShardUid shard) const {
 void CallHost::ScheduleFlush() { scheduler_.ScheduleFlush(); }
 
 SendResult CallHost::SendMapRun(const NodeName& replica, const v1::MapRun& run) {
+  discovery_.prober().OnActivity(now(), replica);
   v1::NodeMessage message;
   *message.mutable_map_run() = run;
   message.mutable_map_run()->set_topology_version(discovery_.topology().version().value());

@@ -12,6 +12,12 @@ constexpr Duration kSeekGap = std::chrono::milliseconds(50);
 // It was reached, and may serve.
 bool IsUsable(Fitness fitness) { return fitness != Fitness::kDown && fitness != Fitness::kUntried; }
 
+// Idle replicas are all checked at multiples of the period, so that they share one wake-up.
+SteadyTime NextSharedCheck(SteadyTime now, Duration period) {
+  const SteadyTime earliest = now + period / 2;
+  return earliest - earliest.time_since_epoch() % period + period;
+}
+
 }  // namespace
 
 Fitness ReplicaState::fitness() const {
@@ -31,7 +37,8 @@ Health::Output Health::SetDirectory(SteadyTime now, std::shared_ptr<const Direct
   shards_.clear();
   for (const auto& [uid, shard] : directory_->shards()) {
     ShardState& state = shards_[uid];
-    if (const auto it = shards.find(uid); it != shards.end()) state.leader = it->second.leader;
+    state.active_until = now + options_.idle_after;
+    if (const auto it = shards.find(uid); it != shards.end()) state = it->second;
     bool leader_stays = false;
     for (const Replica& replica : shard.replicas) {
       leader_stays = leader_stays || replica.name == state.leader.name;
@@ -63,8 +70,26 @@ void Health::Ping(SteadyTime now, const NodeName& name, ReplicaState& state, Ran
   Ask(name, state, out);
   state.awaited = state.sent;
   const Duration jitter = options_.ping_period / 5;
-  state.next_ping =
-      now + random.Between(options_.ping_period - jitter, options_.ping_period + jitter);
+  const Duration period =
+      random.Between(options_.ping_period - jitter, options_.ping_period + jitter);
+  state.next_ping = now + period;
+  state.next_idle_ping = now + options_.idle_periods * period;
+}
+
+void Health::Check(SteadyTime now, const NodeName& name, ReplicaState& state, Random& random,
+                   Output& out) {
+  const ShardState& shard = shards_[directory_->ShardOf(name)->uid];
+  const bool proven = now < shard.proven_until;
+  const bool delivered = std::exchange(state.delivered, false);
+  // The feed stands in for the pings that the leader has skipped.
+  const bool missed =
+      state.skipped ? !proven && name == shard.leader.name : state.answered < state.awaited;
+  if (missed && !delivered) Miss(name, state, 1, out);
+  const bool idle = proven && now >= shard.active_until && state.answered >= state.awaited &&
+                    state.fitness() == Fitness::kHealthy;
+  state.skipped = idle && now < state.next_idle_ping;
+  if (!state.skipped) Ping(now, name, state, random, out);
+  if (idle) state.next_ping = NextSharedCheck(now, options_.ping_period);
 }
 
 void Health::Miss(const NodeName& name, ReplicaState& state, unsigned count, Output& out) {
@@ -80,10 +105,7 @@ Health::Output Health::OnWake(SteadyTime now, Random& random) {
   Output out;
   if (now < wake_) return out;
   for (auto& [name, state] : replicas_) {
-    if (now < state.next_ping) continue;
-    const bool delivered = std::exchange(state.delivered, false);
-    if (state.answered < state.awaited && !delivered) Miss(name, state, 1, out);
-    Ping(now, name, state, random, out);
+    if (now >= state.next_ping) Check(now, name, state, random, out);
   }
   Reschedule();
   return out;
@@ -171,10 +193,20 @@ Health::Output Health::OnNotLeader(SteadyTime, const NodeName& replica, const No
   return out;
 }
 
-Health::Output Health::OnProof(const NodeName& leader, Term term) {
+Health::Output Health::OnProof(SteadyTime now, const NodeName& leader, Term term) {
   Output out;
-  if (const Shard* shard = directory_->ShardOf(leader)) Learn(shard->uid, leader, term, out);
+  const Shard* shard = directory_->ShardOf(leader);
+  if (shard == nullptr) return out;
+  Learn(shard->uid, leader, term, out);
+  ShardState& state = shards_[shard->uid];
+  if (state.leader.name == leader) state.proven_until = now + options_.feed_silence;
   return out;
+}
+
+void Health::OnActivity(SteadyTime now, const NodeName& replica) {
+  if (const Shard* shard = directory_->ShardOf(replica)) {
+    shards_[shard->uid].active_until = now + options_.idle_after;
+  }
 }
 
 Health::Output Health::Seek(SteadyTime now, ShardUid shard) {
@@ -183,6 +215,7 @@ Health::Output Health::Seek(SteadyTime now, ShardUid shard) {
   if (it == shards_.end()) return out;
   if (it->second.sought != SteadyTime::min() && now < it->second.sought + kSeekGap) return out;
   it->second.sought = now;
+  it->second.active_until = now + options_.idle_after;
   for (const Candidate& c : it->second.candidates) {
     Ask(c.name, replicas_[c.name], out);
   }

@@ -5,6 +5,9 @@
 // one that is gone. One answer brings it back. Leaders are learnt from the answers and from hints
 // of refused calls; of two words the one with the higher term counts.
 //
+// A shard is idle while it gets no calls and its leader's feed keeps arriving. Its healthy replicas
+// are then pinged less often, because the silence of the feed shows a failed leader just as soon.
+//
 // A pure machine: says what to send and what changed.
 #pragma once
 
@@ -25,6 +28,9 @@ struct HealthOptions {
   Duration ping_period = std::chrono::milliseconds(250);  // jittered by a fifth
   unsigned misses = 3;
   Duration max_lag = std::chrono::seconds(30);
+  Duration idle_after = std::chrono::seconds(10);  // Without calls.
+  int idle_periods = 8;                            // Between two pings of an idle shard's replica.
+  Duration feed_silence = std::chrono::milliseconds(500);  // Longer than the feed's heartbeat.
 };
 
 struct ReplicaState {
@@ -39,6 +45,8 @@ struct ReplicaState {
   std::uint64_t awaited = 0;   // ID of the last regular one: unanswered until the next it is a miss
   std::uint64_t answered = 0;  // ID of the last ping that was answered
   SteadyTime next_ping;
+  SteadyTime next_idle_ping;  // Until then, an idle shard's replica skips its pings.
+  bool skipped = false;       // The last ping was skipped.
   Duration lag{};
   LogIndex applied;
   std::uint64_t topology_version = 0;
@@ -75,7 +83,9 @@ class Health {
   Output OnNotLeader(SteadyTime now, const NodeName& replica, const NodeName& hint,
                      std::optional<Term> term);
   // Only a leader with a lease speaks so.
-  Output OnProof(const NodeName& leader, Term term);
+  Output OnProof(SteadyTime now, const NodeName& leader, Term term);
+  // Calls were sent to the replica, or its connection has ended. Its shard is not idle.
+  void OnActivity(SteadyTime now, const NodeName& replica);
   // A leader of the shard is wanted: all its replicas are pinged, at most once in a short while.
   Output Seek(SteadyTime now, ShardUid shard);
 
@@ -97,10 +107,14 @@ class Health {
     Leader leader;
     std::vector<Candidate> candidates;
     SteadyTime sought = SteadyTime::min();
+    SteadyTime active_until = SteadyTime::min();
+    SteadyTime proven_until = SteadyTime::min();  // By the leader's feed.
   };
 
   void Ask(const NodeName& name, ReplicaState& state, Output& out);
   void Ping(SteadyTime now, const NodeName& name, ReplicaState& state, Random& random, Output& out);
+  void Check(SteadyTime now, const NodeName& name, ReplicaState& state, Random& random,
+             Output& out);
   void Miss(const NodeName& name, ReplicaState& state, unsigned count, Output& out);
   void Learn(ShardUid shard, const NodeName& leader, Term term, Output& out);
   void Refresh(ShardUid shard);

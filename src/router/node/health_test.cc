@@ -179,7 +179,7 @@ TEST_F(HealthTest, TheHigherTermNamesTheLeader) {
   EXPECT_EQ(health.LeaderOf(kPinged).name, "r2") << "not of this shard";
   Take(health.OnNotLeader(now, "r2", "", std::nullopt));
   EXPECT_EQ(health.LeaderOf(kPinged).name, "") << "it should know";
-  Take(health.OnProof("r3", Term(8)));
+  Take(health.OnProof(now, "r3", Term(8)));
   EXPECT_EQ(health.LeaderOf(kPinged).name, "r3");
   EXPECT_TRUE(health.Candidates(kPinged)[2].leader);
 }

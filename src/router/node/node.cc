@@ -68,6 +68,7 @@ void Node::OnMessage(const NodeName& from, Lane, std::string_view bytes) {
 void Node::OnDisconnect(const NodeName& peer) {
   if (!topology_.directory()) return;
   LosePeer(peer, Loss::kDisconnected);
+  discovery_.prober().OnActivity(now(), peer);
   if (const Shard* shard = topology_.directory()->ShardOf(peer)) {
     discovery_.feeds().OnDisconnect(shard->uid, peer);
   }
@@ -187,7 +188,9 @@ void Node::OnTimer() {
 }
 
 void Node::Flush() {
-  calls_.Flush(now(), topology_version().value(), [this](const NodeName& peer, std::string frame) {
+  const SteadyTime time = now();
+  calls_.Flush(time, topology_version().value(), [&](const NodeName& peer, std::string frame) {
+    discovery_.prober().OnActivity(time, peer);
     v1::NodeMessage message;
     message.set_call_frame(std::move(frame));
     return sender_.Send(peer, std::move(message));

@@ -26,7 +26,10 @@ class Prober {
     TakeHealth(health_.OnPong(now(), from, pong));
   }
   void OnReplies(const NodeName& from) { health_.OnReplies(from); }
-  void OnProof(const NodeName& leader, Term term) { TakeHealth(health_.OnProof(leader, term)); }
+  void OnProof(const NodeName& leader, Term term) {
+    TakeHealth(health_.OnProof(now(), leader, term));
+  }
+  void OnActivity(SteadyTime time, const NodeName& replica) { health_.OnActivity(time, replica); }
   void OnNotLeader(const NodeName& replica, const Hint& hint) {
     TakeHealth(health_.OnNotLeader(now(), replica, hint.leader, hint.term));
   }

@@ -10,7 +10,7 @@ namespace etalon::router::testing {
 
 namespace {
 
-constexpr Duration kHeartbeat = std::chrono::milliseconds(200);
+constexpr Duration kHeartbeat = std::chrono::milliseconds(400);
 
 v1::FeedBucket Describe(const FakeShard& shard, std::uint32_t bucket) {
   v1::FeedBucket out;
@@ -260,6 +260,7 @@ void FakeReplica::OnMessage(const NodeName& from, const std::string& bytes) {
   v1::NodeMessage out;
   if (message.has_subscribe()) return Subscribe(from, message.subscribe());
   if (message.has_ping()) {
+    ++pings_;
     v1::Pong& pong = *out.mutable_pong();
     pong.set_id(message.ping().id());
     pong.set_replica(name_);

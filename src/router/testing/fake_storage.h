@@ -74,6 +74,7 @@ class FakeReplica {
   bool leads() const { return shard_.leader == name_; }
   const std::vector<Seen>& calls() const { return calls_; }
   std::size_t subscriptions() const { return subscriptions_; }
+  std::size_t pings() const { return pings_; }
   std::size_t fetches() const { return fetches_; }
   const std::vector<v1::Suspicion>& suspicions() const { return suspicions_; }
   void ForgetCalls() { calls_.clear(); }
@@ -119,6 +120,7 @@ class FakeReplica {
   std::size_t frames_ = 0;
   std::size_t subscriptions_ = 0;
   std::size_t fetches_ = 0;
+  std::size_t pings_ = 0;
   std::vector<v1::Suspicion> suspicions_;
 };
 

@@ -53,7 +53,8 @@ class FeedPublisher {
   };
   static View ViewOf(const bucket::StateMachine& state, Term term);
 
-  static constexpr Duration kHeartbeat = std::chrono::milliseconds(200);
+  static constexpr Duration kHeartbeat =
+      std::chrono::milliseconds(400);  // See router::HealthOptions.
   static constexpr std::size_t kMaxSubscribers = 1024;
   static constexpr std::size_t kPartBytes = 256u << 10;
   static constexpr Duration kPartGap = std::chrono::milliseconds(20);
