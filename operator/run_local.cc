@@ -27,9 +27,10 @@ namespace {
 
 constexpr std::size_t kLocalAdminThreads = 16;
 constexpr Duration kLookAtManifest = std::chrono::milliseconds(50);    // one system call
-constexpr Duration kLookAtProcesses = std::chrono::milliseconds(200);  // a file for each
+constexpr Duration kLookAtProcesses = std::chrono::milliseconds(200);  // a system call for each
 // No API server has to be spared here, and a new shard takes half a dozen rounds.
-constexpr NodeOptions kNodeOptions{.after_action = std::chrono::milliseconds(20)};
+constexpr NodeOptions kNodeOptions{.after_action = std::chrono::milliseconds(20),
+                                   .at_rest_per_storage = std::chrono::milliseconds(100)};
 
 KeeperOptions LocalKeeperOptions() {
   return {.while_waiting = std::chrono::milliseconds(200),

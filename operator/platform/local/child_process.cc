@@ -119,6 +119,12 @@ bool IsAlive(const ProcessId& process) {
   return stat->state != 'Z' || stat->threads > 1;
 }
 
+bool IsRunningChild(const ProcessId& process) {
+  siginfo_t info = {};
+  return ::waitid(P_PID, static_cast<id_t>(process.pid), &info, WEXITED | WNOHANG | WNOWAIT) == 0 &&
+         info.si_pid == 0;
+}
+
 void SendSignal(const ProcessId& process, int signal) {
   if (IsAlive(process)) ::kill(process.pid, signal);
 }

@@ -34,6 +34,10 @@ Result<ProcessId> Spawn(const SpawnOptions& options);
 // Whether exactly that process runs; one that has ended and was not reaped does not.
 bool IsAlive(const ProcessId& process);
 
+// Whether a child of this process has that process ID and has not ended. It is much cheaper than
+// IsAlive, but does not compare the start time.
+bool IsRunningChild(const ProcessId& process);
+
 // Does nothing when that process is gone.
 void SendSignal(const ProcessId& process, int signal);
 

@@ -159,7 +159,7 @@ bool LocalPlatform::HasNews() const {
   const auto& all = records_.processes();
   return std::any_of(all.begin(), all.end(), [](const auto& known) {
     const ProcessId& process = known.second.process;
-    return process && !IsAlive(process);
+    return process && !IsRunningChild(process) && !IsAlive(process);
   });
 }
 
