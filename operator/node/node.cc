@@ -314,7 +314,9 @@ void Node::EndRound() {
   // What an action leads to is mostly there soon, and else after a while.
   pause_ = acted || again_ ? options_.after_action : std::min(2 * pause_, options_.while_waiting);
   // Collections that began together do not go on so: a change would wait for all of them.
-  const Duration at_rest = random_.Between(options_.at_rest * 3 / 4, options_.at_rest);
+  const Duration longest =
+      options_.RestInterval(seen_.storages.known() ? seen_.storages.value().size() : 0);
+  const Duration at_rest = random_.Between(longest * 3 / 4, longest);
   rests_ = rest && !acted && !again_;
   SetPolling(!rests_);
   next = std::min(next, now + (rests_ ? at_rest : PollInterval()));

@@ -458,6 +458,30 @@ TEST(Node, PollsLessOftenWhileManyOtherCollectionsWait) {
   EXPECT_EQ(counters.polling, 999);
 }
 
+TEST(Node, AnIdleCollectionIsPolledLessOftenTheMoreStoragesItHas) {
+  FakeCluster cluster(120, 1);
+  ManualExecutor executor;
+  FakePorts ports(cluster, executor);
+  NullLogger log;
+  Report report;
+  int rounds = 0;
+  Node node(executor, executor, Random(1), log, ports, ports,
+            {.at_rest_per_storage = std::chrono::milliseconds(100)}, [&](const Report& r) {
+              report = r;
+              ++rounds;
+            });
+  const auto idle_rounds_per_minute = [&](std::uint32_t shards) {
+    node.SetSpec(Spec(shards));
+    EXPECT_TRUE(Until(cluster, executor, report, shards));
+    executor.RunUntil(executor.Now() + std::chrono::minutes(1));
+    rounds = 0;
+    executor.RunUntil(executor.Now() + std::chrono::minutes(1));
+    return rounds;
+  };
+  EXPECT_GE(idle_rounds_per_minute(2), 59);
+  EXPECT_NEAR(idle_rounds_per_minute(10), 23, 4);  // 30 storages, every 2.25 to 3 s.
+}
+
 // A collection of 12 storages that is ready, with windows that are much smaller.
 class NarrowNode : public ::testing::Test {
  protected:
