@@ -24,7 +24,7 @@ void PendingGarbage::OnDeleteRange(const KeyRange& range, const PendingChanges::
                                    const TableList& tables) {
   if (!range.begin.starts_with(kDataPrefix)) return;
   for (const KeyRange& part : UndeletedParts(range, changes.recent)) {
-    recent_ += changes.frozen.Bytes(part.begin, part.end);
+    recent_ += CompressedBytes(tables, changes.frozen.Bytes(part.begin, part.end));
     for (const KeyRange& below : UndeletedParts(part, changes.frozen)) {
       recent_ += LiveBytesIn(tables, below.begin, below.end);
     }

@@ -1,6 +1,7 @@
 #include "engine/store/compaction/table_list.h"
 
 #include <algorithm>
+#include <cmath>
 #include <deque>
 #include <iterator>
 #include <map>
@@ -67,6 +68,19 @@ std::uint64_t LiveBytesIn(const TableList& tables, std::string_view begin, std::
     }
   }
   return live;
+}
+
+std::uint64_t CompressedBytes(const TableList& tables, std::uint64_t raw_bytes) {
+  if (raw_bytes == 0) return 0;
+  std::uint64_t before = 0;
+  std::uint64_t after = 0;
+  for (const TableInfo& table : tables) {
+    before += table.raw_bytes;
+    after += std::min(table.bytes, table.raw_bytes);
+  }
+  if (after == before) return raw_bytes;
+  const double ratio = static_cast<double>(after) / static_cast<double>(before);
+  return static_cast<std::uint64_t>(std::ceil(ratio * static_cast<double>(raw_bytes)));
 }
 
 ReclaimPlan PlanReclaim(const TableList& tables, std::uint64_t oldest_snapshot,

@@ -30,6 +30,7 @@ struct TableInfo {
   std::uint64_t records = 0;
   std::uint64_t deletions = 0;                                // Of single records and of ranges.
   std::shared_ptr<const std::string> sampled_keys = nullptr;  // See KeySampler. May be null.
+  std::uint64_t raw_bytes = 0;  // Of its keys and values before compression; 0 if unknown.
 
   // An empty `end` means no end.
   std::uint64_t BytesIn(std::string_view begin, std::string_view end) const;
@@ -44,6 +45,10 @@ std::span<const DeletedRange> RangesOver(const std::vector<DeletedRange>& ranges
 
 // Estimates the bytes in [begin, end) that no range deletion in these tables hides.
 std::uint64_t LiveBytesIn(const TableList& tables, std::string_view begin, std::string_view end);
+
+// Estimates the size that `raw_bytes` of keys and values will have in a table, from how well these
+// tables are compressed. The result is never larger than `raw_bytes`.
+std::uint64_t CompressedBytes(const TableList& tables, std::uint64_t raw_bytes);
 
 struct ReclaimPlan {
   // A table with range deletions that hide records in older tables, or in itself if it belongs to

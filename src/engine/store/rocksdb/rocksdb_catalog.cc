@@ -68,6 +68,7 @@ TableSummary ReadSummary(const rocksdb::TablePropertiesCollection& all, const st
 
 void AddContents(const std::shared_ptr<const rocksdb::TableProperties>& properties,
                  TableInfo& table) {
+  table.raw_bytes = properties->raw_key_size + properties->raw_value_size;
   table.deletions = properties->num_deletions;
   table.records = properties->num_entries - properties->num_deletions;
   const auto& own = properties->user_collected_properties;

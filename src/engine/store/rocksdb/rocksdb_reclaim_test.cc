@@ -135,6 +135,23 @@ TEST_F(ReclaimTest, LiveDataBytesExcludesGarbage) {
               0.03);
 }
 
+TEST_F(RocksDbStoreTest, ACheckpointOfCompressibleRecordsKeepsTheirEstimatedSize) {
+  const auto write = [&](const std::string& prefix) {
+    Batch batch;
+    for (int i = 0; i < 200; ++i) {
+      const std::string part = Noise(250);
+      batch.Put(DataRange().begin + prefix + std::to_string(i), part + part + part + part);
+    }
+    MustWrite(harness_, *store_, std::move(batch));
+  };
+  write("a");
+  ASSERT_TRUE(Checkpoint().ok());
+  write("b");
+  const auto estimated = static_cast<double>(LiveDataBytes(*store_));
+  ASSERT_TRUE(Checkpoint().ok());
+  EXPECT_NEAR(estimated / static_cast<double>(LiveDataBytes(*store_)), 1, 0.05);
+}
+
 TEST_F(ReclaimTest, LiveDataBytesFallsBeforeTheCheckpointAndCountsNothingTwice) {
   ASSERT_NO_FATAL_FAILURE(DropInStepsDuringTheDelay());
   const auto all = static_cast<double>(TableBytes());

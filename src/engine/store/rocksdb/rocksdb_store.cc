@@ -210,9 +210,10 @@ class RocksDbStore final : public Store {
 
   std::uint64_t ApproximateBytes(std::string_view begin, std::string_view end) const override {
     if (!end.empty() && end <= begin) return 0;
-    std::uint64_t bytes =
+    const std::uint64_t pending =
         changes_.view().recent.Bytes(begin, end) + changes_.view().frozen.Bytes(begin, end);
     const std::shared_ptr<const TableList> tables = monitors_.catalog->tables();
+    std::uint64_t bytes = CompressedBytes(*tables, pending);
     for (const TableInfo& table : *tables) bytes += table.BytesIn(begin, end);
     return bytes;
   }
