@@ -23,27 +23,59 @@ namespace {
 // Waits for the lock on the control file, which is released however the benchmark ends. A cgroup
 // cannot be removed until its processes have exited, so it tries for a minute.
 constexpr char kJanitor[] = R"(flock "$1/control" true
-for attempt in $(seq 300); do
-  [ -d "$2" ] || break
-  rmdir "$2"/*/
-  rmdir "$2" || sleep 0.2
+for group in "$2" "$3"; do
+  for attempt in $(seq 300); do
+    [ -d "$group" ] || break
+    rmdir "$group"/*/
+    rmdir "$group" || sleep 0.2
+  done
 done
 rm -r "$1")";
 
+// This is the period of Kubernetes too.
+constexpr int kCpuPeriodMicros = 100'000;
+
 std::string LastError() { return std::generic_category().message(errno); }
 
-Result<std::string> ParentCgroup() {
+Result<std::string> ParentCgroup(const std::string& name) {
   if (const char* given = secure_getenv("ETALON_BENCH_CGROUP")) return std::string(given);
   ETALON_ASSIGN_OR_RETURN(const std::string cgroups, controller::ReadFile("/proc/self/cgroup"));
   ETALON_ASSIGN_OR_RETURN(const std::string mounts, controller::ReadFile("/proc/self/mountinfo"));
-  return FindMemoryCgroup(cgroups, mounts);
+  return FindCgroup(name, cgroups, mounts);
 }
 
-Status NoMemoryLimit(const std::string& why) {
-  return FailedPrecondition(Reason::kNone,
-                            "cannot limit memory: " + why +
-                                ". Set ETALON_BENCH_CGROUP to a writable cgroup whose children "
-                                "have the memory controller (see bench/README.md)");
+Status CannotLimit(const std::string& controller, const std::string& why) {
+  return FailedPrecondition(
+      Reason::kNone,
+      fmt::format("cannot limit {0}: {1}. Set ETALON_BENCH_CGROUP to a writable "
+                  "cgroup whose children have the {0} controller (see bench/README.md)",
+                  controller, why));
+}
+
+// The lines of the launcher that put it into the server's cgroup, after `limits` have set that up.
+std::string JoinCgroup(const std::string& parent, const std::string& limits) {
+  return fmt::format("group={}/$1\nmkdir -p \"$group\"\n{}echo $$ >\"$group/cgroup.procs\"\n",
+                     ShellQuote(parent), limits);
+}
+
+// Swap would let a server exceed the limit unnoticed.
+std::string MemoryLimits(std::uint64_t bytes, bool version2) {
+  return fmt::format(R"(echo {} >"$group/{}"
+swap=$group/{}
+[ ! -e "$swap" ] || echo {} >"$swap"
+)",
+                     bytes, version2 ? "memory.max" : "memory.limit_in_bytes",
+                     version2 ? "memory.swap.max" : "memory.memsw.limit_in_bytes",
+                     version2 ? 0 : bytes);
+}
+
+std::string CpuLimits(double cores, bool version2) {
+  const double quota = cores * kCpuPeriodMicros;
+  if (version2) return fmt::format("echo {:.0f} {} >\"$group/cpu.max\"\n", quota, kCpuPeriodMicros);
+  return fmt::format(R"(echo {} >"$group/cpu.cfs_period_us"
+echo {:.0f} >"$group/cpu.cfs_quota_us"
+)",
+                     kCpuPeriodMicros, quota);
 }
 
 }  // namespace
@@ -58,7 +90,9 @@ Result<std::unique_ptr<Confinement>> Confinement::Create(const Options& options)
   if (mkdtemp(dir.data()) == nullptr) return Internal("cannot create " + dir + ": " + LastError());
   out->dir_ = dir;
   ETALON_RETURN_IF_ERROR(out->MapControl());
-  const Status limited = options.memory_bytes == 0 ? OkStatus() : out->CreateCgroup();
+  Status limited;
+  if (options.memory_bytes != 0) limited = out->CreateCgroup("memory", &out->memory_);
+  if (options.cpu_cores != 0 && limited.ok()) limited = out->CreateCgroup("cpu", &out->cpu_);
   ETALON_RETURN_IF_ERROR(out->StartJanitor());
   ETALON_RETURN_IF_ERROR(limited);
   ETALON_RETURN_IF_ERROR(out->WriteLauncher(options));
@@ -86,45 +120,36 @@ Status Confinement::MapControl() {
 }
 
 Status Confinement::StartJanitor() {
-  ETALON_ASSIGN_OR_RETURN(
-      janitor_, controller::Spawn({.command = {"/bin/sh", "-c", kJanitor, "janitor", dir_, cgroup_},
-                                   .log_path = "/dev/null"}));
+  ETALON_ASSIGN_OR_RETURN(janitor_,
+                          controller::Spawn({.command = {"/bin/sh", "-c", kJanitor, "janitor", dir_,
+                                                         memory_.path, cpu_.path},
+                                             .log_path = "/dev/null"}));
   return OkStatus();
 }
 
-Status Confinement::CreateCgroup() {
-  const auto parent = ParentCgroup();
-  if (!parent.ok()) return NoMemoryLimit(parent.status().message());
+Status Confinement::CreateCgroup(const std::string& controller, Cgroup* cgroup) const {
+  const auto parent = ParentCgroup(controller);
+  if (!parent.ok()) return CannotLimit(controller, parent.status().message());
   const std::string path = *parent + "/" + std::filesystem::path(dir_).filename().string();
-  if (mkdir(path.c_str(), 0755) != 0) {
-    return NoMemoryLimit("cannot create " + path + ": " + LastError());
+  if (mkdir(path.c_str(), 0755) != 0 && errno != EEXIST) {
+    return CannotLimit(controller, "cannot create " + path + ": " + LastError());
   }
-  cgroup_ = path;
-  if (std::filesystem::exists(path + "/memory.limit_in_bytes")) return OkStatus();
-  version2_ = true;
-  if (!std::filesystem::exists(path + "/memory.max") ||
-      !(std::ofstream(path + "/cgroup.subtree_control") << "+memory" << std::flush)) {
-    return NoMemoryLimit("the children of " + *parent + " have no memory controller");
+  *cgroup = {path, std::filesystem::exists(path + "/cgroup.subtree_control")};
+  if (!std::filesystem::exists(path + "/" + controller + ".stat") ||
+      (cgroup->version2 &&
+       !(std::ofstream(path + "/cgroup.subtree_control") << "+" + controller << std::flush))) {
+    return CannotLimit(controller, "the children of " + *parent + " lack that controller");
   }
   return OkStatus();
 }
 
 Status Confinement::WriteLauncher(const Options& options) const {
   std::string script;
-  if (!cgroup_.empty()) {
-    // Swap would let a server exceed the limit unnoticed.
-    script += fmt::format(R"(group={}/$1
-mkdir -p "$group"
-echo {} >"$group/{}"
-swap=$group/{}
-[ ! -e "$swap" ] || echo {} >"$swap"
-echo $$ >"$group/cgroup.procs"
-)",
-                          ShellQuote(cgroup_), options.memory_bytes,
-                          version2_ ? "memory.max" : "memory.limit_in_bytes",
-                          version2_ ? "memory.swap.max" : "memory.memsw.limit_in_bytes",
-                          version2_ ? 0 : options.memory_bytes);
+  if (!memory_.path.empty()) {
+    script += JoinCgroup(memory_.path, MemoryLimits(options.memory_bytes, memory_.version2));
   }
+  if (!cpu_.path.empty())
+    script += JoinCgroup(cpu_.path, CpuLimits(options.cpu_cores, cpu_.version2));
   if (!options.slow_disk_library.empty()) {
     script += fmt::format("export {}=\"$(realpath -m \"$2\")\" {}={} LD_PRELOAD={}\n",
                           kSlowDiskDataVariable, kSlowDiskControlVariable,
@@ -136,8 +161,9 @@ echo $$ >"$group/cgroup.procs"
 std::uint64_t Confinement::OomKills() const {
   std::uint64_t kills = 0;
   std::error_code no_limit;
-  for (const auto& server : std::filesystem::directory_iterator(cgroup_, no_limit)) {
-    std::ifstream events(server.path() / (version2_ ? "memory.events" : "memory.oom_control"));
+  for (const auto& server : std::filesystem::directory_iterator(memory_.path, no_limit)) {
+    std::ifstream events(server.path() /
+                         (memory_.version2 ? "memory.events" : "memory.oom_control"));
     std::string name;
     for (std::uint64_t count = 0; events >> name >> count;) {
       if (name == "oom_kill") kills += count;

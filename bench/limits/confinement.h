@@ -1,4 +1,4 @@
-// Runs servers under a memory limit and on a slow disk.
+// Runs servers under limits of memory and CPU, and on a slow disk.
 #pragma once
 
 #include <cstdint>
@@ -21,6 +21,7 @@ class Confinement {
   struct Options {
     std::uint64_t memory_bytes = 0;  // For each server, including its page cache. 0 means no limit.
     std::string slow_disk_library;   // The path of the shim. Empty means no slow disk.
+    double cpu_cores = 0;            // The quota of each server. 0 means none.
   };
 
   // FAILED_PRECONDITION, with the remedy, if the cgroup cannot be created or the shim is missing.
@@ -41,15 +42,21 @@ class Confinement {
   std::uint64_t OomKills() const;
 
  private:
+  // The parent of the servers' cgroups for one controller.
+  struct Cgroup {
+    std::string path;  // Empty without such a limit.
+    bool version2 = false;
+  };
+
   Confinement() = default;
   Status MapControl();
   Status StartJanitor();
-  Status CreateCgroup();
+  Status CreateCgroup(const std::string& controller, Cgroup* cgroup) const;
   Status WriteLauncher(const Options& options) const;
 
   std::string dir_;
-  std::string cgroup_;  // The parent of the servers' cgroups. Empty without a memory limit.
-  bool version2_ = false;
+  Cgroup memory_;
+  Cgroup cpu_;       // The same directory in version 2.
   Fd control_file_;  // Locked for the life of this object.
   SlowDiskControl* control_ = nullptr;
   controller::ProcessId janitor_;

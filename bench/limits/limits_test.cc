@@ -18,15 +18,16 @@ constexpr char kMounts[] =
     "31 25 0:27 / /sys/fs/cgroup/cpu rw - cgroup cgroup rw,cpu\n"
     "32 25 0:28 /pod /sys/fs/cgroup/memory rw - cgroup cgroup rw,memory\n";
 
-TEST(FindMemoryCgroup, PrefersTheVersionThatHasTheController) {
-  EXPECT_EQ(*FindMemoryCgroup("4:memory:/pod/a\n1:cpu:/b\n0::/c\n", kMounts),
+TEST(FindCgroup, PrefersTheVersionThatHasTheController) {
+  EXPECT_EQ(*FindCgroup("memory", "4:memory:/pod/a\n1:cpu:/b\n0::/c\n", kMounts),
             "/sys/fs/cgroup/memory/a");
-  EXPECT_EQ(*FindMemoryCgroup("1:cpu:/b\n0::/c\n", kMounts), "/sys/fs/cgroup/unified/c");
+  EXPECT_EQ(*FindCgroup("memory", "1:cpu:/b\n0::/c\n", kMounts), "/sys/fs/cgroup/unified/c");
+  EXPECT_EQ(*FindCgroup("cpu", "2:cpuset:/a\n1:cpu:/b\n0::/c\n", kMounts), "/sys/fs/cgroup/cpu/b");
 }
 
-TEST(FindMemoryCgroup, FailsIfTheCgroupIsNotMounted) {
-  EXPECT_FALSE(FindMemoryCgroup("4:memory:/pod2\n", kMounts).ok());
-  EXPECT_FALSE(FindMemoryCgroup("", kMounts).ok());
+TEST(FindCgroup, FailsIfTheCgroupIsNotMounted) {
+  EXPECT_FALSE(FindCgroup("memory", "4:memory:/pod2\n", kMounts).ok());
+  EXPECT_FALSE(FindCgroup("memory", "", kMounts).ok());
 }
 
 // Runs a shell command as a confined server whose data is in `data`, and reports its success.
