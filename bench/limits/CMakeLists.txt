@@ -7,8 +7,8 @@ set_target_properties(etalon_slow_disk PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${PRO
 
 etalon_library(
   NAME bench_limits
-  SOURCES cgroup.cc confinement.cc
-  HEADERS cgroup.h confinement.h slow_disk.h
+  SOURCES cgroup.cc confinement.cc delayed_network.cc
+  HEADERS cgroup.h confinement.h delayed_network.h slow_disk.h
   DEPS common env_posix operator_local
   LIBS fmt::fmt
   TESTS limits_test.cc)

@@ -5,9 +5,11 @@
 #include <filesystem>
 #include <fstream>
 #include <string>
+#include <thread>
 
 #include "bench/limits/cgroup.h"
 #include "bench/limits/confinement.h"
+#include "bench/limits/delayed_network.h"
 #include "env/posix/testing/temp_dir.h"
 
 namespace etalon::bench {
@@ -91,6 +93,39 @@ TEST(Confinement, CountsOomKillsAndCleansUp) {
   EXPECT_GE((*created)->OomKills(), 1u);
   created->reset();
   EXPECT_FALSE(std::filesystem::exists(launcher));
+}
+
+TEST(Confinement, AppliesTheCpuQuota) {
+  const auto created = Confinement::Create({.slow_disk_library = "", .cpu_cores = 0.1});
+  if (!created.ok()) GTEST_SKIP() << created.status().ToString();
+  const auto begin = std::chrono::steady_clock::now();
+  ASSERT_TRUE(RunConfined(**created, "/",
+                          "python3 -S -c 'import time\nwhile time.process_time() < 0.1: pass'"));
+  EXPECT_GE(std::chrono::steady_clock::now() - begin, std::chrono::milliseconds(500));
+}
+
+TEST(DelayedNetwork, DelaysEveryExchangeAndLosesNothing) {
+  // The namespace ends with this thread.
+  std::thread([] {
+    const auto network = DelayedNetwork::Enter(std::chrono::milliseconds(20));
+    if (!network.ok()) GTEST_SKIP() << network.status().ToString();
+    const std::string command = "python3 -S -c " + ShellQuote(R"(
+import os, socket, threading, time
+socket.setdefaulttimeout(30)
+server = socket.create_server(("127.0.0.1", 0))
+client = socket.create_connection(server.getsockname())
+peer = server.accept()[0]
+began = time.monotonic()
+for sender, receiver in 5 * [(client, peer), (peer, client)]:
+    sender.send(b"x")
+    assert receiver.recv(1) == b"x"
+assert time.monotonic() - began >= 5 * 0.02
+data = os.urandom(8 << 20)
+threading.Thread(target=client.sendall, args=[data]).start()
+assert peer.makefile("rb").read(len(data)) == data)");
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread starts processes.
+    EXPECT_EQ(std::system(command.c_str()), 0);
+  }).join();
 }
 
 TEST(Confinement, NamesAMissingShim) {
