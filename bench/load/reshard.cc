@@ -60,9 +60,11 @@ Result<ReshardReport> ReshardFilled(System& system, const ReshardOptions& option
   driver.warm_up = std::chrono::seconds(1);
   driver.duration = options.before;
   if (options.steady_percent > 0) driver.duration = std::min(options.before, kLongestCalibration);
-  report.undisturbed = Drive(workload, driver, [] {});
-  if (options.steady_percent > 0) {
-    driver.rate = report.undisturbed.rate() * options.steady_percent / 100;
+  if (options.steady_rate == 0) report.undisturbed = Drive(workload, driver, [] {});
+  if (options.steady_percent > 0 || options.steady_rate > 0) {
+    driver.rate = options.steady_rate > 0
+                      ? options.steady_rate
+                      : report.undisturbed.rate() * options.steady_percent / 100;
     driver.outstanding = kMaxSteadyCalls;
     driver.duration = options.before;
     report.what += fmt::format(" replaced by a steady {:.0f} calls/s", driver.rate);

@@ -24,6 +24,7 @@ struct ReshardOptions {
   std::uint32_t steady_percent = 0;
   // If not 0, the storages' CPU time is measured until they are idle this long after the move.
   Duration settle{};
+  double steady_rate = 0;  // If not 0, the calls are an open loop at this rate per second.
 };
 
 struct ReshardReport {

@@ -22,8 +22,10 @@ struct SystemSpec {
   std::string pace = {};                        // spec.rebalancing.pace. Empty omits the field.
   std::uint64_t memory_bytes = 0;               // The limit of each storage. 0 means none.
   Duration disk_delay{};                        // Of each read and sync of a storage.
-  // Confinement::launcher(), through which storages are started to apply the two limits above.
+  double cpu_cores = 0;                         // The quota of each storage. 0 means none.
+  // Confinement::launcher(), through which storages are started to apply the three limits above.
   std::string launcher;
+  Duration round_trip{};        // Between any two processes, including the load's.
   bool secure = false;          // Etalon has spec.security, and the load logs in with a password.
   bool counters = false;        // The system serves kIncrementFunction.
   bool awaits_restore = false;  // Etalon starts with an empty spec.restoreFrom.

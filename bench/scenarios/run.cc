@@ -1,9 +1,14 @@
 #include "bench/scenarios/run.h"
 
+#include <fmt/format.h>
+#include <unistd.h>
+
 #include <algorithm>
+#include <filesystem>
 #include <nlohmann/json.hpp>
 
 #include "bench/limits/confinement.h"
+#include "bench/limits/delayed_network.h"
 #include "bench/load/fill.h"
 #include "bench/load/fill_cache.h"
 #include "bench/load/machine.h"
@@ -13,6 +18,7 @@
 #include "bench/scenarios/functions.h"
 #include "bench/scenarios/large.h"
 #include "bench/scenarios/operations.h"
+#include "operator/platform/local/program_probe.h"
 
 namespace etalon::bench {
 namespace {
@@ -95,6 +101,15 @@ Result<Json> Measure(const Scenario& s, const std::string& system, const std::st
   return MeasureReplacement(*collection, std::get<ReplacementPlan>(s.plan).data);
 }
 
+// Earlier versions have no spec.rebalancing.pace, and move at full speed.
+bool HasPace(const std::string& bin_dir) {
+  const std::filesystem::path scratch =
+      std::filesystem::temp_directory_path() / fmt::format("etalon-version-{}", getpid());
+  controller::ProgramProbe storage(bin_dir + "/etalon-storage", scratch);
+  const std::string& version = storage.Version(SteadyTime());
+  return version != controller::kFirstVersion && version != "0.2.0";
+}
+
 }  // namespace
 
 Result<Json> RunScenario(const Scenario& scenario, const std::string& system,
@@ -108,13 +123,18 @@ Result<Json> RunScenario(const Scenario& scenario, const std::string& system,
   if (bin_dir.empty()) return NotFound("no baseline was given: see --baseline");
   const std::uint64_t memory = scenario.system.memory_bytes;
   const bool slow = scenario.system.disk_delay != Duration::zero();
-  ETALON_ASSIGN_OR_RETURN(const auto confinement,
-                          Confinement::Create({memory, slow ? programs.slow_disk_library : ""}));
+  const double cores = scenario.system.cpu_cores;
+  ETALON_ASSIGN_OR_RETURN(
+      const auto confinement,
+      Confinement::Create({memory, slow ? programs.slow_disk_library : "", cores}));
+  std::unique_ptr<DelayedNetwork> network;
+  if (scenario.system.round_trip != Duration::zero()) {
+    ETALON_ASSIGN_OR_RETURN(network, DelayedNetwork::Enter(scenario.system.round_trip));
+  }
   Scenario confined = scenario;
   confined.system.secure = system == kSecureSystem;
-  // Version 0.2.0 has no such field, and moves at full speed.
-  if (system == kBaselineSystem) confined.system.pace.clear();
-  if (memory != 0 || slow) confined.system.launcher = confinement->launcher();
+  if (system == kBaselineSystem && !HasPace(bin_dir)) confined.system.pace.clear();
+  if (memory != 0 || slow || cores != 0) confined.system.launcher = confinement->launcher();
   Json machine = DescribeMachine();
   ETALON_ASSIGN_OR_RETURN(Json result, Measure(confined, system, bin_dir, programs.baseline_bin_dir,
                                                fill_cache, *confinement));

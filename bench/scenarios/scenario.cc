@@ -30,6 +30,8 @@ SystemSpec ReadSystem(YamlReader reader) {
   out.pace = reader.Enum<std::string>("pace", "", {{"Adaptive", "Adaptive"}, {"Full", "Full"}});
   out.memory_bytes = reader.Quantity("memoryBytes", 0);
   out.disk_delay = Seconds(reader.Real("diskMillis", 0, 0, 1000) / 1000);
+  out.cpu_cores = static_cast<double>(reader.Number("cpuMillicores", 0, 10, 64'000)) / 1000;
+  out.round_trip = Seconds(reader.Real("roundTripMillis", 0, 0, 1000) / 1000);
   out.use_client = reader.Bool("useClient", false);
   reader.Finish();
   return out;
@@ -115,6 +117,9 @@ ReshardOptions ReadPlainReshard(YamlReader& reader, const SystemSpec& system) {
   out.random_order = reader.Bool("randomOrder", false);
   out.get_percent = static_cast<std::uint32_t>(reader.Number("getPercent", 0, 0, 100));
   out.steady_percent = static_cast<std::uint32_t>(reader.Number("steadyPercent", 0, 0, 100));
+  out.steady_rate = reader.Real("callsPerSecond", 0, 0, 1'000'000);
+  if (out.steady_rate > 0 && out.steady_percent > 0)
+    reader.Error("callsPerSecond", "cannot be combined with steadyPercent");
   out.settle = Seconds(reader.Real("settleSeconds", 0, 0, 3600));
   if (out.settle > Duration::zero() && out.to <= system.shards)
     reader.Error("settleSeconds", "needs added shards, because stopped storages are not counted");

@@ -85,6 +85,19 @@ points: [{scans: 1, seconds: 0.5}, {gets: 2, updates: 1}])");
   EXPECT_EQ(plan.points[1].Name(), "get:put:txn:update 2:0:0:1, 64 outstanding");
 }
 
+TEST(Scenario, AReshardingCanHaveARoundTripAQuotaAndAFixedLoad) {
+  const auto scenario = ParseScenario("some", R"(
+kind: reshard
+system: {shards: 2, roundTripMillis: 2, cpuMillicores: 250}
+callsPerSecond: 20)");
+  ASSERT_TRUE(scenario.ok()) << scenario.status().ToString();
+  EXPECT_EQ(scenario->system.round_trip, milliseconds(2));
+  EXPECT_EQ(scenario->system.cpu_cores, 0.25);
+  EXPECT_EQ(std::get<ReshardOptions>(scenario->plan).steady_rate, 20);
+  EXPECT_FALSE(
+      ParseScenario("some", "{kind: reshard, callsPerSecond: 20, steadyPercent: 33}").ok());
+}
+
 TEST(Scenario, ErrorsNameTheirFields) {
   const auto error = [](const std::string& yaml) {
     return std::string(ParseScenario("some", yaml).status().message());
