@@ -1,0 +1,9 @@
+# A move of 400 MiB at full speed beside a light load.
+kind: reshard
+peers: [etalon-baseline]
+system: {shards: 2, replicas: 3, pace: Full}
+to: 3
+bucketBytes: 410Ki
+recordBytes: 1024
+recordsPerKey: 100
+callsPerSecond: 20
