@@ -29,7 +29,9 @@ struct HealthOptions {
   unsigned misses = 3;
   Duration max_lag = std::chrono::seconds(30);
   Duration idle_after = std::chrono::seconds(10);  // Without calls.
-  int idle_periods = 8;                            // Between two pings of an idle shard's replica.
+  // Between two pings of an idle shard's replica. Pings also carry this router's clock, so the
+  // pause must stay below storage::ShardClock::kRouterReadingFor.
+  int idle_periods = 8;
   Duration feed_silence = std::chrono::milliseconds(500);  // Longer than the feed's heartbeat.
 };
 

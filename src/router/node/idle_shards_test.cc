@@ -40,6 +40,15 @@ TEST(IdleShardsTest, OnlyShardsWithCallsArePingedAtTheFullRate) {
   EXPECT_LE(PingsOf(c, 0) - before, 3 * 13);
 }
 
+TEST(IdleShardsTest, AStorageStillGetsTheClockBeforeItsReadingExpires) {
+  testing::Cluster c;
+  c.Start();
+  for (int i = 0; i < 200; ++i) {
+    const std::size_t before = c.leader(0).pings();
+    ASSERT_TRUE(c.world.RunUntil([&] { return c.leader(0).pings() > before; }, milliseconds(2700)));
+  }
+}
+
 // The leader hangs, and another replica is elected after the shortest election timeout. Returns
 // how long after the election a write succeeds that was sent `delay` after the failure.
 Duration FailoverAfterElection(std::uint64_t seed, int idle_periods, Duration delay) {

@@ -18,8 +18,9 @@ namespace etalon::storage {
 
 class ShardClock {
  public:
-  // The reading of the router that is furthest ahead counts for this long.
-  static constexpr Duration kRouterReadingFor = std::chrono::seconds(2);
+  // The reading of the router that is furthest ahead counts for this long. It outlasts the pause
+  // between two pings of an idle shard, or a busier router's reading would replace it in between.
+  static constexpr Duration kRouterReadingFor = std::chrono::seconds(3);
   // A reading is dropped if a gap between ticks makes its age uncertain by more than this.
   static constexpr Duration kMaxUncertainty = std::chrono::seconds(2);
 
