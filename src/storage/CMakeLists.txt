@@ -31,7 +31,7 @@ etalon_library(
           node/salvage/replay.cc node/salvage/replay_store.cc node/salvage/salvage_source.cc node/salvage/shard_salvage.cc
           node/snapshots/file_download.cc node/snapshots/saved_export.cc node/snapshots/shard_snapshots.cc
           node/snapshots/snapshot_exporter.cc node/snapshots/snapshot_importer.cc node/snapshots/snapshot_io.cc
-          node/tables/ingest_order.cc node/tables/shard_tables.cc node/tables/table_download.cc
+          node/tables/copy_times.cc node/tables/ingest_order.cc node/tables/shard_tables.cc node/tables/table_download.cc
           node/tables/table_fetcher.cc node/tables/table_files.cc node/tables/table_intake.cc
           node/isolation.cc node/offline/offline_replica.cc node/offline/stored_log.cc
   HEADERS node/isolation.h node/offline/offline_replica.h node/offline/stored_log.h
@@ -58,7 +58,7 @@ etalon_library(
           node/snapshots/file_download.h node/snapshots/saved_export.h node/snapshots/shard_snapshots.h
           node/snapshots/snapshot_exporter.h node/snapshots/snapshot_context.h node/snapshots/snapshot_importer.h
           node/snapshots/snapshot_io.h
-          node/tables/ingest_order.h node/tables/shard_tables.h node/tables/table_download.h
+          node/tables/copy_times.h node/tables/ingest_order.h node/tables/shard_tables.h node/tables/table_download.h
           node/tables/table_fetcher.h node/tables/table_files.h node/tables/table_intake.h
           node/tables/part_pacer.h node/tables/table_context.h node/config_conflicts.h
           node/salvage/gap_search.h node/salvage/joint_read.h node/salvage/rebuild.h node/salvage/salvage_client.h
@@ -80,7 +80,7 @@ etalon_library(
         node/calls/change_expiries_test.cc node/calls/mutate_results_test.cc node/calls/write_pacer_test.cc
         node/salvage/gap_search_test.cc node/salvage/salvage_source_test.cc
         node/snapshots/snapshot_io_test.cc node/tables/ingest_order_test.cc node/tables/part_pacer_test.cc
-        node/tables/table_fetcher_test.cc node/base/downloader_test.cc ${rocksdb_tests}
+        node/tables/copy_times_test.cc node/tables/table_fetcher_test.cc node/base/downloader_test.cc ${rocksdb_tests}
   TEST_DEPS sim_world ${rocksdb_test_deps})
 target_compile_definitions(etalon_storage_node PRIVATE ETALON_VERSION="${PROJECT_VERSION}")
 

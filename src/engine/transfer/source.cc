@@ -39,6 +39,7 @@ Output Source::Step(SteadyTime now, const Input& input) {
     DriveSplits();
     DriveJobs();
   }
+  moves_.SetActive(!transfers_.empty(), now_);
   return std::exchange(out_, {});
 }
 
@@ -57,7 +58,8 @@ void Source::StartStream(const bucket::Outgoing& x, Transfer& t, const v1::Progr
                        options_.stream.window_bytes, split ? kSplitQueueing : kMoveQueueing,
                        split ? kSplitLeastShare : 1.0)
           .first->second;
-  t.stream = std::make_unique<Stream>(state_, store_, x, from, options_.stream, window, outbox_);
+  t.stream =
+      std::make_unique<Stream>(state_, store_, x, from, options_.stream, window, outbox_, moves_);
 }
 
 // A forced recovery may have discarded writes that the target has, and reused their log indexes.
@@ -245,6 +247,7 @@ void Source::OnReceiving(const bucket::Outgoing& x, Transfer& t, const v1::Progr
   }
   if (!t.had) t.progress_at = now_;
   t.had = true;
+  moves_.OnSlowReplica(progress.slow_replica(), now_);
   t.stream->SetConditions(progress.table_format(), serves_calls_ || progress.serves_calls());
   if (t.stream->OnAcknowledged(progress.next_number(), now_)) t.progress_at = now_;
 }

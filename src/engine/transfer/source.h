@@ -85,6 +85,7 @@ class Source {
   std::uint32_t slots_in_use() const;
   // Outgoing transfers with phase and what they wait for, for Info.
   std::vector<v1::TransferInfo> Describe(SteadyTime now) const;
+  std::optional<v1::MoveStatus> DescribeMoves(SteadyTime now) const;
 
  private:
   // An order without OPEN yet: it costs nobody anything.
@@ -186,6 +187,7 @@ class Source {
   AlertBook alerts_;
   ByteBudget budget_;
   TableOutbox outbox_{options_.tables};
+  MoveMeter moves_;
   bool serves_calls_ = false;
   Jobs jobs_;  // by the number of their reservation
   // Of the moves or, if the flag is set, the splits to each shard. They outlive their streams.

@@ -460,4 +460,14 @@ std::vector<v1::TransferInfo> Source::Describe(SteadyTime now) const {
   return all;
 }
 
+std::optional<v1::MoveStatus> Source::DescribeMoves(SteadyTime now) const {
+  std::string stalled;
+  for (const auto& [id, t] : transfers_) {
+    if (!t.seen || t.row == bucket::RowStatus::kGarbage) continue;
+    const bool waits = t.row == bucket::RowStatus::kSent || !t.had || !t.stream->waits_for_source();
+    if (waits && now >= t.progress_at + kStallTime) stalled = NameOf(state_.topology(), t.target);
+  }
+  return moves_.Describe(now, budget_, stalled);
+}
+
 }  // namespace etalon::transfer

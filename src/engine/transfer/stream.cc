@@ -24,7 +24,7 @@ constexpr Duration kTableSlotPoll = std::chrono::milliseconds(50);
 
 Stream::Stream(const bucket::StateMachine& state, const store::Store& store,
                const bucket::Outgoing& transfer, const v1::Progress& from, StreamOptions options,
-               Window& window, TableOutbox& outbox)
+               Window& window, TableOutbox& outbox, MoveMeter& moves)
     : state_(state),
       options_(options),
       id_(transfer.id),
@@ -40,6 +40,7 @@ Stream::Stream(const bucket::StateMachine& state, const store::Store& store,
       bytes_at_start_(bytes_),
       window_(window),
       outbox_(outbox),
+      moves_(moves),
       meter_(options.assumed_rate),
       resend_(options.resend_after, options.resend_cap) {}
 
@@ -113,7 +114,8 @@ void Stream::Cut() {
     chunk.set_bytes(bytes_);
     finished_ = true;
   }
-  unacknowledged_.push_back({std::move(chunk), {}, 0, std::move(piece.table), in_window});
+  unacknowledged_.push_back(
+      {std::move(chunk), {}, 0, std::move(piece.table), in_window, piece.bytes});
   ++unsent_;
 }
 
@@ -160,6 +162,7 @@ Result<Stream::Work> Stream::Pump(SteadyTime now, ByteBudget& budget, bool may_b
       if (std::exchange(written_, false) && !step.table && !state_.settings().full_speed()) {
         copy_at_ = now + window_.CopyInterval(prepaid_);
       }
+      if (work.yields || copy_at_ > now) moves_.OnYield(now);
     }
     const bool on_loop = step.progressed && !work.read;
     more = on_loop && finishing_;
@@ -193,6 +196,7 @@ bool Stream::OnAcknowledged(std::uint64_t next_number, SteadyTime now) {
     if (unsent_ == unacknowledged_.size()) --unsent_;  // it was to be sent again
     const Unacknowledged& first = unacknowledged_.front();
     unacknowledged_bytes_ -= first.chunk.payload().size();
+    moves_.OnDelivered(first.bytes, now);
     if (first.table) {
       --unacknowledged_tables_;
       outbox_.OnAcknowledged(*first.table, now);

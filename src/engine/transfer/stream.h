@@ -14,6 +14,7 @@
 #include "engine/bucket/state_machine.h"
 #include "engine/store/store.h"
 #include "engine/transfer/copier.h"
+#include "engine/transfer/move_meter.h"
 #include "engine/transfer/rate.h"
 #include "engine/transfer/throttle.h"
 #include "engine/transfer/window.h"
@@ -41,10 +42,10 @@ class Stream {
   };
 
   // Continues from what the target has applied; an empty `from` means the start. `window` is shared
-  // by all streams to that shard, and outlives them, as does `outbox`.
+  // by all streams to that shard, and outlives them, as do `outbox` and `moves`.
   Stream(const bucket::StateMachine& state, const store::Store& store,
          const bucket::Outgoing& transfer, const v1::Progress& from, StreamOptions options,
-         Window& window, TableOutbox& outbox);
+         Window& window, TableOutbox& outbox, MoveMeter& moves);
   ~Stream();
 
   // Inside each apply from then on, for keys of the set.
@@ -116,6 +117,7 @@ class Stream {
     std::shared_ptr<const OutgoingTable> table;
     // False for a table and what follows it, whose delays say nothing about the target's queue.
     bool in_window = true;
+    std::uint64_t bytes = 0;  // Of keys and values.
   };
   std::deque<Unacknowledged> unacknowledged_;
   std::size_t unsent_ = 0;  // of its tail: not sent yet
@@ -143,6 +145,7 @@ class Stream {
 
   Window& window_;
   TableOutbox& outbox_;
+  MoveMeter& moves_;
   bool sends_tables_ = false;
   bool busy_ = false;
   RateMeter meter_;

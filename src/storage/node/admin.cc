@@ -398,6 +398,7 @@ v1::InfoResponse Admin::Info() const {
     }
   }
   for (auto& transfer : shard_.resharding().Transfers()) *out.add_transfers() = std::move(transfer);
+  if (auto moves = shard_.resharding().Moves()) *out.mutable_moves() = *std::move(moves);
   for (const auto& [name, task] : state.splits()) *out.add_splits() = bucket::ToProto(task);
   out.set_store_bytes(store::LiveDataBytes(shard_.store()));
   out.set_functions_version(state.settings().functions().version());

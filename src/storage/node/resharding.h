@@ -80,6 +80,9 @@ class Resharding final : private transfer::Driver::Host, private balance::Driver
   const transfer::Comparison& comparison() const { return transfers_.comparison(); }
   void AddAlerts(AlertFacts* facts) const;
   std::vector<v1::TransferInfo> Transfers() const { return transfers_.Describe(); }
+  std::optional<v1::MoveStatus> Moves() const {
+    return transfers_.source().DescribeMoves(clock_.Now());
+  }
   v1::RebalancerStateResponse RebalancerState() const { return balance_.rebalancer().State(); }
   std::optional<double> etalon() const { return balance_.order_taker().etalon(); }
   std::optional<double> disbalance() const { return balance_.order_taker().disbalance(); }

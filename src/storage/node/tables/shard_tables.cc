@@ -127,6 +127,7 @@ void ShardTables::SendProgress(const NodeName& to, v1::TransferMessage message) 
   const TransferId id = FromProto(message.progress().id());
   message.mutable_progress()->set_table_format(AcceptedFormat());
   message.mutable_progress()->set_serves_calls(ServesCalls());
+  message.mutable_progress()->set_slow_replica(intake_.SlowReplica());
   v1::NodeMessage envelope;
   *envelope.mutable_transfer() = std::move(message);
   if (order_->Visible(id)) return host_.Send(to, Lane::kControl, std::move(envelope));

@@ -87,7 +87,7 @@ class ShardTables {
   Checkpointer& checkpointer_;
   TableFiles files_{context_};
   TableFetcher fetcher_;
-  TableIntake intake_{context_, files_, fetcher_};
+  TableIntake intake_{context_, node_options_.replica, files_, fetcher_};
   const bucket::StateMachine* state_ = nullptr;
   transfer::Driver* transfers_ = nullptr;
   std::unique_ptr<IngestOrder> order_;

@@ -19,7 +19,9 @@ constexpr Duration kWaitForStragglers = std::chrono::milliseconds(500);
 void TableIntake::Add(const TransferId& transfer, const v1::TableFile& table, const NodeName& from,
                       Then then) {
   if (chunks_.size() == kMaxWaitingChunks && !chunks_.contains(table.id())) return;
-  Chunk& chunk = chunks_[table.id()];
+  const auto [entry, added] = chunks_.try_emplace(table.id());
+  Chunk& chunk = entry->second;
+  if (added) chunk.added_at = context_.Now();
   chunk.from = from;
   chunk.transfer = transfer;
   chunk.then = std::move(then);
@@ -28,8 +30,11 @@ void TableIntake::Add(const TransferId& transfer, const v1::TableFile& table, co
 }
 
 void TableIntake::OnStaged(const NodeName& follower, std::uint64_t id) {
-  if (const auto chunk = chunks_.find(id); chunk != chunks_.end())
-    chunk->second.staged.insert(follower);
+  const auto entry = chunks_.find(id);
+  if (entry == chunks_.end()) return;
+  Chunk& chunk = entry->second;
+  if (chunk.staged.insert(follower).second && chunk.held_at)
+    copy_times_.OnCopied(follower, *chunk.held_at, context_.Now());
 }
 
 TableIntake::Released TableIntake::Advance(const std::vector<Follower>& followers,
@@ -40,7 +45,10 @@ TableIntake::Released TableIntake::Advance(const std::vector<Follower>& follower
     const bool applies = order.PrepareForTable(chunk.transfer);
     const bool ready = Stage(chunk, followers) && applies;
     const bool ends = ready || context_.Now() >= chunk.expires;
-    if (ends) released.emplace_back(std::move(chunk.then), ready);
+    if (ends) {
+      released.emplace_back(std::move(chunk.then), ready);
+      NoteStragglers(chunk, followers);
+    }
     it = ends ? chunks_.erase(it) : std::next(it);
   }
   return released;
@@ -53,6 +61,14 @@ TableIntake::Released TableIntake::ReleaseAll() {
   return released;
 }
 
+void TableIntake::NoteStragglers(const Chunk& chunk, const std::vector<Follower>& followers) {
+  if (!chunk.held_at) return;
+  for (const Follower& follower : followers) {
+    if (follower.available && !chunk.staged.contains(follower.name))
+      copy_times_.OnCopied(follower.name, *chunk.held_at, context_.Now());
+  }
+}
+
 bool TableIntake::Stage(Chunk& chunk, const std::vector<Follower>& followers) {
   const v1::TableFile& table = chunk.file.table();
   if (!files_.Keep(table.id())) {
@@ -60,6 +76,10 @@ bool TableIntake::Stage(Chunk& chunk, const std::vector<Follower>& followers) {
     return false;
   }
   const SteadyTime now = context_.Now();
+  if (!chunk.held_at) {
+    chunk.held_at = now;
+    copy_times_.OnCopied(self_, chunk.added_at, now);
+  }
   const bool ask = now >= chunk.ask_at;
   if (ask) chunk.ask_at = now + kStageEvery;
   int lead = 1;  // Of the voters that have the file over those that lack it.

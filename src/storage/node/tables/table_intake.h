@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "storage/node/tables/copy_times.h"
 #include "storage/node/tables/ingest_order.h"
 #include "storage/node/tables/table_fetcher.h"
 #include "storage/node/tables/table_files.h"
@@ -24,8 +25,8 @@ class TableIntake {
   };
 
   // The references must outlive the instance.
-  TableIntake(const TableContext& context, TableFiles& files, TableFetcher& fetcher)
-      : context_(context), files_(files), fetcher_(fetcher) {}
+  TableIntake(const TableContext& context, NodeName self, TableFiles& files, TableFetcher& fetcher)
+      : context_(context), self_(std::move(self)), files_(files), fetcher_(fetcher) {}
 
   // Its argument is false if the chunk has waited in vain.
   using Then = UniqueFunction<void(bool ready)>;
@@ -40,6 +41,8 @@ class TableIntake {
   Released Advance(const std::vector<Follower>& followers, IngestOrder& order);
   Released ReleaseAll();
   bool empty() const { return chunks_.empty(); }
+  // The replica that delays the tables, or empty.
+  NodeName SlowReplica() const { return copy_times_.Slowest(context_.Now()); }
 
  private:
   struct Chunk {
@@ -47,18 +50,23 @@ class TableIntake {
     TransferId transfer;
     Then then;
     v1::LoggedTable file;
+    SteadyTime added_at;
     SteadyTime expires;
+    std::optional<SteadyTime> held_at;  // Since when this replica has the file.
     SteadyTime ask_at = SteadyTime::min();
     std::set<NodeName> staged;
     std::optional<SteadyTime> majority_at;
   };
 
+  void NoteStragglers(const Chunk& chunk, const std::vector<Follower>& followers);
   bool Stage(Chunk& chunk, const std::vector<Follower>& followers);
 
   const TableContext context_;
+  const NodeName self_;
   TableFiles& files_;
   TableFetcher& fetcher_;
   std::map<std::uint64_t, Chunk> chunks_;  // By the ID of the table.
+  CopyTimes copy_times_;
 };
 
 }  // namespace etalon::storage
