@@ -858,6 +858,10 @@ spec:
                   failed: {type: integer, format: int64, description: Failed transfer attempts.}
                   remaining: {type: integer, format: int64, description: 'Buckets that splits and the rebalancer have yet to move. Absent while unknown.'}
                   bytesMoved: {type: integer, format: int64, description: Bytes transferred.}
+                  bytesPerSecond: {type: integer, format: int64, description: 'Rate of all moves and splits, averaged over about 10 s. Absent while no shard sends buckets.'}
+                  remainingSeconds: {type: integer, format: int64, description: 'Estimated time until the moves and splits in progress end. Absent while unknown.'}
+                  limit: {type: string, description: 'What limits the slowest source: Calls, RateLimit, Replica, Target or Nothing.'}
+                  limitedBy: {type: string, description: 'If the limit is Replica or Target, the name of that replica or shard.'}
                   startTime: {type: string, format: date-time, description: When the resharding started.}
                   lastProgressTime: {type: string, format: date-time, description: When the resharding last made progress.}
                   message: {type: string, description: 'What the operator is waiting for, and the next step.'}

@@ -7,6 +7,8 @@
 #include <string>
 #include <string_view>
 
+#include "proto/move_limit.h"
+
 namespace etalon::sidecar {
 
 namespace {
@@ -104,6 +106,10 @@ void AddTransferProgress(const v1::InfoResponse& info, metrics::Samples* out) {
   out->Add("etalon_transfer_copied_bytes", copied);
   out->Add("etalon_transfer_remaining_bytes", remaining);
   out->Add("etalon_transfer_remaining_seconds", static_cast<double>(millis) / 1000);
+  if (info.leader() && info.has_moves()) {
+    out->Add("etalon_transfer_limit", {MoveLimitName(info.moves().limit()), info.moves().name()},
+             1);
+  }
 }
 
 // The memory store, followers and older storages lack some of these.

@@ -115,6 +115,8 @@ TEST(StorageFamilies, EverythingThatALeaderTells) {
     transfer.set_bytes_left(100 * n);
     transfer.set_eta_millis(750 * n);
   }
+  info.mutable_moves()->set_limit(v1::MoveStatus::REPLICA);
+  info.mutable_moves()->set_name("orders-shard-2-1");
   double next = 60;
   for (const char* gauge :
        {"tables", "table_bytes", "level0_files", "compaction_debt_bytes", "garbage_bytes",
@@ -177,6 +179,7 @@ etalon_transfer_tables_total{direction="in"} 32
 etalon_transfer_copied_bytes{} 30
 etalon_transfer_remaining_bytes{} 300
 etalon_transfer_remaining_seconds{} 1.5
+etalon_transfer_limit{limit="Replica",name="orders-shard-2-1"} 1
 etalon_transfer_freeze_seconds_count{} 31
 etalon_transfer_freeze_seconds_sum{} 0.5
 etalon_transfer_freeze_seconds_bucket{le="0.001"} 30

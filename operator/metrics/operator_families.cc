@@ -44,6 +44,10 @@ metrics::Families CollectionFamilies(const std::vector<CollectionFacts>& collect
       out.Add("etalon_collection_supported_format", report.supported_format);
     if (const auto remaining = RemainingBuckets(report))
       out.Add("etalon_reshard_remaining_buckets", *remaining);
+    if (report.moves && report.moves->speed && report.moves->speed->millis_left) {
+      out.Add("etalon_reshard_remaining_seconds",
+              static_cast<double>(*report.moves->speed->millis_left) / 1000);
+    }
     if (one.last_progress)
       out.Add("etalon_reshard_last_progress_timestamp_seconds", *one.last_progress);
     const auto add_expiry = [&](const char* certificate, std::int64_t not_after) {

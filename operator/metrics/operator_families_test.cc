@@ -28,6 +28,7 @@ TEST(OperatorFamilies, OfEachCollection) {
                        {"Resharding", ConditionStatus::kTrue, "", "", {}},
                        {"ScaleDownBlocked", ConditionStatus::kTrue, "Blocked", "", {}}};
   report.moves.emplace().remaining = 100;
+  report.moves->speed.emplace().millis_left = 90'500;
   const std::string text = Text(CollectionFamilies(
       {{.ns = "shop", .name = "orders", .report = &report, .last_progress = 1.7e9},
        {.ns = "shop", .name = "new", .report = nullptr, .last_progress = {}}}));
@@ -40,6 +41,7 @@ etalon_collection_buckets_expected{namespace="shop",collection="orders"} 3000
 etalon_collection_format{namespace="shop",collection="orders"} 1
 etalon_collection_supported_format{namespace="shop",collection="orders"} 2
 etalon_reshard_remaining_buckets{namespace="shop",collection="orders"} 100
+etalon_reshard_remaining_seconds{namespace="shop",collection="orders"} 90.5
 etalon_reshard_last_progress_timestamp_seconds{namespace="shop",collection="orders"} 1700000000
 etalon_scale_down_blocked{namespace="shop",collection="orders",reason="Blocked"} 1
 )");

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "operator/plan/facts.h"
+#include "operator/plan/move_speed.h"
 #include "placement/etalon.h"
 #include "placement/split.h"
 
@@ -151,6 +152,14 @@ std::optional<MovesReport> CountMoves(const CollectionSpec& spec, const Observed
     for (const auto& [reason, count] : state->failed()) moves.failed += count;
   }
   moves.planned = moves.moved + moves.remaining;
+  std::vector<const v1::InfoResponse*> leaders;
+  for (const ShardView& shard : view.shards()) {
+    if (shard.leader != nullptr) leaders.push_back(shard.leader);
+  }
+  if (moves.remaining > 0) {
+    moves.speed =
+        MeasureMoves(leaders, responds ? *state : v1::RebalancerStateResponse::default_instance());
+  }
   return moves;
 }
 

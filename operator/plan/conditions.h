@@ -68,6 +68,16 @@ struct ShardReport {
   bool operator==(const ShardReport&) const = default;
 };
 
+// How fast buckets move, according to their sources.
+struct MoveSpeed {
+  std::uint64_t bytes_per_second = 0;
+  std::string limit;       // Calls, RateLimit, Replica, Target or Nothing.
+  std::string limited_by;  // The name of that replica or target.
+  std::optional<std::uint64_t> millis_left;
+
+  bool operator==(const MoveSpeed&) const = default;
+};
+
 // The progress of the rebalancer and of splits.
 struct MovesReport {
   std::uint64_t planned = 0;
@@ -75,7 +85,8 @@ struct MovesReport {
   std::uint64_t failed = 0;
   std::uint64_t remaining = 0;
   std::uint64_t bytes = 0;
-  SteadyTime progress;  // when `moved` last changed
+  SteadyTime progress;             // when `moved` last changed
+  std::optional<MoveSpeed> speed;  // Absent while no shard sends buckets.
 
   bool operator==(const MovesReport&) const = default;
 };

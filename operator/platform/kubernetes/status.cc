@@ -113,6 +113,11 @@ Json Resharding(const Report& report, const StatusInput& input) {
   // The status is written as a merge patch, in which only null removes an outdated count.
   const bool known = RemainingBuckets(report).has_value();
   for (const auto& [key, value] : counts.items()) out[key] = known ? value : Json();
+  const std::optional<MoveSpeed>& speed = moves.speed;
+  out["bytesPerSecond"] = speed ? Json(speed->bytes_per_second) : Json();
+  out["limit"] = speed ? Json(speed->limit) : Json();
+  out["limitedBy"] = speed && !speed->limited_by.empty() ? Json(speed->limited_by) : Json();
+  out["remainingSeconds"] = speed && speed->millis_left ? Json(*speed->millis_left / 1000) : Json();
   return out;
 }
 

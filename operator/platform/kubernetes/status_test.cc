@@ -42,5 +42,23 @@ TEST(CollectionStatus, DropsCountsOfMovesThatAreNoLongerKnown) {
   EXPECT_FALSE(status["resharding"].contains("remaining"));
 }
 
+TEST(CollectionStatus, ShowsTheSpeedOfMovesWhileItIsKnown) {
+  nlohmann::json status = nlohmann::json::object();
+  Report report;
+  report.conditions = {{"Resharding", ConditionStatus::kTrue, "BucketsMove", "", {}}};
+  report.moves.emplace().remaining = 10;
+  report.moves->speed = {5000, "Replica", "orders-shard-2-1", 90'000};
+  PatchStatus(report, &status);
+  const nlohmann::json& shown = status["resharding"];
+  EXPECT_EQ(shown.at("bytesPerSecond"), 5000);
+  EXPECT_EQ(shown.at("limit"), "Replica");
+  EXPECT_EQ(shown.at("limitedBy"), "orders-shard-2-1");
+  EXPECT_EQ(shown.at("remainingSeconds"), 90);
+  report.moves->speed.reset();
+  PatchStatus(report, &status);
+  for (const char* key : {"bytesPerSecond", "limit", "limitedBy", "remainingSeconds"})
+    EXPECT_FALSE(status["resharding"].contains(key)) << key;
+}
+
 }  // namespace
 }  // namespace etalon::controller

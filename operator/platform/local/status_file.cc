@@ -55,6 +55,13 @@ std::string StatusJson(const Report& report, const StatusContext& context) {
     out["resharding"] = {{"planned", report.moves->planned},
                          {"moved", report.moves->moved},
                          {"remaining", report.moves->remaining}};
+    if (const std::optional<MoveSpeed>& speed = report.moves->speed) {
+      ordered_json& moves = out["resharding"];
+      moves["bytesPerSecond"] = speed->bytes_per_second;
+      moves["limit"] = speed->limit;
+      if (!speed->limited_by.empty()) moves["limitedBy"] = speed->limited_by;
+      if (speed->millis_left) moves["remainingSeconds"] = *speed->millis_left / 1000;
+    }
   }
   out["conditions"] = ordered_json::array();
   for (const Condition& c : WithManifestVerdict(report.conditions, context)) {

@@ -129,6 +129,9 @@ inline constexpr auto kFamilies = [] {
             "Estimated bytes that these transfers have yet to copy"),
       Gauge(kStorage, "etalon_transfer_remaining_seconds", {},
             "Estimated time until the last of these transfers ends; 0 if idle or unknown"),
+      Gauge(kStorage, "etalon_transfer_limit", {"limit", "name"},
+            "1 for what limits the shard's outgoing transfers (Calls, RateLimit, Replica, Target "
+            "or Nothing), with the name of that replica or shard; absent if idle"),
       Histogram(kStorage, "etalon_transfer_freeze_seconds",
                 "Time for which a transfer blocked writes to its bucket"),
       Counter(kStorage, "etalon_gc_bytes_total", {},
@@ -245,6 +248,8 @@ inline constexpr auto kFamilies = [] {
             "Highest data format that all running storages and routers support"),
       Gauge(kCollection, "etalon_reshard_remaining_buckets", {},
             "Planned bucket transfers that have not finished; 0 when idle"),
+      Gauge(kCollection, "etalon_reshard_remaining_seconds", {},
+            "Estimated time until the moves and splits in progress end; absent if idle or unknown"),
       Gauge(kCollection, "etalon_reshard_last_progress_timestamp_seconds", {},
             "When resharding started or last made progress, in Unix time"),
       Gauge(kCollection, "etalon_scale_down_blocked", {"reason"},
