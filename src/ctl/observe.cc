@@ -11,6 +11,7 @@
 #include "ctl/resharding.h"
 #include "ctl/schema.h"
 #include "ctl/verify.h"
+#include "operator/plan/move_speed.h"
 #include "placement/modulus.h"
 #include "proto/format.h"
 #include "repair/rules.h"
@@ -241,7 +242,16 @@ Status ShowShards(Target& target, Format format) {
                "SENDING",
                "RECEIVING",
                {"DATA", "bytes"},
-               "STATUS"});
+               "STATUS",
+               {"RATE", "bytesPerSecond"},
+               {"ETA", "etaMillis"},
+               "LIMIT"});
+  const bool moving = std::ranges::any_of(target.replicas(), [](const Replica& replica) {
+    return replica.info && replica.info->has_moves();
+  });
+  std::string rebalancer_shard;
+  const v1::RebalancerStateResponse rebalancer =
+      moving ? AskRebalancer(target, &rebalancer_shard) : v1::RebalancerStateResponse();
   for (const std::string& shard : target.Shards()) {
     int all = 0, up = 0;
     for (const Replica& replica : target.replicas()) {
@@ -253,16 +263,22 @@ Status ShowShards(Target& target, Format format) {
     auto leader = target.Leader(shard);
     if (!leader.ok()) {
       table.Row({shard, Unknown(), None(), replicas, Unknown(), Unknown(), Unknown(), Unknown(),
-                 Unknown(), Unknown(), Unknown(), "red"});
+                 Unknown(), Unknown(), Unknown(), "red", Unknown(), Unknown(), Unknown()});
       continue;
     }
     const auto& info = *(*leader)->info;
     const std::uint64_t parts = target.Parts(info);
     int out = 0, in = 0;
     for (const auto& t : info.transfers()) ++(t.outgoing() ? out : in);
+    const auto speed = controller::MeasureMoves({&info}, rebalancer);
+    const Cell eta = !speed ? None()
+                     : speed->millis_left
+                         ? Cell(HumanMillis(*speed->millis_left), *speed->millis_left)
+                         : Unknown();
     table.Row({shard, ToHex(info.shard()), (*leader)->name, replicas, Held(info) * parts,
                info.buckets().pinned() * parts, Etalon(target, info), Disbalance(info), out, in,
-               Bytes(info.store_bytes()), Colour(info.status())});
+               Bytes(info.store_bytes()), Colour(info.status()), speed ? RateCell(*speed) : None(),
+               eta, speed ? LimitCell(*speed) : None()});
   }
   table.Print(format);
   return OkStatus();

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cmath>
+#include <utility>
 
 #include "placement/split.h"
 
@@ -26,6 +27,33 @@ std::vector<Cell> MoveRow(const std::string& from, const std::string& to, const 
           move.phase,
           move.bytes_left > 0 ? Bytes(move.bytes_left) : None(),
           move.millis_left > 0 ? Cell(HumanMillis(move.millis_left), move.millis_left) : None()};
+}
+
+Cell RateCell(const controller::MoveSpeed& speed) {
+  return {HumanBytes(speed.bytes_per_second) + "/s", speed.bytes_per_second};
+}
+
+Cell LimitCell(const controller::MoveSpeed& speed) {
+  if (speed.limited_by.empty()) return {speed.limit, {{"kind", speed.limit}, {"name", nullptr}}};
+  return {speed.limit + " " + speed.limited_by,
+          {{"kind", speed.limit}, {"name", speed.limited_by}}};
+}
+
+v1::RebalancerStateResponse AskRebalancer(Target& target, std::string* shard) {
+  std::vector<std::string> names = target.Shards();
+  std::stable_partition(names.begin(), names.end(),
+                        [shard](const std::string& name) { return name == *shard; });
+  for (const std::string& name : names) {
+    const auto leader = target.Leader(name);
+    if (!leader.ok()) continue;
+    const auto storage = target.storage(**leader);
+    if (!storage.ok()) continue;
+    auto state = (*storage)->RebalancerState(target.timeout());
+    if (!state.ok() || !state->runs_here()) continue;
+    *shard = name;
+    return *std::move(state);
+  }
+  return {};
 }
 
 ShardProgress ProgressOfShard(const v1::InfoResponse& info, std::uint32_t highest_level) {

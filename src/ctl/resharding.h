@@ -9,7 +9,9 @@
 
 #include "common/time.h"
 #include "ctl/output.h"
+#include "ctl/target.h"
 #include "etalon/v1/admin.pb.h"
+#include "operator/plan/conditions.h"
 
 namespace etalon::ctl {
 
@@ -26,6 +28,14 @@ struct Move {
 // A table of moves without rows, and one row of it.
 Table MovesTable();
 std::vector<Cell> MoveRow(const std::string& from, const std::string& to, const Move& move);
+
+// The cells that show a speed. In JSON, the limit is an object with `kind` and `name`.
+Cell RateCell(const controller::MoveSpeed& speed);
+Cell LimitCell(const controller::MoveSpeed& speed);
+
+// Asks the leaders that `target` has last observed, beginning with the one of `*shard`, and sets
+// that to the shard that runs the rebalancer. The response is empty if none does.
+v1::RebalancerStateResponse AskRebalancer(Target& target, std::string* shard);
 
 struct ShardProgress {
   std::uint64_t buckets = 0;

@@ -11,6 +11,7 @@
 #include "ctl/commands.h"
 #include "ctl/live_output.h"
 #include "ctl/resharding.h"
+#include "operator/plan/move_speed.h"
 
 namespace etalon::ctl {
 namespace {
@@ -24,6 +25,7 @@ struct WatchFrame {
   std::uint64_t moved = 0;
   std::optional<WorkLeft> left;  // unknown while a shard has no leader
   std::optional<std::uint64_t> millis_left;
+  std::optional<controller::MoveSpeed> speed;
   nlohmann::json operator_status;
 };
 
@@ -38,17 +40,18 @@ class FrameSampler {
     const std::vector<std::string> names = target_.Shards();
     const std::uint8_t level = target_.levels().highest;
     std::vector<ShardProgress> shards;
-    std::vector<const Replica*> leaders;
+    std::vector<const v1::InfoResponse*> leaders;
     for (const std::string& name : names) {
       const auto leader = target_.Leader(name);
       if (!leader.ok()) {
         frame.shards.Row({name, None(), Unknown(), Unknown(), Unknown(), Unknown(), Unknown()});
         continue;
       }
-      leaders.push_back(*leader);
+      leaders.push_back(&*(*leader)->info);
       shards.push_back(AddShard(**leader, level, &frame));
     }
-    const v1::RebalancerStateResponse rebalancer = AskRebalancer(std::move(leaders));
+    const v1::RebalancerStateResponse rebalancer = AskRebalancer(target_, &rebalancer_shard_);
+    frame.speed = controller::MeasureMoves(leaders, rebalancer);
     frame.moved = rebalancer.moved();
     if (names.empty() || shards.size() < names.size()) return frame;
     frame.left = EstimateWorkLeft(shards, rebalancer.remaining());
@@ -82,21 +85,6 @@ class FrameSampler {
     return shard;
   }
 
-  // The response is empty if no leader runs the rebalancer.
-  v1::RebalancerStateResponse AskRebalancer(std::vector<const Replica*> leaders) {
-    std::stable_partition(leaders.begin(), leaders.end(),
-                          [&](const Replica* r) { return r->shard == rebalancer_shard_; });
-    for (const Replica* leader : leaders) {
-      const auto storage = target_.storage(*leader);
-      if (!storage.ok()) continue;
-      auto state = (*storage)->RebalancerState(target_.timeout());
-      if (!state.ok() || !state->runs_here()) continue;
-      rebalancer_shard_ = leader->shard;
-      return *std::move(state);
-    }
-    return {};
-  }
-
   Target& target_;
   TimeLeftEstimator estimator_;
   std::string rebalancer_shard_;
@@ -105,9 +93,13 @@ class FrameSampler {
 std::string FrameSummary(const WatchFrame& frame) {
   if (!frame.left) return "Progress is unknown until every shard has a leader.";
   if (frame.left->buckets == 0) return "No buckets are moving.";
-  return fmt::format("Moved {}. Left: {}, about {}, {}.", Count(frame.moved, "bucket"),
+  const std::string speed = frame.speed
+                                ? fmt::format(" Rate: {}. Limit: {}.", RateCell(*frame.speed).text,
+                                              LimitCell(*frame.speed).text)
+                                : "";
+  return fmt::format("Moved {}. Left: {}, about {}, {}.{}", Count(frame.moved, "bucket"),
                      Count(frame.left->buckets, "bucket"), HumanBytes(frame.left->bytes),
-                     frame.millis_left ? HumanMillis(*frame.millis_left) : "time unknown");
+                     frame.millis_left ? HumanMillis(*frame.millis_left) : "time unknown", speed);
 }
 
 // The summary comes last, so that it stays visible if the shards do not fit the terminal.
@@ -124,6 +116,8 @@ nlohmann::json FrameJson(const WatchFrame& frame) {
           {"bucketsLeft", frame.left ? nlohmann::json(frame.left->buckets) : null},
           {"bytesLeft", frame.left ? nlohmann::json(frame.left->bytes) : null},
           {"etaMillis", frame.millis_left ? nlohmann::json(*frame.millis_left) : null},
+          {"bytesPerSecond", frame.speed ? RateCell(*frame.speed).value : null},
+          {"limit", frame.speed ? LimitCell(*frame.speed).value : null},
           {"conditions", frame.operator_status.value("conditions", nlohmann::json::array())},
           {"waits", frame.operator_status.value("waits", nlohmann::json::array())}};
 }

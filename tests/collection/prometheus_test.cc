@@ -374,6 +374,13 @@ TEST_F(ReshardingMetricsTest, FollowASplitARebalancingAndADrain) {
   AwaitValues("job", "max by (job) (etalon_disbalance_ratio)", ElementsAre(Pair("sidecars", 1)));
   AwaitValues("job", "etalon_reshard_remaining_buckets", ElementsAre(Pair("operator", 60)));
   EXPECT_EQ(StatusFile()["resharding"]["remaining"], 60);
+  AwaitValues("shard", R"(etalon_transfer_limit{limit="RateLimit"})",
+              ElementsAre(Pair("shard-0", 1), Pair("shard-1", 1)));
+  EXPECT_TRUE(collection_.Await("the limit in status.json and in etalonctl", [&] {
+    nlohmann::json shards = CtlJson("shards");
+    return StatusFile()["resharding"]["limit"] == "RateLimit" && shards.is_array() &&
+           shards[0]["limit"]["kind"] == "RateLimit";
+  }));
   EXPECT_EQ(Times(collection_.Ctl({"status"}).text, "etalon 30, disbalance 100.0%"), 4);
   const std::vector<Process> targets = {collection_.Leader("shard-2"),
                                         collection_.Leader("shard-3")};
