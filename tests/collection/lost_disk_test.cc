@@ -103,6 +103,8 @@ TEST_F(LostDiskTest, DamagedTable) {
   load.Start();
   load.AwaitProgress(100);  // several blocks of records
   load.Stop();
+  // Followers serve the reads below, so they must have applied the last writes.
+  collection_.ExpectReplicasEqual();
   const Process replica = collection_.Leader("shard-0");
   const std::uint64_t disk = DiskNumber(replica.name);
   ASSERT_TRUE(collection_.storage(replica.name).Checkpoint(kCallDeadline).ok());
