@@ -247,6 +247,8 @@ TEST_F(PrometheusTest, ReadsBucketsDisbalanceAndAlerts) {
         family.subject == metrics::Subject::kCollection ||
         family.name == "etalon_router_retries_total" || NeedsSecurity(family.name))
       continue;
+    // It exists only during a move, where ReshardingMetricsTest checks it.
+    if (family.name == "etalon_transfer_limit") continue;
     const bool histogram = family.type == prometheus::MetricType::Histogram;
     EXPECT_TRUE(names.contains(std::string(family.name) + (histogram ? "_bucket" : "")))
         << family.name;
