@@ -12,6 +12,7 @@ import re
 import subprocess
 import sys
 import tempfile
+import time
 import unittest
 import urllib.parse
 import urllib.request
@@ -387,6 +388,8 @@ class Live(unittest.TestCase):
 
     def test_dashboards_have_something_to_show(self):
         namespace, collection = os.environ["ETALON_COLLECTION"].split("/")
+        # The operator may be evening out the leaders, and a new leader lacks some figures until the rebalancer's next round.
+        deadline = time.monotonic() + 60
         for query in queries():
             if "etalon_operator" in query:  # in a namespace of its own
                 query = query.replace('="$namespace"', '=~".+"')
@@ -398,7 +401,9 @@ class Live(unittest.TestCase):
             if 'status="True"' not in query:
                 query = query.removesuffix("or vector(0)").removesuffix(dashboards.OR_NONE)
             with self.subTest(query=query):
-                self.assertTrue(self.ask(query))
+                while not self.ask(query):
+                    self.assertLess(time.monotonic(), deadline, "the query shows nothing")
+                    time.sleep(0.2)
 
     def test_no_alert(self):
         self.assertEqual([], self.ask('ALERTS{alertstate="firing"}'))
