@@ -32,7 +32,7 @@ TEST(IdleShardsTest, OnlyShardsWithCallsArePingedAtTheFullRate) {
   }
   EXPECT_NEAR(PingsOf(c, 0) - at_start, 3 * 60 * 4, 30);
   EXPECT_NEAR(PingsOf(c, 1) - at_start, 3 * 60 * 4, 30);
-  EXPECT_NEAR(PingsOf(c, 2) - at_start, 3 * 60 / 2, 15);
+  EXPECT_NEAR(PingsOf(c, 2) - at_start, 3 * 30, 15);
 
   c.world.RunFor(seconds(11));
   const int before = PingsOf(c, 0);

@@ -139,8 +139,9 @@ TEST_F(RocksDbStoreTest, ACheckpointOfCompressibleRecordsKeepsTheirEstimatedSize
   const auto write = [&](const std::string& prefix) {
     Batch batch;
     for (int i = 0; i < 200; ++i) {
-      const std::string part = Noise(250);
-      batch.Put(DataRange().begin + prefix + std::to_string(i), part + part + part + part);
+      std::string value = Noise(250);
+      value += value;
+      batch.Put(DataRange().begin + prefix + std::to_string(i), value + value);
     }
     MustWrite(harness_, *store_, std::move(batch));
   };
