@@ -7,6 +7,7 @@
 #include <fstream>
 #include <iterator>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -128,6 +129,13 @@ TEST_F(LowSpaceTest, NoCopyOfMetadataTakesTheSpaceOfARunningCompaction) {
       [this] { return static_cast<double>(FilesWith(".sst").size()) > Gauge("tables"); }));
   const auto copies = std::ssize(FilesWith(".meta"));
   WriteRecords();
+  std::string cursor;
+  do {
+    std::optional<Result<Store::Verified>> part;
+    store_->Verify(cursor, kVolume, [&](Result<Store::Verified> got) { part = std::move(got); });
+    harness_.RunUntil([&part] { return part.has_value(); });
+    cursor = part->value().cursor;
+  } while (!cursor.empty());
   EXPECT_GT(FreeBytes(), kVolume * 2 / 3);
   EXPECT_EQ(std::ssize(FilesWith(".meta")), copies);
 

@@ -103,6 +103,15 @@ struct Monitors {
   std::shared_ptr<CompactionPacer> pacer = nullptr;
 };
 
+// A small compaction may need all the space. While those run, only CopyBackfill makes copies,
+// between two of them.
+std::function<bool()> MayCopyMetadata(const RocksDbOptions& options, const Database& database,
+                                      const Monitors& monitors) {
+  return [enabled = options.copy_table_metadata, &database, state = monitors.background] {
+    return enabled && !state->low_space() && database.HasSpareSpace();
+  };
+}
+
 class RocksDbStore final : public Store {
  public:
   RocksDbStore(Executor& core, RocksDbOptions options, std::shared_ptr<Database> database,
@@ -118,7 +127,8 @@ class RocksDbStore final : public Store {
                    *monitors_.frontiers,
                    CopyBackfill(*database_, BaseEnv(options_), options_.copy_table_metadata),
                    options_),
-        verifier_(std::in_place, database_, BaseEnv(options_), options_.copy_table_metadata) {}
+        verifier_(std::in_place, database_, BaseEnv(options_),
+                  MayCopyMetadata(options_, *database_, monitors_)) {}
 
   ~RocksDbStore() override { CloseDatabase(); }
 
@@ -433,13 +443,8 @@ class RocksDbFactory final : public StoreFactory {
     Monitors monitors{std::make_shared<BackgroundState>(), TableCatalog::Install(rocks),
                       ReadGuard::Install(rocks), cache_};
     rocks.listeners.push_back(monitors.background);
-    if (options_.copy_table_metadata) {
-      // A small compaction may need all the space, so CopyBackfill makes its copies afterwards.
-      rocks.listeners.push_back(
-          NewMetadataCopier(BaseEnv(options_), [&owner = *database, state = monitors.background] {
-            return !state->low_space() && owner.HasSpareSpace();
-          }));
-    }
+    rocks.listeners.push_back(
+        NewMetadataCopier(BaseEnv(options_), MayCopyMetadata(options_, *database, monitors)));
     rocks.sst_partitioner_factory = monitors.frontiers;
     monitors.pacer = std::make_shared<CompactionPacer>(
         BaseEnv(options_), database->dir, monitors.catalog, options_.write_buffer_bytes);

@@ -210,7 +210,7 @@ Result<Store::Verified> FileVerifier::Verify(const std::string& cursor, std::uin
 
   std::optional<std::string> key;
   if (*table == next && cursor == latest_cursor_ && !next_key_.empty()) key = next_key_;
-  TablePart part(base_, PathOf(*table), copies_ && database_->HasSpareSpace());
+  TablePart part(base_, PathOf(*table), may_copy_());
   rocksdb::Status status = part.Verify(key, max_bytes);
   if (!status.ok() && !LiveTables().contains(*table)) status = rocksdb::Status::OK();
 

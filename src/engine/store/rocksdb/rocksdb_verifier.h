@@ -8,6 +8,7 @@
 #include <rocksdb/db.h>
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <set>
 #include <string>
@@ -25,9 +26,11 @@ rocksdb::Status RenewMetadataCopy(const rocksdb::Env& base, const std::string& t
 // Waits for the disk. One thread at a time may use it.
 class FileVerifier {
  public:
-  // `base` is the Env below the database's own, and outlives the verifier.
-  FileVerifier(std::shared_ptr<const Database> database, const rocksdb::Env& base, bool copies)
-      : database_(std::move(database)), base_(base), copies_(copies) {}
+  // `base` is the Env below the database's own, and outlives the verifier. It renews copies only
+  // while `may_copy` returns true.
+  FileVerifier(std::shared_ptr<const Database> database, const rocksdb::Env& base,
+               std::function<bool()> may_copy)
+      : database_(std::move(database)), base_(base), may_copy_(std::move(may_copy)) {}
 
   Result<Store::Verified> Verify(const std::string& cursor, std::uint64_t max_bytes);
 
@@ -41,7 +44,7 @@ class FileVerifier {
 
   const std::shared_ptr<const Database> database_;
   const rocksdb::Env& base_;
-  const bool copies_;
+  const std::function<bool()> may_copy_;
   // The key at which the latest cursor continues within its table. A cursor is stored on the disk,
   // where it must not outlive an erased key, so after a restart that table is read from its start.
   std::string latest_cursor_;
