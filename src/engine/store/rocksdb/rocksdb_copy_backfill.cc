@@ -17,27 +17,29 @@ constexpr Duration kLongestPauseAfterFailedCopy = std::chrono::minutes(5);
 
 }  // namespace
 
+// A round tries each missing copy once, so a table that always fails does not hold up the others.
 bool CopyBackfill::Step(const std::shared_ptr<const TableList>& tables) {
-  if (!enabled_) return false;
-  if (std::exchange(seen_, tables) != tables) FindMissing(*tables);
   const SteadyTime now{Duration(database_.env->NowNanos())};
-  for (int copies = 0; copies < kCopiesPerStep; ++copies) {
-    if (missing_.empty() || now < retry_at_ || !database_.HasSpareSpace()) return false;
+  if (!enabled_ || now < retry_at_) return false;
+  if (missing_.empty() && std::exchange(seen_, tables) != tables) FindMissing(*tables);
+  if (missing_.empty()) return false;
+  for (int copies = 0; copies < kCopiesPerStep && !missing_.empty(); ++copies) {
+    if (!database_.HasSpareSpace()) return false;
     const std::string& name = missing_.back();
     const rocksdb::Status read = RenewMetadataCopy(base_, database_.dir + name);
     // The scrub reports damage when it reaches the table.
-    if (!HasCopy(name) && !read.IsCorruption() && !read.IsPathNotFound()) {
-      // The free space that a disk reports can be wrong, as with some quotas.
-      pause_ = std::clamp(2 * pause_, kFirstPauseAfterFailedCopy, kLongestPauseAfterFailedCopy);
-      retry_at_ = now + pause_;
-      // One table that always fails must not hold up the others.
-      std::rotate(missing_.begin(), missing_.end() - 1, missing_.end());
-      return false;
+    if (HasCopy(name) || read.IsCorruption() || read.IsPathNotFound()) {
+      done_.insert(name);
+    } else {
+      seen_ = nullptr;
     }
-    pause_ = {};
-    done_.insert(name);
     missing_.pop_back();
   }
+  if (!missing_.empty()) return true;
+  // The free space that a disk reports can be wrong, as with some quotas.
+  pause_ = seen_ ? Duration::zero()
+                 : std::clamp(2 * pause_, kFirstPauseAfterFailedCopy, kLongestPauseAfterFailedCopy);
+  retry_at_ = now + pause_;
   return true;
 }
 

@@ -33,8 +33,8 @@ class CopyBackfill {
   const Database& database_;
   const rocksdb::Env& base_;
   const bool enabled_;
-  std::shared_ptr<const TableList> seen_;
-  // The names of the tables in `seen_`. Those that are done have a copy or unreadable metadata.
+  std::shared_ptr<const TableList> seen_;  // The latest round's tables. Null if a copy has failed.
+  // The names of those tables. Those that are done have a copy or unreadable metadata.
   std::set<std::string> done_;
   std::vector<std::string> missing_;
   Duration pause_{};

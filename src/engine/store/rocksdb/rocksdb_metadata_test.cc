@@ -4,10 +4,12 @@
 #include <filesystem>
 #include <fstream>
 #include <limits>
+#include <memory>
 #include <set>
 #include <string>
 #include <utility>
 
+#include "engine/store/rocksdb/rocksdb_copy_backfill.h"
 #include "engine/store/rocksdb/rocksdb_metadata_copy.h"
 #include "engine/store/testing/layered_store.h"
 #include "engine/store/testing/rocksdb_fixture.h"
@@ -229,6 +231,28 @@ TEST_F(MetadataCopyTest, ACopyThatFailedUnderAnUnreportedQuotaIsMadeLater) {
   ASSERT_FALSE(CopiesMatchOriginals());
   harness_.fs().SetVolume(64 << 20);
   EXPECT_TRUE(BecomesTrue([this] { return CopiesMatchOriginals(); }));
+}
+
+TEST_F(MetadataCopyTest, ACopyThatFailsDoesNotHoldUpTheOthers) {
+  WriteTables(3);
+  store_.reset();
+  const auto tables = std::make_shared<TableList>();
+  for (const std::string& table : FilesWith(".sst")) {
+    std::filesystem::remove(CopyOf(table));
+    tables->emplace_back().name = table.substr(dir().size());
+  }
+  ASSERT_EQ(tables->size(), 3U);
+  const auto copy = [&](std::size_t table) { return CopyOf(dir() + tables->at(table).name); };
+  for (const std::size_t failing : {0, 2}) {
+    std::filesystem::create_symlink("missing/directory", copy(failing));
+  }
+  Database database;
+  database.dir = dir();
+  database.env = rocksdb::NewCompositeEnv(rocksdb::FileSystem::Default());
+  CopyBackfill(database, *database.env, /*enabled=*/true).Step(tables);
+  EXPECT_FALSE(std::filesystem::exists(copy(0)));
+  EXPECT_TRUE(std::filesystem::exists(copy(1)));
+  EXPECT_FALSE(std::filesystem::exists(copy(2)));
 }
 
 // An older version leaves such copies, and they may hold the keys of erased records.
