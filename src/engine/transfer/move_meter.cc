@@ -10,6 +10,8 @@ namespace {
 constexpr double kAveragedSeconds = 10;
 // A cause is reported for this long after its last sign, which covers the copy of a table.
 constexpr Duration kCauseLasts = std::chrono::seconds(5);
+// This covers the longest pause between two attempts to open a transfer, and the second attempt.
+constexpr Duration kUnresponsiveLasts = std::chrono::seconds(15);
 constexpr Duration kLongestGapInMove = std::chrono::seconds(2);
 // A move that reaches this share of the rate limit would gain little from anything else.
 constexpr double kShareOfRateLimit = 0.8;
@@ -30,8 +32,9 @@ bool MoveMeter::IsMoving(SteadyTime now) const {
 void MoveMeter::SetActive(bool active, SteadyTime now) {
   if (active == active_) return;
   if (!IsMoving(now)) {
-    *this = MoveMeter();
+    bytes_ = 0;
     began_ = delivered_at_ = now;
+    yielded_at_ = slow_at_ = SteadyTime::min();
   }
   active_ = active;
   if (!active) ended_ = now;
@@ -48,6 +51,15 @@ void MoveMeter::OnSlowReplica(const std::string& replica, SteadyTime now) {
   slow_at_ = now;
 }
 
+void MoveMeter::OnUnresponsive(const std::string& target, SteadyTime now) {
+  unresponsive_ = target;
+  unresponsive_until_ = now + kUnresponsiveLasts;
+}
+
+void MoveMeter::OnOpened(const std::string& target) {
+  if (target == unresponsive_) unresponsive_until_ = SteadyTime::min();
+}
+
 double MoveMeter::BytesPerSecond(SteadyTime now) const {
   // The first chunks of a move do not wait for the rate limit, so they count for a whole second.
   const Duration elapsed = std::max<Duration>(now - began_, std::chrono::seconds(1));
@@ -57,14 +69,15 @@ double MoveMeter::BytesPerSecond(SteadyTime now) const {
 
 std::optional<v1::MoveStatus> MoveMeter::Describe(SteadyTime now, const ByteBudget& budget,
                                                   const std::string& stalled) const {
-  if (!IsMoving(now)) return std::nullopt;
+  const bool unresponsive = now < unresponsive_until_;
+  if (!IsMoving(now) && !unresponsive) return std::nullopt;
   const double rate = BytesPerSecond(now);
   const std::uint64_t limit = budget.rate();
   v1::MoveStatus status;
   status.set_bytes_per_second(static_cast<std::uint64_t>(rate));
-  if (!stalled.empty()) {
+  if (!stalled.empty() || unresponsive) {
     status.set_limit(v1::MoveStatus::TARGET);
-    status.set_name(stalled);
+    status.set_name(stalled.empty() ? unresponsive_ : stalled);
   } else if (limit != 0 && (rate >= kShareOfRateLimit * static_cast<double>(limit) ||
                             (limit < kLowRateLimit && budget.NextAt(now) > now))) {
     status.set_limit(v1::MoveStatus::RATE_LIMIT);

@@ -26,6 +26,10 @@ class MoveMeter {
   void OnYield(SteadyTime now) { yielded_at_ = now; }
   // Takes the replica that delays the tables according to a target, or an empty name.
   void OnSlowReplica(const std::string& replica, SteadyTime now);
+  // No transfer could be opened, because `target` did not respond. It counts as stalled until a
+  // transfer to it is opened, or until the attempts cease.
+  void OnUnresponsive(const std::string& target, SteadyTime now);
+  void OnOpened(const std::string& target);
 
   // `stalled` is the name of a target that has stalled, or empty. Returns nothing between moves.
   std::optional<v1::MoveStatus> Describe(SteadyTime now, const ByteBudget& budget,
@@ -43,6 +47,8 @@ class MoveMeter {
   SteadyTime yielded_at_ = SteadyTime::min();
   std::string slow_replica_;
   SteadyTime slow_at_ = SteadyTime::min();
+  std::string unresponsive_;
+  SteadyTime unresponsive_until_ = SteadyTime::min();
 };
 
 }  // namespace etalon::transfer

@@ -84,6 +84,23 @@ TEST_F(MoveMeterTest, NamesTheCauseThatWouldRemainWithoutTheOthers) {
   EXPECT_EQ(Shown().limit(), v1::MoveStatus::NOTHING);
 }
 
+TEST_F(MoveMeterTest, AnUnresponsiveTargetIsNamedUntilItRespondsOrTheAttemptsCease) {
+  meter_.SetActive(false, now_);
+  meter_.OnUnresponsive("b", now_);
+  now_ += std::chrono::seconds(13);
+  EXPECT_EQ(Shown().limit(), v1::MoveStatus::TARGET);
+  meter_.OnOpened("c");
+  meter_.SetActive(true, now_);
+  EXPECT_EQ(Shown().name(), "b");
+  meter_.OnOpened("b");
+  EXPECT_EQ(Shown().limit(), v1::MoveStatus::NOTHING);
+
+  meter_.SetActive(false, now_);
+  meter_.OnUnresponsive("b", now_);
+  now_ += std::chrono::seconds(15);
+  EXPECT_FALSE(meter_.Describe(now_, budget_, ""));
+}
+
 TEST_F(MoveMeterTest, ALowRateLimitIsTheCauseThroughoutALongWait) {
   budget_.SetRate(1, now_);
   budget_.Spend(kMebibyte);

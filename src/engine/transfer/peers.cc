@@ -172,6 +172,17 @@ void FillSet(const std::vector<bucket::BucketEpoch>& set,
   }
 }
 
+v1::TransferMessage StartMessage(const bucket::Outgoing& transfer, std::uint64_t reservation) {
+  v1::TransferMessage message;
+  v1::Start& start = *message.mutable_start();
+  *start.mutable_id() = ToProto(transfer.id);
+  start.set_level(transfer.level);
+  FillSet(transfer.set, start.mutable_set());
+  start.set_reservation(reservation);
+  start.set_split(!transfer.split_task.empty());
+  return message;
+}
+
 std::vector<ShardUid> Unanswered(const bucket::StateMachine& state,
                                  const std::map<ShardUid, v1::Answer>& answers) {
   std::vector<ShardUid> shards;

@@ -87,6 +87,8 @@ Result<std::vector<bucket::BucketEpoch>> ParseSet(
     std::uint32_t bucket_count);
 void FillSet(const std::vector<bucket::BucketEpoch>& set,
              google::protobuf::RepeatedPtrField<v1::BucketEpoch>* out);
+// Asks the target to receive this transfer.
+v1::TransferMessage StartMessage(const bucket::Outgoing& transfer, std::uint64_t reservation);
 // The other shards of the topology that have no entry in `answers`.
 std::vector<ShardUid> Unanswered(const bucket::StateMachine& state,
                                  const std::map<ShardUid, v1::Answer>& answers);

@@ -14,6 +14,10 @@ constexpr Duration kDefaultMaxFreeze = std::chrono::milliseconds(5);
 constexpr Duration kReserveRetry = std::chrono::milliseconds(200);
 constexpr Duration kReserveRetryCap = std::chrono::seconds(1);
 
+Status Unresponsive(const std::string& shard) {
+  return Unavailable(Reason::kUnreachableReplicaset, "shard " + shard + " is unresponsive");
+}
+
 }  // namespace
 
 Source::Source(const bucket::StateMachine& state, const store::Store& store, RefCounter& refs,
@@ -458,9 +462,9 @@ void Source::DriveJobs() {
       continue;
     }
     if (now_ >= job.give_up_at) {
-      it = FinishJob(it, Unavailable(Reason::kUnreachableReplicaset,
-                                     "shard " + NameOf(state_.topology(), job.order.target) +
-                                         " is unresponsive"));
+      const std::string name = NameOf(state_.topology(), job.order.target);
+      moves_.OnUnresponsive(name, now_);
+      it = FinishJob(it, Unresponsive(name));
       continue;
     }
     if (now_ >= job.send_at) {
@@ -503,17 +507,6 @@ void Source::ProposeStep(const TransferId& id, Transfer& t, v1::TransferStep::Ki
 
 void Source::Emit(ShardUid to, v1::TransferMessage message, Lane lane) {
   out_.actions.push_back(Addressed(state_, term_, to, std::move(message), lane));
-}
-
-void Source::SendStart(const bucket::Outgoing& x, const Transfer& t) {
-  v1::TransferMessage message;
-  v1::Start& start = *message.mutable_start();
-  *start.mutable_id() = ToProto(x.id);
-  start.set_level(x.level);
-  FillSet(x.set, start.mutable_set());
-  start.set_reservation(t.reservation);
-  start.set_split(!x.split_task.empty());
-  Emit(x.target, std::move(message));
 }
 
 void Source::SendActivate(const bucket::Outgoing& x) {

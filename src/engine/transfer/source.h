@@ -167,7 +167,6 @@ class Source {
   void ProposeStep(const TransferId& id, Transfer& t, v1::TransferStep::Kind kind,
                    std::string_view why = {});
   void Emit(ShardUid to, v1::TransferMessage message, Lane lane = Lane::kControl);
-  void SendStart(const bucket::Outgoing& x, const Transfer& t);
   void SendActivate(const bucket::Outgoing& x);
   void Ask(ShardUid peer, const bucket::Outgoing& x);
   void WakeBy(SteadyTime when) { out_.wake_at = std::min(out_.wake_at, when); }

@@ -156,7 +156,7 @@ void Source::DriveOpen(const bucket::Outgoing& x, Transfer& t) {
 
 void Source::RepeatStart(const bucket::Outgoing& x, Transfer& t) {
   if (now_ >= t.send_at) {
-    SendStart(x, t);
+    Emit(x.target, StartMessage(x, t.reservation));
     t.send_at = now_ + t.backoff.Next(random_);
   }
   WakeBy(t.send_at);

@@ -5,6 +5,7 @@
 
 #include "common/crc32c.h"
 #include "engine/bucket/meta_codec.h"
+#include "engine/transfer/peers.h"
 #include "proto/format.h"
 #include "proto/wire.h"
 
@@ -42,7 +43,9 @@ Stream::Stream(const bucket::StateMachine& state, const store::Store& store,
       outbox_(outbox),
       moves_(moves),
       meter_(options.assumed_rate),
-      resend_(options.resend_after, options.resend_cap) {}
+      resend_(options.resend_after, options.resend_cap) {
+  moves_.OnOpened(NameOf(state.topology(), target_));
+}
 
 Stream::~Stream() { window_.Drop(window_bytes_); }
 

@@ -102,5 +102,11 @@ TEST_F(MoveLimits, ATargetThatDoesNotRespond) {
   ExpectLimit(v1::MoveStatus::TARGET, "shard-1", std::chrono::seconds(6));
 }
 
+TEST_F(MoveLimits, ATargetThatIsUnreachableBeforeTheMove) {
+  CutShards(*cluster_, 0, 1);
+  StartMove();
+  ExpectLimit(v1::MoveStatus::TARGET, "shard-1", std::chrono::seconds(4));
+}
+
 }  // namespace
 }  // namespace etalon::sim
