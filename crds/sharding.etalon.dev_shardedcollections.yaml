@@ -838,7 +838,7 @@ spec:
                   bytesMoved: {type: integer, format: int64, description: Bytes transferred.}
                   bytesPerSecond: {type: integer, format: int64, description: 'Rate of all moves and splits, averaged over about 10 s. Absent while no shard sends buckets.'}
                   remainingSeconds: {type: integer, format: int64, description: 'Estimated time until the moves and splits in progress end. Absent while unknown.'}
-                  limit: {type: string, description: 'What limits the slowest source: Calls, RateLimit, Replica, Target or Nothing.'}
+                  limit: {type: string, description: 'What limits the resharding: Calls, RateLimit, Replica, Target or Nothing.'}
                   limitedBy: {type: string, description: 'If the limit is Replica or Target, the name of that replica or shard.'}
                   startTime: {type: string, format: date-time, description: When the resharding started.}
                   lastProgressTime: {type: string, format: date-time, description: When the resharding last made progress.}

@@ -1,7 +1,7 @@
 #include "operator/plan/move_speed.h"
 
 #include <algorithm>
-#include <utility>
+#include <tuple>
 
 #include "operator/plan/view.h"
 #include "proto/move_limit.h"
@@ -44,7 +44,8 @@ std::optional<std::uint64_t> MillisLeft(const std::vector<const v1::InfoResponse
 std::optional<MoveSpeed> MeasureMoves(const std::vector<const v1::InfoResponse*>& sources,
                                       const v1::RebalancerStateResponse& rebalancer) {
   const auto rank = [](const v1::MoveStatus& status) {
-    return std::pair(status.limit() == v1::MoveStatus::NOTHING, status.bytes_per_second());
+    return std::tuple(status.limit() != v1::MoveStatus::TARGET,
+                      status.limit() == v1::MoveStatus::NOTHING, status.bytes_per_second());
   };
   MoveSpeed speed;
   const v1::MoveStatus* slowest = nullptr;

@@ -43,6 +43,17 @@ TEST(MeasureMoves, AddsTheRatesAndNamesTheLimitOfTheSlowestLimitedSource) {
             (MoveSpeed{321, "Replica", "orders-shard-2-1", 9000}));
 }
 
+// The average rate of a stalled source falls only slowly.
+TEST(MeasureMoves, NamesAStalledTargetBeforeAnyOtherLimit) {
+  v1::InfoResponse yielding = MovingSource(3, 4000);
+  yielding.mutable_moves()->set_limit(v1::MoveStatus::CALLS);
+  v1::InfoResponse stalled = MovingSource(100, 4000);
+  stalled.mutable_moves()->set_limit(v1::MoveStatus::TARGET);
+  stalled.mutable_moves()->set_name("shard-2");
+  EXPECT_EQ(MeasureMoves({&yielding, &stalled}, {}),
+            (MoveSpeed{103, "Target", "shard-2", std::nullopt}));
+}
+
 TEST(MeasureMoves, TakesTheLongerOfTheTwoEstimates) {
   EXPECT_EQ(MillisLeftOf(MovingSource(1, 2000), 60'000), 60'000U);
   EXPECT_EQ(MillisLeftOf(MovingSource(1, 2000), 500), 2000U);
