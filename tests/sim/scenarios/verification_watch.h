@@ -1,4 +1,4 @@
-// Records from the storages themselves which damaged replicas the operator may give up: those for
+// Records from the storages themselves which damaged replicas the operator may replace: those for
 // which another replica of the shard has read all of its own files since the damage began.
 #pragma once
 
