@@ -130,7 +130,10 @@ struct Client::State final : std::enable_shared_from_this<Client::State> {
     const auto found = calls.find(id);
     if (found == calls.end()) return;  // its time was up
     Result<json> answer = Read(outcome);
-    if (answer.status().code() != Code::kUnavailable) return Finish(id, std::move(answer));
+    if (outcome.failure) restarting_until = clock.Now() + options.restart_grace;
+    const Code code = answer.status().code();
+    const bool restarting = code == Code::kPermissionDenied && clock.Now() < restarting_until;
+    if (code != Code::kUnavailable && !restarting) return Finish(id, std::move(answer));
     ++counters.failures;
     Open& call = found->second;
     call.last_failure = answer.status().message();
@@ -186,6 +189,7 @@ struct Client::State final : std::enable_shared_from_this<Client::State> {
   std::uint32_t under_way = 0;
   std::size_t bytes = 0;
   bool pump_later = false;
+  SteadyTime restarting_until = SteadyTime::min();
 };
 
 Client::Client(HttpTransport& transport, const Clock& clock, Executor& executor, Random random,

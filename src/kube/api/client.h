@@ -1,6 +1,8 @@
 // Calls to the API server. Every call that changes something is idempotent or guarded by a
 // precondition, since the transport may send it twice; so a call whose outcome is unknown is simply
-// tried again, with jittered backoff and the server's Retry-After, until its time is up.
+// tried again, with jittered backoff and the server's Retry-After, until its time is up. A server
+// that has just started denies requests until it has read the roles, so a denial that closely
+// follows a failed connection is tried again too.
 //
 // Failures: NOT_FOUND; ALREADY_EXISTS; ABORTED (a precondition or resourceVersion is out of date:
 // read again); OUT_OF_RANGE (the resourceVersion is too old: list again); INVALID_ARGUMENT (the
@@ -46,6 +48,8 @@ struct ClientOptions {
   Duration lease_attempt = std::chrono::seconds(3);     // one try of a call of kLease
   Duration first_retry = std::chrono::milliseconds(200);
   Duration last_retry = std::chrono::seconds(5);
+  // A denial is not final for this long after a failed connection. It exceeds `last_retry`.
+  Duration restart_grace = std::chrono::seconds(15);
   std::uint32_t calls_per_second = 50;
   std::uint32_t burst = 100;
   std::uint32_t at_once = 32;        // calls under way; those of kLease do not wait for others

@@ -89,6 +89,35 @@ TEST_F(ClientTest, RefusalsAreFinal) {
   EXPECT_EQ(result->status().message(), "spec.x is too long");
 }
 
+TEST_F(ClientTest, TheDenialOfAServerThatHasJustStartedIsNotFinal) {
+  const auto awaits_answer = [&] { return net.open() == 1; };
+  client->Get(kPods, {"shop", "a"}, Save());
+  net.Fail();
+  ASSERT_TRUE(world.RunUntil(awaits_answer, seconds(1)));
+  net.Answer(403, R"({"message":"forbidden"})");
+  ASSERT_TRUE(world.RunUntil(awaits_answer, seconds(1)));
+  net.Answer(200, "{}");
+  Settle();
+  EXPECT_EQ(code(), Code::kOk);
+
+  // This call has not seen the failure itself, and its denial lasts.
+  result.reset();
+  client->Get(kPods, {"shop", "a"}, Save());
+  const SteadyTime start = env.clock.Now();
+  while (!result) {
+    net.Answer(403, R"({"message":"forbidden"})");
+    ASSERT_TRUE(world.RunUntil([&] { return result || awaits_answer(); }, seconds(6)));
+  }
+  EXPECT_EQ(code(), Code::kPermissionDenied);
+  EXPECT_GT(env.clock.Now() - start, seconds(10));
+
+  client->Get(kPods, {"shop", "a"}, Save());
+  result.reset();
+  net.Answer(403, R"({"message":"forbidden"})");
+  Settle();
+  EXPECT_TRUE(result.has_value());
+}
+
 TEST_F(ClientTest, TellsTheLastReasonWhenTimeIsUp) {
   client->Get(kPods, {"shop", "a"}, Save());
   const SteadyTime start = env.clock.Now();
