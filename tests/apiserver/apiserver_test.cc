@@ -223,12 +223,14 @@ TEST_F(ApiServerTest, ChangesGoOnWhileTheServerIsAway) {
   ASSERT_TRUE(RunUntil([&] { return informer->synced(); }, seconds(10)));
   std::puts("changing");
   std::fflush(stdout);
-  int failed = 0;
+  std::string failures;
   std::size_t open = 0;
   const auto count = [&](const Result<json>& answer) {
     --open;
     const Code code = CodeOf(answer);
-    if (!answer.ok() && code != Code::kNotFound && code != Code::kAlreadyExists) ++failed;
+    if (!answer.ok() && code != Code::kNotFound && code != Code::kAlreadyExists) {
+      failures += answer.status().ToString() + '\n';
+    }
     if (answer.ok()) informer->TakeOver(*answer);
   };
   const SteadyTime end = clock.Now() + seconds(15);
@@ -248,7 +250,7 @@ TEST_F(ApiServerTest, ChangesGoOnWhileTheServerIsAway) {
     RunUntil([] { return false; }, milliseconds(10));
   }
   EXPECT_TRUE(RunUntil([&] { return open == 0; }, kLongestOutage));
-  EXPECT_EQ(failed, 0) << "calls are tried again until the server is back";
+  EXPECT_EQ(failures, "") << "calls are tried again until the server is back";
   const Versions now = OnServer("change");
   EXPECT_TRUE(RunUntil([&] { return Shown(*informer) == now; }, seconds(40)));
   std::printf(
