@@ -43,6 +43,7 @@ struct Flags {
   std::string scenario, system = "etalon", results, file;
   std::string own_dir, baseline, fill_cache;
   double scale = 1;
+  std::size_t record_bytes = 0;
 };
 
 int Fail(const Status& status) {
@@ -96,6 +97,8 @@ int RunFile(const Flags& f) {
   auto scenario = ReadScenario(f.scenario);
   if (!scenario.ok()) return Fail(scenario.status());
   scenario->ScaleData(f.scale);
+  if (auto* reshard = std::get_if<ReshardOptions>(&scenario->plan); reshard && f.record_bytes != 0)
+    reshard->record_bytes = f.record_bytes;
   scenario->system.base_port = f.spec.base_port;
   const auto result =
       RunScenario(*scenario, f.system, {f.bin_dir, f.baseline, f.own_dir + "/" + kSlowDiskLibrary},
@@ -186,6 +189,8 @@ int main(int argc, char** argv) {
                   "Directory of the binaries of the system etalon-baseline");
   run->add_option("--fill-cache", f.fill_cache,
                   "Directory in which reshard scenarios save and reuse filled Etalon collections");
+  run->add_option("--record-bytes", f.record_bytes, "Replaces recordBytes of a reshard scenario")
+      ->check(CLI::Range(1, 1 << 20));
   run->add_option("--scale", f.scale, "Factor for dataBytes and bucketBytes")
       ->check(CLI::Range(0.0001, 10.0));
   auto* systems = app.add_subcommand("systems", "List the systems that a scenario measures");

@@ -187,6 +187,22 @@ Result<Moves> Collection::Reshard(int shards, Duration limit) {
   return moves;
 }
 
+std::function<double()> Collection::BudgetReader() const {
+  const auto view = std::make_shared<View>(dir_);
+  view->Poll();
+  return [view, first = view->shards()] {
+    view->Poll();
+    double sum = 0;
+    for (const auto& [name, shard] : view->shards()) {
+      if (!first.contains(name) || !shard.leader) continue;
+      const auto budget = shard.leader->gauges().find("background_budget");
+      sum +=
+          budget == shard.leader->gauges().end() || budget->second == 0 ? HUGE_VAL : budget->second;
+    }
+    return sum / static_cast<double>(first.size());
+  };
+}
+
 Result<std::uint64_t> Collection::SumCounters() {
   ETALON_ASSIGN_OR_RETURN(const Endpoints now, endpoints());
   return SumOfValues(now.RouterAddresses(), WorkloadOptions().space);

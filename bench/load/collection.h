@@ -41,6 +41,7 @@ class Collection final : public System {
   Status Aim(DriverOptions* driver) const override;
   std::map<std::string, int> Processes() const override;
   Result<Moves> Reshard(int shards, Duration limit) override;
+  std::function<double()> BudgetReader() const override;
   Result<std::uint64_t> SumCounters() override;
 
  private:

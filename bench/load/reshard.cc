@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cmath>
 #include <nlohmann/json.hpp>
 #include <thread>
 
@@ -60,23 +61,40 @@ Result<ReshardReport> ReshardFilled(System& system, const ReshardOptions& option
   driver.warm_up = std::chrono::seconds(1);
   driver.duration = options.before;
   if (options.steady_percent > 0) driver.duration = std::min(options.before, kLongestCalibration);
-  if (options.steady_rate == 0) report.undisturbed = Drive(workload, driver, [] {});
+  if (options.steady_rate == 0 || options.steady_percent > 0)
+    report.undisturbed = Drive(workload, driver, [] {});
   if (options.steady_percent > 0 || options.steady_rate > 0) {
-    driver.rate = options.steady_rate > 0
-                      ? options.steady_rate
-                      : report.undisturbed.rate() * options.steady_percent / 100;
+    driver.rate = options.steady_percent > 0
+                      ? report.undisturbed.rate() * options.steady_percent / 100
+                      : options.steady_rate;
     driver.outstanding = kMaxSteadyCalls;
     driver.duration = options.before;
     report.what += fmt::format(" replaced by a steady {:.0f} calls/s", driver.rate);
     report.undisturbed = Drive(workload, driver, [] {});
   }
+  DriverOptions first = driver;
+  std::optional<LoadStep> step;
+  if (options.step > Duration::zero()) {
+    // The storages must forget the heavy load, which would have prepared them for the step.
+    first.rate = options.steady_rate;
+    first.duration = kLongestCalibration * 3;
+    Drive(workload, first, [] {});
+    step.emplace(workload, driver, options.step, system.BudgetReader());
+  }
   const double cpu_before = StorageCpuSeconds(system.Processes());
-  BackgroundLoad writers(workload, driver);
+  BackgroundLoad writers(workload, first);
   fmt::print(stderr, "etalon-bench: move begins\n");
   auto moves = system.Reshard(options.to, options.limit);
   fmt::print(stderr, "etalon-bench: move ends\n");
   report.meanwhile = writers.Stop();
   ETALON_RETURN_IF_ERROR(moves.status());
+  if (step) {
+    LoadStep::Outcome after = step->Stop();
+    if (!after.load) return InvalidArgument("the move ended before the step: add more data");
+    for (const auto& [why, times] : report.meanwhile.errors) after.load->errors[why] += times;
+    report.meanwhile = *std::move(after.load);
+    report.budgets = std::move(after.budgets);
+  }
   report.moves = *moves;
   const double share = static_cast<double>(moves->buckets) / static_cast<double>(moves->of);
   report.mebibytes =
@@ -149,6 +167,11 @@ Json ToJson(const ReshardReport& r) {
               {"callsTimeline", r.meanwhile.succeeded},
               {"sliceSeconds", std::chrono::duration<double>(Measured::kSlice).count()}};
   if (r.p99_millis_after) out["p99WriteMillisAfter"] = *r.p99_millis_after;
+  for (const BudgetSample& sample : r.budgets)
+    out["budgetTimeline"].push_back(std::isinf(sample.bytes_per_second) ? 0
+                                                                        : sample.bytes_per_second);
+  if (!r.budgets.empty())
+    out["budgetSettledSeconds"] = SecondsToSettle(r.budgets).value_or(r.meanwhile.seconds);
   if (r.cpu_seconds_per_gb) out["storageCpuSecondsPerGb"] = *r.cpu_seconds_per_gb;
   if (const auto& still = r.moves.unwritable) {
     out["unwritableMillisP50"] = still->p50 * 1000;

@@ -4,8 +4,10 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "bench/load/json.h"
+#include "bench/load/load_step.h"
 #include "bench/load/system.h"
 
 namespace etalon::bench {
@@ -25,6 +27,8 @@ struct ReshardOptions {
   // If not 0, the storages' CPU time is measured until they are idle this long after the move.
   Duration settle{};
   double steady_rate = 0;  // If not 0, the calls are an open loop at this rate per second.
+  // If not 0, the move starts beside `steady_rate`, and `steady_percent` is added after this time.
+  Duration step{};
 };
 
 struct ReshardReport {
@@ -35,6 +39,7 @@ struct ReshardReport {
   Moves moves;
   double mebibytes = 0;  // that moved
   std::optional<double> cpu_seconds_per_gb;
+  std::vector<BudgetSample> budgets;  // After a step, to which the other figures then refer.
 };
 
 // The records that fill a system, which are also those that the writers write.

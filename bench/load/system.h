@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -59,6 +60,9 @@ class System {
   virtual std::map<std::string, int> Processes() const = 0;
   // Changes the number of shards; returns when every shard has its share and nothing moves.
   virtual Result<Moves> Reshard(int shards, Duration limit) = 0;
+  // Returns a function for one other thread, or null. It reads the mean background budget of the
+  // shards that exist now, in bytes per second, which is infinite if one is unlimited.
+  virtual std::function<double()> BudgetReader() const { return nullptr; }
   // The sum of all counters of kIncrementFunction. No increment may be in flight.
   virtual Result<std::uint64_t> SumCounters() {
     return InvalidArgument("this system is not measured with stored functions");

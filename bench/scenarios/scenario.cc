@@ -118,8 +118,12 @@ ReshardOptions ReadPlainReshard(YamlReader& reader, const SystemSpec& system) {
   out.get_percent = static_cast<std::uint32_t>(reader.Number("getPercent", 0, 0, 100));
   out.steady_percent = static_cast<std::uint32_t>(reader.Number("steadyPercent", 0, 0, 100));
   out.steady_rate = reader.Real("callsPerSecond", 0, 0, 1'000'000);
-  if (out.steady_rate > 0 && out.steady_percent > 0)
+  out.step = Seconds(reader.Real("stepSeconds", 0, 0, 3600));
+  const bool two_loads = out.steady_rate > 0 && out.steady_percent > 0;
+  if (two_loads && out.step == Duration::zero())
     reader.Error("callsPerSecond", "cannot be combined with steadyPercent");
+  if (!two_loads && out.step > Duration::zero())
+    reader.Error("stepSeconds", "needs callsPerSecond and steadyPercent");
   out.settle = Seconds(reader.Real("settleSeconds", 0, 0, 3600));
   if (out.settle > Duration::zero() && out.to <= system.shards)
     reader.Error("settleSeconds", "needs added shards, because stopped storages are not counted");

@@ -1,0 +1,12 @@
+# A move of 400 MiB at the default pace beside gets and puts at a third of their maximum.
+kind: reshard
+peers: [etalon-baseline]
+system: {shards: 2, replicas: 3}
+to: 3
+bucketBytes: 410Ki
+recordBytes: 1024
+recordsPerKey: 100
+writers: 16
+secondsBefore: 20
+getPercent: 50
+steadyPercent: 33
