@@ -134,6 +134,8 @@ void AddGauges(const v1::InfoResponse& info, metrics::Samples* out) {
   add("etalon_store_memory_limit_bytes", {"changes"}, "change_limit_bytes");
   add("etalon_request_result_bytes", {}, "request_result_bytes");
   add("etalon_request_result_limit_bytes", {}, "request_result_limit_bytes");
+  add("etalon_background_budget_bytes_per_second", {}, "background_budget");
+  add("etalon_background_bytes_total", {}, "background_bytes");
   add("etalon_clock_offset_seconds", {}, "clock_offset_seconds");
   add("etalon_unconfirmed_time_seconds", {}, "unconfirmed_time_seconds");
   add("etalon_byte_disbalance_threshold_ratio", {}, "byte_threshold");

@@ -118,12 +118,27 @@ TEST(StorageFamilies, EverythingThatALeaderTells) {
   info.mutable_moves()->set_limit(v1::MoveStatus::REPLICA);
   info.mutable_moves()->set_name("orders-shard-2-1");
   double next = 60;
-  for (const char* gauge :
-       {"tables", "table_bytes", "level0_files", "compaction_debt_bytes", "garbage_bytes",
-        "pressure", "cache_hits", "cache_misses", "cache_bytes", "change_bytes",
-        "pinned_change_bytes", "cache_limit_bytes", "change_limit_bytes", "request_result_bytes",
-        "request_result_limit_bytes", "clock_offset_seconds", "byte_threshold",
-        "unconfirmed_time_seconds", "unknown"}) {
+  for (const char* gauge : {"tables",
+                            "table_bytes",
+                            "level0_files",
+                            "compaction_debt_bytes",
+                            "garbage_bytes",
+                            "pressure",
+                            "cache_hits",
+                            "cache_misses",
+                            "cache_bytes",
+                            "change_bytes",
+                            "pinned_change_bytes",
+                            "cache_limit_bytes",
+                            "change_limit_bytes",
+                            "request_result_bytes",
+                            "request_result_limit_bytes",
+                            "clock_offset_seconds",
+                            "byte_threshold",
+                            "unconfirmed_time_seconds",
+                            "background_budget",
+                            "background_bytes",
+                            "unknown"}) {
     (*info.mutable_gauges())[gauge] = ++next;
   }
   counters["stranger_messages"] = 28;

@@ -62,6 +62,7 @@ ARROWS = {
     "storage/node/salvage": [*NODE_BASE, "storage/node/membership"],
     "storage/node/offline": [*NODE_BASE, "storage/node/salvage"],
     "storage/node/snapshots": [*NODE_BASE, "storage/node/membership"],
+    "storage/node/pace": [*NODE_BASE, "storage/node/membership"],
     "storage/node/tables": [*NODE_BASE, "storage/node/membership"],
     "storage/node/calls": [*NODE_BASE, "storage/node/reads", "storage/node/functions"],
     "router": ["common", "env", "placement", "proto", "rpc", "security"],

@@ -12,6 +12,7 @@ etalon_library(
           node/node.cc node/raft_proposer.cc node/replica_health.cc node/resharding.cc node/shard.cc node/shard_clock.cc
           node/set_time_back.cc
           node/base/call_timer.cc node/base/downloader.cc node/base/replica_files.cc node/base/request_budget.cc
+          node/base/background_budget.cc node/pace/budget_controller.cc node/pace/budget_driver.cc
           node/scrubber.cc node/base/scrub_record.cc
           node/membership/bootstrap.cc node/membership/forced_recovery.cc node/membership/history_fence.cc node/base/identity.cc
           node/membership/member_link.cc node/membership/peer_liveness.cc node/membership/peers.cc node/membership/replica_state.cc
@@ -42,6 +43,7 @@ etalon_library(
           node/base/call_host.h node/base/diverged_marker.h node/base/options.h node/base/proposals.h node/base/replica_files.h
           node/base/replica_context.h node/base/replica_parts.h node/base/node_resources.h
           node/base/call_timer.h node/base/downloader.h node/base/request_budget.h node/base/stats.h
+          node/base/background_budget.h node/pace/budget_controller.h node/pace/budget_driver.h
           node/scrubber.h node/base/scrub_record.h
           node/membership/bootstrap.h node/membership/forced_recovery.h node/membership/freshness.h node/base/identity.h
           node/membership/member_link.h node/membership/member_names.h node/membership/peer_liveness.h node/membership/peers.h
@@ -60,7 +62,7 @@ etalon_library(
           node/snapshots/snapshot_io.h
           node/tables/copy_times.h node/tables/ingest_order.h node/tables/shard_tables.h node/tables/table_download.h
           node/tables/table_fetcher.h node/tables/table_files.h node/tables/table_intake.h
-          node/tables/part_pacer.h node/tables/table_context.h node/config_conflicts.h
+          node/tables/table_context.h node/config_conflicts.h
           node/salvage/gap_search.h node/salvage/joint_read.h node/salvage/rebuild.h node/salvage/salvage_client.h
           node/salvage/peer_results.h
           node/salvage/replay.h node/salvage/replay_store.h node/salvage/salvage_source.h node/salvage/shard_salvage.h
@@ -71,7 +73,7 @@ etalon_library(
         node/expiry_sweeper_test.cc node/resharding_test.cc node/shard_clock_test.cc node/base/replica_files_test.cc
         node/membership/bootstrap_test.cc node/membership/forced_recovery_test.cc node/membership/freshness_test.cc
         node/base/identity_test.cc node/membership/peer_liveness_test.cc node/membership/peers_test.cc
-        node/scrubber_test.cc
+        node/scrubber_test.cc node/base/background_budget_test.cc node/pace/budget_controller_test.cc
         node/reads/checksums_test.cc node/reads/cold_reads_test.cc node/reads/prefetcher_test.cc node/reads/scan_pages_test.cc
         node/reads/scans_test.cc node/reads/expiry_waits_test.cc node/reads/page_read_test.cc node/reads/scan_expiry_test.cc
         node/functions/function_operations_test.cc
@@ -79,7 +81,7 @@ etalon_library(
         node/calls/calls_test.cc node/calls/map_runs_test.cc node/calls/replies_test.cc node/calls/request_bound_test.cc
         node/calls/change_expiries_test.cc node/calls/mutate_results_test.cc node/calls/write_pacer_test.cc
         node/salvage/gap_search_test.cc node/salvage/salvage_source_test.cc
-        node/snapshots/snapshot_io_test.cc node/tables/ingest_order_test.cc node/tables/part_pacer_test.cc
+        node/snapshots/snapshot_io_test.cc node/tables/ingest_order_test.cc
         node/tables/copy_times_test.cc node/tables/table_fetcher_test.cc node/base/downloader_test.cc ${rocksdb_tests}
   TEST_DEPS sim_world ${rocksdb_test_deps})
 target_compile_definitions(etalon_storage_node PRIVATE ETALON_VERSION="${PROJECT_VERSION}")

@@ -5,7 +5,9 @@
 #include <array>
 #include <cstdio>
 #include <filesystem>
+#include <memory>
 #include <optional>
+#include <thread>
 
 #include "common/termination.h"
 #include "engine/bucket/table_chunks.h"
@@ -16,7 +18,6 @@
 #include "env/posix/clock.h"
 #include "env/posix/deployment.h"
 #include "env/posix/disk.h"
-#include "env/posix/duty_cycle.h"
 #include "env/posix/limits.h"
 #include "env/posix/logger.h"
 #include "env/posix/loop_executor.h"
@@ -93,8 +94,7 @@ Status ApplyBudget(Flags* flags) {
                              .max_bytes = transfer::kChunkBytes};
   } else {
     node.transfers.tables = {.format = store::NewRocksDbTableFormat(flags->data),
-                             .max_bytes = budget.write_buffer_bytes / 4,
-                             .pause = LimitDutyCycle};
+                             .max_bytes = budget.write_buffer_bytes / 4};
   }
   node.raft.pending_bytes = budget.queue_bytes;
   node.raft.uncommitted_bytes = budget.queue_bytes;
@@ -105,9 +105,7 @@ Status ApplyBudget(Flags* flags) {
                     .reclaim_delay = node.checkpoint_every * 3 / 2,
                     .max_open_tables = budget.max_open_tables,
                     .compaction_threads = budget.compaction_threads,
-                    .nice_compactions = true,
-                    .paced_compactions = true,
-                    .pause = LimitDutyCycle};
+                    .nice_compactions = true};
   return OkStatus();
 }
 
@@ -132,6 +130,21 @@ Status Check(Flags* flags) {
   return ApplyBudget(flags);
 }
 
+// Makes the threads that build tables and that compact wait for `budget`.
+void PaceThreads(const std::shared_ptr<storage::BackgroundBudget>& budget, Flags* flags) {
+  const auto sleep_until = [](SteadyTime time) {
+    std::this_thread::sleep_until(std::chrono::steady_clock::time_point(time.time_since_epoch()));
+  };
+  flags->rocksdb.pause_compaction = [=](std::uint64_t bytes) {
+    sleep_until(budget->DrawForCompaction(bytes));
+  };
+  flags->node.transfers.tables.pause = [=](std::uint64_t bytes, std::uint64_t rate) {
+    thread_local SteadyTime due;
+    due = budget->Spread(due, bytes, rate);
+    sleep_until(due);
+  };
+}
+
 int Serve(Flags flags, LogLevel level, rpc::Signals* signals) {
   std::error_code error;
   std::filesystem::create_directories(flags.data, error);
@@ -142,6 +155,9 @@ int Serve(Flags flags, LogLevel level, rpc::Signals* signals) {
   auto lock = DirLock::Acquire(flags.data);
   if (!lock.ok()) return Refuse(lock.status(), rpc::kExitRefused);
   PosixClock clock;
+  const auto budget =
+      std::make_shared<storage::BackgroundBudget>(clock, flags.node.transfers.rate_unit);
+  PaceThreads(budget, &flags);
   rpc::Completions completions;
   LoopExecutor loop(clock, &completions);
   StderrLogger log(level);
@@ -168,12 +184,13 @@ int Serve(Flags flags, LogLevel level, rpc::Signals* signals) {
   if (Status status = isolation.Load(); !status.ok())
     rpc::EndProcess(Refuse(status, rpc::kExitRefused));
   int code = 0;
-  auto node =
-      std::make_unique<storage::Node>(Env{clock, loop, isolation, **disk, Random(OsSeed()), log},
-                                      flags.node, *stores, [&](const Status& status) {
-                                        code = RefuseDisk(status, rpc::kExitFailed);
-                                        loop.Stop();
-                                      });
+  auto node = std::make_unique<storage::Node>(
+      Env{clock, loop, isolation, **disk, Random(OsSeed()), log}, flags.node, *stores,
+      [&](const Status& status) {
+        code = RefuseDisk(status, rpc::kExitFailed);
+        loop.Stop();
+      },
+      budget);
   endpoint->SetReceiver([&](const NodeName& from, Lane lane, std::string_view message) {
     if (isolation.Admit(from, message, node->identity())) node->OnMessage(from, lane, message);
   });

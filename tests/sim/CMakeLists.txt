@@ -38,7 +38,7 @@ etalon_library(
         cluster/damage_test.cc cluster/expiry_test.cc cluster/formats_test.cc cluster/full_disk_test.cc
         cluster/info_test.cc cluster/map_levels_test.cc cluster/public_faults_test.cc cluster/questions_test.cc
         cluster/scans_test.cc cluster/slots_test.cc cluster/slow_store_test.cc cluster/split_contract_test.cc
-        cluster/move_limits_test.cc cluster/rebuild_test.cc cluster/rollback_test.cc cluster/tables_test.cc cluster/timeouts_test.cc
+        cluster/background_work_test.cc cluster/move_limits_test.cc cluster/rebuild_test.cc cluster/rollback_test.cc cluster/tables_test.cc cluster/timeouts_test.cc
         cluster/catch_up_fixture.h cluster/file_snapshots_test.cc cluster/log_space_test.cc
         cluster/log_damage_test.cc cluster/members_test.cc cluster/purge_test.cc backup/backup_test.cc
         backup/backup_world.h backup/routers.h backup/damaged_collection_test.cc backup/refill_test.cc

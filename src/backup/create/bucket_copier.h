@@ -66,6 +66,7 @@ class BucketCopier {
   Result<v1::ReadBucketResponse> ReadPage(const Source& source, v1::ReadBucketRequest request);
   // Counts the page, and waits as long as the pacer requires.
   void Account(const v1::ReadBucketResponse& page);
+  double fraction() const;
 
   Storages& storages_;
   BackupWriter& writer_;

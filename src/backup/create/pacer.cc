@@ -15,7 +15,7 @@ Pacer::Pacer(Runtime& runtime, const CreateOptions& options, TakeCalls take_call
 void Pacer::Wait(std::uint64_t bytes, double fraction) {
   if (bytes_per_second_ == 0) return;
   std::unique_lock lock(mutex_);
-  if (runtime_.Now() - running_since_ >= cycle_.run() && !IsBehindSchedule(fraction)) {
+  if (runtime_.Now() - running_since_ >= cycle_.run() && Yields(fraction)) {
     YieldToClients();
   }
   const Duration wait = Charge(bytes);
@@ -25,8 +25,9 @@ void Pacer::Wait(std::uint64_t bytes, double fraction) {
 
 // Slower clients are better than no backup. The schedule ends well before the deadline, because
 // buckets differ in size.
-bool Pacer::IsBehindSchedule(double fraction) const {
-  return runtime_.Now() - started_ > deadline_ * (0.05 + 0.45 * fraction);
+bool Pacer::Yields(double fraction) const {
+  return bytes_per_second_ != 0 &&
+         runtime_.Now() - started_ <= deadline_ * (0.05 + 0.45 * fraction);
 }
 
 void Pacer::YieldToClients() {

@@ -24,10 +24,11 @@ class Pacer {
 
   // Waits as needed after `bytes` were read, when `fraction` of the backup is done.
   void Wait(std::uint64_t bytes, double fraction);
+  // Whether the backup may be slowed for clients when `fraction` of it is done.
+  bool Yields(double fraction) const;
 
  private:
   // These require the mutex.
-  bool IsBehindSchedule(double fraction) const;
   void YieldToClients();
   Duration Charge(std::uint64_t bytes);
 

@@ -26,7 +26,6 @@ class TableWaiters {
     }
   }
   std::uint64_t ingested() const { return ingested_; }
-  std::uint64_t pending() const { return added_ - ingested_; }
 
  private:
   std::uint64_t added_ = 0;

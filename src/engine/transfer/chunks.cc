@@ -66,7 +66,7 @@ Result<std::string> VisitRanges(const store::Snapshot& snapshot,
 
 // Keeps the description of a table small, because it is logged.
 constexpr int kMaxTableBuckets = 16384;
-constexpr std::uint64_t kBytesPerPause = 16U << 10U;
+constexpr std::uint64_t kBytesPerPause = 64U << 10U;
 
 }  // namespace
 
@@ -104,14 +104,14 @@ Result<std::optional<RangeRead>> ReadTable(const store::Snapshot& snapshot,
                                            const std::shared_ptr<OutgoingTable>& table) {
   const v1::TableFile& file = table->file;
   TableRecorder recorder(*options.format, bytes, *table);
-  std::uint64_t pause_at = 0;
+  std::uint64_t paused_at = 0;
   const auto take = [&](std::string_view key, std::string_view value) {
     const int buckets = file.keyed_buckets_size() + file.keyless_buckets_size();
     if (file.bytes() >= bytes || buckets >= kMaxTableBuckets) return false;
     recorder.Add(key, value);
-    if (options.pause && file.bytes() >= pause_at) {
-      pause_at = file.bytes() + kBytesPerPause;
-      options.pause();
+    if (table->rate != 0 && options.pause && file.bytes() >= paused_at + kBytesPerPause) {
+      options.pause(file.bytes() - paused_at, table->rate);
+      paused_at = file.bytes();
     }
     return true;
   };

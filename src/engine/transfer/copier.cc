@@ -195,10 +195,8 @@ Copier::Step Copier::Copy(const Allowance& allowance) {
   copying_ = true;
   if (allowance.table_bytes != 0) {
     const auto table = std::make_shared<OutgoingTable>();
-    TableOptions options = *allowance.tables;
-    if (!allowance.table_pauses) options.pause = nullptr;
     Step step =
-        StartRead([ranges = ranges_, from = watermark_, options = std::move(options),
+        StartRead([ranges = ranges_, from = watermark_, options = *allowance.tables,
                    bytes = allowance.table_bytes, table](const store::Snapshot& snapshot) -> Read {
           auto read = ReadTable(snapshot, *ranges, from, options, bytes, table);
           if (!read.ok()) return read.status();

@@ -52,7 +52,6 @@ class Copier {
     // If set, records are copied as a table of about this size.
     const TableOptions* tables = nullptr;
     std::uint64_t table_bytes = 0;
-    bool table_pauses = false;
   };
   struct Step {
     bool progressed = false;

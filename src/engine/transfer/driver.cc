@@ -102,8 +102,8 @@ void Driver::Execute(Slot& slot, Action action) {
   } else if (const auto* pause = std::get_if<PauseWrites>(&action)) {
     host_.OnPauseWrites(*pause);
   } else if (auto* read = std::get_if<StartRead>(&action)) {
-    const ReadPriority bulk = read->yields ? ReadPriority::kLow : ReadPriority::kBackground;
-    context_.readers.Run(read->urgent ? ReadPriority::kForeground : bulk, std::move(read->job),
+    context_.readers.Run(read->urgent ? ReadPriority::kForeground : ReadPriority::kBackground,
+                         std::move(read->job),
                          tasks_.Bind([this, token = read->token] { ToSource(ReadDone{token}); }));
   } else if (const auto* opened = std::get_if<OrderOpened>(&action)) {
     host_.OnOrderOpened(*opened);

@@ -157,7 +157,6 @@ struct StartRead {
   Token token = 0;
   bool urgent = false;  // Writes wait for it.
   std::function<void()> job;
-  bool yields = false;  // It gets a low CPU priority, unless it is urgent.
 };
 
 struct OrderOpened {

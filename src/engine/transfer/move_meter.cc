@@ -67,19 +67,19 @@ double MoveMeter::BytesPerSecond(SteadyTime now) const {
          (kAveragedSeconds * (1 - WeightAfter(elapsed)));
 }
 
-std::optional<v1::MoveStatus> MoveMeter::Describe(SteadyTime now, const ByteBudget& budget,
+std::optional<v1::MoveStatus> MoveMeter::Describe(SteadyTime now, const MovePace& pace,
                                                   const std::string& stalled) const {
   const bool unresponsive = now < unresponsive_until_;
   if (!IsMoving(now) && !unresponsive) return std::nullopt;
   const double rate = BytesPerSecond(now);
-  const std::uint64_t limit = budget.rate();
+  const std::uint64_t limit = pace.limit();
   v1::MoveStatus status;
   status.set_bytes_per_second(static_cast<std::uint64_t>(rate));
   if (!stalled.empty() || unresponsive) {
     status.set_limit(v1::MoveStatus::TARGET);
     status.set_name(stalled.empty() ? unresponsive_ : stalled);
   } else if (limit != 0 && (rate >= kShareOfRateLimit * static_cast<double>(limit) ||
-                            (limit < kLowRateLimit && budget.NextAt(now) > now))) {
+                            (limit < kLowRateLimit && pace.bucket().NextAt(now) > now))) {
     status.set_limit(v1::MoveStatus::RATE_LIMIT);
   } else if (slow_at_ > now - kCauseLasts) {
     status.set_limit(v1::MoveStatus::REPLICA);

@@ -8,7 +8,7 @@
 #include <string>
 
 #include "common/time.h"
-#include "engine/transfer/rate.h"
+#include "engine/transfer/move_pace.h"
 #include "etalon/v1/admin.pb.h"
 
 namespace etalon::transfer {
@@ -32,7 +32,7 @@ class MoveMeter {
   void OnOpened(const std::string& target);
 
   // `stalled` is the name of a target that has stalled, or empty. Returns nothing between moves.
-  std::optional<v1::MoveStatus> Describe(SteadyTime now, const ByteBudget& budget,
+  std::optional<v1::MoveStatus> Describe(SteadyTime now, const MovePace& pace,
                                          const std::string& stalled) const;
 
  private:

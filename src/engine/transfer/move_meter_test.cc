@@ -21,8 +21,13 @@ class MoveMeterTest : public ::testing::Test {
       meter_.OnDelivered(bytes_per_second / 10, now_);
     }
   }
+  void SetLimit(std::uint64_t rate) {
+    v1::Settings settings;
+    settings.set_max_transfer_bytes_per_second(rate);
+    pace_.Update(settings, 3, now_);
+  }
   v1::MoveStatus Shown(const std::string& stalled = "") const {
-    const auto status = meter_.Describe(now_, budget_, stalled);
+    const auto status = meter_.Describe(now_, pace_, stalled);
     EXPECT_TRUE(status);
     return status.value_or(v1::MoveStatus());
   }
@@ -31,7 +36,7 @@ class MoveMeterTest : public ::testing::Test {
   }
 
   SteadyTime now_ = SteadyTime() + std::chrono::hours(1);
-  ByteBudget budget_;
+  MovePace pace_;
   MoveMeter meter_;
 };
 
@@ -57,7 +62,7 @@ TEST_F(MoveMeterTest, AShortGapContinuesAMoveAndALongOneEndsIt) {
 
   meter_.SetActive(false, now_);
   now_ += std::chrono::seconds(2);
-  EXPECT_FALSE(meter_.Describe(now_, budget_, ""));
+  EXPECT_FALSE(meter_.Describe(now_, pace_, ""));
   meter_.SetActive(true, now_);
   Deliver(kMebibyte, 1);
   EXPECT_NEAR(ShownMebibytes(), 1, 0.1);
@@ -65,7 +70,7 @@ TEST_F(MoveMeterTest, AShortGapContinuesAMoveAndALongOneEndsIt) {
 }
 
 TEST_F(MoveMeterTest, NamesTheCauseThatWouldRemainWithoutTheOthers) {
-  budget_.SetRate(200 * kMebibyte, now_);
+  SetLimit(200 * kMebibyte);
   Deliver(10 * kMebibyte, 10);
   EXPECT_EQ(Shown().limit(), v1::MoveStatus::NOTHING);
   meter_.OnYield(now_);
@@ -73,13 +78,13 @@ TEST_F(MoveMeterTest, NamesTheCauseThatWouldRemainWithoutTheOthers) {
   meter_.OnSlowReplica("b-2", now_);
   EXPECT_EQ(Shown().limit(), v1::MoveStatus::REPLICA);
   EXPECT_EQ(Shown().name(), "b-2");
-  budget_.SetRate(11 * kMebibyte, now_);
+  SetLimit(11 * kMebibyte);
   EXPECT_EQ(Shown().limit(), v1::MoveStatus::RATE_LIMIT);
   EXPECT_EQ(Shown().name(), "");
   EXPECT_EQ(Shown("b").limit(), v1::MoveStatus::TARGET);
   EXPECT_EQ(Shown("b").name(), "b");
 
-  budget_.SetRate(0, now_);
+  SetLimit(0);
   Deliver(10 * kMebibyte, 5);
   EXPECT_EQ(Shown().limit(), v1::MoveStatus::NOTHING);
 }
@@ -98,21 +103,21 @@ TEST_F(MoveMeterTest, AnUnresponsiveTargetIsNamedUntilItRespondsOrTheAttemptsCea
   meter_.SetActive(false, now_);
   meter_.OnUnresponsive("b", now_);
   now_ += std::chrono::seconds(15);
-  EXPECT_FALSE(meter_.Describe(now_, budget_, ""));
+  EXPECT_FALSE(meter_.Describe(now_, pace_, ""));
 }
 
 TEST_F(MoveMeterTest, ALowRateLimitIsTheCauseThroughoutALongWait) {
-  budget_.SetRate(1, now_);
-  budget_.Spend(kMebibyte);
+  SetLimit(1);
+  pace_.bucket().Spend(kMebibyte);
   meter_.OnDelivered(kMebibyte, now_);
   now_ += std::chrono::hours(1);
   EXPECT_EQ(Shown().limit(), v1::MoveStatus::RATE_LIMIT);
 }
 
 TEST_F(MoveMeterTest, ABriefWaitForAHighRateLimitIsNotTheCause) {
-  budget_.SetRate(200 * kMebibyte, now_);
+  SetLimit(200 * kMebibyte);
   Deliver(10 * kMebibyte, 10);
-  budget_.Spend(32 * kMebibyte);
+  pace_.bucket().Spend(32 * kMebibyte);
   EXPECT_EQ(Shown().limit(), v1::MoveStatus::NOTHING);
 }
 

@@ -1,11 +1,17 @@
 // How fast data goes, and how fast it may go.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 
 #include "common/time.h"
 
 namespace etalon::transfer {
+
+// Returns the lower of two rates, for which 0 means unlimited.
+inline std::uint64_t LowerRate(std::uint64_t a, std::uint64_t b) {
+  return a == 0 || b == 0 ? std::max(a, b) : std::min(a, b);
+}
 
 // Token bucket in bytes. It may be overdrawn by one chunk, so a chunk of any size passes in the
 // end.

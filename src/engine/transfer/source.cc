@@ -38,7 +38,7 @@ Output Source::Step(SteadyTime now, const Input& input) {
   out_ = Output();
   std::visit([&](const auto& event) { Handle(event); }, input.event);
   if (ready()) {
-    budget_.SetRate(state_.settings().max_transfer_bytes_per_second(), now_);
+    pace_.Update(state_.settings(), state_.members().size(), now_);
     DriveTransfers();
     DriveSplits();
     DriveJobs();
@@ -59,8 +59,7 @@ void Source::StartStream(const bucket::Outgoing& x, Transfer& t, const v1::Progr
   Window& window =
       windows_
           .try_emplace({x.target, split}, split ? (most + 1) / 2 : most,
-                       options_.stream.window_bytes, split ? kSplitQueueing : kMoveQueueing,
-                       split ? kSplitLeastShare : 1.0)
+                       options_.stream.window_bytes, split ? kSplitQueueing : kMoveQueueing)
           .first->second;
   t.stream =
       std::make_unique<Stream>(state_, store_, x, from, options_.stream, window, outbox_, moves_);
@@ -252,7 +251,8 @@ void Source::OnReceiving(const bucket::Outgoing& x, Transfer& t, const v1::Progr
   if (!t.had) t.progress_at = now_;
   t.had = true;
   moves_.OnSlowReplica(progress.slow_replica(), now_);
-  t.stream->SetConditions(progress.table_format(), serves_calls_ || progress.serves_calls());
+  pace_.OnProgress(x.target, progress, now_);
+  t.stream->SetTableFormat(progress.table_format());
   if (t.stream->OnAcknowledged(progress.next_number(), now_)) t.progress_at = now_;
 }
 

@@ -21,8 +21,8 @@
 #include "engine/store/store.h"
 #include "engine/transfer/comparison.h"
 #include "engine/transfer/io.h"
+#include "engine/transfer/move_pace.h"
 #include "engine/transfer/peers.h"
-#include "engine/transfer/rate.h"
 #include "engine/transfer/resolve.h"
 #include "engine/transfer/stream.h"
 
@@ -59,6 +59,7 @@ struct SourceOptions {
   Duration close_first = std::chrono::milliseconds(100);
   // A copy that waits behind older ones gets a turn after this long.
   Duration longest_wait = std::chrono::seconds(5);
+  std::uint64_t rate_unit = kRateUnit;
   StreamOptions stream;
   TableOptions tables;
 };
@@ -77,8 +78,7 @@ class Source {
   void OnDataKey(std::uint32_t bucket, std::string_view store_key);
   void OnDataRange(std::uint32_t bucket, const store::KeyRange& range);
 
-  // Whether this replica has served calls recently. It takes effect with the next Progress.
-  void SetServesCalls(bool serves) { serves_calls_ = serves; }
+  MovePace& pace() { return pace_; }
   const TableOutbox& outbox() const { return outbox_; }
 
   // Transfers that use a send slot: before SENT, orders that are not opened yet included.
@@ -184,10 +184,9 @@ class Source {
   std::uint64_t next_number_ = 1;  // of tokens, reservations and questions
   PeerTerms peers_;
   AlertBook alerts_;
-  ByteBudget budget_;
+  MovePace pace_{options_.rate_unit};
   TableOutbox outbox_{options_.tables};
   MoveMeter moves_;
-  bool serves_calls_ = false;
   Jobs jobs_;  // by the number of their reservation
   // Of the moves or, if the flag is set, the splits to each shard. They outlive their streams.
   std::map<std::pair<ShardUid, bool>, Window> windows_;

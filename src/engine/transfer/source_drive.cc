@@ -245,7 +245,7 @@ void Source::Hold(const bucket::Outgoing& x, Transfer& t) {
 }
 
 void Source::PumpStream(const bucket::Outgoing& x, Transfer& t, bool may_begin_round) {
-  Result<Stream::Work> work = t.stream->Pump(now_, budget_, may_begin_round, random_);
+  Result<Stream::Work> work = t.stream->Pump(now_, pace_, may_begin_round, random_);
   if (!work.ok()) {
     t.says = TargetSays::kRefused;
     t.refusal = work.status();
@@ -253,10 +253,10 @@ void Source::PumpStream(const bucket::Outgoing& x, Transfer& t, bool may_begin_r
   }
   if (work->read) {
     t.read = next_number_++;
-    out_.actions.push_back(
-        StartRead{t.read, t.holding || t.paused, std::move(work->read), work->yields});
+    out_.actions.push_back(StartRead{t.read, t.holding || t.paused, std::move(work->read)});
   }
-  for (v1::Chunk& chunk : work->chunks) {
+  for (v1::ChunkMessage& next : work->chunks) {
+    v1::Chunk& chunk = *next.mutable_chunk();
     // Writes wait for the last one.
     const Lane lane = chunk.last() ? Lane::kControl : Lane::kBulk;
     state_.time().Export(&chunk);
@@ -264,7 +264,7 @@ void Source::PumpStream(const bucket::Outgoing& x, Transfer& t, bool may_begin_r
       chunk.mutable_position()->set_source_index(state_.applied_index().value());
     }
     v1::TransferMessage message;
-    *message.mutable_chunk()->mutable_chunk() = std::move(chunk);
+    *message.mutable_chunk() = std::move(next);
     Emit(x.target, std::move(message), lane);
   }
   if (!work->chunks.empty()) t.chunk_at = now_;
@@ -467,7 +467,7 @@ std::optional<v1::MoveStatus> Source::DescribeMoves(SteadyTime now) const {
     const bool waits = t.row == bucket::RowStatus::kSent || !t.had || !t.stream->waits_for_source();
     if (waits && now >= t.progress_at + kStallTime) stalled = NameOf(state_.topology(), t.target);
   }
-  return moves_.Describe(now, budget_, stalled);
+  return moves_.Describe(now, pace_, stalled);
 }
 
 }  // namespace etalon::transfer

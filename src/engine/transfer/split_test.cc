@@ -169,14 +169,14 @@ TEST(Split, ARemovedTargetAbortsIt) {
 }
 
 // The time that it takes to split off 20 MB, with or without a write every millisecond.
-Duration TimeToSplit(Duration latency_max, bool writes, std::uint64_t seed = 6,
-                     bool full_speed = false) {
-  ClusterOptions options = SplitOptions(2, 2, seed);
+Duration TimeToSplit(bool writes, std::uint64_t budget = 0, bool full_speed = false) {
+  ClusterOptions options = SplitOptions(2, 2, 6);
   options.settings.set_full_speed(full_speed);
   options.format = kResumableFormat;
   Cluster cluster(options);
   cluster.Fill(0, 1, 2000, 10'000);
-  cluster.latency_max = latency_max;
+  cluster.latency_max = milliseconds(1);
+  cluster.shard(0).source().pace().SetBudget(budget, SteadyTime::min());
   const SteadyTime began = cluster.now();
   Split(cluster, "t1", 0, 1);
   while (StateOf(cluster, "t1") != bucket::SplitState::kCommitted &&
@@ -191,27 +191,15 @@ Duration TimeToSplit(Duration latency_max, bool writes, std::uint64_t seed = 6,
   return took;
 }
 
-TEST(Split, TheCopyMakesWayForWritersWhileChunksAreDelayed) {
-  // Single runs vary widely with the random delays, so this compares medians.
-  std::vector<std::int64_t> percent;
-  std::vector<std::int64_t> at_full_speed;
-  for (std::uint64_t seed = 1; seed <= 7; ++seed) {
-    const Duration alone = TimeToSplit(milliseconds(8), false, seed);
-    const Duration beside_writers = TimeToSplit(milliseconds(8), true, seed);
-    EXPECT_LT(beside_writers, milliseconds(8000))
-        << "80 reads, at most 100 ms apart; seed " << seed;
-    percent.push_back(100 * beside_writers / alone);
-    at_full_speed.push_back(100 * TimeToSplit(milliseconds(8), true, seed, true) / alone);
-  }
-  std::sort(percent.begin(), percent.end());
-  std::sort(at_full_speed.begin(), at_full_speed.end());
-  EXPECT_GT(percent[3], 125);
-  EXPECT_LT(percent[3], 400);
-  EXPECT_LE(at_full_speed[3], 125);
+TEST(Split, ACopyOfRecordsFollowsTheBudgetUnlessThePaceIsFull) {
+  constexpr std::uint64_t kBudget = 25'000'000;
+  EXPECT_GT(TimeToSplit(true, kBudget), milliseconds(700));
+  EXPECT_LT(TimeToSplit(true, kBudget), milliseconds(900));
+  EXPECT_LT(TimeToSplit(true, kBudget, /*full_speed=*/true), milliseconds(400));
 }
 
 TEST(Split, WritersDoNotSlowTheCopyOnAQuickPath) {
-  EXPECT_LT(TimeToSplit(milliseconds(1), true), TimeToSplit(milliseconds(1), false) * 3 / 2);
+  EXPECT_LT(TimeToSplit(true), TimeToSplit(false) * 3 / 2);
 }
 
 // Random splits with doublings under lossy messages and leader changes.

@@ -49,16 +49,23 @@ Stream::Stream(const bucket::StateMachine& state, const store::Store& store,
 
 Stream::~Stream() { window_.Drop(window_bytes_); }
 
-void Stream::SetConditions(std::uint32_t table_format, bool busy) {
+void Stream::SetTableFormat(std::uint32_t table_format) {
   sends_tables_ = resumable_ && state_.version() >= kTableChunkFormat && table_format != 0 &&
                   table_format == outbox_.options().format_id();
-  busy_ = busy;
 }
 
-TableOutbox::Grant Stream::AskForTable(const ByteBudget& budget, SteadyTime now) {
+TableOutbox::Grant Stream::AskForTable(const MovePace& pace, SteadyTime now) {
   if (!sends_tables_ || finishing_ || !copier_.MayFillTable(outbox_.options().min_bytes)) return {};
-  outbox_.SetReplicas(state_.members().size());  // The target usually has as many.
-  return outbox_.Ask(target_, busy_ && !state_.settings().full_speed(), budget.rate(), now);
+  return outbox_.Ask(target_, pace.rate(), pace.limit(), now);
+}
+
+// A table that is spread over time delays the next tables and the forwarded writes. It is sent at
+// full speed if that would cost the move its minimum rate, or would make writers wait.
+std::uint64_t Stream::RateOfNextTable(const MovePace& pace) {
+  const bool too_slow = std::exchange(lacked_slot_, false) && pace.at_minimum();
+  const bool writes_queue = throttle_.active() || unacknowledged_bytes_ + copier_.BacklogBytes() >
+                                                      options_.window_bytes / 2;
+  return too_slow || writes_queue ? 0 : pace.rate();
 }
 
 // The target copies a table to all its replicas before it acknowledges the chunk.
@@ -122,7 +129,7 @@ void Stream::Cut() {
   ++unsent_;
 }
 
-Result<Stream::Work> Stream::Pump(SteadyTime now, ByteBudget& budget, bool may_begin_round,
+Result<Stream::Work> Stream::Pump(SteadyTime now, MovePace& pace, bool may_begin_round,
                                   Random& random) {
   started_at_ = std::min(started_at_, now);
   if (now >= resend_at_) {
@@ -133,16 +140,20 @@ Result<Stream::Work> Stream::Pump(SteadyTime now, ByteBudget& budget, bool may_b
   while (HasNextChunk()) Cut();
 
   Work work;
+  ByteBudget& budget = pace.bucket();
   pump_at_ = SteadyTime::max();
   // One step at a time, so that calls need not wait for more, except while they wait anyway.
   for (bool more = !finished_; more;) {
     budget.Spend(copier_.TakeCopiedBytes());
     if (!copier_.copying()) budget.Refund(std::exchange(prepaid_, 0));
-    const TableOutbox::Grant grant = AskForTable(budget, now);
-    const bool paced = !finishing_ && (grant.wait || now < copy_at_);
-    const bool may_copy = finishing_ || (!paced && budget.MaySend(now));
+    const TableOutbox::Grant grant = AskForTable(pace, now);
+    lacked_slot_ |= grant.wait && !copier_.reading() && budget.MaySend(now);
+    const bool probing = grant.table_bytes == 0 && now < pace.probe_end();
+    const bool may_copy = finishing_ || (!grant.wait && !probing && budget.MaySend(now));
+    const bool yields = !may_copy && !grant.wait && pace.yields() && !copier_.copied();
+    if (yields) moves_.OnYield(now);
     // Small rounds would use the time that pacing frees, but throttled writers wait for them.
-    const bool small_round = waits_for_source() && (!paced || throttle_.active());
+    const bool small_round = waits_for_source() && (!(grant.wait || yields) || throttle_.active());
     ETALON_ASSIGN_OR_RETURN(Copier::Step step,
                             copier_.Advance({.limits = Limits(budget),
                                              .copy = may_copy,
@@ -150,31 +161,27 @@ Result<Stream::Work> Stream::Pump(SteadyTime now, ByteBudget& budget, bool may_b
                                              .small_round = finishing_ || small_round,
                                              .frozen = finishing_,
                                              .tables = &outbox_.options(),
-                                             .table_bytes = grant.table_bytes,
-                                             .table_pauses = grant.pauses}));
+                                             .table_bytes = grant.table_bytes}));
     work.read = std::move(step.read);
     if (step.table) {
       step.table->file.set_id(random.NextId());
-      step.table->file.set_yields(work.yields = grant.yields);
+      step.table->rate = RateOfNextTable(pace);
+      step.table->file.set_yields(step.table->rate != 0);
       outbox_.Add(step.table, target_, now);
     }
     if (work.read && copier_.copying()) {
       // Otherwise every stream would start a read on the same allowance.
       prepaid_ = step.table ? grant.table_bytes : Limits(budget).total_bytes;
       budget.Spend(prepaid_);
-      if (std::exchange(written_, false) && !step.table && !state_.settings().full_speed()) {
-        copy_at_ = now + window_.CopyInterval(prepaid_);
-      }
-      if (work.yields || copy_at_ > now) moves_.OnYield(now);
     }
     const bool on_loop = step.progressed && !work.read;
     more = on_loop && finishing_;
     if (on_loop && !finishing_) {
       pump_at_ = now;
-    } else if (paced) {
-      pump_at_ = grant.wait ? now + kTableSlotPoll : copy_at_;
+    } else if (grant.wait) {
+      pump_at_ = now + kTableSlotPoll;
     } else if (!may_copy && !copier_.copied()) {
-      pump_at_ = budget.NextAt(now);
+      pump_at_ = probing ? pace.probe_end() : budget.NextAt(now);
     }
   }
   while (HasNextChunk()) Cut();
@@ -183,7 +190,9 @@ Result<Stream::Work> Stream::Pump(SteadyTime now, ByteBudget& budget, bool may_b
     Unacknowledged& next = unacknowledged_[unacknowledged_.size() - unsent_];
     next.sent = meter_.OnSent(now);
     ++next.sends;
-    work.chunks.push_back(next.chunk);
+    v1::ChunkMessage& message = work.chunks.emplace_back();
+    *message.mutable_chunk() = next.chunk;
+    if (next.table) message.set_rate(next.table->rate);
   }
   if (!work.chunks.empty() && resend_at_ == SteadyTime::max()) {
     resend_at_ = now + resend_.Next(random) + ResendAllowance();

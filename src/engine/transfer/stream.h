@@ -15,6 +15,7 @@
 #include "engine/store/store.h"
 #include "engine/transfer/copier.h"
 #include "engine/transfer/move_meter.h"
+#include "engine/transfer/move_pace.h"
 #include "engine/transfer/rate.h"
 #include "engine/transfer/throttle.h"
 #include "engine/transfer/window.h"
@@ -36,9 +37,8 @@ class Stream {
  public:
   // What Pump wants done.
   struct Work {
-    std::vector<v1::Chunk> chunks;  // To be sent now.
-    std::function<void()> read;     // If set, to be run in the read pool, followed by OnRead.
-    bool yields = false;            // That read gets a low priority.
+    std::vector<v1::ChunkMessage> chunks;  // To be sent now.
+    std::function<void()> read;  // If set, to be run in the read pool, followed by OnRead.
   };
 
   // Continues from what the target has applied; an empty `from` means the start. `window` is shared
@@ -49,23 +49,17 @@ class Stream {
   ~Stream();
 
   // Inside each apply from then on, for keys of the set.
-  void NoteKey(std::string_view store_key) {
-    written_ = true;
-    copier_.NoteKey(store_key);
-  }
-  void NoteRange(const store::KeyRange& range) {
-    written_ = true;
-    copier_.NoteRange(range);
-  }
+  void NoteKey(std::string_view store_key) { copier_.NoteKey(store_key); }
+  void NoteRange(const store::KeyRange& range) { copier_.NoteRange(range); }
 
   // Sends new chunks as far as the window allows, and all unacknowledged ones again when nothing
-  // was acknowledged for long. The budget limits copying, not forwarding. Starts further rounds
+  // was acknowledged for long. The pace limits copying, not forwarding. Starts further rounds
   // only if `may_begin_round`. Not OK: the transfer must be given up.
-  Result<Work> Pump(SteadyTime now, ByteBudget& budget, bool may_begin_round, Random& random);
+  Result<Work> Pump(SteadyTime now, MovePace& pace, bool may_begin_round, Random& random);
   void OnRead() { copier_.OnRead(); }
 
-  // Takes what the target accepts, and whether either shard is serving calls.
-  void SetConditions(std::uint32_t table_format, bool busy);
+  // Takes what the target accepts.
+  void SetTableFormat(std::uint32_t table_format);
   // The target has applied everything below `next_number`.
   // True: that is news.
   bool OnAcknowledged(std::uint64_t next_number, SteadyTime now);
@@ -96,7 +90,8 @@ class Stream {
 
  private:
   ReadLimits Limits(const ByteBudget& budget) const;
-  TableOutbox::Grant AskForTable(const ByteBudget& budget, SteadyTime now);
+  TableOutbox::Grant AskForTable(const MovePace& pace, SteadyTime now);
+  std::uint64_t RateOfNextTable(const MovePace& pace);
   Duration ResendAllowance() const;
   bool HasNextChunk() const;
   void Cut();
@@ -137,8 +132,6 @@ class Stream {
   std::uint64_t bytes_at_start_ = 0;
 
   std::uint64_t prepaid_ = 0;  // What the budget was charged for the read in flight.
-  bool written_ = false;       // The set was written since the last read of the copy began.
-  SteadyTime copy_at_ = SteadyTime::min();  // The earliest start of the next such read.
   bool finishing_ = false;
   bool finished_ = false;  // the last chunk is cut
   SteadyTime pump_at_ = SteadyTime::max();
@@ -147,7 +140,7 @@ class Stream {
   TableOutbox& outbox_;
   MoveMeter& moves_;
   bool sends_tables_ = false;
-  bool busy_ = false;
+  bool lacked_slot_ = false;  // The next table was due, and had to wait for earlier ones.
   RateMeter meter_;
   Backoff resend_;
   SteadyTime resend_at_ = SteadyTime::max();

@@ -129,36 +129,6 @@ TEST(Window, GoesDownWhenNothingIsHeard) {
   EXPECT_EQ(window.size(), kChunkBytes / 2);
 }
 
-void Delay(Window& window, int chunks, Duration took) {
-  for (int i = 0; i < chunks; ++i) window.OnDelay(window.chunk(), took, SteadyTime());
-}
-
-TEST(Window, SlowsTheCopyOnlyAfterItIsAtItsSmallestAndRecoversBeforeItGrows) {
-  Window window(kChunkBytes, 2 << 20, kSplitQueueing, 0.25);
-  const std::uint64_t least = window.size();
-  Delay(window, 100, milliseconds(1));
-  Delay(window, 1, milliseconds(50));
-  EXPECT_GT(window.size(), least);
-  EXPECT_EQ(window.CopyInterval(least), Duration::zero());
-  Delay(window, 1000, milliseconds(50));
-  EXPECT_EQ(window.size(), least);
-  EXPECT_EQ(window.CopyInterval(least), 4 * (milliseconds(1) + kSplitQueueing));
-  EXPECT_EQ(window.CopyInterval(1000 * least), milliseconds(100));
-  Delay(window, 10, milliseconds(1));
-  EXPECT_EQ(window.size(), least);
-  EXPECT_GT(window.CopyInterval(least), Duration::zero());
-  Delay(window, 100, milliseconds(1));
-  EXPECT_GT(window.size(), least);
-  EXPECT_EQ(window.CopyInterval(least), Duration::zero());
-}
-
-TEST(Window, DoesNotSlowTheCopyByDefault) {
-  Window window(kChunkBytes, 2 << 20, kMoveQueueing);
-  Delay(window, 1, milliseconds(1));
-  Delay(window, 1000, milliseconds(50));
-  EXPECT_EQ(window.CopyInterval(kChunkBytes), Duration::zero());
-}
-
 TEST(Window, AChunkOfAnySizePasses) {
   Window window(kChunkBytes, kChunkBytes, kMoveQueueing);
   EXPECT_TRUE(window.HasRoom());

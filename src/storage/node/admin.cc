@@ -421,6 +421,8 @@ v1::InfoResponse Admin::Info() const {
   auto& gauges = *out.mutable_gauges();
   for (const auto& [name, value] : shard_.store().Gauges()) gauges[name] = value;
   gauges["unconnected_members"] = static_cast<double>(shard_.peers().UnconnectedMembers());
+  gauges["background_budget"] = static_cast<double>(shard_.background_budget().rate());
+  gauges["background_bytes"] = static_cast<double>(shard_.background_budget().spent_bytes());
   gauges["byte_threshold"] = balance::ByteThreshold(state.settings());
   gauges["request_result_bytes"] = static_cast<double>(state.requests().large_result_bytes());
   gauges["request_result_limit_bytes"] =

@@ -34,7 +34,7 @@ Applier::Applier(const NodeResources& node, ReplicaContext& context, ReplicaStat
           [&calls](RoutingValue value) {
             return calls.functions().ExpiryFilterOf(value, UnixTime()).settled;
           },
-          node.stats) {}
+          node.stats, node.budget) {}
 
 Status Applier::StartEngine(store::Store& store, std::unique_ptr<bucket::StateMachine> loaded) {
   ETALON_RETURN_IF_ERROR(replica_.CheckIsOurs(*loaded));

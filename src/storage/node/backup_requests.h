@@ -23,7 +23,9 @@ class BackupRequests {
 
   // Both must outlive the instance.
   BackupRequests(Env& env, Shard& shard)
-      : shard_(shard), reads_(env.clock, env.core, env.disk.readers()), steps_(env, shard) {}
+      : shard_(shard),
+        reads_(env.clock, env.core, env.disk.readers(), shard.background_budget()),
+        steps_(env, shard) {}
 
   void ReadIndex(const v1::ReadIndexRequest& request, Deadline deadline,
                  Done<v1::ReadIndexResponse> done);

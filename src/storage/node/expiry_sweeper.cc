@@ -126,6 +126,7 @@ void ExpirySweeper::Search(bool disk_full) {
       },
       sweep_->tasks.Bind([this, outcome, disk_full] {
         if (!outcome->findings.ok()) return OnFailure(outcome->findings.status());
+        budget_.Spend(outcome->findings->bytes);
         const double yield = disk_full ? 1 : outcome->findings->yield;
         next_search_ = context_.Now() + PauseAfter(outcome->elapsed, yield);
         OnFindings(*std::move(outcome->findings));

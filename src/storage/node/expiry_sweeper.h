@@ -20,6 +20,7 @@
 #include "engine/store/keys.h"
 #include "env/task_scope.h"
 #include "etalon/v1/log.pb.h"
+#include "storage/node/base/background_budget.h"
 #include "storage/node/base/proposals.h"
 #include "storage/node/base/replica_parts.h"
 #include "storage/node/base/stats.h"
@@ -40,13 +41,15 @@ class ExpirySweeper {
   static constexpr Duration kMaxPause = std::chrono::seconds(2);
 
   // The references must outlive the instance.
-  ExpirySweeper(const ReplicaParts& parts, SettledTime settled_time, Stats& stats)
+  ExpirySweeper(const ReplicaParts& parts, SettledTime settled_time, Stats& stats,
+                BackgroundBudget& budget)
       : context_(parts.context),
         replica_(parts.replica),
         admission_(parts.admission),
         proposer_(parts.proposer),
         settled_time_(std::move(settled_time)),
-        stats_(stats) {}
+        stats_(stats),
+        budget_(budget) {}
 
   // The pause after a search that took this long. See ExpirySearch::Findings::yield.
   static Duration PauseAfter(Duration elapsed, double yield);
@@ -92,6 +95,7 @@ class ExpirySweeper {
   Proposer& proposer_;
   SettledTime settled_time_;
   Stats& stats_;
+  BackgroundBudget& budget_;
   std::unique_ptr<Sweep> sweep_;
   WritePacer pacer_;
   SteadyTime next_search_;

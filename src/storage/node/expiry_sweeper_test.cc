@@ -48,11 +48,12 @@ class ExpirySweeperTest : public ::testing::Test {
   }
 
   testing::ExpiryWorld w_;
+  BackgroundBudget budget_{w_.clock(), 1};
   ExpirySweeper sweeper_{w_.parts(),
                          [this](RoutingValue value) {
                            return std::min(w_.State().SettledTime(value), function_time_);
                          },
-                         w_.stats};
+                         w_.stats, budget_};
   UnixTime function_time_ = UnixTime::max();
   std::size_t searches_ = 0;
 };
@@ -167,7 +168,7 @@ TEST_F(ExpirySweeperTest, WithoutTtlSpacesItReadsNothing) {
   testing::ExpiryWorld plain(testing::buckets::KeyedForm());
   ExpirySweeper sweeper(
       plain.parts(), [&](RoutingValue value) { return plain.State().SettledTime(value); },
-      plain.stats);
+      plain.stats, budget_);
   sweeper.OnTick();
   EXPECT_EQ(plain.pending_tasks(), 0U);
 }

@@ -20,10 +20,12 @@ constexpr Duration kTickInterval = std::chrono::milliseconds(100);
 }  // namespace
 
 Node::Node(Env env, NodeOptions options, store::StoreFactory& stores,
-           UniqueFunction<void(const Status&)> fatal)
+           UniqueFunction<void(const Status&)> fatal, std::shared_ptr<BackgroundBudget> budget)
     : env_(env),
       options_(std::move(options)),
       fatal_(std::move(fatal)),
+      budget_(budget ? std::move(budget)
+                     : std::make_shared<BackgroundBudget>(env.clock, options_.transfers.rate_unit)),
       started_(env.clock.Now()),
       files_(env_, options_, stores, stats_) {}
 
@@ -92,9 +94,9 @@ Status Node::StartShard() {
         "the store exists but the log is missing. The replica must be rebuilt from its peers");
   }
   if (recovery_.ResumeIfInterrupted()) return OkStatus();
-  ETALON_ASSIGN_OR_RETURN(
-      shard_, Shard::Open({env_, options_, identity_, files_.stores(), files_.log(), stats_, *this},
-                          files_.store_damage()));
+  ETALON_ASSIGN_OR_RETURN(shard_, Shard::Open({env_, options_, identity_, files_.stores(),
+                                               files_.log(), stats_, *budget_, *this},
+                                              files_.store_damage()));
   admin_ = std::make_unique<Admin>(env_, *shard_, identity_, stats_, files_.log(), started_);
   if (!std::exchange(ticking_, true)) Tick();
   return OkStatus();

@@ -31,9 +31,11 @@ namespace etalon::storage {
 class Node final : private ShardHost, private ReplicaFiles::User {
  public:
   // `stores` is not opened yet: the node does that. `fatal` is called once when the node cannot go
-  // on; the process must end then, and start again only if the status says so.
+  // on; the process must end then, and start again only if the status says so. `budget` is shared
+  // with the threads of the store. If it is null, the node makes its own.
   Node(Env env, NodeOptions options, store::StoreFactory& stores,
-       UniqueFunction<void(const Status&)> fatal);
+       UniqueFunction<void(const Status&)> fatal,
+       std::shared_ptr<BackgroundBudget> budget = nullptr);
   ~Node() override;
 
   // Reads the disk (synchronously) and begins to serve. Failures, with nothing wiped: FOREIGN_DISK,
@@ -88,6 +90,7 @@ class Node final : private ShardHost, private ReplicaFiles::User {
   UniqueFunction<void(const Status&)> fatal_;
   Identity identity_;
   Stats stats_;
+  const std::shared_ptr<BackgroundBudget> budget_;
   SteadyTime started_;
   bool ended_ = false;
   bool ticking_ = false;

@@ -130,7 +130,7 @@ void Resharding::OnTransfer(const NodeName& from, v1::TransferMessage message) {
   }
   if (tables_ != nullptr) {
     if (message.chunk().chunk().table()) return tables_->Stage(from, std::move(message));
-    transfers_.source().SetServesCalls(tables_->ServesCalls());
+    tables_->OnRecords(message.chunk().chunk());
   }
   transfers_.OnMessage(std::move(message));
 }
@@ -234,6 +234,7 @@ void Resharding::OnSend(transfer::Send send) {
   if (tables_ != nullptr && send.message.has_progress()) {
     return tables_->SendProgress(*name, std::move(send.message));
   }
+  if (tables_ != nullptr) tables_->OnRecords(send.message.chunk().chunk());
   if (send.message.has_chunk())
     stats_.Count("transfers_out_bytes", send.message.chunk().chunk().payload().size());
   owner_.Send(*name, send.lane, Envelope(std::move(send.message)));

@@ -55,6 +55,9 @@ class Resharding final : private transfer::Driver::Host, private balance::Driver
   void OnRole(const transfer::RoleChanged& role);
   void OnRefsReleased() { transfers_.ToSource(transfer::RefsReleased{}); }
   void MeasureBuckets() { balance_.meter().OnTick(clock_.Now(), IsLeader(), stats_.busiest); }
+  void SetBudget(std::uint64_t rate, SteadyTime probe_end) {
+    transfers_.source().pace().SetBudget(rate, probe_end);
+  }
   // These four are called on the leader only; the last three from bucket::Observer.
   void OnApplied();
   void OnOpened(const bucket::Outgoing& outgoing) { transfers_.source().OnOpened(outgoing); }

@@ -40,11 +40,12 @@ bool AdvancePast(const store::Store::Verified& part, ScrubPosition& position) {
 }  // namespace
 
 Scrubber::Scrubber(Env& env, const NodeOptions& options, store::StoreSet& stores,
-                   log::SegmentedLog& log)
+                   log::SegmentedLog& log, BackgroundBudget& budget)
     : env_(env),
       options_(options),
       stores_(stores),
       log_(log),
+      budget_(budget),
       record_(ReadScrubRecord(env.disk, env.clock.WallNow()).value_or(ScrubRecord())),
       passed_at_(Now() - record_.age),
       unresolved_(record_.state != v1::Integrity::INTACT),
@@ -174,6 +175,7 @@ void Scrubber::OnPart(bool of_verification, const Result<Part>& part) {
     return;
   }
   read_pause_ = {};
+  of_verification ? budget_.SpendOnRepair(part->bytes) : budget_.Spend(part->bytes);
   of_verification ? OnVerified(*part) : OnScrubbed(*part);
 }
 

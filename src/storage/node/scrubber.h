@@ -21,6 +21,7 @@
 #include "env/task_scope.h"
 #include "etalon/v1/admin.pb.h"
 #include "storage/node/alerts.h"
+#include "storage/node/base/background_budget.h"
 #include "storage/node/base/options.h"
 #include "storage/node/base/scrub_record.h"
 
@@ -34,7 +35,8 @@ class Scrubber {
   static constexpr Duration kFailureWindow = std::chrono::hours(1);
 
   // Reads its file synchronously. The arguments must outlive the instance.
-  Scrubber(Env& env, const NodeOptions& options, store::StoreSet& stores, log::SegmentedLog& log);
+  Scrubber(Env& env, const NodeOptions& options, store::StoreSet& stores, log::SegmentedLog& log,
+           BackgroundBudget& budget);
 
   void OnTick();
   // Does nothing if a verification is running.
@@ -85,6 +87,7 @@ class Scrubber {
   const NodeOptions& options_;
   store::StoreSet& stores_;
   log::SegmentedLog& log_;
+  BackgroundBudget& budget_;
 
   ScrubRecord record_;
   SteadyTime passed_at_;  // The end of the last complete pass. It may precede this process.

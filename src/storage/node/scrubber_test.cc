@@ -69,7 +69,7 @@ class ScrubberTest : public ::testing::Test {
     Process(const Env& node_env, const NodeOptions& options, Platter& disk)
         : env(node_env), platter(disk), files(env, options, *this, stats) {
       EXPECT_TRUE(files.Open().ok());
-      scrubber.emplace(env, options, files.stores(), files.log());
+      scrubber.emplace(env, options, files.stores(), files.log(), budget);
     }
     Result<std::unique_ptr<store::Store>> Open(std::string_view dir,
                                                store::OpenMode mode) override {
@@ -81,6 +81,7 @@ class ScrubberTest : public ::testing::Test {
     Env env;
     Platter& platter;
     Stats stats;
+    BackgroundBudget budget{env.clock, 1};
     store::MemoryStoreFactory memory{env.disk};
     ReplicaFiles files;
     std::optional<Scrubber> scrubber;

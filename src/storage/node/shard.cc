@@ -12,7 +12,7 @@ Shard::Shard(const NodeResources& node)
     : node_(node),
       random_(node.env.random.Fork()),
       context_(node.env.clock, node.env.core, node.env.disk.readers(), node.env.log),
-      scrubber_(node.env, node.options, node.stores, node.log),
+      scrubber_(node.env, node.options, node.stores, node.log, node.budget),
       replica_(node),
       gate_(node, replica_, [this] { return health_.Report(); }),
       checkpointer_(
@@ -51,7 +51,7 @@ Status Shard::Start(const Status& store_damage) {
   ETALON_RETURN_IF_ERROR(tables_.Open());
   health_.CheckDisk();
   ETALON_RETURN_IF_ERROR(replica_.OpenRaft(*this));
-  Tick();
+  Tick(node_.Now());
   return OkStatus();
 }
 
@@ -63,15 +63,17 @@ Status Shard::LoadState() {
   return applier_.StartEngine(*current, std::move(loaded));
 }
 
-void Shard::Tick() {
-  tick_ = node_.env.core.PostAt(node_.Now() + node_.options.tick, [this] { Tick(); });
+void Shard::Tick(SteadyTime due) {
+  const SteadyTime next = node_.Now() + node_.options.tick;
+  tick_ = node_.env.core.PostAt(next, [this, next] { Tick(next); });
+  budget_driver_.OnTick(due, replica_.leader());
   proposer_.clock().OnTick();
   salvage_.source().OnTick();
   scrubber_.OnTick();
   if (health_.disk().MeasurementDue(node_.Now())) health_.CheckDisk();
   snapshots_.OnTick(Staleness() < PeerLiveness::kAliveFor, !health_.disk().CheckLocal().ok());
-  tables_.OnTick(replica_.raft().NeededAfter(), health_.disk().LogBudget().snapshot);
-  replica_.raft().BatchAppends(tables_.MovesUnderLoad());
+  tables_.OnTick(replica_.raft().NeededAfter(), health_.disk().LogBudget().snapshot,
+                 budget_driver_.serves_calls());
   if (!formed()) {
     if (health_.ShouldLoadAgain()) node_.host.Fatal(RestartToLoadAgain(replica_.Stuck()));
     return;
@@ -81,9 +83,18 @@ void Shard::Tick() {
   calls_.OnTick();
   log_trimmer_.OnTick();
   applier_.OnTick();
+  PaceMoves();
   ObserveMembers();
   health_.ApplyDiskPolicy();
   checkpointer_.BeginIfDue(state().applied_index());
+}
+
+void Shard::PaceMoves() {
+  BackgroundBudget& budget = node_.budget;
+  const bool moving = !state().outgoing().empty() || !state().incoming().empty();
+  if (moving) budget.OnMoving();
+  resharding().SetBudget(budget.rate(), budget.AfterProbe(node_.Now()));
+  replica_.raft().BatchAppends(moving && budget.rate() != 0 && !state().settings().full_speed());
 }
 
 void Shard::ObserveMembers() {

@@ -22,6 +22,7 @@
 #include "storage/node/log_trimmer.h"
 #include "storage/node/membership/raft_gate.h"
 #include "storage/node/membership/replica_state.h"
+#include "storage/node/pace/budget_driver.h"
 #include "storage/node/purges.h"
 #include "storage/node/raft_proposer.h"
 #include "storage/node/replica_health.h"
@@ -64,6 +65,7 @@ class Shard final : private consensus::Replica::Owner, private CallHost {
   RaftProposer& proposer() { return proposer_; }
   Calls& calls() { return calls_; }
   ShardSalvage& salvage() { return salvage_; }
+  BackgroundBudget& background_budget() const { return node_.budget; }
   Purges& purges() { return purges_; }
   FeedDriver& feed() { return applier_.feed(); }
   // Only while formed().
@@ -89,7 +91,8 @@ class Shard final : private consensus::Replica::Owner, private CallHost {
   explicit Shard(const NodeResources& node);
   Status Start(const Status& store_damage);
   Status LoadState();
-  void Tick();
+  void Tick(SteadyTime due);
+  void PaceMoves();
   void ObserveMembers();
 
   // consensus::Replica::Owner
@@ -126,6 +129,7 @@ class Shard final : private consensus::Replica::Owner, private CallHost {
   Scrubber scrubber_;
   ReplicaState replica_;
   RaftGate gate_;
+  BudgetDriver budget_driver_{node_, gate_.link()};
   Checkpointer checkpointer_;
   ReplicaHealth health_;
   ShardTables tables_;

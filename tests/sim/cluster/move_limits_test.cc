@@ -21,6 +21,7 @@ class MoveLimits : public CatchUpFixture {
     options_.shards = 2;
     options_.bucket_count = 1;
     UseTinyTables(options_.node);
+    options_.node.transfers.rate_unit = 500;
     Form();
     for (int i = 0; i < 200; ++i) ASSERT_TRUE(Put(std::to_string(i), 8000).ok());
     world_.net().options() = {.latency_min = std::chrono::milliseconds(2),
@@ -68,10 +69,22 @@ TEST_F(MoveLimits, NothingLimitsAMoveBetweenIdleShards) {
   EXPECT_FALSE(cluster_->LeaderState(0)->FindRow(0));
 }
 
-TEST_F(MoveLimits, Calls) {
+TEST_F(MoveLimits, NothingLimitsAMoveBesideAFewCalls) {
   StartMove();
-  ExpectLimit(v1::MoveStatus::CALLS, "", std::chrono::seconds(1),
+  ExpectLimit(v1::MoveStatus::NOTHING, "", std::chrono::seconds(1),
               [this] { EXPECT_TRUE(Put("key", 10).ok()); });
+}
+
+TEST_F(MoveLimits, Calls) {
+  const auto read = [this] {
+    v1::GetArgs args;
+    args.set_space("rows");
+    args.set_key("0");
+    for (int i = 0; i < 50; ++i) EXPECT_TRUE(Call("get", args.SerializeAsString()).ok());
+  };
+  read();
+  StartMove();
+  ExpectLimit(v1::MoveStatus::CALLS, "", std::chrono::seconds(1), read);
 }
 
 TEST_F(MoveLimits, TheRateLimit) {

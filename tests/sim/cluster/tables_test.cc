@@ -23,6 +23,7 @@ class TableMoves : public CatchUpFixture {
     options_.shards = 2;
     options_.bucket_count = 1;
     options_.node.raft.keep_log_for = 5 * kPatience;
+    options_.node.transfers.rate_unit = 2000;
     options_.adjust = [this](const NodeName& name, storage::NodeOptions& options) {
       if (name != without_tables_) UseTinyTables(options);
       if (full_tables_) options.transfers.tables.min_bytes = options.transfers.tables.max_bytes / 8;

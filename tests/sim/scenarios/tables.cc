@@ -48,6 +48,8 @@ Outcome RunTables(SimWorld& world) {
   TakeRarePaths(world, &options.node);
   UseTinyTables(options.node);
   if (world.random().Chance(1, 4)) options.node.transfers.stream.dirty_bytes = 600;
+  // With this unit, the few calls and bytes of a run reach the bounds of the budget.
+  if (world.ActRandom().Chance(1, 2)) options.node.transfers.rate_unit = 200;
   Cluster cluster(world, options);
   cluster.settings().set_full_speed(world.random().Chance(1, 2));
   if (!cluster.Form(seconds(30))) return Failed("the collection does not form");

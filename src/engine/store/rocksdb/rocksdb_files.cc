@@ -24,11 +24,6 @@ bool& ThreadReadsExactly() {
   return exact;
 }
 
-const PausedReads*& PausedReadsOfThread() {
-  thread_local const PausedReads* reads = nullptr;
-  return reads;
-}
-
 // Shared by a file system and its files.
 struct Descriptors {
   std::shared_ptr<rocksdb::FileSystem> base;
@@ -58,7 +53,6 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
                          rocksdb::Slice* result, char* scratch,
                          rocksdb::IODebugContext* debug) const override {
     if (ModeOfThread() == ReadMode::kCached) return rocksdb::IOStatus::IOError("not cached");
-    PausedReads::BeforeRead(path_);
     if (file_) return AsDamage(file_->Read(offset, size, options, result, scratch, debug));
     std::unique_ptr<rocksdb::FSRandomAccessFile> file;
     rocksdb::IOStatus opened = descriptors_->base->NewRandomAccessFile(path_, {}, &file, debug);
@@ -152,18 +146,6 @@ ReadScope::~ReadScope() {
 }
 
 std::optional<ReadMode> ReadScope::Current() { return ModeOfThread(); }
-
-PausedReads::PausedReads(std::string path, std::function<void()> pause)
-    : path_(std::move(path)), pause_(std::move(pause)) {
-  if (pause_) PausedReadsOfThread() = this;
-}
-
-PausedReads::~PausedReads() { PausedReadsOfThread() = nullptr; }
-
-void PausedReads::BeforeRead(const std::string& path) {
-  const PausedReads* reads = PausedReadsOfThread();
-  if (reads != nullptr && reads->path_ == path) reads->pause_();
-}
 
 std::shared_ptr<rocksdb::Env> NewTableEnv(const rocksdb::Env& base, std::int64_t max_open_tables) {
   auto descriptors = std::make_shared<Descriptors>();

@@ -1,4 +1,4 @@
-// Measures the load of a store and makes its compactions pause as compaction_pace.h decides.
+// Measures the load of a store and makes its compactions pause when compaction_pace.h says so.
 //
 // RocksDB's rate limiter acts only on whole I/O buffers, which take milliseconds of CPU each. A
 // compaction filter is called for every record, so the pacer installs one that keeps them all.
@@ -9,6 +9,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -21,15 +22,15 @@ namespace etalon::store {
 // Thread-safe. The methods that report the load never wait.
 class CompactionPacer final : public rocksdb::CompactionFilterFactory {
  public:
-  // `env` supplies the clock, the pauses and the free space of `dir`. It outlives all compactions.
+  // `env` supplies the clock and the free space of `dir`. It outlives all compactions. `pause` is
+  // RocksDbOptions::pause_compaction.
   CompactionPacer(rocksdb::Env& env, std::string dir, std::shared_ptr<const TableCatalog> catalog,
-                  std::uint64_t write_buffer_bytes);
+                  std::uint64_t write_buffer_bytes, std::function<void(std::uint64_t)> pause);
 
-  void OnRead() { operations_.fetch_add(1, std::memory_order_relaxed); }
-  void OnWrite(std::uint64_t bytes, bool moves_buckets);
+  void OnWrite(std::uint64_t bytes) { written_bytes_.fetch_add(bytes, std::memory_order_relaxed); }
 
   // Called by a compaction after each slice of its input.
-  void Pause();
+  void Pause(std::uint64_t bytes);
 
   const char* Name() const override { return "EtalonCompactionPacer"; }
   std::unique_ptr<rocksdb::CompactionFilter> CreateCompactionFilter(
@@ -37,20 +38,18 @@ class CompactionPacer final : public rocksdb::CompactionFilterFactory {
 
  private:
   SteadyTime Now() const { return SteadyTime(Duration(env_.NowNanos())); }
-  Duration CurrentPause();
+  bool Yields();
 
   rocksdb::Env& env_;
   const std::string dir_;
   const std::shared_ptr<const TableCatalog> catalog_;
   const std::uint64_t write_buffer_bytes_;
-  std::atomic<SteadyTime> moved_at_ = SteadyTime::min();
-  // Both count since `decided_at_`.
-  std::atomic<std::uint64_t> operations_ = 0;
-  std::atomic<std::uint64_t> written_bytes_ = 0;
+  const std::function<void(std::uint64_t)> pause_;
+  std::atomic<std::uint64_t> written_bytes_ = 0;  // Since `decided_at_`.
 
   std::mutex mutex_;  // Guards everything below.
   SteadyTime decided_at_ = Now();
-  Duration pause_ = Duration::zero();
+  bool yields_ = false;
 };
 
 }  // namespace etalon::store

@@ -2,7 +2,6 @@
 #include <rocksdb/env.h>
 
 #include <atomic>
-#include <chrono>
 #include <cstdint>
 #include <string>
 
@@ -14,54 +13,40 @@
 namespace etalon::store {
 namespace {
 
-// Returns the pause for a lightly loaded store in a move, after `change`.
-Duration PauseInMove(void (*change)(StoreLoad&)) {
-  StoreLoad load{.since_move = std::chrono::seconds(1),
-                 .operations_per_second = 500,
-                 .written_bytes_per_second = 250'000,
+// Returns the decision for a lightly loaded store, after `change`.
+bool Yields(void (*change)(StoreLoad&)) {
+  StoreLoad load{.written_bytes_per_second = 90,
                  .backlog = {.write_buffer_bytes = 1000, .level0_files = 12, .table_bytes = 9000},
                  .free_bytes = 9000};
   change(load);
-  return CompactionPause(load);
+  return CompactionsYield(load);
 }
 
-TEST(CompactionPace, ThePausesShrinkAfterTheMoveAndAsLevelZeroGrows) {
-  const Duration during = PauseInMove([](StoreLoad&) {});
-  const Duration after = PauseInMove([](StoreLoad& l) { l.since_move = std::chrono::minutes(2); });
-  EXPECT_GT(during, after);
-  EXPECT_GT(after, Duration::zero());
-  EXPECT_EQ(PauseInMove([](StoreLoad& l) { l.backlog.level0_files = 15; }), after);
+TEST(CompactionPace, OnlyAStoreThatIsFarFromABacklogYields) {
+  EXPECT_TRUE(Yields([](StoreLoad&) {}));
+  EXPECT_FALSE(Yields([](StoreLoad& l) { l.written_bytes_per_second = 110; }));
+  EXPECT_FALSE(Yields([](StoreLoad& l) { l.backlog.level0_files = 13; }));
+  EXPECT_FALSE(Yields([](StoreLoad& l) { l.backlog.debt_bytes = 200'000; }));
+  EXPECT_FALSE(Yields([](StoreLoad& l) { l.free_bytes = 8999; }));
 }
 
-TEST(CompactionPace, OnlyALightlyLoadedStoreWithoutABacklogPauses) {
-  constexpr Duration kNone{};
-  EXPECT_EQ(PauseInMove([](StoreLoad& l) { l.since_move = std::chrono::minutes(11); }), kNone);
-  EXPECT_EQ(PauseInMove([](StoreLoad& l) { l.operations_per_second = 5; }), kNone);
-  EXPECT_EQ(PauseInMove([](StoreLoad& l) { l.written_bytes_per_second = 2e6; }), kNone);
-  EXPECT_EQ(PauseInMove([](StoreLoad& l) { l.backlog.level0_files = 18; }), kNone);
-  EXPECT_EQ(PauseInMove([](StoreLoad& l) { l.backlog.debt_bytes = 200'000; }), kNone);
-  EXPECT_EQ(PauseInMove([](StoreLoad& l) { l.free_bytes = 8999; }), kNone);
-}
-
-struct PauseCountingEnv final : rocksdb::EnvWrapper {
+struct SettableClockEnv final : rocksdb::EnvWrapper {
   using EnvWrapper::EnvWrapper;
   std::uint64_t NowNanos() override { return seconds * 1'000'000'000; }
-  void SleepForMicroseconds(int /*micros*/) override { ++pauses; }
 
   std::atomic<std::uint64_t> seconds = 0;
-  std::atomic<int> pauses = 0;
 };
 
-int PausesOfACompaction(bool moves_bucket, int reads) {
+std::uint64_t PausedBytesOfACompaction(bool then_purge) {
+  std::atomic<std::uint64_t> paused_bytes = 0;
   RocksDbHarness harness(1);
   RocksDbOptions options = harness.SmallOptions();
-  PauseCountingEnv env(options.env);
+  SettableClockEnv env(options.env);
   options.env = &env;
-  options.paced_compactions = true;
+  options.write_buffer_bytes = 64U << 20U;
+  options.pause_compaction = [&paused_bytes](std::uint64_t bytes) { paused_bytes += bytes; };
   harness.UseFactory(NewRocksDbFactory(harness.executor(), options));
   TableOwner owner(harness);
-  if (moves_bucket) owner.DeleteRange("x", "y");
-  for (int i = 0; i < reads; ++i) EXPECT_TRUE(owner.store().Get("x").ok());
   env.seconds = 5;
   // The twelfth table in level 0 starts a compaction.
   for (int i = 1; i <= 12; ++i) {
@@ -71,13 +56,22 @@ int PausesOfACompaction(bool moves_bucket, int reads) {
   }
   EXPECT_TRUE(BecomesTrue([&] { return owner.store().Gauges().at("level0_files") < 12; }));
   owner.ExpectModel();
-  return env.pauses;
+  if (!then_purge) return paused_bytes;
+  paused_bytes = 0;
+  owner.DeleteRange(TableOwner::Key('b', 3), TableOwner::Key('b', 4));
+  bool purged = false;
+  owner.store().Purge("", "", [&purged](const Status& status) { purged = status.ok(); });
+  EXPECT_TRUE(owner.Checkpoint().ok());
+  harness.RunUntil([&purged] { return purged; });
+  return paused_bytes;
 }
 
-TEST(CompactionPacer, ACompactionPausesForCallsOnlyAfterABucketHasMoved) {
-  EXPECT_GE(PausesOfACompaction(/*moves_bucket=*/true, /*reads=*/1000), 11);
-  EXPECT_EQ(PausesOfACompaction(/*moves_bucket=*/true, /*reads=*/0), 0);
-  EXPECT_EQ(PausesOfACompaction(/*moves_bucket=*/false, /*reads=*/1000), 0);
+TEST(CompactionPacer, ACompactionPausesAfterEachSlice) {
+  EXPECT_GE(PausedBytesOfACompaction(/*then_purge=*/false), 11 * kCompactionSliceBytes);
+}
+
+TEST(CompactionPacer, APurgeDoesNotPause) {
+  EXPECT_EQ(PausedBytesOfACompaction(/*then_purge=*/true), 0U);
 }
 
 }  // namespace

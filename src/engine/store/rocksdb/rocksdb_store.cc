@@ -121,8 +121,7 @@ class RocksDbStore final : public Store {
         database_(std::move(database)),
         monitors_(std::move(monitors)),
         checkpoints_([this] { BeginCheckpoint(); }),
-        writer_(std::in_place, database_, *monitors_.background, *monitors_.frontiers,
-                options_.pause),
+        writer_(std::in_place, database_, *monitors_.background, *monitors_.frontiers),
         reclaimer_(std::in_place, *database_->db, *monitors_.catalog, *monitors_.background,
                    *monitors_.frontiers,
                    CopyBackfill(*database_, BaseEnv(options_), options_.copy_table_metadata),
@@ -153,7 +152,7 @@ class RocksDbStore final : public Store {
     }
     for (const TableRef& table : batch.tables()) AddTable(table);
     reclaimer_->OnWritten(moves_buckets ? IdleCompactor::kBusyBytes : batch.bytes());
-    monitors_.pacer->OnWrite(batch.bytes(), moves_buckets);
+    monitors_.pacer->OnWrite(batch.bytes());
     changes_.Apply(batch);
     batch.clear();
     if (failed.ok() && !writing_) CheckpointIfDue();
@@ -165,7 +164,6 @@ class RocksDbStore final : public Store {
   }
 
   Result<std::optional<std::string>> Read(std::string_view key, ReadMode mode) const override {
-    monitors_.pacer->OnRead();
     if (std::optional<std::string> value; changes_.view().Get(key, &value)) return value;
     if (const auto cached = records_.Get(key)) {
       ++record_hits_;
@@ -177,7 +175,6 @@ class RocksDbStore final : public Store {
   }
 
   std::unique_ptr<Snapshot> NewSnapshot() const override {
-    monitors_.pacer->OnRead();
     return std::make_unique<RocksSnapshot>(changes_.Share(), database_);
   }
 
@@ -346,12 +343,10 @@ class RocksDbStore final : public Store {
 
   // The flusher runs its jobs in order, so the table precedes every later checkpoint.
   void AddTable(const TableRef& table) {
-    // A replica that catches up adds many tables at once, and its checkpoints wait behind them.
-    const bool yields = table.yields && waiters_.pending() < 2;
     waiters_.OnAdded();
     if (options_.auto_compactions) reclaimer_->OnTableAdded();
     OnFlusher(
-        [this, file = TableRef{options_.root + '/' + table.path, table.last_key, yields},
+        [this, file = TableRef{options_.root + '/' + table.path, table.last_key},
          older_snapshots = changes_.HasOlderViews()] {
           rocksdb::Status status = writer_->AddTable(file, older_snapshots);
           if (status.ok()) monitors_.catalog->Refresh(*database_->db);
@@ -446,9 +441,10 @@ class RocksDbFactory final : public StoreFactory {
     rocks.listeners.push_back(
         NewMetadataCopier(BaseEnv(options_), MayCopyMetadata(options_, *database, monitors)));
     rocks.sst_partitioner_factory = monitors.frontiers;
-    monitors.pacer = std::make_shared<CompactionPacer>(
-        BaseEnv(options_), database->dir, monitors.catalog, options_.write_buffer_bytes);
-    if (options_.paced_compactions) rocks.compaction_filter_factory = monitors.pacer;
+    monitors.pacer =
+        std::make_shared<CompactionPacer>(BaseEnv(options_), database->dir, monitors.catalog,
+                                          options_.write_buffer_bytes, options_.pause_compaction);
+    if (options_.pause_compaction) rocks.compaction_filter_factory = monitors.pacer;
     RemoveOrphanedCopies(*env_, database->dir);
     rocksdb::DB* db = nullptr;
     rocksdb::Status opened = TableWriter::RemoveLeftovers(*env_, database->dir);

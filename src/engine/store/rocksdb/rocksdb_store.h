@@ -38,10 +38,8 @@ struct RocksDbOptions {
   int compaction_threads = 2;
   // Lowers the CPU priority of RocksDB's compaction threads, which the whole process shares.
   bool nice_compactions = false;
-  // Makes compactions pause for calls during and after a move. See compaction_pace.h.
-  bool paced_compactions = false;
-  // Called often, in the background, while a table that yields is verified. May be null.
-  std::function<void()> pause = nullptr;
+  // Called after each slice of a compaction that may wait (compaction_pace.h). May be null.
+  std::function<void(std::uint64_t bytes)> pause_compaction = nullptr;
   // Tests turn this off to keep the tables that they have prepared.
   bool auto_compactions = true;
   // Gives each table a copy of its metadata (rocksdb_metadata_copy.h). Existing copies are used

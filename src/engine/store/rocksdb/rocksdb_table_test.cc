@@ -62,31 +62,6 @@ class RocksDbTableTest : public ::testing::Test {
   const Model records_ = TableOwner::Records('b', 0, 100);
 };
 
-TEST(RocksDbTablePauses, OnlyTheVerificationOfATableThatYieldsPauses) {
-  std::atomic<int> pauses = 0;
-  RocksDbHarness harness(1);
-  RocksDbOptions options = harness.SmallOptions();
-  options.pause = [&pauses] { ++pauses; };
-  harness.UseFactory(NewRocksDbFactory(harness.executor(), options));
-  TableOwner owner(harness);
-  owner.Add(TableOwner::Records('b', 0, 100));
-  owner.AwaitTables();
-  EXPECT_EQ(pauses, 0);
-
-  TableRef table = owner.Build(TableOwner::Records('c', 0, 100));
-  table.yields = true;
-  Batch batch;
-  batch.AddTable(table);
-  owner.Write(std::move(batch));
-  owner.AwaitTables();
-  EXPECT_GT(pauses.exchange(0), 0);
-
-  EXPECT_EQ(owner.store().Get(TableOwner::Key('c', 7)).value(), "table");
-  owner.Put(TableOwner::Key('c', 7), "changed");
-  EXPECT_TRUE(owner.Checkpoint().ok());
-  EXPECT_EQ(pauses, 0);
-}
-
 TEST_F(RocksDbTableTest, ItIsLinkedIntoTheDeepestLevelWithASummary) {
   harness_.fs().SetStuck(FaultyFs::Stuck::kCompactions);
   owner_.DeleteRange("b", "c");

@@ -29,6 +29,10 @@ class CallTimer {
   }
   Stage stage() const { return stage_; }
   SteadyTime arrived() const { return arrived_; }
+  // The time in queues, disk reads and commits, which background work can prolong.
+  Duration Waited(SteadyTime now) const {
+    return now - arrived_ - Spent(Stage::kMove, now) - Spent(Stage::kFunction, now);
+  }
   // Adds the field `timing` to a serialized v1::CallReply, unless the call took under kReportFrom.
   void AddTo(std::string* reply, SteadyTime now) const;
 

@@ -17,18 +17,23 @@ void Downloader::Submit(DiskJob job, std::function<void()> then) {
 void Downloader::Add(std::uint32_t number, File file) { files_[number].file = std::move(file); }
 
 void Downloader::RequestMore(std::size_t requested, std::size_t buffered) {
-  while (parts_.size() < requested && parts_.size() + writing_ < buffered) {
-    const auto file = files_.lower_bound(next_.first);
-    if (file == files_.end()) return;
-    const std::uint32_t number = file->first;
-    const std::uint64_t offset = next_.second;
-    const std::uint64_t left = file->second.file.size - offset;
-    const auto size = static_cast<std::uint32_t>(std::min(left, options_.part_bytes));
-    if (!waiting() || options_.requests_postpone_retry) RestartRetryTimer();
-    parts_[{number, offset}].size = size;
-    next_ = size == left ? PartId(number + 1, 0) : PartId(number, offset + size);
-    callbacks_.request(number, offset, size);
+  while (RequestOne(requested, buffered)) {
   }
+}
+
+bool Downloader::RequestOne(std::size_t requested, std::size_t buffered) {
+  if (parts_.size() >= requested || parts_.size() + writing_ >= buffered) return false;
+  const auto file = files_.lower_bound(next_.first);
+  if (file == files_.end()) return false;
+  const std::uint32_t number = file->first;
+  const std::uint64_t offset = next_.second;
+  const std::uint64_t left = file->second.file.size - offset;
+  const auto size = static_cast<std::uint32_t>(std::min(left, options_.part_bytes));
+  if (!waiting() || options_.requests_postpone_retry) RestartRetryTimer();
+  parts_[{number, offset}].size = size;
+  next_ = size == left ? PartId(number + 1, 0) : PartId(number, offset + size);
+  callbacks_.request(number, offset, size);
+  return true;
 }
 
 bool Downloader::OnPart(std::uint32_t file, std::uint64_t offset, std::string data) {

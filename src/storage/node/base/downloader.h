@@ -60,6 +60,8 @@ class Downloader {
   // Requests parts until `requested` of them are not yet submitted to the disk, or `buffered` are
   // not yet written.
   void RequestMore(std::size_t requested, std::size_t buffered);
+  // The same for at most one part. Returns whether it requested one.
+  bool RequestOne(std::size_t requested, std::size_t buffered);
   // Ignores the part and returns false unless it is requested and has the right size.
   bool OnPart(std::uint32_t file, std::uint64_t offset, std::string data);
   // If the retry delay has passed, doubles it and requests the missing parts again. Each part that

@@ -8,6 +8,7 @@
 #include "engine/store/store_set.h"
 #include "env/env.h"
 #include "etalon/v1/peer.pb.h"
+#include "storage/node/base/background_budget.h"
 #include "storage/node/base/identity.h"
 #include "storage/node/base/options.h"
 #include "storage/node/base/stats.h"
@@ -36,6 +37,7 @@ struct NodeResources {
   store::StoreSet& stores;
   log::SegmentedLog& log;
   Stats& stats;
+  BackgroundBudget& budget;
   ShardHost& host;
 
   SteadyTime Now() const { return env.clock.Now(); }

@@ -14,6 +14,13 @@
 namespace etalon::storage {
 
 struct Stats {
+  // The calls since BudgetDriver last took them, and the sum of their CallTimer::Waited.
+  struct CallWaits {
+    std::uint64_t calls = 0;
+    Duration time{};
+  };
+
+  CallWaits call_waits;
   LatencyHistogram call_seconds;
   LatencyHistogram fsync_seconds;      // the disk's time for each group of the log, with its sync
   LatencyHistogram freeze_seconds{2};  // people want 5 ms: 6.4 would say little

@@ -577,7 +577,10 @@ void Calls::Finish(const CallTicket& ticket, const Status& status, std::string r
     results_.Release(ticket.reply_bytes);
   }
   queued_bytes_ -= ticket.bytes.size();
-  stats_.call_seconds.Add(context_.Now() - ticket.timer.arrived());
+  const SteadyTime now = context_.Now();
+  stats_.call_seconds.Add(now - ticket.timer.arrived());
+  ++stats_.call_waits.calls;
+  stats_.call_waits.time += ticket.timer.Waited(now);
   if (IsWrite(ticket.function)) {
     --open_writes_;
     if (!status.ok()) NoteRejectedWrite(status);

@@ -41,6 +41,8 @@ SendResult MemberLink::Send(MemberId to, Lane lane, std::string payload, const L
     freshness_.Heard(*local.commit, local.applied, now);
   }
   raft.set_compared_shards(compared_shards_);
+  raft.set_budget(budget_);
+  raft.set_work_rate(work_rate_);
   raft.set_table_format(options_.transfers.tables.format_id());
   if (local.state != nullptr) {
     *raft.mutable_history() = local.state->history();

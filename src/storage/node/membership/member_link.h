@@ -44,6 +44,11 @@ class MemberLink {
   // The leader has sent a message, or has changed.
   void OnLeaderContact() { heard_leader_ = env_.clock.Now(); }
 
+  // Sets what this replica reports as RaftMessage.budget and work_rate.
+  void SetBackgroundWork(std::uint64_t budget, std::uint64_t work_rate) {
+    budget_ = budget;
+    work_rate_ = work_rate;
+  }
   // Sets what this replica reports as RaftMessage.compared_shards.
   void SetComparedShards(std::uint64_t digest) { compared_shards_ = digest; }
   // On a new leader: returns that digest if every live member reports it too, and otherwise resets
@@ -72,6 +77,8 @@ class MemberLink {
   PeerLiveness liveness_;
   Freshness freshness_;
   std::uint64_t compared_shards_ = 0;
+  std::uint64_t budget_ = 0;
+  std::uint64_t work_rate_ = 0;
 };
 
 }  // namespace etalon::storage

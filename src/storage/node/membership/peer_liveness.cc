@@ -21,7 +21,9 @@ void PeerLiveness::OnMessage(const v1::RaftMessage& message, SteadyTime now) {
       message.compared_shards(),
       Term(message.history().term()),
       message.table_format(),
-      message.damaged()};
+      message.damaged(),
+      message.budget(),
+      message.work_rate()};
   if (!consensus::PeekPayload(message.payload()).campaign) {
     responded_at_[MemberId(message.from())] = now;
   }

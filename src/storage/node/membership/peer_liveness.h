@@ -37,6 +37,8 @@ class PeerLiveness {
     Term history_term;                  // Of its HistoryDigest.
     std::uint32_t table_format = 0;     // See RaftMessage.
     bool damaged = false;               // It cannot read all of its store.
+    std::uint64_t budget = 0;           // See RaftMessage.
+    std::uint64_t work_rate = 0;        // See RaftMessage.
   };
 
   void OnMessage(const v1::RaftMessage& message, SteadyTime now);

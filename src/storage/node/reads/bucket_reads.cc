@@ -74,13 +74,15 @@ void BucketReads::Continue(const v1::ReadBucketRequest& request, Done done) {
   const auto page = std::make_shared<Result<v1::ReadBucketResponse>>(BucketReadEnded());
   readers_.Run(
       ReadPriority::kBackground, [read, page, bytes] { *page = read->NextPage(bytes); },
-      [this, token = tasks_.token(), id = request.read(), page, done = std::move(done)]() mutable {
+      [this, token = tasks_.token(), id = request.read(), yields = request.yields(), page,
+       done = std::move(done)]() mutable {
         if (token.canceled()) return done(BucketReadEnded());
-        OnPage(id, std::move(*page), std::move(done));
+        OnPage(id, yields, std::move(*page), std::move(done));
       });
 }
 
-void BucketReads::OnPage(std::uint64_t id, Result<v1::ReadBucketResponse> page, Done done) {
+void BucketReads::OnPage(std::uint64_t id, bool yields, Result<v1::ReadBucketResponse> page,
+                         Done done) {
   if (!page.ok() || page->last()) {
     End(id);
   } else {
@@ -88,7 +90,10 @@ void BucketReads::OnPage(std::uint64_t id, Result<v1::ReadBucketResponse> page, 
     read.idle_since = clock_.Now();
     read.expiry = core_.PostAt(*read.idle_since + kLease, [this, id] { End(id); });
   }
-  done(std::move(page));
+  const SteadyTime due = budget_.Draw(page.ok() ? page->payload().size() : 0);
+  if (!yields || due <= clock_.Now()) return done(std::move(page));
+  core_.PostAt(
+      due, [page = std::move(page), done = std::move(done)]() mutable { done(std::move(page)); });
 }
 
 bool BucketReads::HasRoom(LogIndex checkpoint) const {

@@ -20,6 +20,7 @@
 #include "env/read_pool.h"
 #include "env/task_scope.h"
 #include "etalon/v1/admin.pb.h"
+#include "storage/node/base/background_budget.h"
 
 namespace etalon::storage {
 
@@ -50,9 +51,9 @@ class BucketReads {
     std::uint32_t bucket_count = 0;
   };
 
-  // All three must outlive the instance.
-  BucketReads(const Clock& clock, Executor& core, ReadPool& readers)
-      : clock_(clock), core_(core), readers_(readers) {}
+  // The arguments must outlive the instance.
+  BucketReads(const Clock& clock, Executor& core, ReadPool& readers, BackgroundBudget& budget)
+      : clock_(clock), core_(core), readers_(readers), budget_(budget) {}
   ~BucketReads();
   BucketReads(const BucketReads&) = delete;
   BucketReads& operator=(const BucketReads&) = delete;
@@ -67,12 +68,13 @@ class BucketReads {
 
   bool HasRoom(LogIndex checkpoint) const;
   Status MakeRoom(LogIndex checkpoint);
-  void OnPage(std::uint64_t id, Result<v1::ReadBucketResponse> page, Done done);
+  void OnPage(std::uint64_t id, bool yields, Result<v1::ReadBucketResponse> page, Done done);
   void End(std::uint64_t id);
 
   const Clock& clock_;
   Executor& core_;
   ReadPool& readers_;
+  BackgroundBudget& budget_;
   std::map<std::uint64_t, std::shared_ptr<Read>> reads_;
   TaskScope tasks_;
 };

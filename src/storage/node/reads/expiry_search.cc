@@ -25,6 +25,7 @@ Result<ExpirySearch::Findings> ExpirySearch::Run(const store::Snapshot& snapshot
         std::max(static_cast<double>(findings_.expired.size()) / static_cast<double>(steps_),
                  static_cast<double>(expired_bytes_) / static_cast<double>(bytes_));
   }
+  findings_.bytes = bytes_;
   return std::move(findings_);
 }
 

@@ -35,6 +35,7 @@ class ExpirySearch {
     std::map<std::uint32_t, UnixTime> earliest;  // Of the other records, by base bucket.
     std::deque<store::KeyRange> unread;
     double yield = 0;  // The expired share of the records or bytes read, whichever is larger.
+    std::uint64_t bytes = 0;  // Of the records read.
   };
 
   ExpirySearch(bucket::ExpiryFilter filter, std::uint32_t bucket_count)

@@ -12,9 +12,6 @@
 namespace etalon::storage {
 namespace {
 
-constexpr Duration kBusyAfterCall = std::chrono::seconds(1);
-// This covers the build of the next table.
-constexpr Duration kYieldingAfterTable = std::chrono::seconds(5);
 // The fetcher tries again more often than this.
 constexpr Duration kBlockedAfterFailure = std::chrono::seconds(5);
 // This covers a checkpoint and the removal of the files that it makes unnecessary.
@@ -24,7 +21,7 @@ constexpr Duration kAwaitSpace = std::chrono::seconds(30);
 
 ShardTables::ShardTables(const NodeResources& node, const ReplicaState& replica,
                          const PeerLiveness& liveness, Checkpointer& checkpointer)
-    : context_{node.env, node.options.transfers.tables, node.identity.collection},
+    : context_{node.env, node.options.transfers.tables, node.identity.collection, node.budget},
       node_options_(node.options),
       self_(node.identity.member),
       log_(node.log),
@@ -65,10 +62,9 @@ bool ShardTables::MayStep(const NodeName& from, std::string_view payload,
     complete = false;
     v1::LoggedTable wanted;
     *wanted.mutable_table() = *std::move(chunk->table);
-    wanted.mutable_table()->set_yields(false);  // Writes may be waiting for this replica.
     wanted.set_index(entry.index.value());
     wanted.set_term(entry.term.value());
-    fetcher_.Want(wanted, from);
+    fetcher_.Want(wanted, from);  // It has no rate, because writes may be waiting for this replica.
   });
   return complete;
 }
@@ -82,8 +78,8 @@ void ShardTables::Stage(const NodeName& from, v1::TransferMessage message) {
   }
   const std::optional<v1::TableFile> table = bucket::TableOf(chunk);
   if (!table) return;
-  if (table->yields()) yielding_until_ = context_.Now() + kYieldingAfterTable;
-  intake_.Add(incoming->first, *table, from,
+  const std::uint64_t rate = message.chunk().rate();
+  intake_.Add(incoming->first, *table, rate, from,
               [this, message = std::move(message)](bool ready) mutable {
                 if (ready) transfers_->OnMessage(std::move(message));
               });
@@ -96,7 +92,7 @@ void ShardTables::StageRestored(transfer::OutgoingTable table, Disk::Done done) 
     if (!status.ok()) return done(status);
     stats_.Count("restored_tables");
     // No call can wait behind the entry, so slow followers may copy the file when they append it.
-    intake_.Add(bucket::kRestoreTransfer, file, replica_.leader_name(),
+    intake_.Add(bucket::kRestoreTransfer, file, /*rate=*/0, replica_.leader_name(),
                 [done = std::move(done)](bool /*ready*/) mutable { done(OkStatus()); });
     Advance();
   };
@@ -126,7 +122,11 @@ std::uint32_t ShardTables::AcceptedFormat() const {
 void ShardTables::SendProgress(const NodeName& to, v1::TransferMessage message) {
   const TransferId id = FromProto(message.progress().id());
   message.mutable_progress()->set_table_format(AcceptedFormat());
-  message.mutable_progress()->set_serves_calls(ServesCalls());
+  std::set<ShardUid> sources = {id.source};
+  for (const auto& [other, transfer] : state_->incoming()) sources.insert(other.source);
+  const std::uint64_t budget = context_.budget.rate() / sources.size();
+  message.mutable_progress()->set_budget(budget);
+  message.mutable_progress()->set_serves_calls(budget != 0);
   message.mutable_progress()->set_slow_replica(intake_.SlowReplica());
   v1::NodeMessage envelope;
   *envelope.mutable_transfer() = std::move(message);
@@ -158,7 +158,7 @@ void ShardTables::Advance() {
 
 void ShardTables::OnMessage(const NodeName& from, v1::TableMessage message) {
   if (message.has_read()) return OnRead(from, message.id(), message.read());
-  if (message.has_stage()) return OnStageRequest(from, message.stage());
+  if (message.has_stage()) return OnStageRequest(from, message.stage(), message.rate());
   if (message.has_unavailable()) return OnUnavailable(message.unavailable());
   if (message.has_part() || message.has_missing())
     return fetcher_.OnResponse(from, std::move(message));
@@ -171,7 +171,7 @@ void ShardTables::OnRead(const NodeName& from, std::uint64_t id, const v1::Table
   const auto table = state_ == nullptr ? nullptr : transfers_->source().outbox().Find(id);
   if (!table) return files_.Serve(from, id, range);
   if (range.offset() >= table->contents.size()) return;
-  if (table->file.yields()) yielding_until_ = context_.Now() + kYieldingAfterTable;
+  context_.budget.Spend(RecordBytesOfPart(table->file, range.size()));
   if (range.offset() + range.size() == table->contents.size()) {
     stats_.Count("transfers_out_tables");
     stats_.Count("transfers_out_bytes", table->file.bytes());
@@ -182,7 +182,8 @@ void ShardTables::OnRead(const NodeName& from, std::uint64_t id, const v1::Table
   context_.Send(from, id, std::move(message));
 }
 
-void ShardTables::OnStageRequest(const NodeName& from, const v1::TableFile& table) {
+void ShardTables::OnStageRequest(const NodeName& from, const v1::TableFile& table,
+                                 std::uint64_t rate) {
   if (from != replica_.leader_name()) return;
   if (files_.Keep(table.id())) {
     v1::TableMessage message;
@@ -191,6 +192,7 @@ void ShardTables::OnStageRequest(const NodeName& from, const v1::TableFile& tabl
   }
   v1::LoggedTable wanted;
   *wanted.mutable_table() = table;
+  wanted.set_rate(rate);
   fetcher_.Want(wanted, from);
 }
 
@@ -201,7 +203,7 @@ void ShardTables::OnFetched(const v1::LoggedTable& logged, const NodeName& from,
     if (logged.index() != 0) blocked_until_ = SteadyTime::min();
     files_.Add(table);
     NoteTableVoters();
-    if (!replica_.IsLeader()) return OnStageRequest(from, table);
+    if (!replica_.IsLeader()) return OnStageRequest(from, table, logged.rate());
     stats_.Count("transfers_in_tables");
     stats_.Count("transfers_in_bytes", table.bytes());
     return Advance();
@@ -265,10 +267,7 @@ void ShardTables::OnUnavailable(const v1::LoggedTable& logged) {
   });
 }
 
-void ShardTables::OnTick(LogIndex needed_after, std::uint64_t budget) {
-  std::uint64_t calls = 0;
-  for (const auto& [kind, count] : stats_.calls) calls += count;
-  if (std::exchange(calls_, calls) != calls) busy_until_ = context_.Now() + kBusyAfterCall;
+void ShardTables::OnTick(LogIndex needed_after, std::uint64_t budget, bool serves_calls) {
   fetcher_.OnTick();
   // Until its first snapshot, a replica cannot tell which entries it will need.
   if (!order_) return;
@@ -276,7 +275,7 @@ void ShardTables::OnTick(LogIndex needed_after, std::uint64_t budget) {
   Advance();
   files_.Collect({log_.Last(), checkpointer_.index(), needed_after, budget});
   // Where no call will read them, new tables would only displace other pages.
-  if (!replica_.IsLeader() && !ServesCalls()) files_.EvictIdle();
+  if (!replica_.IsLeader() && !serves_calls) files_.EvictIdle();
 }
 
 }  // namespace etalon::storage

@@ -50,9 +50,10 @@ class ShardTables {
   // Completes a Progress, and sends it once the transfer's tables are visible. The source then
   // neither outruns the store nor freezes while the last chunk would have to wait.
   void SendProgress(const NodeName& to, v1::TransferMessage message);
-  bool ServesCalls() const { return context_.Now() < busy_until_; }
-  // Whether this replica has lately sent or received a table that yields to calls.
-  bool MovesUnderLoad() const { return context_.Now() < yielding_until_; }
+  // Books a chunk that is sent or received, unless it is a table, whose parts are booked instead.
+  void OnRecords(const v1::Chunk& chunk) {
+    if (!chunk.table()) context_.budget.Spend(chunk.payload().size());
+  }
 
   // ---- Restores, on the leader. ----
   const transfer::TableOptions& options() const { return context_.options; }
@@ -62,13 +63,13 @@ class ShardTables {
   void StageRestored(transfer::OutgoingTable table, Disk::Done done);
 
   void OnMessage(const NodeName& from, v1::TableMessage message);
-  void OnTick(LogIndex needed_after, std::uint64_t budget);
+  void OnTick(LogIndex needed_after, std::uint64_t budget, bool serves_calls);
   // The text of an alert if the log cannot go on because a file does not fit, or else empty.
   std::string Blocked() const;
 
  private:
   void OnRead(const NodeName& from, std::uint64_t id, const v1::TableRange& range);
-  void OnStageRequest(const NodeName& from, const v1::TableFile& table);
+  void OnStageRequest(const NodeName& from, const v1::TableFile& table, std::uint64_t rate);
   void OnFetched(const v1::LoggedTable& logged, const NodeName& from, const Status& status);
   void OnUnavailable(const v1::LoggedTable& logged);
   bool NeedsSnapshotForSpace() const;
@@ -98,9 +99,6 @@ class ShardTables {
   // The files of entries have not fitted between these times. The second is up to 5 s ahead.
   SteadyTime blocked_since_;
   SteadyTime blocked_until_ = SteadyTime::min();
-  std::uint64_t calls_ = 0;
-  SteadyTime busy_until_ = SteadyTime::min();
-  SteadyTime yielding_until_ = SteadyTime::min();
 };
 
 }  // namespace etalon::storage

@@ -1,6 +1,7 @@
 // What the parts of table staging share (docs/internals/tables.md). Core executor only.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <utility>
@@ -10,17 +11,24 @@
 #include "engine/transfer/table_outbox.h"
 #include "env/env.h"
 #include "etalon/v1/peer.pb.h"
+#include "storage/node/base/background_budget.h"
 
 namespace etalon::storage {
 
 // The largest part of a file that a replica serves.
 inline constexpr std::uint32_t kMaxTablePartBytes = 1U << 20U;
 
+// Rates and budgets count keys and values, so a part counts as its share of those.
+inline std::uint64_t RecordBytesOfPart(const v1::TableFile& table, std::uint64_t part_size) {
+  return part_size * table.bytes() / std::max<std::uint64_t>(table.size(), 1);
+}
+
 // Everything must outlive the objects that are given a copy.
 struct TableContext {
   Env& env;
   const transfer::TableOptions& options;
   CollectionId collection;
+  BackgroundBudget& budget;
 
   // Thread-safe.
   std::string Encode(std::uint64_t id, v1::TableMessage message) const {

@@ -1,13 +1,11 @@
 // Copies one table file from another replica, in bounded memory, and verifies it.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <functional>
 
 #include "env/task_scope.h"
 #include "storage/node/base/downloader.h"
-#include "storage/node/tables/part_pacer.h"
 #include "storage/node/tables/table_context.h"
 
 namespace etalon::storage {
@@ -19,34 +17,31 @@ class TableDownload {
   // has failed.
   using Done = std::function<void(const Status&)>;
 
-  // `pacer` must outlive the download.
-  TableDownload(const TableContext& context, PartPacer& pacer, const v1::TableFile& table,
+  // `rate` is as in SetRate.
+  TableDownload(const TableContext& context, const v1::TableFile& table, std::uint64_t rate,
                 NodeName from, const Done& done);
 
   void OnPart(v1::TablePart part);
   // Requests the missing parts again if none has arrived for a while.
   void OnTick() { downloader_.OnTick(); }
-  // How many tables wait for this one. They speed it up, because a follower gets the tables
-  // of all sources from one sender.
-  void SetBacklog(std::ptrdiff_t tables) { backlog_ = tables; }
+  // Spreads the remaining parts as for a move of this rate. 0 means unlimited.
+  void SetRate(std::uint64_t rate) { rate_ = rate; }
   // Removes what it has written. Only the destructor may follow.
-  void Discard() { context_.Discard(id_); }
+  void Discard() { context_.Discard(table_.id()); }
 
   bool receiving() const { return downloader_.receiving(); }
 
  private:
   void RequestMore();
-  void RequestAfterPause();
   void Request(std::uint64_t offset, std::uint32_t size);
 
   const TableContext context_;
-  PartPacer& pacer_;
-  const std::uint64_t id_;
-  const bool yields_;
+  const v1::TableFile table_;
   const NodeName from_;
 
-  std::ptrdiff_t backlog_ = 0;
-  SteadyTime requested_at_;
+  std::uint64_t rate_;
+  SteadyTime due_;        // Of the next request.
+  bool waiting_ = false;  // A timer is set for it.
   Downloader downloader_;
   TaskScope tasks_;
 };

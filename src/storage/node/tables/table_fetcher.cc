@@ -32,7 +32,6 @@ void TableFetcher::Want(const v1::LoggedTable& table, const NodeName& from) {
   if (std::exchange(request->from, from) != from) request->Discard();
   request->wanted = table;
   request->expires = context_.Now() + kTableWantedFor;
-  senders_[from].expires = request->expires;
   StartDownloads();
 }
 
@@ -47,6 +46,18 @@ Status TableFetcher::CheckFits(const v1::TableFile& table) const {
   const Result<std::uint64_t> free = context_.env.disk.FreeBytes();
   if (!free.ok() || *free >= needed) return OkStatus();
   return ResourceExhausted("the disk has too little free space", Reason::kDiskFull);
+}
+
+// A follower gets the tables of all sources from one sender, so the rates of those that wait add
+// up.
+std::uint64_t TableFetcher::RateFrom(const NodeName& sender) const {
+  std::uint64_t rate = 0;
+  for (const Request& request : requests_) {
+    if (request.from != sender || (request.download && !request.download->receiving())) continue;
+    if (request.wanted.rate() == 0) return 0;
+    rate += request.wanted.rate();
+  }
+  return rate;
 }
 
 void TableFetcher::StartDownloads() {
@@ -65,9 +76,8 @@ void TableFetcher::StartDownloads() {
       continue;
     }
     ++running;
-    PartPacer& pacer = senders_.at(it->from).pacer;
-    it->download = std::make_unique<TableDownload>(context_, pacer, it->wanted.table(), it->from,
-                                                   [this, it](const Status& status) {
+    it->download = std::make_unique<TableDownload>(context_, it->wanted.table(), RateFrom(it->from),
+                                                   it->from, [this, it](const Status& status) {
                                                      Finish(it, status);
                                                      StartDownloads();
                                                    });
@@ -80,10 +90,7 @@ void TableFetcher::OnResponse(const NodeName& from, v1::TableMessage message) {
       !request->download->receiving())
     return;
   if (message.has_part()) {
-    const auto queued = [&](const Request& each) {
-      return each.from == from && !each.download && each.retry_at <= context_.Now();
-    };
-    request->download->SetBacklog(std::count_if(requests_.begin(), requests_.end(), queued));
+    request->download->SetRate(RateFrom(from));
     request->download->OnPart(std::move(*message.mutable_part()));
   } else {
     Finish(request, Aborted(Reason::kNone, "the sender does not have the file"));
@@ -110,7 +117,6 @@ void TableFetcher::OnTick() {
     if (request.download) request.download->OnTick();
   }
   requests_.remove_if([now](const Request& request) { return now >= request.expires; });
-  std::erase_if(senders_, [now](const auto& sender) { return now >= sender.second.expires; });
   StartDownloads();
 }
 

@@ -5,7 +5,6 @@
 #include <cstdint>
 #include <functional>
 #include <list>
-#include <map>
 #include <memory>
 #include <utility>
 
@@ -40,22 +39,17 @@ class TableFetcher {
 
     void Discard();
   };
-  // Senders are at different distances, so each has its own usual time for a part.
-  struct Sender {
-    PartPacer pacer;
-    SteadyTime expires;  // Never before one of its requests, whose downloads use the pacer.
-  };
   using Requests = std::list<Request>;
 
   Requests::iterator Find(std::uint64_t id);
   Status CheckFits(const v1::TableFile& table) const;
+  std::uint64_t RateFrom(const NodeName& sender) const;
   void StartDownloads();
   void Finish(Requests::iterator request, const Status& status);
 
   const TableContext context_;
   const Outcome outcome_;
   const std::uint64_t min_free_bytes_;
-  std::map<NodeName, Sender> senders_;
   Requests requests_;
 };
 

@@ -12,17 +12,23 @@
 namespace etalon::storage {
 namespace {
 
-// Downloads an endless table that yields from each sender, and counts the requested parts.
+// Downloads an endless table from each sender, and counts the requested parts. A part holds two
+// bytes of records.
 class PacedDownloads {
  public:
+  // With the headroom of 1.5, and two probes or three, that is about 1,400 parts in ten seconds.
+  static constexpr std::uint64_t kRate = 200;
+
   // Further tables of a sender wait behind its first one.
-  void AddTables(const NodeName& sender, int count) {
+  void AddTables(const NodeName& sender, int count, std::uint64_t rate = kRate) {
     for (int i = 0; i < count; ++i) {
-      v1::TableFile& table = *tables_.emplace(sender, v1::LoggedTable())->second.mutable_table();
+      v1::LoggedTable& wanted = tables_.emplace(sender, v1::LoggedTable())->second;
+      wanted.set_rate(rate);
+      v1::TableFile& table = *wanted.mutable_table();
       table.set_id(tables_.size());
       table.set_format(options_.format_id());
       table.set_size(1U << 20U);
-      table.set_yields(true);
+      table.set_bytes(2U << 20U);
     }
   }
 
@@ -68,18 +74,19 @@ class PacedDownloads {
   const transfer::TableOptions options_{.format = store::NewMemoryTableFormat(), .part_bytes = 2};
   std::multimap<NodeName, v1::LoggedTable> tables_;
   std::map<NodeName, int> parts_;
-  TableFetcher fetcher_{{env_, options_, CollectionId(1)},
+  BackgroundBudget budget_{env_.clock, 1};
+  TableFetcher fetcher_{{env_, options_, CollectionId(1), budget_},
                         [](const v1::LoggedTable&, const NodeName&, const Status& status) {
                           ADD_FAILURE() << "the download ended: " << status.message();
                         }};
 };
 
-TEST(TableFetcherTest, ANearSenderDoesNotSlowDownADistantOne) {
+TEST(TableFetcherTest, TheRateDoesNotDependOnTheRoundTrip) {
   PacedDownloads downloads;
   downloads.AddSender("distant", std::chrono::milliseconds(40));
-  const int alone = downloads.CountParts("distant");
   downloads.AddSender("near", Duration::zero());
-  EXPECT_GT(downloads.CountParts("distant"), alone * 9 / 10);
+  EXPECT_NEAR(downloads.CountParts("distant"), 1400, 70);
+  EXPECT_NEAR(downloads.CountParts("near"), 1400, 70);
 }
 
 TEST(TableFetcherTest, ASenderIsUsedAgainAfterItsRequestsExpired) {
@@ -90,17 +97,13 @@ TEST(TableFetcherTest, ASenderIsUsedAgainAfterItsRequestsExpired) {
   EXPECT_GT(downloads.CountParts("source"), before * 9 / 10);
 }
 
-TEST(TableFetcherTest, ABacklogShortensThePausesAndThenAddsAPart) {
+TEST(TableFetcherTest, TablesThatWaitAddTheirRates) {
   PacedDownloads downloads;
   downloads.AddSender("source", std::chrono::milliseconds(4));
-  const int alone = downloads.CountParts("source");
   downloads.AddTables("source", 2);
-  EXPECT_LT(downloads.CountParts("source"), alone * 11 / 10);
-  downloads.AddTables("source", 2);
-  const int with_four = downloads.CountParts("source");
-  EXPECT_GT(with_four, alone * 13 / 10);
-  downloads.AddTables("source", 1);
-  EXPECT_GT(downloads.CountParts("source"), with_four * 3 / 2);
+  EXPECT_NEAR(downloads.CountParts("source"), 3 * 1400, 200);
+  downloads.AddTables("source", 1, /*rate=*/0);
+  EXPECT_GT(downloads.CountParts("source"), 7 * 1400);
 }
 
 }  // namespace

@@ -16,8 +16,8 @@ constexpr Duration kWaitForStragglers = std::chrono::milliseconds(500);
 
 }  // namespace
 
-void TableIntake::Add(const TransferId& transfer, const v1::TableFile& table, const NodeName& from,
-                      Then then) {
+void TableIntake::Add(const TransferId& transfer, const v1::TableFile& table, std::uint64_t rate,
+                      const NodeName& from, Then then) {
   if (chunks_.size() == kMaxWaitingChunks && !chunks_.contains(table.id())) return;
   const auto [entry, added] = chunks_.try_emplace(table.id());
   Chunk& chunk = entry->second;
@@ -26,6 +26,7 @@ void TableIntake::Add(const TransferId& transfer, const v1::TableFile& table, co
   chunk.transfer = transfer;
   chunk.then = std::move(then);
   *chunk.file.mutable_table() = table;
+  chunk.file.set_rate(rate);
   chunk.expires = context_.Now() + kChunkWaitsFor;
 }
 
@@ -92,6 +93,7 @@ bool TableIntake::Stage(Chunk& chunk, const std::vector<Follower>& followers) {
     if (!ask) continue;
     v1::TableMessage message;
     *message.mutable_stage() = table;
+    message.set_rate(chunk.file.rate());
     context_.Send(follower.name, table.id(), std::move(message));
   }
   if (lead <= 0) return false;

@@ -34,8 +34,9 @@ class TableIntake {
   using Released = std::vector<std::pair<Then, bool>>;
 
   // `from` has the file. While there are too many chunks it drops this one, which the source sends
-  // again. A repeated chunk replaces the earlier one.
-  void Add(const TransferId& transfer, const v1::TableFile& table, const NodeName& from, Then then);
+  // again. A repeated chunk replaces the earlier one. `rate` is as in v1::LoggedTable.
+  void Add(const TransferId& transfer, const v1::TableFile& table, std::uint64_t rate,
+           const NodeName& from, Then then);
   void OnStaged(const NodeName& follower, std::uint64_t id);
   // Sends the requests that are due, and releases the chunks that wait no longer.
   Released Advance(const std::vector<Follower>& followers, IngestOrder& order);

@@ -1,0 +1,71 @@
+// The bytes per second that one storage process may spend on background work
+// (docs/internals/background-work.md). It never waits: it tells each caller when to continue.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <mutex>
+
+#include "common/time.h"
+#include "env/clock.h"
+
+namespace etalon::storage {
+
+// Threads: any. A rate of 0 means unlimited.
+class BackgroundBudget {
+ public:
+  // Slowed work pauses at the start of each period, so that calls can be measured without it.
+  static constexpr Duration kProbePeriod = std::chrono::seconds(4);
+  static constexpr Duration kProbeLength = std::chrono::milliseconds(300);
+
+  // `clock` must outlive the instance. No work is slowed below `least_rate`.
+  BackgroundBudget(const Clock& clock, std::uint64_t least_rate)
+      : clock_(clock), least_rate_(least_rate) {}
+
+  void SetRate(std::uint64_t rate);
+  // During a repair, a limited budget drops to the least rate.
+  std::uint64_t rate() const;
+  std::uint64_t spent_bytes() const;
+
+  // Books work that has a schedule of its own.
+  void Spend(std::uint64_t bytes);
+  // Books work that restores redundancy.
+  void SpendOnRepair(std::uint64_t bytes);
+  // Books work that takes what the others leave. Returns when its next piece may start.
+  SteadyTime Draw(std::uint64_t bytes);
+  // The same for a compaction, which counts only during a move and for some minutes after it.
+  // During the move it gets only the least rate of a limited budget, because it would slow the move
+  // down, and rewrite records that are about to leave.
+  SteadyTime DrawForCompaction(std::uint64_t bytes);
+  // Called at least once a second while buckets arrive or leave.
+  void OnMoving() { moved_at_ = clock_.Now(); }
+  // Returns when the next piece of a table that moves at `rate` may start, given that the last one
+  // had `bytes` and was due at `due`. It books nothing.
+  SteadyTime Spread(SteadyTime due, std::uint64_t bytes, std::uint64_t rate) const;
+
+  // Makes probes start when `wall` is a multiple of the period. It acts at most once in a period,
+  // so a clock that jumps or stands still cannot cause continuous probes.
+  void AlignProbes(UnixTime wall);
+  // Returns the end of the probe that includes `time`, or else `time`.
+  SteadyTime AfterProbe(SteadyTime time) const;
+
+ private:
+  // These require the mutex.
+  std::uint64_t RateAt(SteadyTime now) const;
+  void Book(std::uint64_t bytes, SteadyTime now);
+  SteadyTime SkipProbe(SteadyTime time) const;
+
+  const Clock& clock_;
+  const std::uint64_t least_rate_;
+  std::atomic<SteadyTime> moved_at_ = SteadyTime::min();
+  mutable std::mutex mutex_;  // Guards everything below.
+  std::uint64_t rate_ = 0;
+  std::uint64_t spent_bytes_ = 0;
+  SteadyTime paid_at_;  // The rate covers the work so far at this time.
+  SteadyTime repairs_until_ = SteadyTime::min();
+  SteadyTime probe_at_;  // The start of one probe.
+  SteadyTime align_at_ = SteadyTime::min();
+};
+
+}  // namespace etalon::storage

@@ -1,0 +1,110 @@
+#include "storage/node/pace/budget_controller.h"
+
+#include <algorithm>
+#include <chrono>
+#include <cmath>
+
+#include "engine/transfer/move_pace.h"
+
+namespace etalon::storage {
+namespace {
+
+// Background work may add this share to the mean latency of calls.
+constexpr double kAllowedSlowdown = 0.3;
+// It may add this many seconds more if there are few calls, and half of that at kLightCallRate.
+// A few slow calls do less harm than a move that takes days. By Little's law, this adds at most
+// half a call to those in flight.
+constexpr double kLightLoadAllowance = 0.05;
+constexpr double kLightCallRate = 10;
+
+// In units. The top of the range counts as unlimited, so that one slow call does not end that
+// state. A budget below the range would not slow a move any further.
+constexpr double kHighestBudget = 1024;
+constexpr double kUnlimitedBudget = 256;
+constexpr auto kLowestBudget = static_cast<double>(transfer::MovePace::kMinRates.back());
+
+// The rate grows by at most this share per second. A move follows a change only with its next
+// table, and a higher gain would oscillate.
+constexpr double kBudgetGain = 0.5;
+// Harm counts up to this multiple of what is allowed, which bounds the effect of one stall.
+constexpr double kGreatestHarm = 5;
+
+// Work that has followed the budget still exceeds it by up to this factor at times.
+constexpr double kWorkFluctuation = 1.25;
+
+// The time constants of the moving averages, in seconds. Probes are rare, so they use the first.
+constexpr double kRecentSeconds = 0.5;
+constexpr double kIdleSeconds = 4;
+
+double InSeconds(Duration duration) { return std::chrono::duration<double>(duration).count(); }
+
+// Returns the moving average of a rate after `amount` was counted during `elapsed`.
+double AverageRate(double average, double amount, Duration elapsed, double time_constant) {
+  const double weight = 1 - std::exp(-InSeconds(elapsed) / time_constant);
+  return average + weight * (amount / InSeconds(elapsed) - average);
+}
+
+}  // namespace
+
+void BudgetController::Load::Add(const Sample& sample, double time_constant) {
+  calls = AverageRate(calls, static_cast<double>(sample.calls), sample.elapsed, time_constant);
+  seconds = AverageRate(seconds, InSeconds(sample.call_time), sample.elapsed, time_constant);
+}
+
+BudgetController::BudgetController(std::uint64_t unit)
+    : unit_(static_cast<double>(unit)), rate_(StartingRate()) {}
+
+// From 1 without calls to almost 0 under a real load.
+double BudgetController::Lightness() const { return 1 / (1 + recent_.calls / kLightCallRate); }
+
+// Work starts slowly under load, because calls would suffer before the first measurement.
+double BudgetController::StartingRate() const { return kHighestBudget * unit_ * Lightness(); }
+
+// The delay of calls as a multiple of the allowed one.
+double BudgetController::Harm() const {
+  const double usual = baseline_.MeanLatency();
+  const double allowed = kAllowedSlowdown * usual + kLightLoadAllowance * Lightness();
+  return (recent_.MeanLatency() - usual) / allowed;
+}
+
+// A stall must not raise the baseline much, because the work would then be allowed to cause stalls.
+void BudgetController::AddToBaseline(Sample sample, double time_constant) {
+  if (sample.calls == 0) return;  // Both averages would decay until their ratio is meaningless.
+  const std::chrono::duration<double> most(2 * baseline_.MeanLatency() *
+                                           static_cast<double>(sample.calls));
+  if (most.count() > 0 && sample.call_time > most)
+    sample.call_time = std::chrono::ceil<Duration>(most);
+  baseline_.Add(sample, time_constant);
+}
+
+void BudgetController::OnSample(const Sample& sample) {
+  if (sample.elapsed <= Duration::zero()) return;
+  if (sample.probe && rate() != 0) return AddToBaseline(sample, kRecentSeconds);
+  recent_.Add(sample, kRecentSeconds);
+  work_rate_ = AverageRate(work_rate_, static_cast<double>(sample.work_bytes), sample.elapsed,
+                           kRecentSeconds);
+  const double work = std::max(work_rate_, static_cast<double>(sample.peer_work_rate));
+  // This is half of the least rate to which any work is slowed.
+  const bool idle = work < unit_ / 2;
+  if (idle) AddToBaseline(sample, kIdleSeconds);
+  if (idle || !serves_calls()) {
+    rate_ = StartingRate();
+  } else {
+    // The work follows a cut with a delay, during which its harm must not cut the budget again.
+    // Queues grow faster than their load, so the harm is assumed to fall with the square.
+    const double share = std::min(kWorkFluctuation * rate_ / work, 1.0);
+    const double harm = std::clamp(Harm() * share * share, 0.0, kGreatestHarm);
+    // The calls say nothing about a part of the budget that is not used. Cutting it would not help
+    // them, and raising it would allow a burst.
+    const double most = harm > 1 ? 2 * work : std::max({2 * work, rate_, StartingRate()});
+    const double seconds = std::min(InSeconds(sample.elapsed), kRecentSeconds);
+    rate_ = std::min(rate_ * std::exp(kBudgetGain * (1 - harm) * seconds), most);
+  }
+  rate_ = std::clamp(rate_, kLowestBudget * unit_, kHighestBudget * unit_);
+}
+
+std::uint64_t BudgetController::rate() const {
+  return rate_ > kUnlimitedBudget * unit_ ? 0 : static_cast<std::uint64_t>(rate_);
+}
+
+}  // namespace etalon::storage

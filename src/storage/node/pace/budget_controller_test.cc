@@ -1,0 +1,174 @@
+#include "storage/node/pace/budget_controller.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <chrono>
+#include <deque>
+
+#include "common/random.h"
+
+namespace etalon::storage {
+namespace {
+
+// A host whose calls queue behind a move, which follows the budget with a delay.
+class LoadedHost {
+ public:
+  static constexpr double kUnit = 1000;
+  static constexpr int kTicksPerSecond = 20;
+
+  struct Range {
+    double lowest = 1e9;
+    double highest = 0;
+  };
+
+  // Latencies vary by 30 % from tick to tick, unless the seed is 0.
+  explicit LoadedHost(std::uint64_t seed) : random_(seed), noisy_(seed != 0) {}
+
+  // Returns the range of the move's rate, in units.
+  Range Run(int seconds) {
+    Range range;
+    for (int i = 0; i < seconds * kTicksPerSecond; ++i) {
+      const double rate = Tick();
+      range = {std::min(range.lowest, rate), std::max(range.highest, rate)};
+    }
+    return range;
+  }
+  // The rate at which calls are delayed as much as the manual allows.
+  double Ideal() const {
+    const double added = (0.3 * (service + round_trip) + 0.5 / (10 + calls_per_second)) / service;
+    return capacity * added / (1 + added);
+  }
+
+  double calls_per_second = 1000;
+  double service = 0.002;  // The part of a call's seconds that waits for the move.
+  double round_trip = 0;
+  double capacity = 100;  // The move's rate at full speed, in units.
+  bool moving = false;
+  BudgetController controller{static_cast<std::uint64_t>(kUnit)};
+
+ private:
+  double Tick() {
+    const double budget = static_cast<double>(controller.rate()) / kUnit;
+    delayed_.push_back(budget == 0 ? capacity : std::min(budget, capacity));
+    const double rate = moving ? delayed_.front() : 0;
+    delayed_.pop_front();
+    const int phase = tick_++ % (4 * kTicksPerSecond);
+    const double work = budget != 0 && phase < 6 ? 0 : rate;
+    const double noise = noisy_ ? static_cast<double>(random_.Below(61) + 70) / 100 : 1;
+    const double latency = noise * (round_trip + service / std::max(1 - work / capacity, 0.1));
+    owed_calls_ += calls_per_second / kTicksPerSecond;
+    const auto calls = static_cast<std::uint64_t>(owed_calls_);
+    owed_calls_ -= static_cast<double>(calls);
+    const std::chrono::duration<double> time(static_cast<double>(calls) * latency);
+    controller.OnSample({.elapsed = std::chrono::milliseconds(1000 / kTicksPerSecond),
+                         .calls = calls,
+                         .call_time = std::chrono::duration_cast<Duration>(time),
+                         .work_bytes = static_cast<std::uint64_t>(work * kUnit / kTicksPerSecond),
+                         .probe = phase >= 2 && phase < 6});
+    return rate;
+  }
+
+  Random random_;
+  bool noisy_;
+  int tick_ = 0;
+  double owed_calls_ = 0;
+  std::deque<double> delayed_ = std::deque<double>(kTicksPerSecond / 2, 0);
+};
+
+class BudgetControllerTest : public ::testing::TestWithParam<int> {
+ protected:
+  void StartMove() {
+    host_.Run(30);
+    host_.moving = true;
+  }
+  void ExpectSettled(int after_seconds) {
+    host_.Run(after_seconds);
+    const LoadedHost::Range range = host_.Run(120);
+    const double tolerance = GetParam() == 0 ? 1.2 : 1.6;
+    EXPECT_GT(range.lowest, host_.Ideal() / tolerance);
+    EXPECT_LT(range.highest, host_.Ideal() * tolerance);
+  }
+
+  LoadedHost host_{static_cast<std::uint64_t>(GetParam())};
+};
+
+TEST_P(BudgetControllerTest, AMoveUnderLoadStartsSlowlyAndSettles) {
+  StartMove();
+  EXPECT_LT(host_.Run(1).highest, 12);
+  ExpectSettled(15);
+}
+
+TEST_P(BudgetControllerTest, AFewCallsLeaveTheBudgetUnlimitedUnlessTheySufferBadly) {
+  host_.calls_per_second = 10;
+  StartMove();
+  EXPECT_EQ(host_.Run(60).lowest, host_.capacity);
+  host_.service = 0.03;
+  host_.Run(30);
+  EXPECT_LT(host_.Run(60).highest, 0.9 * host_.capacity);
+}
+
+TEST_P(BudgetControllerTest, ItFollowsAStepInLoadWithinThreeSeconds) {
+  host_.calls_per_second = 10;
+  StartMove();
+  host_.Run(10 + GetParam());
+  host_.calls_per_second = 1000;
+  host_.Run(3);
+  const LoadedHost::Range range = host_.Run(20);
+  EXPECT_GT(range.lowest, host_.Ideal() / 2);
+  EXPECT_LT(range.highest, host_.Ideal() * 1.6);
+  host_.calls_per_second = 0;
+  host_.Run(5);
+  EXPECT_EQ(host_.controller.rate(), 0U);
+}
+
+TEST_P(BudgetControllerTest, ItSettlesAfterStepsInTheSpeedOfTheDisk) {
+  StartMove();
+  ExpectSettled(15);
+  host_.service *= 3;
+  host_.capacity /= 3;
+  ExpectSettled(60);
+  host_.service /= 3;
+  host_.capacity *= 3;
+  ExpectSettled(60);
+}
+
+TEST_P(BudgetControllerTest, ItSettlesAfterStepsInTheRoundTrip) {
+  StartMove();
+  ExpectSettled(15);
+  host_.round_trip = 0.004;
+  ExpectSettled(60);
+  host_.round_trip = 0;
+  ExpectSettled(60);
+}
+
+TEST_P(BudgetControllerTest, AStallBeforeAMoveDoesNotLetItOvershoot) {
+  host_.Run(30);
+  host_.service *= 10;
+  host_.Run(1);
+  host_.service /= 10;
+  host_.moving = true;
+  EXPECT_LT(host_.Run(30).highest, host_.Ideal() * 1.6);
+}
+
+TEST_P(BudgetControllerTest, TheBaselineSurvivesHoursWithoutCalls) {
+  host_.Run(30);
+  host_.calls_per_second = 0;
+  host_.Run(7200);
+  host_.moving = true;
+  host_.Run(10);
+  host_.calls_per_second = 1000;
+  ExpectSettled(15);
+}
+
+TEST_P(BudgetControllerTest, ItNeverStarvesAMove) {
+  host_.capacity = 5;
+  StartMove();
+  host_.Run(1);
+  EXPECT_EQ(host_.Run(120).lowest, 4);
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, BudgetControllerTest, ::testing::Range(0, 9));
+
+}  // namespace
+}  // namespace etalon::storage
