@@ -199,6 +199,8 @@ etalon_transfer_freeze_seconds_count{} 31
 etalon_transfer_freeze_seconds_sum{} 0.5
 etalon_transfer_freeze_seconds_bucket{le="0.001"} 30
 etalon_transfer_freeze_seconds_bucket{le="+Inf"} 31
+etalon_background_budget_bytes_per_second{} 79
+etalon_background_bytes_total{} 80
 etalon_gc_bytes_total{} 27
 etalon_calls_total{mode="rw",function="put",code="OK"} 12
 etalon_store_bytes{} 5497558138880
