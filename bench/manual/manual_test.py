@@ -89,6 +89,14 @@ class RenderTest(unittest.TestCase):
             result.version = "0.1.0"
         self.assert_check_fails("one version")
 
+    def test_tables_that_readers_compare_cannot_be_of_different_machines(self):
+        for question in ("backup", "resharding-peers"):
+            path = self.root / RESULTS / f"{question}.json"
+            with self.editing(question) as result:
+                result.machine = "another"
+            self.assert_check_fails("one machine")
+            shutil.copy(ROOT / RESULTS / path.name, path)
+
     def test_a_peer_cannot_be_left_out(self):
         with self.editing("ycsb") as result:
             del result.runs["C on Valkey"]
@@ -146,7 +154,7 @@ class MeasureTest(unittest.TestCase):
     def test_exactly_the_tables_with_other_systems_or_settings_are_comparisons(self):
         for question, result in load(ROOT / RESULTS).items():
             compares = bool(re.search("vshard|redis|valkey|etcd|kvrocks", " ".join(result.runs), re.IGNORECASE))
-            compares = compares or question in ("resharding-settings", "buckets")
+            compares = compares or question in ("resharding-light", "resharding-settings", "buckets")
             self.assertEqual(question in tables.COMPARISONS, compares, question)
             if compares:
                 self.assertEqual(measure.default_rounds(question), 3)

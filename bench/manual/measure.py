@@ -32,6 +32,7 @@ class Question:
 QUESTIONS = {
     "resharding": Question(lambda runner: runner.scenario("reshard-3"), rounds=3, plotted=True),
     "calls": Question(lambda runner: runner.scenario("sustained-3"), rounds=3),
+    "resharding-light": Question(lambda runner: runner.scenario("reshard-light", "reshard-light-full")),
     "resharding-peers": Question(lambda runner: runner.scenario("reshard-1kib", "reshard-replicated")),
     "resharding-settings": Question(lambda runner: runner.scenario("reshard-secure", "reshard-100b", "reshard-paced")),
     "calls-peers": Question(lambda runner: runner.scenario("calls-1", "calls-3")),

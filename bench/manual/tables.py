@@ -15,6 +15,8 @@ DIVISORS = {"": 1, "ms": 1000, "MiB": 1 << 20, "GB": 10**9}
 EXTREMES = {"lowest": min, "highest": max}
 MOVE = "reshard-3/etalon"
 FULL_MOVE = "reshard-replicated/etalon"
+LIGHT_MOVE = "reshard-light/etalon"
+LIGHT_FULL_MOVE = "reshard-light-full/etalon"
 SUSTAINED = "sustained-3/etalon/{}, 512 outstanding"
 KILLED = "the process is killed"
 MOVE_HEADER = " | writes/s before | writes/s during | longest write, ms | idle CPU"
@@ -58,18 +60,24 @@ def spread(result: Result, figure: str, *runs: str) -> str:
 
 
 def setup(results: Mapping[str, Result]) -> str:
-    syncs = [value for result in results.values() for run in result.runs.values() for value in run.get("fdatasyncP50Micros", [])]
-    return (
-        f"All tables are from one kind of machine. All processes, including the load generator, share {results['calls'].machine}.\n"
-        f"Every write is synced to a majority, and `fdatasync` takes {number(statistics.median(syncs) / 1000)} ms.\n"
-    )
+    text = "All processes, including the load generator, share the cores of one machine. Every write is synced to a majority.\n\n"
+    for subject, question in (("The four tables under Resharding", "resharding"), ("All other tables", "calls")):
+        machine = results[question].machine
+        runs = [run for result in results.values() if result.machine == machine for run in result.runs.values()]
+        sync = statistics.median(value for run in runs for value in run.get("fdatasyncP50Micros", []))
+        text += f"* {subject} are from {machine}, where `fdatasync` takes {number(sync / 1000)} ms.\n"
+    return text
 
 
 def headline(results: Mapping[str, Result]) -> Rows:
     yield "with three replicas per shard | median"
     for question, run, row in (
-        ("resharding", MOVE, "resharding under 16 writers, moving {mebibytes} MiB | {mebibytesPerSecond} MiB/s"),
-        ("resharding", MOVE, "write rate that the writers keep meanwhile | {rateKeptPercent:%}"),
+        ("resharding-light", LIGHT_MOVE, "moving {mebibytes} MiB beside 20 writes/s, default pace | {mebibytesPerSecond} MiB/s"),
+        ("resharding", MOVE, "moving {mebibytes} MiB under 16 writers, default pace | {mebibytesPerSecond} MiB/s"),
+        ("resharding", MOVE, "write rate that those writers keep | {rateKeptPercent:%}"),
+        ("resharding-peers", FULL_MOVE, "moving {mebibytes} MiB under 16 writers, `pace: Full` | {mebibytesPerSecond} MiB/s"),
+        ("resharding-peers", "reshard-replicated/vshard-15", "the same move in VShard | {mebibytesPerSecond} MiB/s"),
+        ("resharding-peers", "reshard-replicated/valkey", "the same move in Valkey | {mebibytesPerSecond} MiB/s"),
         ("calls", SUSTAINED.format("put"), "sustained puts, C++ client, 512 in flight | {callsPerSecond}/s"),
         ("calls", SUSTAINED.format("get"), "cached gets after those puts | {callsPerSecond}/s"),
         ("failover", KILLED, "failover after a leader is killed | {seconds} s"),
@@ -78,10 +86,15 @@ def headline(results: Mapping[str, Result]) -> Rows:
 
 
 def paces(results: Mapping[str, Result]) -> Rows:
-    yield "pace | MiB moved | MiB/s | write rate kept | hours for 100 GiB from two shards"
-    for pace, result, run in (("Adaptive", results["resharding"], MOVE), ("Full", results["resharding-peers"], FULL_MOVE)):
+    yield "pace | load | MiB moved | MiB/s | write rate kept | hours for 100 GiB from two shards"
+    for label, result, run in (
+        ("`Adaptive` | 20 writes/s", results["resharding-light"], LIGHT_MOVE),
+        ("`Full` | 20 writes/s", results["resharding-light"], LIGHT_FULL_MOVE),
+        ("`Adaptive` | 16 writers", results["resharding"], MOVE),
+        ("`Full` | 16 writers", results["resharding-peers"], FULL_MOVE),
+    ):
         hours = number(100 * 1024 / result.medians(run)["mebibytesPerSecond"] / 3600)
-        yield f"`{pace}` | {fill(result, run, '{mebibytes} | {mebibytesPerSecond} | {rateKeptPercent:%}')} | {hours}"
+        yield f"{label} | {fill(result, run, '{mebibytes} | {mebibytesPerSecond} | {rateKeptPercent:%}')} | {hours}"
 
 
 def resharding(result: Result) -> Rows:
@@ -97,6 +110,13 @@ def resharding(result: Result) -> Rows:
         "idle CPU, %": "idleCpuPercent",
     }.items():
         yield fill(result, MOVE, label + with_range(figure))
+
+
+def resharding_light(result: Result) -> Rows:
+    yield "pace | MiB moved | MiB/s | spread | p99 before, ms | p99 during, ms | idle CPU"
+    for pace, run in (("Adaptive", LIGHT_MOVE), ("Full", LIGHT_FULL_MOVE)):
+        rate = f"{{mebibytes}} | {{mebibytesPerSecond}} | {spread(result, 'mebibytesPerSecond', run)}"
+        yield fill(result, run, f"`{pace}` | {rate} | {{p99WriteMillisBefore}} | {{p99WriteMillis}} | {{idleCpuPercent:%}}")
 
 
 def resharding_peers(result: Result) -> Rows:
@@ -249,6 +269,7 @@ def shards(result: Result) -> Rows:
 
 BY_QUESTION: dict[str, Callable[[Result], Rows]] = {
     "resharding": resharding,
+    "resharding-light": resharding_light,
     "resharding-peers": resharding_peers,
     "resharding-settings": resharding_settings,
     "calls": calls,
@@ -265,5 +286,5 @@ BY_QUESTION: dict[str, Callable[[Result], Rows]] = {
 }
 
 # The questions whose tables compare Etalon with other systems, or with itself in other settings. One round varies too much for that.
-COMPARISONS = ("resharding-peers", "resharding-settings", "calls-peers", "go", "ycsb", "functions", "buckets")
+COMPARISONS = ("resharding-light", "resharding-peers", "resharding-settings", "calls-peers", "go", "ycsb", "functions", "buckets")
 COMPARISON_ROUNDS = 3
