@@ -105,6 +105,9 @@ func TestArgoHealth(t *testing.T) {
 	}
 	await("Degraded", "Service orders already exists")
 	o.kubectl("delete", "service/orders")
+	await("Healthy", "")
+	// The first pods may have become ready during the conflict, but the operator must wait for a new shard.
+	o.patch(`{"spec": {"shardNum": 2}}`)
 	await("Progressing", "orders-")
 	await("Healthy", "")
 	expectUnseen("patch", "shcol/orders", "--type=merge", "-p", `{"spec": {"paused": true}}`)
