@@ -43,6 +43,7 @@ std::uint64_t PausedBytesOfACompaction(bool then_purge) {
   RocksDbOptions options = harness.SmallOptions();
   SettableClockEnv env(options.env);
   options.env = &env;
+  options.auto_compactions = !then_purge;  // Their pauses would be counted too.
   options.write_buffer_bytes = 64U << 20U;
   options.pause_compaction = [&paused_bytes](std::uint64_t bytes) { paused_bytes += bytes; };
   harness.UseFactory(NewRocksDbFactory(harness.executor(), options));
@@ -54,15 +55,14 @@ std::uint64_t PausedBytesOfACompaction(bool then_purge) {
     owner.Put(TableOwner::Key('b', i), std::string(kCompactionSliceBytes, 'v'));
     EXPECT_TRUE(owner.Checkpoint().ok());
   }
+  if (then_purge) {
+    bool purged = false;
+    owner.store().Purge("", "", [&purged](const Status& status) { purged = status.ok(); });
+    EXPECT_TRUE(owner.Checkpoint().ok());
+    harness.RunUntil([&purged] { return purged; });
+  }
   EXPECT_TRUE(BecomesTrue([&] { return owner.store().Gauges().at("level0_files") < 12; }));
   owner.ExpectModel();
-  if (!then_purge) return paused_bytes;
-  paused_bytes = 0;
-  owner.DeleteRange(TableOwner::Key('b', 3), TableOwner::Key('b', 4));
-  bool purged = false;
-  owner.store().Purge("", "", [&purged](const Status& status) { purged = status.ok(); });
-  EXPECT_TRUE(owner.Checkpoint().ok());
-  harness.RunUntil([&purged] { return purged; });
   return paused_bytes;
 }
 
