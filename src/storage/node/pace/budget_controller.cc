@@ -9,24 +9,27 @@
 namespace etalon::storage {
 namespace {
 
-// Background work may add this share to the mean latency of calls.
-constexpr double kAllowedSlowdown = 0.3;
+// Background work at this many units may add half of the baseline to the mean latency of calls.
+// Slower work may add more and faster work less, so shards that share a host get similar budgets.
+constexpr double kHalfSlowdownRate = 10;
 // It may add this many seconds more if there are few calls, and half of that at kLightCallRate.
-// A few slow calls do less harm than a move that takes days. By Little's law, this adds at most
-// half a call to those in flight.
+// A few slow calls do less harm than a move that takes days.
 constexpr double kLightLoadAllowance = 0.05;
 constexpr double kLightCallRate = 10;
+// Above 1, the time that all calls together may lose shrinks as the load grows.
+constexpr double kLightnessExponent = 1.35;
 
 // In units. The top of the range counts as unlimited, so that one slow call does not end that
 // state. A budget below the range would not slow a move any further.
 constexpr double kHighestBudget = 1024;
 constexpr double kUnlimitedBudget = 256;
 constexpr auto kLowestBudget = static_cast<double>(transfer::MovePace::kMinRates.back());
+constexpr double kLowestStartingBudget = 16;
 
 // The rate grows by at most this share per second. A move follows a change only with its next
 // table, and a higher gain would oscillate.
 constexpr double kBudgetGain = 0.5;
-// Harm counts up to this multiple of what is allowed, which bounds the effect of one stall.
+// Harm counts up to this multiple of what is allowed.
 constexpr double kGreatestHarm = 5;
 
 // Work that has followed the budget still exceeds it by up to this factor at times.
@@ -46,41 +49,45 @@ double AverageRate(double average, double amount, Duration elapsed, double time_
 
 }  // namespace
 
-void BudgetController::Load::Add(const Sample& sample, double time_constant) {
+void BudgetController::Load::Add(const Sample& sample, double time_constant, double most) {
+  double time = InSeconds(sample.call_time);
+  if (most > 0) time = std::min(time, most * static_cast<double>(sample.calls));
   calls = AverageRate(calls, static_cast<double>(sample.calls), sample.elapsed, time_constant);
-  seconds = AverageRate(seconds, InSeconds(sample.call_time), sample.elapsed, time_constant);
+  seconds = AverageRate(seconds, time, sample.elapsed, time_constant);
 }
 
 BudgetController::BudgetController(std::uint64_t unit)
     : unit_(static_cast<double>(unit)), rate_(StartingRate()) {}
 
 // From 1 without calls to almost 0 under a real load.
-double BudgetController::Lightness() const { return 1 / (1 + recent_.calls / kLightCallRate); }
+double BudgetController::Lightness() const {
+  return 1 / (1 + std::pow(recent_.calls / kLightCallRate, kLightnessExponent));
+}
 
 // Work starts slowly under load, because calls would suffer before the first measurement.
-double BudgetController::StartingRate() const { return kHighestBudget * unit_ * Lightness(); }
+double BudgetController::StartingRate() const {
+  return unit_ * std::max(kHighestBudget * Lightness(), kLowestStartingBudget);
+}
 
-// The delay of calls as a multiple of the allowed one.
-double BudgetController::Harm() const {
-  const double usual = baseline_.MeanLatency();
-  const double allowed = kAllowedSlowdown * usual + kLightLoadAllowance * Lightness();
-  return (recent_.MeanLatency() - usual) / allowed;
+// The seconds that background work may add to the mean latency.
+double BudgetController::AllowedDelay() const {
+  const double slowdown = 1 / (1 + rate_ / unit_ / kHalfSlowdownRate);
+  return slowdown * baseline_.MeanLatency() + kLightLoadAllowance * Lightness();
 }
 
 // A stall must not raise the baseline much, because the work would then be allowed to cause stalls.
-void BudgetController::AddToBaseline(Sample sample, double time_constant) {
+void BudgetController::AddToBaseline(const Sample& sample, double time_constant) {
   if (sample.calls == 0) return;  // Both averages would decay until their ratio is meaningless.
-  const std::chrono::duration<double> most(2 * baseline_.MeanLatency() *
-                                           static_cast<double>(sample.calls));
-  if (most.count() > 0 && sample.call_time > most)
-    sample.call_time = std::chrono::ceil<Duration>(most);
-  baseline_.Add(sample, time_constant);
+  constexpr double kGreatestRise = 1.6;
+  baseline_.Add(sample, time_constant, kGreatestRise * baseline_.MeanLatency());
 }
 
 void BudgetController::OnSample(const Sample& sample) {
   if (sample.elapsed <= Duration::zero()) return;
   if (sample.probe && rate() != 0) return AddToBaseline(sample, kRecentSeconds);
-  recent_.Add(sample, kRecentSeconds);
+  // Without this bound, one stall would keep cutting the budget for seconds after it has ended.
+  const double usual = baseline_.MeanLatency();
+  recent_.Add(sample, kRecentSeconds, usual + 2 * kGreatestHarm * AllowedDelay());
   work_rate_ = AverageRate(work_rate_, static_cast<double>(sample.work_bytes), sample.elapsed,
                            kRecentSeconds);
   const double work = std::max(work_rate_, static_cast<double>(sample.peer_work_rate));
@@ -89,11 +96,14 @@ void BudgetController::OnSample(const Sample& sample) {
   if (idle) AddToBaseline(sample, kIdleSeconds);
   if (idle || !serves_calls()) {
     rate_ = StartingRate();
+    // Work that starts next must not be blamed for earlier delays.
+    recent_.seconds = recent_.calls * baseline_.MeanLatency();
   } else {
     // The work follows a cut with a delay, during which its harm must not cut the budget again.
     // Queues grow faster than their load, so the harm is assumed to fall with the square.
     const double share = std::min(kWorkFluctuation * rate_ / work, 1.0);
-    const double harm = std::clamp(Harm() * share * share, 0.0, kGreatestHarm);
+    const double delay = recent_.MeanLatency() - usual;
+    const double harm = std::clamp(delay / AllowedDelay() * share * share, 0.0, kGreatestHarm);
     // The calls say nothing about a part of the budget that is not used. Cutting it would not help
     // them, and raising it would allow a burst.
     const double most = harm > 1 ? 2 * work : std::max({2 * work, rate_, StartingRate()});

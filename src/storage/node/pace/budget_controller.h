@@ -38,14 +38,15 @@ class BudgetController {
     double calls = 0;
     double seconds = 0;
 
-    void Add(const Sample& sample, double time_constant);
+    // The sample counts with a mean latency of at most `most` seconds, unless that is 0.
+    void Add(const Sample& sample, double time_constant, double most);
     double MeanLatency() const { return calls > 0 ? seconds / calls : 0; }
   };
 
   double Lightness() const;
   double StartingRate() const;
-  double Harm() const;
-  void AddToBaseline(Sample sample, double time_constant);
+  double AllowedDelay() const;
+  void AddToBaseline(const Sample& sample, double time_constant);
 
   const double unit_;
   Load recent_;

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cmath>
 #include <deque>
 
 #include "common/random.h"
@@ -34,10 +35,19 @@ class LoadedHost {
     }
     return range;
   }
+  // The calls of one tick take 100 times as long.
+  void Stall() {
+    service *= 100;
+    Tick();
+    service /= 100;
+  }
   // The rate at which calls are delayed as much as the manual allows.
   double Ideal() const {
-    const double added = (0.3 * (service + round_trip) + 0.5 / (10 + calls_per_second)) / service;
-    return capacity * added / (1 + added);
+    const double light = 0.05 / (1 + std::pow(calls_per_second / 10, 1.35));
+    double rate = 0;
+    while (service * rate / (capacity - rate) < (service + round_trip) / (1 + rate / 10) + light)
+      rate += 0.01;
+    return rate;
   }
 
   double calls_per_second = 1000;
@@ -95,7 +105,7 @@ class BudgetControllerTest : public ::testing::TestWithParam<int> {
 
 TEST_P(BudgetControllerTest, AMoveUnderLoadStartsSlowlyAndSettles) {
   StartMove();
-  EXPECT_LT(host_.Run(1).highest, 12);
+  EXPECT_LT(host_.Run(1).highest, host_.Ideal());
   ExpectSettled(15);
 }
 
@@ -149,6 +159,39 @@ TEST_P(BudgetControllerTest, AStallBeforeAMoveDoesNotLetItOvershoot) {
   host_.service /= 10;
   host_.moving = true;
   EXPECT_LT(host_.Run(30).highest, host_.Ideal() * 1.6);
+}
+
+TEST_P(BudgetControllerTest, AStallBeforeAMoveDoesNotSlowItsStart) {
+  host_.Run(30);
+  host_.Stall();
+  host_.moving = true;
+  EXPECT_GE(host_.Run(2).lowest, 16);
+}
+
+TEST_P(BudgetControllerTest, OneStallDuringAMoveCostsLittle) {
+  StartMove();
+  host_.Run(30);
+  host_.Stall();
+  EXPECT_GT(host_.Run(10).lowest, host_.Ideal() / 2);
+}
+
+TEST(BudgetControllers, TwoShardsOnOneHostGetSimilarBudgets) {
+  // The second one has measured a higher baseline, as noise can cause.
+  BudgetController first(1000);
+  BudgetController second(1000);
+  for (int tick = 0; tick < 2000; ++tick) {
+    const bool moving = tick >= 600;
+    const auto total = static_cast<double>(first.rate() + second.rate());
+    for (BudgetController* controller : {&first, &second}) {
+      const double idle = controller == &first ? 1 : 1.1;
+      const std::chrono::duration<double, std::milli> latency(moving ? 1 + total / 80'000 : idle);
+      controller->OnSample({.elapsed = std::chrono::milliseconds(50),
+                            .calls = 100,
+                            .call_time = 100 * std::chrono::duration_cast<Duration>(latency),
+                            .work_bytes = moving ? controller->rate() / 20 : 0});
+    }
+  }
+  EXPECT_LT(second.rate(), 2 * first.rate());
 }
 
 TEST_P(BudgetControllerTest, TheBaselineSurvivesHoursWithoutCalls) {
