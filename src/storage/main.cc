@@ -34,6 +34,7 @@
 #include "storage/node/isolation.h"
 #include "storage/node/node.h"
 #include "storage/node/offline/offline_replica.h"
+#include "storage/node/pace/step_pacer.h"
 #include "storage/service/admin_service.h"
 #include "storage/service/pipes.h"
 #include "storage/shadow_stores.h"
@@ -138,9 +139,12 @@ void PaceThreads(const std::shared_ptr<storage::BackgroundBudget>& budget, Flags
   flags->rocksdb.pause_compaction = [=](std::uint64_t bytes) {
     sleep_until(budget->DrawForCompaction(bytes));
   };
-  flags->node.transfers.tables.pause = [=](std::uint64_t bytes, std::uint64_t rate) {
-    thread_local SteadyTime due;
-    due = budget->Spread(due, bytes, rate);
+  flags->node.transfers.tables.pause = [=, pacer = storage::StepPacer(), due = SteadyTime()](
+                                           std::uint64_t bytes, std::uint64_t rate) mutable {
+    const SteadyTime now = PosixClock().Now();
+    pacer.OnStart(bytes, rate, now);
+    if (bytes != 0) pacer.OnDone(bytes, rate, now - due);
+    due = budget->AfterProbe(std::max(pacer.due(), now));
     sleep_until(due);
   };
 }

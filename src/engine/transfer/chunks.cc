@@ -104,13 +104,15 @@ Result<std::optional<RangeRead>> ReadTable(const store::Snapshot& snapshot,
                                            const std::shared_ptr<OutgoingTable>& table) {
   const v1::TableFile& file = table->file;
   TableRecorder recorder(*options.format, bytes, *table);
+  const auto pause = table->rate != 0 ? options.pause : nullptr;
+  if (pause) pause(0, table->rate);
   std::uint64_t paused_at = 0;
   const auto take = [&](std::string_view key, std::string_view value) {
     const int buckets = file.keyed_buckets_size() + file.keyless_buckets_size();
     if (file.bytes() >= bytes || buckets >= kMaxTableBuckets) return false;
     recorder.Add(key, value);
-    if (table->rate != 0 && options.pause && file.bytes() >= paused_at + kBytesPerPause) {
-      options.pause(file.bytes() - paused_at, table->rate);
+    if (pause && file.bytes() >= paused_at + kBytesPerPause) {
+      pause(file.bytes() - paused_at, table->rate);
       paused_at = file.bytes();
     }
     return true;

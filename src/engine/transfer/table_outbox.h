@@ -24,8 +24,8 @@ struct TableOptions {
   std::uint64_t min_bytes = 128U << 10U;             // Less is sent as records.
   std::uint64_t max_bytes = 16U << 20U;
   std::uint32_t part_bytes = 512U << 10U;  // Of a file in one message. Half if its move is slowed.
-  // Spreads a build over time, at the `rate` of its table. The build calls it in the read pool
-  // after each slice of `bytes`. May be null.
+  // Spreads a build over time, at the `rate` of its table. Each build makes a copy of it, and calls
+  // that in the read pool at the start and after each slice of `bytes`. May be null.
   std::function<void(std::uint64_t bytes, std::uint64_t rate)> pause = nullptr;
 
   std::uint32_t format_id() const { return format ? format->id() : 0; }

@@ -10,17 +10,15 @@ constexpr Duration kBudgetMemory = std::chrono::seconds(1);
 constexpr Duration kCompactionsAfterMove = std::chrono::minutes(10);
 // Unused time is made up for this long, so that the work itself does not add to the waits.
 constexpr Duration kBudgetCredit = std::chrono::milliseconds(50);
-// Each step of a table runs this much faster than its move, which leaves time for probes and syncs.
-constexpr double kStepHeadroom = 1.5;
 
-// The bound also keeps absurd figures from a peer from stopping a download.
+}  // namespace
+
 Duration TimeAtRate(std::uint64_t bytes, std::uint64_t rate) {
+  if (rate == 0) return Duration::zero();
   using Seconds = std::chrono::duration<double>;
   const Seconds time(static_cast<double>(bytes) / static_cast<double>(rate));
   return std::chrono::duration_cast<Duration>(std::min<Seconds>(time, kBudgetMemory));
 }
-
-}  // namespace
 
 void BackgroundBudget::SetRate(std::uint64_t rate) {
   const std::scoped_lock lock(mutex_);
@@ -76,13 +74,6 @@ SteadyTime BackgroundBudget::DrawForCompaction(std::uint64_t bytes) {
   const SteadyTime due = Draw(bytes);
   if (moved_at < now - kBudgetMemory || rate() == 0) return due;
   return AfterProbe(now + TimeAtRate(bytes, least_rate_));
-}
-
-SteadyTime BackgroundBudget::Spread(SteadyTime due, std::uint64_t bytes, std::uint64_t rate) const {
-  const SteadyTime now = clock_.Now();
-  if (rate == 0) return now;
-  const auto time = std::chrono::duration_cast<Duration>(TimeAtRate(bytes, rate) / kStepHeadroom);
-  return AfterProbe(std::max(due + time, now));
 }
 
 void BackgroundBudget::AlignProbes(UnixTime wall) {

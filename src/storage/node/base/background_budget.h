@@ -12,6 +12,9 @@
 
 namespace etalon::storage {
 
+// Returns at most a second, so that absurd figures from a peer cannot stop any work.
+Duration TimeAtRate(std::uint64_t bytes, std::uint64_t rate);
+
 // Threads: any. A rate of 0 means unlimited.
 class BackgroundBudget {
  public:
@@ -40,9 +43,6 @@ class BackgroundBudget {
   SteadyTime DrawForCompaction(std::uint64_t bytes);
   // Called at least once a second while buckets arrive or leave.
   void OnMoving() { moved_at_ = clock_.Now(); }
-  // Returns when the next piece of a table that moves at `rate` may start, given that the last one
-  // had `bytes` and was due at `due`. It books nothing.
-  SteadyTime Spread(SteadyTime due, std::uint64_t bytes, std::uint64_t rate) const;
 
   // Makes probes start when `wall` is a multiple of the period. It acts at most once in a period,
   // so a clock that jumps or stands still cannot cause continuous probes.

@@ -1,5 +1,6 @@
 #include "storage/node/tables/table_download.h"
 
+#include <algorithm>
 #include <chrono>
 #include <string>
 #include <utility>
@@ -36,7 +37,6 @@ TableDownload::TableDownload(const TableContext& context, const v1::TableFile& t
       table_(table),
       from_(std::move(from)),
       rate_(rate),
-      due_(context.budget.Spread(context.Now(), 0, rate)),
       downloader_(
           context.env, context.env.disk.bulk(), TableDownloadOptions(context, table, rate),
           {.request = [this](std::uint32_t, std::uint64_t offset,
@@ -54,18 +54,18 @@ TableDownload::TableDownload(const TableContext& context, const v1::TableFile& t
 }
 
 void TableDownload::RequestMore() {
-  while (due_ <= context_.Now()) {
+  timer_.CancelAll();
+  const SteadyTime now = context_.Now();
+  while (rate_ == 0 || context_.budget.AfterProbe(std::max(pacer_.due(), now)) == now) {
     if (!downloader_.RequestOne(kTablePartsInFlight, kTablePartsInFlight)) return;
   }
-  if (std::exchange(waiting_, true)) return;
-  context_.env.core.PostAt(due_, tasks_.Bind([this] {
-    waiting_ = false;
-    RequestMore();
-  }));
+  context_.env.core.PostAt(context_.budget.AfterProbe(std::max(pacer_.due(), now)),
+                           timer_.Bind([this] { RequestMore(); }));
 }
 
 void TableDownload::Request(std::uint64_t offset, std::uint32_t size) {
-  due_ = context_.budget.Spread(due_, RecordBytesOfPart(table_, size), rate_);
+  pacer_.OnStart(RecordBytesOfPart(table_, size), rate_, context_.Now());
+  if (!timed_) timed_ = {offset, context_.Now()};
   v1::TableMessage message;
   message.mutable_read()->set_offset(offset);
   message.mutable_read()->set_size(size);
@@ -73,7 +73,12 @@ void TableDownload::Request(std::uint64_t offset, std::uint32_t size) {
 }
 
 void TableDownload::OnPart(v1::TablePart part) {
-  context_.budget.Spend(RecordBytesOfPart(table_, part.data().size()));
+  const std::uint64_t bytes = RecordBytesOfPart(table_, part.data().size());
+  context_.budget.Spend(bytes);
+  if (timed_ && timed_->offset == part.offset()) {
+    pacer_.OnDone(bytes, rate_, context_.Now() - timed_->requested_at);
+    timed_.reset();
+  }
   downloader_.OnPart(0, part.offset(), std::move(*part.mutable_data()));
 }
 

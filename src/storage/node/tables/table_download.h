@@ -3,9 +3,11 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 
 #include "env/task_scope.h"
 #include "storage/node/base/downloader.h"
+#include "storage/node/pace/step_pacer.h"
 #include "storage/node/tables/table_context.h"
 
 namespace etalon::storage {
@@ -32,6 +34,11 @@ class TableDownload {
   bool receiving() const { return downloader_.receiving(); }
 
  private:
+  struct TimedPart {
+    std::uint64_t offset = 0;
+    SteadyTime requested_at;
+  };
+
   void RequestMore();
   void Request(std::uint64_t offset, std::uint32_t size);
 
@@ -40,10 +47,10 @@ class TableDownload {
   const NodeName from_;
 
   std::uint64_t rate_;
-  SteadyTime due_;        // Of the next request.
-  bool waiting_ = false;  // A timer is set for it.
+  StepPacer pacer_;
+  std::optional<TimedPart> timed_;  // One requested part at a time is timed for the pacer.
   Downloader downloader_;
-  TaskScope tasks_;
+  TaskScope timer_;  // For the next request.
 };
 
 }  // namespace etalon::storage

@@ -3,8 +3,10 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
+#include <functional>
 #include <map>
 #include <string>
+#include <vector>
 
 #include "engine/store/memory/memory_table_format.h"
 #include "env/sim/world.h"
@@ -16,7 +18,7 @@ namespace {
 // bytes of records.
 class PacedDownloads {
  public:
-  // With the headroom of 1.5, and two probes or three, that is about 1,400 parts in ten seconds.
+  // With the headroom, and two probes or three, that is about 1,070 parts in ten seconds.
   static constexpr std::uint64_t kRate = 200;
 
   // Further tables of a sender wait behind its first one.
@@ -33,13 +35,17 @@ class PacedDownloads {
   }
 
   void AddSender(const NodeName& name, Duration delay) {
+    AddSender(name, [delay](SteadyTime /*now*/) { return delay; });
+  }
+  // `delay` is called for each request.
+  void AddSender(const NodeName& name, const std::function<Duration(SteadyTime)>& delay) {
     world_.AddNode(name);
     AddTables(name, 1);
     world_.SetReceiver(name, [this, name, delay](const NodeName&, Lane, const std::string& bytes) {
       v1::NodeMessage request;
       ASSERT_TRUE(request.ParseFromString(bytes));
       ++parts_[name];
-      world_.After(delay, [this, name, request] { Respond(name, request.table()); });
+      world_.After(delay(world_.now()), [this, name, request] { Respond(name, request.table()); });
     });
   }
 
@@ -85,8 +91,21 @@ TEST(TableFetcherTest, TheRateDoesNotDependOnTheRoundTrip) {
   PacedDownloads downloads;
   downloads.AddSender("distant", std::chrono::milliseconds(40));
   downloads.AddSender("near", Duration::zero());
-  EXPECT_NEAR(downloads.CountParts("distant"), 1400, 70);
-  EXPECT_NEAR(downloads.CountParts("near"), 1400, 70);
+  EXPECT_NEAR(downloads.CountParts("distant"), 1070, 70);
+  EXPECT_NEAR(downloads.CountParts("near"), 1070, 70);
+}
+
+TEST(TableFetcherTest, ASlowPartDelaysTheNextRequest) {
+  constexpr std::size_t kSlowPart = 200;
+  PacedDownloads downloads;
+  std::vector<SteadyTime> requests;
+  downloads.AddSender("source", [&requests](SteadyTime now) {
+    requests.push_back(now);
+    return std::chrono::milliseconds(requests.size() == kSlowPart ? 6 : 1);
+  });
+  ASSERT_GT(downloads.CountParts("source"), kSlowPart);
+  EXPECT_GT(requests[kSlowPart] - requests[kSlowPart - 1],
+            2 * (requests[kSlowPart - 1] - requests[kSlowPart - 21]) / 20);
 }
 
 TEST(TableFetcherTest, ASenderIsUsedAgainAfterItsRequestsExpired) {
@@ -101,9 +120,9 @@ TEST(TableFetcherTest, TablesThatWaitAddTheirRates) {
   PacedDownloads downloads;
   downloads.AddSender("source", std::chrono::milliseconds(4));
   downloads.AddTables("source", 2);
-  EXPECT_NEAR(downloads.CountParts("source"), 3 * 1400, 200);
+  EXPECT_NEAR(downloads.CountParts("source"), 3 * 1070, 200);
   downloads.AddTables("source", 1, /*rate=*/0);
-  EXPECT_GT(downloads.CountParts("source"), 7 * 1400);
+  EXPECT_GT(downloads.CountParts("source"), 7 * 1070);
 }
 
 }  // namespace
