@@ -204,6 +204,15 @@ TEST_F(FileSnapshotsTest, ALateManifestDoesNotDisturbASlowActivation) {
   EXPECT_EQ(checked_, kPaddingFiles + 1);
 }
 
+TEST_F(FileSnapshotsTest, ACopyCountsAgainstTheBackgroundBudgetOfItsSender) {
+  FallBehind();
+  const auto& budget = ShardOf(sender_).background_budget();
+  const std::uint64_t before = budget.spent_bytes();
+  cluster_->Restart(behind_);
+  ASSERT_TRUE(CatchesUp(behind_));
+  EXPECT_GT(budget.spent_bytes() - before, kPaddingFiles * kPaddingFileBytes / 2);
+}
+
 TEST_F(FileSnapshotsTest, ACopyKeepsItsLogAndResumesAfterAPartition) {
   CopyHalf();
   world_.net().Isolate(behind_);
