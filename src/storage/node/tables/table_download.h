@@ -7,7 +7,7 @@
 
 #include "env/task_scope.h"
 #include "storage/node/base/downloader.h"
-#include "storage/node/pace/step_pacer.h"
+#include "storage/node/base/step_pacer.h"
 #include "storage/node/tables/table_context.h"
 
 namespace etalon::storage {

@@ -1,4 +1,4 @@
-#include "storage/node/pace/step_pacer.h"
+#include "storage/node/base/step_pacer.h"
 
 #include <gtest/gtest.h>
 
