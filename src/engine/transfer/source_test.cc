@@ -5,8 +5,11 @@
 #include <algorithm>
 #include <map>
 #include <string>
+#include <vector>
 
+#include "engine/store/memory/memory_table_format.h"
 #include "engine/transfer/testing/cluster.h"
+#include "proto/format.h"
 #include "proto/wire.h"
 
 namespace etalon::transfer::testing {
@@ -513,6 +516,41 @@ TEST(SourceSent, PhasesAreShownWithWhatTheyWaitFor) {
   EXPECT_EQ(shown[0].phase(), "sent");
   EXPECT_EQ(shown[0].waiting_for(), "shard-1 to confirm that it serves the buckets");
   EXPECT_EQ(shown[0].buckets(0), 1u);
+}
+
+// Returns the rates of the first two tables of a slowed move whose target takes none. If
+// `overwrite` is set, all records are written again between them.
+std::vector<std::uint64_t> RatesOfTables(bool overwrite) {
+  ClusterOptions options = SourceOptions();
+  options.format = kTableChunkFormat;
+  options.source.tables = {.format = store::NewMemoryTableFormat(), .min_bytes = 10'000};
+  options.source.stream = {.chunk_bytes = 1000, .window_bytes = 100'000};
+  options.source.rate_unit = 1000;
+  Cluster cluster(options);
+  cluster.Fill(0, 0, 400, 1000);
+  std::map<std::uint64_t, std::uint64_t> rates;
+  cluster.tap = [&](Shard&, Send& send) {
+    if (send.message.has_progress()) {
+      send.message.mutable_progress()->set_table_format(options.source.tables.format_id());
+      send.message.mutable_progress()->set_budget(50'000);
+    }
+    const v1::ChunkMessage& sent = send.message.chunk();
+    if (sent.chunk().table()) rates[sent.chunk().number()] = sent.rate();
+    return !sent.chunk().table();
+  };
+  cluster.shard(0).Move(Cluster::Uid(1), {0});
+  EXPECT_TRUE(cluster.RunUntil([&] { return rates.size() == 1; }));
+  if (overwrite) cluster.Fill(0, 0, 400, 1000);
+  EXPECT_TRUE(cluster.RunUntil([&] { return rates.size() == 2; }));
+  std::vector<std::uint64_t> in_order;
+  in_order.reserve(rates.size());
+  for (const auto& [number, rate] : rates) in_order.push_back(rate);
+  return in_order;
+}
+
+TEST(SlowedTables, AreSentAtFullSpeedWhileForwardedWritesQueue) {
+  EXPECT_EQ(RatesOfTables(/*overwrite=*/false), (std::vector<std::uint64_t>{50'000, 50'000}));
+  EXPECT_EQ(RatesOfTables(/*overwrite=*/true), (std::vector<std::uint64_t>{50'000, 0}));
 }
 
 }  // namespace
