@@ -105,7 +105,7 @@ class BudgetControllerTest : public ::testing::TestWithParam<int> {
 
 TEST_P(BudgetControllerTest, AMoveUnderLoadStartsSlowlyAndSettles) {
   StartMove();
-  EXPECT_LT(host_.Run(1).highest, host_.Ideal());
+  EXPECT_LT(host_.Run(1).highest, 19);  // It starts at 16.
   ExpectSettled(15);
 }
 

@@ -122,7 +122,7 @@ TEST(TableFetcherTest, TablesThatWaitAddTheirRates) {
   downloads.AddTables("source", 2);
   EXPECT_NEAR(downloads.CountParts("source"), 3 * 1070, 200);
   downloads.AddTables("source", 1, /*rate=*/0);
-  EXPECT_GT(downloads.CountParts("source"), 7 * 1070);
+  EXPECT_GT(downloads.CountParts("source"), 9800);
 }
 
 }  // namespace
