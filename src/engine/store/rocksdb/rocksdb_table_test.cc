@@ -2,11 +2,14 @@
 #include <rocksdb/db.h>
 
 #include <atomic>
+#include <cstdint>
 #include <filesystem>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "engine/store/compaction/table_list.h"
 #include "engine/store/testing/rocksdb_harness.h"
 #include "engine/store/testing/table_owner.h"
 #include "env/posix/testing/becomes_true.h"
@@ -61,6 +64,20 @@ class RocksDbTableTest : public ::testing::Test {
   TableOwner owner_{harness_};
   const Model records_ = TableOwner::Records('b', 0, 100);
 };
+
+// RocksDB rewrites each table of the last level that has kept a sequence number.
+TEST_F(RocksDbTableTest, TheCompactionThatACheckpointStartsIsNotRepeated) {
+  const auto checkpoint = [this] {
+    for (const auto& [key, value] : TableOwner::Records('b', 0, 1000)) owner_.Put(key, value);
+    return owner_.Checkpoint();
+  };
+  ASSERT_TRUE(checkpoint().ok());
+  for (int round = 0; round < 10; ++round) {
+    for (std::uint64_t i = 0; i < kLevel0Trigger; ++i) ASSERT_TRUE(checkpoint().ok());
+    ASSERT_TRUE(BecomesTrue([this] { return owner_.store().Gauges().at("tables") == 1; }));
+    EXPECT_EQ(FileEndingAt(TableOwner::Key('b', 999)).largest_seqno, 0U) << "round " << round;
+  }
+}
 
 TEST_F(RocksDbTableTest, ItIsLinkedIntoTheDeepestLevelWithASummary) {
   harness_.fs().SetStuck(FaultyFs::Stuck::kCompactions);

@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <limits>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string_view>
 #include <utility>
@@ -185,8 +186,9 @@ rocksdb::Status TableWriter::IngestTable(const TableRef& table, bool older_snaps
   frontiers_.Add(table.last_key + '\0');
   const std::string& path = linked ? link : table.path;
   // Compactions overlook a snapshot at sequence number 0, so the first table needs a number too.
-  return Ingest(path, older_snapshots || db_.GetLatestSequenceNumber() == 0,
-                linked ? Origin::kLinked : Origin::kToCopy);
+  std::optional<rocksdb::ManagedSnapshot> forces_number;
+  if (db_.GetLatestSequenceNumber() == 0) forces_number.emplace(&db_);
+  return Ingest(path, older_snapshots || forces_number, linked ? Origin::kLinked : Origin::kToCopy);
 }
 
 rocksdb::Status TableWriter::Export(const std::string& path) {
@@ -213,9 +215,19 @@ rocksdb::Status TableWriter::WriteAndIngest(const Delta& delta) {
     return status;
   }
   const std::string path = NewTablePath(db_.GetName());
-  status = WriteFile(delta.records(), deleted_keys, deletions, path);
+  rocksdb::ExternalSstFileInfo file;
+  status = WriteFile(delta.records(), deleted_keys, deletions, path, &file);
+  if (!status.ok()) return status;
   // RocksDB 7.8 can fail an assertion when it compacts a range deletion with sequence number 0.
-  return status.ok() ? Ingest(path, /*numbered=*/true, Origin::kWritten) : status;
+  // A file that overlaps a record gets another number anyway, and must do without the snapshot.
+  // The compaction that it starts would keep the numbers for that, and be repeated to clear them.
+  std::optional<rocksdb::ManagedSnapshot> forces_number;
+  const std::string end = file.largest_key + '\0';
+  if (const auto overlapped = ReadRange({file.smallest_key, end});
+      !overlapped || !overlapped->Valid()) {
+    forces_number.emplace(&db_);
+  }
+  return Ingest(path, /*numbered=*/true, Origin::kWritten);
 }
 
 std::unique_ptr<Iterator> TableWriter::ReadRange(const RangeSet::Range& range) const {
@@ -229,7 +241,8 @@ std::unique_ptr<Iterator> TableWriter::ReadRange(const RangeSet::Range& range) c
 
 rocksdb::Status TableWriter::WriteFile(const PersistentMap& records, RecordRangeKeys& range_keys,
                                        const std::vector<KeyRange>& deletions,
-                                       const std::string& path) const {
+                                       const std::string& path,
+                                       rocksdb::ExternalSstFileInfo* file) const {
   const rocksdb::EnvOptions files(db_.GetDBOptions());
   rocksdb::SstFileWriter table(files, db_.GetOptions(), db_.DefaultColumnFamily(),
                                /*invalidate_page_cache=*/false);
@@ -254,7 +267,7 @@ rocksdb::Status TableWriter::WriteFile(const PersistentMap& records, RecordRange
   for (const KeyRange& range : deletions) {
     if (status.ok()) status = table.DeleteRange(range.begin, range.end);
   }
-  return status.ok() ? table.Finish() : status;
+  return status.ok() ? table.Finish(file) : status;
 }
 
 rocksdb::Status TableWriter::Ingest(const std::string& path, bool numbered, Origin origin) {
@@ -268,7 +281,6 @@ rocksdb::Status TableWriter::Ingest(const std::string& path, bool numbered, Orig
   // that overlaps nothing gets 0 and is visible to all snapshots. That saves the compaction with
   // which RocksDB clears the numbers of a table in the deepest level.
   options.snapshot_consistency = numbered;
-  const rocksdb::ManagedSnapshot snapshot(&db_);
   rocksdb::Status taken = db_.IngestExternalFile({path}, options);
   if (taken.IsCorruption()) {
     // To choose a level, RocksDB reads a block of the tables that the file overlaps. Files that

@@ -3,6 +3,7 @@
 
 #include <rocksdb/db.h>
 #include <rocksdb/listener.h>
+#include <rocksdb/sst_file_writer.h>
 
 #include <atomic>
 #include <condition_variable>
@@ -96,7 +97,8 @@ class TableWriter {
   std::unique_ptr<Iterator> ReadRange(const RangeSet::Range& range) const;
   // `range_keys` adds to `deletions` as it advances.
   rocksdb::Status WriteFile(const PersistentMap& records, RecordRangeKeys& range_keys,
-                            const std::vector<KeyRange>& deletions, const std::string& path) const;
+                            const std::vector<KeyRange>& deletions, const std::string& path,
+                            rocksdb::ExternalSstFileInfo* file) const;
   rocksdb::Status Ingest(const std::string& path, bool numbered, Origin origin);
 
   const std::shared_ptr<const Database> database_;
