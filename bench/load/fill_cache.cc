@@ -33,7 +33,8 @@ std::set<std::string> TablesOf(const Collection& collection, const std::string& 
 // arbitrary time before, during or after the move, so this adds checkpoints until it has run.
 Status CompactLevel0(const Collection& collection, const Workload& records) {
   constexpr int kCompactionTrigger = 12;
-  ETALON_ASSIGN_OR_RETURN(Endpoints left, collection.endpoints());
+  ETALON_ASSIGN_OR_RETURN(const Endpoints all, collection.endpoints());
+  Endpoints left = all;
   std::map<std::string, std::set<std::string>> tables;
   for (const auto& storage : left.storages)
     tables[storage.name] = TablesOf(collection, storage.name);
@@ -43,18 +44,23 @@ Status CompactLevel0(const Collection& collection, const Workload& records) {
   puts.request_ids = false;
   puts.warm_up = {};
   puts.count = 100;
-  for (int i = 0; i < kCompactionTrigger && !left.storages.empty(); ++i) {
+  const auto add_checkpoint = [&](const Endpoints& endpoints) -> Status {
     Drive(records, puts, [] {});
-    for (const auto& storage : left.storages) {
+    for (const auto& storage : endpoints.storages) {
       ETALON_RETURN_IF_ERROR(
           rpc::StorageClient(storage.address).Checkpoint(std::chrono::minutes(1)));
     }
     AwaitIdleStorages(collection.Processes(), std::chrono::seconds(1));
+    return OkStatus();
+  };
+  for (int i = 0; i < kCompactionTrigger && !left.storages.empty(); ++i) {
+    ETALON_RETURN_IF_ERROR(add_checkpoint(left));
     std::erase_if(left.storages, [&](const auto& storage) {
       return !std::ranges::includes(TablesOf(collection, storage.name), tables[storage.name]);
     });
   }
-  return OkStatus();
+  // Versions before 0.4.0 often repeat that compaction at their next checkpoint.
+  return add_checkpoint(all);
 }
 
 Status CreateEntry(const std::string& entry, const std::string& bin_dir, SystemSpec spec,
