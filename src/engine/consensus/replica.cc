@@ -330,6 +330,8 @@ void Replica::Tick() {
     consensus_->Resign();
   } else {
     consensus_->Tick();
+    // In the term of its bootstrap, a group has no leader that the timeout would protect.
+    if (ticks_ < options_.election_ticks && status().term == Term(1)) consensus_->Campaign();
     if (++ticks_ % options_.heartbeat_ticks == 0 && !lease_.given_up()) (void)StartRound();
     if (to_apply_.suspended() && ticks_ % kMinElectionTicks == 0) handoff_->Announce(members_);
   }

@@ -23,6 +23,24 @@ TEST(Replica, ASoleVoterLeadsAtOnceAndAgainAfterARestart) {
   EXPECT_TRUE(shard.RunUntil([&] { return shard.truth.reads == 1; }, milliseconds(10)));
 }
 
+TEST(Replica, OnlyTheFirstElectionDoesNotWaitForTheTimeout) {
+  int quick = 0;
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    SimShard shard(seed);
+    shard.Form(3);
+    const SteadyTime formed = shard.world.now();
+    shard.WaitForLeader();
+    quick += shard.world.now() - formed < milliseconds(300) ? 1 : 0;  // The vote may be split.
+
+    shard.WriteSome(1);
+    shard.Settle();
+    for (auto& [id, node] : shard.nodes) node->Crash();
+    for (auto& [id, node] : shard.nodes) node->Start();
+    EXPECT_FALSE(shard.RunUntil([&] { return shard.Leader() != nullptr; }, milliseconds(450)));
+  }
+  EXPECT_GE(quick, 17);
+}
+
 TEST(Replica, ThreeVotersAgreeThroughTheCrashOfTheLeader) {
   SimShard shard(2);
   shard.Form(3);
