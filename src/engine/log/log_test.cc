@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "engine/log/format.h"
 #include "engine/log/testing/log_node.h"
 
 namespace etalon::log {
@@ -52,6 +53,20 @@ TEST(SegmentedLog, AppendedIsReadableAtOnceDurableLaterAndRecovered) {
   EXPECT_EQ(r.first, LogIndex(1));
   EXPECT_EQ(r.last, LogIndex(5));
   EXPECT_EQ(r.torn_bytes, 0u);
+}
+
+TEST(SegmentedLog, OnlyTheFirstSegmentsAreSmall) {
+  constexpr std::uint64_t kMiB = 1U << 20U;
+  LogNode n(1, {.dir = "log", .segment_bytes = 4 * kMiB});
+  n.MustOpen();
+  for (std::uint64_t index = 1; index <= 10; ++index) {
+    n.Append(index, 1, 1, 400'000);
+    ASSERT_TRUE(n.WaitDurable());
+  }
+  EXPECT_EQ(n.env->disk.Size("log/" + SegmentName(3)).value(), kMiB);
+  EXPECT_EQ(n.env->disk.Size("log/" + SegmentName(4)).value(), 4 * kMiB);
+  n.Restart();
+  EXPECT_EQ(n.Describe(), "1..10: 1@1");
 }
 
 TEST(SegmentedLog, EntryKindsAreKept) {

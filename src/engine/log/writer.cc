@@ -11,6 +11,10 @@ namespace {
 // A group is cut here, so that a long backlog is not copied at once and the first of it need not
 // wait for the last.
 constexpr std::uint64_t kGroupBytes = 8u << 20;
+
+// A bootstrap opens the log three times, and reads the unused space of these segments each time.
+constexpr std::uint32_t kSmallSegments = 3;
+constexpr std::uint64_t kSmallSegmentBytes = 1U << 20U;
 }  // namespace
 
 SegmentWriter::SegmentWriter(Disk& disk, Executor& executor, const Clock& clock, Random random,
@@ -134,6 +138,10 @@ std::uint32_t SegmentWriter::OldestWithin(std::uint64_t max_bytes) const {
 
 // Allocation: always one segment ahead of the current one.
 
+std::uint64_t SegmentWriter::SizeOf(std::uint32_t number) const {
+  return number <= kSmallSegments ? std::min(segment_bytes_, kSmallSegmentBytes) : segment_bytes_;
+}
+
 void SegmentWriter::Allocate() {
   if (allocating_ || allocated_ > current_ || !failure_.ok()) return;
   allocating_ = true;
@@ -155,15 +163,15 @@ void SegmentWriter::Allocate() {
 DiskJob SegmentWriter::BuildSegment(std::uint32_t number, std::uint64_t salt) const {
   const std::string path = Path(number);
   const std::string unfinished = path + std::string(kUnfinished);
-  return {DiskOp::Allocate(unfinished, segment_bytes_),
-          DiskOp::Write(unfinished, 0, EncodeSegmentHeader({number, salt, segment_bytes_})),
+  return {DiskOp::Allocate(unfinished, SizeOf(number)),
+          DiskOp::Write(unfinished, 0, EncodeSegmentHeader({number, salt, SizeOf(number)})),
           DiskOp::Sync(unfinished), DiskOp::Rename(unfinished, path), DiskOp::SyncDir(dir_)};
 }
 
 // Group commit.
 
 bool SegmentWriter::MustRoll(std::uint64_t payload_size) const {
-  return !current_is_open_ || end_ + RecordBytes(payload_size) > segment_bytes_;
+  return !current_is_open_ || end_ + RecordBytes(payload_size) > SizeOf(current_);
 }
 
 Position SegmentWriter::Append(const std::string* payload, bool roll, bool sync,

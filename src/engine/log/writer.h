@@ -114,6 +114,7 @@ class SegmentWriter {
   void Completed(Activity& activity, UniqueFunction<DiskJob()> build, UniqueFunction<void()> done,
                  const Status& status);
   DiskJob BuildStart() const;
+  std::uint64_t SizeOf(std::uint32_t number) const;
   void Allocate();
   DiskJob BuildSegment(std::uint32_t number, std::uint64_t salt) const;
   void Pump();
