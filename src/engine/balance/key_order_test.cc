@@ -80,6 +80,12 @@ TEST(KeyOrder, MoreBucketsNeedNoMoreTransfers) {
   EXPECT_LT(transfers(16'000), transfers(3200) * 3 / 2);
 }
 
+TEST(KeyOrder, SetsDoNotShrinkTowardsTheEndOfAMove) {
+  Balanced b(AllOnTheFirstShard(2, 640));
+  ASSERT_TRUE(b.cluster().RunUntil([&] { return b.AtEtalon(); })) << b.Counts();
+  EXPECT_EQ(b.shard(0).begun.size(), 320U / 32);
+}
+
 TEST(KeyOrder, ASetHoldsAHundredthOf300000Buckets) {
   Balanced b(AllOnTheFirstShard(2, 300'000), false);
   b.cluster().check_owners = false;

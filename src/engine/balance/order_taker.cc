@@ -184,6 +184,7 @@ void OrderTaker::OnOrder(ShardUid from, Term term, const v1::BalanceOrder& order
     routes.emplace(target, std::move(route));
   }
   routes_ = std::move(routes);
+  ordered_ = Left();
   Drive();
   SendResult(from, number_, OkStatus());
 }
@@ -367,7 +368,8 @@ std::uint64_t OrderTaker::SetSize(std::uint64_t slots) const {
     set_bytes = rate == 0 ? kTableSetBytes : std::clamp(rate, kSetBytes, kTableSetBytes);
   }
   const std::uint64_t fit = std::clamp<std::uint64_t>(set_bytes / (bytes + 1), 1, most);
-  return std::min(fit, (Left() + slots - 1) / slots);  // all slots have something to do
+  // Every slot gets work. Dividing only what is left would end the order with many tiny sets.
+  return std::min(fit, (ordered_ + slots - 1) / slots);
 }
 
 void OrderTaker::AssignRuns() {

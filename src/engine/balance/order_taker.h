@@ -136,6 +136,7 @@ class OrderTaker {
   std::uint64_t number_ = 0;
   std::uint8_t level_ = 0;
   std::uint64_t keep_ = 0;
+  std::uint64_t ordered_ = 0;         // The buckets of all routes at the start.
   std::vector<std::uint32_t> large_;  // Sorted. They move only if a route names them.
   std::map<ShardUid, Route> routes_;
   ShardUid last_target_;      // they take turns
