@@ -66,9 +66,8 @@ Result<std::string> VisitRanges(const store::Snapshot& snapshot,
 
 // Keeps the description of a table small, because it is logged.
 constexpr int kMaxTableBuckets = 16384;
-// A slowed build pauses after either, which takes a fraction of a millisecond.
+// A slowed build pauses after this much, which takes a fraction of a millisecond.
 constexpr std::uint64_t kBytesPerPause = 64U << 10U;
-constexpr std::uint64_t kRecordsPerPause = 128;
 
 }  // namespace
 
@@ -113,8 +112,7 @@ Result<std::optional<RangeRead>> ReadTable(const store::Snapshot& snapshot,
     const int buckets = file.keyed_buckets_size() + file.keyless_buckets_size();
     if (file.bytes() >= bytes || buckets >= kMaxTableBuckets) return false;
     recorder.Add(key, value);
-    if (pause &&
-        (file.bytes() >= paused_at + kBytesPerPause || file.records() % kRecordsPerPause == 0)) {
+    if (pause && file.bytes() >= paused_at + kBytesPerPause) {
       pause(file.bytes() - paused_at, table->rate);
       paused_at = file.bytes();
     }

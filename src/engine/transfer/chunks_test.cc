@@ -7,7 +7,6 @@
 
 #include "engine/bucket/request_ids.h"
 #include "engine/store/memory/memory_store.h"
-#include "engine/store/memory/memory_table_format.h"
 #include "env/sim/disk.h"
 #include "env/sim/events.h"
 #include "etalon/v1/log.pb.h"
@@ -54,26 +53,6 @@ class Chunks : public ::testing::Test {
   std::unique_ptr<store::Store> store_;
   bucket::RequestIds requests_;
 };
-
-TEST_F(Chunks, ASlowedBuildPausesOftenWithSmallAndWithLargeRecords) {
-  for (int i = 0; i < 1300; ++i) Put(0, std::to_string(i), "v");
-  for (int i = 0; i < 10; ++i) Put(1, std::to_string(i), std::string(70'000, 'v'));
-  const auto count_pauses = [this](std::uint32_t bucket, std::uint64_t rate) {
-    int pauses = 0;
-    const TableOptions options{
-        .format = store::NewMemoryTableFormat(),
-        .min_bytes = 1,
-        .pause = [&](std::uint64_t bytes, std::uint64_t) { pauses += bytes == 0 ? 0 : 1; }};
-    const auto table = std::make_shared<OutgoingTable>();
-    table->rate = rate;
-    const auto ranges = RangesOf(0, {bucket}, kBuckets);
-    EXPECT_TRUE(ReadTable(*store_->NewSnapshot(), ranges, "", options, 1U << 20U, table).ok());
-    return pauses;
-  };
-  EXPECT_EQ(count_pauses(0, /*rate=*/1), 10);
-  EXPECT_EQ(count_pauses(1, /*rate=*/1), 10);
-  EXPECT_EQ(count_pauses(1, /*rate=*/0), 0);
-}
 
 TEST_F(Chunks, TheSnapshotOfExactlyTheBucketsOfTheSet) {
   for (std::uint64_t b = 0; b < 4; ++b) Put(b, "k", "of " + std::to_string(b));
