@@ -35,7 +35,7 @@ class StepPacer {
 
  private:
   // Steps run this much faster than their move, which leaves time for probes and syncs.
-  static constexpr double kHeadroom = 1.15;
+  static constexpr double kHeadroom = 1.3;
   // This part of an interval depends on the step's time.
   static constexpr double kVariableShare = 0.8;
   // In means. Without this bound, all steps after a stall would count as fast.

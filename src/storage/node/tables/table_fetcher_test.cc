@@ -18,7 +18,7 @@ namespace {
 // bytes of records.
 class PacedDownloads {
  public:
-  // With the headroom, and two probes or three, that is about 1,070 parts in ten seconds.
+  // With the headroom, and two probes or three, that is about 1,210 parts in ten seconds.
   static constexpr std::uint64_t kRate = 200;
 
   // Further tables of a sender wait behind its first one.
@@ -91,8 +91,8 @@ TEST(TableFetcherTest, TheRateDoesNotDependOnTheRoundTrip) {
   PacedDownloads downloads;
   downloads.AddSender("distant", std::chrono::milliseconds(40));
   downloads.AddSender("near", Duration::zero());
-  EXPECT_NEAR(downloads.CountParts("distant"), 1070, 70);
-  EXPECT_NEAR(downloads.CountParts("near"), 1070, 70);
+  EXPECT_NEAR(downloads.CountParts("distant"), 1210, 70);
+  EXPECT_NEAR(downloads.CountParts("near"), 1210, 70);
 }
 
 TEST(TableFetcherTest, ASlowPartDelaysTheNextRequest) {
@@ -120,7 +120,7 @@ TEST(TableFetcherTest, TablesThatWaitAddTheirRates) {
   PacedDownloads downloads;
   downloads.AddSender("source", std::chrono::milliseconds(4));
   downloads.AddTables("source", 2);
-  EXPECT_NEAR(downloads.CountParts("source"), 3 * 1070, 200);
+  EXPECT_NEAR(downloads.CountParts("source"), 3 * 1210, 200);
   downloads.AddTables("source", 1, /*rate=*/0);
   EXPECT_GT(downloads.CountParts("source"), 9800);
 }
