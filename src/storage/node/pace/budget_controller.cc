@@ -109,6 +109,11 @@ void BudgetController::OnSample(const Sample& sample) {
     const double most = harm > 1 ? 2 * work : std::max({2 * work, rate_, StartingRate()});
     const double seconds = std::min(InSeconds(sample.elapsed), kRecentSeconds);
     rate_ = std::min(rate_ * std::exp(kBudgetGain * (1 - harm) * seconds), most);
+    // A new shard has no baseline until its first probe, and must not count all latency as harm.
+    // Its budget becomes limited, so that there is a probe, but does not slow the work.
+    if (baseline_.calls == 0) {
+      rate_ = std::max(rate_, std::min(kWorkFluctuation * work, kUnlimitedBudget * unit_));
+    }
   }
   rate_ = std::clamp(rate_, kLowestBudget * unit_, kHighestBudget * unit_);
 }

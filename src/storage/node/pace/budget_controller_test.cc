@@ -204,6 +204,17 @@ TEST_P(BudgetControllerTest, TheBaselineSurvivesHoursWithoutCalls) {
   ExpectSettled(15);
 }
 
+TEST_P(BudgetControllerTest, ANewShardDoesNotCountAllLatencyAsHarm) {
+  host_.calls_per_second = 0;
+  host_.moving = true;
+  host_.Run(4);
+  for (int tick = 0; tick < 6; ++tick) host_.Stall();  // This passes the probe, without calls.
+  host_.calls_per_second = 1000;
+  EXPECT_GT(host_.Run(3).lowest, host_.Ideal());
+  EXPECT_NE(host_.controller.rate(), 0U);
+  ExpectSettled(15);
+}
+
 TEST_P(BudgetControllerTest, ItNeverStarvesAMove) {
   host_.capacity = 5;
   StartMove();
