@@ -12,9 +12,10 @@ namespace {
 // Background work at this many units may add half of the baseline to the mean latency of calls.
 // Slower work may add more and faster work less, so shards that share a host get similar budgets.
 constexpr double kHalfSlowdownRate = 10;
-// It may add this many seconds more if there are few calls, and half of that at kLightCallRate.
-// A few slow calls do less harm than a move that takes days.
-constexpr double kLightLoadAllowance = 0.05;
+constexpr double kLeastSlowdown = 0.1;
+// With few calls, the baseline counts as this many seconds longer, and half of that at
+// kLightCallRate. A few slow calls do less harm than a move that takes days.
+constexpr double kLightLoadAllowance = 0.6;
 constexpr double kLightCallRate = 10;
 // Above 1, the time that all calls together may lose shrinks as the load grows.
 constexpr double kLightnessExponent = 1.35;
@@ -24,7 +25,7 @@ constexpr double kLightnessExponent = 1.35;
 constexpr double kHighestBudget = 1024;
 constexpr double kUnlimitedBudget = 256;
 constexpr auto kLowestBudget = static_cast<double>(transfer::MovePace::kMinRates.back());
-constexpr double kLowestStartingBudget = 16;
+constexpr double kLowestStartingBudget = 20;
 
 // The rate grows by at most this share per second. A move follows a change only with its next
 // table, and a higher gain would oscillate.
@@ -71,8 +72,8 @@ double BudgetController::StartingRate() const {
 
 // The seconds that background work may add to the mean latency.
 double BudgetController::AllowedDelay() const {
-  const double slowdown = 1 / (1 + rate_ / unit_ / kHalfSlowdownRate);
-  return slowdown * baseline_.MeanLatency() + kLightLoadAllowance * Lightness();
+  const double slowdown = std::max(1 / (1 + rate_ / unit_ / kHalfSlowdownRate), kLeastSlowdown);
+  return slowdown * (baseline_.MeanLatency() + kLightLoadAllowance * Lightness());
 }
 
 // A stall must not raise the baseline much, because the work would then be allowed to cause stalls.
@@ -105,8 +106,9 @@ void BudgetController::OnSample(const Sample& sample) {
     const double delay = recent_.MeanLatency() - usual;
     const double harm = std::clamp(delay / AllowedDelay() * share * share, 0.0, kGreatestHarm);
     // The calls say nothing about a part of the budget that is not used. Cutting it would not help
-    // them, and raising it would allow a burst.
-    const double most = harm > 1 ? 2 * work : std::max({2 * work, rate_, StartingRate()});
+    // them, and raising it would allow a burst. A small budget only seems unused between tables.
+    const double used = std::max(2 * work, kLowestStartingBudget * unit_);
+    const double most = harm > 1 ? used : std::max({used, rate_, StartingRate()});
     const double seconds = std::min(InSeconds(sample.elapsed), kRecentSeconds);
     rate_ = std::min(rate_ * std::exp(kBudgetGain * (1 - harm) * seconds), most);
     // A new shard has no baseline until its first probe, and must not count all latency as harm.

@@ -43,10 +43,12 @@ class LoadedHost {
   }
   // The rate at which calls are delayed as much as the manual allows.
   double Ideal() const {
-    const double light = 0.05 / (1 + std::pow(calls_per_second / 10, 1.35));
+    const double light = 0.6 / (1 + std::pow(calls_per_second / 10, 1.35));
     double rate = 0;
-    while (service * rate / (capacity - rate) < (service + round_trip) / (1 + rate / 10) + light)
+    while (service * rate / (capacity - rate) <
+           (service + round_trip + light) * std::max(1 / (1 + rate / 10), 0.1)) {
       rate += 0.01;
+    }
     return rate;
   }
 
@@ -105,7 +107,7 @@ class BudgetControllerTest : public ::testing::TestWithParam<int> {
 
 TEST_P(BudgetControllerTest, AMoveUnderLoadStartsSlowlyAndSettles) {
   StartMove();
-  EXPECT_LT(host_.Run(1).highest, 19);  // It starts at 16.
+  EXPECT_LT(host_.Run(1).highest, 24);  // It starts at 20.
   ExpectSettled(15);
 }
 
@@ -165,7 +167,7 @@ TEST_P(BudgetControllerTest, AStallBeforeAMoveDoesNotSlowItsStart) {
   host_.Run(30);
   host_.Stall();
   host_.moving = true;
-  EXPECT_GE(host_.Run(2).lowest, 16);
+  EXPECT_GE(host_.Run(2).lowest, 20);
 }
 
 TEST_P(BudgetControllerTest, OneStallDuringAMoveCostsLittle) {
@@ -213,6 +215,24 @@ TEST_P(BudgetControllerTest, ANewShardDoesNotCountAllLatencyAsHarm) {
   EXPECT_GT(host_.Run(3).lowest, host_.Ideal());
   EXPECT_NE(host_.controller.rate(), 0U);
   ExpectSettled(15);
+}
+
+TEST(BudgetControllers, AGapBetweenTablesDoesNotTurnASmallCutIntoALargeOne) {
+  BudgetController controller(1000);
+  const auto run = [&](int ticks, std::chrono::microseconds latency, std::uint64_t work_rate) {
+    for (int tick = 0; tick < ticks; ++tick) {
+      controller.OnSample({.elapsed = std::chrono::milliseconds(50),
+                           .calls = 1000,
+                           .call_time = 1000 * latency,
+                           .work_bytes = work_rate / 20});
+    }
+  };
+  run(600, std::chrono::microseconds(1000), 0);
+  run(40, std::chrono::microseconds(1350), 20'000);
+  const std::uint64_t before = controller.rate();
+  run(20, std::chrono::microseconds(1400), 1000);
+  EXPECT_LT(controller.rate(), before);
+  EXPECT_GT(controller.rate(), before * 3 / 4);
 }
 
 TEST_P(BudgetControllerTest, ItNeverStarvesAMove) {
