@@ -67,6 +67,7 @@ Status CreateEntry(const std::string& entry, const std::string& bin_dir, SystemS
                    const ReshardOptions& options) {
   // The entry must not depend on which scenario creates it.
   spec.pace.clear();
+  spec.launcher.clear();
   spec.transfer_bytes_per_second = 0;
   ETALON_ASSIGN_OR_RETURN(const auto collection, Collection::Start(bin_dir, spec));
   ETALON_RETURN_IF_ERROR(FillBuckets(*collection, options));

@@ -66,9 +66,9 @@ Result<Json> Measure(const Scenario& s, const std::string& system, const std::st
   }
   const auto* calls = std::get_if<CallsPlan>(&s.plan);
   const auto* reshard = std::get_if<ReshardOptions>(&s.plan);
-  // Confined storages are always filled anew: a copy's cached pages would escape their limits.
+  // A copy's cached pages would escape a memory limit.
   if (reshard != nullptr && !fill_cache.empty() && system.starts_with(kOurSystem) &&
-      s.system.launcher.empty()) {
+      s.system.memory_bytes == 0) {
     ETALON_ASSIGN_OR_RETURN(const auto copy,
                             StartFromFillCache(fill_cache, bin_dir, s.system, *reshard));
     ETALON_ASSIGN_OR_RETURN(const ReshardReport report, ReshardFilled(*copy, *reshard));
