@@ -16,7 +16,7 @@ using std::chrono::milliseconds;
 class StepPacerTest : public ::testing::Test {
  protected:
   // With the headroom, a step is due every 10 ms.
-  static constexpr std::uint64_t kBytes = 1150;
+  static constexpr std::uint64_t kBytes = 1300;
   static constexpr std::uint64_t kRate = 100'000;
 
   // Returns the milliseconds from the start of this step to that of the next.
