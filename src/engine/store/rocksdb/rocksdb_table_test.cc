@@ -99,7 +99,7 @@ TEST_F(RocksDbTableTest, TheCompactionThatACheckpointStartsIsNotRepeated) {
   ASSERT_TRUE(checkpoint().ok());
   for (int round = 0; round < 10; ++round) {
     for (std::uint64_t i = 0; i < kLevel0Trigger; ++i) ASSERT_TRUE(checkpoint().ok());
-    ASSERT_TRUE(BecomesTrue([this] { return owner_.store().Gauges().at("tables") == 1; }));
+    ASSERT_TRUE(BecomesTrue([this] { return owner_.store().Gauges().at("level0_files") == 0; }));
     EXPECT_EQ(FileEndingAt(TableOwner::Key('b', 999)).largest_seqno, 0U) << "round " << round;
   }
 }
