@@ -39,7 +39,7 @@ class BackgroundWork : public CatchUpFixture {
     options_.node.transfers.tables.max_bytes = table_bytes_;
     options_.node.transfers.rate_unit = kUnit;
     Form();
-    for (int i = 0; i < 2000; ++i) ASSERT_TRUE(Put(std::to_string(i), 10'000).ok());
+    for (int i = 0; i < 3000; ++i) ASSERT_TRUE(Put(std::to_string(i), 10'000).ok());
     SetRoundTripMillis(1);
     for (const NodeName& name : cluster_->StoragesOf(1)) SetDiskMillis(name, 2);
     world_.RunFor(kPatience);

@@ -15,7 +15,7 @@ constexpr double kHalfSlowdownRate = 10;
 constexpr double kLeastSlowdown = 0.1;
 // With few calls, the baseline counts as this many seconds longer, and half of that at
 // kLightCallRate. A few slow calls do less harm than a move that takes days.
-constexpr double kLightLoadAllowance = 0.6;
+constexpr double kLightLoadAllowance = 0.5;
 constexpr double kLightCallRate = 10;
 // Above 1, the time that all calls together may lose shrinks as the load grows.
 constexpr double kLightnessExponent = 1.35;
