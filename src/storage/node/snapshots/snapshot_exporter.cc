@@ -54,6 +54,8 @@ SnapshotExporter::Progress SnapshotExporter::Poll(MemberId to, consensus::Snapsh
   if (auto copied = std::exchange(member.copied, std::nullopt);
       copied && LogContinues(copied->index)) {
     *meta = *std::move(copied);
+    // Once it has installed the copy, the member answers a late inquiry as if it wanted another.
+    member.inquired_at = SteadyTime::min();
     return Progress::kCopied;
   }
   // Raft asks with every proposal and every response of the member.
