@@ -86,6 +86,20 @@ TEST(KeyOrder, SetsDoNotShrinkTowardsTheEndOfAMove) {
   EXPECT_EQ(b.shard(0).begun.size(), 320U / 32);
 }
 
+TEST(KeyOrder, BucketsArriveSteadilyUnderALowRateLimit) {
+  ClusterOptions options = AllOnTheFirstShard(2, 160);
+  options.settings.set_max_transfer_bytes_per_second(20'000);
+  Balanced b(options, false);
+  for (std::uint32_t n = 0; n < 160; ++n) b.cluster().Fill(0, n, 2, 5000);
+  b.Begin();
+  // The move takes 40 s.
+  for (int quarter = 0; quarter < 3; ++quarter) {
+    const auto before = b.Count(1);
+    b.cluster().RunFor(std::chrono::seconds(10));
+    EXPECT_GT(b.Count(1), before) << "in quarter " << quarter;
+  }
+}
+
 TEST(KeyOrder, ASetHoldsAHundredthOf300000Buckets) {
   Balanced b(AllOnTheFirstShard(2, 300'000), false);
   b.cluster().check_owners = false;

@@ -8,6 +8,7 @@
 #include "engine/balance/parked_transfers.h"
 #include "engine/store/data_bytes.h"
 #include "engine/store/keys.h"
+#include "engine/transfer/rate.h"
 #include "placement/etalon.h"
 #include "proto/wire.h"
 
@@ -361,12 +362,10 @@ std::uint64_t OrderTaker::SetSize(std::uint64_t slots) const {
   const std::uint64_t rows = std::max<std::uint64_t>(1, state_.rows().size());
   const std::uint64_t bytes = store::LiveDataBytes(store_) / rows;  // of a bucket
   const auto most = std::clamp<std::uint64_t>(state_.modulus() / 100, kSetBuckets, kMaxSetBuckets);
-  std::uint64_t set_bytes = kSetBytes;
-  if (options_.sends_tables && state_.version() >= kTableChunkFormat) {
-    // Under a rate limit a set takes about a second, so that the progress stays visible.
-    const std::uint64_t rate = state_.settings().max_transfer_bytes_per_second();
-    set_bytes = rate == 0 ? kTableSetBytes : std::clamp(rate, kSetBytes, kTableSetBytes);
-  }
+  const bool tables = options_.sends_tables && state_.version() >= kTableChunkFormat;
+  // A set holds at most a second of the rate limit, so that the progress stays visible.
+  const std::uint64_t set_bytes = transfer::LowerRate(
+      tables ? kTableSetBytes : kSetBytes, state_.settings().max_transfer_bytes_per_second());
   const std::uint64_t fit = std::clamp<std::uint64_t>(set_bytes / (bytes + 1), 1, most);
   // Every slot gets work. Dividing only what is left would end the order with many tiny sets.
   return std::min(fit, (ordered_ + slots - 1) / slots);
