@@ -234,7 +234,10 @@ void Resharding::OnSend(transfer::Send send) {
   if (tables_ != nullptr && send.message.has_progress()) {
     return tables_->SendProgress(*name, std::move(send.message));
   }
-  if (tables_ != nullptr) tables_->OnRecords(send.message.chunk().chunk());
+  if (tables_ != nullptr && send.message.has_chunk()) {
+    tables_->OnRecords(send.message.chunk().chunk());
+    send.message.mutable_chunk()->set_rarely_read(tables_->rarely_read());
+  }
   if (send.message.has_chunk())
     stats_.Count("transfers_out_bytes", send.message.chunk().chunk().payload().size());
   owner_.Send(*name, send.lane, Envelope(std::move(send.message)));

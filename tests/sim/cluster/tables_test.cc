@@ -4,7 +4,11 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <map>
+#include <memory>
 #include <string>
+#include <string_view>
+#include <utility>
 
 #include "sim/checkers/invariants.h"
 #include "sim/cluster/catch_up_fixture.h"
@@ -13,6 +17,30 @@
 
 namespace etalon::sim {
 namespace {
+
+// Counts the tables that each replica drops from the page cache.
+class EvictionCounter final : public store::TableFormat {
+ public:
+  EvictionCounter(std::shared_ptr<const store::TableFormat> format, int& count)
+      : format_(std::move(format)), count_(count) {}
+
+  std::uint32_t id() const override { return format_->id(); }
+  std::unique_ptr<store::TableBuilder> NewBuilder(std::size_t expected_bytes) const override {
+    return format_->NewBuilder(expected_bytes);
+  }
+  Status Check(Disk& disk, const std::string& path, std::string_view first_key,
+               std::string_view last_key) const override {
+    return format_->Check(disk, path, first_key, last_key);
+  }
+  Result<store::Batch> Read(Disk& disk, const std::string& path) const override {
+    return format_->Read(disk, path);
+  }
+  void Evict(const std::string& /*path*/) const override { ++count_; }
+
+ private:
+  const std::shared_ptr<const store::TableFormat> format_;
+  int& count_;
+};
 
 // The only bucket starts on shard 1, and returns to shard 0, whose follower `away_` is down.
 class TableMoves : public CatchUpFixture {
@@ -25,7 +53,11 @@ class TableMoves : public CatchUpFixture {
     options_.node.raft.keep_log_for = 5 * kPatience;
     options_.node.transfers.rate_unit = 2000;
     options_.adjust = [this](const NodeName& name, storage::NodeOptions& options) {
-      if (name != without_tables_) UseTinyTables(options);
+      if (name != without_tables_) {
+        UseTinyTables(options);
+        auto& format = options.transfers.tables.format;
+        format = std::make_shared<EvictionCounter>(format, evictions_[name]);
+      }
       if (full_tables_) options.transfers.tables.min_bytes = options.transfers.tables.max_bytes / 8;
     };
     Form();
@@ -56,10 +88,43 @@ class TableMoves : public CatchUpFixture {
     for (const NodeName& name : cluster_->storages()) EXPECT_EQ(CountFiles(name, "tables/"), 0U);
   }
 
+  // Moves the bucket to shard 0 while its source gets this many gets a second.
+  void MoveBesideGets(int per_second) {
+    v1::GetArgs args;
+    args.set_space("rows");
+    args.set_key("0");
+    v1::Call call;
+    call.set_function("get");
+    call.set_args(args.SerializeAsString());
+    for (int i = 0; i < 60 * per_second && cluster_->LeaderState(1)->FindRow(0); ++i) {
+      if (i == 3 * per_second) Order(*cluster_, PickMove(*cluster_, 1, 0).value());
+      cluster_->client().Call(cluster_->LeaderOf(1).value(), cluster_->topology().version(), call,
+                              [](const v1::CallReply& /*reply*/) {});
+      world_.RunFor(Duration(std::chrono::seconds(1)) / per_second);
+    }
+    ASSERT_FALSE(cluster_->LeaderState(1)->FindRow(0));
+    world_.RunFor(std::chrono::seconds(2));
+  }
+
+  std::map<NodeName, int> evictions_;
   NodeName away_;
   NodeName without_tables_;
   bool full_tables_ = false;  // The first table already has the largest size, 16 KiB.
 };
+
+TEST_F(TableMoves, TablesThatAreRarelyReadLeaveThePageCache) {
+  MoveBesideGets(1500);
+  EXPECT_GT(evictions_[Leader()], 2);
+  EXPECT_EQ(evictions_[Leader()], CountFiles(Leader(), "tables/"));
+}
+
+TEST_F(TableMoves, TablesThatAreOftenReadStayInThePageCacheOfTheLeader) {
+  MoveBesideGets(2500);
+  for (const NodeName& name : cluster_->StoragesOf(0)) {
+    if (name == away_) continue;
+    EXPECT_EQ(evictions_[name] == 0, name == Leader()) << name;
+  }
+}
 
 TEST_F(TableMoves, AFollowerGetsTheFilesFromALaterLeader) {
   MoveTo(0);

@@ -21,6 +21,7 @@ struct Stats {
   };
 
   CallWaits call_waits;
+  std::uint64_t reads = 0;  // Calls other than mutations, and the keys prefetched for mutations.
   LatencyHistogram call_seconds;
   LatencyHistogram fsync_seconds;      // the disk's time for each group of the log, with its sync
   LatencyHistogram freeze_seconds{2};  // people want 5 ms: 6.4 would say little

@@ -31,6 +31,7 @@ void Prefetcher::BeginPass(std::vector<Share> shares) {
   round_->jobs_left = shares.size();
   const std::shared_ptr<const store::Snapshot> snapshot = replica_.Store().NewSnapshot();
   for (Share& share : shares) {
+    for (const bucket::ApplyReads& reads : share) stats_.reads += reads.keys.size();
     context_.Readers().Run(
         ReadPriority::kForeground,
         [snapshot, share = std::move(share)] {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <utility>
 #include <vector>
 
 #include "engine/consensus/payload.h"
@@ -16,6 +17,8 @@ namespace {
 constexpr Duration kBlockedAfterFailure = std::chrono::seconds(5);
 // This covers a checkpoint and the removal of the files that it makes unnecessary.
 constexpr Duration kAwaitSpace = std::chrono::seconds(30);
+// Even a small network volume serves this many reads a second without the page cache.
+constexpr std::uint64_t kFewReadsPerSecond = 2000;
 
 }  // namespace
 
@@ -80,7 +83,8 @@ void ShardTables::Stage(const NodeName& from, v1::TransferMessage message) {
   if (!table) return;
   const std::uint64_t rate = message.chunk().rate();
   intake_.Add(incoming->first, *table, rate, from,
-              [this, message = std::move(message)](bool ready) mutable {
+              [this, id = table->id(), message = std::move(message)](bool ready) mutable {
+                if (message.chunk().rarely_read()) files_.MarkRarelyRead(id);
                 if (ready) transfers_->OnMessage(std::move(message));
               });
   Advance();
@@ -267,15 +271,22 @@ void ShardTables::OnUnavailable(const v1::LoggedTable& logged) {
   });
 }
 
+void ShardTables::MeasureReads() {
+  if (context_.Now() - reads_measured_at_ < std::chrono::seconds(1)) return;
+  reads_measured_at_ = context_.Now();
+  rarely_read_ = stats_.reads - std::exchange(measured_reads_, stats_.reads) < kFewReadsPerSecond;
+}
+
 void ShardTables::OnTick(LogIndex needed_after, std::uint64_t budget, bool serves_calls) {
+  MeasureReads();
   fetcher_.OnTick();
   // Until its first snapshot, a replica cannot tell which entries it will need.
   if (!order_) return;
   order_->OnTick();
   Advance();
   files_.Collect({log_.Last(), checkpointer_.index(), needed_after, budget});
-  // Where no call will read them, new tables would only displace other pages.
-  if (!replica_.IsLeader() && !serves_calls) files_.EvictIdle();
+  // Where few calls will read them, new tables would only displace other pages.
+  files_.EvictIdle(/*all=*/!replica_.IsLeader() && !serves_calls);
 }
 
 }  // namespace etalon::storage

@@ -50,6 +50,8 @@ class ShardTables {
   // Completes a Progress, and sends it once the transfer's tables are visible. The source then
   // neither outruns the store nor freezes while the last chunk would have to wait.
   void SendProgress(const NodeName& to, v1::TransferMessage message);
+  // As in v1::ChunkMessage.
+  bool rarely_read() const { return rarely_read_; }
   // Books a chunk that is sent or received, unless it is a table, whose parts are booked instead.
   void OnRecords(const v1::Chunk& chunk) {
     if (!chunk.table()) context_.budget.Spend(chunk.payload().size());
@@ -76,6 +78,7 @@ class ShardTables {
   bool MustApply(const v1::LoggedTable& logged);
   void Advance();
   void NoteTableVoters();
+  void MeasureReads();
 
   const TableContext context_;
   const NodeOptions& node_options_;
@@ -99,6 +102,9 @@ class ShardTables {
   // The files of entries have not fitted between these times. The second is up to 5 s ahead.
   SteadyTime blocked_since_;
   SteadyTime blocked_until_ = SteadyTime::min();
+  SteadyTime reads_measured_at_ = context_.Now();
+  std::uint64_t measured_reads_ = stats_.reads;
+  bool rarely_read_ = false;
 };
 
 }  // namespace etalon::storage

@@ -87,10 +87,15 @@ void TableFiles::Collect(const Retention& retention) {
   files_.erase(oldest);
 }
 
-void TableFiles::EvictIdle() {
+void TableFiles::MarkRarelyRead(std::uint64_t id) {
+  if (const auto file = files_.find(id); file != files_.end()) file->second.rarely_read = true;
+}
+
+void TableFiles::EvictIdle(bool all) {
   if (!context_.options.format) return;
   for (const auto& [id, file] : files_) {
     if (file.idle_ticks != kTicksBeforeEviction || file.named_up_to == LogIndex()) continue;
+    if (!all && !file.rarely_read) continue;
     context_.env.disk.readers().Run(
         ReadPriority::kBackground,
         [format = context_.options.format, path = bucket::TablePath(id)] { format->Evict(path); },

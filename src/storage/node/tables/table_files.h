@@ -36,8 +36,10 @@ class TableFiles {
   bool Keep(std::uint64_t id, LogIndex index = LogIndex());
   // Called at every tick.
   void Collect(const Retention& retention);
-  // Called after Collect. Drops the files that have just become idle from the page cache.
-  void EvictIdle();
+  void MarkRarelyRead(std::uint64_t id);
+  // Called after Collect. Drops the files that have just become idle from the page cache, if they
+  // are rarely read or `all` is set.
+  void EvictIdle(bool all);
   bool empty() const { return files_.empty(); }
 
   void Serve(const NodeName& to, std::uint64_t id, const v1::TableRange& range);
@@ -52,6 +54,7 @@ class TableFiles {
     // These are ticks and not a time, because an entry that Raft has accepted reaches the log in a
     // later task, however long the process stands still before it.
     int idle_ticks = 0;
+    bool rarely_read = false;
   };
 
   const TableContext context_;
