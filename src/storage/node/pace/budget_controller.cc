@@ -9,9 +9,10 @@
 namespace etalon::storage {
 namespace {
 
-// Background work at this many units may add half of the baseline to the mean latency of calls.
-// Slower work may add more and faster work less, so shards that share a host get similar budgets.
-constexpr double kHalfSlowdownRate = 10;
+// Background work may add this share of the baseline to the mean latency of calls, and half as much
+// at kHalfSlowdownRate units. Shards that share a host therefore get similar budgets.
+constexpr double kGreatestSlowdown = 0.65;
+constexpr double kHalfSlowdownRate = 20;
 constexpr double kLeastSlowdown = 0.1;
 // With few calls, the baseline counts as this many seconds longer, and half of that at
 // kLightCallRate. A few slow calls do less harm than a move that takes days.
@@ -72,7 +73,8 @@ double BudgetController::StartingRate() const {
 
 // The seconds that background work may add to the mean latency.
 double BudgetController::AllowedDelay() const {
-  const double slowdown = std::max(1 / (1 + rate_ / unit_ / kHalfSlowdownRate), kLeastSlowdown);
+  const double slowdown =
+      std::max(kGreatestSlowdown / (1 + rate_ / unit_ / kHalfSlowdownRate), kLeastSlowdown);
   return slowdown * (baseline_.MeanLatency() + kLightLoadAllowance * Lightness());
 }
 

@@ -46,7 +46,7 @@ class LoadedHost {
     const double light = 0.5 / (1 + std::pow(calls_per_second / 10, 1.35));
     double rate = 0;
     while (service * rate / (capacity - rate) <
-           (service + round_trip + light) * std::max(1 / (1 + rate / 10), 0.1)) {
+           (service + round_trip + light) * std::max(0.65 / (1 + rate / 20), 0.1)) {
       rate += 0.01;
     }
     return rate;
