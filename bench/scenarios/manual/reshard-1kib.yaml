@@ -1,4 +1,4 @@
-# As reshard-3 at full speed and without replicas.
+# Half of reshard-3 at full speed and without replicas.
 kind: reshard
 peers: [vshard-15, valkey]
 system: {shards: 2, useClient: true, pace: Full}

@@ -3,7 +3,7 @@ kind: reshard
 peers: false
 system: {shards: 2, replicas: 3, useClient: true}
 to: 3
-bucketBytes: 200Ki
+bucketBytes: 400Ki
 recordBytes: 1024
 recordsPerKey: 10
 writers: 16

@@ -1,4 +1,4 @@
-# Twice the data of reshard-3, beside a light load.
+# As reshard-3, beside a light load.
 kind: reshard
 peers: false
 system: {shards: 2, replicas: 3, useClient: true}

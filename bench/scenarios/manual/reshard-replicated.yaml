@@ -1,4 +1,4 @@
-# Half of reshard-3 at full speed, against peers with two asynchronous replicas per master.
+# A quarter of reshard-3 at full speed, against peers with two asynchronous replicas per master.
 kind: reshard
 peers: [vshard-15, valkey]
 system: {shards: 2, replicas: 3, useClient: true, pace: Full}
