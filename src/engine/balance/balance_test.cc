@@ -199,7 +199,7 @@ TEST(Rebalancer, AChangedWeightCancelsWhatWasPlanned) {
   const int begun = static_cast<int>(b.shard(0).begun.size());
   ASSERT_TRUE(Settle(b)) << b.Counts();
   EXPECT_EQ(static_cast<int>(b.shard(0).begun.size()), begun) << "nothing of the old plan began";
-  EXPECT_LE(Moves(b), 2 * 4 * 2) << "what had not frozen was given up: 2 buckets in each slot";
+  EXPECT_LE(Moves(b), 2 * 4 * 2) << "what had not frozen was given up";
   EXPECT_EQ(b.Count(0), 40u);
   EXPECT_EQ(b.cluster().CheckAtRest(), "");
 }

@@ -88,13 +88,14 @@ class TableMoves : public CatchUpFixture {
     for (const NodeName& name : cluster_->storages()) EXPECT_EQ(CountFiles(name, "tables/"), 0U);
   }
 
-  // Moves the bucket to shard 0 while its source gets this many gets a second.
-  void MoveBesideGets(int per_second) {
-    v1::GetArgs args;
+  // Moves the bucket to shard 0 while its source gets this many calls a second for the key "0".
+  template <class Args>
+  void MoveBesideCalls(const std::string& function, int per_second) {
+    Args args;
     args.set_space("rows");
     args.set_key("0");
     v1::Call call;
-    call.set_function("get");
+    call.set_function(function);
     call.set_args(args.SerializeAsString());
     for (int i = 0; i < 60 * per_second && cluster_->LeaderState(1)->FindRow(0); ++i) {
       if (i == 3 * per_second) Order(*cluster_, PickMove(*cluster_, 1, 0).value());
@@ -113,13 +114,28 @@ class TableMoves : public CatchUpFixture {
 };
 
 TEST_F(TableMoves, TablesThatAreRarelyReadLeaveThePageCache) {
-  MoveBesideGets(1500);
+  MoveBesideCalls<v1::GetArgs>("get", 1500);
   EXPECT_GT(evictions_[Leader()], 2);
   EXPECT_EQ(evictions_[Leader()], CountFiles(Leader(), "tables/"));
 }
 
+TEST_F(TableMoves, PutsDoNotKeepTablesInThePageCache) {
+  MoveBesideCalls<v1::PutArgs>("put", 2500);
+  EXPECT_GT(evictions_[Leader()], 2);
+}
+
+TEST_F(TableMoves, LargeResultsKeepTablesInThePageCache) {
+  MoveTo(0);
+  ASSERT_TRUE(Put("0", 50'000).ok());
+  MoveTo(1);
+  world_.RunFor(kPatience);
+  evictions_[Leader()] = 0;
+  MoveBesideCalls<v1::GetArgs>("get", 200);
+  EXPECT_EQ(evictions_[Leader()], 0);
+}
+
 TEST_F(TableMoves, TablesThatAreOftenReadStayInThePageCacheOfTheLeader) {
-  MoveBesideGets(2500);
+  MoveBesideCalls<v1::GetArgs>("get", 2500);
   for (const NodeName& name : cluster_->StoragesOf(0)) {
     if (name == away_) continue;
     EXPECT_EQ(evictions_[name] == 0, name == Leader()) << name;

@@ -14,6 +14,8 @@
 namespace etalon::storage {
 
 struct Stats {
+  static constexpr std::uint64_t kBytesPerRead = 4096;
+
   // The calls since BudgetDriver last took them, and the sum of their CallTimer::Waited.
   struct CallWaits {
     std::uint64_t calls = 0;
@@ -21,7 +23,8 @@ struct Stats {
   };
 
   CallWaits call_waits;
-  std::uint64_t reads = 0;  // Calls other than mutations, and the keys prefetched for mutations.
+  // An estimate of the blocks that calls would read from the disk without the page cache.
+  std::uint64_t reads = 0;
   LatencyHistogram call_seconds;
   LatencyHistogram fsync_seconds;      // the disk's time for each group of the log, with its sync
   LatencyHistogram freeze_seconds{2};  // people want 5 ms: 6.4 would say little

@@ -575,8 +575,9 @@ void Calls::Finish(const CallTicket& ticket, const Status& status, std::string r
     // It still has its reservations if it ends while it waits for stored functions.
     budget_.Release(ticket.reserved_bytes);
     results_.Release(ticket.reply_bytes);
-  } else {
-    ++stats_.reads;
+  }
+  if (!IsWrite(ticket.function) || ticket.function == Function::kStoredWrite) {
+    stats_.reads += 1 + result.size() / Stats::kBytesPerRead;
   }
   queued_bytes_ -= ticket.bytes.size();
   const SteadyTime now = context_.Now();
