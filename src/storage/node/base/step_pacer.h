@@ -15,6 +15,9 @@ namespace etalon::storage {
 // `rate` is that of the table's move. 0 means unlimited.
 class StepPacer {
  public:
+  // Steps run this much faster than their move, which leaves time for probes and syncs.
+  static constexpr double kHeadroom = 1.3;
+
   // When the next step may start.
   SteadyTime due() const { return due_; }
 
@@ -34,8 +37,6 @@ class StepPacer {
   }
 
  private:
-  // Steps run this much faster than their move, which leaves time for probes and syncs.
-  static constexpr double kHeadroom = 1.3;
   // This part of an interval depends on the step's time.
   static constexpr double kVariableShare = 0.8;
   // In means. Without this bound, all steps after a stall would count as fast.

@@ -5,14 +5,15 @@
 #include <cmath>
 
 #include "engine/transfer/move_pace.h"
+#include "storage/node/base/background_budget.h"
+#include "storage/node/base/step_pacer.h"
 
 namespace etalon::storage {
 namespace {
 
 // Background work may add this share of the baseline to the mean latency of calls, and half as much
-// at kHalfSlowdownRate units. Shards that share a host therefore get similar budgets.
+// at kModerateBudget. Shards that share a host therefore get similar budgets.
 constexpr double kGreatestSlowdown = 0.65;
-constexpr double kHalfSlowdownRate = 20;
 constexpr double kLeastSlowdown = 0.1;
 // With few calls, the baseline counts as this many seconds longer, and half of that at
 // kLightCallRate. A few slow calls do less harm than a move that takes days.
@@ -26,7 +27,8 @@ constexpr double kLightnessExponent = 1.35;
 constexpr double kHighestBudget = 1024;
 constexpr double kUnlimitedBudget = 256;
 constexpr auto kLowestBudget = static_cast<double>(transfer::MovePace::kMinRates.back());
-constexpr double kLowestStartingBudget = 20;
+// Work starts at this budget under load.
+constexpr double kModerateBudget = 20;
 
 // The rate grows by at most this share per second. A move follows a change only with its next
 // table, and a higher gain would oscillate.
@@ -34,12 +36,8 @@ constexpr double kBudgetGain = 0.5;
 // Harm counts up to this multiple of what is allowed.
 constexpr double kGreatestHarm = 5;
 
-// Work that has followed the budget still exceeds it by up to this factor at times.
-constexpr double kWorkFluctuation = 1.25;
-
-// The time constants of the moving averages, in seconds. Probes are rare, so they use the first.
+// The time constant of the moving averages, in seconds.
 constexpr double kRecentSeconds = 0.5;
-constexpr double kIdleSeconds = 4;
 
 double InSeconds(Duration duration) { return std::chrono::duration<double>(duration).count(); }
 
@@ -68,21 +66,20 @@ double BudgetController::Lightness() const {
 
 // Work starts slowly under load, because calls would suffer before the first measurement.
 double BudgetController::StartingRate() const {
-  return unit_ * std::max(kHighestBudget * Lightness(), kLowestStartingBudget);
+  return unit_ * std::max(kHighestBudget * Lightness(), kModerateBudget);
 }
 
 // The seconds that background work may add to the mean latency.
 double BudgetController::AllowedDelay() const {
   const double slowdown =
-      std::max(kGreatestSlowdown / (1 + rate_ / unit_ / kHalfSlowdownRate), kLeastSlowdown);
+      std::max(kGreatestSlowdown / (1 + rate_ / unit_ / kModerateBudget), kLeastSlowdown);
   return slowdown * (baseline_.MeanLatency() + kLightLoadAllowance * Lightness());
 }
 
 // A stall must not raise the baseline much, because the work would then be allowed to cause stalls.
 void BudgetController::AddToBaseline(const Sample& sample, double time_constant) {
   if (sample.calls == 0) return;  // Both averages would decay until their ratio is meaningless.
-  constexpr double kGreatestRise = 1.6;
-  baseline_.Add(sample, time_constant, kGreatestRise * baseline_.MeanLatency());
+  baseline_.Add(sample, time_constant, (1 + kGreatestSlowdown) * baseline_.MeanLatency());
 }
 
 void BudgetController::OnSample(const Sample& sample) {
@@ -96,7 +93,8 @@ void BudgetController::OnSample(const Sample& sample) {
   const double work = std::max(work_rate_, static_cast<double>(sample.peer_work_rate));
   // This is half of the least rate to which any work is slowed.
   const bool idle = work < unit_ / 2;
-  if (idle) AddToBaseline(sample, kIdleSeconds);
+  // Every tick measures the baseline now, so it can average over a longer time than in a probe.
+  if (idle) AddToBaseline(sample, InSeconds(BackgroundBudget::kProbePeriod));
   if (idle || !serves_calls()) {
     rate_ = StartingRate();
     // Work that starts next must not be blamed for earlier delays.
@@ -104,19 +102,19 @@ void BudgetController::OnSample(const Sample& sample) {
   } else {
     // The work follows a cut with a delay, during which its harm must not cut the budget again.
     // Queues grow faster than their load, so the harm is assumed to fall with the square.
-    const double share = std::min(kWorkFluctuation * rate_ / work, 1.0);
+    const double share = std::min(StepPacer::kHeadroom * rate_ / work, 1.0);
     const double delay = recent_.MeanLatency() - usual;
     const double harm = std::clamp(delay / AllowedDelay() * share * share, 0.0, kGreatestHarm);
     // The calls say nothing about a part of the budget that is not used. Cutting it would not help
     // them, and raising it would allow a burst. A small budget only seems unused between tables.
-    const double used = std::max(2 * work, kLowestStartingBudget * unit_);
+    const double used = std::max(2 * work, kModerateBudget * unit_);
     const double most = harm > 1 ? used : std::max({used, rate_, StartingRate()});
     const double seconds = std::min(InSeconds(sample.elapsed), kRecentSeconds);
     rate_ = std::min(rate_ * std::exp(kBudgetGain * (1 - harm) * seconds), most);
     // A new shard has no baseline until its first probe, and must not count all latency as harm.
     // Its budget becomes limited, so that there is a probe, but does not slow the work.
     if (baseline_.calls == 0) {
-      rate_ = std::max(rate_, std::min(kWorkFluctuation * work, kUnlimitedBudget * unit_));
+      rate_ = std::max(rate_, std::min(StepPacer::kHeadroom * work, kUnlimitedBudget * unit_));
     }
   }
   rate_ = std::clamp(rate_, kLowestBudget * unit_, kHighestBudget * unit_);
