@@ -19,7 +19,7 @@ Duration TimeAtRate(std::uint64_t bytes, std::uint64_t rate);
 class BackgroundBudget {
  public:
   // Slowed work pauses at the start of each period, so that calls can be measured without it.
-  static constexpr Duration kProbePeriod = std::chrono::seconds(4);
+  static constexpr Duration kProbePeriod = std::chrono::seconds(8);
   static constexpr Duration kProbeLength = std::chrono::milliseconds(300);
 
   // `clock` must outlive the instance. No work is slowed below `least_rate`.

@@ -13,7 +13,7 @@ class BackgroundBudgetTest : public ::testing::Test, private Clock {
  protected:
   static constexpr std::uint64_t kLeast = 1000;
   // The share of the time that lies outside the probes.
-  static constexpr double kUnpaused = 0.925;
+  static constexpr double kUnpaused = 0.9625;
 
   SteadyTime Now() const override { return now_; }
 
@@ -60,7 +60,7 @@ TEST_F(BackgroundBudgetTest, CompactionsWaitMostDuringAMoveAndNotAtAllLongAfterI
   budget_.SetRate(10'000);
   EXPECT_NEAR(RateOf(&BackgroundBudget::DrawForCompaction, move), kLeast, 100);
   EXPECT_GT(RateOf(&BackgroundBudget::Draw, move), 9000);
-  EXPECT_NEAR(RateOf(&BackgroundBudget::DrawForCompaction), 9000, 500);
+  EXPECT_NEAR(RateOf(&BackgroundBudget::DrawForCompaction), 10'000 * kUnpaused, 500);
   now_ += std::chrono::minutes(10);
   EXPECT_EQ(RateOf(&BackgroundBudget::DrawForCompaction), 50'000);
 }

@@ -36,7 +36,7 @@ constexpr double kBudgetGain = 0.5;
 // Harm counts up to this multiple of what is allowed.
 constexpr double kGreatestHarm = 5;
 
-// The time constant of the moving averages, in seconds.
+// The time constant of the moving averages other than the baseline, in seconds.
 constexpr double kRecentSeconds = 0.5;
 
 double InSeconds(Duration duration) { return std::chrono::duration<double>(duration).count(); }
@@ -77,14 +77,15 @@ double BudgetController::AllowedDelay() const {
 }
 
 // A stall must not raise the baseline much, because the work would then be allowed to cause stalls.
-void BudgetController::AddToBaseline(const Sample& sample, double time_constant) {
+void BudgetController::AddToBaseline(const Sample& sample, Duration time_constant) {
   if (sample.calls == 0) return;  // Both averages would decay until their ratio is meaningless.
-  baseline_.Add(sample, time_constant, (1 + kGreatestSlowdown) * baseline_.MeanLatency());
+  baseline_.Add(sample, InSeconds(time_constant),
+                (1 + kGreatestSlowdown) * baseline_.MeanLatency());
 }
 
 void BudgetController::OnSample(const Sample& sample) {
   if (sample.elapsed <= Duration::zero()) return;
-  if (sample.probe && rate() != 0) return AddToBaseline(sample, kRecentSeconds);
+  if (sample.probe && rate() != 0) return AddToBaseline(sample, BackgroundBudget::kProbeLength);
   // Without this bound, one stall would keep cutting the budget for seconds after it has ended.
   const double usual = baseline_.MeanLatency();
   recent_.Add(sample, kRecentSeconds, usual + 2 * kGreatestHarm * AllowedDelay());
@@ -94,7 +95,7 @@ void BudgetController::OnSample(const Sample& sample) {
   // This is half of the least rate to which any work is slowed.
   const bool idle = work < unit_ / 2;
   // Every tick measures the baseline now, so it can average over a longer time than in a probe.
-  if (idle) AddToBaseline(sample, InSeconds(BackgroundBudget::kProbePeriod));
+  if (idle) AddToBaseline(sample, BackgroundBudget::kProbePeriod);
   if (idle || !serves_calls()) {
     rate_ = StartingRate();
     // Work that starts next must not be blamed for earlier delays.

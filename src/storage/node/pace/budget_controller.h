@@ -46,7 +46,7 @@ class BudgetController {
   double Lightness() const;
   double StartingRate() const;
   double AllowedDelay() const;
-  void AddToBaseline(const Sample& sample, double time_constant);
+  void AddToBaseline(const Sample& sample, Duration time_constant);
 
   const double unit_;
   Load recent_;

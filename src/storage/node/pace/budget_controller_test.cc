@@ -8,6 +8,7 @@
 #include <deque>
 
 #include "common/random.h"
+#include "storage/node/base/background_budget.h"
 
 namespace etalon::storage {
 namespace {
@@ -17,6 +18,7 @@ class LoadedHost {
  public:
   static constexpr double kUnit = 1000;
   static constexpr int kTicksPerSecond = 20;
+  static constexpr int kProbeSeconds = BackgroundBudget::kProbePeriod / std::chrono::seconds(1);
 
   struct Range {
     double lowest = 1e9;
@@ -65,7 +67,7 @@ class LoadedHost {
     delayed_.push_back(budget == 0 ? capacity : std::min(budget, capacity));
     const double rate = moving ? delayed_.front() : 0;
     delayed_.pop_front();
-    const int phase = tick_++ % (4 * kTicksPerSecond);
+    const int phase = tick_++ % (kProbeSeconds * kTicksPerSecond);
     const double work = budget != 0 && phase < 6 ? 0 : rate;
     const double noise = noisy_ ? static_cast<double>(random_.Below(61) + 70) / 100 : 1;
     const double latency = noise * (round_trip + service / std::max(1 - work / capacity, 0.1));
@@ -209,7 +211,7 @@ TEST_P(BudgetControllerTest, TheBaselineSurvivesHoursWithoutCalls) {
 TEST_P(BudgetControllerTest, ANewShardDoesNotCountAllLatencyAsHarm) {
   host_.calls_per_second = 0;
   host_.moving = true;
-  host_.Run(4);
+  host_.Run(LoadedHost::kProbeSeconds);
   for (int tick = 0; tick < 6; ++tick) host_.Stall();  // This passes the probe, without calls.
   host_.calls_per_second = 1000;
   EXPECT_GT(host_.Run(3).lowest, host_.Ideal());

@@ -91,8 +91,8 @@ TEST(TableFetcherTest, TheRateDoesNotDependOnTheRoundTrip) {
   PacedDownloads downloads;
   downloads.AddSender("distant", std::chrono::milliseconds(40));
   downloads.AddSender("near", Duration::zero());
-  EXPECT_NEAR(downloads.CountParts("distant"), 1210, 70);
-  EXPECT_NEAR(downloads.CountParts("near"), 1210, 70);
+  EXPECT_NEAR(downloads.CountParts("distant"), 1260, 70);
+  EXPECT_NEAR(downloads.CountParts("near"), 1260, 70);
 }
 
 TEST(TableFetcherTest, ASlowPartDelaysTheNextRequest) {
