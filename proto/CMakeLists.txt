@@ -8,7 +8,7 @@ etalon_library(
   NAME wire
   SANITIZED
   SOURCES change_view.cc elements.cc functions.cc json.cc latency_histogram.cc replies.cc version.cc wire.cc
-  HEADERS alerts.h change_view.h elements.h format.h functions.h json.h latency_histogram.h replies.h lost_majority.h move_limit.h request_ttl.h version.h wire.h
+  HEADERS alerts.h change_view.h elements.h format.h functions.h json.h latency_histogram.h replies.h lost_majority.h move_limit.h request_ttl.h spaces.h version.h wire.h
   DEPS common proto
   TESTS latency_histogram_test.cc replies_test.cc wire_test.cc
   ALONE version.cc wire_test.cc)

@@ -32,6 +32,8 @@ inline constexpr std::uint32_t kRefillFormat = 6;
 inline constexpr std::uint32_t kMutateFormat = 6;
 // The collection time can be set back.
 inline constexpr std::uint32_t kTimeCorrectionFormat = 7;
+// Spaces can be closed and dropped.
+inline constexpr std::uint32_t kSpaceStateFormat = 7;
 
 // The highest format that this program supports.
 inline constexpr std::uint32_t kMaxFormat = kTimeCorrectionFormat;
