@@ -80,7 +80,8 @@ std::optional<ApplyReads> ReadsOfCall(std::string_view bytes, const ShardState& 
 ApplyReads ReadsOfRemoval(std::string_view command, const ShardState& state) {
   ApplyReads reads;
   ForEachElement(command, v1::RemoveExpired::kKeysFieldNumber, [&](std::string_view key) {
-    if (!store::ParseDataKey(key, state.bucket_count()).ok()) return;
+    const auto parts = store::ParseDataKey(key, state.bucket_count());
+    if (!parts.ok() || state.purging_spaces().contains(parts->space)) return;
     reads.keys.push_back({std::string(key), true});
   });
   return reads;

@@ -150,6 +150,16 @@ Result<std::optional<CallOutcome>> FirstOutcome(const v1::Call& call, std::uint3
   return std::optional(OutcomeOf(std::move(kept)));
 }
 
+Status Admit(const v1::Call& call, const ShardState& state, const RequestIds& requests, Txn* txn) {
+  Status status = CheckCall(call, state, txn);
+  if (status.reason() != Reason::kUnknownSpace) return status;
+  // Only the owner of the bucket knows whether an earlier attempt was applied.
+  ETALON_RETURN_IF_ERROR(state.CheckRead(RoutingValue(call.routing_value()), Epoch(call.epoch())));
+  ETALON_ASSIGN_OR_RETURN(const std::optional<CallOutcome> first,
+                          FirstOutcome(call, state.bucket_count(), requests, state.log_time()));
+  return first ? OkStatus() : status;
+}
+
 Result<CallOutcome> Calls::Evaluate(RoutingValue routing_value, TtlOrigin origin, Txn* txn) {
   RecordScope scope = RecordScope::Of(state_, routing_value);
   const StoreView view{store_, store::ReadMode::kBlocking};
@@ -309,6 +319,10 @@ Status Calls::RemoveExpired(const v1::RemoveExpired& command) {
   for (const std::string& key : command.keys()) {
     const auto parts = store::ParseDataKey(key, state_.bucket_count());
     if (!parts.ok() || !state_.CheckWrite(parts->value, Epoch()).ok()) continue;
+    if (state_.purging_spaces().contains(parts->space)) {
+      Remove(parts->value, key);
+      continue;
+    }
     Result<std::optional<LiveRecord>> read = records.Get(key);
     if (!read.ok() && replay_.unknown) {
       replay_.unknown({key, key + '\0'});
@@ -442,6 +456,8 @@ Result<CallOutcome> Calls::Apply(const v1::Call& call, const v1::LogEntry& entry
   if (Status bad = Compile(call, state_, &txn); !bad.ok()) {
     // The leader understood the call, so to skip it would make this replica diverge.
     if (txn.unknown) return NewerFormat("a call with an unknown function or condition");
+    // The space was closed while the function ran. Later ones of its batch have seen its writes.
+    if (bad.reason() == Reason::kUnknownSpace) bad = Judge(call, std::move(bad));
     return CallOutcome{std::move(bad), {}};
   }
   // After an outage the collection time may be old, and would end new TTLs early.

@@ -35,6 +35,10 @@ Status ConditionFailure(Reason failure, std::uint64_t number);
 Result<std::optional<CallOutcome>> FirstOutcome(const v1::Call& call, std::uint32_t bucket_count,
                                                 const RequestIds& requests, LogTime now);
 
+// As CheckCall, but lets a retry pass whose first attempt was applied before its space was closed.
+// Apply then repeats the first outcome.
+Status Admit(const v1::Call& call, const ShardState& state, const RequestIds& requests, Txn* txn);
+
 // What the TTLs of one call count from.
 struct TtlOrigin {
   UnixTime time;

@@ -23,6 +23,7 @@ const SplitTask* ShardState::OpenSplit() const {
 Result<SpaceId> ShardState::FindSpace(std::string_view name) const {
   const auto it = spaces_.find(name);
   if (it != spaces_.end()) return it->second;
+  if (closed_spaces_.contains(name)) return SpaceIsClosed(name);
   std::string names;
   for (const auto& [known, number] : spaces_) names.append(names.empty() ? "" : ", ").append(known);
   return InvalidArgument("there is no space \"" + std::string(name.substr(0, 64)) +
@@ -314,15 +315,25 @@ void ShardState::SetTopology(v1::Topology topology) {
 
 void ShardState::IndexTopology() {
   spaces_.clear();
+  closed_spaces_.clear();
   space_names_.clear();
   TtlSpaces with_ttl;
   for (const v1::Space& space : topology_.spaces()) {
     const SpaceId number(static_cast<std::uint16_t>(space.number()));
-    spaces_[space.name()] = number;
+    if (space.closed()) {
+      closed_spaces_.insert(space.name());
+    } else {
+      spaces_[space.name()] = number;
+    }
     space_names_[number] = space.name();
     if (space.has_default_ttl_millis()) with_ttl[number] = space.default_ttl_millis();
   }
   ttl_spaces_ = with_ttl.empty() ? nullptr : std::make_shared<const TtlSpaces>(std::move(with_ttl));
+  purging_spaces_.clear();
+  for (const v1::DroppedSpace& space : topology_.dropped_spaces()) {
+    if (space.state() != v1::DroppedSpace::PURGING) continue;
+    purging_spaces_.emplace(static_cast<std::uint16_t>(space.number()));
+  }
 }
 
 void ShardState::SetSettings(v1::Settings settings) {

@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -27,6 +28,7 @@
 #include "etalon/v1/log.pb.h"
 #include "etalon/v1/topology.pb.h"
 #include "proto/format.h"
+#include "proto/spaces.h"
 
 namespace etalon::bucket {
 
@@ -99,6 +101,7 @@ class ShardState {
   std::string_view SpaceName(SpaceId space) const;  // empty: no such space
   // Both as StateMachine's.
   const std::shared_ptr<const TtlSpaces>& ttl_spaces() const { return ttl_spaces_; }
+  const SpaceSet& purging_spaces() const { return purging_spaces_; }
   UnixTime SettledTime(RoutingValue v) const;
 
   // The buckets of our level that a bucket of a lower one stands for, ascending.
@@ -183,6 +186,8 @@ class ShardState {
   std::map<std::string, SpaceId, std::less<>> spaces_;
   std::map<SpaceId, std::string> space_names_;
   std::shared_ptr<const TtlSpaces> ttl_spaces_;
+  std::set<std::string, std::less<>> closed_spaces_;  // `spaces_` has only the open ones.
+  SpaceSet purging_spaces_;
   bool locked_ = false;
 };
 

@@ -54,7 +54,7 @@ class StateMachine::Impl {
   Result<std::vector<EntryOutcome>> Apply(std::span<const consensus::Entry> entries,
                                           const MembersAfter& members_after);
 
-  Status CheckArguments(const v1::Call& call) { return CheckCall(call, state_, &checked_); }
+  Status CheckArguments(const v1::Call& call) { return Admit(call, state_, requests_, &checked_); }
 
   void ContinueAfterFailedReads(ReplayHooks hooks) {
     hooks.unknown = [this, unknown = std::move(hooks.unknown)](const auto& range) {
@@ -335,6 +335,7 @@ std::string_view StateMachine::SpaceName(SpaceId space) const {
 const std::shared_ptr<const TtlSpaces>& StateMachine::ttl_spaces() const {
   return impl_->state().ttl_spaces();
 }
+const SpaceSet& StateMachine::purging_spaces() const { return impl_->state().purging_spaces(); }
 UnixTime StateMachine::logged_settled_time() const { return impl_->state().logged_settled_time(); }
 UnixTime StateMachine::SettledTime(RoutingValue v) const { return impl_->state().SettledTime(v); }
 

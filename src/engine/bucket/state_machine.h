@@ -31,6 +31,7 @@
 #include "etalon/v1/call.pb.h"
 #include "etalon/v1/log.pb.h"
 #include "proto/format.h"
+#include "proto/spaces.h"
 
 namespace etalon::bucket {
 
@@ -182,13 +183,15 @@ class StateMachine {
   Status CheckLevel(const v1::Call& call) const;
   // Whether the call's function and arguments are well-formed, its spaces exist and its sizes are
   // within the limits (value 1 MiB, transaction 4 MiB, key 4 KiB), and whether the format in force
-  // allows it. Writes only.
+  // allows it. Writes only. A retry of an applied call passes although its space is closed.
   Status CheckArguments(const v1::Call& call) const;
   // Space number of a name; NOT_FOUND/UNKNOWN_SPACE with the names there are.
   Result<SpaceId> FindSpace(std::string_view name) const;
   std::string_view SpaceName(SpaceId space) const;
   // Null if no space has a TTL.
   const std::shared_ptr<const TtlSpaces>& ttl_spaces() const;
+  // The dropped spaces whose records are being deleted.
+  const SpaceSet& purging_spaces() const;
   // The collection time that this and every later owner of the bucket has reached. It stops while
   // the bucket is frozen.
   UnixTime SettledTime(RoutingValue v) const;

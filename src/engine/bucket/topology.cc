@@ -6,12 +6,12 @@
 
 #include "engine/bucket/commands.h"
 #include "engine/bucket/restore.h"
+#include "engine/bucket/space_rules.h"
 #include "engine/bucket/topology_rules.h"
+#include "proto/spaces.h"
 
 namespace etalon::bucket {
 namespace {
-
-constexpr std::uint32_t kLastSpace = 65534;
 
 Status Invalid(const std::string& what) {
   return InvalidArgument("topology: " + what, Reason::kInvalidCfg);
@@ -46,24 +46,9 @@ Status CheckTopology(const v1::Topology& topology) {
   if (topology.bucket_count() == 0 || topology.bucket_count() > kModulusCap) {
     return Invalid("bucketCount must be 1 to " + std::to_string(kModulusCap));
   }
+  ETALON_RETURN_IF_ERROR(CheckSpaces(topology));
   std::set<std::string> names;
   std::set<std::uint64_t> numbers;
-  for (const v1::Space& space : topology.spaces()) {
-    if (space.number() == 0 || space.number() > kLastSpace) {
-      return Invalid("space " + space.name() + " has number " + std::to_string(space.number()) +
-                     "; numbers are 1 to " + std::to_string(kLastSpace));
-    }
-    if (space.default_ttl_millis() > kMaxRecordTtlMillis) {
-      return Invalid("the default TTL of space " + space.name() + " exceeds 100 years");
-    }
-    if (space.name().empty() || !names.insert(space.name()).second ||
-        !numbers.insert(space.number()).second) {
-      return Invalid("space names and numbers must be unique, but \"" + space.name() +
-                     "\" has a duplicate");
-    }
-  }
-  names.clear();
-  numbers.clear();
   for (const v1::ShardInfo& shard : topology.shards()) {
     if (shard.uid() == 0 || shard.name().empty() || !names.insert(shard.name()).second ||
         !numbers.insert(shard.uid()).second) {
@@ -78,6 +63,12 @@ Status CheckTopology(const v1::Topology& topology) {
 }
 
 Status CheckTopologyFormat(const v1::Topology& topology, std::uint32_t format) {
+  if (format < kSpaceStateFormat && HasClosedOrDroppedSpace(topology)) {
+    return FailedPrecondition(Reason::kFormatTooOld,
+                              "closing or dropping a space needs data format 7, and format " +
+                                  std::to_string(format) + " is in force. Finish the upgrade",
+                              {.number = format});
+  }
   for (const v1::Space& space : topology.spaces()) {
     if (!space.has_default_ttl_millis() || format >= kMutateFormat) continue;
     return FailedPrecondition(Reason::kFormatTooOld,
@@ -98,19 +89,7 @@ Status CheckTopologyChange(const v1::Topology& old, const v1::Topology& topology
       topology.shard_by().SerializeAsString() != old.shard_by().SerializeAsString()) {
     return Invalid("collection, bucketCount and shardBy are immutable");
   }
-  for (const v1::Space& space : old.spaces()) {
-    const auto& spaces = topology.spaces();
-    const auto kept = std::find_if(spaces.begin(), spaces.end(), [&](const v1::Space& each) {
-      return each.name() == space.name() && each.number() == space.number();
-    });
-    if (kept == spaces.end()) {
-      return Invalid("space " + space.name() + " must keep its number " +
-                     std::to_string(space.number()) + "; spaces can only be added");
-    }
-    if (kept->has_default_ttl_millis() != space.has_default_ttl_millis()) {
-      return Invalid("space " + space.name() + " cannot gain or lose its TTL");
-    }
-  }
+  ETALON_RETURN_IF_ERROR(CheckSpacesChange(old, topology));
   const std::set<std::uint64_t> removed(topology.removed_shards().begin(),
                                         topology.removed_shards().end());
   for (const std::uint64_t gone : old.removed_shards()) {

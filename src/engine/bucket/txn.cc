@@ -215,6 +215,10 @@ class Compiler {
       return Aborted(Reason::kBucketOutOfRange, "the modulus doubled while the function ran",
                      {.number = state_.level()});
     }
+    // The names of spaces may now stand for other spaces than those that the function read.
+    if (std::cmp_not_equal(effects.dropped_spaces(), state_.topology().dropped_spaces_size())) {
+      return Aborted(Reason::kNone, "a space was dropped while the function ran");
+    }
     for (int i = 0; i < effects.changes_size(); ++i) {
       const std::size_t before = txn_.expiring.size();
       ETALON_RETURN_IF_ERROR(AddChange(*effects.mutable_changes(i), /*alone=*/false));

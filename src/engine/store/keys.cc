@@ -165,6 +165,13 @@ Result<DataKeyParts> ParseDataKey(std::string_view data_key, std::uint32_t bucke
   return parts;
 }
 
+bool IsInSpaces(std::string_view data_key, std::uint32_t bucket_count,
+                const std::set<SpaceId>& spaces) {
+  if (spaces.empty()) return false;
+  const Result<DataKeyParts> parts = ParseDataKey(data_key, bucket_count);
+  return parts.ok() && spaces.contains(parts->space);
+}
+
 KeyRange DataRange() { return {std::string(1, kDataPrefix), std::string(1, kDataPrefix + 1)}; }
 
 KeyRange BucketRange(BucketId bucket, std::uint32_t bucket_count) {

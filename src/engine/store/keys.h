@@ -14,6 +14,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -86,6 +87,10 @@ Result<RoutingValue> RoutingValueOf(std::string_view data_key, std::uint32_t buc
 
 // DATA_LOSS when it is no data key of a collection with that bucket_count.
 Result<DataKeyParts> ParseDataKey(std::string_view data_key, std::uint32_t bucket_count);
+
+// False if it is no data key.
+bool IsInSpaces(std::string_view data_key, std::uint32_t bucket_count,
+                const std::set<SpaceId>& spaces);
 
 // All data.
 KeyRange DataRange();
