@@ -70,7 +70,7 @@ etalon_library(
   LIBS absl::strings
   TESTS node/isolation_test.cc node/offline/stored_log_test.cc
         node/alerts_test.cc node/base/checkpointer_test.cc node/disk_policy_test.cc node/feed_publisher_test.cc
-        node/expiry_sweeper_test.cc node/resharding_test.cc node/shard_clock_test.cc node/base/replica_files_test.cc
+        node/expiry_sweeper_test.cc node/dropped_spaces_test.cc node/resharding_test.cc node/shard_clock_test.cc node/base/replica_files_test.cc
         node/membership/bootstrap_test.cc node/membership/forced_recovery_test.cc node/membership/freshness_test.cc
         node/base/identity_test.cc node/membership/peer_liveness_test.cc node/membership/peers_test.cc
         node/scrubber_test.cc node/base/background_budget_test.cc node/pace/budget_controller_test.cc node/base/step_pacer_test.cc

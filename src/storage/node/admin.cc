@@ -368,6 +368,7 @@ v1::InfoResponse Admin::Info() const {
     if (shard.uid() == identity_.shard.value()) out.set_shard_name(shard.name());
   }
   out.set_locked(state.locked());
+  if (const auto digest = shard_.space_purger().purged_digest()) out.set_purged_digest(*digest);
   out.set_state_version(state.version());
   if (state.refill().run() != 0) *out.mutable_refill() = state.refill();
   if (state.restore()) *out.mutable_restore() = *state.restore();

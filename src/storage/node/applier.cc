@@ -30,10 +30,13 @@ Applier::Applier(const NodeResources& node, ReplicaContext& context, ReplicaStat
       random_(random),
       feed_(node, replica),
       sweeper_(
-          parts_,
+          ExpirySweeper::Goal::kExpiredRecords, parts_,
           [&calls](RoutingValue value) {
             return calls.functions().ExpiryFilterOf(value, UnixTime()).settled;
           },
+          node.stats, node.budget),
+      space_purger_(
+          ExpirySweeper::Goal::kDroppedSpaces, parts_, [](RoutingValue) { return UnixTime(); },
           node.stats, node.budget) {}
 
 Status Applier::StartEngine(store::Store& store, std::unique_ptr<bucket::StateMachine> loaded) {
@@ -95,12 +98,14 @@ void Applier::Lose(Proposals::Pending pending, const Status& status) {
 
 void Applier::OnLeadershipLost() {
   sweeper_.OnLeadershipLost();
+  space_purger_.OnLeadershipLost();
   for (auto& [index, pending] : proposer_.TakeAll()) Lose(std::move(pending), OutcomeUnknown());
   feed_.Close(replica_.NotLeader());
 }
 
 void Applier::OnTick() {
   sweeper_.OnTick();
+  space_purger_.OnTick();
   resharding_->MeasureBuckets();
   feed_.Flush();
 }
@@ -115,6 +120,7 @@ void Applier::OnRow(std::uint32_t bucket, const std::optional<bucket::Row>& row)
   feed_.publisher().OnRow(bucket);
   calls_.OnRow(bucket, row);
   sweeper_.OnRow(bucket, row);
+  space_purger_.OnRow(bucket, row);
 }
 
 void Applier::OnRebase(std::uint8_t) {

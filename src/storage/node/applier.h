@@ -46,6 +46,7 @@ class Applier final : public bucket::Observer, private Resharding::Owner {
   void OnTick();
 
   FeedDriver& feed() { return feed_; }
+  const ExpirySweeper& space_purger() const { return space_purger_; }
   // Only while the replica is formed. StartEngine replaces it.
   Resharding& resharding() { return *resharding_; }
   const Resharding& resharding() const { return *resharding_; }
@@ -83,6 +84,7 @@ class Applier final : public bucket::Observer, private Resharding::Owner {
 
   FeedDriver feed_;
   ExpirySweeper sweeper_;
+  ExpirySweeper space_purger_;
   std::unique_ptr<Resharding> resharding_;
 };
 

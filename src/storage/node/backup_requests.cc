@@ -95,6 +95,12 @@ Status BackupRequests::CheckReadable(const v1::ReadBucketRequest& request) const
     return InvalidArgument(
         "this collection has spaces with a TTL, so its backups need etalonctl 0.3.0 or later");
   }
+  // An older program would not notice a drop, after which its manifest would not match its files.
+  if (!request.with_drops() && HasClosedOrDroppedSpace(state.topology())) {
+    return InvalidArgument(
+        "this collection has closed or dropped spaces, so its backups need etalonctl 0.4.0 or "
+        "later");
+  }
   // A part of a bucket could hold a part of a transaction.
   if (request.bucket().level() != state.level() || request.bucket().number() >= state.modulus()) {
     return Aborted(Reason::kBucketOutOfRange,
@@ -114,6 +120,7 @@ void BackupRequests::ReadBucket(const v1::ReadBucketRequest& request,
   origin.set_applied_index(state.applied_index().value());
   origin.set_epoch(state.FindMarks(bucket.number).own.value());
   origin.set_topology_version(state.topology().version());
+  origin.set_dropped_spaces(static_cast<std::uint32_t>(state.topology().dropped_spaces_size()));
   origin.set_format(StatedFormat(state.version()));
   origin.set_latest_expiry_micros(UnixMicros(state.LatestExpiry()));
   const v1::RequestFence fence = bucket::FenceOfBackup(state.time().state(), state.LatestExpiry());
@@ -126,7 +133,8 @@ void BackupRequests::ReadBucket(const v1::ReadBucketRequest& request,
                 std::move(range),
                 std::move(origin),
                 {state.ttl_spaces(), {}, {}, state.time().corrections()},
-                state.bucket_count()},
+                state.bucket_count(),
+                DroppedSpaces(state.topology())},
                std::move(done));
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/bucket/collection_time.h"
+#include "placement/bucket_digest.h"
 #include "proto/format.h"
 
 namespace etalon::storage {
@@ -37,18 +38,35 @@ Duration ExpirySweeper::PauseAfter(Duration elapsed, double yield) {
   return std::min(std::chrono::round<Duration>(elapsed * (1 / duty - 1)), kMaxPause);
 }
 
-void ExpirySweeper::OnTick() {
+bool ExpirySweeper::UpdateSweep() {
   const bucket::StateMachine& state = replica_.State();
-  // A restore adds records without any event, but only while the collection is incomplete.
-  if (!state.ttl_spaces() || !replica_.IsLeader() || !state.topology().complete()) return;
+  const bool expires = goal_ == Goal::kExpiredRecords;
+  if (expires ? !state.ttl_spaces() : state.purging_spaces().empty()) {
+    sweep_.reset();
+    return false;
+  }
+  if (sweep_ && expires && sweep_->corrections != state.time().corrections()) sweep_.reset();
+  if (sweep_ && sweep_->topology_version == state.topology().version()) return true;
+  SpaceSet spaces;
+  if (expires) {
+    for (const auto& [space, default_ttl] : *state.ttl_spaces()) spaces.insert(space);
+  } else {
+    spaces = state.purging_spaces();
+  }
   // A bucket may have brought records of a space before this shard learned of it.
-  if (!sweep_ || sweep_->spaces != state.ttl_spaces()->size() ||
-      sweep_->corrections != state.time().corrections()) {
+  if (!sweep_ || sweep_->spaces != spaces) {
     sweep_ = std::make_unique<Sweep>();
     sweep_->corrections = state.time().corrections();
-    sweep_->spaces = state.ttl_spaces()->size();
+    sweep_->spaces = std::move(spaces);
     sweep_->earliest.resize(state.bucket_count());
   }
+  sweep_->topology_version = state.topology().version();
+  return true;
+}
+
+void ExpirySweeper::OnTick() {
+  // A restore adds records without any event, but only while the collection is incomplete.
+  if (!replica_.IsLeader() || !replica_.State().topology().complete() || !UpdateSweep()) return;
   if (sweep_->in_flight > 0 || context_.Now() < pacer_.next()) return;
   const Status writes = admission_.WritesAllowed();
   const bool disk_full = writes.reason() == Reason::kDiskFull;
@@ -56,7 +74,25 @@ void ExpirySweeper::OnTick() {
   if (!sweep_->expired.empty()) return ProposeRound();
   if (context_.Now() < next_search_) return;
   if (sweep_->unread.empty()) TakeDueBuckets();
-  if (!sweep_->unread.empty()) Search(disk_full);
+  if (!sweep_->unread.empty()) return Search(disk_full);
+  if (goal_ == Goal::kDroppedSpaces && !sweep_->purged_digest) FinishPurge();
+}
+
+void ExpirySweeper::FinishPurge() {
+  const auto is_due = [](UnixTime earliest) { return earliest != UnixTime::max(); };
+  if (std::ranges::any_of(sweep_->earliest, is_due)) return;
+  const bucket::StateMachine& state = replica_.State();
+  std::uint64_t digest = 0;
+  for (std::uint32_t number = 0; number < state.modulus(); ++number) {
+    if (!IsSweepable(state.FindRow(number))) continue;
+    digest += placement::BucketDigest({state.level(), number}, state.bucket_count());
+  }
+  sweep_->purged_digest = digest;
+}
+
+std::optional<std::uint64_t> ExpirySweeper::purged_digest() const {
+  if (!sweep_ || sweep_->spaces != replica_.State().purging_spaces()) return std::nullopt;
+  return sweep_->purged_digest;
 }
 
 void ExpirySweeper::OnExpiringRecord(std::uint32_t base_bucket, UnixTime expiry) {
@@ -66,7 +102,9 @@ void ExpirySweeper::OnExpiringRecord(std::uint32_t base_bucket, UnixTime expiry)
 }
 
 void ExpirySweeper::OnRow(std::uint32_t bucket, const std::optional<bucket::Row>& row) {
-  if (sweep_ && IsSweepable(row)) Lower(bucket % replica_.State().bucket_count(), UnixTime());
+  if (!sweep_) return;
+  sweep_->purged_digest.reset();
+  if (IsSweepable(row)) Lower(bucket % replica_.State().bucket_count(), UnixTime());
 }
 
 void ExpirySweeper::Lower(std::uint32_t base_bucket, UnixTime expiry) {
@@ -113,7 +151,7 @@ void ExpirySweeper::Search(bool disk_full) {
   const bucket::StateMachine& state = replica_.State();
   const UnixTime time = RemovalTime(state, proposer_.WallTime());
   const auto search = std::make_shared<ExpirySearch>(
-      bucket::ExpiryFilter{state.ttl_spaces(), time, time, sweep_->corrections},
+      sweep_->spaces, bucket::ExpiryFilter{state.ttl_spaces(), time, time, sweep_->corrections},
       state.bucket_count());
   ++sweep_->in_flight;
   context_.Readers().Run(
@@ -157,7 +195,9 @@ void ExpirySweeper::ProposeRound() {
     proposer_.ProposeControl(std::move(control),
                              sweep_->tasks.Bind([this, keys](const Status& status) {
                                if (!status.ok()) return OnFailure(status);
-                               stats_.Count("expired_records_removed", keys);
+                               if (goal_ == Goal::kExpiredRecords) {
+                                 stats_.Count("expired_records_removed", keys);
+                               }
                                Continue();
                              }));
     if (token.canceled()) return;

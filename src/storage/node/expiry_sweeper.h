@@ -1,6 +1,6 @@
 // Removes expired records, on a leader (docs/internals/expiry.md). It alternates between a search
 // in the read pool and rounds of RemoveExpired entries. Only disk space depends on it, and no
-// result.
+// result. A second instance purges dropped spaces (docs/internals/dropping-spaces.md).
 #pragma once
 
 #include <chrono>
@@ -32,6 +32,7 @@ namespace etalon::storage {
 // Core executor only.
 class ExpirySweeper {
  public:
+  enum class Goal : std::uint8_t { kExpiredRecords, kDroppedSpaces };
   // Returns ExpiryFilter::settled of the bucket.
   using SettledTime = UniqueFunction<UnixTime(RoutingValue)>;
 
@@ -41,9 +42,10 @@ class ExpirySweeper {
   static constexpr Duration kMaxPause = std::chrono::seconds(2);
 
   // The references must outlive the instance.
-  ExpirySweeper(const ReplicaParts& parts, SettledTime settled_time, Stats& stats,
+  ExpirySweeper(Goal goal, const ReplicaParts& parts, SettledTime settled_time, Stats& stats,
                 BackgroundBudget& budget)
-      : context_(parts.context),
+      : goal_(goal),
+        context_(parts.context),
         replica_(parts.replica),
         admission_(parts.admission),
         proposer_(parts.proposer),
@@ -61,12 +63,16 @@ class ExpirySweeper {
   void OnRow(std::uint32_t bucket, const std::optional<bucket::Row>& row);
   void OnLeadershipLost() { sweep_.reset(); }
 
+  // For kDroppedSpaces: v1::InfoResponse::purged_digest.
+  std::optional<std::uint64_t> purged_digest() const;
+
  private:
-  // Lasts for one leadership and one set of TTL spaces and corrections. Every record that can
+  // Lasts for one leadership and one set of spaces and corrections. Every record that can
   // expire in a sweepable bucket is covered by `earliest`, `unread`, `expired` or an entry in
   // flight.
   struct Sweep {
-    std::size_t spaces = 0;
+    std::uint64_t topology_version = 0;  // `spaces` is known to hold for it.
+    SpaceSet spaces;
     std::shared_ptr<const bucket::ExpiryCorrections> corrections;
     std::vector<UnixTime> earliest;  // By base bucket. Zero means unknown.
     std::uint32_t cursor = 0;
@@ -74,9 +80,14 @@ class ExpirySweeper {
     std::deque<ExpirySearch::Record> expired;
     std::size_t in_flight = 0;  // A search, or entries.
     std::size_t written = 0;    // Expiring records since the last round began or search ended.
+    std::optional<std::uint64_t> purged_digest;
     TaskScope tasks;
   };
 
+  // Starts a new sweep if the applied state needs one. Returns false if it needs none.
+  bool UpdateSweep();
+  // Sets the digest if the last search of every bucket has found nothing.
+  void FinishPurge();
   void Lower(std::uint32_t base_bucket, UnixTime expiry);
   bool HasSweepablePart(std::uint32_t base_bucket) const;
   void TakeDueBuckets();
@@ -89,6 +100,7 @@ class ExpirySweeper {
   // Ends one part of what is in flight, and schedules the next step after the last.
   void Continue();
 
+  const Goal goal_;
   ReplicaContext& context_;
   const ReplicaView& replica_;
   const WriteAdmission& admission_;

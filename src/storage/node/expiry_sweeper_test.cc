@@ -49,7 +49,7 @@ class ExpirySweeperTest : public ::testing::Test {
 
   testing::ExpiryWorld w_;
   BackgroundBudget budget_{w_.clock(), 1};
-  ExpirySweeper sweeper_{w_.parts(),
+  ExpirySweeper sweeper_{ExpirySweeper::Goal::kExpiredRecords, w_.parts(),
                          [this](RoutingValue value) {
                            return std::min(w_.State().SettledTime(value), function_time_);
                          },
@@ -167,8 +167,8 @@ TEST_F(ExpirySweeperTest, ThePauseShrinksAsTheYieldRises) {
 TEST_F(ExpirySweeperTest, WithoutTtlSpacesItReadsNothing) {
   testing::ExpiryWorld plain(testing::buckets::KeyedForm());
   ExpirySweeper sweeper(
-      plain.parts(), [&](RoutingValue value) { return plain.State().SettledTime(value); },
-      plain.stats, budget_);
+      ExpirySweeper::Goal::kExpiredRecords, plain.parts(),
+      [&](RoutingValue value) { return plain.State().SettledTime(value); }, plain.stats, budget_);
   sweeper.OnTick();
   EXPECT_EQ(plain.pending_tasks(), 0U);
 }

@@ -18,6 +18,12 @@
 
 namespace etalon::storage {
 
+// What a router says about its topology, as in v1::CallFrame.
+struct CallerTopology {
+  TopologyVersion version;  // 0 if it is not known.
+  std::uint32_t required_drops = 0;
+};
+
 // One admitted call on its way.
 struct CallTicket {
   using Sink = UniqueFunction<void(Status, std::string result)>;
@@ -27,7 +33,7 @@ struct CallTicket {
   std::string bytes;  // the serialized v1::Call, as it stands in the log
   Function function = Function::kOther;
   RoutingValue value;
-  TopologyVersion topology;  // of the caller; 0: not known
+  CallerTopology topology;
   Deadline deadline;
   CallTimer timer;
   std::shared_ptr<Sink> sink;  // gets the answer instead of the transport

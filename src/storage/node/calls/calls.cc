@@ -65,7 +65,7 @@ Calls::Calls(const ReplicaParts& parts, CallHost& host, Stats& stats, Random ran
       prefetcher_(parts, stats),
       read_check_(parts, [this] { ScheduleFlush(/*paused=*/true); }) {}
 
-void Calls::Handle(const NodeName& from, std::string bytes, TopologyVersion topology,
+void Calls::Handle(const NodeName& from, std::string bytes, CallerTopology topology,
                    CallTicket::Sink sink) {
   CallTicket ticket;
   ticket.from = from;
@@ -79,7 +79,7 @@ void Calls::Handle(const NodeName& from, std::string bytes, TopologyVersion topo
 void Calls::Handle(const NodeName& from, v1::CallFrame& frame) {
   CallTicket ticket;
   ticket.from = from;
-  ticket.topology = TopologyVersion(frame.topology_version());
+  ticket.topology = {TopologyVersion(frame.topology_version()), frame.required_drops()};
   ticket.timer = CallTimer(context_.Now());
   v1::Call call;  // one for all, which keeps its memory
   for (std::string& bytes : *frame.mutable_calls()) Admit(ticket, std::move(bytes), &call);
@@ -115,9 +115,9 @@ void Calls::Admit(CallTicket ticket, std::string bytes, v1::Call* parsed) {
   if (queued_bytes_ != 0 && queued_bytes_ + size > max_queued_bytes_) {
     const Status full = ResourceExhausted("too many calls are queued on this storage: back off");
     if (!IsRead(ticket.function)) NoteRejectedWrite(full);
-    host_.Reply(ticket, full, {});
-    return;
+    return host_.Reply(ticket, full, {});
   }
+  if (Status s = CheckDrops(ticket, replica_); !s.ok()) return host_.Reply(ticket, s, {});
   queued_bytes_ += size;
   ticket.bytes = std::move(bytes);
   if (IsRead(ticket.function)) {

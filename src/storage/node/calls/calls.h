@@ -60,7 +60,7 @@ class Calls : private ColdReads::Owner, private Functions::Owner {
 
   // A serialized v1::Call from `from`, whose topology has that version. `sink`, if set, gets the
   // answer instead of Host::Reply.
-  void Handle(const NodeName& from, std::string bytes, TopologyVersion topology,
+  void Handle(const NodeName& from, std::string bytes, CallerTopology topology,
               CallTicket::Sink sink = nullptr);
   // The same for all calls of a frame, in order.
   // Takes the calls out of `frame`.

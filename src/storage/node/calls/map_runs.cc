@@ -38,7 +38,7 @@ class Run : public std::enable_shared_from_this<Run> {
       UniqueFunction<void(v1::MapRunReply)> done)
       : calls_(calls),
         reads_(OnlyReads(calls, request.function())),
-        topology_(request.topology_version()),
+        topology_{TopologyVersion(request.topology_version()), request.required_drops()},
         started_(calls.Now()),
         deadline_(started_ + Calls::TimeoutOf(request.timeout_millis())),
         parts_(std::move(parts)),
@@ -125,7 +125,7 @@ class Run : public std::enable_shared_from_this<Run> {
 
   Calls& calls_;
   const bool reads_;
-  const TopologyVersion topology_;
+  const CallerTopology topology_;
   const SteadyTime started_;
   const SteadyTime deadline_;
   Parts parts_;  // Not begun yet.

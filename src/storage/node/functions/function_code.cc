@@ -15,11 +15,13 @@ std::vector<function::Module> ModulesOf(const v1::FunctionSet& set) {
 FunctionCode::FunctionCode(const v1::Topology& topology, const v1::FunctionSet& set)
     : bucket_count(topology.bucket_count()),
       shard_by(topology.shard_by()),
+      dropped_spaces(static_cast<std::uint32_t>(topology.dropped_spaces_size())),
       modules(ModulesOf(set)) {
   for (const v1::Space& space : topology.spaces()) {
     const SpaceId number(static_cast<std::uint16_t>(space.number()));
     spaces[space.name()] = number;
     space_names[number] = space.name();
+    if (space.closed()) closed_spaces.insert(number);
   }
   for (const v1::FunctionDeclaration& declared : set.declarations()) {
     read_only[declared.name()] = declared.read_only();

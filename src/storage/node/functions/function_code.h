@@ -11,6 +11,7 @@
 #include "common/ids.h"
 #include "engine/function/interpreter.h"
 #include "etalon/v1/topology.pb.h"
+#include "proto/spaces.h"
 
 namespace etalon::storage {
 
@@ -23,6 +24,8 @@ struct FunctionCode {
   std::uint32_t bucket_count;
   v1::ShardBy shard_by;
   std::map<std::string, SpaceId, std::less<>> spaces;
+  SpaceSet closed_spaces;        // They are among `spaces`.
+  std::uint32_t dropped_spaces;  // As in v1::Effects.
   std::map<SpaceId, std::string> space_names;
   std::vector<function::Module> modules;
   std::map<std::string, bool, std::less<>> read_only;  // By the name of the function.

@@ -50,10 +50,11 @@ v1::Status FailureToLog(const Status& status, std::uint32_t format) {
 }
 
 // An error is logged too: it may depend on earlier writes of the batch, and a retry must repeat it.
-Result<std::string> EffectsCall(const FunctionCall& run, std::uint8_t shard_level,
+Result<std::string> EffectsCall(const FunctionCall& run, const FunctionJob& job,
                                 const FunctionTxn& txn, Result<std::string> result) {
   v1::Effects effects;
-  effects.set_shard_level(shard_level);
+  effects.set_shard_level(job.shard_level);
+  effects.set_dropped_spaces(job.code->dropped_spaces);
   if (run.call.has_level()) effects.set_map_level(run.call.level());
   if (run.scope.now) effects.set_time_micros(UnixMicros(*run.scope.now));
   if (result.ok()) {
@@ -94,7 +95,7 @@ void RunCall(FunctionJob& job, FunctionCall& run, Overlay& overlay, const Clock&
   } else {
     run.result_bytes =
         result.ok() ? result->size() : FailureToLog(status, run.scope.format).ByteSizeLong();
-    run.outcome = EffectsCall(run, job.shard_level, txn, std::move(result));
+    run.outcome = EffectsCall(run, job, txn, std::move(result));
     if (status.ok() && run.outcome->ok()) overlay.Commit();
   }
   overlay.Rollback();

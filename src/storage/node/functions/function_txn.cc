@@ -85,6 +85,12 @@ Result<UnixTime> FunctionTxn::Now() const {
 }
 
 Result<SpaceId> FunctionTxn::SpaceOf(std::string_view name) const {
+  ETALON_ASSIGN_OR_RETURN(const SpaceId space, OpenOrClosedSpaceOf(name));
+  if (!code_.closed_spaces.contains(space)) return space;
+  return NotFound(SpaceIsClosed(name).message(), Reason::kUnknownSpace);
+}
+
+Result<SpaceId> FunctionTxn::OpenOrClosedSpaceOf(std::string_view name) const {
   const auto& allowed = call_.allowed_spaces().names();
   if (call_.has_allowed_spaces() &&
       std::find(allowed.begin(), allowed.end(), name) == allowed.end()) {
@@ -221,7 +227,7 @@ Status FunctionTxn::DeleteAll(const std::optional<function::ShardingKey>& owner)
     return InvalidArgument("this call has no sharding key. Name one with tx:delete_all(key)");
   }
   for (const auto& [name, number] : code_.spaces) {
-    if (const Result<SpaceId> space = SpaceOf(name); !space.ok()) return space.status();
+    ETALON_RETURN_IF_ERROR(OpenOrClosedSpaceOf(name).status());
   }
   v1::Change change;
   change.set_delete_all(true);

@@ -63,6 +63,7 @@ class FunctionTxn final : public function::Transaction {
 
   // Also checks that the call may use the space now.
   Result<SpaceId> SpaceOf(std::string_view name) const;
+  Result<SpaceId> OpenOrClosedSpaceOf(std::string_view name) const;
   Result<Owner> OwnerOf(const std::optional<function::ShardingKey>& named) const;
   Result<std::string> StoreKeyOf(const function::Table& table, SpaceId space,
                                  std::string_view key) const;

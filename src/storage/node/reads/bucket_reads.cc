@@ -24,9 +24,15 @@ struct BucketReads::Read {
     v1::ReadBucketResponse page = view.origin;
     const auto it =
         view.snapshot->Iterate(view.range.begin, view.range.end, store::ReadMode::kBulk);
-    for (; it->Valid() && page.payload().size() < bytes; it->Next()) {
+    // Omitted records end a page too, so that it takes a bounded time. It may then be empty.
+    std::size_t omitted = 0;
+    for (; it->Valid() && page.payload().size() < bytes && omitted < kMaxPageBytes; it->Next()) {
       // Old builds stored the results of request IDs among the records.
       if (bucket::ParseRequestKey(it->key())) continue;
+      if (store::IsInSpaces(it->key(), view.bucket_count, view.dropped_spaces)) {
+        omitted += it->key().size() + it->value().size();
+        continue;
+      }
       const std::optional<std::string> plain =
           bucket::WithoutPeriod(view.expiry, view.bucket_count, it->key(), it->value());
       bucket::AppendChunkRecord({it->key(), plain ? *plain : it->value()}, page.mutable_payload());

@@ -20,6 +20,7 @@
 #include "env/read_pool.h"
 #include "env/task_scope.h"
 #include "etalon/v1/admin.pb.h"
+#include "proto/spaces.h"
 #include "storage/node/base/background_budget.h"
 
 namespace etalon::storage {
@@ -49,6 +50,7 @@ class BucketReads {
     v1::ReadBucketResponse origin;     // Every page repeats these fields.
     bucket::ExpiryFilter expiry = {};  // Only its spaces and corrections are used.
     std::uint32_t bucket_count = 0;
+    SpaceSet dropped_spaces = {};  // Their records are omitted.
   };
 
   // The arguments must outlive the instance.

@@ -38,35 +38,40 @@ Status ExpirySearch::Step(store::Iterator& it) {
   bytes_ += it.key().size() + it.value().size();
   ETALON_ASSIGN_OR_RETURN(const store::DataKeyParts parts,
                           store::ParseDataKey(it.key(), bucket_count_));
-  const auto space = filter_.spaces->lower_bound(parts.space);
-  if (space != filter_.spaces->end() && space->first == parts.space) {
-    Examine(it.key(), parts.value, it.value());
+  const auto space = spaces_.lower_bound(parts.space);
+  if (space != spaces_.end() && *space == parts.space) {
+    Examine(it.key(), parts, it.value());
     it.Next();
     return OkStatus();
   }
-  const std::string next = space == filter_.spaces->end()
+  const std::string next = space == spaces_.end()
                                ? store::DataPrefixEnd(parts.prefix)
-                               : store::RecordKey(std::string(parts.prefix), space->first, "");
+                               : store::RecordKey(std::string(parts.prefix), *space, "");
   // Many sharding keys have a single record, and a step is far cheaper than a seek.
   it.Next();
   if (it.Valid() && it.key() < next) it.Seek(next);
   return OkStatus();
 }
 
-void ExpirySearch::Examine(std::string_view key, RoutingValue value, std::string_view stored) {
-  // Reads report a malformed value. It must not keep the records after it from being removed.
-  const Result<store::ExpiringValue> record =
-      bucket::DecodeCorrected(stored, filter_.corrections.get());
-  if (!record.ok() || record->expires_at_millis == 0) return;
-  const UnixTime expiry = FromUnixMillis(record->expires_at_millis);
-  if (expiry <= filter_.settled) {
-    findings_.expired.push_back({std::string(key), value, expiry});
-    expired_bytes_ += key.size() + stored.size();
-  } else {
-    UnixTime& earliest =
-        findings_.earliest.try_emplace(store::BaseBucketOf(key), expiry).first->second;
-    earliest = std::min(earliest, expiry);
+void ExpirySearch::Examine(std::string_view key, const store::DataKeyParts& parts,
+                           std::string_view stored) {
+  const bool dropped = !filter_.HasTtl(parts.space);
+  UnixTime expiry;
+  if (!dropped) {
+    // Reads report a malformed value. It must not keep the records after it from being removed.
+    const Result<store::ExpiringValue> record =
+        bucket::DecodeCorrected(stored, filter_.corrections.get());
+    if (!record.ok() || record->expires_at_millis == 0) return;
+    expiry = FromUnixMillis(record->expires_at_millis);
   }
+  if (expiry <= filter_.settled) {
+    findings_.expired.push_back({std::string(key), parts.value, expiry});
+    expired_bytes_ += key.size() + stored.size();
+    if (!dropped) return;
+  }
+  UnixTime& earliest =
+      findings_.earliest.try_emplace(store::BaseBucketOf(key), expiry).first->second;
+  earliest = std::min(earliest, expiry);
 }
 
 }  // namespace etalon::storage

@@ -1,4 +1,4 @@
-// One bounded search for expired records, as a job of the read pool.
+// One bounded search for expired records or those of dropped spaces, as a job of the read pool.
 #pragma once
 
 #include <cstddef>
@@ -15,6 +15,7 @@
 #include "engine/bucket/record_expiry.h"
 #include "engine/store/keys.h"
 #include "engine/store/store.h"
+#include "proto/spaces.h"
 
 namespace etalon::storage {
 
@@ -38,18 +39,21 @@ class ExpirySearch {
     std::uint64_t bytes = 0;  // Of the records read.
   };
 
-  ExpirySearch(bucket::ExpiryFilter filter, std::uint32_t bucket_count)
-      : filter_(std::move(filter)), bucket_count_(bucket_count) {}
+  // All records of those `spaces` that have no TTL in `filter` count as expired since time zero.
+  // Their buckets are also reported as due, so that another search confirms the removal.
+  ExpirySearch(SpaceSet spaces, bucket::ExpiryFilter filter, std::uint32_t bucket_count)
+      : spaces_(std::move(spaces)), filter_(std::move(filter)), bucket_count_(bucket_count) {}
 
   // Finds the records that have expired by the filter's settled time. Call it once.
   Result<Findings> Run(const store::Snapshot& snapshot, std::deque<store::KeyRange> ranges);
 
  private:
   bool Full() const;
-  // Examines the iterator's record, and advances to the next one that may have a TTL.
+  // Examines the iterator's record, and advances to the next one that may be in the spaces.
   Status Step(store::Iterator& it);
-  void Examine(std::string_view key, RoutingValue value, std::string_view stored);
+  void Examine(std::string_view key, const store::DataKeyParts& parts, std::string_view stored);
 
+  const SpaceSet spaces_;
   const bucket::ExpiryFilter filter_;
   const std::uint32_t bucket_count_;
   Findings findings_;

@@ -126,6 +126,8 @@ void Reads::Scan(CallTicket ticket, const v1::Call& call, const v1::ScanArgs& ar
   if (read.ok() && args.with_origin()) {
     v1::ScanOrigin& origin = read->origin.emplace();
     origin.set_shard(state.shard().value());
+    const auto& digests = read->schema->hidden_digests;
+    if (digests.contains(args.space())) origin.set_hidden_spaces(digests.at(args.space()));
     for (const ShardUid peer : host_.ComparedShards()) origin.add_compared(peer.value());
   }
   if (!read.ok()) return owner_.Finish(ticket, read.status(), {});

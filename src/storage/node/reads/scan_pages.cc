@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/bytes.h"
+#include "common/random.h"
 #include "engine/bucket/sharding_keys.h"
 #include "proto/format.h"
 
@@ -15,14 +16,24 @@ ScanSchema::ScanSchema(const bucket::StateMachine& state)
       format(state.version()),
       bucket_count(state.bucket_count()),
       shard_by(state.topology().shard_by()),
-      ttl_spaces(state.ttl_spaces()) {
+      ttl_spaces(state.ttl_spaces()),
+      hidden_spaces(DroppedSpaces(state.topology())) {
   for (const v1::Space& space : state.topology().spaces()) {
-    space_names[SpaceId(static_cast<std::uint16_t>(space.number()))] = space.name();
+    const SpaceId number(static_cast<std::uint16_t>(space.number()));
+    space_names[number] = space.name();
+    if (space.closed()) hidden_spaces.insert(number);
+  }
+  for (const SpaceId space : hidden_spaces) hidden_digests[""] += Random(space.value()).Next();
+  for (const v1::DroppedSpace& space : state.topology().dropped_spaces()) {
+    if (!space.name().empty()) ++hidden_digests[space.name()];
   }
 }
 
 Result<bool> ScanPageReader::Add(const store::DataKeyParts& parts, std::string_view stored,
                                  Page* page, PageBudget* budget) const {
+  const std::uint64_t size =
+      parts.prefix.size() + sizeof(std::uint16_t) + parts.key.size() + stored.size();
+  if (schema_.hidden_spaces.contains(parts.space)) return budget->SkipExpired(size);
   const auto name = schema_.space_names.find(parts.space);
   // A bucket can arrive before the topology does, and only that says how a value is stored.
   if (name == schema_.space_names.end() && schema_.format >= kMutateFormat) {
@@ -33,8 +44,6 @@ Result<bool> ScanPageReader::Add(const store::DataKeyParts& parts, std::string_v
                        {.number = schema_.version});
   }
   ETALON_ASSIGN_OR_RETURN(const auto live, expiry_.Open(parts.space, stored));
-  const std::uint64_t size =
-      parts.prefix.size() + sizeof(std::uint16_t) + parts.key.size() + stored.size();
   if (!live) return budget->SkipExpired(size);
   if (!budget->Add(size)) return false;
   v1::Record* record = page->result.add_records();

@@ -22,6 +22,7 @@
 #include "engine/store/keys.h"
 #include "etalon/v1/call.pb.h"
 #include "etalon/v1/topology.pb.h"
+#include "proto/spaces.h"
 #include "storage/node/reads/page_budget.h"
 
 namespace etalon::storage {
@@ -40,6 +41,9 @@ struct ScanSchema {
   v1::ShardBy shard_by;
   std::map<SpaceId, std::string> space_names;
   std::shared_ptr<const bucket::TtlSpaces> ttl_spaces;
+  SpaceSet hidden_spaces;  // The closed and the dropped ones.
+  // v1::ScanOrigin::hidden_spaces by the space that a scan names, unless it is 0.
+  std::map<std::string, std::uint64_t> hidden_digests;
 };
 
 // The bounds of a page with ScanArgs.end_place. Both are the prefixes of places.
@@ -83,7 +87,7 @@ class ScanPageReader {
                                        const std::optional<ScanSpan>& span) const;
 
  private:
-  // Skips an expired record. False if the page is full.
+  // Skips a record that is expired or hidden. False if the page is full.
   Result<bool> Add(const store::DataKeyParts& parts, std::string_view stored, Page* page,
                    PageBudget* budget) const;
   // A page within the records of one routing value: first the keyless ones, then the keyed ones.

@@ -153,6 +153,9 @@ Result<Scans::Read> Scans::Plan(const v1::Call& call, const v1::ScanArgs& args,
       if (found == open_.end() || !IsScanOf(*found->second->scan, call, state)) {
         return Restarted("its cursor is unknown, has expired or was evicted");
       }
+      if (schema_->hidden_spaces.contains(found->second->scan->space)) {
+        return Restarted("its space was closed");
+      }
       if (!IsInSpaceOf(*found->second->scan, args, state)) {
         return InvalidArgument("the cursor was not returned by a scan of this space");
       }

@@ -78,7 +78,7 @@ class CallWorld : public ReplicaView, public CallHost {
   // Sends the call and returns its ID.
   std::uint64_t Send(v1::Call call) {
     call.set_id(++last_id_);
-    calls.Handle("router", call.SerializeAsString(), callers_topology);
+    calls.Handle("router", call.SerializeAsString(), {callers_topology});
     return last_id_;
   }
   bool Answered(std::uint64_t id) const { return answers.contains(id); }
