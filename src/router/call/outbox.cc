@@ -95,7 +95,7 @@ SteadyTime Outbox::flush_at() const {
 }
 
 std::vector<Outbox::NotSent> Outbox::Flush(
-    SteadyTime now, std::uint64_t topology_version,
+    SteadyTime now, const v1::CallFrame& head,
     const std::function<SendResult(const NodeName& peer, std::string frame)>& send) {
   std::vector<NotSent> out;
   for (auto it = peers_.begin(); it != peers_.end();) {
@@ -106,8 +106,6 @@ std::vector<Outbox::NotSent> Outbox::Flush(
     }
     const std::vector<Call> calls = TakeQueued(&it->second);
     for (std::size_t begin = 0; begin < calls.size();) {
-      v1::CallFrame head;
-      head.set_topology_version(topology_version);
       std::string frame = head.SerializeAsString();
       std::uint64_t size = 0;
       std::size_t end = begin;

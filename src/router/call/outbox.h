@@ -24,6 +24,7 @@
 
 #include "common/time.h"
 #include "env/transport.h"
+#include "etalon/v1/call.pb.h"
 
 namespace etalon::router {
 
@@ -56,8 +57,9 @@ class Outbox {
     SendResult why;
     std::vector<std::uint64_t> ids;
   };
+  // Each frame begins with the fields of `head`.
   std::vector<NotSent> Flush(
-      SteadyTime now, std::uint64_t topology_version,
+      SteadyTime now, const v1::CallFrame& head,
       const std::function<SendResult(const NodeName& peer, std::string frame)>& send);
   // When something that waits has to leave.
   SteadyTime flush_at() const;

@@ -25,7 +25,9 @@ class OutboxTest : public ::testing::Test {
   }
   std::vector<Outbox::NotSent> Flush(SendResult result = SendResult::kQueued) {
     sent.clear();
-    return outbox.Flush(now, 5, [&](const NodeName& peer, std::string frame) {
+    v1::CallFrame head;
+    head.set_topology_version(5);
+    return outbox.Flush(now, head, [&](const NodeName& peer, std::string frame) {
       sent.push_back({peer, {}});
       EXPECT_TRUE(sent.back().frame.ParseFromString(frame));
       return result;

@@ -120,6 +120,7 @@ SendResult CallHost::SendMapRun(const NodeName& replica, const v1::MapRun& run) 
   v1::NodeMessage message;
   *message.mutable_map_run() = run;
   message.mutable_map_run()->set_topology_version(discovery_.topology().version().value());
+  message.mutable_map_run()->set_required_drops(discovery_.topology().required_drops());
   return sender_.Send(replica, std::move(message));
 }
 

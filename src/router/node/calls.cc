@@ -420,13 +420,13 @@ void Calls::OnAlarm(SteadyTime now, Number number) {
   Perform(now, number, pending, machine.OnWake(now, host_, host_.random()));
 }
 
-void Calls::Flush(SteadyTime now, std::uint64_t topology_version,
+void Calls::Flush(SteadyTime now, const v1::CallFrame& head,
                   const std::function<SendResult(const NodeName&, std::string)>& send) {
   // After a pause, a try can be over before it has left.
   if (now >= alarms_.next()) OnWake(now);
   ReleaseHeld(now);
   if (!withdrawn_.empty()) outbox_.Withdraw(std::exchange(withdrawn_, {}));
-  for (const Outbox::NotSent& failed : outbox_.Flush(now, topology_version, send)) {
+  for (const Outbox::NotSent& failed : outbox_.Flush(now, head, send)) {
     if (failed.why == SendResult::kUnknown) host_.NoteUnreachable(failed.peer);
     const Status why = failed.why == SendResult::kUnknown
                            ? Unreachable(failed.peer)

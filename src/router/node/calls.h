@@ -65,7 +65,7 @@ class Calls {
   void OnWake(SteadyTime now);
   SteadyTime wake() const { return std::min({alarms_.next(), sweep_at_, release_at_}); }
   // Sends what need not wait for more; at the end of a turn that asked for it, and at flush_at().
-  void Flush(SteadyTime now, std::uint64_t topology_version,
+  void Flush(SteadyTime now, const v1::CallFrame& head,
              const std::function<SendResult(const NodeName&, std::string)>& send);
 
   SteadyTime flush_at() const { return outbox_.flush_at(); }

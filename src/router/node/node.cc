@@ -189,7 +189,10 @@ void Node::OnTimer() {
 
 void Node::Flush() {
   const SteadyTime time = now();
-  calls_.Flush(time, topology_version().value(), [&](const NodeName& peer, std::string frame) {
+  v1::CallFrame head;
+  head.set_topology_version(topology_version().value());
+  head.set_required_drops(topology_.required_drops());
+  calls_.Flush(time, head, [&](const NodeName& peer, std::string frame) {
     discovery_.prober().OnActivity(time, peer);
     v1::NodeMessage message;
     message.set_call_frame(std::move(frame));

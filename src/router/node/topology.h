@@ -1,6 +1,7 @@
 // The topology that a router has loaded, and the rules for replacing it. It does no I/O.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <utility>
@@ -28,6 +29,7 @@ class LoadedTopology {
   const std::shared_ptr<const Directory>& directory() const { return directory_; }
   CollectionId collection() const { return directory_ ? directory_->collection() : collection_; }
   TopologyVersion version() const { return directory_ ? directory_->version() : TopologyVersion(); }
+  std::uint32_t required_drops() const { return directory_ ? directory_->required_drops() : 0; }
   const std::string& zone() const { return zone_; }
   const std::string& invalid_topology() const { return invalid_topology_; }
   // Requires a topology, but accepts shards that it does not list.

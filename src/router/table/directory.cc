@@ -6,6 +6,8 @@
 #include <set>
 #include <utility>
 
+#include "proto/spaces.h"
+
 namespace etalon::router {
 
 namespace {
@@ -58,6 +60,7 @@ Result<std::shared_ptr<const Directory>> Directory::Make(const v1::Topology& top
 
   std::shared_ptr<Directory> out(new Directory());
   out->topology_ = topology;
+  out->required_drops_ = RequiredDrops(topology);
   out->key_type_ = *key_type;
   out->hash_ = *hash;
   std::set<std::string> names;

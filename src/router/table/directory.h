@@ -51,6 +51,7 @@ class Directory {
   placement::KeyType key_type() const { return key_type_; }
   placement::HashFunction hash() const { return hash_; }
   const v1::Topology& topology() const { return topology_; }
+  std::uint32_t required_drops() const { return required_drops_; }  // As in v1::CallFrame.
 
   const std::map<ShardUid, Shard>& shards() const { return shards_; }
   const Shard* Find(ShardUid uid) const;  // null: this topology does not know it
@@ -60,6 +61,7 @@ class Directory {
   Directory() = default;
 
   v1::Topology topology_;
+  std::uint32_t required_drops_ = 0;
   placement::KeyType key_type_{};
   placement::HashFunction hash_{};
   std::map<ShardUid, Shard> shards_;
