@@ -67,8 +67,8 @@ FileCutter BucketCopier::NewCutter(bool packed, BucketCopy* copy) {
     Result<DataFile> file = writer_.Add(content, records, places);
     if (!file.ok()) {
       const std::scoped_lock lock(mutex_);
-      if (store_failure_.ok()) store_failure_ = file.status();
-      return store_failure_;
+      if (failure_.ok()) failure_ = file.status();
+      return failure_;
     }
     copy->files.push_back(*std::move(file));
     return OkStatus();
@@ -82,6 +82,7 @@ Result<v1::ReadBucketResponse> BucketCopier::ReadPage(const Source& source,
   request.set_shard(source.shard.value());
   request.set_min_index(source.read_index.value());
   request.set_with_expiry(true);
+  request.set_with_drops(true);
   request.set_yields(pacer_.Yields(fraction()));
   Retrier behind(runtime_, kWaitWhileBehind);
   Retrier busy(runtime_, kWaitWhileBusy);
@@ -91,6 +92,7 @@ Result<v1::ReadBucketResponse> BucketCopier::ReadPage(const Source& source,
       return DataLoss(source.replica.name() + " sent a page with a wrong checksum");
     }
     if (page.ok()) {
+      ETALON_RETURN_IF_ERROR(CheckDroppedSpaces(*page).Annotate(source.replica.name()));
       Account(*page);
       return page;
     }
@@ -101,6 +103,18 @@ Result<v1::ReadBucketResponse> BucketCopier::ReadPage(const Source& source,
     if (request.page() > 0 || (!is_busy && !is_behind) || !fatal().ok()) return failure;
     if (!(is_busy ? busy : behind).Pause(failure, "tries another replica").ok()) return failure;
   }
+}
+
+Status BucketCopier::CheckDroppedSpaces(const v1::ReadBucketResponse& page) {
+  const std::scoped_lock lock(mutex_);
+  if (!totals_.dropped_spaces) totals_.dropped_spaces = page.dropped_spaces();
+  if (page.dropped_spaces() < *totals_.dropped_spaces) {
+    return Unavailable(Reason::kStaleTopology, "it has not learned of a dropped space yet");
+  }
+  if (page.dropped_spaces() > *totals_.dropped_spaces && failure_.ok()) {
+    failure_ = SpaceWasDropped();
+  }
+  return failure_;
 }
 
 void BucketCopier::Account(const v1::ReadBucketResponse& page) {
@@ -121,7 +135,7 @@ void BucketCopier::Account(const v1::ReadBucketResponse& page) {
 Status BucketCopier::fatal() const {
   ETALON_RETURN_IF_ERROR(runtime_.Interrupted());
   const std::scoped_lock lock(mutex_);
-  ETALON_RETURN_IF_ERROR(store_failure_);
+  ETALON_RETURN_IF_ERROR(failure_);
   if (!deadline_.Passed(runtime_.Now())) return OkStatus();
   return DeadlineExceeded(
       "the backup had copied " + std::to_string(static_cast<int>(100 * fraction_)) +

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <mutex>
+#include <optional>
 
 #include "backup/create/backup_writer.h"
 #include "backup/create/create.h"
@@ -18,6 +19,11 @@
 #include "common/time.h"
 
 namespace etalon::backup {
+
+// The failure of a backup whose files would have only a part of a space. It must start again.
+inline Status SpaceWasDropped() {
+  return Aborted(Reason::kUnknownSpace, "a space was dropped during the backup");
+}
 
 // Threads: any.
 class BucketCopier {
@@ -34,7 +40,8 @@ class BucketCopier {
     std::uint64_t topology_version = 0;  // These three are the highest that any page had.
     std::uint32_t data_format = 0;
     std::uint64_t latest_expiry_micros = 0;
-    v1::RequestFence fence;  // Of all pages.
+    v1::RequestFence fence;                       // Of all pages.
+    std::optional<std::uint32_t> dropped_spaces;  // All accepted pages agree on it.
   };
 
   // All references must outlive it.
@@ -53,7 +60,8 @@ class BucketCopier {
   // Copies all of a stripe, or fails. `sources` has one entry for each of its shards.
   Result<BucketCopy> CopyStripe(const std::map<std::size_t, Source>& sources, const Stripe& stripe,
                                 std::uint32_t bucket_count);
-  // Fails once the object store has failed, the deadline has passed or the run is interrupted.
+  // Fails once the object store has failed, a space has been dropped, the deadline has passed or
+  // the run is interrupted.
   Status fatal() const;
 
   // Sets the fraction in the progress that it reports.
@@ -64,6 +72,8 @@ class BucketCopier {
   FileCutter NewCutter(bool packed, BucketCopy* copy);
   // Adds the source's fields to the request.
   Result<v1::ReadBucketResponse> ReadPage(const Source& source, v1::ReadBucketRequest request);
+  // Fails unless the page omits the same spaces as the earlier ones.
+  Status CheckDroppedSpaces(const v1::ReadBucketResponse& page);
   // Counts the page, and waits as long as the pacer requires.
   void Account(const v1::ReadBucketResponse& page);
   double fraction() const;
@@ -76,7 +86,7 @@ class BucketCopier {
   const Deadline deadline_;
 
   mutable std::mutex mutex_;
-  Status store_failure_;
+  Status failure_;
   Totals totals_;
   double fraction_ = 0;
 };

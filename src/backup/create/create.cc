@@ -84,6 +84,10 @@ Result<Manifest> FillBackup(Storages& storages, ShardFinder& finder, BackupWrite
   }));
   manifest.functions.clear_version();
   const ShardFinder::TopologyPtr topology = finder.topology();
+  if (totals.dropped_spaces &&
+      std::cmp_not_equal(*totals.dropped_spaces, topology->dropped_spaces_size())) {
+    return SpaceWasDropped();
+  }
   // A space may have been added meanwhile.
   ETALON_RETURN_IF_ERROR(CheckFormatHolds(*topology, options));
   manifest.data_format = totals.data_format;
@@ -97,30 +101,8 @@ Result<Manifest> FillBackup(Storages& storages, ShardFinder& finder, BackupWrite
   return writer.Commit(std::move(manifest), index);
 }
 
-}  // namespace
-
-Status CheckCreateOptions(const CreateOptions& options) {
-  if (!IsLabel(options.label)) {
-    return InvalidArgument("a label has 1 to 63 characters from a-z, 0-9, '.' and '-'");
-  }
-  if (!options.request.empty() && !IsLabel(options.request)) {
-    return InvalidArgument("a request token has 1 to 63 characters from a-z, 0-9, '.' and '-'");
-  }
-  if (options.format == kFirstBackupFormat && options.allow_partial) {
-    return InvalidArgument("backup format 1 cannot hold a partial backup");
-  }
-  if (options.bytes_per_second != 0 && options.bytes_per_second < kMinBytesPerSecond) {
-    return InvalidArgument("the rate limit of a backup must be 0 or at least 1 MiB per second");
-  }
-  if (options.workers < 1 || options.workers > kMaxWorkers) {
-    return InvalidArgument("a backup has 1 to " + std::to_string(kMaxWorkers) + " workers");
-  }
-  return OkStatus();
-}
-
-Result<Manifest> CreateBackup(Storages& storages, ObjectStore& store, Runtime& host,
-                              const CreateOptions& options) {
-  ETALON_RETURN_IF_ERROR(CheckCreateOptions(options));
+Result<Manifest> AttemptBackup(Storages& storages, ObjectStore& store, Runtime& host,
+                               const CreateOptions& options) {
   StorageClock runtime(host);
   const std::int64_t host_started = host.UnixMillis();
   const Deadline deadline = Deadline::After(runtime.Now(), options.deadline);
@@ -157,6 +139,47 @@ Result<Manifest> CreateBackup(Storages& storages, ObjectStore& store, Runtime& h
   auto result = FillBackup(storages, finder, writer, runtime, bounded, deadline, manifest);
   if (!result.ok()) writer.Abandon(result.status());
   return result;
+}
+
+}  // namespace
+
+Status CheckCreateOptions(const CreateOptions& options) {
+  if (!IsLabel(options.label)) {
+    return InvalidArgument("a label has 1 to 63 characters from a-z, 0-9, '.' and '-'");
+  }
+  if (!options.request.empty() && !IsLabel(options.request)) {
+    return InvalidArgument("a request token has 1 to 63 characters from a-z, 0-9, '.' and '-'");
+  }
+  if (options.format == kFirstBackupFormat && options.allow_partial) {
+    return InvalidArgument("backup format 1 cannot hold a partial backup");
+  }
+  if (options.bytes_per_second != 0 && options.bytes_per_second < kMinBytesPerSecond) {
+    return InvalidArgument("the rate limit of a backup must be 0 or at least 1 MiB per second");
+  }
+  if (options.workers < 1 || options.workers > kMaxWorkers) {
+    return InvalidArgument("a backup has 1 to " + std::to_string(kMaxWorkers) + " workers");
+  }
+  return OkStatus();
+}
+
+Result<Manifest> CreateBackup(Storages& storages, ObjectStore& store, Runtime& host,
+                              const CreateOptions& options) {
+  ETALON_RETURN_IF_ERROR(CheckCreateOptions(options));
+  const SteadyTime end = host.Now() + options.deadline;
+  CreateOptions rest = options;
+  // The pause lets a drop reach all shards.
+  for (Duration pause = std::chrono::seconds(1);; pause *= 2) {
+    Result<Manifest> result = AttemptBackup(storages, store, host, rest);
+    const Status& status = result.status();
+    rest.deadline = end - host.Now() - pause;
+    if (status.code() != Code::kAborted || status.reason() != Reason::kUnknownSpace ||
+        rest.deadline <= Duration::zero()) {
+      return result;
+    }
+    host.OnWarning(status.Annotate("starting again"));
+    host.Sleep(pause);
+    ETALON_RETURN_IF_ERROR(host.Interrupted());
+  }
 }
 
 }  // namespace etalon::backup

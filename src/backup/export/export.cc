@@ -291,6 +291,12 @@ class Exporter {
       queue_.push_front(std::move(range));
       return OkStatus();
     }
+    if (pages_ > 0 && origin.hidden_spaces() != hidden_spaces_) {
+      return Aborted(Reason::kUnknownSpace,
+                     "a space was closed, opened or replaced during the export, which would have "
+                     "only a part of it. Run the export again");
+    }
+    hidden_spaces_ = origin.hidden_spaces();
     gaps_.uncompared_shards.merge(*waived);
     ++pages_;
     for (v1::Record& record : *page.mutable_records()) {
@@ -350,6 +356,7 @@ class Exporter {
   Status failure_;  // Why the first range was deferred.
   std::vector<v1::Record> unwritten_;
   std::uint64_t pages_ = 0;
+  std::uint64_t hidden_spaces_ = 0;  // As in the ScanOrigin of these pages.
   Progress progress_;
   Gaps gaps_;
 };

@@ -35,8 +35,20 @@ Status CheckSameRouting(const Manifest& backup, const v1::Topology& target) {
                   std::to_string(target.bucket_count()));
 }
 
+std::vector<v1::Space> SpacesToLoad(const Manifest& backup, const v1::Topology& target) {
+  std::vector<v1::Space> spaces = backup.spaces;
+  // The numbers of another collection say nothing, and those of a copy may have diverged.
+  const bool own = backup.collection == CollectionId(target.collection());
+  for (const v1::DroppedSpace& dropped : target.dropped_spaces()) {
+    std::erase_if(spaces, [&](const v1::Space& space) {
+      return space.name() == dropped.name() && (!own || space.number() == dropped.number());
+    });
+  }
+  return spaces;
+}
+
 Status CheckSameTtl(const Manifest& backup, const v1::Topology& target) {
-  for (const v1::Space& space : backup.spaces) {
+  for (const v1::Space& space : SpacesToLoad(backup, target)) {
     const bool has_ttl = space.has_default_ttl_millis();
     const auto ours = std::ranges::find(target.spaces(), space.name(), &v1::Space::name);
     if (ours == target.spaces().end() || ours->has_default_ttl_millis() == has_ttl) continue;

@@ -1,6 +1,8 @@
 // Whether the records of a backup can be used. All failures are FAILED_PRECONDITION.
 #pragma once
 
+#include <vector>
+
 #include "backup/format/manifest.h"
 #include "common/status.h"
 #include "etalon/v1/topology.pb.h"
@@ -13,7 +15,11 @@ Status CheckDataFormat(const Manifest& backup);
 // that.
 Status CheckSameRouting(const Manifest& backup, const v1::Topology& target);
 
-// Whether each space that both have has a TTL in both or in neither. The defaults may differ.
+// The backup's spaces, without those that `target` has dropped. For a backup of another
+// collection, these are all whose name `target` has ever dropped.
+std::vector<v1::Space> SpacesToLoad(const Manifest& backup, const v1::Topology& target);
+
+// Whether each of them that both have has a TTL in both or in neither. The defaults may differ.
 Status CheckSameTtl(const Manifest& backup, const v1::Topology& target);
 
 }  // namespace etalon::backup

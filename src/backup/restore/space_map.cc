@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "backup/format/compatibility.h"
 #include "engine/bucket/chunk_records.h"
 #include "engine/store/keys.h"
 
@@ -16,13 +17,18 @@ Result<SpaceMap> SpaceMap::Create(const Manifest& backup, const v1::Topology& ta
   SpaceMap map;
   map.bucket_count_ = backup.bucket_count;
   for (const v1::Space& space : backup.spaces) {
+    map.numbers_.emplace(static_cast<std::uint16_t>(space.number()), store::kNoSpace);
+  }
+  const std::vector<v1::Space> loaded = SpacesToLoad(backup, target);
+  map.identical_ = loaded.size() == backup.spaces.size();
+  for (const v1::Space& space : loaded) {
     const auto found = target_numbers.find(space.name());
     if (found == target_numbers.end()) {
       return Unavailable(Reason::kUnknownSpace,
                          "waiting for the operator to add the space " + space.name());
     }
-    map.numbers_.emplace(static_cast<std::uint16_t>(space.number()),
-                         static_cast<std::uint16_t>(found->second));
+    map.numbers_.at(SpaceId(static_cast<std::uint16_t>(space.number()))) =
+        SpaceId(static_cast<std::uint16_t>(found->second));
     map.identical_ = map.identical_ && space.number() == found->second;
   }
   return map;
@@ -38,6 +44,7 @@ Result<std::string> SpaceMap::Translate(std::string payload) const {
     ETALON_ASSIGN_OR_RETURN(const auto parts, store::ParseDataKey(record.key, bucket_count_));
     const auto number = numbers_.find(parts.space);
     if (number == numbers_.end()) return DataLoss("a record is in a space that its backup lacks");
+    if (number->second == store::kNoSpace) continue;
     renumbered.emplace_back(store::RecordKey(std::string(parts.prefix), number->second, parts.key),
                             record.value);
   }

@@ -14,16 +14,16 @@ namespace etalon::backup {
 
 class SpaceMap {
  public:
-  // UNAVAILABLE if `target` does not have every space of the backup yet.
+  // UNAVAILABLE if `target` does not have all of SpacesToLoad yet.
   static Result<SpaceMap> Create(const Manifest& backup, const v1::Topology& target);
 
   // Returns the records of a serialized ChunkPayload with the target's numbers, in key order.
-  // The size does not change. DATA_LOSS if a record is invalid.
+  // Only those of dropped spaces are omitted. DATA_LOSS if a record is invalid.
   Result<std::string> Translate(std::string payload) const;
 
  private:
   std::uint32_t bucket_count_ = 0;
-  std::map<SpaceId, SpaceId> numbers_;
+  std::map<SpaceId, SpaceId> numbers_;  // A dropped space maps to store::kNoSpace.
   bool identical_ = true;
 };
 

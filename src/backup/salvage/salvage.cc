@@ -23,6 +23,7 @@
 #include "engine/bucket/record_expiry.h"
 #include "engine/bucket/time_ranges.h"
 #include "engine/store/keys.h"
+#include "proto/spaces.h"
 
 namespace etalon::backup {
 namespace {
@@ -42,6 +43,7 @@ class ShardSalvage {
           "--salvage` with --topology");
     }
     expiry_ = BackupExpiry(Describe()).FilterAt(0);
+    dropped_spaces_ = DroppedSpaces(reader_.state().topology());
     expiry_.corrections = bucket::CorrectionsOf(reader_.state().time());
     for (const v1::BucketRange& range : reader_.state().owned()) {
       for (std::uint32_t number = range.first(); number <= range.last(); ++number)
@@ -89,9 +91,10 @@ class ShardSalvage {
       progress_.records += records->size();
       progress_.bytes += payload.size();
       runtime_.OnProgress(progress_);
-      if (expiry_.spaces->empty()) return sink(payload);
+      if (expiry_.spaces->empty() && dropped_spaces_.empty()) return sink(payload);
       std::string corrected;
       for (const bucket::ChunkRecord& record : *records) {
+        if (store::IsInSpaces(record.key, bucket_count(), dropped_spaces_)) continue;
         const std::optional<std::string> plain =
             bucket::WithoutPeriod(expiry_, bucket_count(), record.key, record.value);
         bucket::AppendChunkRecord({record.key, plain ? *plain : record.value}, &corrected);
@@ -131,6 +134,7 @@ class ShardSalvage {
   SalvageReader reader_;
   std::vector<BucketId> buckets_;
   bucket::ExpiryFilter expiry_;  // Its times are not used.
+  SpaceSet dropped_spaces_;
   PlaceSet lost_;
   Progress progress_;
 };

@@ -99,7 +99,7 @@ Result<backup::ListedBackup> ChooseBackup(backup::ObjectStore& store, backup::Ru
   ETALON_RETURN_IF_ERROR(backup::CheckDataFormat(manifest));
   ETALON_RETURN_IF_ERROR(backup::CheckSameRouting(manifest, topology));
   ETALON_RETURN_IF_ERROR(backup::CheckSameTtl(manifest, topology));
-  for (const v1::Space& space : manifest.spaces) {
+  for (const v1::Space& space : backup::SpacesToLoad(manifest, topology)) {
     const auto same = [&space](const v1::Space& ours) { return ours.name() == space.name(); };
     if (std::any_of(topology.spaces().begin(), topology.spaces().end(), same)) continue;
     return FailedPrecondition(Reason::kUnknownSpace,
@@ -132,6 +132,12 @@ Status AskToConfirmRefill(const Losses& losses, const backup::ListedBackup& chos
   if (const backup::Gaps gaps = backup::GapsWithin(*chosen.manifest, AssignedPlaces(losses));
       gaps.from_damage()) {
     health += ". That backup is a salvage: " + backup::DescribeGaps(gaps);
+  }
+  const std::vector<v1::Space> loaded =
+      backup::SpacesToLoad(*chosen.manifest, losses.survey.topology);
+  for (const v1::Space& space : chosen.manifest->spaces) {
+    if (std::ranges::count(loaded, space.name(), &v1::Space::name) != 0) continue;
+    health += ". Its space " + space.name() + " was dropped here, and would be left out";
   }
   return FailedPrecondition(
       Reason::kNone,
