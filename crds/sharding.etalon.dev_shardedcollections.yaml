@@ -158,7 +158,7 @@ spec:
                 x-kubernetes-list-map-keys: [name]
                 description: >-
                   Named tables. Records with the same sharding key share a bucket across all spaces. Spaces can be added. One
-                  that is removed from this list is kept with its records, and reported.
+                  that is removed from this list is kept with its records, and reported. To delete it, set its state.
                 items:
                   type: object
                   required: [name]
@@ -178,6 +178,13 @@ spec:
                         is created once data format 6 is in force.
                       properties:
                         defaultSeconds: {type: integer, format: int64, minimum: 1, maximum: 3155760000, description: 'TTL of a write that gives none. If absent, such records never expire. A change affects only later writes.'}
+                    state:
+                      type: string
+                      enum: [Open, Closed, Dropped]
+                      description: >-
+                        Open if absent. Closed rejects all calls and keeps the records. Dropped closes the space, and deletes it
+                        for good after dropGraceSeconds. Both need data format 7.
+              dropGraceSeconds: {type: integer, format: int64, minimum: 0, maximum: 2592000, description: 'How long a Dropped space stays closed before it is deleted. If absent, 3600. It starts again if the operator restarts.'}
               shards:
                 type: array
                 maxItems: 1024
@@ -816,6 +823,15 @@ spec:
                     receiving: {type: integer, format: int64, description: Buckets being received from other shards.}
                     garbage: {type: integer, format: int64, description: Buckets waiting for garbage collection.}
                     bytes: {type: integer, format: int64, description: 'Approximate size of the records, rounded up.'}
+              spaces:
+                type: array
+                description: State of each space. A name appears twice while its earlier space is being purged.
+                items:
+                  type: object
+                  properties:
+                    name: {type: string, description: Name of the space.}
+                    state: {type: string, description: 'Open, Closed, Dropping, Purging or Gone. Until Purging, the space can be opened again.'}
+                    deleteTime: {type: string, format: date-time, description: When the grace period of a Dropping space ends. Absent until it has begun.}
               routers:
                 type: object
                 description: State of the routers.

@@ -175,6 +175,7 @@ int RunLocal(LocalFlags flags, LogLevel level, rpc::Signals* signals) {
                               [&] { return keeper && keeper->mounted(); }});
         node.SetSpec(*manifest.spec());
       }
+      if (!manifest.errors().empty()) node.OnSpecRejected();
       // Only the next report ends a rejection, because the last one is about an older manifest.
       if (!manifest.errors().empty() && take_manifest_errors()) show();
       node.Wake();

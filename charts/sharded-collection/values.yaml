@@ -4,7 +4,7 @@
 spec:
   version: ""              # Etalon version; default: the chart's appVersion
   shardNum: 3
-  # bucketCount and shardBy are fixed at creation. Spaces can be added later.
+  # bucketCount and shardBy are fixed at creation. Spaces can be added and dropped later.
   bucketCount: 3000
   shardBy: {field: id, type: String, hash: Murmur3}
   spaces: [{name: records}]

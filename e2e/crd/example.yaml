@@ -11,7 +11,8 @@ spec:
   bucketCount: 3000
   shardBy: {field: customer_id, type: Int64, hash: Murmur3}
   replicasPerShard: 3
-  spaces: [{name: orders}, {name: accounts}]
+  spaces: [{name: orders}, {name: accounts}, {name: carts, state: Dropped}]
+  dropGraceSeconds: 600
   shards:
   - {name: shard-0, weight: 150, policy: Balanced}
   rebalancing:

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <array>
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -165,6 +166,8 @@ inline constexpr std::array<std::pair<const char*, const char*>, 5> kStorageSett
     {"scrubIntervalHours", "ETALON_SCRUB_INTERVAL_HOURS"},
 }};
 
+enum class SpaceState : std::uint8_t { kOpen, kClosed, kDropped };
+
 struct CollectionSpec {
   std::string name;
   CollectionId adopt;  // annotation etalon.dev/adopt; 0: none
@@ -182,6 +185,8 @@ struct CollectionSpec {
   std::vector<std::string> spaces;       // names, in the order of the manifest
   // The spaces with a TTL, and their defaults. 0 means that there is no default.
   std::map<std::string, std::uint64_t> ttl_millis;
+  std::map<std::string, SpaceState> space_states;  // Of the spaces that are not open.
+  std::chrono::seconds drop_grace{3600};
   std::map<std::string, ShardOverride> shards;
   RebalancingSpec rebalancing;
   ReshardingStrategy strategy = ReshardingStrategy::kAutomatic;
@@ -207,6 +212,11 @@ struct CollectionSpec {
 
   // The shard as the user named it, or the defaults.
   ShardOverride Override(const std::string& shard) const;
+  // A space that the spec does not list counts as open.
+  SpaceState StateOf(const std::string& space) const {
+    const auto found = space_states.find(space);
+    return found == space_states.end() ? SpaceState::kOpen : found->second;
+  }
 
   bool operator==(const CollectionSpec&) const = default;
 };

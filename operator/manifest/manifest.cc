@@ -13,6 +13,7 @@
 #include "operator/manifest/crd_schema.h"
 #include "operator/manifest/ineffective_fields.h"
 #include "operator/manifest/security_reader.h"
+#include "operator/manifest/spaces_reader.h"
 #include "operator/manifest/storage_reader.h"
 #include "operator/manifest/yaml_documents.h"
 #include "operator/manifest/yaml_reader.h"
@@ -29,9 +30,6 @@ constexpr std::uint64_t kMaxShards = 1024;
 constexpr std::uint64_t kMaxBuckets = 1u << 20;
 constexpr std::uint64_t kMaxWeight = 1'000'000;
 constexpr std::size_t kMaxName = 40;
-constexpr std::size_t kMaxSpaceName = 63;
-constexpr std::size_t kMaxSpaces = 1000;
-constexpr std::uint64_t kMaxDefaultTtlSeconds = 3'155'760'000;  // 100 years.
 constexpr std::uint64_t kMaxCount = 1'000'000;
 
 bool IsDnsLabel(std::string_view name) {
@@ -114,28 +112,6 @@ void ReadShardBy(YamlReader shard_by, CollectionSpec* spec) {
                    "VshardCrc32c hashes String keys only; choose Murmur3 or Crc32 for Int64");
   }
   shard_by.Finish();
-}
-
-void ReadSpaces(YamlReader* spec_reader, CollectionSpec* spec) {
-  std::set<std::string> names;
-  for (YamlReader& item : spec_reader->Maps("spaces")) {
-    const std::string name = item.String("name");
-    if (name.empty() || name.size() > kMaxSpaceName) {
-      item.Error("name", fmt::format("must have 1 to {} characters", kMaxSpaceName));
-    } else if (!names.insert(name).second) {
-      item.Error("name", fmt::format("space {} is declared twice", name));
-    } else {
-      spec->spaces.push_back(name);
-    }
-    YamlReader ttl = item.Map("ttl");
-    if (item.Has("ttl")) {
-      spec->ttl_millis[name] = 1000 * ttl.Number("defaultSeconds", 0, 1, kMaxDefaultTtlSeconds);
-    }
-    ttl.Finish();
-    item.Finish();
-  }
-  if (names.size() > kMaxSpaces)
-    spec_reader->Error("spaces", fmt::format("at most {} are allowed", kMaxSpaces));
 }
 
 void ReadShards(YamlReader* spec_reader, CollectionSpec* spec) {

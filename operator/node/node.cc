@@ -21,6 +21,8 @@ constexpr Duration kPeriodPerShard = std::chrono::milliseconds(1);
 // All collections together poll about 100 times a second. Otherwise a few hundred that wait for
 // the API server would fill the executor with rounds, and the calls that they wait for time out.
 constexpr Duration kPeriodPerPollingNode = std::chrono::milliseconds(10);
+// After a longer time between two rounds, the process was suspended and may have missed an edit.
+constexpr Duration kLongestRoundInterval = std::chrono::minutes(1);
 
 SharedRequest InfoRequest() {
   v1::AdminRequest request;
@@ -80,6 +82,7 @@ Duration Node::PollInterval() const {
 }
 
 void Node::SetSpec(CollectionSpec spec) {
+  spec_rejected_ = false;
   if (spec_ == spec) return;
   spec_ = std::move(spec);
   Wake();
@@ -275,6 +278,7 @@ void Node::Remember() {
 void Node::EndRound() {
   Remember();
   const SteadyTime now = clock_.Now();
+  seen_.spec_in_doubt = spec_rejected_ || now - planned_at_ > kLongestRoundInterval;
   PlanOutput plan = Plan(*spec_, seen_, now);
   if (security_ != nullptr && plan.replicas) security_->Expect(*std::move(plan.replicas));
   const bool news = plan.report != last_;
@@ -285,6 +289,7 @@ void Node::EndRound() {
     return WakeAt(now + options_.after_action);
   }
   news_ = news;
+  planned_at_ = now;
   last_ = std::move(plan.report);
   on_report_(last_);
   std::set<std::string> planned;

@@ -45,6 +45,8 @@ class Node {
   void SetSecurity(SecurityDriver& security) { security_ = &security; }
   // What is asked for from now on; the first one starts the loop.
   void SetSpec(CollectionSpec spec);
+  // The user has written a spec that cannot be used. It holds until the next SetSpec.
+  void OnSpecRejected() { spec_rejected_ = true; }
   const CollectionSpec* spec() const { return spec_ ? &*spec_ : nullptr; }  // null: none yet
   // Of the last round; and whether it differs from the one before.
   const Report& report() const { return last_; }
@@ -109,6 +111,7 @@ class Node {
   const NodeOptions options_;
   OnReport on_report_;
   std::optional<CollectionSpec> spec_;
+  bool spec_rejected_ = false;
   // A round calls each process once, and an action is in flight once, which bounds their queues.
   CallWindow observations_;
   CallWindow declarations_;
@@ -144,6 +147,7 @@ class Node {
   std::shared_ptr<const v1::FunctionSet> fetched_functions_;
   std::shared_ptr<const v1::FunctionSet> restored_functions_;
   Report last_;
+  SteadyTime planned_at_ = clock_.Now();  // Of `last_`.
   bool news_ = false;
   Executor::TimerId timer_ = 0;
   SteadyTime armed_ = SteadyTime::max();

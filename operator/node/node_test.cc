@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "operator/node/testing/manual_executor.h"
 #include "operator/plan/testing/fake_cluster.h"
 #include "proto/format.h"
 #include "proto/wire.h"
@@ -24,39 +25,8 @@ using ::testing::Each;
 using testing::FakeCluster;
 using testing::Faults;
 using ::testing::IsEmpty;
+using testing::ManualExecutor;
 using ::testing::Pair;
-
-class ManualExecutor final : public Executor, public Clock {
- public:
-  void Post(Task task) override { PostAt(now_, std::move(task)); }
-  TimerId PostAt(SteadyTime when, Task task) override {
-    tasks_.emplace(std::pair(std::max(when, now_), ++next_), std::move(task));
-    return next_;
-  }
-  void Cancel(TimerId timer) override {
-    for (auto it = tasks_.begin(); it != tasks_.end(); ++it) {
-      if (it->first.second == timer) {
-        tasks_.erase(it);
-        return;
-      }
-    }
-  }
-  SteadyTime Now() const override { return now_; }
-  void RunUntil(SteadyTime until) {
-    while (!tasks_.empty() && tasks_.begin()->first.first <= until) {
-      now_ = tasks_.begin()->first.first;
-      Task task = std::move(tasks_.begin()->second);
-      tasks_.erase(tasks_.begin());
-      task();
-    }
-    now_ = until;
-  }
-
- private:
-  SteadyTime now_ = SteadyTime(std::chrono::hours(1));
-  TimerId next_ = 0;
-  std::map<std::pair<SteadyTime, TimerId>, Task> tasks_;
-};
 
 class FakePorts final : public Platform, public AdminPort {
  public:
@@ -280,6 +250,35 @@ void UpAndDown(Faults faults, std::uint64_t seed) {
 }
 
 TEST(Node, UpAndDown) { UpAndDown({}, 1); }
+
+// The user may have opened the space again, and the edit may reach the operator after its timer.
+TEST(Node, ASuspensionRestartsTheGracePeriodOfADrop) {
+  FakeCluster cluster(120, 1, {});
+  cluster.max_format = kSpaceStateFormat;
+  ManualExecutor executor;
+  FakePorts ports(cluster, executor);
+  NullLogger log;
+  Node node(executor, executor, Random(1), log, ports, ports, {}, [](const Report&) {});
+  CollectionSpec spec = Spec(1);
+  spec.version = "0.4.0";
+  spec.spaces = {"carts"};
+  spec.drop_grace = std::chrono::seconds(100);
+  node.SetSpec(spec);
+  ASSERT_TRUE(Until(cluster, executor, node.report(), 1));
+  const auto state_after = [&](int seconds) {
+    for (int i = 0; i < 10 * seconds; ++i) {
+      cluster.Tick();
+      executor.RunUntil(executor.Now() + std::chrono::milliseconds(100));
+    }
+    return node.report().spaces.at(0).state;
+  };
+  spec.space_states["carts"] = SpaceState::kDropped;
+  node.SetSpec(spec);
+  ASSERT_EQ(state_after(50), "Dropping");
+  executor.Suspend(std::chrono::minutes(2));
+  EXPECT_EQ(state_after(95), "Dropping");
+  EXPECT_EQ(state_after(20), "Purging");
+}
 
 TEST(Node, UpAndDownWithFaults) {
   Faults faults;

@@ -111,10 +111,21 @@ struct RestoreReport {
   bool operator==(const RestoreReport&) const = default;
 };
 
+struct SpaceReport {
+  std::string name;
+  std::string state;  // Open, Closed, Dropping, Purging or Gone.
+  // The grace period of a space that is Dropping. Absent until it has begun.
+  std::optional<SteadyTime> grace_since = {};
+  std::optional<SteadyTime> delete_at = {};
+
+  bool operator==(const SpaceReport&) const = default;
+};
+
 struct Report {
   std::vector<Condition> conditions;  // by type
   std::vector<Wait> waits;            // by key
   std::vector<ShardReport> shards;
+  std::vector<SpaceReport> spaces;
   std::optional<double> disbalance_percent;  // The largest of any shard. Absent if one is unknown.
   std::optional<MovesReport> moves;          // Absent if unknown.
   std::uint64_t topology_version = 0;

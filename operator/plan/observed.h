@@ -221,7 +221,9 @@ struct Observed {
   std::map<ShardUid, SteadyTime> led;       // when a leader with a lease last answered
   std::map<std::string, Failure> failures;  // by Key(action)
   SteadyTime next_router_restart;           // no unresponsive router is restarted before
-  Report last;                              // of the last round
+  // The user may have changed the spec: a newer one was rejected, or the operator was suspended.
+  bool spec_in_doubt = false;
+  Report last;                                                // of the last round
   std::shared_ptr<const FunctionCheck> function_check;        // by the last CheckFunctions
   std::shared_ptr<const v1::FunctionSet> fetched_functions;   // by the last FetchFunctions
   std::shared_ptr<const v1::FunctionSet> restored_functions;  // the same, with `restored`

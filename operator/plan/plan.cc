@@ -32,6 +32,7 @@
 #include "operator/plan/routers.h"
 #include "operator/plan/scale.h"
 #include "operator/plan/settings.h"
+#include "operator/plan/space_drops.h"
 #include "operator/plan/spaces.h"
 #include "operator/plan/splits.h"
 #include "operator/plan/steps.h"
@@ -57,12 +58,13 @@ bool StartsProcess(const Action& action) {
 // concerns the actions of several parts belongs here.
 Steps PlanChanges(const CollectionSpec& spec, const Observed& seen, const View& view,
                   const FormatPlan& format, const RestorePlan& restore,
-                  const FunctionsPlan& functions, const Repairs& repairs, SteadyTime now,
-                  Steps steps) {
+                  const FunctionsPlan& functions, const Repairs& repairs, const DropPlan& drops,
+                  SteadyTime now, Steps steps) {
   const Splits splits = SurveySplits(spec, view);
   steps.Append(StartStorages(spec, seen, view, now));
   steps.Append(StopStrays(view));
-  steps.Append(PlanTopology(spec, seen, view, restore, functions));
+  steps.Append(PlanTopology(spec, seen, view, restore, functions, drops));
+  steps.WakeAt(drops.wake_at);
   steps.Append(PlanSettings(spec, seen, view, functions, splits, now));
   steps.Append(PlanRouters(spec, seen, view, now));
   steps.Append(PlanForms(seen, view, format, restore));
@@ -117,6 +119,7 @@ PlanOutput Plan(const CollectionSpec& spec, const Observed& observed, SteadyTime
   const Repairs repairs =
       PlanLostReplicas(spec, observed, view, PlanRepairs(spec, observed, view, now));
   const Growth growth = PlanGrowth(spec, observed, view, now);
+  DropPlan drops = PlanDrops(spec, observed, view, now);
   auto [refused, steps] = CheckPreconditions(spec, observed, view, format);
 
   PlanOutput out;
@@ -127,7 +130,7 @@ PlanOutput Plan(const CollectionSpec& spec, const Observed& observed, SteadyTime
     for (const std::size_t victim : scale_down.victims) view.shards()[victim].role = Role::kVictim;
     if (!spec.paused) {
       steps.Append(growth.steps);
-      steps = PlanChanges(spec, observed, view, format, restore, functions, repairs, now,
+      steps = PlanChanges(spec, observed, view, format, restore, functions, repairs, drops, now,
                           std::move(steps));
     }
     out.replicas = ReplicasToSecure(spec, observed, view);
@@ -137,7 +140,10 @@ PlanOutput Plan(const CollectionSpec& spec, const Observed& observed, SteadyTime
   problems.insert(problems.begin(), repairs.problems.begin(), repairs.problems.end());
   if (growth.problem) problems.push_back(*growth.problem);
   if (restore.problem) problems.push_back(*restore.problem);
-  for (Problem& found : FindTtlProblems(spec, view, format)) problems.push_back(std::move(found));
+  for (Problem& found : FindSpaceProblems(spec, view, format, restore)) {
+    problems.push_back(std::move(found));
+  }
+  problems.insert(problems.end(), drops.notices.begin(), drops.notices.end());
   // Nothing else tells the operator when a pending problem has lasted too long, or has ended.
   if (std::any_of(problems.begin(), problems.end(),
                   [](const Problem& p) { return p.severity == Problem::kPending; })) {
@@ -147,6 +153,7 @@ PlanOutput Plan(const CollectionSpec& spec, const Observed& observed, SteadyTime
       format, restore, functions, repairs, refused, scale_down.down_blocked, problems, steps,
   };
   out.report = MakeReport(spec, observed, view, decided, now);
+  out.report.spaces = std::move(drops.report);
   out.report.filling_since = growth.filling_since;
   out.report.asked_to_lead = AskedToLead(observed, steps.actions, now);
   out.actions = std::move(steps.actions);

@@ -15,10 +15,10 @@
 namespace etalon::controller {
 namespace {
 
-// Returns a shard that is not known to accept spaces with a TTL, or null.
-const ShardView* ShardBelowTtlFormat(const View& view) {
-  const auto accepts = [](const ReplicaView& replica) {
-    return replica.formed() && replica.info->state_version() >= kMutateFormat;
+// Returns a shard that is not known to be in that format, or null.
+const ShardView* ShardBelowFormat(const View& view, std::uint32_t format) {
+  const auto accepts = [format](const ReplicaView& replica) {
+    return replica.formed() && replica.info->state_version() >= format;
   };
   for (const ShardView& shard : view.shards()) {
     if (shard.declared != nullptr && std::ranges::none_of(shard.replicas, accepts)) return &shard;
@@ -34,59 +34,103 @@ Problem TtlIsFixed(const std::string& space, bool has_ttl) {
           space, has_ttl ? "with" : "without", has_ttl ? "set it again" : "remove it")};
 }
 
+bool IsInForce(const View& view, std::uint32_t format) {
+  return view.topology() != nullptr && ShardBelowFormat(view, format) == nullptr;
+}
+
+// `what` ends with the subject of "needs".
+void ReportFormatWait(const std::string& what, std::uint32_t needed, const View& view,
+                      const FormatPlan& format, std::vector<Problem>* problems) {
+  const ShardView* behind = ShardBelowFormat(view, needed);
+  if (behind == nullptr) return;
+  if (format.selectable < needed) {
+    problems->push_back({Problem::kNoEffect, "NoEffect",
+                         fmt::format("{} needs data format {}, but {} allows at most {}", what,
+                                     needed, format.limited_by, format.selectable)});
+  } else if (complete(view)) {
+    problems->push_back(
+        {Problem::kPending, "SpacePending",
+         fmt::format("{} needs data format {}, which {} has not reported (see FormatUpToDate)",
+                     what, needed, behind->name)});
+  }
+}
+
+void UpdateSpace(const CollectionSpec& spec, bool may_close, v1::Space* space) {
+  const std::string& name = space->name();
+  const auto ttl = spec.ttl_millis.find(name);
+  if (ttl != spec.ttl_millis.end() && space->has_default_ttl_millis()) {
+    space->set_default_ttl_millis(ttl->second);
+  }
+  if (spec.StateOf(name) != SpaceState::kOpen) {
+    if (may_close) space->set_closed(true);
+  } else if (space->closed() && std::ranges::count(spec.spaces, name) != 0) {
+    space->set_closed(false);
+  }
+}
+
 }  // namespace
 
 void DescribeSpaces(const CollectionSpec& spec, const View& view, const RestorePlan& restore,
                     v1::Topology* topology) {
+  const bool may_close = IsInForce(view, kSpaceStateFormat);
   std::uint32_t highest = 0;
   std::set<std::string> names;
   for (v1::Space& space : *topology->mutable_spaces()) {
     highest = std::max(highest, space.number());
     names.insert(space.name());
-    const auto ttl = spec.ttl_millis.find(space.name());
-    if (ttl != spec.ttl_millis.end() && space.has_default_ttl_millis()) {
-      space.set_default_ttl_millis(ttl->second);
-    }
+    UpdateSpace(spec, may_close, &space);
   }
-  const bool accepts_ttl = view.topology() != nullptr && ShardBelowTtlFormat(view) == nullptr;
+  for (const v1::DroppedSpace& space : topology->dropped_spaces()) {
+    highest = std::max(highest, space.number());
+    // Calls name their space, so a shard that still has the old one would confuse the two.
+    if (space.state() == v1::DroppedSpace::HIDDEN) names.insert(space.name());
+  }
+  const bool accepts_ttl = IsInForce(view, kMutateFormat);
   const auto add = [&](const std::string& name, const std::map<std::string, std::uint64_t>& ttls) {
     const auto ttl = ttls.find(name);
+    const SpaceState state = spec.StateOf(name);
     if (!names.insert(name).second || (ttl != ttls.end() && !accepts_ttl)) return;
+    if (state == SpaceState::kDropped || (state == SpaceState::kClosed && !may_close)) return;
     v1::Space& space = *topology->add_spaces();
     space.set_name(name);
     space.set_number(++highest);
+    space.set_closed(state == SpaceState::kClosed);
     if (ttl != ttls.end()) space.set_default_ttl_millis(ttl->second);
   };
   for (const std::string& name : spec.spaces) add(name, spec.ttl_millis);
   for (const std::string& name : restore.spaces) add(name, restore.ttl_millis);
 }
 
-std::vector<Problem> FindTtlProblems(const CollectionSpec& spec, const View& view,
-                                     const FormatPlan& format) {
+std::vector<Problem> FindSpaceProblems(const CollectionSpec& spec, const View& view,
+                                       const FormatPlan& format, const RestorePlan& restore) {
   std::vector<Problem> problems;
   if (view.topology() == nullptr) return problems;
-  std::map<std::string_view, bool> has_ttl;
-  for (const v1::Space& space : view.topology()->spaces()) {
-    has_ttl[space.name()] = space.has_default_ttl_millis();
-  }
-  const ShardView* behind = ShardBelowTtlFormat(view);
+  std::map<std::string_view, const v1::Space*> existing;
+  for (const v1::Space& space : view.topology()->spaces()) existing[space.name()] = &space;
   for (const std::string& name : spec.spaces) {
-    const bool wanted = spec.ttl_millis.contains(name);
-    if (const auto found = has_ttl.find(name); found != has_ttl.end()) {
-      if (found->second != wanted) problems.push_back(TtlIsFixed(name, found->second));
-      continue;
-    }
-    if (!wanted || behind == nullptr) continue;
-    const std::string what = fmt::format(
-        "space {} is not created yet: its ttl needs data format {}", name, kMutateFormat);
-    if (format.selectable < kMutateFormat) {
-      problems.push_back({Problem::kNoEffect, "NoEffect",
-                          fmt::format("{}, but {} allows at most {}", what, format.limited_by,
-                                      format.selectable)});
-    } else if (complete(view)) {
-      problems.push_back(
-          {Problem::kPending, "SpacePending",
-           fmt::format("{}, which {} has not reported (see FormatUpToDate)", what, behind->name)});
+    const v1::Space* space = existing[name];
+    const SpaceState state = spec.StateOf(name);
+    const bool wants_ttl = spec.ttl_millis.contains(name);
+    if (space != nullptr) {
+      if (state != SpaceState::kDropped && space->has_default_ttl_millis() != wants_ttl) {
+        problems.push_back(TtlIsFixed(name, !wants_ttl));
+      }
+      if (state != SpaceState::kOpen && !space->closed()) {
+        ReportFormatWait(fmt::format("space {} is not closed yet: its state", name),
+                         kSpaceStateFormat, view, format, &problems);
+      }
+    } else if (state == SpaceState::kDropped) {
+      if (std::ranges::count(restore.spaces, name) == 0) continue;
+      problems.push_back({Problem::kStalled, "SpaceInBackup",
+                          fmt::format("the backup has the space {}, whose state is Dropped: set "
+                                      "it to Open or Closed for the restore",
+                                      name)});
+    } else if (state == SpaceState::kClosed) {
+      ReportFormatWait(fmt::format("space {} is not created yet: its state", name),
+                       kSpaceStateFormat, view, format, &problems);
+    } else if (wants_ttl) {
+      ReportFormatWait(fmt::format("space {} is not created yet: its ttl", name), kMutateFormat,
+                       view, format, &problems);
     }
   }
   return problems;

@@ -168,8 +168,9 @@ v1::Topology FirstTopology(const CollectionSpec& spec, const Observed& seen, con
 
 v1::Topology DesiredTopology(const CollectionSpec& spec, const View& view,
                              const RestorePlan& restore, const FunctionsPlan& functions,
-                             Steps* steps) {
+                             const DropPlan& drops, Steps* steps) {
   v1::Topology topology = *view.topology();
+  AdvanceDrops(drops, &topology);
   DescribeSpec(spec, view, restore, &topology);
   std::vector<v1::ShardInfo> shards;
   bool all_led = true;
@@ -248,7 +249,8 @@ std::uint64_t NextTopologyVersion(const View& view) {
 }  // namespace
 
 Steps PlanTopology(const CollectionSpec& spec, const Observed& seen, const View& view,
-                   const RestorePlan& restore, const FunctionsPlan& functions) {
+                   const RestorePlan& restore, const FunctionsPlan& functions,
+                   const DropPlan& drops) {
   Steps steps;
   v1::Topology topology;
   if (view.adopted() != nullptr) {
@@ -278,7 +280,7 @@ Steps PlanTopology(const CollectionSpec& spec, const Observed& seen, const View&
   } else {
     const bool behind = view.highest_topology() > view.topology_version();
     if (behind && !EveryShardTold(spec, view, &steps)) return steps;
-    topology = DesiredTopology(spec, view, restore, functions, &steps);
+    topology = DesiredTopology(spec, view, restore, functions, drops, &steps);
     // It still has the stored version. Comparing by reflection would dominate a large round.
     if (!behind && topology.SerializeAsString() == view.topology()->SerializeAsString())
       return steps;

@@ -7,6 +7,7 @@
 #include "operator/plan/functions.h"
 #include "operator/plan/observed.h"
 #include "operator/plan/restore.h"
+#include "operator/plan/space_drops.h"
 #include "operator/plan/steps.h"
 #include "operator/plan/view.h"
 
@@ -14,7 +15,8 @@ namespace etalon::controller {
 
 // Plans at most one action: CreateTopology, or the RecordRestore that precedes the first topology.
 Steps PlanTopology(const CollectionSpec& spec, const Observed& seen, const View& view,
-                   const RestorePlan& restore, const FunctionsPlan& functions);
+                   const RestorePlan& restore, const FunctionsPlan& functions,
+                   const DropPlan& drops);
 
 // Applies the newest stored topology to the shards, once every running router has it.
 Steps SpreadTopology(const View& view);

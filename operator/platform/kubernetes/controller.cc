@@ -293,6 +293,7 @@ void Controller::Follow(Managed& managed, const kube::Collection& object, OwnerR
     for (const std::string& error : managed.errors)
       log_.Error("spec_refused", {{"collection", group}, {"why", error}});
     if (!managed.errors.empty()) {  // no report will be about it
+      managed.node->OnSpecRejected();
       managed.reported = object.meta.generation;
       WriteStatus(group);
     }

@@ -57,6 +57,16 @@ Json ShardStatus(const ShardReport& shard) {
   return out;
 }
 
+Json SpacesStatus(const Report& report, const StatusInput& input) {
+  Json out;
+  for (const SpaceReport& space : report.spaces) {
+    Json entry = {{"name", space.name}, {"state", space.state}};
+    if (space.delete_at) entry["deleteTime"] = Time(input, *space.delete_at);
+    out.push_back(std::move(entry));
+  }
+  return out;
+}
+
 // As it is written, if a condition of this type and status is.
 std::string Since(const StatusInput& input, const Condition& condition) {
   const Json written = input.written.value("conditions", Json::array());
@@ -177,6 +187,7 @@ Json StatusOf(const Report& report, const StatusInput& input) {
       {"selector",
        fmt::format("{}={},apps.kubernetes.io/pod-index=0", kCollectionLabel, input.meta.name)},
       {"shards", std::move(shards)},
+      {"spaces", SpacesStatus(report, input)},
       {"routers",
        {{"replicas", report.wanted_routers},
         {"readyReplicas", report.ready_routers},

@@ -96,6 +96,11 @@ std::string StatusJson(const Report& report, const StatusContext& context) {
     if (s.bytes) shard["bytes"] = *s.bytes;
     out["shards"].push_back(std::move(shard));
   }
+  for (const SpaceReport& space : report.spaces) {
+    ordered_json entry = {{"name", space.name}, {"state", space.state}};
+    if (space.delete_at) entry["deleteUnixMillis"] = time(*space.delete_at);
+    out["spaces"].push_back(std::move(entry));
+  }
   // Messages quote file names, which need not be UTF-8.
   return out.dump(2, ' ', false, ordered_json::error_handler_t::replace) + "\n";
 }
