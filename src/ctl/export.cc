@@ -167,6 +167,11 @@ Status Export(Target& target, Format format, const ExportOptions& options) {
       const auto selection,
       backup::Selection::Parse(options.selection, schema.shard_by, schema.bucket_count));
   BackupRuntime runtime(BackupRuntime::Use::kExport);
+  for (const std::string& closed : schema.closed_spaces) {
+    if (!space.empty()) break;
+    runtime.OnWarning(Unavailable(Reason::kUnknownSpace,
+                                  "the space " + closed + " is closed, so it is not exported"));
+  }
   const auto write = [&](v1::Record record) {
     // A space that was added during the export may have a TTL.
     const bool has_ttl = schema.default_ttl_millis.contains(record.space()) ||

@@ -366,7 +366,7 @@ int main(int argc, char** argv) {
       &f);
   add("shards", "Show each shard's bucket count, target count (etalon) and disbalance",
       [](Target& t, Format o) { return ShowShards(t, o); });
-  add("spaces", "List the spaces and their TTLs",
+  add("spaces", "List the spaces with their TTLs and states",
       [](Target& t, Format o) { return ShowSpaces(t, o); });
   auto* buckets = add("buckets", "List buckets and their states", [&](Target& t, Format o) {
     return ShowBuckets(t, o, f.shard, f.status, f.limit);

@@ -404,11 +404,12 @@ Status ShowBucket(Target& target, Format format, const std::string& name) {
 
 Status ShowSpaces(Target& target, Format format) {
   ETALON_ASSIGN_OR_RETURN(const Schema schema, FetchSchema(target));
-  Table table({"SPACE", "TTL", {"DEFAULT-TTL", "defaultTtlMillis"}});
+  Table table({"SPACE", "TTL", {"DEFAULT-TTL", "defaultTtlMillis"}, "STATE"});
   for (const std::string& space : schema.spaces) {
     const bool has_ttl = schema.default_ttl_millis.contains(space);
     const std::uint64_t millis = has_ttl ? schema.default_ttl_millis.at(space) : 0;
-    table.Row({space, YesNo(has_ttl), millis == 0 ? None() : Cell(TtlText(millis), millis)});
+    table.Row({space, YesNo(has_ttl), millis == 0 ? None() : Cell(TtlText(millis), millis),
+               schema.closed_spaces.contains(space) ? "Closed" : "Open"});
   }
   table.Print(format);
   return OkStatus();

@@ -19,6 +19,7 @@ Schema SchemaOf(const v1::RouterInfoResponse& info) {
     schema.hash = placement::HashFunction::kVshardCrc32c;
   for (const v1::Space& space : info.spaces()) {
     schema.spaces.insert(space.name());
+    if (space.closed()) schema.closed_spaces.insert(space.name());
     if (space.has_default_ttl_millis()) {
       schema.default_ttl_millis[space.name()] = space.default_ttl_millis();
     }

@@ -25,6 +25,7 @@ struct Schema {
   placement::KeyType key_type = placement::KeyType::kString;
   placement::HashFunction hash = placement::HashFunction::kMurmur3;
   std::set<std::string> spaces;
+  std::set<std::string> closed_spaces;  // They are among `spaces`.
   // Of the spaces whose records can expire. 0 means that by default they do not.
   std::map<std::string, std::uint64_t> default_ttl_millis;
   v1::ShardBy shard_by;
