@@ -26,7 +26,7 @@ etalon_library(
           scenarios/rebalance.cc scenarios/recover.cc scenarios/repairs.cc scenarios/retire.cc scenarios/scenarios.cc scenarios/split.cc scenarios/traffic.cc scenarios/transfer.cc
           scenarios/expiry.cc scenarios/jumps.cc scenarios/logins.cc scenarios/functions.cc scenarios/outage.cc scenarios/outage_admin.cc scenarios/splitting.cc scenarios/rollback.cc
           scenarios/damage.cc scenarios/disk_damage.cc scenarios/repair_watch.cc scenarios/nodes.cc scenarios/growth_watch.cc scenarios/replacement_watch.cc
-          scenarios/verification_watch.cc
+          scenarios/verification_watch.cc scenarios/drop.cc
           scenarios/copy.cc scenarios/tables.cc scenarios/upgrade.cc scenarios/whole.cc scenarios/whole_faults.cc scenarios/whole_neighbours.cc scenarios/whole_user.cc
           backup/backup_scenario.cc backup/program.cc backup/restore_scenario.cc backup/lost_shard.cc backup/refill_scenario.cc
   HEADERS cluster/cluster.h scenarios/chaos.h scenarios/disk_damage.h scenarios/repair_watch.h scenarios/growth_watch.h scenarios/replacement_watch.h
@@ -42,7 +42,7 @@ etalon_library(
         cluster/catch_up_fixture.h cluster/file_snapshots_test.cc cluster/log_space_test.cc
         cluster/log_damage_test.cc cluster/members_test.cc cluster/purge_test.cc backup/backup_test.cc
         backup/backup_world.h backup/routers.h backup/damaged_collection_test.cc backup/refill_test.cc
-        backup/backup_ttl_test.cc
+        backup/backup_ttl_test.cc backup/backup_drop_test.cc
   SLOW_TESTS Each/RestartAtPhase*)
 
 add_subdirectory(runner)

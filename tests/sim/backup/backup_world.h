@@ -25,9 +25,9 @@ struct BackupWorld {
   }
 
   void Put(std::uint32_t routing_value, const std::string& key, const std::string& value,
-           const v1::RequestId& id = {}) {
+           const v1::RequestId& id = {}, const std::string& space = "rows") {
     v1::PutArgs put;
-    put.set_space("rows");
+    put.set_space(space);
     put.set_key(key);
     put.set_value(value);
     v1::ClientRequest request;

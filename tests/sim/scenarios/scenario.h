@@ -58,6 +58,7 @@ Outcome RunCopy(SimWorld& world);
 Outcome RunTables(SimWorld& world);
 Outcome RunTtl(SimWorld& world);
 Outcome RunRanges(SimWorld& world);
+Outcome RunDrop(SimWorld& world);
 Outcome RunLeases(SimWorld& world);
 Outcome RunUpgrade(SimWorld& world);
 Outcome RunWhole(SimWorld& world);

@@ -35,6 +35,8 @@ const std::vector<Scenario>& Scenarios() {
        0, nullptr, RunTtl},
       {"ranges", "range deletes and pages during slow copies, while everything fails", 5, 0,
        nullptr, RunRanges},
+      {"drop", "a space is dropped while buckets move and everything fails", 5, 0, nullptr,
+       RunDrop},
       {"leases", "the leadership of a shard is contested all the time", 5, 0, nullptr, RunLeases},
       {"upgrade", "replicas are upgraded and shards raise their format while buckets move", 10, 0,
        nullptr, RunUpgrade},
