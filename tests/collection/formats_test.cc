@@ -142,6 +142,15 @@ TEST(Formats, ExpiriesRangeDeletesAndARefillOpenFromTheStoreAndTheLog) {
   }
 }
 
+TEST(Formats, AClosedSpaceAndAPurgeOpenFromTheStoreAndTheLog) {
+  Collection collection({.shards = 1, .replicas = 1, .routers = 1, .buckets = 1});
+  ASSERT_NO_FATAL_FAILURE(StartFromFixture(collection, kSpaceStateFormat, "dropped"));
+  EXPECT_EQ(ValueOrReason(collection, GetCall("customer-1", "customers", "profile")), "closed");
+  EXPECT_EQ(ProfileOf(collection, "stored"), "absent");
+  EXPECT_EQ(ProfileOf(collection, "logged"), "absent");
+  EXPECT_EQ(ProfileOf(collection, "namesake"), "new");
+}
+
 TEST(Formats, ShardingKeysWithOneHashKeepTheirRecordsThroughASplit) {
   Collection collection({.replicas = 1, .routers = 1, .buckets = 1});
   ASSERT_NO_FATAL_FAILURE(collection.Start());

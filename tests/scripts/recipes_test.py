@@ -131,6 +131,24 @@ class IdempotencyKey(RecipeTest):
         self.assert_rejected("once.transfer", [task | {"args": task["args"] | {"amount": 2}}, task | {"deadline": deadline + 1}])
 
 
+class CopySpace(RecipeTest):
+    def test_records_get_the_default_ttl_and_changes_during_the_copy_win(self):
+        for key in ("", "kept", "changed", "rewritten", "deleted"):
+            client.put(self.customer, "orders", key, "old")
+        scanned = list(client.scan(self.customer, "orders"))
+        for space in ("orders", "logins"):
+            client.put(self.customer, space, "changed", "new")
+            client.put(self.customer, space, "rewritten", "old")
+            client.delete(self.customer, space, "deleted")
+        with mock.patch.object(develop, "client", mock.Mock(scan_all=lambda _: scanned, txn=client.txn)):
+            develop.copy_space("orders", "logins")
+            develop.copy_space("orders", "logins")
+        copies = list(client.scan(self.customer, "logins"))
+        self.assertEqual({record.key: record.value for record in copies},
+                         {b"": b"old", b"kept": b"old", b"changed": b"new", b"rewritten": b"old"})
+        self.assertTrue(all(record.expires_at for record in copies))
+
+
 class Logins(RecipeTest):
     def test_only_the_exact_token_logs_in(self):
         client.put(self.customer, "logins", "token", "", ttl=600)
