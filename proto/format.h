@@ -34,6 +34,8 @@ inline constexpr std::uint32_t kMutateFormat = 6;
 inline constexpr std::uint32_t kTimeCorrectionFormat = 7;
 // Spaces can be closed and dropped.
 inline constexpr std::uint32_t kSpaceStateFormat = 7;
+// A shard can keep a journal of its changes.
+inline constexpr std::uint32_t kJournalFormat = 7;
 
 // The highest format that this program supports.
 inline constexpr std::uint32_t kMaxFormat = kTimeCorrectionFormat;

@@ -94,6 +94,7 @@ v1::AdminResponse Ask(rpc::StorageClient& client, const v1::AdminRequest& reques
     case v1::AdminRequest::kCheckpoint:
     case v1::AdminRequest::kChecksum:
     case v1::AdminRequest::kSetTimeBack:
+    case v1::AdminRequest::kResetJournal:
     case v1::AdminRequest::kPurge:
     case v1::AdminRequest::kReadIndex:
     case v1::AdminRequest::kReadBucket:

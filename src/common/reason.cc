@@ -120,6 +120,12 @@ std::string_view ReasonName(Reason reason) {
       return "REQUEST_EXPIRED";
     case Reason::kClockSkew:
       return "CLOCK_SKEW";
+    case Reason::kCursorExpired:
+      return "CURSOR_EXPIRED";
+    case Reason::kHistoryChanged:
+      return "HISTORY_CHANGED";
+    case Reason::kChangesDisabled:
+      return "CHANGES_DISABLED";
   }
   return "UNKNOWN";
 }

@@ -75,6 +75,12 @@ enum class Reason : std::uint16_t {
   kRequestExpired = 136,
   // The request ID's expiry is too far ahead. The hint is the same.
   kClockSkew = 137,
+  // Changes after a watcher's token are no longer kept.
+  kCursorExpired = 138,
+  // Records have changed without events, or events that a watcher has received are undone.
+  kHistoryChanged = 139,
+  // The collection has no change feed.
+  kChangesDisabled = 140,
 };
 
 // "WRONG_BUCKET"; "UNKNOWN" for a number that this program does not know.

@@ -42,6 +42,8 @@ constexpr auto kRules = std::to_array<Rule>({
     {"/etalon.api.v1.Store/Call", kApplications},
     {"/etalon.api.v1.Store/MapCall", kApplications},
     {"/etalon.api.v1.Store/Batch", kApplications},
+    {"/etalon.api.v1.Store/Watch", kApplications},
+    {"/etalon.api.v1.Store/ConfirmWatch", kApplications},
     {"/etalon.v1.Router/Call", kApplications},
     {"/etalon.v1.Router/Pipe", kApplications},
     {"/etalon.v1.Router/MapCall", kApplications},
@@ -92,6 +94,7 @@ constexpr auto kRules = std::to_array<Rule>({
     {"/etalon.v1.Admin/Send", kAdmins, kAudited},
     {"/etalon.v1.Admin/Checkpoint", kAdmins, kAudited},
     {"/etalon.v1.Admin/SetTimeBack", kAdmins, kAudited},
+    {"/etalon.v1.Admin/ResetJournal", kAdmins, kAudited},
 
     // Backups. Each reads the index of every shard, so the pages need no audit entries.
     {"/etalon.v1.Admin/ReadIndex", kAdmins, kAudited},

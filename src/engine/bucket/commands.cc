@@ -55,6 +55,9 @@ Status Commands::Apply(const v1::Control& control, Position at) {
       return OkStatus();  // It changes only records, so Calls has applied it.
     case v1::Control::kSetTimeBack:
       return state_.time().SetBack(FromUnixMicros(control.set_time_back().time_micros()));
+    case v1::Control::kTrimJournal:
+    case v1::Control::kResetJournal:
+    case v1::Control::kConfirmJournal:
     case v1::Control::COMMAND_NOT_SET:
       break;
   }

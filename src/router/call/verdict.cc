@@ -73,6 +73,9 @@ Verdict Judge(const Status& status) {
     case Reason::kRequestExpired:
     case Reason::kClockSkew:
       return Verdict::kRefused;
+    case Reason::kCursorExpired:
+    case Reason::kHistoryChanged:
+    case Reason::kChangesDisabled:
     case Reason::kMoveToSelf:
     case Reason::kNoRouteToBucket:
     case Reason::kNonEmpty:

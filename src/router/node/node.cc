@@ -132,6 +132,8 @@ void Node::Dispatch(const NodeName& from, v1::NodeMessage message) {
     case v1::NodeMessage::kClientReplies:
     case v1::NodeMessage::kPing:
     case v1::NodeMessage::kSuspicion:
+    case v1::NodeMessage::kJournalRequest:
+    case v1::NodeMessage::kJournalResponse:
     case v1::NodeMessage::BODY_NOT_SET:
       return;  // not for routers
   }

@@ -129,6 +129,7 @@ Status Requests::Serve(const v1::ClientRequest& request, v1::ClientResponse* res
     case v1::ClientRequest::kCall:
     case v1::ClientRequest::kMapCall:
     case v1::ClientRequest::kSync:
+    case v1::ClientRequest::kWatch:
     case v1::ClientRequest::REQUEST_NOT_SET:
       break;
   }

@@ -145,6 +145,7 @@ void Admin::Handle(const v1::AdminRequest& request, Done done) {
     case v1::AdminRequest::kVerify:
       shard_.scrubber().StartVerification();
       return done(AdminDone());
+    case v1::AdminRequest::kResetJournal:
     case v1::AdminRequest::kRebuild:
     case v1::AdminRequest::kForm:
     case v1::AdminRequest::kRecover:

@@ -201,6 +201,8 @@ void Node::OnMessage(const NodeName& from, Lane, std::string_view bytes) {
     case v1::NodeMessage::kClientCalls:
     case v1::NodeMessage::kClientReplies:
     case v1::NodeMessage::kPong:
+    case v1::NodeMessage::kJournalRequest:
+    case v1::NodeMessage::kJournalResponse:
     case v1::NodeMessage::BODY_NOT_SET:
       stats_.Count("unexpected_messages");
       return;

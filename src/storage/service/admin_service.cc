@@ -84,6 +84,7 @@ void AdminService::AddTo(rpc::Methods* methods) {
   Add<v1::ChecksumRequest, v1::ChecksumResponse>(methods, "Checksum", &Ask::mutable_checksum);
   Add<v1::SetTimeBackRequest, v1::SetTimeBackResponse>(methods, "SetTimeBack",
                                                        &Ask::mutable_set_time_back);
+  Add<v1::ResetJournalRequest, v1::Empty>(methods, "ResetJournal", &Ask::mutable_reset_journal);
   Add<v1::RaiseFormatRequest, v1::Empty>(methods, "RaiseFormat", &Ask::mutable_raise_format);
   Add<v1::ApplyAddressesRequest, v1::Empty>(methods, "ApplyAddresses",
                                             &Ask::mutable_apply_addresses);
