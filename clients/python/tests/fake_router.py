@@ -42,7 +42,13 @@ class FakeRouter:
         self.closing = False  # Announces the end of the stream before the next response, which follows the half-close.
         self.scan: Callable[[pb.ScanRequest, grpc.ServicerContext], Iterator[pb.ScanResponse]] = lambda *_: iter(())
         self.map_call: Callable[[pb.MapCallRequest, grpc.ServicerContext], Iterator[pb.MapCallResponse]] = lambda *_: iter(())
+        self.watch: Callable[[pb.WatchRequest, grpc.ServicerContext], Iterator[pb.WatchResponse]] = lambda *_: iter(())
+        self.confirm_watch: Callable[[pb.WatchRequest, grpc.ServicerContext], object] = lambda *_: None
         methods = {
+            "Watch": grpc.unary_stream_rpc_method_handler(
+                lambda *call: self.watch(*call), pb.WatchRequest.FromString, pb.WatchResponse.SerializeToString),
+            "ConfirmWatch": grpc.unary_unary_rpc_method_handler(
+                lambda *call: self.confirm_watch(*call), pb.WatchRequest.FromString, lambda _: b""),
             "BatchGet": grpc.unary_unary_rpc_method_handler(
                 lambda batch, _: pb.BatchGetResponse(responses=[ok(pb.Request(get=get)).get for get in batch.requests]),
                 pb.BatchGetRequest.FromString, pb.BatchGetResponse.SerializeToString),

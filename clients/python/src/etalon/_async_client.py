@@ -12,13 +12,14 @@ import grpc
 from . import _messages
 from ._attempt import Failure
 from ._core import CLOSE_SECONDS, DEFAULT_TIMEOUT, DEFAULT_TTL, Core
-from ._errors import OutcomeUnknown
+from ._errors import DeadlineExceeded, OutcomeUnknown
 from ._expiry import expiry_of
 from ._generated import store_pb2 as pb
 from ._inbox import Inbox, current_inbox
 from ._misuse import StartGuard, warn_of_unscoped_scan
 from ._operations import Operation, Single
 from ._types import (
+    ChangeBatch,
     Condition,
     Data,
     Delete,
@@ -36,6 +37,7 @@ from ._types import (
     ShardingKey,
     Ttl,
 )
+from ._watch import watch_request
 
 T = TypeVar("T")
 
@@ -250,6 +252,20 @@ class AsyncClient:
             error.results = results
             raise
         return results
+
+    def watch(self, *, spaces: Iterable[str] | None = None, sharding_key: ShardingKey | None = None, part: int = 0, parts: int = 1,
+              resume: bytes | None = None, consumer: str = "", timeout: float | None = None) -> AsyncGenerator[ChangeBatch, None]:
+        """Yields the collection's changes without end: those after the token `resume`, or else those after the first batch."""
+        return self._watch(watch_request(spaces, sharding_key, part, parts, resume, consumer), timeout)
+
+    async def _watch(self, request: pb.WatchRequest, timeout: float | None) -> AsyncGenerator[ChangeBatch, None]:
+        with contextlib.closing(self._core.watch(request, timeout)) as watch:
+            while True:
+                try:
+                    batch = watch.accept(await _run(watch.next_page()))
+                except DeadlineExceeded as error:
+                    batch = watch.timed_out(error)
+                yield batch
 
     async def _scan(self, build: Callable[[], pb.ScanRequest], timeout: float | None) -> AsyncGenerator[Record, None]:
         scan = self._core.scan(build(), timeout)

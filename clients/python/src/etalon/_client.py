@@ -11,13 +11,14 @@ import grpc
 from . import _messages
 from ._attempt import Failure
 from ._core import DEFAULT_TIMEOUT, DEFAULT_TTL, Core
-from ._errors import OutcomeUnknown
+from ._errors import DeadlineExceeded, OutcomeUnknown
 from ._expiry import expiry_of
 from ._generated import store_pb2 as pb
 from ._misuse import StartGuard, warn_of_unscoped_scan
 from ._operations import Operation, Single
 from ._threads import Bell, Mailbox
 from ._types import (
+    ChangeBatch,
     Condition,
     Data,
     Delete,
@@ -35,6 +36,7 @@ from ._types import (
     ShardingKey,
     Ttl,
 )
+from ._watch import watch_request
 
 T = TypeVar("T")
 
@@ -262,6 +264,28 @@ class Client:
             error.results = results
             raise
         return results
+
+    def watch(self, *, spaces: Iterable[str] | None = None, sharding_key: ShardingKey | None = None, part: int = 0, parts: int = 1,
+              resume: bytes | None = None, consumer: str = "", timeout: float | None = None) -> Generator[ChangeBatch, None, None]:
+        """Yields the collection's changes without end: those after the token `resume`, or else those after the first batch.
+
+        It selects `spaces`, by default all, and either one sharding key or `part` of `parts`. A token needs the same selection.
+        The first batch has no events, and an idle watch yields about every 5 s. `timeout` limits only the wait for the first batch.
+        After it, the client resumes a broken stream for as long as it takes, and meanwhile yields empty batches with an `outage`.
+
+        `consumer` is a name in `spec.changes.consumers`. Asking for the next batch confirms that it has processed the previous one.
+        After `CursorExpired` or `HistoryChanged`, take a new token and scan again. Closing the generator ends the stream.
+        """
+        return self._watch(watch_request(spaces, sharding_key, part, parts, resume, consumer), timeout)
+
+    def _watch(self, request: pb.WatchRequest, timeout: float | None) -> Generator[ChangeBatch, None, None]:
+        with contextlib.closing(self._core.watch(request, timeout)) as watch:
+            while True:
+                try:
+                    batch = watch.accept(_run(watch.next_page()))
+                except DeadlineExceeded as error:
+                    batch = watch.timed_out(error)
+                yield batch
 
     def _scan(self, build: Callable[[], pb.ScanRequest], timeout: float | None) -> Generator[Record, None, None]:
         scan = self._core.scan(build(), timeout)

@@ -24,6 +24,7 @@ from ._secret import read_addresses, read_secret
 from ._secret_watcher import SecretWatcher
 from ._threads import Bell, blocks_all_connections, current_owner
 from ._types import RequestId, Row
+from ._watch import Watch
 
 DEFAULT_TIMEOUT = 30.0
 DEFAULT_TTL = 300.0
@@ -159,6 +160,9 @@ class Core:
             warn("request_id has no effect on a map call that cannot write; use map_write")
         claim = _claim(process, request_id, lambda: 0, seconds) if request.write else None
         return MapCall(routers, Retry(time.monotonic() + seconds, claim), patience, request)
+
+    def watch(self, request: pb.WatchRequest, timeout: float | None) -> Watch:
+        return Watch(self._routers(_process.current()), request, self._seconds(timeout))
 
     def _routers(self, process: _process.Process) -> Routers:
         """Each process has its own connections and locks. They are made at its first call, when gevent has patched `threading`.

@@ -84,6 +84,18 @@ class PermissionDenied(Error):
     """The user lacks a grant that the call needs. Nothing changed."""
 
 
+class CursorExpired(Error):
+    """The changes after a watch's token are no longer kept. Take a new token and scan again."""
+
+
+class HistoryChanged(Error):
+    """Records have changed without events, for example by a recovery. Take a new token and scan again."""
+
+
+class ChangesDisabled(Error):
+    """The collection has no change feed. `spec.changes` turns it on."""
+
+
 class DeadlineExceeded(Error):
     """The call timed out. If it was a write, it was not applied."""
 
@@ -112,6 +124,9 @@ _BY_REASON: dict[str, type[Error]] = {
     "UNKNOWN_SPACE": UnknownSpace,
     "TOO_LARGE": TooLarge,
     "OUTCOME_UNKNOWN": OutcomeUnknown,
+    "CURSOR_EXPIRED": CursorExpired,
+    "HISTORY_CHANGED": HistoryChanged,
+    "CHANGES_DISABLED": ChangesDisabled,
 }
 _BY_CODE: dict[grpc.StatusCode, type[Error]] = {
     grpc.StatusCode.INVALID_ARGUMENT: InvalidArgument,

@@ -83,10 +83,13 @@ class Link:
         self._heard = False
         self._unanswered = False  # As in BatchStream, for the other RPCs.
         self._awaited: dict[Callable[[Failure], None], float] = {}  # With their tolerances. Only atomic operations use it.
+        self._listening: dict[Callable[[Failure], None], float] = {}  # The same for watches, which are not owed a prompt response.
         channel = _open_channel(address, authority, security)
         self._batch_get = channel.unary_unary(_SERVICE + "BatchGet", pb.BatchGetRequest.SerializeToString, pb.BatchGetResponse.FromString)
         self._scan = channel.unary_stream(_SERVICE + "Scan", pb.ScanRequest.SerializeToString, pb.ScanResponse.FromString)
         self._map_call = channel.unary_stream(_SERVICE + "MapCall", pb.MapCallRequest.SerializeToString, pb.MapCallResponse.FromString)
+        self._watch = channel.unary_stream(_SERVICE + "Watch", pb.WatchRequest.SerializeToString, pb.WatchResponse.FromString)
+        self._confirm_watch = channel.unary_unary(_SERVICE + "ConfirmWatch", pb.WatchRequest.SerializeToString, pb.ConfirmWatchResponse.FromString)
         self._batch = channel.stream_stream(_SERVICE + "Batch", pb.BatchRequest.SerializeToString, pb.BatchResponse.FromString)
         self._close_channel = channel.close if isinstance(security, grpc.ChannelCredentials) else unblock_exit(channel)
         self._metadata = self.secret.metadata if self.secret else ()
@@ -129,20 +132,33 @@ class Link:
     def map_call(self, request: pb.MapCallRequest, timeout: float | None) -> ServerStream[pb.MapCallResponse]:
         return self._track(lambda: self._map_call(request, timeout=timeout, metadata=self._metadata))
 
+    def watch_changes(self, request: pb.WatchRequest, timeout: float | None) -> ServerStream[pb.WatchResponse]:
+        return self._track(lambda: self._watch(request, timeout=timeout, metadata=self._metadata))
+
+    def confirm_watch(self, request: pb.WatchRequest, timeout: float) -> None:
+        self._track(lambda: self._confirm_watch.future(request, timeout=timeout, metadata=self._metadata))
+
     def failure_of(self, error: grpc.RpcError) -> Failure:
         """Classifies the status of one of those RPCs. Whether a rejected Secret is final shows on the next Batch stream."""
         failure = failure_of(error, self.address)
         return replace(failure, retryable=True) if self.secret and failure.error.code == Code.UNAUTHENTICATED else failure
 
-    def watch(self, done: Done[T], tolerance: float) -> Done[T]:
-        """Wraps the callback for one response of those RPCs, so that `move_calls` can end the wait."""
+    def watch(self, done: Done[T], tolerance: float, prompt: bool = True) -> Done[T]:
+        """Wraps the callback for one response of those RPCs, so that `move_calls` can end the wait.
+
+        Only the wait for a `prompt` response makes the client probe the router.
+        """
+        waits = self._awaited if prompt else self._listening
+
         def finish(outcome: T | Failure) -> None:
             if not isinstance(outcome, Failure):
                 self._heard, self._unanswered = True, False
-            if self._awaited.pop(finish, None) is not None:
+            if waits.pop(finish, None) is not None:
                 done(outcome)
 
-        self._awaited[finish], self._unanswered = tolerance, True
+        waits[finish] = tolerance
+        if prompt:
+            self._unanswered = True
         return finish
 
     def take_heard(self) -> bool:
@@ -161,7 +177,7 @@ class Link:
         failure = replace(unavailable(f"{self.address} is unresponsive", lost=True), stalled=True)
         for stream in self._streams.copy():
             stream.move_calls(stalled, failure)
-        for finish, tolerance in self._awaited.copy().items():
+        for finish, tolerance in (self._awaited.copy() | self._listening.copy()).items():
             if tolerance <= stalled:
                 finish(failure)
 
@@ -192,7 +208,7 @@ class Link:
     def _drain(self) -> None:
         deadline = time.monotonic() + MAX_DRAIN_SECONDS
         with self._changed:
-            # A stream without calls is not waited for: it may never connect. Scans last as long as their consumers want.
+            # A stream without calls is not waited for: it may never connect. Scans and watches last as long as their consumers want.
             while not self.closed and (self._rpcs or (time.monotonic() < deadline and any(one.busy for one in self._streams))):
                 self._changed.wait(1)
             self.closed = True

@@ -41,7 +41,7 @@ def _bytes(data: Data) -> bytes:
     raise TypeError(f"a key or value must be bytes or str, not {type(data).__name__}")
 
 
-def _set_sharding_key(field: pb.ShardingKey, key: ShardingKey) -> pb.ShardingKey:
+def set_sharding_key(field: pb.ShardingKey, key: ShardingKey) -> pb.ShardingKey:
     if isinstance(key, str):
         field.text = key
     elif isinstance(key, bytes):
@@ -56,7 +56,7 @@ def _set_sharding_key(field: pb.ShardingKey, key: ShardingKey) -> pb.ShardingKey
 
 
 def _sharding_key(key: ShardingKey) -> pb.ShardingKey:
-    return _set_sharding_key(pb.ShardingKey(), key)
+    return set_sharding_key(pb.ShardingKey(), key)
 
 
 def _read(mode: ReadMode, max_staleness: float | None) -> pb.ReadOptions:
@@ -126,11 +126,11 @@ def write(kind: Literal["put", "insert", "update"], sharding_key: ShardingKey, s
     """Fills the request in place, because each nested constructor would copy its part."""
     request = pb.Request()
     if expiry is not None:
-        _set_sharding_key(request.mutate.sharding_key, sharding_key)
+        set_sharding_key(request.mutate.sharding_key, sharding_key)
         setattr(request.mutate.changes.add(space=space, key=_bytes(key), expiry=expiry), kind, _bytes(value))
         return request
     body: pb.WriteRequest = getattr(request, kind)
-    _set_sharding_key(body.sharding_key, sharding_key)
+    set_sharding_key(body.sharding_key, sharding_key)
     body.space, body.key, body.value = space, _bytes(key), _bytes(value)
     return request
 
@@ -222,7 +222,7 @@ def result_of(result_json: str) -> Any:
     return json.loads(result_json) if result_json else None
 
 
-def _sharding_key_of(key: pb.ShardingKey) -> ShardingKey:
+def sharding_key_of(key: pb.ShardingKey) -> ShardingKey:
     match key.WhichOneof("value"):
         case "text":
             return key.text
@@ -237,17 +237,17 @@ def _sharding_key_of(key: pb.ShardingKey) -> ShardingKey:
 
 
 def record_of(record: pb.Record) -> Record:
-    return with_expiry(Record(_sharding_key_of(record.sharding_key), record.space, record.key, record.value), time_of(record.expires_at_millis))
+    return with_expiry(Record(sharding_key_of(record.sharding_key), record.space, record.key, record.value), time_of(record.expires_at_millis))
 
 
 def found_record(request: pb.GetRequest, response: pb.GetResponse) -> Record | None:
     if not response.found:
         return None
-    return with_expiry(Record(_sharding_key_of(request.sharding_key), request.space, request.key, response.value), time_of(response.expires_at_millis))
+    return with_expiry(Record(sharding_key_of(request.sharding_key), request.space, request.key, response.value), time_of(response.expires_at_millis))
 
 
 def page_of(request: pb.ScanPageRequest, response: pb.ScanPageResponse) -> Page:
-    sharding_key, space = _sharding_key_of(request.sharding_key), request.space
+    sharding_key, space = sharding_key_of(request.sharding_key), request.space
     records = [with_expiry(Record(sharding_key, space, one.key, one.value), time_of(one.expires_at_millis)) for one in response.records]
     return Page(records, response.next_page_token or None)
 

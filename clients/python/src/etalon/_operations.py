@@ -19,7 +19,7 @@ from ._routers import Routers
 from ._rpcs import BatchGetCall, PageReader
 
 T = TypeVar("T")
-Page = TypeVar("Page", pb.ScanResponse, pb.MapCallResponse)
+Page = TypeVar("Page", pb.ScanResponse, pb.MapCallResponse, pb.WatchResponse)
 
 _ID_EXPIRED = "the request ID has expired or is about to, so no further attempt is safe; read the data to find the outcome"
 _REQUEST_ID_BYTES = 48
@@ -130,6 +130,8 @@ class Paged(Operation[Page]):
     With `patience`, that many seconds are allowed for each page, and `retry.deadline` is only when attempts must stop.
     """
 
+    prompt = True  # A router sends each page as soon as it can.
+
     def __init__(self, routers: Routers, retry: Retry, patience: float | None) -> None:
         super().__init__(routers, retry)
         self.finished = False
@@ -148,7 +150,7 @@ class Paged(Operation[Page]):
         if self._reader is None:
             self._attempt = self._reader = self._new_reader(done)
         if self._reader is not None:
-            self._reader.read(done, self._tolerance)
+            self._reader.read(done, self._tolerance, self.prompt)
 
     def failed(self, failure: Failure) -> float:
         self._close_stream()

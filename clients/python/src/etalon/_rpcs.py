@@ -72,14 +72,14 @@ class PageReader(Generic[Page]):
         self._begin = begin
         self._deadline = deadline
         self._consumer = weakref.ref(consumer)
-        self._demand: queue.SimpleQueue[tuple[Done[Page], float] | None] = queue.SimpleQueue()
+        self._demand: queue.SimpleQueue[tuple[Done[Page], float, bool] | None] = queue.SimpleQueue()
         self._posted = False
         self._withdrawn = False
         self._stream: ServerStream[Page] | None = None
 
-    def read(self, done: Done[Page], tolerance: float) -> None:
+    def read(self, done: Done[Page], tolerance: float, prompt: bool) -> None:
         """Requests the next page. The caller knows the last page by its content, so the end of the stream is a failure."""
-        self._demand.put((done, tolerance))
+        self._demand.put((done, tolerance, prompt))
         if not self._posted:
             self._posted = True
             self._worker.post(self._tend)

@@ -221,3 +221,46 @@ class MapResult:
         if self.error is not None:
             raise self.error
         return self._value
+
+
+class ChangeKind(enum.Enum):
+    """What a `Change` did."""
+
+    PUT = "put"
+    DELETE = "delete"  # The record may not have existed.
+    DELETE_RANGE = "delete_range"
+    EXPIRED = "expired"  # The record has been removed, some time after it expired.
+
+
+@dataclass(frozen=True, slots=True)
+class Change:
+    """One change of a `ChangeEvent`."""
+
+    kind: ChangeKind
+    sharding_key: ShardingKey
+    space: str
+    key: bytes = b""  # Empty for DELETE_RANGE.
+    value: bytes = b""  # For PUT.
+    expires_at: datetime | None = None  # For PUT. None means never.
+    start: bytes = b""  # For DELETE_RANGE: the first key.
+    end: bytes = b""  # For DELETE_RANGE: the key after the range. Empty means no bound.
+    removes_keyless: RoutingValue | None = None  # The keyless record with this routing value, space and key is deleted too.
+
+
+@dataclass(frozen=True, slots=True)
+class ChangeEvent:
+    """The selected changes of one transaction in their order, or the removal of one expired record. `time` does not order events."""
+
+    changes: list[Change]
+    time: datetime | None
+
+
+@dataclass(frozen=True)
+class ChangeBatch:
+    """What `watch` yields. `token` resumes the watch after this batch."""
+
+    events: list[ChangeEvent]
+    token: bytes
+    unavailable_shards: list[str]  # Their changes are delayed.
+    dropped_spaces: list[str]  # They were dropped before the events. Only a watch of all spaces gets them.
+    outage: Error | None = None  # Why the client cannot resume the stream. The batch is then empty, and the client keeps trying.

@@ -87,6 +87,16 @@ class Change(_message.Message):
     update: bytes
     def __init__(self, space: _Optional[str] = ..., key: _Optional[bytes] = ..., put: _Optional[bytes] = ..., insert: _Optional[bytes] = ..., update: _Optional[bytes] = ..., delete: bool = ..., delete_range: _Optional[_Union[KeyRange, _Mapping]] = ..., delete_all: bool = ..., expiry: _Optional[_Union[Expiry, _Mapping]] = ..., previous: _Optional[_Union[Previous, str]] = ...) -> None: ...
 
+class ChangeEvent(_message.Message):
+    __slots__ = ["changes", "sharding_keys", "time_millis"]
+    CHANGES_FIELD_NUMBER: _ClassVar[int]
+    SHARDING_KEYS_FIELD_NUMBER: _ClassVar[int]
+    TIME_MILLIS_FIELD_NUMBER: _ClassVar[int]
+    changes: _containers.RepeatedCompositeFieldContainer[RecordChange]
+    sharding_keys: _containers.RepeatedCompositeFieldContainer[ShardingKey]
+    time_millis: int
+    def __init__(self, sharding_keys: _Optional[_Iterable[_Union[ShardingKey, _Mapping]]] = ..., changes: _Optional[_Iterable[_Union[RecordChange, _Mapping]]] = ..., time_millis: _Optional[int] = ...) -> None: ...
+
 class Condition(_message.Message):
     __slots__ = ["equals", "exists", "key", "space"]
     EQUALS_FIELD_NUMBER: _ClassVar[int]
@@ -98,6 +108,10 @@ class Condition(_message.Message):
     key: bytes
     space: str
     def __init__(self, space: _Optional[str] = ..., key: _Optional[bytes] = ..., exists: bool = ..., equals: _Optional[bytes] = ...) -> None: ...
+
+class ConfirmWatchResponse(_message.Message):
+    __slots__ = []
+    def __init__(self) -> None: ...
 
 class DeleteRequest(_message.Message):
     __slots__ = ["key", "request_id", "sharding_key", "space"]
@@ -276,6 +290,28 @@ class Record(_message.Message):
     value: bytes
     def __init__(self, sharding_key: _Optional[_Union[ShardingKey, _Mapping]] = ..., space: _Optional[str] = ..., key: _Optional[bytes] = ..., value: _Optional[bytes] = ..., expires_at_millis: _Optional[int] = ...) -> None: ...
 
+class RecordChange(_message.Message):
+    __slots__ = ["delete", "delete_range", "expired", "expires_at_millis", "key", "put", "removes_keyless", "sharding_key_index", "space"]
+    DELETE_FIELD_NUMBER: _ClassVar[int]
+    DELETE_RANGE_FIELD_NUMBER: _ClassVar[int]
+    EXPIRED_FIELD_NUMBER: _ClassVar[int]
+    EXPIRES_AT_MILLIS_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    PUT_FIELD_NUMBER: _ClassVar[int]
+    REMOVES_KEYLESS_FIELD_NUMBER: _ClassVar[int]
+    SHARDING_KEY_INDEX_FIELD_NUMBER: _ClassVar[int]
+    SPACE_FIELD_NUMBER: _ClassVar[int]
+    delete: bool
+    delete_range: KeyRange
+    expired: bool
+    expires_at_millis: int
+    key: bytes
+    put: bytes
+    removes_keyless: ShardingKey
+    sharding_key_index: int
+    space: str
+    def __init__(self, sharding_key_index: _Optional[int] = ..., space: _Optional[str] = ..., key: _Optional[bytes] = ..., put: _Optional[bytes] = ..., delete: bool = ..., delete_range: _Optional[_Union[KeyRange, _Mapping]] = ..., expired: bool = ..., expires_at_millis: _Optional[int] = ..., removes_keyless: _Optional[_Union[ShardingKey, _Mapping]] = ...) -> None: ...
+
 class Request(_message.Message):
     __slots__ = ["delete", "function", "get", "id", "insert", "mutate", "put", "scan_page", "timeout_millis", "txn", "update"]
     DELETE_FIELD_NUMBER: _ClassVar[int]
@@ -411,6 +447,36 @@ class TxnRequest(_message.Message):
     request_id: RequestId
     sharding_key: ShardingKey
     def __init__(self, sharding_key: _Optional[_Union[ShardingKey, _Mapping]] = ..., conditions: _Optional[_Iterable[_Union[Condition, _Mapping]]] = ..., mutations: _Optional[_Iterable[_Union[Mutation, _Mapping]]] = ..., request_id: _Optional[_Union[RequestId, _Mapping]] = ...) -> None: ...
+
+class WatchRequest(_message.Message):
+    __slots__ = ["consumer", "part", "parts", "resume_token", "sharding_key", "spaces"]
+    CONSUMER_FIELD_NUMBER: _ClassVar[int]
+    PARTS_FIELD_NUMBER: _ClassVar[int]
+    PART_FIELD_NUMBER: _ClassVar[int]
+    RESUME_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    SHARDING_KEY_FIELD_NUMBER: _ClassVar[int]
+    SPACES_FIELD_NUMBER: _ClassVar[int]
+    consumer: str
+    part: int
+    parts: int
+    resume_token: bytes
+    sharding_key: ShardingKey
+    spaces: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, spaces: _Optional[_Iterable[str]] = ..., sharding_key: _Optional[_Union[ShardingKey, _Mapping]] = ..., part: _Optional[int] = ..., parts: _Optional[int] = ..., resume_token: _Optional[bytes] = ..., consumer: _Optional[str] = ...) -> None: ...
+
+class WatchResponse(_message.Message):
+    __slots__ = ["confirm", "dropped_spaces", "events", "resume_token", "unavailable_shards"]
+    CONFIRM_FIELD_NUMBER: _ClassVar[int]
+    DROPPED_SPACES_FIELD_NUMBER: _ClassVar[int]
+    EVENTS_FIELD_NUMBER: _ClassVar[int]
+    RESUME_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    UNAVAILABLE_SHARDS_FIELD_NUMBER: _ClassVar[int]
+    confirm: bool
+    dropped_spaces: _containers.RepeatedScalarFieldContainer[str]
+    events: _containers.RepeatedCompositeFieldContainer[ChangeEvent]
+    resume_token: bytes
+    unavailable_shards: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, events: _Optional[_Iterable[_Union[ChangeEvent, _Mapping]]] = ..., resume_token: _Optional[bytes] = ..., unavailable_shards: _Optional[_Iterable[str]] = ..., dropped_spaces: _Optional[_Iterable[str]] = ..., confirm: bool = ...) -> None: ...
 
 class WriteRequest(_message.Message):
     __slots__ = ["key", "request_id", "sharding_key", "space", "value"]
