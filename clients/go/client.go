@@ -28,6 +28,8 @@ type Client struct {
 	routers   *routerSet
 	ctx       context.Context // Ends on Close.
 	cancel    context.CancelFunc
+
+	watchLimits watchLimits
 }
 
 // Connect returns a client for the routers at the given "host:port" addresses. A host name stands
@@ -47,6 +49,8 @@ func Connect(addresses []string, options ...Option) (*Client, error) {
 		timeout: config.timeout,
 		window:  &window{limit: config.maxInFlight},
 		queue:   newQueue(),
+
+		watchLimits: watchLimits{silence: 30 * time.Second, outage: 5 * time.Second},
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	var err error

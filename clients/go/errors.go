@@ -29,6 +29,13 @@ var (
 	// ErrPermissionDenied means that the user lacks a grant that the call needs.
 	ErrPermissionDenied = errors.New("etalon: permission denied")
 
+	// ErrCursorExpired means that the changes after a watch's token are no longer kept.
+	ErrCursorExpired = errors.New("etalon: the cursor has expired")
+	// ErrHistoryChanged means that records have changed without events, for example by a recovery.
+	ErrHistoryChanged = errors.New("etalon: the history has changed")
+	// ErrChangesDisabled means that the collection has no change feed. spec.changes turns it on.
+	ErrChangesDisabled = errors.New("etalon: the change feed is disabled")
+
 	// ErrDeadlineExceeded means that the deadline passed and the call changed nothing.
 	ErrDeadlineExceeded = errors.New("etalon: deadline exceeded")
 	// ErrOutcomeUnknown means that a write may or may not have been applied. To find out, repeat it
@@ -55,6 +62,9 @@ var kindOfReason = map[string]error{
 	"UNKNOWN_FUNCTION":   ErrUnknownFunction,
 	"UNKNOWN_SPACE":      ErrUnknownSpace,
 	"TOO_LARGE":          ErrTooLarge,
+	"CURSOR_EXPIRED":     ErrCursorExpired,
+	"HISTORY_CHANGED":    ErrHistoryChanged,
+	"CHANGES_DISABLED":   ErrChangesDisabled,
 	reasonOutcomeUnknown: ErrOutcomeUnknown,
 }
 

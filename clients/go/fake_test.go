@@ -26,6 +26,9 @@ type fakeRouter struct {
 	batchGet func(*storepb.BatchGetRequest) (*storepb.BatchGetResponse, error)
 	scan     func(*storepb.ScanRequest, storepb.Store_ScanServer) error
 	mapCall  func(*storepb.MapCallRequest, storepb.Store_MapCallServer) error
+
+	watch        func(*storepb.WatchRequest, storepb.Store_WatchServer) error
+	confirmWatch func(context.Context, *storepb.WatchRequest) error
 }
 
 func (f *fakeRouter) Batch(stream storepb.Store_BatchServer) error {
@@ -45,6 +48,14 @@ func (f *fakeRouter) Scan(request *storepb.ScanRequest, stream storepb.Store_Sca
 
 func (f *fakeRouter) MapCall(request *storepb.MapCallRequest, stream storepb.Store_MapCallServer) error {
 	return f.mapCall(request, stream)
+}
+
+func (f *fakeRouter) Watch(request *storepb.WatchRequest, stream storepb.Store_WatchServer) error {
+	return f.watch(request, stream)
+}
+
+func (f *fakeRouter) ConfirmWatch(ctx context.Context, request *storepb.WatchRequest) (*storepb.ConfirmWatchResponse, error) {
+	return &storepb.ConfirmWatchResponse{}, f.confirmWatch(ctx, request)
 }
 
 // answering returns a Batch method that passes each call to answer. A nil response is never sent.

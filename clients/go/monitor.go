@@ -23,6 +23,7 @@ type lease struct {
 	stream    *stream // Nil unless the RPC is a Batch stream.
 	moves     int     // How many frozen routers any other RPC has left.
 	abandoned atomic.Bool
+	listens   atomic.Bool // The RPC is a watch, which is not owed a prompt response.
 }
 
 // start requires the mutex of the router set. The caller must release the lease.
@@ -106,7 +107,7 @@ func (s *routerSet) checkRouters(tick int64) {
 
 func (r *router) busy() bool {
 	for l := range r.leases {
-		if l.stream == nil || r.set.queue.hasPending(l.stream) {
+		if !l.listens.Load() && (l.stream == nil || r.set.queue.hasPending(l.stream)) {
 			return true
 		}
 	}

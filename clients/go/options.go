@@ -27,7 +27,7 @@ func defaultConfig() config {
 }
 
 // WithDefaultTimeout sets the timeout of calls whose context has no deadline. For scans and map calls
-// it limits the time without progress. The default is 30 s.
+// it limits the time without progress, and for any watch the wait for its first batch. The default is 30 s.
 func WithDefaultTimeout(timeout time.Duration) Option {
 	return func(c *config) { c.timeout = timeout }
 }

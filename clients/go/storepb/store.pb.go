@@ -2370,6 +2370,425 @@ func (x *MapCallResponse) GetRenew() bool {
 	return false
 }
 
+// The request of Watch and ConfirmWatch. By default it selects all changes.
+type WatchRequest struct {
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Spaces      []string               `protobuf:"bytes,1,rep,name=spaces,proto3" json:"spaces,omitempty"`                              // Selects the changes in these spaces. Empty means all spaces.
+	ShardingKey *ShardingKey           `protobuf:"bytes,2,opt,name=sharding_key,json=shardingKey,proto3" json:"sharding_key,omitempty"` // Selects the changes of this sharding key. It excludes parts and consumer.
+	Part        uint32                 `protobuf:"varint,3,opt,name=part,proto3" json:"part,omitempty"`                                 // Selects this one of `parts`, counted from 0. A sharding key always stays in the same part.
+	Parts       uint32                 `protobuf:"varint,4,opt,name=parts,proto3" json:"parts,omitempty"`                               // The number of parts, up to 64. 0 means 1.
+	// Continues after the response with this token. Repeat the fields above. Empty starts at the first response.
+	ResumeToken   []byte `protobuf:"bytes,5,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`
+	Consumer      string `protobuf:"bytes,6,opt,name=consumer,proto3" json:"consumer,omitempty"` // A name in spec.changes.consumers, or empty. A scale-down waits for it, and metrics show its lag.
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WatchRequest) Reset() {
+	*x = WatchRequest{}
+	mi := &file_etalon_api_v1_store_proto_msgTypes[29]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WatchRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WatchRequest) ProtoMessage() {}
+
+func (x *WatchRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_etalon_api_v1_store_proto_msgTypes[29]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
+func (*WatchRequest) Descriptor() ([]byte, []int) {
+	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{29}
+}
+
+func (x *WatchRequest) GetSpaces() []string {
+	if x != nil {
+		return x.Spaces
+	}
+	return nil
+}
+
+func (x *WatchRequest) GetShardingKey() *ShardingKey {
+	if x != nil {
+		return x.ShardingKey
+	}
+	return nil
+}
+
+func (x *WatchRequest) GetPart() uint32 {
+	if x != nil {
+		return x.Part
+	}
+	return 0
+}
+
+func (x *WatchRequest) GetParts() uint32 {
+	if x != nil {
+		return x.Parts
+	}
+	return 0
+}
+
+func (x *WatchRequest) GetResumeToken() []byte {
+	if x != nil {
+		return x.ResumeToken
+	}
+	return nil
+}
+
+func (x *WatchRequest) GetConsumer() string {
+	if x != nil {
+		return x.Consumer
+	}
+	return ""
+}
+
+// Some changes. The first response has none, and an idle stream responds about every 5 s. Let your gRPC library receive 64 MiB.
+type WatchResponse struct {
+	state             protoimpl.MessageState `protogen:"open.v1"`
+	Events            []*ChangeEvent         `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`                                                // Those of one sharding key are in the order of their application.
+	ResumeToken       []byte                 `protobuf:"bytes,2,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`                   // Continues after this response on any router.
+	UnavailableShards []string               `protobuf:"bytes,3,rep,name=unavailable_shards,json=unavailableShards,proto3" json:"unavailable_shards,omitempty"` // The shards whose changes are delayed, because they cannot be read.
+	DroppedSpaces     []string               `protobuf:"bytes,4,rep,name=dropped_spaces,json=droppedSpaces,proto3" json:"dropped_spaces,omitempty"`             // These spaces were dropped before the events. Only a watch of all spaces gets them.
+	Confirm           bool                   `protobuf:"varint,5,opt,name=confirm,proto3" json:"confirm,omitempty"`                                             // Once this response is processed, call ConfirmWatch with its token.
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
+}
+
+func (x *WatchResponse) Reset() {
+	*x = WatchResponse{}
+	mi := &file_etalon_api_v1_store_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WatchResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WatchResponse) ProtoMessage() {}
+
+func (x *WatchResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_etalon_api_v1_store_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
+func (*WatchResponse) Descriptor() ([]byte, []int) {
+	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *WatchResponse) GetEvents() []*ChangeEvent {
+	if x != nil {
+		return x.Events
+	}
+	return nil
+}
+
+func (x *WatchResponse) GetResumeToken() []byte {
+	if x != nil {
+		return x.ResumeToken
+	}
+	return nil
+}
+
+func (x *WatchResponse) GetUnavailableShards() []string {
+	if x != nil {
+		return x.UnavailableShards
+	}
+	return nil
+}
+
+func (x *WatchResponse) GetDroppedSpaces() []string {
+	if x != nil {
+		return x.DroppedSpaces
+	}
+	return nil
+}
+
+func (x *WatchResponse) GetConfirm() bool {
+	if x != nil {
+		return x.Confirm
+	}
+	return false
+}
+
+// The selected changes of one transaction, or the removal of one expired record.
+type ChangeEvent struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Usually one. Each is text if it is valid UTF-8, or a routing_value for keyless records.
+	ShardingKeys  []*ShardingKey  `protobuf:"bytes,1,rep,name=sharding_keys,json=shardingKeys,proto3" json:"sharding_keys,omitempty"`
+	Changes       []*RecordChange `protobuf:"bytes,2,rep,name=changes,proto3" json:"changes,omitempty"`                          // In the order of their application.
+	TimeMillis    uint64          `protobuf:"varint,3,opt,name=time_millis,json=timeMillis,proto3" json:"time_millis,omitempty"` // The wall time in milliseconds since 1970. It does not order events.
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChangeEvent) Reset() {
+	*x = ChangeEvent{}
+	mi := &file_etalon_api_v1_store_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChangeEvent) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChangeEvent) ProtoMessage() {}
+
+func (x *ChangeEvent) ProtoReflect() protoreflect.Message {
+	mi := &file_etalon_api_v1_store_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChangeEvent.ProtoReflect.Descriptor instead.
+func (*ChangeEvent) Descriptor() ([]byte, []int) {
+	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *ChangeEvent) GetShardingKeys() []*ShardingKey {
+	if x != nil {
+		return x.ShardingKeys
+	}
+	return nil
+}
+
+func (x *ChangeEvent) GetChanges() []*RecordChange {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
+}
+
+func (x *ChangeEvent) GetTimeMillis() uint64 {
+	if x != nil {
+		return x.TimeMillis
+	}
+	return 0
+}
+
+// One change of an event.
+type RecordChange struct {
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	ShardingKeyIndex uint32                 `protobuf:"varint,1,opt,name=sharding_key_index,json=shardingKeyIndex,proto3" json:"sharding_key_index,omitempty"` // An index into the event's sharding_keys.
+	Space            string                 `protobuf:"bytes,2,opt,name=space,proto3" json:"space,omitempty"`                                                  // The name of the space.
+	Key              []byte                 `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`                                                      // The record's key. Empty for delete_range.
+	// Types that are valid to be assigned to Action:
+	//
+	//	*RecordChange_Put
+	//	*RecordChange_Delete
+	//	*RecordChange_DeleteRange
+	//	*RecordChange_Expired
+	Action isRecordChange_Action `protobuf_oneof:"action"`
+	// For put: when the record expires, in milliseconds since 1970. 0 means never.
+	ExpiresAtMillis uint64 `protobuf:"varint,8,opt,name=expires_at_millis,json=expiresAtMillis,proto3" json:"expires_at_millis,omitempty"`
+	// If present, it is a routing_value, and the change also deletes the keyless record with the same space and key under it.
+	RemovesKeyless *ShardingKey `protobuf:"bytes,9,opt,name=removes_keyless,json=removesKeyless,proto3" json:"removes_keyless,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *RecordChange) Reset() {
+	*x = RecordChange{}
+	mi := &file_etalon_api_v1_store_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RecordChange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RecordChange) ProtoMessage() {}
+
+func (x *RecordChange) ProtoReflect() protoreflect.Message {
+	mi := &file_etalon_api_v1_store_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RecordChange.ProtoReflect.Descriptor instead.
+func (*RecordChange) Descriptor() ([]byte, []int) {
+	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *RecordChange) GetShardingKeyIndex() uint32 {
+	if x != nil {
+		return x.ShardingKeyIndex
+	}
+	return 0
+}
+
+func (x *RecordChange) GetSpace() string {
+	if x != nil {
+		return x.Space
+	}
+	return ""
+}
+
+func (x *RecordChange) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *RecordChange) GetAction() isRecordChange_Action {
+	if x != nil {
+		return x.Action
+	}
+	return nil
+}
+
+func (x *RecordChange) GetPut() []byte {
+	if x != nil {
+		if x, ok := x.Action.(*RecordChange_Put); ok {
+			return x.Put
+		}
+	}
+	return nil
+}
+
+func (x *RecordChange) GetDelete() bool {
+	if x != nil {
+		if x, ok := x.Action.(*RecordChange_Delete); ok {
+			return x.Delete
+		}
+	}
+	return false
+}
+
+func (x *RecordChange) GetDeleteRange() *KeyRange {
+	if x != nil {
+		if x, ok := x.Action.(*RecordChange_DeleteRange); ok {
+			return x.DeleteRange
+		}
+	}
+	return nil
+}
+
+func (x *RecordChange) GetExpired() bool {
+	if x != nil {
+		if x, ok := x.Action.(*RecordChange_Expired); ok {
+			return x.Expired
+		}
+	}
+	return false
+}
+
+func (x *RecordChange) GetExpiresAtMillis() uint64 {
+	if x != nil {
+		return x.ExpiresAtMillis
+	}
+	return 0
+}
+
+func (x *RecordChange) GetRemovesKeyless() *ShardingKey {
+	if x != nil {
+		return x.RemovesKeyless
+	}
+	return nil
+}
+
+type isRecordChange_Action interface {
+	isRecordChange_Action()
+}
+
+type RecordChange_Put struct {
+	Put []byte `protobuf:"bytes,4,opt,name=put,proto3,oneof"` // The record has this value now.
+}
+
+type RecordChange_Delete struct {
+	Delete bool `protobuf:"varint,5,opt,name=delete,proto3,oneof"` // The record is deleted. It may not have existed.
+}
+
+type RecordChange_DeleteRange struct {
+	DeleteRange *KeyRange `protobuf:"bytes,6,opt,name=delete_range,json=deleteRange,proto3,oneof"` // These keys of the sharding key and space are deleted. It has no prefix.
+}
+
+type RecordChange_Expired struct {
+	Expired bool `protobuf:"varint,7,opt,name=expired,proto3,oneof"` // The record has been removed, some time after it expired.
+}
+
+func (*RecordChange_Put) isRecordChange_Action() {}
+
+func (*RecordChange_Delete) isRecordChange_Action() {}
+
+func (*RecordChange_DeleteRange) isRecordChange_Action() {}
+
+func (*RecordChange_Expired) isRecordChange_Action() {}
+
+// The response of ConfirmWatch.
+type ConfirmWatchResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ConfirmWatchResponse) Reset() {
+	*x = ConfirmWatchResponse{}
+	mi := &file_etalon_api_v1_store_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConfirmWatchResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConfirmWatchResponse) ProtoMessage() {}
+
+func (x *ConfirmWatchResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_etalon_api_v1_store_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConfirmWatchResponse.ProtoReflect.Descriptor instead.
+func (*ConfirmWatchResponse) Descriptor() ([]byte, []int) {
+	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{33}
+}
+
 // A failure inside a stream, with the same content as a gRPC status and its ErrorInfo.
 type Error struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
@@ -2386,7 +2805,7 @@ type Error struct {
 
 func (x *Error) Reset() {
 	*x = Error{}
-	mi := &file_etalon_api_v1_store_proto_msgTypes[29]
+	mi := &file_etalon_api_v1_store_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2398,7 +2817,7 @@ func (x *Error) String() string {
 func (*Error) ProtoMessage() {}
 
 func (x *Error) ProtoReflect() protoreflect.Message {
-	mi := &file_etalon_api_v1_store_proto_msgTypes[29]
+	mi := &file_etalon_api_v1_store_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2411,7 +2830,7 @@ func (x *Error) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Error.ProtoReflect.Descriptor instead.
 func (*Error) Descriptor() ([]byte, []int) {
-	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{29}
+	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Error) GetCode() uint32 {
@@ -2465,7 +2884,7 @@ type Request struct {
 
 func (x *Request) Reset() {
 	*x = Request{}
-	mi := &file_etalon_api_v1_store_proto_msgTypes[30]
+	mi := &file_etalon_api_v1_store_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2477,7 +2896,7 @@ func (x *Request) String() string {
 func (*Request) ProtoMessage() {}
 
 func (x *Request) ProtoReflect() protoreflect.Message {
-	mi := &file_etalon_api_v1_store_proto_msgTypes[30]
+	mi := &file_etalon_api_v1_store_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2490,7 +2909,7 @@ func (x *Request) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Request.ProtoReflect.Descriptor instead.
 func (*Request) Descriptor() ([]byte, []int) {
-	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{30}
+	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Request) GetId() uint64 {
@@ -2674,7 +3093,7 @@ type Response struct {
 
 func (x *Response) Reset() {
 	*x = Response{}
-	mi := &file_etalon_api_v1_store_proto_msgTypes[31]
+	mi := &file_etalon_api_v1_store_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2686,7 +3105,7 @@ func (x *Response) String() string {
 func (*Response) ProtoMessage() {}
 
 func (x *Response) ProtoReflect() protoreflect.Message {
-	mi := &file_etalon_api_v1_store_proto_msgTypes[31]
+	mi := &file_etalon_api_v1_store_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2699,7 +3118,7 @@ func (x *Response) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Response.ProtoReflect.Descriptor instead.
 func (*Response) Descriptor() ([]byte, []int) {
-	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{31}
+	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Response) GetId() uint64 {
@@ -2821,7 +3240,7 @@ type BatchRequest struct {
 
 func (x *BatchRequest) Reset() {
 	*x = BatchRequest{}
-	mi := &file_etalon_api_v1_store_proto_msgTypes[32]
+	mi := &file_etalon_api_v1_store_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2833,7 +3252,7 @@ func (x *BatchRequest) String() string {
 func (*BatchRequest) ProtoMessage() {}
 
 func (x *BatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_etalon_api_v1_store_proto_msgTypes[32]
+	mi := &file_etalon_api_v1_store_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2846,7 +3265,7 @@ func (x *BatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchRequest.ProtoReflect.Descriptor instead.
 func (*BatchRequest) Descriptor() ([]byte, []int) {
-	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{32}
+	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *BatchRequest) GetRequests() []*Request {
@@ -2869,7 +3288,7 @@ type BatchResponse struct {
 
 func (x *BatchResponse) Reset() {
 	*x = BatchResponse{}
-	mi := &file_etalon_api_v1_store_proto_msgTypes[33]
+	mi := &file_etalon_api_v1_store_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2881,7 +3300,7 @@ func (x *BatchResponse) String() string {
 func (*BatchResponse) ProtoMessage() {}
 
 func (x *BatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_etalon_api_v1_store_proto_msgTypes[33]
+	mi := &file_etalon_api_v1_store_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2894,7 +3313,7 @@ func (x *BatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchResponse.ProtoReflect.Descriptor instead.
 func (*BatchResponse) Descriptor() ([]byte, []int) {
-	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{33}
+	return file_etalon_api_v1_store_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *BatchResponse) GetResponses() []*Response {
@@ -3081,7 +3500,37 @@ const file_etalon_api_v1_store_proto_rawDesc = "" +
 	"\x0fMapCallResponse\x122\n" +
 	"\aresults\x18\x01 \x03(\v2\x18.etalon.api.v1.MapResultR\aresults\x12!\n" +
 	"\fresume_token\x18\x02 \x01(\fR\vresumeToken\x12\x14\n" +
-	"\x05renew\x18\x03 \x01(\bR\x05renew\"\xca\x01\n" +
+	"\x05renew\x18\x03 \x01(\bR\x05renew\"\xce\x01\n" +
+	"\fWatchRequest\x12\x16\n" +
+	"\x06spaces\x18\x01 \x03(\tR\x06spaces\x12=\n" +
+	"\fsharding_key\x18\x02 \x01(\v2\x1a.etalon.api.v1.ShardingKeyR\vshardingKey\x12\x12\n" +
+	"\x04part\x18\x03 \x01(\rR\x04part\x12\x14\n" +
+	"\x05parts\x18\x04 \x01(\rR\x05parts\x12!\n" +
+	"\fresume_token\x18\x05 \x01(\fR\vresumeToken\x12\x1a\n" +
+	"\bconsumer\x18\x06 \x01(\tR\bconsumer\"\xd6\x01\n" +
+	"\rWatchResponse\x122\n" +
+	"\x06events\x18\x01 \x03(\v2\x1a.etalon.api.v1.ChangeEventR\x06events\x12!\n" +
+	"\fresume_token\x18\x02 \x01(\fR\vresumeToken\x12-\n" +
+	"\x12unavailable_shards\x18\x03 \x03(\tR\x11unavailableShards\x12%\n" +
+	"\x0edropped_spaces\x18\x04 \x03(\tR\rdroppedSpaces\x12\x18\n" +
+	"\aconfirm\x18\x05 \x01(\bR\aconfirm\"\xa6\x01\n" +
+	"\vChangeEvent\x12?\n" +
+	"\rsharding_keys\x18\x01 \x03(\v2\x1a.etalon.api.v1.ShardingKeyR\fshardingKeys\x125\n" +
+	"\achanges\x18\x02 \x03(\v2\x1b.etalon.api.v1.RecordChangeR\achanges\x12\x1f\n" +
+	"\vtime_millis\x18\x03 \x01(\x04R\n" +
+	"timeMillis\"\xe7\x02\n" +
+	"\fRecordChange\x12,\n" +
+	"\x12sharding_key_index\x18\x01 \x01(\rR\x10shardingKeyIndex\x12\x14\n" +
+	"\x05space\x18\x02 \x01(\tR\x05space\x12\x10\n" +
+	"\x03key\x18\x03 \x01(\fR\x03key\x12\x12\n" +
+	"\x03put\x18\x04 \x01(\fH\x00R\x03put\x12\x18\n" +
+	"\x06delete\x18\x05 \x01(\bH\x00R\x06delete\x12<\n" +
+	"\fdelete_range\x18\x06 \x01(\v2\x17.etalon.api.v1.KeyRangeH\x00R\vdeleteRange\x12\x1a\n" +
+	"\aexpired\x18\a \x01(\bH\x00R\aexpired\x12*\n" +
+	"\x11expires_at_millis\x18\b \x01(\x04R\x0fexpiresAtMillis\x12C\n" +
+	"\x0fremoves_keyless\x18\t \x01(\v2\x1a.etalon.api.v1.ShardingKeyR\x0eremovesKeylessB\b\n" +
+	"\x06action\"\x16\n" +
+	"\x14ConfirmWatchResponse\"\xca\x01\n" +
 	"\x05Error\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\rR\x04code\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x18\n" +
@@ -3127,7 +3576,7 @@ const file_etalon_api_v1_store_proto_rawDesc = "" +
 	"\bPrevious\x12\x11\n" +
 	"\rPREVIOUS_NONE\x10\x00\x12\x12\n" +
 	"\x0ePREVIOUS_FOUND\x10\x01\x12\x12\n" +
-	"\x0ePREVIOUS_VALUE\x10\x022\x90\a\n" +
+	"\x0ePREVIOUS_VALUE\x10\x022\xa8\b\n" +
 	"\x05Store\x12<\n" +
 	"\x03Get\x12\x19.etalon.api.v1.GetRequest\x1a\x1a.etalon.api.v1.GetResponse\x12K\n" +
 	"\bBatchGet\x12\x1e.etalon.api.v1.BatchGetRequest\x1a\x1f.etalon.api.v1.BatchGetResponse\x12@\n" +
@@ -3141,7 +3590,9 @@ const file_etalon_api_v1_store_proto_rawDesc = "" +
 	"\x04Scan\x12\x1a.etalon.api.v1.ScanRequest\x1a\x1b.etalon.api.v1.ScanResponse0\x01\x12?\n" +
 	"\x04Call\x12\x1a.etalon.api.v1.CallRequest\x1a\x1b.etalon.api.v1.CallResponse\x12J\n" +
 	"\aMapCall\x12\x1d.etalon.api.v1.MapCallRequest\x1a\x1e.etalon.api.v1.MapCallResponse0\x01\x12F\n" +
-	"\x05Batch\x12\x1b.etalon.api.v1.BatchRequest\x1a\x1c.etalon.api.v1.BatchResponse(\x010\x01b\x06proto3"
+	"\x05Batch\x12\x1b.etalon.api.v1.BatchRequest\x1a\x1c.etalon.api.v1.BatchResponse(\x010\x01\x12D\n" +
+	"\x05Watch\x12\x1b.etalon.api.v1.WatchRequest\x1a\x1c.etalon.api.v1.WatchResponse0\x01\x12P\n" +
+	"\fConfirmWatch\x12\x1b.etalon.api.v1.WatchRequest\x1a#.etalon.api.v1.ConfirmWatchResponseb\x06proto3"
 
 var (
 	file_etalon_api_v1_store_proto_rawDescOnce sync.Once
@@ -3156,45 +3607,50 @@ func file_etalon_api_v1_store_proto_rawDescGZIP() []byte {
 }
 
 var file_etalon_api_v1_store_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_etalon_api_v1_store_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
+var file_etalon_api_v1_store_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
 var file_etalon_api_v1_store_proto_goTypes = []any{
-	(ReadMode)(0),            // 0: etalon.api.v1.ReadMode
-	(Previous)(0),            // 1: etalon.api.v1.Previous
-	(*ShardingKey)(nil),      // 2: etalon.api.v1.ShardingKey
-	(*RequestId)(nil),        // 3: etalon.api.v1.RequestId
-	(*ReadOptions)(nil),      // 4: etalon.api.v1.ReadOptions
-	(*GetRequest)(nil),       // 5: etalon.api.v1.GetRequest
-	(*GetResponse)(nil),      // 6: etalon.api.v1.GetResponse
-	(*BatchGetRequest)(nil),  // 7: etalon.api.v1.BatchGetRequest
-	(*BatchGetResponse)(nil), // 8: etalon.api.v1.BatchGetResponse
-	(*WriteRequest)(nil),     // 9: etalon.api.v1.WriteRequest
-	(*DeleteRequest)(nil),    // 10: etalon.api.v1.DeleteRequest
-	(*WriteResponse)(nil),    // 11: etalon.api.v1.WriteResponse
-	(*Condition)(nil),        // 12: etalon.api.v1.Condition
-	(*Mutation)(nil),         // 13: etalon.api.v1.Mutation
-	(*TxnRequest)(nil),       // 14: etalon.api.v1.TxnRequest
-	(*Expiry)(nil),           // 15: etalon.api.v1.Expiry
-	(*KeyRange)(nil),         // 16: etalon.api.v1.KeyRange
-	(*Change)(nil),           // 17: etalon.api.v1.Change
-	(*MutateRequest)(nil),    // 18: etalon.api.v1.MutateRequest
-	(*MutateResponse)(nil),   // 19: etalon.api.v1.MutateResponse
-	(*ScanPageRequest)(nil),  // 20: etalon.api.v1.ScanPageRequest
-	(*PageRecord)(nil),       // 21: etalon.api.v1.PageRecord
-	(*ScanPageResponse)(nil), // 22: etalon.api.v1.ScanPageResponse
-	(*ScanRequest)(nil),      // 23: etalon.api.v1.ScanRequest
-	(*Record)(nil),           // 24: etalon.api.v1.Record
-	(*ScanResponse)(nil),     // 25: etalon.api.v1.ScanResponse
-	(*CallRequest)(nil),      // 26: etalon.api.v1.CallRequest
-	(*CallResponse)(nil),     // 27: etalon.api.v1.CallResponse
-	(*MapCallRequest)(nil),   // 28: etalon.api.v1.MapCallRequest
-	(*MapResult)(nil),        // 29: etalon.api.v1.MapResult
-	(*MapCallResponse)(nil),  // 30: etalon.api.v1.MapCallResponse
-	(*Error)(nil),            // 31: etalon.api.v1.Error
-	(*Request)(nil),          // 32: etalon.api.v1.Request
-	(*Response)(nil),         // 33: etalon.api.v1.Response
-	(*BatchRequest)(nil),     // 34: etalon.api.v1.BatchRequest
-	(*BatchResponse)(nil),    // 35: etalon.api.v1.BatchResponse
-	nil,                      // 36: etalon.api.v1.Error.MetadataEntry
+	(ReadMode)(0),                // 0: etalon.api.v1.ReadMode
+	(Previous)(0),                // 1: etalon.api.v1.Previous
+	(*ShardingKey)(nil),          // 2: etalon.api.v1.ShardingKey
+	(*RequestId)(nil),            // 3: etalon.api.v1.RequestId
+	(*ReadOptions)(nil),          // 4: etalon.api.v1.ReadOptions
+	(*GetRequest)(nil),           // 5: etalon.api.v1.GetRequest
+	(*GetResponse)(nil),          // 6: etalon.api.v1.GetResponse
+	(*BatchGetRequest)(nil),      // 7: etalon.api.v1.BatchGetRequest
+	(*BatchGetResponse)(nil),     // 8: etalon.api.v1.BatchGetResponse
+	(*WriteRequest)(nil),         // 9: etalon.api.v1.WriteRequest
+	(*DeleteRequest)(nil),        // 10: etalon.api.v1.DeleteRequest
+	(*WriteResponse)(nil),        // 11: etalon.api.v1.WriteResponse
+	(*Condition)(nil),            // 12: etalon.api.v1.Condition
+	(*Mutation)(nil),             // 13: etalon.api.v1.Mutation
+	(*TxnRequest)(nil),           // 14: etalon.api.v1.TxnRequest
+	(*Expiry)(nil),               // 15: etalon.api.v1.Expiry
+	(*KeyRange)(nil),             // 16: etalon.api.v1.KeyRange
+	(*Change)(nil),               // 17: etalon.api.v1.Change
+	(*MutateRequest)(nil),        // 18: etalon.api.v1.MutateRequest
+	(*MutateResponse)(nil),       // 19: etalon.api.v1.MutateResponse
+	(*ScanPageRequest)(nil),      // 20: etalon.api.v1.ScanPageRequest
+	(*PageRecord)(nil),           // 21: etalon.api.v1.PageRecord
+	(*ScanPageResponse)(nil),     // 22: etalon.api.v1.ScanPageResponse
+	(*ScanRequest)(nil),          // 23: etalon.api.v1.ScanRequest
+	(*Record)(nil),               // 24: etalon.api.v1.Record
+	(*ScanResponse)(nil),         // 25: etalon.api.v1.ScanResponse
+	(*CallRequest)(nil),          // 26: etalon.api.v1.CallRequest
+	(*CallResponse)(nil),         // 27: etalon.api.v1.CallResponse
+	(*MapCallRequest)(nil),       // 28: etalon.api.v1.MapCallRequest
+	(*MapResult)(nil),            // 29: etalon.api.v1.MapResult
+	(*MapCallResponse)(nil),      // 30: etalon.api.v1.MapCallResponse
+	(*WatchRequest)(nil),         // 31: etalon.api.v1.WatchRequest
+	(*WatchResponse)(nil),        // 32: etalon.api.v1.WatchResponse
+	(*ChangeEvent)(nil),          // 33: etalon.api.v1.ChangeEvent
+	(*RecordChange)(nil),         // 34: etalon.api.v1.RecordChange
+	(*ConfirmWatchResponse)(nil), // 35: etalon.api.v1.ConfirmWatchResponse
+	(*Error)(nil),                // 36: etalon.api.v1.Error
+	(*Request)(nil),              // 37: etalon.api.v1.Request
+	(*Response)(nil),             // 38: etalon.api.v1.Response
+	(*BatchRequest)(nil),         // 39: etalon.api.v1.BatchRequest
+	(*BatchResponse)(nil),        // 40: etalon.api.v1.BatchResponse
+	nil,                          // 41: etalon.api.v1.Error.MetadataEntry
 }
 var file_etalon_api_v1_store_proto_depIdxs = []int32{
 	0,  // 0: etalon.api.v1.ReadOptions.mode:type_name -> etalon.api.v1.ReadMode
@@ -3230,57 +3686,67 @@ var file_etalon_api_v1_store_proto_depIdxs = []int32{
 	4,  // 30: etalon.api.v1.CallRequest.read:type_name -> etalon.api.v1.ReadOptions
 	3,  // 31: etalon.api.v1.CallRequest.request_id:type_name -> etalon.api.v1.RequestId
 	3,  // 32: etalon.api.v1.MapCallRequest.request_id:type_name -> etalon.api.v1.RequestId
-	31, // 33: etalon.api.v1.MapResult.error:type_name -> etalon.api.v1.Error
+	36, // 33: etalon.api.v1.MapResult.error:type_name -> etalon.api.v1.Error
 	29, // 34: etalon.api.v1.MapCallResponse.results:type_name -> etalon.api.v1.MapResult
-	36, // 35: etalon.api.v1.Error.metadata:type_name -> etalon.api.v1.Error.MetadataEntry
-	5,  // 36: etalon.api.v1.Request.get:type_name -> etalon.api.v1.GetRequest
-	9,  // 37: etalon.api.v1.Request.put:type_name -> etalon.api.v1.WriteRequest
-	9,  // 38: etalon.api.v1.Request.insert:type_name -> etalon.api.v1.WriteRequest
-	9,  // 39: etalon.api.v1.Request.update:type_name -> etalon.api.v1.WriteRequest
-	10, // 40: etalon.api.v1.Request.delete:type_name -> etalon.api.v1.DeleteRequest
-	14, // 41: etalon.api.v1.Request.txn:type_name -> etalon.api.v1.TxnRequest
-	26, // 42: etalon.api.v1.Request.function:type_name -> etalon.api.v1.CallRequest
-	18, // 43: etalon.api.v1.Request.mutate:type_name -> etalon.api.v1.MutateRequest
-	20, // 44: etalon.api.v1.Request.scan_page:type_name -> etalon.api.v1.ScanPageRequest
-	31, // 45: etalon.api.v1.Response.error:type_name -> etalon.api.v1.Error
-	6,  // 46: etalon.api.v1.Response.get:type_name -> etalon.api.v1.GetResponse
-	11, // 47: etalon.api.v1.Response.write:type_name -> etalon.api.v1.WriteResponse
-	27, // 48: etalon.api.v1.Response.function:type_name -> etalon.api.v1.CallResponse
-	19, // 49: etalon.api.v1.Response.mutate:type_name -> etalon.api.v1.MutateResponse
-	22, // 50: etalon.api.v1.Response.scan_page:type_name -> etalon.api.v1.ScanPageResponse
-	32, // 51: etalon.api.v1.BatchRequest.requests:type_name -> etalon.api.v1.Request
-	33, // 52: etalon.api.v1.BatchResponse.responses:type_name -> etalon.api.v1.Response
-	5,  // 53: etalon.api.v1.Store.Get:input_type -> etalon.api.v1.GetRequest
-	7,  // 54: etalon.api.v1.Store.BatchGet:input_type -> etalon.api.v1.BatchGetRequest
-	9,  // 55: etalon.api.v1.Store.Put:input_type -> etalon.api.v1.WriteRequest
-	9,  // 56: etalon.api.v1.Store.Insert:input_type -> etalon.api.v1.WriteRequest
-	9,  // 57: etalon.api.v1.Store.Update:input_type -> etalon.api.v1.WriteRequest
-	10, // 58: etalon.api.v1.Store.Delete:input_type -> etalon.api.v1.DeleteRequest
-	14, // 59: etalon.api.v1.Store.Txn:input_type -> etalon.api.v1.TxnRequest
-	18, // 60: etalon.api.v1.Store.Mutate:input_type -> etalon.api.v1.MutateRequest
-	20, // 61: etalon.api.v1.Store.ScanPage:input_type -> etalon.api.v1.ScanPageRequest
-	23, // 62: etalon.api.v1.Store.Scan:input_type -> etalon.api.v1.ScanRequest
-	26, // 63: etalon.api.v1.Store.Call:input_type -> etalon.api.v1.CallRequest
-	28, // 64: etalon.api.v1.Store.MapCall:input_type -> etalon.api.v1.MapCallRequest
-	34, // 65: etalon.api.v1.Store.Batch:input_type -> etalon.api.v1.BatchRequest
-	6,  // 66: etalon.api.v1.Store.Get:output_type -> etalon.api.v1.GetResponse
-	8,  // 67: etalon.api.v1.Store.BatchGet:output_type -> etalon.api.v1.BatchGetResponse
-	11, // 68: etalon.api.v1.Store.Put:output_type -> etalon.api.v1.WriteResponse
-	11, // 69: etalon.api.v1.Store.Insert:output_type -> etalon.api.v1.WriteResponse
-	11, // 70: etalon.api.v1.Store.Update:output_type -> etalon.api.v1.WriteResponse
-	11, // 71: etalon.api.v1.Store.Delete:output_type -> etalon.api.v1.WriteResponse
-	11, // 72: etalon.api.v1.Store.Txn:output_type -> etalon.api.v1.WriteResponse
-	19, // 73: etalon.api.v1.Store.Mutate:output_type -> etalon.api.v1.MutateResponse
-	22, // 74: etalon.api.v1.Store.ScanPage:output_type -> etalon.api.v1.ScanPageResponse
-	25, // 75: etalon.api.v1.Store.Scan:output_type -> etalon.api.v1.ScanResponse
-	27, // 76: etalon.api.v1.Store.Call:output_type -> etalon.api.v1.CallResponse
-	30, // 77: etalon.api.v1.Store.MapCall:output_type -> etalon.api.v1.MapCallResponse
-	35, // 78: etalon.api.v1.Store.Batch:output_type -> etalon.api.v1.BatchResponse
-	66, // [66:79] is the sub-list for method output_type
-	53, // [53:66] is the sub-list for method input_type
-	53, // [53:53] is the sub-list for extension type_name
-	53, // [53:53] is the sub-list for extension extendee
-	0,  // [0:53] is the sub-list for field type_name
+	2,  // 35: etalon.api.v1.WatchRequest.sharding_key:type_name -> etalon.api.v1.ShardingKey
+	33, // 36: etalon.api.v1.WatchResponse.events:type_name -> etalon.api.v1.ChangeEvent
+	2,  // 37: etalon.api.v1.ChangeEvent.sharding_keys:type_name -> etalon.api.v1.ShardingKey
+	34, // 38: etalon.api.v1.ChangeEvent.changes:type_name -> etalon.api.v1.RecordChange
+	16, // 39: etalon.api.v1.RecordChange.delete_range:type_name -> etalon.api.v1.KeyRange
+	2,  // 40: etalon.api.v1.RecordChange.removes_keyless:type_name -> etalon.api.v1.ShardingKey
+	41, // 41: etalon.api.v1.Error.metadata:type_name -> etalon.api.v1.Error.MetadataEntry
+	5,  // 42: etalon.api.v1.Request.get:type_name -> etalon.api.v1.GetRequest
+	9,  // 43: etalon.api.v1.Request.put:type_name -> etalon.api.v1.WriteRequest
+	9,  // 44: etalon.api.v1.Request.insert:type_name -> etalon.api.v1.WriteRequest
+	9,  // 45: etalon.api.v1.Request.update:type_name -> etalon.api.v1.WriteRequest
+	10, // 46: etalon.api.v1.Request.delete:type_name -> etalon.api.v1.DeleteRequest
+	14, // 47: etalon.api.v1.Request.txn:type_name -> etalon.api.v1.TxnRequest
+	26, // 48: etalon.api.v1.Request.function:type_name -> etalon.api.v1.CallRequest
+	18, // 49: etalon.api.v1.Request.mutate:type_name -> etalon.api.v1.MutateRequest
+	20, // 50: etalon.api.v1.Request.scan_page:type_name -> etalon.api.v1.ScanPageRequest
+	36, // 51: etalon.api.v1.Response.error:type_name -> etalon.api.v1.Error
+	6,  // 52: etalon.api.v1.Response.get:type_name -> etalon.api.v1.GetResponse
+	11, // 53: etalon.api.v1.Response.write:type_name -> etalon.api.v1.WriteResponse
+	27, // 54: etalon.api.v1.Response.function:type_name -> etalon.api.v1.CallResponse
+	19, // 55: etalon.api.v1.Response.mutate:type_name -> etalon.api.v1.MutateResponse
+	22, // 56: etalon.api.v1.Response.scan_page:type_name -> etalon.api.v1.ScanPageResponse
+	37, // 57: etalon.api.v1.BatchRequest.requests:type_name -> etalon.api.v1.Request
+	38, // 58: etalon.api.v1.BatchResponse.responses:type_name -> etalon.api.v1.Response
+	5,  // 59: etalon.api.v1.Store.Get:input_type -> etalon.api.v1.GetRequest
+	7,  // 60: etalon.api.v1.Store.BatchGet:input_type -> etalon.api.v1.BatchGetRequest
+	9,  // 61: etalon.api.v1.Store.Put:input_type -> etalon.api.v1.WriteRequest
+	9,  // 62: etalon.api.v1.Store.Insert:input_type -> etalon.api.v1.WriteRequest
+	9,  // 63: etalon.api.v1.Store.Update:input_type -> etalon.api.v1.WriteRequest
+	10, // 64: etalon.api.v1.Store.Delete:input_type -> etalon.api.v1.DeleteRequest
+	14, // 65: etalon.api.v1.Store.Txn:input_type -> etalon.api.v1.TxnRequest
+	18, // 66: etalon.api.v1.Store.Mutate:input_type -> etalon.api.v1.MutateRequest
+	20, // 67: etalon.api.v1.Store.ScanPage:input_type -> etalon.api.v1.ScanPageRequest
+	23, // 68: etalon.api.v1.Store.Scan:input_type -> etalon.api.v1.ScanRequest
+	26, // 69: etalon.api.v1.Store.Call:input_type -> etalon.api.v1.CallRequest
+	28, // 70: etalon.api.v1.Store.MapCall:input_type -> etalon.api.v1.MapCallRequest
+	39, // 71: etalon.api.v1.Store.Batch:input_type -> etalon.api.v1.BatchRequest
+	31, // 72: etalon.api.v1.Store.Watch:input_type -> etalon.api.v1.WatchRequest
+	31, // 73: etalon.api.v1.Store.ConfirmWatch:input_type -> etalon.api.v1.WatchRequest
+	6,  // 74: etalon.api.v1.Store.Get:output_type -> etalon.api.v1.GetResponse
+	8,  // 75: etalon.api.v1.Store.BatchGet:output_type -> etalon.api.v1.BatchGetResponse
+	11, // 76: etalon.api.v1.Store.Put:output_type -> etalon.api.v1.WriteResponse
+	11, // 77: etalon.api.v1.Store.Insert:output_type -> etalon.api.v1.WriteResponse
+	11, // 78: etalon.api.v1.Store.Update:output_type -> etalon.api.v1.WriteResponse
+	11, // 79: etalon.api.v1.Store.Delete:output_type -> etalon.api.v1.WriteResponse
+	11, // 80: etalon.api.v1.Store.Txn:output_type -> etalon.api.v1.WriteResponse
+	19, // 81: etalon.api.v1.Store.Mutate:output_type -> etalon.api.v1.MutateResponse
+	22, // 82: etalon.api.v1.Store.ScanPage:output_type -> etalon.api.v1.ScanPageResponse
+	25, // 83: etalon.api.v1.Store.Scan:output_type -> etalon.api.v1.ScanResponse
+	27, // 84: etalon.api.v1.Store.Call:output_type -> etalon.api.v1.CallResponse
+	30, // 85: etalon.api.v1.Store.MapCall:output_type -> etalon.api.v1.MapCallResponse
+	40, // 86: etalon.api.v1.Store.Batch:output_type -> etalon.api.v1.BatchResponse
+	32, // 87: etalon.api.v1.Store.Watch:output_type -> etalon.api.v1.WatchResponse
+	35, // 88: etalon.api.v1.Store.ConfirmWatch:output_type -> etalon.api.v1.ConfirmWatchResponse
+	74, // [74:89] is the sub-list for method output_type
+	59, // [59:74] is the sub-list for method input_type
+	59, // [59:59] is the sub-list for extension type_name
+	59, // [59:59] is the sub-list for extension extendee
+	0,  // [0:59] is the sub-list for field type_name
 }
 
 func init() { file_etalon_api_v1_store_proto_init() }
@@ -3324,7 +3790,13 @@ func file_etalon_api_v1_store_proto_init() {
 		(*MapResult_ResultJson)(nil),
 		(*MapResult_Error)(nil),
 	}
-	file_etalon_api_v1_store_proto_msgTypes[30].OneofWrappers = []any{
+	file_etalon_api_v1_store_proto_msgTypes[32].OneofWrappers = []any{
+		(*RecordChange_Put)(nil),
+		(*RecordChange_Delete)(nil),
+		(*RecordChange_DeleteRange)(nil),
+		(*RecordChange_Expired)(nil),
+	}
+	file_etalon_api_v1_store_proto_msgTypes[35].OneofWrappers = []any{
 		(*Request_Get)(nil),
 		(*Request_Put)(nil),
 		(*Request_Insert)(nil),
@@ -3335,7 +3807,7 @@ func file_etalon_api_v1_store_proto_init() {
 		(*Request_Mutate)(nil),
 		(*Request_ScanPage)(nil),
 	}
-	file_etalon_api_v1_store_proto_msgTypes[31].OneofWrappers = []any{
+	file_etalon_api_v1_store_proto_msgTypes[36].OneofWrappers = []any{
 		(*Response_Error)(nil),
 		(*Response_Get)(nil),
 		(*Response_Write)(nil),
@@ -3349,7 +3821,7 @@ func file_etalon_api_v1_store_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_etalon_api_v1_store_proto_rawDesc), len(file_etalon_api_v1_store_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   35,
+			NumMessages:   40,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

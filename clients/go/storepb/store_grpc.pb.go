@@ -24,19 +24,21 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	Store_Get_FullMethodName      = "/etalon.api.v1.Store/Get"
-	Store_BatchGet_FullMethodName = "/etalon.api.v1.Store/BatchGet"
-	Store_Put_FullMethodName      = "/etalon.api.v1.Store/Put"
-	Store_Insert_FullMethodName   = "/etalon.api.v1.Store/Insert"
-	Store_Update_FullMethodName   = "/etalon.api.v1.Store/Update"
-	Store_Delete_FullMethodName   = "/etalon.api.v1.Store/Delete"
-	Store_Txn_FullMethodName      = "/etalon.api.v1.Store/Txn"
-	Store_Mutate_FullMethodName   = "/etalon.api.v1.Store/Mutate"
-	Store_ScanPage_FullMethodName = "/etalon.api.v1.Store/ScanPage"
-	Store_Scan_FullMethodName     = "/etalon.api.v1.Store/Scan"
-	Store_Call_FullMethodName     = "/etalon.api.v1.Store/Call"
-	Store_MapCall_FullMethodName  = "/etalon.api.v1.Store/MapCall"
-	Store_Batch_FullMethodName    = "/etalon.api.v1.Store/Batch"
+	Store_Get_FullMethodName          = "/etalon.api.v1.Store/Get"
+	Store_BatchGet_FullMethodName     = "/etalon.api.v1.Store/BatchGet"
+	Store_Put_FullMethodName          = "/etalon.api.v1.Store/Put"
+	Store_Insert_FullMethodName       = "/etalon.api.v1.Store/Insert"
+	Store_Update_FullMethodName       = "/etalon.api.v1.Store/Update"
+	Store_Delete_FullMethodName       = "/etalon.api.v1.Store/Delete"
+	Store_Txn_FullMethodName          = "/etalon.api.v1.Store/Txn"
+	Store_Mutate_FullMethodName       = "/etalon.api.v1.Store/Mutate"
+	Store_ScanPage_FullMethodName     = "/etalon.api.v1.Store/ScanPage"
+	Store_Scan_FullMethodName         = "/etalon.api.v1.Store/Scan"
+	Store_Call_FullMethodName         = "/etalon.api.v1.Store/Call"
+	Store_MapCall_FullMethodName      = "/etalon.api.v1.Store/MapCall"
+	Store_Batch_FullMethodName        = "/etalon.api.v1.Store/Batch"
+	Store_Watch_FullMethodName        = "/etalon.api.v1.Store/Watch"
+	Store_ConfirmWatch_FullMethodName = "/etalon.api.v1.Store/ConfirmWatch"
 )
 
 // StoreClient is the client API for Store service.
@@ -97,6 +99,14 @@ type StoreClient interface {
 	MapCall(ctx context.Context, in *MapCallRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[MapCallResponse], error)
 	// Runs many calls on one stream, for throughput. Responses arrive in any order, each with its own error.
 	Batch(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[BatchRequest, BatchResponse], error)
+	// Streams the changes of the collection. It continues across failovers and resharding, and never ends without an error.
+	// It needs version 0.4.0, spec.changes and the Watch grant.
+	//
+	//	FAILED_PRECONDITION  CURSOR_EXPIRED, HISTORY_CHANGED: start without a token, and scan again; CHANGES_DISABLED
+	Watch(ctx context.Context, in *WatchRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchResponse], error)
+	// Reports that the request's consumer has processed everything up to its token. Call it when a WatchResponse asks for it.
+	// It fails as Watch does. A failed call need not be retried, because a later response asks again.
+	ConfirmWatch(ctx context.Context, in *WatchRequest, opts ...grpc.CallOption) (*ConfirmWatchResponse, error)
 }
 
 type storeClient struct {
@@ -258,6 +268,35 @@ func (c *storeClient) Batch(ctx context.Context, opts ...grpc.CallOption) (grpc.
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Store_BatchClient = grpc.BidiStreamingClient[BatchRequest, BatchResponse]
 
+func (c *storeClient) Watch(ctx context.Context, in *WatchRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchResponse], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &Store_ServiceDesc.Streams[3], Store_Watch_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[WatchRequest, WatchResponse]{ClientStream: stream}
+	if err := x.ClientStream.SendMsg(in); err != nil {
+		return nil, err
+	}
+	if err := x.ClientStream.CloseSend(); err != nil {
+		return nil, err
+	}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Store_WatchClient = grpc.ServerStreamingClient[WatchResponse]
+
+func (c *storeClient) ConfirmWatch(ctx context.Context, in *WatchRequest, opts ...grpc.CallOption) (*ConfirmWatchResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ConfirmWatchResponse)
+	err := c.cc.Invoke(ctx, Store_ConfirmWatch_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // StoreServer is the server API for Store service.
 // All implementations must embed UnimplementedStoreServer
 // for forward compatibility.
@@ -316,6 +355,14 @@ type StoreServer interface {
 	MapCall(*MapCallRequest, grpc.ServerStreamingServer[MapCallResponse]) error
 	// Runs many calls on one stream, for throughput. Responses arrive in any order, each with its own error.
 	Batch(grpc.BidiStreamingServer[BatchRequest, BatchResponse]) error
+	// Streams the changes of the collection. It continues across failovers and resharding, and never ends without an error.
+	// It needs version 0.4.0, spec.changes and the Watch grant.
+	//
+	//	FAILED_PRECONDITION  CURSOR_EXPIRED, HISTORY_CHANGED: start without a token, and scan again; CHANGES_DISABLED
+	Watch(*WatchRequest, grpc.ServerStreamingServer[WatchResponse]) error
+	// Reports that the request's consumer has processed everything up to its token. Call it when a WatchResponse asks for it.
+	// It fails as Watch does. A failed call need not be retried, because a later response asks again.
+	ConfirmWatch(context.Context, *WatchRequest) (*ConfirmWatchResponse, error)
 	mustEmbedUnimplementedStoreServer()
 }
 
@@ -364,6 +411,12 @@ func (UnimplementedStoreServer) MapCall(*MapCallRequest, grpc.ServerStreamingSer
 }
 func (UnimplementedStoreServer) Batch(grpc.BidiStreamingServer[BatchRequest, BatchResponse]) error {
 	return status.Errorf(codes.Unimplemented, "method Batch not implemented")
+}
+func (UnimplementedStoreServer) Watch(*WatchRequest, grpc.ServerStreamingServer[WatchResponse]) error {
+	return status.Errorf(codes.Unimplemented, "method Watch not implemented")
+}
+func (UnimplementedStoreServer) ConfirmWatch(context.Context, *WatchRequest) (*ConfirmWatchResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method ConfirmWatch not implemented")
 }
 func (UnimplementedStoreServer) mustEmbedUnimplementedStoreServer() {}
 func (UnimplementedStoreServer) testEmbeddedByValue()               {}
@@ -595,6 +648,35 @@ func _Store_Batch_Handler(srv interface{}, stream grpc.ServerStream) error {
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Store_BatchServer = grpc.BidiStreamingServer[BatchRequest, BatchResponse]
 
+func _Store_Watch_Handler(srv interface{}, stream grpc.ServerStream) error {
+	m := new(WatchRequest)
+	if err := stream.RecvMsg(m); err != nil {
+		return err
+	}
+	return srv.(StoreServer).Watch(m, &grpc.GenericServerStream[WatchRequest, WatchResponse]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Store_WatchServer = grpc.ServerStreamingServer[WatchResponse]
+
+func _Store_ConfirmWatch_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(WatchRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(StoreServer).ConfirmWatch(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Store_ConfirmWatch_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(StoreServer).ConfirmWatch(ctx, req.(*WatchRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Store_ServiceDesc is the grpc.ServiceDesc for Store service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -642,6 +724,10 @@ var Store_ServiceDesc = grpc.ServiceDesc{
 			MethodName: "Call",
 			Handler:    _Store_Call_Handler,
 		},
+		{
+			MethodName: "ConfirmWatch",
+			Handler:    _Store_ConfirmWatch_Handler,
+		},
 	},
 	Streams: []grpc.StreamDesc{
 		{
@@ -659,6 +745,11 @@ var Store_ServiceDesc = grpc.ServiceDesc{
 			Handler:       _Store_Batch_Handler,
 			ServerStreams: true,
 			ClientStreams: true,
+		},
+		{
+			StreamName:    "Watch",
+			Handler:       _Store_Watch_Handler,
+			ServerStreams: true,
 		},
 	},
 	Metadata: "etalon/api/v1/store.proto",
