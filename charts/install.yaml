@@ -207,6 +207,28 @@ spec:
                         Open if absent. Closed rejects all calls and keeps the records. Dropped closes the space, and deletes it
                         for good after dropGraceSeconds. Both need data format 7.
               dropGraceSeconds: {type: integer, format: int64, minimum: 0, maximum: 2592000, description: 'How long a Dropped space stays closed before it is deleted. If absent, 3600. It starts again if the operator restarts.'}
+              changes:
+                type: object
+                description: >-
+                  If present, each shard keeps a journal of its changes, which clients can watch. {} selects the defaults.
+                  Removing it deletes the journals. Needs data format 7.
+                properties:
+                  retentionSeconds: {type: integer, format: int64, minimum: 10, maximum: 3153600000, default: 21600, description: How long a shard keeps a change.}
+                  maxBytesPerShard:
+                    x-kubernetes-int-or-string: true
+                    default: 2Gi
+                    maxLength: 32
+                    description: Size limit of each journal, at least 1Mi. It overrides the retention. At most a fifth of the volume is used.
+                    x-kubernetes-validations:
+                    - rule: isQuantity(string(self)) && !quantity(string(self)).isLessThan(quantity('1Mi'))
+                      message: must be a size of at least 1Mi
+                  consumers:
+                    type: array
+                    maxItems: 16
+                    x-kubernetes-list-type: set
+                    items: {type: string, maxLength: 63, pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?$'}
+                    description: Names of readers whose lag is reported. A retired shard stays until they have read it, but not beyond the retention.
+                  retiredShardSeconds: {type: integer, format: int64, minimum: 0, maximum: 3153600000, default: 600, description: 'How long a retired shard stays for all other readers, but not beyond the retention.'}
               shards:
                 type: array
                 maxItems: 1024
@@ -675,8 +697,8 @@ spec:
                             type: array
                             minItems: 1
                             x-kubernetes-list-type: set
-                            items: {type: string, enum: [Read, Write, Function]}
-                            description: Any of Read, Write and Function. None implies another.
+                            items: {type: string, enum: [Read, Write, Function, Watch]}
+                            description: Any of Read, Write, Function and Watch. None implies another.
               restoreFrom:
                 type: object
                 description: >-
@@ -854,6 +876,28 @@ spec:
                     name: {type: string, description: Name of the space.}
                     state: {type: string, description: 'Open, Closed, Dropping, Purging or Gone. Until Purging, the space can be opened again.'}
                     deleteTime: {type: string, format: date-time, description: When the grace period of a Dropping space ends. Absent until it has begun.}
+              changes:
+                type: object
+                description: State of the change feed. Absent while it is off. Times are rounded to a minute, above 10 minutes to 10 minutes, and above 2 hours to an hour.
+                properties:
+                  spanSeconds: {type: integer, format: int64, description: 'Shortest time that the journal of a shard covers, rounded down. Absent while unknown.'}
+                  consumers:
+                    type: array
+                    description: State of each consumer in spec.changes.consumers.
+                    items:
+                      type: object
+                      properties:
+                        name: {type: string, description: Name of the consumer.}
+                        lagSeconds: {type: integer, format: int64, description: 'Age of the oldest change that it has not confirmed, rounded down. Absent while unknown.'}
+                  retiredShards:
+                    type: array
+                    description: The retired shards that stay for readers.
+                    items:
+                      type: object
+                      properties:
+                        name: {type: string, description: Name of the shard.}
+                        awaited: {type: array, items: {type: string}, description: The consumers that have not read it to its end.}
+                        remainingSeconds: {type: integer, format: int64, description: 'How much longer it stays at most, rounded up.'}
               routers:
                 type: object
                 description: State of the routers.

@@ -13,6 +13,7 @@ spec:
   replicasPerShard: 3
   spaces: [{name: orders}, {name: accounts}, {name: carts, state: Dropped}]
   dropGraceSeconds: 600
+  changes: {retentionSeconds: 7200, maxBytesPerShard: 3Gi, consumers: [search-index], retiredShardSeconds: 300}
   shards:
   - {name: shard-0, weight: 150, policy: Balanced}
   rebalancing:

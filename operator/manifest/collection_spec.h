@@ -90,6 +90,7 @@ struct UserSpec {
   std::set<std::string> read = {};
   std::set<std::string> write = {};
   std::set<std::string> function = {};
+  std::set<std::string> watch = {};
 
   bool operator==(const UserSpec&) const = default;
 };
@@ -156,6 +157,16 @@ struct AutoGrowSpec {
   bool operator==(const AutoGrowSpec&) const = default;
 };
 
+// spec.changes
+struct ChangesSpec {
+  std::uint64_t retention_seconds = 21600;
+  std::uint64_t max_bytes = std::uint64_t{2} << 30;
+  std::set<std::string> consumers = {};
+  std::uint64_t retired_seconds = 600;
+
+  bool operator==(const ChangesSpec&) const = default;
+};
+
 // Fields of spec.storage, and the variables that pass them on. They have no defaults in the CRD, so
 // the pods of a collection that sets none stay as they are.
 inline constexpr std::array<std::pair<const char*, const char*>, 5> kStorageSettings = {{
@@ -187,6 +198,7 @@ struct CollectionSpec {
   std::map<std::string, std::uint64_t> ttl_millis;
   std::map<std::string, SpaceState> space_states;  // Of the spaces that are not open.
   std::chrono::seconds drop_grace{3600};
+  std::optional<ChangesSpec> changes;
   std::map<std::string, ShardOverride> shards;
   RebalancingSpec rebalancing;
   ReshardingStrategy strategy = ReshardingStrategy::kAutomatic;

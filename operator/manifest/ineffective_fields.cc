@@ -56,7 +56,9 @@ void FindInRebalancing(const CollectionSpec& spec, std::vector<std::string>* out
 
 void FindInUsers(const CollectionSpec& spec, std::vector<std::string>* out) {
   for (const UserSpec& user : spec.users) {
-    if (!user.admin || (user.read.empty() && user.write.empty() && user.function.empty())) continue;
+    const bool none =
+        user.read.empty() && user.write.empty() && user.function.empty() && user.watch.empty();
+    if (!user.admin || none) continue;
     out->push_back(fmt::format(
         "spec.users: the grants of {} have no effect, because admin allows everything", user.name));
   }

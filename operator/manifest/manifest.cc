@@ -10,6 +10,7 @@
 #include "common/text/utf8.h"
 #include "operator/manifest/abandon.h"
 #include "operator/manifest/backup_reader.h"
+#include "operator/manifest/changes_reader.h"
 #include "operator/manifest/crd_schema.h"
 #include "operator/manifest/ineffective_fields.h"
 #include "operator/manifest/security_reader.h"
@@ -233,6 +234,7 @@ void ReadSpec(YamlReader reader, CollectionSpec* spec) {
   spec->replicas_per_shard = static_cast<std::uint32_t>(replicas);
   if (reader.Has("shardBy")) ReadShardBy(reader.Map("shardBy"), spec);
   ReadSpaces(&reader, spec);
+  ReadChanges(&reader, spec);
   ReadShards(&reader, spec);
   ReadSecurityAndUsers(&reader, spec);
   ReadRestoreAndBackup(&reader, spec);

@@ -165,6 +165,17 @@ TEST(Manifest, RefusesWithASentenceThatNamesTheField) {
       {"  shardNum: 3\n  spaces: [{name: a, state: dropped}]\n",
        "spec.spaces[0].state: must be one of Open, Closed, Dropped"},
       {"  shardNum: 3\n  dropGraceSeconds: 2592001\n", "must be 0 to 2592000"},
+      {"  shardNum: 3\n  changes: true\n", "spec.changes: must be a map"},
+      {"  shardNum: 3\n  changes: {retentionSeconds: 9}\n", "retentionSeconds: must be 10 to"},
+      {"  shardNum: 3\n  changes: {retiredShardSeconds: -1}\n",
+       "retiredShardSeconds: must be 0 to"},
+      {"  shardNum: 3\n  changes: {maxBytesPerShard: 1M}\n", "must be a size of at least 1Mi"},
+      {"  shardNum: 3\n  changes: {consumers: [Search]}\n", "\"Search\" must have 1 to 63"},
+      {"  shardNum: 3\n  changes: {consumers: [a, a]}\n", "consumers: a is listed twice"},
+      {"  shardNum: 3\n  changes: {consumers: [a, b, c, d, e, f, g, h, i, j, k, l, m, o, p, q, "
+       "r]}\n",
+       "spec.changes.consumers: at most 16"},
+      {"  shardNum: 3\n  changes: {retention: 60}\n", "changes.\"retention\": unknown field"},
       {"  shardNum: 3\n  spaces: {name: a}\n", "spec.spaces: must be a list"},
       {"  shardNum: 3\n  rebalancing: {mode: Off}\n",
        "spec.rebalancing.mode: must be one of Automatic, Manual, Disabled"},
@@ -192,6 +203,18 @@ TEST(Manifest, RefusesWithASentenceThatNamesTheField) {
         << refusal.manifest_lines << ::testing::PrintToString(parsed.errors);
     EXPECT_THAT(parsed.errors[0], HasSubstr(refusal.sentence));
   }
+}
+
+TEST(Manifest, AnEmptyMapTurnsTheChangeFeedOn) {
+  const auto read = [](const std::string& line) {
+    return ParseManifest(With("  shardNum: 1\n" + line)).spec.value().changes;
+  };
+  EXPECT_EQ(read(""), std::nullopt);
+  EXPECT_EQ(read("  changes:\n"), std::nullopt);  // Kubernetes drops the key.
+  EXPECT_EQ(read("  changes: {}\n"), (ChangesSpec{21600, std::uint64_t{2} << 30, {}, 600}));
+  EXPECT_EQ(read("  changes: {retentionSeconds: 10, maxBytesPerShard: 1Mi, consumers: [b-1, 2a], "
+                 "retiredShardSeconds: 0}\n"),
+            (ChangesSpec{10, 1U << 20, {"2a", "b-1"}, 0}));
 }
 
 TEST(Manifest, AllErrorsAtOnce) {

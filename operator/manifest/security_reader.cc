@@ -25,13 +25,6 @@ constexpr std::uint64_t kMaxRotation = std::numeric_limits<std::int64_t>::max();
 
 bool IsLowerOrDigit(char c) { return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9'); }
 
-bool IsObjectName(std::string_view name, std::size_t max_size, std::string_view punctuation) {
-  return !name.empty() && name.size() <= max_size && IsLowerOrDigit(name.front()) &&
-         IsLowerOrDigit(name.back()) && std::ranges::all_of(name, [&](char c) {
-           return IsLowerOrDigit(c) || punctuation.find(c) != std::string_view::npos;
-         });
-}
-
 void ReadSeconds(YamlReader* reader, const std::string& key, std::uint64_t min,
                  std::int64_t* seconds) {
   *seconds = static_cast<std::int64_t>(
@@ -66,7 +59,8 @@ void ReadGrant(YamlReader* reader, const std::vector<std::string>& spaces, UserS
     reader->Error("space", fmt::format("{} is not declared in spec.spaces", space));
   }
   const std::vector<std::string> allowed = reader->Strings("allow");
-  if (allowed.empty()) reader->Error("allow", "must list at least one of Read, Write, Function");
+  if (allowed.empty())
+    reader->Error("allow", "must list at least one of Read, Write, Function, Watch");
   for (const std::string& action : allowed) {
     if (action == "Read") {
       user->read.insert(space);
@@ -74,9 +68,12 @@ void ReadGrant(YamlReader* reader, const std::vector<std::string>& spaces, UserS
       user->write.insert(space);
     } else if (action == "Function") {
       user->function.insert(space);
+    } else if (action == "Watch") {
+      user->watch.insert(space);
     } else {
-      reader->Error("allow",
-                    fmt::format("must list only Read, Write and Function, got \"{}\"", action));
+      reader->Error(
+          "allow",
+          fmt::format("must list only Read, Write, Function and Watch, got \"{}\"", action));
     }
   }
   reader->Finish();
@@ -104,6 +101,13 @@ UserSpec ReadUser(YamlReader* reader, const std::vector<std::string>& spaces) {
 }
 
 }  // namespace
+
+bool IsObjectName(std::string_view name, std::size_t max_size, std::string_view punctuation) {
+  return !name.empty() && name.size() <= max_size && IsLowerOrDigit(name.front()) &&
+         IsLowerOrDigit(name.back()) && std::ranges::all_of(name, [&](char c) {
+           return IsLowerOrDigit(c) || punctuation.find(c) != std::string_view::npos;
+         });
+}
 
 std::string ReadObjectName(YamlReader* reader, const std::string& key, std::string_view kind) {
   std::string name = reader->String(key);

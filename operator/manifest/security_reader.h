@@ -1,6 +1,7 @@
 // Reads spec.security and spec.users.
 #pragma once
 
+#include <cstddef>
 #include <string>
 #include <string_view>
 
@@ -8,6 +9,9 @@
 #include "operator/manifest/yaml_reader.h"
 
 namespace etalon::controller {
+
+// Whether it has lowercase letters and digits, and `punctuation` only between those.
+bool IsObjectName(std::string_view name, std::size_t max_size, std::string_view punctuation);
 
 // Reads the optional name of a Kubernetes object of that kind.
 std::string ReadObjectName(YamlReader* reader, const std::string& key, std::string_view kind);

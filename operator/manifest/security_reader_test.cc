@@ -34,14 +34,14 @@ TEST(SecurityReader, ReadsEveryField) {
     secrets: {storage: s, router: r.tls, operator: o}
   users:
   - name: app
-    grants: [{space: rows, allow: [Write, Function]}, {space: "*", allow: [Read]}]
+    grants: [{space: rows, allow: [Write, Function]}, {space: "*", allow: [Read, Watch]}]
   - {name: ops, admin: true, authentication: Certificate, rotation: 7}
 )");
   ASSERT_THAT(parsed.errors, ::testing::IsEmpty());
   EXPECT_EQ(parsed.spec->security, (SecuritySpec{true, 60, 600, 2, 0, {"s", "r.tls", "o"}}));
   EXPECT_EQ(parsed.spec->users,
             (std::vector<UserSpec>{
-                {"app", Authentication::kPassword, false, 0, {"*"}, {"rows"}, {"rows"}},
+                {"app", Authentication::kPassword, false, 0, {"*"}, {"rows"}, {"rows"}, {"*"}},
                 {"ops", Authentication::kCertificate, true, 7}}));
 }
 

@@ -121,11 +121,30 @@ struct SpaceReport {
   bool operator==(const SpaceReport&) const = default;
 };
 
+// A retired shard that stays for the readers of its journal.
+struct KeptShardReport {
+  std::string name;
+  std::vector<std::string> awaited;
+  std::uint64_t remaining_seconds = 0;  // At most.
+
+  bool operator==(const KeptShardReport&) const = default;
+};
+
+// The change feed. Times are rounded, so that the status rarely changes, and absent while unknown.
+struct ChangesReport {
+  std::optional<std::uint64_t> span_seconds;                        // The shortest of any shard.
+  std::map<std::string, std::optional<std::uint64_t>> lag_seconds;  // The largest of each consumer.
+  std::vector<KeptShardReport> kept;
+
+  bool operator==(const ChangesReport&) const = default;
+};
+
 struct Report {
   std::vector<Condition> conditions;  // by type
   std::vector<Wait> waits;            // by key
   std::vector<ShardReport> shards;
   std::vector<SpaceReport> spaces;
+  std::optional<ChangesReport> changes;
   std::optional<double> disbalance_percent;  // The largest of any shard. Absent if one is unknown.
   std::optional<MovesReport> moves;          // Absent if unknown.
   std::uint64_t topology_version = 0;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "operator/plan/facts.h"
 #include "operator/plan/versions.h"
 #include "proto/format.h"
 
@@ -25,9 +26,9 @@ struct Support {
   std::uint32_t Limit(std::uint32_t wanted) const { return Excludes(wanted) ? format : wanted; }
 };
 
-// Stray and removed shards hold no buckets, and a retired shard never receives any again.
+// A retired shard takes part, because it may stay for hours and must accept new topologies.
 bool TakesPart(const ShardView& shard) {
-  return shard.role == Role::kNew || shard.role == Role::kKeep || shard.role == Role::kVictim;
+  return shard.role == Role::kNew || shard.declared != nullptr;
 }
 
 ProgramVersions SelectedVersions(const CollectionSpec& spec, const Observed& seen) {
@@ -296,7 +297,38 @@ class FormatPlanner {
   FormatPlan plan_;
 };
 
+// Returns a shard that is not known to be in that format, or null.
+const ShardView* ShardBelowFormat(const View& view, std::uint32_t format) {
+  const auto accepts = [format](const ReplicaView& replica) {
+    return replica.formed() && replica.info->state_version() >= format;
+  };
+  for (const ShardView& shard : view.shards()) {
+    if (shard.declared != nullptr && std::ranges::none_of(shard.replicas, accepts)) return &shard;
+  }
+  return nullptr;
+}
+
 }  // namespace
+
+bool IsInForce(const View& view, std::uint32_t format) {
+  return view.topology() != nullptr && ShardBelowFormat(view, format) == nullptr;
+}
+
+void ReportFormatWait(const std::string& what, std::uint32_t needed, const View& view,
+                      const FormatPlan& format, std::vector<Problem>* problems) {
+  const ShardView* behind = ShardBelowFormat(view, needed);
+  if (behind == nullptr) return;
+  if (format.selectable < needed) {
+    problems->push_back({Problem::kNoEffect, "NoEffect",
+                         fmt::format("{} needs data format {}, but {} allows at most {}", what,
+                                     needed, format.limited_by, format.selectable)});
+  } else if (complete(view)) {
+    problems->push_back(
+        {Problem::kPending, "FormatPending",
+         fmt::format("{} needs data format {}, which {} has not reported (see FormatUpToDate)",
+                     what, needed, behind->name)});
+  }
+}
 
 FormatPlan PlanFormat(const CollectionSpec& spec, const Observed& seen, const View& view) {
   return FormatPlanner(spec, seen, view).Run();

@@ -34,4 +34,11 @@ struct FormatPlan {
 // Tolerates unknown observations, but `actions` and `wait` are valid only if all lists are known.
 FormatPlan PlanFormat(const CollectionSpec& spec, const Observed& seen, const View& view);
 
+// Whether every shard of the stored topology is known to have that format.
+bool IsInForce(const View& view, std::uint32_t format);
+
+// Reports a setting that waits for a format. `what` ends with the subject of "needs".
+void ReportFormatWait(const std::string& what, std::uint32_t needed, const View& view,
+                      const FormatPlan& format, std::vector<Problem>* problems);
+
 }  // namespace etalon::controller

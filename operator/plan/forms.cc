@@ -83,8 +83,10 @@ Steps PlanForms(const Observed& seen, const View& view, const FormatPlan& format
                 const RestorePlan& restore) {
   Steps steps;
   if (view.settings() == nullptr || restore.holds_bootstrap) return steps;
+  const bool journal = view.topology() != nullptr && view.topology()->has_changes();
   const std::uint32_t format =
-      std::max(format_plan.for_new_shards, restore.unfinished ? kRestoreFormat : kFirstFormat);
+      std::max({format_plan.for_new_shards, restore.unfinished ? kRestoreFormat : kFirstFormat,
+                journal ? kJournalFormat : kFirstFormat});
   std::size_t slots = FreeBootstrapSlots(view);
   for (const ShardView& shard : view.shards()) {
     if (shard.declared == nullptr) continue;

@@ -120,7 +120,7 @@ class LostReplicas {
  private:
   bool IsCovered(const ShardView& shard, const ReplicaView& replica) const {
     return spec_.replace_lost_replicas && spec_.replicas_per_shard > 1 && !spec_.paused &&
-           shard.declared != nullptr && shard.role != Role::kRetired &&
+           shard.declared != nullptr &&
            ReplicaOrdinal(spec_.name, shard.name, replica.name).value_or(~0U) <
                spec_.replicas_per_shard;
   }

@@ -72,6 +72,7 @@ std::string WhyNotAbandoned(const View& view, const ShardView* shard) {
   if (shard == nullptr || (shard->declared == nullptr && shard->adopted == nullptr))
     return "the collection has no such shard";
   if (shard->leader != nullptr) return shard->name + " has a leader";
+  if (shard->role == Role::kRetired) return "";  // Only its journal is lost.
   if (!StoredOrAdopted(view)->complete())
     return "the collection has never served, and can be deleted and created again";
   if (!shard->formed) return shard->name + " has not been bootstrapped";

@@ -201,7 +201,7 @@ void StopRemovedReplicas(const CollectionSpec& spec, const View& view, const Rep
 Steps PlanMembers(const CollectionSpec& spec, const View& view, const Repairs& repairs) {
   Steps steps;
   for (const ShardView& shard : view.shards()) {
-    if (shard.declared == nullptr || shard.role == Role::kRetired) continue;
+    if (shard.declared == nullptr) continue;
     if (shard.leader == nullptr) {
       ReportLeaderless(shard, &steps);
       continue;

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "operator/plan/addresses.h"
+#include "operator/plan/changes.h"
 #include "operator/plan/format.h"
 #include "operator/plan/forms.h"
 #include "operator/plan/functions.h"
@@ -63,7 +64,7 @@ Steps PlanChanges(const CollectionSpec& spec, const Observed& seen, const View& 
   const Splits splits = SurveySplits(spec, view);
   steps.Append(StartStorages(spec, seen, view, now));
   steps.Append(StopStrays(view));
-  steps.Append(PlanTopology(spec, seen, view, restore, functions, drops));
+  steps.Append(PlanTopology(spec, seen, view, format, restore, functions, drops));
   steps.WakeAt(drops.wake_at);
   steps.Append(PlanSettings(spec, seen, view, functions, splits, now));
   steps.Append(PlanRouters(spec, seen, view, now));
@@ -144,6 +145,7 @@ PlanOutput Plan(const CollectionSpec& spec, const Observed& observed, SteadyTime
     problems.push_back(std::move(found));
   }
   problems.insert(problems.end(), drops.notices.begin(), drops.notices.end());
+  std::optional<ChangesReport> changes = ReportChanges(spec, view, format, &problems);
   // Nothing else tells the operator when a pending problem has lasted too long, or has ended.
   if (std::any_of(problems.begin(), problems.end(),
                   [](const Problem& p) { return p.severity == Problem::kPending; })) {
@@ -154,6 +156,7 @@ PlanOutput Plan(const CollectionSpec& spec, const Observed& observed, SteadyTime
   };
   out.report = MakeReport(spec, observed, view, decided, now);
   out.report.spaces = std::move(drops.report);
+  out.report.changes = std::move(changes);
   out.report.filling_since = growth.filling_since;
   out.report.asked_to_lead = AskedToLead(observed, steps.actions, now);
   out.actions = std::move(steps.actions);

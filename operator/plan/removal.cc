@@ -95,7 +95,7 @@ Steps DeleteRemoved(const CollectionSpec& spec, const Observed& seen, const View
   Steps steps;
   for (const ShardView& shard : view.shards()) {
     if (shard.role == Role::kRetired) {
-      steps.resharding = true;
+      if (!view.topology()->has_changes()) steps.resharding = true;
       if (shard.leader == nullptr) {
         steps.WaitFor("leader of " + shard.name,
                       fmt::format("waiting for a leader of {}, which has retired", shard.name), "",

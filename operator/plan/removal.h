@@ -1,5 +1,5 @@
-// Removes a shard in three stages: it retires once it is empty, PlanTopology drops it, and then its
-// processes are deleted.
+// Removes a shard in three stages: it retires once it is empty, PlanTopology drops it once no
+// reader needs its journal, and then its processes are deleted.
 #pragma once
 
 #include "operator/manifest/collection_spec.h"

@@ -281,7 +281,7 @@ Repairs PlanRepairs(const CollectionSpec& spec, const Observed& seen, const View
   std::vector<Problem> findings;
   std::string suspect;
   for (const ShardView& shard : view.shards()) {
-    if (shard.declared == nullptr || shard.role == Role::kRetired) continue;
+    if (shard.declared == nullptr) continue;
     if (std::string what = AwaitVerdicts(shard, &repairs); !what.empty()) suspect = std::move(what);
     const std::size_t before = repairs.flawed_since.size();
     const std::vector<FlawedReplica> flawed = FindFlawed(seen, shard, now, &repairs);

@@ -9,22 +9,10 @@
 #include <string>
 #include <string_view>
 
-#include "operator/plan/facts.h"
 #include "proto/format.h"
 
 namespace etalon::controller {
 namespace {
-
-// Returns a shard that is not known to be in that format, or null.
-const ShardView* ShardBelowFormat(const View& view, std::uint32_t format) {
-  const auto accepts = [format](const ReplicaView& replica) {
-    return replica.formed() && replica.info->state_version() >= format;
-  };
-  for (const ShardView& shard : view.shards()) {
-    if (shard.declared != nullptr && std::ranges::none_of(shard.replicas, accepts)) return &shard;
-  }
-  return nullptr;
-}
 
 Problem TtlIsFixed(const std::string& space, bool has_ttl) {
   return {
@@ -32,27 +20,6 @@ Problem TtlIsFixed(const std::string& space, bool has_ttl) {
       fmt::format(
           "space {} was created {} ttl, which cannot change: {} in spec.spaces, or use a new space",
           space, has_ttl ? "with" : "without", has_ttl ? "set it again" : "remove it")};
-}
-
-bool IsInForce(const View& view, std::uint32_t format) {
-  return view.topology() != nullptr && ShardBelowFormat(view, format) == nullptr;
-}
-
-// `what` ends with the subject of "needs".
-void ReportFormatWait(const std::string& what, std::uint32_t needed, const View& view,
-                      const FormatPlan& format, std::vector<Problem>* problems) {
-  const ShardView* behind = ShardBelowFormat(view, needed);
-  if (behind == nullptr) return;
-  if (format.selectable < needed) {
-    problems->push_back({Problem::kNoEffect, "NoEffect",
-                         fmt::format("{} needs data format {}, but {} allows at most {}", what,
-                                     needed, format.limited_by, format.selectable)});
-  } else if (complete(view)) {
-    problems->push_back(
-        {Problem::kPending, "SpacePending",
-         fmt::format("{} needs data format {}, which {} has not reported (see FormatUpToDate)",
-                     what, needed, behind->name)});
-  }
 }
 
 void UpdateSpace(const CollectionSpec& spec, bool may_close, v1::Space* space) {

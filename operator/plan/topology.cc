@@ -10,11 +10,13 @@
 
 #include "operator/manifest/manifest.h"
 #include "operator/plan/adoption.h"
+#include "operator/plan/changes.h"
 #include "operator/plan/facts.h"
 #include "operator/plan/lost_shards.h"
 #include "operator/plan/names.h"
 #include "operator/plan/spaces.h"
 #include "placement/etalon.h"
+#include "proto/format.h"
 
 namespace etalon::controller {
 namespace {
@@ -84,6 +86,7 @@ void DescribeReplicas(const CollectionSpec& spec, const ShardView& shard, v1::Sh
 void DescribeSpec(const CollectionSpec& spec, const View& view, const RestorePlan& restore,
                   v1::Topology* topology) {
   DescribeSpaces(spec, view, restore, topology);
+  DescribeChanges(spec, IsInForce(view, kJournalFormat), topology);
   topology->clear_distances();
   for (const ZoneDistance& d : spec.distances) {
     v1::ZoneDistance* out = topology->add_distances();
@@ -178,13 +181,23 @@ v1::Topology DesiredTopology(const CollectionSpec& spec, const View& view,
     if (shard.declared == nullptr) continue;
     const bool never_formed = shard.role == Role::kVictim && shard.creating() && shard.blank;
     const bool retired = shard.role == Role::kRetired && shard.leader != nullptr &&
-                         shard.leader->retired() && RowsOf(*shard.leader) == 0;
+                         shard.leader->retired() && RowsOf(*shard.leader) == 0 &&
+                         !IsKeptForReaders(spec, view, *shard.leader);
+    // Readers count the other removals to detect a shard that they have missed.
+    if (never_formed && !shard.formed && topology.has_changes()) {
+      topology.mutable_changes()->set_blank_removals(topology.changes().blank_removals() + 1);
+    }
     if (never_formed || retired || IsAbandoned(spec, view, shard)) {
       topology.add_removed_shards(shard.uid.value());
       continue;
     }
     v1::ShardInfo info = *shard.declared;
     DescribeReplicas(spec, shard, &info);
+    if (shard.role == Role::kRetired) {
+      if (topology.has_changes()) info.set_state(kShardRetired);
+    } else if (info.state() == kShardRetired) {
+      info.set_state(v1::SHARD_NORMAL);  // It was started on older volumes.
+    }
     all_led = all_led && shard.leader != nullptr;
     // A later shard is Normal once it takes its part; one that is to take none, once it serves.
     if (complete(view) && shard.creating() && shard.role == Role::kKeep &&
@@ -249,8 +262,8 @@ std::uint64_t NextTopologyVersion(const View& view) {
 }  // namespace
 
 Steps PlanTopology(const CollectionSpec& spec, const Observed& seen, const View& view,
-                   const RestorePlan& restore, const FunctionsPlan& functions,
-                   const DropPlan& drops) {
+                   const FormatPlan& format, const RestorePlan& restore,
+                   const FunctionsPlan& functions, const DropPlan& drops) {
   Steps steps;
   v1::Topology topology;
   if (view.adopted() != nullptr) {
@@ -277,6 +290,7 @@ Steps PlanTopology(const CollectionSpec& spec, const Observed& seen, const View&
     }
     topology = FirstTopology(spec, seen, view, restore, &steps);
     if (topology.shards().empty()) return steps;
+    DescribeChanges(spec, format.for_new_shards >= kJournalFormat, &topology);
   } else {
     const bool behind = view.highest_topology() > view.topology_version();
     if (behind && !EveryShardTold(spec, view, &steps)) return steps;

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "operator/manifest/collection_spec.h"
+#include "operator/plan/format.h"
 #include "operator/plan/functions.h"
 #include "operator/plan/observed.h"
 #include "operator/plan/restore.h"
@@ -15,8 +16,8 @@ namespace etalon::controller {
 
 // Plans at most one action: CreateTopology, or the RecordRestore that precedes the first topology.
 Steps PlanTopology(const CollectionSpec& spec, const Observed& seen, const View& view,
-                   const RestorePlan& restore, const FunctionsPlan& functions,
-                   const DropPlan& drops);
+                   const FormatPlan& format, const RestorePlan& restore,
+                   const FunctionsPlan& functions, const DropPlan& drops);
 
 // Applies the newest stored topology to the shards, once every running router has it.
 Steps SpreadTopology(const View& view);

@@ -238,6 +238,11 @@ void View::FillShard(ShardView* shard) {
     }
     shard->replicas.push_back(std::move(replica));
   }
+  // Otherwise it would count towards shardNum while it is down, and another shard would be drained.
+  if (shard->leader == nullptr && shard->declared != nullptr &&
+      shard->declared->state() == kShardRetired) {
+    shard->role = Role::kRetired;
+  }
   shard->has_history = (shard->adopted != nullptr && adopted()->complete()) ||
                        (shard->declared != nullptr && with_history_.contains(shard->uid));
   shard->formed = shard->form != nullptr || shard->has_history ||

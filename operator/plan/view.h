@@ -40,6 +40,9 @@ struct ReplicaView {
   bool corrupt() const { return seen != nullptr && seen->process.disk_lost; }
 };
 
+// The state in the topology of a retired shard that stays until its journal is read.
+inline constexpr v1::ShardLifecycle kShardRetired = v1::SHARD_DRAINING;
+
 enum class Role : std::uint8_t {
   kNew,      // to be made; no topology names it yet
   kKeep,     // declared, and to stay

@@ -14,7 +14,8 @@ security::User PolicyUser(const UserRecord& record) {
   security::User user{.grants = {spec.admin,
                                  {spec.read.begin(), spec.read.end()},
                                  {spec.write.begin(), spec.write.end()},
-                                 {spec.function.begin(), spec.function.end()}}};
+                                 {spec.function.begin(), spec.function.end()},
+                                 {spec.watch.begin(), spec.watch.end()}}};
   const auto accept = [&user](const UserCredential& credential) {
     if (!credential.exists()) return;
     const bool password = credential.kind == Authentication::kPassword;

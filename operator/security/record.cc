@@ -15,7 +15,7 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(SecuritySpec, allow_plaintext_clients,
                                    certificate_lifetime_seconds, ca_lifetime_seconds, ca_rotation,
                                    rotation_grace_seconds, secrets)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(UserSpec, name, authentication, admin, rotation, read, write,
-                                   function)
+                                   function, watch)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(TrustedCa, pair, fingerprint, validity, trusted_since, usable,
                                    unused_since)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(SuppliedLeaf, pair, validity, authorities)
@@ -42,6 +42,9 @@ const TrustedCa* SecurityRecord::Signer() const {
 security::Files SerializeRecord(const SecurityRecord& record) {
   nlohmann::json json = record;
   json["format"] = kRecordFormat;
+  for (auto& user : json["users"]) {
+    if (user["spec"]["watch"].empty()) user["spec"].erase("watch");
+  }
   return {{kRecordFile, json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace)}};
 }
 
@@ -49,10 +52,11 @@ Result<SecurityRecord> ParseRecord(const security::Files& files) {
   const auto file = files.find(kRecordFile);
   if (file == files.end()) return InvalidArgument("the file state.json is missing");
   try {
-    const nlohmann::json json = nlohmann::json::parse(file->second);
+    nlohmann::json json = nlohmann::json::parse(file->second);
     if (json.at("format") != kRecordFormat) {
       return InvalidArgument("state.json was written by a newer operator");
     }
+    for (auto& user : json.at("users")) user.at("spec").emplace("watch", nlohmann::json::array());
     auto record = json.get<SecurityRecord>();
     if (record.level <= TlsLevel::kRequire && record.Signer() != nullptr) return record;
   } catch (const nlohmann::json::exception&) {

@@ -23,5 +23,14 @@ TEST(SecurityRecord, Format1KeepsOpeningAndANewerOneIsRejected) {
               ::testing::HasSubstr("newer operator"));
 }
 
+TEST(SecurityRecord, KeepsAWatchGrant) {
+  const auto stored =
+      nlohmann::json::parse(std::ifstream(ETALON_FIXTURES "/security-state-1.json"));
+  SecurityRecord record = ParseRecord({{"state.json", stored.dump()}}).value();
+  record.users.at("admin").spec.watch = {"orders"};
+  EXPECT_THAT(ParseRecord(SerializeRecord(record)).value().users.at("admin").spec.watch,
+              ::testing::ElementsAre("orders"));
+}
+
 }  // namespace
 }  // namespace etalon::controller

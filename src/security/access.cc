@@ -64,6 +64,17 @@ class GrantCheck {
                               text::Printable(function)));
   }
 
+  Status Watch(const v1::WatchStep& step) const {
+    if (step.spaces().empty() && !HasAllSpaces(grants_.watch)) {
+      return Denied(Describe(caller_) +
+                    " has no Watch grant on \"*\", which a watch of all spaces needs");
+    }
+    for (const std::string& space : step.spaces()) {
+      ETALON_RETURN_IF_ERROR(Require(grants_.watch, "Watch", space));
+    }
+    return OkStatus();
+  }
+
  private:
   Status Require(const Spaces& granted, std::string_view grant, std::string_view space) const {
     if (granted.contains(space) || HasAllSpaces(granted)) return OkStatus();
@@ -211,6 +222,7 @@ bool MaySendField(Caller::Kind sender, std::uint32_t field) {
     case v1::NodeMessage::kFetchTopologyFieldNumber:
     case v1::NodeMessage::kPingFieldNumber:
     case v1::NodeMessage::kSuspicionFieldNumber:
+    case v1::NodeMessage::kJournalRequestFieldNumber:
       return sender == Caller::Kind::kRouter;
     default:
       return false;
@@ -233,6 +245,8 @@ bool HasAllGrants(const Caller& caller) {
 Status AuthorizeRequest(const Caller& caller, v1::ClientRequest* request) {
   if (request->has_call()) return AuthorizeCall(caller, request->mutable_call());
   if (request->has_map_call()) return AuthorizeCall(caller, request->mutable_map_call());
+  if (request->has_watch() && !HasAllGrants(caller))
+    return GrantCheck(caller).Watch(request->watch());
   if (!request->info().zone().empty() && caller.kind != Caller::Kind::kOperator &&
       caller.kind != Caller::Kind::kUnrestricted) {
     return Denied(Describe(caller) + " may not set the router's zone: leave `zone` empty");

@@ -299,6 +299,39 @@ TEST(AccessTest, AMessageIsDeniedIfAnyOfItsFieldsIs) {
   EXPECT_TRUE(AuthorizeMessage({Caller::Kind::kUnrestricted}, admin).ok());
 }
 
+TEST(AccessTest, OnlyRoutersReadJournals) {
+  v1::NodeMessage message;
+  message.mutable_journal_request();
+  const std::string bytes = message.SerializeAsString();
+  EXPECT_TRUE(AuthorizeMessage({Caller::Kind::kRouter}, bytes).ok());
+  EXPECT_FALSE(AuthorizeMessage({Caller::Kind::kStorage}, bytes).ok());
+  EXPECT_FALSE(AuthorizeMessage(Alice({.watch = {"*"}}), bytes).ok());
+}
+
+TEST(AccessTest, AWatchNeedsItsGrantOnEverySpace) {
+  const auto watch = [](Grants grants, std::initializer_list<const char*> spaces) {
+    // The grants reach a router through the file.
+    const Policy policy{.users = {{"alice", {.grants = std::move(grants)}}}};
+    const Caller alice =
+        Alice(ParsePolicy(SerializePolicy(policy)).value().users.at("alice").grants);
+    v1::ClientRequest request;
+    v1::WatchStep* step = request.mutable_watch();
+    for (const char* space : spaces) step->add_spaces(space);
+    const Status status = AuthorizeRequest(alice, &request);
+    return status.ok() ? "OK" : status.message();
+  };
+  EXPECT_EQ(watch({.watch = {"a", "b"}}, {"b", "a"}), "OK");
+  EXPECT_EQ(watch({.watch = {"a"}}, {"a", "b"}),
+            "user alice has no Watch grant on the space \"b\"");
+  EXPECT_THAT(watch({.watch = {"a"}}, {}), HasSubstr("no Watch grant on \"*\""));
+  EXPECT_EQ(watch({.watch = {"*"}}, {}), "OK");
+  EXPECT_EQ(watch({.watch = {"*"}}, {"a"}), "OK");
+  EXPECT_EQ(watch({.admin = true}, {}), "OK");
+  EXPECT_THAT(watch({.read = {"*"}, .write = {"*"}, .function = {"*"}}, {"a"}),
+              HasSubstr("no Watch grant"));
+  EXPECT_THAT(Decide(Alice({.watch = {"*"}}), "get", InSpace("a")), HasSubstr("no Read grant"));
+}
+
 TEST(AccessTest, APeersNameComesFromItsCertificate) {
   const Caller named{Caller::Kind::kStorage, "s-0"};
   EXPECT_EQ(PeerName(named, "s-0").value(), "s-0");

@@ -14,6 +14,8 @@ std::string SerializePolicy(const Policy& policy) {
                    {"passwordDigests", user.password_digests},
                    {"certificate", user.certificate},
                    {"keyDigests", user.key_digests}};
+    // Without the key, an upgrade of the operator leaves the file as it is.
+    if (!user.grants.watch.empty()) users[name]["watch"] = user.grants.watch;
   }
   const nlohmann::json json = {{"acceptPlaintext", policy.accept_plaintext},
                                {"acceptPlaintextClients", policy.accept_plaintext_clients},
@@ -38,7 +40,8 @@ Result<Policy> ParsePolicy(std::string_view json) {
     for (const auto& [name, user] : root.at("users").get_ref<const nlohmann::json::object_t&>()) {
       policy.users[name] = {
           .grants = {user.value("admin", false), user.value("read", Spaces()),
-                     user.value("write", Spaces()), user.value("function", Spaces())},
+                     user.value("write", Spaces()), user.value("function", Spaces()),
+                     user.value("watch", Spaces())},
           .password_digests = user.value("passwordDigests", Strings()),
           .certificate = user.value("certificate", false),
           .key_digests = user.value("keyDigests", Strings())};

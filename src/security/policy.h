@@ -23,6 +23,7 @@ struct Grants {
   Spaces read = {};
   Spaces write = {};
   Spaces function = {};  // The spaces that a stored function may use when this user calls it.
+  Spaces watch = {};
 
   bool operator==(const Grants&) const = default;
 };

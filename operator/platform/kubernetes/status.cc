@@ -7,6 +7,7 @@
 #include <cmath>
 
 #include "operator/metrics/progress.h"
+#include "operator/plan/changes.h"
 #include "operator/plan/restore_damage.h"
 #include "operator/resources/labels.h"
 
@@ -64,6 +65,13 @@ Json SpacesStatus(const Report& report, const StatusInput& input) {
     if (space.delete_at) entry["deleteTime"] = Time(input, *space.delete_at);
     out.push_back(std::move(entry));
   }
+  return out;
+}
+
+Json ChangesStatus(const Report& report) {
+  if (!report.changes) return nullptr;
+  Json out = ChangesJson(*report.changes);
+  out.emplace("spanSeconds", nullptr);  // In a merge patch, this removes an outdated value.
   return out;
 }
 
@@ -188,6 +196,7 @@ Json StatusOf(const Report& report, const StatusInput& input) {
        fmt::format("{}={},apps.kubernetes.io/pod-index=0", kCollectionLabel, input.meta.name)},
       {"shards", std::move(shards)},
       {"spaces", SpacesStatus(report, input)},
+      {"changes", ChangesStatus(report)},
       {"routers",
        {{"replicas", report.wanted_routers},
         {"readyReplicas", report.ready_routers},

@@ -9,6 +9,8 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "operator/plan/changes.h"
+
 namespace etalon::controller {
 
 namespace {
@@ -101,6 +103,7 @@ std::string StatusJson(const Report& report, const StatusContext& context) {
     if (space.delete_at) entry["deleteUnixMillis"] = time(*space.delete_at);
     out["spaces"].push_back(std::move(entry));
   }
+  if (report.changes) out["changes"] = ChangesJson(*report.changes);
   // Messages quote file names, which need not be UTF-8.
   return out.dump(2, ' ', false, ordered_json::error_handler_t::replace) + "\n";
 }

@@ -9,6 +9,8 @@
 #include <utility>
 #include <vector>
 
+#include "operator/plan/view.h"
+
 namespace etalon::sim {
 
 ReadyWatch::ReadyWatch(KubeWorld& kube, Collection& collection, Duration grace)
@@ -65,8 +67,10 @@ ReadyWatch::States ReadyWatch::CurrentStates() const {
     if (newest->version() < state.topology().version()) newest = &state.topology();
   }
   States current;
-  for (const v1::ShardInfo& shard : newest->shards())
-    current[ShardUid(shard.uid())] = all[ShardUid(shard.uid())];
+  for (const v1::ShardInfo& shard : newest->shards()) {
+    if (shard.state() != controller::kShardRetired)
+      current[ShardUid(shard.uid())] = all[ShardUid(shard.uid())];
+  }
   return current;
 }
 
