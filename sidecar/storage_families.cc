@@ -112,6 +112,15 @@ void AddTransferProgress(const v1::InfoResponse& info, metrics::Samples* out) {
   }
 }
 
+void AddJournal(const v1::JournalInfo& journal, metrics::Samples* out) {
+  out->Add("etalon_journal_bytes", journal.bytes());
+  out->Add("etalon_journal_span_seconds", static_cast<double>(journal.span_millis()) / 1000);
+  for (const v1::ConsumerInfo& consumer : journal.consumers()) {
+    out->Add("etalon_journal_consumer_lag_seconds", {consumer.name()},
+             static_cast<double>(consumer.lag_millis()) / 1000);
+  }
+}
+
 // The memory store, followers and older storages lack some of these.
 void AddGauges(const v1::InfoResponse& info, metrics::Samples* out) {
   const auto add = [&](metrics::FamilyName family, metrics::Samples::Values labels,
@@ -180,6 +189,7 @@ metrics::Families StorageFamilies(const v1::InfoResponse* info, const Identity& 
     AddBuckets(*info, &out);
     AddTransfers(*info, &out);
     AddTransferProgress(*info, &out);
+    if (info->has_journal()) AddJournal(info->journal(), &out);
     AddGauges(*info, &out);
     AddCalls(*info, &out);
   }

@@ -52,6 +52,25 @@ etalon_log_commit_index{} 0
 )");
 }
 
+TEST(StorageFamilies, TheJournalHasSeriesOnlyWhereItIsReported) {
+  v1::InfoResponse info;
+  info.set_formed(true);
+  EXPECT_EQ(Text(&info).find("journal"), std::string::npos);
+  v1::JournalInfo& journal = *info.mutable_journal();
+  journal.set_bytes(4096);
+  journal.set_span_millis(90'500);
+  v1::ConsumerInfo& consumer = *journal.add_consumers();
+  consumer.set_name("index");
+  consumer.set_lag_millis(250);
+  const std::string text = Text(&info);
+  EXPECT_NE(text.find(R"(etalon_journal_bytes{} 4096
+etalon_journal_span_seconds{} 90.5
+etalon_journal_consumer_lag_seconds{consumer="index"} 0.25
+)"),
+            std::string::npos)
+      << text;
+}
+
 TEST(StorageFamilies, EverythingThatALeaderTells) {
   v1::InfoResponse info;
   info.set_version("1.2.3");

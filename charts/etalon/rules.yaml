@@ -186,6 +186,28 @@ groups:
       description: shardNum was lowered, but the surplus shards cannot be removed. Check the ScaleDownBlocked condition.
       runbook_url: docs/runbooks/EtalonScaleDownBlocked.md
 
+- name: etalon-changes
+  rules:
+  - alert: EtalonJournalTruncated
+    expr: max by (namespace, collection, shard) (etalon_alert{code="JOURNAL_TRUNCATED"}) == 1
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: '{{ $labels.shard }} of {{ $labels.collection }} keeps its changes for less than the retention'
+      description: The size limit or a full disk shortens its journal, so readers expire sooner. Raise the limit, or lower the retention.
+      runbook_url: docs/runbooks/EtalonJournalTruncated.md
+  # Any lag is a large part of a journal that has just begun, so one below a minute does not count.
+  - alert: EtalonConsumerLagging
+    expr: |
+      max by (namespace, collection, consumer) ((etalon_journal_consumer_lag_seconds > 60)
+        / on (namespace, collection, replica) group_left etalon_journal_span_seconds) > 0.75
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: 'The consumer {{ $labels.consumer }} of {{ $labels.collection }} is about to miss changes'
+      description: Its lag is over three quarters of the span of a journal. Once it exceeds the span, the consumer must scan again.
+      runbook_url: docs/runbooks/EtalonConsumerLagging.md
+
 - name: etalon-routers
   rules:
   - alert: EtalonRouterErrors

@@ -155,6 +155,12 @@ def troubles():
     # That of a shard that is emptied, and one that shrinks.
     yield set(), {f'etalon_disbalance_ratio{{{STORAGE}0"}}': "0.01x9" + " Inf" * 90 + " 0.01x40"}
     yield set(), {f'etalon_disbalance_ratio{{{STORAGE}0"}}': "0.01x9 0.9-0.009x89 0.01x40"}
+    # Each lag is compared with the span of its own shard.
+    for fires, lag, span in ({"EtalonConsumerLagging"}, 200, 240), (set(), 15000, 21600), (set(), 20, 20):
+        yield fires, {f'etalon_journal_consumer_lag_seconds{{{STORAGE}0", consumer="index"}}': WRONG.format(0, lag),
+                      f'etalon_journal_consumer_lag_seconds{{{STORAGE}0", consumer="cache"}}': "0x140",
+                      f'etalon_journal_span_seconds{{{STORAGE}0"}}': f"{span}x140",
+                      f'etalon_journal_span_seconds{{{OF}, shard="shard-1", replica="orders-shard-1-0"}}': "100x140"}
     yield {"EtalonReshardingStuck"}, {f"etalon_reshard_remaining_buckets{{{OF}}}": WRONG.format(0, 70)}
     yield set(), {f"etalon_reshard_remaining_buckets{{{OF}}}": WRONG.format(0, 70),
                   f"etalon_reshard_last_progress_timestamp_seconds{{{OF}}}": "0+60x140"}
@@ -394,8 +400,8 @@ class Live(unittest.TestCase):
             if "etalon_operator" in query:  # in a namespace of its own
                 query = query.replace('="$namespace"', '=~".+"')
             query = query.replace("$namespace", namespace).replace("$collection", collection).replace("$__rate_interval", "1m")
-            # What is compared with something may be empty. Retries, backups and restores appear once there was one.
-            if re.search(r'\) [=<>]+ \d|status!="True"|retries|etalon_backup_|etalon_restore_', query):
+            # What is compared with something may be empty. Retries, backups, restores and journals appear once there was one.
+            if re.search(r'\) [=<>]+ \d|status!="True"|retries|etalon_backup_|etalon_restore_|etalon_journal_', query):
                 continue
             # A fallback would hide a query that matches nothing. Only Ready may need it here, for a moment.
             if 'status="True"' not in query:
