@@ -10,7 +10,9 @@
 #include <string>
 #include <variant>
 
+#include "operator/plan/forecast.h"
 #include "operator/plan/testing/fixture.h"
+#include "placement/bucket_digest.h"
 #include "proto/alerts.h"
 #include "proto/format.h"
 
@@ -206,6 +208,25 @@ TEST_F(ChangeFeedPlanning, AFurtherScaleDownDoesNotWait) {
   Retire();
   f_.spec.shard_num = 1;
   EXPECT_EQ(Planned<CreateSettings>().value().settings.shards(1).weight(), 0U);
+}
+
+TEST_F(ChangeFeedPlanning, ADropNeedsNoDigestOfARetiredShard) {
+  Retire();
+  v1::DroppedSpace& space = *f_.Topology().add_dropped_spaces();
+  space.set_number(2);
+  space.set_state(v1::DroppedSpace::PURGING);
+  f_.Info(0).set_purged_digest(placement::DigestOfAllBuckets(f_.spec.bucket_count));
+  f_.Info(1).set_purged_digest(0);
+  EXPECT_EQ(Next().dropped_spaces(0).state(), v1::DroppedSpace::GONE);
+}
+
+TEST_F(ChangeFeedPlanning, AForecastLeavesOutARetiredShard) {
+  Retire();
+  const Forecast forecast =
+      ForecastScale(f_.spec, {{"shard-0", 3000}, {.name = "shard-1", .retired = true}}, 0);
+  ASSERT_EQ(forecast.shards.size(), 2U);
+  EXPECT_EQ(forecast.shards[1].name, "shard-2");
+  EXPECT_EQ(forecast.shards[1].then, 1500U);
 }
 
 TEST_F(ChangeFeedPlanning, AShardOnVolumesFromBeforeItsRetirementIsDrainedAgain) {

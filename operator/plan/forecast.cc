@@ -20,6 +20,7 @@ std::vector<placement::ShardLoad> Wanted(const CollectionSpec& spec, std::vector
   std::uint32_t next = 0;
   for (const ShardNow& shard : shards)
     next = std::max(next, ShardNumber(shard.name).value_or(0) + 1);
+  std::erase_if(shards, [](const ShardNow& shard) { return shard.retired; });
   std::size_t too_many = shards.size() > spec.shard_num ? shards.size() - spec.shard_num : 0;
   while (shards.size() < spec.shard_num) shards.push_back({.name = ShardName(next++)});
 

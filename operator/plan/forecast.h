@@ -16,6 +16,7 @@ struct ShardNow {
   std::uint64_t buckets = 0;  // at the highest level that any shard stands at
   std::uint64_t pinned = 0;
   std::uint64_t bytes = 0;
+  bool retired = false;  // It only keeps its name from being used again.
 };
 
 struct Forecast {

@@ -25,7 +25,8 @@ bool EveryShardApplied(const View& view) {
 bool EveryBucketPurged(const View& view) {
   std::uint64_t sum = 0;
   for (const ShardView& shard : view.shards()) {
-    if (shard.declared == nullptr) continue;
+    // A retired shard has no buckets, and does not sweep.
+    if (shard.declared == nullptr || shard.role == Role::kRetired) continue;
     if (shard.leader == nullptr || !shard.leader->has_purged_digest()) return false;
     sum += shard.leader->purged_digest();
   }
