@@ -9,7 +9,7 @@ etalon_library(
   DEPS api_messages
   LIBS gRPC::grpc++ absl::base absl::synchronization OpenSSL::SSL
   TESTS test/calls_test.cc test/cursors_test.cc test/fake_router.cc test/retry_test.cc test/router_health_test.cc
-        test/operations_test.cc test/secret_test.cc
+        test/operations_test.cc test/secret_test.cc test/watch_test.cc
   TEST_DEPS api_services)
 # The linter reads copies of the sources, so it finds their neighbours only on the include path.
 target_include_directories(etalon_client PUBLIC include PRIVATE src)

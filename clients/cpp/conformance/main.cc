@@ -137,6 +137,29 @@ void MapCall(Client& client, const json& id, const json& input, CallOptions opti
   Reply(id, response);
 }
 
+void Watch(Client& client, const json& id, const json& input, const CallOptions& options,
+           int events) {
+  api::WatchRequest request;
+  if (const auto error = Parse(input, &request)) return Reply(id, *error);
+  api::WatchResponse response;
+  auto batches = client.Watch(request, options);
+  for (etalon::client::ChangeBatch& batch : batches) {
+    for (etalon::client::ChangeEvent& event : batch.events) {
+      api::ChangeEvent* out = response.add_events();
+      out->set_time_millis(event.time_millis);
+      for (etalon::client::Change& change : event.changes) {
+        change.record.set_sharding_key_index(out->sharding_keys_size());
+        *out->add_sharding_keys() = std::move(change.sharding_key);
+        *out->add_changes() = std::move(change.record);
+      }
+    }
+    response.set_resume_token(batch.token);
+    if (response.events_size() >= events) break;
+  }
+  if (const std::optional<Error>& error = batches.error()) return Reply(id, *error);
+  Reply(id, response);
+}
+
 Expiry ExpiryOf(const api::Expiry& expiry) {
   using std::chrono::milliseconds;
   if (expiry.never()) return Expiry::Never();
@@ -298,6 +321,10 @@ std::future<void> Start(Client& client, json line) {
   if (op == "map_call") {
     return std::async(std::launch::async, MapCall, std::ref(client), id, input, options,
                       line.value("no_buckets", false));
+  }
+  if (op == "watch") {
+    return std::async(std::launch::async, Watch, std::ref(client), id, input, options,
+                      line.value("events", 0));
   }
   static const std::map<std::string, BlockingOp> kBlockingOps = {
       {"batch_get", BatchGet},        {"change", OpOf(Change)}, {"get_record", OpOf(GetRecord)},

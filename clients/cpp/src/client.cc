@@ -11,6 +11,7 @@
 #include "process.h"
 #include "requests.h"
 #include "streaming_call.h"
+#include "watcher.h"
 
 namespace etalon::client {
 namespace {
@@ -335,6 +336,10 @@ Cursor<api::v1::Record> Client::Scan(const ShardingKey& sharding_key, std::strin
   *request.mutable_sharding_key() = sharding_key.proto();
   request.set_space(std::move(space));
   return Scan(std::move(request), options);
+}
+
+Cursor<ChangeBatch> Client::Watch(api::v1::WatchRequest request, const CallOptions& options) {
+  return OpenWatch(dispatcher_, std::move(request), options);
 }
 
 Cursor<api::v1::MapResult> Client::MapRead(const Buckets& buckets, std::string function,

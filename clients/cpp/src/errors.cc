@@ -18,7 +18,7 @@ struct KnownType {
   std::string_view reason;  // Empty if the code selects the type.
 };
 
-constexpr std::array<KnownType, 13> kKnownTypes = {{
+constexpr std::array<KnownType, 16> kKnownTypes = {{
     {ErrorType::kKeyExists, "KeyExists", "KEY_EXISTS"},
     {ErrorType::kKeyNotFound, "KeyNotFound", "KEY_NOT_FOUND"},
     {ErrorType::kConditionFailed, "ConditionFailed", "CONDITION_FAILED"},
@@ -28,6 +28,9 @@ constexpr std::array<KnownType, 13> kKnownTypes = {{
     {ErrorType::kUnknownSpace, "UnknownSpace", "UNKNOWN_SPACE"},
     {ErrorType::kTooLarge, "TooLarge", "TOO_LARGE"},
     {ErrorType::kOutcomeUnknown, "OutcomeUnknown", "OUTCOME_UNKNOWN"},
+    {ErrorType::kCursorExpired, "CursorExpired", "CURSOR_EXPIRED"},
+    {ErrorType::kHistoryChanged, "HistoryChanged", "HISTORY_CHANGED"},
+    {ErrorType::kChangesDisabled, "ChangesDisabled", "CHANGES_DISABLED"},
     {ErrorType::kInvalidArgument, "InvalidArgument", ""},
     {ErrorType::kDeadlineExceeded, "DeadlineExceeded", ""},
     {ErrorType::kUnauthenticated, "Unauthenticated", ""},

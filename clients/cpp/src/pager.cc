@@ -78,21 +78,12 @@ struct Pager {
   bool last = false;
 };
 
-template <class Request, class Response, class Item>
-Cursor<Item> CursorOf(std::unique_ptr<Pager<Request, Response, Item>> owned) {
-  // The child of a fork must neither cancel its parent's stream nor wait for its parent's threads.
-  const std::shared_ptr<Pager<Request, Response, Item>> pager(owned.release(), [](auto* unused) {
-    if (!unused->dispatcher->session().CheckProcess()) delete unused;
-  });
-  return Cursor<Item>([pager] { return pager->Fetch(); });
-}
-
 }  // namespace
 
 Cursor<api::v1::Record> OpenScan(const std::shared_ptr<Dispatcher>& dispatcher,
                                  api::v1::ScanRequest request, const CallOptions& options) {
   if (options.read && !request.has_read()) *request.mutable_read() = *options.read;
-  return CursorOf(
+  return CursorOf<api::v1::Record>(
       std::make_unique<Pager<api::v1::ScanRequest, api::v1::ScanResponse, api::v1::Record>>(
           dispatcher, "Scan", std::move(request), options));
 }
@@ -106,7 +97,7 @@ Cursor<api::v1::MapResult> OpenMapCall(const std::shared_ptr<Dispatcher>& dispat
       Pager<api::v1::MapCallRequest, api::v1::MapCallResponse, api::v1::MapResult>>(
       dispatcher, "MapCall", std::move(request), options);
   if (pager->request.write()) pager->call.MarkWrite(&pager->request);
-  return CursorOf(std::move(pager));
+  return CursorOf<api::v1::MapResult>(std::move(pager));
 }
 
 Cursor<api::v1::MapResult> OpenMapCall(const std::shared_ptr<Dispatcher>& dispatcher,

@@ -9,6 +9,16 @@
 
 namespace etalon::client::internal {
 
+// `Source` has a `dispatcher` and a method Fetch.
+template <class Item, class Source>
+Cursor<Item> CursorOf(std::unique_ptr<Source> owned) {
+  // The child of a fork must neither cancel its parent's stream nor wait for its parent's threads.
+  const std::shared_ptr<Source> source(owned.release(), [](Source* unused) {
+    if (!unused->dispatcher->session().CheckProcess()) delete unused;
+  });
+  return Cursor<Item>([source] { return source->Fetch(); });
+}
+
 Cursor<api::v1::Record> OpenScan(const std::shared_ptr<Dispatcher>& dispatcher,
                                  api::v1::ScanRequest request, const CallOptions& options);
 

@@ -110,6 +110,13 @@ std::optional<Error> CheckRequest(const api::v1::MapCallRequest& request) {
   return Verdict(request, BadFunctionField(request));
 }
 
+std::optional<Error> CheckRequest(const api::v1::WatchRequest& request) {
+  if (!std::all_of(request.spaces().begin(), request.spaces().end(), IsUtf8))
+    return Verdict(request, "spaces");
+  if (!IsUtf8(request.sharding_key().text())) return Verdict(request, "sharding_key.text");
+  return Verdict(request, IsUtf8(request.consumer()) ? nullptr : "consumer");
+}
+
 std::optional<Error> CheckRequest(const api::v1::RequestId& id) {
   if (id.client() != 0 || id.sequence() == 0) return std::nullopt;
   return MakeError(grpc::INVALID_ARGUMENT, "MALFORMED",

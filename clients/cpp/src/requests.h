@@ -16,6 +16,7 @@ std::optional<Error> CheckRequest(const api::v1::Request& request);
 std::optional<Error> CheckRequest(const api::v1::BatchGetRequest& request);
 std::optional<Error> CheckRequest(const api::v1::ScanRequest& request);
 std::optional<Error> CheckRequest(const api::v1::MapCallRequest& request);
+std::optional<Error> CheckRequest(const api::v1::WatchRequest& request);
 // With client 0, each call generates its own ID, so a sequence would not make a repeat safe.
 std::optional<Error> CheckRequest(const api::v1::RequestId& id);
 

@@ -51,6 +51,8 @@ class Retry {
   bool Renew(Instant now);
   // A scan or map call has made progress, so its time limit starts again.
   void Restart(TimePoint deadline);
+  // Unlike Restart, it keeps the backoff.
+  void set_deadline(TimePoint deadline) { deadline_ = deadline; }
 
   TimePoint deadline() const { return deadline_; }
   // From this time on no attempt is sent.

@@ -104,6 +104,8 @@ class StreamingCall::Attempt {
     return secret_ && error.code == grpc::UNAUTHENTICATED &&
            session_->secrets()->OnRejected(secret_);
   }
+  // Later responses are not due at once, so waiting for them causes no probes.
+  void StopProbing() { move_limit_ = TimePoint::min(); }
   void DiscardChannel() { router_->Discard(channel_); }
 
  private:
@@ -149,7 +151,7 @@ class StreamingCall::Attempt {
   const std::shared_ptr<Router> router_;
   const SharedSecret secret_;
   const std::shared_ptr<grpc::Channel> channel_;
-  const TimePoint move_limit_;
+  TimePoint move_limit_;
   grpc::CompletionQueue queue_;
   grpc::ClientContext context_;
   std::unique_ptr<grpc::GenericClientAsyncReaderWriter> stream_;
@@ -204,6 +206,65 @@ Result<bool> StreamingCall::Read(const google::protobuf::MessageLite& request,
     if (error) error = Recover(*error);
     if (error) return *std::move(error);
   }
+}
+
+std::optional<Error> StreamingCall::ListenFirst(const google::protobuf::MessageLite& request,
+                                                google::protobuf::MessageLite* response,
+                                                TimePoint deadline) {
+  retry_.Restart(deadline);
+  return Resume(request, response, std::nullopt);
+}
+
+std::optional<Error> StreamingCall::Listen(const google::protobuf::MessageLite& request,
+                                           google::protobuf::MessageLite* response,
+                                           const WatchLimits& limits) {
+  listening_ = true;
+  std::optional<Error> error;
+  if (attempt_) {
+    error = Receive(response, Clock::now() + limits.silence);
+    if (!error) {
+      // Only here, because streams that fail right after their first response must back off too.
+      retry_.Restart(TimePoint::max());
+      return std::nullopt;
+    }
+  }
+  retry_.set_deadline(Clock::now() + limits.outage);
+  if (error) error = Recover(*error);
+  return error ? error : Resume(request, response, limits.silence);
+}
+
+std::optional<Error> StreamingCall::Resume(const google::protobuf::MessageLite& request,
+                                           google::protobuf::MessageLite* response,
+                                           std::optional<Clock::duration> silence) {
+  while (Clock::now() < retry_.deadline()) {
+    std::optional<Error> error = Start(request);
+    if (attempt_) {
+      error = Receive(response, silence ? Clock::now() + *silence : retry_.deadline());
+      if (!error) return std::nullopt;
+    }
+    if (error) error = Recover(*error);
+    if (error) return error;
+  }
+  return retry_.Expired();
+}
+
+std::optional<Error> StreamingCall::Receive(google::protobuf::MessageLite* response,
+                                            TimePoint deadline) {
+  const Result<bool> read = attempt_->Read(response, deadline);
+  if (!read.ok()) {
+    if (listening_ && attempt_->connected() && attempt_->timed_out())
+      retry_.Note(FrozenRouterError());
+    Error error = read.error();
+    if (error.code == grpc::RESOURCE_EXHAUSTED && !IsRetryable(error))
+      error.code = grpc::UNAVAILABLE;
+    return error;
+  }
+  if (!*read) return MakeError(grpc::UNAVAILABLE, "", "the router ended the stream");
+  attempt_->StopProbing();
+  moved_ = false;
+  unusable_ = 0;
+  rejection_.reset();
+  return std::nullopt;
 }
 
 void StreamingCall::Finish() {
@@ -280,7 +341,7 @@ std::optional<Error> StreamingCall::Recover(const Error& error) {
     // The other routers are tried without a delay.
     if (++unusable_ < routers_) return std::nullopt;
     if (rejection_) return retry_.Final(*rejection_);
-    if (!later && !session_->options().wait_for_router) return retry_.Final(error);
+    if (!later && !listening_ && !session_->options().wait_for_router) return retry_.Final(error);
   }
   unusable_ = 0;
   rejection_.reset();

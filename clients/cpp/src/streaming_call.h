@@ -1,6 +1,7 @@
 // A call with one request and one or more responses, which blocks the caller's thread.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <memory>
 #include <optional>
@@ -13,6 +14,13 @@
 #include "session.h"
 
 namespace etalon::client::internal {
+
+// The times after which a running watch reports an outage.
+struct WatchLimits {
+  // Without a response on an open stream. An idle one responds every 5 s.
+  Clock::duration silence = std::chrono::seconds(30);
+  Clock::duration outage = std::chrono::seconds(5);  // Without a stream.
+};
 
 class StreamingCall {
  public:
@@ -31,6 +39,12 @@ class StreamingCall {
   // so the caller keeps it pointing behind the responses that it has read.
   Result<bool> Read(const google::protobuf::MessageLite& request,
                     google::protobuf::MessageLite* response);
+  // These two replace Read for a stream without an end. After kDeadlineExceeded, Listen may be
+  // called again.
+  std::optional<Error> ListenFirst(const google::protobuf::MessageLite& request,
+                                   google::protobuf::MessageLite* response, TimePoint deadline);
+  std::optional<Error> Listen(const google::protobuf::MessageLite& request,
+                              google::protobuf::MessageLite* response, const WatchLimits& limits);
   // Lets the router end the call, once the caller knows that no response follows.
   void Finish();
   // The router has ended the stream with `renew`. The next Read opens another.
@@ -43,6 +57,12 @@ class StreamingCall {
 
   // Sets the request ID's expiry just before a stream needs it, however slow the consumer is.
   void PrepareWrite();
+  // Resumes the stream until a response arrives or the deadline of `retry_` has passed.
+  std::optional<Error> Resume(const google::protobuf::MessageLite& request,
+                              google::protobuf::MessageLite* response,
+                              std::optional<Clock::duration> silence);
+  // Reads from the current attempt, whose end is an error.
+  std::optional<Error> Receive(google::protobuf::MessageLite* response, TimePoint deadline);
   void EndAttempt();
   const std::shared_ptr<Router>& NextRouter(const std::vector<std::shared_ptr<Router>>& routers);
   // Starts an attempt on the next router, or returns why there is none.
@@ -56,6 +76,7 @@ class StreamingCall {
   Retry retry_;
   api::v1::MapCallRequest* write_ = nullptr;
   bool renew_ = false;
+  bool listening_ = false;  // A running watch outlasts the loss of all routers.
   // The call has left a router that seemed frozen. On a slow link every router seems so, as the
   // response to a probe queues behind a page. From then on, keep-alive detects a dead router.
   bool moved_ = false;

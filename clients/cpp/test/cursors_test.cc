@@ -31,19 +31,6 @@ std::vector<std::string> KeysOf(Cursor<api::Record>& cursor) {
   return keys;
 }
 
-// A length-delimited protobuf field of fewer than 128 bytes.
-std::string ShortField(int number, const std::string& value) {
-  return std::string{static_cast<char>(number << 3 | 2), static_cast<char>(value.size())} + value;
-}
-
-grpc::Status WithErrorInfo(grpc::StatusCode code, const std::string& reason) {
-  const std::string info = ShortField(1, reason) + ShortField(2, "etalon.dev") +
-                           ShortField(3, ShortField(1, "code") + ShortField(2, "MINE"));
-  const std::string any =
-      ShortField(1, "type.googleapis.com/google.rpc.ErrorInfo") + ShortField(2, info);
-  return {code, "scripted", ShortField(3, any)};
-}
-
 class Cursors : public ::testing::Test {
  protected:
   ~Cursors() override {

@@ -12,6 +12,23 @@
 
 namespace etalon::client::testing {
 
+namespace {
+
+// A length-delimited protobuf field of fewer than 128 bytes.
+std::string ShortField(int number, const std::string& value) {
+  return std::string{static_cast<char>(number << 3 | 2), static_cast<char>(value.size())} + value;
+}
+
+}  // namespace
+
+grpc::Status WithErrorInfo(grpc::StatusCode code, const std::string& reason) {
+  const std::string info = ShortField(1, reason) + ShortField(2, "etalon.dev") +
+                           ShortField(3, ShortField(1, "code") + ShortField(2, "MINE"));
+  const std::string any =
+      ShortField(1, "type.googleapis.com/google.rpc.ErrorInfo") + ShortField(2, info);
+  return {code, "scripted", ShortField(3, any)};
+}
+
 api::Response Success(const api::Request& request) {
   api::Response response;
   if (request.has_get()) {
@@ -73,6 +90,14 @@ class FakeRouter::Service final : public api::Store::Service {
                        grpc::ServerWriter<api::MapCallResponse>* writer) override {
     router_->map_call_deadline = context->deadline();
     return Run(router_->on_map_call, *request, writer);
+  }
+  grpc::Status Watch(grpc::ServerContext*, const api::WatchRequest* request,
+                     grpc::ServerWriter<api::WatchResponse>* writer) override {
+    return Run(router_->on_watch, *request, writer);
+  }
+  grpc::Status ConfirmWatch(grpc::ServerContext*, const api::WatchRequest* request,
+                            api::ConfirmWatchResponse* response) override {
+    return Run(router_->on_confirm_watch, *request, response);
   }
 
  private:

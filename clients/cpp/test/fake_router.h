@@ -23,6 +23,8 @@ namespace api = ::etalon::api::v1;
 
 api::Response Success(const api::Request& request);
 api::Response Failure(grpc::StatusCode code, const std::string& reason);
+// A status with this reason, and with the code "MINE" in its metadata.
+grpc::Status WithErrorInfo(grpc::StatusCode code, const std::string& reason);
 
 // An ID without an expiry that this process has not used.
 api::RequestId BareId(std::uint32_t ttl_millis = 0);
@@ -67,6 +69,10 @@ class FakeRouter {
       on_scan;
   std::function<grpc::Status(const api::MapCallRequest&, grpc::ServerWriter<api::MapCallResponse>*)>
       on_map_call;
+  std::function<grpc::Status(const api::WatchRequest&, grpc::ServerWriter<api::WatchResponse>*)>
+      on_watch;
+  std::function<grpc::Status(const api::WatchRequest&, api::ConfirmWatchResponse*)>
+      on_confirm_watch;
   // The gRPC deadline of the latest map call, for its handler.
   std::chrono::system_clock::time_point map_call_deadline;
 

@@ -17,6 +17,7 @@
 #include "etalon/options.h"
 #include "etalon/records.h"
 #include "etalon/result.h"
+#include "etalon/watch.h"
 
 namespace etalon::client {
 
@@ -155,6 +156,17 @@ class Client {
   // if its results are read. Both cases log a warning.
   Cursor<api::v1::MapResult> MapCall(api::v1::MapCallRequest request,
                                      const CallOptions& options = {});
+
+  // Iterates over the collection's changes without end. It needs version 0.4.0. The first batch has
+  // no events, and an idle watch has a batch about every 5 s.
+  //
+  // The timeout limits only the wait for the first batch. After it, the client resumes a broken
+  // stream for as long as it takes, and meanwhile returns empty batches with an `outage`. After
+  // kCursorExpired or kHistoryChanged, take a new token and scan again.
+  //
+  // For a consumer, asking for the next batch confirms that it has processed the previous one.
+  // Destroying the cursor waits up to 5 s for a confirmation in flight.
+  Cursor<ChangeBatch> Watch(api::v1::WatchRequest request, const CallOptions& options = {});
 
   // Returns a random ID that expires `ttl` from now, or 600 s at most. Store it before the first
   // call, so that any process can repeat the write. Nothing is sent in the last 5 s of the TTL.

@@ -12,9 +12,9 @@
 
 namespace etalon::client {
 
-// The items of a scan or map call, fetched as they are consumed. After a failure it resumes on any
-// router, without gaps or repeats. Check error() after the last item. Use it from one thread at a
-// time. Destroying it cancels the call.
+// The items of a scan, map call or watch, fetched as they are consumed. After a failure it resumes
+// on any router, without gaps or repeats. Check error() after the last item. Use it from one thread
+// at a time. Destroying it cancels the call.
 template <class Item>
 class Cursor {
  public:

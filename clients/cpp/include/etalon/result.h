@@ -27,6 +27,9 @@ enum class ErrorType {
   kOutcomeUnknown,    // A write may or may not have been applied.
   kUnauthenticated,   // The routers require credentials, or reject those in the Secret.
   kPermissionDenied,  // The user lacks a grant that the call needs.
+  kCursorExpired,     // The changes after a watch's token are no longer kept.
+  kHistoryChanged,    // Records have changed without events, for example by a recovery.
+  kChangesDisabled,   // The collection has no change feed. spec.changes turns it on.
 };
 
 // "KeyExists", or "Error" for kOther.
