@@ -30,6 +30,7 @@ type input struct {
 	TimeoutMillis *int64          `json:"timeout_ms"`
 	RequestIDText *string         `json:"request_id_text"`
 	NoBuckets     bool            `json:"no_buckets"`
+	Events        int             `json:"events"`
 }
 
 type output struct {
@@ -61,6 +62,9 @@ var typeNames = map[error]string{
 	etalon.ErrPermissionDenied: "PermissionDenied",
 	etalon.ErrDeadlineExceeded: "DeadlineExceeded",
 	etalon.ErrOutcomeUnknown:   "OutcomeUnknown",
+	etalon.ErrCursorExpired:    "CursorExpired",
+	etalon.ErrHistoryChanged:   "HistoryChanged",
+	etalon.ErrChangesDisabled:  "ChangesDisabled",
 }
 
 func failureOf(err error) *failure {
@@ -100,7 +104,7 @@ func answer(client *etalon.Client, in input) output {
 	if !ok {
 		return output{ID: in.ID, Error: failureOf(errors.New("unknown op " + in.Op))}
 	}
-	caller := caller{Client: client, noBuckets: in.NoBuckets}
+	caller := caller{Client: client, noBuckets: in.NoBuckets, events: in.Events}
 	if in.RequestIDText != nil {
 		var err error
 		if caller.id, err = etalon.ParseRequestID(*in.RequestIDText); err != nil {

@@ -18,6 +18,7 @@ type caller struct {
 	*etalon.Client
 	id        etalon.RequestID // Overrides that of the request, unless it is zero.
 	noBuckets bool
+	events    int // A watch ends after this many.
 }
 
 // An operation translates a request message into a call of the public API, and its result back.
@@ -39,6 +40,7 @@ var operations = map[string]operation{
 	"scan_range":     parsed(scanRange),
 	"call":           parsed(call),
 	"map_call":       parsed(mapCall),
+	"watch":          parsed(watch),
 	"new_request_id": parsed(newRequestID),
 }
 

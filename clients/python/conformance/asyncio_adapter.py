@@ -4,20 +4,32 @@ With ETALON_SECRET_DIR it connects with that Secret, and the addresses may be em
 """
 
 import asyncio
+import contextlib
 import inspect
 import json
 import os
 import sys
+from collections.abc import AsyncGenerator
 
 import etalon
 import protocol
+
+
+async def collect(line: protocol.Json, generator: AsyncGenerator[object, None]) -> list[object]:
+    items = []
+    async with contextlib.aclosing(generator):
+        async for item in generator:
+            items.append(item)
+            if protocol.is_complete(line, items):
+                break
+    return items
 
 
 async def serve(client: etalon.AsyncClient, line: protocol.Json) -> None:
     try:
         result = protocol.invoke(client, line)
         if inspect.isasyncgen(result):
-            result = [item async for item in result]
+            result = await collect(line, result)
         answer = protocol.response(line, await result if inspect.isawaitable(result) else result)
     except Exception as error:  # noqa: BLE001 (The suite must see every failure.)
         answer = protocol.failure(line, error)

@@ -2,6 +2,7 @@
 
 import base64
 import json
+from datetime import datetime
 from typing import Any
 
 import etalon
@@ -134,6 +135,9 @@ def _arguments(line: Json) -> Json:
             return found | function | _read_options(request)
         case "map_call":
             return found | function | {"only_buckets": [] if line.get("no_buckets") else request.get("buckets") or None}
+        case "watch":
+            return found | {"spaces": request.get("spaces"), "part": request.get("part", 0), "parts": request.get("parts", 1),
+                            "resume": _bytes(request, "resumeToken"), "consumer": request.get("consumer", "")}
         case "new_request_id":
             return {"ttl": request["ttlMillis"] / 1000} if request.get("ttlMillis") else {}
     raise ValueError(f"unknown operation {line['op']!r}")
@@ -153,13 +157,37 @@ def invoke(client: etalon.Client | etalon.AsyncClient, line: Json) -> Any:
     return getattr(client, {"mutate": "txn", "scan_range": "scan"}.get(method, method))(**arguments)
 
 
+def is_complete(line: Json, items: list[Any]) -> bool:
+    """Whether an iteration must end before its iterator does."""
+    return line["op"] == "watch" and bool(sum(len(batch.events) for batch in items) >= line.get("events", 0))
+
+
 def _get_json(value: bytes | None) -> Json:
     return {} if value is None else {"found": True, "value": _text(value)}
 
 
+def _millis(time: datetime | None) -> str:
+    return str(round(time.timestamp() * 1000) if time else 0)
+
+
 def _content_json(record: etalon.Record) -> Json:
-    expiry = {"expiresAtMillis": str(round(record.expires_at.timestamp() * 1000))} if record.expires_at else {}
+    expiry = {"expiresAtMillis": _millis(record.expires_at)} if record.expires_at else {}
     return {"value": _text(record.value)} | expiry
+
+
+def _change_json(index: int, change: etalon.Change) -> Json:
+    actions: dict[etalon.ChangeKind, Json] = {etalon.ChangeKind.PUT: {"put": _text(change.value)}, etalon.ChangeKind.DELETE: {"delete": True},
+               etalon.ChangeKind.DELETE_RANGE: {"deleteRange": {"start": _text(change.start), "end": _text(change.end)}},
+               etalon.ChangeKind.EXPIRED: {"expired": True}}
+    message: Json = {"shardingKeyIndex": index, "space": change.space, "key": _text(change.key), "expiresAtMillis": _millis(change.expires_at)}
+    if change.removes_keyless:
+        message["removesKeyless"] = _sharding_key_json(change.removes_keyless)
+    return message | actions[change.kind]
+
+
+def _event_json(event: etalon.ChangeEvent) -> Json:
+    return {"shardingKeys": [_sharding_key_json(change.sharding_key) for change in event.changes], "timeMillis": _millis(event.time),
+            "changes": [_change_json(*one) for one in enumerate(event.changes)]}
 
 
 def _error_json(error: etalon.Error) -> Json:
@@ -179,7 +207,7 @@ def _map_result_json(result: etalon.MapResult) -> Json:
 
 
 def response(line: Json, result: Any) -> str:
-    """Formats what a method returned. The result of a scan or a map call is the list of all items."""
+    """Formats what a method returned. The result of a scan, a map call or a watch is the list of all items."""
     message: Json = {}
     match line["op"]:
         case "get":
@@ -200,6 +228,8 @@ def response(line: Json, result: Any) -> str:
             message = {"resultJson": json.dumps(result)}
         case "map_call":
             message = {"results": [_map_result_json(one) for one in result]}
+        case "watch":
+            message = {"events": [_event_json(event) for batch in result for event in batch.events], "resumeToken": _text(result[-1].token)}
         case "new_request_id":
             message = {"text": str(result)}
     return json.dumps({"id": line["id"], "response": message})

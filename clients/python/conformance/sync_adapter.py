@@ -3,10 +3,13 @@
 With ETALON_SECRET_DIR it connects with that Secret, and the addresses may be empty.
 """
 
+import contextlib
+import inspect
 import json
 import os
 import sys
 import threading
+from collections.abc import Generator
 from concurrent.futures import ThreadPoolExecutor
 
 import etalon
@@ -16,10 +19,20 @@ MAX_CALLS = 16_384  # A call must never wait for a thread behind calls that wait
 output_lock = threading.Lock()
 
 
+def collect(line: protocol.Json, generator: Generator[object, None, None]) -> list[object]:
+    items = []
+    with contextlib.closing(generator):
+        for item in generator:
+            items.append(item)
+            if protocol.is_complete(line, items):
+                break
+    return items
+
+
 def serve(client: etalon.Client, line: protocol.Json) -> None:
     try:
         result = protocol.invoke(client, line)
-        answer = protocol.response(line, list(result) if line["op"] in ("scan", "scan_range", "map_call") else result)
+        answer = protocol.response(line, collect(line, result) if inspect.isgenerator(result) else result)
     except Exception as error:  # noqa: BLE001 (The suite must see every failure.)
         answer = protocol.failure(line, error)
     with output_lock:
