@@ -25,6 +25,7 @@ CREATE VIEW IF NOT EXISTS live AS SELECT * FROM records
     WHERE expires_at_millis IS NULL OR expires_at_millis > (julianday('now') - julianday('1970-01-01')) * 86400000;
 """
 OF_OWNER = "space = ? AND keyless = ? AND sharding_key = ?"
+log = logging.getLogger("mirror")
 
 
 def owner(space: str, sharding_key: etalon.ShardingKey) -> tuple[str, bool, int | str | bytes]:
@@ -66,7 +67,7 @@ def apply(db: sqlite3.Connection, batch: etalon.ChangeBatch) -> None:
 
 def copy(db: sqlite3.Connection, client: etalon.Client, spaces: list[str] | None) -> bytes:
     """Replaces all records in one transaction, and returns the token from which to watch."""
-    logging.info("copying the collection")
+    log.info("copying the collection")
     with contextlib.closing(client.watch(spaces=spaces)) as watch:
         token = next(watch).token
     with db:
@@ -85,14 +86,14 @@ def follow(db: sqlite3.Connection, client: etalon.Client, spaces: list[str] | No
             token = stored[0] if stored else copy(db, client, spaces)
             for batch in client.watch(spaces=spaces, resume=token, consumer=consumer):
                 if batch.outage or batch.unavailable_shards:
-                    logging.warning("changes are delayed: %s", batch.outage or ", ".join(batch.unavailable_shards))
+                    log.warning("changes are delayed: %s", batch.outage or ", ".join(batch.unavailable_shards))
                 apply(db, batch)
         except (etalon.CursorExpired, etalon.HistoryChanged) as error:
-            logging.warning("the copy has a gap: %s", error)
+            log.warning("the copy has a gap: %s", error)
             with db:
                 db.execute("DELETE FROM position")
         except etalon.DeadlineExceeded as error:
-            logging.warning("trying again: %s", error)
+            log.warning("trying again: %s", error)
         time.sleep(1)
 
 

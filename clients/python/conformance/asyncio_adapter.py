@@ -10,12 +10,13 @@ import json
 import os
 import sys
 from collections.abc import AsyncGenerator
+from typing import Any
 
 import etalon
 import protocol
 
 
-async def collect(line: protocol.Json, generator: AsyncGenerator[object, None]) -> list[object]:
+async def collect(line: protocol.Json, generator: AsyncGenerator[object, Any]) -> list[object]:
     items = []
     async with contextlib.aclosing(generator):
         async for item in generator:

@@ -11,6 +11,7 @@ import sys
 import threading
 from collections.abc import Generator
 from concurrent.futures import ThreadPoolExecutor
+from typing import Any
 
 import etalon
 import protocol
@@ -19,7 +20,7 @@ MAX_CALLS = 16_384  # A call must never wait for a thread behind calls that wait
 output_lock = threading.Lock()
 
 
-def collect(line: protocol.Json, generator: Generator[object, None, None]) -> list[object]:
+def collect(line: protocol.Json, generator: Generator[object, Any, object]) -> list[object]:
     items = []
     with contextlib.closing(generator):
         for item in generator:
