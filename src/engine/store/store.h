@@ -147,7 +147,7 @@ class Store {
   // counted or not. An empty `end` means no end.
   virtual std::uint64_t ApproximateBytes(std::string_view begin, std::string_view end) const = 0;
 
-  // Estimates how much of ApproximateBytes belongs to deleted ranges. It reads no file.
+  // Estimates how much of ApproximateBytes belongs to deleted ranges of records. It reads no file.
   virtual std::uint64_t GarbageBytes() const { return 0; }
 
   // What the next Write or Checkpoint would meet, without doing it: ok, or the last failure that is

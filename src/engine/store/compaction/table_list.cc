@@ -8,6 +8,8 @@
 #include <span>
 #include <utility>
 
+#include "engine/store/keys.h"
+
 namespace etalon::store {
 namespace {
 
@@ -108,6 +110,9 @@ ReclaimPlan PlanReclaim(const TableList& tables, std::uint64_t oldest_snapshot,
   }
   for (auto& [table, deletions] : hidden) {
     const bool held = deletions.all.size() > deletions.seen_by_all_snapshots.size();
+    std::vector<const DeletedRange*> metadata = deletions.seen_by_all_snapshots;
+    std::erase_if(metadata, [](const auto* range) { return !range->end.starts_with(kMetaPrefix); });
+    plan.metadata_bytes += BytesInUnion(*table, std::move(metadata));
     const std::uint64_t garbage = BytesInUnion(*table, std::move(deletions.seen_by_all_snapshots));
     plan.garbage_bytes += garbage;
     if (!held) continue;

@@ -63,7 +63,8 @@ struct ReclaimPlan {
   std::vector<const TableInfo*> dead;
   // Counts each record once, even if several `sources` hide it.
   std::uint64_t garbage_bytes = 0;
-  std::uint64_t held_bytes = 0;  // Deleted, but still visible to a snapshot.
+  std::uint64_t metadata_bytes = 0;  // The part of the garbage that is not records.
+  std::uint64_t held_bytes = 0;      // Deleted, but still visible to a snapshot.
 };
 
 // Finds the records that range deletions hide from every snapshot. Records that were written to a

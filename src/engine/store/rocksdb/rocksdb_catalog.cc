@@ -122,7 +122,8 @@ void TableCatalog::Refresh(rocksdb::DB& db) {
   std::uint64_t debt = 0;
   db.GetIntProperty(rocksdb::DB::Properties::kEstimatePendingCompactionBytes, &debt);
   // Sizes subtract the garbage from the tables, so both must change together.
-  garbage_bytes_ = PlanReclaim(*list, std::numeric_limits<std::uint64_t>::max()).garbage_bytes;
+  const ReclaimPlan plan = PlanReclaim(*list, std::numeric_limits<std::uint64_t>::max());
+  garbage_bytes_ = plan.garbage_bytes - std::min(plan.garbage_bytes, plan.metadata_bytes);
   table_bytes_ = bytes;
   level0_files_ = level0;
   debt_bytes_ = debt;
