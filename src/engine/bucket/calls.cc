@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/bucket/collection_time.h"
+#include "engine/bucket/journal_events.h"
 #include "engine/bucket/key_ranges.h"
 #include "engine/bucket/meta_codec.h"
 #include "engine/bucket/record_expiry.h"
@@ -277,6 +278,7 @@ void Calls::Remember(const v1::Call& call, const RequestKey& request, std::strin
 
 void Calls::Mutate(RoutingValue value, bool captured, Txn* txn) {
   const std::uint32_t base_bucket = state_.BaseBucketAt(value);
+  if (state_.journal().on()) JournalTransaction(*txn, state_);
   auto range = txn->ranges.begin();
   for (std::size_t i = 0;; ++i) {
     for (; range != txn->ranges.end() && range->before == i; ++range) {
@@ -333,6 +335,7 @@ Status Calls::RemoveExpired(const v1::RemoveExpired& command) {
     // The record may have been written again since the leader found it.
     ETALON_ASSIGN_OR_RETURN(const auto live, filter.Open(parts->space, stored->value));
     if (live.has_value()) continue;
+    if (state_.journal().on()) JournalExpiry(*parts, state_);
     Remove(parts->value, key);
   }
   return OkStatus();

@@ -30,13 +30,15 @@ struct Event {
     kExpiring,
     kTopology,
     kChecksum,
+    kJournaled,
+    kMarker,
   };
   Kind kind;
   std::uint32_t bucket = 0;  // kRow, kDataKey, kDataRange, kExpiring
   TransferId transfer = {};  // kOpened
-  std::string text = {};     // kDataKey: the store key; kDataRange: its begin
+  std::string text = {};     // kDataKey: the store key; kDataRange: its begin; kMarker: serialized
   std::string end = {};      // kDataRange
-  std::uint64_t marker = 0;  // kChecksum; kExpiring: the expiry in milliseconds
+  std::uint64_t marker = 0;  // kChecksum; kExpiring: in milliseconds; kJournaled: routing value
 };
 
 class Changes {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/crc32c.h"
+#include "engine/bucket/change_journal.h"
 #include "engine/bucket/meta_codec.h"
 #include "engine/bucket/rows.h"
 
@@ -11,7 +12,9 @@ namespace etalon::bucket {
 
 ChecksumRun::ChecksumRun(std::unique_ptr<store::Snapshot> snapshot, LogIndex applied,
                          std::vector<store::KeyRange> skipped)
-    : snapshot_(std::move(snapshot)), left_(StateKeys()), skipped_(std::move(skipped)) {
+    : snapshot_(std::move(snapshot)),
+      left_{ChangeJournalKeys().begin, StateKeys().end},
+      skipped_(std::move(skipped)) {
   response_.set_applied_index(applied.value());
   std::sort(skipped_.begin(), skipped_.end(),
             [](const auto& a, const auto& b) { return a.begin > b.begin; });

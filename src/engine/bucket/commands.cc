@@ -56,8 +56,11 @@ Status Commands::Apply(const v1::Control& control, Position at) {
     case v1::Control::kSetTimeBack:
       return state_.time().SetBack(FromUnixMicros(control.set_time_back().time_micros()));
     case v1::Control::kTrimJournal:
+      return state_.journal().Trim(control.trim_journal());
     case v1::Control::kResetJournal:
+      return state_.journal().Reset(control.reset_journal());
     case v1::Control::kConfirmJournal:
+      return state_.journal().Confirm(control.confirm_journal());
     case v1::Control::COMMAND_NOT_SET:
       break;
   }
@@ -167,6 +170,7 @@ Status Commands::Retire() {
   }
   DropPartialRefill();
   state_.SetRetired();
+  state_.journal().Mark(v1::JournalMarker::RETIRED);
   return OkStatus();
 }
 
@@ -200,6 +204,7 @@ Status Commands::Quarantine(const v1::Quarantine& command) {
     Row row = *state_.FindRow(bucket);
     row.status = RowStatus::kQuarantined;
     row.own_seen = Epoch(command.own_seen());
+    state_.journal().MarkReset(bucket);
     state_.SetRow(bucket, row);
   }
   return OkStatus();

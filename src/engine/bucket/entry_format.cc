@@ -35,7 +35,7 @@ Status CheckUnderstood(const v1::LogEntry& entry, std::uint32_t format) {
   }
   // A leader of version 0.2.0 logs a TTL without understanding it, and stores no expiries.
   if (!CheckTopologyFormat(entry.control().topology(), format).ok()) {
-    return NewerFormat("a space with a TTL below data format 6, or a closed one below format 7");
+    return NewerFormat("a topology with a feature that the data format in force lacks");
   }
   return OkStatus();
 }

@@ -157,6 +157,18 @@ CopyPosition FromProto(const v1::CopyPosition& position) {
           .source_index = LogIndex(position.source_index())};
 }
 
+v1::HistoryDigest ToProto(const History& history) {
+  v1::HistoryDigest out;
+  out.set_term(history.term.value());
+  out.set_digest(history.digest);
+  out.set_last_index(history.last_index.value());
+  return out;
+}
+
+History FromProto(const v1::HistoryDigest& history) {
+  return {Term(history.term()), history.digest(), LogIndex(history.last_index())};
+}
+
 v1::IncomingTransfer SetToProto(const Incoming& transfer) {
   v1::IncomingTransfer out;
   PutSet(transfer.set, out.mutable_set());
@@ -175,6 +187,8 @@ v1::IncomingTransfer ProgressToProto(const Incoming& transfer) {
   out.set_mismatch(transfer.mismatch);
   out.set_split(transfer.split);
   if (transfer.position.source_term) *out.mutable_position() = ToProto(transfer.position);
+  if (transfer.source_history.term)
+    *out.mutable_source_history() = ToProto(transfer.source_history);
   return out;
 }
 
@@ -189,7 +203,8 @@ Incoming FromProto(const v1::IncomingTransfer& transfer, const v1::IncomingTrans
           .prepared = transfer.prepared(),
           .mismatch = transfer.mismatch(),
           .split = transfer.split(),
-          .position = FromProto(transfer.position())};
+          .position = FromProto(transfer.position()),
+          .source_history = FromProto(transfer.source_history())};
 }
 
 v1::SplitTask ToProto(const SplitTask& task) {

@@ -40,6 +40,7 @@ v1::OutgoingTransfer ToProto(const Outgoing& transfer);
 v1::IncomingTransfer ProgressToProto(const Incoming& transfer);  // all but the set
 v1::IncomingTransfer SetToProto(const Incoming& transfer);       // nothing but the set
 v1::CopyPosition ToProto(const CopyPosition& position);
+v1::HistoryDigest ToProto(const History& history);
 v1::SplitTask ToProto(const SplitTask& task);
 
 Row FromProto(const v1::Row& row);
@@ -47,6 +48,7 @@ Marks FromProto(const v1::Marks& marks);
 Outgoing FromProto(const v1::OutgoingTransfer& transfer);
 Incoming FromProto(const v1::IncomingTransfer& progress, const v1::IncomingTransfer& set);
 CopyPosition FromProto(const v1::CopyPosition& position);
+History FromProto(const v1::HistoryDigest& history);
 SplitTask FromProto(const v1::SplitTask& task);
 
 }  // namespace etalon::bucket

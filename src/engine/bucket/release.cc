@@ -117,6 +117,7 @@ Status Commands::ReleaseMissing(const std::vector<std::uint32_t>& buckets,
 }
 
 void Commands::Own(std::uint32_t bucket, Epoch epoch) {
+  state_.journal().MarkReset(bucket);  // ACTIVATE replaces this with its arrival.
   Marks marks = state_.FindMarks(bucket);
   marks.own = epoch;
   state_.SetMarks(bucket, marks);
@@ -127,6 +128,7 @@ void Commands::QuarantineSet(const std::vector<BucketEpoch>& set) {
   for (const BucketEpoch& member : set) {
     const Epoch epoch = state_.FindRow(member.bucket)->epoch;
     state_.SetRow(member.bucket, {.status = RowStatus::kQuarantined, .epoch = epoch});
+    state_.journal().MarkReset(member.bucket);
   }
 }
 

@@ -86,6 +86,14 @@ struct CopyPosition {
   bool operator==(const CopyPosition&) const = default;
 };
 
+// As v1::HistoryDigest.
+struct History {
+  Term term = {};
+  std::uint64_t digest = 0;
+  LogIndex last_index = {};
+  bool operator==(const History&) const = default;
+};
+
 // What arrives. `set` is as the source named it (its level, its epochs e); the rows here are at our
 // own level with e+1.
 struct Incoming {
@@ -101,6 +109,7 @@ struct Incoming {
   bool mismatch = false;
   bool split = false;
   CopyPosition position = {};
+  History source_history = {};  // Format 7: that of the last chunk.
 
   // Only chunks of this term of the source are applied.
   Term source_term() const { return position.source_term ? position.source_term : id.term; }

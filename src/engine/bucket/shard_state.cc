@@ -169,6 +169,10 @@ void ShardState::SetApplied(LogIndex index, Term term) {
 void ShardState::AddTermNonce(std::uint64_t nonce) {
   if (nonce == 0 || header_.history().term() == header_.applied_term()) return;
   v1::HistoryDigest& history = *header_.mutable_history();
+  // A scan may have seen writes that a forced recovery has lost.
+  if (history.term() < header_.recovered_term() &&
+      header_.applied_term() >= header_.recovered_term())
+    journal_.MarkResetOfAll();
   if (history.term() != 0) {
     // A replica that has missed more terms cannot be verified, and counts as diverged.
     constexpr int kRememberedTerms = 4096;
@@ -291,6 +295,7 @@ void ShardState::UpdateIncoming(const Incoming& transfer) {
   it->second.prepared = transfer.prepared;
   it->second.mismatch = transfer.mismatch;
   it->second.position = transfer.position;
+  it->second.source_history = transfer.source_history;
   changes_.batch().Put(IncomingKey(transfer.id), ProgressToProto(transfer).SerializeAsString());
 }
 
@@ -309,6 +314,7 @@ void ShardState::SetSplit(SplitTask task) {
 void ShardState::SetTopology(v1::Topology topology) {
   topology_ = std::move(topology);
   IndexTopology();
+  journal_.OnTopology();
   changes_.batch().Put(TopologyKey(), topology_.SerializeAsString());
   changes_.Tell({.kind = Event::Kind::kTopology});
 }

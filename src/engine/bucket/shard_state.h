@@ -17,6 +17,7 @@
 #include "common/status.h"
 #include "common/time.h"
 #include "engine/bucket/bucket_table.h"
+#include "engine/bucket/change_journal.h"
 #include "engine/bucket/changes.h"
 #include "engine/bucket/record_expiry.h"
 #include "engine/bucket/record_kinds.h"
@@ -51,6 +52,7 @@ class ShardState {
   ShardUid shard() const { return ShardUid(header_.shard()); }
   LogTime log_time() const { return LogTime(header_.log_time_millis()); }
   const ShardTime& time() const { return time_; }
+  const ChangeJournal& journal() const { return journal_; }
   bool has_collection_time() const { return header_.version() >= kCollectionTimeFormat; }
   UnixTime collection_time() const { return FromUnixMicros(header_.collection_time_micros()); }
   UnixTime logged_settled_time() const { return FromUnixMicros(header_.settled_time_micros()); }
@@ -121,6 +123,7 @@ class ShardState {
   // Does nothing below format 6.
   void AddAbortedFreeze(const TransferId& id);
   ShardTime& time() { return time_; }
+  ChangeJournal& journal() { return journal_; }
   void SetMembers(std::vector<v1::MemberInfo> members);
   // `format` is above the one in force.
   void RaiseFormat(std::uint32_t format);
@@ -172,6 +175,7 @@ class ShardState {
   ShardTime time_{header_};
   std::vector<v1::MemberInfo> members_;
   v1::Topology topology_;
+  ChangeJournal journal_{header_, topology_, changes_};
   v1::Settings settings_;
   BucketTable buckets_;
   RecordKinds kinds_;

@@ -75,6 +75,7 @@ Status ShardState::Load(const store::Snapshot& snapshot) {
   ETALON_RETURN_IF_ERROR(
       GetMessage(snapshot, EarlierHistoryKey(), "history", &earlier_history_).status());
 
+  ETALON_RETURN_IF_ERROR(journal_.Load(snapshot));
   ETALON_RETURN_IF_ERROR(kinds_.Load(snapshot, bucket_count()));
   ETALON_RETURN_IF_ERROR(
       ForEach<v1::BucketPage>(snapshot, BucketPageKeys(), "a page of buckets",

@@ -137,6 +137,7 @@ Result<bool> StateMachine::Impl::ApplyOne(const consensus::Entry& entry,
       outcome.control = commands_.Apply(entry_.control(), {entry.index, entry.term});
       ends_write = true;
     }
+    state_.journal().EndEntry(entry_);
   }
   requests_.EndEntry(entry.index, changes_);
   outcomes_.push_back(std::move(outcome));
@@ -204,6 +205,12 @@ void StateMachine::Impl::Tell(const Event& event) {
       return observer_.OnTopology();
     case Event::Kind::kChecksum:
       return observer_.OnChecksumMarker(event.marker);
+    case Event::Kind::kJournaled:
+      return observer_.OnJournaled(RoutingValue(event.marker));
+    case Event::Kind::kMarker:
+      if (v1::JournalMarker marker; marker.ParseFromString(event.text)) {
+        observer_.OnJournalMarker(marker);
+      }
   }
 }
 
@@ -239,6 +246,7 @@ std::uint64_t StateMachine::written_bytes() const { return impl_->written_bytes(
 LogTime StateMachine::log_time() const { return impl_->state().log_time(); }
 UnixTime StateMachine::collection_time() const { return impl_->state().collection_time(); }
 const ShardTime& StateMachine::time() const { return impl_->state().time(); }
+const ChangeJournal& StateMachine::journal() const { return impl_->state().journal(); }
 UnixTime StateMachine::expiry_floor() const { return impl_->state().expiry_floor(); }
 UnixTime StateMachine::LatestExpiry() const {
   if (!impl_->state().has_collection_time()) return {};

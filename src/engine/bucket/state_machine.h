@@ -21,7 +21,9 @@
 #include "common/time.h"
 #include "engine/bucket/bucket_table.h"
 #include "engine/bucket/call_reads.h"
+#include "engine/bucket/change_journal.h"
 #include "engine/bucket/checksum.h"
+#include "engine/bucket/observer.h"
 #include "engine/bucket/replay_hooks.h"
 #include "engine/bucket/rows.h"
 #include "engine/bucket/shard_time.h"
@@ -56,32 +58,6 @@ struct EntryOutcome {
   Term term;
   std::vector<CallOutcome> calls;  // parallel to LogEntry.calls
   std::optional<Status> control;   // set if the entry held a control command
-};
-
-// Told about changes. Called inside Apply, in the order of the changes, right after the store write
-// that holds them: after each entry with a control command (it ends a write), and at the end of the
-// group for what calls did. Must not call Apply.
-class Observer {
- public:
-  virtual ~Observer() = default;
-  // The row of `bucket` changed, came or went (empty). Marks are already up to date.
-  virtual void OnRow(std::uint32_t bucket, const std::optional<Row>& row) = 0;
-  // Every row and mark now stands at `level`.
-  virtual void OnRebase(std::uint8_t level) = 0;
-  // OPEN was applied. The store and its snapshots show exactly the state of this entry now: a
-  // snapshot taken here plus every OnDataKey of the set from here on is all there is to send.
-  virtual void OnOpened(const Outgoing& transfer) = 0;
-  // A call wrote or deleted a record (or wrote the result of a request ID) of a bucket whose row
-  // carries an outgoing transfer. Results that expire are not told: the target's copy expires by
-  // itself.
-  virtual void OnDataKey(std::uint32_t bucket, std::string_view store_key) = 0;
-  // The same for a range delete, which lies within the records of one routing value.
-  virtual void OnDataRange(std::uint32_t /*bucket*/, const store::KeyRange& /*range*/) {}
-  // A call wrote a record that expires at this time into a bucket of level 0.
-  virtual void OnExpiringRecord(std::uint32_t /*base_bucket*/, UnixTime /*expiry*/) {}
-  virtual void OnTopology() = 0;
-  // A checksum marker was applied. The store shows exactly the state of this entry now.
-  virtual void OnChecksumMarker(std::uint64_t /*id*/) {}
 };
 
 class StateMachine {
@@ -129,6 +105,7 @@ class StateMachine {
   LogTime log_time() const;
   UnixTime collection_time() const;  // Zero before format 6.
   const ShardTime& time() const;
+  const ChangeJournal& journal() const;
   UnixTime expiry_floor() const;  // Zero unless the collection was restored.
   // No write in this shard's records had a request ID with a later expiry, except for those that
   // FenceOfBackup covers. Zero before format 6.

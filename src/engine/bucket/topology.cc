@@ -69,6 +69,11 @@ Status CheckTopologyFormat(const v1::Topology& topology, std::uint32_t format) {
                                   std::to_string(format) + " is in force. Finish the upgrade",
                               {.number = format});
   }
+  if (format < kJournalFormat && topology.has_changes()) {
+    return FailedPrecondition(Reason::kFormatTooOld,
+                              "the change feed needs data format 7. Finish the upgrade",
+                              {.number = format});
+  }
   for (const v1::Space& space : topology.spaces()) {
     if (!space.has_default_ttl_millis() || format >= kMutateFormat) continue;
     return FailedPrecondition(Reason::kFormatTooOld,

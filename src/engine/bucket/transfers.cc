@@ -342,6 +342,9 @@ Status Commands::Take(const v1::Chunk& command) {
       return remember("the total hash or counts do not match the source");
     }
     next.prepared = true;
+    if (state_.header().version() >= kJournalFormat) {
+      next.source_history = FromProto(command.source_history());
+    }
   }
   // The IDs and records that have expired at the source must count as expired here too.
   state_.time().Import(command);
@@ -394,6 +397,8 @@ Status Commands::StepAtSource(const v1::TransferStep& command, Position at,
       state_.SetMarks(member.bucket, marks);
     }
     SetStatus(set, RowStatus::kSent);
+    state_.journal().Mark(v1::JournalMarker::LEFT, next.level, set, next.target,
+                          command.target_history());
     SplitSent(next);
     state_.SetOutgoing(std::move(next));
     return OkStatus();
@@ -433,6 +438,8 @@ Status Commands::StepAtTarget(const v1::TransferStep& command, const Incoming& t
   if (kind == v1::TransferStep::ACTIVATE && AllAre(here, id, RowStatus::kReceiving) &&
       transfer.prepared) {
     for (const BucketEpoch& member : here) Own(member.bucket, member.epoch.Next());
+    state_.journal().Mark(v1::JournalMarker::ARRIVED, transfer.level, transfer.set, id.source,
+                          ToProto(transfer.source_history));
     state_.EraseIncoming(id);
     return OkStatus();
   }
@@ -450,6 +457,9 @@ Status Commands::StepAtTarget(const v1::TransferStep& command, const Incoming& t
   if (kind == v1::TransferStep::TARGET_GARBAGE && AllAre(here, id, RowStatus::kReceiving) &&
       !(command.only_unprepared() && transfer.prepared)) {
     SetStatus(here, RowStatus::kGarbage);
+    if (transfer.prepared) {
+      state_.journal().Mark(v1::JournalMarker::DISCARDED, transfer.level, transfer.set);
+    }
     state_.UpdateIncoming(transfer);
     return OkStatus();
   }

@@ -5,6 +5,7 @@
 #include <string>
 #include <variant>
 
+#include "engine/bucket/journal_page.h"
 #include "proto/wire.h"
 
 namespace etalon::transfer {
@@ -207,6 +208,7 @@ void Comparison::OnAnswer(Peer& peer, const v1::Answer& answer) {
   peer.holds = std::any_of(answer.prepared().begin(), answer.prepared().end(),
                            [this](const v1::TransferId& id) { return IsForgotten(FromProto(id)); });
   if (Quarantine(peer, answer.level(), Judge(peer, answer))) return;
+  if (ResetJournal(peer, answer)) return;
   peer.pass.first = peer.pass.end;
   if (!state_.buckets().NextRow(peer.pass.first)) EndPass(peer);
 }
@@ -253,20 +255,35 @@ void Comparison::JudgeTransfers(Peer& peer, std::uint32_t bucket, const bucket::
   }
 }
 
+void Comparison::ProposeFor(Peer& peer, v1::Control control) {
+  peer.compared = false;
+  peer.pass.proposal = next_number_++;
+  out_.actions.emplace_back(Propose{peer.pass.proposal, std::move(control)});
+}
+
+// A bucket may have come and left in a lost part of the log. Its records then live on at the peer
+// while their events are gone, and no row here shows it.
+bool Comparison::ResetJournal(Peer& peer, const v1::Answer& answer) {
+  if (!state_.journal().on() || bucket::HasHistory(state_, answer.arrival())) return false;
+  v1::Control control;
+  v1::JournalCursor& lost = *control.mutable_reset_journal()->mutable_lost_arrival();
+  lost.set_shard(answer.shard());
+  *lost.mutable_history() = answer.arrival();
+  control.DiscardUnknownFields();
+  if (state_.journal().HasResetFor(lost)) return false;
+  ProposeFor(peer, std::move(control));
+  return true;
+}
+
 bool Comparison::Quarantine(Peer& peer, std::uint32_t level,
                             const std::map<std::uint32_t, Epoch>& stale) {
-  const auto propose = [&](v1::Control control) {
-    peer.compared = false;
-    peer.pass.proposal = next_number_++;
-    out_.actions.emplace_back(Propose{peer.pass.proposal, std::move(control)});
-  };
   // The peer may have only a part of a row, and the rest may exist nowhere else. Transfers prevent
   // a rebase, so the row is then quarantined as a whole and divided later.
   if (!stale.empty() && level > state_.level()) {
     if (state_.outgoing().empty() && state_.incoming().empty()) {
       v1::Control control;
       control.mutable_rebase()->set_level(level);
-      propose(std::move(control));
+      ProposeFor(peer, std::move(control));
       return true;
     }
     peer.pass.repeat = true;
@@ -280,7 +297,7 @@ bool Comparison::Quarantine(Peer& peer, std::uint32_t level,
     quarantine.set_level(state_.level());
     quarantine.set_epoch(row.epoch.value());
     quarantine.set_own_seen(own.value());
-    propose(std::move(control));
+    ProposeFor(peer, std::move(control));
   }
   return peer.pass.proposal != 0;
 }

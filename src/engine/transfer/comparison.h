@@ -83,7 +83,9 @@ class Comparison {
   std::map<std::uint32_t, Epoch> Judge(Peer& peer, const v1::Answer& answer);
   void JudgeTransfers(Peer& peer, std::uint32_t bucket, const bucket::Row& row,
                       const v1::BucketAnswer& theirs);
-  // Returns whether it proposed anything.
+  void ProposeFor(Peer& peer, v1::Control control);
+  // These two return whether they proposed anything.
+  bool ResetJournal(Peer& peer, const v1::Answer& answer);
   bool Quarantine(Peer& peer, std::uint32_t level, const std::map<std::uint32_t, Epoch>& stale);
   void EndPass(Peer& peer);
   bool IsForgotten(const TransferId& id) const;

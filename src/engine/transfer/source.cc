@@ -226,6 +226,7 @@ void Source::OnProgress(ShardUid from, const v1::Progress& progress) {
 void Source::OnReceiving(const bucket::Outgoing& x, Transfer& t, const v1::Progress& progress) {
   if (progress.state() == v1::Progress::PREPARED && t.says != TargetSays::kOwns) {
     t.says = TargetSays::kPrepared;
+    t.prepared_at = progress.history();
   }
   // Until the target has switched to this leader, chunks of another one can still change it.
   const v1::CopyPosition& position = progress.position();
@@ -501,6 +502,9 @@ void Source::ProposeStep(const TransferId& id, Transfer& t, v1::TransferStep::Ki
   *step.mutable_id() = ToProto(id);
   step.set_why(std::string(why));
   if (kind == v1::TransferStep::FORWARDED) step.set_sent_bytes(t.stream->bytes_cut());
+  if (kind == v1::TransferStep::SENT && state_.version() >= kJournalFormat) {
+    *step.mutable_target_history() = t.prepared_at;
+  }
   t.pending = ProposeControl(std::move(control));
   t.pending_kind = kind;
 }

@@ -260,6 +260,9 @@ void Source::PumpStream(const bucket::Outgoing& x, Transfer& t, bool may_begin_r
     // Writes wait for the last one.
     const Lane lane = chunk.last() ? Lane::kControl : Lane::kBulk;
     state_.time().Export(&chunk);
+    if (chunk.last() && state_.version() >= kJournalFormat) {
+      *chunk.mutable_source_history() = state_.history();
+    }
     if (chunk.has_position() && state_.version() >= kRollbackFormat) {
       chunk.mutable_position()->set_source_index(state_.applied_index().value());
     }

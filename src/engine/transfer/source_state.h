@@ -39,6 +39,7 @@ struct Source::Transfer {
 
   bool had = false;  // the target had it
   TargetSays says = TargetSays::kNothing;
+  v1::HistoryDigest prepared_at;  // The target's history when it said kPrepared.
   Status refusal;
   SteadyTime progress_at;
   SteadyTime heard_at;  // of the target

@@ -303,6 +303,7 @@ void Target::OnQuestion(ShardUid from, const v1::Question& question) {
     if (!question.has_id() && id.source == from && x.prepared)
       *answer->add_prepared() = ToProto(id);
   }
+  if (!question.has_id()) *answer->mutable_arrival() = state_.journal().ArrivalFrom(from);
   v1::TransferMessage message;
   *message.mutable_answer() = std::move(*answer);
   Emit(from, std::move(message));
@@ -432,6 +433,7 @@ void Target::SendProgressOf(const bucket::Incoming& x) {
   *progress.mutable_id() = ToProto(x.id);
   progress.set_state(x.prepared ? v1::Progress::PREPARED : v1::Progress::RECEIVING);
   progress.set_next_number(x.next_number);
+  if (x.prepared) *progress.mutable_history() = state_.history();
   if (x.position.source_term) {
     *progress.mutable_position() = bucket::ToProto(x.position);
     progress.set_hash(x.hash);
