@@ -15,7 +15,7 @@ INCLUDE_PATH = (ROOT / "src", ROOT, ROOT / "tests", *(ROOT / "clients/cpp" / par
 #
 # Decision code: told the time, given its randomness, run by its owner's executor.
 DETERMINISTIC = ("common/", "env/", "placement/", "engine/", "storage/node/", "router/table/", "router/feed/",
-                 "router/call/", "router/node/", "operator/node/", "operator/plan/", "operator/manifest/",
+                 "router/call/", "router/node/", "router/watch/", "operator/node/", "operator/plan/", "operator/manifest/",
                  "operator/platform/kubernetes/", "operator/resources/", "sim/",
                  "kube/api/", "kube/objects/", "kube/informer/", "kube/lease/", "backup/", "repair/")
 EXCEPT = ("env/posix/", "sim/main.cc", "sim/runner/", "sim/operator/bench_support.h",
@@ -62,6 +62,7 @@ ARROWS = {
     "storage/node/salvage": [*NODE_BASE, "storage/node/membership"],
     "storage/node/offline": [*NODE_BASE, "storage/node/salvage"],
     "storage/node/snapshots": [*NODE_BASE, "storage/node/membership"],
+    "storage/node/journal": [*NODE_BASE, "storage/node/membership"],
     "storage/node/pace": [*NODE_BASE, "storage/node/membership"],
     "storage/node/tables": [*NODE_BASE, "storage/node/membership"],
     "storage/node/calls": [*NODE_BASE, "storage/node/reads", "storage/node/functions"],
@@ -69,6 +70,7 @@ ARROWS = {
     "router/table": ["common", "env", "placement", "proto", "router"],
     "router/feed": ["common", "env", "placement", "proto", "router"],
     "router/call": ["common", "env", "placement", "proto", "router"],
+    "router/watch": ["common", "proto", "router/call/pager.h"],
     "router/node": ["common", "env", "placement", "proto", "router"],
     "operator": ["common", "env", "placement", "proto", "rpc", "kube", "security"],
     "operator/node": ["common", "env", "placement", "proto", "operator"],

@@ -127,6 +127,8 @@ void Admin::Handle(const v1::AdminRequest& request, Done done) {
     case v1::AdminRequest::kSetTimeBack:
       return SetTimeBack(shard_, request.set_time_back(),
                          Respond(&v1::AdminResponse::mutable_set_time_back, std::move(done)));
+    case v1::AdminRequest::kResetJournal:
+      return ResetJournal(ShardUid(request.reset_journal().shard()), std::move(done));
     case v1::AdminRequest::kFunctions:
       return DescribeFunctions(request.functions(), std::move(done));
     case v1::AdminRequest::kReadIndex:
@@ -145,7 +147,6 @@ void Admin::Handle(const v1::AdminRequest& request, Done done) {
     case v1::AdminRequest::kVerify:
       shard_.scrubber().StartVerification();
       return done(AdminDone());
-    case v1::AdminRequest::kResetJournal:
     case v1::AdminRequest::kRebuild:
     case v1::AdminRequest::kForm:
     case v1::AdminRequest::kRecover:
@@ -228,6 +229,20 @@ void Admin::Retire(Done done) {
   }
   v1::Control control;
   control.mutable_retire();
+  Change(std::move(control), std::move(done));
+}
+
+void Admin::ResetJournal(ShardUid shard, Done done) {
+  if (shard != identity_.shard) {
+    return done(AdminFailure(
+        FailedPrecondition(Reason::kForeignDisk, "this replica belongs to another shard")));
+  }
+  // Without a journal, a member may run an older program that would stop at the entry.
+  if (shard_.is_leader() && !shard_.state().journal().on()) {
+    return done(AdminFailure(bucket::NoJournal()));
+  }
+  v1::Control control;
+  control.mutable_reset_journal();
   Change(std::move(control), std::move(done));
 }
 
@@ -370,6 +385,9 @@ v1::InfoResponse Admin::Info() const {
   }
   out.set_locked(state.locked());
   if (const auto digest = shard_.space_purger().purged_digest()) out.set_purged_digest(*digest);
+  if (shard_.is_leader() && state.journal().on()) {
+    *out.mutable_journal() = DescribeJournal(state, shard_.proposer().NextLogTime());
+  }
   out.set_state_version(state.version());
   if (state.refill().run() != 0) *out.mutable_refill() = state.refill();
   if (state.restore()) *out.mutable_restore() = *state.restore();

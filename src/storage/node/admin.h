@@ -39,6 +39,7 @@ class Admin {
   void Change(v1::Control control, Done done);
   void Release(const v1::ReleaseQuarantineRequest& request, Done done);
   void Retire(Done done);
+  void ResetJournal(ShardUid shard, Done done);
   void BucketsInfo(const v1::BucketsInfoRequest& request, Deadline deadline, Done done);
   v1::AdminResponse SplitStatus(const v1::SplitStatusRequest& request) const;
   void Split(v1::Control control, const std::string& task, Done done);

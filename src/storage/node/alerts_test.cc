@@ -79,6 +79,8 @@ std::vector<AlertRow> Rows() {
        [](AlertFacts& f) { f.Report(AlertCode::kStoreFailure, "x"); }},
       {"scrub", "SCRUB_OVERDUE", Severity::kYellow, Healthy(),
        [](AlertFacts& f) { f.Report(AlertCode::kScrubOverdue, "x"); }},
+      {"journal", "JOURNAL_TRUNCATED", Severity::kYellow, Healthy(),
+       [](AlertFacts& f) { f.Report(AlertCode::kJournalTruncated, "x"); }},
       {"comparison", "COMPARISON_PENDING", Severity::kYellow, Healthy(),
        [](AlertFacts& f) { f.Report(AlertCode::kComparisonPending, "shard-1"); }},
       {"diverged", "DIVERGED", Severity::kRed, Healthy(), [](AlertFacts& f) { f.diverged = true; }},

@@ -1,5 +1,6 @@
 #include "storage/node/applier.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <utility>
 
@@ -47,6 +48,7 @@ Status Applier::StartEngine(store::Store& store, std::unique_ptr<bucket::StateMa
       parts_, static_cast<Resharding::Owner&>(*this), calls_.functions(), replica_.peers(),
       node_.stats, random_, node_.options.transfers, &tables_);
   replica_.SetState(store, std::move(loaded));
+  journal_reads_.OnStateReplaced();
   checkpointer_.SetStore(store, replica_.State().applied_index());
   return tables_.SetStore(replica_.State(), store, resharding_->transfers());
 }
@@ -59,6 +61,7 @@ bool Applier::ReadyToApply(std::span<const consensus::Entry> entries,
 
 Status Applier::Apply(std::span<const consensus::Entry> entries,
                       const consensus::MembersChange* change) {
+  const std::uint64_t journaled = replica_.State().journal().end().bytes();
   auto outcomes = replica_.Apply(entries, change);
   if (!outcomes.ok()) {
     const Status& why = outcomes.status();
@@ -70,6 +73,9 @@ Status Applier::Apply(std::span<const consensus::Entry> entries,
     return why;
   }
   for (const consensus::Entry& entry : entries) checkpointer_.OnApplied(entry.data.size());
+  // The journal takes as much of the store's memory as the records do.
+  checkpointer_.OnApplied(std::max(replica_.State().journal().end().bytes(), journaled) -
+                          journaled);
   // A table is much cheaper to replay than entries of its size.
   checkpointer_.OnApplied(tables_.order().OnApplied(entries) / 16);
   for (bucket::EntryOutcome& outcome : *outcomes) Complete(std::move(outcome));
@@ -77,6 +83,7 @@ Status Applier::Apply(std::span<const consensus::Entry> entries,
   gate_.link().OnApplied(replica_.State().applied_index());
   if (replica_.elected()) resharding_->OnApplied();
   feed_.Flush();
+  journal_reads_.OnApplied();
   checkpointer_.BeginIfDue(replica_.State().applied_index());
   return OkStatus();
 }
@@ -106,6 +113,8 @@ void Applier::OnLeadershipLost() {
 void Applier::OnTick() {
   sweeper_.OnTick();
   space_purger_.OnTick();
+  journal_reads_.OnTick();
+  journal_trimmer_.OnTick();
   resharding_->MeasureBuckets();
   feed_.Flush();
 }

@@ -1,6 +1,6 @@
 // Applies committed entries, answers those who proposed them, and tells every part that follows the
-// applied state what has changed. It owns the change feed, the expiry sweeper and the machines that
-// move buckets. Core executor only.
+// applied state what has changed. It owns the bucket feed, the journal's readers, the expiry
+// sweeper and the machines that move buckets. Core executor only.
 #pragma once
 
 #include <cstdint>
@@ -17,6 +17,8 @@
 #include "storage/node/calls/calls.h"
 #include "storage/node/expiry_sweeper.h"
 #include "storage/node/feed_driver.h"
+#include "storage/node/journal/journal_reads.h"
+#include "storage/node/journal/journal_trimmer.h"
 #include "storage/node/membership/raft_gate.h"
 #include "storage/node/membership/replica_state.h"
 #include "storage/node/raft_proposer.h"
@@ -46,6 +48,8 @@ class Applier final : public bucket::Observer, private Resharding::Owner {
   void OnTick();
 
   FeedDriver& feed() { return feed_; }
+  JournalReads& journal_reads() { return journal_reads_; }
+  const JournalTrimmer& journal_trimmer() const { return journal_trimmer_; }
   const ExpirySweeper& space_purger() const { return space_purger_; }
   // Only while the replica is formed. StartEngine replaces it.
   Resharding& resharding() { return *resharding_; }
@@ -61,6 +65,10 @@ class Applier final : public bucket::Observer, private Resharding::Owner {
   void OnExpiringRecord(std::uint32_t base_bucket, UnixTime expiry) override;
   void OnTopology() override;
   void OnChecksumMarker(std::uint64_t id) override { node_.host.OnChecksumMarker(id); }
+  void OnJournaled(RoutingValue value) override { journal_reads_.OnJournaled(value); }
+  void OnJournalMarker(const v1::JournalMarker& marker) override {
+    journal_reads_.OnMarker(marker);
+  }
 
   // Resharding::Owner
   void Send(const NodeName& to, Lane lane, v1::NodeMessage message) override;
@@ -83,6 +91,8 @@ class Applier final : public bucket::Observer, private Resharding::Owner {
   Random& random_;
 
   FeedDriver feed_;
+  JournalReads journal_reads_{node_, replica_, gate_, proposer_};
+  JournalTrimmer journal_trimmer_{parts_, node_.env.disk};
   ExpirySweeper sweeper_;
   ExpirySweeper space_purger_;
   std::unique_ptr<Resharding> resharding_;

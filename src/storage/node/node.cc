@@ -179,6 +179,8 @@ void Node::OnMessage(const NodeName& from, Lane, std::string_view bytes) {
       return OnAdmin(from, message.admin_call());
     case v1::NodeMessage::kMapRun:
       return OnMapRun(from, message.map_run());
+    case v1::NodeMessage::kJournalRequest:
+      return OnJournalRequest(from, std::move(*message.mutable_journal_request()));
     case v1::NodeMessage::kPing:
       return OnPing(from, message.ping());
     case v1::NodeMessage::kSuspicion:
@@ -201,7 +203,6 @@ void Node::OnMessage(const NodeName& from, Lane, std::string_view bytes) {
     case v1::NodeMessage::kClientCalls:
     case v1::NodeMessage::kClientReplies:
     case v1::NodeMessage::kPong:
-    case v1::NodeMessage::kJournalRequest:
     case v1::NodeMessage::kJournalResponse:
     case v1::NodeMessage::BODY_NOT_SET:
       stats_.Count("unexpected_messages");
@@ -339,6 +340,14 @@ void Node::OnMapRun(const NodeName& from, const v1::MapRun& request) {
     return answer(std::move(reply));
   }
   RunMap(shard_->calls(), request, shard_->state().level(), shard_->state().bucket_count(), answer);
+}
+
+void Node::OnJournalRequest(const NodeName& from, v1::JournalRequest request) {
+  if (shard_ && shard_->formed()) return shard_->journal_reads().Handle(from, std::move(request));
+  v1::NodeMessage out;
+  out.mutable_journal_response()->set_id(request.id());
+  *out.mutable_journal_response()->mutable_status() = ToProto(Unformed());
+  Send(from, Lane::kControl, std::move(out));
 }
 
 void Node::Send(const NodeName& to, Lane lane, v1::NodeMessage message) {

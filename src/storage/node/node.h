@@ -79,6 +79,7 @@ class Node final : private ShardHost, private ReplicaFiles::User {
   void OnPing(const NodeName& from, const v1::Ping& ping);
   void OnFetchTopology(const NodeName& from, const v1::FetchTopology& request);
   void OnMapRun(const NodeName& from, const v1::MapRun& request);
+  void OnJournalRequest(const NodeName& from, v1::JournalRequest request);
   void FlushReplies();
   // Measures the lag of the loop, and keeps the connections to the members open.
   void Tick();

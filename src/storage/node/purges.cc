@@ -112,6 +112,14 @@ std::string Purges::AwaitCopies(const v1::PurgeRequest& request, Purge& purge) c
   }
 
   if (!purge.results_up_to) purge.results_up_to = state.applied_index();
+  const bucket::ChangeJournal& journal = state.journal();
+  if (!purge.journal_up_to) purge.journal_up_to = journal.end().index();
+  if (journal.on() && journal.end().bytes() > journal.start().bytes() &&
+      journal.start().index() < *purge.journal_up_to) {
+    return "its change journal to be trimmed, within about " +
+           std::to_string(state.topology().changes().retention_seconds()) +
+           " s or by `etalonctl changes reset`";
+  }
   const std::optional<LogTime> end =
       state.requests().EndOfResults(*purge.results_up_to, base_bucket);
   if (!end) return "";

@@ -42,6 +42,7 @@ class Purges {
     std::string generation;  // The purge starts again with another one.
     // Each of these is set when its stage begins.
     std::optional<std::set<TransferId>> transfers;
+    std::optional<std::uint64_t> journal_up_to;
     std::optional<LogIndex> results_up_to;
     std::optional<std::uint32_t> segment;
     std::vector<store::KeyRange> ranges;  // Those of the store that are left.

@@ -26,7 +26,8 @@ bool HasExpectedVoters(const v1::ChangeMembersRequest& change,
 RaftProposer::RaftProposer(const NodeResources& node, ReplicaState& replica,
                            const PeerLiveness& liveness, ShardTables& tables, Random& random,
                            EarliestTime earliest_time)
-    : replica_(replica),
+    : wall_clock_(node.env.clock),
+      replica_(replica),
       tables_(tables),
       random_(random),
       earliest_time_(std::move(earliest_time)),
@@ -68,6 +69,11 @@ Result<consensus::Proposed> RaftProposer::ProposeEntry(v1::LogEntry entry,
     const UnixTime next = std::max(time, state.collection_time());
     entry.set_settled_time_micros(UnixMicros(earliest_time_(next)));
     if (!calls.empty()) entry.set_ttl_base_micros(UnixMicros(TtlBase()));
+  }
+  if (state.journal().on()) {
+    // Unlike the collection time, this recovers as soon as the clocks do.
+    const UnixTime agreed = clock_.AgreedTime(state.members());
+    entry.set_agreed_time_millis(UnixMillis(agreed != UnixTime() ? agreed : wall_clock_.WallNow()));
   }
   if (state.version() >= kRollbackFormat && Term(state.history().term()) != replica_.term()) {
     entry.set_term_nonce(random_.NextId());

@@ -115,7 +115,7 @@ Status ReplicaHealth::DiskTakesWrites() const {
 }
 
 void ReplicaHealth::CheckDisk() {
-  const auto all = store::DataRange();
+  const store::KeyRange all{bucket::ChangeJournalKeys().begin, store::DataRange().end};
   const std::uint64_t store_bytes =
       replica_.formed() ? replica_.Store().ApproximateBytes(all.begin, all.end) : 0;
   disk_.OnMeasured(node_.env.disk.FreeBytes(), node_.Now(), {node_.log.SizeBytes(), store_bytes});

@@ -224,6 +224,7 @@ AlertFacts Shard::Facts() const {
   resharding().AddAlerts(&f);
   for (const std::string& limit : calls_.RejectingLimits())
     f.Report(AlertCode::kWritesRejected, limit);
+  f.Report(AlertCode::kJournalTruncated, applier_.journal_trimmer().DescribeTruncation());
   f.Report(AlertCode::kClockSkew, proposer_.DescribeSkew());
   f.Report(AlertCode::kSnapshotBlocked, snapshots_.Blocked());
   f.Report(AlertCode::kSnapshotBlocked, tables_.Blocked());

@@ -68,6 +68,7 @@ class Shard final : private consensus::Replica::Owner, private CallHost {
   BackgroundBudget& background_budget() const { return node_.budget; }
   Purges& purges() { return purges_; }
   FeedDriver& feed() { return applier_.feed(); }
+  JournalReads& journal_reads() { return applier_.journal_reads(); }
   const ExpirySweeper& space_purger() const { return applier_.space_purger(); }
   // Only while formed().
   Resharding& resharding() { return applier_.resharding(); }
