@@ -8,7 +8,7 @@ etalon_library(
           node/alerts.cc node/blocked_calls.cc node/bucket_tracker.cc node/call_host.cc node/calls.cc node/counters.cc
           node/discovery.cc node/feeds.cc node/health.cc node/map_plan.cc node/maps.cc node/node.cc node/prober.cc
           node/reporter.cc node/requests.cc node/responder.cc node/routes.cc node/scheduler.cc node/syncs.cc
-          node/slow_call_log.cc node/topology.cc node/topology_fetcher.cc node/windows.cc
+          node/slow_call_log.cc node/topology.cc node/topology_fetcher.cc node/windows.cc node/watch_steps.cc
           table/bucket_table.cc table/claims.cc table/describe.cc table/directory.cc
           table/ownership.cc table/unclaimed.cc
   HEADERS call/call.h call/choose.h call/map_call.h call/outbox.h call/target.h call/verdict.h
@@ -18,7 +18,7 @@ etalon_library(
           node/calls.h node/clients.h node/counters.h node/discovery.h node/feeds.h node/health.h node/host.h
           node/map_plan.h node/maps.h node/news.h node/node.h node/options.h node/outages.h node/prober.h
           node/reporter.h node/requests.h node/responder.h node/routes.h node/scheduler.h node/sender.h node/syncs.h
-          node/slow_call_log.h node/topology.h node/topology_fetcher.h node/troubles.h node/windows.h
+          node/slow_call_log.h node/topology.h node/topology_fetcher.h node/troubles.h node/windows.h node/watch_steps.h
           table/bucket_table.h table/claims.h table/describe.h table/directory.h table/ownership.h
           table/unclaimed.h
   DEPS common env placement proto text wire
@@ -32,6 +32,19 @@ etalon_library(
         node/idle_shards_test.cc node/slow_call_log_test.cc
         testing/cluster.cc testing/cluster.h testing/fake_storage.cc testing/fake_storage.h testing/maps.h
   TEST_DEPS sim_world)
+
+etalon_library(
+  NAME router_pager
+  SOURCES call/pager.cc
+  HEADERS call/pager.h
+  DEPS common proto wire)
+
+# Store.Watch without gRPC, so that the simulator runs it too.
+etalon_library(
+  NAME router_watch
+  SOURCES watch/confirmation.cc watch/shard_cursors.cc watch/watch_scope.cc watch/watcher.cc
+  HEADERS watch/confirmation.h watch/shard_cursors.h watch/watch_scope.h watch/watcher.h
+  DEPS api_mapping api_messages common proto router_pager text wire)
 
 add_subdirectory(metrics)
 

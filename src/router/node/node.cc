@@ -32,8 +32,8 @@ Node::Node(Env env, Options options)
       calls_(options_.calls, host_, *options_.clients, counters_, slow_calls_),
       maps_(options_.maps, host_, *options_.clients, slow_calls_),
       reporter_(options_, discovery_, counters_, rejections_),
-      requests_(env_, options_.calls.default_timeout, discovery_, host_, calls_, maps_, reporter_,
-                responder_) {
+      requests_(env_, options_.calls.default_timeout, discovery_, host_, calls_, maps_,
+                watch_steps_, reporter_, responder_) {
   if (options_.topology) {
     if (const Status s = discovery_.ApplyTopology(*options_.topology); !s.ok()) {
       topology_.NoteInvalid(s);
@@ -89,6 +89,7 @@ void Node::NoteRejection(std::string_view limit) { host_.NoteRejection(limit); }
 void Node::LosePeer(const NodeName& peer, Loss why) {
   calls_.OnPeerLost(now(), peer, why);
   maps_.OnPeerLost(now(), peer, why, discovery_.buckets().table().level());
+  watch_steps_.OnPeerLost(peer);
 }
 
 void Node::Dispatch(const NodeName& from, v1::NodeMessage message) {
@@ -113,6 +114,9 @@ void Node::Dispatch(const NodeName& from, v1::NodeMessage message) {
       discovery_.prober().OnReplies(from);
       return maps_.OnReply(now(), from, message.map_run_reply(),
                            discovery_.buckets().table().level());
+    case v1::NodeMessage::kJournalResponse:
+      discovery_.prober().OnReplies(from);
+      return watch_steps_.OnResponse(from, std::move(*message.mutable_journal_response()));
     case v1::NodeMessage::kTopology:
       return discovery_.OnTopology(message.topology());
     case v1::NodeMessage::kClientRequest:
@@ -133,7 +137,6 @@ void Node::Dispatch(const NodeName& from, v1::NodeMessage message) {
     case v1::NodeMessage::kPing:
     case v1::NodeMessage::kSuspicion:
     case v1::NodeMessage::kJournalRequest:
-    case v1::NodeMessage::kJournalResponse:
     case v1::NodeMessage::BODY_NOT_SET:
       return;  // not for routers
   }
@@ -172,7 +175,8 @@ void Node::Settle() {
 }
 
 void Node::Arm() {
-  SteadyTime next = std::min({calls_.wake(), maps_.wake(), requests_.wake(), discovery_.wake()});
+  SteadyTime next = std::min(
+      {calls_.wake(), maps_.wake(), watch_steps_.wake(), requests_.wake(), discovery_.wake()});
   if (stop_by_) next = std::min(next, *stop_by_);
   if (!scheduler_.flush_posted()) next = std::min(next, calls_.flush_at());
   scheduler_.Arm(next);
@@ -184,6 +188,7 @@ void Node::OnTimer() {
   calls_.OnWake(time);
   if (time >= calls_.flush_at()) scheduler_.ScheduleFlush();
   if (maps_.size() != 0) maps_.OnWake(time, discovery_.buckets().table().level());
+  watch_steps_.OnWake(time);
   if (time >= requests_.wake()) requests_.CheckSyncs(time);
   discovery_.Housekeep(time);
   Settle();

@@ -33,6 +33,7 @@
 #include "router/node/sender.h"
 #include "router/node/slow_call_log.h"
 #include "router/node/topology.h"
+#include "router/node/watch_steps.h"
 
 namespace etalon::router {
 
@@ -94,6 +95,7 @@ class Node final {
   SlowCallLog slow_calls_;
   Calls calls_;
   Maps maps_;
+  WatchSteps watch_steps_{discovery_, sender_, responder_};
   Reporter reporter_;
   Requests requests_;
 

@@ -85,6 +85,10 @@ void Requests::OnRequest(const NodeName& client, v1::ClientRequest request) {
   } else if (request.has_map_call()) {
     status = StartMap(client, request.id(), std::move(*request.mutable_map_call()));
     if (status.ok()) return;
+  } else if (request.has_watch()) {
+    status = watch_steps_.Admit(now(), client, request.id(), std::move(*request.mutable_watch()));
+    if (status.ok()) return;
+    host_.NoteRejection("waiting watchers");
   } else if (request.has_sync()) {
     const Duration timeout = request.sync().timeout_millis() == 0
                                  ? default_timeout_

@@ -1,5 +1,5 @@
-// What clients, etalonctl and the operator ask of a node. Calls and map calls are passed on to
-// Calls and Maps, and all other requests are served here.
+// What clients, etalonctl and the operator ask of a node. Calls, map calls and the steps of
+// watchers are passed on, and all other requests are served here.
 #pragma once
 
 #include <cstdint>
@@ -14,19 +14,21 @@
 #include "router/node/responder.h"
 #include "router/node/routes.h"
 #include "router/node/syncs.h"
+#include "router/node/watch_steps.h"
 
 namespace etalon::router {
 
 class Requests {
  public:
   Requests(Env& env, Duration default_timeout, Discovery& discovery, Host& host, Calls& calls,
-           Maps& maps, const Reporter& reporter, Responder& responder)
+           Maps& maps, WatchSteps& watch_steps, const Reporter& reporter, Responder& responder)
       : env_(env),
         default_timeout_(default_timeout),
         discovery_(discovery),
         host_(host),
         calls_(calls),
         maps_(maps),
+        watch_steps_(watch_steps),
         reporter_(reporter),
         responder_(responder) {}
 
@@ -61,6 +63,7 @@ class Requests {
   Host& host_;
   Calls& calls_;
   Maps& maps_;
+  WatchSteps& watch_steps_;
   const Reporter& reporter_;
   Responder& responder_;
   Syncs syncs_;

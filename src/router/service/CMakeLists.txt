@@ -17,15 +17,15 @@ etalon_library(
 # The paging logic of the typed API. It does not use gRPC.
 etalon_library(
   NAME router_pagers
-  SOURCES batch_get_pager.cc map_pager.cc pager.cc resume_token.cc scan_pager.cc
-  HEADERS batch_get_pager.h map_pager.h pager.h resume_token.h scan_pager.h
-  DEPS api_mapping common wire
+  SOURCES batch_get_pager.cc map_pager.cc resume_token.cc scan_pager.cc
+  HEADERS batch_get_pager.h map_pager.h resume_token.h scan_pager.h
+  DEPS api_mapping common router_pager wire
   TESTS batch_get_pager_test.cc map_pager_test.cc testing/pagers.h scan_pager_test.cc)
 
 etalon_library(
   NAME store_service
   SOURCES api_status.cc batch_stream.cc paged_call.cc store_service.cc
   HEADERS api_status.h batch_stream.h paged_call.h store_service.h
-  DEPS api_mapping call_stream common env router_pagers rpc security_access wire
+  DEPS api_mapping call_stream common env router_pager router_pagers router_watch rpc security_access wire
   TESTS store_service_test.cc
   TEST_DEPS api_services rpc_testing)

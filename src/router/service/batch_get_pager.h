@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "etalon/api/v1/store.pb.h"
-#include "router/service/pager.h"
+#include "router/call/pager.h"
 
 namespace etalon::router {
 

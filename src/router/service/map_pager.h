@@ -16,7 +16,7 @@
 
 #include "common/ids.h"
 #include "etalon/api/v1/store.pb.h"
-#include "router/service/pager.h"
+#include "router/call/pager.h"
 #include "router/service/resume_token.h"
 
 namespace etalon::router {

@@ -88,6 +88,10 @@ Status PagedCall::CheckGrowth() {
 void PagedCall::Pump() {
   if (end_) return;
   if (!writing_since_) {
+    if (std::optional<v1::ClientRequest> permit = pager_->Permit()) {
+      const Status allowed = security::AuthorizeRequest(caller(), &*permit);
+      if (!allowed.ok()) return End(allowed);
+    }
     if (const std::optional<std::string> message = pager_->TakeMessage()) {
       const grpc::Slice slice(*message);
       buffer_ = grpc::ByteBuffer(&slice, 1);

@@ -14,7 +14,7 @@
 #include <string_view>
 
 #include "common/time.h"
-#include "router/service/pager.h"
+#include "router/call/pager.h"
 #include "rpc/endpoint.h"
 #include "rpc/server_call.h"
 

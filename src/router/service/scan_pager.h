@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "etalon/api/v1/store.pb.h"
-#include "router/service/pager.h"
+#include "router/call/pager.h"
 #include "router/service/resume_token.h"
 
 namespace etalon::router {

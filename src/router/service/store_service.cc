@@ -12,6 +12,8 @@
 #include "router/service/map_pager.h"
 #include "router/service/paged_call.h"
 #include "router/service/scan_pager.h"
+#include "router/watch/confirmation.h"
+#include "router/watch/watcher.h"
 #include "rpc/unary.h"
 #include "security/access.h"
 
@@ -75,11 +77,11 @@ void AddSingleCall(rpc::Methods* methods, const std::shared_ptr<rpc::Endpoint>& 
       ToApiStatus);
 }
 
-template <class Request>
+template <class Request, class Create>
 void AddPagedCall(rpc::Methods* methods, const std::shared_ptr<rpc::Endpoint>& endpoint,
-                  const char* name, Result<std::unique_ptr<Pager>> (*create)(const Request&),
-                  PagedMethod method) {
-  method.create = [create](grpc::ByteBuffer* bytes) -> Result<std::unique_ptr<Pager>> {
+                  const char* name, Create create, PagedMethod method) {
+  method.create =
+      [create = std::move(create)](grpc::ByteBuffer* bytes) -> Result<std::unique_ptr<Pager>> {
     Request request;
     if (!rpc::Decode(bytes, &request)) return InvalidArgument("the request cannot be parsed");
     return create(request);
@@ -116,10 +118,27 @@ void StoreService::AddTo(rpc::Methods* methods) {
   paged.max_stall = options_.max_stall;
   paged.memory = std::make_shared<PagedMemory>();
   paged.memory->max_bytes = options_.max_paged_bytes;
-  AddPagedCall(methods, endpoint_, "Scan", ScanPager::Create, paged);
-  AddPagedCall(methods, endpoint_, "MapCall", MapPager::Create, paged);
+  AddPagedCall<api::v1::ScanRequest>(methods, endpoint_, "Scan", ScanPager::Create, paged);
+  AddPagedCall<api::v1::MapCallRequest>(methods, endpoint_, "MapCall", MapPager::Create, paged);
+  PagedMethod watch = paged;
+  watch.max_calls = options_.max_watchers + options_.max_wide_watchers;
+  // Each watcher of many keys holds a reference to `wide`.
+  AddPagedCall<api::v1::WatchRequest>(
+      methods, endpoint_, "Watch",
+      [this, wide = std::make_shared<const std::size_t>(options_.max_wide_watchers)](
+          const api::v1::WatchRequest& request) -> Result<std::unique_ptr<Pager>> {
+        if (request.has_sharding_key()) return Watcher::Create(request);
+        if (std::cmp_less_equal(wide.use_count(), *wide)) return Watcher::Create(request, wide);
+        endpoint_->NoteRejection("watchers of many keys");
+        return ResourceExhausted("this router serves its " + std::to_string(*wide) +
+                                 " watchers of many keys already: use another router");
+      },
+      watch);
   paged.unary = true;
-  AddPagedCall(methods, endpoint_, "BatchGet", BatchGetPager::Create, paged);
+  AddPagedCall<api::v1::WatchRequest>(methods, endpoint_, "ConfirmWatch", Confirmation::Create,
+                                      paged);
+  AddPagedCall<api::v1::BatchGetRequest>(methods, endpoint_, "BatchGet", BatchGetPager::Create,
+                                         paged);
 
   methods->Add(StoreMethod("Batch"), [this](std::unique_ptr<rpc::ServerCall::Incoming> call) {
     // The jitter keeps streams that began together from being replaced together.

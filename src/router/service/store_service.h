@@ -19,6 +19,9 @@ struct StoreServiceOptions {
   Duration max_stream_age = Duration::zero();
   // Of each of Scan, MapCall and BatchGet.
   std::size_t max_paged_calls = 1024;
+  // Of Watch. Each stream over many keys scans the journals of all shards by itself.
+  std::size_t max_watchers = 4096;
+  std::size_t max_wide_watchers = 16;
   // How long such a call waits for its client to take a message.
   Duration max_stall = std::chrono::minutes(5);
   // What all such calls may hold together.

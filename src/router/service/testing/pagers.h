@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-#include "router/service/pager.h"
+#include "router/call/pager.h"
 
 namespace etalon::router {
 

@@ -1,4 +1,4 @@
-// The logic of a typed call that takes several requests to the node: Scan, MapCall and BatchGet.
+// The logic of a typed call that takes several requests to the node, such as Scan or Watch.
 #pragma once
 
 #include <cstddef>
@@ -35,6 +35,8 @@ class Pager {
   virtual void Abort(const Status& why) = 0;
   // The size of the results that the client has not taken.
   virtual std::size_t HeldBytes() const = 0;
+  // A request that the caller's grants must allow at the time of each message, if there is one.
+  virtual std::optional<v1::ClientRequest> Permit() const { return std::nullopt; }
 
   // The call's status, set once no more messages follow.
   const std::optional<Status>& end() const { return end_; }

@@ -1,4 +1,4 @@
-#include "router/service/pager.h"
+#include "router/call/pager.h"
 
 #include <fmt/format.h>
 
