@@ -1,4 +1,4 @@
-// The subscription to one shard's change feed (docs/internals/router.md has the table of states).
+// The subscription to one shard's bucket feed (docs/internals/router.md has the table of states).
 //
 // A pure machine: it is told the time and what happened, and says what to send, whether the message
 // that it was given is in its place, and when to wake it. Only a leader with a lease feeds; whoever

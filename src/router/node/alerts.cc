@@ -56,7 +56,7 @@ void AddShard(const ShardFacts& shard, const AlertBounds& bounds, std::vector<Ro
   if (shard.feed_down && *shard.feed_down >= bounds.feed) {
     out->push_back(
         AlertOf(AlertCode::kFeedInterrupted,
-                "the bucket change feed of shard " + shard.name +
+                "the bucket feed of shard " + shard.name +
                     " is down: moved buckets are discovered only through rejected calls"));
   }
 }

@@ -1,4 +1,4 @@
-// The change feeds of all shards: one Feed each, driven here. Events for a shard that the topology
+// The bucket feeds of all shards: one Feed each, driven here. Events for a shard that the topology
 // does not list are ignored.
 #pragma once
 

@@ -1,4 +1,4 @@
-// The change feed through a whole router.
+// The bucket feed through a whole router.
 #include <gtest/gtest.h>
 
 #include "router/testing/cluster.h"

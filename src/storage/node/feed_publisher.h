@@ -1,5 +1,5 @@
 // Tells routers which buckets are here: a full list at one index, then deltas
-// (docs/internals/router.md, "Change feed"). Only a leader with a lease feeds. A pure machine: the
+// (docs/internals/router.md, "Bucket feed"). Only a leader with a lease feeds. A pure machine: the
 // owner sends what it returns.
 //
 // No message is larger than kPartBytes: a list or a delta of more goes in parts, at most one in
