@@ -71,6 +71,7 @@ struct Watcher {
         error->message = "Watch needs routers of version 0.4.0 or later";
       return *std::move(error);
     }
+    batches.back().confirms = must_confirm;
     return batches;
   }
 

@@ -206,7 +206,11 @@ TEST_F(Watches, ConfirmWhenTheNextBatchIsRequested) {
   request.set_consumer("index");
   {
     auto watch = client_->Watch(request);
-    for (const char* token : {"1", "2", "3"}) EXPECT_EQ(Next(watch), token);
+    for (const bool confirms : {false, true, true}) {
+      const ChangeBatch* batch = watch.Next();
+      ASSERT_NE(batch, nullptr);
+      EXPECT_EQ(batch->confirms, confirms);
+    }
   }
   const std::lock_guard lock(mutex_);
   EXPECT_THAT(confirmed_, ElementsAre("index 2"));

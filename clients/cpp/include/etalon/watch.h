@@ -33,6 +33,8 @@ struct ChangeBatch {
   std::vector<std::string> dropped_spaces = {};
   // Why the client cannot resume the stream. The batch is then empty, and the client keeps trying.
   std::optional<Error> outage = std::nullopt;
+  // Asking for the next batch may confirm this token. A consumer must make it durable first.
+  bool confirms = false;
 };
 
 }  // namespace etalon::client
