@@ -11,11 +11,14 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// All systems have one shard without replicas, as in bench/scenarios/calls.yaml.
+// All systems have one shard, as in bench/scenarios/calls.yaml.
 const (
 	buckets = 3000
 	space   = "records"
@@ -24,8 +27,8 @@ const (
 // Offsets from --base-port.
 const (
 	vshardPort = 0 // The router; the storage has the next one.
-	etcdPort   = 2 // For clients; peers would use the next one.
-	valkeyPort = 4
+	valkeyPort = 2
+	etcdPort   = 4 // Each member has one for clients and the next for peers.
 	etalonPort = 10
 )
 
@@ -37,6 +40,7 @@ type servers struct {
 	settings
 	dir   string
 	stops []func()
+	pids  []int // Of all processes, including those that an operator has started.
 }
 
 func newServers(s settings) (*servers, error) {
@@ -87,6 +91,7 @@ func (s *servers) start(ctx context.Context, name string, ready func() error, co
 		terminate()
 		return err
 	}
+	s.pids = append(s.pids, process.Process.Pid)
 	exited := make(chan struct{})
 	go func() {
 		_ = process.Wait() // The log says more than the exit code.
@@ -144,21 +149,29 @@ metadata: {name: bench}
 spec:
   version: 0.4.0
   shardNum: 1
-  replicasPerShard: 1
+  replicasPerShard: %d
   bucketCount: %d
   shardBy: {field: key, type: String, hash: Crc32}
   spaces: [{name: %s}]
   router: {replicas: 1}
 `
 
-// startEtalon returns the address of the router.
 func (s *servers) startEtalon(ctx context.Context) (string, error) {
+	return s.startCollection(ctx, s.bin, 1, "")
+}
+
+// startCollection returns the address of the router. extraSpec has further lines of the manifest.
+func (s *servers) startCollection(ctx context.Context, bin string, replicas int, extraSpec string) (string, error) {
 	path, data := filepath.Join(s.dir, "bench.yaml"), filepath.Join(s.dir, "etalon")
-	if err := os.WriteFile(path, fmt.Appendf(nil, manifest, buckets, space), 0o644); err != nil {
+	if err := os.WriteFile(path, append(fmt.Appendf(nil, manifest, replicas, buckets, space), extraSpec...), 0o644); err != nil {
 		return "", err
 	}
 	type condition struct{ Type, Status string }
-	var endpoints struct{ Routers []struct{ Address string } }
+	type process struct {
+		Address string
+		Pid     int
+	}
+	var endpoints struct{ Routers, Storages []process }
 	ready := func() error {
 		var status struct{ Conditions []condition }
 		err := errors.Join(readJSON(data+"/status.json", &status), readJSON(data+"/endpoints.json", &endpoints))
@@ -167,9 +180,12 @@ func (s *servers) startEtalon(ctx context.Context) (string, error) {
 		}
 		return err
 	}
-	if err := s.start(ctx, "etalon", ready, filepath.Join(s.bin, "etalon-operator"), "--platform", "local", "--manifest", path,
+	if err := s.start(ctx, "etalon", ready, filepath.Join(bin, "etalon-operator"), "--platform", "local", "--manifest", path,
 		"--data", data, "--base-port", strconv.Itoa(s.basePort+etalonPort), "--stop-children-on-exit"); err != nil {
 		return "", err
+	}
+	for _, child := range slices.Concat(endpoints.Routers, endpoints.Storages) {
+		s.pids = append(s.pids, child.Pid)
 	}
 	return endpoints.Routers[0].Address, nil
 }
@@ -204,23 +220,67 @@ func (s *servers) startVShard(ctx context.Context) (*iproto, error) {
 	return conn, conn.call(ctx, "bootstrap")
 }
 
-func (s *servers) startEtcd(ctx context.Context) (string, error) {
+func (s *servers) startEtcd(ctx context.Context) (string, error) { return s.startEtcdMembers(ctx, 1) }
+
+// startEtcdMembers returns the address of the leader.
+func (s *servers) startEtcdMembers(ctx context.Context, count int) (leader string, _ error) {
 	program, err := findPeer("etcd", "install Debian's package etcd-server")
 	if err != nil {
 		return "", err
 	}
-	address, err := s.freeAddress(etcdPort)
+	clients, peers, members := make([]string, count), make([]string, count), make([]string, count)
+	for i := range count {
+		if clients[i], err = s.freeAddress(etcdPort + 2*i); err != nil {
+			return "", err
+		}
+		if peers[i], err = s.freeAddress(etcdPort + 2*i + 1); err != nil {
+			return "", err
+		}
+		members[i] = fmt.Sprintf("etcd-%d=http://%s", i, peers[i])
+	}
+	for i := range count {
+		name, ready := fmt.Sprint("etcd-", i), accepts(clients[i])
+		if i == count-1 {
+			ready = func() (err error) {
+				leader, err = etcdLeader(ctx, clients)
+				return err
+			}
+		}
+		if err := s.start(ctx, name, ready, program, "--name="+name, "--data-dir=data",
+			"--listen-client-urls=http://"+clients[i], "--advertise-client-urls=http://"+clients[i],
+			"--listen-peer-urls=http://"+peers[i], "--initial-advertise-peer-urls=http://"+peers[i],
+			"--initial-cluster="+strings.Join(members, ","), "--quota-backend-bytes=8589934592"); err != nil {
+			return "", err
+		}
+	}
+	return leader, nil
+}
+
+// etcdLeader fails unless all members respond.
+func etcdLeader(ctx context.Context, addresses []string) (leader string, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	for _, address := range addresses {
+		if err := accepts(address)(); err != nil {
+			return "", err
+		}
+	}
+	client, err := clientv3.New(clientv3.Config{Endpoints: addresses})
 	if err != nil {
 		return "", err
 	}
-	peer, err := s.freeAddress(etcdPort + 1)
-	if err != nil {
-		return "", err
+	defer client.Close()
+	for _, address := range addresses {
+		if status, err := client.Status(ctx, address); err != nil {
+			return "", err
+		} else if status.Leader == status.Header.MemberId {
+			leader = address
+		}
 	}
-	return address, s.start(ctx, "etcd", accepts(address), program, "--name=bench", "--data-dir=data",
-		"--listen-client-urls=http://"+address, "--advertise-client-urls=http://"+address,
-		"--listen-peer-urls=http://"+peer, "--initial-advertise-peer-urls=http://"+peer, "--initial-cluster=bench=http://"+peer,
-		"--quota-backend-bytes=8589934592")
+	if leader == "" {
+		return "", errors.New("etcd has no leader")
+	}
+	return leader, nil
 }
 
 func (s *servers) startValkey(ctx context.Context) (string, error) {

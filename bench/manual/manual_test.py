@@ -102,6 +102,24 @@ class RenderTest(unittest.TestCase):
             del result.runs["C on Valkey"]
         self.assert_check_fails("C on Valkey")
 
+    def test_the_feed_is_compared_with_the_highest_put_rate_on_any_machine(self) -> None:
+        result = Result(load(self.root / RESULTS)["calls"].version, "another machine")
+        watch = dict.fromkeys(("watchers", "p50Micros", "p99Micros", "busyCorePercent", "idleCorePercent"), 1000.0)
+        watch["idleWatchersCorePercent"] = -0.1
+        for size in (100, 1024):
+            watch |= {f"putsPerSecond{size}": 100, f"cpuMicrosPerPut{size}": 1, f"eventsPerSecond{size}": 600}
+        for _ in range(3):
+            for system in ("Etalon", "etcd"):
+                result.add_round(f"watch on {system}", watch)
+            for size in ("100 B", "1 KiB"):
+                for state, rate in (("off", 200), ("on", 150)):
+                    result.add_round(f"puts of {size}, feed {state}", {"putsPerSecond": rate, "cpuMicrosPerPut": 1})
+        result.save(self.root / RESULTS / "changes.json")
+        self.assertEqual(render.main([], self.root), 0)
+        for text in ("is from another machine", "feed on | 75% |", "put rates | 3 times | 6 times |", "| -0.1 | -0.1 |"):
+            self.assertIn(text, self.pages()[1])
+        self.test_a_cell_holds_one_value()
+
     def test_a_table_cannot_be_left_out(self):
         (self.root / "README.md").write_text("")
         self.assert_check_fails("headline")

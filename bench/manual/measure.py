@@ -38,6 +38,7 @@ QUESTIONS = {
     "calls-peers": Question(lambda runner: runner.scenario("calls-1", "calls-3")),
     "go": Question(lambda runner: runner.go_client("speed")),
     "ycsb": Question(lambda runner: runner.go_client("ycsb")),
+    "changes": Question(lambda runner: runner.go_client("changes", seconds=15)),
     "functions": Question(lambda runner: runner.scenario("functions")),
     "operations": Question(lambda runner: runner.scenario("pages", "queue", "deletes", "expiry")),
     "failover": Question(Runner.failover, rounds=5, dev_targets=("programs", "failover")),
@@ -86,16 +87,17 @@ def main(arguments: Sequence[str]) -> int:
         "--rounds", type=int, choices=range(1, 100), metavar="N", help="default: 3 for a comparison, otherwise 1 to 5"
     )
     parser.add_argument("--no-build", action="store_true", help="use build/release and build/dev as they are")
+    parser.add_argument("--bin", type=Path, metavar="DIR", help="use the release programs in DIR; implies --no-build")
     options = parser.parse_args(arguments)
     names = options.questions or list(QUESTIONS)
     if unknown := [name for name in names if name not in QUESTIONS]:
         parser.error(f"unknown question '{unknown[0]}'; choose from {', '.join(QUESTIONS)}")
-    if not options.no_build:
+    if not options.no_build and not options.bin:
         build("release", ["programs", "etalon-bench"])
         if dev_targets := [target for name in names for target in QUESTIONS[name].dev_targets]:
             build("dev", dev_targets)
 
-    runner = Runner(ROOT / "build/release/bin", ROOT / "build/dev")
+    runner = Runner((options.bin or ROOT / "build/release/bin").resolve(), ROOT / "build/dev")
     failed = False
     for name in names:
         try:

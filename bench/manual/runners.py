@@ -108,8 +108,9 @@ class Runner:
                 for point in report["result"].get("points", []):
                     yield Run(f"{name}/{system}/{point.get('name') or point['buckets']}", figures_of(point))
 
-    def go_client(self, part: str) -> Runs:
-        output = output_of(ROOT / "bench/clients", "--bin", self.programs, "--only", part, "--rounds=1", "--seconds=2", "--json")
+    def go_client(self, part: str, seconds: int = 2) -> Runs:
+        options = ("--only", part, "--rounds=1", f"--seconds={seconds}", "--json")
+        output = output_of(ROOT / "bench/clients", "--bin", self.programs, *options)
         for load in map(json.loads, output.splitlines()):
             yield Run(load["name"], figures_of(load))
 

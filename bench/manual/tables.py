@@ -61,6 +61,8 @@ def spread(result: Result, figure: str, *runs: str) -> str:
 
 def setup(results: Mapping[str, Result]) -> str:
     text = "All processes, including the load generator, share the cores of one machine. Every write is synced to a majority.\n\n"
+    if "changes" in results:
+        text += f"* The table under Change feed is from {results['changes'].machine}.\n"
     for subject, question in (("The four tables under Resharding", "resharding"), ("All other tables", "calls")):
         machine = results[question].machine
         runs = [run for result in results.values() if result.machine == machine for run in result.runs.values()]
@@ -178,6 +180,36 @@ def ycsb(result: Result) -> Rows:
         yield " | ".join([workload, *rates, spread(result, "callsPerSecond", *supported), fill(result, runs[0], "{idleCpuPercent:%}")])
 
 
+def changes(result: Result) -> Rows:
+    ours, theirs = "watch on Etalon", "watch on etcd"
+
+    def both(label: str, figure: str, unit: str = "") -> str:
+        cells = [fill(result, run, f"{{{figure}:{unit}}}") for run in (ours, theirs)]
+        return " | ".join([label, *cells, spread(result, figure, ours, theirs) if "PerSecond" in figure else ""]).rstrip()
+
+    yield "measure | Etalon | etcd | spread"
+    for size, count in (("100 B", 100), ("1 KiB", 1024)):
+        off, on = (f"puts of {size}, feed {state}" for state in ("off", "on"))
+        short = f"putsPerSecond{count}"
+        rate_off, rate_on = (result.medians(run)["putsPerSecond"] for run in (off, on))
+        yield f"**{size}:** puts/s, feed off | {number(rate_off)} | | {spread(result, 'putsPerSecond', off)}"
+        yield f"puts/s, feed on | {number(rate_on)} | | {spread(result, 'putsPerSecond', on)}"
+        yield f"rate kept with the feed on | {rate_on / rate_off:.0%} | |"
+        yield fill(result, off, "server CPU per put, feed off, µs | {cpuMicrosPerPut} | |")
+        yield fill(result, on, "server CPU per put, feed on, µs | {cpuMicrosPerPut} | |")
+        yield both("puts/s while writing a backlog", short)
+        yield both("server CPU per such put, µs", f"cpuMicrosPerPut{count}")
+        yield both("one reader catching up, events/s", f"eventsPerSecond{count}")
+        highest = {ours: max(rate_off, rate_on, result.medians(ours)[short]), theirs: result.medians(theirs)[short]}
+        ratios = (f"{number(result.medians(run)[f'eventsPerSecond{count}'] / rate)} times" for run, rate in highest.items())
+        yield f"relative to the highest of these put rates | {' | '.join(ratios)} |"
+    yield both(fill(result, ours, "**{watchers} watchers:** from put to event, p50, ms"), "p50Micros", "ms")
+    yield both("from put to event, p99, ms", "p99Micros", "ms")
+    yield both("server CPU meanwhile, % of a core", "busyCorePercent")
+    yield both("idle servers without watchers, % of a core", "idleCorePercent")
+    yield both("added by idle watchers, % of a core", "idleWatchersCorePercent")
+
+
 def functions(result: Result) -> Rows:
     yield "load | Etalon, calls/s | VShard, calls/s | spread | Etalon's idle CPU"
     for keys in ("hot key", "uniform keys"):
@@ -276,6 +308,7 @@ BY_QUESTION: dict[str, Callable[[Result], Rows]] = {
     "calls-peers": calls_peers,
     "go": go,
     "ycsb": ycsb,
+    "changes": changes,
     "functions": functions,
     "operations": operations,
     "failover": failover,
@@ -286,5 +319,15 @@ BY_QUESTION: dict[str, Callable[[Result], Rows]] = {
 }
 
 # The questions whose tables compare Etalon with other systems, or with itself in other settings. One round varies too much for that.
-COMPARISONS = ("resharding-light", "resharding-peers", "resharding-settings", "calls-peers", "go", "ycsb", "functions", "buckets")
+COMPARISONS = (
+    "resharding-light",
+    "resharding-peers",
+    "resharding-settings",
+    "calls-peers",
+    "go",
+    "ycsb",
+    "changes",
+    "functions",
+    "buckets",
+)
 COMPARISON_ROUNDS = 3
