@@ -7,7 +7,7 @@ etalon_library(
   DEPS sim_collection sim_kube sim_world operator_kubernetes operator_node operator_plan operator_resources operator_security router
        security storage_node store wire proto
   LIBS absl::strings nlohmann_json::nlohmann_json fmt::fmt
-  TESTS backups_test.cc fields_test.cc functions_test.cc nodes_test.cc operator_test.cc repairs_test.cc shared_cluster_test.cc
+  TESTS backups_test.cc changes_test.cc fields_test.cc functions_test.cc nodes_test.cc operator_test.cc repairs_test.cc shared_cluster_test.cc
         space_drops_test.cc two_operators_test.cc volumes_test.cc
   SLOW_TESTS *Image* *AgainAndAgain* *EachThing* *EveryField* *EveryObject*)
 target_compile_definitions(sim_operator_test PRIVATE ETALON_FIELDS="${PROJECT_SOURCE_DIR}/tests/fixtures/crd-fields.json")
