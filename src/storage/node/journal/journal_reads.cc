@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "engine/bucket/journal_page.h"
+#include "engine/bucket/restore.h"
 #include "proto/wire.h"
 
 namespace etalon::storage {
@@ -87,6 +88,10 @@ void JournalReads::Start(Id id) {
   const bucket::StateMachine& state = replica_.State();
   // After a forced recovery, the first entry of the term would end the new stream at once.
   if (!IsConfirmed(id) || Term(state.history().term()) != state.applied_term()) return;
+  // A restore adds records without events.
+  if (state.restore() && state.restore()->phase() != v1::RestoreState::DONE) {
+    return Respond(id, bucket::StillRestoring());
+  }
   v1::JournalResponse response = AtHead();
   const v1::JournalFilter& filter = requests_.at(id).message.filter();
   if (filter.has_routing_value()) {
