@@ -16,6 +16,8 @@ bool HasNoBuckets(const v1::ShardInfo& shard, const Result<SurveyedShard>& respo
     // The counts are encoded in no bytes exactly if all of them are zero.
     return response->buckets.empty() && response->leader.info.buckets().ByteSizeLong() == 0;
   }
+  // A retired shard can stay for hours, for the readers of the change feed.
+  if (shard.state() == v1::SHARD_DRAINING) return true;
   return shard.state() == v1::SHARD_CREATING && response.status().reason() == Reason::kUnformed;
 }
 
