@@ -44,7 +44,8 @@ etalon_library(
   NAME router_watch
   SOURCES watch/confirmation.cc watch/shard_cursors.cc watch/watch_scope.cc watch/watcher.cc
   HEADERS watch/confirmation.h watch/shard_cursors.h watch/watch_scope.h watch/watcher.h
-  DEPS api_mapping api_messages common proto router_pager text wire)
+  DEPS api_mapping api_messages common proto router_pager text wire
+  TESTS watch/watcher_test.cc)
 
 add_subdirectory(metrics)
 

@@ -73,6 +73,7 @@ etalon_library(
         node/expiry_sweeper_test.cc node/dropped_spaces_test.cc node/resharding_test.cc node/shard_clock_test.cc node/base/replica_files_test.cc
         node/membership/bootstrap_test.cc node/membership/forced_recovery_test.cc node/membership/freshness_test.cc
         node/base/identity_test.cc node/membership/peer_liveness_test.cc node/membership/peers_test.cc
+        node/journal/journal_trimmer_test.cc
         node/scrubber_test.cc node/base/background_budget_test.cc node/pace/budget_controller_test.cc node/base/step_pacer_test.cc
         node/reads/checksums_test.cc node/reads/cold_reads_test.cc node/reads/prefetcher_test.cc node/reads/scan_pages_test.cc
         node/reads/scans_test.cc node/reads/expiry_waits_test.cc node/reads/page_read_test.cc node/reads/scan_expiry_test.cc

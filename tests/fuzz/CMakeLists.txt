@@ -36,6 +36,7 @@ etalon_fuzz(NAME resume_token DEPS router_pagers)
 etalon_fuzz(NAME security DEPS security)
 etalon_fuzz(NAME table SANITIZED DEPS placement)
 etalon_fuzz(NAME watch DEPS kube_informer kube_testing sim_world)
+etalon_fuzz(NAME watch_token DEPS router_watch)
 
 get_property(targets GLOBAL PROPERTY ETALON_FUZZ_TARGETS)
 add_custom_target(fuzz_targets DEPENDS ${targets})

@@ -17,6 +17,7 @@ etalon_library(
   TESTS put_view_test.cc bucket_table_test.cc calls_test.cc changes_test.cc chunk_records_test.cc formats_test.cc history_test.cc records_test.cc
         collection_time_test.cc refill_test.cc release_test.cc request_ids_test.cc restore_test.cc routing_contract_test.cc splits_test.cc state_machine_test.cc
         table_chunks_test.cc topology_test.cc transfers_test.cc transitions_test.cc mutate_test.cc shard_time_test.cc
+        change_journal_test.cc
   TEST_DEPS ${bucket_test_stores})
 
 if(ETALON_ROCKSDB)

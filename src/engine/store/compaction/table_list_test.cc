@@ -134,5 +134,17 @@ TEST(ReclaimPlanTest, TheOverlapOfTwoDeletionsCountsOnce) {
   EXPECT_THAT(last, ::testing::AnyOf(999U, 1000U));  // Each part is rounded down.
 }
 
+TEST(PlanReclaimTest, TellsATrimmedJournalFromDeletedRecords) {
+  const std::string data = DataRange().begin;
+  const TableList tables = {
+      TableOf(0, {MetaKey("j/0"), data + "z", 9},
+              {{MetaKey("j/0"), MetaKey("j/5"), 9}, {data + "a", data + "f", 9}}),
+      TableOf(6, {MetaKey("j/1"), MetaKey("j/2"), 1}, {}),
+      TableOf(6, {data + "b", data + "c", 1}, {})};
+  const ReclaimPlan plan = PlanReclaim(tables, 100);
+  EXPECT_EQ(plan.garbage_bytes, 2000U);
+  EXPECT_EQ(plan.metadata_bytes, 1000U);
+}
+
 }  // namespace
 }  // namespace etalon::store
