@@ -44,7 +44,9 @@ Status CheckNoSurvivor(const Target& target, const std::string& shard) {
     if (replica.shard != shard) continue;
     if (replica.rejected)
       return Unavailable(Reason::kNone, replica.name + " may have data: " + replica.error);
-    if (replica.info && replica.info->formed() && !replica.info->integrity().isolated()) {
+    // A retired replica has no records, and stays only for readers of the change feed.
+    if (replica.info && replica.info->formed() && !replica.info->integrity().isolated() &&
+        !replica.info->retired()) {
       return FailedPrecondition(
           Reason::kNone,
           fmt::format("{0} still has data of {1}. Keep it with 'etalonctl recover {0}'",
