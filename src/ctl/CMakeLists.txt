@@ -7,15 +7,17 @@ etalon_library(
           delete_range.cc import_findings.cc purge.cc record_output.cc scan.cc truncate.cc
           recovery/abandon.cc recovery/recover.cc recovery/repair_buckets.cc recovery/repair_output.cc
           recovery/isolate.cc recovery/set_time_back.cc recovery/target_cluster.cc
+          feed/change_lines.cc feed/journals.cc feed/watch_changes.cc
   HEADERS bucket.h change.h commands.h connections.h live_output.h manifest_edit.h ordered_writer.h output.h platform.h
           processes.h progress_bar.h resharding.h schema.h store_client.h target.h verify.h
           login.h open_target.h secret_files.h untyped_write.h import_findings.h record_options.h record_output.h
-          recovery/commands.h recovery/repair_output.h recovery/target_cluster.h
+          recovery/commands.h recovery/repair_output.h recovery/target_cluster.h feed/change_lines.h feed/commands.h
   DEPS api_mapping client common ctl_files ctl_kubernetes env_posix operator_manifest operator_plan placement proto rpc
        repair rpc_client security text wire
   LIBS nlohmann_json::nlohmann_json fmt::fmt
   TESTS bucket_test.cc manifest_edit_test.cc ordered_writer_test.cc output_test.cc resharding_test.cc
         local_platform_test.cc platform_edit_test.cc store_client_test.cc verify_test.cc login_test.cc secret_files_test.cc
+        feed/change_lines_test.cc
   TEST_DEPS security_testing)
 
 etalon_library(

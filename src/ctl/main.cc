@@ -17,6 +17,7 @@
 #include "ctl/commands.h"
 #include "ctl/export.h"
 #include "ctl/export_command_line.h"
+#include "ctl/feed/command_line.h"
 #include "ctl/kubernetes/plugin.h"
 #include "ctl/open_target.h"
 #include "ctl/record_command_line.h"
@@ -50,6 +51,7 @@ struct Flags {
   MapCallOptions map_call;
   BackupOptions backup;
   ExportOptions dump;
+  FeedOptions feed;
   std::optional<std::string> check;
 };
 
@@ -322,7 +324,8 @@ int main(int argc, char** argv) {
   app.set_version_flag("--version", VersionLine("etalonctl"));
   app.footer(
       "Exit codes: 0 success, 1 failure, 2 invalid arguments or input, 3 not found,\n"
-      "4 unavailable (retry), 5 rejected in the current state, 6 incomplete salvage.");
+      "4 unavailable (retry), 5 rejected in the current state, 6 incomplete salvage,\n"
+      "7 gap in the change feed.");
   app.require_subcommand(1);
   const char* data = std::getenv("ETALON_DATA");
   if (data != nullptr) f.target.data_dir = data;
@@ -485,6 +488,7 @@ int main(int argc, char** argv) {
       })
       ->add_option("--check", f.check, "Check the *.lua files of a directory, and change nothing")
       ->type_name("DIR");
+  AddFeedCommands(&app, &f.feed, &command);
   AddBackupCommands(&app, &f.backup);
 
   try {

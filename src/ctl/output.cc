@@ -93,6 +93,9 @@ std::string HumanMillis(std::uint64_t millis) {
 }
 
 int ExitCode(const Status& status) {
+  if (status.reason() == Reason::kCursorExpired || status.reason() == Reason::kHistoryChanged) {
+    return kExitFeedGap;
+  }
   switch (status.code()) {
     case Code::kOk:
       return 0;

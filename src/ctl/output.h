@@ -71,5 +71,7 @@ std::string HumanMillis(std::uint64_t millis);
 int ExitCode(const Status& status);
 // A salvage has written its result, but that may lack records.
 inline constexpr int kExitIncompleteSalvage = 6;
+// The change feed cannot continue after a token, so its reader must copy the records again.
+inline constexpr int kExitFeedGap = 7;
 
 }  // namespace etalon::ctl

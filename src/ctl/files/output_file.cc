@@ -75,6 +75,10 @@ Status OutputFile::Commit() {
   if (::fsync(fd_.get()) != 0 || std::rename(partial_.c_str(), path_.c_str()) != 0)
     return WriteError(errno);
   partial_.clear();
+  // A directory may be writable but not readable, and some file systems cannot sync one.
+  const auto parent = std::filesystem::path(path_).parent_path() / ".";
+  const Fd directory(::open(parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (directory && ::fsync(directory.get()) != 0 && errno != EINVAL) return WriteError(errno);
   return OkStatus();
 }
 

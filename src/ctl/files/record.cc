@@ -8,7 +8,6 @@
 #include "common/text/utf8.h"
 
 namespace etalon::ctl {
-namespace {
 
 std::string BytesMember(const char* name, const std::string& bytes) {
   return text::IsUtf8(bytes) ? fmt::format(R"("{}":{})", name, JsonString(bytes))
@@ -21,8 +20,6 @@ std::string ShardKeyMember(const ShardKey& key) {
     return fmt::format(R"("shardKey":{})", *number);
   return fmt::format(R"("routingValue":{})", std::get<RoutingValue>(key).value());
 }
-
-}  // namespace
 
 std::string EnvelopeLine(const Record& record) {
   const std::string expiry = record.expires_at_millis ? fmt::format(R"(,"{}":{})", kExpiryMember,

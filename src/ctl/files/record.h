@@ -39,6 +39,10 @@ struct Record {
 // valueBase64. A keyless record has routingValue in place of a sharding key.
 std::string EnvelopeLine(const Record& record);
 
+// Members of such a line, for other JSON objects.
+std::string BytesMember(const char* name, const std::string& bytes);
+std::string ShardKeyMember(const ShardKey& key);
+
 // `utf8` as a JSON string.
 std::string JsonString(const std::string& utf8);
 std::string Base64(const std::string& bytes);

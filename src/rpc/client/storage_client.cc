@@ -88,6 +88,9 @@ Result<v1::SetTimeBackResponse> StorageClient::SetTimeBack(const v1::SetTimeBack
                                                            Duration timeout) {
   return CallUnary(impl_->connection.stub(), &AdminStub::SetTimeBack, request, timeout);
 }
+Status StorageClient::ResetJournal(const v1::ResetJournalRequest& request, Duration timeout) {
+  return CallUnary(impl_->connection.stub(), &AdminStub::ResetJournal, request, timeout).status();
+}
 Status StorageClient::RaiseFormat(const v1::RaiseFormatRequest& request, Duration timeout) {
   return CallUnary(impl_->connection.stub(), &AdminStub::RaiseFormat, request, timeout).status();
 }

@@ -46,6 +46,7 @@ class StorageClient {
   Result<v1::ChecksumResponse> Checksum(const v1::ChecksumRequest& request, Duration timeout);
   Result<v1::SetTimeBackResponse> SetTimeBack(const v1::SetTimeBackRequest& request,
                                               Duration timeout);
+  Status ResetJournal(const v1::ResetJournalRequest& request, Duration timeout);
   Status RaiseFormat(const v1::RaiseFormatRequest& request, Duration timeout);
   Status ApplyAddresses(const v1::ApplyAddressesRequest& request, Duration timeout);
   Result<v1::FunctionSet> Functions(const v1::FunctionsRequest& request, Duration timeout);
