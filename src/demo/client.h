@@ -42,6 +42,8 @@ class Client {
   // Runs a read-only stored function on every bucket.
   client::Cursor<api::v1::MapResult> MapCall(const std::string& function);
 
+  client::Client& library() { return *client_; }
+
   // How many calls were sent again, and for what: "12 (UNAVAILABLE/NON_MASTER 12)".
   std::string Resent() const;
 

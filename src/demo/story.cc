@@ -64,8 +64,9 @@ Status WriteManifest(const std::string& path, int shards, std::uint64_t bucket_c
       "  spaces: [{{name: packages}}, {{name: sources}}, {{name: load}}, {{name: accounts}}]\n"
       "  functionsConfigMapRef: {{name: {}}}\n"
       "  router: {{replicas: {}}}\n"
+      "  changes: {{consumers: [{}], retiredShardSeconds: 0}}\n"
       "  security: {{}}\n",
-      shards, bucket_count, kModuleDirectory, kRouters);
+      shards, bucket_count, kModuleDirectory, kRouters, Mirror::kConsumer);
   return controller::ReplaceFile(path, text);
 }
 
@@ -191,18 +192,24 @@ bool Story::Scale(int shards, Duration limit, bool kill_a_leader) {
   return true;
 }
 
+std::unique_ptr<Client> Story::Connect() {
+  auto client = Client::Connect(view_.endpoints().RouterAddresses(), view_.endpoints().collection,
+                                seconds(10), bench::AdminSecretDirectory(options_.data_dir));
+  if (client.ok()) return *std::move(client);
+  Wrong("cannot create the client: " + client.status().message());
+  return nullptr;
+}
+
 bool Story::Run() {
   screen_.Line("* Starting a collection of 2 shards with 3 replicas each, and 2 routers, from " +
                options_.data_dir + "/collection.yaml.");
   if (!WaitSettled(2, seconds(60), "starting the collection")) return Verdict();
   screen_.Line(fmt::format("  Ready after {:.1f} s.", Since(begin_)));
-  auto client = Client::Connect(view_.endpoints().RouterAddresses(), view_.endpoints().collection,
-                                seconds(10), bench::AdminSecretDirectory(options_.data_dir));
-  if (!client.ok()) {
-    Wrong("cannot create the client: " + client.status().message());
-    return Verdict();
-  }
-  client_ = *std::move(client);
+  client_ = Connect();
+  std::unique_ptr<Client> reader = client_ ? Connect() : nullptr;
+  if (!reader) return Verdict();
+  screen_.Line("\n* Starting a mirror that follows the change feed.");
+  mirror_ = std::make_unique<Mirror>(std::move(reader));
 
   screen_.Line(fmt::format(
       "\n* Importing {} packages of {} sources, each with its source's counter in one transaction.",
@@ -253,6 +260,7 @@ bool Story::Verify() {
   const auto begin = SteadyClock::now();
   for (const auto& what : VerifyDocuments(*client_, index_)) Wrong(what);
   for (const auto& what : load_->Verify()) Wrong(what);
+  for (const auto& what : mirror_->Verify(seconds(60))) Wrong(what);
   // Not by one look: an answer may be late, or a transfer just ended.
   if (!WaitSettled(3, seconds(60), "final check")) return Verdict();
   if (const auto owners = view_.Owners(options_.bucket_count); !owners.ok()) {
@@ -276,8 +284,9 @@ bool Story::Verdict() {
         "\nVERDICT: good. {} documents match the index, {} source counters correct, {} "
         "acknowledged writes found,\n"
         "         {} transfers by a stored function applied once each, money conserved,\n"
+        "         the mirror equals the collection after {} events of the change feed,\n"
         "         every bucket has one owner, replicas are identical, no call failed.",
-        packages_, index_.size(), load_->acknowledged(), load_->transfers()));
+        packages_, index_.size(), load_->acknowledged(), load_->transfers(), mirror_->events()));
   } else {
     screen_.Line(fmt::format("\nVERDICT: BAD, {} checks failed (see above).", wrong_.size()));
   }

@@ -11,6 +11,7 @@
 
 #include "demo/client.h"
 #include "demo/load.h"
+#include "demo/mirror.h"
 #include "demo/package_index.h"
 #include "demo/screen.h"
 #include "launcher/view.h"
@@ -33,6 +34,8 @@ class Story {
 
  private:
   bool WaitSettled(std::size_t shards, Duration limit, const char* doing);
+  // Null after a failure, which it reports.
+  std::unique_ptr<Client> Connect();
   bool Scale(int shards, Duration limit, bool kill_a_leader);
   // A leader that was moving buckets when the view was polled last.
   std::optional<bench::Endpoints::Process> MovingLeader() const;
@@ -52,6 +55,7 @@ class Story {
   bench::View view_;
   std::unique_ptr<Client> client_;
   std::unique_ptr<Load> load_;
+  std::unique_ptr<Mirror> mirror_;
   std::vector<std::string> wrong_;
   std::vector<std::string> figures_;
 };

@@ -10,6 +10,7 @@
 #include "demo/client.h"
 #include "demo/import.h"
 #include "demo/load.h"
+#include "demo/mirror.h"
 #include "demo/verify.h"
 #include "etalon/client.h"
 #include "tests/collection/collection.h"
@@ -54,7 +55,8 @@ class Show : public ::testing::Test {
   Collection collection_{Settings{.shards = 2,
                                   .replicas = 1,
                                   .spaces = {"packages", "sources", "load", "accounts"},
-                                  .more = "  functionsConfigMapRef: {name: modules}\n"}};
+                                  .more = "  functionsConfigMapRef: {name: modules}\n"
+                                          "  changes: {consumers: [mirror]}\n"}};
   std::unique_ptr<show::Client> client_;
   std::unique_ptr<client::Client> other_;  // Changes records behind the demo's back.
   std::map<std::string, std::vector<show::Package>> index_;
@@ -71,6 +73,19 @@ TEST_F(Show, NamesDocumentsThatAreNotAsInTheIndex) {
               UnorderedElementsAre(HasSubstr("packages gcc-7: differs"),
                                    HasSubstr("packages glibc-39: is missing"),
                                    HasSubstr("sources zlib: differs")));
+}
+
+TEST_F(Show, NamesRecordsThatTheMirrorLacks) {
+  Put("gcc", "packages", "early", "1");
+  auto reader = show::Client::Connect({collection_.routers().at(0).address}, "", kCallDeadline);
+  ASSERT_TRUE(reader.ok()) << reader.status().ToString();
+  show::Mirror mirror(*std::move(reader));
+  Put("zlib", "packages", "late", "1");
+  collection_.Await("the event", [&] { return mirror.events() == 1; });
+  EXPECT_THAT(mirror.Verify({}), UnorderedElementsAre("packages early: is missing in the mirror"));
+  Put("gcc", "packages", "early", "2");
+  Delete("zlib", "packages", "late");
+  EXPECT_THAT(mirror.Verify(kPatience), IsEmpty());
 }
 
 TEST_F(Show, NamesRecordsThatAreNotAsAcknowledged) {

@@ -16,7 +16,8 @@ ended() {
   [ "$2" -eq 0 ] || fail "$1: exit code $2"
   for text in 'SHARD +STATE +LEADER +BUCKETS +ETALON +DISBALANCE +DATA' \
     'accepted writes again [0-9.]+ s after its leader was killed' '[0-9.]+ s in total' '^VERDICT: good\.' \
-    ' [1-9][0-9]* transfers by a stored function applied once each'; do
+    ' [1-9][0-9]* transfers by a stored function applied once each' \
+    'the mirror equals the collection after [1-9][0-9]* events'; do
     grep -qE "$text" "$data/$1.txt" || fail "$1: '$text' is not in what it says"
   done
   ! pgrep -af "$data/$1" || fail "$1: these processes are left"
