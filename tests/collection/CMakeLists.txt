@@ -26,7 +26,7 @@ etalon_batches(sources collection_test
   export_test.cc formats_test.cc full_disk_test.cc graceful_test.cc large_test.cc lost_disk_test.cc money_test.cc
   network_test.cc operator_test.cc prometheus_test.cc purge_test.cc recover_test.cc restore_test.cc retry_test.cc security_test.cc
   salvage_test.cc show_test.cc spec_change_test.cc stall_test.cc table_move_test.cc windows_test.cc zones_test.cc
-  ctl_records_test.cc damaged_files_test.cc wrong_clocks_test.cc drop_space_test.cc)
+  ctl_records_test.cc damaged_files_test.cc wrong_clocks_test.cc drop_space_test.cc change_feed_test.cc feed_reader.cc)
 add_executable(collection_test ${sources})
 etalon_test_code(collection_test etalon_rpc_client)
 target_link_libraries(collection_test PRIVATE collection_testing etalon_api_services etalon_child_process etalon_metrics etalon_rpc_testing etalon_services
