@@ -8,6 +8,7 @@ import asyncio
 import contextlib
 import faulthandler
 import gc
+import itertools
 import os
 import random
 import signal
@@ -39,6 +40,7 @@ CALLS: dict[str, Callable[[etalon.Client], object]] = {
     "put_many": lambda client: client.put_many(ROWS) is None,
     "batch_get": lambda client: client.batch_get([("a", "s", "k")]) == [b"k"],
     "scan": lambda client: len(list(client.scan_all(limit=2))) == 2,
+    "watch": lambda client: len(list(itertools.islice(client.watch(), 2))) == 2,
     "map_write": lambda client: len(client.map_write("m.f", request_id=etalon.RequestId.random())) == 2,
 }
 
@@ -94,6 +96,7 @@ class Interruptions(WithRouter):
         self.random = random.Random(SEED)
         self.scans: set[object] = set()
         self.router.scan = self.endless_scan
+        self.router.watch = lambda _, context: (pb.WatchResponse(confirm=True) for _ in self.endless_scan(pb.ScanRequest(), context))
         self.router.map_call = lambda *_: (pb.MapCallResponse(results=[pb.MapResult()], resume_token=token) for token in (b"more", b""))
         # One leaked place in a stream's window then blocks all calls.
         self.enterContext(mock.patch.object(_batch, "MAX_IN_FLIGHT", 1))
