@@ -17,7 +17,7 @@ from checks import WAIT_SECONDS, Mismatch, brief, expect
 Json = dict[str, Any]
 ShardingKey = int | str | bytes
 MAX_LINE_BYTES = 256 << 20
-LINE_FIELDS = ("timeout_ms", "request_id_text", "no_buckets")
+LINE_FIELDS = ("timeout_ms", "request_id_text", "no_buckets", "events")
 # Stands for a value above the 64 MiB limit of a message. Encoding a real one for each client would take seconds.
 HUGE = "<more than 64 MiB>"
 

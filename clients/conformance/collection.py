@@ -46,6 +46,9 @@ class Collection:
     def routers(self) -> list[dict[str, Any]]:
         return list(self._read("endpoints.json").get("routers", []))
 
+    def storages(self) -> list[dict[str, Any]]:
+        return list(self._read("endpoints.json").get("storages", []))
+
     def addresses(self) -> list[str]:
         return [router["address"] for router in self.routers()]
 
@@ -78,6 +81,10 @@ class Collection:
     async def restart_router(self, how: signal.Signals) -> None:
         (router,) = self.routers()
         await self._replace(router["name"], how)
+
+    async def kill_routers(self) -> None:
+        for router in self.routers():
+            await self._replace(router["name"], signal.SIGKILL)
 
     async def kill_leader(self) -> None:
         await until("a shard has a leader", lambda: self._read("status.json")["shards"][0].get("leader"))

@@ -22,6 +22,7 @@ import late_cases
 import operation_cases
 import repeat_cases
 import security_cases
+import watch_cases
 from adapter import Adapter, Program
 from checks import Mismatch, Named, for_each, together
 from collection import WITH_FUNCTIONS, Collection
@@ -31,7 +32,7 @@ from scenario import Scenario, Stage
 
 PORTS_PER_COLLECTION = 30
 PORTS_PER_SCENARIO = 10
-SCENARIOS = (*late_cases.SCENARIOS, *repeat_cases.SCENARIOS, *isolation_cases.SCENARIOS)
+SCENARIOS = (*late_cases.SCENARIOS, *repeat_cases.SCENARIOS, *isolation_cases.SCENARIOS, *watch_cases.SCENARIOS)
 
 
 class Report:
@@ -87,6 +88,7 @@ async def run_on_shared_collections(options: argparse.Namespace, work: Path, rep
                 await report.each(clients, operation_case)
         for change_case in change_cases.OLD_SERVER_CASES if options.old_servers else change_cases.CASES:
             await report.each(clients, change_case)
+        await report.each(clients, watch_cases.watch_on_an_old_router if options.old_servers else watch_cases.watch_without_a_feed)
         for repeat_case in repeat_cases.CASES:
             await report.each(clients, repeat_case)
         for connection_case in connection_cases.CASES:
