@@ -58,6 +58,8 @@ tutorial() (
   code lua docs/develop/recipes.md | awk '/^-- [a-z]+[.]lua$/ {file = "functions/" $2} {print >file}'
   cp "$root/tests/fixtures/frozen.lua" functions
   code yaml docs/develop/recipes.md | tail -n +3 | sed -i '/{name: logins,/r /dev/stdin' bank.yaml
+  code yaml docs/develop/changes.md | tail -n +2 >>bank.yaml
+  sed -i 's/allow: \[Read, Write, Function/&, Watch/' bank.yaml
   trap 'kill "$operator"; wait' EXIT
   step start
   step by-hand '^{"balance":30}$'
@@ -73,9 +75,9 @@ tutorial() (
   # The pages build on each other and contain their own assertions. They run with Debian's gRPC; the tutorial had PyPI's.
   export PYTHONPATH=$root/clients/python/src
   eval "$(block docs/develop/connecting.md secret)"
-  for name in connecting operations transactions scans expiry read-modes retries recipes; do code python "docs/develop/$name.md"; done >develop.py
+  for name in connecting operations transactions scans expiry read-modes retries changes recipes; do code python "docs/develop/$name.md"; done >develop.py
   code python docs/develop/functions.md >>develop.py || true
-  PYTHONPATH=$PYTHONPATH:$PWD python3 "$root/tests/scripts/recipes_test.py" >"$work/step.out" 2>&1  # It imports develop.py.
+  PYTHONPATH=$PYTHONPATH:$PWD:$root/examples/mirror python3 "$root/tests/scripts/recipes_test.py" >"$work/step.out" 2>&1  # It imports develop.py.
   code python clients/python/README.md | python3 >"$work/step.out" 2>&1
   grep -q '"balance":30' "$work/step.out"
 )

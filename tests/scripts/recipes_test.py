@@ -4,10 +4,14 @@ docs.sh starts the collection, and writes the Python examples of those pages to 
 """
 
 import base64
+import contextlib
 import json
 import os
 import re
+import sqlite3
 import subprocess
+import sys
+import tempfile
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
@@ -17,10 +21,12 @@ from unittest import mock
 import develop
 import etalon
 import grpc
+import mirror
 from develop import client
 from etalon._generated import store_pb2 as api
 
 DOCS = Path(__file__).resolve().parents[2] / "docs"
+MIRROR = DOCS.parent / "examples/mirror/mirror.py"
 MIB = 1 << 20
 HUGE = "x" * 5000  # Longer than a key.
 LONG_NUMBER = 10**20
@@ -29,6 +35,11 @@ TEXTS = ["a", "ab", "a/", 'a"/', "a\\", "a\0", "a\0b", "1", "é", " "]
 
 def without(fields, name):
     return {key: value for key, value in fields.items() if key != name}
+
+
+def reset_journals():
+    as_admin = without(os.environ, "ETALON_SECRET_DIR")
+    subprocess.run(["etalonctl", "changes", "reset", "--yes"], env=as_admin, check=True, stdout=subprocess.DEVNULL)
 
 
 class RecipeTest(unittest.TestCase):
@@ -250,6 +261,116 @@ class Index(RecipeTest):
         self.assert_rejected("payments.put", [
             None, {"id": "p"}, {"id": "p", "paye": 1}, {"payee": 1}, *({"id": "p", "payee": bad} for bad in [*payees, HUGE]),
             *({"id": bad, "payee": 1} for bad in (1, LONG_NUMBER, None, HUGE))])
+
+
+class Worker(RecipeTest):
+    def test_an_idle_worker_makes_no_call_until_a_job_arrives(self):
+        watch, calls = client.watch, []
+
+        def quiet_at_first(**selection):
+            for batch in watch(**selection):
+                yield batch
+                if len(calls) == 1:
+                    yield from [etalon.ChangeBatch([], batch.token, [], [])] * 3
+                    self.assertEqual(calls, ["queue.take"])
+                    self.call("queue.push", "late")
+
+        def counted(*arguments, call=client.call):
+            calls.append(arguments[1])
+            return call(*arguments)
+
+        with mock.patch.object(client, "watch", quiet_at_first), mock.patch.object(client, "call", counted):
+            self.assertEqual(next(develop.jobs(self.customer))["job"], "late")
+        self.assertEqual(calls, ["queue.take", "queue.push", "queue.take"])
+
+    def test_the_job_of_a_failed_worker_is_taken_without_an_event(self):
+        past = int(time.time()) - 58
+        self.call_at(past, "queue.push", "job")
+        self.call_at(past, "queue.take")
+        self.assertEqual(next(develop.jobs(self.customer))["job"], "job")
+
+
+class Emails(RecipeTest):
+    def entries(self, email):
+        return [entry.key.decode().removeprefix("entry/") for entry in client.scan(email, "emails", prefix="entry/")]
+
+    def index_until(self, condition):
+        deadline = time.monotonic() + 60
+        for _ in develop.index_emails():
+            if condition():
+                return
+            self.assertLess(time.monotonic(), deadline)
+
+    def test_changed_shared_erased_and_unusable_addresses(self):
+        for customer, email in (("e1", "old@x"), ("e2", "both@x"), ("e3", "gone@x"), ("e4", "x" * MIB), ("e5", ""), (HUGE, "a@x"), (b"\xff", "a@x")):
+            client.put(customer, "customers", "email", email)
+        self.index_until(lambda: self.entries("old@x") and self.entries("both@x") and self.entries("gone@x"))
+        client.put("e1", "customers", "email", "both@x")
+        client.delete_all("e3")
+        self.assertEqual(develop.find_by_email("old@x"), [])
+        self.index_until(lambda: develop.find_by_email("both@x") == ["e1", "e2"] and not self.entries("gone@x"))
+        self.assertEqual([one for one in client.scan_all("emails") if one.key.endswith(b"/e3") or one.sharding_key == "old@x"], [])
+
+    def test_changes_in_a_gap_are_found(self):
+        client.put("e6", "customers", "email", "before@x")
+        self.index_until(lambda: self.entries("before@x"))
+        client.delete("e6", "customers", "email")
+        client.put("e7", "customers", "email", "after@x")
+        reset_journals()
+        self.index_until(lambda: self.entries("after@x") and not self.entries("before@x"))
+
+
+class Mirror(RecipeTest):
+    def start(self):
+        process = self.enterContext(subprocess.Popen([sys.executable, MIRROR, self.file, "--consumer", "search-index", "--space", "orders",
+                                                      "--space", "logins"]))
+        self.addCleanup(process.kill)
+        return process
+
+    def assert_converges(self, process):
+        expected = {(one.space, isinstance(one.sharding_key, etalon.RoutingValue), mirror.owner("", one.sharding_key)[2], one.key, one.value)
+                    for space in ("orders", "logins") for one in client.scan_all(space)}
+        deadline, rows = time.monotonic() + 60, None
+        while rows != expected and time.monotonic() < deadline and process.poll() is None:
+            time.sleep(0.05)
+            with contextlib.suppress(sqlite3.OperationalError), contextlib.closing(sqlite3.connect(self.file)) as db:
+                rows = set(db.execute("SELECT space, keyless, sharding_key, key, value FROM live"))
+        self.assertEqual(rows, expected)
+
+    def test_it_converges_across_a_kill_and_a_gap(self):
+        self.file = Path(self.enterContext(tempfile.TemporaryDirectory()), "bank.db")
+        owners = [*TEXTS, b"\xff", etalon.RoutingValue(1)]
+        client.put_many((owner, "orders", key, key) for owner in owners for key in TEXTS)
+        process = self.start()
+        self.assert_converges(process)
+        client.delete_range("a", "orders", prefix="a\0")
+        client.delete_range("ab", "orders", start="a")
+        client.delete_all("1")
+        client.delete(b"\xff", "orders", "a")
+        client.put("a", "logins", "k", "v", expires_at=time.time() - 1)
+        self.assert_converges(process)
+        for gap in (False, True):
+            process.kill()
+            process.wait()
+            client.delete("é", "orders", TEXTS[gap])
+            if gap:
+                reset_journals()
+            process = self.start()
+            self.assert_converges(process)
+
+    def test_dropped_spaces_keyless_records_and_a_failed_batch(self):
+        def batch(token, *changes, dropped=()):
+            return etalon.ChangeBatch([etalon.ChangeEvent(list(changes), None)], token, [], list(dropped))
+
+        put, keyless = etalon.ChangeKind.PUT, etalon.RoutingValue(7)
+        db = self.enterContext(contextlib.closing(sqlite3.connect(":memory:")))
+        db.executescript(mirror.SCHEMA)
+        mirror.apply(db, batch(b"1", etalon.Change(put, keyless, "s", b"k"), etalon.Change(put, "7", "s", b"k"), etalon.Change(put, "a", "t", b"old")))
+        mirror.apply(db, batch(b"2", etalon.Change(put, "a", "s", b"k", removes_keyless=keyless), etalon.Change(put, "a", "t", b"new"), dropped="t"))
+        self.assertRaises(sqlite3.Error, mirror.apply, db, batch(b"3", etalon.Change(put, object(), "s", b"k"), dropped="s"))
+        self.assertEqual(set(db.execute("SELECT space, keyless, sharding_key, key FROM live")),
+                         {("s", 0, "7", b"k"), ("s", 0, "a", b"k"), ("t", 0, "a", b"new")})
+        self.assertEqual(list(db.execute("SELECT token FROM position")), [(b"2",)])
 
 
 class Keys(RecipeTest):
