@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "engine/bucket/journal_page.h"
@@ -151,6 +152,27 @@ TEST_F(ChangeJournalTest, EventsNameTheRecordThatAKeylessCallMeans) {
   EXPECT_THAT(EventsOf(a_.Page()),
               ElementsAre("-: PUT 1/k=1 expires;", "plumless: PUT 1/k=2 expires and keyless;",
                           "plumless: DELETE 1/k= and keyless;"));
+}
+
+TEST_F(ChangeJournalTest, AChangeCanRemoveAKeylessRecordOfItsOwnTransaction) {
+  v1::Call call = MutateOf(kPlumless, R"(
+      changes { space: 'accounts' key: 'k' put: '1' }
+      changes { space: 'accounts' key: 'k' delete: true string_key: 'plumless' })");
+  call.clear_sharding_key();
+  EXPECT_TRUE(a_.Do(call).status.ok());
+  EXPECT_THAT(EventsOf(a_.Page()), ElementsAre("-:plumless: PUT 2/k=1; >DELETE 2/k= and keyless;"));
+}
+
+TEST_F(ChangeJournalTest, RecordsThatReturnAfterAJumpOfTheClocksResetIt) {
+  a_.Do(By(kPlumless, PutCall(0, "k", "v")));
+  const std::uint64_t right = std::exchange(a_.wall_millis, a_.wall_millis + 3'600'000);
+  a_.Apply({a_.Entry()});
+  EXPECT_EQ(Lookup(a_, kPlumless, "k"), "absent");
+  EXPECT_FALSE(a_.Page().has_marker());
+  a_.wall_millis = a_.wall_bound_millis = right;
+  a_.Apply({a_.Entry()});
+  EXPECT_EQ(Lookup(a_, kPlumless, "k"), "v");
+  EXPECT_TRUE(a_.Page().has_marker());
 }
 
 TEST_F(ChangeJournalTest, OnlyARecordThatIsRemovedHasAnExpiryEvent) {

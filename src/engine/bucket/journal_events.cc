@@ -22,9 +22,11 @@ class JournalEventWriter {
 
   void AddMutation(const Mutation& mutation) {
     const store::DataKeyParts record = Parse(mutation.key);
+    // The state does not show the earlier changes of this transaction yet.
+    wrote_keyless_ = wrote_keyless_ || (!record.sharding_key && mutation.put);
     const bool removes_keyless =
         record.sharding_key &&
-        state_.MayHold(store::BaseBucketOf(mutation.key), RecordKind::kKeyless);
+        (wrote_keyless_ || state_.MayHold(store::BaseBucketOf(mutation.key), RecordKind::kKeyless));
     if (!mutation.put) return Add(v1::JournalChange::DELETE, record, {}, removes_keyless);
     const bool has_ttl = state_.ttl_spaces() && state_.ttl_spaces()->contains(record.space);
     const store::ExpiringValue value = has_ttl ? store::DecodeExpiringValue(*mutation.put).value()
@@ -91,6 +93,7 @@ class JournalEventWriter {
   protozero::pbf_writer event_;
   std::string_view first_owner_;  // These are record prefixes.
   std::map<std::string_view, std::uint32_t> other_owners_;
+  bool wrote_keyless_ = false;
 };
 
 }  // namespace

@@ -185,6 +185,7 @@ void ShardTime::FollowWallClocks() {
 }
 
 void ShardTime::Lower(UnixTime time, const TimeRanges& expiries) {
+  went_back_ = went_back_ || time < now();
   TtlPeriods(header_).OnStep(time - now());
   header_.set_collection_time_micros(UnixMicros(time));
   header_.set_settled_time_micros(std::min(header_.settled_time_micros(), UnixMicros(time)));
@@ -200,6 +201,7 @@ void ShardTime::CorrectPeriods(UnixTime time) {
   if (state().periods().empty()) return;
   TtlPeriods periods(header_);
   const bool withdrawn = periods.WithdrawCorrections();
+  went_back_ = went_back_ || withdrawn;
   if (periods.CorrectTo(time) || withdrawn) IndexCorrections();
 }
 
