@@ -10,7 +10,7 @@ etalon_library(
   SOURCES node/admin.cc node/alerts.cc node/applier.cc node/backup_requests.cc node/restore_steps.cc node/bucket_requests.cc
           node/base/checkpointer.cc node/disk_policy.cc node/expiry_sweeper.cc node/feed_driver.cc node/feed_publisher.cc
           node/node.cc node/raft_proposer.cc node/replica_health.cc node/resharding.cc node/shard.cc node/shard_clock.cc
-          node/set_time_back.cc node/journal/journal_reads.cc node/journal/journal_trimmer.cc
+          node/set_time_back.cc node/journal/journal_reads.cc node/journal/journal_trimmer.cc node/journal/journal_wait.cc
           node/base/call_timer.cc node/base/downloader.cc node/base/replica_files.cc node/base/request_budget.cc
           node/base/background_budget.cc node/pace/budget_controller.cc node/pace/budget_driver.cc
           node/scrubber.cc node/base/scrub_record.cc
@@ -39,7 +39,7 @@ etalon_library(
           node/admin.h node/alerts.h node/applier.h node/backup_requests.h node/restore_steps.h node/bucket_requests.h
           node/base/checkpointer.h node/disk_policy.h node/expiry_sweeper.h node/feed_driver.h node/feed_publisher.h
           node/node.h node/raft_proposer.h node/replica_health.h node/resharding.h node/shard.h node/shard_clock.h
-          node/set_time_back.h node/journal/journal_reads.h node/journal/journal_trimmer.h
+          node/set_time_back.h node/journal/journal_reads.h node/journal/journal_trimmer.h node/journal/journal_wait.h
           node/base/call_host.h node/base/diverged_marker.h node/base/options.h node/base/proposals.h node/base/replica_files.h
           node/base/replica_context.h node/base/replica_parts.h node/base/node_resources.h
           node/base/call_timer.h node/base/downloader.h node/base/request_budget.h node/base/stats.h

@@ -96,5 +96,25 @@ TEST_F(PurgeTest, NoFileOfAnyReplicaKeepsAnErasedCustomer) {
   collection_.ExpectReplicasEqual();
 }
 
+TEST_F(PurgeTest, WaitsOnlyForTheEventsOfItsKeyInTheChangeJournal) {
+  ASSERT_NO_FATAL_FAILURE(collection_.Start());
+  collection_.Change([](Settings* settings) { settings->more = "  changes: {}\n"; });
+  collection_.Await("every shard has a journal", [&] {
+    return collection_.AwaitInfo(collection_.Leader(collection_.Shard(0)).name).has_journal() &&
+           collection_.AwaitInfo(collection_.Leader(collection_.Shard(1)).name).has_journal();
+  });
+  Ctl({"put", "accounts", kCustomer, "card", kErased});
+  AwaitInTablesOf(collection_.ShardOf(kCustomer), kErased);
+  EXPECT_THAT(Ctl({"erase", kCustomer, "--purge", "--wait", "2"}, 4),
+              ::testing::HasSubstr("change journal to be trimmed"));
+
+  Ctl({"changes", "reset", "--yes"});
+  BulkRecords others(collection_);
+  for (int i = 0; i < 8; ++i) others.Put("customer-" + std::to_string(i));
+  Ctl({"purge", kCustomer});
+  ExpectNowhere(kErased);
+  ExpectNowhere(kCustomer);
+}
+
 }  // namespace
 }  // namespace etalon::e2e

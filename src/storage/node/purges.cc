@@ -112,13 +112,14 @@ std::string Purges::AwaitCopies(const v1::PurgeRequest& request, Purge& purge) c
   }
 
   if (!purge.results_up_to) purge.results_up_to = state.applied_index();
-  const bucket::ChangeJournal& journal = state.journal();
-  if (!purge.journal_up_to) purge.journal_up_to = journal.end().index();
-  if (journal.on() && journal.end().bytes() > journal.start().bytes() &&
-      journal.start().index() < *purge.journal_up_to) {
-    return "its change journal to be trimmed, within about " +
-           std::to_string(state.topology().changes().retention_seconds()) +
-           " s or by `etalonctl changes reset`";
+  // The second pass follows the first on every replica, so it has nothing left to find.
+  if (request.state_only()) {
+    if (!purge.journal) {
+      purge.journal.emplace(
+          replica_, node_.env.disk.readers(),
+          base_bucket ? std::optional(RoutingValue(request.routing_value())) : std::nullopt);
+    }
+    if (std::string waiting_for = purge.journal->Poll(); !waiting_for.empty()) return waiting_for;
   }
   const std::optional<LogTime> end =
       state.requests().EndOfResults(*purge.results_up_to, base_bucket);

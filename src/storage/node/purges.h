@@ -17,6 +17,7 @@
 #include "etalon/v1/admin.pb.h"
 #include "storage/node/base/node_resources.h"
 #include "storage/node/base/request_budget.h"
+#include "storage/node/journal/journal_wait.h"
 #include "storage/node/log_trimmer.h"
 #include "storage/node/membership/replica_state.h"
 
@@ -42,7 +43,7 @@ class Purges {
     std::string generation;  // The purge starts again with another one.
     // Each of these is set when its stage begins.
     std::optional<std::set<TransferId>> transfers;
-    std::optional<std::uint64_t> journal_up_to;
+    std::optional<JournalWait> journal;
     std::optional<LogIndex> results_up_to;
     std::optional<std::uint32_t> segment;
     std::vector<store::KeyRange> ranges;  // Those of the store that are left.
