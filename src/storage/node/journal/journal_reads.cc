@@ -13,7 +13,8 @@ namespace etalon::storage {
 
 void JournalReads::Handle(const NodeName& from, v1::JournalRequest message) {
   if (requests_.size() >= kMaxRequests) {
-    return Send(from, message.id(), ResourceExhausted("too many watchers are waiting. Back off"));
+    Send(from, message.id(), ResourceExhausted("too many watchers are waiting. Back off"));
+    return;
   }
   if (replica_.store_is_current()) quiet_until_ = bucket::HeadOf(replica_.State());
   const Id id = ++last_id_;
@@ -57,6 +58,8 @@ void JournalReads::Step(Id id, bool may_read) {
   }
   if (position.last_index() >= state.journal().end().index()) {
     request.stage = Stage::kWaiting;
+  } else if (full_.contains(request.from)) {
+    request.stage = Stage::kBlocked;
   } else if (may_read) {
     Read(id);
   } else {
@@ -151,8 +154,17 @@ void JournalReads::Read(Id id) {
 
 void JournalReads::OnPage(Id id, Result<v1::JournalResponse> page) {
   Request& request = requests_.at(id);
+  if (page.ok() && !page->entries().empty()) {
+    if (Send(request.from, request.message.id(), std::move(page)) != SendResult::kFull) {
+      return Forget(id);
+    }
+    // The page is read again, because keeping it would take unbounded memory.
+    full_.insert(request.from);
+    request.stage = Stage::kBlocked;
+    return;
+  }
   // The router paces the reads of many keys. One key's would never pause under load.
-  if (!page.ok() || page->more() || !page->entries().empty() || others_.contains(id)) {
+  if (!page.ok() || page->more() || others_.contains(id)) {
     return Respond(id, std::move(page));
   }
   *request.message.mutable_cursor() = page->cursor();
@@ -199,14 +211,15 @@ void JournalReads::OnApplied() {
 }
 
 void JournalReads::OnTick() {
+  full_.clear();
   if (requests_.empty()) return;
   const SteadyTime now = node_.Now();
   const bool stale = gate_.Staleness() > kMaxStaleness;
   std::vector<Id> due;
   for (const auto& [id, request] : requests_) {
     const bool waits = request.stage == Stage::kWaiting;
-    if (request.stage == Stage::kConfirming || (waits && stale) ||
-        now >= request.wait_until + (waits ? Duration::zero() : kTimeout)) {
+    if (request.stage == Stage::kConfirming || request.stage == Stage::kBlocked ||
+        (waits && stale) || now >= request.wait_until + (waits ? Duration::zero() : kTimeout)) {
       due.push_back(id);
     }
   }
@@ -242,14 +255,19 @@ v1::JournalResponse JournalReads::AtHead() const {
 }
 
 void JournalReads::Respond(Id id, Result<v1::JournalResponse> result) {
-  const Request request = std::move(requests_.extract(id).mapped());
-  by_value_.erase({RoutingValue(request.message.filter().routing_value()), id});
-  others_.erase(id);
+  const Request& request = requests_.at(id);
   Send(request.from, request.message.id(), std::move(result));
+  Forget(id);
 }
 
-void JournalReads::Send(const NodeName& to, std::uint64_t id,
-                        Result<v1::JournalResponse> result) const {
+void JournalReads::Forget(Id id) {
+  by_value_.erase({RoutingValue(requests_.at(id).message.filter().routing_value()), id});
+  others_.erase(id);
+  requests_.erase(id);
+}
+
+SendResult JournalReads::Send(const NodeName& to, std::uint64_t id,
+                              Result<v1::JournalResponse> result) const {
   v1::NodeMessage message;
   v1::JournalResponse& response = *message.mutable_journal_response();
   if (result.ok()) {
@@ -260,7 +278,8 @@ void JournalReads::Send(const NodeName& to, std::uint64_t id,
   response.set_id(id);
   response.set_term(replica_.term().value());
   response.set_topology_version(replica_.State().topology().version());
-  node_.host.Send(to, Lane::kControl, std::move(message));
+  message.set_collection(node_.identity.collection.value());
+  return node_.env.net.Send(to, Lane::kControl, Serialize(message));
 }
 
 }  // namespace etalon::storage

@@ -49,7 +49,7 @@ class JournalReads {
 
  private:
   using Id = std::uint64_t;
-  enum class Stage : std::uint8_t { kConfirming, kQueued, kRunning, kWaiting };
+  enum class Stage : std::uint8_t { kConfirming, kBlocked, kQueued, kRunning, kWaiting };
   struct Request {
     NodeName from;
     v1::JournalRequest message;
@@ -74,7 +74,8 @@ class JournalReads {
   void RunQueued();
   v1::JournalResponse AtHead() const;
   void Respond(Id id, Result<v1::JournalResponse> result);
-  void Send(const NodeName& to, std::uint64_t id, Result<v1::JournalResponse> result) const;
+  void Forget(Id id);
+  SendResult Send(const NodeName& to, std::uint64_t id, Result<v1::JournalResponse> result) const;
 
   const NodeResources node_;
   ReplicaState& replica_;
@@ -83,7 +84,8 @@ class JournalReads {
   std::map<Id, Request> requests_;
   std::set<std::pair<RoutingValue, Id>> by_value_;  // The reads of one routing value.
   std::set<Id> others_;
-  std::deque<Id> queued_;  // It may have requests that have timed out.
+  std::deque<Id> queued_;    // It may have requests that have timed out.
+  std::set<NodeName> full_;  // The routers whose streams have refused a page since the last tick.
   std::size_t running_ = 0;
   Id last_id_ = 0;
   // The head before the entries that are being applied. No waiting request has missed anything up
