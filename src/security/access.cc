@@ -72,7 +72,15 @@ class GrantCheck {
     for (const std::string& space : step.spaces()) {
       ETALON_RETURN_IF_ERROR(Require(grants_.watch, "Watch", space));
     }
-    return OkStatus();
+    // A confirmation can end a retired shard's wait for that consumer.
+    const std::string& consumer = step.request().consumer();
+    if (consumer.empty() || consumer == caller_.name || HasAllSpaces(grants_.watch)) {
+      return OkStatus();
+    }
+    return Denied(
+        fmt::format("{} may watch as the consumer \"{}\" only with the Watch grant on "
+                    "\"*\". Give the consumer the name of its user",
+                    Describe(caller_), text::Printable(consumer)));
   }
 
  private:

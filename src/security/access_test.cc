@@ -332,6 +332,18 @@ TEST(AccessTest, AWatchNeedsItsGrantOnEverySpace) {
   EXPECT_THAT(Decide(Alice({.watch = {"*"}}), "get", InSpace("a")), HasSubstr("no Read grant"));
 }
 
+TEST(AccessTest, AConsumerBelongsToTheUserWithItsName) {
+  const auto may_confirm = [](const char* granted, const char* consumer) {
+    v1::ClientRequest request;
+    request.mutable_watch()->add_spaces("a");
+    request.mutable_watch()->mutable_request()->set_consumer(consumer);
+    return AuthorizeRequest(Alice({.watch = {granted}}), &request).ok();
+  };
+  EXPECT_TRUE(may_confirm("a", "alice"));
+  EXPECT_FALSE(may_confirm("a", "index"));
+  EXPECT_TRUE(may_confirm("*", "index"));
+}
+
 TEST(AccessTest, APeersNameComesFromItsCertificate) {
   const Caller named{Caller::Kind::kStorage, "s-0"};
   EXPECT_EQ(PeerName(named, "s-0").value(), "s-0");
