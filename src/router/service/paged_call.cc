@@ -19,8 +19,9 @@ namespace {
 
 // How often a call checks whether it has waited too long for its client.
 constexpr std::chrono::milliseconds kPagedCallTick{500};
-// Replaces PagedMethod::max_stall while the router stops.
-constexpr Duration kStallWhileStopping = std::chrono::seconds(1);
+constexpr std::chrono::milliseconds kLongLivedTick{5000};
+// Replaces PagedMethod::max_stall while the router stops, or long-lived calls lack memory.
+constexpr Duration kShortStall = std::chrono::seconds(1);
 // The node finishes a request even if its call is cancelled, so a long deadline is not passed on.
 constexpr std::uint32_t kMaxPageMillis = 60'000;
 // Longer than an election.
@@ -81,8 +82,9 @@ Status PagedCall::CheckGrowth() {
   CountBytes();
   const PagedMemory& memory = *method_->memory;
   if (counted_bytes_ <= before || memory.bytes <= memory.max_bytes) return OkStatus();
-  endpoint_->NoteRejection(kPagedMemoryLimit);
-  return ResourceExhausted("scans, map calls and batch reads hold too much memory: back off");
+  endpoint_->NoteRejection(method_->long_lived ? "the memory of watchers" : kPagedMemoryLimit);
+  return ResourceExhausted((method_->long_lived ? "watchers" : "scans, map calls and batch reads") +
+                           std::string(" hold too much memory: back off"));
 }
 
 void PagedCall::Pump() {
@@ -228,13 +230,16 @@ void PagedCall::OnWriteDone(bool ok) {
 
 void PagedCall::ArmTick() {
   Hold();
-  alarm_.Set(queue(), std::chrono::system_clock::now() + kPagedCallTick, tick_.tag());
+  const auto tick = method_->long_lived ? kLongLivedTick : kPagedCallTick;
+  alarm_.Set(queue(), std::chrono::system_clock::now() + tick, tick_.tag());
 }
 
 void PagedCall::OnTick(bool fired) {
   if (fired && !end_) {
     const SteadyTime now = SteadyNow();
-    const Duration max_stall = stopping_ ? kStallWhileStopping : method_->max_stall;
+    const PagedMemory& memory = *method_->memory;
+    const bool tight = method_->long_lived && memory.bytes > memory.max_bytes / 2;
+    const Duration max_stall = stopping_ || tight ? kShortStall : method_->max_stall;
     if (!pager_ && now - began_ >= endpoint_->limits().request_wait) {
       End(DeadlineExceeded("timed out waiting for the request message"));
     } else if (writing_since_ && now - *writing_since_ >= max_stall) {

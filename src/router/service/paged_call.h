@@ -35,6 +35,9 @@ struct PagedMethod {
   std::size_t max_calls = 0;  // Further calls fail with OVERLOADED.
   // A call ends with UNAVAILABLE when its client does not take a message for this long.
   Duration max_stall = Duration::zero();
+  // Its calls are long and mostly idle. They check their client less often, but give it less time
+  // while more than half of the memory is in use.
+  bool long_lived = false;
   std::size_t calls = 0;  // In progress and not parked.
   std::shared_ptr<PagedMemory> memory;
 };

@@ -121,6 +121,8 @@ void StoreService::AddTo(rpc::Methods* methods) {
   AddPagedCall<api::v1::ScanRequest>(methods, endpoint_, "Scan", ScanPager::Create, paged);
   AddPagedCall<api::v1::MapCallRequest>(methods, endpoint_, "MapCall", MapPager::Create, paged);
   PagedMethod watch = paged;
+  watch.long_lived = true;
+  watch.memory = std::make_shared<PagedMemory>(PagedMemory{options_.max_watcher_bytes});
   watch.max_calls = options_.max_watchers + options_.max_wide_watchers;
   // Each watcher of many keys holds a reference to `wide`.
   AddPagedCall<api::v1::WatchRequest>(

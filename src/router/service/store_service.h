@@ -22,6 +22,7 @@ struct StoreServiceOptions {
   // Of Watch. Each stream over many keys scans the journals of all shards by itself.
   std::size_t max_watchers = 4096;
   std::size_t max_wide_watchers = 16;
+  std::size_t max_watcher_bytes = std::size_t{128} << 20;
   // How long such a call waits for its client to take a message.
   Duration max_stall = std::chrono::minutes(5);
   // What all such calls may hold together.

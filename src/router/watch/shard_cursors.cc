@@ -41,12 +41,20 @@ void ShardCursors::BeginCut() {
     cursors_[ShardUid()].starting = true;
     return;
   }
-  // A shard that is being added may have no leader yet. If it has passed buckets on already, an
-  // arrival shows that.
   for (const v1::ShardInfo& shard : scope_.topology().shards()) {
-    CursorOf(ShardUid(shard.uid())).starting =
-        shard.state() != v1::SHARD_CREATING || !shard.initial().empty();
+    Cursor& cursor = CursorOf(ShardUid(shard.uid()));
+    cursor.starting = true;
+    cursor.being_added = shard.state() == v1::SHARD_CREATING && shard.initial().empty();
   }
+}
+
+// If the shard has passed buckets on already, another shard's arrival makes it start again.
+bool ShardCursors::StartWithout(ShardUid shard) {
+  Cursor& cursor = cursors_.at(shard);
+  if (started_ || !cursor.being_added || cursor.needed != 0) return false;
+  cursor.starting = false;
+  CheckCut();
+  return true;
 }
 
 Status ShardCursors::OnTopology() {
@@ -92,7 +100,8 @@ Status ShardCursors::OnResponse(ShardUid shard, const v1::JournalResponse& respo
     if (marker.kind() == v1::JournalMarker::LEFT) return MoveTo(marker.peer());
     if (marker.kind() != v1::JournalMarker::ARRIVED) {
       return FailedPrecondition(Reason::kHistoryChanged,
-                                "a repair, a recovery or `etalonctl changes reset` has changed the "
+                                "a repair, a recovery, a correction of the clocks or `etalonctl "
+                                "changes reset` has changed the "
                                 "history of shard " +
                                     scope_.ShardName(shard));
     }
@@ -121,6 +130,10 @@ void ShardCursors::OnStart(ShardUid shard, const v1::JournalResponse& response) 
     source->second.needed = std::max(source->second.needed, IndexOf(arrival));
     if (is_short(source->second)) source->second.starting = true;
   }
+  CheckCut();
+}
+
+void ShardCursors::CheckCut() {
   started_ = !needs_topology_ &&
              std::ranges::none_of(cursors_, [](const auto& each) { return each.second.starting; });
 }

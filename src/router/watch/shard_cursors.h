@@ -20,9 +20,11 @@ class ShardCursors {
     bool finished = false;  // The shard has retired, and all of its journal is read.
     // The next entry, while it waits for the source of its buckets.
     std::optional<v1::JournalEntry> arrival = std::nullopt;
-    // During the cut: whether the leader must be asked, the highest index that another shard's
-    // arrival needs, and what that index was when the leader was last asked.
+    // During the cut: whether the leader must be asked, whether it may not exist yet, the highest
+    // index that another shard's arrival needs, and what that index was when the leader was last
+    // asked.
     bool starting = false;
+    bool being_added = false;
     std::uint64_t needed = 0;
     std::uint64_t asked_for = 0;
   };
@@ -38,6 +40,8 @@ class ShardCursors {
   // Takes a successful response, whose events the caller delivers. HISTORY_CHANGED if it ends at a
   // reset.
   Status OnResponse(ShardUid shard, const v1::JournalResponse& response);
+  // A request has failed. Returns true if the cut goes on with this shard at its beginning.
+  bool StartWithout(ShardUid shard);
 
   // Whether the cut is complete, or the watcher has resumed from a token.
   bool started() const { return started_; }
@@ -51,6 +55,7 @@ class ShardCursors {
   Cursor& CursorOf(ShardUid shard);
   void BeginCut();
   void OnStart(ShardUid shard, const v1::JournalResponse& response);
+  void CheckCut();
   // Replaces the cursor of a watcher of one key.
   Status MoveTo(const v1::JournalCursor& position);
   bool HasReached(const v1::JournalCursor& source);

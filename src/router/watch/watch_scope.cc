@@ -132,6 +132,12 @@ v1::ClientRequest WatchScope::NewStep(std::uint64_t id) const {
   return request;
 }
 
+v1::ClientRequest WatchScope::Permit() const {
+  v1::ClientRequest request = NewStep(0);
+  request.mutable_watch()->mutable_request()->set_consumer(consumer_);
+  return request;
+}
+
 v1::ClientRequest WatchScope::NewTopologyStep(std::uint64_t id, std::uint64_t min_version) const {
   v1::ClientRequest request;
   request.set_id(id);
@@ -255,11 +261,20 @@ void WatchScope::AddChanges(v1::JournalEvent& event, api::v1::ChangeEvent* out) 
   }
 }
 
-Status WatchScope::AppendEvents(const v1::JournalResponse& page, std::string* response) const {
+Status WatchScope::AppendEvents(v1::JournalResponse* page, std::size_t max_bytes,
+                                std::string* response) const {
   v1::JournalEntry entry;
   api::v1::ChangeEvent out;
   std::string bytes;
-  for (const std::string& stored : page.entries()) {
+  for (const std::string& stored : page->entries()) {
+    if (entry.has_history() && response->size() >= max_bytes) {
+      *page->mutable_cursor()->mutable_history() = entry.history();
+      page->mutable_cursor()->set_log_time_millis(entry.log_time_millis());
+      page->clear_marker();
+      page->clear_retired();
+      page->set_more(true);
+      break;
+    }
     if (!entry.ParseFromString(stored)) return Internal("a journal entry cannot be parsed");
     for (v1::JournalEvent& event : *entry.mutable_events()) {
       out.Clear();

@@ -38,6 +38,8 @@ class WatchScope {
   const v1::WatchPosition& resumed() const { return resumed_; }
   // A request to the node for a step without a body.
   v1::ClientRequest NewStep(std::uint64_t id) const;
+  // What the caller's grants must allow. It is never sent.
+  v1::ClientRequest Permit() const;
   v1::ClientRequest NewTopologyStep(std::uint64_t id, std::uint64_t min_version) const;
   std::size_t HeldBytes() const { return held_bytes_; }
 
@@ -50,8 +52,10 @@ class WatchScope {
   std::uint32_t RemovedShards() const;
   // A position in this topology, without cursors.
   v1::WatchPosition NewPosition() const;
-  // Appends the selected events of a page to a serialized WatchResponse.
-  Status AppendEvents(const v1::JournalResponse& page, std::string* response) const;
+  // Appends the selected events of a page to a serialized WatchResponse. An erase grows with the
+  // number of spaces, so the page is made to end with the entry that reaches `max_bytes`.
+  Status AppendEvents(v1::JournalResponse* page, std::size_t max_bytes,
+                      std::string* response) const;
 
  private:
   WatchScope() = default;

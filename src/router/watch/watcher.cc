@@ -128,13 +128,14 @@ void Watcher::OnResponse(SteadyTime now, v1::ClientResponse response) {
   lane.request = 0;
   lane.discarded = false;
   if (status.ok()) status = FromProto(result.response().status());
-  if (status.ok()) return OnPage(shard, result.response());
+  if (status.ok()) return OnPage(shard, *result.mutable_response());
   const std::string what = shard ? "shard " + scope_.ShardName(shard) : "the key's shard";
+  if (cursors_.StartWithout(shard)) return;
   if (!NeedsRescan(status)) return OnFailure(lane, what, status);
   Fail({status.code(), status.reason(), what + " " + status.message()});
 }
 
-void Watcher::OnPage(ShardUid shard, const v1::JournalResponse& page) {
+void Watcher::OnPage(ShardUid shard, v1::JournalResponse& page) {
   Lane& lane = lanes_.at(shard);
   lane.failures = 0;
   // The page may have spaces and shards that are not known here yet.
@@ -142,8 +143,9 @@ void Watcher::OnPage(ShardUid shard, const v1::JournalResponse& page) {
   if (lane.min_topology > scope_.topology().version()) return;
   lane.discarded = !page.entries().empty() && batch_.size() >= 2 * kBatchBytes;
   if (lane.discarded) return;
+  const Status parsed = scope_.AppendEvents(&page, 2 * kBatchBytes, &batch_);
+  if (!parsed.ok()) return Abort(parsed);
   if (cursors_.started() && !page.more()) lane.delay = kTailPause;
-  if (const Status parsed = scope_.AppendEvents(page, &batch_); !parsed.ok()) return Abort(parsed);
   if (const Status status = cursors_.OnResponse(shard, page); !status.ok()) return Fail(status);
   if (!cursors_.all().contains(shard)) lanes_.erase(shard);
 }

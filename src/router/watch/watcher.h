@@ -39,7 +39,7 @@ class Watcher final : public Pager {
   void Stop(const Status& why) override { End(why); }
   void Abort(const Status& why) override;
   std::size_t HeldBytes() const override { return batch_.size() + scope_.HeldBytes(); }
-  std::optional<v1::ClientRequest> Permit() const override { return scope_.NewStep(0); }
+  std::optional<v1::ClientRequest> Permit() const override { return scope_.Permit(); }
 
  private:
   // The attempts to get one shard's pages, or the topology.
@@ -55,7 +55,7 @@ class Watcher final : public Pager {
 
   void RequestPages(std::vector<v1::ClientRequest>* requests);
   void Send(v1::ClientRequest request, Lane& lane, std::vector<v1::ClientRequest>* requests) const;
-  void OnPage(ShardUid shard, const v1::JournalResponse& page);
+  void OnPage(ShardUid shard, v1::JournalResponse& page);
   void OnFailure(Lane& lane, const std::string& what, const Status& why);
   void AdoptTopology();
   // The stream ends once the client has the events that precede the failure.

@@ -112,6 +112,7 @@ class WatcherTest : public ::testing::Test {
                                      const std::string& key, std::size_t bytes = 1,
                                      const std::string& owner = "alice") {
     v1::JournalEntry entry;
+    entry.mutable_history()->set_last_index(page.cursor().history().last_index());
     v1::JournalEvent& event = *entry.add_events();
     event.add_owners()->set_sharding_key(owner);
     v1::JournalChange& change = *event.add_changes();
@@ -263,6 +264,36 @@ TEST_F(WatcherTest, AnEraseIsARangeDeleteInEachSpace) {
   Reply(1, WithPut(At(1, 11), 0, "", 0));
   EXPECT_THAT(seen_, ElementsAre("orders", "accounts"));
   EXPECT_TRUE(last_.events(0).changes(1).has_delete_range());
+}
+
+TEST_F(WatcherTest, APageOfErasesEndsWhereTheBatchIsFull) {
+  for (std::uint32_t number = 3; number <= 1000; ++number) AddSpace(std::string(60, 's'), number);
+  ASSERT_TRUE(Watch().ok());
+  v1::JournalResponse page = WithMarker(At(1, 999), v1::JournalMarker::RESET, 1000);
+  for (std::uint64_t index = 11; index < 500; ++index) {
+    page.add_entries(WithPut(At(1, index), 0, "", 0).entries(0));
+  }
+  Reply(1, page);
+  EXPECT_LT(last_.ByteSizeLong(), 3 * Watcher::kBatchBytes);
+  EXPECT_EQ(AskedAfter(1), 10U + last_.events_size());
+}
+
+TEST_F(WatcherTest, AShardThatIsBeingAddedDelaysTheStartOnlyIfItHasSentBuckets) {
+  AddShards(1);
+  topology_.mutable_shards(2)->set_state(v1::SHARD_CREATING);
+  for (const bool has_sent : {false, true}) {
+    request_.clear_resume_token();
+    watcher_ = Watcher::Create(request_).value();
+    open_.clear();
+    Pump();
+    Refuse(3, Unavailable(Reason::kMissingMaster, "no leader"));
+    v1::JournalResponse start = At(1, 10);
+    if (has_sent) *start.add_arrivals() = At(3, 5).cursor();
+    Reply(1, start);
+    Reply(2, At(2, 10));
+    EXPECT_EQ(request_.resume_token().empty(), has_sent);
+    EXPECT_EQ(open_.at(3).watch().request().kind() == v1::JournalRequest::START, has_sent);
+  }
 }
 
 TEST_F(WatcherTest, AWatcherOfOneKeyFollowsItsBucketAndSkipsKeysWithTheSameHash) {
