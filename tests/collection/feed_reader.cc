@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <csignal>
+#include <cstdio>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
@@ -60,13 +61,9 @@ void FeedReader::TakeToken() const {
 void FeedReader::Start() {
   std::filesystem::remove(output_file());
   applied_bytes_ = 0;
-  std::vector<std::string> command = {"/bin/sh",
-                                      "-c",
-                                      R"(exec "$@" >"$0")",
-                                      output_file(),
-                                      ETALON_BIN_DIR "/etalonctl",
-                                      "--data",
-                                      collection_.dir()};
+  const std::string program = ETALON_BIN_DIR "/etalonctl";
+  std::vector<std::string> command = {"/bin/sh", "-c", R"(exec "$@" >"$0")", output_file()};
+  command.insert(command.end(), {program, "--data", collection_.dir()});
   std::ranges::copy(Arguments(), std::back_inserter(command));
   const auto process = controller::Spawn(
       {.command = command, .log_path = files_.path() + "/errors", .die_with_parent = true});

@@ -122,7 +122,7 @@ class ChangePrinter {
 };
 
 Status ExplainWatchError(const client::Error& error, const FeedOptions& options, bool resumed) {
-  const Status status = ToStatus(error);
+  Status status = ToStatus(error);
   if (ExitCode(status) == kExitFeedGap) {
     const std::string file =
         options.token_file.empty() ? "" : "delete " + options.token_file + ", ";
