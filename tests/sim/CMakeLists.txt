@@ -9,13 +9,15 @@ etalon_library(
           scenarios/run.cc stores.cc workloads/accounts.cc workloads/chains.cc workloads/keys.cc workloads/ledgers.cc workloads/maps.cc
           retry_rules.cc workloads/payments.cc workloads/registers.cc workloads/stamps.cc workloads/steps.cc workloads/table.cc
           checkers/expected_records.cc workloads/logins.cc workloads/sessions.cc
+          feed/feed_reader.cc feed/feed_workload.cc feed/linked_writes.cc feed/lost_history.cc feed/mirror.cc feed/paged_client.cc
   HEADERS checkers/copy_watch.h checkers/invariants.h checkers/table_checks.h checkers/log_reader.h checkers/log_watch.h
           checkers/ownership_watch.h checkers/register_history.h client_node.h collection.h
           scenarios/run.h scenarios/scenario.h stores.h workloads/accounts.h workloads/answers.h workloads/chains.h
           workloads/keys.h workloads/ledgers.h workloads/maps.h retry_rules.h workloads/payments.h
           workloads/questions.h workloads/registers.h workloads/stamps.h workloads/steps.h workloads/table.h workloads/workload.h
           checkers/expected_records.h workloads/logins.h workloads/sessions.h
-  DEPS sim_world storage_node store wire placement)
+          feed/feed_reader.h feed/feed_workload.h feed/linked_writes.h feed/lost_history.h feed/mirror.h feed/paged_client.h
+  DEPS sim_world storage_node store wire placement router_watch text)
 
 add_subdirectory(operator)
 
@@ -26,7 +28,7 @@ etalon_library(
           scenarios/rebalance.cc scenarios/recover.cc scenarios/repairs.cc scenarios/retire.cc scenarios/scenarios.cc scenarios/split.cc scenarios/traffic.cc scenarios/transfer.cc
           scenarios/expiry.cc scenarios/jumps.cc scenarios/logins.cc scenarios/functions.cc scenarios/outage.cc scenarios/outage_admin.cc scenarios/splitting.cc scenarios/rollback.cc
           scenarios/damage.cc scenarios/disk_damage.cc scenarios/repair_watch.cc scenarios/nodes.cc scenarios/growth_watch.cc scenarios/replacement_watch.cc
-          scenarios/verification_watch.cc scenarios/drop.cc
+          scenarios/verification_watch.cc scenarios/drop.cc scenarios/feed.cc
           scenarios/copy.cc scenarios/tables.cc scenarios/upgrade.cc scenarios/whole.cc scenarios/whole_faults.cc scenarios/whole_neighbours.cc scenarios/whole_user.cc
           backup/backup_scenario.cc backup/program.cc backup/restore_scenario.cc backup/lost_shard.cc backup/refill_scenario.cc
   HEADERS cluster/cluster.h scenarios/chaos.h scenarios/disk_damage.h scenarios/repair_watch.h scenarios/growth_watch.h scenarios/replacement_watch.h

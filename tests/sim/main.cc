@@ -8,6 +8,7 @@
 #include <optional>
 #include <sstream>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "proto/version.h"
@@ -45,9 +46,10 @@ int Usage() {
                "           [--without ACTS] [--jobs N] [--twice-every N] [--shrink-seconds N] "
                "[--verbose]\n"
                "ACTS: numbers of faults and steps to leave out, such as 3,7-12\n"
+               "NAME can be *SUFFIX, which divides the seeds among the scenarios that end so\n"
                "scenarios (default: all of them, each its share of the seeds):\n");
   for (const Scenario& s : etalon::sim::Scenarios())
-    std::fprintf(stderr, "  %-10s %s\n", s.name, s.about);
+    std::fprintf(stderr, "  %-14s %s\n", s.name, s.about);
   return 2;
 }
 
@@ -56,6 +58,20 @@ const Scenario* Find(const std::string& name) {
     if (name == scenario.name) return &scenario;
   }
   return nullptr;
+}
+
+bool IsSelected(const Flags& flags, std::string_view name) {
+  const std::string_view wanted = flags.scenario;
+  return wanted.starts_with('*') ? name.ends_with(wanted.substr(1))
+                                 : wanted.empty() || wanted == name;
+}
+
+std::uint64_t SelectedShares(const Flags& flags) {
+  std::uint64_t sum = 0;
+  for (const Scenario& scenario : etalon::sim::Scenarios()) {
+    if (IsSelected(flags, scenario.name)) sum += static_cast<std::uint64_t>(scenario.share);
+  }
+  return sum;
 }
 
 bool ReadSeeds(const std::string& path, std::vector<FixedSeed>* seeds) {
@@ -96,7 +112,7 @@ bool Parse(int argc, char** argv, Flags* flags) {
     const std::string value = argv[++i];
     if (name == "--scenario") {
       flags->scenario = value;
-      if (Find(value) == nullptr) return false;
+      if (Find(value) == nullptr && SelectedShares(*flags) == 0) return false;
     } else if (name == "--fixed-seeds") {
       if (!ReadSeeds(value, &flags->fixed)) return false;
     } else if (name == "--without") {
@@ -115,6 +131,13 @@ bool Parse(int argc, char** argv, Flags* flags) {
   return true;
 }
 
+std::uint64_t SeedsOf(const Flags& flags, const Scenario& scenario) {
+  if (flags.scenario == scenario.name) return std::max<std::uint64_t>(flags.seeds, 1);
+  const auto share = static_cast<std::uint64_t>(scenario.share);
+  const std::uint64_t whole = flags.scenario.empty() ? 100 : SelectedShares(flags);
+  return std::max<std::uint64_t>(share > 1 ? 1 : 0, flags.seeds * share / whole);
+}
+
 // The fixed seeds come first.
 std::vector<RunSpec> PlanRuns(const Flags& flags) {
   std::vector<RunSpec> runs;
@@ -126,13 +149,11 @@ std::vector<RunSpec> PlanRuns(const Flags& flags) {
                     .verbose = flags.verbose});
   };
   for (const FixedSeed& seed : flags.fixed) {
-    if (flags.scenario.empty() || flags.scenario == seed.scenario)
-      add(Find(seed.scenario), seed.seed);
+    if (IsSelected(flags, seed.scenario)) add(Find(seed.scenario), seed.seed);
   }
   for (const Scenario& scenario : etalon::sim::Scenarios()) {
-    if (!flags.scenario.empty() && flags.scenario != scenario.name) continue;
-    const auto share = flags.scenario.empty() ? static_cast<std::uint64_t>(scenario.share) : 100;
-    const std::uint64_t seeds = std::max<std::uint64_t>(1, flags.seeds * share / 100);
+    if (!IsSelected(flags, scenario.name)) continue;
+    const std::uint64_t seeds = SeedsOf(flags, scenario);
     for (std::uint64_t i = 0; i < seeds; ++i) add(&scenario, flags.first_seed + i);
   }
   return runs;

@@ -16,6 +16,7 @@
 #include "repair/repair.h"
 #include "sim/backup/lost_shard.h"
 #include "sim/backup/program.h"
+#include "sim/feed/feed_workload.h"
 #include "sim/scenarios/moves.h"
 #include "sim/scenarios/rare_paths.h"
 #include "sim/scenarios/splitting.h"
@@ -32,6 +33,10 @@ class RefillScenario {
 
   Outcome Run() {
     if (!AddBackup("first") || !AddBackup("second")) return Failed("a backup cannot be written");
+    if (FeedWorkload* feed = run_.feed()) {
+      feed->writes().Stop();  // CheckReplica accepts no other records.
+      feed->losses().SetRewritten(true);
+    }
     chaos_.Start();
     world_.After(kFaultsFor, [this] { chaos_.Relent(); });
     while (Faulty() && !RunProgram(/*rival=*/false).ok()) run_.For(std::chrono::milliseconds(100));

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "sim/scenarios/scenario.h"
 #include "sim/stores.h"
 
 namespace etalon::sim {
@@ -24,24 +25,6 @@ v1::Topology MakeTopology(const ClusterOptions& options) {
     space.set_name(name);
     space.set_number(static_cast<std::uint32_t>(number++));
   }
-  const auto owners = static_cast<std::uint32_t>(options.shards_with_buckets);
-  for (int s = 0; s < options.shards; ++s) {
-    v1::ShardInfo& shard = *t.add_shards();
-    shard.set_name("shard-" + std::to_string(s));
-    shard.set_uid(Cluster::Uid(s).value());
-    shard.set_state(v1::SHARD_NORMAL);
-    for (int r = 0; r < options.replicas; ++r) {
-      v1::ReplicaInfo& replica = *shard.add_replicas();
-      replica.set_name(Cluster::StorageName(s, r));
-      replica.set_address(replica.name());
-    }
-    const auto i = static_cast<std::uint32_t>(s);
-    if (i < owners) {
-      v1::BucketRange& range = *shard.add_initial();
-      range.set_first(options.bucket_count * i / owners);
-      range.set_last(options.bucket_count * (i + 1) / owners - 1);
-    }
-  }
   return t;
 }
 
@@ -56,27 +39,69 @@ Cluster::Cluster(SimWorld& world, ClusterOptions options)
   client_.SetCollection(kCollection);
   SetCollidingKeys(options.format >= kShardingKeyFormat);
   settings_.set_version(1);
-  for (const auto& shard : topology_.shards()) {
-    v1::ShardSettings& s = *settings_.add_shards();
-    s.set_uid(shard.uid());
-    s.set_weight(100);
-  }
   settings_.set_mode(options.rebalancer);
   settings_.set_rebalancer(options.rebalancer == v1::REBALANCER_DISABLED ? 0 : Uid(0).value());
   settings_.set_max_sending(4);
   settings_.set_max_receiving(16);
   settings_.set_disbalance_threshold_percent(1);
   settings_.set_max_freeze_millis(5);
+  const auto owners = static_cast<std::uint32_t>(options_.shards_with_buckets);
   for (int s = 0; s < options_.shards; ++s) {
     shards_.push_back(s);
-    Shard& shard = all_.emplace_back();
-    for (int r = 0; r < options_.replicas; ++r) {
-      places_[StorageName(s, r)] = {s, shard.names.size()};
-      shard.names.push_back(StorageName(s, r));
-      shard.nodes.push_back(nullptr);
+    DeclareShard();
+    v1::ShardInfo& shard = *topology_.mutable_shards(s);
+    shard.set_state(v1::SHARD_NORMAL);
+    const auto i = static_cast<std::uint32_t>(s);
+    if (i < owners) {
+      v1::BucketRange& range = *shard.add_initial();
+      range.set_first(options_.bucket_count * i / owners);
+      range.set_last(options_.bucket_count * (i + 1) / owners - 1);
     }
   }
   for (int r = 0; r < options_.routers; ++r) router_names_.push_back(RouterName(r));
+  if (HasFeed(world) && options_.format >= kJournalFormat) TurnFeedOn();
+}
+
+void Cluster::DeclareShard() {
+  const auto number = static_cast<int>(all_.size());
+  Shard& shard = all_.emplace_back();
+  v1::ShardInfo& info = *topology_.add_shards();
+  info.set_name("shard-" + std::to_string(number));
+  info.set_uid(Uid(number).value());
+  for (int r = 0; r < options_.replicas; ++r) {
+    const NodeName name = StorageName(number, r);
+    places_[name] = {number, shard.names.size()};
+    shard.names.push_back(name);
+    shard.nodes.push_back(nullptr);
+    v1::ReplicaInfo& replica = *info.add_replicas();
+    replica.set_name(name);
+    replica.set_address(name);
+  }
+  v1::ShardSettings& settings = *settings_.add_shards();
+  settings.set_uid(info.uid());
+  settings.set_weight(100);
+}
+
+void Cluster::TurnFeedOn() {
+  v1::ChangeFeed& feed = *topology_.mutable_changes();
+  feed.set_retention_seconds(21'600);
+  feed.set_max_bytes(std::uint64_t{1} << 30U);
+}
+
+// Faults strike only the shards in shards(), so the new one joins them last.
+bool Cluster::AddShard(Duration limit) {
+  const auto number = static_cast<int>(all_.size());
+  DeclareShard();
+  if (!ApplyTopology(limit) || !ApplySettings(limit)) return false;
+  for (const NodeName& name : StoragesOf(number)) StartStorage(name, AddNode(name));
+  const auto serve = [&] { return std::ranges::all_of(NodesOf(number), &storage::Node::Serving); };
+  if (!world_.RunUntil(serve, limit)) return false;
+  const v1::AdminRequest request = FormRequestOf(number);
+  for (const NodeName& name : StoragesOf(number)) {
+    if (!AskReplica(name, request, limit)) return false;
+  }
+  shards_.push_back(number);
+  return true;
 }
 
 Cluster::~Cluster() {
@@ -210,11 +235,12 @@ v1::AdminRequest Cluster::FormRequestOf(int shard) {
   form.set_restore(options_.restore);
   *form.mutable_topology() = topology_;
   *form.mutable_settings() = settings_;
-  *form.mutable_ranges() = topology_.shards(shard).initial();
+  *form.mutable_ranges() =
+      std::ranges::find(topology_.shards(), form.shard(), &v1::ShardInfo::uid)->initial();
   for (const NodeName& name : StoragesOf(shard)) {
     v1::MemberInfo& member = *form.add_members();
     member.set_name(name);
-    member.set_member(storage(name)->identity().member.value());
+    member.set_member(SlotOf(name)->identity().member.value());
   }
   return request;
 }

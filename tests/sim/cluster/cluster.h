@@ -93,6 +93,8 @@ class Cluster final : public Collection {
   std::uint32_t MaxFormatOf(const NodeName& storage) const {
     return upgraded_.contains(storage) ? kMaxFormat : options_.node.max_format;
   }
+  // Starts and bootstraps one more shard, which has no buckets and stays SHARD_CREATING.
+  bool AddShard(Duration limit);
   // As the operator deletes a shard: its nodes are gone for good.
   void DeleteShard(int shard);
 
@@ -114,6 +116,9 @@ class Cluster final : public Collection {
 
   const v1::Topology& topology() const { return topology_; }
   v1::Topology& mutable_topology() { return topology_; }
+  // Gives the topology a change feed with ample limits. The constructor does it if the run HasFeed
+  // and the format allows it.
+  void TurnFeedOn();
   v1::Settings& settings() { return settings_; }
   bool ApplySettings(Duration limit);  // with the next version, to every shard
   bool ApplyTopology(Duration limit);  // the same, routers first
@@ -130,6 +135,7 @@ class Cluster final : public Collection {
   };
 
   const Shard& At(int shard) const { return all_[static_cast<std::size_t>(shard)]; }
+  void DeclareShard();
   storage::Node*& SlotOf(const NodeName& storage);
   bool EachStorage(const std::function<bool(storage::Node&)>& predicate) const;
   void StartStorage(const NodeName& name, Env env);

@@ -7,6 +7,7 @@
 
 #include "sim/checkers/ownership_watch.h"
 #include "sim/cluster/cluster.h"
+#include "sim/feed/feed_workload.h"
 #include "sim/scenarios/chaos.h"
 #include "sim/scenarios/moves.h"
 #include "sim/scenarios/rare_paths.h"
@@ -55,6 +56,8 @@ Outcome RunClocks(SimWorld& world) {
     ledgers.emplace(cluster, Ledgers::Options{.pause = milliseconds(500), .stale_reads = true});
     ledgers->Start();
   }
+  std::optional<FeedWorkload> feed;
+  if (HasFeed(world)) feed.emplace(cluster, FeedOptions()).Start();
   chaos.Start();
   const std::vector<NodeName> storages = cluster.storages();
   for (const SteadyTime end = world.now() + seconds(40); world.now() < end && failure.empty();) {
@@ -71,6 +74,10 @@ Outcome RunClocks(SimWorld& world) {
   CheckedRun run(cluster);
   run.Add(steps);
   if (ledgers) run.Add(*ledgers);
+  if (feed) {
+    feed->DropMirrors();  // Their scans relied on leases.
+    run.Add(*feed);
+  }
   if (!failure.empty()) run.Fail(failure);
   (void)run.Conclude();
   return run.Result(", " + std::to_string(chaos.kills()) + " kills");

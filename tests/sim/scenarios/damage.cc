@@ -11,6 +11,7 @@
 #include <string>
 #include <utility>
 
+#include "sim/feed/feed_workload.h"
 #include "sim/operator/kube_collection.h"
 #include "sim/operator/quorum_watch.h"
 #include "sim/scenarios/chaos.h"
@@ -40,6 +41,7 @@ class DamageRun {
 
  private:
   static constexpr char kName[] = "orders";
+  static constexpr char kConsumer[] = "index";
   static constexpr std::uint32_t kBucketCount = 6;
 
   KubeWorldOptions Options() {
@@ -65,6 +67,10 @@ class DamageRun {
                        {"shardBy", {{"field", "id"}, {"type", "String"}, {"hash", "Crc32"}}},
                        {"spaces", {{{"name", "rows"}}, {{"name", "other"}}}},
                        {"router", {{"replicas", 2}}}});
+    if (HasFeed(world_)) {
+      const Json changes = {{"consumers", {kConsumer}}, {"retiredShardSeconds", 0}};
+      kube_.Change(kName, {{"spec", {{"changes", changes}}}});
+    }
     kube_.StartOperator();
     if (!run_.Until([this] { return kube_.IsReady(kName); }, std::chrono::minutes(5),
                     "the collection does not become ready")) {
@@ -72,6 +78,10 @@ class DamageRun {
     }
     if (world_.seed() % 6 == 1) damage_.SpoilUnreadBlocks(collection_.shards().front());
     chains_.Start();
+    if (HasFeed(world_)) {
+      run_.WatchChanges({.writes = {.pause = std::chrono::seconds(2), .second_space = "other"},
+                         .consumer = kConsumer});
+    }
     if (!calm_) {
       RoughNetwork(world_);
       chaos_.Start();
@@ -84,7 +94,9 @@ class DamageRun {
     while (world_.now() < end) {
       Random random = world_.ActRandom();
       if (!calm_ && random.Chance(1, 12) && world_.Act("scale")) {
-        kube_.Change(kName, {{"shardNum", 1 + random.Below(3)}});
+        // Outside of `spec` it has no effect. The pinned seeds of `damage` depend on that.
+        const Json change = {{"shardNum", 1 + random.Below(3)}};
+        kube_.Change(kName, HasFeed(world_) ? Json{{"spec", change}} : change);
       }
       const int shard = collection_.shards()[random.Below(collection_.shards().size())];
       if (damage_.IsSound(shard)) Strike(shard, random);
@@ -123,6 +135,7 @@ class DamageRun {
     if (!run_.Until(healed, std::chrono::minutes(1), &reached)) return false;
     // What takes long costs little without clients.
     if (!reached) chains_.Stop();
+    if (!reached && run_.feed() != nullptr) run_.feed()->Stop();
     if (!run_.Until(healed, std::chrono::minutes(15), &reached)) return false;
     return reached || run_.Fail("the damage does not heal: " + kube_.Condition(kName, "Ready"));
   }

@@ -104,6 +104,7 @@ Outcome RunDrop(SimWorld& world) {
   topology.mutable_spaces()->DeleteSubrange(kDoomed.value() - 1, 1);
   v1::DroppedSpace& dropped = *topology.add_dropped_spaces();
   dropped.set_number(kDoomed.value());
+  if (HasFeed(world)) dropped.set_name(kDoomedName);
   if (!SpreadDrop(cluster, run)) return run.Result("");
   dropped.set_state(v1::DroppedSpace::PURGING);
   if (!SpreadDrop(cluster, run)) return run.Result("");

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "proto/format.h"
+#include "sim/feed/feed_workload.h"
 #include "sim/scenarios/chaos.h"
 #include "sim/scenarios/moves.h"
 #include "sim/scenarios/run.h"
@@ -80,6 +81,15 @@ bool SetShardsBack(Cluster& cluster, CheckedRun& run) {
   });
 }
 
+// A collection that began in an older format gets its feed once the format is raised.
+bool WatchAfterRaise(Cluster& cluster, CheckedRun& run) {
+  if (!HasFeed(cluster.world()) || run.feed() != nullptr) return true;
+  cluster.TurnFeedOn();
+  if (!cluster.ApplyTopology(kJumpPatience)) return run.Fail("the feed cannot be turned on");
+  run.WatchChanges({});
+  return true;
+}
+
 bool AllTimesAreRight(Cluster& cluster) {
   const auto latest =
       SimClock::kWallStart + cluster.world().now().time_since_epoch() + std::chrono::seconds(30);
@@ -116,6 +126,7 @@ Outcome RunJumps(SimWorld& world) {
   CheckedRun run(cluster);
   run.Add(payments);
   run.Add(sessions);
+  if (!confirmed && !WatchAfterRaise(cluster, run)) return run.Result("");
   cluster.client().HoldUpWrites(4, kLongestHold);
   payments.Start();
   sessions.Start();
@@ -128,6 +139,7 @@ Outcome RunJumps(SimWorld& world) {
   SetAllClocks(cluster, error, restart, client_too);
   if (!MoveBucketsFor(cluster, run, 8 + static_cast<int>(random.Below(12)))) return run.Result("");
   if (confirmed && !RaiseAllShards(cluster)) return Failed("the format is not raised");
+  if (!WatchAfterRaise(cluster, run)) return run.Result("");
   SetAllClocks(cluster, {}, restart, client_too);
   if (confirmed) {
     // The last clock is corrected after 2 s, and a leader trusts a router's earlier reading for

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "sim/feed/feed_workload.h"
 #include "sim/scenarios/chaos.h"
 #include "sim/scenarios/moves.h"
 #include "sim/scenarios/rare_paths.h"
@@ -96,6 +97,12 @@ void KeepMoving(Cluster& cluster, CheckedRun& run, Duration duration, Chaos* cha
   }
 }
 
+void AddLogins(CheckedRun& run, Logins& logins) {
+  run.Add(logins);
+  // It counts all records in the end, so there must be no other writers.
+  if (FeedWorkload* feed = run.feed()) feed->writes().Stop();
+}
+
 Outcome ConcludeLogins(CheckedRun& run, Chaos& chaos, const Logins& logins) {
   chaos.Relent();
   (void)run.Conclude();
@@ -130,7 +137,7 @@ Outcome RunTtl(SimWorld& world) {
   load.login_percent = 85;
   Logins logins(cluster, load);
   CheckedRun run(cluster);
-  run.Add(logins);
+  AddLogins(run, logins);
   SlowDownReads(cluster, 30);
   if (clocks == WallClocks::kOneJumps) ScheduleJumpsOfOneClock(cluster);
   for (const NodeName& name : ServersOf(cluster)) {
@@ -169,7 +176,7 @@ Outcome RunRanges(SimWorld& world) {
   load.login_percent = 15;
   Logins logins(cluster, load);
   CheckedRun run(cluster);
-  run.Add(logins);
+  AddLogins(run, logins);
   RoughNetwork(world);
   SlowDownReads(cluster, 40);
   logins.Start();

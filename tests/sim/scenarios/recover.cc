@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "proto/wire.h"
+#include "sim/feed/feed_workload.h"
 #include "sim/scenarios/chaos.h"
 #include "sim/scenarios/moves.h"
 #include "sim/scenarios/pace.h"
@@ -208,6 +209,7 @@ class Recovery {
   }
 
   void LoseTheOthers() {
+    if (FeedWorkload* feed = run_.feed()) feed->losses().SetRewritten(true);
     for (const NodeName& name : cluster_.StoragesOf(shard_)) {
       const storage::Node* node = cluster_.storage(name);
       if (node != nullptr && node->shard() != nullptr)

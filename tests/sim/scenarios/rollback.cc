@@ -15,6 +15,7 @@
 
 #include "repair/repair.h"
 #include "sim/checkers/invariants.h"
+#include "sim/feed/feed_workload.h"
 #include "sim/scenarios/moves.h"
 #include "sim/scenarios/repairs.h"
 #include "sim/scenarios/run.h"
@@ -145,6 +146,7 @@ class RollbackStory {
       return true;
     }
     for (const NodeName& name : names) cluster_.Crash(name);
+    if (FeedWorkload* feed = run_.feed()) feed->losses().SetRewritten(true);
     if (!run_.For(seconds(random_.Chance(1, 4) ? 40 : 2))) return false;
     for (std::uint32_t b = 0; b < cluster_.bucket_count(); ++b) {
       if (NewestCopyExists(b)) intact_.insert(b);
@@ -154,6 +156,7 @@ class RollbackStory {
       for (const NodeName& router : cluster_.routers()) cluster_.Crash(router);
     }
     if (random_.Chance(3, 4)) CutShards(cluster_, victim_, AnyPeer());
+    if (damage_ == Damage::kOlderVolumes && run_.feed() != nullptr) run_.feed()->DropMirrors();
     for (const NodeName& name : names) {
       if (damage_ == Damage::kOlderVolumes || name == names[0]) {
         cluster_.RollBack(name, snapshots_[name]);
@@ -279,7 +282,7 @@ Outcome RunRollback(SimWorld& world) {
   ClusterOptions options;
   options.fast_checkpoints = world.random().Chance(1, 2);
   if (damage == Damage::kOlderVolumes && world.random().Chance(1, 2)) options.replicas = 1;
-  if (damage != Damage::kOlderVolumes && world.random().Chance(1, 4))
+  if (damage != Damage::kOlderVolumes && !HasFeed(world) && world.random().Chance(1, 4))
     options.format = kRestoreFormat;
   Cluster cluster(world, options);
   if (!cluster.Form(seconds(30))) return Failed("the collection does not form");

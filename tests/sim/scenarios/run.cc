@@ -3,11 +3,13 @@
 #include <fmt/format.h>
 
 #include <map>
+#include <memory>
 #include <sstream>
 #include <utility>
 
 #include "engine/bucket/table_chunks.h"
 #include "sim/checkers/invariants.h"
+#include "sim/feed/feed_workload.h"
 
 namespace etalon::sim {
 
@@ -22,11 +24,36 @@ constexpr Duration kLastThings = seconds(30);        // until no doubled message
 constexpr Duration kRest = std::chrono::minutes(2);  // twice what a checkpoint may wait
 // With a TTL space, the leader logs the time once a second by a clock that may be 4 % fast.
 constexpr std::uint64_t kStampsAtRest = 126;
+// While a journal has entries, the leader logs the time once a minute.
+constexpr std::uint64_t kJournalStampsAtRest = 3;
+
+bool HasJournal(Collection& collection) {
+  for (const NodeName& name : collection.storages()) {
+    const storage::Node* node = collection.storage(name);
+    if (node == nullptr || node->shard() == nullptr || !node->shard()->formed()) continue;
+    if (node->shard()->state().journal().on()) return true;
+  }
+  return false;
+}
 }  // namespace
 
 CheckedRun::CheckedRun(Collection& collection, Disks disks)
     : collection_(collection), disks_(disks), copies_(collection), owners_(collection) {
   collection_.world().SetObserver([this] { Check(); });
+  if (HasFeed(collection_.world()) && HasJournal(collection_)) WatchChanges({});
+}
+
+CheckedRun::~CheckedRun() { collection_.world().SetObserver(nullptr); }
+
+// The feeds are verified last, because other workloads wait for their records to expire.
+void CheckedRun::Add(Workload& workload) {
+  workloads_.insert(workloads_.end() - std::ssize(feeds_), &workload);
+}
+
+void CheckedRun::WatchChanges(const FeedOptions& options) {
+  feeds_.push_back(std::make_unique<FeedWorkload>(collection_, options));
+  workloads_.push_back(feed());
+  feed()->Start();
 }
 
 bool CheckedRun::Fail(std::string why) {
@@ -163,7 +190,9 @@ bool CheckedRun::Rest() {
     for (const storage::Node* node : collection_.NodesOf(shard)) {
       if (node == nullptr || !node->Serving()) return Fail("a storage does not serve at rest");
       const LogIndex now = node->shard()->state().applied_index();
-      const std::uint64_t stamps = node->shard()->state().ttl_spaces() ? kStampsAtRest : 0;
+      const bucket::StateMachine& state = node->shard()->state();
+      const std::uint64_t stamps = (state.ttl_spaces() ? kStampsAtRest : 0) +
+                                   (state.journal().on() ? kJournalStampsAtRest : 0);
       if (now < before[shard] || now.value() > before[shard].value() + stamps)
         return Fail(fmt::format("shard {} went from entry {} to {} at rest", shard,
                                 before[shard].value(), now.value()));
@@ -216,6 +245,7 @@ Outcome CheckedRun::Result(const std::string& more) const {
   std::ostringstream summary;
   summary << out.acknowledged << " writes, " << reads << " reads, " << unknown << " unknown, "
           << out.torn << " torn" << more;
+  for (const auto& feed : feeds_) summary << "; " << feed->Summary();
   out.summary = summary.str();
   return out;
 }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -16,21 +17,29 @@
 
 namespace etalon::sim {
 
+class FeedWorkload;
+struct FeedOptions;
+
 class CheckedRun {
  public:
   // Disks may be lost, but of no shard a majority; kLossy: that too, so that only what is so at one
   // instant is checked.
   enum class Disks : unsigned char { kKept, kLossy };
-  // From now on everything is checked after each event of the world.
+  // From now on everything is checked after each event of the world. If the run HasFeed and the
+  // journals are on, it watches them.
   explicit CheckedRun(Collection& collection, Disks disks = Disks::kKept);
-  ~CheckedRun() { collection_.world().SetObserver(nullptr); }
+  ~CheckedRun();
   CheckedRun(const CheckedRun&) = delete;
   CheckedRun& operator=(const CheckedRun&) = delete;
 
   // Its failures are looked at too. It outlives this.
-  void Add(Workload& workload) { workloads_.push_back(&workload); }
+  void Add(Workload& workload);
   // Something else that must hold all the while: what is violated; empty: nothing.
   void Add(std::function<std::string()> invariant) { invariants_.push_back(std::move(invariant)); }
+  // Adds and starts writers and watchers of the change feed.
+  void WatchChanges(const FeedOptions& options);
+  // The latest of those, or null.
+  FeedWorkload* feed() { return feeds_.empty() ? nullptr : feeds_.back().get(); }
 
   // Until `done`, which is asked after each event, or until `limit` has passed, which is a failure
   // unless the caller asks for `reached`. False when anything is violated: failure() says what.
@@ -60,6 +69,7 @@ class CheckedRun {
   CopyWatch copies_;
   OwnershipWatch owners_;
   std::vector<Workload*> workloads_;
+  std::vector<std::unique_ptr<FeedWorkload>> feeds_;
   std::vector<std::function<std::string()>> invariants_;
   SteadyTime next_check_;
   SteadyTime next_alarms_;

@@ -23,7 +23,8 @@ inline Outcome Failed(std::string why) { return {.failure = std::move(why)}; }
 struct Scenario {
   const char* name;
   const char* about;
-  // Of a hundred seeds asked for, so many are run when all scenarios are.
+  // Of a hundred seeds asked for, so many are run when all scenarios are. From 2 on, at least one
+  // is.
   int share;
   // How many situations there are; a run over enough seeds must reach every one. 0: none are
   // counted.
@@ -34,6 +35,10 @@ struct Scenario {
 };
 
 const std::vector<Scenario>& Scenarios();
+
+// The first act of the scenarios whose names end in "+feed". It turns the change feed on.
+inline constexpr char kFeedAct[] = "change feed";
+inline bool HasFeed(const SimWorld& world) { return world.acts_by_kind().contains(kFeedAct); }
 
 Outcome RunTransfer(SimWorld& world);
 std::string TransferSituation(int number);
@@ -59,6 +64,7 @@ Outcome RunTables(SimWorld& world);
 Outcome RunTtl(SimWorld& world);
 Outcome RunRanges(SimWorld& world);
 Outcome RunDrop(SimWorld& world);
+Outcome RunFeed(SimWorld& world);
 Outcome RunLeases(SimWorld& world);
 Outcome RunUpgrade(SimWorld& world);
 Outcome RunWhole(SimWorld& world);

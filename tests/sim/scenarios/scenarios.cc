@@ -1,6 +1,23 @@
 #include "sim/scenarios/scenario.h"
 
 namespace etalon::sim {
+namespace {
+
+// A scenario of its own, so that the seeds of the original keep their meaning.
+template <Outcome (*run)(SimWorld&)>
+Scenario WithFeed(const char* name, int share) {
+  return {name,
+          "the same with the change feed and its watchers",
+          share,
+          0,
+          nullptr,
+          [](SimWorld& world) {
+            world.Act(kFeedAct);
+            return run(world);
+          }};
+}
+
+}  // namespace
 
 const std::vector<Scenario>& Scenarios() {
   static const std::vector<Scenario> kScenarios = {
@@ -54,6 +71,27 @@ const std::vector<Scenario>& Scenarios() {
        nullptr, RunRestore},
       {"refill", "refills and repairs compete for a lost shard's buckets, while everything fails",
        3, 0, nullptr, RunRefill},
+      {"feed", "watchers meet trims, new and removed shards, rollbacks and resets", 16, 0, nullptr,
+       RunFeed},
+      WithFeed<RunTransfer>("transfer+feed", 3),
+      WithFeed<RunSplit>("split+feed", 1),
+      WithFeed<RunRebalance>("rebalance+feed", 1),
+      WithFeed<RunRetire>("retire+feed", 2),
+      WithFeed<RunRecover>("recover+feed", 3),
+      WithFeed<RunRollback>("rollback+feed", 3),
+      WithFeed<RunFunctions>("functions+feed", 1),
+      WithFeed<RunClocks>("clocks+feed", 1),
+      WithFeed<RunExpiry>("expiry+feed", 1),
+      // Some of its seeds fail, so it runs only by name: see docs/internals/testing.md.
+      WithFeed<RunJumps>("jumps+feed", 0),
+      WithFeed<RunTraffic>("traffic+feed", 1),
+      WithFeed<RunTables>("tables+feed", 1),
+      WithFeed<RunTtl>("ttl+feed", 2),
+      WithFeed<RunRanges>("ranges+feed", 1),
+      WithFeed<RunDrop>("drop+feed", 1),
+      WithFeed<RunUpgrade>("upgrade+feed", 1),
+      WithFeed<RunDamage>("damage+feed", 1),
+      WithFeed<RunRefill>("refill+feed", 1),
   };
   return kScenarios;
 }

@@ -50,7 +50,7 @@ void Deafen(Cluster& cluster) {
 Outcome RunTraffic(SimWorld& world) {
   ClusterOptions options;
   options.bucket_count = 6;
-  if (world.seed() % 4 == 0) options.format = kShardingKeyFormat;
+  if (world.seed() % 4 == 0 && !HasFeed(world)) options.format = kShardingKeyFormat;
   options.drift_ppm = RoughClocks(world);
   TakeRarePaths(world, &options.node);
   Cluster cluster(world, options);

@@ -10,6 +10,7 @@
 
 #include "proto/format.h"
 #include "sim/cluster/cluster.h"
+#include "sim/feed/feed_workload.h"
 #include "sim/scenarios/chaos.h"
 #include "sim/scenarios/moves.h"
 #include "sim/scenarios/rare_paths.h"
@@ -107,6 +108,11 @@ Outcome RunUpgrade(SimWorld& world) {
     if (!step()) return Failed(run.failure());
   }
 
+  if (HasFeed(world)) {
+    cluster.TurnFeedOn();
+    if (!cluster.ApplyTopology(seconds(60))) return Failed("the feed cannot be turned on");
+    run.WatchChanges({});
+  }
   run.Add(colliding);
   colliding.Start();
   for (int i = 0; i < 10; ++i) {
