@@ -30,7 +30,7 @@ etalon_batches(sources collection_test
 add_executable(collection_test ${sources})
 etalon_test_code(collection_test etalon_rpc_client)
 target_link_libraries(collection_test PRIVATE collection_testing etalon_api_services etalon_child_process etalon_metrics etalon_rpc_testing etalon_services
-                                              etalon_security_testing etalon_show etalon_store_rocksdb_testing GTest::gtest_main GTest::gmock)
+                                              etalon_router_watch etalon_security_testing etalon_show etalon_store_rocksdb_testing GTest::gtest_main GTest::gmock)
 target_compile_definitions(collection_test PRIVATE ETALON_FIXTURES="${PROJECT_SOURCE_DIR}/tests/fixtures"
                                                    ETALON_RULES="${PROJECT_SOURCE_DIR}/charts/etalon/rules.yaml"
                                                    ETALON_S3_SERVER="${PROJECT_SOURCE_DIR}/tests/s3/server")

@@ -1,15 +1,19 @@
 // Data formats with the real programs: released data opens whole, and sharding keys with the same
 // hash keep their records apart.
+#include <absl/strings/escaping.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <fstream>
 #include <map>
 #include <string>
 #include <vector>
 
 #include "proto/format.h"
+#include "router/watch/watch_scope.h"
 #include "tests/collection/calls.h"
 #include "tests/collection/collection.h"
+#include "tests/collection/feed_reader.h"
 #include "tests/collection/fixture_logins.h"
 
 namespace etalon::e2e {
@@ -149,6 +153,27 @@ TEST(Formats, AClosedSpaceAndAPurgeOpenFromTheStoreAndTheLog) {
   EXPECT_EQ(ProfileOf(collection, "stored"), "absent");
   EXPECT_EQ(ProfileOf(collection, "logged"), "absent");
   EXPECT_EQ(ProfileOf(collection, "namesake"), "new");
+}
+
+TEST(Formats, AStoredTokenResumesInAJournalFromTheStoreAndTheLog) {
+  Collection collection(
+      {.shards = 1, .replicas = 1, .routers = 1, .buckets = 1, .more = "  changes: {}\n"});
+  ASSERT_NO_FATAL_FAILURE(StartFromFixture(collection, kJournalFormat, "journal"));
+  FeedReader reader(collection, {});
+  const std::string stored = collection.dir() + "/watch.token";
+  const std::string refusal = collection.Ctl({"watch", "--token-file", stored}).text;
+  EXPECT_NE(refusal.find("a copy of this one"), std::string::npos) << refusal;
+
+  // The fixture was made in another directory, and thus in another deployment.
+  std::string token;
+  ASSERT_TRUE(absl::Base64Unescape(ReadText(stored), &token));
+  v1::WatchPosition position = router::OpenWatchToken(token).value();
+  position.set_deployment(collection.AwaitInfo(collection.storages()[0].name).deployment());
+  std::ofstream(reader.token_file()) << absl::Base64Escape(router::SealWatchToken(position));
+  reader.Start();
+  reader.AwaitRecords({{{"stored", "accounts", "profile"}, "first"},
+                       {{"logged", "accounts", "profile"}, "second"}});
+  EXPECT_EQ(reader.Seen("put"), 3);
 }
 
 TEST(Formats, ShardingKeysWithOneHashKeepTheirRecordsThroughASplit) {
