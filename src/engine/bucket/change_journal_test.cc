@@ -250,6 +250,16 @@ TEST_F(ChangeJournalTest, AQuarantineAndAReleaseResetTheirBuckets) {
   }
 }
 
+TEST_F(ChangeJournalTest, OpeningAClosedSpaceResetsIt) {
+  v1::Topology topology = a_.sm->topology();
+  for (const bool closed : {true, false}) {
+    topology.set_version(topology.version() + 1);
+    topology.mutable_spaces(1)->set_closed(closed);
+    EXPECT_TRUE(a_.Do(TopologyCommand(topology)).ok());
+    EXPECT_EQ(a_.Page().has_marker(), !closed);
+  }
+}
+
 TEST_F(ChangeJournalTest, OnlyTheFirstTermAfterAForcedRecoveryResets) {
   v1::StateHeader header;
   ASSERT_TRUE(header.ParseFromString(a_.store.map.at(HeaderKey())));

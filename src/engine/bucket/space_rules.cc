@@ -57,6 +57,16 @@ Status CheckSpaces(const v1::Topology& topology) {
   return CheckDroppedSpaces(topology, names, std::move(numbers));
 }
 
+bool OpensClosedSpace(const v1::Topology& old, const v1::Topology& topology) {
+  std::set<std::uint32_t> closed;
+  for (const v1::Space& space : old.spaces()) {
+    if (space.closed()) closed.insert(space.number());
+  }
+  return std::ranges::any_of(topology.spaces(), [&](const v1::Space& space) {
+    return !space.closed() && closed.contains(space.number());
+  });
+}
+
 // A shard can miss topologies, so a space may go from open to gone in one change.
 Status CheckSpacesChange(const v1::Topology& old, const v1::Topology& topology) {
   for (int i = 0; i < old.dropped_spaces_size(); ++i) {

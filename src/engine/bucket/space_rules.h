@@ -11,5 +11,6 @@ Status CheckSpaces(const v1::Topology& topology);
 
 // Whether each space of `old` is kept as it is stored, or dropped, and no drop is undone.
 Status CheckSpacesChange(const v1::Topology& old, const v1::Topology& topology);
+bool OpensClosedSpace(const v1::Topology& old, const v1::Topology& topology);
 
 }  // namespace etalon::bucket

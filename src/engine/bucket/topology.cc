@@ -115,7 +115,10 @@ Status Commands::SetTopology(const v1::Topology& topology) {
   ETALON_RETURN_IF_ERROR(CheckTopologyChange(state_.topology(), topology));
   // Buckets could otherwise move away before they are loaded.
   if (topology.complete() && state_.restoring()) return StillRestoring();
-  if (topology.version() > state_.topology().version()) state_.SetTopology(topology);
+  if (topology.version() == state_.topology().version()) return OkStatus();
+  // A scan may have skipped the records of a closed space.
+  if (OpensClosedSpace(state_.topology(), topology)) state_.journal().MarkResetOfAll();
+  state_.SetTopology(topology);
   return OkStatus();
 }
 
