@@ -4,7 +4,8 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <fstream>
+#include <csignal>
+#include <filesystem>
 #include <map>
 #include <string>
 #include <vector>
@@ -160,20 +161,18 @@ TEST(Formats, AStoredTokenResumesInAJournalFromTheStoreAndTheLog) {
       {.shards = 1, .replicas = 1, .routers = 1, .buckets = 1, .more = "  changes: {}\n"});
   ASSERT_NO_FATAL_FAILURE(StartFromFixture(collection, kJournalFormat, "journal"));
   FeedReader reader(collection, {});
-  const std::string stored = collection.dir() + "/watch.token";
-  const std::string refusal = collection.Ctl({"watch", "--token-file", stored}).text;
-  EXPECT_NE(refusal.find("a copy of this one"), std::string::npos) << refusal;
-
-  // The fixture was made in another directory, and thus in another deployment.
-  std::string token;
-  ASSERT_TRUE(absl::Base64Unescape(ReadText(stored), &token));
-  v1::WatchPosition position = router::OpenWatchToken(token).value();
-  position.set_deployment(collection.AwaitInfo(collection.storages()[0].name).deployment());
-  std::ofstream(reader.token_file()) << absl::Base64Escape(router::SealWatchToken(position));
+  std::filesystem::copy_file(collection.dir() + "/watch.token", reader.token_file());
   reader.Start();
   reader.AwaitRecords({{{"stored", "accounts", "profile"}, "first"},
                        {{"logged", "accounts", "profile"}, "second"}});
   EXPECT_EQ(reader.Seen("put"), 3);
+
+  // That token states no deployment. A new one does, so a copy of the collection rejects it.
+  EXPECT_EQ(reader.Stop(SIGTERM), 0);
+  std::string token;
+  ASSERT_TRUE(absl::Base64Unescape(ReadText(reader.token_file()), &token));
+  EXPECT_EQ(router::OpenWatchToken(token).value().deployment(),
+            collection.AwaitInfo(collection.storages()[0].name).deployment());
 }
 
 TEST(Formats, ShardingKeysWithOneHashKeepTheirRecordsThroughASplit) {

@@ -53,6 +53,7 @@ Result<v1::WatchStepResult> WatchSteps::DescribeTopology(const v1::WatchStep& st
     result.set_routing_value(value.value() % (std::uint64_t{directory().bucket_count()} << 32U));
   }
   *result.mutable_topology() = directory().topology();
+  result.mutable_topology()->set_deployment(deployment_.value());
   for (v1::ShardInfo& shard : *result.mutable_topology()->mutable_shards()) shard.clear_replicas();
   return result;
 }

@@ -8,6 +8,7 @@
 #include <map>
 #include <optional>
 
+#include "common/deployment.h"
 #include "etalon/v1/router.pb.h"
 #include "router/node/alarms.h"
 #include "router/node/discovery.h"
@@ -24,8 +25,8 @@ class WatchSteps {
   static constexpr Duration kTimeout = std::chrono::milliseconds(2500);
 
   // The references must outlive the instance.
-  WatchSteps(Discovery& discovery, Sender& sender, Responder& responder)
-      : discovery_(discovery), sender_(sender), responder_(responder) {}
+  WatchSteps(DeploymentId deployment, Discovery& discovery, Sender& sender, Responder& responder)
+      : deployment_(deployment), discovery_(discovery), sender_(sender), responder_(responder) {}
 
   // OVERLOADED if there are too many. Otherwise the client gets one response.
   Status Admit(SteadyTime now, const NodeName& client, std::uint64_t request, v1::WatchStep step);
@@ -48,6 +49,7 @@ class WatchSteps {
   Result<NodeName> ChooseFor(v1::WatchStep& step);
   void Finish(std::uint64_t id, Result<v1::WatchStepResult> result);
 
+  const DeploymentId deployment_;
   Discovery& discovery_;
   Sender& sender_;
   Responder& responder_;

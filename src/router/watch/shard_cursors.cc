@@ -99,11 +99,11 @@ Status ShardCursors::OnResponse(ShardUid shard, const v1::JournalResponse& respo
     const v1::JournalMarker& marker = response.marker().marker();
     if (marker.kind() == v1::JournalMarker::LEFT) return MoveTo(marker.peer());
     if (marker.kind() != v1::JournalMarker::ARRIVED) {
-      return FailedPrecondition(Reason::kHistoryChanged,
-                                "a repair, a recovery, a correction of the clocks or `etalonctl "
-                                "changes reset` has changed the "
-                                "history of shard " +
-                                    scope_.ShardName(shard));
+      return FailedPrecondition(
+          Reason::kHistoryChanged,
+          "records of shard " + scope_.ShardName(shard) +
+              " may have changed without events, by a repair, a recovery, a correction of the "
+              "clocks, a reopened space or `etalonctl changes reset`");
     }
     cursor.arrival = response.marker();
   }

@@ -9,6 +9,7 @@
 
 #include "common/bytes.h"
 #include "common/crc32c.h"
+#include "common/deployment.h"
 #include "common/text/utf8.h"
 #include "proto/api_mapping.h"
 #include "proto/elements.h"
@@ -148,8 +149,10 @@ v1::ClientRequest WatchScope::NewTopologyStep(std::uint64_t id, std::uint64_t mi
 
 Result<bool> WatchScope::SetTopology(v1::WatchStepResult result) {
   const v1::Topology& topology = result.topology();
-  if (resumed_.collection() != 0 && (resumed_.collection() != topology.collection() ||
-                                     resumed_.deployment() != topology.deployment())) {
+  if (resumed_.collection() != 0 &&
+      (resumed_.collection() != topology.collection() ||
+       AreDifferentDeployments(DeploymentId(resumed_.deployment()),
+                               DeploymentId(topology.deployment())))) {
     return InvalidArgument(
         "resume_token is from another collection, or from a copy of this one: start without a "
         "token, and scan again");

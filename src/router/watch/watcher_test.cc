@@ -30,6 +30,7 @@ class WatcherTest : public ::testing::Test {
   WatcherTest() {
     topology_.set_version(1);
     topology_.set_collection(77);
+    topology_.set_deployment(4);
     topology_.mutable_shard_by()->set_type(v1::KEY_TYPE_STRING);
     topology_.mutable_changes()->add_consumers("index");
     AddSpace("orders", 1);

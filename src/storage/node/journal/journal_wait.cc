@@ -32,7 +32,8 @@ std::string JournalWait::Poll() {
 }
 
 void JournalWait::Search() {
-  bucket::JournalPageRead read{{}, bucket::HeadOf(replica_.State()), replica_.State().bucket_count()};
+  bucket::JournalPageRead read{
+      {}, bucket::HeadOf(replica_.State()), replica_.State().bucket_count()};
   read.request.mutable_cursor()->mutable_history()->set_last_index(searched_.value());
   *read.request.mutable_filter() = filter_;
   const auto page = std::make_shared<Result<v1::JournalResponse>>(v1::JournalResponse());
