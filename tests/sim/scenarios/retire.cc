@@ -30,7 +30,10 @@ class Retirement {
       if (!run_.For(milliseconds(random.Below(3000))) || !Weigh(100)) return false;
       if (!run_.For(milliseconds(random.Below(3000))) || !Weigh(0)) return false;
     }
-    if (!Drain() || !LeaveTopology() || !Retire() || !ExpectClosed()) return false;
+    // Readers can finish a shard only if it retires before it leaves, as under the operator.
+    const bool retires_first = HasFeed(cluster_.world());
+    if (!Drain() || (!retires_first && !LeaveTopology())) return false;
+    if (!Retire() || !ExpectClosed() || (retires_first && !LeaveTopology())) return false;
     cluster_.DeleteShard(victim_);
     return true;
   }
