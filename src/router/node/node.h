@@ -95,7 +95,7 @@ class Node final {
   SlowCallLog slow_calls_;
   Calls calls_;
   Maps maps_;
-  WatchSteps watch_steps_{options_.deployment, discovery_, sender_, responder_};
+  WatchSteps watch_steps_{options_.deployment, discovery_, sender_, responder_, env_.random};
   Reporter reporter_;
   Requests requests_;
 

@@ -9,6 +9,7 @@
 #include <optional>
 
 #include "common/deployment.h"
+#include "common/random.h"
 #include "etalon/v1/router.pb.h"
 #include "router/node/alarms.h"
 #include "router/node/discovery.h"
@@ -25,8 +26,13 @@ class WatchSteps {
   static constexpr Duration kTimeout = std::chrono::milliseconds(2500);
 
   // The references must outlive the instance.
-  WatchSteps(DeploymentId deployment, Discovery& discovery, Sender& sender, Responder& responder)
-      : deployment_(deployment), discovery_(discovery), sender_(sender), responder_(responder) {}
+  WatchSteps(DeploymentId deployment, Discovery& discovery, Sender& sender, Responder& responder,
+             Random random)
+      : deployment_(deployment),
+        discovery_(discovery),
+        sender_(sender),
+        responder_(responder),
+        last_id_(random.NextId() >> 1U) {}
 
   // OVERLOADED if there are too many. Otherwise the client gets one response.
   Status Admit(SteadyTime now, const NodeName& client, std::uint64_t request, v1::WatchStep step);
@@ -55,7 +61,8 @@ class WatchSteps {
   Responder& responder_;
   std::map<std::uint64_t, Step> steps_;
   Alarms<std::uint64_t> alarms_;
-  std::uint64_t last_id_ = 0;
+  // It starts at random, because a storage may still respond to the previous process of this name.
+  std::uint64_t last_id_;
 };
 
 }  // namespace etalon::router
