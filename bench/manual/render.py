@@ -16,8 +16,6 @@ from results import RESULTS, ROOT, BenchmarkError, Result, load
 
 PAGES = ("README.md", "docs/reference/benchmarks.md", "docs/operate/scaling.md")
 PLOT = "docs/resharding.svg"
-# Without a result, the block of such a question has only its command.
-OPTIONAL = {"changes"}
 BLOCK = re.compile(r"<!--bench:([\w-]+)-->\n.*?<!--/bench-->", re.DOTALL)
 
 
@@ -40,10 +38,9 @@ def table_of(question: str, result: Result) -> str:
 
 def rendered_files(root: Path) -> dict[Path, str]:
     results = load(root / RESULTS)
-    if missing := sorted(tables.BY_QUESTION.keys() - results.keys() - OPTIONAL):
+    if missing := sorted(tables.BY_QUESTION.keys() - results.keys()):
         raise BenchmarkError(f"there is no result for: {' '.join(missing)}")
-    blocks = {question: f"    bench/manual/measure.py {question}    # no published result\n" for question in OPTIONAL}
-    blocks |= {question: table_of(question, results[question]) for question in tables.BY_QUESTION if question in results}
+    blocks = {question: table_of(question, results[question]) for question in tables.BY_QUESTION}
     blocks["setup"] = tables.setup(results)
     blocks["headline"] = markdown(tables.headline(results))
     blocks["paces"] = markdown(tables.paces(results))
