@@ -185,7 +185,7 @@ void ShardTime::FollowWallClocks() {
 }
 
 void ShardTime::Lower(UnixTime time, const TimeRanges& expiries) {
-  went_back_ = went_back_ || time < now();
+  if (time < now()) expiries_changed_ = true;
   TtlPeriods(header_).OnStep(time - now());
   header_.set_collection_time_micros(UnixMicros(time));
   header_.set_settled_time_micros(std::min(header_.settled_time_micros(), UnixMicros(time)));
@@ -201,8 +201,9 @@ void ShardTime::CorrectPeriods(UnixTime time) {
   if (state().periods().empty()) return;
   TtlPeriods periods(header_);
   const bool withdrawn = periods.WithdrawCorrections();
-  went_back_ = went_back_ || withdrawn;
-  if (periods.CorrectTo(time) || withdrawn) IndexCorrections();
+  if (!periods.CorrectTo(time) && !withdrawn) return;
+  expiries_changed_ = true;
+  IndexCorrections();
 }
 
 Status ShardTime::SetBack(UnixTime time) {
@@ -246,7 +247,9 @@ void ShardTime::Import(const v1::Chunk& chunk) {
   AddTimeRanges(source.expiries(), 0, expiries);
   for (const v1::TimeJump& jump : source.jumps()) AddTimeRanges(jump.expiries(), 0, expiries);
   MergeFence(source.fence(), header_.mutable_time()->mutable_fence());
-  for (const v1::TtlPeriod& period : source.periods()) TtlPeriods(header_).Adopt(period);
+  for (const v1::TtlPeriod& period : source.periods()) {
+    if (TtlPeriods(header_).Adopt(period)) expiries_changed_ = true;
+  }
   IndexCorrections();
   FollowWallClocks();
 }
@@ -308,7 +311,10 @@ std::uint64_t ShardTime::PeriodOf(UnixTime base) {
   // A new period can displace one with a correction.
   const bool full = state().periods_size() == TtlPeriods::kMax;
   const std::uint64_t id = TtlPeriods(header_).IdFor(base);
-  if (full) IndexCorrections();
+  if (!full) return id;
+  const std::shared_ptr<const ExpiryCorrections> before = corrections_;
+  IndexCorrections();
+  if (corrections_ != before) expiries_changed_ = true;
   return id;
 }
 

@@ -57,8 +57,8 @@ class ShardTime {
   Status Admit(const v1::RequestId& id, bool stamped);
   // The period that a TTL which counts from `base` belongs to, or 0 if that time is confirmed.
   std::uint64_t PeriodOf(UnixTime base);
-  // Whether expired records may have returned since the last call.
-  bool TakeWentBack() { return std::exchange(went_back_, false); }
+  // Whether expired records may have returned since the last call, or expiries may have changed.
+  bool TakeExpiriesChanged() { return std::exchange(expiries_changed_, false); }
 
  private:
   bool has_time() const { return header_.version() >= kCollectionTimeFormat; }
@@ -89,7 +89,7 @@ class ShardTime {
   v1::StateHeader& header_;
   UnixTime wall_;  // Of the entry that is being applied. Zero if unknown.
   std::shared_ptr<const ExpiryCorrections> corrections_;
-  bool went_back_ = false;
+  bool expiries_changed_ = false;
 };
 
 }  // namespace etalon::bucket

@@ -137,8 +137,10 @@ Result<bool> StateMachine::Impl::ApplyOne(const consensus::Entry& entry,
       outcome.control = commands_.Apply(entry_.control(), {entry.index, entry.term});
       ends_write = true;
     }
-    // A scan may have missed the records that have returned.
-    if (state_.time().TakeWentBack() && state_.ttl_spaces()) state_.journal().MarkResetOfAll();
+    // A copy has the old expiries, and lacks the records that have returned.
+    if (state_.time().TakeExpiriesChanged() && state_.ttl_spaces()) {
+      state_.journal().MarkResetOfAll();
+    }
     state_.journal().EndEntry(entry_);
   }
   requests_.EndEntry(entry.index, changes_);

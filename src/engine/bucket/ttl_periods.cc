@@ -106,16 +106,19 @@ void TtlPeriods::ConfirmUntil(LogTime began) {
   }
 }
 
-void TtlPeriods::Adopt(const v1::TtlPeriod& period) {
+bool TtlPeriods::Adopt(const v1::TtlPeriod& period) {
   const auto known = std::find_if(periods_.begin(), periods_.end(), [&](const v1::TtlPeriod& own) {
     return own.id() == period.id();
   });
   const bool is_new = known == periods_.end();
+  const bool changes = is_new ? periods_.size() >= kMax && periods_[0].correction_millis() != 0
+                              : known->correction_millis() != period.correction_millis();
   v1::TtlPeriod& own = is_new ? Begin(period.id(), period.time_micros()) : *known;
   if (is_new) own.set_confirmed(period.confirmed());
-  if (period.correction_millis() <= own.correction_millis()) return;
+  if (period.correction_millis() <= own.correction_millis()) return changes;
   if (!own.confirmed()) Anchor(own, UnixMicros(TimeOf(own, header_)));
   own.set_correction_millis(period.correction_millis());
+  return changes;
 }
 
 }  // namespace etalon::bucket

@@ -37,7 +37,8 @@ class TtlPeriods {
   // Confirms those that began by this log time.
   void ConfirmUntil(LogTime began);
   // Takes a period of another shard. If it is unconfirmed, `time_micros` is its current time.
-  void Adopt(const v1::TtlPeriod& period);
+  // Returns whether that may change the expiry of a record of either shard.
+  bool Adopt(const v1::TtlPeriod& period);
 
  private:
   v1::TtlPeriod& Begin(std::uint64_t id, std::uint64_t time_micros);

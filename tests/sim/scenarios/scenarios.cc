@@ -82,8 +82,7 @@ const std::vector<Scenario>& Scenarios() {
       WithFeed<RunFunctions>("functions+feed", 1),
       WithFeed<RunClocks>("clocks+feed", 1),
       WithFeed<RunExpiry>("expiry+feed", 1),
-      // Some of its seeds fail, so it runs only by name: see docs/internals/testing.md.
-      WithFeed<RunJumps>("jumps+feed", 0),
+      WithFeed<RunJumps>("jumps+feed", 1),
       WithFeed<RunTraffic>("traffic+feed", 1),
       WithFeed<RunTables>("tables+feed", 1),
       WithFeed<RunTtl>("ttl+feed", 2),
