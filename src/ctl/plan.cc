@@ -14,14 +14,15 @@ Status ShowPlan(Target& target, Format format, std::uint32_t shard_num) {
   spec.shard_num = shard_num;
   ETALON_RETURN_IF_ERROR(target.ObserveLeaders());
   std::vector<controller::ShardNow> shards;
+  std::size_t now = 0;
   for (const std::string& shard : target.Shards()) {
     ETALON_ASSIGN_OR_RETURN(const Replica* leader, target.Leader(shard));
     const auto& info = *leader->info;
     const std::uint64_t parts = target.Parts(info);
     shards.push_back({shard, (info.buckets().active() + info.buckets().pinned()) * parts,
-                      info.buckets().pinned() * parts, info.store_bytes()});
+                      info.buckets().pinned() * parts, info.store_bytes(), info.retired()});
+    if (!info.retired()) ++now;
   }
-  const std::size_t now = shards.size();
   const controller::Forecast plan =
       controller::ForecastScale(spec, std::move(shards), target.levels().highest);
   Table table({"SHARD", "NOW", "THEN"});

@@ -389,6 +389,9 @@ TEST_F(ChangeFeed, AbandoningARetiredShardExpiresTheTokensThatNeedIt) {
     return Times(collection_->Conditions()["Ready"].message, "shard-1 has retired") == 1;
   });
   EXPECT_THAT(Ctl({"changes", "status"}), ::testing::ContainsRegex("shard-1 .* for [0-9]+ "));
+  // A retired shard never takes buckets again, so growing needs a new one.
+  EXPECT_THAT(Ctl({"plan", "--shard-num", "2"}),
+              ::testing::AllOf(HasSubstr("1 -> 2 shards"), HasSubstr("shard-2")));
   for (const char* lost : {"t-shard-1-1", "t-shard-1-2"}) {
     collection_->LoseDisk(collection_->Find(lost));
   }
