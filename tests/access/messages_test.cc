@@ -44,7 +44,8 @@ TEST_F(MessagesTest, EachRoleSendsOnlyItsOwnKinds) {
   const std::map<std::string, std::set<std::string>> expected = {
       {kPeerPipe, {"raft", "transfer", "table", "balance", "salvage"}},
       {kStoragePipe,
-       {"call_frame", "map_run", "subscribe", "fetch_topology", "ping", "suspicion"}}};
+       {"call_frame", "map_run", "subscribe", "fetch_topology", "ping", "suspicion",
+        "journal_request"}}};
   const auto* kinds = v1::NodeMessage::descriptor()->FindOneofByName("body");
   for (const auto& [pipe, allowed] : expected) {
     const auto channel =

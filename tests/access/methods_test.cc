@@ -14,6 +14,7 @@
 #include "etalon/v1/services.pb.h"
 #include "grpc/health/v1/health.pb.h"
 #include "grpc/reflection/v1alpha/reflection.pb.h"
+#include "router/watch/watch_scope.h"
 #include "tests/access/raw_call.h"
 #include "tests/access/secured_collection.h"
 
@@ -26,10 +27,22 @@ struct Expectation {
   // One letter for each kind of caller that is admitted:
   //   O operator   S storage   X router   P plaintext client, while those are allowed
   //   A admin      R reader    W writer   F user with a Function grant   N user without grants
-  //   - no credentials
+  //   C user with a Watch grant   - no credentials
   std::string admitted;
   std::string request = {};  // In text format.
 };
+
+// A malformed request is rejected before the grants are checked, so this has a well-formed token.
+std::string ConfirmationOfOrders() {
+  api::v1::WatchRequest request;
+  request.add_spaces("orders");
+  request.set_consumer("watcher");
+  v1::WatchPosition position = router::WatchScope::Create(request)->NewPosition();
+  position.set_collection(1);
+  position.add_spaces(1);
+  request.set_resume_token(router::SealWatchToken(position));
+  return request.ShortDebugString();
+}
 
 // This is written from docs/operate/users.md. It must not be derived from security/rules.cc.
 const std::map<std::string, Expectation>& ExpectedTable() {
@@ -50,19 +63,21 @@ const std::map<std::string, Expectation>& ExpectedTable() {
       {"/etalon.api.v1.Store/Call",
        {"PAF", R"(sharding_key {int: 1} function: 't.count' args_json: '"orders"')"}},
       {"/etalon.api.v1.Store/MapCall", {"PAF", R"(function: 't.count' args_json: '"orders"')"}},
-      {"/etalon.api.v1.Store/Batch", {"PARWFN"}},
+      {"/etalon.api.v1.Store/Batch", {"PARWFCN"}},
+      {"/etalon.api.v1.Store/Watch", {"PAC", "spaces: 'orders'"}},
+      {"/etalon.api.v1.Store/ConfirmWatch", {"PAC", ConfirmationOfOrders()}},
 
       {"/etalon.v1.Router/Call",
        {"PAW", R"(target {int_key: 1} function: 'delete' args: '\n\006orders')"}},
       {"/etalon.v1.Router/MapCall", {"PAR", R"(function: 'scan' args: '\n\006orders')"}},
-      {"/etalon.v1.Router/Pipe", {"PARWFN"}},
-      {"/etalon.v1.Router/Route", {"PARWFN"}},
-      {"/etalon.v1.Router/RouteAll", {"PARWFN"}},
-      {"/etalon.v1.Router/BucketId", {"PARWFN"}},
-      {"/etalon.v1.Router/BucketsInfo", {"PARWFN"}},
-      {"/etalon.v1.Router/Sync", {"PARWFN"}},
-      {"/etalon.v1.Router/DescribeCollection", {"PARWFN"}},
-      {"/etalon.v1.Router/Info", {"OPARWFN"}},
+      {"/etalon.v1.Router/Pipe", {"PARWFCN"}},
+      {"/etalon.v1.Router/Route", {"PARWFCN"}},
+      {"/etalon.v1.Router/RouteAll", {"PARWFCN"}},
+      {"/etalon.v1.Router/BucketId", {"PARWFCN"}},
+      {"/etalon.v1.Router/BucketsInfo", {"PARWFCN"}},
+      {"/etalon.v1.Router/Sync", {"PARWFCN"}},
+      {"/etalon.v1.Router/DescribeCollection", {"PARWFCN"}},
+      {"/etalon.v1.Router/Info", {"OPARWFCN"}},
       {"/etalon.v1.Router/ApplyTopology", {"O"}},
 
       {"/etalon.v1.Storage/Pipe", {"X"}},
@@ -97,13 +112,14 @@ const std::map<std::string, Expectation>& ExpectedTable() {
       {"/etalon.v1.Admin/Rebuild", {"OA"}},
       {"/etalon.v1.Admin/Checksum", {"OA"}},
       {"/etalon.v1.Admin/SetTimeBack", {"A"}},
+      {"/etalon.v1.Admin/ResetJournal", {"A"}},
       {"/etalon.v1.Admin/RaiseFormat", {"O"}},
       {"/etalon.v1.Admin/ApplyAddresses", {"O"}},
       {"/etalon.v1.Admin/Functions", {"OA"}},
 
       {"/etalon.v1.Security/Info", {"OSA"}},
-      {"/grpc.health.v1.Health/Check", {"OSXPARWFN-"}},
-      {"/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo", {"OSXPARWFN"}},
+      {"/grpc.health.v1.Health/Check", {"OSXPARWFCN-"}},
+      {"/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo", {"OSXPARWFCN"}},
   };
   return kTable;
 }
@@ -219,8 +235,12 @@ TEST_F(MethodsTest, Roles) {
 }
 
 TEST_F(MethodsTest, Users) {
-  for (const auto& [user, kind] : std::map<std::string, char>{
-           {"admin", 'A'}, {"reader", 'R'}, {"writer", 'W'}, {"caller", 'F'}, {"nobody", 'N'}}) {
+  for (const auto& [user, kind] : std::map<std::string, char>{{"admin", 'A'},
+                                                              {"reader", 'R'},
+                                                              {"writer", 'W'},
+                                                              {"caller", 'F'},
+                                                              {"watcher", 'C'},
+                                                              {"nobody", 'N'}}) {
     Check(user + " with a password", kind, Login(user));
     Check(user + " with a certificate", kind, As(Role::kUser, user));
   }

@@ -50,12 +50,13 @@ Status Retry(Step step) {
 }  // namespace
 
 void SecuredCollection::SetUp() {
-  for (const auto& [name, grants] : std::vector<std::pair<std::string, security::Grants>>{
-           {"admin", {.admin = true}},
-           {"nobody", {}},
-           {"reader", {.read = {"orders"}}},
-           {"writer", {.write = {"orders"}}},
-           {"caller", {.function = {"orders"}}}}) {
+  for (const auto& [name, grants] :
+       std::vector<std::pair<std::string, security::Grants>>{{"admin", {.admin = true}},
+                                                             {"nobody", {}},
+                                                             {"reader", {.read = {"orders"}}},
+                                                             {"writer", {.write = {"orders"}}},
+                                                             {"caller", {.function = {"orders"}}},
+                                                             {"watcher", {.watch = {"orders"}}}}) {
     policy_.users[name] = {.grants = grants,
                            .password_digests = {security::Sha256Hex(PasswordOf(name))},
                            .certificate = true};

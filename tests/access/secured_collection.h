@@ -50,7 +50,8 @@ class SecuredCollection : public ::testing::Test {
 
   const security::TestRealm realm_;
   // Its users log in with a password or a certificate. "admin" is an admin, "nobody" has no grants,
-  // and "reader", "writer" and "caller" have Read, Write and Function on "orders".
+  // and "reader", "writer", "caller" and "watcher" have Read, Write, Function and Watch on
+  // "orders".
   security::Policy policy_;
   Server storage_{security::Role::kStorage, kReplica};
   Server router_{security::Role::kRouter, "router-0"};
