@@ -68,10 +68,16 @@ std::string AddressIn(const std::string& log, const std::string& mark) {
   return log.substr(begin, log.find_first_of("\"\n", begin) - begin);
 }
 
+// The metrics of the journal exist only with the feed, and a lag only with a consumer.
+constexpr char kFeed[] = "  changes: {consumers: [index]}\n";
+
 class PrometheusTest : public ::testing::Test {
  protected:
-  explicit PrometheusTest(
-      Settings settings = {.shards = 2, .routers = 1, .buckets = 32, .rebalance = true})
+  explicit PrometheusTest(Settings settings = {.shards = 2,
+                                               .routers = 1,
+                                               .buckets = 32,
+                                               .rebalance = true,
+                                               .more = kFeed})
       : collection_(WithMetrics(std::move(settings))) {
     // The local platform gives routers no address for their metrics.
     const std::string router = dir_.path() + "/etalon-router";
@@ -198,7 +204,7 @@ TEST_F(PrometheusTest, ReadsBucketsDisbalanceAndAlerts) {
   const auto ask = [&](double threshold) {
     collection_.Change([&](Settings* s) {
       s->threshold_percent = threshold;
-      s->more = "  shards: [{name: shard-1, weight: 150}]\n";
+      s->more = std::string(kFeed) + "  shards: [{name: shard-1, weight: 150}]\n";
     });
   };
   const char* disbalance = "max by (shard) (etalon_disbalance_ratio)";
