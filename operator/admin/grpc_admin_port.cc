@@ -98,6 +98,7 @@ v1::AdminResponse Ask(rpc::StorageClient& client, const v1::AdminRequest& reques
     case v1::AdminRequest::kPurge:
     case v1::AdminRequest::kReadIndex:
     case v1::AdminRequest::kReadBucket:
+    case v1::AdminRequest::kReadJournal:
     case v1::AdminRequest::kRestore:
     case v1::AdminRequest::kSalvage:
     case v1::AdminRequest::kIsolate:

@@ -31,6 +31,9 @@ class Storages {
   virtual Result<v1::ReadBucketResponse> ReadBucket(const v1::ReplicaInfo& replica,
                                                     const v1::ReadBucketRequest& request,
                                                     Duration timeout) = 0;
+  virtual Result<v1::JournalResponse> ReadJournal(const v1::ReplicaInfo& replica,
+                                                  const v1::JournalRequest& request,
+                                                  Duration timeout) = 0;
   virtual Result<v1::RestoreState> Restore(const v1::ReplicaInfo& replica,
                                            const v1::RestoreRequest& request, Duration timeout) = 0;
   virtual Result<v1::SalvageResponse> Salvage(const v1::ReplicaInfo& replica,

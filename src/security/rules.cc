@@ -99,6 +99,7 @@ constexpr auto kRules = std::to_array<Rule>({
     // Backups. Each reads the index of every shard, so the pages need no audit entries.
     {"/etalon.v1.Admin/ReadIndex", kAdmins, kAudited},
     {"/etalon.v1.Admin/ReadBucket", kAdmins},
+    {"/etalon.v1.Admin/ReadJournal", kAdmins},
     {"/etalon.v1.Admin/Restore", kAdmins, kAudited},
     {"/etalon.v1.Admin/Salvage", kAdmins},
     {"/etalon.v1.Admin/Isolate", kAdmins, kAudited},

@@ -104,6 +104,7 @@ const std::map<std::string, Expectation>& ExpectedTable() {
       {"/etalon.v1.Admin/Checkpoint", {"A"}},
       {"/etalon.v1.Admin/ReadIndex", {"A"}},
       {"/etalon.v1.Admin/ReadBucket", {"A"}},
+      {"/etalon.v1.Admin/ReadJournal", {"A"}},
       {"/etalon.v1.Admin/Restore", {"A"}},
       {"/etalon.v1.Admin/Salvage", {"A"}},
       {"/etalon.v1.Admin/Isolate", {"A"}},

@@ -137,6 +137,10 @@ class SalvagedShard final : public Storages {
                                             Duration) override {
     return NoLeader();
   }
+  Result<v1::JournalResponse> ReadJournal(const v1::ReplicaInfo&, const v1::JournalRequest&,
+                                          Duration) override {
+    return NoLeader();
+  }
   Result<v1::RestoreState> Restore(const v1::ReplicaInfo&, const v1::RestoreRequest&,
                                    Duration) override {
     return NoLeader();

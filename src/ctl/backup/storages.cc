@@ -45,6 +45,13 @@ class ConnectedStorages : public backup::Storages {
                                         [&](auto& to) { return to.ReadBucket(request, timeout); });
   }
 
+  Result<v1::JournalResponse> ReadJournal(const v1::ReplicaInfo& replica,
+                                          const v1::JournalRequest& request,
+                                          Duration timeout) override {
+    return Call<v1::JournalResponse>(replica,
+                                     [&](auto& to) { return to.ReadJournal(request, timeout); });
+  }
+
   Result<v1::RestoreState> Restore(const v1::ReplicaInfo& replica,
                                    const v1::RestoreRequest& request, Duration timeout) override {
     return Call<v1::RestoreState>(replica, [&](auto& to) { return to.Restore(request, timeout); });

@@ -273,6 +273,9 @@ v1::HistoryDigest StateMachine::HistoryAt(Term term) const {
   none.set_term(term.value());
   return none;
 }
+const v1::EarlierHistory& StateMachine::earlier_history() const {
+  return impl_->state().earlier_history();
+}
 bool StateMachine::FreezeAborted(const TransferId& id) const {
   return impl_->state().FreezeAborted(id);
 }

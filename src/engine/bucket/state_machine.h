@@ -119,6 +119,8 @@ class StateMachine {
   // What history() was at the end of an earlier term. Only the term is set if that is not on
   // record.
   v1::HistoryDigest HistoryAt(Term term) const;
+  // All that HistoryAt has on record, by ascending term.
+  const v1::EarlierHistory& earlier_history() const;
   // Whether it is one of the last 1,024 transfers that were aborted after SENDING in format 6.
   bool FreezeAborted(const TransferId& id) const;
   const std::vector<v1::MemberInfo>& members() const;

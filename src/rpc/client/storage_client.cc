@@ -109,6 +109,10 @@ Result<v1::ReadBucketResponse> StorageClient::ReadBucket(const v1::ReadBucketReq
                                                          Duration timeout) {
   return CallUnary(impl_->connection.stub(), &AdminStub::ReadBucket, request, timeout);
 }
+Result<v1::JournalResponse> StorageClient::ReadJournal(const v1::JournalRequest& request,
+                                                       Duration timeout) {
+  return CallUnary(impl_->connection.stub(), &AdminStub::ReadJournal, request, timeout);
+}
 Result<v1::RestoreState> StorageClient::Restore(const v1::RestoreRequest& request,
                                                 Duration timeout) {
   return CallUnary(impl_->connection.stub(), &AdminStub::Restore, request, timeout);

@@ -52,6 +52,7 @@ class StorageClient {
   Result<v1::FunctionSet> Functions(const v1::FunctionsRequest& request, Duration timeout);
   Result<v1::ReadIndexResponse> ReadIndex(const v1::ReadIndexRequest& request, Duration timeout);
   Result<v1::ReadBucketResponse> ReadBucket(const v1::ReadBucketRequest& request, Duration timeout);
+  Result<v1::JournalResponse> ReadJournal(const v1::JournalRequest& request, Duration timeout);
   Result<v1::RestoreState> Restore(const v1::RestoreRequest& request, Duration timeout);
   Result<v1::PurgeResponse> Purge(const v1::PurgeRequest& request, Duration timeout);
   Status Verify(Duration timeout);

@@ -141,6 +141,9 @@ void Admin::Handle(const v1::AdminRequest& request, Done done) {
     case v1::AdminRequest::kReadBucket:
       return backup_requests_.ReadBucket(
           request.read_bucket(), Respond(&v1::AdminResponse::mutable_read_bucket, std::move(done)));
+    case v1::AdminRequest::kReadJournal:
+      return shard_.journal_reads().Handle(
+          request.read_journal(), Respond(&v1::AdminResponse::mutable_journal, std::move(done)));
     case v1::AdminRequest::kRestore:
       return backup_requests_.Restore(
           request.restore(), Respond(&v1::AdminResponse::mutable_restore, std::move(done)));
@@ -387,6 +390,7 @@ v1::InfoResponse Admin::Info() const {
   if (const auto digest = shard_.space_purger().purged_digest()) out.set_purged_digest(*digest);
   if (shard_.is_leader() && state.journal().on()) {
     *out.mutable_journal() = DescribeJournal(state, shard_.proposer().NextLogTime());
+    shard_.journal_reads().DescribeArchive(out.mutable_journal());
   }
   out.set_state_version(state.version());
   if (state.refill().run() != 0) *out.mutable_refill() = state.refill();

@@ -92,6 +92,7 @@ void AdminService::AddTo(rpc::Methods* methods) {
   Add<v1::ReadIndexRequest, v1::ReadIndexResponse>(methods, "ReadIndex", &Ask::mutable_read_index);
   Add<v1::ReadBucketRequest, v1::ReadBucketResponse>(methods, "ReadBucket",
                                                      &Ask::mutable_read_bucket);
+  Add<v1::JournalRequest, v1::JournalResponse>(methods, "ReadJournal", &Ask::mutable_read_journal);
   Add<v1::RestoreRequest, v1::RestoreState>(methods, "Restore", &Ask::mutable_restore);
   Add<v1::PurgeRequest, v1::PurgeResponse>(methods, "Purge", &Ask::mutable_purge);
   Add<v1::VerifyRequest, v1::Empty>(methods, "Verify", &Ask::mutable_verify);

@@ -76,6 +76,13 @@ Result<v1::ReadBucketResponse> BackupProgram::ReadBucket(const v1::ReplicaInfo& 
               &v1::AdminResponse::read_bucket, timeout);
 }
 
+Result<v1::JournalResponse> BackupProgram::ReadJournal(const v1::ReplicaInfo& replica,
+                                                       const v1::JournalRequest& request,
+                                                       Duration timeout) {
+  return Call(replica, &v1::AdminRequest::mutable_read_journal, request,
+              &v1::AdminResponse::journal, timeout);
+}
+
 Result<v1::RestoreState> BackupProgram::Restore(const v1::ReplicaInfo& replica,
                                                 const v1::RestoreRequest& request,
                                                 Duration timeout) {

@@ -52,6 +52,9 @@ class BackupProgram final : public backup::Storages, public backup::FakeRuntime 
   Result<v1::ReadBucketResponse> ReadBucket(const v1::ReplicaInfo& replica,
                                             const v1::ReadBucketRequest& request,
                                             Duration timeout) override;
+  Result<v1::JournalResponse> ReadJournal(const v1::ReplicaInfo& replica,
+                                          const v1::JournalRequest& request,
+                                          Duration timeout) override;
   Result<v1::RestoreState> Restore(const v1::ReplicaInfo& replica,
                                    const v1::RestoreRequest& request, Duration timeout) override;
   Result<v1::SalvageResponse> Salvage(const v1::ReplicaInfo& replica,

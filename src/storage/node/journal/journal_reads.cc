@@ -7,15 +7,57 @@
 
 #include "engine/bucket/journal_page.h"
 #include "engine/bucket/restore.h"
+#include "engine/bucket/time_ranges.h"
 #include "proto/wire.h"
 
 namespace etalon::storage {
+namespace {
+
+constexpr std::size_t kMaxReportBytes = 4096;
+
+void AddWhatArchivesNeed(const bucket::StateMachine& state, const v1::JournalRequest& request,
+                         v1::JournalResponse* response) {
+  response->set_latest_expiry_micros(UnixMicros(state.LatestExpiry()));
+  const v1::RequestFence fence = bucket::FenceOfBackup(state.time().state(), state.LatestExpiry());
+  if (fence.era() != 0) *response->mutable_fence() = fence;
+  if (request.kind() != v1::JournalRequest::READ) return;
+  for (const v1::HistoryDigest& term : state.earlier_history().terms()) {
+    if (term.term() >= request.cursor().history().term()) *response->add_ended_terms() = term;
+  }
+}
+
+}  // namespace
 
 void JournalReads::Handle(const NodeName& from, v1::JournalRequest message) {
+  Add({from, std::move(message), nullptr});
+}
+
+void JournalReads::Handle(v1::JournalRequest message, Done done) {
+  if (message.kind() != v1::JournalRequest::REPORT) {
+    return Add({NodeName(), std::move(message), std::move(done)});
+  }
+  if (Status serves = CheckServes(message); !serves.ok()) return done(serves);
+  if (message.archive().ByteSizeLong() > kMaxReportBytes) {
+    return done(InvalidArgument("the report exceeds 4 KiB", Reason::kTooLarge));
+  }
+  archive_ = message.archive();
+  archive_received_ = node_.Now();
+  done(v1::JournalResponse());
+}
+
+void JournalReads::DescribeArchive(v1::JournalInfo* info) const {
+  if (!archive_) return;
+  *info->mutable_archive() = *archive_;
+  info->set_archive_age_millis(static_cast<std::uint64_t>(
+      std::chrono::floor<std::chrono::milliseconds>(node_.Now() - archive_received_).count()));
+}
+
+void JournalReads::Add(Request request) {
   if (requests_.size() >= kMaxRequests) {
-    Send(from, message.id(), ResourceExhausted("too many watchers are waiting. Back off"));
+    Send(request, ResourceExhausted("too many watchers are waiting. Back off"));
     return;
   }
+  const v1::JournalRequest& message = request.message;
   if (replica_.store_is_current()) quiet_until_ = bucket::HeadOf(replica_.State());
   const Id id = ++last_id_;
   if (message.kind() == v1::JournalRequest::READ && message.filter().has_routing_value()) {
@@ -24,7 +66,8 @@ void JournalReads::Handle(const NodeName& from, v1::JournalRequest message) {
     others_.insert(id);
   }
   const Duration wait = std::chrono::milliseconds(message.wait_millis());
-  requests_.emplace(id, Request{from, std::move(message), node_.Now() + std::min(wait, kMaxWait)});
+  request.wait_until = node_.Now() + std::min(wait, kMaxWait);
+  requests_.emplace(id, std::move(request));
   Step(id);
   RunQueued();
 }
@@ -57,6 +100,9 @@ void JournalReads::Step(Id id, bool may_read) {
                                           "no longer has the changes after this token"));
   }
   if (position.last_index() >= state.journal().end().index()) {
+    if (request.done && request.message.wait_millis() == 0 && gate_.Staleness() <= kMaxStaleness) {
+      return Respond(id, AtHead());
+    }
     request.stage = Stage::kWaiting;
   } else if (full_.contains(request.from)) {
     request.stage = Stage::kBlocked;
@@ -155,7 +201,7 @@ void JournalReads::Read(Id id) {
 void JournalReads::OnPage(Id id, Result<v1::JournalResponse> page) {
   Request& request = requests_.at(id);
   if (page.ok() && !page->entries().empty()) {
-    if (Send(request.from, request.message.id(), std::move(page)) != SendResult::kFull) {
+    if (Send(request, std::move(page)) != SendResult::kFull) {
       return Forget(id);
     }
     // The page is read again, because keeping it would take unbounded memory.
@@ -255,8 +301,7 @@ v1::JournalResponse JournalReads::AtHead() const {
 }
 
 void JournalReads::Respond(Id id, Result<v1::JournalResponse> result) {
-  const Request& request = requests_.at(id);
-  Send(request.from, request.message.id(), std::move(result));
+  Send(requests_.at(id), std::move(result));
   Forget(id);
 }
 
@@ -266,8 +311,11 @@ void JournalReads::Forget(Id id) {
   requests_.erase(id);
 }
 
-SendResult JournalReads::Send(const NodeName& to, std::uint64_t id,
-                              Result<v1::JournalResponse> result) const {
+SendResult JournalReads::Send(Request& request, Result<v1::JournalResponse> result) const {
+  if (request.done && !result.ok()) {
+    request.done(std::move(result));
+    return SendResult::kQueued;
+  }
   v1::NodeMessage message;
   v1::JournalResponse& response = *message.mutable_journal_response();
   if (result.ok()) {
@@ -275,11 +323,16 @@ SendResult JournalReads::Send(const NodeName& to, std::uint64_t id,
   } else {
     *response.mutable_status() = ToProto(result.status());
   }
-  response.set_id(id);
+  response.set_id(request.message.id());
   response.set_term(replica_.term().value());
   response.set_topology_version(replica_.State().topology().version());
+  if (request.done) {
+    AddWhatArchivesNeed(replica_.State(), request.message, &response);
+    request.done(std::move(response));
+    return SendResult::kQueued;
+  }
   message.set_collection(node_.identity.collection.value());
-  return node_.env.net.Send(to, Lane::kControl, Serialize(message));
+  return node_.env.net.Send(request.from, Lane::kControl, Serialize(message));
 }
 
 }  // namespace etalon::storage

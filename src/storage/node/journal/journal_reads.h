@@ -1,5 +1,5 @@
-// Serves the routers' requests for the change journal (docs/internals/change-feed.md). Every
-// request gets one response. Core executor only.
+// Serves the requests of routers and of the archiver for the change journal
+// (docs/internals/change-feed.md). Every request gets one response. Core executor only.
 #pragma once
 
 #include <chrono>
@@ -11,6 +11,7 @@
 #include <set>
 #include <utility>
 
+#include "common/unique_function.h"
 #include "env/task_scope.h"
 #include "etalon/v1/admin.pb.h"
 #include "storage/node/base/node_resources.h"
@@ -35,8 +36,13 @@ class JournalReads {
                Proposer& proposer)
       : node_(node), replica_(replica), gate_(gate), proposer_(proposer) {}
 
-  // Only while the replica is formed.
+  using Done = UniqueFunction<void(Result<v1::JournalResponse>)>;
+
+  // Only while the replica is formed. The second form is Admin.ReadJournal.
   void Handle(const NodeName& from, v1::JournalRequest message);
+  void Handle(v1::JournalRequest message, Done done);
+  // Adds the archiver's last report.
+  void DescribeArchive(v1::JournalInfo* info) const;
 
   // These two are as in bucket::Observer.
   void OnJournaled(RoutingValue value);
@@ -53,13 +59,15 @@ class JournalReads {
   struct Request {
     NodeName from;
     v1::JournalRequest message;
-    SteadyTime wait_until;
+    Done done;  // If set, it takes the response instead of the router `from`.
+    SteadyTime wait_until = {};
     Stage stage = Stage::kQueued;
     bool touched = false;  // Something may have passed its filter since its read began.
     // What was committed when this replica confirmed that it leads.
     std::optional<LogIndex> confirmed = std::nullopt;
   };
 
+  void Add(Request request);
   // Does what the request needs next. Unless `may_read`, a read is only queued.
   void Step(Id id, bool may_read = false);
   Status CheckServes(const v1::JournalRequest& message) const;
@@ -75,7 +83,7 @@ class JournalReads {
   v1::JournalResponse AtHead() const;
   void Respond(Id id, Result<v1::JournalResponse> result);
   void Forget(Id id);
-  SendResult Send(const NodeName& to, std::uint64_t id, Result<v1::JournalResponse> result) const;
+  SendResult Send(Request& request, Result<v1::JournalResponse> result) const;
 
   const NodeResources node_;
   ReplicaState& replica_;
@@ -91,6 +99,8 @@ class JournalReads {
   // The head before the entries that are being applied. No waiting request has missed anything up
   // to it, so none has to read that far.
   v1::JournalCursor quiet_until_;
+  std::optional<v1::ArchiveReport> archive_;
+  SteadyTime archive_received_;
   TaskScope tasks_;
 };
 
