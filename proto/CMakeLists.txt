@@ -8,7 +8,7 @@ etalon_library(
   NAME wire
   SANITIZED
   SOURCES change_view.cc elements.cc functions.cc json.cc latency_histogram.cc replies.cc version.cc wire.cc
-  HEADERS alerts.h change_view.h elements.h format.h functions.h json.h latency_histogram.h replies.h lost_majority.h move_limit.h request_ttl.h spaces.h version.h wire.h
+  HEADERS alerts.h archiver.h change_view.h elements.h format.h functions.h json.h latency_histogram.h replies.h lost_majority.h move_limit.h request_ttl.h spaces.h version.h wire.h
   DEPS common proto
   TESTS latency_histogram_test.cc replies_test.cc wire_test.cc
   ALONE version.cc wire_test.cc)
@@ -25,6 +25,9 @@ etalon_library(
   HEADERS api_mapping.h
   DEPS api_messages common proto text wire
   TESTS api_mapping_test.cc)
+
+etalon_proto(NAME archive_messages FILES etalon/v1/archive.proto)
+target_link_libraries(etalon_archive_messages PUBLIC etalon_proto)
 
 etalon_proto(NAME security_messages FILES etalon/v1/security.proto)
 

@@ -13,7 +13,7 @@ etalon_library(
           repository/holds.cc create/packing.cc format/places.cc restore/restore_plan.cc repository/states.cc repository/tags.cc
           export/backup_export.cc export/selection.cc format/backup_expiry.cc create/stripe_reader.cc repository/damage_check.cc
           repository/dates.cc repository/storage_clock.cc restore/restore_space.cc salvage/key_search.cc salvage/salvage.cc
-          salvage/log_repair.cc salvage/salvage_plan.cc salvage/salvage_reader.cc
+          salvage/log_repair.cc salvage/salvage_plan.cc salvage/salvage_reader.cc format/archive_files.cc
   HEADERS repository/catalog.h repository/claims.h format/coverage.h format/data_files.h format/layout.h format/manifest.h
           object_store.h repository/retention.h restore/space_map.h repository/verify.h create/backup_writer.h
           create/bucket_copier.h create/collector.h create/create.h restore/restore.h retrier.h runtime.h shard_finder.h
@@ -24,12 +24,19 @@ etalon_library(
           repository/states.h repository/tags.h export/backup_export.h export/selection.h format/backup_expiry.h
           create/stripe_reader.h repository/damage_check.h repository/dates.h repository/storage_clock.h restore/restore_space.h
           salvage/key_search.h salvage/log_repair.h salvage/salvage.h salvage/salvage_plan.h salvage/salvage_reader.h
-  DEPS bucket common placement proto security store
+          format/archive_files.h format/replay_plan.h
+  DEPS archive_messages bucket common placement proto security store
   LIBS ${ETALON_ZSTD} absl::strings absl::time nlohmann_json::nlohmann_json SQLite::SQLite3
   TESTS comparison_gate_test.cc format/format_test.cc format/index_test.cc create/pacer_test.cc repository/repository_test.cc
         temp_table_test.cc repository/damage_test.cc format/data_files_test.cc repository/history_test.cc create/packing_test.cc
         export/selection_test.cc repository/dates_test.cc salvage/log_repair_test.cc salvage/salvage_test.cc
   TEST_DEPS backup_testing)
+
+etalon_library(
+  NAME backup_archive
+  SOURCES archive/archiver.cc
+  HEADERS archive/archiver.h archive/change_retention.h archive/find_state.h archive/points.h archive/windows.h
+  DEPS backup)
 
 etalon_library(
   NAME backup_testing

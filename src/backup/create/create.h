@@ -34,6 +34,9 @@ struct CreateOptions {
   std::uint32_t format = 0;
   // Makes the call idempotent: if a backup has this token, that one is the result.
   std::string request = {};
+  // Fails unless the backup can be a base for the archive of changes. Otherwise it is one if the
+  // change feed is on and every shard has a leader.
+  bool require_base = false;
   // Only tests lower these three.
   std::uint32_t page_bytes = 1u << 20;
   std::uint32_t file_bytes = 4u << 20;

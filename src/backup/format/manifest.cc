@@ -172,6 +172,13 @@ v1::FunctionSet FunctionsFromJson(const Json& in) {
   return functions;
 }
 
+v1::WatchPosition CutAt(const Json& object, const char* key) {
+  const Result<std::string> bytes = security::Base64Decode(TextAt(object, key));
+  v1::WatchPosition cut;
+  Require(bytes.ok() && cut.ParseFromString(*bytes), "a cut is invalid");
+  return cut;
+}
+
 v1::ShardBy ShardByFromJson(const Json& in) {
   v1::KeyType type = v1::KEY_TYPE_INT64;
   v1::HashFunction hash = v1::HASH_MURMUR3;
@@ -223,6 +230,9 @@ Manifest ManifestFromJson(const Json& in) {
   manifest.latest_expiry_micros = NumberOr<std::uint64_t>(in, "latestExpiryMicros");
   if (in.contains("requestFence")) manifest.fence = FenceFromJson(in.at("requestFence"));
   manifest.packed = in.value("requires", std::set<std::string>()).contains(kPackedFeature);
+  if (in.contains("changesFrom")) {
+    manifest.cuts = {CutAt(in, "changesFrom"), CutAt(in, "consistentFrom")};
+  }
   if (in.contains("indexCopy")) {
     manifest.index_copy = FileFromJson(in.at("indexCopy"), kMaxPackedIndexBytes);
   }
@@ -328,6 +338,10 @@ std::string EncodeManifest(const Manifest& manifest) {
   if (!manifest.request.empty()) backup["request"] = manifest.request;
   if (manifest.verified_millis != 0) backup["verifiedMillis"] = manifest.verified_millis;
   if (manifest.damaged_files != 0) backup["damagedFiles"] = manifest.damaged_files;
+  if (const auto& cuts = manifest.cuts) {
+    backup["changesFrom"] = security::Base64Encode(cuts->changes_from.SerializeAsString());
+    backup["consistentFrom"] = security::Base64Encode(cuts->consistent_from.SerializeAsString());
+  }
   if (manifest.index_copy) backup["indexCopy"] = FileToJson(*manifest.index_copy);
   if (manifest.packed) backup["requires"].push_back(kPackedFeature);
   if (HasTtlSpaces(manifest)) backup["requires"].push_back(kTtlFeature);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -13,6 +14,7 @@
 #include "common/ids.h"
 #include "common/status.h"
 #include "etalon/v1/log.pb.h"
+#include "etalon/v1/router.pb.h"
 #include "etalon/v1/topology.pb.h"
 
 namespace etalon::backup {
@@ -63,6 +65,15 @@ struct BucketCopy {
   bool operator==(const BucketCopy&) const = default;
 };
 
+// The cuts of the change feed (cuts.h) that enclose a backup's reads. The backup and the changes
+// after `changes_from` give the state at any cut that includes `consistent_from`.
+struct BaseCuts {
+  v1::WatchPosition changes_from;
+  v1::WatchPosition consistent_from;
+};
+
+struct ReplayPlan;
+
 // A backup exists exactly if its manifest does.
 struct Manifest {
   std::string id = {};  // "20261228-084600-1a2b3c4d", which starts with the time in UTC.
@@ -91,14 +102,18 @@ struct Manifest {
   Gaps gaps = {};
   bool packed = false;  // Files are cut by content, and may hold several buckets.
   std::optional<DataFile> index_copy = {};
-  std::string request = {};          // See CreateOptions.
-  std::int64_t verified_millis = 0;  // Not 0 if every file was read back before it was published.
-  std::uint64_t damaged_files = 0;   // The files of earlier backups that it found damaged.
+  std::string request = {};           // See CreateOptions.
+  std::int64_t verified_millis = 0;   // Not 0 if every file was read back before it was published.
+  std::uint64_t damaged_files = 0;    // The files of earlier backups that it found damaged.
+  std::optional<BaseCuts> cuts = {};  // Present if the backup is a base for the archive of changes.
 
   // These are not stored. They describe the call that has returned the manifest.
   std::optional<std::int64_t> clock_skew_millis = {};  // Of CreateBackup, as in StorageClock.
   std::uint64_t expired_records = 0;  // Those that had expired when a restore loaded them.
   bool already_restored = false;      // RestoreBackup has loaded nothing, because it was done.
+  // Of FindState: the changes that a reader applies to the records. The spaces, the functions and
+  // the bounds of request IDs are then those after the changes.
+  std::shared_ptr<const ReplayPlan> replay = {};
 
   std::vector<DataFile> IndexFiles() const {
     return index_copy ? std::vector{index, *index_copy} : std::vector{index};

@@ -37,9 +37,19 @@ struct ListedBackup {
   bool encrypted() const { return manifest.status().reason() == Reason::kInvalidCfg; }
 };
 
+// A state in the archive of changes.
+struct RecoveryTarget {
+  enum class Kind : std::uint8_t { kTime, kLatest, kPoint };
+
+  Kind kind = Kind::kLatest;
+  std::int64_t unix_millis = 0;  // For kTime.
+  std::string point = {};        // For kPoint.
+};
+
 struct Selector {
   std::string backup = {};  // An ID. Empty selects the newest backup that is not partial.
   std::string source = {};  // The name or ID of a collection. Empty allows any.
+  std::optional<RecoveryTarget> target = {};  // Only FindState (archive/find_state.h) uses it.
 };
 
 // Returns the backups of one collection, in the order of their IDs.
