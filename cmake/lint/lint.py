@@ -90,6 +90,8 @@ ARROWS = {
     "backup/create": [*BACKUP_BASE, "backup/format", "backup/repository", "backup/journal"],
     "backup/export": [*BACKUP_BASE, "backup/format", "backup/repository"],
     "backup/restore": [*BACKUP_BASE, "backup/format", "backup/repository"],
+    "backup/rebuild": [*BACKUP_BASE, "backup/format", "backup/repository", "backup/archive", "backup/create", "backup/export",
+                       "backup/restore"],
     "backup/salvage": [*BACKUP_BASE, "backup/format", "backup/repository", "backup/create", "backup/export"],
     "backup/stores": ["common", "env", "security", "backup/byte_stream.h", "backup/object_store.h"],
     "repair": ["common", "placement", "proto"],

@@ -39,6 +39,12 @@ etalon_library(
   DEPS backup)
 
 etalon_library(
+  NAME backup_rebuild
+  SOURCES rebuild/restore_state.cc
+  HEADERS rebuild/restore_state.h
+  DEPS backup backup_archive)
+
+etalon_library(
   NAME backup_testing
   SOURCES testing/backups.cc testing/memory_object_store.cc
   HEADERS testing/backups.h testing/fake_runtime.h testing/memory_object_store.h testing/repository.h

@@ -4,9 +4,11 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 
 #include "backup/format/gaps.h"
+#include "backup/format/replay_plan.h"
 #include "backup/object_store.h"
 #include "backup/repository/catalog.h"
 #include "backup/runtime.h"
@@ -31,6 +33,8 @@ struct Refilled {
   std::uint64_t buckets = 0;  // At the level of their shard.
   std::uint64_t records = 0;
   backup::Gaps gaps;  // The missing buckets are still ownerless.
+  // With a target in the selector: the changes that were applied to `backup`.
+  std::shared_ptr<const backup::ReplayPlan> replay;
 };
 
 // Loads the buckets that no shard has, onto the shards on which a repair would create them. Each is

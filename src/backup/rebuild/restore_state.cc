@@ -1,0 +1,1 @@
+#include "backup/rebuild/restore_state.h"
