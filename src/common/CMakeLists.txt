@@ -11,3 +11,4 @@ etalon_library(
 
 add_subdirectory(metrics)
 add_subdirectory(text)
+add_subdirectory(zoned_time)
