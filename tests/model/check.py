@@ -16,6 +16,7 @@ from ingestion import Ingestion, IngestionBounds, IngestionRules
 from protocol import Protocol
 from rollback import Rollback, RollbackBounds, RollbackRules
 from rules import Rules
+from seals import SealBounds, SealRules, Seals
 from search import search
 from staging import Staging, StagingBounds, StagingRules
 from world import Bounds, describe
@@ -25,6 +26,9 @@ SCATTERED = Bounds(shards=4, buckets=2, transfers=3, retirements=1, timers=False
                    orders=((0, (0, 1), 1), (1, (0,), 2), (1, (1,), 3)))
 COPIED = Bounds(keys=2, writes=2, rounds=3)
 MOVED_ID = ClockBounds(returns=1, moves=1)
+OBSERVED = SealBounds(observer=True)
+RESTORED = SealBounds(seals=3, deletion=True, restore=True, base_expired=True)
+HIDDEN_FORK = SealBounds(seals=3, forked=True, stale_heads=False, observer=True, deletion=True, base_expired=True)
 
 CLEAN = {
     "one transfer, two changes of leaders": Bounds(changes=2, writes=1, proposals=2, rounds=3),
@@ -46,9 +50,18 @@ CLEAN = {
     "tables of a restore": IngestionBounds(restore=True),
     "a request ID while the time goes back twice": ClockBounds(),
     "a request ID that moves while the time goes back": MOVED_ID,
+    "seals of two archivers": OBSERVED,
+    "seals that arrive late": OBSERVED._replace(seals=3, failures=1),
+    "a deletion of seals beside a kept base": SealBounds(deletion=True),
+    "a deletion of seals during a listing": HIDDEN_FORK,
+    "a deletion of seals during a restore": RESTORED,
 }
 
 LARGE = {
+    "four seals, of which one arrives late": OBSERVED._replace(failures=1),
+    "a deletion of any five seals during a listing": HIDDEN_FORK._replace(seals=5, forked=False, stale_heads=True),
+    "a deletion of seals beside long forks": SealBounds(seals=6, deletion=True),
+    "a deletion of forked seals during a restore": RESTORED._replace(seals=4),
     "a request ID while the time jumps twice": ClockBounds(jumps=2),
     "a request ID that moves while the time jumps twice": MOVED_ID._replace(jumps=2),
     "two transfers, two entries in a log": Bounds(transfers=2, changes=1, writes=1, proposals=2, rounds=3),
@@ -93,12 +106,17 @@ WITHOUT = {
     **{(rule,): IngestionBounds(aborts=0) for rule in IngestionRules._fields},
     **{(rule,): MOVED_ID if rule.startswith("move_") else ClockBounds() for rule in ClockRules._fields},
     ("checkpoint_restored_records",): IngestionBounds(restore=True),
+    **{(rule,): OBSERVED for rule in SealRules._fields},
+    **{(rule,): RESTORED for rule in ("seals_before_segments", "honor_use_tag", "fail_on_missing_segment")},
+    ("needed_on_any_fork",): RESTORED._replace(seals=4, stale_heads=False),
+    ("delete_only_settled",): HIDDEN_FORK,
 }
 MODELS = {
     Bounds: (Protocol, Rules),
     ClockBounds: (Clocks, ClockRules),
     CopyBounds: (Copying, CopyRules),
     RollbackBounds: (Rollback, RollbackRules),
+    SealBounds: (Seals, SealRules),
     StagingBounds: (Staging, StagingRules),
     IngestionBounds: (Ingestion, IngestionRules),
 }
