@@ -1,3 +1,5 @@
+find_package(absl REQUIRED)
+
 etalon_library(
   NAME zoned_time
   SOURCES zoned_time.cc
