@@ -9,6 +9,7 @@
 #include "backup/create/call_counter.h"
 #include "backup/create/collector.h"
 #include "backup/create/pacer.h"
+#include "backup/journal/journal_reader.h"
 #include "backup/repository/catalog.h"
 #include "backup/repository/states.h"
 #include "backup/repository/storage_clock.h"
@@ -67,10 +68,31 @@ Result<std::optional<Manifest>> FindRequested(ObjectStore& store, const Runtime&
                   ", which is damaged");
 }
 
+// Returns nothing if the backup goes on without being a base.
+Result<std::optional<v1::WatchPosition>> CutForBase(Storages& storages, ShardFinder& finder,
+                                                    Runtime& runtime,
+                                                    const CreateOptions& options) {
+  // Elections take less.
+  constexpr Duration kOptionalCutPatience = std::chrono::seconds(15);
+  if (!options.require_base && !finder.topology()->has_changes())
+    return std::optional<v1::WatchPosition>();
+  Result<v1::WatchPosition> cut = TakeCut(
+      storages, finder, runtime,
+      options.require_base ? options.patience : std::min(options.patience, kOptionalCutPatience));
+  if (cut.ok()) return std::optional(*std::move(cut));
+  ETALON_RETURN_IF_ERROR(runtime.Interrupted());
+  const Status why =
+      cut.status().Annotate("the backup cannot be a base for the archive of changes");
+  if (options.require_base) return why;
+  runtime.OnWarning(why);
+  return std::optional<v1::WatchPosition>();
+}
+
 Result<Manifest> FillBackup(Storages& storages, ShardFinder& finder, BackupWriter& writer,
                             Runtime& runtime, const CreateOptions& options, Deadline deadline,
                             Manifest manifest) {
   ETALON_RETURN_IF_ERROR(writer.Begin(/*reuse=*/!options.full, options.checks));
+  ETALON_ASSIGN_OR_RETURN(const auto changes_from, CutForBase(storages, finder, runtime, options));
   CallCounter calls(finder, runtime);
   Pacer pacer(runtime, options, [&calls] { return calls.Take(); });
   BucketCopier copier(storages, writer, pacer, runtime, options, deadline);
@@ -78,6 +100,11 @@ Result<Manifest> FillBackup(Storages& storages, ShardFinder& finder, BackupWrite
   ETALON_ASSIGN_OR_RETURN(const Index index, collector.Run(deadline));
   manifest.gaps = collector.gaps();
   manifest.packed = collector.packed();
+  if (changes_from && !manifest.gaps.partial()) {
+    ETALON_ASSIGN_OR_RETURN(const auto consistent_from,
+                            CutForBase(storages, finder, runtime, options));
+    if (consistent_from) manifest.cuts = {*changes_from, *consistent_from};
+  }
   const BucketCopier::Totals totals = copier.totals();
   ETALON_ASSIGN_OR_RETURN(manifest.functions, Retrier(runtime, options.patience).Run([&] {
     return ReadFunctions(storages, finder, totals.topology_version);
@@ -152,6 +179,9 @@ Status CheckCreateOptions(const CreateOptions& options) {
   }
   if (options.format == kFirstBackupFormat && options.allow_partial) {
     return InvalidArgument("backup format 1 cannot hold a partial backup");
+  }
+  if (options.require_base && options.allow_partial) {
+    return InvalidArgument("a partial backup cannot be a base for the archive of changes");
   }
   if (options.bytes_per_second != 0 && options.bytes_per_second < kMinBytesPerSecond) {
     return InvalidArgument("the rate limit of a backup must be 0 or at least 1 MiB per second");
