@@ -1,1 +1,123 @@
 #include "backup/archive/archiver.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "backup/archive/archive_run.h"
+#include "backup/archive/seal_chain.h"
+#include "backup/journal/journal_replicas.h"
+#include "backup/shard_finder.h"
+#include "common/random.h"
+#include "common/text/utf8.h"
+
+namespace etalon::backup {
+namespace {
+
+// A base can be deleted or found damaged.
+constexpr Duration kBaseCheckPeriod = std::chrono::minutes(10);
+constexpr std::size_t kMaxProblemBytes = 600;
+
+// Starts a new ArchiveRun whenever one has ended, and reports after each interval.
+class Archiver {
+ public:
+  Archiver(Storages& storages, ObjectStore& store, Runtime& runtime, const ArchiveOptions& options)
+      : finder_(storages), replicas_(storages, finder_, runtime), context_{storages,  finder_,
+                                                                           replicas_, store,
+                                                                           runtime,   options} {}
+
+  Status Run() {
+    Runtime& runtime = context_.runtime;
+    const Duration interval = context_.options.interval;
+    Random random(runtime.RandomId());
+    Backoff backoff(std::chrono::milliseconds(250),
+                    std::min<Duration>(interval, std::chrono::seconds(30)));
+    for (SteadyTime seal_at = runtime.Now();;) {
+      const Status status = SealInterval(seal_at);
+      ETALON_RETURN_IF_ERROR(runtime.Interrupted());
+      if (status.ok()) {
+        backoff.Reset();
+        seal_at = run_->is_hurried() ? runtime.Now()
+                                     : std::max(seal_at + interval, runtime.Now() + interval / 2);
+      } else if (status.code() == Code::kAborted) {
+        // The other archiver seals first from now on, for as long as it lives.
+        seal_at = runtime.Now() + interval * 5 / 4;
+        run_.reset();
+        continue;
+      }
+      Report(status);
+      if (status.ok()) continue;
+      if (run_ && !run_->can_continue()) run_.reset();
+      runtime.Sleep(backoff.Next(random));
+    }
+  }
+
+ private:
+  Status SealInterval(SteadyTime seal_at) {
+    if (!run_) {
+      ETALON_RETURN_IF_ERROR(finder_.AskSeeds().status());
+      finder_.AskUnknownSeeds();
+      ETALON_RETURN_IF_ERROR(run_.emplace(context_).Open());
+    }
+    return run_->SealInterval(seal_at);
+  }
+
+  void Report(const Status& status) {
+    std::string problem = status.ok() ? run_->problem() : status.message();
+    if (run_ && run_->last().window() != 0) {
+      report_.set_archived_millis(static_cast<std::uint64_t>(CompleteMillis(run_->last())));
+    }
+    if (status.ok()) {
+      if (const Status checked = CheckBase(run_->last()); !checked.ok() && problem.empty()) {
+        problem = "the backups cannot be listed: " + checked.message();
+      }
+    }
+    report_.set_problem(text::Printable(problem, kMaxProblemBytes));
+    if (context_.options.on_report) context_.options.on_report(report_);
+    const ShardFinder::TopologyPtr topology = finder_.topology();
+    if (!topology) return;
+    std::vector<v1::JournalRequest> requests;
+    for (const v1::ShardInfo& shard : topology->shards()) {
+      if (replicas_.IsBackingOff(ShardUid(shard.uid()))) continue;
+      v1::JournalRequest& request = requests.emplace_back();
+      request.set_kind(v1::JournalRequest::REPORT);
+      request.mutable_cursor()->set_shard(shard.uid());
+      *request.mutable_archive() = report_;
+    }
+    replicas_.Send(requests);
+  }
+
+  Status CheckBase(const v1::Seal& seal) {
+    const SteadyTime now = context_.runtime.Now();
+    if (report_.window() == seal.window() && !report_.needs_base() && now < check_base_at_) {
+      return OkStatus();
+    }
+    ETALON_ASSIGN_OR_RETURN(const bool has_base, WindowHasBase(context_.store, context_.runtime,
+                                                               finder_.deployment(), seal));
+    report_.set_window(seal.window());
+    report_.set_needs_base(!has_base);
+    check_base_at_ = now + kBaseCheckPeriod;
+    return OkStatus();
+  }
+
+  ShardFinder finder_;
+  JournalReplicas replicas_;
+  const ArchiveRun::Context context_;
+  std::optional<ArchiveRun> run_;
+  v1::ArchiveReport report_;
+  SteadyTime check_base_at_;
+};
+
+}  // namespace
+
+Status RunArchiver(Storages& storages, ObjectStore& store, Runtime& runtime,
+                   const ArchiveOptions& options) {
+  if (options.interval < std::chrono::seconds(1) || options.interval > std::chrono::hours(1)) {
+    return InvalidArgument("the archiver's interval must be from 1 to 3600 seconds");
+  }
+  return Archiver(storages, store, runtime, options).Run();
+}
+
+}  // namespace etalon::backup

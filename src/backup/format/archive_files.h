@@ -47,6 +47,8 @@ class ArchiveLayout {
   std::string Seals() const { return root_ + "/seals"; }
   std::string Segments() const { return root_ + "/segments"; }
   std::string Points() const { return root_ + "/points"; }
+  // The mark of a damaged segment is an empty object in here, with the segment's name.
+  std::string DamageMarks() const { return root_ + "/damaged"; }
   std::string PathOf(const SealName& seal) const;
   // `position` counts the seal's segments from 0.
   std::string SegmentOf(const SealName& seal, int position) const;
