@@ -35,11 +35,11 @@ etalon_library(
 
 etalon_library(
   NAME backup_archive
-  SOURCES archive/archive_run.cc archive/archiver.cc archive/leader_marks.cc
-          archive/points.cc archive/seal_chain.cc archive/seal_writer.cc archive/segment_check.cc
+  SOURCES archive/archive_run.cc archive/archiver.cc archive/find_state.cc archive/leader_marks.cc
+          archive/points.cc archive/seal_chain.cc archive/seal_writer.cc archive/segment_check.cc archive/time_cut.cc
           archive/timeline.cc archive/windows.cc
   HEADERS archive/archive_run.h archive/archiver.h archive/change_retention.h archive/find_state.h archive/leader_marks.h
-          archive/points.h archive/seal_chain.h archive/seal_writer.h archive/segment_check.h
+          archive/points.h archive/seal_chain.h archive/seal_writer.h archive/segment_check.h archive/time_cut.h
           archive/timeline.h archive/windows.h
   DEPS backup text)
 
