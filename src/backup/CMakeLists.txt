@@ -35,7 +35,7 @@ etalon_library(
 
 etalon_library(
   NAME backup_archive
-  SOURCES archive/archive_run.cc archive/archiver.cc archive/find_state.cc archive/leader_marks.cc
+  SOURCES archive/archive_run.cc archive/archiver.cc archive/change_retention.cc archive/find_state.cc archive/leader_marks.cc
           archive/points.cc archive/seal_chain.cc archive/seal_writer.cc archive/segment_check.cc archive/time_cut.cc
           archive/timeline.cc archive/windows.cc
   HEADERS archive/archive_run.h archive/archiver.h archive/change_retention.h archive/find_state.h archive/leader_marks.h
