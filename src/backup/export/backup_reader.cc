@@ -36,24 +36,53 @@ Status BackupReader::Open() {
   return OkStatus();
 }
 
+Status BackupReader::KeepAlive() {
+  ETALON_RETURN_IF_ERROR(runtime_.Interrupted());
+  use_->Renew();
+  return OkStatus();
+}
+
+Status BackupReader::LoadChanges(const PlaceSet& places) {
+  ETALON_RETURN_IF_ERROR(Open());
+  if (!manifest_.replay || (replay_ && replay_->Covers(places))) return OkStatus();
+  replay_.reset();
+  ETALON_ASSIGN_OR_RETURN(
+      replay_, Replay::Load(store_, runtime_, manifest_, places, [this] { return KeepAlive(); }));
+  return OkStatus();
+}
+
 Result<KnownDamage> BackupReader::FindDamage(const PlaceSet& places, DamageSearch search) {
   ETALON_RETURN_IF_ERROR(Open());
   return FindKnownDamage(store_, manifest_, *index_, places, search);
 }
 
 Result<SizeBounds> BackupReader::SizeOf(const PlaceSet& places) {
-  ETALON_RETURN_IF_ERROR(Open());
+  ETALON_RETURN_IF_ERROR(LoadChanges(places));
   SizeBounds size;
   ETALON_RETURN_IF_ERROR(index_->ForEachFile([&](const DataFile& file) {
     if (places.Covers(file.places)) size.least += std::min(file.stored_bytes, file.bytes);
     if (places.Overlaps(file.places)) size.most += file.bytes;
     return OkStatus();
   }));
-  return size;
+  if (!replay_) return size;
+  ETALON_ASSIGN_OR_RETURN(const std::uint64_t added, replay_->AddedBytes(places));
+  // The changes may have deleted every record.
+  return SizeBounds{.least = 0, .most = size.most + added};
 }
 
 Result<Gaps> BackupReader::Read(const PlaceSet& places, bool skip_damaged, const Sink& sink) {
-  ETALON_RETURN_IF_ERROR(Open());
+  ETALON_RETURN_IF_ERROR(LoadChanges(places));
+  if (!replay_) return ReadFiles(places, skip_damaged, sink);
+  Gaps gaps;
+  const auto base = [&](const Sink& merge) -> Status {
+    ETALON_ASSIGN_OR_RETURN(gaps, ReadFiles(places, skip_damaged, merge));
+    return OkStatus();
+  };
+  ETALON_RETURN_IF_ERROR(replay_->Merge(places, base, sink));
+  return gaps;
+}
+
+Result<Gaps> BackupReader::ReadFiles(const PlaceSet& places, bool skip_damaged, const Sink& sink) {
   FileLists files(1);
   ETALON_RETURN_IF_ERROR(index_->ForEachFile([&](const DataFile& file) {
     return places.Overlaps(file.places) ? files.Append(0, file) : OkStatus();
@@ -63,8 +92,7 @@ Result<Gaps> BackupReader::Read(const PlaceSet& places, bool skip_damaged, const
   FileReader reader(store_, damage, layout, files, /*list=*/0, /*first=*/0);
   Gaps gaps = GapsWithin(manifest_, places);
   for (Progress progress; reader.position() < files.totals(0).files;) {
-    ETALON_RETURN_IF_ERROR(runtime_.Interrupted());
-    use_->Renew();
+    ETALON_RETURN_IF_ERROR(KeepAlive());
     ETALON_ASSIGN_OR_RETURN(const DataFile file, files.At(0, reader.position()));
     Result<std::string> content = reader.Next(places);
     if (!content.ok()) {
