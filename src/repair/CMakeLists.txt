@@ -11,4 +11,4 @@ etalon_library(
   NAME refill
   SOURCES refill/bucket_loader.cc refill/refill.cc
   HEADERS refill/bucket_loader.h refill/refill.h
-  DEPS backup bucket common placement proto repair wire)
+  DEPS backup backup_archive bucket common placement proto repair wire)

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "backup/archive/find_state.h"
 #include "backup/export/backup_reader.h"
 #include "backup/format/compatibility.h"
 #include "backup/repository/damage.h"
@@ -87,7 +88,7 @@ Result<backup::ListedBackup> ChooseBackup(backup::ObjectStore& store, backup::Ru
   const v1::Topology& topology = survey.topology;
   const bool named = !selector.backup.empty();
   if (!named && selector.source.empty()) selector.source = ToHex(topology.collection());
-  ETALON_ASSIGN_OR_RETURN(backup::ListedBackup found, backup::FindBackup(store, runtime, selector));
+  ETALON_ASSIGN_OR_RETURN(backup::ListedBackup found, backup::FindState(store, runtime, selector));
   ETALON_RETURN_IF_ERROR(backup::WithOtherBackups(
       found.manifest.status(), store, runtime.UnixMillis(), found, AssignedPlaces(losses)));
   const backup::Manifest& manifest = *found.manifest;
@@ -139,10 +140,13 @@ Status AskToConfirmRefill(const Losses& losses, const backup::ListedBackup& chos
     if (std::ranges::count(loaded, space.name(), &v1::Space::name) != 0) continue;
     health += ". Its space " + space.name() + " was dropped here, and would be left out";
   }
+  const auto& replay = chosen.manifest->replay;
+  const std::string changes =
+      replay ? ", with the archived changes up to " + replay->description : "";
   return FailedPrecondition(
       Reason::kNone,
       backup::DescribeGaps(lost) + " and would get the records of the backup " +
-          backup::NameWithDate(chosen) + health +
+          backup::NameWithDate(chosen) + changes + health +
           ". Later writes to them are lost. To proceed, repeat with --yes-lose-data");
 }
 
@@ -191,6 +195,7 @@ class Refiller {
       runtime_.Compare(leaders, requested_millis);
       ETALON_ASSIGN_OR_RETURN(chosen_, ChooseBackup(store_, runtime_, options_.selector, losses));
       result_.backup = chosen_->id;
+      result_.replay = manifest().replay;
       reader_.emplace(store_, runtime_, manifest());
     }
     ETALON_RETURN_IF_ERROR(ExcludeMissing(&losses));
@@ -238,6 +243,8 @@ class Refiller {
           .Annotate("nothing was loaded, because the backup " + chosen_->id + " " +
                     DescribeDamage(damage));
     }
+    // This one replay serves all later reads, which need these places or a part of them.
+    ETALON_RETURN_IF_ERROR(reader_->LoadChanges(AssignedPlaces(losses)));
     ETALON_RETURN_IF_ERROR(CheckFits(losses, /*estimated=*/!damage.first.ok()));
     if (!options_.lose_data) return AskToConfirmRefill(losses, *chosen_, damage);
     if (options_.skip_damaged) return OkStatus();
@@ -297,9 +304,12 @@ class Refiller {
   }
 
   std::int64_t PlausibleExpiryMillis() const {
-    return std::min(
-        static_cast<std::int64_t>((manifest().latest_expiry_micros + 999) / 1000),
-        std::min(runtime_.UnixMillis(), manifest().finished_millis) + backup::kLongestExpiryMillis);
+    std::int64_t newest = manifest().finished_millis;
+    if (const auto& replay = manifest().replay) {
+      for (const auto& [shard, millis] : replay->reached_millis) newest = std::max(newest, millis);
+    }
+    return std::min(static_cast<std::int64_t>((manifest().latest_expiry_micros + 999) / 1000),
+                    std::min(runtime_.UnixMillis(), newest) + backup::kLongestExpiryMillis);
   }
 
   // The expiry floor applies to a whole shard. Once it has passed, it rejects no other write.

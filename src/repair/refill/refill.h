@@ -43,7 +43,7 @@ struct Refilled {
 //                        suit the collection or is partial, or a later refill or creation has taken
 //                        over. DISK_FULL: the records cannot fit on a shard's leader
 //   DATA_LOSS            a file is damaged. All needed files are read once before any is loaded
-//   NOT_FOUND, INVALID_ARGUMENT  as FindBackup
+//   NOT_FOUND, INVALID_ARGUMENT  as FindState, which has more errors for a target
 //   UNAVAILABLE          a shard or the object store does not respond, or a shard is lost
 Result<Refilled> Refill(Cluster& cluster, backup::ObjectStore& store, backup::Runtime& runtime,
                         const RefillOptions& options);
