@@ -15,7 +15,7 @@ etalon_library(
           repository/dates.cc repository/storage_clock.cc restore/restore_space.cc salvage/key_search.cc salvage/salvage.cc
           salvage/log_repair.cc salvage/salvage_plan.cc salvage/salvage_reader.cc format/archive_files.cc
           journal/cut.cc journal/journal_reader.cc journal/journal_replicas.cc
-          replay/overlay.cc replay/replay.cc replay/sorted_runs.cc
+          replay/overlay.cc replay/replay.cc replay/sorted_runs.cc restore/destination.cc
   HEADERS repository/catalog.h repository/claims.h format/coverage.h format/data_files.h format/layout.h format/manifest.h
           object_store.h repository/retention.h restore/space_map.h repository/verify.h create/backup_writer.h
           create/bucket_copier.h create/collector.h create/create.h restore/restore.h retrier.h runtime.h shard_finder.h
@@ -27,7 +27,7 @@ etalon_library(
           create/stripe_reader.h repository/damage_check.h repository/dates.h repository/storage_clock.h restore/restore_space.h
           salvage/key_search.h salvage/log_repair.h salvage/salvage.h salvage/salvage_plan.h salvage/salvage_reader.h
           format/archive_files.h format/replay_plan.h journal/cut.h journal/journal_reader.h journal/journal_replicas.h
-          replay/overlay.h replay/replay.h replay/sorted_runs.h
+          replay/overlay.h replay/replay.h replay/sorted_runs.h restore/destination.h
   DEPS archive_messages bucket common placement proto router_watch security store
   LIBS ${ETALON_ZSTD} absl::strings absl::time nlohmann_json::nlohmann_json SQLite::SQLite3
   TESTS comparison_gate_test.cc format/format_test.cc format/index_test.cc create/pacer_test.cc repository/repository_test.cc

@@ -9,52 +9,25 @@
 #include <utility>
 #include <vector>
 
-#include "backup/format/compatibility.h"
 #include "backup/repository/damage_check.h"
 #include "backup/repository/holds.h"
 #include "backup/repository/storage_clock.h"
+#include "backup/restore/destination.h"
 #include "backup/restore/restore_plan.h"
 #include "backup/restore/restore_space.h"
 #include "backup/restore/shard_loader.h"
-#include "backup/retrier.h"
 #include "backup/shard_finder.h"
 #include "proto/format.h"
 
 namespace etalon::backup {
 namespace {
 
-Status CheckRestorable(const Manifest& backup, const v1::Topology& target, const Leader& first,
-                       const RestoreOptions& options) {
-  if (backup.gaps.partial() && !options.allow_partial && first.info.restore().backup().empty()) {
-    return FailedPrecondition(
-        Reason::kNone, "the backup " + backup.id + " is partial: " + DescribeGaps(backup.gaps) +
-                           ". To restore it with missing buckets empty, use --allow-partial or "
-                           "spec.restoreFrom.allowPartial");
-  }
-  if (options.skip_damaged && first.info.state_version() < kPackedBackupFormat) {
-    return FailedPrecondition(Reason::kFormatTooOld,
-                              "skipping damaged files needs a collection in data format 6");
-  }
-  ETALON_RETURN_IF_ERROR(CheckDataFormat(backup));
-  if (HasTtlSpaces(backup) && first.info.state_version() < kMutateFormat) {
-    return FailedPrecondition(
-        Reason::kFormatTooOld,
-        "the backup " + backup.id +
-            " has spaces with a TTL, so it needs a collection that is created in data format 6");
-  }
-  Status same = CheckSameRouting(backup, target);
-  if (same.ok()) same = CheckSameTtl(backup, target);
-  if (same.ok()) return OkStatus();
+Status CheckPartial(const Manifest& backup, const v1::RestoreState& first, bool allow_partial) {
+  if (!backup.gaps.partial() || allow_partial || !first.backup().empty()) return OkStatus();
   return FailedPrecondition(
-      same.reason(), same.message() + ". Create the collection again with the backup's value");
-}
-
-Status NotNewCollection() {
-  return FailedPrecondition(
-      Reason::kNonEmpty,
-      std::string("a backup is restored only into a new collection that is created with "
-                  "spec.restoreFrom. Nothing was changed. ") +
-          kHowToRecoverRecords + ". For the buckets of a lost shard, run `etalonctl refill`");
+      Reason::kNone, "the backup " + backup.id + " is partial: " + DescribeGaps(backup.gaps) +
+                         ". To restore it with missing buckets empty, use --allow-partial or "
+                         "spec.restoreFrom.allowPartial");
 }
 
 // Shards begin in order, so the first one decides which backup the collection gets.
@@ -67,23 +40,6 @@ Result<Selector> ResumedSelector(const v1::RestoreState& first, const Selector& 
                                                      ". Create a new collection for another one");
   }
   return Selector{.backup = begun, .source = wanted.source};
-}
-
-// Makes the manifest describe what was restored.
-void DescribeRestored(const std::vector<v1::RestoreState>& states, Manifest* manifest) {
-  std::uint64_t records = 0;
-  std::uint64_t bytes = 0;
-  for (const v1::RestoreState& state : states) {
-    records += state.loaded().records();
-    bytes += state.loaded().bytes();
-    manifest->expired_records += state.loaded().expired();
-    for (const v1::BucketRange& range : state.damaged()) {
-      manifest->gaps.AddDamaged(range.first(), range.last());
-    }
-  }
-  if (manifest->gaps.damaged.empty()) return;
-  manifest->records = records;
-  manifest->bytes = bytes;
 }
 
 // Shards below data format 6 keep no expiry floor, so the backup's request IDs must expire first.
@@ -136,28 +92,10 @@ Status LoadShards(const ShardLoader::Context& context, BackupUse& use,
   return failure;
 }
 
-// Prefers the leader, but does not wait for one.
-Result<v1::InfoResponse> AskAnyReplica(ShardFinder& finder, const v1::ShardInfo& shard) {
-  const Result<Leader> leader = finder.FindLeader(shard.uid());
-  if (leader.ok()) return leader->info;
-  for (const v1::ReplicaInfo& replica : shard.replicas()) {
-    if (Result<v1::InfoResponse> info = finder.Ask(replica); info.ok()) return info;
-  }
-  return leader.status();
-}
-
-// Nothing can be loaded into a collection that is in service, so this waits for no shard.
 Result<Manifest> DescribeEarlierRestore(ShardFinder& finder, ObjectStore& store, Runtime& runtime,
                                         const Selector& wanted) {
   const ShardFinder::TopologyPtr topology = finder.topology();
-  std::vector<v1::RestoreState> states;
-  Status unknown;
-  for (const v1::ShardInfo& shard : topology->shards()) {
-    const Result<v1::InfoResponse> info = AskAnyReplica(finder, shard);
-    if (!info.ok()) unknown = info.status();
-    if (info.ok() && !info->restore().backup().empty()) states.push_back(info->restore());
-  }
-  if (states.empty()) return NotNewCollection();
+  ETALON_ASSIGN_OR_RETURN(const auto states, ReadEarlierRestore(finder, runtime));
   ETALON_ASSIGN_OR_RETURN(const Selector selector, ResumedSelector(states.front(), wanted));
   const Result<ListedBackup> found = FindBackup(store, runtime, selector);
   Result<Manifest> manifest = found.ok() ? found->manifest : found.status();
@@ -166,7 +104,6 @@ Result<Manifest> DescribeEarlierRestore(ShardFinder& finder, ObjectStore& store,
         "nothing was loaded, because this collection has already been restored from the backup " +
         selector.backup);
   }
-  if (!unknown.ok()) runtime.OnWarning(unknown.Annotate("the counts may be incomplete"));
   BackupUse(store, runtime, *manifest, topology->collection()).End();
   DescribeRestored(states, &*manifest);
   manifest->already_restored = true;
@@ -180,36 +117,32 @@ Result<Manifest> RestoreBackup(Storages& storages, ObjectStore& store, Runtime& 
   if (options.workers < 1) return InvalidArgument("a restore needs at least one worker");
   StorageClock runtime(host);
   ShardFinder finder(storages);
-  // A shard accepts a complete topology only after its restore, and gets it only after all others.
-  const auto find_first = [&finder]() -> Result<Leader> {
-    ETALON_ASSIGN_OR_RETURN(const ShardFinder::TopologyPtr seen, finder.AskSeeds());
-    if (seen->complete()) return Leader();
-    return finder.FindLeader(seen->shards(0).uid());
-  };
-  ETALON_ASSIGN_OR_RETURN(const Leader first, Retrier(runtime, options.patience).Run(find_first));
-  const ShardFinder::TopologyPtr topology = finder.topology();
+  ETALON_ASSIGN_OR_RETURN(const Destination destination,
+                          FindDestination(finder, runtime, options.patience));
+  const ShardFinder::TopologyPtr& topology = destination.topology;
+  const v1::InfoResponse& first = destination.first;
   if (topology->complete()) return DescribeEarlierRestore(finder, store, runtime, options.selector);
-  if (!first.info.has_restore()) return NotNewCollection();
 
   ETALON_ASSIGN_OR_RETURN(const Selector selector,
-                          ResumedSelector(first.info.restore(), options.selector));
+                          ResumedSelector(first.restore(), options.selector));
   runtime.Compare(finder);
   ETALON_ASSIGN_OR_RETURN(const ListedBackup found, FindBackup(store, runtime, selector));
   // Once a shard has begun, the collection can take no other backup.
   const auto advise = [&](const Status& failure) {
-    if (!first.info.restore().backup().empty()) return failure;
+    if (!first.restore().backup().empty()) return failure;
     return WithOtherBackups(failure, store, runtime.UnixMillis(), found);
   };
   ETALON_RETURN_IF_ERROR(advise(found.manifest.status()));
   Manifest manifest = *found.manifest;
-  ETALON_RETURN_IF_ERROR(CheckRestorable(manifest, *topology, first, options));
+  ETALON_RETURN_IF_ERROR(CheckPartial(manifest, first.restore(), options.allow_partial));
+  ETALON_RETURN_IF_ERROR(CheckCompatible(manifest, destination, options.skip_damaged));
   BackupUse use(store, runtime, manifest, topology->collection());
   ETALON_RETURN_IF_ERROR(use.Begin());
   const Result<RestorePlan> plan =
       PlanRestore(store, runtime, manifest, *topology, options.skip_damaged);
   ETALON_RETURN_IF_ERROR(advise(plan.status()));
   ETALON_RETURN_IF_ERROR(CheckRestoreFits(finder, runtime, *topology, *plan));
-  if (first.info.state_version() < kCollectionTimeFormat) {
+  if (first.state_version() < kCollectionTimeFormat) {
     ETALON_RETURN_IF_ERROR(AwaitExpiry(manifest, runtime));
   }
   const ShardLoader::Context context{storages, finder, store, runtime, manifest, *plan, options};
