@@ -48,8 +48,8 @@ etalon_library(
 
 etalon_library(
   NAME backup_rebuild
-  SOURCES rebuild/restore_state.cc
-  HEADERS rebuild/restore_state.h
+  SOURCES rebuild/rebuilt_backups.cc rebuild/restore_state.cc
+  HEADERS rebuild/rebuilt_backups.h rebuild/restore_state.h rebuild/subdirectory_store.h
   DEPS backup backup_archive)
 
 etalon_library(
