@@ -41,6 +41,7 @@ endfunction()
 
 etalon_micro_program(hops rpc_testing env_posix)
 etalon_micro_program(backup_memory backup_stores backup_testing)
+etalon_micro_program(replay_changes backup_stores backup_testing)
 
 get_property(micro GLOBAL PROPERTY ETALON_MICRO)
 add_custom_target(micro_benchmarks DEPENDS ${micro})
